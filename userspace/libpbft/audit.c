@@ -5,12 +5,13 @@
 #include "client_priv.h"
 #include "lib/health/survey.h"
 
-#define OPERATIONS	128	/* later ones are not compared */
+#define OPERATIONS	128	/* operations that are audited; later ones are ignored */
 #define LATE_NS		(200 * NSEC_PER_MSEC)
 
 struct audit {
 	u32 count;
-	u64 malformed;		/* replicas that sent a result with another's digest */
+	/* Replicas whose result did not match the digest that they sent with it. */
+	u64 malformed;
 	struct audited {
 		u8 type;
 		u64 session, t;
@@ -71,7 +72,7 @@ void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
 	c->audit->malformed |= (u64)!pbft_digest_eq(&real, &v->digest) << head->sender;
 }
 
-/* Do both claim to be the result in the state after batch @seq? */
+/* Do both @v and @w claim to be the result in the state after batch @seq? */
 static bool comparable(const struct audited *op, const struct vote *v, const struct vote *w,
 		       u64 seq)
 {
@@ -83,7 +84,10 @@ static bool comparable(const struct audited *op, const struct vote *v, const str
 	return (!v->tentative && !w->tentative) || (v->view == w->view && v->seq == w->seq);
 }
 
-/* Return 1 if more than f replicas contradict @id, 0 if so many agree with it, or else -1. */
+/*
+ * Return 1 if more than f replicas agree on a result that contradicts replica @id, 0 if they agree
+ * on the result of @id, or -1 if no result has that much support.
+ */
 static int judge(const struct pbft_client *c, const struct audited *op, u32 id)
 {
 	const struct vote *v = &op->votes[id];
@@ -98,7 +102,7 @@ static int judge(const struct pbft_client *c, const struct audited *op, u32 id)
 		for (u32 j = 0; w->given && j < c->n; j++)
 			same |= (u64)(comparable(op, v, &op->votes[j], seq) &&
 				      pbft_digest_eq(&op->votes[j].digest, &w->digest)) << j;
-		/* With a majority required, two camps of equal size do not accuse each other. */
+		/* Require a majority, so that two groups of equal size do not accuse each other. */
 		if (pbft_is_quorum(&c->voters, same) || (pbft_has_survivor(&c->voters, same) &&
 		    2 * pbft_weight(&c->voters, same) > c->voters.total))
 			return !pbft_digest_eq(&v->digest, &w->digest);

@@ -11,7 +11,8 @@
 
 struct pbft_audit_result {
 	u32 compared[PBFT_N_MAX];	/* replies that were compared with a proven result */
-	u32 wrong[PBFT_N_MAX];		/* ... and that contradict it */
+	/* Those of the compared replies that contradict the result. */
+	u32 wrong[PBFT_N_MAX];
 	u64 proven;			/* replicas that are proven to have answered wrongly */
 };
 

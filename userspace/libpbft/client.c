@@ -161,7 +161,7 @@ int pbft_client_open(struct pbft_client **client,
 	if (ret)
 		return ret;
 	ret = pbft_client_open_on(client, t, id, private_key);
-	/* The transport is now freed with the client, or at once if there is no client. */
+	/* The transport will be freed with the client, or at once if opening the client failed. */
 	pbft_transport_close(t);
 	return ret;
 }
@@ -261,7 +261,7 @@ static void take_index(struct pbft_client *c)
 	c->undecided |= BIT_ULL(c->next_op++ % PBFT_CLIENT_WINDOW);
 }
 
-/* Give an operation a slot of its own. The packer must have none queued before it. */
+/* Give an operation a slot of its own. The packer must not hold an earlier queued operation. */
 static struct slot *enqueue_alone(struct pbft_client *c, const void *op, u32 len,
 				  const struct callback *callback)
 {
@@ -425,7 +425,7 @@ void pbft_slot_finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 	pbft_client_call_back(c, &s->callback, err, status, result, len);
 }
 
-/* ---- the loop ------------------------------------------------------- */
+/* ---- the event loop ------------------------------------------------- */
 
 int pbft_client_fd(const struct pbft_client *c)
 {
@@ -486,7 +486,7 @@ int pbft_client_get_stats(const struct pbft_client *c, struct pbft_client_stats 
 	return 0;
 }
 
-/* ---- one operation, waited for --------------------------------------- */
+/* ---- synchronous calls ----------------------------------------------- */
 
 struct call {
 	bool done;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A client, for programs in this tree: they may look into struct pbft_cluster. */
+/* The client's header for programs in this tree, which may access struct pbft_cluster's fields. */
 #ifndef PBFT_LIBPBFT_CLIENT_H
 #define PBFT_LIBPBFT_CLIENT_H
 

@@ -33,7 +33,8 @@
 #define AVOID_NS	(5 * NSEC_PER_SEC)	/* how long a failed replier is avoided */
 #define PBFT_TRANSPORT_ALONE	(1u << 31)	/* for one client, without offload */
 #define PBFT_CLIENT_READS	16	/* outstanding unordered reads */
-#define PBFT_CLIENT_OWED	(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS)	/* all operations */
+/* Outstanding ordered operations and reads together. */
+#define PBFT_CLIENT_OWED	(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS)
 #define BODIES		2	/* contradicting results kept for one operation */
 
 struct bytes {
@@ -49,7 +50,7 @@ struct vote {
 	u8 status;
 	u64 view;
 	u64 seq;
-	u64 since;		/* READ-REPLY: unchanged from here to seq */
+	u64 since;		/* READ-REPLY: the result was the same from this batch to @seq */
 	struct pbft_digest digest;
 };
 
@@ -72,11 +73,11 @@ enum slot_kind {
 	SLOT_OPERATION,	/* one of the program's operations, with its callback */
 	SLOT_PACKED,
 	SLOT_DEFERRED,	/* fetches a result that did not fit into that of a packed request */
-	SLOT_QUERY,	/* asks whether the cluster executes packed operations */
+	SLOT_QUERY,	/* asks whether the cluster supports packed operations */
 };
 
 struct callback {
-	bool owed;		/* it has not run yet */
+	bool owed;		/* the callback has not run yet */
 	u64 expires;		/* 0: never */
 	pbft_done_fn done;
 	void *arg;
@@ -90,11 +91,13 @@ struct slot {
 	bool waits;		/* a read that the replicas may hold back */
 	bool sealed;		/* its authenticator is up to date */
 	u64 batch;		/* the send batch that may refer to this message */
-	u8 replier;		/* asked for the result, or PBFT_REPLIER_ALL */
+	/* The replica that is to send the full result, or PBFT_REPLIER_ALL. */
+	u8 replier;
 	struct bytes msg;	/* the REQUEST; len counts header and body */
 	u64 first_sent, last_sent;
 	u64 resend_at;
-	u64 out_of_order;	/* highest batch known to have skipped it */
+	/* The last batch known to have skipped this request as out of order. */
+	u64 out_of_order;
 	u64 asked;		/* a read: the replicas that it was sent to */
 	u64 op;			/* the number of its first ordered operation */
 	u64 parts;		/* SLOT_PACKED: a bitmap of its operations in the packer */
@@ -116,9 +119,9 @@ struct peer {
 	u8 shared[32];
 	u8 public_key[32];
 	u64 view;		/* the view that it last reported */
-	u64 view_at;		/* ... and when; 0: never */
-	u64 seen_at;		/* its last message, which need not have been verified */
-	u64 avoid_until;	/* set when it fails to send a result; else 0 */
+	u64 view_at;		/* when it reported that view; 0: never */
+	u64 seen_at;		/* when its last message arrived, whether verified or not */
+	u64 avoid_until;	/* do not choose it as replier until then; 0: it has not failed */
 	bool heard;
 	u64 asked;		/* time of the first unanswered HELLO; 0: none */
 	struct pbft_reasm reasm;
@@ -137,27 +140,28 @@ struct fragment_owner {
 
 /* State with which a transport follows membership changes from epoch to epoch. */
 struct follow {
-	struct pbft_cluster *cluster;	/* of a later epoch than the program's; NULL: none yet */
+	/* The file of a later epoch than the program's; NULL: none yet. */
+	struct pbft_cluster *cluster;
 	u64 since;		/* since when replies are overdue; 0: they are not */
 	u64 ask_at, look_at;
 	u32 turn;		/* rotates through the voters that are queried */
 	struct pbft_ask ask;
 };
 
-/* See fork.c. */
+/* Detects that two processes use one transport after fork(). See fork.c. */
 struct fork_guard {
 	unsigned long uses, *shared_uses;
 	bool lost;		/* another process has used the transport */
 };
 
-/* See subclient.c. */
+/* The id under which a client shares its key with other processes. See subclient.c. */
 struct subclient {
-	bool enabled;		/* else the client has its registered id, without a lease */
+	bool enabled;		/* if false, the client uses its registered id without a lease */
 	bool locked;		/* it has this machine's lock on @index */
 	bool unconfirmed;	/* no quorum has accepted this sub-client yet */
 	bool must_share;	/* fail instead of replacing another process's session */
 	u32 index, tried;
-	u64 renewed_at;		/* the last HELLO to all replicas */
+	u64 renewed_at;		/* when the last HELLO was sent to all replicas */
 };
 
 /* A socket, and the clients that share it. */
@@ -169,8 +173,8 @@ struct pbft_transport {
 	struct fork_guard guard;
 	int locks;		/* the file for sub-client locks, or -1 */
 	pid_t opener;		/* the process that opened it */
-	u64 machine;		/* the holder of our leases; 0: not chosen yet */
-	u64 old_replicas;	/* those that have answered a probe */
+	u64 machine;		/* identifies this machine as lease holder; 0: not chosen yet */
+	u64 old_replicas;	/* replicas that answered a probe, and so lack sub-clients */
 	u32 prober;		/* the client that sent the last probe */
 	bool shared;		/* made for several clients */
 	bool closing;		/* freed with the last client */
@@ -195,20 +199,23 @@ struct pbft_transport {
 	u8 (*mac)[PBFT_MAC_LEN];	/* for each datagram of the batch */
 	u8 *encrypted;		/* the batch's datagrams, with encryption; allocated on first use */
 	size_t encrypted_len;
-	u64 other_encrypt;	/* replicas that seem to have another Encrypt; not authentic */
+	/* Replicas that seem to have a different Encrypt setting; not authenticated. */
+	u64 other_encrypt;
 	struct pbft_hello hello;
 	u8 *frag;		/* TX_FRAGS of mtu bytes; allocated when first needed */
 	u32 frags;
 	struct pbft_udp_rx rx;
 	u64 strangers;		/* datagrams for none of the clients */
-	struct inquiry *inquiry;	/* NULL: nothing has been overdue yet */
+	/* The health query; NULL: no operation has been overdue yet. */
+	struct inquiry *inquiry;
 	u32 inquirer;		/* the client that sent the last query */
 };
 
 struct pbft_client {
 	struct pbft_transport *transport;
 	struct list_head entry;		/* in transport->clients */
-	struct list_head active;	/* in transport->active, or alone */
+	/* In transport->active, or empty if the client is inactive. */
+	struct list_head active;
 	struct list_head closed;	/* in transport->closed */
 	struct pbft_client *next_id, *next_greeting;	/* hash chains */
 	const struct pbft_cluster *cluster;
@@ -218,15 +225,17 @@ struct pbft_client {
 	struct subclient sub;
 	struct pbft_voters voters;
 	enum pbft_mac_kind mac;
-	u32 room;		/* number of replicas that peers and votes hold */
+	u32 room;		/* number of replicas for which @peers and @votes are allocated */
 	u8 public_key[32];
 	u8 private_key[32];	/* kept only to follow membership changes */
 	int left_behind;	/* -errno: the next epoch does not have this client */
 	u64 session;
 	u32 attempt;		/* number of session numbers tried before this one */
 	bool begun;		/* the cluster may have executed part of this session */
-	bool resent;		/* ... if another program uses the same client id */
-	bool doubt;		/* waiting for HELLO-ACKs to reveal such a program */
+	/* A request was retransmitted, so its first copy may have executed. */
+	bool resent;
+	/* Waiting for HELLO-ACKs to show whether another program uses this id. */
+	bool doubt;
 	bool stale;		/* the session has been replaced */
 	bool closing;		/* set by pbft_client_close() */
 
@@ -234,23 +243,25 @@ struct pbft_client {
 	u64 first_unsent;
 	u64 next_t;
 	u64 last_sent_t;	/* highest t that was ever sent */
-	u64 t_offset;		/* t minus its number on the wire, which each session restarts */
+	u64 t_offset;		/* subtracted from t on the wire, where each session starts at 1 */
 	u64 next_op;		/* the number of the next ordered operation */
-	u64 undecided;		/* a bitmap of those that occupy their index in the window */
+	u64 undecided;		/* bitmap of the window indexes that undecided operations occupy */
 	struct packer *packer;	/* NULL: the client does not pack */
-	u32 backlog;		/* operations that have found another one queued */
+	/* Number of operations that were submitted while another was queued. */
+	u32 backlog;
 	u32 parts;		/* operations that the packer holds */
-	u32 result_len;		/* a moving average */
+	u32 result_len;		/* moving average of the length of results */
 	u32 owed;		/* callbacks that have not run yet */
 	int called;		/* callbacks made by this poll */
 	struct slot slots[PBFT_CLIENT_WINDOW];
 	struct slot reads[PBFT_CLIENT_READS];	/* t: the number of the read */
-	u32 reading;		/* ... of which so many are in use */
+	u32 reading;		/* number of @reads that are in use */
 	u64 last_read;
 	u64 read_quorum;	/* the replicas that answered the last read first; 0: ask all */
 	u64 read_all_at;	/* when a read was last sent to all */
-	u64 read_rtt;		/* smoothed, of such reads */
-	u64 batch;		/* committed, according to the replies to the last waiting read */
+	u64 read_rtt;		/* smoothed round-trip time of reads that were sent to all */
+	/* Last committed batch, according to the replies to the last long poll. */
+	u64 batch;
 	u64 order_until;	/* order reads until then, as recent ones failed */
 	struct peer *peers;
 	struct vote *votes;
@@ -259,26 +270,28 @@ struct pbft_client {
 
 	/* Round-trip time estimation and congestion control. */
 	u64 srtt, rttvar;
-	u32 backoff;		/* the timeout is doubled this often */
+	u32 backoff;		/* number of times that the timeout is doubled */
 	u64 backoff_at;		/* earliest time of the next back-off step */
 	u64 resent_at;		/* last retransmission of any operation */
-	u32 flight, window, threshold;	/* bytes of requests sent and not decided */
+	/* Bytes in flight, congestion window, and slow-start threshold. */
+	u32 flight, window, threshold;
 	u64 rng;
 
 	u64 hello_seq;
 	u64 greeting;		/* unique session number in the last HELLO */
 	u64 greeted_at;		/* when that HELLO was first sent */
 	u64 replaced;		/* replicas that answered with a newer session */
-	u64 busy;		/* ... or, of these, with another machine's lease */
+	u64 busy;		/* the subset of @replaced that reported another machine's lease */
 	u64 newest;		/* the HELLO for which f + 1 confirmed this session */
-	u64 newest_at;		/* ... and when */
+	u64 newest_at;		/* when they confirmed it */
 	u64 hello_wait;		/* replicas that have not answered */
 	u64 remind_at;		/* when to look for replicas that have stopped answering */
-	u64 hello_sent;		/* the last HELLO */
-	u64 hello_at;		/* time of the next HELLO, unless held */
+	u64 hello_sent;		/* when the last HELLO was sent */
+	u64 hello_at;		/* time of the next HELLO, unless requests are held back */
 	u64 hello_interval;
 	bool listened;		/* the socket has been drained at least once */
-	bool held;		/* requests wait, for a bounded time, for the view */
+	/* Requests are held back, for a bounded time, until the view is known. */
+	bool held;
 	u64 held_since;
 
 	struct audit *audit;	/* see audit.h; usually NULL */
@@ -366,7 +379,7 @@ static inline bool has_free_index(const struct pbft_client *c)
 	return !(c->undecided & BIT_ULL(c->next_op % PBFT_CLIENT_WINDOW));
 }
 
-/* A READ is not sent in fragments. */
+/* The longest operation that a READ can carry, because a READ is never fragmented. */
 static inline u32 pbft_read_op_max(const struct pbft_client *c)
 {
 	const u32 room = pbft_cluster_room(c->cluster);
@@ -416,16 +429,19 @@ void pbft_client_replaced(struct pbft_client *c, u64 now);
 /* Enough replicas have confirmed that no other program has opened a session as this client. */
 void pbft_client_alone(struct pbft_client *c, u64 now);
 
-/* Continue in a new session. No undecided operation may have been sent. */
+/* Continue in a new session. The caller must ensure that no undecided operation has been sent. */
 void pbft_client_new_session(struct pbft_client *c, u64 now);
 
 /* subclient.c */
 /* Choose c->sender. Return 0, or -EUSERS if this machine has taken all ids of the key. */
 int pbft_subclient_begin(struct pbft_client *c);
 void pbft_subclient_release(struct pbft_client *c);
-/* Another process has this id, so take the next one. Return false if it is too late for that. */
+/*
+ * Switch to the next sub-client id, because another process has the current one. Return false if
+ * sub-clients are disabled, or if an undecided operation has already been sent.
+ */
 bool pbft_subclient_move(struct pbft_client *c, u64 now);
-/* The HELLO of an unconfirmed sub-client is being repeated. */
+/* Called whenever the HELLO of an unconfirmed sub-client is retransmitted. */
 void pbft_subclient_unanswered(struct pbft_client *c, u64 now);
 void pbft_subclient_probe_answered(struct pbft_client *c, u32 replica, u64 now);
 void pbft_subclient_renew(struct pbft_client *c, u64 now);
@@ -434,8 +450,9 @@ void pbft_subclient_renew(struct pbft_client *c, u64 now);
 int pbft_fork_guard_init(struct fork_guard *g);
 void pbft_fork_guard_free(struct fork_guard *g);
 /*
- * Call this before numbering, sending or receiving. If another process has used the transport
- * since fork(), this one gets a new socket and new sessions. Return false if that is not possible.
+ * Call this before numbering a request, sending or receiving. If another process has used the
+ * transport since fork(), the calling process gets a new socket and new sessions. Return false if
+ * that is not possible.
  */
 bool pbft_transport_claim(struct pbft_transport *t);
 
@@ -471,7 +488,7 @@ void pbft_client_begin(struct pbft_client *c, struct slot *s, const void *op, u3
 /* send.c */
 void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u32 len);
 void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now);
-/* Send the read to @to. The first replicas that it is sent to include its replier. */
+/* Send the read to the replicas @to. The first call chooses the replier among them. */
 void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 to, u64 now);
 /*
  * Send to all replicas, with a MAC for each. @data must not change before
@@ -483,7 +500,10 @@ void pbft_client_hello(struct pbft_client *c, u64 to);
 void pbft_client_hello_again(struct pbft_client *c, u64 to);
 /* Ask the replicas @to whether their release lacks sub-clients. */
 void pbft_client_probe(struct pbft_client *c, u64 to);
-/* The replica has never answered, or not a HELLO that is at least half of Timeout old. */
+/*
+ * Return true if the replica has never answered, or has left a HELLO unanswered for at least half
+ * of Timeout.
+ */
 bool pbft_client_is_silent(const struct pbft_client *c, u32 replica, u64 now);
 void pbft_transport_flush(struct pbft_transport *t);
 /* Call this before changing a slot's message, because the send batch may still refer to it. */
@@ -518,7 +538,7 @@ void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
 
 /* diagnose.c */
 struct pbft_report;
-/* @s is being retransmitted: ask the replicas why, if it is long overdue. */
+/* Called when @s is retransmitted. If it is long overdue, send a health query to find out why. */
 void pbft_client_inquire(struct pbft_client *c, const struct slot *s, u64 now);
 /* Record a replica's verified REPORT. */
 void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,

@@ -1,3 +1,3 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The name under which programs of the first release know the clocks. */
+/* Programs of the first release include this header under this name. */
 #include "lib/util/clock.h"

@@ -18,7 +18,7 @@ struct inquiry {
 	struct pbft_survey survey;
 };
 
-/* When an operation that waits for @s times out, or 0 if none does. */
+/* Return when an operation that waits for @s times out, or 0 if none has a timeout. */
 static u64 first_expiry(const struct pbft_client *c, const struct slot *s)
 {
 	if (s->kind == SLOT_OPERATION)

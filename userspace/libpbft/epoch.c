@@ -43,7 +43,7 @@ static void move_client(struct pbft_client *c, u64 now)
 	c->view = 0;
 	c->read_quorum = 0;
 	c->backoff = 0;
-	/* Without keys it can send nothing, and move() ends it. */
+	/* A client that has no keys for the new epoch cannot send, and move() ends it. */
 	if (!rc)
 		pbft_client_begin_again(c, now);
 	c->resent = resent;
@@ -122,7 +122,7 @@ void pbft_transport_follow(struct pbft_transport *t, u64 now)
 		f->ask_at = waits ? now + least : U64_MAX;
 	} else if (receive_cert(t, now)) {
 		f->since = now;
-		f->ask_at = now;	/* that epoch may have ended as well */
+		f->ask_at = now;	/* the new epoch may have ended as well */
 	}
 	if (now >= f->ask_at) {
 		pbft_ask_some(&f->ask, t->cluster, whom_to_ask(t, now), pbft_topic(t->cluster, PBFT_CERT_EPOCH),

@@ -6,11 +6,11 @@
  * replicas would answer the second with the cached result of the first. The transport therefore
  * counts its uses twice: in its own memory, which fork() copies, and in a shared page, which it
  * does not. The first process to use the transport after fork() advances both counters and keeps
- * it; in every other process they differ from then on. Comparing process ids instead would
- * break programs that open a client and then daemonize.
+ * the transport; in every other process the counters differ from then on. Comparing process ids
+ * instead would break programs that open a client and then daemonize.
  *
- * Each other process continues with a socket and sub-clients of its own, once it has been told
- * that the operations from before fork() are not its own.
+ * In every other process, the operations from before fork() first fail with -ESTALE. That process
+ * then continues with a socket and sub-clients of its own.
  */
 #include <errno.h>
 #include <sys/mman.h>

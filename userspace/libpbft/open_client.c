@@ -50,7 +50,7 @@ struct pbft_open_client {
 	char explained[320];
 };
 
-/* ---- lines ----------------------------------------------------------------------------- */
+/* ---- connections ----------------------------------------------------------------------- */
 
 static void hang_up(struct line *l)
 {
@@ -237,7 +237,7 @@ static int follow(struct pbft_open_client *c, u64 now)
 
 	if (next && !rc) {
 		swap(c->later, next);
-		c->cert_at = now;	/* that epoch may have ended as well */
+		c->cert_at = now;	/* the new epoch may have ended as well */
 	}
 	pbft_cluster_close(next);
 	if (c->cluster->n_admins && now >= c->cert_at) {
@@ -299,8 +299,8 @@ static int solve_challenge(struct pbft_open_client *c, u64 now)
 }
 
 /*
- * Return the answer that enough voters agree on. The answer that completes that set is one of
- * the matching ones.
+ * Poll the voters, and return the answer that enough of them agree on, or NULL. The answer that has
+ * just arrived can be returned, because it is what completed the matching set.
  */
 static const struct pbft_open_answer *decided(struct pbft_open_client *c, u64 now)
 {

@@ -4,7 +4,10 @@
 
 #include "pack.h"
 
-/* A request that is lost delays all its operations, so it should not have many fragments. */
+/*
+ * Limit the size of a packed request, because losing any of its fragments delays all its
+ * operations.
+ */
 #define REQUEST_BYTES	(12 * 1024)
 #define ASK_PAUSE_MIN	(50 * NSEC_PER_MSEC)
 #define ASK_PAUSE_MAX	(10 * NSEC_PER_SEC)
@@ -14,7 +17,7 @@ static u32 index_of(u64 op)
 	return op % PBFT_PACKED_MAX;
 }
 
-/* Put as many queued operations as possible into the scratch buffer. Return their parts. */
+/* Pack as many queued operations as fit into the scratch buffer. Return their bitmap. */
 static u64 pack_queued(struct pbft_client *c)
 {
 	struct packer *k = c->packer;
@@ -65,7 +68,10 @@ int pbft_pack_flush(struct pbft_client *c)
 	return err;
 }
 
-/* Ask whether the cluster executes packed operations. That also makes the voters enable it. */
+/*
+ * Ask whether the cluster supports packed operations. The query also prompts the voters to enable
+ * packing.
+ */
 static void ask(struct pbft_client *c, u64 now)
 {
 	struct packer *k = c->packer;
@@ -130,7 +136,10 @@ static void unpacked(struct pbft_client *c, u32 index, u8 status, const void *re
 	}
 }
 
-/* Another result has replaced the deferred one if the session has ended or the key was revoked. */
+/*
+ * Verify a deferred result against its digest. It differs if the session has ended or the key was
+ * revoked in the meantime, and the operation then fails with -ESTALE.
+ */
 static void fetched(struct pbft_client *c, u32 index, u8 status, const void *result, u32 len)
 {
 	struct parts *set = &c->packer->ordered;
@@ -143,7 +152,9 @@ static void fetched(struct pbft_client *c, u32 index, u8 status, const void *res
 		pbft_part_finish(c, set, index, -ESTALE, 0, NULL, 0);
 }
 
-/* If the request as a whole is refused, for a revoked client, so is each of its operations. */
+/*
+ * If the whole request is refused, as for a revoked client, each of its operations is refused too.
+ */
 static void packed_answered(struct pbft_client *c, u64 parts, u32 first, u8 status,
 			    const void *result, u32 len)
 {
@@ -156,7 +167,7 @@ static void packed_answered(struct pbft_client *c, u64 parts, u32 first, u8 stat
 				 len);
 }
 
-/* After an error pbft_packer_end() fails the parts. */
+/* An error needs no handling here, because pbft_packer_end() then fails the parts. */
 void pbft_pack_finished(struct pbft_client *c, const struct slot *s, int err, u8 status,
 			const void *result, u32 len)
 {

@@ -17,7 +17,7 @@ struct part {
 	struct pbft_digest deferred;	/* of a result that has to be fetched */
 };
 
-/* The parts of one kind. The bitmaps have a bit for each. */
+/* The parts for either ordered operations or reads. @used has one bit for each part. */
 struct parts {
 	struct part part[PBFT_PACKED_MAX];
 	u64 used;
@@ -30,20 +30,24 @@ struct packer {
 	/* Ordered operation n is part n % PBFT_PACKED_MAX. */
 	struct parts ordered;
 	u64 first_queued;	/* the operations from here to c->next_op have no slot yet */
-	u64 to_fetch;		/* their deferred results have not been requested yet */
+	/* Bitmap of the parts whose deferred results must still be requested. */
+	u64 to_fetch;
 	bool allowed;		/* the cluster executes packed operations */
-	bool asking;		/* the query whether it does is outstanding */
+	bool asking;		/* a SLOT_QUERY request is outstanding */
 	u64 ask_at, ask_pause;
 
 	struct parts reads;
-	u64 queued;		/* reads that wait for a slot ... */
-	u64 alone;		/* ... and of these, those that need one of their own */
+	u64 queued;		/* bitmap of the reads that wait for a slot */
+	u64 alone;		/* the subset of @queued that must not be packed */
 	u64 to_order;		/* reads that have to be ordered instead */
-	u64 reads_resume, reads_pause;	/* replicas have refused a packed READ */
+	u64 reads_resume, reads_pause;	/* back-off after the replicas have refused a packed READ */
 };
 
 /* parts.c */
-/* An operation finds another one queued. Return the packer, or NULL if the client has none yet. */
+/*
+ * Called when an operation is submitted while another is queued. Return the packer, or NULL if the
+ * client does not pack yet.
+ */
 struct packer *pbft_packer_needed(struct pbft_client *c);
 void pbft_packer_free(struct packer *k);
 /* Return 0 or -ENOMEM. */
@@ -61,8 +65,9 @@ bool pbft_pack_add(struct pbft_client *c, const struct part *p, u32 size);
 typedef void pbft_unpacked_fn(struct pbft_client *c, u32 index, u8 status, const void *result,
 			      u32 len);
 /*
- * Call @fn for the parts in @mask, in the order of their indexes from @first on. Return false, having
- * called nothing, if @result does not have a result for each. This modifies @result.
+ * Call @fn with the result of each part in @mask, in the order of their indexes from @first on. If
+ * @result does not hold one result for each part, return false without calling @fn. This function
+ * modifies @result.
  */
 bool pbft_unpack(struct pbft_client *c, u64 mask, u32 first, void *result, u32 len,
 		 pbft_unpacked_fn *fn);
@@ -70,7 +75,7 @@ bool pbft_unpack(struct pbft_client *c, u64 mask, u32 first, void *result, u32 l
 void pbft_packer_expire(struct pbft_client *c, u64 now);
 /* Fail all parts with @err. */
 void pbft_packer_end(struct pbft_client *c, int err);
-/* Drop all parts. None may have a callback left to run. */
+/* Drop all parts. The caller must ensure that none of them has a pending callback. */
 void pbft_packer_reset(struct pbft_client *c);
 
 /* pack.c: ordered operations */
@@ -78,7 +83,7 @@ void pbft_packer_reset(struct pbft_client *c);
 int pbft_pack_flush(struct pbft_client *c);
 void pbft_pack_pump(struct pbft_client *c, u64 now);
 bool pbft_pack_is_due(const struct pbft_client *c);
-/* The request of a slot whose kind is not SLOT_OPERATION has ended. */
+/* Complete the request in a slot whose kind is not SLOT_OPERATION. */
 void pbft_pack_finished(struct pbft_client *c, const struct slot *s, int err, u8 status,
 			const void *result, u32 len);
 
@@ -88,7 +93,7 @@ int pbft_pack_read(struct pbft_client *c, const void *op, u32 len, const struct 
 		   u64 now);
 void pbft_pack_read_pump(struct pbft_client *c, u64 now);
 bool pbft_pack_read_is_due(const struct pbft_client *c);
-/* The packed READ with these @parts has a result, cannot get one, or was refused. */
+/* Called when the packed READ with these @parts has a result, must be ordered, or was refused. */
 void pbft_pack_read_done(struct pbft_client *c, u64 parts, u8 status, const struct body *body);
 void pbft_pack_read_failed(struct pbft_client *c, u64 parts);
 void pbft_pack_read_refused(struct pbft_client *c, u64 parts);

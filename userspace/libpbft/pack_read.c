@@ -26,7 +26,7 @@ int pbft_pack_read(struct pbft_client *c, const void *op, u32 len, const struct 
 	return err;
 }
 
-/* Put as many queued reads as possible into the scratch buffer. Return their parts. */
+/* Pack as many queued reads as fit into the scratch buffer. Return their bitmap. */
 static u64 pack_queued(struct pbft_client *c)
 {
 	const u32 size = pbft_read_op_max(c);
@@ -81,7 +81,7 @@ static void order_reads(struct pbft_client *c)
 	}
 }
 
-/* Queued reads wait for a slot, unless replicas may hold back all the reads that have one. */
+/* Queued reads may wait for a slot unless all slots hold long polls, which can take a long time. */
 static bool slot_will_be_free(const struct pbft_client *c)
 {
 	for (u32 i = 0; i < PBFT_CLIENT_READS; i++)
@@ -142,7 +142,10 @@ void pbft_pack_read_failed(struct pbft_client *c, u64 parts)
 	c->packer->to_order |= parts;
 }
 
-/* The replicas may be of an earlier release, which would answer each read by itself. */
+/*
+ * Resend the reads one by one and pause packing, because the replicas may be of an earlier release
+ * that does not understand a packed READ.
+ */
 void pbft_pack_read_refused(struct pbft_client *c, u64 parts)
 {
 	struct packer *k = c->packer;

@@ -1,15 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The operations that a packer holds, and their encoding: what ordered operations and reads share. */
+/*
+ * Code that packed ordered operations and packed reads share: the operations that a packer holds,
+ * and their encoding.
+ */
 #include <errno.h>
 
 #include "pack.h"
 
-/* A client starts to pack after so many operations have found another one queued. */
+/* A client starts to pack after this many operations were submitted while another was queued. */
 #define BACKLOG_MIN	128
-/* Operations are packed so that their results, if they are like recent ones, stay below this. */
+/* Limit on the expected size of a packed result, estimated from the sizes of recent results. */
 #define RESULT_BYTES	(16 * 1024)
 
-/* The state counts each operation of a relay, and an audit compares replies one by one. */
+/*
+ * A relay never packs, because the replicated state counts each of its operations. An audited
+ * client never packs, because the audit compares replies one by one.
+ */
 struct packer *pbft_packer_needed(struct pbft_client *c)
 {
 	if (c->packer || ++c->backlog < BACKLOG_MIN || c->audit || pbft_is_relay(c->id))
@@ -76,7 +82,7 @@ void pbft_part_finish(struct pbft_client *c, struct parts *set, u32 index, int e
 	pbft_client_call_back(c, &set->part[index].callback, err, status, result, len);
 }
 
-/* A part that has timed out keeps its place until its request is decided, as a slot does. */
+/* A part that has timed out keeps its index until its request is decided, just as a slot does. */
 static void expire(struct pbft_client *c, struct parts *set, u64 now)
 {
 	for (u64 left = set->used; left; left &= left - 1) {

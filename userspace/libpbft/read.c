@@ -16,7 +16,7 @@
 /* How long reads are ordered after a replica has not answered one, or has refused one. */
 #define SILENT_NS	(5 * NSEC_PER_SEC)
 #define REFUSED_NS	NSEC_PER_SEC
-/* So many first reads go to all replicas. */
+/* A client sends its first READS_TO_ALL reads to all replicas. */
 #define READS_TO_ALL	256
 
 struct slot *pbft_client_free_read(struct pbft_client *c)
@@ -44,7 +44,7 @@ bool pbft_client_new_read(struct pbft_client *c, struct slot *s, enum slot_kind 
 	return true;
 }
 
-/* Return 0, -ENOMEM, or -ENOSPC if there is no place for the read. */
+/* Return 0, -ENOMEM, or -ENOSPC if there is no free slot for the read. */
 static int enqueue(struct pbft_client *c, const void *op, u32 len, bool waits,
 		   const struct callback *callback, u64 now)
 {
@@ -119,7 +119,7 @@ static void finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 			      body ? body->bytes.len : 0);
 }
 
-/* Submit the read for ordering if the window has room. It still counts as one operation. */
+/* Submit the read for ordering unless the window is full. It still counts as one operation. */
 static void order(struct pbft_client *c, struct slot *s)
 {
 	const struct pbft_request *m = (const void *)s->msg.data;
@@ -137,7 +137,7 @@ static void order(struct pbft_client *c, struct slot *s)
 		release(c, s);
 }
 
-/* ---- whom to ask ---------------------------------------------------------- */
+/* ---- choosing the replicas ------------------------------------------------ */
 
 static void send_read(struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -176,7 +176,7 @@ static void remember_quorum(struct pbft_client *c, const struct slot *s, u64 quo
 	c->read_rtt = c->read_rtt ? (7 * c->read_rtt + now - s->first_sent) / 8 : now - s->first_sent;
 }
 
-/* ---- believing ------------------------------------------------------------ */
+/* ---- accepting a result --------------------------------------------------- */
 
 /*
  * Return the replicas that gave the same result as @v, and for which that result
@@ -242,9 +242,9 @@ static void give_up(struct pbft_client *c, struct slot *s, u64 now)
 }
 
 /*
- * Replicas hold a waiting read for up to half of Timeout. Once a correct one has answered, the
- * others should follow, so the client stops waiting earlier. Byzantine replicas alone can neither
- * cause that nor falsify c->batch.
+ * Replicas hold a waiting read for up to half of Timeout. Once a correct replica has answered, the
+ * others should follow, so the client shortens its timeout. Byzantine replicas alone can neither
+ * shorten the timeout nor falsify c->batch.
  */
 static void waiting_read_voted(struct pbft_client *c, struct slot *s, bool agreed, u64 now)
 {
@@ -298,7 +298,7 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 		c->order_until = now + REFUSED_NS;
 }
 
-/* ---- time ------------------------------------------------------------------- */
+/* ---- timers ----------------------------------------------------------------- */
 
 void pbft_client_read_pump(struct pbft_client *c, u64 now)
 {

@@ -349,7 +349,7 @@ static void try_decide(struct pbft_client *c, struct slot *s,
 		if (body)
 			decided(c, s, v, body, now);
 		else if (!try_logged(c, s, now) && !s->to_all && s->resend_at > soon)
-			s->resend_at = soon;	/* the replier's result is due by now */
+			s->resend_at = soon;	/* the full result is due by then */
 	}
 }
 
@@ -466,8 +466,8 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
 }
 
 /*
- * A replica reports a newer session of this client, and sends no more replies to this one. If f
- * + 1 replicas report that in answer to one HELLO, at least one of them is correct.
+ * A replica reports a newer session of this client, and will send no more replies in the current
+ * session. If f + 1 replicas report that in answer to one HELLO, at least one of them is correct.
  */
 static void heard_replaced(struct pbft_client *c, u32 sender, bool busy, u64 now)
 {
@@ -495,7 +495,7 @@ static bool handle_hello_ack(struct pbft_client *c,
 		return false;
 	if (le64_to_cpu(m->session) == PBFT_HELLO_PROBE)
 		pbft_subclient_probe_answered(c, head->sender, now);
-	/* It answers an earlier HELLO, or it is a replay. */
+	/* Ignore a HELLO-ACK that answers an earlier HELLO or is a replay. */
 	if (le64_to_cpu(m->session) != c->greeting)
 		return true;
 	if (head->seq == PBFT_HELLO_REPLACED || head->seq == PBFT_HELLO_BUSY) {

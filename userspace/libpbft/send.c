@@ -46,7 +46,10 @@ static bool encrypt_part(struct pbft_client *c, u32 replica, struct iovec *part)
 	return true;
 }
 
-/* Queue one datagram; with @mac, append the peer's MAC over it, unless a tag takes its place. */
+/*
+ * Queue one datagram. With @mac, append a MAC for @replica, unless the cluster encrypts, in which
+ * case the authentication tag replaces the MAC.
+ */
 static void tx_add(struct pbft_client *c, u32 replica, const void *data, u32 len,
 		   bool mac)
 {
@@ -251,7 +254,7 @@ static void send_hello(struct pbft_client *c, u64 to)
 void pbft_client_hello(struct pbft_client *c, u64 to)
 {
 	pbft_transport_greeting(c);
-	/* Count anew, because the faulty replicas may be different ones by now. */
+	/* Discard the earlier reports, because different replicas may be faulty by now. */
 	c->replaced = 0;
 	c->busy = 0;
 	send_hello(c, to);
@@ -265,7 +268,10 @@ void pbft_client_hello_again(struct pbft_client *c, u64 to)
 	send_hello(c, to);
 }
 
-/* The number rises over all processes, because an old replica ignores a HELLO that is not new. */
+/*
+ * The probe is numbered by the wall clock, so that its number increases across all processes,
+ * because an older replica ignores a HELLO whose number is not new.
+ */
 void pbft_client_probe(struct pbft_client *c, u64 to)
 {
 	struct pbft_transport *t = c->transport;

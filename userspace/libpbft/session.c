@@ -11,10 +11,13 @@
 
 #include "client_priv.h"
 
-/* Clock values stay below this, which leaves numbers above any value that a clock has given. */
+/* Clock values are reduced below this, so that higher session numbers always remain available. */
 #define CLOCK_END	(1ull << 62)
 
-/* Retry the clock first, because another machine's may be ahead by less than a round trip. */
+/*
+ * The offsets that successive attempts add to the clock. The plain clock is tried twice, because
+ * another machine's clock may be ahead by less than a round trip.
+ */
 static const u64 ahead[] = {
 	0, 0, 1ull << 36, 1ull << 40, 1ull << 44, 1ull << 48, 1ull << 52, 1ull << 56,
 	1ull << 60, 1ull << 62, 1ull << 63, 3ull << 62,
@@ -54,7 +57,7 @@ void pbft_client_begin_again(struct pbft_client *c, u64 now)
 {
 	u32 i;
 
-	/* The send batch points into the slots. */
+	/* Flush first, because the send batch points into the slots. */
 	pbft_transport_flush(c->transport);
 	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
 		take_back(c, &c->slots[i]);
@@ -94,9 +97,9 @@ void pbft_client_alone(struct pbft_client *c, u64 now)
 }
 
 /*
- * A request that was sent once and is stale was never executed. One that was sent twice may
- * have executed the first time, before another program took over the client id. In that case
- * the replicas know that program from its HELLO.
+ * A request that was sent once and is reported stale was never executed. A retransmitted request
+ * may have executed the first time, before another program took over the client id. In that case
+ * the replicas have received that program's HELLO, so the client asks them before it retries.
  */
 void pbft_client_replaced(struct pbft_client *c, u64 now)
 {

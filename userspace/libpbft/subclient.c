@@ -19,7 +19,8 @@
 #include "client_priv.h"
 
 #define RENEW_NS	(PBFT_LEASE_NS / 3)
-#define CONFIRM_NS	(PBFT_LEASE_NS / 2)	/* after this long, wait for the renewal */
+/* After this long without renewal, requests wait for one. */
+#define CONFIRM_NS	(PBFT_LEASE_NS / 2)
 
 /* ---- locks ------------------------------------------------------------------------------ */
 
@@ -32,7 +33,10 @@ static u64 hash_of(const void *data, size_t len)
 	return value;
 }
 
-/* Without locks, each transport is a machine of its own. */
+/*
+ * Compute the id of this machine. If there is no lock file, each transport gets a random id and
+ * counts as a separate machine.
+ */
 static void name_machine(struct pbft_transport *t)
 {
 	struct {
@@ -141,7 +145,10 @@ bool pbft_subclient_move(struct pbft_client *c, u64 now)
 
 /* ---- replicas without sub-clients ------------------------------------------------------- */
 
-/* Use the registered id without a lease, as their clients do: the newest session wins. */
+/*
+ * Use the registered id without a lease, as clients of earlier releases do, so that the newest
+ * session wins.
+ */
 static void stop_sharing(struct pbft_client *c, u64 now)
 {
 	const bool must_share = c->sub.must_share;
@@ -175,7 +182,8 @@ void pbft_subclient_unanswered(struct pbft_client *c, u64 now)
 		stop_sharing(c, now);
 	} else if (overdue && c->replaced &&
 		   pbft_is_quorum(&c->voters, confirmed | c->replaced)) {
-		pbft_subclient_move(c, now);	/* two machines have split the replicas' leases */
+		/* Two machines each hold some of the replicas' leases. */
+		pbft_subclient_move(c, now);
 	} else {
 		pbft_client_probe(c, c->hello_wait);
 		if (c->oldest != c->next_t)
@@ -186,8 +194,9 @@ void pbft_subclient_unanswered(struct pbft_client *c, u64 now)
 /* ---- the lease -------------------------------------------------------------------------- */
 
 /*
- * The lease of an idle client expires, and another machine may take its id. The client therefore
- * holds its next request back until the replicas have answered, while it can still move.
+ * The lease of an idle client expires, and another machine may then take its id. The client
+ * therefore holds its next request back until the replicas have answered the renewal, because it
+ * can switch to another id only while nothing is in flight.
  */
 void pbft_subclient_renew(struct pbft_client *c, u64 now)
 {

@@ -35,7 +35,10 @@ static u64 random_below(struct pbft_client *c, u64 limit)
 	return limit ? z % limit : 0;
 }
 
-/* Bound the timeout so that replies to one transmission have not expired at the next. */
+/*
+ * Bound the timeout, so that the replies to one transmission are still valid when the request is
+ * retransmitted.
+ */
 static u64 timeout_max(const struct pbft_client *c)
 {
 	u64 t_max = c->cluster->cfg.t_max;
@@ -65,8 +68,8 @@ u64 pbft_client_timeout(struct pbft_client *c)
 }
 
 /*
- * Enough replicas have answered, except for the one that sends the whole result. It may be down, so
- * a client that has measured no latency yet does not wait for its long first timeout.
+ * Enough replicas have answered, but the designated replier has not sent the full result. That
+ * replica may be down, so a client without a latency measurement shortens its long initial timeout.
  */
 void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -167,7 +170,7 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 		pbft_packer_expire(c, now);
 }
 
-/* ---- greeting ------------------------------------------------------- */
+/* ---- HELLO ---------------------------------------------------------- */
 
 void pbft_client_greeted(struct pbft_client *c, u32 replica, u64 now)
 {
@@ -225,10 +228,11 @@ static void greet(struct pbft_client *c, u64 now)
 }
 
 /*
- * A replica that has restarted does not know the client's address, and so sends no replies. Nothing
- * times out as long as the others suffice, but it would when the next one is restarted. So greet
- * each replica that has been silent while others answered, the less often the longer that lasts.
- * The slowest replies to one operation may arrive only during the next, which is no silence.
+ * A replica that has restarted does not know the client's address, and so sends no replies. No
+ * request times out as long as the other replicas suffice, but requests would when a second replica
+ * restarts. So send HELLO to each replica that has been silent while others answered, at intervals
+ * that grow with the silence. A slow replica's reply to one operation may arrive only during the
+ * next operation, so a gap of up to two round trips does not count as silence.
  */
 static void remind(struct pbft_client *c, u64 now)
 {
@@ -252,7 +256,7 @@ static void remind(struct pbft_client *c, u64 now)
 	c->remind_at = now + (silent ? max(pause, silence) : least);
 	if (!silent)
 		return;
-	/* Count anew, because the faulty replicas may be different ones by now. */
+	/* Discard the earlier reports, because different replicas may be faulty by now. */
 	c->replaced = 0;
 	c->busy = 0;
 	pbft_client_hello_again(c, silent);
@@ -289,7 +293,7 @@ u64 pbft_client_held_until(const struct pbft_client *c)
 {
 	u64 t_base = c->cluster->cfg.t_base;
 
-	/* Replicas of earlier releases would drop its requests. */
+	/* Replicas of earlier releases would drop the requests of an unconfirmed sub-client. */
 	if (c->sub.unconfirmed)
 		return U64_MAX;
 	/* The cluster seems to encrypt, so our operations must not appear on the network. */

@@ -19,8 +19,8 @@
 
 #include "client_priv.h"
 
-#define RX_ROUNDS	16	/* then yield to timers and other sockets */
-#define WAIT_MS		10	/* for a full socket */
+#define RX_ROUNDS	16	/* receive batches before yielding to timers and other sockets */
+#define WAIT_MS		10	/* how long to wait for space in a full socket buffer */
 
 /* Sizes of the socket buffer and of a receive batch. */
 #define ALONE_BYTES	(1024 * 1024)
@@ -326,7 +326,7 @@ void pbft_transport_detach(struct pbft_client *c)
 	struct pbft_transport *t = c->transport;
 	struct pbft_client **at;
 
-	/* The send batch points into the client's memory. */
+	/* Flush first, because the send batch points into the client's memory. */
 	pbft_transport_flush(t);
 	for (at = &t->by_id[hash(t, c->id)]; *at != c; at = &(*at)->next_id)
 		;
@@ -334,7 +334,10 @@ void pbft_transport_detach(struct pbft_client *c)
 	drop_greeting(c);
 	list_del(&c->entry);
 	list_del_init(&c->active);
-	/* Unlocking would also affect another process that shares the locks since fork(). */
+	/*
+	 * Unlock only in the process that opened the transport and still owns it, because after
+	 * fork() the locks are shared with another process.
+	 */
 	if (!--t->count && t->closing)
 		free_transport(t);
 	else if (t->opener == getpid() && *t->guard.shared_uses == t->guard.uses)
@@ -420,7 +423,10 @@ struct arrival {
 	u64 now;
 };
 
-/* Note a replica's pbft_crypt_notice(). Return true if the datagram is well-formed. */
+/*
+ * Record a replica whose datagram shows a different Encrypt setting (pbft_crypt_notice()). Return
+ * true if the datagram is well-formed.
+ */
 static bool well_formed(struct pbft_transport *t, const struct pbft_hdr *h, enum pbft_drop drop)
 {
 	if ((drop == PBFT_DROP_PLAINTEXT || drop == PBFT_DROP_ENCRYPTED) &&
@@ -429,7 +435,7 @@ static bool well_formed(struct pbft_transport *t, const struct pbft_hdr *h, enum
 	return drop == PBFT_OK;
 }
 
-/* An encrypted datagram names the client that has its key. */
+/* The header of an encrypted datagram names the client whose key decrypts it. */
 static void arrived_encrypted(struct pbft_transport *t, void *data, u32 len, u64 now)
 {
 	struct pbft_client *c = NULL;
@@ -472,7 +478,7 @@ static void arrived(void *arg, void *data, u32 len,
 		c->stats.replies_bad++;
 }
 
-/* ---- turns ------------------------------------------------------------ */
+/* ---- the event loop --------------------------------------------------- */
 
 static void receive(struct pbft_transport *t, u64 now)
 {

@@ -11,7 +11,10 @@ struct mvcc_block {
 	u8 bytes[] __aligned(8);
 };
 
-/* A large allocation gets a block of its own behind the current one, which stays in use. */
+/*
+ * A large allocation gets a block of its own. That block is linked behind the current one, so that
+ * small allocations keep using the current block.
+ */
 static struct mvcc_block *add_block(struct mvcc_arena *a, size_t least)
 {
 	const size_t usual = min_t(size_t, max_t(size_t, a->total, BLOCK_MIN), BLOCK_MAX);

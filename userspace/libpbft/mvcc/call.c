@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The life of one request: it is sent or uploaded, repeated if the service asks for it, and ends. */
+/*
+ * The life cycle of one request: it is sent directly or uploaded in pieces, retried if the service
+ * asks for that, and completed.
+ */
 #include "priv.h"
 
 #define DIRECT_MAX	(PBFT_OP_MAX - 2)	/* a longer request is uploaded */
@@ -18,7 +21,10 @@ void pbft_mvcc_response_free(struct pbft_mvcc_response *response)
 	free(c);
 }
 
-/* The next call starts its upload from its timer, so that no callback runs inside this one. */
+/*
+ * Pass the upload slot to the next waiting call. That call starts its upload from its timer, so
+ * that none of its callbacks runs inside this function.
+ */
 static void release_slot(struct mvcc_call *c)
 {
 	struct pbft_mvcc *m = c->task.m;
@@ -180,7 +186,7 @@ void mvcc_call_restart(struct mvcc_call *c)
 		mvcc_call_finish(c, -ENOMEM);
 }
 
-/* Beside the timeout, the timer starts an upload. */
+/* The timer either ends the call, on a timeout or on close, or starts its upload. */
 static void call_timer(struct mvcc_task *t, u64 now)
 {
 	struct mvcc_call *c = to_call(t);

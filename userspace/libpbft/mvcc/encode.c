@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Checks and encodes requests. A request that the service would refuse as a whole must not be
- * sent, because it would take the requests that are packed with it along.
+ * Checks and encodes requests. A request that the service would refuse as a whole must not be sent,
+ * because the requests that are packed with it would fail too.
  */
 #include "priv.h"
 

@@ -22,7 +22,10 @@ void mvcc_follower_stop(struct mvcc_follower *f)
 	mvcc_arena_free(&f->arena);
 }
 
-/* The rest of a revision is read without waiting, and without any later revision. */
+/*
+ * Poll for events. If the previous result ended inside a revision, read only the rest of that
+ * revision, and do not wait.
+ */
 static void ask(struct mvcc_follower *f)
 {
 	const bool rest = f->at.index;
@@ -57,7 +60,10 @@ static void decode_event(struct mvcc_follower *f, struct mvcc_reader *r)
 		f->events[f->n_events++] = e;
 }
 
-/* A value that is gone has been compacted, so the revision after this page is the best guess. */
+/*
+ * A value that could not be fetched has been compacted. The exact compaction revision is unknown,
+ * so report the revision after this page as the one at which to resume.
+ */
 static void values_fetched(struct mvcc_task *t, int err)
 {
 	mvcc_watches_deliver(to_follower(t), err, to_follower(t)->at.rev);
@@ -72,7 +78,7 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	if (err) {
 		const u64 resume = mvcc_get(r, 8);
 
-		/* A watch that starts beyond the compaction follows from there on. */
+		/* Record the revision, so that a watch that starts after it polls from there. */
 		if (err == PBFT_MVCC_COMPACTED)
 			t->m->revision = max(t->m->revision, resume);
 		mvcc_watches_deliver(f, err, resume);

@@ -18,7 +18,8 @@ struct pbft_mvcc_lock {
 	struct pbft_mvcc_watch *watch;
 	s64 lease, token;
 	u64 until;			/* the lease lasts at least until then */
-	u64 give_up;			/* if another key still precedes ours then */
+	/* Fail with -EBUSY if another key still precedes ours at this time. */
+	u64 give_up;
 	bool first;			/* no key precedes ours */
 	bool held, ended;
 	pbft_mvcc_lock_fn fn;
@@ -40,7 +41,10 @@ static void stop(struct pbft_mvcc_lock *l)
 	mvcc_task_set_timer(&l->task, U64_MAX);
 }
 
-/* Like acquire(), this must be the caller's last use of @l, because the user may close it. */
+/*
+ * As with acquire(), the caller must not use @l afterwards, because the user's callback may close
+ * it.
+ */
 static void fail(struct pbft_mvcc_lock *l, int err)
 {
 	if (!err)
@@ -50,7 +54,10 @@ static void fail(struct pbft_mvcc_lock *l, int err)
 	l->fn(l->arg, err, l->token);
 }
 
-/* After an outage the lease may still exist, but the lock counts only once a renewal proves it. */
+/*
+ * Report the lock as acquired if our key is first and the lease is known to be valid. After an
+ * outage the lease may still exist, but only a successful renewal proves that.
+ */
 static void acquire(struct pbft_mvcc_lock *l)
 {
 	if (!l->first || now_ns() >= l->until)
@@ -71,7 +78,7 @@ static void lock_timer(struct mvcc_task *t, u64 now)
 		fail(l, l->held ? -ETIMEDOUT : -EBUSY);
 		return;
 	}
-	/* The user should have closed the lock before the client. */
+	/* The user closed the client without closing the lock first, so free the lock here. */
 	stop(l);
 	mvcc_task_end(t);
 	free(l);

@@ -13,7 +13,9 @@
 #include "lib/ops/mvcc.h"
 #include "libpbft/client_priv.h"
 
-/* How an operation is sent. Each way has its own queue and its own limit on what is in flight. */
+/*
+ * How an operation is sent. Each mode has its own queue and its own limit on operations in flight.
+ */
 enum mvcc_way {
 	MVCC_RENEWAL,		/* ordered, ahead of the others, so that leases survive a backlog */
 	MVCC_ORDERED,
@@ -22,7 +24,7 @@ enum mvcc_way {
 	MVCC_WAYS,
 };
 
-#define MVCC_POLLS	4	/* in flight at a time */
+#define MVCC_POLLS	4	/* long polls in flight at a time */
 
 struct mvcc_task {
 	struct pbft_mvcc *m;
@@ -45,9 +47,9 @@ struct pbft_mvcc {
 	bool blocked;		/* the client's window is full */
 	struct list_head tasks;
 	u64 timer_at;		/* no task's timer is earlier */
-	int called;		/* the user's callbacks during this poll */
+	int called;		/* number of user callbacks that have run during this poll */
 	bool polling, closing;
-	u64 revision;		/* the highest that a result has reported */
+	u64 revision;		/* the highest revision that any result has reported */
 
 	struct mvcc_call *uploading[MVCC_UPLOADS];
 	struct list_head wait_to_upload;
@@ -60,9 +62,9 @@ struct pbft_mvcc {
 void mvcc_task_start(struct mvcc_task *t, struct pbft_mvcc *m,
 		     void (*timer)(struct mvcc_task *t, u64 now));
 void mvcc_task_set_timer(struct mvcc_task *t, u64 at);
-/* Drop its queued operations, and ignore the replies to those that are sent. */
+/* Drop the task's queued operations, and ignore the replies to those that were already sent. */
 void mvcc_task_cancel(struct mvcc_task *t);
-/* The same, after which the task may be freed. */
+/* Like mvcc_task_cancel(), and unregister the task, so that the caller may free it. */
 void mvcc_task_end(struct mvcc_task *t);
 
 /*
@@ -71,10 +73,10 @@ void mvcc_task_end(struct mvcc_task *t);
  */
 int mvcc_send(struct mvcc_task *t, enum mvcc_way way, u8 opcode, const struct pbft_kv_writer *fields,
 	      mvcc_reply_fn *fn, void *arg);
-/* Decode the result of one request out of that of MVCC_OP_REQUESTS. Return its code, or -errno. */
+/* Extract one request's result from the result of MVCC_OP_REQUESTS. Return its code, or -errno. */
 int mvcc_unpack(struct mvcc_reader *packed, struct mvcc_reader *one);
 
-/* Initializes a writer for the fields of an operation that has at most a range beside numbers. */
+/* Initializes a writer on the stack that is large enough for one key range and a few numbers. */
 #define MVCC_FIELDS	{ (u8[MVCC_FIELDS_MAX]) { 0 }, MVCC_FIELDS_MAX, 0 }
 #define MVCC_FIELDS_MAX	(64 + 2 * MVCC_BOUND_MAX)
 
@@ -137,7 +139,8 @@ struct mvcc_pages {
 };
 
 struct mvcc_call {
-	struct pbft_mvcc_response response;	/* first, because the user frees the call by it */
+	/* Must be first, because pbft_mvcc_response_free() casts it to the call. */
+	struct pbft_mvcc_response response;
 	struct mvcc_task task;
 	struct mvcc_arena arena;	/* of the response */
 	struct mvcc_arena request_arena;
@@ -174,7 +177,7 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 		    u64 timeout, pbft_mvcc_done_fn done, void *arg);
 void mvcc_call_abandon(struct mvcc_call *c);
 
-/* Send one of the requests from PBFT_MVCC_COMPACT on (admin.c). Return 0 or -ENOMEM. */
+/* Send a request of type PBFT_MVCC_COMPACT or higher (admin.c). Return 0 or -ENOMEM. */
 int mvcc_admin_send(struct mvcc_call *c);
 
 /* ---- watches (watch.c, follower.c) -------------------------------------------------------- */
@@ -188,12 +191,14 @@ struct pbft_mvcc_watch {
 	struct mvcc_task task;	/* for its creation */
 	struct list_head node;	/* in watches->list, once it is created */
 	struct mvcc_bound key, end;
-	struct mvcc_range range;	/* points at those two, and has an explicit end */
+	/* Points into @key and @end, and always has an explicit end. */
+	struct mvcc_range range;
 	u32 flags;
 	u64 number;		/* counts the watches in the order of their creation */
 	u64 start;
 	u64 next;		/* the first revision that it has not received; 0: not created yet */
-	u64 sync;		/* it wants an update when it has received this revision */
+	/* Deliver an update, even an empty one, on reaching this revision. */
+	u64 sync;
 	bool paused, ended, closed;
 	pbft_mvcc_watch_fn fn;
 	void *arg;
@@ -206,11 +211,12 @@ struct mvcc_follower {
 	struct mvcc_bound key, end;
 	struct mvcc_range range;
 	u32 flags;
-	u64 after;		/* the page begins after this revision ... */
-	u64 through;		/* ... and includes at least this one */
+	u64 after;		/* the page begins after this revision */
+	u64 through;		/* the page extends at least to this revision */
 	struct mvcc_pos at;	/* where it ends so far */
 	u64 sent_at;
-	u64 newest_watch;	/* the page lacks events that later watches may need */
+	/* Watches with a higher number cannot use the page, because it omits events. */
+	u64 newest_watch;
 	bool idle;		/* the page is empty, and came back without waiting */
 	struct mvcc_arena arena;
 	struct pbft_mvcc_event *events;
@@ -223,15 +229,19 @@ struct mvcc_watches {
 	struct list_head list;
 	struct mvcc_follower follower[MVCC_POLLS];
 	u64 created;		/* the number of the newest watch */
-	u64 pause;		/* before the next poll, while polls do not wait */
-	bool delivering;	/* closed watches are freed later */
+	/* Delay before the next poll, while polls return empty without waiting. */
+	u64 pause;
+	bool delivering;	/* callbacks are running, so closed watches are freed later */
 };
 
 /* Poll for the page that @f describes. */
 void mvcc_follower_start(struct mvcc_follower *f, struct pbft_mvcc *m, u64 not_before);
-/* The page is complete up to revision f->at.rev - 1, or has failed. @resume goes with COMPACTED. */
+/*
+ * Deliver the page of @f, which is complete up to revision f->at.rev - 1, or the error @err. With
+ * PBFT_MVCC_COMPACTED, @resume is the oldest revision that can be watched.
+ */
 void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume);
-/* Return true if no watch has @key, so that the page may omit its event and not fetch the value. */
+/* Return true if no watch covers @key, so that the page may omit the event and skip its value. */
 bool mvcc_watches_skip(struct mvcc_follower *f, struct pbft_slice key);
 void mvcc_follower_stop(struct mvcc_follower *f);
 

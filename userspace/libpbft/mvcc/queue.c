@@ -10,8 +10,8 @@
 #define HEAD		2	/* MVCC_MAGIC and the opcode */
 #define PACKED_MAX	(16 * 1024)
 /*
- * A larger request is never packed. Every entry of a transaction takes more than 4 bytes, so
- * packed requests of PACKED_MAX bytes can be limited to PBFT_MVCC_ENTRIES_MAX by counting bytes.
+ * A lower bound on the encoded size of one entry of a transaction. It lets the packing code enforce
+ * PBFT_MVCC_ENTRIES_MAX by counting bytes, without decoding the requests.
  */
 #define ENTRY_MIN	5
 
@@ -21,9 +21,9 @@ static const u32 in_flight_max[MVCC_WAYS] = {
 };
 
 struct op {
-	struct list_head node;		/* in a queue, or in a flight */
+	struct list_head node;		/* in a queue, or in a struct flight */
 	struct list_head of_task;
-	struct mvcc_task *task;		/* NULL: it has ended */
+	struct mvcc_task *task;		/* NULL: the task has ended */
 	bool sent;
 	u8 opcode;
 	mvcc_reply_fn *fn;
@@ -32,10 +32,10 @@ struct op {
 	u8 fields[];
 };
 
-/* What the client has been given as one operation. */
+/* A group of operations that was submitted to the struct pbft_client as a single operation. */
 struct flight {
 	struct list_head node;		/* in m->sent */
-	struct pbft_mvcc *m;		/* NULL: it has been closed */
+	struct pbft_mvcc *m;		/* NULL: the struct pbft_mvcc has been closed */
 	enum mvcc_way way;
 	struct list_head ops;
 };
@@ -166,7 +166,10 @@ int mvcc_send(struct mvcc_task *t, enum mvcc_way way, u8 opcode, const struct pb
 	return 0;
 }
 
-/* Packed reads must fit in a datagram, and packed writes in a batch without a separate request. */
+/*
+ * Packed reads must fit in one datagram, and packed writes should be small enough to be inlined in
+ * a batch.
+ */
 static size_t pack_limit(const struct pbft_client *c, enum mvcc_way way)
 {
 	if (way == MVCC_READ && c->cluster->cfg.read_only)
@@ -180,7 +183,7 @@ static u32 entries_of(const struct op *op)
 	return op->fields[0] == PBFT_MVCC_TXN ? op->len / ENTRY_MIN : 1;
 }
 
-/* Encode the first operations of the queue as one. Return how many those are. */
+/* Encode the first operations of the queue as a single operation. Return their number. */
 static u32 pack(struct pbft_mvcc *m, enum mvcc_way way, struct pbft_kv_writer *w)
 {
 	const size_t limit = pack_limit(m->client, way);
@@ -217,7 +220,7 @@ static void send_next(struct pbft_mvcc *m, enum mvcc_way way)
 	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
 	struct flight *f = malloc(sizeof(*f));
 	u32 count = pack(m, way, &w);
-	/* Tasks have their own timeouts, because the operations in one flight may differ in them. */
+	/* Submit without a timeout. Each task has its own, and those in one flight may differ. */
 	const int err = f ? submit(m->client, buf, w.len, 0, answered, f) : -EAGAIN;
 
 	if (err == -EAGAIN) {
@@ -246,7 +249,10 @@ static u64 own_deadline(const struct pbft_mvcc *m)
 	for (u32 way = 0; way < MVCC_WAYS; way++)
 		if (can_send(m, way))
 			return 0;
-	/* Other users of the client may free its window, which this code does not notice. */
+	/*
+	 * Retry a full window periodically, because this code does not notice when other users of
+	 * the client free it.
+	 */
 	return m->blocked ? min(m->timer_at, now_ns() + 10 * NSEC_PER_MSEC) : m->timer_at;
 }
 
@@ -320,7 +326,10 @@ void pbft_mvcc_set_memory_limit(struct pbft_mvcc *m, size_t bytes)
 		m->memory_limit = bytes;
 }
 
-/* The client still owes the callbacks of the flights, so those free themselves later. */
+/*
+ * The struct pbft_client will still call back for the operations in flight, so each struct flight
+ * is freed later by its callback.
+ */
 void pbft_mvcc_close(struct pbft_mvcc *m)
 {
 	struct flight *f;

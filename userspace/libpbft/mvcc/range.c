@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Builds the response to a request. A range that did not fit in the result is read on at the same
- * position. Then the client sorts it, applies the limit, and fetches the large values that remain.
+ * Builds the response to a request. If a range did not fit in the result, the client reads its
+ * remaining pages at the same position in the history. It then sorts the range, applies the limit,
+ * and fetches the large values that remain.
  */
 #include "priv.h"
 

@@ -43,7 +43,7 @@ void mvcc_fetch_add(struct mvcc_fetch *f, struct mvcc_arena *a, struct pbft_mvcc
 	f->missing[f->count++] = kv;
 }
 
-/* Where the piece that an operation asks for belongs. */
+/* The destination of one requested piece of a value. */
 struct piece {
 	struct mvcc_fetch *fetch;
 	u8 *to;

@@ -8,7 +8,7 @@
  */
 #include "priv.h"
 
-/* A watch does not wait for a follower that is further behind than so many revisions. */
+/* A watch gets a new follower if the existing ones are more than this many revisions behind it. */
 #define NEAR		1024
 #define PAUSE_MIN	(20 * NSEC_PER_MSEC)
 #define PAUSE_MAX	(250 * NSEC_PER_MSEC)
@@ -34,7 +34,7 @@ static bool is_live(const struct pbft_mvcc_watch *w)
 	return !w->paused && !w->ended && !w->closed;
 }
 
-/* Do the pages of @f have all that @w needs? */
+/* Does the page of @f contain everything that watch @w needs? */
 static bool fits(const struct mvcc_follower *f, const struct pbft_mvcc_watch *w)
 {
 	return is_live(w) && f->after < w->next && !(w->flags & ~f->flags) &&
@@ -103,8 +103,8 @@ static bool plan(struct pbft_mvcc *m, struct mvcc_follower *f, bool widen)
 }
 
 /*
- * A poll that waits cannot be recalled. So that new watches do not use up the followers, the third
- * one covers all keys, which leaves the last one for catching up.
+ * A long poll cannot be cancelled, so each new watch could occupy another follower. To prevent
+ * that, the third follower covers all keys, which leaves the last one for watches that catch up.
  */
 static void start_followers(struct mvcc_task *t, u64 now)
 {
@@ -205,12 +205,15 @@ void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume)
 		selected = malloc(f->n_events * sizeof(*selected));
 		err = selected ? 0 : -ENOMEM;
 	}
-	/* A history that ends before a revision that this client has seen is a restored one. */
+	/*
+	 * If the history ends before a revision that this client has seen, the cluster was restored
+	 * from a backup.
+	 */
 	if (err == PBFT_MVCC_COMPACTED && resume <= f->after)
 		m->revision = resume;
 	else if (!err)
 		m->revision = max(m->revision, f->at.rev - 1);
-	/* Polls that have to be ordered return at once, and must not fill the log. */
+	/* A poll that has to be ordered returns at once, so back off to avoid filling the log. */
 	ws->pause = f->idle ? min(max(2 * ws->pause, PAUSE_MIN), PAUSE_MAX) : 0;
 	ws->delivering = true;
 	list_for_each_entry(w, &ws->list, node) {
@@ -257,7 +260,7 @@ static void created(struct mvcc_task *t, void *arg, int err, struct mvcc_reader 
 		free_watch(w);
 }
 
-/* The user should have closed the watch before the client. */
+/* The user closed the client without closing the watch first, so close the watch here. */
 static void abandon(struct mvcc_task *t, u64 now)
 {
 	pbft_mvcc_watch_close(container_of(t, struct pbft_mvcc_watch, task));
@@ -275,7 +278,10 @@ static int prepare_watches(struct pbft_mvcc *m)
 	return 0;
 }
 
-/* A single key becomes the range up to its successor. No key is empty, or has a longer bound. */
+/*
+ * A single key becomes the range up to its successor. An empty key is replaced by the least key,
+ * and bounds are truncated to MVCC_BOUND_MAX, because no stored key is empty or that long.
+ */
 static void set_range(struct pbft_mvcc_watch *w, struct pbft_slice key, struct pbft_slice end)
 {
 	w->range.key = set_bound(&w->key, key.len ? key : all_keys.end);
@@ -311,7 +317,10 @@ int pbft_mvcc_watch_open(struct pbft_mvcc_watch **watch, struct pbft_mvcc *m, st
 	return 0;
 }
 
-/* A watch in no list is either not created yet, or inside created(), which frees it. */
+/*
+ * While callbacks run, only mark the watch as closed, and let the delivering function free it. A
+ * watch that has not been created yet is in no list, so it can always be freed at once.
+ */
 void pbft_mvcc_watch_close(struct pbft_mvcc_watch *w)
 {
 	if (!w)
