@@ -139,7 +139,10 @@ int pbft_cert_verify(const struct pbft_cert *s, const struct pbft_cluster *c)
 {
 	u64 signers;
 
-	/* Skip the signature checks for the many answers with one signature while an epoch ends. */
+	/*
+	 * A single signature is never a quorum, so do not verify it. Such answers are frequent
+	 * while an epoch ends.
+	 */
 	if ((le32_to_cpu(s->len) - unsigned_len(s)) / sizeof(struct pbft_signature) < 2)
 		return 0;
 	return pbft_cert_signers(s, c, &signers) ?: pbft_epoch_closed(&c->cfg, signers);

@@ -31,7 +31,7 @@ int pbft_dial(const struct pbft_node *node)
 
 	if (fd < 0)
 		return -1;
-	/* The ephemeral port may be one on which a daemon is about to listen. */
+	/* Without this, our ephemeral port could block a daemon that is about to listen on it. */
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
 	if (pbft_node_address(node, 2 * PBFT_RESOLVE_SILENT, &to) &&
 	    (!connect(fd, (const void *)&to, node->endpoint_len) || errno == EINPROGRESS))

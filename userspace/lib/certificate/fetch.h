@@ -43,8 +43,9 @@ static inline void pbft_ask_all(struct pbft_ask *a, const struct pbft_cluster *c
 /* Return the next answer, which the caller frees, or NULL. Its signatures are not verified. */
 struct pbft_cert *pbft_ask_next(struct pbft_ask *a, u64 now);
 /*
- * If an answer proves the epoch after @c, return it, for pbft_cluster_close(). The file that @c was
- * loaded from is updated if it is writable.
+ * If an answer holds a valid certificate for the epoch after @c, return that epoch's cluster, which
+ * the caller frees with pbft_cluster_close(). The file that @c was loaded from is updated if it is
+ * writable.
  */
 struct pbft_cluster *pbft_ask_epoch(struct pbft_ask *a, const struct pbft_cluster *c, u64 now);
 /* Return when to poll again, or U64_MAX if no request is pending. */

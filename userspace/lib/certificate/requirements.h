@@ -7,7 +7,7 @@
 
 #define PBFT_SUPPORTS_ENCRYPT	0x01
 
-/* Earlier releases leave all or part of it zero. */
+/* Daemons of earlier releases leave some or all of these fields zero. */
 union pbft_requirements {
 	struct pbft_digest digest;
 	struct {

@@ -16,7 +16,7 @@ struct word {
 	char s[32];
 };
 
-/* Rounded to five characters or so: "1.5ms", "12min"; "3.2G"; "17k". */
+/* Format a value, rounded to about five characters: "1.5ms", "12min"; "3.2G"; "17k". */
 struct word span_text(u64 ns);
 struct word size_text(u64 bytes);
 struct word count_text(double count);

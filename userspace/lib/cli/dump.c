@@ -9,7 +9,7 @@
 #include "dump.h"
 #include "cli.h"
 
-#define REPORT_MAX	20	/* keys that are named one by one */
+#define REPORT_MAX	20	/* the most incomplete keys that are reported individually */
 
 /* The next sum is the SHA-256 of the previous sum, the le32 key length, the key and the value. */
 void backup_sum_add(struct backup_sum *sum, const void *key, u32 klen, const void *value, u32 vlen)

@@ -15,7 +15,10 @@ enum dump_format {
 	DUMP_BACKUP,	/* JSON lines between a header and a trailer with count and checksum */
 };
 
-/* Covers the records and not their text, so that a backup survives a change of line ends. */
+/*
+ * The checksum covers the records and not their text, so that a backup stays valid if its line ends
+ * are converted.
+ */
 struct backup_sum {
 	u64 records;
 	u8 sha256[32];
@@ -43,7 +46,7 @@ bool dump_end(struct dump *d);
 #define DUMP_REDIS_LIST		"is left out: a dump cannot hold a Redis list"
 #define DUMP_REDIS_EXPIRY	"loses its expiry time: a dump cannot hold one"
 #define DUMP_REDIS_EMPTY	"is left out: a dump cannot hold the empty key"
-/* ... and for the service mvcc. */
+/* Reasons for dump_incomplete(), for the service mvcc. */
 #define DUMP_MVCC_LARGE		"is left out: a dump holds keys of up to 256 and values of up to 60416 bytes; use pbftctl snapshot save"
 #define DUMP_MVCC_LEASE		"loses its lease: a dump cannot hold one; use pbftctl snapshot save"
 

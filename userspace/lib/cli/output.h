@@ -5,7 +5,10 @@
 
 #include <stdbool.h>
 
-/* Call first, so that no file that is opened later gets a closed standard descriptor's number. */
+/*
+ * Call this first. It occupies closed standard descriptors, so that no file that is opened later
+ * gets one of their numbers.
+ */
 void pbft_output_begin(void);
 /* Has all output succeeded so far? Call soon after printing, while errno still has the reason. */
 bool pbft_output_good(void);

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Shows progress on a terminal. A thread prints it, because the work may be one system call. */
+/*
+ * Shows progress on a terminal. A separate thread prints it, because the main thread may be blocked
+ * in one long system call.
+ */
 #include <pthread.h>
 #include <semaphore.h>
 #include <signal.h>

@@ -61,8 +61,9 @@
 #define PBFT_MEMBER_IDS	0x7fff0000u
 
 /*
- * A voter votes on the store's limit as a client of its own. The id changes with the epoch, so that
- * a Byzantine voter cannot spoil the session of the machine that takes its place.
+ * Each voter votes on the store's size limit through a dedicated client. The client's id changes
+ * with the epoch, so that a Byzantine voter cannot corrupt the session of the machine that replaces
+ * it.
  */
 #define PBFT_LIMIT_IDS	0x7ffd0000u
 
@@ -87,7 +88,9 @@ struct pbft_node {
 	socklen_t endpoint_len;
 	u8 sign_key[32];	/* members and administrators */
 	u32 serial;		/* members: unique forever, and unchanged when the id changes */
-	/* clients: the batch that revoked it, or 0; its key stays a while */
+	/*
+	 * Clients: the batch that revoked the client, or 0. Its key is kept for two more windows.
+	 */
 	u64 removed;
 	bool relay;		/* clients: implicit, with a voter's key; not in the file */
 };
@@ -135,14 +138,19 @@ int pbft_cluster_load(struct pbft_cluster *c, const char *path, char *err,
 int pbft_cluster_parse(struct pbft_cluster *c, const char *name,
 		       const char *text, char *err, size_t errlen);
 void pbft_cluster_free(struct pbft_cluster *c);
-/* Set one key of [Cluster], without checking it against the others. Returns as above. */
+/*
+ * Set one key of [Cluster], without checking it against the others. Returns as pbft_cluster_load().
+ */
 int pbft_cluster_set(struct pbft_cluster *c, const char *key, const char *value, char *err,
 		     size_t errlen);
-/* For the parser: check the rules for [Admin], add member clients and relays. Returns as above. */
+/*
+ * For the parser: check the rules for [Admin], and add the member clients and relays. Returns as
+ * pbft_cluster_load().
+ */
 int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen);
 /*
  * Copy @c by printing and parsing it, so that the copy has passed every check. Free it with
- * pbft_cluster_close(). Returns as above.
+ * pbft_cluster_close(). Returns as pbft_cluster_load().
  */
 int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, char *err, size_t errlen);
 /* Overwrite @path with @c if it is an older file of this cluster. Return 1 if so, 0 or -errno. */
@@ -161,7 +169,10 @@ const struct pbft_node *pbft_cluster_serial(const struct pbft_cluster *c, u32 se
 const struct pbft_node *pbft_cluster_member_of_client(const struct pbft_cluster *c, u32 client);
 /* Count the clients that are served, excluding member clients and relays. */
 u32 pbft_cluster_clients(const struct pbft_cluster *c);
-/* Does the configuration that a replica reports, which omits [Admin], come from a file with one? */
+/*
+ * A replica reports its configuration without [Admin]. Return true if @c has member clients, which
+ * shows that its cluster file has an [Admin].
+ */
 bool pbft_cluster_has_member_clients(const struct pbft_cluster *c);
 /* Return the client id under which voter @id relays for open clients. */
 u32 pbft_cluster_relay(const struct pbft_cluster *c, u32 id);
@@ -175,16 +186,19 @@ bool pbft_cluster_uses_subclient_ids(const struct pbft_cluster *c);
 const struct pbft_node *pbft_cluster_key_owner(const struct pbft_cluster *c, u32 id);
 /* Can the clients that vote on the store's limit be added to a running replica of @c? */
 bool pbft_cluster_allows_limit_clients(const struct pbft_cluster *c);
-/* Add them. Return 0, -EOPNOTSUPP if that is not possible, or -ENOMEM. */
+/* Add the limit-voting clients to @c. Return 0, -EOPNOTSUPP if that is not possible, or -ENOMEM. */
 int pbft_cluster_add_limit_clients(struct pbft_cluster *c);
-/* Remove them from the configuration that a replica has reported. */
+/* Remove the limit-voting clients from the configuration that a replica has reported. */
 void pbft_cluster_hide_limit_clients(struct pbft_cluster *c);
 /* For qsort(). */
 int pbft_node_by_id(const void *a, const void *b);
 
 #define PBFT_LIVE_TEXT	"a file with an [Admin] is read when pbftd starts, and changed by pbftctl change"
 
-/* As pbft_cluster_hides(), for the keys that @new adds, and without the private key of @self. */
+/*
+ * Like pbft_cluster_hides(), but for a caller that lacks the private key of replica @self: check
+ * that no PublicKey that @new adds to @old is that private key.
+ */
 int pbft_cluster_still_hides(const struct pbft_cluster *old, const struct pbft_cluster *new,
 			     u32 self, char *err, size_t errlen);
 
@@ -193,9 +207,9 @@ int pbft_cluster_fixed(const struct pbft_cluster *old, const struct pbft_cluster
 		       char *err, size_t errlen);
 
 /*
- * Write a cluster file that pbft_cluster_parse() reads back to the same. The text is part of the
- * replicated state, so it is the same in all releases: a new key is left out while it has its
- * default.
+ * Write a cluster file from which pbft_cluster_parse() recreates @c. The text is part of the
+ * replicated state, so it must be the same in all releases. A newer key is therefore omitted while
+ * it has its default value.
  */
 void pbft_cluster_print(FILE *f, const struct pbft_cluster *c);
 /* The same as a string, which the caller frees. Return NULL if memory runs out. */

@@ -15,7 +15,7 @@ bool pbft_cluster_uses_limit_ids(const struct pbft_cluster *c)
 
 bool pbft_cluster_allows_limit_clients(const struct pbft_cluster *c)
 {
-	/* Netlink does not report clients_max. The module then refuses what exceeds it. */
+	/* Netlink does not report clients_max. If it is unknown here, the module enforces it. */
 	const u32 most = min_t(u32, c->cfg.clients_max ?: U32_MAX, PBFT_CLUSTER_CLIENTS_MAX);
 	enum pbft_mac_kind mac;
 

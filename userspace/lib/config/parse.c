@@ -175,7 +175,9 @@ static const struct {
 	[SEC_ADMIN] = { admin_keys, ARRAY_SIZE(admin_keys) },
 };
 
-/* Accept the same families as the module. Only the kernel knows whether it has the algorithm. */
+/*
+ * Accept the same MAC families as the module. Only the kernel knows whether it has the algorithm.
+ */
 static bool mac_known(const char *value)
 {
 	static const char *const families[] = { "hmac(", "cmac(", "blake2" };
@@ -294,7 +296,10 @@ static int on_key(void *user, const char *section, const char *name,
 	if (p->rc)
 		return 0;
 	if (p->section == SEC_NONE) {
-		/* Do not quote the name: a private key ends with '=', so it parses as one. */
+		/*
+		 * Do not quote the name, because a private key ends with '=' and so parses as a
+		 * name.
+		 */
 		fail(p, p->line, -EINVAL, "there is text before the first section");
 		return 0;
 	}
@@ -539,7 +544,10 @@ static int check_keys(struct parser *p)
 	for (u32 i = 1; i < p->n_entries && !p->rc; i++) {
 		const struct entry *a = sorted[i - 1], *b = sorted[i];
 
-		/* members choose their own keys, and a faulty one may copy another's */
+		/*
+		 * Allow this duplicate, because members choose their own keys and a faulty member
+		 * may copy another's.
+		 */
 		if (p->c->n_admins && p->c->cfg.epoch > 1 && a->is == SEC_REPLICA && b->is == a->is)
 			continue;
 		if (!memcmp(a->node.public_key, b->node.public_key, 32))

@@ -10,7 +10,8 @@
 #include "resolve.h"
 
 #define WAIT_MAX	(5 * NSEC_PER_SEC)
-#define WAIT_REST	(200 * NSEC_PER_MSEC)	/* once a quorum has resolved */
+/* The remaining wait once a quorum's names have been resolved. */
+#define WAIT_REST	(200 * NSEC_PER_MSEC)
 #define PORT_DISCARD	9
 
 /* Entries are never freed, so a lookup thread needs no reference. */
@@ -24,10 +25,10 @@ struct name {
 	u64 done_at;			/* 0: no lookup has finished */
 };
 
-/* The only variable of libpbft. All clusters and threads of a process share it. */
+/* The only mutable global state of libpbft. All clusters and threads of a process share it. */
 static struct {
 	pthread_once_t once;
-	pthread_mutex_t lock;	/* for the rest, and for the entries */
+	pthread_mutex_t lock;	/* protects the fields below, and the entries */
 	struct name *names;
 	u64 changes;
 } resolver = { .once = PTHREAD_ONCE_INIT, .lock = PTHREAD_MUTEX_INITIALIZER };
@@ -89,7 +90,7 @@ static void *look_up(void *arg)
 	return NULL;
 }
 
-/* The thread blocks all signals, which belong to the program. */
+/* The thread blocks all signals, so that they are delivered to the program's own threads. */
 static void start_lookup(struct name *n)
 {
 	pthread_t thread;
@@ -173,7 +174,10 @@ const char *pbft_node_unresolved(const struct pbft_node *node)
 	return n.error ? gai_strerror(n.error) : NULL;
 }
 
-/* The name of a machine that is down often times out, which must not delay every client. */
+/*
+ * Stop waiting soon after a quorum's names are resolved, because the lookup for a machine that is
+ * down often times out, and that must not delay every client.
+ */
 void pbft_cluster_resolve(const struct pbft_cluster *c)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&c->cfg);
@@ -218,7 +222,10 @@ static bool is_taken(const struct sockaddr_storage *addr, u64 known, u32 id)
 	return false;
 }
 
-/* Numeric addresses take precedence, and the address of a name that has vanished comes last. */
+/*
+ * If two voters have the same address, the lower rank keeps it. Numeric addresses come first, then
+ * names, and last the cached addresses of names that no longer resolve.
+ */
 static u32 rank_of(const struct pbft_node *node)
 {
 	return !!node->host[0] + !!pbft_node_unresolved(node);

@@ -28,7 +28,8 @@ u64 pbft_resolver_changes(void);
 
 /*
  * Set @addr[id] for each voter. The module needs distinct unicast addresses, so a name that has no
- * address, or that of another voter, gets a discard address. Return the set of the other voters.
+ * address, or has the address of another voter, gets a discard address. Return the set of the
+ * voters that got a real address.
  */
 u64 pbft_cluster_addresses(const struct pbft_cluster *c, struct sockaddr_storage addr[PBFT_N_MAX]);
 

@@ -199,7 +199,7 @@ int pbft_shared_secret(u8 shared[32], const u8 own_private[32],
 	int ret = own ? -ENOMEM : load_error();
 
 	if (ctx && peer) {
-		/* libcrypto refuses points of low order; do not depend on it */
+		/* libcrypto rejects points of low order, but check for a zero secret anyway. */
 		if (derive(ctx, peer, shared) && CRYPTO_memcmp(shared, zero, 32))
 			ret = 0;
 		else

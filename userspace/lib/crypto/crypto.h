@@ -12,12 +12,12 @@
 
 #define PBFT_CURVE_KEY_LEN	32
 
-/* What pbft_key_generate() and pbft_key_public() do; nothing may be NULL. */
+/* Like pbft_key_generate() and pbft_key_public(), but the arguments must not be NULL. */
 int pbft_genkey(u8 private_key[32]);
 int pbft_pubkey(u8 public_key[32], const u8 private_key[32]);
 
 #define PBFT_MAC_DEFAULT	PBFT_SIPHASH_NAME
-/* What pbftctl init chooses. It comes from the kernel's crypto API in the module. */
+/* The MAC that pbftctl init chooses. The module takes it from the kernel's crypto API. */
 #define PBFT_MAC_STANDARD	"hmac(sha256)"
 /* The names that pbft_mac_by_name() accepts, for error messages. */
 #define PBFT_MAC_NAMES		PBFT_SIPHASH_NAME " and " PBFT_MAC_STANDARD
@@ -48,7 +48,7 @@ void pbft_mac_key_set(struct pbft_mac_key *k, enum pbft_mac_kind kind,
 		      const u8 *key, size_t len);
 void pbft_mac(const struct pbft_mac_key *k, const void *data, size_t len,
 	      u8 mac[PBFT_MAC_LEN]);
-/* Constant time. */
+/* Verify a MAC in constant time. */
 bool pbft_mac_ok(const struct pbft_mac_key *k, const void *data, size_t len,
 		 const u8 mac[PBFT_MAC_LEN]);
 
@@ -79,7 +79,7 @@ void pbft_pair_key_shared(const struct pbft_pair_id *id, const u8 shared[32],
 			  const u8 own_public[32], const u8 peer_public[32],
 			  u8 key_id, bool tx, struct pbft_mac_key *out);
 
-/* Both steps at once. Return 0, or an error of pbft_shared_secret(). */
+/* Combine pbft_shared_secret() and pbft_pair_key_shared(). Return 0, or the former's error. */
 int pbft_pair_key(const struct pbft_pair_id *id, const u8 own_private[32],
 		  const u8 own_public[32], const u8 peer_public[32],
 		  u8 key_id, bool tx, struct pbft_mac_key *out);

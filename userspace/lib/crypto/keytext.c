@@ -34,7 +34,7 @@ static char sextet_char(int v)
 	return c;
 }
 
-/* -1 for what is not base64. */
+/* Return the value of a base64 character, or -1 if @c is not one. */
 static int char_sextet(unsigned char c)
 {
 	int v = -1;
@@ -211,7 +211,10 @@ static int load(int fd, const char *name, bool lax, u8 private_key[32],
 	}
 	*errbuf = '\0';
 	ret = load_fd(fd, name, lax, private_key, errbuf, errlen);
-	/* Checked here, because every later use of the key would blame the key or the memory. */
+	/*
+	 * Check for X25519 here, because a later failure would be misreported as an invalid key or
+	 * a lack of memory.
+	 */
 	if (!ret && pbft_pubkey(public_key, private_key) == -ENOPKG) {
 		explicit_bzero(private_key, 32);
 		snprintf(errbuf, errlen, "%s cannot be used: " PBFT_NO_X25519_TEXT, name);

@@ -6,7 +6,10 @@
 
 #include "link.h"
 
-/* The slots of rx after the proven keys: one for each period near our clock, and one for others. */
+/*
+ * Indexes into rx. The two keys that have decrypted a datagram come first. Three slots follow for
+ * the periods near our clock, and one for any other key.
+ */
 enum { RX_NEAR = 2, RX_OTHER = RX_NEAR + 3 };
 
 _Static_assert(RX_OTHER + 1 == PBFT_LINK_RX_KEYS, "every slot has a purpose");

@@ -13,7 +13,7 @@
 #include "crypto.h"
 
 #define PBFT_LINK_RX_KEYS	6
-#define PBFT_LINK_TRIALS	256	/* derivations of unexpected keys in a second */
+#define PBFT_LINK_TRIALS	256	/* limit on derivations of unexpected keys per second */
 
 struct pbft_traffic_key {
 	struct pbft_aead aead;
@@ -30,7 +30,7 @@ struct pbft_link {
 	u32 counter;
 	/* The first two have decrypted a datagram, and forged datagrams cannot evict them. */
 	struct pbft_traffic_key rx[PBFT_LINK_RX_KEYS];
-	u32 trials;		/* in the second @trials_at */
+	u32 trials;		/* derivations of unexpected keys during the second @trials_at */
 	time_t trials_at;
 };
 
@@ -41,7 +41,7 @@ static inline u32 pbft_period_now(void)
 
 void pbft_link_init(struct pbft_link *l, const struct pbft_pair_id *id, const u8 shared[32],
 		    const u8 own_public[32], const u8 peer_public[32]);
-/* Also for a link that is all zero. */
+/* This is also safe for a zeroed link. */
 void pbft_link_free(struct pbft_link *l);
 /* Continue with a random counter. Call this in a new process after fork(). */
 void pbft_link_reseed(struct pbft_link *l);
@@ -52,7 +52,9 @@ void pbft_link_reseed(struct pbft_link *l);
  * longer. Return false if libcrypto fails, in which case nothing may be sent.
  */
 bool pbft_link_encrypt(struct pbft_link *l, u32 period, void *msg, u32 len);
-/* As pbft_crypt_mark(), under the generation in the header. Returns as above. */
+/*
+ * Like pbft_crypt_mark(), under the key generation in the header. Return false if libcrypto fails.
+ */
 bool pbft_link_mark(struct pbft_link *l, u32 period, void *msg, u32 len);
 /*
  * Decrypt a datagram in place that has passed pbft_crypt_check(). Return true if it is authentic.

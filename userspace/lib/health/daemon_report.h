@@ -10,8 +10,9 @@
 
 #include "survey.h"
 
-#define PBFT_DF_ADMINS		(1u << 0)	/* it follows the membership in the log ... */
-#define PBFT_DF_FOUNDED		(1u << 1)	/* ... and has read it there */
+#define PBFT_DF_ADMINS		(1u << 0)	/* the daemon follows the membership in the log */
+/* The daemon has read the membership from the log. */
+#define PBFT_DF_FOUNDED		(1u << 1)
 #define PBFT_DF_NO_CONFIG	(1u << 2)	/* it lacks the -c and -k that its cluster needs */
 #define PBFT_DF_TCP_CHECKED	(1u << 3)
 #define PBFT_DF_FILES_GONE	(1u << 4)	/* its open database or journal was deleted */
@@ -19,7 +20,8 @@
 #define PBFT_DF_KEY_EXPOSED	(1u << 6)	/* others may read the key file */
 #define PBFT_DF_READ_ONLY	(1u << 7)	/* it cannot write a file that it will need to */
 #define PBFT_DF_CONF_BROKEN	(1u << 8)	/* the file of -c is missing or invalid */
-#define PBFT_DF_CONF_EDITED	(1u << 9)	/* ... or is not what the replica runs with */
+/* The file of -c differs from the running configuration. */
+#define PBFT_DF_CONF_EDITED	(1u << 9)
 #define PBFT_DF_PROGRAM_CHANGED	(1u << 10)	/* the service's program was changed on disk */
 #define PBFT_DF_VOLATILE	(1u << 11)	/* its database or journal is in memory */
 #define PBFT_DF_PROGRAM_BINARY	(1u << 12)	/* the program differs between architectures */
@@ -41,7 +43,7 @@ struct pbft_daemon_report {
 	__le64 clock, uptime;
 	char service[16];
 	__le32 version;		/* of the program that executes */
-	__le32 offered;		/* another version that it is ready to switch to, plus 1; else 0 */
+	__le32 offered;		/* 1 + another version that it is ready to switch to, or 0 */
 	__le64 program;		/* a checksum of the service's program; 0: built in */
 	struct {
 		__le64 seq, digest;	/* the digest's first bytes; 0: none */
@@ -50,8 +52,8 @@ struct pbft_daemon_report {
 	__le64 map_size, disk_free, state_bytes;
 	__le64 no_tcp;		/* members that it cannot connect to */
 	__le64 unresolved;	/* members whose names it cannot resolve */
-	__le64 awaited;		/* members that a pending change waits for ... */
-	__le64 awaited_for;	/* ... and for how long */
+	__le64 awaited;		/* members that a pending change waits for */
+	__le64 awaited_for;	/* how long that change has waited for them */
 	u8 loss[PBFT_N_MAX];	/* percent of each voter's probes that did not arrive here */
 	struct pbft_reported_line not_ready;	/* why it holds up the pending change */
 	struct pbft_reported_line last_exit;	/* the error with which its last run ended */
@@ -76,7 +78,7 @@ struct pbft_daemon_survey {
  */
 socklen_t pbft_daemon_socket(struct sockaddr_un *addr, const struct pbft_cluster *c, u32 self);
 
-/* The voters of one state digest. */
+/* The voters, grouped by their state digest at checkpoint @seq. */
 struct pbft_states {
 	u64 seq;
 	u32 count;

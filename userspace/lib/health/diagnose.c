@@ -85,13 +85,18 @@ static void refused(const struct pbft_survey *s, u32 id, char *text)
 	}
 }
 
-/* Raw keys cannot be compared. */
+/*
+ * A replica that was given raw pairwise keys reports no public key, so its keys cannot be compared.
+ */
 static bool keys_known(const struct pbft_survey *s, u32 a, u32 b)
 {
 	return REPORTED(s, a, own_key) && REPORTED(s, b, own_key);
 }
 
-/* Describe a setting that must be equal but is not. The text calls replica @than @name. */
+/*
+ * Describe the first setting that must be equal but differs between replicas @id and @than. The
+ * text refers to replica @than as @name. Return false if there is no such setting.
+ */
 static bool compare(const struct pbft_survey *s, u32 id, u32 than, const char *name, char *text)
 {
 	for (const struct pbft_flagged *f = pbft_flagged; f->name; f++) {

@@ -12,7 +12,7 @@
 enum pbft_why_kind {
 	PBFT_WHY_NOT,
 	PBFT_WHY_SILENT,	/* too few replicas are reachable */
-	PBFT_WHY_SHUT_OUT,	/* it receives the others' messages, but they drop its own */
+	PBFT_WHY_SHUT_OUT,	/* it receives its peers' messages, but they drop its messages */
 	PBFT_WHY_ASKING,
 	PBFT_WHY_NEW,		/* it has no history, and the whole cluster may be new */
 	PBFT_WHY_MUTE,		/* it has lost the record of its votes */
@@ -48,7 +48,10 @@ void pbft_why(const struct pbft_survey *s, const struct pbft_start *start, struc
 bool pbft_why_differs(const struct pbft_survey *s, u32 id, char text[PBFT_WHY_LEN]);
 /* For a client: print each reason that the replicas' reports give, prefixed with "; ". */
 void pbft_why_cluster(const struct pbft_survey *s, FILE *f);
-/* Likewise, the first setting in which the client's cluster file @c differs from a replica's. */
+/*
+ * Like pbft_why_cluster(), print the first setting in which the client's cluster file @c differs
+ * from a replica's.
+ */
 void pbft_why_client(const struct pbft_survey *s, const struct pbft_cluster *c, FILE *f);
 
 #endif /* PBFT_LIB_HEALTH_DIAGNOSE_H */

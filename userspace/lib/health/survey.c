@@ -22,7 +22,7 @@ u64 pbft_survey_ago(const struct pbft_survey *s, u32 by, u32 id)
 	return le32_to_cpu(s->seen[by].report.heard[id]) * NSEC_PER_MSEC;
 }
 
-/* An idle replica sends a STATUS in every eighth interval. */
+/* Allow 20 status intervals, because an idle replica sends a STATUS only in every eighth. */
 bool pbft_survey_receives(const struct pbft_survey *s, u32 by, u32 id)
 {
 	const u64 idle = 20 * REPORTED(s, by, setting[PBFT_SET_STATUS_INTERVAL]);

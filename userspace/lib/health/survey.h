@@ -74,7 +74,7 @@ u32 pbft_survey_usual(const struct pbft_survey *s, size_t at);
 bool pbft_survey_moves(const struct pbft_survey *s, u32 id);
 /* Can a replica work with others that have a different value? */
 bool pbft_setting_may_differ(enum pbft_setting which);
-/* Return the key in the cluster file, or NULL if the setting is a number of sections. */
+/* Return the setting's key in the cluster file, or NULL for the numbers of replicas and clients. */
 const char *pbft_setting_name(enum pbft_setting which);
 /* Copy a REPORT's text in a form that is safe to print. @out holds @size + 1 bytes. Return @out. */
 const char *pbft_survey_text(char *out, const char *text, size_t size);

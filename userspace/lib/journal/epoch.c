@@ -8,7 +8,7 @@
 
 #include "epoch.h"
 
-/* Without a lock. Return: a descriptor or -errno. */
+/* Open the journal read-only, without locking it. Return: a descriptor or -errno. */
 static int open_to_read(const char *path, u64 *bytes, char *why, size_t why_len)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);

@@ -21,14 +21,20 @@ int pbft_journal_file_begin(const char *path, const struct pbft_config *cfg,
 			    const struct pbft_log_head *head, const struct pbft_digest *app,
 			    bool has_state, char *why, size_t why_len);
 
-/* Is the journal of @epoch, intact, and a record of all its replica's votes? It must be unused. */
+/*
+ * Return true if the journal belongs to @epoch, is intact, and records all votes of its replica. No
+ * replica may be using it.
+ */
 bool pbft_journal_file_remembers(const char *path, u32 epoch);
 
 /* These two only read, and work while a replica uses the journal. */
 
-/* Return: 0; -ENODATA if it is blank; -EBADMSG if it is damaged or not a journal; or -errno. */
+/*
+ * Get the journal's epoch. Return: 0; -ENODATA if the journal is blank; -EBADMSG if it is damaged
+ * or not a journal; or another -errno.
+ */
 int pbft_journal_file_epoch(const char *path, u32 *epoch, char *why, size_t why_len);
-/* Is it large enough to begin the epoch of @cfg? Return: 0; -ENOSPC; or another -errno. */
+/* Check that the journal is large enough for the epoch of @cfg. Return: 0, -ENOSPC or -errno. */
 int pbft_journal_file_fits(const char *path, const struct pbft_config *cfg, char *why,
 			   size_t why_len);
 

@@ -31,9 +31,9 @@ int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_was *wa
 			   char *err, size_t errlen);
 
 /*
- * Undo the creation of a journal that no replica has started with; it must be closed. The next
- * attempt may want another size, and would mistake the records of a failed start for its own
- * history. Return: 0 or -errno.
+ * Undo the creation of a journal that no replica has started with. The journal must be closed. This
+ * is needed because the next attempt may want another size, and would mistake the records of the
+ * failed start for its own history. Return: 0 or -errno.
  */
 int pbft_journal_file_undo(const char *path, enum pbft_journal_was was);
 

@@ -70,8 +70,8 @@ static int allocate(int fd, const char *path, u64 size, char *err, size_t errlen
 }
 
 /*
- * The journal itself checks only the location of its superblocks. Some file systems and volumes
- * leave that area blank, so probe for them with libblkid.
+ * The journal code checks only the area of its superblocks for foreign data. Some file systems and
+ * volumes leave that area blank, so probe for them with libblkid.
  */
 static int use_check(int fd, const char *path, char *err, size_t errlen)
 {
@@ -212,7 +212,8 @@ int pbft_journal_file_undo(const char *path, enum pbft_journal_was was)
 	if (fd < 0)
 		return -errno;
 	/*
-	 * It may be in use after all, if only the kernel's reply was lost or another process won.
+	 * The journal may be in use after all, if only the kernel's reply was lost, or if another
+	 * process has started a replica with it.
 	 */
 	rc = flock(fd, LOCK_EX | LOCK_NB);
 	if (!rc)

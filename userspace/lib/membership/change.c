@@ -76,7 +76,7 @@ int pbft_change_parse(struct pbft_change *ch, const char *text, size_t len, char
 	const char *at;
 	int rc;
 
-	/* no step is shorter than four bytes */
+	/* No step is shorter than four bytes, which bounds the number of steps. */
 	*ch = (struct pbft_change){
 		.words = calloc(len + 2, 1), .steps = calloc(len / 4 + 1, sizeof(*ch->steps)),
 	};

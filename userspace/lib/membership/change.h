@@ -55,14 +55,18 @@ void pbft_change_free(struct pbft_change *ch);
 /* Return the text, which the caller frees, or NULL if memory runs out. */
 char *pbft_change_text(const struct pbft_change *ch);
 /*
- * Check that @ch is the next change of @c and that its signatures are valid, but not their number.
+ * Check that @ch is the next change of @c and that its signatures are valid. This does not check
+ * that there are enough signatures.
  */
 int pbft_change_fits(const struct pbft_change *ch, const struct pbft_cluster *c, char *why);
 
 /* ---- steps.c: the effect ------------------------------------------------------------- */
 
 const struct pbft_step_kind *pbft_step_kind(const char *name);
-/* Apply @ch to @c at batch @seq. *@now takes effect at once, *@next (or NULL) in a new epoch. */
+/*
+ * Apply @ch to @c at batch @seq. *@now is the configuration that takes effect at once. *@next is
+ * that of the next epoch, or NULL if the change needs no new epoch.
+ */
 int pbft_change_apply(const struct pbft_change *ch, const struct pbft_cluster *c, u64 seq,
 		      struct pbft_cluster **now, struct pbft_cluster **next, char *why);
 /* Swap the ids of members @a and @b. */

@@ -7,7 +7,9 @@
 struct encoding {
 	u8 digest[PBFT_DIGEST_LEN];
 	__le64 fact[FACTS];
-	/* Of this epoch and of the next, each with NUL; the next may be empty. */
+	/*
+	 * The cluster files of this epoch and the next, each with a NUL. The second may be empty.
+	 */
 	char files[];
 } __packed;
 

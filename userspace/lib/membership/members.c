@@ -8,8 +8,11 @@
 #include "core/base/epoch.h"
 #include "members.h"
 
-#define GRACE	5	/* times Timeout */
-/* Limits a Byzantine member's votes, so that clients can finish a SHOW. */
+#define GRACE	5	/* the grace period for READY, as a multiple of Timeout */
+/*
+ * The minimum time between two votes of a member. Each vote changes the membership, so without this
+ * limit a Byzantine member could keep clients from ever finishing a SHOW.
+ */
 #define VOTE_GAP	NSEC_PER_SEC
 
 static u64 first(u32 count)
@@ -75,8 +78,9 @@ static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time
 /* ---- a change becomes final ----------------------------------------------------------- */
 
 /*
- * The voters of @next that are new or have a new endpoint. Each must report READY. So must all if
- * encryption begins, because one whose daemon or module lacks it would be shut out.
+ * Return the voters of @next that must report READY: those that are new or have a new endpoint. If
+ * the change enables encryption, all must, because a voter whose daemon or module lacks encryption
+ * would be cut off.
  */
 static u64 untried(const struct pbft_cluster *next, const struct pbft_cluster *now)
 {
@@ -103,7 +107,10 @@ static bool enough(const struct pbft_members *m, u64 ready)
 	return pbft_epoch_ready(&old, &next);
 }
 
-/* A member that is not ready keeps its old key, so the last ones get a grace period. */
+/*
+ * A member that has not reported READY keeps its old key. So once enough members are ready, the
+ * remaining ones get a grace period before the change becomes final.
+ */
 static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 {
 	if (!enough(m, ready))
@@ -116,7 +123,7 @@ static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 	       time - m->is.next.enough_at >= min_t(u64, GRACE * m->now->cfg.t_base, PBFT_MEMBER_VOTE_LIFE);
 }
 
-/* Of the standbys that are ready, the one with the lowest id takes the missing voter's place. */
+/* Of the standbys that are ready, the one with the lowest id replaces the missing voter. */
 static bool is_replaced(struct pbft_members *m, u64 ready, u64 time)
 {
 	const u64 standbys = ready & ~first(m->now->n_replicas);
@@ -247,8 +254,9 @@ int pbft_members_change(struct pbft_members *m, const struct pbft_change *ch,
 }
 
 /*
- * A faulty member may copy another's new PublicKey before that member's READY is ordered. This must
- * not lock the other out, so duplicates are allowed. The proof keeps their SignKeys distinct.
+ * Adopt the new keys from a READY. A faulty member may copy another member's new PublicKey before
+ * that member's READY is ordered. Duplicate PublicKeys are allowed, so that this cannot lock the
+ * correct member out. The signature in @r->proof keeps their SignKeys distinct.
  */
 static int take_keys(struct pbft_members *m, const struct pbft_members_ready *r)
 {

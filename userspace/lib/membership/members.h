@@ -10,15 +10,16 @@
 #include "lib/certificate/certificate.h"
 #include "change.h"
 
-#define PBFT_MEMBER_VOTE_LIFE		(60 * NSEC_PER_SEC)	/* of READY and MISSING */
-#define PBFT_CHANGE_LIFE	(600 * NSEC_PER_SEC)	/* of a pending change */
+/* Lifetime of a READY or MISSING vote. */
+#define PBFT_MEMBER_VOTE_LIFE		(60 * NSEC_PER_SEC)
+#define PBFT_CHANGE_LIFE	(600 * NSEC_PER_SEC)	/* lifetime of a pending change */
 #define PBFT_MEMBERS_MAX	(2u << 20)		/* bytes, encoded */
 
 /* Stored in this layout, with 8 bytes per number. Times are agreed times, and 0 means never. */
 struct pbft_members_facts {
 	u64 replaced_at;		/* when a missing voter was last replaced */
-	u64 misses[PBFT_N_MAX];		/* the voters that each voter reports as missing ... */
-	u64 missed_at[PBFT_N_MAX];	/* ... and when it reported them */
+	u64 misses[PBFT_N_MAX];		/* for each voter, the voters that it reports as missing */
+	u64 missed_at[PBFT_N_MAX];	/* for each voter, when it made that report */
 	struct {			/* all 0 without a next epoch */
 		u64 since;
 		/* 1 + the id of a missing voter; 0: the change was signed */
@@ -34,7 +35,8 @@ struct pbft_members_facts {
 struct pbft_members {
 	struct pbft_cluster *now, *next;
 	struct pbft_members_facts is;
-	u64 first_removed;		/* the least Removed among now's clients, or 0 */
+	/* The lowest Removed batch among the clients of @now, or 0. */
+	u64 first_removed;
 	bool changed;			/* since it was encoded */
 	u8 *bytes;			/* the encoding; it begins with the digest of the rest */
 	u32 len;
@@ -43,7 +45,8 @@ struct pbft_members {
 /* ---- operations -------------------------------------------------------------------- */
 
 #define PBFT_MEMBERS_MAGIC	"\0pbftop\1"
-#define PBFT_REVOKED_TEXT	"this client was revoked"	/* the result of all its operations */
+/* The result of all operations of a revoked client. */
+#define PBFT_REVOKED_TEXT	"this client was revoked"
 
 /* An operation, whose code is enum pbft_members_type, or a result: 0 is done, 1 is refused. */
 struct pbft_members_op {

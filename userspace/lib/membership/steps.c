@@ -9,12 +9,14 @@
 #include "core/base/epoch.h"
 #include "change.h"
 
-#define PADDING_MAX	4096	/* most batches between checkpoints common to both epochs */
+/* The most batches between two checkpoints that both epochs have in common. */
+#define PADDING_MAX	4096
 
 struct draft {
 	struct pbft_cluster *c;
 	u64 seq;
-	u32 n_ids, serial[PBFT_N_MAX];	/* maps the ids in the change; new standbys are appended */
+	/* The serial for each id in the change; new standbys are appended. */
+	u32 n_ids, serial[PBFT_N_MAX];
 	bool faults_set;
 	char *why;
 };
@@ -131,7 +133,7 @@ static struct pbft_node *find(struct pbft_node *nodes, u32 count, u32 id)
 	return NULL;
 }
 
-/* ---- at once -------------------------------------------------------------------------- */
+/* ---- steps that take effect at once --------------------------------------------------- */
 
 static int step_client(struct draft *d, const char *const *arg)
 {
@@ -204,7 +206,10 @@ static int step_standby(struct draft *d, const char *const *arg)
 	return 0;
 }
 
-/* Remove its member client at once, because a faulty member may have another member's key. */
+/*
+ * Remove the standby's member client at once, because a faulty member may have another member's
+ * key.
+ */
 static int step_forget(struct draft *d, const char *const *arg)
 {
 	struct pbft_cluster *c = d->c;
@@ -250,7 +255,7 @@ static int step_dismiss(struct draft *d, const char *const *arg)
 	return 0;
 }
 
-/* ---- in a new epoch ------------------------------------------------------------------- */
+/* ---- steps that need a new epoch ------------------------------------------------------ */
 
 static bool sets(const char *word, const char *name)
 {

@@ -32,8 +32,9 @@ static void header_put(struct pbft_nl *nl, struct nlmsghdr *nlh, u8 cmd)
 }
 
 /*
- * The kernel takes a limited number of bytes for each ANSWERS. If it takes none, it has found an
- * error, which it returns for the next one.
+ * Tell the kernel to consume the answer ring. It consumes a limited number of bytes for each
+ * PBFT_CMD_ANSWERS. If it consumes nothing, it has found an error, which it returns for the next
+ * such command.
  */
 static int announce_answers(struct pbft_nl *nl)
 {
@@ -83,7 +84,7 @@ int pbft_nl_flush(struct pbft_nl *nl)
 	return pbft_nl_sent(nl, rc);
 }
 
-/* Find a place for a message of at most @size bytes. */
+/* Find space for a message of at most @size bytes: in the ring, the shared datagram or the heap. */
 static void *place(struct pbft_nl *nl, struct writer *w, size_t size)
 {
 	const bool ring = nl->ring && nl->ring->answers;

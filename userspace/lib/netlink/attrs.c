@@ -164,7 +164,7 @@ static int get_recovery(struct pbft_nl_recovery *r, const struct nlattr *nest)
 	return 1;
 }
 
-/* As field_get(). */
+/* Returns as field_get(). */
 static int status_attr(struct pbft_nl_status *st, const struct nlattr *a)
 {
 	if (nla_type(a) == PBFT_A_RECOVERY)
@@ -226,7 +226,10 @@ static int put_node(struct nl_msg *msg, int attr, const struct pbft_node *n,
 	return 0;
 }
 
-/* The module knows no names, and takes our own endpoint as the address to listen on. */
+/*
+ * The module does not resolve host names, and it listens on the endpoint that it is given for this
+ * replica.
+ */
 static int put_replicas(struct nl_msg *msg, const struct pbft_nl_setup *s)
 {
 	struct sockaddr_storage addr[PBFT_N_MAX];
@@ -431,7 +434,7 @@ static int add_client(struct pbft_nl_instance *in, const struct nlattr *nest)
 	struct pbft_node *list;
 	int rc;
 
-	/* grown at 1, 2, 4, 8, ... */
+	/* Double the array whenever its length reaches a power of two. */
 	if (!(c->n_clients & (c->n_clients - 1))) {
 		list = reallocarray(c->clients,
 				    c->n_clients ? 2 * c->n_clients : 1,

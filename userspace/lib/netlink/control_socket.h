@@ -6,9 +6,9 @@
 #include <stdbool.h>
 
 #define PBFT_CONTROL_FILE	"control"	/* in the directory of the database */
-/* likewise: see pbftd/config/node_config.h */
+/* In the same directory. See pbftd/config/node_config.h. */
 #define PBFT_RELEASED_FILE	"members/released"
-#define PBFT_CONTROL_FAMILY	0x10		/* nlmsg_type of those messages */
+#define PBFT_CONTROL_FAMILY	0x10		/* nlmsg_type of messages on the control socket */
 
 /* Seconds that a replica may take to answer this program. It may be waiting for its disk. */
 extern int pbft_control_patience;

@@ -214,7 +214,7 @@ struct dispatch {
 	int count;
 };
 
-/* An attribute as a bit; for one beyond 63 the compiler warns. */
+/* The bit for an attribute in daemon_attrs.have. The compiler warns if @attr exceeds 63. */
 #define HAS(attr) (1ull << (attr))
 
 /* The attributes of any message to the daemon. @have is the bitmap of those present. */
@@ -414,7 +414,10 @@ static int ring_damaged(struct pbft_nl *nl)
 	return pbft_nl_fail(nl, -EBADMSG, "the shared ring is corrupt");
 }
 
-/* Dispatch up to @max queued messages, or all if 0. Stop where the next one is on the socket. */
+/*
+ * Dispatch up to @max messages from the ring, or all if @max is 0. Stop at an NLMSG_OVERRUN marker,
+ * which means that the next message was sent on the socket instead.
+ */
 static int from_ring(struct dispatch *dp, unsigned int max)
 {
 	struct nl_ring *ring = dp->nl->ring;

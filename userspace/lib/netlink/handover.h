@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* How long a primary that is being stopped keeps running, for a cluster's Timeout in ns. */
+/*
+ * How long a primary that is being stopped keeps running. Both limits are derived from the
+ * cluster's Timeout, in ns.
+ */
 #ifndef PBFT_LIB_NETLINK_HANDOVER_H
 #define PBFT_LIB_NETLINK_HANDOVER_H
 
 #include "core/base/types.h"
 
-/* The wait for the next view. The other replicas can complete the view change alone. */
+/* How long it waits for the next view. The other replicas can complete the view change alone. */
 static inline u64 pbft_handover_limit(u64 timeout)
 {
 	return timeout / 4;
 }
 
-/* The time in the next view, in which it relays the requests that are still on their way to it. */
+/* How long it stays in the next view, to forward the requests that clients still send to it. */
 static inline u64 pbft_handover_linger(u64 timeout)
 {
 	return timeout / 50;

@@ -50,7 +50,7 @@ struct pbft_nl_up {
 
 int pbft_nl_up(struct pbft_nl *nl, const char *name, const struct pbft_nl_up *up);
 int pbft_nl_down(struct pbft_nl *nl, const char *name);
-/* MACs made here carry key generation @key_id from now on. */
+/* Make the replica use key generation @key_id for its MACs from now on. */
 int pbft_nl_set_key(struct pbft_nl *nl, const char *name, u8 key_id);
 /* Start a proactive recovery. The status shows its progress. */
 int pbft_nl_recover(struct pbft_nl *nl, const char *name);
@@ -80,13 +80,13 @@ struct pbft_nl_status {
 	u64 view;
 	u32 primary;
 	u32 flags;			/* PBFT_F_* */
-	u64 stable;			/* h */
+	u64 stable;			/* the last stable checkpoint, h */
 	u64 committed;
-	struct pbft_nl_head head;	/* executed */
+	struct pbft_nl_head head;	/* the last executed batch */
 	u64 checkpoint;
 	u8 checkpoint_digest[PBFT_DIGEST_LEN];
 	u64 fetch_target;
-	u64 fetch_done, fetch_total;	/* bytes of its state; total 0: not known */
+	u64 fetch_done, fetch_total;	/* bytes of the state being fetched; total 0: unknown */
 	u64 recover_point, recover_view;
 	u32 pending;			/* requests waiting */
 	u64 memory;			/* bytes */
@@ -148,23 +148,26 @@ const char *pbft_nl_event_name(u32 event);	/* "new-view", ... */
 /* ---- a daemon ---------------------------------------------------------- */
 
 struct pbft_nl_bound {
-	u32 id;				/* of the instance, in what follows */
+	u32 id;				/* the instance's id, for the functions below */
 	u32 batch_limit;		/* bytes; 0: the module does not know PBFT_A_ROOM */
 	u32 cache;			/* bytes; 0: do not send invalidation tags */
 	bool entries;			/* the cache takes entries */
 	u32 peer_mtu;			/* most bytes of one pbft_nl_peer_send() */
 };
 
-/* Later bindings require a ring of @size bytes, or use none if @size is 0. */
+/* Make later calls of pbft_nl_bind() require a ring of @size bytes, or use none if @size is 0. */
 void pbft_nl_use_ring(struct pbft_nl *nl, u32 size);
 /*
- * Later bindings announce our journal format, add an answer ring to the ring, and can send entries
- * to the cache. An older module refuses them with -EINVAL.
+ * Make later calls of pbft_nl_bind() announce our journal format, add an answer ring, and enable
+ * sending entries to the read cache. An older module refuses such a binding with -EINVAL.
  */
 void pbft_nl_use_extensions(struct pbft_nl *nl, bool use);
 /* Does something wait in the ring? This makes no system call. */
 bool pbft_nl_pending(const struct pbft_nl *nl);
-/* Sleep up to @ms for a message; pbft_nl_dispatch() must follow. false: there is no ring. */
+/*
+ * Sleep up to @ms for a message; the caller must then call pbft_nl_dispatch(). Return false,
+ * without sleeping, if there is no ring.
+ */
 bool pbft_nl_doze(struct pbft_nl *nl, int ms);
 
 /**

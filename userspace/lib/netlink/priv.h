@@ -22,19 +22,19 @@ struct pbft_nl {
 	int fd;
 	int family;
 	bool control;			/* fd is a control socket, and not that of sk */
-	/* NL_AT_ONCE datagrams; only the bytes used are ever touched */
+	/* Space for NL_AT_ONCE datagrams. Only the pages that are used are ever touched. */
 	u8 *buf;
 	size_t cap;			/* bytes per datagram */
 	struct nl_stash *stash;		/* messages that arrived while a reply was awaited */
 	struct nl_stash **stash_tail;
-	/* Commands by sequence number, which is all that errors name. */
+	/* The commands sent, by sequence number, because an error names only that number. */
 	u8 posted[NL_POSTED];
 	struct nl_ring *ring;		/* of the binding; NULL: everything uses the socket */
 	u32 ring_size;			/* for the next binding */
-	bool extensions;		/* likewise */
+	bool extensions;		/* use extensions in the next binding */
 	u32 id;				/* of the bound instance */
-	bool gathers;			/* answers wait for pbft_nl_flush() ... */
-	int gather_rc;			/* ... which returns this first send error */
+	bool gathers;			/* answers are held back until pbft_nl_flush() */
+	int gather_rc;			/* the first send error, which pbft_nl_flush() returns */
 	u32 gathered;			/* bytes */
 	u8 gather[NL_GATHER] __aligned(NLMSG_ALIGNTO);
 	char error[320];
@@ -93,7 +93,7 @@ int pbft_nl_instance_parse(struct pbft_nl_instance *in, const struct nlmsghdr *n
 /* Put the attributes of SET, omitting the last @without fields. These four return 0 if all fit. */
 int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl_setup *s,
 		      size_t without);
-/* Those of EVENT, GET and SURVEY, for a control socket. */
+/* Put the attributes of EVENT, GET and SURVEY, for replies on a control socket. */
 int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
 int pbft_nl_survey_put(struct nl_msg *msg, const struct pbft_survey *s);

@@ -28,7 +28,8 @@ struct nl_ring *pbft_nl_ring_new(u32 size, bool answers, int sock);
 void pbft_nl_ring_free(struct nl_ring *ring);	/* NULL is allowed */
 
 /*
- * Sleep up to @ms on eventfd and socket. pbft_nl_ring_woken() must follow, and then is no syscall.
+ * Sleep up to @ms on the eventfd and the socket. The caller must then call pbft_nl_ring_woken(),
+ * which needs no system call in that case.
  */
 void pbft_nl_ring_wait(struct nl_ring *ring, int ms);
 /* Consume the eventfd's edge before reading the ring. Return whether the socket is readable. */
@@ -45,7 +46,7 @@ void pbft_nl_ring_pop(struct nl_ring *ring, const struct nlmsghdr *first);
 
 /* Return the bytes of answers that the kernel has not taken. */
 u32 pbft_nl_ring_answers_left(const struct nl_ring *ring);
-/* Return the place for an answer of at most @size bytes, or NULL if the ring is full. */
+/* Reserve space for an answer of at most @size bytes. Return it, or NULL if the ring is full. */
 void *pbft_nl_ring_answer_reserve(struct nl_ring *ring, u32 size);
 /* Make the first @len bytes of the reservation visible to the kernel. */
 void pbft_nl_ring_answer_publish(struct nl_ring *ring, u32 len);

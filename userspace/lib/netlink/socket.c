@@ -18,9 +18,9 @@
 #include "priv.h"
 #include "ring.h"
 
-/* A batch of the largest size and the attributes around it fit. */
+/* Large enough for the largest batch and the attributes around it. */
 #define RECV_CAP	(PBFT_MSG_MAX + 64 * 1024)
-/* Results of the largest batch fit; the kernel grants it to administrators. */
+/* Large enough for the results of the largest batch. Only privileged processes get this size. */
 #define SOCKET_BUFFER	(18 * 1024 * 1024)
 #define ANSWER_MS	30000
 
@@ -136,7 +136,7 @@ static int prepare(struct pbft_nl *nl, const char *path)
 	nl->fd = nl_socket_get_fd(nl->sk);
 	set_buffer(nl->fd, SO_SNDBUFFORCE, SO_SNDBUF);
 	set_buffer(nl->fd, SO_RCVBUFFORCE, SO_RCVBUF);
-	/* Without these options, errors merely lack their message or echo our whole request. */
+	/* Failures are harmless: errors then lack their message, or echo our whole request. */
 	setsockopt(nl->fd, SOL_NETLINK, NETLINK_EXT_ACK, &one, sizeof(one));
 	setsockopt(nl->fd, SOL_NETLINK, NETLINK_CAP_ACK, &one, sizeof(one));
 	return 0;
@@ -285,7 +285,7 @@ static int too_long(struct pbft_nl *nl, size_t len)
 			    len, nl->cap);
 }
 
-/* One datagram of the kernel's into nl->buf. Return its length or -errno. */
+/* Receive one datagram from the kernel into nl->buf. Return its length or -errno. */
 static int receive_datagram(struct pbft_nl *nl, int flags)
 {
 	struct sockaddr_nl from;
@@ -298,7 +298,7 @@ static int receive_datagram(struct pbft_nl *nl, int flags)
 		fromlen = sizeof(from);
 		n = recvfrom(nl->fd, nl->buf, nl->cap, flags | MSG_TRUNC,
 			     (struct sockaddr *)&from, &fromlen);
-		/* only the kernel is port 0 */
+		/* Skip datagrams from other processes. Only the kernel has port 0. */
 	} while ((n < 0 && errno == EINTR) || (n >= 0 && from.nl_pid));
 	return n > (ssize_t)nl->cap ? too_long(nl, n) : received(nl, n);
 }

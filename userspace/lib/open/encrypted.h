@@ -38,7 +38,7 @@ static inline u32 pbft_open_encrypted_answer_len(const struct pbft_open_encrypte
 	return sizeof(e->len) + le16_to_cpu(e->len) + sizeof(struct pbft_open_trailer);
 }
 
-/* These work in place, on a query whose length fits. They return 0 or -errno. */
+/* Encrypt or decrypt a query in place. Its request_len must fit the buffer. Return 0 or -errno. */
 int pbft_open_encrypt_question(struct pbft_open_encrypted_question *e,
 			       const struct pbft_mac_key *k);
 int pbft_open_decrypt_question(struct pbft_open_encrypted_question *e,

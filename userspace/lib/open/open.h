@@ -51,8 +51,8 @@ bool pbft_open_work(struct pbft_open_request *r, const struct pbft_digest *id,
 #define PBFT_OPEN_KEPT	4096
 
 struct pbft_open_rule {
-	u32 kept;		/* requests that are remembered; a multiple of 8 */
-	u32 load;		/* this many requests within a step double the work */
+	u32 kept;		/* capacity of the table in requests; a multiple of 8 */
+	u32 load;		/* this many requests within one step double the required work */
 	u32 least;		/* fewest bits, if any work is required */
 	u64 step, round;	/* ns; a stamp lasts for two rounds */
 };
@@ -62,8 +62,8 @@ extern const struct pbft_open_rule pbft_open_rule;
 
 /* Times are agreed times. All zero: the table is not initialized yet. */
 struct pbft_open_state {
-	u64 first, next;	/* numbers of requests */
-	u64 stamp[2];		/* when this round began, and the one before */
+	u64 first, next;	/* numbers of the table's first request and of its next one */
+	u64 stamp[2];		/* when this round began, and when the previous one began */
 	u64 step_at, load, bits;
 };
 
@@ -118,8 +118,8 @@ struct pbft_open_relay_quotas {
 	u64 epoch;		/* the epoch whose voters the fields below refer to */
 	u64 refill_votes;		/* bitmap of the voters for the next refill */
 	struct {
-		u64 taken;	/* its requests in this epoch, whatever their outcome */
-		u64 base;	/* ... at the last refill */
+		u64 taken;	/* the relay's requests in this epoch, whatever their outcome */
+		u64 base;	/* the value of @taken at the last refill */
 	} relay[PBFT_N_MAX];
 };
 
@@ -143,7 +143,10 @@ struct pbft_open_heard {
 		struct pbft_open_challenge challenge;
 		u8 request_status;
 		struct pbft_digest outcome;	/* of status and result */
-		/* It expires after TimeoutMax, because a Byzantine voter may be repaired. */
+		/*
+		 * When the reply arrived. It expires after TimeoutMax, so that replies of voters
+		 * that were faulty at different times cannot add up.
+		 */
 		u64 at;
 	} word[PBFT_N_MAX];
 };

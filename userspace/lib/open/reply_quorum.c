@@ -29,7 +29,10 @@ static bool same_challenge(const struct pbft_open_response *a, const struct pbft
 	return a->challenge.stamp && !memcmp(&a->challenge, &b->challenge, sizeof(a->challenge));
 }
 
-/* This needs a quorum, because fewer could be the Byzantine voters and one that lags far behind. */
+/*
+ * Accepting a challenge needs a quorum, because a smaller set could consist of the Byzantine voters
+ * and a correct voter that lags far behind.
+ */
 int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now)
 {
 	return accept_value(cfg, h, now, true, same_challenge);
@@ -41,7 +44,8 @@ static bool same_status(const struct pbft_open_response *a, const struct pbft_op
 }
 
 /*
- * With ReadOnly this needs a quorum, so that a later read meets a correct voter that executed it.
+ * With ReadOnly, accepting a status needs a quorum, so that any later read reaches a correct voter
+ * that has executed the request.
  */
 int pbft_open_accept_status(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now)
 {

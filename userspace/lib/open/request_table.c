@@ -13,7 +13,10 @@ static u64 steps_until(const struct pbft_open_table *b, u64 time)
 	return time > b->is.step_at ? (time - b->is.step_at) / b->rule->step : 0;
 }
 
-/* Each step with less than a quarter of the load halves the work. */
+/*
+ * Return the difficulty at @time. Each step with less than a quarter of rule->load requests halves
+ * the required work.
+ */
 static u32 bits_at(const struct pbft_open_table *b, u64 time)
 {
 	const u64 steps = steps_until(b, time);
@@ -59,8 +62,8 @@ struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, 
 /* ---- deduplication --------------------------------------------------------------------- */
 
 /*
- * A request can only get a number shortly after @since, so the table remembers it for longer than
- * it can be executed.
+ * A request can execute only with a number less than kept / 2 above @since, so the table remembers
+ * the request for longer than it could be executed again.
  */
 enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id, u64 since,
 				       u32 *place)

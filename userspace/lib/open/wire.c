@@ -16,7 +16,10 @@ int pbft_open_secret(struct pbft_mac_key *k, const u8 own_private[32], const u8 
 	return 0;
 }
 
-/* The MAC covers the query, which names the voter, because a faulty one may copy a PublicKey. */
+/*
+ * The MAC also covers the query, which names the voter, because a faulty voter may have copied
+ * another voter's PublicKey.
+ */
 static struct pbft_digest both(const struct pbft_open_answer *a, const struct pbft_open_question *q)
 {
 	const struct pbft_iov iov[] = {

@@ -7,7 +7,7 @@
 
 #include "core/base/types.h"
 
-#define PBFT_FOLLOW_MAGIC	"\0pbftfo\1"	/* 8 bytes, which the name of an entry follows */
+#define PBFT_FOLLOW_MAGIC	"\0pbftfo\1"	/* 8 bytes, followed by the name of an entry */
 
 /* A bounds-checked decoded operation; pointers into the operation's bytes. */
 struct pbft_kv_parsed {

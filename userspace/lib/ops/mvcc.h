@@ -27,7 +27,7 @@ enum mvcc_opcode {
 #define MVCC_NO_UPLOAD	65	/* the upload has expired */
 
 #define MVCC_PIECE	(56 * 1024)	/* bytes of a piece of a value or an upload */
-#define MVCC_UPLOADS	4		/* that one client may have at a time */
+#define MVCC_UPLOADS	4		/* concurrent uploads per client */
 #define MVCC_PACK_MAX	64		/* requests in one MVCC_OP_REQUESTS */
 /* A longer bound of a range is equivalent to its first MVCC_BOUND_MAX bytes. */
 #define MVCC_BOUND_MAX	(PBFT_MVCC_KEY_MAX + 1)
@@ -43,7 +43,7 @@ enum mvcc_page_end {
 	MVCC_PAGE_UNREAD,	/* the result had no space, so the page has no further field */
 };
 
-/* An event's place in the history. The state "at" a position includes all earlier events. */
+/* An event's position in the history. The state "at" a position includes all earlier events. */
 struct mvcc_pos {
 	u64 rev;
 	u32 index;
@@ -140,7 +140,7 @@ static inline bool mvcc_get_done(const struct mvcc_reader *r)
 	return !r->bad && !r->left;
 }
 
-/* Encoders. They count the bytes that do not fit in w->len, but do not write them. */
+/* Encoders. Bytes that do not fit in the buffer are not written, but are still added to w->len. */
 static inline void mvcc_put_bytes(struct pbft_kv_writer *w, const void *data, size_t len)
 {
 	if (len && w->len <= w->cap && len <= w->cap - w->len)

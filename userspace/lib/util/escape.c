@@ -5,12 +5,12 @@
 #include "escape.h"
 #include "text.h"
 
-/* @len: of the character's encoding */
+/* @len is the length of the UTF-8 encoding of @c. */
 static bool is_printable(u32 c, size_t len)
 {
 	if (len == 1)
 		return c >= ' ' && c <= '~';
-	/* C1 controls, surrogates, line separators and bidirectional controls */
+	/* Exclude C1 controls, surrogates, line separators and bidirectional controls. */
 	return c >= 0xa0 && c <= 0x10ffff && !(c >= 0xd800 && c <= 0xdfff) &&
 	       !(c >= 0x2028 && c <= 0x202e) && !(c >= 0x2066 && c <= 0x2069);
 }

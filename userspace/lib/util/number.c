@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Numbers and times as people write them. */
+/* Parses and formats numbers and times. */
 #include <errno.h>
 #include <inttypes.h>
 #include <linux/kernel.h>

@@ -8,16 +8,16 @@
 #define PBFT_SPIN_DEFAULT	50000
 
 struct pbft_spin {
-	u64 limit;		/* 0: it never spins */
-	u64 span;		/* of the next spin */
-	u64 idle_since;		/* 0: it is working */
+	u64 limit;		/* the longest spin; 0: never spin */
+	u64 span;		/* duration of the next spin */
+	u64 idle_since;		/* 0: the daemon is working */
 	u64 looked;		/* time of the last poll */
 	u64 not_before;		/* no spinning before then, because the CPU was contended */
 };
 
-/* No work is pending at @now. Return true to keep spinning. */
+/* Call when no work is pending at @now. Return true to keep spinning. */
 bool pbft_spin_on(struct pbft_spin *s, u64 now);
-/* Work has come at @now. */
+/* Call when work has arrived at @now, to adapt the spin time. */
 void pbft_spin_end(struct pbft_spin *s, u64 now);
 
 #endif /* PBFT_LIB_UTIL_SPIN_H */

@@ -22,7 +22,7 @@ static void end(struct pbft_server *s, struct pbft_connection *c)
 {
 	if (c->fd < 0)
 		return;
-	/* Remove it explicitly, because a child may have a copy of the descriptor. */
+	/* Remove it from epoll explicitly, because a child may have a copy of the descriptor. */
 	watch(s, EPOLL_CTL_DEL, c->fd, 0, c);
 	close(c->fd);
 	free(c->in);

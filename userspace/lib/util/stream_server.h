@@ -6,7 +6,8 @@
 #include <linux/types.h>
 #include <sys/socket.h>
 
-#define PBFT_CONNECTIONS	32	/* one more evicts the one that has been idle longest */
+/* A further connection evicts the one that has been idle longest. */
+#define PBFT_CONNECTIONS	32
 
 struct pbft_connection {
 	int fd;			/* -1: the slot is free */
@@ -28,7 +29,7 @@ struct pbft_server {
 
 /* The caller sets the first three members. Return 0, or -errno after closing the listener. */
 int pbft_server_open(struct pbft_server *s);
-/* The same with a new listener: TCP, at @at. */
+/* Like pbft_server_open(), but first create a TCP listener at @at. */
 int pbft_server_listen(struct pbft_server *s, const struct sockaddr_storage *at);
 void pbft_server_close(struct pbft_server *s);
 void pbft_server_poll(struct pbft_server *s);

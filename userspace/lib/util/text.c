@@ -71,7 +71,8 @@ static bool like_utf16(const u8 *p, size_t len)
 	if (zeros[!big] <= len / 4 || zeros[big] > len / 32)
 		return false;
 	/*
-	 * Record values may be 16-bit numbers, but then the separators are not 16-bit characters.
+	 * Values of records may be 16-bit numbers and look like UTF-16. In that case the tabs and
+	 * newlines between them are not 16-bit characters.
 	 */
 	for (i = 0; i < len; i++)
 		if ((p[i] == '\t' || p[i] == '\n') && (i % 2 != big || p[i ^ 1]))
@@ -97,7 +98,7 @@ const char *pbft_text_utf8(u8 **data, size_t *len)
 	if (!big && !(*len >= 2 && p[0] == 0xff && p[1] == 0xfe))
 		return like_utf16(p, *len) ?
 		       "is UTF-16 without a byte-order mark: save it as UTF-8" : NULL;
-	/* two bytes become three at most */
+	/* Two bytes of UTF-16 become at most three bytes of UTF-8. */
 	out = malloc(*len / 2 * 3 + 1);
 	if (!out)
 		return "is UTF-16, and there is no memory to read it";

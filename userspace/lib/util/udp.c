@@ -22,13 +22,13 @@
 #define UDP_GRO		104
 #endif
 
-#define SEGMENTS_MAX	64	/* of one packet: the kernel's UDP_MAX_SEGMENTS */
-#define PACKET_MAX	65000	/* bytes: with headers below 64 KiB */
-#define LOOK_BACK	8	/* packets that a datagram may be added to */
+#define SEGMENTS_MAX	64	/* datagrams per packet: the kernel's UDP_MAX_SEGMENTS */
+#define PACKET_MAX	65000	/* bytes per packet, so that it stays below 64 KiB with headers */
+#define LOOK_BACK	8	/* recent packets that a datagram may be added to */
 #define HOLD		65536	/* datagrams after which GSO is tried again */
 
-#define RX_GRO		16	/* packets of several datagrams in one recvmmsg() */
-#define GRO_SIZE	65536	/* bytes of one, at most */
+#define RX_GRO		16	/* GRO packets per recvmmsg() */
+#define GRO_SIZE	65536	/* the largest GRO packet, in bytes */
 
 #define TX_CONTROL	CMSG_SPACE(sizeof(u16))
 #define RX_CONTROL	CMSG_SPACE(sizeof(int))
@@ -329,7 +329,7 @@ static void *align(struct pbft_udp_rx *rx, u8 *data, u32 len)
 	return memcpy(rx->aligned, data, len);
 }
 
-/* Return the datagrams in packet @i. */
+/* Pass each datagram of packet @i to @fn, and return their number. */
 static u32 take_packet(struct pbft_udp_rx *rx, u32 i, pbft_udp_fn fn, void *arg)
 {
 	struct msghdr *h = &rx->msg[i].msg_hdr;
