@@ -35,7 +35,7 @@ static bool is_loopback(const union address *a)
 					     IN6_IS_ADDR_LOOPBACK(&a->v6.sin6_addr);
 }
 
-/* ADDRESS:PORT, [ADDRESS]:PORT or PORT. Return its size, or 0. */
+/* Parse ADDRESS:PORT, [ADDRESS]:PORT or PORT into @out. Return the address length, or 0. */
 static socklen_t parse(const char *where, const char *remote_refusal, union address *out,
 		       char *err, size_t errlen)
 {

@@ -194,7 +194,10 @@ static bool add(struct runtime *rt, int fd, void *what)
 	return false;
 }
 
-/* false: standard output cannot be written, so whoever waits for this line would wait forever. */
+/*
+ * Report a listening address. Return false if standard output cannot be written, because a program
+ * that waits for this line would then wait forever.
+ */
 static bool print_listening(const char *where)
 {
 	struct json_object *o;

@@ -46,7 +46,7 @@ enum exit_code {
 struct program {
 	const char *name, *usage, *default_listen;
 	const struct option *options;
-	/* Handle an own option. Return false after reporting an error. */
+	/* Handle an option specific to this gateway. Return false after reporting an error. */
 	bool (*take_option)(int opt, const char *arg);
 };
 

@@ -2,9 +2,10 @@
 /*
  * The input of a call: headers, the framing of messages, and the decision when a request executes.
  *
- * A client cannot make the gateway buffer much. A call receives SMALL_INPUT bytes, and more only
- * while it is one of its connection's few large ones. Requests wait while their connection has
- * unread responses, or while too many requests that may have large responses are executing.
+ * A client cannot make the gateway buffer much. A call may buffer SMALL_INPUT bytes, and only
+ * CONN_LARGE_MAX calls of a connection may buffer more at a time. Requests wait while their
+ * connection has too many unread responses, or while too many requests that may have large
+ * responses are executing.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -147,7 +148,10 @@ void call_input_end(struct call *call)
 	call_wake(call);
 }
 
-/* The unread responses shrink when the client reads them, and when it cancels their calls. */
+/*
+ * Wake the calls of a throttled connection once its unread responses have shrunk, because the
+ * client has read them or has cancelled their calls.
+ */
 static void unthrottle(struct conn *c)
 {
 	struct call *call;
@@ -306,7 +310,7 @@ static void execute(struct call *call)
 	}
 }
 
-/* The input has no complete message. */
+/* Called when the input holds no complete message: wait for more, or end the call. */
 static void await_input(struct call *call)
 {
 	const bool partial = call->grpc ? call->in.len : call->scan.depth;

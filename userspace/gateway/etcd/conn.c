@@ -12,7 +12,10 @@
 
 #define TURN		4	/* reads and writes of one connection per iteration */
 #define HANDSHAKE_TIME	(10 * NSEC_PER_SEC)
-/* Above this sum, connections that have not moved a message for STALL_TIME are closed. */
+/*
+ * While all connections together buffer more than this, those that have neither sent nor received a
+ * message for STALL_TIME are closed.
+ */
 #define STALLED_MAX	(48 * MIB)
 #define STALL_TIME	(5 * NSEC_PER_SEC)
 
@@ -72,7 +75,10 @@ static void drop(struct conn *c)
 	conn_schedule(c);
 }
 
-/* Connections that have sent nothing valid yet must not lock out the clients that would. */
+/*
+ * Close a connection that has not sent a valid request yet, so that such connections cannot lock
+ * out real clients.
+ */
 static bool make_room(struct gateway *g)
 {
 	struct conn *c;
@@ -115,7 +121,7 @@ void conn_event(struct conn *c, u32 events)
 
 /* ---- input and output: these functions return false to close the connection ------ */
 
-/* Only HTTP/2 begins with this method, also if ALPN has selected it. */
+/* Detect HTTP/2 by its preface "PRI ", which a client sends even if ALPN has selected HTTP/2. */
 static bool choose_protocol(struct conn *c)
 {
 	if (c->in.len < 4)
@@ -198,7 +204,10 @@ static bool serve(struct conn *c)
 		if (!receive(c) || !call_run_all(c) || !transmit(c, &more))
 			return false;
 		if (!more && !wants_input(c) && list_empty(&c->runnable)) {
-			/* Unused input may have become acceptable, which the protocol reports. */
+			/*
+			 * With input left over, do not unschedule the connection, because the
+			 * protocol may have scheduled it in order to accept that input.
+			 */
 			if (!c->in.len)
 				list_del_init(&c->ready);
 			return true;

@@ -20,10 +20,11 @@
 #define GRPC_MESSAGE_MAX	(2 * MIB)
 #define JSON_MESSAGE_MAX	(3 * MIB)
 #define RESPONSE_MAX		(256 * MIB)
-#define SMALL_INPUT		(16 * 1024)	/* what any call may buffer */
+#define SMALL_INPUT		(16 * 1024)	/* bytes of input that any call may buffer */
 #define STREAMS_MAX		1024		/* calls of one connection */
-#define CONN_UNREAD_MAX		(8 * MIB)	/* beyond it, a connection's requests wait */
-#define BUFFERED_MAX		(512 * MIB)	/* of all connections */
+/* Above this many unread bytes, a connection's requests wait. */
+#define CONN_UNREAD_MAX		(8 * MIB)
+#define BUFFERED_MAX		(512 * MIB)	/* bytes buffered by all connections together */
 
 #define ETCD_VERSION		"3.5.21"
 
@@ -58,18 +59,18 @@ struct call;
 struct conn;
 
 struct method {
-	const char *service, *name;	/* NULL: a page for GET */
+	const char *service, *name;	/* NULL: a plain HTTP page, such as /health */
 	const char *path, *old_path;	/* for JSON, after the version prefix */
 	const ProtobufCMessageDescriptor *request;
 	void (*handle)(struct call *call, const void *request);
 	/* Estimate how many values of the largest size the response may need. NULL: none. */
 	u32 (*weigh)(const void *request);
-	/* A stream handles so many messages at a time. 0: one request and one reply. */
+	/* For a stream, how many messages may execute at a time. 0: a unary call. */
 	u32 stream;
 };
 
 #define METHODS_MAX	24
-#define WEIGHT_RANGE	16	/* of a request for any number of keys */
+#define WEIGHT_RANGE	16	/* the weight of a request for any number of keys */
 #define LATENCY_BUCKETS	14
 #define SAMPLES		10
 
@@ -87,7 +88,8 @@ struct gateway {
 	struct list_head ready;		/* connections that have work */
 	struct list_head starved;	/* connections that wait for @weight to fall */
 	u32 n_conns, conns_max;
-	u32 weight;			/* of the executing requests */
+	/* Total weight of the executing requests: see method.weigh. */
+	u32 weight;
 	size_t buffered;
 
 	/* watch.c */
@@ -114,7 +116,7 @@ struct protocol {
 	bool (*open)(struct conn *c);
 	/* Consume input. Return the number of bytes that were used, or -1. */
 	ssize_t (*receive)(struct conn *c, const u8 *data, size_t len);
-	/* The call has new output, has finished, or accepts more input. */
+	/* Called when the call has new output, has finished, or accepts more input. */
 	bool (*update)(struct call *call);
 	/* Append pending output to @c->out, until that has CONN_WRITE bytes. */
 	bool (*produce)(struct conn *c);
@@ -142,7 +144,7 @@ struct conn {
 	struct list_head calls;
 	struct list_head runnable;	/* calls that have been woken */
 	struct list_head waiting;	/* calls whose request may not execute yet */
-	struct list_head wait_large;	/* calls that wait for permission to receive much */
+	struct list_head wait_large;	/* calls that wait to buffer more than SMALL_INPUT */
 	u32 executing, weight, large, watchers;
 	size_t buffered, unread;	/* sums over the calls */
 	bool throttled;			/* a call waits for @unread to fall */
@@ -189,7 +191,7 @@ void conn_accept(struct gateway *g, int listener);
 void conn_add(struct gateway *g, int fd, bool tls);
 void conn_event(struct conn *c, u32 events);
 void conn_schedule(struct conn *c);
-/* Give each connection that has work one turn. */
+/* Serve each connection that has pending work once. */
 void conn_run_ready(struct gateway *g);
 /* Close connections that hold too much memory, or do not complete their handshake. */
 void conn_tick(struct gateway *g, u64 now);
@@ -206,15 +208,15 @@ ssize_t tls_write(struct conn *c, const void *data, size_t len);
 struct call *call_new(struct conn *c);
 /* @name is in lower case. The request line arrives as :method and :path. */
 void call_header(struct call *call, const char *name, const char *value, size_t len);
-/* All headers have arrived. */
+/* Called when all headers have arrived. */
 void call_begin(struct call *call);
 void call_input(struct call *call, const u8 *data, size_t len);
 void call_input_end(struct call *call);
 /* Return how many more bytes of input the call can take now. */
 size_t call_room(const struct call *call);
-/* The protocol has taken @len bytes from the output. */
+/* Called when the protocol has consumed @len bytes of the call's output. */
 void call_output_taken(struct call *call, size_t len);
-/* The protocol no longer refers to the call. */
+/* Called when the protocol no longer refers to the call. */
 void call_detach(struct call *call);
 void call_wake(struct call *call);
 /* Handle the input of the connection's woken calls. Return false to close the connection. */
@@ -266,7 +268,7 @@ bool watch_is_busy(const struct call *call);
 /* Resume the stream's watches if the client has read enough. */
 void watch_resume(struct call *call);
 void watch_close(struct call *call);
-/* Send the progress notifications that have become true. Call it after pbft_mvcc_poll(). */
+/* Send the progress notifications whose revision has been reached. Call after pbft_mvcc_poll(). */
 void watch_report_progress(struct gateway *g);
 void watch_tick(struct gateway *g, u64 now);
 

@@ -7,7 +7,7 @@
 #include "gateway.h"
 
 struct text {
-	char s[96];	/* longer texts are truncated: none that matters is as long */
+	char s[96];	/* longer texts are truncated; no relevant header is that long */
 	size_t len;
 };
 

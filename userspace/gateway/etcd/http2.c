@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
-/* HTTP/2 through nghttp2. Each stream is a call, and its window is what the call can take. */
+/*
+ * HTTP/2 through nghttp2. Each stream is a call, and its flow-control window is the amount of input
+ * that the call can buffer.
+ */
 #include <nghttp2/nghttp2.h>
 #include <stdio.h>
 
 #include "gateway.h"
 
 #define CONN_WINDOW	(4 * MIB)
-/* A client that provokes more frames than these without reading them is disconnected. */
+/* A client is disconnected if more than this many frames are queued for it unread. */
 #define QUEUED_MAX	(8 * STREAMS_MAX)
 
 static struct call *call_of(nghttp2_session *s, s32 stream_id)

@@ -11,7 +11,7 @@
 
 #include "message.h"
 
-/* A repeated field adds an array to each level. */
+/* JSON nests twice as deep as the message, because a repeated field adds an array to each level. */
 #define JSON_DEPTH_MAX	(2 * MESSAGE_DEPTH_MAX)
 
 typedef const struct ProtobufCMessageDescriptor *message_type;
@@ -36,7 +36,10 @@ ssize_t json_scan(struct json_scan *s, const u8 *data, size_t len)
 		} else if ((c == '}' || c == ']') && !--s->depth) {
 			return s->at;
 		} else if (c == '\'' || c == '/') {
-			/* json-c would accept strings and comments that this scan does not know. */
+			/*
+			 * Reject these, because json-c would accept single-quoted strings and
+			 * comments, which this scan does not parse.
+			 */
 			return -EBADMSG;
 		}
 	}

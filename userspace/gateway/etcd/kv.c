@@ -83,7 +83,7 @@ static int from_condition(struct pbft_mvcc_compare *c, const Pb__Condition *m)
 	if (c->field == PBFT_MVCC_VALUE)
 		c->value = slice_of(m->value);
 	else
-		c->number = m->version;		/* the numbers share their place in the union */
+		c->number = m->version;		/* all numeric operands overlap in the union */
 	return 0;
 }
 
@@ -136,7 +136,7 @@ static u32 weigh_ops(Pb__Op *const *ops, size_t count)
 {
 	u32 sum = 0;
 
-	/* All kinds share their place in the union. */
+	/* All kinds of request are pointers in one union, so request_txn reads any of them. */
 	for (size_t i = 0; i < count; i++)
 		sum += ops[i]->kind_case ? kv_weigh(ops[i]->request_txn) : 0;
 	return sum;
@@ -159,7 +159,7 @@ u32 kv_weigh(const void *request)
 					    weigh_ops(txn->failure, txn->n_failure)));
 }
 
-/* ---- replies: incomplete if the scratch memory has failed ------------------------ */
+/* ---- replies: incomplete if an allocation has failed ----------------------------- */
 
 static void *new_message(struct scratch *s, const ProtobufCMessageDescriptor *type)
 {
@@ -179,7 +179,10 @@ static Pb__Kv **to_kvs(const struct pbft_mvcc_response *res, struct scratch *s)
 
 static void *to_reply(const struct pbft_mvcc_response *res, struct scratch *s);
 
-/* Inside a transaction a header has only the revision, and that of a transaction is empty. */
+/*
+ * Inside a transaction, a reply's header has only the revision, and that of a nested transaction is
+ * empty.
+ */
 static void to_op(Pb__OpReply *op, const struct pbft_mvcc_response *res, struct scratch *s)
 {
 	static const Pb__OpReply__KindCase kinds[] = {

@@ -16,7 +16,7 @@ static bool get_varint(const u8 **p, const u8 *end, u64 *v)
 	return false;
 }
 
-/* Read a field up to its payload, and set *@len to the length of that. */
+/* Read a field up to its payload, and set *@len to the payload's length. */
 static bool get_field(const u8 **p, const u8 *end, u64 *tag, u64 *len)
 {
 	u64 ignored;

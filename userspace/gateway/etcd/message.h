@@ -31,7 +31,7 @@ struct scratch {
 
 /* Return @count zeroed elements, or NULL after setting @s->failed. */
 void *scratch_alloc(struct scratch *s, size_t count, size_t size);
-/* Return an array of pointers to @count initialised messages, or NULL likewise. */
+/* Return an array of pointers to @count initialised messages, or NULL after setting @s->failed. */
 void *scratch_messages(struct scratch *s, const ProtobufCMessageDescriptor *type, size_t count);
 void scratch_free(struct scratch *s);
 

@@ -2,7 +2,7 @@
 /* The methods that the gateway serves, by their gRPC and JSON paths. */
 #include "gateway.h"
 
-#define RENEWALS	64	/* that one stream has outstanding */
+#define RENEWALS	64	/* renewals that one stream may have outstanding */
 
 static u32 weigh_list(const void *request)
 {

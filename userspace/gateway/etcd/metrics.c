@@ -2,7 +2,7 @@
 /* The page /metrics, in the text format of Prometheus. */
 #include "gateway.h"
 
-#define FIRST_BUCKET	(NSEC_PER_MSEC / 2)	/* each further one is twice as long */
+#define FIRST_BUCKET	(NSEC_PER_MSEC / 2)	/* each further bucket doubles the bound */
 
 static const char *const code_names[GRPC_CODES] = {
 	[GRPC_OK] = "OK",

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What the gateway does without a request: it notices outages, and compacts the history. */
+/* The gateway's background work: detecting outages, and compacting the history. */
 #include <errno.h>
 
 #include "gateway.h"
@@ -65,7 +65,10 @@ static void compact(struct gateway *g, u64 now)
 	g->sampled_at = now;
 }
 
-/* Clients that have asked for it are told of an outage, so that they can try another endpoint. */
+/*
+ * Log an outage, and fail the streams that require a leader, so that their clients can try another
+ * endpoint.
+ */
 static void report_outage(struct gateway *g)
 {
 	struct call *call;

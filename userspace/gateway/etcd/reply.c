@@ -228,13 +228,13 @@ static void answer(const struct submitted *s, int err, const struct pbft_mvcc_re
 		.revision = call->conn->g->revision, .lease = s->lease, .ttl = -1,
 	};
 
-	/* One stream renews many leases, so the end of one must not end the stream. */
+	/* One stream renews many leases, so a lease that has ended must not end the stream. */
 	if (err == PBFT_MVCC_LEASE_NOT_FOUND && s->type == PBFT_MVCC_RENEW)
 		call->reply(call, &expired);
 	else if (err && call->method->service)
 		call_fail(call, err);
 	else if (!call->finished)
-		call->reply(call, res);		/* a page reports a failure in its own format */
+		call->reply(call, res);		/* a page formats its own errors */
 }
 
 static void answered(void *arg, int err, struct pbft_mvcc_response *res)

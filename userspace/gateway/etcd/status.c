@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What clients ask about the cluster. The gateway presents itself as the only member and as the
- * leader, because clients connect to the members that are listed.
+ * The methods and pages that describe the cluster. The gateway presents itself as the only member
+ * and as the leader, because clients connect to the members that are listed.
  */
 #include <netdb.h>
 #include <stdio.h>
@@ -69,7 +69,9 @@ void status_members(struct call *call, const void *request)
 	call_send(call, &m, 0);
 }
 
-/* The store accepts writes again as soon as it has room, so the alarm only informs. */
+/*
+ * The alarm is informational only, because the store accepts writes again as soon as it has space.
+ */
 void status_alarm(struct call *call, const void *request)
 {
 	Pb__RaisedAlarm alarm = PB__RAISED_ALARM__INIT, *alarms = &alarm;

@@ -2,9 +2,9 @@
 /*
  * The service Watch. Each watcher of a stream is a watch of libpbft.
  *
- * Clients resume after the revision of a progress notification, and Kubernetes serves lists from
- * its cache on the strength of it. So a notification names a revision only if all events up to it
- * are in the stream's output already, and if no later event is.
+ * Clients resume after the revision of a progress notification, and Kubernetes relies on that
+ * revision to serve lists from its cache. So a notification names a revision only if the stream's
+ * output already holds all events up to that revision, and no later event.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -13,8 +13,10 @@
 
 #define CONN_WATCHERS_MAX	16384
 #define WATCHERS_MAX		(4 * CONN_WATCHERS_MAX)
-#define UNREAD_MAX		MIB	/* beyond it, a stream's watches are paused */
-#define EVENT_OVERHEAD		128	/* more than the encoding adds to keys and values */
+/* Above this many unread bytes, a stream's watches are paused. */
+#define UNREAD_MAX		MIB
+/* Upper bound on the bytes that the encoding adds to an event. */
+#define EVENT_OVERHEAD		128
 #define NO_WATCH		(-1)	/* the id in replies that concern the whole stream */
 
 struct watch_stream {
@@ -216,7 +218,7 @@ static void send_progress(struct watch_stream *s, s64 id, s64 revision)
 	s->sent = max(s->sent, revision);
 }
 
-/* As in etcd, a request is dropped while a watcher starts in the future. */
+/* As in etcd, a progress request is dropped while any watcher starts at a future revision. */
 static void answer_progress_request(struct watch_stream *s)
 {
 	const s64 revision = max(s->progress, s->sent);
@@ -285,7 +287,10 @@ void watch_tick(struct gateway *g, u64 now)
 	}
 }
 
-/* The revision is read from the cluster, because the client may know it from another gateway. */
+/*
+ * A progress request reads the revision from the cluster, because the client may have seen a newer
+ * one through another gateway.
+ */
 static void progress_read(struct call *call, const struct pbft_mvcc_response *res)
 {
 	call->watches->progress = call->watches->progress ?: res->revision;
@@ -411,7 +416,7 @@ void watch_handle(struct call *call, const void *request)
 		call_submit(call, &read_status, progress_read);
 }
 
-/* Clients match the replies to their creations by order. */
+/* Watches are created one at a time, because clients match replies to create requests by order. */
 bool watch_is_busy(const struct call *call)
 {
 	return call->watches && call->watches->creating;

@@ -14,7 +14,7 @@
 
 #define TURN		16		/* reads of one connection per iteration */
 #define OUT_MAX		(256 * 1024)	/* unread reply bytes before commands are paused */
-#define BACKLOG_MIB	512		/* of commands that are buffered meanwhile */
+#define BACKLOG_MIB	512		/* limit on the commands that are buffered while paused */
 
 /* ---- replies --------------------------------------------------------------------- */
 
@@ -58,7 +58,7 @@ void reply_nil(struct conn *c)
 	buf_printf(&c->out, c->proto == 3 ? "_\r\n" : "$-1\r\n");
 }
 
-/* ---- to begin and end ------------------------------------------------------------ */
+/* ---- opening and closing --------------------------------------------------------- */
 
 static void drop(struct conn *c)
 {
@@ -152,7 +152,7 @@ void conn_close_all(struct gateway *f)
 	conn_sweep(f);
 }
 
-/* ---- in and out ------------------------------------------------------------------ */
+/* ---- input and output ------------------------------------------------------------ */
 
 static void write_out(struct conn *c)
 {
@@ -181,7 +181,7 @@ static void write_out(struct conn *c)
 	}
 }
 
-/* false: the connection has had its share of this iteration, and continues in the next. */
+/* Return false if the connection has used up its reads for this iteration of the event loop. */
 static bool take_turn(struct conn *c)
 {
 	if (c->turns) {
@@ -210,8 +210,8 @@ static ssize_t receive(struct conn *c, void *to, size_t room)
 }
 
 /*
- * Many clients write a whole pipeline before they read. So while replies wait, input is still
- * received. Commands wait instead of replies, because a short command can have a long reply.
+ * Many clients write a whole pipeline before they read, so keep receiving while replies are unread.
+ * Buffer the commands instead of executing them, because a short command can have a long reply.
  */
 static void fill_backlog(struct conn *c)
 {

@@ -55,7 +55,7 @@ struct conn {
 	struct buf op;
 	uint32_t n;		/* commands in it */
 	bool writes, atomic;
-	bool busy;		/* it is outstanding, or waits for a slot */
+	bool busy;		/* the operation is outstanding, or waits for a slot */
 	uint64_t since;
 	answer_fn answer;
 

@@ -5,7 +5,7 @@
 
 #include "gateway.h"
 
-#define MARKS_MAX	(16 * 1024)	/* bytes of an operation that watched keys may take */
+#define MARKS_MAX	(16 * 1024)	/* bytes that the watched keys may occupy in an operation */
 
 void multi_end(struct conn *c)
 {
@@ -94,7 +94,7 @@ void multi_exec(struct conn *c)
 
 /* ---- WATCH ----------------------------------------------------------------------- */
 
-/* One string of an answer, in RESP. */
+/* Parse the next mark, a RESP bulk string, from the reply to WATCH. */
 static bool next_mark(const uint8_t **p, const uint8_t *end, const uint8_t **mark)
 {
 	static const char head[] = "$16\r\n";

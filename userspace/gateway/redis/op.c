@@ -167,7 +167,7 @@ static void done(void *arg, int err, uint8_t status, const void *result, uint32_
 	conn_run(c);
 }
 
-/* ---- to send --------------------------------------------------------------------- */
+/* ---- sending --------------------------------------------------------------------- */
 
 static int submit(struct conn *c)
 {
@@ -219,8 +219,8 @@ void op_send(struct conn *c, answer_fn answer)
 }
 
 /*
- * An operation that has timed out keeps its slot until it is decided, and no callback reports
- * that. So the loop calls this function repeatedly.
+ * An operation that has timed out keeps its slot until it is decided, and no callback reports when
+ * that slot becomes free. The event loop therefore calls this function repeatedly.
  */
 void op_send_waiting(struct gateway *f)
 {

@@ -53,7 +53,7 @@ static bool number(const uint8_t *line, size_t len, int64_t *v)
 	return end != text && !*end;
 }
 
-/* ---- lines of words -------------------------------------------------------------- */
+/* ---- inline commands ------------------------------------------------------------- */
 
 static uint8_t escaped(const uint8_t **p, const uint8_t *end)
 {
@@ -166,7 +166,7 @@ static enum resp_state take_bulk(struct resp *r, const uint8_t *data, size_t len
 	return --r->args_left ? RESP_MORE : complete(r);
 }
 
-/* ---- all ------------------------------------------------------------------------- */
+/* ---- the interface --------------------------------------------------------------- */
 
 static enum resp_state take_line(struct resp *r, const uint8_t *data, size_t len, size_t *used)
 {

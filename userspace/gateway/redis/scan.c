@@ -70,7 +70,7 @@ static bool recall(struct gateway *f, uint64_t number, struct token *name)
 
 /* ---- answers --------------------------------------------------------------------- */
 
-/* "KIND number" and the end of the line. */
+/* Parse a RESP line that consists of the type byte @kind and a number. */
 static bool take_number(const uint8_t **p, const uint8_t *end, char kind, long long *v)
 {
 	const uint8_t *eol = memchr(*p, '\n', end - *p);
@@ -85,7 +85,7 @@ static bool take_number(const uint8_t **p, const uint8_t *end, char kind, long l
 	return true;
 }
 
-/* Parse a bulk string; len is -1 for a null string. */
+/* Parse a bulk string. *@nil is set for a null string. */
 static bool take_string(const uint8_t **p, const uint8_t *end, struct token *s, bool *nil)
 {
 	long long len;
