@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* pbft-bench: what its files share. */
+/* Definitions shared by the files of pbft-bench. */
 #ifndef PBFT_TOOLS_BENCH_BENCH_H
 #define PBFT_TOOLS_BENCH_BENCH_H
 
@@ -22,23 +22,23 @@ enum workload {
 
 struct config {
 	const char *cluster, *json, *history;
-	const char *keys;	/* directory; NULL: one client, with ... */
-	const char *key;	/* ... this one */
-	u32 id;			/* ... and this id; 0: whose key it is */
+	const char *keys;	/* directory of keys; NULL: a single client, with @key and @id */
+	const char *key;	/* key file of the single client */
+	u32 id;			/* id of the single client; 0: look it up by its key */
 	u32 first, last;	/* client ids */
 	u32 depth;		/* operations outstanding for each client */
 	enum workload workload;
 	const char *workload_name;
 	u32 request_len, reply_len;	/* LOAD_ECHO: payload bytes */
 	u32 key_space, value_len, read_percent;
-	u64 ops;		/* measured operations; 0: as the time allows */
+	u64 ops;		/* operations to measure; 0: measure for @seconds */
 	u64 seconds, warmup;	/* ns */
 	u64 interval;		/* ns; 0: no periodic output */
 	double rate;		/* arrivals a second, open loop; 0: closed loop */
 	u64 timeout;		/* ns, for one operation */
 	bool sequential;	/* keys are used in order */
 	bool logged;		/* writes ask for LOGGED */
-	bool one_socket;	/* for all clients */
+	bool one_socket;	/* all clients share one socket */
 	bool no_offload;	/* disable GSO and GRO */
 };
 
@@ -50,10 +50,10 @@ struct bench_op {
 	bool busy;
 	bool measured;
 	bool read;
-	u64 due;		/* when it should have started: open loop */
+	u64 due;		/* when it should have started, in an open loop */
 	u64 invoked;
 	u32 key;
-	u64 number;		/* PUT: of the value, unique for the client */
+	u64 number;		/* PUT: makes the value unique for this client */
 };
 
 struct bench_client {
@@ -63,7 +63,7 @@ struct bench_client {
 	u32 busy;
 	u64 rng;
 	u64 number;
-	struct bench_op *ops;	/* config.depth */
+	struct bench_op *ops;	/* an array of config.depth operations */
 };
 
 enum phase {
@@ -75,7 +75,7 @@ enum phase {
 struct bench {
 	struct config cfg;
 	struct pbft_cluster *cluster;
-	u8 key[32];		/* of the one client, without cfg.keys */
+	u8 key[32];		/* private key of the single client, without cfg.keys */
 	struct pbft_transport *transport;	/* NULL: each client has its own */
 	struct bench_client *clients;
 	u32 count;
@@ -83,7 +83,7 @@ struct bench {
 	u64 run;		/* makes values unique over runs */
 	u64 measure_start, measure_end;
 	u64 issued, completed;	/* measured operations */
-	u64 logged;		/* of the completed: by LOGGED, not by their result */
+	u64 logged;		/* operations that completed by LOGGED instead of a result */
 	u64 errors, errors_warmup;
 	bool explained;		/* the first failure has been explained */
 	u64 result_bytes;
@@ -95,12 +95,12 @@ struct bench {
 	u64 *timeline;		/* completed in each interval */
 	u32 intervals;
 	FILE *history;
-	int history_lost;	/* errno: it cannot be written */
+	int history_lost;	/* errno of the first failed write to @history, or 0 */
 	bool json_lost;
 	struct hist hist;
 };
 
-/* options.c: 0 to go on, else exit status + 1 */
+/* options.c: return 0 to continue, or else the exit status + 1 */
 int parse_options(int argc, char **argv, struct config *cfg);
 
 /* workload.c */

@@ -58,7 +58,7 @@ static bool key_of(const struct bench *b, u32 id, u8 key[32])
 	return false;
 }
 
-/* One client, whose id may follow from its key. */
+/* Load the key of the single client, and look up its id unless one was given. */
 static bool find_client(struct bench *b)
 {
 	u32 id = b->cfg.id;
@@ -149,7 +149,7 @@ static void close_clients(struct bench *b)
 
 static int report(struct bench *b)
 {
-	/* a table on standard output would spoil the JSON there */
+	/* If the JSON goes to standard output, print the table to standard error. */
 	bool json_out = b->cfg.json && !strcmp(b->cfg.json, "-");
 
 	report_table(b, json_out ? stderr : stdout);

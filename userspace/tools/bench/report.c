@@ -120,7 +120,7 @@ static void add_double(json_object *o, const char *name, double v)
 	json_object_object_add(o, name, d);
 }
 
-/* Long lists of numbers in one line. */
+/* Add a long list of numbers so that it is printed on one line. */
 static void add_compact(json_object *o, const char *name, json_object *list)
 {
 	char *text = strdup(json_object_to_json_string_ext(list, JSON_C_TO_STRING_PLAIN));
@@ -144,7 +144,7 @@ static json_object *latency(const struct bench *b)
 	return o;
 }
 
-/* Pairs of upper bound and count, of the buckets that hold something. */
+/* Return a pair of upper bound and count for each non-empty bucket. */
 static json_object *histogram(const struct bench *b)
 {
 	json_object *list = json_object_new_array();

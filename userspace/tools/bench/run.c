@@ -15,7 +15,8 @@
 
 #include "bench.h"
 
-#define SCAN_NS		2000000ull	/* timers of all clients are looked at this often */
+/* Interval at which the timers of all clients are checked. */
+#define SCAN_NS		2000000ull
 #define EVENTS		256
 
 static volatile sig_atomic_t stop;
@@ -44,7 +45,7 @@ static struct bench_op *free_op(struct bench_client *c)
 	return NULL;
 }
 
-/* One more operation of this client, if it can take one. */
+/* Submit one more operation for this client. Return false if it cannot take one. */
 static bool issue(struct bench_client *c, u64 due, u64 now)
 {
 	static u8 out[PBFT_OP_MAX];
@@ -266,7 +267,7 @@ static void scan(struct bench *b, u64 now)
 	}
 }
 
-/* What was submitted to clients on one socket goes out together. */
+/* With a shared socket, send the operations that all clients have submitted together. */
 static void submit_all(struct bench *b, u64 now)
 {
 	if (b->transport && pbft_transport_deadline(b->transport) <= now)

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What the clients ask for, whether the answers make sense, and the history
- * that a linearizability checker can read.
+ * Generates the clients' operations, checks their results, and writes a history for a
+ * linearizability checker.
  *
- * Every value put is unique: client, run and number. A GET in the history thus
- * names the one PUT it read.
+ * Every value that is written is unique, because it contains the client, the run and a number. A
+ * GET in the history thus identifies the PUT whose value it read.
  */
 #include <errno.h>
 
@@ -72,7 +72,7 @@ int workload_encode(struct bench *b, struct bench_op *op, void *out, size_t cap)
 
 /* ---- answers -------------------------------------------------------- */
 
-/* The text a GET found, up to its padding; NULL if the answer is malformed. */
+/* Return the value that a GET found, without its padding, or NULL if the result is malformed. */
 static const char *read_tag(const void *data, u32 len, char tag[TAG_MAX])
 {
 	struct pbft_kv_reader r;

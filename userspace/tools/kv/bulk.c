@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * load: a file of records into the cluster. A key appended to the file of --acked has been
- * acknowledged by f + 1 replicas: whatever happens to replicas afterwards, verify --acked must
- * find it.
+ * load: stores the records of a file in the cluster. A key is appended to the --acked file once f +
+ * 1 replicas have acknowledged it, so verify --acked must find it whatever happens to the replicas
+ * afterwards.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -10,7 +10,7 @@
 #include "lib/ops/redis_commands.h"
 #include "tool.h"
 
-#define KEYS_AT_ONCE	100	/* two commands for each of so many keys fit in an operation */
+#define KEYS_AT_ONCE	100	/* keys per operation; each needs two commands */
 
 static u8 op[PBFT_OP_MAX];
 
@@ -36,7 +36,7 @@ static u8 *put_command(u8 *at, const char *name, const void *key, u32 klen)
 /* Replies of one line each. */
 struct replies {
 	void *result;
-	const char *at, *end;	/* the same: there are none, or this is another service */
+	const char *at, *end;	/* equal if there are no replies, or the service is not redis */
 };
 
 static bool send_op(struct tool *t, const u8 *end, struct replies *r)

@@ -18,7 +18,7 @@
 
 /* ---- temporary files ------------------------------------------------ */
 
-/* Not /tmp if there is a choice, because that is often in memory. */
+/* Avoid /tmp if possible, because it is often in memory. */
 static const char *temporary_dir(void)
 {
 	const char *dir = getenv("TMPDIR");
@@ -49,7 +49,10 @@ int temporary_file(void)
 /* Write a chunk of the input to @to, converted. A failed write shows in ferror(@to). */
 typedef bool (*convert_fn)(struct input *in, u8 *chunk, size_t len, FILE *to, const void *arg);
 
-/* @chunk has room for CHUNK + 2 bytes. @whole_line_ends: it must not end inside a CR LF. */
+/*
+ * @chunk must hold CHUNK + 2 bytes. With @whole_line_ends, the chunk never ends between a CR and
+ * its LF.
+ */
 static size_t read_chunk(struct input *in, u8 *chunk, bool whole_line_ends)
 {
 	size_t len = fread(chunk, 1, CHUNK, in->file);
@@ -179,7 +182,7 @@ static bool decode(struct input *in, const u8 *mark, size_t mark_len, const u8 *
 	return !wrong;
 }
 
-/* @arg: the byte-order mark */
+/* Convert a chunk from UTF-16. @arg is the byte-order mark. */
 static bool from_utf16(struct input *in, u8 *chunk, size_t len, FILE *to, const void *arg)
 {
 	const u8 *mark = arg;

@@ -21,7 +21,7 @@ struct input {
 bool input_open(struct input *in, const char *path);
 void input_close(struct input *in);
 bool input_rewind(struct input *in);
-/* false: a read has failed. Ask at what looks like the end of the file. */
+/* Return false if a read has failed. Call this to tell an error from the end of the file. */
 bool input_good(const struct input *in);
 /* Copy at most @size of the first bytes to @out. Return their number, or -1. */
 ssize_t input_head(struct input *in, u8 *out, size_t size);
@@ -32,8 +32,9 @@ bool input_line_ends(struct input *in, enum pbft_line_ends *ends);
 bool input_unify_lines(struct input *in, enum pbft_line_ends ends);
 
 /*
- * Read up to and including the byte @end, and keep at most @size bytes before it in @out. Return
- * the number of bytes before it. *@terminated: @end was found before the file ended.
+ * Read up to and including the byte @end, and store at most @size of the preceding bytes in @out.
+ * Return the number of preceding bytes. *@terminated is set if @end was found before the end of the
+ * file.
  */
 size_t input_field(struct input *in, char end, u8 *out, size_t size, bool *terminated);
 /* The next byte, which stays unread, or EOF. */
@@ -41,6 +42,6 @@ int input_peek(struct input *in);
 
 /* An unnamed file in $TMPDIR or /var/tmp. Return its descriptor, or -1 after reporting why. */
 int temporary_file(void);
-void report_temporary_file(void);	/* by errno */
+void report_temporary_file(void);	/* reports errno */
 
 #endif /* PBFT_TOOLS_KV_INPUT_H */

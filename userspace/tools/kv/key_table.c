@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A hash table with linear probing. It is not mapped, so it needs no address space either. */
+/*
+ * A hash table with linear probing, in a file. The file is not mapped, so the table needs neither
+ * memory nor address space.
+ */
 #include <openssl/sha.h>
 #include <unistd.h>
 

@@ -20,7 +20,7 @@ struct holder {
 	sigset_t old_mask;
 	s64 token;
 	int lost;		/* the error that has ended the lock */
-	int signal;		/* that asks us to stop */
+	int signal;		/* the signal that asks us to stop, or 0 */
 	pid_t child;		/* the command's supervisor; 0: none is running */
 	int status;
 };
@@ -42,7 +42,7 @@ static void take_signal(struct holder *h)
 		return;
 	if (info.ssi_signo != SIGCHLD) {
 		h->signal = info.ssi_signo;
-		/* A terminal has sent its signal to the command too. */
+		/* Do not forward a signal from the terminal, because the command has got it too. */
 		if (h->child && info.ssi_code != SI_KERNEL)
 			kill(h->child, info.ssi_signo);
 	} else if (h->child && waitpid(h->child, &status, WNOHANG) > 0) {
@@ -63,7 +63,7 @@ static void turn(struct holder *h, u64 until)
 	h->lost = min(pbft_mvcc_poll(h->t->mvcc, 0), 0) ?: h->lost;
 }
 
-/* --timeout limits the wait for the cluster, and --wait that for the other contenders. */
+/* --timeout limits the wait for the cluster, and --wait the wait for the other contenders. */
 static int acquire(struct holder *h)
 {
 	const u64 wait = h->t->wait, answered_by = h->t->timeout ? now_ns() + h->t->timeout : U64_MAX;

@@ -18,7 +18,7 @@ struct command {
 	int min, max;		/* arguments */
 	int (*run)(struct tool *t, int argc, char **argv);
 	const char *args, *help;
-	const char *options;	/* of those that only some commands take, by their letters */
+	const char *options;	/* letters of the command-specific options that it accepts */
 	bool registered;	/* an open client cannot run it */
 };
 
@@ -114,7 +114,7 @@ static bool parse_number(const char *text, double max, double *out)
 struct options {
 	const char *cluster, *key;
 	bool open;
-	char given[8];		/* the letters of the options that only some commands take */
+	char given[8];		/* letters of the command-specific options that were given */
 };
 
 static const struct option long_options[] = {

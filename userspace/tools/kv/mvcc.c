@@ -239,7 +239,10 @@ static int visit_range(struct tool *t, struct pbft_mvcc_request rq,
 			return ret;
 		for (size_t i = 0; i < res->n_kvs; i++) {
 			fn(arg, &res->kvs[i]);
-			/* The zero byte after a key makes it the least key that follows. */
+			/*
+			 * Continue at the next possible key: this one plus its terminating zero
+			 * byte.
+			 */
 			rq.key = (struct pbft_slice){ res->kvs[i].key.data, res->kvs[i].key.len + 1 };
 		}
 		rq.revision = rq.revision ?: res->revision;

@@ -26,10 +26,10 @@ void print_field(struct pbft_slice s);
 struct json_object *kv_json(const struct pbft_mvcc_kv *kv);
 void print_kv(const struct pbft_mvcc_kv *kv);
 
-/* Report the value that cas has found instead; NULL: there is no such key. */
+/* Report the value that cas found instead of the expected one. NULL: the key does not exist. */
 int report_conflict(const struct pbft_slice *value);
 
-/* What put, get, cas and del do when the plain operations are not enough. */
+/* put, get, cas and del for requests that the plain key-value operations cannot express. */
 int mvcc_put(struct tool *t, struct pbft_slice key, struct pbft_slice value);
 int mvcc_get(struct tool *t, const char *key);
 int mvcc_cas(struct tool *t, const char *key, const char *old, const char *value);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Records from files: KEY tab VALUE lines, NUL-separated pairs and keys alone. In text, a
- * byte-order mark, UTF-16 and the line ends of other systems are undone; pairs are taken as
- * they are.
+ * Reads records from files: KEY tab VALUE lines, NUL-separated pairs, or keys alone. Text is first
+ * normalized: a byte-order mark is removed, and UTF-16 and foreign line ends are converted.
+ * NUL-separated pairs are read unchanged.
  */
 #include <sys/stat.h>
 
@@ -42,7 +42,10 @@ enum next records_found(struct records *r, struct record *out, const u8 *key, si
 
 /* ---- formats -------------------------------------------------------- */
 
-/* A line of blanks, as a spreadsheet leaves them, is empty. But " " before a tab is a key. */
+/*
+ * A line of only blanks, as a spreadsheet leaves, counts as empty. However, spaces before a tab are
+ * a key.
+ */
 static bool empty(const u8 *p, size_t len)
 {
 	size_t i;
@@ -229,14 +232,14 @@ static bool all_have_tabs(struct input *in)
 	return true;
 }
 
-/* @tabs: every line should have one. */
+/* Convert the line ends to LF. @tabs is set if every line should contain a tab. */
 static bool unify_lines(struct input *in, bool tabs)
 {
 	enum pbft_line_ends ends;
 
 	if (!input_line_ends(in, &ends))
 		return false;
-	/* Otherwise it is one record with CRs in its value. */
+	/* If not every CR-terminated line has a tab, this is one record with CRs in its value. */
 	if (ends == PBFT_LINES_CR && tabs && !all_have_tabs(in))
 		ends = PBFT_LINES_LF;
 	if (ends == PBFT_LINES_MIXED)
@@ -249,8 +252,8 @@ static bool unify_lines(struct input *in, bool tabs)
 }
 
 /*
- * JSON is told from the other formats by what they must have within a key's length of the start:
- * a NUL with -0, else a tab in the first line that is not empty.
+ * Distinguish JSON from the other formats by the separator that those have near the start: a NUL
+ * with -0, or else a tab in the first non-empty line.
  */
 static bool is_json(struct records *r)
 {

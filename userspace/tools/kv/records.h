@@ -28,20 +28,21 @@ struct records {
 	enum next (*parse)(struct records *r, struct record *out);
 	bool nul, only_backup;
 	u64 count;		/* of records in the file */
-	bool ascending;		/* by key, so no key comes twice */
+	bool ascending;		/* the keys are sorted, so none occurs twice */
 
 	struct records_pass {
 		u64 done, line;
 		bool unterminated;	/* the last line has no line end */
-		bool in_backup;		/* between its header and its trailer */
+		/* The parser is between a backup's header and its trailer. */
+		bool in_backup;
 		bool had_backup;
 		struct backup_sum sum;
 	} pass;
 };
 
 /*
- * Open @path and check all of it, so that a wrong or truncated file has no effect. false: the
- * cause has been reported. Call records_close() whatever the result.
+ * Open @path and check the whole file, so that a malformed or truncated file has no effect. Return
+ * false after reporting the cause. Call records_close() whatever the result.
  */
 bool records_open(struct records *r, const char *path, enum records_kind kind, bool nul);
 bool records_rewind(struct records *r);
@@ -49,7 +50,10 @@ bool records_rewind(struct records *r);
 enum next records_next(struct records *r, struct record *out);
 void records_close(struct records *r);
 
-/* May keys be appended to the list @path, if there is one? @cut: its last one has no end. */
+/*
+ * Return true if keys may be appended to the list @path, which need not exist. *@cut is set if its
+ * last key is unterminated.
+ */
 bool records_may_append(const char *path, bool nul, bool *cut);
 
 /* ---- for the parsers ---- */

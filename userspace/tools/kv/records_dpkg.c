@@ -2,7 +2,7 @@
 /* The packages of a dpkg status file, as records with the key "package:architecture". */
 #include "tool.h"
 
-/* The value of "Name: value" in the record, without a continuation. */
+/* Return the value of the field @name in the record, without its continuation lines. */
 static const u8 *dpkg_field(const u8 *rec, size_t len, const char *name, size_t *out)
 {
 	size_t n = strlen(name);
@@ -31,8 +31,8 @@ static bool is_blank(const u8 *line, size_t size)
 }
 
 /*
- * Return the length of the next package, or 0, and keep what fits in @text. A line of blanks ends
- * a package as an empty one does, unless a field goes on behind it.
+ * Read the next package into @text, as far as it fits. Return its full length, or 0 at the end. A
+ * line of blanks ends a package like an empty line, unless a continuation line follows.
  */
 static size_t read_package(struct records *r, u8 *text, size_t size)
 {

@@ -45,7 +45,7 @@ static bool bytes_field(struct json_object *o, const char *name, const char *hex
 	return true;
 }
 
-/* These return NEXT_END for a line that is valid and no record. */
+/* These return NEXT_END for a valid line that is not a record. */
 
 static enum next take_record(struct records *r, struct json_object *o, struct record *out)
 {

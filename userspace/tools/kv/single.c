@@ -9,7 +9,10 @@
 #include "mvcc.h"
 
 #define PAGE_RECORDS	512	/* a result holds fewer if they are large */
-/* A key or value beyond the plain limits is a mistake, unless the cluster soon says otherwise. */
+/*
+ * Only the service mvcc accepts keys and values beyond the plain limits. Wait this long for the
+ * cluster to confirm that it runs mvcc, before reporting a usage error.
+ */
 #define PROBE_NS	(5 * 1000000000ull)
 
 static u8 op[PBFT_OP_MAX];
@@ -75,7 +78,7 @@ static bool take_string(struct answer *a, const u8 **s, u32 *len)
 	return false;
 }
 
-/* For answers that are a code alone. */
+/* Run an operation whose result is only a code. @no is the message for a negative result. */
 static int ask_code(struct tool *t, int len, const char *no)
 {
 	struct answer a;
@@ -92,13 +95,16 @@ static int ask_code(struct tool *t, int len, const char *no)
 	return ret;
 }
 
-/* @len is the result of a plain encoder. */
+/* Return true if the plain encoder has failed, with the result @len, and the cluster runs mvcc. */
 static bool only_mvcc_can(struct tool *t, int len, const char *key)
 {
 	return len < 0 && *key && runs_mvcc(t, PROBE_NS);
 }
 
-/* The file's bytes are the value, so nothing is converted. One byte too many shows a large file. */
+/*
+ * The file's bytes are the value, so nothing is converted. One byte more than the limit is read, to
+ * detect a file that is too large.
+ */
 static bool read_value(const char *path, struct pbft_slice *value)
 {
 	static u8 *bytes;
@@ -265,14 +271,16 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 		progress_begin("reading");
 	dump_begin(&dump, t->backup ? DUMP_BACKUP : wants_json ? DUMP_JSON :
 			  t->nul ? DUMP_PAIRS : DUMP_LINES);
-	/* an error of the output is reported by main() */
+	/* main() reports an output error. */
 	while (good && page.more && pbft_output_good()) {
 		len = pbft_kv_list(op, sizeof(op), prefix, strlen(prefix), last, last_len,
 				   PAGE_RECORDS);
 		if (!encoded(t, len))
 			return EXIT_USAGE;
 		good = ask(t, len, &a);
-		/* LIST shows no leases, which a dump must not drop in silence. */
+		/*
+		 * Switch to mvcc requests, because LIST omits leases and a dump must report them.
+		 */
 		if (a.needs_mvcc || (good && values && !last_len && runs_mvcc(t, t->timeout))) {
 			free(a.data);
 			good = !mvcc_dump(t, &dump, prefix, (struct pbft_slice){ last, last_len }, values);

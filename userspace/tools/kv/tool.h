@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* pbft-kv: what its files share. */
+/* Definitions shared by the files of pbft-kv. */
 #ifndef PBFT_TOOLS_KV_TOOL_H
 #define PBFT_TOOLS_KV_TOOL_H
 
@@ -28,25 +28,25 @@ enum exit_code {
 struct tool {
 	struct pbft_cluster *cluster;
 	u32 id;
-	u8 key[32];		/* wiped when the client has it */
+	u8 key[32];		/* wiped once the client has been opened */
 	struct pbft_client *client;	/* NULL for status, which begins no session */
 	struct pbft_open_client *open;	/* used instead of @client with --open */
 	struct pbft_mvcc *mvcc;		/* on top of @client */
 	u64 timeout;		/* ns for one operation; 0: wait for ever */
 	bool nul;		/* records end with NUL, not newline */
-	bool backup;		/* the format that shows whether it is complete */
+	bool backup;		/* --backup: the format with a record count and a checksum */
 	bool quiet;
 	bool logged;		/* put is done when its order is final */
 	const char *acked;	/* file of acknowledged keys, or NULL */
-	bool lost;		/* ... that cannot be written */
-	const char *file;	/* that has the value for put, or NULL */
+	bool lost;		/* writing to @acked has failed */
+	const char *file;	/* file that holds the value for put, or NULL */
 	bool prefix;		/* the key stands for all keys that begin with it */
 	/* The options of the same names; 0: not given. */
 	s64 revision, lease, ttl, count;
 	u64 wait;		/* ns for a lock to become free; U64_MAX: no limit */
 };
 
-/* Around a call that waits for the cluster. */
+/* Call waiting() before and waited() after a call that blocks on the cluster, to show progress. */
 static inline bool waiting(const struct tool *t)
 {
 	return !t->quiet && progress_begin("waiting for the cluster");
@@ -77,7 +77,7 @@ struct pending {
 	bool busy;
 	u8 key[PBFT_KV_KEY_MAX];
 	u32 klen;
-	u8 value[PBFT_KV_VALUE_MAX];	/* that verify expects */
+	u8 value[PBFT_KV_VALUE_MAX];	/* the value that verify expects */
 	u32 vlen;
 };
 
@@ -94,11 +94,12 @@ struct pipeline {
 	void *arg;
 	/* Write the next operation. Return its length, or -1 after reporting what is wrong. */
 	int (*encode)(struct pipeline *p, struct pending *item, void *out, size_t cap);
-	/* Its result, in any order. false stops the pipeline. */
+	/* Handle an operation's result; results arrive in any order. Return false to stop. */
 	bool (*result)(struct pipeline *p, const struct pending *item, u8 code,
 		       struct pbft_kv_reader *rest);
 	u64 next, done;
-	struct pending *encoded;	/* waits for room in the client's window */
+	/* An operation that waits for a free slot in the client's window. */
+	struct pending *encoded;
 	int encoded_len;
 	int status;
 };

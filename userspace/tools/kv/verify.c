@@ -11,7 +11,8 @@
 #include "key_table.h"
 #include "tool.h"
 
-#define REPORT_MAX	20	/* keys that are named one by one */
+/* The most missing or different keys that are reported individually. */
+#define REPORT_MAX	20
 
 struct verify {
 	struct tool *tool;
@@ -22,7 +23,7 @@ struct verify {
 	u64 keys, missing, wrong;
 };
 
-/* The last so many records of a key are its candidates. */
+/* Return how many records of a key are candidates. They are the last ones in the file. */
 static u64 candidates(const struct verify *v, const struct key_entry *e)
 {
 	const u64 acked = v->tool->acked ? min(e->acked, e->records) : e->records;
@@ -32,7 +33,10 @@ static u64 candidates(const struct verify *v, const struct key_entry *e)
 
 /* ---- counting -------------------------------------------------------- */
 
-/* An editor may have left blanks or a CR around a key. They count if a record has them. */
+/*
+ * An editor may have left blanks or a CR around an acknowledged key. They are ignored, unless a
+ * record's key has them too.
+ */
 static bool get_acked(struct verify *v, struct record key, struct key_entry *e)
 {
 	struct key_entry bare;
@@ -83,7 +87,10 @@ static bool count_candidates(struct verify *v)
 	    !key_table_open(&v->table, v->records.count + v->acked.count) ||
 	    !count(v, &v->records) || (list && !count(v, &v->acked)))
 		return false;
-	/* The list may be of several files; but one that has nothing of this file proves nothing. */
+	/*
+	 * The list may cover several files, so unknown keys are only reported. But fail if none of
+	 * its keys is in this file, because nothing would be verified.
+	 */
 	if (v->unknown)
 		report_error("%s: %llu of its keys are in no record of this file, and are not verified",
 			     list, (unsigned long long)v->unknown);

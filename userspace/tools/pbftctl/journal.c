@@ -19,7 +19,7 @@ struct look {
 	u64 first, last;	/* positions of frames */
 	u64 records, frames;
 	bool any;
-	u8 memory;		/* REMEMBERS, FORGOT, whichever came last */
+	u8 memory;		/* the last of PBFT_REC_REMEMBERS and PBFT_REC_FORGOT */
 };
 
 static bool has_view(u8 code)

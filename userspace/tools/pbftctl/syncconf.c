@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl syncconf, reload: bring a running instance to what a cluster file says,
- * without its private key: clients and endpoints may change while it runs.
+ * pbftctl syncconf and reload: apply a cluster file to a running instance, without needing its
+ * private key. Clients and endpoints may change while the instance runs.
  */
 #include <stdio.h>
 #include <string.h>
@@ -90,8 +90,8 @@ static u32 diff(const struct pbft_cluster *old, const struct pbft_cluster *new)
 }
 
 /*
- * An instance knows only addresses, so replace the names in @c. An instance that listens elsewhere
- * than at its Endpoint stays there.
+ * An instance knows only addresses, so replace the host names in @c. An instance that listens on
+ * another address than its Endpoint keeps that address.
  */
 static void to_addresses(const struct command *cmd, struct pbft_cluster *c,
 			 const struct pbft_nl_instance *in, bool keep_listen)

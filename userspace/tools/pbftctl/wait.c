@@ -20,9 +20,11 @@
 
 #define POLL_MS		50
 #define POLL_EVENTS_MS	1000	/* if every awaited condition has an event */
-#define PATIENCE	NSEC_PER_SEC	/* then a terminal shows the progress */
-#define START_TIME	(30 * NSEC_PER_SEC)	/* of a userspace replica, without --timeout */
-#define TIMEOUT_MAX	1000000000	/* s; the deadline cannot overflow */
+#define PATIENCE	NSEC_PER_SEC	/* after this long, a terminal shows the progress */
+/* Wait for a userspace replica to start, without --timeout. */
+#define START_TIME	(30 * NSEC_PER_SEC)
+/* Seconds; small enough that the deadline cannot overflow. */
+#define TIMEOUT_MAX	1000000000
 
 struct wanted {
 	const struct command *cmd;
@@ -30,7 +32,7 @@ struct wanted {
 	bool active, voting, synced, recovered, has_view, has_seq, has_stable;
 	bool released;
 	bool or_down;		/* also stop waiting if the instance goes down */
-	bool progress, drawn;	/* a bar is wanted; there is one, on stderr's last line */
+	bool progress, drawn;	/* show a progress bar; one is on the last line of stderr */
 	u64 view, seq, stable;
 	u64 began, ask_at;
 	u64 deadline;		/* CLOCK_MONOTONIC ns; 0: none */

@@ -5,8 +5,8 @@
 #include "check.h"
 #include "lib/log/log.h"
 
-#define SHOWN	60	/* bytes of a value */
-#define BEFORE	20	/* ... of which so many precede the difference */
+#define SHOWN	60	/* bytes of a value that are shown */
+#define BEFORE	20	/* shown bytes that precede the difference */
 
 /* The store and the sandbox log through this function, under this program's name. */
 void pbft_log(int level, const char *fmt, ...)

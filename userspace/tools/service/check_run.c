@@ -10,7 +10,7 @@
 
 /* ---- batches ---------------------------------------------------------------------------- */
 
-/* The file has no key for an operation that never started. */
+/* Return the next open client's key. The file has none for an operation that never started. */
 static const u8 *next_open_key(struct pbft_recorded *rest)
 {
 	static const u8 unknown[32];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbft-service: a service in C, behind the protocol that pbftd speaks with services. */
+/* pbft-service: loads a service written in C, and speaks pbftd's service protocol on its behalf. */
 #include <dlfcn.h>
 #include <err.h>
 #include <errno.h>
@@ -171,8 +171,8 @@ static const struct pbft_service_calls calls = {
 /* ---- batches ------------------------------------------------------------------------- */
 
 /*
- * pbft-service-check looks for uninitialized bytes. The C library fills the heap with a
- * different pattern for it, and this function does the same for the stack.
+ * To help pbft-service-check find reads of uninitialized memory, the C library fills the heap with
+ * the pattern in MALLOC_PERTURB_. This function does the same for the stack.
  */
 static __attribute__((noinline)) void fill_stack(void)
 {

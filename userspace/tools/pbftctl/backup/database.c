@@ -39,7 +39,10 @@ int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
 	return pbft_store_open(st, &opts, err, sizeof(err)) ? failed(db->cmd, "%s", err) : 0;
 }
 
-/* If this fails, as with an older release, the cluster's heartbeats lead to the checkpoint. */
+/*
+ * Ask the replica for an early checkpoint. If that fails, as with an older release, the cluster's
+ * heartbeats reach the next checkpoint anyway.
+ */
 static void hasten(const struct database *db)
 {
 	struct pbft_nl *nl;

@@ -22,7 +22,10 @@ int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
  * message, at @deadline.
  */
 int await_checkpoint(struct database *db, u64 deadline);
-/* A new cluster with administrators puts its members into the state only after some seconds. */
+/*
+ * Set *@lacks if the state should hold the membership but does not yet. A new cluster with
+ * administrators stores it only after some seconds.
+ */
 int lacks_members(struct database *db, bool *lacks);
 
 /* ---- snapshot.c ------------------------------------------------------------------------ */

@@ -12,7 +12,7 @@
 #include "lib/util/file.h"
 #include "output_file.h"
 
-/* rename() would replace a symbolic link, so resolve it. One that leads nowhere is an error. */
+/* rename() would replace a symbolic link, so resolve it. A dangling link is an error. */
 static int find_target(struct output_file *f)
 {
 	struct stat sb;

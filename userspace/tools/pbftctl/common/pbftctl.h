@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* pbftctl: what its subcommands share. */
+/* Definitions shared by the subcommands of pbftctl. */
 #ifndef PBFT_TOOLS_PBFTCTL_COMMON_PBFTCTL_H
 #define PBFT_TOOLS_PBFTCTL_COMMON_PBFTCTL_H
 
@@ -92,7 +92,7 @@ int load_client_key(const struct command *cmd, u8 private_key[32], u8 public_key
 		    const char *path);
 int load_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
 	     const char *path);
-/* Exactly one instance. */
+/* Get the instance @name, and report an error if that fails. */
 int get_instance(const struct command *cmd, struct pbft_nl *nl,
 		 const char *name, struct pbft_nl_instance **in);
 int set_failed(const struct command *cmd, struct pbft_nl *nl, const char *name);
@@ -117,7 +117,7 @@ int the_only_one(const struct command *cmd, const char **name);
 const char *control_path(const char *name);
 bool runs_at(const char *path);
 
-/* ---- change.c: likewise --------------------------------------------------- */
+/* ---- change.c: these return as those of find.c ---------------------------- */
 
 struct pbft_change;
 
@@ -136,14 +136,14 @@ int wait_recovered(const struct command *cmd, const char *name, u64 deadline);
 
 /* ---- step_down.c ---------------------------------------------------------- */
 
-/* Before a kernel instance goes down: tell its peers, and hand over if it is the primary. */
+/* Before a kernel instance goes down, notify its peers, and hand over if it is the primary. */
 void hand_over(struct pbft_nl *nl, const char *name);
 
 /* ---- show.c --------------------------------------------------------------- */
 
 struct json_object *cluster_json(const struct pbft_cluster *c);
 
-/* ---- status.c: an instance for people and for programs ------------------- */
+/* ---- status.c: printing an instance's status ----------------------------- */
 
 void print_status_line(FILE *f, const struct pbft_nl_status *st);
 /* The progress of the state transfer. st->fetch_total must not be 0. */

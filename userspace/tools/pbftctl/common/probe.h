@@ -14,13 +14,13 @@ struct probe {
 	struct pbft_nl_instance *in;	/* at the start of the probe */
 	u64 began;
 	struct pbft_survey s;		/* the latest, without reports older than the probe */
-	struct pbft_health health;	/* ... and the health derived from it */
+	struct pbft_health health;	/* the health derived from @s */
 	u32 rounds;
 	void (*each_round)(const struct probe *v);	/* optional */
 	struct {
 		u32 answers;		/* rounds that brought a new report */
 		u64 question;		/* number of the last query answered */
-		u64 delay;		/* the minimum */
+		u64 delay;		/* the lowest round-trip time */
 	} of[PBFT_N_MAX];
 };
 

@@ -270,7 +270,7 @@ int write_key_file(const struct command *cmd, const char *path,
 	pbft_key_to_text(text, key);
 	strcat(text, "\n");
 	len = strlen(text);
-	/* O_EXCL: a key that is overwritten is lost for good */
+	/* Use O_EXCL, because a key that is overwritten is lost for good. */
 	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0) {
 		rc = failed(cmd, "%s: %s", path, strerror(errno));

@@ -33,8 +33,8 @@ int load_change(const struct command *cmd, struct pbft_change *ch, struct key_pr
 }
 
 /*
- * Apply the change locally. *@after, for pbft_cluster_close(), has the steps that take effect
- * at once.
+ * Apply the change locally. *@after is the cluster after the steps that take effect at once. The
+ * caller frees it with pbft_cluster_close().
  */
 static int try_change(const struct command *cmd, const struct pbft_change *ch,
 		      const struct pbft_cluster *c, struct pbft_cluster **after)

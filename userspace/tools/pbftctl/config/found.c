@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl found: the cluster file with administrators. */
+/* pbftctl found: prints the cluster file with administrators added. */
 #include "lib/membership/change.h"
 #include "tools/pbftctl/common/pbftctl.h"
 

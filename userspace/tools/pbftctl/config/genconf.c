@@ -83,7 +83,7 @@ static int parse_replicas(struct genconf *g)
 	return 0;
 }
 
-/* One for each replica, in the same order. */
+/* Parse one weight for each replica, in the order of --replica. */
 static int parse_weights(struct genconf *g)
 {
 	char *rest = strdupa(g->weights);
@@ -99,7 +99,7 @@ static int parse_weights(struct genconf *g)
 	return 0;
 }
 
-/* FIRST-LAST or one id */
+/* Parse FIRST-LAST, or a single id. */
 static int parse_clients(struct genconf *g)
 {
 	const char *text = strndupa(g->clients, strcspn(g->clients, "-"));
@@ -239,7 +239,7 @@ static int fill_and_name(const struct genconf *g, int fd, const char *path)
 		return 0;
 	if (errno != EPERM && errno != EOPNOTSUPP)
 		return errno;
-	/* a file system without links */
+	/* The file system does not support hard links. */
 	return renameat2(AT_FDCWD, path, AT_FDCWD, g->output, RENAME_NOREPLACE) ? errno : 0;
 }
 
@@ -275,7 +275,7 @@ static int write_text(const struct genconf *g)
 	} else {
 		fwrite(g->text, 1, g->len, stdout);
 	}
-	/* finish() says why */
+	/* finish() reports the error. */
 	return pbft_output_end() ? EXIT_FAILED : 0;
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Keeps administrators from locking themselves out. The holder of each new administrator key signs
- * the change to prove possession. Such a proof stands in a comment of the change, because replicas
- * of all releases must judge a change alike:
+ * the change to prove possession. The proof is stored in a comment of the change, so that replicas
+ * of all releases still judge the change alike:
  *
  *	# proof 4 <base64> <base64>
  */
@@ -21,15 +21,15 @@ struct key_proofs {
 
 /* Collect the proofs in the @text of a change. A damaged one counts as missing. */
 void key_proofs_parse(struct key_proofs *proofs, const char *text);
-/* The text of @ch with its proofs, for free(). NULL: no memory. */
+/* Return the text of @ch with its proofs, which the caller frees, or NULL if memory runs out. */
 char *key_proofs_text(const struct key_proofs *proofs, const struct pbft_change *ch);
 /* Add the proof that @admin has @private_key. Return 0 or -errno. */
 int key_proofs_add(struct key_proofs *proofs, const struct pbft_change *ch, u32 admin,
 		   const u8 private_key[32]);
 
 /*
- * Could nobody change the cluster again after @ch has turned @before into @after? Return 0 if
- * somebody could, or -EINVAL with the reason in @why, which has PBFT_REFUSAL_MAX bytes.
+ * Check that the cluster can still be changed after @ch has turned @before into @after. Return 0,
+ * or -EINVAL with the reason in @why, which has PBFT_REFUSAL_MAX bytes.
  */
 int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs,
 		  const struct pbft_cluster *before, const struct pbft_cluster *after, char *why);

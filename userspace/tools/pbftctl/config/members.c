@@ -22,7 +22,8 @@ struct connection {
 	struct pbft_cluster file;
 	struct pbft_client *client;
 	u32 id;				/* of @client */
-	const char *new_key;		/* of that client, if the change replaces its key */
+	/* Path of that client's new key, if the change rotates it. */
+	const char *new_key;
 	struct pbft_members m;
 	struct pbft_members_fetch fetch;
 	struct key_proofs proofs;
@@ -45,7 +46,10 @@ static int open_client(struct connection *t)
 	return rc < 0 ? failed(t->cmd, "%s", pbft_client_strerror(rc)) : rc;
 }
 
-/* @file: where the one argument goes, if there is one. */
+/*
+ * Parse the arguments and connect. @file receives the positional argument, or is NULL if the
+ * command takes none.
+ */
 static int begin(struct connection *t, int argc, char **argv, const char **file)
 {
 	const struct opt opts[] = {
@@ -116,7 +120,7 @@ static int fetch(struct connection *t)
 	return rc < 0 ? failed(t->cmd, "the members cannot be read: %s", strerror(-rc)) : rc;
 }
 
-/* ---- telling --------------------------------------------------------------------------- */
+/* ---- output ---------------------------------------------------------------------------- */
 
 /* Describe the change in progress, or return an empty string. */
 static const char *under_way(const struct pbft_members *m)
@@ -246,7 +250,7 @@ static bool replaces_own_key(const struct connection *t, const struct pbft_membe
 	return was && is && memcmp(was->public_key, is->public_key, sizeof(is->public_key));
 }
 
-/* Having the new key proves that the client does not lock itself out by a mistyped one. */
+/* Require the new private key, so that a mistyped public key cannot lock the client out. */
 static int check_new_key(const struct connection *t, const struct pbft_members *then)
 {
 	u8 key[32], public_key[32];
@@ -263,7 +267,10 @@ static int check_new_key(const struct connection *t, const struct pbft_members *
 	return rc;
 }
 
-/* Replicas may drop the old key before they answer, so only an answer to the new key counts. */
+/*
+ * Replicas may drop the old key before they reply, so confirm the change by reconnecting with the
+ * new key.
+ */
 static int submit_own_key(struct connection *t, const struct pbft_change *ch,
 			  const struct pbft_members *then)
 {

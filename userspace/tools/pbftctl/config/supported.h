@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A daemon that does not know a setting refuses the change that the others accept, so their states
- * diverge. Such a change is therefore submitted only if every voter has signed that it knows it.
+ * A daemon that does not know a setting would refuse a change that the others accept, and their
+ * states would diverge. Such a change is therefore submitted only if every voter has sent a signed
+ * confirmation that it supports the setting.
  */
 #ifndef PBFT_TOOLS_PBFTCTL_CONFIG_SUPPORTED_H
 #define PBFT_TOOLS_PBFTCTL_CONFIG_SUPPORTED_H

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl doctor: what keeps the cluster from working, or will, and what to do. */
+/* pbftctl doctor: reports present and impending problems of the cluster, with remedies. */
 #include <ctype.h>
 #include <inttypes.h>
 
@@ -9,7 +9,8 @@
 #include "lib/util/file.h"
 
 #define TIME_DEFAULT	(5 * NSEC_PER_SEC)	/* long enough for a stall to become overdue */
-#define PATIENCE	8			/* s; a replica that hangs is a finding too */
+/* Seconds to wait for the replica; a hang is reported too. */
+#define PATIENCE	8
 #define TIME_MAX	3600			/* s */
 
 static const char *const severities[] = { "problem", "warning", "note" };
@@ -160,7 +161,9 @@ static int examine(const struct probe *v, const char *key_path, const char *oper
 	return !v->health.works ? EXIT_STALLED : wrong ? EXIT_FINDINGS : EXIT_OK;
 }
 
-/* A userspace replica that has ended cannot be asked, but its daemon has left the reason. */
+/*
+ * A userspace replica that has exited cannot be queried, but its daemon leaves the error in a file.
+ */
 static void print_last_error(const struct command *cmd, const char *name)
 {
 	char path[PATH_MAX], text[1024];

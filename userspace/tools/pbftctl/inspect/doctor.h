@@ -62,7 +62,7 @@ void doctor_paths(struct doctor *d);		/* connectivity */
 void doctor_settings(struct doctor *d);		/* settings and clocks that must agree */
 void doctor_replicas(struct doctor *d);		/* each replica's daemon, disk and voting state */
 
-/* Each connection to the local daemon keeps all daemons measuring for a moment. */
+/* Connect to the local daemon, which makes all daemons take measurements for a short while. */
 void doctor_wake_daemons(const struct probe *v);
 void doctor_fetch_daemons(struct doctor *d);
 void doctor_daemons(struct doctor *d);		/* what each daemon finds wrong with itself */

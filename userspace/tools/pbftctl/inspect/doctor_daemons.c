@@ -6,7 +6,8 @@
 #include "doctor.h"
 
 #define RECENT		(600 * NSEC_PER_SEC)	/* older errors are not shown */
-#define ERROR_LASTS	(60 * NSEC_PER_SEC)	/* so long a logged error is a finding by itself */
+/* For this long, a logged error is a finding by itself. */
+#define ERROR_LASTS	(60 * NSEC_PER_SEC)
 
 /* ---- fetching --------------------------------------------------------------------------- */
 
@@ -114,7 +115,10 @@ void doctor_daemons(struct doctor *d)
 		own_findings(d, id);
 }
 
-/* Warnings are common and mostly over, so they are shown only beside a finding. */
+/*
+ * Logged warnings are common and usually no longer apply, so they are shown only for a member that
+ * has another finding.
+ */
 void doctor_logs(struct doctor *d, bool wrong)
 {
 	for_each_replica(id, d->reported) {

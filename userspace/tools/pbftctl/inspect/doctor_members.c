@@ -3,7 +3,8 @@
 #include "doctor.h"
 
 #define LOSS_PERCENT	3
-#define CLOCK_SLACK	(5 * NSEC_PER_SEC)	/* beside the age of a standby's report */
+/* Tolerated in addition to the age of a standby's report. */
+#define CLOCK_SLACK	(5 * NSEC_PER_SEC)
 
 /* The members among @who that report @id in the bitmap at offset @at. */
 static u64 naming(const struct doctor *d, u64 who, size_t at, u32 id)

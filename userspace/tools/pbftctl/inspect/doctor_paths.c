@@ -105,7 +105,7 @@ static bool way_out(struct doctor *d, u32 id)
 	return !deaf;
 }
 
-/* All replicas receive from @id, but it does not answer this one. */
+/* All replicas receive messages from @id, but it does not answer this replica. */
 static void way_in(struct doctor *d, u32 id)
 {
 	const u64 in_vain = pbft_survey_naming(d->s, REPORTED_AT(unanswered), id);

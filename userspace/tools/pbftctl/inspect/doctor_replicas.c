@@ -6,7 +6,7 @@
 
 #define FLUSH_SLOW	(100 * NSEC_PER_MSEC)	/* ten times that of a spinning disk */
 #define DISK_SCARCE	(64ull << 20)		/* free bytes that are too few for any database */
-#define DISK_AMPLE	(1ull << 30)		/* ... and that are enough for any */
+#define DISK_AMPLE	(1ull << 30)		/* free bytes that are enough for any database */
 #define GENERATION_LATE	240
 
 static void disk(struct doctor *d, u32 id)

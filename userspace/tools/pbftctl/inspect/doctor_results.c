@@ -116,7 +116,10 @@ static int audit(const struct doctor *d, struct pbft_client *c, struct pbft_audi
 	return rc;
 }
 
-/* Return NULL, or why there is no client. A key that was not asked for may be another cluster's. */
+/*
+ * Return NULL, or why no client could be opened. That is no finding, because a default key may
+ * belong to another cluster.
+ */
 static const char *open_client(struct doctor *d, struct pbft_client **client)
 {
 	const struct pbft_cluster *c = &d->v->in->cluster;

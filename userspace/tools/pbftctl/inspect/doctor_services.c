@@ -25,7 +25,7 @@ static u64 usual(const struct doctor *d, u64 who, size_t at, size_t size)
 	return best;
 }
 
-/* Return the members that run the usual service. */
+/* Report the members whose service differs from the most common one. Return the others. */
 static u64 names(struct doctor *d)
 {
 	const u64 most = usual(d, d->reported, FIELD(service));
@@ -124,7 +124,7 @@ static void states(struct doctor *d)
 				id);
 }
 
-/* If all are alike, that is taken to be intentional. */
+/* Volatile storage is not reported if all members use it, because that is probably intentional. */
 static void storage(struct doctor *d)
 {
 	const u64 most = usual(d, d->reported, FIELD(map_size));

@@ -4,7 +4,7 @@
 
 #include "doctor.h"
 
-#define CLOCKS_APART	(5 * NSEC_PER_SEC)	/* more than synchronized clocks ever differ */
+#define CLOCKS_APART	(5 * NSEC_PER_SEC)	/* synchronized clocks never differ by this much */
 
 /* Format a setting as in the cluster file. */
 static struct word value_of(const struct doctor *d, u32 id, enum pbft_setting which)
@@ -45,7 +45,7 @@ static void members(struct doctor *d, u32 id)
 			value_of(d, usual, PBFT_SET_REPLICAS).s);
 		return;
 	}
-	/* raw keys cannot be compared */
+	/* A replica with raw pairwise keys reports no public key to compare. */
 	if (!REPORTED(s, id, own_key))
 		return;
 	usual = pbft_survey_usual(s, REPORTED_AT(replica_keys));

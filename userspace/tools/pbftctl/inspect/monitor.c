@@ -17,7 +17,7 @@
 struct monitor {
 	const struct command *cmd;
 	const char *name;	/* NULL: all */
-	bool down;		/* that was the last event */
+	bool down;		/* the last event was PBFT_NL_EV_DOWN */
 };
 
 static void print_event(const struct monitor *m, enum pbft_nl_event event,

@@ -6,7 +6,7 @@
 #include "lib/journal/file.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
-/* ---- for people ---------------------------------------------------------- */
+/* ---- text output --------------------------------------------------------- */
 
 static void print_counters(const struct pbft_nl_counters *cs, const char *indent)
 {
@@ -94,7 +94,7 @@ static void print_instance(const struct pbft_nl_instance *in, const struct pbft_
 		print_node(in, &c->clients[i], "client");
 }
 
-/* ---- for programs ----------------------------------------------------------- */
+/* ---- JSON output ------------------------------------------------------------ */
 
 static struct json_object *node_json(const struct pbft_nl_instance *in,
 				     const struct pbft_node *n)
@@ -135,7 +135,7 @@ static struct json_object *config_json(const struct pbft_nl_instance *in)
 	struct json_object *o = json_object_new_object();
 	char id[24];
 
-	/* 64 bits do not survive programs that read numbers as doubles */
+	/* Use a string, because programs that read numbers as doubles would lose bits. */
 	snprintf(id, sizeof(id), "0x%016" PRIx64, cfg->cluster);
 	put_string(o, "cluster", id);
 	put_u64(o, "epoch", cfg->epoch);
@@ -177,7 +177,7 @@ struct json_object *cluster_json(const struct pbft_cluster *c)
 	const struct pbft_nl_instance bare = { .cluster = *c };
 	struct json_object *o = config_json(&bare);
 
-	/* no cluster file has these */
+	/* A cluster file does not have these settings. */
 	json_object_object_del(o, "service");
 	json_object_object_del(o, "null_reply");
 	put_u64(o, "quorum", PBFT_VOTERS(&c->cfg)->quorum);

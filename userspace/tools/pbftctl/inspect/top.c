@@ -12,7 +12,7 @@
 #define INTERVAL_MAX	3600	/* s */
 #define ROWS_PLAIN	40	/* of a frame that is not on a terminal */
 
-/* Each has its first letter as a key. */
+/* The sort orders. The first letter of each is its key on the keyboard. */
 static const char *const orders[] = { "rate", "total", "id", "delay" };
 
 struct top {

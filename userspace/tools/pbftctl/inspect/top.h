@@ -28,7 +28,7 @@ struct top_frame {
 	struct top_node replicas[PBFT_N_MAX], clients[PBFT_CLUSTER_CLIENTS_MAX];
 };
 
-/* In 80 columns and at most @rows lines, if that is room for a replica and a client. */
+/* Print the frame in 80 columns and at most @rows lines, but with at least two rows for nodes. */
 void top_print(const struct top_frame *f, u32 rows);
 void top_print_json(const struct top_frame *f);
 

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl trace: an operation's way through one replica, from the tracepoints of kmod/lib/trace.h.
+ * pbftctl trace: follows an operation through one replica, with the tracepoints of
+ * kmod/lib/trace.h.
  *
- * Only the REPLY names both the operation and its batch. So the last steps of all operations are
- * kept, and a REPLY picks its own from them.
+ * Only the REPLY names both the operation and its batch. So the recent steps of all operations are
+ * kept, and each REPLY selects those of its operation.
  */
 #include <errno.h>
 #include <poll.h>
@@ -123,7 +124,10 @@ static bool find_path(struct trace *tr, const struct step *reply)
 		proposed |= s->phase == PRE_PREPARE;
 		tr->path[tr->n_path++] = s;
 	}
-	/* The primary's REQUEST predates the trace. If that began long ago, it came in a RELAY. */
+	/*
+	 * On the primary, a path without a REQUEST is incomplete if the trace has only just begun.
+	 * Otherwise the request arrived in a RELAY.
+	 */
 	first = tr->path[0];
 	if (first->phase == PRE_PREPARE && first->way && !strcmp(first->way, "to"))
 		return first->ns > tr->began + NSEC_PER_SEC;
@@ -211,7 +215,8 @@ static void take_line(struct trace *tr, const char *line)
 
 static int follow(struct trace *tr, struct tracefs *fs)
 {
-	struct pollfd reader = { .fd = STDOUT_FILENO };	/* tells that a pipe has none left */
+	/* Detects that a pipe has lost its reader. */
+	struct pollfd reader = { .fd = STDOUT_FILENO };
 	char *line;
 
 	fprintf(stderr, "pbftctl trace: %s: waiting for an operation\n", tr->name);
@@ -261,7 +266,7 @@ static void on_signal(int number)
 	interrupted = number;
 }
 
-/* A signal ends the program as usual, but only when the trace buffer is removed. */
+/* A signal ends the program as usual, but only after the trace buffer has been removed. */
 static int trace_until_signal(struct trace *tr)
 {
 	static const int signals[] = { SIGHUP, SIGINT, SIGPIPE, SIGTERM };

@@ -35,7 +35,7 @@ static int set(const struct tracefs *t, const char *file, const char *value)
 	return rc;
 }
 
-/* `ip netns exec` has a /sys without tracefs. The mount made here is this process's alone. */
+/* Under `ip netns exec`, /sys lacks tracefs, so mount it in a private mount namespace. */
 static int reach(void)
 {
 	if (!access(TRACEFS "/instances", F_OK))

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Writes and reads bundles, and has what init and invite share. */
+/* Writes and reads bundles. This file also has the code that init and invite share. */
 #include <ctype.h>
 #include <errno.h>
 #include <unistd.h>

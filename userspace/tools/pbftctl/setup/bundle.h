@@ -23,7 +23,7 @@ struct bundle {
 	enum bundle_role role;
 	u8 key[32];
 	char service[SERVICE_MAX];		/* the argument of pbftd --service */
-	char snapshot[2 * PBFT_DIGEST_LEN + 1];	/* the id of the one to restore, or empty */
+	char snapshot[2 * PBFT_DIGEST_LEN + 1];	/* id of the snapshot to restore, or empty */
 	const char *cluster_text;
 	/* Only in a bundle that was read. */
 	struct pbft_cluster cluster;
@@ -35,7 +35,7 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 int bundle_read(const struct command *cmd, struct bundle *b, const char *path);
 void bundle_free(struct bundle *b);
 
-/* Return NULL if @service can stand in a bundle and in a systemd unit, or else the reason. */
+/* Return NULL if @service may be written to a bundle and a systemd unit, or else the reason. */
 const char *check_service(const char *service);
 /* Add the default port to HOST[:PORT] if it has none. */
 int complete_endpoint(const struct command *cmd, char endpoint[ENDPOINT_MAX], const char *machine);

@@ -83,7 +83,10 @@ static int find_voter(struct invite *v, const struct pbft_cluster *c, u64 *id)
 		      v->replace);
 }
 
-/* If writing the bundle fails, the standby's key is lost. It can be forgotten, and invited again. */
+/*
+ * If writing the bundle fails, the standby's key is lost. The operator can then remove the standby
+ * with the step "forget", and invite it again.
+ */
 static int register_standby(struct invite *v, struct admin_session *s)
 {
 	const struct pbft_node *node = member_at(admin_cluster(s), v->endpoint);

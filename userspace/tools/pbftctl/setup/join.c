@@ -115,7 +115,10 @@ static int check_options(const struct join *j)
 	return 0;
 }
 
-/* Files of this cluster stay, because the key changes with each epoch. Others are in the way. */
+/*
+ * Existing files of this cluster are kept, because the key changes with each epoch. Files of
+ * another cluster are an error.
+ */
 static int check_files(struct join *j)
 {
 	const bool replica = j->b.role != BUNDLE_CLIENT;
@@ -143,7 +146,10 @@ static int check_files(struct join *j)
 		      j->conf, j->key, j->state);
 }
 
-/* The key of a machine that has left the cluster, or of another one, must not be kept silently. */
+/*
+ * Refuse an installed key that differs from the bundle's, because it may belong to another machine
+ * or to one that has left the cluster.
+ */
 static int check_key(const struct join *j)
 {
 	u8 key[32], public_key[32];
@@ -231,7 +237,7 @@ static int restore(const struct join *j, const char *db)
 {
 	const struct pbft_cluster *c = &j->b.cluster;
 	u32 *ids = calloc(c->n_clients + 1, sizeof(*ids));
-	/* init has chosen the clients from the snapshot's, so all of them are meant. */
+	/* init took the clients from the snapshot or created them, so accept all of them. */
 	const struct pbft_restore_opts o = {
 		.dir = db, .cluster = c, .new_clients = ids, .n_new_clients = c->n_clients,
 		.id = j->b.snapshot,
@@ -255,7 +261,10 @@ static int restore(const struct join *j, const char *db)
 	return rc;
 }
 
-/* A directory with anything in it belongs to a daemon that has started, or to an earlier join. */
+/*
+ * Write the nonce that marks a voter's first start, unless the directory is not empty. In that case
+ * a daemon has started before, or an earlier join has written the nonce.
+ */
 static int mark_first_start(const struct join *j)
 {
 	const struct path dir = in_state(j, "db/" PBFT_MEMBERS_DIR);
