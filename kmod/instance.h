@@ -49,7 +49,7 @@ struct pbft_net {
 
 extern unsigned int pbft_net_id;
 extern struct workqueue_struct *pbft_wq;
-extern bool pbft_offload;	/* a parameter of the module */
+extern bool pbft_offload;	/* module parameter: send with GSO */
 /* Set from just before hibernation until after resume. No core gets input meanwhile. */
 extern bool pbft_asleep;
 
@@ -65,7 +65,7 @@ struct pbft_conf {
 	u32 mtu;		/* bytes of UDP payload */
 	u32 service;		/* enum pbft_service_kind */
 	u32 null_reply;		/* bytes */
-	u64 recovery;		/* ns in which each replica recovers once; 0: never */
+	u64 recovery;		/* ns between proactive recoveries of a replica; 0: never */
 	u8 key_id;		/* generation at the time of configuration */
 };
 
@@ -86,24 +86,24 @@ struct pbft_recovery_report {
 /* The binding to the daemon, and the messages that wait for it. */
 struct pbft_daemon {
 	/* Under inst->lock. */
-	u32 portid;		/* 0: nobody bound */
-	struct sock *sk;	/* its socket, a reference */
+	u32 portid;		/* netlink port of the daemon; 0: none is bound */
+	struct sock *sk;	/* the daemon's socket; holds a reference */
 	u32 generation;		/* of the binding; tasks of an older one are dropped */
-	struct pbft_ring *ring;	/* NULL: all goes by the socket */
-	int ring_err;		/* why no more is taken from the answer ring; 0: no error */
-	struct pbft_cache *cache;	/* of its answers to READs; NULL: there are none */
-	/* a ring marker sends the daemon to the socket for the first task */
+	struct pbft_ring *ring;	/* NULL: all messages use the socket */
+	int ring_err;		/* the error that stopped reading of the answer ring, or 0 */
+	struct pbft_cache *cache;	/* cached results of READs; NULL without ReadOnly */
+	/* a marker in the ring has told the daemon that the next task comes through the socket */
 	bool announced;
 	bool urgent;		/* the ring holds something other than committed batches */
 	struct pbft_task *task;	/* queue; its size is a power of two */
 	u32 mask, head, tail;	/* free-running */
 	bool answered;		/* the daemon has answered a batch, so its BIND is complete */
 	bool added;		/* a task or credit was added since the lock was taken */
-	bool in_place;		/* the first task is on its way without the work item */
-	u32 unanswered;		/* APPLYs sent, results not here yet */
+	bool in_place;		/* the first task is being sent directly, not by the work item */
+	u32 unanswered;		/* APPLYs that were sent and not yet answered */
 	u64 sent;		/* seq of the last APPLY sent and not undone */
 	u64 undone;		/* an undone batch whose answer is still due; 0: none */
-	u32 room;		/* bytes its socket takes */
+	u32 room;		/* capacity of the daemon's socket, in bytes */
 	struct pbft_fetch_progress progress;	/* total 0: not reported */
 	bool revalidate;	/* a REVALIDATE is to be sent */
 	bool rekeyed;		/* a REKEYED is to be sent */
@@ -115,7 +115,7 @@ struct pbft_daemon {
 
 /* One SEND of the core. */
 struct pbft_tx {
-	struct pbft_buf *buf;	/* a reference */
+	struct pbft_buf *buf;	/* holds a reference */
 	u64 to;
 	u32 client;
 	u8 auth;
@@ -123,12 +123,13 @@ struct pbft_tx {
 
 #define PBFT_GSO_QUEUE_MAX	24
 
-/* Under inst->lock. */
+/* Messages that wait to be sent together (tx/gso.c). Protected by inst->lock. */
 struct pbft_gso_queue {
 	u64 until;		/* votes for later batches are sent without queueing */
 	bool due;		/* @flush_work is queued */
-	bool shared_socket;	/* the READ that is being processed came from one */
-	__be16 read_port;	/* source and sender of the last READ */
+	/* the current READ seems to come from a socket that clients share */
+	bool shared_socket;
+	__be16 read_port;	/* source port and client of the last READ */
 	u32 read_client;
 	u32 count;
 	struct pbft_tx waiting[PBFT_GSO_QUEUE_MAX];
@@ -147,47 +148,50 @@ struct pbft_instance {
 	struct pbft_wire_id wire;
 	struct pbft_nodes __rcu *nodes;
 	bool up;
-	u8 key_id;		/* generation of our own keys; read anywhere */
+	u8 key_id;		/* generation of our own keys; may be read without a lock */
 	struct pbft_instance *next_hidden;
 
 	struct mutex key_mutex;
 	struct delayed_work key_work;
 	struct work_struct period_work;
 
-	/* Exist while up. */
+	/* These exist only while the instance is up. */
 	struct socket __rcu *sock;
 	struct socket *closing;	/* unpublished socket that awaits a grace period */
-	void * __percpu *scratch;	/* a datagram each */
+	void * __percpu *scratch;	/* per-CPU buffer for one received datagram */
 	u32 scratch_size;
-	struct pbft_replay *replay;	/* with encryption */
-	/* what was logged; bit 0: another cluster or epoch, bit 1: another Encrypt */
+	struct pbft_replay *replay;	/* replay filter; only with encryption */
+	/*
+	 * Warnings already logged; bit 0: a node with another cluster or epoch, bit 1: with another
+	 * Encrypt.
+	 */
 	unsigned long warned_unknown;
 	unsigned long mismatch_logged;	/* a bit for each peer whose settings mismatch was logged */
-	/* limits drops passed to the monitor; [1]: REPORTs */
+	/* rate limits on drops passed to the monitor; [1] is for REPORTs, [0] for other types */
 	struct ratelimit_state refused[2];
 	struct pbft_monitor *monitor;	/* the health monitor; its contents are under lock */
 
 	spinlock_t lock;
 	struct pbft_core *core;	/* NULL: down */
 	bool stopped;		/* the core has stopped; it holds the reason */
-	struct pbft_vote_marks vote_marks;	/* written under lock, read by anybody */
+	struct pbft_vote_marks vote_marks;	/* written under lock, read without it */
 	u64 now;		/* when pbft_lock_core() was last called */
-	u64 armed;		/* when timer fires, 0: not */
+	u64 armed;		/* expiry time of the timer; 0: not armed */
 	struct hrtimer timer;
 	struct pbft_gso_queue gso_queue;
 	struct pbft_disk *disk;	/* its journal, NULL: none */
-	struct pbft_result *null_results;	/* the null service's */
+	struct pbft_result *null_results;	/* the null service's constant results */
 	void *null_reply;
 	u64 null_seq;		/* last batch that the null service executed */
 
-	spinlock_t queue_lock;	/* a leaf */
+	spinlock_t queue_lock;	/* no other lock is taken inside it */
 	struct list_head queue;
 	struct work_struct queue_work;
 
 	struct mutex deliver_mutex;
 	struct pbft_daemon daemon;
 
-	spinlock_t event_lock;	/* a leaf */
+	spinlock_t event_lock;	/* no other lock is taken inside it */
 	struct pbft_event_rec *event;	/* ring */
 	u32 event_head, event_tail;
 	bool event_lost;	/* events were lost, and listeners are not notified yet */
@@ -205,7 +209,7 @@ void pbft_instance_hide(struct pbft_instance *inst);
 void pbft_instance_free(struct pbft_instance *inst);
 /* May also be called under RCU alone. */
 struct pbft_instance *pbft_instance_find(struct net *net, const char *name);
-/* Publish @nodes; return the table before, which no reader sees any more. */
+/* Publish @nodes. Return the previous table, after all of its RCU readers are done. */
 struct pbft_nodes *pbft_instance_swap_nodes(struct pbft_instance *inst,
 					    struct pbft_nodes *nodes);
 /*
@@ -277,14 +281,14 @@ void pbft_null_exit(struct pbft_instance *inst);
 
 void pbft_rekey_init(struct pbft_instance *inst);
 void pbft_rekey_stop(struct pbft_instance *inst);
-/* A message under generation @id of @peer's keys was authentic. RCU. */
+/* Note that a message of @peer was authenticated under its key generation @id. Under RCU. */
 void pbft_key_proved(struct pbft_instance *inst, struct pbft_peer *peer, u8 id);
 /*
- * May a message under an unknown generation be tried in process context? No
- * more often than a few times a second for each peer. RCU.
+ * Should the work item derive the unknown key generation @id of @peer to verify a message? This is
+ * allowed only a few times a second for each peer. Under RCU.
  */
 bool pbft_key_worth_learning(struct pbft_peer *peer, u8 id);
-/* The rate limit of the above alone. */
+/* Apply only the rate limit of pbft_key_worth_learning(). */
 bool pbft_key_may_try(struct pbft_peer *peer);
 /*
  * Does @msg verify under generation @id of @peer's keys? If so, install that key. @msg is NULL if

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Loading and unloading, and what every network namespace gets. */
+/* Loading and unloading of the module, and its state in each network namespace. */
 #include <linux/module.h>
 #include <linux/netlink.h>
 #include <linux/notifier.h>
@@ -70,7 +70,7 @@ static struct pernet_operations net_ops = {
 	.size = sizeof(struct pbft_net),
 };
 
-/* A binding ends with its socket, however that ends. */
+/* Unbind the daemon when its netlink socket is released, for example because it crashed. */
 static int netlink_event(struct notifier_block *nb, unsigned long event,
 			 void *ptr)
 {
@@ -162,5 +162,5 @@ MODULE_AUTHOR("kpbft developers");
 MODULE_VERSION(PBFT_RELEASE);
 MODULE_LICENSE("GPL");
 MODULE_ALIAS_GENL_FAMILY(PBFT_GENL_NAME);
-/* The fastest SHA-256 the processor has, rather than the first one found. */
+/* Load the fastest SHA-256 driver first, or the crypto API would use the first one it finds. */
 MODULE_SOFTDEP("pre: crypto-sha256");

@@ -138,7 +138,7 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	if (!c->bound || !c->fetching || seq > c->fetch.seq)
 		return -EINVAL;
 	if (seq < c->fetch.seq)
-		return 0;	/* an earlier target: the newer one is on its way */
+		return 0;	/* an earlier target; a newer one is being fetched */
 	if (!pbft_digest_eq(app, &c->fetch.app))
 		return -EINVAL;
 	c->fetching = false;

@@ -8,7 +8,7 @@ static bool alloc_tables(struct pbft_core *c)
 
 	c->ring = 2 * c->cfg.l;
 	c->ck_ring = c->cfg.l / c->cfg.k + 1;
-	c->own_cap = c->ck_ring + 1;	/* what a VIEW-CHANGE may list */
+	c->own_cap = c->ck_ring + 1;	/* the most checkpoints that a VIEW-CHANGE may list */
 	c->slots = kvcalloc(c->ring, sizeof(*c->slots), GFP_KERNEL_ACCOUNT);
 	c->votes = kvcalloc((size_t)c->ring * n * 3, sizeof(*c->votes), GFP_KERNEL_ACCOUNT);
 	c->copies = kvcalloc((size_t)c->ring * n, sizeof(*c->copies), GFP_KERNEL_ACCOUNT);
@@ -131,7 +131,10 @@ u64 pbft_config_memory(const struct pbft_config *cfg)
 	u64 l = cfg->l, n = cfg->n, w = PBFT_CLIENT_WINDOW;
 	u64 slots = 2 * l * (sizeof(struct pbft_slot) +
 			     n * (3 * sizeof(struct pbft_digest) + sizeof(struct pbft_copy)));
-	/* a slot of the window: Q ring, accepted, held, spare, decided */
+	/*
+	 * Each slot of the window may hold the batches in Q and an accepted, held, spare and
+	 * committed one.
+	 */
 	u64 batches = l * (PBFT_Q_RING + 4) * PBFT_MSG_MAX + l * PBFT_MSG_MAX;
 	u64 clients = (u64)cfg->clients_max *
 		      (sizeof(struct pbft_client) +

@@ -29,22 +29,23 @@ struct pbft_config {
 	u32 pipeline;		/* batches the primary keeps in flight */
 	u32 batch_max;		/* requests in one batch */
 	u32 batch_bytes;	/* bytes of requests inline in one batch */
-	u32 inline_max;		/* larger operations travel apart from the batch, bytes */
+	u32 inline_max;		/* bytes; larger operations are sent separately from the batch */
 	u32 clients_max;	/* clients that may be registered */
-	bool genesis;		/* this cluster has never run before: no votes to remember */
+	bool genesis;		/* the cluster has never run, so no earlier votes exist */
 	bool restore;		/* journal records follow through pbft_restore() */
 	bool journal;		/* emit PBFT_OUT_PERSIST records; on by default */
 	bool early;		/* votes may be sent before they are durable: early_vote.c */
 	/* unpredictable, so that replies from before a restart are rejected */
 	u64 random;
-	u64 t_base;		/* first request and view-change timeout, ns */
+	u64 t_base;		/* initial request and view-change timeout, ns */
 	u64 t_max;		/* no timeout grows beyond this */
 	u64 t_status;		/* STATUS interval */
 	u64 t_heartbeat;	/* an idle primary orders a null batch this often */
-	u64 t_resend;		/* least time between two copies of one message to one peer */
-	u64 t_rejoin;		/* least time between view changes granted to a rejoining peer */
+	u64 t_resend;		/* minimum interval between retransmissions to one peer */
+	u64 t_rejoin;		/* minimum interval between view changes for a rejoining peer */
 	u64 clock_skew;		/* accepted |proposed - local| time, ns; 0: any */
-	u32 read_only;		/* 1: READs are answered; then clients wait for q replies */
+	/* 1: READs are answered, and clients wait for a quorum of replies to every operation */
+	u32 read_only;
 	u32 turn;		/* checkpoint intervals until the proposer rotates; 0: never */
 	u32 crash_only;		/* 1: no replica is Byzantine, so n >= 2f + 1 is enough */
 	u32 weight[PBFT_N_MAX];	/* by id, 0 stands for 1; f is a weight as well */
@@ -113,7 +114,7 @@ struct pbft_record {
 	u64 view;
 	struct pbft_log_head head;
 	struct pbft_digest digest;
-	struct pbft_buf *buf;	/* PRE_PREPARED: the BATCH; else as in pbft_out */
+	struct pbft_buf *buf;	/* PRE_PREPARED: the BATCH; otherwise as in pbft_out */
 };
 
 /**
@@ -368,7 +369,7 @@ struct pbft_read_answer {
 };
 
 void pbft_out_read(const struct pbft_out *out, struct pbft_read *read);
-/* Would a client get an answer that comes from the state after batch @seq? */
+/* Would the core pass an answer from the state after batch @seq on to the client? */
 bool pbft_reads_from(const struct pbft_core *core, u64 seq);
 
 /**
@@ -414,7 +415,7 @@ void pbft_batch_put(struct pbft_batch *batch);
 
 enum pbft_out_type {
 	PBFT_OUT_SEND,		/* buf to the replicas in @to, or to @client */
-	PBFT_OUT_APPLY,		/* execute batch at head.seq (NULL batch: null) */
+	PBFT_OUT_APPLY,		/* execute the batch at head.seq; NULL is the null batch */
 	PBFT_OUT_SNAPSHOT,	/* digest the state after head.seq, and keep a snapshot of it */
 	PBFT_OUT_DISCARD,	/* snapshots before head.seq are no longer needed */
 	PBFT_OUT_FETCH_STATE,	/* get the state @digest at head.seq from the replicas in @to */
@@ -428,7 +429,7 @@ enum pbft_out_type {
 enum pbft_persist {
 	PBFT_REC_PRE_PREPARED,	/* Q: head.seq, view, digest, batch */
 	PBFT_REC_PREPARED,	/* P: head.seq, view, digest */
-	PBFT_REC_VIEW_CHANGE,	/* view, pending from here; buf: the VIEW-CHANGE, or NULL */
+	PBFT_REC_VIEW_CHANGE,	/* left for view; buf: our VIEW-CHANGE, or NULL */
 	PBFT_REC_NEW_VIEW,	/* view entered; buf: the NEW-VIEW, or a RELAY of it */
 	PBFT_REC_CHECKPOINT,	/* own checkpoint at head, digest of the state */
 	PBFT_REC_BASE,		/* checkpoint head.seq, digest D_ck, attested by others */
@@ -436,20 +437,22 @@ enum pbft_persist {
 	PBFT_REC_RAISED,	/* h = head.seq, taken from a NEW-VIEW without proof */
 	PBFT_REC_REMEMBERS,	/* the journal holds all votes up to here */
 	PBFT_REC_FORGOT,	/* some earlier votes are missing from the journal */
-	PBFT_REC_EARLY,		/* early votes allowed in view up to head.seq; 0: none is missing */
-	PBFT_REC_LOST,		/* a crash may have lost votes in view, head.time to head.seq */
+	/* early votes are allowed in view up to head.seq; head.seq 0: no early vote is missing */
+	PBFT_REC_EARLY,
+	/* a crash may have lost our votes in view, from seq head.time to head.seq */
+	PBFT_REC_LOST,
 	PBFT_REC_MAX
 };
 
 enum pbft_event {
-	PBFT_EV_VIEW_CHANGE,	/* left for view, pending */
-	PBFT_EV_NEW_VIEW,	/* entered view */
-	PBFT_EV_STABLE,		/* head.seq stable */
+	PBFT_EV_VIEW_CHANGE,	/* a view change to @view has begun */
+	PBFT_EV_NEW_VIEW,	/* the replica has entered @view */
+	PBFT_EV_STABLE,		/* the checkpoint at head.seq is stable */
 	PBFT_EV_QUORUM_LOST,	/* primary: its batches do not commit */
 	PBFT_EV_BEHIND,		/* state transfer needed to head.seq */
 	PBFT_EV_SYNCED,		/* state transfer to head.seq done */
-	PBFT_EV_RECOVERED,	/* the estimation protocol is over: votes again */
-	PBFT_EV_EVIDENCE,	/* replica @client is provably faulty: two votes */
+	PBFT_EV_RECOVERED,	/* estimation is over, and the replica votes again */
+	PBFT_EV_EVIDENCE,	/* replica @client has sent contradictory messages */
 	PBFT_EV_FORGOT,		/* rollback: peers saw votes that the journal lacks */
 	PBFT_EV_STOPPED,	/* pbft_status.reason says why */
 	PBFT_EV_DIFFERS,	/* replica @client has other settings: pbft_differs() */
@@ -458,14 +461,14 @@ enum pbft_event {
 
 struct pbft_out {
 	u8 type;		/* enum pbft_out_type */
-	u8 auth;		/* SEND: enum pbft_auth to append; SEND gives header and body */
+	u8 auth;		/* SEND: the enum pbft_auth that the host must append to buf */
 	u8 code;		/* enum pbft_persist or pbft_event */
-	bool again;		/* PERSIST: by pbft_persist_all() */
+	bool again;		/* PERSIST: a compaction copy, from pbft_persist_all() */
 	u32 client;		/* SEND: client id, or 0 for replicas; READ: the client */
 	u64 after;		/* wait until this many of the core's PERSISTs are durable */
 	u64 to;			/* SEND, FETCH_STATE: set of replicas, never self */
 	u64 view;
-	struct pbft_log_head head;	/* APPLY, TENTATIVE: including this batch */
+	struct pbft_log_head head;	/* APPLY, TENTATIVE: the position after this batch */
 	struct pbft_digest digest;
 	struct pbft_buf *buf;	/* reference passes to the host */
 	struct pbft_batch *batch;	/* reference passes to the host */
@@ -502,33 +505,33 @@ void pbft_out_release(struct pbft_out *out);
 /* ---- status and counters -------------------------------------------------- */
 
 struct pbft_counters {
-	u64 requests;		/* authentic, new */
+	u64 requests;		/* new, authentic requests */
 	u64 requests_dup;
 	u64 pre_prepares;	/* accepted */
 	u64 prepares, commits;	/* received and counted */
-	u64 votes_ignored;	/* wrong view or window, repeated */
+	u64 votes_ignored;	/* duplicates, or outside the view or window */
 	u64 batches;		/* committed */
 	u64 batches_null;
 	u64 ops;		/* operations in committed batches, packed ones singly */
 	u64 replies;
-	u64 view_changes;	/* started here */
-	u64 new_views;		/* entered */
-	u64 new_views_bad;	/* provably invalid */
-	u64 checkpoints;	/* own */
+	u64 view_changes;	/* view changes that this replica started */
+	u64 new_views;		/* views entered */
+	u64 new_views_bad;	/* NEW-VIEWs that were provably invalid */
+	u64 checkpoints;	/* checkpoints that this replica took */
 	u64 stable;
 	u64 fetches;		/* batches asked for */
 	u64 proofs;		/* sequence numbers committed by COMMITTED-PROOF */
 	u64 state_fetches;
 	u64 evidence;
 	u64 out_dropped;	/* SENDs dropped: no memory, or the outbox was full */
-	u64 held;		/* PRE-PREPAREs held for bodies or authenticity */
+	u64 held;		/* PRE-PREPAREs that waited for requests or endorsements */
 	u64 clock_refused;	/* PRE-PREPAREs refused: their time is too far from ours */
 	u64 reads;		/* answered from the state, unordered */
-	u64 reads_refused;	/* the state could not serve it, or the application refused */
-	u64 reads_dropped;	/* over the client's limit, or the outbox was full */
-	u64 owed;		/* replies found in the application's records */
+	u64 reads_refused;	/* READs that the client must resubmit for ordering */
+	u64 reads_dropped;	/* READs over the client's limit, or with a full outbox */
+	u64 owed;		/* replies rebuilt from the application's stored results */
 	u64 tentative;		/* batches executed before they were committed */
-	u64 undone;		/* ... and then undone */
+	u64 undone;		/* tentative batches that were rolled back */
 	u64 early;		/* votes sent before they were durable: early_vote.c */
 	u64 logged;		/* LOGGED replies sent */
 	u64 reads_held;		/* READs that waited for LOGGED batches to execute */
@@ -548,10 +551,10 @@ struct pbft_status {
 	u32 primary;
 	u64 h;			/* stable checkpoint */
 	u64 high;		/* H = h + L */
-	u64 last_committed;	/* contiguous */
-	u64 last_exec;		/* answered by the application */
+	u64 last_committed;	/* all batches up to here are committed */
+	u64 last_exec;		/* last batch that the application has executed */
 	struct pbft_log_head head;	/* at last_exec */
-	u64 checkpoint;		/* own latest checkpoint, its state digest below */
+	u64 checkpoint;		/* our latest checkpoint; its state digest follows */
 	struct pbft_digest checkpoint_app;
 	u64 fetch_target;	/* when fetching */
 	u64 recover_point;	/* non-voting until this is stable; 0 while estimating */

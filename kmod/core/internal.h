@@ -31,7 +31,7 @@
 
 #define PBFT_CLIENT_BUCKETS	256
 
-/* A small result and its digest. */
+/* The most recent small result, cached together with its digest. */
 struct pbft_known_result {
 	bool known;
 	u8 status;
@@ -55,7 +55,7 @@ struct pbft_core {
 	/* triggers.c */
 	u32 triggers;		/* bits of enum pbft_trigger */
 	u32 due;		/* bits of enum due: steps that have yet to run */
-	u64 held_from, held_to;	/* PRE-PREPAREs held here may have become acceptable */
+	u64 held_from, held_to;	/* range in which held PRE-PREPAREs must be rechecked */
 	u64 wish;		/* the view that we want to change to; 0: none */
 	const struct pbft_ck_claim *claimed;	/* the checkpoint claim received last */
 
@@ -65,22 +65,22 @@ struct pbft_core {
 	bool pending;		/* we have left the previous view and await the NEW-VIEW */
 	u64 low;		/* base checkpoint of the view */
 	struct pbft_vc_rec *vc;		/* [n], each replica's latest VIEW-CHANGE */
-	struct pbft_vc_rec *vc_kept;	/* [n], for our view, if vc[] has a later one */
+	struct pbft_vc_rec *vc_kept;	/* [n], the one for our view, if vc[] has a later one */
 	struct pbft_ack_rec *acks;	/* [origin][acker] */
 	struct pbft_nv_rec nv;		/* NEW-VIEW that is being checked */
 	struct pbft_nv_rec nv_in;	/* NEW-VIEW of the view that we entered last */
-	u64 nv_done;		/* its entries are pre-prepared up to here */
-	u64 nv_max;		/* sequence number of its last entry */
-	bool nv_unsent;		/* we built it, and send it once its entries are pre-prepared */
-	u64 vc_timer;		/* start of T(v); 0: it does not run */
+	u64 nv_done;		/* entries of nv_in are pre-prepared up to here */
+	u64 nv_max;		/* sequence number of the last entry of nv_in */
+	bool nv_unsent;		/* we built nv_in, and send it once its entries are pre-prepared */
+	u64 vc_timer;		/* when the view-change timer started; 0: it is stopped */
 	u64 vc_resend;
-	u64 v_progress;		/* last view that worked: see deliver.c */
+	u64 v_progress;		/* last view that reset the timeout back-off: see deliver.c */
 	u64 entered;		/* when our view began */
 	u32 view_batches;	/* non-null batches committed in this view */
 	u64 primary_life;	/* when the primary last showed that it is alive */
 
 	/* proposer.c */
-	u32 proposer;		/* of next_seq */
+	u32 proposer;		/* the replica that proposes next_seq */
 	bool has_turns;		/* we may become the proposer in this view */
 	u32 proposers_len;
 	u8 proposers[PBFT_N_MAX];	/* the proposer rotation of this view */
@@ -89,25 +89,27 @@ struct pbft_core {
 	u64 h;
 	bool burst;		/* the host has more input ready */
 	bool burst_waits;	/* requests wait for the end of the burst */
-	u64 next_seq;		/* next to be proposed; without turns only the primary knows */
-	u64 max_seen;		/* highest that was pre-prepared or committed */
+	u64 next_seq;		/* next to propose; without rotation, valid only on the primary */
+	u64 max_seen;		/* highest sequence number pre-prepared or committed */
 	u64 prepared;		/* all up to here are prepared in this view, or stable */
-	u32 ring;		/* slots: 2 L */
+	u32 ring;		/* number of slots: 2L */
 	struct pbft_slot *slots;
-	struct pbft_digest *votes;	/* memory of prep, commit, proof */
-	struct pbft_copy *copies;	/* ... and of prep_copy */
+	struct pbft_digest *votes;	/* storage for the slots' prep, commit and proof arrays */
+	struct pbft_copy *copies;	/* storage for the slots' prep_copy arrays */
 	struct pbft_digest null_d;
 	u32 held_count;
 	u32 want_count;
 	u64 last_committed;	/* all up to here are committed, and we have their batches */
-	u64 committed_after;	/* PERSISTs that hold our own votes for those batches */
+	/* number of PERSISTs that include our own votes for those batches */
+	u64 committed_after;
 	u64 commit_progress;	/* when last_committed or h last moved */
 
 	/* checkpoint.c */
 	u32 ck_ring;		/* L / K + 1 */
 	struct pbft_ck_claim *claims;	/* [ck_ring][n], within (h, h + L] */
-	struct pbft_ck_claim *claims_high;	/* [2][n], above: highest, and highest stable */
-	struct pbft_ck_own *own;	/* ascending */
+	/* [2][n], above the window: each replica's highest claim, and its highest stable claim */
+	struct pbft_ck_claim *claims_high;
+	struct pbft_ck_own *own;	/* our checkpoints, in ascending order */
 	u32 own_count, own_cap;
 	struct pbft_ck_claim stable;	/* proof of h, if we know its digest */
 
@@ -115,16 +117,21 @@ struct pbft_core {
 	bool bound;
 	struct pbft_log_head delivered;	/* last batch passed to the application */
 	struct pbft_log_head executed;	/* last batch that it reported as executed */
-	u64 answered;		/* executed.seq, unless the window has overtaken that */
+	/*
+	 * Last batch answered; exceeds executed.seq if results were ignored because the window had
+	 * passed them.
+	 */
+	u64 answered;
 	struct pbft_tentative ahead;
 	u64 read_floor;		/* READs are refused until this is executed: read.c */
-	u64 app_progress;	/* when it last answered */
+	u64 app_progress;	/* when the application last answered */
 	bool fetching;		/* a state transfer is in progress */
 	bool repairing;		/* the transfer replaces a damaged state */
 	bool fetch_asked;	/* the application has been asked to fetch */
-	u64 fetch_since, fetch_patience;	/* when it was asked; timeout to try a newer one */
+	/* when the fetch was requested, and the timeout until we try a newer checkpoint */
+	u64 fetch_since, fetch_patience;
 	struct pbft_ck_claim fetch;
-	u64 behind_since;	/* since when a certified checkpoint is ahead; 0: none is */
+	u64 behind_since;	/* when we first lagged a certified checkpoint; 0: we do not */
 
 	/* clients.c, request_queue.c, reply.c */
 	struct pbft_client *clients[PBFT_CLIENT_BUCKETS];
@@ -143,7 +150,7 @@ struct pbft_core {
 		u64 all_replied;	/* no client waits for a result up to here; only a hint */
 		u64 highest_sent;	/* highest that we sent LOGGED for; never decreases */
 	} logged;
-	struct list_head held_reads;	/* struct pbft_reading, by floor */
+	struct list_head held_reads;	/* struct pbft_reading, sorted by floor */
 
 	/* propose.c */
 	u64 last_pp;		/* when we last proposed */
@@ -159,8 +166,8 @@ struct pbft_core {
 	struct pbft_known_peer *peers;	/* [n] */
 	u64 expired_at;		/* when old votes were last expired */
 	u64 status_at;		/* when STATUS was sent last */
-	u64 status_nonce;	/* ... and with which nonce */
-	u64 dropped_at;		/* when a vote last came too early to be kept */
+	u64 status_nonce;	/* the nonce of that STATUS */
+	u64 dropped_at;		/* when we last dropped a vote ahead of our view or window */
 	bool status_soon;
 
 	/* early_vote.c, estimation.c, rollback_check.c, restore.c */
@@ -172,9 +179,9 @@ struct pbft_core {
 	u64 window_at;		/* the PERSIST that records our current window */
 	bool restoring;		/* replaying the journal: outputs are suppressed */
 	bool again;		/* inside pbft_persist_all(): records are copies */
-	bool remembers;		/* restoring: no vote is missing so far */
-	bool restored_state;	/* restoring: a record has changed the protocol state */
-	bool skip_copy;		/* restoring: the current copy repeats that state */
+	bool remembers;		/* during replay: no vote is missing so far */
+	bool restored_state;	/* during replay: a record has changed the protocol state */
+	bool skip_copy;		/* during replay: skip the current compaction copy */
 
 	/* handover.c */
 	u64 stepped_down;	/* when we last left a view as its proposer, on request */

@@ -5,7 +5,7 @@
  */
 #include "entry.h"
 
-/* Everything that the water marks allow is committed: only checkpoints can help. */
+/* Is the whole window committed, so that only a new stable checkpoint allows progress? */
 static bool window_full(const struct pbft_core *c)
 {
 	return max(c->last_committed, c->h) >= pbft_high(c);
@@ -50,8 +50,8 @@ static u64 view_deadline(const struct pbft_core *c)
 		return c->now;
 	if (c->pending) {
 		/*
-		 * the new primary is non-voting and cannot lead; this view change may exist only to
-		 * help it
+		 * Use the base timeout if the new primary is non-voting, because it cannot lead the
+		 * view.
 		 */
 		if (c->peers[c->primary].mute)
 			t = c->cfg.t_base;
@@ -93,7 +93,7 @@ static void look_at_rest(struct pbft_core *c)
 		c->vc_timer = 0;
 }
 
-/* Our VIEW-CHANGE may have been lost, or there was no memory for it. */
+/* Resend our VIEW-CHANGE in case it was lost, or build it if there was no memory before. */
 static void repeat_view_change(struct pbft_core *c)
 {
 	const struct pbft_vc_rec *own = &c->vc[c->self];
@@ -142,7 +142,7 @@ static void tick_primary(struct pbft_core *c)
 	}
 }
 
-/* Often while something is missing, seldom while all is well. */
+/* STATUS is sent every t_status while we lack something, and eight times less often otherwise. */
 static u64 status_interval(const struct pbft_core *c)
 {
 	bool quiet = !c->pending && !c->estimation.active && !c->want_count &&

@@ -13,14 +13,14 @@ struct pbft_core;
 enum pbft_trigger {
 	PBFT_TRIGGER_CLAIM,	/* a replica claims a checkpoint */
 	PBFT_TRIGGER_H,		/* h has moved */
-	PBFT_TRIGGER_VIEW_CHANGE,	/* a replica wants another view, perhaps we ourselves */
+	PBFT_TRIGGER_VIEW_CHANGE,	/* we or another replica want a view change */
 	PBFT_TRIGGER_NEW_VIEW,	/* a NEW-VIEW arrived, or a VIEW-CHANGE-ACK */
 	PBFT_TRIGGER_ENTERED,	/* a view has begun */
-	PBFT_TRIGGER_ESTIMATE,	/* we know when we may vote again */
+	PBFT_TRIGGER_ESTIMATE,	/* estimation has found the point from which we may vote */
 	PBFT_TRIGGER_REQUEST,	/* a request or an endorsement arrived */
-	PBFT_TRIGGER_HELD,		/* a PRE-PREPARE is held, or what it waits for has come */
-	PBFT_TRIGGER_ENTRY,	/* a PREPARE for what a NEW-VIEW has decided */
-	PBFT_TRIGGER_BATCH,	/* a batch has come that we asked for */
+	PBFT_TRIGGER_HELD,		/* a held PRE-PREPARE may have become acceptable */
+	PBFT_TRIGGER_ENTRY,	/* a PREPARE arrived for an entry of the NEW-VIEW */
+	PBFT_TRIGGER_BATCH,	/* a batch that we were fetching has arrived */
 	PBFT_TRIGGER_WANT,		/* a batch is missing */
 	PBFT_TRIGGER_PREPARED,	/* a batch is prepared, and the application can undo one */
 	PBFT_TRIGGER_COMMITTED,	/* a digest is committed, or its batch arrived */

@@ -2,8 +2,9 @@
 /*
  * Applies the daemon's results to the cache and the core, and decodes those in the answer ring.
  *
- * Whoever leaves the core also takes what waits in that ring (step.c), so on a busy replica results
- * are picked up by the softirq of the next datagram. The daemon sends ANSWERS for what remains.
+ * pbft_unlock_and_act() drains that ring after every call into the core, so on a busy replica the
+ * softirq of the next datagram picks up the results. The daemon sends ANSWERS only for results that
+ * remain.
  */
 #include <net/genetlink.h>
 #include "answer.h"
@@ -49,9 +50,9 @@ int pbft_answer_apply(struct pbft_instance *inst, const struct pbft_answer *a)
 
 /*
  * Generic netlink drops a message that it has no memory for, and the daemon may send the next one
- * before it sees the error. It has executed its batches correctly, and reports its position when it
- * binds again. READ_DONE is not checked, because its state may include a batch that has been undone
- * since.
+ * before it sees the error. Such a gap is not the daemon's fault: it has executed its batches
+ * correctly, and reports its position when it binds again. READ_DONE is not checked, because its
+ * state may include a batch that has been undone since.
  */
 bool pbft_answer_follows_lost(const struct pbft_daemon *d, u8 cmd, u64 seq)
 {

@@ -15,15 +15,22 @@ struct pbft_answer {
 	u64 room;
 	struct pbft_read read;
 	u64 since;
-	struct pbft_topics topics;	/* the read's, or the changed ones; all zero: none given */
+	/*
+	 * Invalidation tags of the read's result, or those that the batch changed; all zero: none
+	 * given.
+	 */
+	struct pbft_topics topics;
 	struct pbft_entries entries;
 };
 
-/* Decode a PBFT_A_RESULT or PBFT_A_REQUEST, which must be as long as its fixed part. */
-u32 pbft_result_decode(const struct nlattr *attr, struct pbft_result *res);	/* its status */
+/*
+ * Decode a PBFT_A_RESULT or PBFT_A_REQUEST, which must be at least as long as its fixed part.
+ * pbft_result_decode() returns the result's status.
+ */
+u32 pbft_result_decode(const struct nlattr *attr, struct pbft_result *res);
 void pbft_read_decode(const struct nlattr *attr, struct pbft_read *read);
 
-/* All that follows is under inst->lock. */
+/* The caller of the following functions must hold inst->lock. */
 
 /* Give @a to the cache and the core. Return 0, or -errno after stopping the instance. */
 int pbft_answer_apply(struct pbft_instance *inst, const struct pbft_answer *a);

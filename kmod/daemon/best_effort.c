@@ -9,7 +9,10 @@
 #include "best_effort.h"
 #include "lib/genl.h"
 
-/* Datagrams of one peer that wait for the daemon. A state transfer brings many short ones. */
+/*
+ * Limit on one peer's queued datagrams. A state transfer sends many short ones, so more of those
+ * are allowed.
+ */
 #define PEER_RECV_MAX(len)	((len) > 2048 ? 64 : 512)
 /* Limit on queued READs, which bounds how much a flood of them can delay ordered requests. */
 #define READS_MAX	256

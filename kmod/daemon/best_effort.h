@@ -5,7 +5,7 @@
 
 #include "message.h"
 
-/* A datagram from the daemon of @peer; may be dropped. RCU, any context. */
+/* Pass on a datagram from the daemon of @peer. It may be dropped. Any context, under RCU. */
 enum pbft_drop pbft_daemon_peer_recv(struct pbft_instance *inst,
 				     struct pbft_peer *peer, const void *data,
 				     u32 len);

@@ -23,19 +23,19 @@
 #include "lib/genl.h"
 #include "ring.h"
 
-/* Batches that may be with the daemon and not answered. */
+/* The most batches that the daemon may have received and not yet answered. */
 #define APPLY_CREDIT	64
-/* Until a full socket is tried again. */
+/* Delay in jiffies before delivery to a full socket or ring is retried. */
 #define STALL_DELAY	max(1, HZ / 250)
 /*
  * The largest message built in softirq: a larger one delays other work, and may fail to allocate.
  */
 #define IN_PLACE_MAX	(16 * 1024)
-/* Bytes copied into the ring before the lock is released. */
+/* The most bytes that are copied into the ring before the lock is released. */
 #define RING_TURN	(32 * 1024)
 /* A READ enters the ring only while it holds fewer bytes than this. The rest is for tasks. */
 #define RING_READS_MAX	(32 * 1024)
-/* The same limit for a peer's datagram. */
+/* The same limit for datagrams from other daemons. */
 #define RING_PEERS_MAX	(128 * 1024)
 
 /* ---- the queue, under inst->lock --------------------------------------------- */
@@ -69,7 +69,7 @@ static struct pbft_task *superseded(struct pbft_daemon *d, u8 type)
 
 	if (type != PBFT_OUT_DISCARD && type != PBFT_OUT_FETCH_STATE)
 		return NULL;
-	/* The first may be on its way already. */
+	/* Never replace the first task, because it may be in delivery already. */
 	if (d->tail - d->head < 2 || last->type != type)
 		return NULL;
 	return last;
@@ -96,11 +96,11 @@ void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 	task->head = out->head;
 	task->digest = out->digest;
 	task->batch = out->batch;
-	out->batch = NULL;	/* the reference has passed on */
+	out->batch = NULL;	/* the task now owns the reference */
 	d->added = true;
 }
 
-/* Is the first task to go out now? */
+/* Can the first task be delivered now? */
 static bool task_due(struct pbft_daemon *d)
 {
 	return !queue_empty(d) && !d->in_place &&
@@ -137,7 +137,7 @@ static void stall(struct pbft_instance *inst)
 	queue_delayed_work(pbft_wq, &inst->daemon.work, STALL_DELAY);
 }
 
-/* ---- by the ring, under inst->lock ------------------------------------------------- */
+/* ---- delivery through the ring, under inst->lock ----------------------------------- */
 
 static bool ring_put(struct pbft_instance *inst, const struct pbft_message *m, size_t size)
 {
@@ -153,7 +153,7 @@ static bool ring_put(struct pbft_instance *inst, const struct pbft_message *m, s
 	return true;
 }
 
-/* Move the tasks that are due into the ring. The work item sees to those that are left. */
+/* Move the tasks that are due into the ring. The work item handles those that are left. */
 static void ring_fill(struct pbft_instance *inst)
 {
 	struct pbft_daemon *d = &inst->daemon;
@@ -195,7 +195,7 @@ static void ring_deliver(struct pbft_instance *inst, bool at_once)
 	d->urgent = false;
 }
 
-/* ---- by the socket ----------------------------------------------------------------- */
+/* ---- delivery through the socket --------------------------------------------------- */
 
 /* Check before sending, because a send to a full socket would mark it as having lost messages. */
 static bool sock_full(const struct sock *sk, u32 bytes)
@@ -235,7 +235,10 @@ static u8 take_notification(struct pbft_daemon *d)
 	return cmd;
 }
 
-/* What is next for the work item, or false: nothing now. Tasks go before datagrams. */
+/*
+ * Take the work item's next message: a notification, else a task, else a datagram or READ. Return
+ * false if nothing can be delivered now.
+ */
 static bool delivery_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 {
 	struct pbft_daemon *d = &inst->daemon;
@@ -408,7 +411,7 @@ static int deliver_datagram(struct pbft_instance *inst, struct pbft_delivery *dv
 	int err;
 
 	if (sock_full(dv->sk, dv->skb->truesize)) {
-		/* Back to where it was. */
+		/* Put the message back at the head of the queue, for a later retry. */
 		skb_queue_head(&d->peer_recv, dv->skb);
 		return -EAGAIN;
 	}
@@ -445,7 +448,7 @@ static void deliver_work(struct work_struct *work)
 		stall(inst);
 }
 
-/* Put @m into a ring that holds fewer than @most bytes. It overtakes no task that is due. */
+/* Put @m into the ring, unless the ring holds @most bytes or @m would overtake a due task. */
 static bool ring_put_best_effort(struct pbft_instance *inst, const struct pbft_message *m, u32 most)
 {
 	struct pbft_daemon *d = &inst->daemon;

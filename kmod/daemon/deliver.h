@@ -8,17 +8,17 @@
 
 #include "message.h"
 
-void pbft_daemon_setup(struct pbft_instance *inst);	/* once */
+void pbft_daemon_setup(struct pbft_instance *inst);	/* once per instance */
 
 /* One message that is being delivered, and the daemon that it goes to. */
 struct pbft_delivery {
 	u32 portid;
-	u32 generation;		/* of the binding */
-	struct sock *sk;	/* a reference */
+	u32 generation;		/* generation of the binding */
+	struct sock *sk;	/* holds a reference */
 	bool in_place;		/* sent directly, not by the work item */
 	u8 word;		/* command of a notification to send instead of a task */
 	struct pbft_task task;
-	struct sk_buff *skb;	/* a datagram instead */
+	struct sk_buff *skb;	/* a datagram or READ to send instead of a task */
 };
 
 /*
@@ -34,28 +34,31 @@ void pbft_daemon_answered(struct pbft_instance *inst, u64 seq);
 /* Notify the daemon, if one is bound, that our key generation has changed. */
 void pbft_daemon_rekeyed(struct pbft_instance *inst);
 
-/* Of an skb in peer_recv: the peer it is charged to; NULL: a READ. */
+/* Control block of an skb in peer_recv: the peer that it is charged to, or NULL for a READ. */
 struct peer_recv_cb {
 	struct pbft_peer *peer;
 };
 
 #define PEER_RECV_CB(skb) ((struct peer_recv_cb *)(skb)->cb)
 
-/* Drop the datagrams and READs that wait. */
+/* Drop the datagrams and READs that are queued for the daemon. */
 void pbft_best_effort_purge(struct pbft_daemon *d);
 /* Under inst->lock: drop all queued tasks. */
 void pbft_tasks_purge(struct pbft_daemon *d);
 
-/* Return false if there is no ring, or no space in it. The first takes inst->lock itself. */
+/*
+ * Put a best-effort message into the ring. Return false if there is no ring, or no space in it.
+ * pbft_datagram_by_ring() takes inst->lock, whereas pbft_read_by_ring() needs it held.
+ */
 bool pbft_datagram_by_ring(struct pbft_instance *inst, const struct pbft_message *m);
 bool pbft_read_by_ring(struct pbft_instance *inst, const struct pbft_message *m);
 
 /* ---- input/binding.c ------------------------------------------------------ */
 
-int pbft_daemon_init(struct pbft_instance *inst);	/* at up */
-/* Going down: end the binding. @core still exists, but nobody else enters it. */
+int pbft_daemon_init(struct pbft_instance *inst);	/* when the instance goes up */
+/* End the binding while the instance goes down. @core still exists, but has no other callers. */
 void pbft_daemon_down(struct pbft_instance *inst, struct pbft_core *core);
-/* Down: wait for the work item, free. */
+/* Once the instance is down: wait for the work item, and free the queue and the cache. */
 void pbft_daemon_exit(struct pbft_instance *inst);
 
 /*
@@ -66,7 +69,9 @@ void pbft_daemon_exit(struct pbft_instance *inst);
  */
 int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 		     const struct pbft_log_head *head, bool tentative, struct pbft_ring *ring);
-/* Unbind the daemon if it is @portid; with @closed, only if its socket has been closed. RCU. */
+/*
+ * Unbind the daemon if its port is @portid; with @closed, only if its socket is closed. Under RCU.
+ */
 void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed);
 /* Under inst->lock: is @portid the daemon? */
 static inline bool pbft_daemon_is(const struct pbft_instance *inst, u32 portid)

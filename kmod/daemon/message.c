@@ -73,7 +73,7 @@ static void read_put(void **at, const struct pbft_read *read)
 	request_put(at, &nl, read->op, read->op_len);
 }
 
-/* In this order numbers of 64 bits are aligned without PBFT_A_PAD. */
+/* The attributes are ordered so that 64-bit values are aligned without PBFT_A_PAD. */
 static void task_put(void **at, const struct pbft_task *task)
 {
 	struct pbft_nl_head head = pbft_genl_head_of(&task->head);

@@ -12,10 +12,10 @@ struct pbft_task {
 	u64 to;
 	struct pbft_log_head head;
 	struct pbft_digest digest;
-	struct pbft_batch *batch;	/* a reference */
+	struct pbft_batch *batch;	/* holds a reference */
 };
 
-/* Is it a batch, to which an answer is due? */
+/* Is the task a batch, which the daemon must answer with EXECUTED? */
 static inline bool pbft_task_executes(const struct pbft_task *task)
 {
 	return task->type == PBFT_OUT_APPLY || task->type == PBFT_OUT_TENTATIVE;
@@ -24,19 +24,19 @@ static inline bool pbft_task_executes(const struct pbft_task *task)
 /* A message to the daemon. */
 struct pbft_message {
 	u8 cmd;
-	const struct pbft_task *task;	/* one of these three, or none */
+	const struct pbft_task *task;	/* at most one of task, read and data is set */
 	const struct pbft_read *read;
 	const void *data;		/* a datagram of @len bytes from the daemon of @peer */
 	u32 len, peer;
 };
 
 struct pbft_message pbft_task_message(const struct pbft_task *task);
-/* Bytes that @m takes at most. */
+/* An upper bound on the encoded size of @m, in bytes. */
 size_t pbft_message_size(const struct pbft_message *m);
 /* Write @m for the daemon @portid to @place, which is never read. Return its length. */
 u32 pbft_message_write(const struct pbft_instance *inst, const struct pbft_message *m,
 		       u32 portid, void *place);
-/* The same for a socket. NULL: no memory. */
+/* Write @m into a new skb, for delivery through the socket. Return NULL if out of memory. */
 struct sk_buff *pbft_message_skb(const struct pbft_instance *inst, const struct pbft_message *m,
 				 u32 portid, gfp_t gfp);
 

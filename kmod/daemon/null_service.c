@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The null service: an application in the kernel without state, whose result
- * is a fixed number of zero bytes. For measuring agreement without a daemon,
- * and for tests. Having no state it answers everything at once, and it keeps
- * no sessions: executing a request twice changes nothing.
+ * The null service: a stateless application in the kernel, whose result is a fixed number of zero
+ * bytes. It serves tests, and benchmarks of agreement without a daemon. It answers everything at
+ * once. It keeps no sessions, because executing a request twice changes nothing.
  */
 #include <linux/mm.h>
 #include <linux/slab.h>

@@ -2,10 +2,10 @@
 /*
  * The rings: pinned and mapped pages of the daemon, and the eventfd that wakes it.
  *
- * The daemon can write to all of it at any time. Of the first ring the module reads only the head,
- * and uses it only to decide whether there is space. The write position follows from the module's
- * private tail. So a daemon that corrupts the ring only damages its own messages, or looks like one
- * that does not read.
+ * The daemon can write to all of this memory at any time. Of the first ring the module reads only
+ * the head, and uses it only to decide whether there is space. The write position follows from the
+ * module's private tail. So a daemon that corrupts the ring only damages its own messages, or looks
+ * like one that does not read.
  *
  * In the answer ring the read position is private, too. The module reads each length once, and
  * copies a message before it looks at its contents.
@@ -26,17 +26,17 @@
 
 struct pbft_ring {
 	struct pbft_ring_memory *shared;
-	u32 size;		/* of shared->messages */
+	u32 size;		/* bytes in shared->messages */
 	u32 tail;
 	u32 woken;		/* the tail when the daemon was last woken at once */
 	u32 timed;		/* the tail when a wakeup was last deferred */
 	struct pbft_ring_memory *answers;	/* NULL: there is no answer ring */
 	u32 answers_head;
-	struct pbft_ring_answer *copy;	/* of the first answer */
+	struct pbft_ring_answer *copy;	/* private copy of the first answer */
 	struct eventfd_ctx *bell;
 	struct delayed_work bell_work;
 	struct work_struct free_work;
-	struct mm_struct *mm;	/* it is charged for the pages; a reference */
+	struct mm_struct *mm;	/* charged for the pinned pages; holds a reference */
 	u32 pages, pinned;
 	struct page *page[];
 };
@@ -59,7 +59,7 @@ u32 pbft_ring_used(const struct pbft_ring *ring)
 void pbft_ring_publish(struct pbft_ring *ring, u32 len)
 {
 	ring->tail += ALIGN(len, PBFT_RING_ALIGN);
-	/* The message is complete before the daemon can see it. */
+	/* Release, so that the message is complete before the daemon sees the new tail. */
 	smp_store_release(&ring->shared->tail, ring->tail);
 }
 
@@ -110,7 +110,7 @@ bool pbft_ring_has_answers(const struct pbft_ring *ring)
 void pbft_ring_answer_pop(struct pbft_ring *ring, u32 len)
 {
 	ring->answers_head += ALIGN(len, PBFT_RING_ALIGN);
-	/* The message has been copied before the daemon can overwrite it. */
+	/* Release, so that our copy is complete before the daemon can overwrite the message. */
 	smp_store_release(&ring->answers->head, ring->answers_head);
 }
 

@@ -21,12 +21,12 @@ struct pbft_ring_answer {
 
 /* Map the ring that PBFT_A_RING names, in the sender's context. On ERR_PTR the extack is set. */
 struct pbft_ring *pbft_ring_open(struct sk_buff *skb, struct genl_info *info);
-/* Any context; NULL is allowed. A work item unpins the pages later. */
+/* Free the ring, which may be NULL. Any context, because a work item unpins the pages later. */
 void pbft_ring_close(struct pbft_ring *ring);
 
-/* All that follows is under inst->lock. */
+/* The caller of the following functions must hold inst->lock. */
 
-/* Is a message of @len bytes small enough for it? */
+/* Is a message of @len bytes small enough for the ring? */
 bool pbft_ring_takes(const struct pbft_ring *ring, size_t len);
 /* Bytes that the daemon has not consumed. This depends on its head, which is untrusted. */
 u32 pbft_ring_used(const struct pbft_ring *ring);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Events are queued where they happen, with the status of that moment, and a work item multicasts
- * them in the same order. A listener whose socket overruns asks for the status. So if the queue
- * here overflows, or an event cannot be allocated, listeners are sent the same overrun error.
+ * Events are queued when they happen, with the status of that moment, and a work item multicasts
+ * them in the same order. A listener whose socket overruns (ENOBUFS) must query the status. So if
+ * this queue overflows, or an event cannot be allocated, listeners are sent the same error.
  */
 #include <linux/slab.h>
 #include "events.h"

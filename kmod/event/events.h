@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Multicast of what happens to instances, in the order in which it happens. */
+/* Multicasts the events of instances, in the order in which they happen. */
 #ifndef PBFT_EVENT_EVENTS_H
 #define PBFT_EVENT_EVENTS_H
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The status of an instance as attributes: the same in GET and in events. */
+/* Encodes the status of an instance as netlink attributes, for both GET and events. */
 #include "status.h"
 
 void pbft_state_take(const struct pbft_instance *inst,

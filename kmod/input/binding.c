@@ -11,7 +11,7 @@
 #include "event/events.h"
 #include "daemon/ring.h"
 
-/* Under inst->lock. Return the daemon's socket; its reference passes on. */
+/* End the binding, under inst->lock. Return the daemon's socket, which the caller must put. */
 static struct sock *unbind(struct pbft_instance *inst, struct pbft_core *core)
 {
 	struct pbft_daemon *d = &inst->daemon;
@@ -94,7 +94,9 @@ void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed)
 	if (READ_ONCE(inst->daemon.portid) != portid)
 		return;
 	core = pbft_lock_core(inst, &now);
-	/* A new socket may have been given the closed one's number, and be bound. */
+	/*
+	 * Check SOCK_DEAD, because a new socket may have reused the closed one's port id and bound.
+	 */
 	if (core && inst->daemon.portid == portid &&
 	    (!closed || sock_flag(inst->daemon.sk, SOCK_DEAD))) {
 		sk = unbind(inst, core);

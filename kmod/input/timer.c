@@ -22,7 +22,7 @@ static enum hrtimer_restart timer_fires(struct hrtimer *timer)
 		pbft_tick(core, now);
 		pbft_monitor_look(inst->monitor, core, now);
 	}
-	pbft_unlock_and_act(inst);	/* which sets the timer again */
+	pbft_unlock_and_act(inst);	/* this rearms the timer */
 	return HRTIMER_NORESTART;
 }
 
@@ -33,7 +33,9 @@ void pbft_timer_init(struct pbft_instance *inst)
 
 void pbft_timer_stop(struct pbft_instance *inst)
 {
-	/* inst->core is NULL: a timer that fires now does not set itself. */
+	/*
+	 * Inst->core is NULL by now, so a callback that is still running does not rearm the timer.
+	 */
 	hrtimer_cancel(&inst->timer);
 	inst->armed = 0;
 }

@@ -177,7 +177,7 @@ static int scratch_init(struct pbft_instance *inst)
 	void *buf;
 	int cpu;
 
-	/* A peer's datagram is no longer than ours, if configured the same. */
+	/* Peers with the same Mtu send no longer datagrams than we do. */
 	inst->scratch_size = max_t(u32, inst->conf.mtu, PBFT_MTU_DEFAULT);
 	inst->scratch = alloc_percpu(void *);
 	if (!inst->scratch)
@@ -229,7 +229,7 @@ static struct pbft_core *core_make(struct pbft_instance *inst, bool genesis,
 	return core;
 }
 
-/* The journal's work item enters and leaves the core by these two. */
+/* The journal's work item locks and unlocks the core through these two callbacks. */
 static struct pbft_core *journal_enter(void *arg)
 {
 	struct pbft_instance *inst = arg;
@@ -324,7 +324,7 @@ static void resources_free(struct pbft_instance *inst)
 	scratch_free(inst);
 }
 
-/* Hand the core over to packets and timer, and start it. */
+/* Publish the core, so that packets and the timer can reach it, and run its first tick. */
 static int core_start(struct pbft_instance *inst, struct pbft_core *fresh)
 {
 	static const struct pbft_log_head nothing;

@@ -13,11 +13,11 @@
 
 #define NOMEM_PATIENCE	(30 * HZ)	/* give up retrying -ENOMEM after this */
 
-/* The journal files in use, in all namespaces. The mutex is a leaf. */
+/* The journal files in use, in all namespaces. No other lock is taken inside the mutex. */
 static DEFINE_MUTEX(media_mutex);
 static LIST_HEAD(media);
 
-/* The same for all device nodes of a device, all links of a file. */
+/* An inode that is the same for all device nodes of a device, and for all links to a file. */
 static const struct inode *file_io_inode(const struct file *file)
 {
 	return file->f_mapping->host;

@@ -58,7 +58,7 @@ static void report_unlinked(struct pbft_disk *disk)
 	    !d_unlinked(file->f_path.dentry))
 		return;
 	disk->unlinked = true;
-	pr_err("instance %s: the journal was deleted or replaced while in use: the replica goes on, but a restart will not find its votes\n",
+	pr_err("instance %s: the journal was deleted or replaced while in use: the replica keeps running, but a restart will not find its votes\n",
 	       disk->inst->name);
 }
 

@@ -13,7 +13,7 @@ struct pbft_disk {
 	/* Constant while the instance is up. */
 	struct pbft_instance *inst;
 	struct list_head node;		/* in the list of journal files in use */
-	struct file *file;		/* a reference */
+	struct file *file;		/* holds a reference */
 	u32 mode;			/* PBFT_JOURNAL_ASYNC or _SYNC */
 	u64 replayed;
 	bool torn;
@@ -86,7 +86,7 @@ static inline void pbft_disk_unbind(struct pbft_instance *inst)
 
 /* After the outbox is drained: schedule the work item if records need writing. */
 void pbft_disk_kick(struct pbft_instance *inst);
-/* Wait until what was put out so far is durable, or has failed. May sleep. */
+/* Wait until the records emitted so far are durable, or the journal has failed. May sleep. */
 void pbft_disk_flush(struct pbft_instance *inst);
 
 /* ---- the file (file.c) ---------------------------------------------------- */

@@ -16,7 +16,7 @@
 #ifdef CONFIG_X86
 #include <asm/simd.h>
 #else
-#define may_use_simd()	false	/* no key has the second transform */
+#define may_use_simd()	false	/* only x86 keys have a SIMD transform */
 #endif
 #include "aead.h"
 #include "instance.h"
@@ -80,7 +80,7 @@ struct pbft_traffic *pbft_traffic_new(u32 period, const u8 *key, const u8 *nonce
 	}
 	t->tfm = tfm;
 	t->period = period;
-	/* The key works without it, so a failure only costs speed. */
+	/* The SIMD transform is optional, so a failure to allocate it only costs speed. */
 	tfm = READ_ONCE(have_simd) ? tfm_new(true, key) : NULL;
 	t->simd = IS_ERR(tfm) ? NULL : tfm;
 	if (nonce_key) {
@@ -115,7 +115,7 @@ void pbft_traffic_free_rcu(struct pbft_traffic *t)
 	queue_rcu_work(pbft_wq, &t->free_work);
 }
 
-/* @len counts the text, and for decryption also the tag. */
+/* Encrypt or decrypt @sg in place. @len counts the text and, for decryption, also the tag. */
 static int run(const struct pbft_traffic *t, struct scatterlist *sg, u32 len, const u8 *nonce,
 	       bool encrypt)
 {
@@ -124,7 +124,10 @@ static int run(const struct pbft_traffic *t, struct scatterlist *sg, u32 len, co
 	struct aead_request on_stack, *req = &on_stack;
 	int err;
 
-	/* The generic implementation maps its part of the request, so that needs the heap. */
+	/*
+	 * The generic implementation puts its request context into a scatterlist, so it cannot be
+	 * on the stack.
+	 */
 	if (crypto_aead_reqsize(tfm))
 		req = aead_request_alloc(tfm, GFP_ATOMIC);
 	if (!req)

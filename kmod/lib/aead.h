@@ -22,16 +22,19 @@ struct pbft_traffic {
 /* Does this kernel have the cipher? Return 0, -ENOMEM or -EOPNOTSUPP. May sleep. */
 int pbft_aead_check(void);
 
-/* Keys of PBFT_KEY_LEN bytes, which the caller wipes. @nonce_key may be NULL. Sleeps. ERR_PTR. */
+/*
+ * Create a traffic key from @key (PBFT_KEY_LEN bytes) and @nonce_key, which is NULL for receiving.
+ * The caller wipes its copies. May sleep. Return an ERR_PTR on failure.
+ */
 struct pbft_traffic *pbft_traffic_new(u32 period, const u8 *key, const u8 *nonce_key);
-/* No reader may be left. NULL is allowed. */
+/* Free @t, which may be NULL. No RCU reader may still use it. */
 void pbft_traffic_free(struct pbft_traffic *t);
-/* After a grace period, in process context. NULL is allowed. */
+/* Free @t, which may be NULL, from a work item after an RCU grace period. */
 void pbft_traffic_free_rcu(struct pbft_traffic *t);
 
 /*
- * Encrypt in place the @len bytes at @msg, which are followed by room for the trailer. After a
- * failure nothing may be sent. Any context; @msg is not on the stack.
+ * Encrypt in place the @len bytes at @msg, which must be followed by space for the trailer and must
+ * not be on the stack. Return false on failure; the datagram must then not be sent. Any context.
  */
 bool pbft_encrypt(struct pbft_traffic *t, void *msg, u32 len, u32 receiver);
 /*

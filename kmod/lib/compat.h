@@ -21,7 +21,7 @@
 #include <crypto/algapi.h>
 #endif
 
-/* Distributions may leave the library out; then raw pairwise keys remain. */
+/* Distributions may omit the Curve25519 library. Only raw pairwise keys work then. */
 #if IS_REACHABLE(CONFIG_CRYPTO_LIB_CURVE25519)
 #define HAVE_CURVE25519 1
 #include <crypto/curve25519.h>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * MACs: SipHash of our own, or whatever the kernel's crypto API has, by one
- * transform for each peer and direction. Either is keyed once, so that a MAC on
- * the data path allocates nothing and sleeps never.
+ * Computes MACs, either with our own SipHash or with an algorithm of the kernel's crypto API, which
+ * takes one transform for each peer and direction. Keys are set up in advance, so that the data
+ * path neither allocates nor sleeps.
  */
 #include <crypto/hash.h>
 #include <linux/err.h>
@@ -17,8 +17,8 @@ static bool is_siphash(const char *name)
 }
 
 /*
- * Only constructions that are a PRF for messages of any length: a bare
- * "cbcmac(aes)" or "ghash" would take our key and be forgeable.
+ * Accept only constructions that are a PRF for messages of any length. A bare "cbcmac(aes)" or
+ * "ghash" would accept our key, but its MACs could be forged.
  */
 static const char * const families[] = { "hmac(", "cmac(", "blake2" };
 

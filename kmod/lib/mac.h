@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* One direction of one pair of nodes: a MAC key, ready to use. */
+/* The MAC key for one direction between two nodes, prepared for use on the data path. */
 #ifndef PBFT_LIB_MAC_H
 #define PBFT_LIB_MAC_H
 
@@ -15,8 +15,8 @@
 struct crypto_shash;
 
 struct pbft_key {
-	u8 id;			/* generation, as in the header */
-	struct crypto_shash *tfm;	/* NULL: SipHash, under sip */
+	u8 id;			/* key generation, as in the message header */
+	struct crypto_shash *tfm;	/* NULL: use SipHash with the key @sip */
 	struct pbft_siphash_key sip;
 	struct pbft_traffic __rcu *traffic[PBFT_TRAFFIC_SLOTS];	/* see peer/traffic.h */
 	struct rcu_work free_work;
@@ -30,11 +30,14 @@ struct pbft_key {
  */
 int pbft_mac_check(const char *name, const char **why);
 
-/* A key of PBFT_KEY_LEN bytes; the caller wipes its copy. May sleep. ERR_PTR. */
+/*
+ * Create generation @id of a key from PBFT_KEY_LEN bytes, which the caller wipes. May sleep. Return
+ * an ERR_PTR on failure.
+ */
 struct pbft_key *pbft_key_new(const char *mac, u8 id, const u8 *key);
-/* No reader may be left. NULL is allowed. */
+/* Free @key, which may be NULL. No RCU reader may still use it. */
 void pbft_key_free(struct pbft_key *key);
-/* After a grace period, in process context. NULL is allowed. */
+/* Free @key, which may be NULL, from a work item after an RCU grace period. */
 void pbft_key_free_rcu(struct pbft_key *key);
 
 /* Any context. Return 0, or -errno when the algorithm failed. */

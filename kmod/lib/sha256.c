@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * SHA-256 by the kernel's crypto API, which takes the processor's instructions
- * where there are any. One transform serves all: unkeyed, it has no state.
+ * SHA-256 through the kernel's crypto API, which uses the processor's SHA instructions if there are
+ * any. All callers share one transform, because an unkeyed transform has no state.
  */
 #include <crypto/hash.h>
 #include <linux/err.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What an instance and its peers count, and under which names netlink shows it. */
+/* The counters of an instance and of its peers, and their encoding for netlink. */
 #ifndef PBFT_LIB_STATS_H
 #define PBFT_LIB_STATS_H
 
@@ -20,17 +20,17 @@ enum pbft_stat {
 	PBFT_STAT_TX_NO_KEY,
 	PBFT_STAT_TX_NOMEM,
 	PBFT_STAT_HELLO_STALE,	/* HELLO not newer than the last */
-	PBFT_STAT_INNER_BAD,	/* requests carried by others whose MAC for us fails */
+	PBFT_STAT_INNER_BAD,	/* embedded requests whose MAC is invalid for us */
 	PBFT_STAT_KEY_CHANGES,	/* peers seen to use a new key generation */
 	PBFT_STAT_DAEMON_MESSAGES,	/* delivered to the daemon */
-	PBFT_STAT_DAEMON_DIRECT,	/* of these by the socket, without the work item */
-	PBFT_STAT_DAEMON_RING,	/* ... by the ring */
+	PBFT_STAT_DAEMON_DIRECT,	/* sent to its socket without the work item */
+	PBFT_STAT_DAEMON_RING,	/* delivered through the ring */
 	PBFT_STAT_DAEMON_RING_ANSWERS,	/* taken from the answer ring */
-	PBFT_STAT_DAEMON_STALLS,	/* its socket or ring was full, or memory short */
+	PBFT_STAT_DAEMON_STALLS,	/* its socket or ring was full, or out of memory */
 	PBFT_STAT_READS_CACHED,	/* READs that the daemon did not have to answer */
 	PBFT_STAT_PEER_SENT,	/* datagrams for other daemons */
 	PBFT_STAT_PEER_RECEIVED,
-	PBFT_STAT_PEER_LOST,	/* dropped: queue full or nobody bound */
+	PBFT_STAT_PEER_LOST,	/* dropped: queue full or no daemon bound */
 	PBFT_STAT_EVENTS_LOST,
 	PBFT_STAT_MAX
 };
@@ -46,14 +46,14 @@ struct pbft_peer_stats {
 	atomic_long_t drop[PBFT_DROP_MAX];
 };
 
-/* Every counter is a pair of PBFT_COUNTER_A_NAME and _VALUE in a nest @attr. */
+/* Each counter is a nested attribute @attr that holds PBFT_COUNTER_A_NAME and _VALUE. */
 int pbft_counter_put(struct sk_buff *skb, int attr, const char *prefix,
 		     const char *name, u64 value);
 int pbft_stats_put(struct sk_buff *skb, int attr,
 		   const struct pbft_stats __percpu *stats);
 int pbft_core_counters_put(struct sk_buff *skb, int attr,
 			   const struct pbft_counters *c);
-/* Zeros are left out: there may be thousands of peers. */
+/* Counters that are zero are omitted, because there may be thousands of peers. */
 int pbft_peer_stats_put(struct sk_buff *skb, int attr,
 			const struct pbft_peer_stats *stats);
 

@@ -292,7 +292,7 @@ TRACE_EVENT(pbft_event,
 #ifndef PBFT_TRACE_BY_TYPE
 #define PBFT_TRACE_BY_TYPE
 
-/* The tracepoint of a message's phase. */
+/* Fire the tracepoint for the message's type. */
 static inline void pbft_trace_message(const struct pbft_instance *inst, bool out,
 				      u32 peer, u8 type, u64 view, u64 seq,
 				      u32 len)

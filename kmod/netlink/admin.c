@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The generic netlink family "pbft": its table of commands, and the short ones
- * of administration. All of it needs CAP_NET_ADMIN
- * in the user namespace that owns the network namespace.
+ * The generic netlink family "pbft": its command table, and the short administrative commands. All
+ * commands need CAP_NET_ADMIN in the user namespace that owns the network namespace.
  */
 #include <linux/capability.h>
 #include <linux/file.h>
@@ -279,7 +278,8 @@ struct genl_family pbft_genl_family __ro_after_init = {
 	.name = PBFT_GENL_NAME,
 	.version = PBFT_GENL_VERSION,
 	.netnsok = true,
-	.parallel_ops = true,	/* our own locks suffice: a slow SET holds up no daemon */
+	/* we do our own locking, so that a slow SET does not block any daemon */
+	.parallel_ops = true,
 	.module = THIS_MODULE,
 	.ops = ops,
 	.n_ops = ARRAY_SIZE(ops),

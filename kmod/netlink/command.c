@@ -22,9 +22,10 @@
 
 struct later {
 	const struct pbft_command *command;
-	struct sk_buff *skb;		/* the message; a reference to its sender's socket */
-	struct sock *kernel;		/* the socket that it came to */
-	struct genl_info info;		/* a reference to its namespace */
+	/* the message; we hold a reference to its sender's socket */
+	struct sk_buff *skb;
+	struct sock *kernel;		/* the kernel socket that received it */
+	struct genl_info info;		/* we hold a reference to its namespace */
 	struct netlink_ext_ack extack;
 	struct nlattr *attrs[PBFT_A_MAX + 1];
 };

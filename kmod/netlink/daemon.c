@@ -155,7 +155,7 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 	case PBFT_CMD_READ_DONE:
 		return pbft_answer_apply(inst, &a->results);
 	case PBFT_CMD_ANSWERS:
-		return 0;	/* leaving the core takes them */
+		return 0;	/* pbft_unlock_and_act() drains the answer ring */
 	case PBFT_CMD_CHECKPOINTED:
 		err = pbft_checkpointed(core, now, a->seq, &a->digest);
 		break;
@@ -171,7 +171,7 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		pbft_monitor_usage(inst->monitor, now, a->usage);
 		return 0;
 	case PBFT_CMD_RECOVERY:
-		pbft_cache_forget(cache);	/* pages may be repaired */
+		pbft_cache_forget(cache);	/* a recovery may have repaired pages */
 		pbft_recovery_report(inst, core, a->recovery);
 		err = 0;
 		break;
@@ -182,14 +182,17 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 	return err;
 }
 
-/* The daemon empties its ring before it uses the socket, unless an ANSWERS was lost. */
+/*
+ * Was an earlier answer lost? The daemon has its ring drained before it answers through the socket,
+ * so answers left in the ring mean that an ANSWERS message was lost.
+ */
 static bool follows_lost(const struct pbft_daemon *d, const struct answer *a)
 {
 	return a->cmd != PBFT_CMD_ANSWERS && ((d->ring && pbft_ring_has_answers(d->ring)) ||
 					      pbft_answer_follows_lost(d, a->cmd, a->seq));
 }
 
-/* Only the daemon's own socket may answer for it. */
+/* Apply an answer, which must come from the socket that is bound to the instance. */
 static int answer(struct genl_info *info, const struct answer *a)
 {
 	/* The array of attributes ends with the last one that the command accepts. */
@@ -265,7 +268,7 @@ int pbft_genl_answers(struct sk_buff *skb, struct genl_info *info)
 	return answer_head(info, PBFT_CMD_ANSWERS, &a) ?: answer(info, &a);
 }
 
-/* Parse what is meant for the cache: the topics in the attribute @type, and the entries. */
+/* Parse the hints for the read cache: the invalidation tags in attribute @type, and the entries. */
 static int hints_parse(struct genl_info *info, u16 type, struct pbft_answer *a)
 {
 	const struct nlattr *attr = info->attrs[type], *entries = info->attrs[PBFT_A_ENTRIES];
@@ -329,7 +332,7 @@ static int results_parse(struct genl_info *info, struct pbft_result *results,
 	return 0;
 }
 
-/* A daemon that sends malformed results will not send better ones. */
+/* Stop the instance, because a daemon that has sent malformed results cannot be trusted. */
 static void stop_for(struct genl_info *info, const char *reason)
 {
 	struct pbft_instance *inst;

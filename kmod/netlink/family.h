@@ -16,7 +16,7 @@ struct pbft_instance *pbft_genl_instance(struct genl_info *info, int *err);
 /* An administrative command. @inst: the instance of PBFT_A_NAME; pbft_net.mutex is held. */
 struct pbft_command {
 	int (*run)(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst);
-	bool creates;	/* finds the instance itself: it may be new */
+	bool creates;	/* run() looks up the instance itself, and may create it */
 	bool waits;	/* may wait for disk I/O */
 };
 

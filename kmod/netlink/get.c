@@ -66,7 +66,7 @@ static int peer_put(struct sk_buff *skb, struct pbft_peer *peer, bool counters)
 	if (peer->derived &&
 	    nla_put_u8(skb, PBFT_NODE_A_KEY_ID, READ_ONCE(peer->rx_gen)))
 		return -EMSGSIZE;
-	/* A client's is where its last HELLO came from. */
+	/* A client's endpoint is the source address of its last HELLO. */
 	if (addr_put(skb, &addr))
 		return -EMSGSIZE;
 	return counters ? pbft_peer_stats_put(skb, PBFT_NODE_A_COUNTER,
@@ -82,7 +82,7 @@ static int self_put(struct sk_buff *skb, const struct pbft_conf *conf)
 	return addr_put(skb, &conf->listen);
 }
 
-/* @peer NULL: ourselves. */
+/* Add the attributes of node @id. @peer is NULL for the local replica. */
 static int node_put(struct sk_buff *skb, struct pbft_instance *inst, u32 id,
 		    struct pbft_peer *peer, bool counters)
 {
@@ -106,8 +106,8 @@ static int node_put(struct sk_buff *skb, struct pbft_instance *inst, u32 id,
 }
 
 /*
- * The nodes from id *@next on, as many as fit; *@next is then the first that
- * did not. Return 0 when all did.
+ * Add as many nodes as fit, starting at id *@next, and advance *@next to the first one that did not
+ * fit. Return 0 if all did.
  */
 static int nodes_put(struct sk_buff *skb, struct pbft_instance *inst,
 		     unsigned long *next, bool client_counters)
@@ -132,7 +132,7 @@ static int nodes_put(struct sk_buff *skb, struct pbft_instance *inst,
 	return 0;
 }
 
-/* ---- one -------------------------------------------------------------------------- */
+/* ---- one instance ----------------------------------------------------------------- */
 
 static int get(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
@@ -164,15 +164,15 @@ int pbft_genl_get(struct sk_buff *skb, struct genl_info *info)
 	return pbft_genl_command(skb, info, &command);
 }
 
-/* ---- many ------------------------------------------------------------------------- */
+/* ---- dumps ------------------------------------------------------------------------ */
 
 /* The position at which a dump resumes, kept in cb->ctx. */
 struct dump_at {
-	unsigned long id;	/* of the instance */
-	unsigned long next;	/* its node */
-	bool only;		/* this one instance */
+	unsigned long id;	/* id of the current instance */
+	unsigned long next;	/* id of its next node */
+	bool only;		/* dump only this instance */
 	bool nodes;		/* its status and configuration have been sent */
-	bool begun;		/* from here on no lock of generic netlink is held */
+	bool begun;		/* the first call is over, so generic netlink's lock is not held */
 };
 
 #define DUMP_AT(cb) ((struct dump_at *)(cb)->ctx)
@@ -227,7 +227,7 @@ static int dump_head(struct sk_buff *skb, struct netlink_callback *cb,
 	return 0;
 }
 
-/* One message of nodes. 0: the last one. */
+/* Add one message with as many nodes as fit. Return 0 if no node remains. */
 static int dump_nodes(struct sk_buff *skb, struct netlink_callback *cb,
 		      struct pbft_instance *inst)
 {

@@ -10,15 +10,15 @@
 struct pbft_change {
 	struct pbft_peer *peer;
 	union pbft_addr addr;
-	struct pbft_key *tx, *rx;	/* raw keys to put in place, or NULL */
+	struct pbft_key *tx, *rx;	/* new raw keys to install, or NULL */
 };
 
 struct pbft_setup {
 	struct genl_info *info;
 	struct pbft_instance *inst;	/* NULL: to be created */
 	struct pbft_conf conf;
-	struct pbft_nodes *nodes;	/* NULL: they stay as they are */
-	bool same_identity;		/* keys of the old nodes remain good */
+	struct pbft_nodes *nodes;	/* NULL: the nodes are unchanged */
+	bool same_identity;		/* the keys of the existing nodes remain valid */
 	struct pbft_change *change;
 	u32 n_changes;
 };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Configuration without the nodes. One table says which attribute is which
- * field; setting, showing and comparing all go by it.
+ * The configuration except for the nodes. One table maps attributes to fields, and drives parsing,
+ * reporting and comparison.
  */
 #include <linux/string.h>
 #include "set_attrs.h"
@@ -181,7 +181,7 @@ int pbft_conf_put(struct sk_buff *skb, const struct pbft_conf *conf)
 	int err;
 
 	for (f = fields; f < fields + ARRAY_SIZE(fields); f++) {
-		if (f->attr == PBFT_A_SELF)	/* part of the status */
+		if (f->attr == PBFT_A_SELF)	/* reported with the status instead */
 			continue;
 		value = conf_field_get(conf, f);
 		err = f->size == sizeof(u64) ?

@@ -13,7 +13,7 @@
 #include "policy.h"
 #include "set.h"
 
-/* One node as the message has it. */
+/* The description of one node in a SET message. */
 struct node_spec {
 	u32 id;
 	bool replica;
@@ -354,7 +354,7 @@ static int nodes_complete(struct pbft_setup *s)
 	if (!s->conf.listen.family)
 		return pbft_refuse(s->info->extack, NULL, -EINVAL,
 				   "replica %u, the local one, is missing", self);
-	/* As many entries as ids, all in range and none twice: none is missing. */
+	/* There are n entries, all in range and distinct, so this loop is only a safeguard. */
 	for (i = 0; i < s->nodes->n; i++) {
 		if (i != self && !s->nodes->replica[i])
 			return pbft_refuse(s->info->extack, NULL, -EINVAL,

@@ -155,7 +155,10 @@ struct pbft_key *pbft_derive_key(const struct pbft_peer *peer,
 	kdf_hmac(&bytes, peer->shared, &kdf, sizeof(kdf));
 	key = pbft_key_new(id->mac, key_id, bytes.b);
 	memzero_explicit(&bytes, sizeof(bytes));
-	/* Clients may be many and idle, so their keys for receiving wait for a first datagram. */
+	/*
+	 * Clients may be many and idle, so their receive traffic keys are derived on the first
+	 * datagram.
+	 */
 	if (IS_ERR(key) || !id->encrypt || (!tx && peer->id >= PBFT_N_MAX))
 		return key;
 	err = pbft_derive_present(peer, id, key, tx);
@@ -176,7 +179,7 @@ int pbft_peer_derive(struct pbft_peer *peer, const struct pbft_identity *id,
 	memcpy(peer->public_key, public_key, PBFT_KEY_LEN);
 	peer->derived = true;
 
-	/* Not published yet: whatever is set is freed with the peer. */
+	/* The peer is not published yet. After a failure, the keys set so far are freed with it. */
 	key = pbft_derive_key(peer, id, tx_id, true);
 	if (IS_ERR(key))
 		return PTR_ERR(key);

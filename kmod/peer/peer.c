@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Peers and the table of them: lifetime, lookup, addresses. Addresses of
- * replicas come from configuration; a client's comes from its authenticated
- * HELLO (receive.c); nothing else moves one.
+ * Peers and the peer table: lifetime, lookup and addresses. A replica's address comes only from the
+ * configuration, and a client's only from its authenticated HELLO (rx/receive.c).
  */
 #include <linux/slab.h>
 #include <net/ipv6.h>
@@ -144,7 +143,7 @@ struct pbft_peer *pbft_peer_of_sender(const struct pbft_nodes *nodes, u32 id)
 	return pbft_peer_find(nodes, pbft_subclient_owner(id));
 }
 
-/* Its route cache stays empty, because dst_cache_init() allocates for every CPU. */
+/* A sub-client gets no route cache, because dst_cache_init() allocates for every CPU. */
 static struct pbft_peer *sub_new(struct pbft_peer *owner, u32 id)
 {
 	struct pbft_peer *sub = kzalloc(sizeof(*sub), GFP_ATOMIC | __GFP_NOWARN);

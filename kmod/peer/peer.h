@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The other nodes of a cluster: replicas by id, clients in a map. A table is
- * built whole, then published; what it held before is freed when the last
- * reader is gone. A node whose identity stays is the same object in both.
+ * The other nodes of a cluster: replicas in an array by id, and clients in an xarray. A new table
+ * is built completely and then published, and the old table is freed after its last RCU reader. A
+ * node whose identity is unchanged is the same object in both tables.
  */
 #ifndef PBFT_PEER_PEER_H
 #define PBFT_PEER_PEER_H
@@ -28,7 +28,7 @@ union pbft_addr {
 
 bool pbft_addr_eq(const union pbft_addr *a, const union pbft_addr *b);
 
-/* Who we are, as far as keys depend on it. */
+/* The local replica's identity: all the settings from which its keys are derived. */
 struct pbft_identity {
 	u64 cluster;
 	u32 epoch;
@@ -47,12 +47,12 @@ struct pbft_peer {
 	 * A sub-client (core/base/subclient.h) has only an address and reassembly slots. It uses
 	 * its owner's keys and reference count, and is freed with it.
 	 */
-	struct pbft_peer *owner;	/* NULL: this is no sub-client */
+	struct pbft_peer *owner;	/* NULL unless this is a sub-client */
 	struct pbft_peer **subs;	/* by index; allocated on first use; under @lock */
 
 	/*
-	 * Two generations each way. Readers use RCU; slots change under the
-	 * instance's key_mutex.
+	 * Two key generations for each direction. Readers use RCU, and writers hold the instance's
+	 * key_mutex.
 	 */
 	struct pbft_key __rcu *rx[2];
 	struct pbft_key __rcu *tx[2];
@@ -62,8 +62,8 @@ struct pbft_peer {
 	bool period_ended;	/* its traffic keys are due to be replaced */
 	unsigned long learn_after;	/* jiffies: earliest next try of an unknown generation */
 
-	bool derived;		/* keys come from shared; else they are raw */
-	u8 public_key[PBFT_KEY_LEN];	/* of a derived one */
+	bool derived;		/* keys are derived from @shared; otherwise they are raw */
+	u8 public_key[PBFT_KEY_LEN];	/* valid if @derived */
 	u8 shared[PBFT_KEY_LEN];
 
 	spinlock_t lock;	/* protects the fields up to dst */
@@ -72,7 +72,7 @@ struct pbft_peer {
 	struct pbft_reasm *reasm;	/* allocated with the first fragment */
 	struct dst_cache dst;	/* per CPU; bottom halves off */
 
-	atomic_t queued, queued_bytes;	/* waiting for the work item */
+	atomic_t queued, queued_bytes;	/* messages queued for the receive work item */
 	atomic_t daemon_queued;	/* datagrams waiting for the daemon */
 	struct pbft_peer_stats stats;
 };
@@ -80,7 +80,7 @@ struct pbft_peer {
 struct pbft_nodes {
 	u32 n;
 	u32 n_clients;
-	struct pbft_peer *replica[PBFT_N_MAX];	/* NULL: ourselves */
+	struct pbft_peer *replica[PBFT_N_MAX];	/* NULL at our own id */
 	struct xarray clients;
 };
 
@@ -96,14 +96,14 @@ static inline struct pbft_peer *pbft_peer_get(struct pbft_peer *peer)
 void pbft_peer_put(struct pbft_peer *peer);
 
 struct pbft_nodes *pbft_nodes_new(u32 n);
-/* Takes over the caller's reference on success. -EEXIST: that id is there. */
+/* Add @peer, and take over the caller's reference on success. -EEXIST: its id is in use. */
 int pbft_nodes_add(struct pbft_nodes *nodes, struct pbft_peer *peer);
 void pbft_nodes_free(struct pbft_nodes *nodes);
 /* Reset the cached routes, because our own address may have changed. */
 void pbft_nodes_forget_routes(struct pbft_nodes *nodes);
-/* The node of that id or NULL. RCU, or whatever keeps @nodes alive. */
+/* Return the node with this id, or NULL. The caller keeps @nodes alive, usually by RCU. */
 struct pbft_peer *pbft_peer_find(const struct pbft_nodes *nodes, u32 id);
-/* Likewise the node whose keys @id uses: itself, or the owner of a sub-client. */
+/* Like pbft_peer_find(), but for a sub-client return the owner, whose keys it uses. */
 struct pbft_peer *pbft_peer_of_sender(const struct pbft_nodes *nodes, u32 id);
 /*
  * Return the holder of the address and reassembly slots of @id, which uses the keys of @peer, or
@@ -113,28 +113,28 @@ struct pbft_peer *pbft_peer_sub(struct pbft_peer *peer, u32 id, bool create);
 
 void pbft_peer_set_addr(struct pbft_peer *peer, const union pbft_addr *addr);
 union pbft_addr pbft_peer_addr(struct pbft_peer *peer);
-/* Largest message it may send in fragments, in bytes. */
+/* The largest message that @peer may send in fragments, in bytes. */
 u32 pbft_peer_msg_max(const struct pbft_peer *peer, u32 n);
 
 /* ---- keys ---------------------------------------------------------------- */
 
-/* Public key of a private one. false: unusable, or no Curve25519 here. */
+/* Compute the public key. Return false if @private_key is unusable or Curve25519 is missing. */
 bool pbft_public_key(u8 public_key[PBFT_KEY_LEN],
 		     const u8 private_key[PBFT_KEY_LEN]);
 bool pbft_curve_available(void);
 
 /*
- * Make the peer's shared secret and its first keys: generation @tx_id out,
- * generations 0 and 1 in. Return 0; -EKEYREJECTED: @public_key is unusable.
+ * Derive the peer's shared secret and its first keys: generation @tx_id for sending, and
+ * generations 0 and 1 for receiving. Return 0 or -errno; -EKEYREJECTED: @public_key is unusable.
  */
 int pbft_peer_derive(struct pbft_peer *peer, const struct pbft_identity *id,
 		     const u8 public_key[PBFT_KEY_LEN], u8 tx_id);
-/* One key of a derived peer. May sleep. ERR_PTR. */
+/* Derive one MAC key from the peer's shared secret. May sleep. Return an ERR_PTR on failure. */
 struct pbft_key *pbft_derive_key(const struct pbft_peer *peer,
 				 const struct pbft_identity *id, u8 key_id,
 				 bool tx);
 
-/* One traffic key of a derived peer. May sleep. ERR_PTR. */
+/* Derive one traffic key in the same way. May sleep. Return an ERR_PTR on failure. */
 struct pbft_traffic *pbft_derive_traffic(const struct pbft_peer *peer,
 					 const struct pbft_identity *id, u8 key_id, u32 period,
 					 bool tx);
@@ -148,7 +148,7 @@ int pbft_derive_slot(const struct pbft_peer *peer, const struct pbft_identity *i
 int pbft_derive_present(const struct pbft_peer *peer, const struct pbft_identity *id,
 			struct pbft_key *key, bool tx);
 
-/* The key of this generation or NULL. RCU. */
+/* Return the key of generation @id, or NULL. Under RCU. */
 struct pbft_key *pbft_key_find(struct pbft_key __rcu * const slots[2], u8 id);
 /*
  * Put @key into a slot: that of its generation, a free one, or the one that

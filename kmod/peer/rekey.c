@@ -9,10 +9,10 @@
 #include "instance.h"
 
 #define GRACE		(5 * HZ)
-/* Between two attempts to learn an unexpected generation of one peer. */
+/* Minimum interval between attempts to derive an unexpected key generation of one peer. */
 #define LEARN_INTERVAL	(HZ / 5)
 
-/* Is @id one that @peer may go to? */
+/* May @peer advance to key generation @id? */
 static bool may_follow(const struct pbft_peer *peer, u8 id)
 {
 	return (peer->derived && !READ_ONCE(peer->rx_known)) ||
@@ -104,7 +104,7 @@ static void prepare_next(struct pbft_instance *inst, struct pbft_peer *peer)
 	}
 	key = pbft_derive_key(peer, &inst->conf.self, gen + 1, false);
 	if (IS_ERR(key)) {
-		/* Short of memory: the old generation lives on until next time. */
+		/* Out of memory: keep the old generation, and retry later. */
 		WRITE_ONCE(peer->rx_moved, true);
 		queue_delayed_work(pbft_wq, &inst->key_work, GRACE);
 		return;
@@ -119,7 +119,7 @@ void pbft_visit_peers(struct pbft_instance *inst,
 	struct pbft_nodes *nodes;
 	struct pbft_peer *peer;
 
-	/* One at a time, each held by a reference: making keys sleeps. */
+	/* Hold a reference to one peer at a time instead of the RCU lock, because @fn may sleep. */
 	for (;;) {
 		rcu_read_lock();
 		nodes = rcu_dereference(inst->nodes);

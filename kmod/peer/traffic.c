@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Replaces traffic keys as periods pass, and derives those that datagrams ask for. All derivation
- * happens in work items. A peer that we do not send to keeps its old keys and costs no work.
+ * Replaces traffic keys as periods pass, and derives those that incoming datagrams need. All
+ * derivation happens in work items. A peer that we do not send to keeps its old keys and costs no
+ * work.
  */
 #include <linux/err.h>
 #include "traffic.h"
@@ -56,7 +57,10 @@ static void period_work(struct work_struct *work)
 	pbft_visit_peers(container_of(work, struct pbft_instance, period_work), renew);
 }
 
-/* Return 1 if the key of a near period is there now, 0 for an unknown generation, or -errno. */
+/*
+ * Derive the receive key for a period near our clock. Return 1 on success, 0 if the datagram's key
+ * generation is unknown, or -errno.
+ */
 static int learn_near(struct pbft_instance *inst, struct pbft_peer *peer,
 		      const struct pbft_crypt_head *h)
 {
@@ -82,7 +86,9 @@ static bool authentic(const struct pbft_traffic *t, const void *data, u32 len,
 	return ok;
 }
 
-/* Takes over @t if it returns true. */
+/*
+ * Install the key of a period that is far from our clock. On success, take over @t and return true.
+ */
 static bool install_far(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 			struct pbft_traffic *t)
 {
@@ -128,6 +134,9 @@ void pbft_traffic_init(struct pbft_instance *inst)
 
 void pbft_traffic_stop(struct pbft_instance *inst)
 {
-	/* Cancelling it would leave peers marked, and their keys would never be replaced. */
+	/*
+	 * Flush the work, because cancelling it would leave period_ended set on peers, whose keys
+	 * would then never be replaced.
+	 */
 	flush_work(&inst->period_work);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The traffic keys of a peer. They hang off the MAC key of their direction and generation, and end
- * with it. A key for sending has one, in slot 0. A key for receiving has a slot for each period
- * near our own clock, and one for a peer whose clock is far off.
+ * The traffic keys of a peer. They are stored in the MAC key of their direction and generation, and
+ * are freed with it. A MAC key for sending has one traffic key, in slot 0. A MAC key for receiving
+ * has a slot for each period near our own clock, and one more for a peer whose clock is far off.
  */
 #ifndef PBFT_PEER_TRAFFIC_H
 #define PBFT_PEER_TRAFFIC_H

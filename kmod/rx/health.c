@@ -75,7 +75,7 @@ void pbft_survey_exit(struct pbft_instance *inst)
 
 /* ---- REPORTs ------------------------------------------------------------------ */
 
-/* Takes the reference. */
+/* Send @buf, which may be NULL, to the replicas in @to, and drop its reference. */
 static void to_replicas(struct pbft_instance *inst, u64 to, struct pbft_buf *buf)
 {
 	const struct pbft_tx tx = { .buf = buf, .to = to, .auth = PBFT_AUTH_MAC };

@@ -12,12 +12,14 @@ void pbft_survey_nodes_changed(struct pbft_instance *inst);
 
 /* Send the queries in @out to all replicas, and drop their references. */
 void pbft_survey_ask_all(struct pbft_instance *inst, const struct pbft_reports *out);
-/* An authentic REPORT, which came from @from. RCU; BH off, or @from is NULL. */
+/*
+ * Process an authenticated REPORT from address @from. Under RCU, with BH off unless @from is NULL.
+ */
 void pbft_survey_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
 		      const union pbft_addr *from);
 /*
- * Report a datagram that failed validation or authentication to the monitor. Return false if that
- * ignores the drop, for its reason or its rate. RCU.
+ * Report a datagram that failed validation or authentication to the health monitor. Return false if
+ * the drop is ignored, because of its reason or the rate limit. Under RCU.
  */
 bool pbft_survey_refused(struct pbft_instance *inst, const struct pbft_rx *rx, enum pbft_drop drop);
 

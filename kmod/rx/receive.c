@@ -34,7 +34,7 @@ static void count_drop(struct pbft_instance *inst, const struct pbft_rx *rx,
 	pbft_drop(inst, rx->peer, rx->head.sender, rx->head.type, reason);
 }
 
-/* Our MAC of a message: the only one, or the authenticator's entry for us. */
+/* Return this replica's MAC in a message: the only MAC, or our entry in the authenticator. */
 const u8 *pbft_rx_mac(const struct pbft_instance *inst, const u8 *data,
 		      const struct pbft_head *head)
 {
@@ -71,7 +71,10 @@ enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx)
 	key = pbft_key_find(rx->peer->rx, rx->head.key_id);
 	if (!key)
 		return PBFT_DROP_KEY;
-	/* With encryption, the tags of its datagrams have taken the place of a single MAC. */
+	/*
+	 * With encryption a single MAC is not verified, because the datagram's AEAD tag replaces
+	 * it.
+	 */
 	if (!inst->conf.self.encrypt || pbft_wire_auth(rx->head.type) != PBFT_AUTH_MAC) {
 		if (!mac_ok(inst, key, rx->data, &rx->head))
 			return PBFT_DROP_MAC;
@@ -273,7 +276,7 @@ static bool heavy(const struct pbft_rx *rx)
 static enum pbft_drop rx_fragment(struct pbft_instance *inst,
 				  struct pbft_rx *rx);
 
-/* An authentic message, by its type. RCU. */
+/* Dispatch an authenticated message by its type. Under RCU. */
 static enum pbft_drop rx_deliver(struct pbft_instance *inst, struct pbft_rx *rx,
 				 bool queued)
 {
@@ -281,7 +284,7 @@ static enum pbft_drop rx_deliver(struct pbft_instance *inst, struct pbft_rx *rx,
 	case PBFT_REPLY:
 	case PBFT_READ_REPLY:
 	case PBFT_HELLO_ACK:
-		return PBFT_DROP_TYPE;	/* those are for clients */
+		return PBFT_DROP_TYPE;	/* only clients receive these */
 	case PBFT_FRAGMENT:
 		return rx_fragment(inst, rx);
 	case PBFT_PEER_DATA:
@@ -410,7 +413,7 @@ static void log_unknown(struct pbft_instance *inst, const struct pbft_rx *rx,
 		pbft_tx_notice(inst, &addr, &notice);
 	if ((drop == PBFT_DROP_PLAINTEXT || drop == PBFT_DROP_ENCRYPTED) &&
 	    !test_and_set_bit(1, &inst->warned_unknown))
-		pr_warn("instance %s: node %u has Encrypt = %s, unlike this one: its messages are dropped, because all nodes must have the same\n",
+		pr_warn("instance %s: node %u has Encrypt = %s, unlike this one: its messages are dropped, because all nodes must have the same setting\n",
 			inst->name, le32_to_cpu(h->sender),
 			drop == PBFT_DROP_ENCRYPTED ? "yes" : "no");
 	if ((drop != PBFT_DROP_EPOCH && drop != PBFT_DROP_CLUSTER) ||
@@ -435,7 +438,10 @@ static noinline enum pbft_drop await_key(struct pbft_instance *inst, const struc
 	return pbft_queue_add(inst, &queued, PBFT_QUEUED_ENCRYPTED);
 }
 
-/* @queued: the work item has derived the key for this datagram. RCU, BH off. */
+/*
+ * Decrypt, verify and dispatch a datagram. @queued: the work item has derived its key. Under RCU,
+ * with BH off.
+ */
 static enum pbft_drop rx_encrypted(struct pbft_instance *inst, struct pbft_rx *rx, bool queued)
 {
 	bool learn = false;
@@ -489,7 +495,7 @@ out:
 		kfree_skb(skb);
 }
 
-/* Process a message of the queue. @sender is the node whose fragments made it. */
+/* Process a queued message. If it was reassembled, @sender is the sender of its fragments. */
 static void receive_queued(struct pbft_instance *inst, struct pbft_rx *rx,
 			   enum pbft_queued how, u32 sender)
 {

@@ -16,15 +16,15 @@ void pbft_socket_close(struct pbft_instance *inst);
 
 /* ---- receive.c ------------------------------------------------------------------ */
 
-/* One datagram from the socket, at its UDP header. Takes the skb. RCU, BH off. */
+/* Receive one datagram, with skb->data at its UDP header. Consumes the skb. Under RCU, BH off. */
 void pbft_receive_skb(struct pbft_instance *inst, struct sk_buff *skb);
 
-/* A message with all that is known about it. */
+/* A received message, and what is known about it so far. */
 struct pbft_rx {
 	const u8 *data;		/* 8-byte aligned */
 	u32 len;
 	struct pbft_head head;
-	struct pbft_peer *peer;	/* who sent it */
+	struct pbft_peer *peer;	/* the sender */
 	struct pbft_buf *buf;	/* holds data from its start, or NULL */
 	struct sk_buff *skb;	/* the datagram, or NULL */
 	const union pbft_addr *from;	/* the source of a queued datagram, or NULL */
@@ -44,38 +44,39 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx);
 /* ---- decrypt.c ------------------------------------------------------------------ */
 
 /*
- * Decrypt the datagram in place, and make @rx its message. If its key is missing, it is unchanged,
- * and *@learn tells whether the work item may derive that key. RCU.
+ * Decrypt the datagram in place, and update @rx to describe the plaintext message. If the key is
+ * missing, the datagram is unchanged, and *@learn is set if the work item may derive that key.
+ * Under RCU.
  */
 enum pbft_drop pbft_rx_decrypt(struct pbft_instance *inst, struct pbft_rx *rx, bool *learn);
 
 /* ---- queue.c: rare or expensive messages, for one work item --------------- */
 
 enum pbft_queued {
-	PBFT_QUEUED_CHECKED,	/* authentic */
+	PBFT_QUEUED_CHECKED,	/* already authenticated */
 	PBFT_QUEUED_WHOLE,	/* reassembled from authentic fragments */
-	PBFT_QUEUED_UNKNOWN_KEY,	/* may prove a new key */
+	PBFT_QUEUED_UNKNOWN_KEY,	/* its key generation must be derived first */
 	PBFT_QUEUED_ENCRYPTED,	/* waits for its traffic key */
 };
 
 struct pbft_queue_item {
 	struct list_head list;
-	struct pbft_peer *peer;		/* charged; a reference */
+	struct pbft_peer *peer;		/* the sender, which is charged; holds a reference */
 	struct pbft_buf *buf;
-	u32 charge;			/* bytes */
-	struct pbft_head head;		/* as far as it was known */
-	union pbft_addr from;		/* of PBFT_QUEUED_ENCRYPTED */
+	u32 charge;			/* bytes charged to the sender's quota */
+	struct pbft_head head;		/* valid if the header was parsed before queueing */
+	union pbft_addr from;		/* source address, for PBFT_QUEUED_ENCRYPTED */
 	u8 how;				/* enum pbft_queued */
 };
 
 void pbft_queue_init(struct pbft_instance *inst);
-/* Copies, or refers to rx->buf. Charged to rx->peer. Any context. */
+/* Queue a message, charged to rx->peer. It is copied unless rx->buf holds it. Any context. */
 enum pbft_drop pbft_queue_add(struct pbft_instance *inst,
 			      const struct pbft_rx *rx, enum pbft_queued how);
 /* Remove the oldest item, for pbft_queue_item_free(). NULL: the queue is empty. */
 struct pbft_queue_item *pbft_queue_take(struct pbft_instance *inst);
 void pbft_queue_item_free(struct pbft_queue_item *item);
-/* The instance is down: nothing is added any more. */
+/* Cancel the work item and empty the queue. The socket must be closed already. */
 void pbft_queue_stop(struct pbft_instance *inst);
 
 #endif /* PBFT_RX_RECEIVE_H */

@@ -16,7 +16,7 @@ static int encap_rcv(struct sock *sk, struct sk_buff *skb)
 	if (likely(inst))
 		pbft_receive_skb(inst, skb);
 	else
-		kfree_skb(skb);	/* going down */
+		kfree_skb(skb);	/* the instance is going down */
 	return 0;
 }
 

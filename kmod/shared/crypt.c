@@ -19,7 +19,7 @@ u32 pbft_crypt_begin(void *msg, u32 len, u32 period, u32 counter)
 
 	h[offsetof(struct pbft_hdr, version)] = PBFT_VERSION_ENCRYPTED;
 	memcpy(h + offsetof(struct pbft_hdr, reserved), &field, sizeof(field));
-	/* The counter borrows the place of the tag, so that the hash has one contiguous input. */
+	/* Store the counter where the tag will go, so that the hash has one contiguous input. */
 	memcpy((u8 *)msg + len, &count, sizeof(count));
 	return len + sizeof(count);
 }
@@ -96,7 +96,7 @@ bool pbft_crypt_notice(struct pbft_hdr *out, const struct pbft_wire_id *id, u32 
 	return true;
 }
 
-/* The label keeps a summary apart from a whole message, which begins with PBFT_MAGIC. */
+/* The label distinguishes a summary from a whole message, which begins with PBFT_MAGIC. */
 const void *pbft_mac_input(bool encrypt, const void *msg, u32 *len,
 			   struct pbft_request_summary *room)
 {

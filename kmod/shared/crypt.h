@@ -6,7 +6,8 @@
  *
  * The header is the message's own, with PBFT_VERSION_ENCRYPTED and with the period of the key in
  * its reserved field. The ciphertext is the body and, if the type has one, the authenticator. The
- * tag takes the place of a single MAC. Documentation/internals/security.rst has the argument.
+ * tag takes the place of a single MAC. Documentation/internals/security.rst explains why this is
+ * secure.
  */
 #ifndef PBFT_SHARED_CRYPT_H
 #define PBFT_SHARED_CRYPT_H
@@ -30,15 +31,18 @@ struct pbft_crypt_trailer {
 	__le32 receiver;	/* the node whose key decrypts it, never a sub-client */
 } __packed;
 
-/* The most that a datagram is longer than its message. One with a single MAC grows by half that. */
+/*
+ * The most bytes that encryption adds to a message. A message with a single MAC grows by only half
+ * of this, because the tag replaces the MAC.
+ */
 #define PBFT_CRYPT_OVERHEAD	((u32)sizeof(struct pbft_crypt_trailer))
 
 /* What is visible of a well-formed encrypted datagram. None of it is authentic yet. */
 struct pbft_crypt_head {
 	struct pbft_head head;
 	u32 period, receiver;
-	u32 text_len;		/* of the ciphertext */
-	u32 msg_len;		/* of the decrypted message, for pbft_wire_check() */
+	u32 text_len;		/* bytes of ciphertext */
+	u32 msg_len;		/* bytes of the decrypted message, for pbft_wire_check() */
 };
 
 /* The longest message, with its authentication, that fits into one datagram. */
@@ -57,17 +61,17 @@ void pbft_crypt_kdf(struct pbft_kdf *k, const char *label, u32 period);
 
 /*
  * The two steps before encryption. @len counts the header and plaintext at @msg, which are followed
- * by room for the trailer. @counter differs for each datagram under one key. The first step returns
- * how many bytes at @msg the caller hashes with SipHash-2-4 under the nonce key. The second returns
- * the trailer, with whose nonce the caller encrypts in place and fills in the tag.
+ * by space for the trailer. @counter differs for each datagram under one key. The first step
+ * returns how many bytes at @msg the caller hashes with SipHash-2-4 under the nonce key. The second
+ * returns the trailer, with whose nonce the caller encrypts in place and fills in the tag.
  */
 u32 pbft_crypt_begin(void *msg, u32 len, u32 period, u32 counter);
 struct pbft_crypt_trailer *pbft_crypt_set_nonce(void *msg, u32 len, u64 hash, u32 receiver);
 
 /*
- * Fill in the place of the single MAC of a message that is sent in fragments, with the @hash of its
- * @len bytes under the nonce key. No receiver verifies it, but pbft_frag_id() needs a value there
- * that depends on the whole message.
+ * Write @hash, the SipHash of the message's @len bytes under the nonce key, into the MAC field of a
+ * message that is sent in fragments. No receiver verifies it, but pbft_frag_id() needs a value
+ * there that depends on the whole message.
  */
 static inline void pbft_crypt_mark(void *msg, u32 len, u64 hash)
 {
@@ -100,13 +104,17 @@ static inline void pbft_crypt_restore(void *data)
 
 /*
  * Build the notice for a client whose datagram @h was dropped for the reason @drop. It is a bare
- * header with our version, from which the client can tell that its Encrypt differs. It is not
- * authentic, and only ever explains a timeout. Return false if @h deserves no notice.
+ * header with our version, from which the client can see that its Encrypt setting differs. It is
+ * not authenticated, so clients use it only to explain a timeout. Return false if no notice should
+ * be sent.
  */
 bool pbft_crypt_notice(struct pbft_hdr *out, const struct pbft_wire_id *id, u32 self,
 		       const struct pbft_hdr *h, enum pbft_drop drop);
 
-/* With encryption, the authenticator of a REQUEST with a longer operation covers its summary. */
+/*
+ * With encryption, if a REQUEST's operation is longer than this, its authenticator covers a struct
+ * pbft_request_summary instead of the whole message.
+ */
 #define PBFT_SUMMARY_ABOVE	256
 
 struct pbft_request_summary {

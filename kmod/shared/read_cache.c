@@ -8,8 +8,8 @@
  *
  * The daemon may refuse a client that the core still knows. So the cache serves a client only if it
  * has an entry of its own, called a pass. A client gets its pass when the daemon gives it a
- * cacheable answer, or names it in an entry. Only the latter lets it use packed READs, because only
- * a daemon that sends entries knows them.
+ * cacheable answer, or names it in an entry. Only a pass of the second kind is valid for packed
+ * READs, because only a daemon that sends entries supports packing.
  *
  * The daemon's entries are mostly values that were just written. Until they are read they may fill
  * only half of the cache, so that a stream of writes does not evict the results that are in use.
@@ -21,7 +21,7 @@
 #define TOPICS		32768	/* higher tags are folded onto these */
 
 struct entry {
-	struct entry *next, **link;	/* in its bucket */
+	struct entry *next, **link;	/* links in its hash bucket */
 	struct list_head by_use;
 	u64 made;			/* tick at which it was added */
 	u64 since;
@@ -30,9 +30,9 @@ struct entry {
 	u32 pass;			/* the client whose pass this is; 0: it is a result */
 	u32 op_len;
 	u8 topics;
-	bool unread;			/* it is on the list of that name */
+	bool unread;			/* it is on the cache's unread list */
 	bool unpacks;			/* a pass that is valid for packed READs, too */
-	bool digested;			/* computed on the first hit, since many entries get none */
+	bool digested;			/* @digest is valid; it is computed on the first hit */
 	u16 topic[PBFT_TOPICS_MAX];
 	u8 bytes[];			/* operation and result */
 };
@@ -40,13 +40,14 @@ struct entry {
 struct pbft_cache {
 	u64 seq;
 	u64 tick;
-	u64 all_changed, changed[TOPICS];	/* ticks */
+	/* tick of the last invalidation: of all, and of each tag */
+	u64 all_changed, changed[TOPICS];
 	u32 bytes, unread_bytes;
 	struct list_head by_use;	/* least recently used first */
 	struct list_head unread;	/* the daemon's entries without a hit, oldest first */
 	struct pbft_siphash_key secret;
 	struct entry *bucket[BUCKETS];
-	struct pbft_result packed;	/* of the last packed READ */
+	struct pbft_result packed;	/* result of the last packed READ */
 	u8 packed_bytes[PBFT_OP_MAX];
 };
 
@@ -89,7 +90,7 @@ static void evict(struct pbft_cache *c)
 	drop(c, list_first_entry(unread ? &c->unread : &c->by_use, struct entry, by_use));
 }
 
-/* An entry that is all zero but for its lengths and its age; NULL: no memory. */
+/* Add an entry, with only its lengths and its tick set. Return NULL if out of memory. */
 static struct entry *add(struct pbft_cache *c, struct entry **bucket, u32 op_len, u32 result_len)
 {
 	const u32 size = size_of(op_len, result_len);

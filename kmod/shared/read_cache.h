@@ -26,9 +26,12 @@ struct pbft_entries {
 	u32 len;
 };
 
-/* What the daemon tells the cache along with an answer. */
+/* The hints for the cache that the daemon sends along with an answer. */
 struct pbft_cache_hints {
-	/* READ: the result's tags, or NULL if it must not be kept. Batch: NULL if all changed. */
+	/*
+	 * For a READ: the result's invalidation tags, or NULL if it must not be cached. For a
+	 * batch: the changed tags, or NULL if everything may have changed.
+	 */
 	const struct pbft_topics *topics;
 	struct pbft_entries entries;
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* One release, one number: that of module, programs and packages. */
+/* The release number, which the module, the programs and the packages share. */
 #ifndef PBFT_RELEASE
 #define PBFT_RELEASE "0.1.0"
 #endif

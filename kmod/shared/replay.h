@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The replay filter: a hash table of the tags of recently accepted datagrams. Tags are
- * pseudorandom, so one word of a tag selects the bucket and another is stored. A bucket forgets its
- * oldest entry first. A fresh datagram is mistaken for a replay with probability 2^-30.
- * A node with a key can choose its own tags. It can thus evict entries, or have a datagram dropped
- * that it has seen on its way, both of which the network can achieve too.
+ * pseudorandom, so one word of a tag selects the bucket and another is stored. A bucket evicts its
+ * oldest entry first. A fresh datagram is mistaken for a replay with probability 2^-30. A node with
+ * a key can choose its own tags. It can thus evict entries, or have a datagram dropped that it has
+ * seen on its way, both of which the network can achieve too.
  *
  * CPUs share the table without a lock. A race loses an entry, which only passes a replay on to the
  * protocol, as for a datagram that the filter has forgotten.
@@ -43,7 +43,10 @@ static inline bool pbft_replay_seen(struct pbft_replay *r, const u8 *tag)
 	return false;
 }
 
-/* Only for an authentic datagram, so that forgeries can neither evict nor preempt an entry. */
+/*
+ * Call this only for an authenticated datagram, so that a forgery can neither evict an entry nor
+ * make a later genuine datagram look like a replay.
+ */
 static inline void pbft_replay_add(struct pbft_replay *r, const u8 *tag)
 {
 	u32 entry, i;

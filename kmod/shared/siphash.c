@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * SipHash-2-4-128: the MAC of short messages that needs no tables, no vector
- * registers and no object of a crypto library, so that it costs the same in a
- * softirq as in a process. Neither time nor memory accesses depend on the key.
+ * SipHash-2-4-128, the MAC for short messages. It needs no tables, no vector registers and no
+ * crypto library, so it costs the same in a softirq as in a process. Neither its timing nor its
+ * memory accesses depend on the key.
  */
 #include <asm/byteorder.h>
 #include <linux/bitops.h>
@@ -60,7 +60,7 @@ void pbft_siphash_key_set(struct pbft_siphash_key *key, const u8 *bytes)
 	key->k[1] = load(bytes + 8);
 }
 
-/* The bytes after the last whole word, below the low byte of the length. */
+/* The final input word: the bytes after the last whole word, with the length in the top byte. */
 static __always_inline u64 last_word(const u8 *p, size_t len)
 {
 	u64 word = (u64)len << 56;

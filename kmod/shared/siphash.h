@@ -9,7 +9,7 @@
 
 #include <linux/types.h>
 
-#define PBFT_SIPHASH_NAME	"siphash128"	/* as in a cluster's file */
+#define PBFT_SIPHASH_NAME	"siphash128"	/* its name in the cluster file */
 #define PBFT_SIPHASH_KEY_LEN	16
 #define PBFT_SIPHASH_LEN	16
 

@@ -77,7 +77,7 @@ static void take_send(struct pbft_instance *inst, struct send_list *list,
 	send->to = out->to;
 	send->client = out->client;
 	send->auth = out->auth;
-	out->buf = NULL;	/* the reference has passed on */
+	out->buf = NULL;	/* the send list now owns the reference */
 }
 
 /*
@@ -119,7 +119,7 @@ static void act(struct pbft_instance *inst, struct pbft_core *core, u64 now,
 	case PBFT_OUT_EVENT:
 		take_event(inst, core, out);
 		break;
-	case PBFT_OUT_PERSIST:	/* it is durable */
+	case PBFT_OUT_PERSIST:	/* already durable: nothing to do */
 		break;
 	default:
 		trace_pbft_task(inst, out->type, out->head.seq);
@@ -203,7 +203,8 @@ struct pbft_core *pbft_lock_core(struct pbft_instance *inst, u64 *now)
 	local_bh_disable();
 	spin_lock(&inst->lock);
 	/*
-	 * Read the clock under the lock so that it is monotonic, and once because it may be slow.
+	 * Read the clock under the lock, so that the core's time is monotonic, and only once,
+	 * because reading it may be slow.
 	 */
 	*now = ktime_get_ns();
 	inst->now = *now;

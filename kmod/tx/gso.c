@@ -18,7 +18,10 @@
 /* Keep queueing votes for this many batches after the last one that overlapped with another. */
 #define LINGER	4
 
-/* Equal ports only suggest a shared socket. A wrong guess merely queues a reply. */
+/*
+ * Guess from equal source ports that clients share a socket. A wrong guess only delays a reply
+ * briefly.
+ */
 void pbft_gso_read_from(struct pbft_instance *inst, u32 client, __be16 port)
 {
 	struct pbft_gso_queue *t = &inst->gso_queue;

@@ -5,13 +5,13 @@
 
 #include "instance.h"
 
-/* Under inst->lock: the slot in which this SEND waits for others, or NULL if it goes alone. */
+/* Under inst->lock: return a queue slot for this SEND, or NULL if it must be sent at once. */
 struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out);
 /* Under inst->lock: the core is about to get a READ of @client from the source port @port. */
 void pbft_gso_read_from(struct pbft_instance *inst, u32 client, __be16 port);
 /* Under inst->lock: may the core propose the requests that it has collected in a burst? */
 bool pbft_burst_is_over(struct pbft_instance *inst);
-/* Under inst->lock, with the core's outbox empty: queue the work that sends what waits. */
+/* Under inst->lock, with the core's outbox empty: schedule the work that sends queued messages. */
 void pbft_gso_schedule(struct pbft_instance *inst);
 
 #endif /* PBFT_TX_GSO_H */

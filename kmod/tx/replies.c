@@ -25,7 +25,10 @@ static bool same_address(struct pbft_peer *a, struct pbft_peer *b)
 
 	if (a == b)
 		return true;
-	/* The port is at the same place in both families. Unlocked, it is only a filter. */
+	/*
+	 * Compare the ports without the lock, as a quick filter. Their offset is the same for IPv4
+	 * and IPv6.
+	 */
 	if (data_race(a->addr.in.sin_port != b->addr.in.sin_port))
 		return false;
 	first = pbft_peer_addr(a);

@@ -36,7 +36,10 @@ static u32 trailer_len(const struct pbft_instance *inst)
 	return inst->conf.self.encrypt ? PBFT_CRYPT_OVERHEAD : PBFT_MAC_LEN;
 }
 
-/* Append the one MAC for @peer at @msg + @len, or with encryption what takes its place. */
+/*
+ * Append the MAC for @peer at @msg + @len. With encryption, append pbft_crypt_mark()'s hash
+ * instead.
+ */
 static bool append_mac(const struct route *r, struct pbft_peer *peer, void *msg,
 		       u32 len)
 {
@@ -82,7 +85,7 @@ static bool finish(const struct route *r, struct pbft_peer *peer, struct sk_buff
 	return false;
 }
 
-/* Append the authenticator: an entry for each replica, our own zero. */
+/* Append the authenticator: one MAC for each replica, with our own entry left zero. */
 static void append_vector(const struct route *r, void *msg, u32 len)
 {
 	u8 *entry = (u8 *)msg + len;
@@ -145,7 +148,7 @@ static void send_small(const struct route *r, struct pbft_peer *peer,
 
 /* ---- in fragments ---------------------------------------------------------------- */
 
-/* Fragments in one packet, if there is memory for it. */
+/* The most fragments in one GSO packet. Without memory for that, they are sent singly. */
 #define FRAGMENTS_GSO	8
 
 static void send_fragments(const struct route *r, struct pbft_peer *peer,
@@ -186,7 +189,10 @@ static void send_fragments(const struct route *r, struct pbft_peer *peer,
 	}
 }
 
-/* The whole message as the receiver will put it together; once per MAC. */
+/*
+ * Copy the message as the receiver will reassemble it. An authenticator is filled in here, whereas
+ * the caller appends a single MAC for each destination.
+ */
 static struct pbft_buf *whole_message(const struct route *r,
 				      const struct pbft_tx *tx, u32 auth)
 {
@@ -262,7 +268,7 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 	struct pbft_buf *whole = NULL;
 	struct pbft_peer *peer;
 
-	/* A whole copy first: to cut it up, or to make its authenticator once. */
+	/* Make a complete copy first, to fragment it or to compute its authenticator only once. */
 	if (len > room(inst) || tx->auth == PBFT_AUTH_VECTOR) {
 		whole = whole_message(&r, tx, auth);
 		if (!whole)

@@ -20,7 +20,10 @@ struct sk_buff *pbft_skb_alloc(u32 len)
 	return skb;
 }
 
-/* The stack passes it on as one packet, and cuts it up as late as it can (UDP_SEGMENT). */
+/*
+ * The network stack handles this skb as one packet, and segments it as late as it can
+ * (UDP_SEGMENT).
+ */
 struct sk_buff *pbft_skb_alloc_gso_unaligned(u32 count, u32 each)
 {
 	struct sk_buff *skb;

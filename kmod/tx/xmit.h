@@ -5,19 +5,22 @@
 
 #include "instance.h"
 
-/* Bytes of datagrams in one packet: more in one piece is hard to allocate. */
+/* Limit on the payload of one GSO packet, because larger contiguous allocations often fail. */
 #define PBFT_GSO_BYTES_MAX	(30 * 1024)
 
-/* An skb with room for headers and @len bytes; the data area is empty. */
+/* Allocate an empty skb with headroom for the network headers and space for @len bytes. */
 struct sk_buff *pbft_skb_alloc(u32 len);
-/* The same for @count datagrams of @each bytes; the last may have fewer. NULL: send each alone. */
+/*
+ * Allocate a GSO skb for @count datagrams of @each bytes; the last may be shorter. If this returns
+ * NULL, the caller must send them singly.
+ */
 struct sk_buff *pbft_skb_alloc_gso(u32 count, u32 each);
 /* The same for a caller that writes its datagrams bytewise, so that @each may be any number. */
 struct sk_buff *pbft_skb_alloc_gso_unaligned(u32 count, u32 each);
-/* To the peer's address; takes the skb in any case. RCU, BH off. */
+/* Send @skb to the peer's address. Always consumes the skb. Under RCU, BH off. */
 void pbft_xmit(struct pbft_instance *inst, struct socket *sock,
 	       struct pbft_peer *peer, struct sk_buff *skb);
-/* The same to @to, which is not the peer's address, or not any more. @peer may be NULL. */
+/* Send @skb to @to instead of the peer's known address. @peer may be NULL. */
 void pbft_xmit_to(struct pbft_instance *inst, struct socket *sock,
 		  struct pbft_peer *peer, const union pbft_addr *to,
 		  struct sk_buff *skb);

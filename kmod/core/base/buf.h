@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Refcounted, immutable once shared, message buffers. */
+/* Reference-counted message buffers. A buffer must not be modified once it is shared. */
 #ifndef PBFT_CORE_BASE_BUF_H
 #define PBFT_CORE_BASE_BUF_H
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Configuration: defaults, limits, and what a core of that size may hold. */
+/* Configuration of a core: defaults, limits and validation. */
 #include "quorum.h"
 
 #define MS 1000000ull

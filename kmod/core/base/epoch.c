@@ -55,7 +55,10 @@ bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch
 	return !(next->only & ~next->ready) && is_quorum(next->cfg, next->ready);
 }
 
-/* A core whose application has not executed @c yet may have sent LOGGED for later batches. */
+/*
+ * The epoch ends at a checkpoint at least pbft_logged_lead() batches after @c, because a core whose
+ * application has not executed @c yet may already have sent LOGGED for those batches.
+ */
 u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k)
 {
 	u64 end = DIV_ROUND_UP(c + pbft_logged_lead(old_l), old_k) * old_k;

@@ -36,7 +36,7 @@ u64 pbft_epoch_fresh(const u64 *at, u32 count, u64 time, u64 life);
  * sets of the voters in @fresh count.
  */
 u64 pbft_epoch_missed(const struct pbft_config *cfg, const u64 *misses, u64 fresh);
-/* May the change become final? */
+/* Are enough old and new voters ready for the membership change to become final? */
 bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch_side *next);
 /* The last batch of the epoch, if the change became final in batch @c. Intervals must not be 0. */
 u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k);
@@ -45,14 +45,14 @@ bool pbft_epoch_closed(const struct pbft_config *cfg, u64 signers);
 
 /* ---- rules for the application; @end is 0 until the end is known ---------- */
 
-/* May it execute or answer batch @seq, also tentatively? */
+/* May the application execute or answer batch @seq, even tentatively? */
 bool pbft_epoch_executes(u64 end, u64 seq);
-/* May it answer a READ from the state after batch @seq? */
+/* May the application answer a READ from the state after batch @seq? */
 bool pbft_epoch_reads(u64 end, u64 seq);
 /*
  * May the state after batch @target replace an undamaged state at @at? The daemon may have executed
- * up to the end before it sees its core's request. It may have signed that state, so it must keep
- * it. The core asks for a newer one after a while.
+ * up to the end of the epoch before it sees its core's request to fetch. It may have signed that
+ * final state, so it must keep it. The core asks for a newer state after a while.
  */
 bool pbft_epoch_fetches(u64 end, u64 at, u64 target);
 /* The value for pbft_allow_logged() if the application has space up to batch @room. */

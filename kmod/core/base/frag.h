@@ -14,7 +14,7 @@
 #include "wire.h"
 
 #define PBFT_REASM_SLOTS	4
-/* A datagram's payload limits: configuration refuses others. */
+/* Limits on the payload of a datagram. A configuration outside of them is rejected. */
 #define PBFT_MTU_MIN		1024
 #define PBFT_MTU_MAX		65000
 #define PBFT_MTU_DEFAULT	1400
@@ -25,8 +25,8 @@ struct pbft_reasm_slot {
 	u64 id;
 	u32 total;
 	u32 size;
-	u32 got;		/* fragments */
-	u64 used;		/* age, in calls */
+	u32 got;		/* fragments received so far */
+	u64 used;		/* pbft_reasm.calls at the last use, for LRU eviction */
 	unsigned long map[BITS_TO_LONGS(PBFT_FRAGS_MAX)];
 };
 

@@ -40,7 +40,10 @@ u64 pbft_accept_logged(const struct pbft_voters *v, bool read_only, const struct
 	u32 i;
 
 	if (read_only ? pbft_is_quorum(v, all) : pbft_has_survivor(v, all)) {
-		/* the (f + 1)-th smallest: a correct replica has named no higher one */
+		/*
+		 * Return the (f + 1)-th smallest seq, because a correct replica has replied with
+		 * that one or a lower one.
+		 */
 		for (i = 0; i < count; i++)
 			if (votes[i].seq < seq &&
 			    pbft_has_honest(v, final_up_to(votes, count, votes[i].seq)))

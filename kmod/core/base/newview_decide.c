@@ -120,7 +120,10 @@ static bool qs_valid(const struct pbft_view_change *vc, u32 l)
 			run = 1;
 			continue;
 		}
-		/* one digest per view: views fall strictly, digests differ */
+		/*
+		 * Q has one digest per view, so views must strictly decrease and digests must
+		 * differ.
+		 */
 		if (seq < le64_to_cpu(q[i - 1].seq) || ++run > PBFT_Q_RING ||
 		    view >= le64_to_cpu(q[i - 1].view))
 			return false;
@@ -237,7 +240,7 @@ bool pbft_decide_base(const struct pbft_vcset *s, u64 *seq,
 
 /* ---- one sequence number ----------------------------------------------- */
 
-/* Sn: the members whose VIEW-CHANGE still covers @seq, because their h is below it. */
+/* Is this VIEW-CHANGE in Sn, the set of those that still cover @seq because their h is below it? */
 static bool in_sn(const struct pbft_view_change *vc, u64 seq)
 {
 	return le64_to_cpu(vc->h) < seq;
@@ -291,7 +294,7 @@ static bool cond_a2(const struct pbft_vcset *s, u64 seq,
 	return pbft_has_honest(s->voters, who);
 }
 
-/* The (f + 1)-th largest of alt: claims below it cannot have committed. */
+/* The (f + 1)-th largest alt_view(). A claim from a lower view cannot have committed. */
 static s64 alt_bound(const struct pbft_vcset *s, u64 seq)
 {
 	u64 above[PBFT_N_MAX], sn = 0;

@@ -54,13 +54,13 @@ enum pbft_decision pbft_decide(const struct pbft_vcset *s, u64 seq,
 					    bool endorsed),
 			       void *arg, struct pbft_digest *out);
 
-/* Is some (@d, v) claimed at @seq that satisfies A1 and A2? */
+/* Does a member claim to have prepared @d at @seq, in a view for which A1 and A2 hold? */
 bool pbft_decide_supports(const struct pbft_vcset *s, u64 seq,
 			  const struct pbft_digest *d);
 
 /*
  * Do f + 1 members list @d in Q at @seq, so that at least one correct replica found its requests
- * authentic? Unlike in A2, a member's second digest is no substitute.
+ * authentic? Unlike in A2, a member that lists only other digests does not count.
  */
 bool pbft_decide_endorsed(const struct pbft_vcset *s, u64 seq,
 			  const struct pbft_digest *d);
@@ -68,7 +68,7 @@ bool pbft_decide_endorsed(const struct pbft_vcset *s, u64 seq,
 /* Condition B at @seq. */
 bool pbft_decide_null(const struct pbft_vcset *s, u64 seq);
 
-/* The (f + 1)-th largest h of the set: at least one correct replica has it stable. */
+/* The (f + 1)-th largest h in the set. It is stable at one or more correct replicas. */
 u64 pbft_decide_h(const struct pbft_vcset *s);
 
 /* Accessors of a VIEW-CHANGE's parts. */

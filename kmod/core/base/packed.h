@@ -27,7 +27,7 @@ struct pbft_packed_op {
 	u8 op[];
 } __packed;
 
-/* The result is a sequence of these. Consecutive equal results must share one. */
+/* A packed result is a sequence of these. Consecutive equal results must share one entry. */
 struct pbft_packed_result {
 	u8 status;		/* PBFT_ST_OK, PBFT_ST_APP_ERROR or one of those below */
 	u8 count;		/* operations that have this result */
@@ -43,7 +43,7 @@ struct pbft_packed_result {
 /* The operation that returns a deferred result. */
 struct pbft_deferred_op {
 	char magic[8];		/* PBFT_DEFERRED_MAGIC */
-	u8 index;		/* in the client's window */
+	u8 index;		/* the operation's index in the client's window */
 } __packed;
 
 /*

@@ -12,7 +12,7 @@
 
 #include "core/core.h"
 
-/* All but @n are weights. Sets have a bit for each id below @n. */
+/* All fields except @n are weights. A set of replicas has a bit for each id below @n. */
 struct pbft_voters {
 	u32 n;
 	u32 total;
@@ -78,7 +78,7 @@ static inline bool pbft_has_survivor(const struct pbft_voters *v, u64 set)
 	return pbft_weight(v, set) > v->faults;
 }
 
-/* They share an honest replica with every quorum: n - q + f + 1 of them. */
+/* The set shares an honest replica with every quorum, which takes n - q + f + 1 members. */
 static inline bool pbft_meets_quorums(const struct pbft_voters *v, u64 set)
 {
 	return pbft_weight(v, set) > v->total - v->quorum + v->byzantine;

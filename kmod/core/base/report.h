@@ -20,7 +20,7 @@ enum pbft_report_kind {
 #define PBFT_RPF_PENDING	0x002	/* between two views */
 #define PBFT_RPF_ASKING		0x004
 #define PBFT_RPF_STOPPED	0x008
-#define PBFT_RPF_BOUND		0x010	/* it has an application */
+#define PBFT_RPF_BOUND		0x010	/* an application is bound to the replica */
 #define PBFT_RPF_FETCHING	0x020
 #define PBFT_RPF_REPAIRING	0x040	/* fetching because its own state is damaged */
 #define PBFT_RPF_DURABLE	0x080	/* its journal is in mode sync */
@@ -29,7 +29,7 @@ enum pbft_report_kind {
 #define PBFT_RPF_WEIGHTED	0x400	/* replica_keys includes pbft_weight_mark() */
 #define PBFT_RPF_OPEN		0x800	/* OpenClients */
 
-/* Settings from the cluster file. The first two are the numbers of its sections. */
+/* Settings from the cluster file. The first two count its replica and client sections. */
 enum pbft_setting {
 	PBFT_SET_REPLICAS,
 	PBFT_SET_CLIENTS,
@@ -68,20 +68,20 @@ struct pbft_report {
 	__le64 flush;		/* typical duration of a journal flush */
 	__le64 flushing;	/* duration of the flush in progress so far */
 	__le64 h, committed, executed;
-	__le64 state_bytes, state_limit, disk_free;	/* limit 0: none of them is known */
+	__le64 state_bytes, state_limit, disk_free;	/* all are unknown if state_limit is 0 */
 	/* sets of replicas */
-	__le64 unanswered;	/* do not answer its queries */
-	__le64 refused;		/* messages with their id are rejected */
-	__le64 small_only;	/* their queries arrive, but their LARGE reports do not */
-	__le64 older;		/* they run a release without REPORT */
-	__le64 faulty;		/* they have equivocated recently */
-	/* by pbft_key_mark(); 0: keys are raw */
+	__le64 unanswered;	/* peers that do not answer the sender's health queries */
+	__le64 refused;		/* peers whose messages the sender rejects */
+	__le64 small_only;	/* peers whose queries arrive, but not their LARGE reports */
+	__le64 older;		/* peers that run a release without REPORT */
+	__le64 faulty;		/* peers that have equivocated recently */
+	/* checksums of public keys, from pbft_key_mark(); 0 if raw keys are configured */
 	__le64 own_key, replica_keys, client_keys;
 	__le64 setting[PBFT_SETTINGS];
 	char release[16];
 	char mac[32];
 	char reason[160];	/* why it has stopped */
-	__le32 heard[PBFT_N_MAX];	/* ms since each one's last message, or since startup */
+	__le32 heard[PBFT_N_MAX];	/* ms since each peer's last message, or since startup */
 } __packed __aligned(8);
 
 /*
@@ -96,7 +96,7 @@ static inline u64 pbft_key_mark(u32 id, const u8 *public_key)
 	return le64_to_cpu(word[0] ^ word[1] ^ word[2] ^ word[3]) * (2ULL * id + 1);
 }
 
-/* The same for a replica's weight. It is 0 for the weight 1. */
+/* Like pbft_key_mark(), but a checksum of a replica's weight. It is 0 for the weight 1. */
 static inline u64 pbft_weight_mark(u32 id, u32 weight)
 {
 	u64 place = (id + 1ULL) * 0x9e3779b97f4a7c15ULL;

@@ -15,7 +15,7 @@
 
 struct pbft_session {
 	u64 session;		/* 0: none yet */
-	u64 next;		/* t that executes next; 1 in a new session */
+	u64 next;		/* the operation number t that executes next; 1 in a new session */
 };
 
 enum pbft_session_verdict {
@@ -35,7 +35,7 @@ enum pbft_session_verdict {
 enum pbft_session_verdict pbft_session_check(struct pbft_session *s,
 					     u64 session, u64 t);
 
-/* After executing t == s->next. */
+/* Call this after executing operation s->next. */
 static inline void pbft_session_advance(struct pbft_session *s)
 {
 	s->next++;

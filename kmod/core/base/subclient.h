@@ -13,7 +13,7 @@
 #include "wire.h"
 
 #define PBFT_SUBCLIENTS		0x78000000u
-#define PBFT_KEY_USERS		128u		/* of one key; the owner has index 0 */
+#define PBFT_KEY_USERS		128u		/* client ids per key; the owner has index 0 */
 #define PBFT_OWNER_MAX		0x7ffffu
 
 /*
@@ -24,7 +24,10 @@
  */
 #define PBFT_LEASE_NS		30000000000ULL
 #define PBFT_HELLO_BUSY		((u64)S64_MAX)
-/* Only releases without sub-clients answer a HELLO that has a machine and this session. */
+/*
+ * A session number that detects old replicas: only releases without sub-clients answer a HELLO that
+ * names a machine and has this session.
+ */
 #define PBFT_HELLO_PROBE	1
 
 static inline bool pbft_has_subclients(u32 id)

@@ -32,11 +32,11 @@
 #define PBFT_CLIENT_ID_MIN	PBFT_N_MAX
 #define PBFT_CLIENT_ID_MAX	0x7fffffffu
 
-/* Requests one client may have outstanding; also the replies kept for it. */
+/* The most requests that one client may have outstanding, and the number of replies kept for it. */
 #define PBFT_CLIENT_WINDOW	64
 
 #define PBFT_BATCH_MAX		256	/* requests in one batch */
-/* Bytes of one operation or result: one netlink attribute holds it. */
+/* Maximum bytes of one operation or result, so that it fits into one netlink attribute. */
 #define PBFT_OP_MAX		(60 * 1024)
 /* Largest message before fragmentation, header to trailer, in bytes. */
 #define PBFT_MSG_MAX		(1024 * 1024)
@@ -56,7 +56,7 @@ static inline bool pbft_digest_eq(const struct pbft_digest *a,
 /**
  * pbft_quorum() - size of a quorum certificate
  * @n: replicas, or their weight
- * @f: how much of that may be Byzantine
+ * @f: the part of @n that may be Byzantine
  *
  * ceil((n + f + 1) / 2): any two quorums share f + 1 replicas. 2f + 1 is only right for n = 3f + 1
  * and is unsafe for larger n.

@@ -190,7 +190,7 @@ static enum pbft_drop check_header(const struct pbft_wire_id *id,
 	head->seq = le64_to_cpu(h->seq);
 	if (!sender_in_range(info, head->sender, id->n))
 		return PBFT_DROP_SENDER;
-	/* later code adds windows to them, and compares them as s64 */
+	/* bound view and seq, because later code adds to them and compares them as s64 */
 	if (h->flags || h->reserved || head->view > S64_MAX || head->seq > S64_MAX)
 		return PBFT_DROP_MALFORMED;
 	return PBFT_OK;
@@ -418,7 +418,7 @@ static void inner_head(struct pbft_inner *it)
 	it->head.seq = le64_to_cpu(h->seq);
 }
 
-/* The entry at it->off, if the body reaches that far. */
+/* Load the batch entry at it->off into @it. Return false at the end of the body. */
 static bool inner_entry(const void *data, struct pbft_inner *it)
 {
 	const struct pbft_hdr *h = data;

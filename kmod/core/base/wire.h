@@ -32,21 +32,21 @@ enum pbft_type {
 	PBFT_NEW_VIEW,		/* authenticator */
 	PBFT_STATUS,
 	PBFT_COMMITTED,		/* COMMITTED-PROOF */
-	PBFT_FETCH,		/* send me the batch with this digest */
+	PBFT_FETCH,		/* requests the batch with a given digest */
 	PBFT_BATCH,		/* a whole batch, every request inline */
 	PBFT_RELAY,		/* another node's message, whole */
 	PBFT_QUERY_STABLE,
 	PBFT_REPLY_STABLE,
 	PBFT_REJOIN,		/* a recovering replica names its recovery point */
-	PBFT_NACK,		/* these clients' requests fail my check */
-	PBFT_ENDORSE,		/* this request passed my check */
+	PBFT_NACK,		/* names clients whose MACs are invalid at the sender */
+	PBFT_ENDORSE,		/* a request's MAC is valid at the sender */
 	PBFT_FRAGMENT,		/* a piece of a message above the MTU */
 	PBFT_PEER_DATA,		/* daemon to daemon; the core never sees it */
-	PBFT_HELLO,		/* client -> replica: this is my address */
+	PBFT_HELLO,		/* client -> replica: announces the client's address */
 	PBFT_HELLO_ACK,
-	PBFT_READ,		/* client -> replica: answer from your state, unordered */
+	PBFT_READ,		/* client -> replica: a read that is not ordered */
 	PBFT_READ_REPLY,
-	PBFT_HEARD,		/* the record count last seen in your STATUS */
+	PBFT_HEARD,		/* the highest record count seen in the receiver's STATUS */
 	PBFT_PREPARE_EARLY,	/* a PREPARE that is not durable yet */
 	PBFT_REPORT,		/* replica health, for operators: report.h */
 	PBFT_TYPE_MAX = PBFT_REPORT,
@@ -75,8 +75,8 @@ struct pbft_hdr {
 } __packed __aligned(8);
 
 /*
- * REQUEST: view = 0, seq = t, sender = client. READ: the same, but its seq is the
- * number of the read, which has nothing to do with t.
+ * REQUEST: view = 0, seq = t (the operation's number in its session), sender = client. A READ is
+ * the same, except that seq is the number of the read, which is independent of t.
  */
 struct pbft_request {
 	struct pbft_hdr hdr;
@@ -101,7 +101,8 @@ struct pbft_reply {
 	__le32 client;
 	u8 status;		/* enum pbft_reply_status */
 	u8 flags;		/* PBFT_REPLY_* */
-	__le16 same;		/* READ-REPLY: batches before seq with the same result; else 0 */
+	/* READ-REPLY: the result is the same for this many batches before seq; otherwise 0 */
+	__le16 same;
 	__le64 session;
 	__le64 t;
 	struct pbft_digest result_digest;	/* pbft_result_digest() */
@@ -118,7 +119,8 @@ struct pbft_reply {
 enum pbft_reply_status {
 	PBFT_ST_OK = 0,		/* executed; the result is the application's */
 	PBFT_ST_STALE = 1,	/* older than the replies that are kept, or a closed session */
-	PBFT_ST_OUT_OF_ORDER = 2,	/* t above the next: not executed, send again */
+	/* earlier operations are missing: not executed, so the client must send it again */
+	PBFT_ST_OUT_OF_ORDER = 2,
 	PBFT_ST_APP_ERROR = 3,	/* executed; the application refused the operation */
 	PBFT_ST_ORDER = 4,	/* READ-REPLY only: resubmit as an ordered request */
 	PBFT_ST_LOGGED = 5,	/* REPLY only: it will execute; the result is seq, as __le64 */
@@ -128,7 +130,7 @@ enum pbft_reply_status {
 struct pbft_pre_prepare {
 	struct pbft_hdr hdr;
 	struct pbft_digest digest;	/* pbft_batch_digest(), or the null digest */
-	__le64 time;		/* agreed time, ns since the epoch, proposed */
+	__le64 time;		/* the proposed agreed time, in ns since 1970 */
 	__le32 count;
 	__le32 reserved;
 	u8 entries[];		/* struct pbft_entry, each padded to 8 bytes */
@@ -143,7 +145,7 @@ struct pbft_entry {
 	u8 request[];
 } __packed __aligned(8);
 
-/* PREPARE, COMMIT: view, seq */
+/* PREPARE and COMMIT. The header holds the view and the sequence number. */
 struct pbft_vote {
 	struct pbft_hdr hdr;
 	struct pbft_digest digest;
@@ -157,32 +159,32 @@ struct pbft_copy {
 	u8 b[16];
 };
 
-/* PREPARE-EARLY: view, seq */
+/* PREPARE-EARLY. The header holds the view and the sequence number. */
 struct pbft_early_vote {
 	struct pbft_hdr hdr;
 	struct pbft_digest digest;
 	struct pbft_copy copy;
 } __packed __aligned(8);
 
-/* seq */
+/* CHECKPOINT. The header's seq is the sequence number of the checkpoint. */
 struct pbft_checkpoint {
 	struct pbft_hdr hdr;
 	struct pbft_digest digest;	/* D_ck, pbft_checkpoint_digest() of the rest */
 	struct pbft_digest app;		/* the application's state, sessions included */
 	struct pbft_digest chain;	/* hash chain over batches 1..seq */
 	__le64 time;		/* agreed time after batch seq */
-	__le32 flags;		/* PBFT_CK_STABLE: the sender holds q matching ones */
+	__le32 flags;		/* PBFT_CK_STABLE: the sender has a quorum's proof */
 	__le32 reserved;
 } __packed __aligned(8);
 
 #define PBFT_CK_STABLE	0x01
 
-struct pbft_vc_c {		/* a checkpoint held */
+struct pbft_vc_c {		/* an entry of C: a checkpoint that the sender holds */
 	__le64 seq;
 	struct pbft_digest digest;
 } __packed __aligned(8);
 
-struct pbft_vc_pq {		/* prepared, or pre-prepared, last in this view */
+struct pbft_vc_pq {		/* an entry of P or Q, with the latest view in which it applies */
 	__le64 seq;
 	__le64 view;
 	struct pbft_digest digest;
@@ -199,7 +201,10 @@ struct pbft_vc_lost {
 
 #define PBFT_LOST_MAX	4
 
-/* view = the view wanted; C by seq, P by seq, Q by (seq, view descending), LOST by both */
+/*
+ * VIEW-CHANGE. The header's view is the new view. C and P are sorted by seq, Q by seq and then by
+ * descending view, and LOST by both of its fields.
+ */
 struct pbft_view_change {
 	struct pbft_hdr hdr;
 	__le64 h;
@@ -210,10 +215,10 @@ struct pbft_view_change {
 	u8 body[];		/* C[], P[], Q[], LOST[] */
 } __packed __aligned(8);
 
-/* view */
+/* VIEW-CHANGE-ACK. The header's view is that of the acknowledged VIEW-CHANGE. */
 struct pbft_vc_ack {
 	struct pbft_hdr hdr;
-	__le32 origin;		/* whose VIEW-CHANGE */
+	__le32 origin;		/* the sender of that VIEW-CHANGE */
 	__le32 reserved;
 	struct pbft_digest digest;	/* pbft_vc_digest() */
 } __packed __aligned(8);
@@ -224,7 +229,7 @@ struct pbft_nv_v {
 	struct pbft_digest digest;
 } __packed __aligned(8);
 
-/* view; V by origin, X[i] is the digest at base + 1 + i */
+/* NEW-VIEW. V is sorted by origin, and X[i] is the digest at sequence number base + 1 + i. */
 struct pbft_new_view {
 	struct pbft_hdr hdr;
 	__le64 base;
@@ -234,14 +239,18 @@ struct pbft_new_view {
 	u8 body[];		/* struct pbft_nv_v V[], struct pbft_digest X[] */
 } __packed __aligned(8);
 
-/* view, seq = last committed, contiguous */
+/* STATUS. The header holds the sender's view, and the seq up to which all is committed. */
 struct pbft_status_msg {
 	struct pbft_hdr hdr;
 	__le64 h;		/* stable checkpoint */
 	__le64 nonce;		/* the sender's wall clock, ns since the epoch */
 	__le64 records;		/* number of its durable journal records; 0: not reported */
-	__le64 vc_have;		/* pending: VIEW-CHANGEs of this view held */
-	__le64 vc_need;		/* pending: bodies or acks the NEW-VIEW held still needs */
+	__le64 vc_have;		/* in a view change: replicas whose VIEW-CHANGE the sender has */
+	/*
+	 * In a view change: replicas whose VIEW-CHANGE or acks the sender needs to verify the
+	 * NEW-VIEW.
+	 */
+	__le64 vc_need;
 	__le32 flags;		/* PBFT_STF_* */
 	__le32 bits;		/* sequence numbers described, from seq + 1 */
 	u8 map[];		/* two bits each, low bits first: PBFT_STB_*; padded to 8 bytes */
@@ -252,10 +261,13 @@ struct pbft_status_msg {
 #define PBFT_STF_PENDING	0x01	/* between VIEW-CHANGE and NEW-VIEW */
 #define PBFT_STF_HAVE_NEW_VIEW	0x02
 #define PBFT_STF_MUTE		0x04	/* recovering: does not vote */
-#define PBFT_STF_EARLY		0x08	/* knows PREPARE-EARLY and LOST */
+#define PBFT_STF_EARLY		0x08	/* supports PREPARE-EARLY and LOST */
 #define PBFT_STF_PROVEN		0x40000000	/* holds the proof that h is stable */
 #define PBFT_STF_LEAVING	0x80000000	/* is about to stop: see handover.c */
-/* Shifts of the settings that all replicas must share, see config_check.c; 0: not reported */
+/*
+ * Bit positions, in the flags of a STATUS, of the settings that all replicas must share (see
+ * config_check.c). Older releases leave these bits 0.
+ */
 #define PBFT_STF_K		8
 #define PBFT_STF_WINDOWS	18
 #define PBFT_STF_FAULTS		24
@@ -265,7 +277,7 @@ struct pbft_status_msg {
 #define PBFT_STB_PREPARED	2
 #define PBFT_STB_COMMITTED	3
 
-/* seq = first; digests of batches committed at seq, seq + 1, ... */
+/* COMMITTED: the digests of the batches committed at the header's seq, seq + 1, and so on. */
 struct pbft_committed {
 	struct pbft_hdr hdr;
 	__le32 count;
@@ -275,7 +287,7 @@ struct pbft_committed {
 
 #define PBFT_COMMITTED_MAX	32
 
-/* seq */
+/* FETCH. The header's seq is the sequence number of the requested batch. */
 struct pbft_fetch {
 	struct pbft_hdr hdr;
 	struct pbft_digest digest;
@@ -286,7 +298,7 @@ struct pbft_relay {
 	u8 inner[];		/* a REQUEST, VIEW-CHANGE or NEW-VIEW with its authenticator */
 } __packed __aligned(8);
 
-/* seq = PBFT_QUERY_*: what is asked */
+/* QUERY-STABLE. The header's seq selects the query: one of PBFT_QUERY_*. */
 struct pbft_query_stable {
 	struct pbft_hdr hdr;
 	__le64 nonce;
@@ -295,27 +307,36 @@ struct pbft_query_stable {
 #define PBFT_QUERY_ESTIMATE	0	/* answered by REPLY-STABLE: checkpoint and view */
 #define PBFT_QUERY_HEARD	1	/* answered by HEARD: the rollback check */
 
-/* view = the replier's, seq = its last checkpoint */
+/* REPLY-STABLE. The header holds the replier's view and, as seq, its last checkpoint. */
 struct pbft_reply_stable {
 	struct pbft_hdr hdr;
 	__le64 nonce;
 	__le64 prepared;	/* highest sequence number prepared */
 } __packed __aligned(8);
 
-/* view, records: the highest pair seen in the asker's STATUS messages; both 0: none seen */
+/*
+ * HEARD. The header's view and @records are the highest such pair that the sender has seen in the
+ * receiver's STATUS messages. Both are 0 if it has seen none.
+ */
 struct pbft_heard {
 	struct pbft_hdr hdr;
 	__le64 nonce;		/* of the query; 0: unsolicited */
 	__le64 records;
 } __packed __aligned(8);
 
-/* view = lowest the sender may vote in, seq = its recovery point, or what the log is to reach */
+/*
+ * REJOIN. The header's view is the lowest in which the sender may vote. Its seq is the sequence
+ * number that the log should reach, usually the sender's recovery point.
+ */
 struct pbft_rejoin {
 	struct pbft_hdr hdr;
 	__le64 h;		/* the sender's stable checkpoint */
 } __packed __aligned(8);
 
-/* view, seq: a batch held because of these clients' requests */
+/*
+ * NACK. The sender holds the batch at the header's view and seq, because it cannot authenticate the
+ * requests of these clients.
+ */
 struct pbft_nack {
 	struct pbft_hdr hdr;
 	struct pbft_digest digest;
@@ -327,7 +348,8 @@ struct pbft_nack {
 struct pbft_endorse {
 	struct pbft_hdr hdr;
 	__le32 client;
-	__le32 flags;		/* PBFT_ENDORSE_ASK: answer with yours */
+	/* PBFT_ENDORSE_ASK: the receiver should answer with its own ENDORSE */
+	__le32 flags;
 	__le64 session;
 	__le64 t;
 	struct pbft_digest digest;
@@ -337,7 +359,8 @@ struct pbft_endorse {
 
 struct pbft_fragment {
 	struct pbft_hdr hdr;
-	__le64 id;		/* same bytes, same id: retransmissions combine */
+	/* derived from the message's bytes, so that fragments of retransmissions can be combined */
+	__le64 id;
 	__le32 total;		/* bytes of the whole message, authentication included */
 	__le32 offset;		/* a multiple of the fragment size */
 	__le32 size;		/* fragment size of this message; the last may be shorter */
@@ -353,13 +376,13 @@ struct pbft_peer_data {
 	u8 data[];
 } __packed __aligned(8);
 
-/* sender = client; seq rises with every HELLO of the session, from 1 */
+/* HELLO, from a client. The header's seq starts at 1 and rises with each HELLO of a session. */
 struct pbft_hello {
 	struct pbft_hdr hdr;
 	__le64 session;
 } __packed __aligned(8);
 
-/* view = the replier's, seq = echoed from HELLO, or PBFT_HELLO_REPLACED */
+/* HELLO-ACK. The header has the replier's view, and the HELLO's seq or PBFT_HELLO_REPLACED. */
 struct pbft_hello_ack {
 	struct pbft_hdr hdr;
 	__le64 session;		/* echoed */
@@ -391,7 +414,7 @@ enum pbft_drop {
 	PBFT_DROP_SENDER,
 	PBFT_DROP_KEY,		/* no key with this id for this sender */
 	PBFT_DROP_MAC,
-	PBFT_DROP_MALFORMED,	/* body against the rules of its type */
+	PBFT_DROP_MALFORMED,	/* the body violates the rules of its type */
 	PBFT_DROP_QUOTA,
 	PBFT_DROP_NOMEM,
 	PBFT_DROP_STOPPED,	/* the instance does not run */
@@ -433,7 +456,7 @@ enum pbft_auth pbft_wire_auth(u8 type);
 /* Bytes of authentication after the body of a message of @type. */
 u32 pbft_wire_auth_len(u8 type, u32 n);
 
-/* Does the core keep the buffer of such a message? Others it only reads. */
+/* Does the core keep a reference to the buffer of such a message after the call returns? */
 bool pbft_wire_retained(u8 type);
 
 const char *pbft_type_name(u8 type);
@@ -443,7 +466,7 @@ const char *pbft_drop_name(enum pbft_drop drop);
 void pbft_wire_header(struct pbft_hdr *hdr, const struct pbft_wire_id *id,
 		      u8 type, u32 len, u32 sender, u64 view, u64 seq);
 
-/* D(request): client, session, t and operation; not replier, flags or MACs. */
+/* D(request). It covers client, session, t and operation, but not replier, flags or MACs. */
 void pbft_request_digest(struct pbft_digest *out, u32 client, u64 session,
 			 u64 t, const void *op, u32 op_len);
 
@@ -459,7 +482,7 @@ void pbft_result_digest(struct pbft_digest *out, u8 status, const void *result,
  */
 void pbft_copy_next(struct pbft_digest *copy, bool first, const struct pbft_iov *macs, u32 count);
 
-/* d of a batch: binds seq, agreed time and the requests' digests; never the view. */
+/* The digest of a batch. It covers seq, the time and the requests' digests, but not the view. */
 void pbft_batch_digest(struct pbft_digest *out, u64 seq, u64 time,
 		       const struct pbft_digest *reqs, u32 count);
 
@@ -471,7 +494,7 @@ void pbft_checkpoint_digest(struct pbft_digest *out,
 			    const struct pbft_digest *app,
 			    const struct pbft_digest *chain, u64 time);
 
-/* dv: origin, view and body of a VIEW-CHANGE; not its key id or MACs. */
+/* The digest of a VIEW-CHANGE. It covers origin, view and body, but not the key id or the MACs. */
 void pbft_vc_digest(struct pbft_digest *out, const struct pbft_view_change *vc);
 
 /* chain_n = H(chain_{n-1}, n, d_n) */

@@ -26,14 +26,14 @@ struct pbft_roster {
 };
 
 struct pbft_monitor_peer {
-	u64 heard;		/* time of its last authentic message */
-	u64 refused;		/* time of the last rejected one; 0: an authentic one followed */
-	u64 hinted;		/* when we last answered a rejected query of it */
+	u64 heard;		/* time of the peer's last authentic message */
+	u64 refused;		/* time of its last rejected message; 0 after an authentic one */
+	u64 hinted;		/* when we last answered a query of its that we rejected */
 	u64 faulty;		/* when it last equivocated */
-	u64 answered;		/* when the report below came; 0: none has */
+	u64 answered;		/* when @report arrived; 0: never */
 	u64 question;		/* send time of the last query that it answered */
-	u32 unanswered;		/* queries since then */
-	u32 small;		/* its queries since its last LARGE */
+	u32 unanswered;		/* queries that we have sent since then */
+	u32 small;		/* queries received from it since its last LARGE report */
 	struct pbft_nl_seen seen;
 	struct pbft_report report;
 };
@@ -43,7 +43,8 @@ struct pbft_monitor {
 	u64 (*clock)(void *arg);
 	void *arg;
 	u32 n, self;
-	u64 asked[2];		/* when we last queried all peers: [0] for a peer, [1] for us */
+	/* when we last queried all peers: [0] on behalf of a peer, [1] on our own behalf */
+	u64 asked[2];
 
 	/* values at the last pbft_monitor_look(), and when each changed */
 	bool votes;
@@ -116,7 +117,7 @@ struct pbft_reports {
 /* Send a health query to all other replicas, at most ten times a second over all callers. */
 void pbft_report_survey(struct pbft_monitor *w, const struct pbft_core *core, u64 now,
 			struct pbft_reports *out);
-/* An authentic REPORT. */
+/* Process an authenticated REPORT. Messages to send in response are returned in @out. */
 void pbft_report_recv(struct pbft_monitor *w, const struct pbft_core *core, u64 now,
 		      const struct pbft_report *m, struct pbft_reports *out);
 /* Note a dropped datagram of @len bytes, if pbft_monitor_minds() is true for @drop. */
@@ -124,7 +125,7 @@ void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *core, u
 			 const struct pbft_hdr *h, u32 len, enum pbft_drop drop,
 			 struct pbft_reports *out);
 
-/* PBFT_A_SEEN */
+/* The payload of PBFT_A_SEEN. */
 struct pbft_seen {
 	struct pbft_nl_seen is;
 	struct pbft_report report;

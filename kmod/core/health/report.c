@@ -12,7 +12,7 @@
 #define ASK_EVERY	(100 * MS)
 #define SURVEY_FOR	(3000 * MS)	/* results of queries are stale after this */
 #define REFUSED_FOR	(15000 * MS)	/* a client without replies sends HELLO every 10 s */
-#define MISSES		4		/* this many consecutive losses are not by chance */
+#define MISSES		4		/* consecutive losses that indicate a fault */
 
 _Static_assert(sizeof(struct pbft_report) + PBFT_MAC_LEN <= PBFT_MTU_MIN, "a report must fit into one datagram");
 

@@ -65,9 +65,9 @@ int pbft_journal_flush(struct pbft_journal *j)
 }
 
 /*
- * Handle the first new record after a compaction copy. If a power cut interrupted an earlier copy,
- * the ring may have no space for the records that arrived meanwhile. In that case free the old
- * records first.
+ * Call this before appending @out, to handle the first new record after a compaction copy. If a
+ * power cut interrupted an earlier copy, the ring may have no space for the records that arrived
+ * meanwhile. In that case free the old records first.
  */
 static int end_copy(struct pbft_journal *j, const struct pbft_out *out)
 {
@@ -141,7 +141,7 @@ int pbft_journal_reclaim(struct pbft_journal *j)
 	return pbft_super_write(j);
 }
 
-/* ---- starting anew -------------------------------------------------------- */
+/* ---- replacing a journal -------------------------------------------------- */
 
 int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce)
 {

@@ -29,8 +29,9 @@
 #define PBFT_JOURNAL_BLOCK	4096
 #define PBFT_JOURNAL_MIN	(16ull << 20)
 #define PBFT_JOURNAL_NONCE	16
-#define PBFT_JOURNAL_EARLY	3	/* since this version votes may be missing: EARLY, LOST */
-#define PBFT_JOURNAL_BRIEF	4	/* since this one a frame's digest may omit operations */
+#define PBFT_JOURNAL_EARLY	3	/* from this version on: EARLY and LOST records */
+/* from this version on, a frame's digest may omit operations */
+#define PBFT_JOURNAL_BRIEF	4
 #define PBFT_JOURNAL_LATEST	PBFT_JOURNAL_BRIEF
 
 /* I/O on the journal's file or device. Each call returns 0 if it completed in full, or -errno. */
@@ -44,10 +45,10 @@ struct pbft_journal_io {
 
 struct pbft_journal_stats {
 	u64 records, frames, syncs;
-	u64 bytes;		/* written, frames only */
+	u64 bytes;		/* bytes of frames written */
 	u64 compactions;
-	u64 used;		/* of the ring */
-	u64 size;		/* of the ring */
+	u64 used;		/* bytes of the ring in use */
+	u64 size;		/* bytes in the ring */
 };
 
 struct pbft_journal {
@@ -56,19 +57,19 @@ struct pbft_journal {
 	u32 self;
 	u32 version;
 	u8 nonce[PBFT_JOURNAL_NONCE];
-	u64 size;		/* of the ring */
-	u64 generation;		/* of the superblock */
-	u64 start;		/* where reading begins */
-	struct pbft_digest start_chain;	/* of the frame before */
+	u64 size;		/* bytes in the ring */
+	u64 generation;		/* incremented with each superblock write */
+	u64 start;		/* position at which replay begins */
+	struct pbft_digest start_chain;	/* digest of the frame before @start */
 	u64 end;		/* where the next frame goes */
 	u64 synced;		/* everything before is durable */
-	struct pbft_digest chain;	/* of the last frame */
+	struct pbft_digest chain;	/* digest of the last frame */
 	u64 mark;		/* start of the compaction in progress; 0: none */
 	struct pbft_digest mark_chain;
 	bool repeats;		/* compaction copies have been appended since the mark */
 	u8 *frame;		/* the frame that is being filled */
-	u32 used;		/* bytes of it */
-	struct pbft_iov *pieces;	/* space for computing its digest */
+	u32 used;		/* bytes of @frame in use */
+	struct pbft_iov *pieces;	/* scratch space for the digest of @frame */
 	bool fresh;		/* no replica had used the journal before it was opened */
 	u64 replayed;		/* records read by pbft_journal_replay() */
 	bool torn;		/* replay found an incomplete write at the end */

@@ -12,7 +12,10 @@
 #define FRAME_MAGIC_BRIEF 0x42524650u		/* "PFRB": the digest omits operations */
 #define FRAME_OMIT_MIN	64			/* bytes; a shorter operation is not omitted */
 #define VERSION_FIRST	2
-#define UNOPENED	BIT_ULL(32)	/* divides the generation of a new epoch's unused journal */
+/*
+ * The generation of a new epoch's journal is a multiple of this until the journal is first opened.
+ */
+#define UNOPENED	BIT_ULL(32)
 #define RING_AT		(2ull * PBFT_JOURNAL_BLOCK)
 
 #define TOO_SMALL "the journal is too small: it needs at least 16 MB, and 14 windows of the largest batches; remove the file and give a larger --journal-size"
@@ -29,17 +32,17 @@ struct super_disk {
 	__le64 start;
 	struct pbft_digest start_chain;
 	u8 nonce[PBFT_JOURNAL_NONCE];
-	struct pbft_digest digest;	/* of all before */
+	struct pbft_digest digest;	/* covers all preceding fields */
 } __packed __aligned(8);
 
 struct frame_disk {
 	__le32 magic;
 	__le32 len;		/* header and records */
 	__le64 pos;
-	__le64 synced;		/* durable when this was written */
-	u8 nonce[PBFT_JOURNAL_NONCE];	/* tells our frames from those of an older journal */
+	__le64 synced;		/* the journal was durable up to here when this frame was written */
+	u8 nonce[PBFT_JOURNAL_NONCE];	/* distinguishes our frames from an older journal's */
 	struct pbft_digest prev;
-	struct pbft_digest digest;	/* of all but itself: see frame.c */
+	struct pbft_digest digest;	/* covers the rest of the frame: see frame.c */
 	u8 records[];
 } __packed __aligned(8);
 

@@ -38,7 +38,10 @@ static u32 counted(const struct pbft_output_queue *g, const struct pbft_out *out
 	return out->type == PBFT_OUT_PERSIST && !out->again ? pbft_record_size(&g->id, out) : 0;
 }
 
-/* Records of early votes need no flush of their own. An output that needs one requests it. */
+/*
+ * Records of early votes need no flush of their own. A later output that depends on them requests
+ * the flush.
+ */
 static bool can_wait(const struct pbft_out *out)
 {
 	return out->type == PBFT_OUT_PERSIST && !out->again &&
@@ -104,7 +107,7 @@ static void make_void(struct pbft_out *o)
 	o->batch = NULL;
 }
 
-/* The first that is for an application or a client, or NULL. */
+/* Return the first queued output for the application or a client, or NULL. */
 static struct pbft_out *first_external(struct pbft_output_queue *g)
 {
 	for (g->external = max(g->external, g->head); g->external < g->tail; g->external++) {

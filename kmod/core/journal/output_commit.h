@@ -22,7 +22,7 @@ struct pbft_output_queue {
 	struct pbft_wire_id id;
 	u64 bytes;		/* of queued records, without compaction copies */
 	u64 bytes_max;
-	/* Free-running ring indices; head <= taken, told <= tail. */
+	/* Free-running ring indices. None of them exceeds @tail. */
 	u64 head;		/* oldest output not yet released */
 	u64 taken;		/* the writer has taken all PERSISTs before this */
 	u64 external;		/* no output for the application or a client is before this */
@@ -30,13 +30,13 @@ struct pbft_output_queue {
 	/* Numbers of PERSISTs, counted like pbft_out.after; written <= put. */
 	u64 durable;		/* synced to disk */
 	u64 written;		/* taken by the writer */
-	u64 needed;		/* that some output waits for */
+	u64 needed;		/* the highest count that an output waits for */
 	u64 put;		/* queued so far */
 };
 
 /* Allocate space for two full outboxes. Return: 0 or -ENOMEM. May sleep. */
 int pbft_output_queue_init(struct pbft_output_queue *g, const struct pbft_core *core);
-/* Drops what is in it. */
+/* Free the queue, and drop the outputs that are still in it. */
 void pbft_output_queue_exit(struct pbft_output_queue *g);
 
 /*
@@ -72,7 +72,7 @@ static inline bool pbft_output_queue_empty(const struct pbft_output_queue *g)
 	return g->head == g->tail;
 }
 
-/* Is there something to write? */
+/* Are there records that the writer has not taken yet? */
 static inline bool pbft_output_queue_records(const struct pbft_output_queue *g)
 {
 	return g->written < g->put;

@@ -23,7 +23,10 @@ const char *pbft_record_name(u8 code)
 	return code < PBFT_REC_MAX ? names[code] : "unknown";
 }
 
-/* The message in a record; of a RELAY, what it carries. Batches are written out. */
+/*
+ * Return the length of the message in the record of @out, and point *@msg to it. For a RELAY that
+ * is the inner message. For a batch *@msg is NULL, because the caller must serialize it.
+ */
 static u32 message_of(const struct pbft_wire_id *id, const struct pbft_out *out,
 		      const void **msg)
 {

@@ -28,7 +28,7 @@ struct pbft_record_disk {
 /* Bytes of the record of @out, which is a PERSIST. No lock needed. */
 u32 pbft_record_size(const struct pbft_wire_id *id, const struct pbft_out *out);
 
-/* Write it to @dst, pbft_record_size() bytes, for replica @self. No lock needed. */
+/* Write the record of @out, pbft_record_size() bytes, to @dst for replica @self. No lock needed. */
 void pbft_record_put(void *dst, const struct pbft_wire_id *id, u32 self,
 		     const struct pbft_out *out);
 

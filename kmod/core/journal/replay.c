@@ -30,7 +30,7 @@ static int frame_read(struct pbft_journal *j, u64 pos)
 	return pbft_frame_intact(j) ? size : 0;
 }
 
-/* The next link of the chain: where the last frame ended, or where the ring begins anew. */
+/* Read the next frame of the chain, which follows the last one or is at the start of the ring. */
 static int frame_next(struct pbft_journal *j)
 {
 	const struct frame_disk *f = (const void *)j->frame;
@@ -59,7 +59,7 @@ struct copies {
 	bool open;		/* only copied records have followed the first copy */
 	u64 first, last;
 	struct pbft_digest first_chain, last_chain;
-	u64 whole;		/* a copy that new records follow; 0: none */
+	u64 whole;		/* start of a complete copy, which new records follow; 0: none */
 	struct pbft_digest whole_chain;
 };
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The superblocks: writing them, and opening a journal by them. */
+/* Writes the superblocks, and reads them to open a journal. */
 #include "layout.h"
 
 static void super_digest(const struct super_disk *s, struct pbft_digest *out)

@@ -105,7 +105,7 @@ void pbft_durable_compact(struct pbft_durable *d)
 	d->host.leave(d->host.arg);
 }
 
-/* ---- failing ---------------------------------------------------------------------- */
+/* ---- failure handling ------------------------------------------------------------- */
 
 const char *pbft_durable_failure(const struct pbft_durable *d, int err)
 {
@@ -144,8 +144,8 @@ static void fail(struct pbft_durable *d, const char *why)
 }
 
 /*
- * Only a new journal gets the latest format. One that an earlier release has written keeps its
- * own until the next epoch, so that the replica can return to that release.
+ * Upgrade only a new journal to the latest format. A journal that an earlier release has written
+ * keeps its format until the next epoch, so that the replica can be downgraded to that release.
  */
 static int upgrade(struct pbft_durable *d)
 {

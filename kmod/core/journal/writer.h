@@ -22,7 +22,7 @@
 #define PBFT_TAKE_MAX	32	/* records taken at once */
 
 struct pbft_durable_host {
-	/* Take the lock. Return: the core; NULL: it is gone. */
+	/* Take the host's lock. Return the core, or NULL if it is no longer running. */
 	struct pbft_core *(*enter)(void *arg);
 	/* Carry out the core's outputs that may be released, and drop the lock. */
 	void (*leave)(void *arg);
@@ -98,7 +98,7 @@ static inline bool pbft_durable_ready(const struct pbft_durable *d)
 bool pbft_durable_holds(struct pbft_durable *d, struct pbft_core *core, struct pbft_out *out);
 /* Dequeue the next output that may be released. */
 bool pbft_durable_next(struct pbft_durable *d, struct pbft_out *out);
-/* Is there something to write? */
+/* Should the host run the writer now? */
 static inline bool pbft_durable_waits(const struct pbft_durable *d)
 {
 	return !d->failed && (d->async ? pbft_output_queue_records(&d->outq) : pbft_output_queue_waits(&d->outq));

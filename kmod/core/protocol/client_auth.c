@@ -20,7 +20,8 @@
 #define PROBATION_FIRST	8	/* operations */
 #define PROBATION_MAX	65536
 #define VIEWS_OUTLASTED	2
-#define PATIENCE	60	/* in units of T_max: expiries further apart are unrelated */
+/* in units of T_max; timeouts further apart than this are unrelated */
+#define PATIENCE	60
 
 static void begin_probation(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -43,8 +44,9 @@ static void begin_probation(struct pbft_core *c, struct pbft_client *cl)
 }
 
 /*
- * All users of a key share the blame, or a faulty client could repeat its attack under each of its
- * sub-clients. The others become suspected with their next request.
+ * Suspect @cl because a user of its key has become suspected. All users share the blame, or a
+ * faulty client could repeat its attack under each of its sub-client ids. The other users become
+ * suspected with their next request.
  */
 void pbft_guard_inherit(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -92,7 +94,7 @@ static void blamed(struct pbft_core *c, struct pbft_client *cl)
 		put_under_guard(c, cl);
 }
 
-/* The view ends because of these clients' request timers. */
+/* Count the end of this view against each client whose request timer has expired. */
 void pbft_clients_expired(struct pbft_core *c, u64 timeout)
 {
 	struct pbft_client *cl, *next;
@@ -188,7 +190,7 @@ static void answer_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 
 	if (!b || !pbft_answer_room(c, pkt->head.sender, count * sizeof(struct pbft_endorse)))
 		return;
-	/* they are named in the batch's order */
+	/* the NACK lists the clients in the order of the batch */
 	for (i = 0; i < b->count && n < count; i++) {
 		const struct pbft_batch_item *it = &b->items[i];
 
@@ -290,7 +292,7 @@ void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt)
 		send_endorse(c, cl->id, session, t, &p->digest, BIT_ULL(pkt->head.sender), 0);
 	if (cl->suspected) {
 		pbft_endorse_request(c, cl, session, t, &m->digest, pkt->head.sender);
-		/* the client may also have no request left that counts */
+		/* start the client's timer if a request now counts, or stop it if none does */
 		if (list_empty(&cl->wait_node) || !pbft_client_owed(c, cl))
 			pbft_client_wait(c, cl);
 		pbft_client_proposable(c, cl);

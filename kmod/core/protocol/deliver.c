@@ -35,7 +35,10 @@ static bool prompt(struct pbft_core *c, const struct pbft_slot *s)
 	return true;
 }
 
-/* Does the commit of @s reset the timeout? An idle view that lasts is as good as K batches. */
+/*
+ * Does the commit of @s reset the timeout back-off? It does if the batch was prompt, if it is the
+ * K-th batch of the view, or if it is a null batch and the view has lasted for T_max.
+ */
 static bool view_works(struct pbft_core *c, const struct pbft_slot *s)
 {
 	if (prompt(c, s))
@@ -77,7 +80,7 @@ void pbft_deliver(struct pbft_core *c)
 		    (!s->cbatch && !pbft_digest_eq(&s->cd, &c->null_d)))
 			break;
 		if (c->executed.seq == c->delivered.seq)
-			c->app_progress = c->now;	/* it was idle */
+			c->app_progress = c->now;	/* the application was idle until now */
 		pbft_head_next(&c->delivered, &s->cd, s->cbatch);
 		s->head = c->delivered;
 		s->delivered = true;

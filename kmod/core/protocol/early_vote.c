@@ -19,7 +19,10 @@
 
 /* ---- voting early --------------------------------------------------------- */
 
-/* Never for the entries of the NEW-VIEW, nor for requests that we accept on endorsements only. */
+/*
+ * We never vote early for entries of the NEW-VIEW, or for requests that only others have
+ * authenticated.
+ */
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 {
 	if (!c->cfg.early || c->early.unsupported > c->voters.faults || seq <= c->nv_max)
@@ -32,7 +35,8 @@ bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 }
 
 /*
- * Persist the next EARLY when half of the range is used, so that it shares another record's flush.
+ * Return the number of PERSISTs that an early vote at @seq waits for. The next EARLY record is
+ * emitted when half of the range is used, so that it can share another record's flush.
  */
 static u64 allowed_after(struct pbft_core *c, u64 seq)
 {
@@ -89,7 +93,9 @@ void pbft_lost_prune(struct pbft_core *c)
 	e->lost_count = kept;
 }
 
-/* The new entry replaces those that begin no lower, because its view is later and covers them. */
+/*
+ * Add a LOST entry. It replaces the entries that start at or above it, because its view is later.
+ */
 static void add_lost(struct pbft_core *c, struct pbft_lost lost)
 {
 	struct pbft_early *e = &c->early;

@@ -18,7 +18,7 @@
  */
 #include "core/internal.h"
 
-/* View changes granted to one peer in each interval: what one recovery takes. */
+/* View changes granted to one peer in each interval. One recovery needs at most this many. */
 #define REJOIN_VIEWS	3
 #define REJOIN_SLOWEST	360
 /* V_M is at most one above the view that q - f correct replicas are in. */
@@ -82,8 +82,9 @@ static void ask_to_rejoin(struct pbft_core *c, u64 point, u64 view)
 }
 
 /*
- * This replica is not recovering. Its h lies below the requested point, so peers only pad the log
- * and do not change views for it.
+ * Ask for null batches up to the next checkpoint. This uses REJOIN although the replica is not
+ * recovering. Its h lies below the requested point, so peers only pad the log and do not change
+ * views for it.
  */
 void pbft_ask_checkpoint(struct pbft_core *c)
 {
@@ -265,8 +266,9 @@ static bool renewed(const struct pbft_core *c, struct pbft_quota *q)
 }
 
 /*
- * One recovery takes two windows at most, however long it lasts, and asks for the same point
- * all the time. So only a peer that wants more than it was granted uses up an interval.
+ * Pad the log up to @point for peer @p, within its quota. One recovery needs at most two windows,
+ * however long it lasts, and keeps asking for the same point. So a new quota interval begins only
+ * when the peer wants more than it was granted.
  */
 static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 {
@@ -283,7 +285,7 @@ static void asks(struct pbft_core *c, struct pbft_known_peer *p)
 		p->rejoin_views = 0;
 		p->rejoin_view = U64_MAX;
 	}
-	/* each view in which it asks counts, whichever replica leaves first */
+	/* count each view in which the peer asks, even if another replica ends that view */
 	if (p->rejoin_view != c->view) {
 		p->rejoin_view = c->view;
 		p->rejoin_views++;

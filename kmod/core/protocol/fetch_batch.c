@@ -80,7 +80,7 @@ void pbft_on_fetch(struct pbft_core *c, const struct pbft_packet *pkt)
 		  pbft_batch_message(c, PBFT_BATCH, 0, b));
 }
 
-/* The held PRE-PREPARE gets the requests that it lacked. Those that were authentic stay so. */
+/* Replace the held batch by the complete copy @b, and keep earlier authentication results. */
 static void complete_held(struct pbft_core *c, struct pbft_slot *s,
 			  struct pbft_batch *b)
 {
@@ -103,7 +103,7 @@ void pbft_on_batch(struct pbft_core *c, const struct pbft_packet *pkt,
 	if (!b)
 		return;
 	pbft_batch_fill(c, b);
-	/* what was authentic in another copy stays so */
+	/* requests that were authenticated in another copy of the batch stay authenticated */
 	if (s->spare && pbft_digest_eq(&s->spare->digest, &b->digest))
 		pbft_batch_inherit(b, s->spare);
 	pbft_unwant(c, s);

@@ -21,7 +21,10 @@ static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 	}
 }
 
-/* In view 0 the only base is the start of the epoch, and no replica has the batches before it. */
+/*
+ * Do we lack batches from before this epoch? In view 0 the only base is the start of the epoch, and
+ * no replica has the batches before it.
+ */
 static bool before_epoch(const struct pbft_core *c)
 {
 	return !c->view && c->own_count && !c->own[0].held && c->last_committed < c->own[0].seq;
@@ -49,7 +52,7 @@ void pbft_check_behind(struct pbft_core *c)
 		c->behind_since = 0;
 		return;
 	}
-	/* what the application needs next, or has yet to answer, has left the ring */
+	/* has the log already dropped the next batch that the application must execute? */
 	gone = c->executed.seq < c->last_committed &&
 	       !pbft_slot(c, c->executed.seq + 1);
 	gone |= before_epoch(c);

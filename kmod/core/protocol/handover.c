@@ -63,7 +63,10 @@ int pbft_hand_over(struct pbft_core *c, bool leaving)
 	stay = staying(c);
 	if (!pbft_is_quorum(&c->voters, stay))
 		return -EHOSTDOWN;
-	/* An absent successor costs a timeout, which is worth it only if we stop anyway. */
+	/*
+	 * If the next primary is absent, the hand-over costs a timeout. Accept that only if we are
+	 * stopping anyway.
+	 */
 	if (!leaving && !(stay & BIT_ULL(pbft_primary(c, c->view + 1))))
 		return -EHOSTDOWN;
 	c->stepped_down = c->now;

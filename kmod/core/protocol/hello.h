@@ -10,20 +10,20 @@
 #include "core/base/types.h"
 #include "core/base/wire.h"
 
-/* A client's newest HELLO: replies go where it came from. All 0: none yet. */
+/* A client's newest HELLO, to whose source address replies are sent. All zero: none yet. */
 struct pbft_greeting {
 	u64 session, seq;
 	u64 machine, at;	/* the holder of the lease, and when it was renewed */
 };
 
 enum pbft_greeting_verdict {
-	PBFT_GREETING_NEWEST,	/* @last has changed, so may the address; the core answers */
+	PBFT_GREETING_NEWEST,	/* update the client's address; the core answers */
 	PBFT_GREETING_LATE,	/* reordered or replayed: ignore it */
 	PBFT_GREETING_REPLACED,	/* of an older session: answer by pbft_greeting_refuse() */
-	PBFT_GREETING_BUSY,	/* another machine holds the lease: answer likewise */
+	PBFT_GREETING_BUSY,	/* another machine holds the lease: refuse likewise */
 };
 
-/* What to do with an authentic HELLO. */
+/* Classify the authenticated HELLO @m, and record it in @last if it is the newest. */
 enum pbft_greeting_verdict pbft_greeting_check(struct pbft_greeting *last,
 					       const struct pbft_hello *m, u64 now);
 

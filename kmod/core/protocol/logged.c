@@ -78,7 +78,10 @@ bool pbft_app_awaited(const struct pbft_core *c)
 	       c->delivered.seq - c->executed.seq >= min(pbft_logged_lead(c->cfg.l) / 2, GATHER_MAX);
 }
 
-/* With the flag, the client has missed our LOGGED reply. Without it, it now wants the result. */
+/*
+ * If the retransmission has PBFT_REQUEST_LOGGED, the client has missed our LOGGED reply. Otherwise
+ * the client now wants the result.
+ */
 void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 		       const struct pbft_request *msg)
 {
@@ -98,7 +101,10 @@ void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 	}
 }
 
-/* The client has our LOGGED reply, or is so far ahead that it must have had those of others. */
+/*
+ * Can the result be omitted? It can if we have sent LOGGED, or if the client is so far ahead that
+ * it must have accepted the replies of other replicas.
+ */
 static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batch_item *it, u64 seq)
 {
 	if (pbft_committed_batch_of(cl, it->session, it->t) == seq)
@@ -106,7 +112,10 @@ static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batc
 	return it->t + PBFT_CLIENT_WINDOW < pbft_committed_next(cl, it->session);
 }
 
-/* A refusal is always sent, because it does not count as LOGGED and the client may lack a reply. */
+/*
+ * An error result is always sent, because the client does not count it as LOGGED and may still need
+ * replies.
+ */
 void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
 			  const struct pbft_result *res)
 {

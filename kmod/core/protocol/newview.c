@@ -10,7 +10,7 @@
 
 /* ---- entering -------------------------------------------------------------- */
 
-/* The NEW-VIEW proves that these certificates cannot lead to a commit. */
+/* Drop the entries of P that the NEW-VIEW contradicts, because they can no longer commit. */
 static void prune(struct pbft_core *c, const struct pbft_new_view *m)
 {
 	u64 base = le64_to_cpu(m->base), seq;
@@ -34,7 +34,9 @@ static void enter(struct pbft_core *c, u64 h)
 
 	pbft_persist(c, PBFT_REC_NEW_VIEW, base, c->view, &m->base_digest, NULL,
 		     c->nv.buf);
-	/* the primary sends it only after its entries are durable: see newview_entries.c */
+	/*
+	 * The primary sends the NEW-VIEW only after its entries are durable: see newview_entries.c.
+	 */
 	c->nv_unsent = pbft_is_primary(c);
 	pbft_nv_release(&c->nv_in);
 	c->nv_in = c->nv;
@@ -85,11 +87,15 @@ static bool items_authentic(const struct pbft_batch *b)
 	return true;
 }
 
-/* Which batch to ask for, of those that would decide a sequence number. */
+/* Selects the batch to fetch, among the missing ones that could decide a sequence number. */
 struct lacking {
 	struct pbft_core *c;
 	const struct pbft_digest *d;	/* NULL: none is missing */
-	u32 rank;	/* 3: in Q of f + 1; 2: has time left; 1: is next; 0: other */
+	/*
+	 * Priority of @d: 3 if f + 1 members list it in Q, 2 if it is being fetched and has time
+	 * left, 1 if it is next in the rotation, otherwise 0.
+	 */
+	u32 rank;
 	bool next;	/* the previous claim is the one being fetched */
 };
 
@@ -129,7 +135,8 @@ static void lack(struct lacking *l, const struct pbft_slot *s, const struct pbft
  *
  * @endorsed: f + 1 members have the digest in Q, so a correct one has authenticated the batch and
  * serves it on request. If not, we must have pre-prepared it, or check its requests and its time
- * now. The next base covers what is stable here.
+ * now. Sequence numbers that are stable here need no record in Q, because the base of the next view
+ * covers them.
  */
 static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool endorsed)
 {
@@ -170,7 +177,7 @@ static enum pbft_decision decide_one(struct pbft_core *c, const struct pbft_vcse
 	if (what == PBFT_UNDECIDED && l.d)
 		pbft_want(c, s, l.d, !pbft_slot_body(s, l.d));
 	else if (s && !s->committed)
-		pbft_unwant(c, s);	/* asked for while S was smaller */
+		pbft_unwant(c, s);	/* decided without the batch that we were fetching */
 	return what;
 }
 
@@ -275,7 +282,7 @@ static void try_make(struct pbft_core *c)
 
 /* ---- backups --------------------------------------------------------------- */
 
-/* Members of V whose VIEW-CHANGE is missing here, or its proof. */
+/* The members of V whose VIEW-CHANGE we lack or cannot verify yet. */
 static u64 missing_vcs(struct pbft_core *c)
 {
 	const struct pbft_new_view *m = c->nv.nv;
@@ -375,8 +382,8 @@ static void try_check(struct pbft_core *c)
 		if (missing_vcs(c))
 			return;
 		/*
-		 * the VIEW-CHANGEs in V make us leave first, so that we send our own before
-		 * entering
+		 * Wait until the VIEW-CHANGEs in V have made us leave our view, so that we send our
+		 * own before we enter.
 		 */
 		if (c->nv.view > c->view || !c->pending)
 			return;

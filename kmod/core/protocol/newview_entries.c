@@ -19,7 +19,7 @@ static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 {
 	struct pbft_vcset set;
 
-	pbft_batch_fill(c, b);	/* by requests that came from their clients */
+	pbft_batch_fill(c, b);	/* use requests that clients sent to us directly */
 	if (s->committed || pbft_q_find(s, &b->digest) ||
 	    (pbft_batch_fits(c, b) && !pbft_time_ahead(c, b) && pbft_authentic(c, s, b)))
 		return true;
@@ -38,7 +38,7 @@ static void contradicted(struct pbft_core *c, const struct pbft_slot *s)
 		pbft_violated(c, "a new view contradicts a committed batch: more than f faulty replicas");
 }
 
-/* We vote also for what is executed here, for others may need our vote. */
+/* Pre-prepare the entries, even those already executed here, because others may need our vote. */
 static void take(struct pbft_core *c, const struct pbft_new_view *m)
 {
 	u64 base = le64_to_cpu(m->base), seq;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The three phases (Castro and Liskov 2002, section 4.3): PRE-PREPARE, PREPARE, COMMIT, in the
- * current view. Votes count in one view only. What they establish lives on in P, Q and the
+ * current view. Votes count in one view only. Their outcome survives a view change in P, Q and the
  * committed slots.
  */
 #include "core/internal.h"
@@ -72,8 +72,8 @@ static void check_committed(struct pbft_core *c, struct pbft_slot *s)
 		return;
 	}
 	/*
-	 * A quorum of COMMITs for one digest is enough without a certificate of our own: f + 1
-	 * correct replicas among them hold theirs.
+	 * A quorum of COMMITs for one digest is enough even without a prepared certificate of our
+	 * own, because f + 1 of the senders are correct and hold one.
 	 */
 	while (!s->pp && pbft_is_quorum(&c->voters, left)) {
 		u32 i = __ffs64(left);
@@ -275,7 +275,7 @@ void pbft_on_commit(struct pbft_core *c, const struct pbft_packet *pkt)
 	c->cnt.commits++;
 	if (s->pp && pbft_digest_eq(d, &s->d))
 		s->commit_ok |= BIT_ULL(from);
-	/* in the crash model it may confirm the time of a batch that is not prepared yet */
+	/* in the crash model a COMMIT may confirm the time of a batch that is not prepared yet */
 	if (unlikely(c->cfg.crash_only))
 		check_prepared(c, s);
 	check_committed(c, s);
@@ -369,7 +369,7 @@ static void try_held(struct pbft_core *c, struct pbft_slot *s)
 
 	if (!s->held || c->pending || c->stopped)
 		return;
-	/* the votes of others have committed something else meanwhile */
+	/* a different batch has committed at this sequence number meanwhile */
 	if (!pbft_slot_agrees(s, &s->held_d)) {
 		pbft_slot_unhold(c, s);
 		return;
@@ -464,7 +464,9 @@ void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
 	s = vote_slot(c, pkt);
 	if (!s)
 		return;
-	/* what the NEW-VIEW has decided needs no PRE-PREPARE */
+	/*
+	 * Ignore the batch if we have accepted one already, or if the NEW-VIEW decides this number.
+	 */
 	if (s->pp || seq <= c->nv_max) {
 		if (s->pp)
 			proposed_again(c, s, digest);

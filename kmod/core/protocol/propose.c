@@ -2,7 +2,10 @@
 /* The proposer's side: which requests form the next batch, and when it is proposed. */
 #include "core/internal.h"
 
-/* A turn ends when all of its numbers are pre-prepared or committed here. */
+/*
+ * Update the current proposer. A proposer's turn ends when all of its sequence numbers are
+ * pre-prepared or committed here.
+ */
 static void pass_turn(struct pbft_core *c)
 {
 	const struct pbft_slot *s;
@@ -33,7 +36,7 @@ static bool may_propose(struct pbft_core *c)
 	if (c->pending || c->stopped || !pbft_proposes(c) ||
 	    !pbft_may_vote(c) || pbft_vote_lost(c, c->next_seq) || c->next_seq > pbft_high(c))
 		return false;
-	/* committed without us: a later view has begun, and we do not know it yet */
+	/* if next_seq is already committed, a later view has begun that we do not know of yet */
 	s = pbft_slot(c, c->next_seq);
 	return !s || !s->committed;
 }
@@ -45,7 +48,7 @@ static u64 in_flight(const struct pbft_core *c)
 	return c->next_seq - 1 > done ? c->next_seq - 1 - done : 0;
 }
 
-/* Bytes one request takes in a BATCH, and in a PRE-PREPARE of ours. */
+/* The bytes that a request takes in a BATCH. entry_size() gives those in our PRE-PREPARE. */
 static u32 whole_size(const struct pbft_pending *p)
 {
 	return sizeof(struct pbft_entry) + ALIGN(p->msg_len, 8);
@@ -62,8 +65,8 @@ static u32 entry_size(const struct pbft_core *c, const struct pbft_pending *p)
 }
 
 /*
- * Choose requests round robin among the clients, each client's in its order, as
- * many as fit. Return: bytes of entries.
+ * Pick as many requests as fit into a batch, round robin among the clients and in order for each
+ * client. Return: the total size of their entries in bytes.
  */
 static u32 pick(struct pbft_core *c)
 {

@@ -39,8 +39,8 @@ void pbft_advance_committed(struct pbft_core *c);
 void pbft_deliver(struct pbft_core *c);
 
 /* tentative.c: one batch is executed before it is committed */
-void pbft_tentative_next(struct pbft_core *c);		/* if c->ahead.allowed */
-bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s); /* if c->ahead.seq */
+void pbft_tentative_next(struct pbft_core *c);		/* needs c->ahead.allowed */
+bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s); /* needs c->ahead.seq */
 int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *results, u32 count);
 
 /* handover.c: planned changes of the proposer */
@@ -94,7 +94,7 @@ void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt);
 
 /* request.c, hello.c: messages from clients */
 void pbft_on_request(struct pbft_core *c, const struct pbft_packet *pkt);
-/* @authentic: its MAC is valid here. If not, other replicas have endorsed it. */
+/* Add a request. @authentic: its MAC is valid here; if not, other replicas have endorsed it. */
 void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf, const struct pbft_request *msg,
 		      u32 msg_len, bool relayed, bool authentic);
 void pbft_clients_remind(struct pbft_core *c);
@@ -112,7 +112,10 @@ void pbft_guard_answered(struct pbft_core *c, const struct pbft_request *msg);
 void pbft_clients_expired(struct pbft_core *c, u64 timeout);
 
 /* reply.c: answers to clients */
-/* Bytes of the result to send: everyone sends small ones, the replier large ones. */
+/*
+ * How many bytes of a result should this replica send? All replicas send small results, but only
+ * the designated replier sends a large one.
+ */
 u32 pbft_reply_wanted(const struct pbft_core *c, u8 replier, u32 len);
 /*
  * Build a REPLY with the full result. Only the client, session and number of @it are used. @digest
@@ -121,12 +124,12 @@ u32 pbft_reply_wanted(const struct pbft_core *c, u8 replier, u32 len);
 struct pbft_buf *pbft_reply_build(struct pbft_core *c, const struct pbft_batch_item *it,
 				  u64 seq, const struct pbft_result *res,
 				  const struct pbft_digest *digest);
-/* Our REPLY to @it goes out: whole, or its digest if another replica sends the result. */
+/* Send our REPLY to request @it, with only the digest if another replica sends the result. */
 void pbft_reply_send(struct pbft_core *c, const struct pbft_batch_item *it,
 		     struct pbft_buf *reply);
 /* Resend a cached reply to a client that has retransmitted its request. */
 void pbft_reply_again(struct pbft_core *c, u32 client, const struct pbft_buf *kept, u8 replier);
-/* @it is committed and executed: its client gets the result. */
+/* Send the client the result of request @it, which is committed and executed. */
 void pbft_reply_to(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq,
 		   const struct pbft_result *res);
 /*

@@ -58,7 +58,7 @@ static struct pbft_reading *reading_add(struct pbft_core *c, struct pbft_client 
 	return r;
 }
 
-/* Ask the application. @buf: the READ, or NULL for a result that is owed. */
+/* Pass a read to the application. @buf is the READ, or NULL to look up a stored result. */
 static void ask(struct pbft_core *c, struct pbft_client *cl, struct pbft_reading *r,
 		struct pbft_buf *buf)
 {
@@ -111,7 +111,10 @@ static bool may_read(const struct pbft_core *c)
 	       c->executed.seq >= max(c->read_floor, c->estimation.point);
 }
 
-/* Refuse while a tentative batch is answered: the state without it is older than clients know. */
+/*
+ * Refuse reads once clients have results of a tentative batch, because the state without that batch
+ * is older than what they have seen.
+ */
 bool pbft_reads_from(const struct pbft_core *c, u64 seq)
 {
 	return may_read(c) && seq == c->executed.seq && !c->ahead.answered;
@@ -205,7 +208,7 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 		ask(c, cl, r, pkt->buf);
 }
 
-/* ---- replies owed ---------------------------------------------------------- */
+/* ---- replies from stored results ------------------------------------------- */
 
 /*
  * A client waits for q replies, ours among them, to an operation that we may never execute, because

@@ -2,7 +2,7 @@
 /* REPLYs are built once, cached in the client's record, and resent on request. */
 #include "core/internal.h"
 
-/* Most writes return the same result, so cache the digest of the last small one. */
+/* Most writes return the same result, so cache the digest of the last small result. */
 static void result_digest(struct pbft_core *c, struct pbft_digest *out,
 			  const struct pbft_result *res)
 {

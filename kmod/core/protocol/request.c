@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Requests as they arrive, from their clients or passed on by other replicas. */
+/* Handles incoming requests, whether they come from clients or are relayed by other replicas. */
 #include "core/internal.h"
 
 static void relay_to_primary(struct pbft_core *c, struct pbft_pending *p)
@@ -17,7 +17,7 @@ static void relay_to_primary(struct pbft_core *c, struct pbft_pending *p)
 	pbft_send(c, BIT_ULL(c->proposer), PBFT_AUTH_MAC, buf);
 }
 
-/* Requests that have waited long may never have reached the primary. */
+/* Relay requests that have waited for half a timeout, because the primary may not have them. */
 void pbft_clients_remind(struct pbft_core *c)
 {
 	struct pbft_client *cl;
@@ -66,15 +66,17 @@ void pbft_clients_hand_over(struct pbft_core *c)
 static void asked_again(struct pbft_core *c, struct pbft_client *cl,
 			struct pbft_pending *p)
 {
-	/* in these clusters it may need the result from each replica that is left */
+	/*
+	 * With ReadOnly or in the crash model, the client may need a reply from every live replica.
+	 */
 	if (c->cfg.read_only || c->cfg.crash_only)
 		pbft_read_owed(c, cl, p);
 	relay_to_primary(c, p);
 }
 
 /*
- * A backup relays a request that has been executed: it missed that, and can learn it only from the
- * log. So the primary orders such a request again, at a limited rate.
+ * May the primary order an executed request again? A backup that relays such a request has missed
+ * its execution, and can learn of it only from the log. So the primary does, at a limited rate.
  */
 static bool repeat_for(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -166,7 +168,7 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 	if (!cl->pend_count || cl->prop_next < done)
 		list_del_init(&cl->prop_node);
 	if (!known)
-		list_del_init(&cl->wait_node);	/* the timer begins anew */
+		list_del_init(&cl->wait_node);	/* restart the request timer */
 }
 
 /*
@@ -175,7 +177,7 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
  * A client that begins a new session no longer waits for requests of an older one. But a suspected
  * client may have sent the pending requests to us alone: ones of a newer session, or a different
  * request with the same number. So a request that f + 1 replicas endorse supersedes them, unless
- * the primary already owes the client an order.
+ * the client already has a pending request that the primary must order.
  */
 static bool make_place(struct pbft_core *c, struct pbft_client *cl,
 		       const struct pbft_request *msg)
@@ -241,7 +243,7 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 	if (p->buf) {
 		/* keep the first request with this number, even if the client sends another */
 		c->cnt.requests_dup++;
-		/* its timer may have been suspended by pbft_client_may_blame() */
+		/* the client's timer may have been suspended by pbft_client_may_blame() */
 		if (list_empty(&cl->wait_node))
 			pbft_client_wait(c, cl);
 		if (relayed)

@@ -12,7 +12,7 @@
 
 /* ---- one record ------------------------------------------------------------ */
 
-/* The message a record holds, as a packet; its authenticator may be missing. */
+/* Validate the message in a record and describe it in @pkt. Its authenticator may be missing. */
 static int open_message(const struct pbft_core *c, const struct pbft_record *rec,
 			u8 type, struct pbft_packet *pkt)
 {
@@ -36,7 +36,7 @@ static int open_message(const struct pbft_core *c, const struct pbft_record *rec
 	return 0;
 }
 
-/* NULL for the null batch. */
+/* Parse the batch in a record into *@out, which is NULL for the null batch. */
 static int open_batch(struct pbft_core *c, const struct pbft_record *rec,
 		      struct pbft_batch **out)
 {
@@ -160,9 +160,10 @@ static int restore_checkpoint(struct pbft_core *c, const struct pbft_record *rec
 }
 
 /*
- * A copy begins with REMEMBERS or FORGOT. If earlier records have restored the state, the copy
- * adds nothing, and a crash may have cut it after any record. Applying a prefix would be unsafe:
- * a LOST cancels the EARLY, and a CHECKPOINT the repair, that only a later record sets again.
+ * Is @rec part of a compaction copy that must be skipped? A copy begins with REMEMBERS or FORGOT.
+ * If earlier records have restored the state, the copy adds nothing, and a crash may have cut it
+ * off after any record. Applying only a prefix would be unsafe: a LOST record cancels the EARLY
+ * range and a CHECKPOINT record cancels a repair, and only later records of the copy restore them.
  */
 static bool redundant(struct pbft_core *c, const struct pbft_record *rec)
 {
@@ -236,7 +237,7 @@ static void persist_q(struct pbft_core *c, const struct pbft_slot *s)
 	const struct pbft_qent *sorted[PBFT_Q_RING];
 	u32 i, j, n = 0;
 
-	/* the oldest first: in the order in which they came */
+	/* sort by view, so that replay adds the entries to Q in their original order */
 	for (i = 0; i < PBFT_Q_RING; i++) {
 		if (!s->q[i].used)
 			continue;

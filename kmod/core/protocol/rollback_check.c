@@ -51,9 +51,10 @@ static void send_heard(struct pbft_core *c, u32 to, u64 nonce)
 }
 
 /*
- * An old STATUS is as valid as a new one. If the sender is in a later view, store our own view,
- * which is still a true lower bound. If the sender lied about its view, it votes in views beyond
- * ours after its next recovery. With the claimed view it would be reported as rolled back forever.
+ * Keep the highest view and record count that the peer has reported, even in an old STATUS. If the
+ * peer reports a later view than ours, store our own view, which is still a true lower bound.
+ * Otherwise a peer that once lied about its view would be reported as rolled back forever, even
+ * after it has recovered.
  */
 void pbft_rollback_check_note(struct pbft_core *c, u32 from, u64 view, u64 records)
 {

@@ -6,7 +6,7 @@
  */
 #include "core/internal.h"
 
-/* Votes and PRE-PREPAREs in one answer. */
+/* The most sequence numbers for which one response to a STATUS retransmits votes. */
 #define ANSWER_MAX	64
 
 static u8 slot_state(struct pbft_core *c, u64 seq)
@@ -127,7 +127,10 @@ static void send_own_vc(struct pbft_core *c, u32 to)
 		pbft_answer(c, to, PBFT_AUTH_VECTOR, pbft_buf_get(rec->body.buf));
 }
 
-/* Bodies of VIEW-CHANGEs in @set, from a NEW-VIEW's V or as last received; and our acks. */
+/*
+ * Relay the VIEW-CHANGEs of the replicas in @set, each with our ack. Prefer the one that the
+ * NEW-VIEW names to the one received last.
+ */
 static void send_vcs(struct pbft_core *c, const struct asker *a, u64 set)
 {
 	u32 i;
@@ -189,11 +192,11 @@ static void answer_view(struct pbft_core *c, const struct asker *a)
 	if (need)
 		send_vcs(c, a, need);
 	else if (a->id == pbft_primary(c, c->view))
-		/* it may lack VIEW-CHANGEs, or acks for those it has */
+		/* the new primary may lack VIEW-CHANGEs, or acks for those that it has */
 		send_vcs(c, a, vcs_held(c));
 }
 
-/* Our own PRE-PREPARE for this slot, once more. */
+/* Retransmit our own PRE-PREPARE for this slot. */
 static void resend_pre_prepare(struct pbft_core *c, u32 to, const struct pbft_slot *s)
 {
 	const struct pbft_hdr *hdr;
@@ -312,7 +315,7 @@ static void answer_checkpoints(struct pbft_core *c, const struct asker *a)
 			pbft_answer(c, a->id, PBFT_AUTH_MAC, pbft_checkpoint_message(c, own));
 		return;
 	}
-	/* checkpoints not stable there yet need our claim */
+	/* resend our CHECKPOINTs that are not stable at the peer yet */
 	for (i = 0; i < c->own_count; i++) {
 		own = &c->own[i];
 		if (own->held && (own->seq > a->h || (own->seq == a->h && needs_claim_at_h(c, a))))
@@ -320,7 +323,10 @@ static void answer_checkpoints(struct pbft_core *c, const struct asker *a)
 	}
 }
 
-/* Once per interval; a replayed STATUS must not use up the turn of a new one. */
+/*
+ * Should this STATUS be answered? Each peer gets one response per resend interval, and a replayed
+ * STATUS must not use up the response that a new one needs.
+ */
 static bool due(struct pbft_core *c, u32 from, u64 nonce)
 {
 	struct pbft_known_peer *p = &c->peers[from];
@@ -371,7 +377,11 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	c->peers[a.id].mute = le32_to_cpu(m->flags) & PBFT_STF_MUTE;
 	c->peers[a.id].view = a.view;
-	c->peers[a.id].leaving &= leaving;	/* its clock may have been set back */
+	/*
+	 * A cleared flag counts even with a lower nonce, because the peer's clock may have been set
+	 * back.
+	 */
+	c->peers[a.id].leaving &= leaving;
 	pbft_early_know(c, a.id, le32_to_cpu(m->flags) & PBFT_STF_EARLY);
 	pbft_settings_note(c, a.id, le32_to_cpu(m->flags));
 	pbft_rollback_check_remind(c, a.id, a.view, le64_to_cpu(m->records));
@@ -384,7 +394,7 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	pbft_vc_limit(c, a.id, a.view);
 	proofs_end(c, a.id);
 	pbft_help_ahead(c, a.id, a.view, a.pending);
-	/* it is ahead of us: let it know where we are */
+	/* the peer is ahead of us, so send our STATUS soon to get what we lack */
 	if (a.view > c->view || a.seq > c->last_committed || a.h > c->h)
 		c->status_soon = true;
 	answer_checkpoints(c, &a);

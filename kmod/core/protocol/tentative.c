@@ -88,7 +88,7 @@ int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *resul
 	return 0;
 }
 
-/* ---- final ----------------------------------------------------------------- */
+/* ---- committing the tentative batch ---------------------------------------- */
 
 /* The batch has committed: process its results as usual, except that most are already sent. */
 static void answer_final(struct pbft_core *c, struct pbft_tentative *a)

@@ -5,7 +5,7 @@
  */
 #include "core/internal.h"
 
-/* T(v) starts with the q-th VIEW-CHANGE, not with our own. */
+/* As in the paper, the view-change timer starts with a quorum of VIEW-CHANGEs, not with our own. */
 static void start_timer(struct pbft_core *c)
 {
 	if (c->pending && !c->vc_timer && pbft_quorum_has_left(c))
@@ -40,7 +40,7 @@ static void put_pq(struct pbft_vc_pq *e, u64 seq, u64 view,
 	e->digest = *d;
 }
 
-/* The ring's entries, latest view first. */
+/* Write the slot's Q entries to @out, latest view first. Return the position after them. */
 static struct pbft_vc_pq *put_q(struct pbft_vc_pq *out, const struct pbft_slot *s)
 {
 	const struct pbft_qent *sorted[PBFT_Q_RING];
@@ -125,7 +125,7 @@ static void send_view_change(struct pbft_core *c)
 	struct pbft_vc_body body = { .buf = build_vc(c) };
 
 	if (!body.buf)
-		return;	/* tick tries again: pending without a VIEW-CHANGE */
+		return;	/* out of memory; the next tick tries again */
 	body.vc = (void *)body.buf->data;
 	body.len = body.buf->len;
 	pbft_vc_body_set(&rec->body, &body);

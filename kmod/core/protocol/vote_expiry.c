@@ -26,7 +26,7 @@ static void end_votes(const struct pbft_core *c, struct pbft_slot *s, u64 prep, 
 	s->commit_old &= ~commit;
 }
 
-/* Drop endorsements of a held batch. Our NACKs request them again while we hold it. */
+/* Drop the endorsements by @who from a held batch. Our NACKs request them again. */
 static void end_endorsed(struct pbft_slot *s, u64 who)
 {
 	u32 i;

@@ -3,8 +3,7 @@
 #include "core/internal.h"
 
 /*
- * Agreed time is the time that was proposed, but it always moves forward. Null batches have
- * none.
+ * The agreed time is the proposed time, but it always increases. A null batch leaves it unchanged.
  */
 void pbft_head_next(struct pbft_log_head *head, const struct pbft_digest *d,
 		    const struct pbft_batch *batch)

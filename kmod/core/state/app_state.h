@@ -6,17 +6,17 @@
 #include "batch.h"
 #include "checkpoint.h"
 
-/* A batch that is prepared and not yet committed, which the application has been given. */
+/* A batch that the application has been given while it is prepared but not yet committed. */
 struct pbft_tentative {
-	bool allowed;		/* the application can undo one */
+	bool allowed;		/* the application can undo a batch */
 	u64 seq;		/* 0: there is none */
 	struct pbft_digest d;
 	struct pbft_batch *batch;
-	struct pbft_log_head head;	/* after it */
+	struct pbft_log_head head;	/* the log position after the batch */
 	bool answered;
 	struct {
 		u8 status;
-		struct pbft_buf *reply;	/* NULL: memory was short */
+		struct pbft_buf *reply;	/* NULL if out of memory */
 	} answers[PBFT_BATCH_MAX];
 	u64 owed;		/* an undone batch whose results are still due; 0: none */
 };
@@ -41,7 +41,7 @@ void pbft_tentative_forget(struct pbft_core *c);
 
 /* Start a state transfer to the certified checkpoint @target. */
 void pbft_want_state(struct pbft_core *c, const struct pbft_ck_claim *target);
-/* Ask the application to fetch it, unless it has been asked. */
+/* Ask the application to fetch the target state, unless it has been asked already. */
 void pbft_ask_state(struct pbft_core *c);
 
 #endif /* PBFT_CORE_STATE_APP_STATE_H */

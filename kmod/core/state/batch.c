@@ -67,7 +67,7 @@ void pbft_batch_inherit(struct pbft_batch *b, const struct pbft_batch *from)
 	}
 }
 
-/* The parts of a message, with the digests that it states. NULL: memory is short. */
+/* Parse a batch, and trust the digests that the message states. Return NULL if out of memory. */
 static struct pbft_batch *take_apart(const struct pbft_core *c, const struct pbft_packet *pkt,
 				     const struct pbft_verdict *verdict)
 {
@@ -159,7 +159,7 @@ const struct pbft_copy *pbft_batch_copy(struct pbft_batch *b)
 	return &b->copy;
 }
 
-/* Is item @i one of those before it? */
+/* Is item @i a duplicate of an earlier item of the batch? */
 static bool repeats(const struct pbft_batch *b, u32 i)
 {
 	const struct pbft_batch_item *it = &b->items[i], *o;
@@ -216,8 +216,8 @@ bool pbft_batch_fits(const struct pbft_core *c, const struct pbft_batch *b)
 }
 
 /*
- * A PRE-PREPARE or BATCH with every request inline: pbft_batch_wire_size() bytes.
- * @b has no request missing.
+ * Write @b to @dst as a PRE-PREPARE or BATCH with every request inline, which takes
+ * pbft_batch_wire_size() bytes. No request of @b may be missing.
  */
 void pbft_batch_write(void *dst, const struct pbft_wire_id *id, u8 type, u32 sender,
 		      u64 view, const struct pbft_batch *b)
@@ -247,7 +247,7 @@ void pbft_batch_write(void *dst, const struct pbft_wire_id *id, u8 type, u32 sen
 	}
 }
 
-/* NULL if a request is missing, or memory is short. */
+/* Build that message in a new buffer. Return NULL if a request is missing or if out of memory. */
 struct pbft_buf *pbft_batch_message(const struct pbft_core *c, u8 type, u64 view,
 				    const struct pbft_batch *b)
 {

@@ -6,7 +6,7 @@
 #include "core/core.h"
 
 struct pbft_batch_item {
-	const struct pbft_request *msg;	/* NULL: not here yet */
+	const struct pbft_request *msg;	/* NULL: the request has not arrived yet */
 	u32 msg_len;			/* authenticator included */
 	u32 client;
 	u64 session;
@@ -19,7 +19,7 @@ struct pbft_batch_item {
 struct pbft_batch {
 	refcount_t refs;
 	u64 seq;
-	u64 time;		/* as proposed */
+	u64 time;		/* the time that the proposer gave it */
 	u32 count;
 	u32 missing;		/* items whose request is not here */
 	bool sealed;		/* all requests are inline, with MACs that are valid here */
@@ -45,7 +45,7 @@ void pbft_batch_inherit(struct pbft_batch *b, const struct pbft_batch *from);
 const struct pbft_copy *pbft_batch_copy(struct pbft_batch *b);
 /* Are the batch's time and request numbers in range, with no request repeated? */
 bool pbft_batch_sane(const struct pbft_batch *b);
-/* Complete, sane, and no larger than journals were made for: may a primary propose it? */
+/* May a primary propose the complete batch @b? It must be sane and within pbft_batch_limit(). */
 bool pbft_batch_fits(const struct pbft_core *c, const struct pbft_batch *b);
 u32 pbft_batch_wire_size(const struct pbft_batch *b);
 void pbft_batch_write(void *dst, const struct pbft_wire_id *id, u8 type, u32 sender,

@@ -189,7 +189,7 @@ struct pbft_buf *pbft_checkpoint_message(struct pbft_core *c,
 
 /* ---- journal records ------------------------------------------------------ */
 
-/* A checkpoint whose state has digest @app; it takes no memory and cannot fail. */
+/* Persist a checkpoint whose state has the digest @app. This allocates no memory. */
 static void persist_claim(struct pbft_core *c, u8 code, u64 seq, u64 time,
 			  const struct pbft_digest *chain, const struct pbft_digest *app)
 {
@@ -273,7 +273,7 @@ void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim)
 
 /* ---- stability ------------------------------------------------------------- */
 
-/* Claims above the old window may be inside the new one. */
+/* After h has moved, transfer the claims that now lie within the window to their slots. */
 static void resettle_high(struct pbft_core *c)
 {
 	u32 i;
@@ -332,7 +332,7 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 	if (seq <= old) {
 		if (seq < old || !proof)
 			return;
-		/* h came from a NEW-VIEW, and its proof comes after it */
+		/* h was taken from a NEW-VIEW, and its proof has arrived only now */
 		if (c->stable.seq != seq) {
 			c->stable = *proof;
 			persist_h(c);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Checkpoints: what replicas claim, what we hold, and h. */
+/* Checkpoints: the claims of replicas, our own checkpoints, and the low water mark h. */
 #ifndef PBFT_CORE_STATE_CHECKPOINT_H
 #define PBFT_CORE_STATE_CHECKPOINT_H
 
@@ -26,7 +26,7 @@ struct pbft_ck_own {
 void pbft_claims_limit(struct pbft_core *c, u32 from, u64 done, u64 h);
 /* Drop all claims of @from above our stable checkpoint. */
 void pbft_claims_end(struct pbft_core *c, u32 from);
-/* The last claim that came may have made a checkpoint stable. */
+/* Check whether the claim received last (c->claimed) makes its checkpoint stable. */
 void pbft_claim_count(struct pbft_core *c);
 /* The highest certified checkpoint above the last executed batch. */
 bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best);
@@ -36,7 +36,7 @@ void pbft_own_checkpoint(struct pbft_core *c, u64 seq, const struct pbft_digest 
 struct pbft_ck_own *pbft_own_find(struct pbft_core *c, u64 seq);
 /* Restore our own checkpoint from the journal. The claim is valid, but its snapshot is gone. */
 void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim);
-/* The base of a NEW-VIEW that we accepted joins our C: see newview.c. */
+/* Add the base of an accepted NEW-VIEW to C, the checkpoints that our VIEW-CHANGEs list. */
 void pbft_add_base(struct pbft_core *c, u64 seq, const struct pbft_digest *d);
 struct pbft_buf *pbft_checkpoint_message(struct pbft_core *c, const struct pbft_ck_own *own);
 

@@ -59,7 +59,7 @@ int pbft_client_add(struct pbft_core *c, u32 id)
 	if (c->client_count >= c->cfg.clients_max)
 		return -ENOSPC;
 	if (cl)
-		pbft_client_del(c, id);	/* a sub-client yields its id */
+		pbft_client_del(c, id);	/* a registered client replaces a sub-client */
 	if (!create(c, id, NULL))
 		return -ENOMEM;
 	c->client_count++;

@@ -19,13 +19,13 @@ struct pbft_pending {
 	u32 msg_len;
 	u64 t;
 	u64 arrived;
-	u64 relayed;		/* when it was last passed on; 0: never */
+	u64 relayed;		/* when it was last relayed; 0: never */
 	u64 endorsed;		/* when we last endorsed it, if its client is suspected */
 	bool authentic;		/* its MAC is valid here; if not, others endorsed it */
 	struct pbft_digest digest;
 };
 
-/* The last request with this number that a replica could authenticate. */
+/* One replica's latest endorsement for one slot of a client's window. */
 struct pbft_endorsement {
 	u64 session, t;
 	u64 heard;
@@ -51,28 +51,31 @@ struct pbft_client {
 	struct pbft_client *hash_next;
 	u32 id;
 	struct pbft_client *owner;	/* of a sub-client; a registered client points to itself */
-	/* the session position executed by this core; session 0: none */
+	/*
+	 * The session, and its next operation, as far as this core saw them execute; session 0:
+	 * none.
+	 */
 	u64 session, next;
-	bool unsure;		/* more may have been executed, but not here */
+	bool unsure;		/* later operations may have executed without this core seeing it */
 	/* the session position after all committed batches: see committed_sessions.c */
 	bool committed_known;
 	struct pbft_session committed_session;
 	struct pbft_session fresh;	/* operations before this may be repetitions */
 	/* for the last W committed operations; number t has slot and bit t % W */
-	u64 logged_at[PBFT_CLIENT_WINDOW];	/* its batch; 0: the client wants the result */
-	u64 sent;		/* LOGGED has been sent */
+	u64 logged_at[PBFT_CLIENT_WINDOW];	/* its batch; 0: LOGGED was not requested */
+	u64 sent;		/* bit set: LOGGED has been sent */
 	/* pending requests, all of one session; number t has slot t % W */
 	u64 pend_session;
 	u32 pend_count;
-	u64 pend_low;		/* lowest number that waits */
+	u64 pend_low;		/* lowest pending request number */
 	struct pbft_pending pending[PBFT_CLIENT_WINDOW];
-	/* its request timer runs: on core->waiting, oldest first */
+	/* on core->waiting, oldest first, while the client's request timer runs */
 	struct list_head wait_node;
 	u64 wait_since;
-	u64 reminded;		/* when we last reminded the primary of it */
+	u64 reminded;		/* when we last relayed its request to the primary as a reminder */
 	u64 repeated;		/* when an executed request was last ordered again for a backup */
 	struct pbft_budget repeats;	/* rate limit on resent replies: ratelimit.c */
-	/* its next request can be proposed: on core->proposable, in turn */
+	/* on core->proposable, in round-robin order, while its next request can be proposed */
 	struct list_head prop_node;
 	u64 prop_session, prop_next;
 	u64 prop_seq;		/* last batch that was proposed with a request of this client */
@@ -86,12 +89,12 @@ struct pbft_client {
 	u64 nacked_by;		/* replicas that sent a NACK that names it */
 	u64 nacked_since;	/* start of the period in which those NACKs count */
 	u32 outlasted;		/* views that ended while its request waited */
-	u64 expired;		/* when the last of them ended */
-	u64 expired_view;	/* that view */
-	u64 suspect;		/* its proposer, as a set; 0 once the client is served */
-	u32 key_offences;	/* owners: how often a user of this key has become suspected */
-	u32 offences;		/* ... and for how many of these this one has been suspected */
-	u32 probation;		/* operations until it is trusted again */
+	u64 expired;		/* when the last of those views ended */
+	u64 expired_view;	/* the number of that view */
+	u64 suspect;		/* that view's proposer, as a set; 0 once the client is served */
+	u32 key_offences;	/* owners only: how often a user of this key became suspected */
+	u32 offences;		/* owner->key_offences when this client was last suspected */
+	u32 probation;		/* length of its latest probation, in operations */
 	u32 probation_left;
 	struct pbft_endorsement **endorsements;	/* endorsements by replica i: [i][t % W], or NULL */
 	struct pbft_reading *readings;	/* allocated on first use */
@@ -104,7 +107,7 @@ struct pbft_client *pbft_client_find(const struct pbft_core *c, u32 id);
 struct pbft_client *pbft_client_get(struct pbft_core *c, u32 id);
 struct pbft_pending *pbft_pending_find(struct pbft_client *cl, u64 session, u64 t);
 void pbft_pending_remove(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending *p);
-/* Drop all requests that wait, and take those of @session from here on. */
+/* Drop all pending requests of the client, and accept those of @session from now on. */
 void pbft_client_switch(struct pbft_core *c, struct pbft_client *cl, u64 session);
 /* The client has begun @session, so drop its pending requests of older sessions. */
 void pbft_client_renewed(struct pbft_core *c, struct pbft_client *cl, u64 session);
@@ -134,7 +137,7 @@ void pbft_endorse_request(struct pbft_core *c, struct pbft_client *cl, u64 sessi
 void pbft_endorse_end(struct pbft_core *c, u32 by);
 /* Is the client suspected, and have f + 1 replicas endorsed this request? */
 bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg);
-/* May it be proposed, and must the primary order it? */
+/* May request @p be proposed, and must the primary order it? Always, unless @cl is suspected. */
 bool pbft_pending_counts(struct pbft_core *c, struct pbft_client *cl,
 			 const struct pbft_pending *p);
 /* Have f + 1 replicas endorsed this request? That substitutes for a valid MAC here. */
@@ -176,7 +179,7 @@ static inline bool pbft_committed_behind(const struct pbft_client *cl, u64 sessi
 	       (session == cl->committed_session.session && t >= cl->committed_session.next);
 }
 
-/* The number of the client's next operation in @session, as far as we know; 0: we do not. */
+/* The number of the client's next operation in @session, or 0 if we do not know it. */
 static inline u64 pbft_committed_next(const struct pbft_client *cl, u64 session)
 {
 	u64 next = cl->session == session ? cl->next : 0;

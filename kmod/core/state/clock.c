@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Bounds on the time of a batch. The agreed time never decreases, so a batch that commits with a
- * time far in the future stops it until that time comes. Documentation/internals/protocol.rst,
- * "Agreed time", explains where each check applies.
+ * time far in the future nearly freezes the agreed time until real time catches up.
+ * Documentation/internals/protocol.rst, "Agreed time", explains where each check applies.
  */
 #include "core/internal.h"
 

@@ -62,7 +62,7 @@ static void take(struct pbft_core *c, struct pbft_client *cl, const struct pbft_
 	ordered(c, cl, it);
 }
 
-/* @batch is committed, like all before it. */
+/* Advance the table by @batch. That batch and all earlier ones must be committed. */
 void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch)
 {
 	u32 i;

@@ -5,7 +5,9 @@
  */
 #include "core/internal.h"
 
-/* NULL if @by has endorsed nothing yet. */
+/*
+ * The slot for the endorsement of request @t by replica @by, or NULL if @by has endorsed nothing.
+ */
 static struct pbft_endorsement *endorsement_of(const struct pbft_client *cl, u64 t, u32 by)
 {
 	return cl->endorsements[by] ? &cl->endorsements[by][t % PBFT_CLIENT_WINDOW] : NULL;
@@ -81,7 +83,10 @@ bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg)
 							le64_to_cpu(msg->hdr.seq), &d));
 }
 
-/* It takes 2f + 1 endorsements, so that f + 1 remain for the others whichever replicas fail. */
+/*
+ * A suspected client's request needs 2f + 1 endorsements, so that every replica can still collect
+ * f + 1 of them if f endorsers fail.
+ */
 bool pbft_pending_counts(struct pbft_core *c, struct pbft_client *cl,
 			 const struct pbft_pending *p)
 {

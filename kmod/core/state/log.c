@@ -52,7 +52,7 @@ void pbft_slot_unhold(struct pbft_core *c, struct pbft_slot *s)
 	c->held_count--;
 }
 
-/* Votes count in one view only. P, Q and what is committed stay. */
+/* Drop the slot's votes, which count in one view only. P, Q and the committed batch are kept. */
 void pbft_slot_leave_view(struct pbft_core *c, struct pbft_slot *s)
 {
 	pbft_slot_unhold(c, s);
@@ -198,9 +198,7 @@ void pbft_want(struct pbft_core *c, struct pbft_slot *s, const struct pbft_diges
 		return;
 	if (!s->want)
 		c->want_count++;
-	/*
-	 * for the same digest keep the rotation, so that we do not ask the same replica first again
-	 */
+	/* for the same digest keep want_turn, so that we do not ask the same replica first again */
 	if (!pbft_digest_eq(&s->want_d, d))
 		s->want_turn = 0;
 	s->want = true;
@@ -270,9 +268,9 @@ bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s)
 }
 
 /*
- * A sequence number may have counted as committed only because the application had been further,
- * although we have not had its batch since the restart. The batch is then fetched like any other.
- * If no replica has it any more, a state is fetched: see fetch_state.c.
+ * A sequence number may have counted as committed only because the application had already executed
+ * it, although we have not had its batch since the restart. Such a batch is then fetched like any
+ * other. If no replica has it any more, a state is fetched: see fetch_state.c.
  */
 void pbft_committed_from(struct pbft_core *c, u64 seq)
 {

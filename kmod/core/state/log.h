@@ -7,7 +7,7 @@
 
 struct pbft_qent {
 	bool used;
-	u64 view;		/* latest in which it was pre-prepared */
+	u64 view;		/* latest view in which @d was pre-prepared */
 	struct pbft_digest d;
 	struct pbft_batch *batch;	/* NULL for the null digest */
 };
@@ -19,8 +19,8 @@ struct pbft_slot {
 
 	/* in the current view */
 	bool pp;		/* a PRE-PREPARE is accepted: d, batch */
-	bool voted;		/* our PREPARE, or the primary's PRE-PREPARE, is out */
-	bool prepared;		/* q - 1 PREPAREs match */
+	bool voted;		/* we have sent our PREPARE or, as proposer, our PRE-PREPARE */
+	bool prepared;		/* matching PREPAREs and the PRE-PREPARE form a quorum */
 	bool held;		/* a PRE-PREPARE that cannot be accepted yet: held_* */
 	/* Flags of the sections below, grouped here to avoid padding. */
 	bool p_set, committed, delivered, want;
@@ -28,7 +28,7 @@ struct pbft_slot {
 	struct pbft_digest d;
 	struct pbft_batch *batch;
 	u64 pp_heard;		/* when the primary last sent its PRE-PREPARE */
-	u64 prep_seen, prep_ok;	/* senders of a PREPARE; those that match d */
+	u64 prep_seen, prep_ok;	/* replicas that sent a PREPARE, and those that match d */
 	u64 commit_seen, commit_ok;
 	u64 prep_old, commit_old;	/* votes that expire next: see vote_expiry.c */
 	u64 prep_early;		/* senders of a PREPARE that is not durable yet */
@@ -38,56 +38,61 @@ struct pbft_slot {
 	struct pbft_batch *held_batch;
 
 	/* state that survives view changes */
-	u64 p_view;		/* if p_set */
+	u64 p_view;		/* view in which p_d was prepared; valid if p_set */
 	u64 p_at;		/* the PERSIST that records P; 0: restored, so durable */
 	struct pbft_digest p_d;
 	struct pbft_qent q[PBFT_Q_RING];
 
 	u64 active;		/* when we last voted or committed here */
 
-	/* decided, if committed */
-	u64 c_view;		/* in which we saw it commit, or PBFT_VIEW_UNKNOWN */
+	/* the outcome; valid if committed is set */
+	u64 c_view;		/* view in which we saw it commit, or PBFT_VIEW_UNKNOWN */
 	struct pbft_digest cd;
-	struct pbft_batch *cbatch;	/* NULL: null, or the batch is not here yet */
+	struct pbft_batch *cbatch;	/* NULL for the null batch, or until the batch arrives */
 	u64 proof_seen;		/* who sent a COMMITTED */
 	struct pbft_digest *proof;	/* [n] */
 	struct pbft_log_head head;	/* after this batch, if delivered */
 
-	/* the batch that is being fetched, if want */
+	/* the batch that is being fetched; valid if want is set */
 	struct pbft_digest want_d;
-	u64 want_asked;		/* 0: never */
+	u64 want_asked;		/* when we last sent a FETCH; 0: never */
 	u32 want_turn;
-	struct pbft_batch *spare;	/* fetched, for a NEW-VIEW in the making */
+	struct pbft_batch *spare;	/* a fetched batch, which a NEW-VIEW may need */
 };
 
-struct pbft_slot *pbft_slot(struct pbft_core *c, u64 seq);	/* NULL: not remembered */
-struct pbft_slot *pbft_slot_get(struct pbft_core *c, u64 seq);	/* create it if in range */
+/* Return the slot of @seq, or NULL if the log has none. */
+struct pbft_slot *pbft_slot(struct pbft_core *c, u64 seq);
+/* The same, but create the slot if @seq is within the range of the log. */
+struct pbft_slot *pbft_slot_get(struct pbft_core *c, u64 seq);
 void pbft_slot_clear(struct pbft_core *c, struct pbft_slot *s);
 void pbft_slot_leave_view(struct pbft_core *c, struct pbft_slot *s);
 void pbft_slot_drop_pq(struct pbft_slot *s);
-/* Does digest @d fit what is committed here, if anything is? */
+/* Return false if a digest other than @d is committed in this slot. */
 bool pbft_slot_agrees(const struct pbft_slot *s, const struct pbft_digest *d);
 void pbft_slot_unhold(struct pbft_core *c, struct pbft_slot *s);
-/* Does the primary's vote for this slot still count? */
+/* Is the proposer's vote for this slot (its PRE-PREPARE) still unexpired? */
 bool pbft_pp_counts(const struct pbft_core *c, const struct pbft_slot *s);
 
 struct pbft_qent *pbft_q_find(struct pbft_slot *s, const struct pbft_digest *d);
 void pbft_q_add(struct pbft_slot *s, const struct pbft_digest *d, u64 view,
 		struct pbft_batch *batch);
 
-/* The copy of the accepted batch that we remember, if we have voted for it. */
+/* Identify our copy of the accepted batch. If we have voted for it, that is the copy in Q. */
 const struct pbft_copy *pbft_slot_copy(struct pbft_slot *s);
 /* The complete batch with digest @d, wherever this slot has it. */
 struct pbft_batch *pbft_slot_body(const struct pbft_slot *s, const struct pbft_digest *d);
 /*
- * The batch with digest @d is needed here. It is asked for at once, or, if it may still be
- * on its way by itself, after a while.
+ * Start fetching the batch with digest @d. Without @at_once the first FETCH is delayed, because the
+ * batch may still be in transit.
  */
 void pbft_want(struct pbft_core *c, struct pbft_slot *s, const struct pbft_digest *d,
 	       bool at_once);
 void pbft_unwant(struct pbft_core *c, struct pbft_slot *s);
 
-/* @view: in which a quorum's COMMITs were seen; PBFT_VIEW_UNKNOWN: proven by COMMITTED. */
+/*
+ * Commit digest @d in slot @s. @view is the view in which we saw a quorum of COMMITs, or
+ * PBFT_VIEW_UNKNOWN if the proof came from COMMITTED messages.
+ */
 void pbft_slot_commit(struct pbft_core *c, struct pbft_slot *s, const struct pbft_digest *d,
 		      u64 view);
 /* Attach the committed batch to the slot if it has arrived by now. */
@@ -97,7 +102,7 @@ void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s);
  * to the record of P or, if the batch is not prepared here in this view, all records so far.
  */
 u64 pbft_slot_after(const struct pbft_core *c, const struct pbft_slot *s);
-/* Is it committed, and its batch here? */
+/* Is the slot committed, and do we have its batch? @s may be NULL. */
 bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s);
 /* The application is at @seq: recompute last_committed from there. */
 void pbft_committed_from(struct pbft_core *c, u64 seq);

@@ -16,15 +16,15 @@ void pbft_outbox_exit(struct pbft_core *c);
 struct pbft_out *pbft_emit(struct pbft_core *c, u8 type);
 bool pbft_out_roomy(const struct pbft_core *c);	/* space for a droppable output? */
 
-/* A message of ours with its header, @len bytes. NULL: memory is short. */
+/* Allocate a message of @len bytes and fill in its header. Return NULL if out of memory. */
 struct pbft_buf *pbft_msg(struct pbft_core *c, u8 type, u32 len, u64 view, u64 seq);
 /*
- * Both take over the reference on @buf. NULL counts as a lost message. A reply to a client waits
- * only for the record of the window (see read.c), because its batch has already waited for the
- * journal.
+ * The send functions take over the reference on @buf. NULL counts as a lost message. A reply to a
+ * client waits only for the journal record of our current window (see read.c), because its batch
+ * has already waited for the journal.
  */
 void pbft_send(struct pbft_core *c, u64 to, u8 auth, struct pbft_buf *buf);
-/* As soon as the first @after PERSISTs are durable. */
+/* These two send as soon as the first @after PERSISTs are durable. */
 void pbft_send_after(struct pbft_core *c, u64 after, u64 to, u8 auth, struct pbft_buf *buf);
 void pbft_send_client_after(struct pbft_core *c, u64 after, u32 client, struct pbft_buf *buf);
 

@@ -7,37 +7,37 @@
 
 /* Rate limit on the help that a recovering peer gets. See estimation.c. */
 struct pbft_quota {
-	u64 interval;		/* grows with use */
-	u64 from;		/* start of the current one */
+	u64 interval;		/* doubles while the peer keeps asking */
+	u64 from;		/* start of the current interval */
 	u64 asked;		/* time of the last request */
 };
 
 struct pbft_known_peer {
-	u64 status_at;		/* when we last answered a STATUS of it */
+	u64 status_at;		/* when we last answered the peer's STATUS */
 	u64 status_nonce;
-	u64 wall_offset;	/* its wall clock minus our monotonic clock ... */
-	u64 clock_at;		/* ... according to the STATUS received at this time */
-	u64 nv_sent;		/* when NEW-VIEW and VIEW-CHANGEs were last passed on to it */
+	u64 wall_offset;	/* the peer's wall clock minus our monotonic clock */
+	u64 clock_at;		/* when the STATUS that gave wall_offset arrived */
+	u64 nv_sent;		/* when we last resent the NEW-VIEW to the peer */
 	struct pbft_budget answers;	/* see ratelimit.c */
-	u64 heard;		/* last message from it */
+	u64 heard;		/* when we last received a message from the peer */
 	u8 key_id;		/* generation of its keys */
-	u64 view;		/* by its last STATUS */
-	u32 settings;		/* likewise: see config_check.c */
+	u64 view;		/* the view in its last STATUS */
+	u32 settings;		/* the settings in its last STATUS: see config_check.c */
 	bool mute;		/* it reports that it has lost its state and does not vote */
 	bool leaving;		/* it has announced that it is stopping */
-	bool early;		/* it knows PREPARE-EARLY and LOST */
+	bool early;		/* it supports PREPARE-EARLY and LOST */
 	u64 max_view;		/* highest view that it reported with a record count */
 	u64 max_records;	/* highest record count that it reported in that view */
 	struct pbft_quota padding;
-	u64 pad_limit;		/* in this interval we pad the log for it up to here */
+	u64 pad_limit;		/* in this interval, we pad the log for the peer up to here */
 	struct pbft_quota rejoin;
-	u64 rejoin_view;	/* in which it last asked us to move on */
-	u32 rejoin_views;	/* in how many it did in this interval */
-	u64 ahead_view;		/* a view beyond ours that it waits for */
-	u64 ahead_since;	/* since when */
+	u64 rejoin_view;	/* our view when the peer last asked for a view change */
+	u32 rejoin_views;	/* number of views in which it asked during this interval */
+	u64 ahead_view;		/* a view beyond ours that the peer is waiting to enter */
+	u64 ahead_since;	/* when it first reported ahead_view */
 };
 
-/* ---- ratelimit.c: a node asks again for what exceeded its budget ---------- */
+/* ---- ratelimit.c: byte budgets for responses to peers and clients --------- */
 
 bool pbft_answer_room(struct pbft_core *c, u32 to, u32 bytes);
 void pbft_answer(struct pbft_core *c, u32 to, u8 auth, struct pbft_buf *buf);

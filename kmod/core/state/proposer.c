@@ -28,8 +28,8 @@ void pbft_proposers_enter(struct pbft_core *c, const struct pbft_new_view *m)
 		members |= BIT_ULL(le32_to_cpu(pbft_nv_vs(m)[i].origin));
 	pbft_proposers_set(c, members);
 	/*
-	 * drop PREPAREs from a slot's proposer, received before we knew it, so that none votes
-	 * twice
+	 * Drop PREPAREs that a slot's proposer sent before we knew the rotation, so that it does
+	 * not vote twice.
 	 */
 	for (i = 0; i < c->ring; i++) {
 		struct pbft_slot *s = &c->slots[i];

@@ -7,9 +7,9 @@
  */
 #include "core/internal.h"
 
-/* A peer that lags fetches batches at this rate, at most. */
+/* Budget per resend interval. It limits the rate at which a lagging peer can fetch batches. */
 #define PEER_BYTES	(2 * PBFT_MSG_MAX)
-/* A client that has lost the results of all its operations asks again in half a timeout. */
+/* Budget per half of the base timeout. A client that needs more replies retransmits again. */
 #define CLIENT_BYTES	PBFT_MSG_MAX
 
 static bool spend(struct pbft_core *c, struct pbft_budget *b, u64 interval, u32 most, u32 bytes)
@@ -29,7 +29,7 @@ bool pbft_answer_room(struct pbft_core *c, u32 to, u32 bytes)
 	return spend(c, &c->peers[to].answers, c->cfg.t_resend, PEER_BYTES, bytes);
 }
 
-/* Takes over the reference on @buf; NULL: memory was short. */
+/* Send @buf to peer @to if its budget allows. Takes over the reference; @buf may be NULL. */
 void pbft_answer(struct pbft_core *c, u32 to, u8 auth, struct pbft_buf *buf)
 {
 	if (buf && !pbft_answer_room(c, to, buf->len)) {

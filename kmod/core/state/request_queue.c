@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Which clients wait, and whose request is proposed next. A client is on core->waiting while
- * the primary owes it an order, and on core->proposable when its next request is here.
+ * The client queues. A client is on core->waiting while it has a request that the primary must
+ * order, and on core->proposable when its next request in sequence has arrived.
  */
 #include "core/internal.h"
 
@@ -99,7 +99,7 @@ void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
 		list_add_tail(&cl->prop_node, &c->proposable);
 }
 
-/* A batch on its way holds these requests: do not propose them again. */
+/* These requests are in a batch that is in flight, so do not propose them again. */
 void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 seq)
 {
 	u32 i;
@@ -228,7 +228,9 @@ static void proposed_by_another(struct pbft_core *c, const struct pbft_batch *b)
 	}
 }
 
-/* Our turn begins. Continue after the requests in flight, with the longest-waiting client. */
+/*
+ * We have become the proposer. Continue after the requests in flight, longest-waiting client first.
+ */
 void pbft_clients_take_over(struct pbft_core *c)
 {
 	struct pbft_client *cl;

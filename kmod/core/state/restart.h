@@ -11,11 +11,11 @@
 #include "core/core.h"
 
 struct pbft_estimation {
-	bool active;		/* it may not vote yet */
+	bool active;		/* the replica may not vote yet */
 	bool estimated;
 	u64 nonce;
-	u64 point;		/* H_M */
-	u64 min_view;		/* V_M + 2 */
+	u64 point;		/* H_M: it votes once this is stable */
+	u64 min_view;		/* V_M + 2: the lowest view in which it may vote */
 	u64 heard;		/* peers that answered */
 	u64 c[PBFT_N_MAX];	/* least checkpoint reported */
 	u64 p[PBFT_N_MAX];	/* highest number reported as prepared */
@@ -36,7 +36,7 @@ struct pbft_rollback_state {
 
 /* Votes sent before they are durable, and those that a crash may have lost: early_vote.c. */
 struct pbft_early {
-	u64 to, at;		/* allowed up to @to in our view, once PERSIST @at is durable */
+	u64 to, at;		/* we may vote early up to @to once PERSIST @at is durable */
 	u64 was_to, was_at;	/* the same for the previous EARLY record */
 	u64 ground;		/* PERSIST that every early vote waits for */
 	u64 silent;		/* we may have voted up to here in our view before a crash */
@@ -44,7 +44,7 @@ struct pbft_early {
 	u32 lost_count;
 	struct pbft_lost {
 		u64 from, to, view;
-	} lost[PBFT_LOST_MAX];	/* as listed in VIEW-CHANGEs: from and view ascend */
+	} lost[PBFT_LOST_MAX];	/* as listed in VIEW-CHANGEs, sorted by from and by view */
 };
 
 /* ---- early_vote.c --------------------------------------------------------- */
@@ -87,7 +87,7 @@ void pbft_rollback_check_tick(struct pbft_core *c);
 u64 pbft_rollback_check_records(const struct pbft_core *c);
 /* Note that @from has reported @records journal records in @view. */
 void pbft_rollback_check_note(struct pbft_core *c, u32 from, u64 view, u64 records);
-/* Send HEARD to @to if that is less than it reported before. */
+/* Send HEARD to peer @to if @view and @records are lower than what it reported before. */
 void pbft_rollback_check_remind(struct pbft_core *c, u32 to, u64 view, u64 records);
 /* Restart the timers after a period in which the replica was inactive. */
 void pbft_wake(struct pbft_core *c);

@@ -5,7 +5,7 @@
  */
 #include "core/internal.h"
 
-/* It doubles with each view since the last one that worked. */
+/* The timeout doubles with each view since the last one that made progress, up to T_max. */
 u64 pbft_timeout(const struct pbft_core *c, u64 view)
 {
 	u64 t = c->cfg.t_base, i;
@@ -111,7 +111,7 @@ void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view)
 
 	view = max(view, c->view);
 	if (rec->view > view) {
-		/* the one that was kept is the latest again: it cannot be replaced */
+		/* fall back to the VIEW-CHANGE that was kept for our view */
 		pbft_buf_put(rec->body.buf);
 		*rec = c->vc_kept[from];
 		memset(&c->vc_kept[from], 0, sizeof(c->vc_kept[from]));
@@ -144,7 +144,10 @@ u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pb
 	return who;
 }
 
-/* With 2f + 1 replicas attesting it, the correct ones alone are enough to prove it to a backup. */
+/*
+ * A VIEW-CHANGE needs 2f + 1 attesting replicas, so that the correct ones among them are enough to
+ * prove it to a backup.
+ */
 bool pbft_vc_certified(const struct pbft_core *c, u32 origin)
 {
 	const struct pbft_vc_rec *rec = pbft_vc_of(c, origin, c->view);

@@ -17,7 +17,7 @@ struct pbft_vc_body {
 struct pbft_vc_rec {
 	struct pbft_vc_body body;
 	u64 view;
-	bool old;		/* expires next: see vote_expiry.c */
+	bool old;		/* expires at the next scan: see vote_expiry.c */
 	struct pbft_digest dv;
 };
 
@@ -33,12 +33,12 @@ struct pbft_nv_rec {
 	u32 len;		/* authenticator included, if it came from another replica */
 	u64 view;
 	bool bad;		/* provably invalid */
-	bool old;		/* expires next: see vote_expiry.c */
+	bool old;		/* expires at the next scan: see vote_expiry.c */
 	u64 proven;		/* origins whose VIEW-CHANGE is verified: see newview.c */
 	struct pbft_vc_body vc[PBFT_N_MAX];	/* by origin, with the digests that V names */
 };
 
-u64 pbft_timeout(const struct pbft_core *c, u64 view);	/* T(v) */
+u64 pbft_timeout(const struct pbft_core *c, u64 view);	/* T(v): the timeout in @view */
 /* Leave the current view, and wait for @view to begin. */
 void pbft_leave_view(struct pbft_core *c, u64 view);
 /* Request a view change to @view. */
@@ -55,7 +55,7 @@ void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *b
 void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view);
 /* The replicas that attest @dv of @origin: the primary of @view, and the senders of acks. */
 u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pbft_digest *dv);
-/* At the new primary: may this VIEW-CHANGE enter S? */
+/* On the new primary: has this VIEW-CHANGE enough acks to be used for the NEW-VIEW (set S)? */
 bool pbft_vc_certified(const struct pbft_core *c, u32 origin);
 
 /* V and X of a NEW-VIEW. */
@@ -71,7 +71,7 @@ static inline const struct pbft_digest *pbft_nv_xs(const struct pbft_new_view *m
 
 void pbft_nv_release(struct pbft_nv_rec *nv);
 void pbft_vcset_init(const struct pbft_core *c, struct pbft_vcset *s);
-/* V, as far as its VIEW-CHANGEs are here. */
+/* Fill @s with those VIEW-CHANGEs of the NEW-VIEW's set V that we have. */
 void pbft_vcset_of(const struct pbft_core *c, const struct pbft_nv_rec *nv, struct pbft_vcset *s);
 /* Store this VIEW-CHANGE, authenticated or not, if the pending NEW-VIEW names it. */
 void pbft_nv_offer(struct pbft_core *c, const struct pbft_vc_body *body,
