@@ -26,7 +26,7 @@
 #define PBFT_NAME_MAX		31	/* bytes of an instance's name, without NUL */
 #define PBFT_PUBKEY_SIZE	32	/* Curve25519 */
 #define PBFT_PAIR_KEY_SIZE	32	/* raw pairwise MAC key */
-/* ns; of PBFT_A_RECOVERY_INTERVAL when it is not 0 */
+/* Limits in ns on a PBFT_A_RECOVERY_INTERVAL that is not 0. */
 #define PBFT_RECOVERY_MIN	1000000000ULL
 #define PBFT_RECOVERY_MAX	(366 * 86400 * 1000000000ULL)
 
@@ -34,9 +34,10 @@ enum pbft_cmd {
 	PBFT_CMD_UNSPEC,
 	/* administration */
 	PBFT_CMD_SET,		/* create or reconfigure, atomically */
-	PBFT_CMD_GET,		/* one, or dump all */
+	PBFT_CMD_GET,		/* get one instance, or dump all */
 	PBFT_CMD_DEL,
-	PBFT_CMD_UP,		/* take part; PBFT_A_GENESIS: in a new cluster; PBFT_A_JOURNAL_FD */
+	/* start the replica: PBFT_A_JOURNAL_FD, and PBFT_A_GENESIS in a new cluster */
+	PBFT_CMD_UP,
 	PBFT_CMD_DOWN,
 	PBFT_CMD_SET_KEY,	/* PBFT_A_KEY_ID: our MACs use this key generation from now */
 	/* daemon to kernel */
@@ -75,7 +76,10 @@ enum pbft_cmd {
 	PBFT_CMD_REKEYED,
 	/* administration: return each replica's last REPORT, and send a new health query */
 	PBFT_CMD_SURVEY,
-	/* daemon to kernel: PBFT_A_SEQ, PBFT_A_USAGE; never, or each PBFT_USAGE_INTERVAL */
+	/*
+	 * Daemon to kernel: PBFT_A_SEQ, PBFT_A_USAGE; if sent at all, then every
+	 * PBFT_USAGE_INTERVAL.
+	 */
 	PBFT_CMD_USAGE,
 	/* administration: hand over to the next primary; with PBFT_A_LEAVING before DOWN */
 	PBFT_CMD_STEP_DOWN,
@@ -128,7 +132,7 @@ enum pbft_attr {
 	PBFT_A_PRIMARY,		/* u32 */
 	PBFT_A_FLAGS,		/* u32: PBFT_F_* */
 	PBFT_A_STABLE,		/* u64: h */
-	PBFT_A_COMMITTED,	/* u64: last, contiguous */
+	PBFT_A_COMMITTED,	/* u64: all batches up to here are committed */
 	PBFT_A_HEAD,		/* struct pbft_nl_head: executed, with time and log chain */
 	PBFT_A_CHECKPOINT,	/* u64: own latest checkpoint */
 	PBFT_A_CHECKPOINT_DIGEST,	/* 32 bytes: its application state digest */
@@ -162,10 +166,10 @@ enum pbft_attr {
 
 	/* recovery */
 	PBFT_A_RECOVERY_INTERVAL,	/* u64 ns, configuration: recovery period; 0: never */
-	PBFT_A_RECOVERY,	/* nested, status of the last one: PBFT_RECOVERY_A_* */
+	PBFT_A_RECOVERY,	/* nested, status of the last recovery: PBFT_RECOVERY_A_* */
 
 	/* reads */
-	PBFT_A_READ_ONLY,	/* u32, configuration: 1: answered; the same on all nodes */
+	PBFT_A_READ_ONLY,	/* u32, configuration: 1: answer READs; equal on all nodes */
 	PBFT_A_SINCE,		/* u64: the result is unchanged since that batch */
 
 	/* flag; BIND: the daemon can undo a batch; APPLY: this one may have to be undone */
@@ -179,8 +183,8 @@ enum pbft_attr {
 	PBFT_A_TIMES,		/* struct pbft_nl_times; one for each of enum pbft_nl_phase */
 	PBFT_A_USAGE,		/* struct pbft_nl_usage */
 
-	/* answers before execution */
-	PBFT_A_BATCH_LIMIT,	/* u32, BIND's reply: max bytes of a batch; ROOM is supported */
+	/* LOGGED replies, which are sent before execution */
+	PBFT_A_BATCH_LIMIT,	/* u32, BIND's reply: batch size limit; implies ROOM support */
 	PBFT_A_ROOM,		/* u64, EXECUTED: space is guaranteed up to this batch */
 
 	PBFT_A_RING,		/* struct pbft_nl_ring, BIND: tasks come by shared memory */
@@ -197,7 +201,7 @@ enum pbft_attr {
 
 	PBFT_A_LEAVING,		/* flag, STEP_DOWN: the replica is about to go down */
 
-	/* A module that accepts one of these three accepts all. */
+	/* A module that supports one of the next three attributes supports all three. */
 	PBFT_A_JOURNAL_VERSION,	/* u32, BIND: the latest journal format that the daemon reads */
 	PBFT_A_ANSWER_RING,	/* flag, BIND: a ring of the same size follows PBFT_A_RING's */
 	PBFT_A_ENTRIES,		/* struct pbft_nl_entry each, EXECUTED, READ_DONE: to be cached */
@@ -212,11 +216,11 @@ enum pbft_node_attr {
 	PBFT_NODE_A_UNSPEC,
 	PBFT_NODE_A_ID,		/* u32 */
 	PBFT_NODE_A_PUBLIC_KEY,	/* 32 bytes */
-	/* struct sockaddr_in or sockaddr_in6; of replicas; our own: where we listen */
+	/* struct sockaddr_in or sockaddr_in6: a replica's address; we listen on our own */
 	PBFT_NODE_A_ENDPOINT,
-	/* raw key for what we send it, instead of the public key; write-only */
+	/* raw key for messages to this node, instead of a public key; write-only */
 	PBFT_NODE_A_KEY_TX,
-	PBFT_NODE_A_KEY_RX,	/* raw key for what it sends us; write-only */
+	PBFT_NODE_A_KEY_RX,	/* raw key for messages from this node; write-only */
 	PBFT_NODE_A_COUNTER,	/* nested, repeated: per-peer counters; GET only */
 	PBFT_NODE_A_KEY_ID,	/* u8: generation of the raw keys given, default 0 */
 
@@ -313,7 +317,7 @@ enum pbft_state {
 #define PBFT_F_ASKING		(1U << 5)	/* resumed; waits for the rollback check */
 
 enum pbft_nl_event {
-	PBFT_NL_EV_SNAPSHOT,	/* the state now, sent by whoever subscribes: see GET */
+	PBFT_NL_EV_SNAPSHOT,	/* the current status, which a subscriber itself obtains with GET */
 	PBFT_NL_EV_VIEW_CHANGE,
 	PBFT_NL_EV_NEW_VIEW,
 	PBFT_NL_EV_STABLE,
@@ -357,14 +361,14 @@ struct pbft_nl_result {
 	__u8 data[];
 };
 
-#define PBFT_TOPICS_MAX		4	/* in PBFT_A_TOPICS */
-#define PBFT_CHANGED_MAX	1024	/* in PBFT_A_CHANGED */
+#define PBFT_TOPICS_MAX		4	/* most tags in PBFT_A_TOPICS */
+#define PBFT_CHANGED_MAX	1024	/* most tags in PBFT_A_CHANGED */
 #define PBFT_ENTRIES_MAX	49152	/* bytes of PBFT_A_ENTRIES */
 
 /* The result that a READ would get. Entries follow each other without padding. */
 struct pbft_nl_entry {
 	__u64 since;		/* as PBFT_A_SINCE */
-	__u32 client;		/* one that may read */
+	__u32 client;		/* a client that is allowed to read this result */
 	__u16 op_len;
 	__u16 result_len;
 	__u16 topic[PBFT_TOPICS_MAX];
@@ -382,8 +386,8 @@ struct pbft_nl_entry {
 /* Documentation/internals/netlink.rst, "The ring" */
 struct pbft_nl_ring {
 	__u64 address;		/* of a zeroed, page-aligned struct pbft_ring_memory */
-	__u32 size;		/* of its messages: a power of two, PBFT_RING_MIN to _MAX */
-	__u32 bell;		/* an eventfd of the caller's */
+	__u32 size;		/* bytes in messages[]: a power of two, PBFT_RING_MIN to _MAX */
+	__u32 bell;		/* the caller's eventfd, which the kernel signals to wake it */
 };
 
 /*
@@ -391,9 +395,9 @@ struct pbft_nl_ring {
  * and daemon swap roles.
  */
 struct pbft_ring_memory {
-	__u32 tail;		/* by the kernel: messages end here */
+	__u32 tail;		/* written by the kernel: the end of the messages */
 	__u32 reserved1[31];
-	__u32 head;		/* by the daemon: it has consumed everything before */
+	__u32 head;		/* written by the daemon: all before it is consumed */
 	__u32 reserved2[31];
 	__u8 messages[];
 };
@@ -404,7 +408,8 @@ struct pbft_nl_seen {
 	__u64 delay;		/* ns from the query to this answer */
 	__s64 clock_ahead;	/* ns by which its clock is ahead of ours */
 	__u32 epoch;		/* of the last rejected datagram with its id */
-	__u8 refused;		/* the reason; 0: none since its last authentic message */
+	/* why that datagram was rejected; 0: no rejection since the last authentic message */
+	__u8 refused;
 	__u8 authentic;		/* 0: the REPORT was rejected too, and may be forged */
 	__u16 reserved;
 };
@@ -430,7 +435,7 @@ struct pbft_nl_times {
 
 #define PBFT_USAGE_INTERVAL	1000000000ULL	/* ns */
 
-/* In bytes. */
+/* The application's storage usage, in bytes. */
 struct pbft_nl_usage {
 	__u64 state_bytes;
 	__u64 state_limit;	/* 0: the application has no state */
