@@ -23,7 +23,7 @@ void rep_disk_commit(struct pbft_replica *r)
 	}
 }
 
-/* ---- life -------------------------------------------------------------------------------- */
+/* ---- setup and teardown ------------------------------------------------------------------ */
 
 static struct pbft_core *enter(void *arg)
 {
@@ -35,7 +35,9 @@ static void leave(void *arg)
 	rep_drain(arg);
 }
 
-/* @fd is that of a struct rep_disk. */
+/*
+ * Sync the journal and time it for the health monitor. @fd points to the fd in a struct rep_disk.
+ */
 static int watched_sync(void *fd)
 {
 	struct pbft_replica *r = container_of(fd, struct pbft_replica, disk.fd);

@@ -256,7 +256,7 @@ struct pbft_link *rep_link(struct pbft_replica *r, struct rep_peer *p)
 	return likely(p->link) || have_shared(r, p) ? p->link : NULL;
 }
 
-/* What shows that a message was sent under a key generation: its MAC, or its tag. */
+/* The evidence that a message was sent under a key generation: its MAC, or its AEAD tag. */
 struct proof {
 	const void *data;
 	u32 len;
@@ -303,7 +303,10 @@ static enum pbft_drop learn(struct pbft_replica *r, struct rep_peer *p, u8 key_i
 		note_outdated(r, p, key_id, proof);
 		return PBFT_DROP_KEY;
 	}
-	/* A tag needs no MAC key, so a forged datagram causes one derivation in either case. */
+	/*
+	 * Verify an AEAD tag before deriving the MAC key, which it does not need. So a forged
+	 * datagram costs one key derivation, with or without encryption.
+	 */
 	if (proof->crypt && !holds(p, NULL, proof))
 		return PBFT_DROP_MAC;
 	derive(r, p, key_id, false, &fresh);
@@ -345,7 +348,7 @@ enum pbft_drop rep_decrypt(struct pbft_replica *r, struct rep_peer *p, void *dat
 	return verify(r, p, h->head.key_id, &(struct proof){ .datagram = data, .crypt = h });
 }
 
-/* ---- signs ------------------------------------------------------------------ */
+/* ---- diagnostics ------------------------------------------------------------ */
 
 static bool within(const struct pbft_replica *r, u64 at, u64 ns)
 {

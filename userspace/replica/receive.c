@@ -46,7 +46,10 @@ static enum pbft_drop check(struct pbft_replica *r, struct arrival *m)
 	m->from = rep_peer_of_sender(r, m->head.sender);
 	if (!m->from)
 		return PBFT_DROP_SENDER;
-	/* The tags of its datagrams have taken the place of a single MAC. */
+	/*
+	 * With encryption a single MAC is not verified, because the datagram's AEAD tag replaces
+	 * it.
+	 */
 	if (r->encrypt && pbft_wire_auth(m->head.type) == PBFT_AUTH_MAC)
 		return PBFT_OK;
 	return rep_authentic(r, m->from, m->head.key_id, m->data, m->head.len,
@@ -239,7 +242,7 @@ static enum pbft_drop dispatch(struct pbft_replica *r, const struct arrival *m)
 	case PBFT_REPLY:
 	case PBFT_READ_REPLY:
 	case PBFT_HELLO_ACK:
-		return PBFT_DROP_TYPE;	/* for clients */
+		return PBFT_DROP_TYPE;	/* only clients receive these */
 	default:
 		return step(r, m);
 	}

@@ -48,8 +48,8 @@ static void act(struct pbft_replica *r, struct pbft_out *out)
 	case PBFT_OUT_TENTATIVE:
 	case PBFT_OUT_APPLY:
 		/*
-		 * Flush first, because others wait for the COMMIT or LOGGED that was queued
-		 * with it.
+		 * Send queued datagrams before executing, because peers or clients wait for the
+		 * COMMIT or LOGGED among them.
 		 */
 		if (out->type == PBFT_OUT_TENTATIVE || r->sent_logged)
 			rep_flush(r);
@@ -85,7 +85,7 @@ static void act(struct pbft_replica *r, struct pbft_out *out)
 	case PBFT_OUT_READ:
 		act_read(r, out);
 		break;
-	case PBFT_OUT_PERSIST:	/* it is durable */
+	case PBFT_OUT_PERSIST:	/* already durable: nothing to do */
 		break;
 	}
 	pbft_out_release(out);
@@ -270,7 +270,7 @@ static int remember(struct pbft_replica *r, const struct pbft_replica_config *cf
 		return 0;
 out_why:
 	if (rc == -EBADMSG)
-		snprintf(err, errlen, "%s", why);	/* the reason is complete */
+		snprintf(err, errlen, "%s", why);	/* strerror() would add nothing */
 	else
 		snprintf(err, errlen, "%s (%s)", why, strerror(-rc));
 	return rc;
@@ -390,7 +390,7 @@ void pbft_replica_destroy(struct pbft_replica *r)
 	free(r);
 }
 
-/* ---- turns ----------------------------------------------------------------------- */
+/* ---- the event loop -------------------------------------------------------------- */
 
 static void tick(struct pbft_replica *r)
 {

@@ -58,7 +58,8 @@ struct pbft_replica_config {
 	const struct sockaddr_storage *listen;	/* NULL: our Endpoint */
 	bool genesis;			/* the cluster has never run before */
 	u32 journal_mode;		/* enum pbft_journal_mode */
-	int journal_fd;			/* of pbft_journal_file_open(); outlives the replica */
+	/* from pbft_journal_file_open(); must outlive the replica */
+	int journal_fd;
 	u64 busy_poll;			/* ns to spin before sleeping; 0: never */
 	int socket_buffer;		/* bytes; 0: 4 MB */
 	bool no_offload;		/* disable GSO and GRO; see lib/util/udp.h */
@@ -80,13 +81,14 @@ struct pbft_replica_stats {
 };
 
 /**
- * pbft_replica_create() - a replica, listening on its endpoint
+ * pbft_replica_create() - create a replica that listens on its endpoint
  *
- * It takes part in agreement at once; executing waits for pbft_replica_bind().
- * A journal with records wins over @cfg->genesis: the replica goes on where it
- * was. If acknowledged records are missing, it goes on as one that has forgotten.
- * Return 0, or -errno with a sentence in @err; -EKEYREJECTED: the key is not
- * the one of replica @self.
+ * The replica takes part in agreement at once, but executes only after pbft_replica_bind(). If the
+ * journal has records, the replica resumes from them and ignores @cfg->genesis. If durable records
+ * are missing, it starts as a replica that has lost its state.
+ *
+ * Return: 0, or -errno with an error message in @err; -EKEYREJECTED: the private key is not that
+ * of replica @cfg->self.
  */
 int pbft_replica_create(struct pbft_replica **out,
 			const struct pbft_replica_config *cfg, char *err,
@@ -99,7 +101,8 @@ void pbft_replica_destroy(struct pbft_replica *r);	/* NULL is allowed */
  */
 int pbft_replica_down(struct pbft_replica *r);
 
-int pbft_replica_fd(const struct pbft_replica *r);	/* readable: poll */
+/* when it is readable, call pbft_replica_poll() */
+int pbft_replica_fd(const struct pbft_replica *r);
 u64 pbft_replica_deadline(const struct pbft_replica *r);
 /*
  * Receive datagrams, run timers and callbacks, and send. Waits at most @wait ns for the first
@@ -166,7 +169,7 @@ void pbft_replica_stats(const struct pbft_replica *r, struct pbft_replica_stats 
 struct pbft_replica_signs {
 	u64 outdated;		/* replicas whose last message used an old generation of their keys */
 	u8 generation[PBFT_N_MAX];	/* the newest that each has used; 0 also if unknown */
-	u8 old_generation[PBFT_N_MAX];	/* the generation that an outdated one uses */
+	u8 old_generation[PBFT_N_MAX];	/* the generation that each outdated replica uses */
 };
 
 void pbft_replica_signs(const struct pbft_replica *r, struct pbft_replica_signs *out);

@@ -27,7 +27,7 @@ struct rep_peer {
 	u32 id;
 	const u8 *public_key;
 	bool have_shared;	/* derived on first use: it costs an X25519 */
-	bool bad_key;		/* ... which failed */
+	bool bad_key;		/* the derivation failed: the public key is invalid */
 	u8 shared[32];
 	struct rep_key tx;
 	struct rep_key rx[2];	/* the current and the previous generation */
@@ -35,12 +35,12 @@ struct rep_peer {
 	struct pbft_link *link;	/* with encryption; allocated together with @shared */
 	u64 received;		/* authentic messages */
 	u64 outdated;		/* when a message of an old generation was dropped */
-	u64 old_looked;		/* when that was last checked */
+	u64 old_looked;		/* when we last checked for an old generation */
 	u8 old_generation;
-	union pbft_udp_addr addr;	/* of replicas from the cluster file */
+	union pbft_udp_addr addr;	/* a replica's comes from the cluster file */
 	socklen_t addr_len;	/* 0: unknown */
 	struct pbft_greeting greeting;	/* client: its HELLO, which set the address */
-	struct pbft_reasm *reasm;	/* made with the first fragment */
+	struct pbft_reasm *reasm;	/* allocated with the first fragment */
 	/* A sub-client uses only the four fields above, and its owner's keys. */
 	bool is_sub;
 	struct rep_peer **subs;	/* by index; allocated on first use */
@@ -67,26 +67,26 @@ struct pbft_replica {
 	u32 self;
 	u32 room;		/* bytes of the longest message that needs no fragments */
 	bool encrypt;
-	struct pbft_replay *replay;	/* with encryption */
+	struct pbft_replay *replay;	/* replay filter; only with encryption */
 	u64 noticed_at;		/* when a client was last sent pbft_crypt_notice() */
 	enum pbft_mac_kind mac;
 	u8 private_key[32], public_key[32];
-	u8 key_id;		/* generation of what we send */
+	u8 key_id;		/* key generation for the messages that we send */
 	struct pbft_vote_marks vote_marks;
 	const struct pbft_replica_ops *ops;
 	void *arg;
 	int fd;
 	u64 busy_poll;
 	bool offload;		/* use GSO and GRO */
-	u64 now;		/* of this round */
+	u64 now;		/* time of this event-loop iteration */
 	u64 tick_at;		/* the core's earliest deadline since its last tick; 0: none */
 	u64 wall_at;		/* when the wall clock was last read */
 	struct pbft_monitor *monitor;
-	u64 lately;		/* ns within which every live replica sends */
-	bool in_poll;		/* sends wait for the end of the round */
+	u64 lately;		/* ns within which every live replica sends a message */
+	bool in_poll;		/* sends are queued until the end of the iteration */
 	bool draining;
 	bool sent_logged;	/* LOGGED was queued since the last batch */
-	bool applied;		/* since the last settle() */
+	bool applied;		/* a batch was applied since the last ops->flush() */
 	struct rep_peer replicas[PBFT_N_MAX];
 	u32 n_clients;
 	struct rep_peer *clients;
@@ -135,20 +135,23 @@ void rep_send_alone(struct pbft_replica *r, struct rep_peer *p, const union pbft
 		    socklen_t addr_len, void *msg, u32 len);
 void rep_flush(struct pbft_replica *r);
 
-/* survey.c */
+/* health.c */
 int rep_survey_init(struct pbft_replica *r, const struct pbft_cluster *c);
 void rep_survey_nodes(struct pbft_replica *r, const struct pbft_cluster *c);
 void rep_survey_recv(struct pbft_replica *r, struct rep_peer *from, const struct pbft_report *m,
 		     const union pbft_udp_addr *addr, socklen_t addr_len);
-/* @h: what came, unchecked. */
+/* Report a dropped datagram to the health monitor. Its header @h is not authenticated. */
 void rep_survey_refused(struct pbft_replica *r, const struct pbft_hdr *h, u32 len,
 			enum pbft_drop drop);
 
 /* receive.c */
-/* One batch. Return datagrams, or -errno; *@more: there may be more. */
+/*
+ * Receive and process one batch of datagrams. Return their number, or -errno. *@more is set if more
+ * may be waiting.
+ */
 int rep_receive(struct pbft_replica *r, bool *more);
 
-/* journal.c; @why is a sentence on failure */
+/* journal.c; on failure these functions set *@why to an error message */
 int rep_disk_open(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 		  const char **why);
 /* Return 1 if the core has resumed, 0 if the journal is unusable, or -errno. */

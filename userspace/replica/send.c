@@ -78,7 +78,9 @@ static void queue(struct pbft_replica *r, struct rep_peer *p, const void *head,
 	pbft_udp_tx_add(&tx->udp, &p->addr, p->addr_len, part);
 }
 
-/* Encrypt and queue the @len bytes at @msg, which were reserved last, with room for the trailer. */
+/*
+ * Encrypt and queue the @len bytes at @msg, which were reserved last, with space for the trailer.
+ */
 static void queue_encrypted(struct pbft_replica *r, struct rep_peer *p, void *msg, u32 len)
 {
 	struct pbft_link *link = rep_link(r, p);
@@ -268,7 +270,7 @@ static void send_replicas(struct pbft_replica *r, u64 to, u8 auth,
 	}
 }
 
-/* For tests: each destination may get something else. */
+/* For tests: pass the message through ops->filter() separately for each destination. */
 static void send_filtered(struct pbft_replica *r, const struct pbft_out *out,
 			  struct rep_peer *client)
 {
