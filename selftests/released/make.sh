@@ -238,6 +238,7 @@ if [ "${2-}" = packed ]; then
 	until grep -q 'may now pack' log0; do kv 101 load records; done
 	"$bin/pipeline-model" cluster.conf keys/client-102.key 102 store 3000 1 >/dev/null
 	for key in chain1 large; do kv 102 del $key; done
+	for ((i = 0; i < 130; i++)); do kv 102 put checkpoints $i; done
 fi
 # The sums of large pages are stored, with a log of their changes.
 for i in ${STATE_FORMAT:+1 2 3}; do kv 101 put "large/$i" "$(printf %09000d "$i")"; done
