@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "apply/waiters.h"
+#include "core/base/packed.h"
 #include "pbftd/app/ticker.h"
 #include "services/mvcc/mvcc.h"
 
@@ -118,7 +119,7 @@ static enum behaviour falsify(const u8 *op, u32 op_len, u8 *result, u32 *len)
 {
 	const enum behaviour b = choose();
 
-	if (op_len < 2 || !*len || !op[0])
+	if (op_len < 2 || !*len || (!op[0] && !pbft_packed_check(op, op_len)))
 		return FORGE;	/* the daemons' own operations */
 	replace_text(result, *len);
 	if (op[0] != MVCC_MAGIC) {

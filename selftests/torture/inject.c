@@ -260,28 +260,37 @@ static struct versions *versions_of(const MDB_val *key)
  * well-formed and authenticated result that a client once wrote. Each value of the workloads
  * contains a token of fixed length, so the service's encoding need not be known here.
  */
-int mdb_get(MDB_txn *txn, MDB_dbi dbi, MDB_val *key, MDB_val *value)
+void torture_make_stale(const MDB_val *key, MDB_val *value);
+void torture_make_stale(const MDB_val *key, MDB_val *value)
 {
 	static char copies[64][128];
 	static unsigned int next;
-	int err = REAL(mdb_get)(txn, dbi, key, value);
 	struct versions *v;
 	char *token, *copy;
 
-	if (err || !control->stale_rate || value->mv_size > sizeof(copies[0]))
-		return err;
+	if (!control->stale_rate || value->mv_size > sizeof(copies[0]))
+		return;
 	token = memmem(value->mv_data, value->mv_size, TOKEN, strlen(TOKEN));
 	if (!token || token + TOKEN_LEN > (char *)value->mv_data + value->mv_size)
-		return 0;
+		return;
 	v = versions_of(key);
 	if (memcmp(v->latest, token, TOKEN_LEN)) {
 		memcpy(v->previous, v->latest, TOKEN_LEN);
 		memcpy(v->latest, token, TOKEN_LEN);
 	}
 	if (!v->previous[0] || !inject(control->stale_rate, 0))
-		return 0;
+		return;
 	copy = memcpy(copies[next++ % 64], value->mv_data, value->mv_size);
 	memcpy(copy + (token - (char *)value->mv_data), v->previous, TOKEN_LEN);
 	value->mv_data = copy;
-	return 0;
+}
+
+/* The previous release reads every value from LMDB. */
+int mdb_get(MDB_txn *txn, MDB_dbi dbi, MDB_val *key, MDB_val *value)
+{
+	const int err = REAL(mdb_get)(txn, dbi, key, value);
+
+	if (!err && strcmp(program_invocation_short_name, "stale-pbftd"))
+		torture_make_stale(key, value);
+	return err;
 }

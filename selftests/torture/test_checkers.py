@@ -61,12 +61,14 @@ def check_until_it_fails(run):
 
 def test_wrong_results():
     with cluster() as (run, machines):
+        machines[2].set_forger("stale-pbftd")
         machines[2].injector.stale_rate = ALWAYS
         fails("a replica that computes another state fails the digest check", "diverge",
               check_until_it_fails, run)
     with cluster() as (run, machines):
         for machine in machines:
             machine.byzantine = True
+            machine.set_forger("stale-pbftd")
             machine.injector.stale_rate = ALWAYS
         fails("stale values from all replicas fail the history check", "not linearizable",
               check_until_it_fails, run)

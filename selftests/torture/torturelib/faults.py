@@ -141,21 +141,16 @@ class Faults:
         self._count_injections("allocation", victim)
         victim.injector.alloc_rate = rate
 
-    @staticmethod
-    def _set_forging(machine: Machine, forges: bool) -> None:
-        machine.forges = forges
-        if machine.running and not machine.paused:
-            machine.kill()
-            machine.start()
-
     def wrong_results(self) -> None:
         # Only one machine is ever Byzantine, because it may keep wrong results in its state.
         known = [machine for machine in self.cluster.machines if machine.byzantine]
         victim = self._victim("returns wrong results", lambda m: not known or m in known)
         victim.byzantine = True
-        if "mvcc" in self.cluster.plan:
-            self._set_forging(victim, True)
-            self._undo.append(lambda: self._set_forging(victim, False))
+        mvcc = "mvcc" in self.cluster.plan
+        if victim.programs == PROGRAMS:
+            victim.set_forger("byzantine-pbftd" if mvcc else "stale-pbftd")
+            self._undo.append(lambda: victim.set_forger(""))
+        if mvcc:
             return
         self._count_injections("wrong-results", victim)
         victim.injector.stale_rate = self.rng.choice((ALWAYS, ALWAYS // 3))

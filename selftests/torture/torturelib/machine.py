@@ -32,7 +32,7 @@ class Machine:
         self.in_kernel = False
         self.options: list[str] = []
         self.byzantine = False      # it has been Byzantine, so its digests are not checked
-        self.forges = False         # it runs byzantine-pbftd, from its next start on
+        self.forger = ""            # the program that runs instead of pbftd, from the next start on
         self.migrates = False       # it votes for state format 2, from its next start on
         self.paused = False
         self._rng = rng
@@ -50,7 +50,7 @@ class Machine:
 
     def start(self, genesis: bool = False) -> None:
         self.injector.seed = self._rng.getrandbits(63)
-        self.spawn([str(HELPERS / "byzantine-pbftd" if self.forges else self.programs / "pbftd"),
+        self.spawn([str(HELPERS / self.forger if self.forger else self.programs / "pbftd"),
                     *(["-i", self.name] if self.in_kernel else ["--userspace"]),
                     "-c", str(self.conf), "-k", str(self.key), "--db", str(self.db),
                     "--journal", str(self.journal), "--journal-size", "16M", *self.options,
@@ -58,6 +58,13 @@ class Machine:
                     *(["--genesis"] if genesis else [])],
                    LD_PRELOAD=str(HELPERS / "torture-inject.so"),
                    TORTURE_CONTROL=f"{self.name}.inject")
+
+    def set_forger(self, program: str) -> None:
+        """Restart with this program of the tests, or with pbftd if it is empty."""
+        self.forger = program
+        if self.running and not self.paused:
+            self.kill()
+            self.start()
 
     def spawn(self, argv: list[str], **environment: str) -> None:
         self._started = time.monotonic()
