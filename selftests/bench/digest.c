@@ -70,9 +70,9 @@ static void lthash(u32 keys, u32 key)
 /* Two multiplications of 3072 bits. The division that each digest needs is not counted. */
 static void muhash(u32 keys, u32 key)
 {
-	static BN_MONT_CTX *mont;
-	static BIGNUM *a, *b, *p;
-	static BN_CTX *ctx;
+	static struct bn_mont_ctx_st *mont;
+	static struct bignum_st *a, *b, *p;
+	static struct bignum_ctx *ctx;
 
 	if (!ctx) {
 		ctx = BN_CTX_new();
@@ -88,7 +88,7 @@ static void muhash(u32 keys, u32 key)
 	BN_mod_mul_montgomery(b, b, a, mont, ctx);
 }
 
-static MDB_env *env;
+static struct MDB_env *env;
 static MDB_txn *txn;
 static MDB_dbi dbi;
 
@@ -102,8 +102,9 @@ static void put(u32 key, unsigned int flags)
 {
 	static u32 count;
 	u32 be = __builtin_bswap32(key);
+	MDB_val name = { sizeof(be), &be }, value = { LEAF, memory };
 
-	check(mdb_put(txn, dbi, &(MDB_val){ sizeof(be), &be }, &(MDB_val){ LEAF, memory }, flags));
+	check(mdb_put(txn, dbi, &name, &value, flags));
 	if (++count % COMMIT_EVERY == 0)
 		check(mdb_txn_commit(txn) ?: mdb_txn_begin(env, NULL, 0, &txn));
 }
