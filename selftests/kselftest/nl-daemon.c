@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "core/base/hash.h"
+#include "core/base/packed.h"
 #include "core/base/session.h"
 #include "lib/netlink/netlink.h"
 
@@ -53,7 +54,7 @@ static u8 execute(struct app *app, const struct pbft_nl_op *op)
 	case PBFT_SESSION_EXECUTE:
 		pbft_hash(&app->state, iov, ARRAY_SIZE(iov));
 		pbft_session_advance(s);
-		app->ops++;
+		app->ops += !pbft_op_begins_with(op->op, op->op_len, PBFT_PACKING_QUERY);
 		return PBFT_ST_OK;
 	case PBFT_SESSION_REPEAT:	/* all have the same result */
 		app->repeated++;

@@ -121,7 +121,11 @@ static void query_answered(struct packer *k, u8 status, const void *result, u32 
 	k->asking = false;
 	k->allowed = status == PBFT_ST_OK && pbft_op_begins_with(result, len, PBFT_PACKED_MAGIC);
 	k->ask_pause = min(max(k->ask_pause + k->ask_pause / 2, ASK_PAUSE_MIN), ASK_PAUSE_MAX);
-	k->ask_at = k->allowed ? 0 : now_ns() + k->ask_pause;
+	/* A daemon other than pbftd may have executed the query, so it must not get another. */
+	if (status == PBFT_ST_OK && !pbft_op_begins_with(result, len, PBFT_RESERVED_PREFIX))
+		k->ask_at = U64_MAX;
+	else
+		k->ask_at = now_ns() + k->ask_pause;
 }
 
 static void unpacked(struct pbft_client *c, u32 index, u8 status, const void *result, u32 len)
