@@ -201,7 +201,7 @@ static bool doze(struct daemon *d, u64 ns)
 
 	if (b->ops->doze)
 		return ns >= SIGNAL_INTERVAL && b->ops->doze(b, SIGNAL_INTERVAL / NSEC_PER_MSEC);
-	wait_on(d, b->ops->fd(b), min(ns, SIGNAL_INTERVAL / 10), true);
+	wait_on(d, b->ops->fd(b), min(ns, SIGNAL_INTERVAL), true);
 	return true;
 }
 
