@@ -89,6 +89,7 @@ struct slot {
 	u8 kind;		/* enum slot_kind */
 	bool to_all;		/* retransmitted: every replica gets it and answers in full */
 	bool waits;		/* a read that the replicas may hold back */
+	bool measures;		/* a read that was sent to all replicas, and does not wait */
 	bool sealed;		/* its authenticator is up to date */
 	u64 batch;		/* the send batch that may refer to this message */
 	/* The replica that is to send the full result, or PBFT_REPLIER_ALL. */
@@ -259,6 +260,7 @@ struct pbft_client {
 	u64 last_read;
 	u64 read_quorum;	/* the replicas that answered the last read first; 0: ask all */
 	u64 read_all_at;	/* when a read was last sent to all */
+	u64 read_all_until;	/* reads go to all replicas until then, as a quorum was slow */
 	u64 read_rtt;		/* smoothed round-trip time of reads that were sent to all */
 	/* Last committed batch, according to the replies to the last long poll. */
 	u64 batch;

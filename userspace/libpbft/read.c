@@ -18,6 +18,13 @@
 #define REFUSED_NS	NSEC_PER_SEC
 /* A client sends its first READS_TO_ALL reads to all replicas. */
 #define READS_TO_ALL	256
+/*
+ * The client waits at least this long before it asks the other replicas. A shorter timer would make
+ * the kernel reprogram the hardware timer at each sleep, which costs more than a datagram.
+ */
+#define QUORUM_WAIT	(10 * NSEC_PER_MSEC)
+/* A quorum is slow if it takes this much longer than twice the time of a read from all. */
+#define QUORUM_SLACK	NSEC_PER_MSEC
 
 struct slot *pbft_client_free_read(struct pbft_client *c)
 {
@@ -143,18 +150,19 @@ static void send_read(struct pbft_client *c, struct slot *s, u64 now)
 {
 	const u64 t_base = c->cluster->cfg.t_base;
 	const bool to_all = !c->read_quorum || s->waits || c->audit || s->t <= READS_TO_ALL ||
-			    now - c->read_all_at >= t_base / 40;
+			    now - c->read_all_at >= t_base / 40 || now < c->read_all_until;
 
 	s->state = SLOT_SENT;
 	s->asked = 0;
-	s->first_sent = to_all && !s->waits ? now : 0;
+	s->first_sent = now;
+	s->measures = to_all && !s->waits;
 	pbft_client_transmit_read(c, s, to_all ? all_replicas(c) : c->read_quorum, now);
 	if (s->waits)
 		s->resend_at += t_base * 3 / 4;
 	else if (to_all)
 		c->read_all_at = now;
 	else
-		s->resend_at = min(s->resend_at, now + 2 * c->read_rtt);
+		s->resend_at = min(s->resend_at, now + max_t(u64, 2 * c->read_rtt, QUORUM_WAIT));
 }
 
 /* Return false if all replicas have been asked already. */
@@ -170,8 +178,11 @@ static bool ask_the_others(struct pbft_client *c, struct slot *s, u64 now)
 /* Only reads that were sent to all are measured, so that a slow quorum cannot raise the estimate. */
 static void remember_quorum(struct pbft_client *c, const struct slot *s, u64 quorum, u64 now)
 {
-	if (!s->first_sent)
+	if (!s->measures) {
+		if (!s->waits && now - s->first_sent > 2 * c->read_rtt + QUORUM_SLACK)
+			c->read_all_until = now + 10 * QUORUM_WAIT;
 		return;
+	}
 	c->read_quorum = quorum;
 	c->read_rtt = c->read_rtt ? (7 * c->read_rtt + now - s->first_sent) / 8 : now - s->first_sent;
 }

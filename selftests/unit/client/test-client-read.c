@@ -304,6 +304,7 @@ static u64 frequent_read(char expected)
 		fk.r[i].reads = 0;
 	client->last_read += 1000;
 	client->read_all_at = now_ns();
+	client->read_all_until = 0;
 	client->read_quorum = 0xb;
 	if (do_read() != expected)
 		return 0;
