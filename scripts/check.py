@@ -38,6 +38,9 @@ LINTERS = "w1", "style_kernel", "style_programs", "style_tests", "shell", "pytho
 # `quick` omits these tests because they use much processor time.
 DEAR = ("unit-journal-io", "user-released-cluster", "user-rolling-upgrade", "user-members-cuts",
         "user-members-epochs", "user-members-slow")
+# These take half of the time of all kselftests.
+LONG_KSELFTESTS = ("fail_sites", "blackout", "doctor", "journal_crash", "members", "sizes",
+                   "journal_fault", "recover_schedule", "journal_device", "journal_rot")
 # Only `all` runs these steps. The value names the changes after which a step should be run.
 SLOW = {
     "static-module": "the module",
@@ -48,6 +51,8 @@ SLOW = {
     "model": "the view change",
     "etcd": "pbft-etcd or the service mvcc",
     "demo-plaintext": "encryption",
+    "fuzz-search": "a parser or the core",
+    "kselftest-long": "the module or the journal",
     "vms": "the VM runner",
     "installed": "installation or DKMS",
     "packages": "packaging or the systemd units",
@@ -114,7 +119,9 @@ def cpu_tests() -> dict[str, list[Test]]:
         "static-module": [once("static-module", STATIC, "clang", "coccinelle")],
         # This step includes unit tests that depend on real time.
         "coverage": [once("coverage", "selftests/coverage/check.sh", nice=0)],
-        "fuzz": [make("fuzz", f"FUZZ_TIME={seconds}")],
+        "fuzz": [make("fuzz", "FUZZ_TIME=3")],
+        "fuzz-search": [Test("fuzz-search", ["make", "-s", "fuzz", f"FUZZ_TIME={seconds}",
+                                             f"B={B}"])],
         "sim": sim(),
         "scenarios-prove": [once("scenarios-prove", "selftests/scenarios/prove.sh")],
         "mvcc-mutants": [Test("mvcc-mutants", ["selftests/mvcc/mutants.py"])],
@@ -124,10 +131,17 @@ def cpu_tests() -> dict[str, list[Test]]:
     }
 
 
+def kselftests(name: str, long: bool) -> list[Test]:
+    listed = subprocess.check_output(["selftests/run.sh", "-l"], text=True).split()
+    chosen = [test for test in listed if (test in LONG_KSELFTESTS) == long]
+    return [Test(name, ["scripts/kselftest.sh", "-j", *chosen], limit=7200, nice=0)]
+
+
 def vm_tests() -> dict[str, list[Test]]:
     capture = os.path.join(LOGS, "demo.pcap")
     return {
-        "kselftest": [Test("kselftest", ["scripts/kselftest.sh", "-j"], limit=7200, nice=0)],
+        "kselftest": kselftests("kselftest", long=False),
+        "kselftest-long": kselftests("kselftest-long", long=True),
         "vms": [once("vm-runner", "scripts/vm/test.sh", nice=0)],
         "installed": [once("installed", "scripts/install-test.sh", nice=0)],
         "demo": [Test("demo-short", ["scripts/demo", "--short", "--capture", capture],
@@ -272,7 +286,8 @@ def main() -> int:
     steps = ["build", *cpu_tests(), *vm_tests()]
     wanted = sys.argv[1:] or [name for name in steps if name not in SLOW]
     if wanted == ["all"]:
-        wanted = steps
+        # fuzz-search includes fuzz, and both would build into the same directory.
+        wanted = [name for name in steps if name != "fuzz"]
     if wanted == ["list"]:
         print("\n".join(steps))
         return 0
