@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0
 # The throughput of 64 writers while a replica saves snapshots, over that without. The store has KEYS
 # values of 100 bytes. The result is the median of ROUNDS alternating measurements.
+# shellcheck disable=SC2119 # no options
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"
 

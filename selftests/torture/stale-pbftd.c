@@ -5,7 +5,7 @@
  */
 #include "apply/service.h"
 
-void torture_make_stale(const MDB_val *key, MDB_val *value) __attribute__((weak));
+void torture_make_stale(const struct MDB_val *key, struct MDB_val *value) __attribute__((weak));
 __typeof__(pbft_op_get) __real_pbft_op_get, __wrap_pbft_op_get;
 
 int __wrap_pbft_op_get(struct pbft_op *op, const void *key, u32 klen, MDB_val *value)
