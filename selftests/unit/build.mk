@@ -15,6 +15,9 @@ progs += unit-link
 unit-link-src = selftests/unit/lib/test-link.c $(libpbft-client-src)
 unit-link-lib = $(libpbft-client-lib) -Wl,--wrap=pbft_aead_set_key
 
+progs += unit-interval-tree
+unit-interval-tree-src = selftests/unit/daemon/test-interval-tree.c userspace/apply/interval_tree.c
+
 progs += unit-spin
 unit-spin-src = selftests/unit/lib/test-spin.c userspace/lib/util/spin.c
 

@@ -6,10 +6,8 @@
 #include "service.h"
 #include "waiters.h"
 
-/* Reads beyond this number are answered at once, which bounds memory and the cost of a write. */
+/* Reads beyond this number are answered at once, which bounds their memory. */
 #define WAITERS_MAX	4096
-/* Beyond this many comparisons in one batch, it is cheaper to execute all reads again. */
-#define COMPARISONS_MAX	(1u << 20)
 
 void pbft_waiters_init(struct pbft_waiters *ws, struct pbft_store *st)
 {
@@ -41,7 +39,6 @@ void pbft_waiters_destroy(struct pbft_waiters *ws)
 static void set_bound(struct pbft_leaf_key *bound, const void *key, u32 len)
 {
 	bound->len = min_t(u32, len, sizeof(bound->b));
-	bound->b[0] = 0;
 	memcpy(bound->b, key, bound->len);
 }
 
@@ -52,8 +49,8 @@ void pbft_op_wait(struct pbft_op *op, const void *low, u32 llen, const void *hig
 	if (!op->read || !ws)
 		return;
 	ws->wanted.kind = PBFT_WAIT_KEYS;
-	set_bound(&ws->wanted.low, low, llen);
-	set_bound(&ws->wanted.high, high, hlen);
+	set_bound(&ws->wanted.keys.low, low, llen);
+	set_bound(&ws->wanted.keys.high, high, hlen);
 }
 
 void pbft_op_wait_for_batch(struct pbft_op *op)
@@ -71,10 +68,18 @@ static void insert(struct list_head *list, struct pbft_waiter *w)
 	list_add(&w->node, after);
 }
 
+static void dequeue(struct pbft_waiters *ws, struct pbft_waiter *w)
+{
+	if (w->range.kind == PBFT_WAIT_KEYS && !w->woken)
+		pbft_interval_remove(&ws->ranges, &w->range.keys);
+	list_del(&w->node);
+}
+
 static void wake(struct pbft_waiters *ws, struct pbft_waiter *w)
 {
+	dequeue(ws, w);
 	w->woken = true;
-	list_move_tail(&w->node, &ws->woken);
+	list_add_tail(&w->node, &ws->woken);
 }
 
 static void wake_list(struct pbft_waiters *ws, struct list_head *list)
@@ -127,11 +132,10 @@ bool pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
 		return false;
 	w->until = until ?: now + patience;
 	w->range = ws->wanted;
+	w->range.kind = kind;
 	wake_after_batch(ws);
-	if (list_empty(&ws->keys))
-		memset(ws->first_bytes, 0, sizeof(ws->first_bytes));
-	for (u32 b = w->range.low.b[0]; kind == PBFT_WAIT_KEYS && b <= w->range.high.b[0]; b++)
-		__set_bit(b, ws->first_bytes);
+	if (kind == PBFT_WAIT_KEYS)
+		pbft_interval_insert(&ws->ranges, &w->range.keys);
 	insert(kind == PBFT_WAIT_KEYS ? &ws->keys : &ws->batch, w);
 	ws->count++;
 	return true;
@@ -141,21 +145,10 @@ bool pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
 
 void pbft_waiters_changed(struct pbft_waiters *ws, const void *key, u32 klen)
 {
-	struct pbft_waiter *w, *next;
+	struct pbft_interval *range;
 
-	if (!ws || !test_bit(*(const u8 *)key, ws->first_bytes))
-		return;
-	ws->compared = (ws->compared_in == ws->st->head.seq ? ws->compared : 0) + ws->count;
-	ws->compared_in = ws->st->head.seq;
-	if (ws->compared > COMPARISONS_MAX)
-		wake_list(ws, &ws->keys);
-	list_for_each_entry_safe(w, next, &ws->keys, node) {
-		const struct pbft_wait_range *r = &w->range;
-
-		if (pbft_key_cmp(key, klen, r->low.b, r->low.len) >= 0 &&
-		    pbft_key_cmp(key, klen, r->high.b, r->high.len) < 0)
-			wake(ws, w);
-	}
+	while (ws && (range = pbft_interval_find(ws->ranges, key, klen)))
+		wake(ws, container_of(range, struct pbft_waiter, range.keys));
 }
 
 void pbft_waiters_wake_all(struct pbft_waiters *ws)
@@ -187,7 +180,7 @@ struct pbft_waiter *pbft_waiters_take(struct pbft_waiters *ws, u64 now)
 	if (list_empty(list) || (list != &ws->woken && first_deadline(list) > now))
 		return NULL;
 	w = list_first_entry(list, struct pbft_waiter, node);
-	list_del(&w->node);
+	dequeue(ws, w);
 	ws->count--;
 	return w;
 }

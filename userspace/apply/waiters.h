@@ -9,11 +9,12 @@
 
 #include <linux/list.h>
 
+#include "interval_tree.h"
 #include "store/store.h"
 
 struct pbft_wait_range {
 	enum { PBFT_WAIT_NONE, PBFT_WAIT_KEYS, PBFT_WAIT_BATCH } kind;
-	struct pbft_leaf_key low, high;	/* @high is excluded */
+	struct pbft_interval keys;
 };
 
 struct pbft_waiter {
@@ -30,11 +31,10 @@ struct pbft_waiter {
 struct pbft_waiters {
 	struct pbft_store *st;
 	struct list_head keys, batch;	/* by what they wait for, in the order of their deadlines */
+	struct pbft_interval *ranges;	/* of the waiters in @keys */
 	struct list_head woken;
 	u32 count;
 	u64 seq;		/* the last batch when @batch was examined */
-	u64 compared, compared_in;	/* comparisons of keys with waiters, and in which batch */
-	DECLARE_BITMAP(first_bytes, 256);	/* first bytes of the keys in any waiter's range */
 	struct pbft_wait_range wanted;	/* what the read that is being executed wants to wait for */
 };
 
