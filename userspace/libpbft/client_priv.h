@@ -31,7 +31,7 @@
 
 #define TX_FRAGS	16	/* different fragments in one batch of datagrams */
 #define AVOID_NS	(5 * NSEC_PER_SEC)	/* how long a failed replier is avoided */
-#define PBFT_TRANSPORT_ALONE	(1u << 31)	/* for one client, without offload */
+#define PBFT_TRANSPORT_ALONE	(1u << 31)	/* for one client, without GRO */
 #define PBFT_CLIENT_READS	16	/* outstanding unordered reads */
 /* Outstanding ordered operations and reads together. */
 #define PBFT_CLIENT_OWED	(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS)
@@ -205,6 +205,7 @@ struct pbft_transport {
 	struct pbft_hello hello;
 	u8 *frag;		/* TX_FRAGS of mtu bytes; allocated when first needed */
 	u32 frags;
+	u64 fragmented;		/* requests that a lone client has sent in fragments */
 	struct pbft_udp_rx rx;
 	u64 strangers;		/* datagrams for none of the clients */
 	/* The health query; NULL: no operation has been overdue yet. */

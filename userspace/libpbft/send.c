@@ -11,6 +11,8 @@
 
 #include "client_priv.h"
 
+#define GSO_AFTER	16	/* fragmented requests */
+
 /*
  * Send the collected datagrams. Those that a full socket does not accept in time are dropped,
  * and the retransmission timer sends them again.
@@ -177,6 +179,9 @@ static void transmit_fragments(struct pbft_client *c, u64 to, const void *msg,
 		t->frag = malloc((size_t)TX_FRAGS * stride);
 	if (!t->frag)
 		return;
+	/* A lone client starts without GSO, so that a capture of one command shows its datagrams. */
+	if (!t->shared && ++t->fragmented == GSO_AFTER)
+		pbft_udp_tx_enable_gso(&t->tx);
 	for (i = 0; i < count; i++) {
 		if (t->frags == TX_FRAGS ||
 		    pbft_udp_tx_left(&t->tx) < hweight64(to))

@@ -35,17 +35,22 @@
 
 /* ---- sending --------------------------------------------------------- */
 
+void pbft_udp_tx_enable_gso(struct pbft_udp_tx *tx)
+{
+	const int none = 0;
+
+	tx->gso = !setsockopt(tx->fd, SOL_UDP, UDP_SEGMENT, &none, sizeof(none));
+}
+
 int pbft_udp_tx_init(struct pbft_udp_tx *tx, int fd, u32 room, int wait_ms,
 		     bool offload)
 {
-	int none = 0;
-
 	memset(tx, 0, sizeof(*tx));
 	tx->fd = fd;
 	tx->room = room;
 	tx->wait_ms = wait_ms;
-	tx->gso = offload &&
-		  !setsockopt(fd, SOL_UDP, UDP_SEGMENT, &none, sizeof(none));
+	if (offload)
+		pbft_udp_tx_enable_gso(tx);
 	tx->datagram = calloc(room, sizeof(*tx->datagram));
 	tx->packet = calloc(room, sizeof(*tx->packet));
 	tx->msg = calloc(room, sizeof(*tx->msg));

@@ -74,6 +74,8 @@ struct pbft_udp_tx {
 int pbft_udp_tx_init(struct pbft_udp_tx *tx, int fd, u32 room, int wait_ms,
 		     bool offload);
 void pbft_udp_tx_free(struct pbft_udp_tx *tx);
+/* Use GSO from now on, if the kernel supports it. */
+void pbft_udp_tx_enable_gso(struct pbft_udp_tx *tx);
 
 static inline u32 pbft_udp_tx_left(const struct pbft_udp_tx *tx)
 {
