@@ -42,7 +42,7 @@ static int encode_put(struct bench *b, struct bench_op *op, void *out, size_t ca
 
 	op->number = ++op->client->number;
 	tlen = tag_text(op, tag);
-	memset(value, ' ', sizeof(value));
+	memset(value, ' ', vlen);
 	memcpy(value, tag, tlen);
 	return pbft_kv_put(out, cap, key, klen, value, max(vlen, (u32)tlen));
 }
