@@ -282,13 +282,13 @@ void pbft_null_exit(struct pbft_instance *inst);
 void pbft_rekey_init(struct pbft_instance *inst);
 void pbft_rekey_stop(struct pbft_instance *inst);
 /* Note that a message of @peer was authenticated under its key generation @id. Under RCU. */
-void pbft_key_proved(struct pbft_instance *inst, struct pbft_peer *peer, u8 id);
+void pbft_key_verified(struct pbft_instance *inst, struct pbft_peer *peer, u8 id);
 /*
  * Should the work item derive the unknown key generation @id of @peer to verify a message? This is
  * allowed only a few times a second for each peer. Under RCU.
  */
-bool pbft_key_worth_learning(struct pbft_peer *peer, u8 id);
-/* Apply only the rate limit of pbft_key_worth_learning(). */
+bool pbft_key_should_learn(struct pbft_peer *peer, u8 id);
+/* Apply only the rate limit of pbft_key_should_learn(). */
 bool pbft_key_may_try(struct pbft_peer *peer);
 /*
  * Does @msg verify under generation @id of @peer's keys? If so, install that key. @msg is NULL if

@@ -5,7 +5,7 @@
 /* ---- binding -------------------------------------------------------------- */
 
 /* Check whether an application may bind with its state at @head. Return: 0 or -errno. */
-static int refused(struct pbft_core *c, const struct pbft_log_head *head)
+static int check_bind(struct pbft_core *c, const struct pbft_log_head *head)
 {
 	static const struct pbft_digest zero;
 	const struct pbft_slot *s = pbft_slot(c, head->seq);
@@ -25,13 +25,13 @@ static int refused(struct pbft_core *c, const struct pbft_log_head *head)
 int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 {
 	u64 committed = c->last_committed;
-	int err = refused(c, head);
+	int err = check_bind(c, head);
 
 	pbft_set_now(c, now);
 	if (err)
 		return err;
 	c->bound = true;
-	pbft_reads_moved(c);
+	pbft_read_floor_raise(c);
 	/* the application executed more batches, and died before it reported them */
 	if (head->seq > c->executed.seq)
 		pbft_committed_reset(c);
@@ -49,7 +49,7 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	 * differ
 	 */
 	if (head->seq && head->seq % c->cfg.k == 0)
-		pbft_ask(c, PBFT_OUT_SNAPSHOT, head->seq);
+		pbft_emit_task(c, PBFT_OUT_SNAPSHOT, head->seq);
 	/* the previous application may have died with our fetch request */
 	c->fetch_asked = false;
 	/*
@@ -78,7 +78,7 @@ void pbft_allow_logged(struct pbft_core *c, u64 room)
 
 void pbft_unbind(struct pbft_core *c)
 {
-	pbft_tentative_forget(c);
+	pbft_tentative_discard(c);
 	c->ahead.allowed = false;
 	c->bound = false;
 	c->logged.room = 0;
@@ -144,12 +144,12 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	c->fetching = false;
 	c->repairing = false;
 	c->fetch_asked = false;
-	c->fetch_patience = 0;
+	c->fetch_timeout = 0;
 	c->behind_since = 0;
 	c->app_progress = c->now;
 	c->commit_progress = c->now;
 	pbft_timers_bound(c);
-	pbft_reads_moved(c);
+	pbft_read_floor_raise(c);
 	c->logged.room = 0;
 	c->ahead.owed = 0;
 	c->delivered.seq = seq;
@@ -159,7 +159,7 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	c->answered = seq;
 	pbft_committed_from(c, seq);
 	pbft_committed_reset(c);
-	pbft_clients_forget(c);
+	pbft_clients_reset(c);
 	pbft_event(c, PBFT_EV_SYNCED, seq, 0);
 	pbft_own_checkpoint(c, seq, app, &c->executed);
 	/* the checkpoint may lie beyond the window, so replies wait for its record: see read.c */

@@ -56,7 +56,7 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->wire.n = cfg->n;
 	c->n = cfg->n;
 	pbft_voters_init(&c->voters, cfg);
-	c->most_faulty = pbft_most_within(&c->voters, pbft_everybody(&c->voters), cfg->f);
+	c->most_faulty = pbft_most_within(&c->voters, pbft_all_voters(&c->voters), cfg->f);
 	c->self = cfg->self;
 	c->now = now;
 	c->nonce = cfg->random;
@@ -70,7 +70,7 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	pbft_null_digest(&c->null_d);
 	pbft_proposers_set(c, U64_MAX);
 	c->next_seq = 1;
-	c->primary_life = now;
+	c->primary_seen_at = now;
 	c->commit_progress = now;
 	c->last_pp = now;
 	c->expired_at = now;
@@ -86,7 +86,7 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	} else if (cfg->genesis) {
 		genesis_checkpoint(c);
 		pbft_persist_all(c);
-		c->early.ground = c->persists;
+		c->early.base_persist = c->persists;
 	} else {
 		pbft_estimation_start(c);
 		pbft_persist(c, PBFT_REC_FORGOT, 0, 0, NULL, NULL, NULL);
@@ -101,7 +101,7 @@ void pbft_core_destroy(struct pbft_core *c)
 	if (!c)
 		return;
 	pbft_outbox_exit(c);
-	pbft_tentative_forget(c);
+	pbft_tentative_discard(c);
 	for (i = 0; i < PBFT_CLIENT_BUCKETS; i++)
 		while (c->clients[i])
 			pbft_client_del(c, c->clients[i]->id);
@@ -138,7 +138,7 @@ u64 pbft_config_memory(const struct pbft_config *cfg)
 	u64 batches = l * (PBFT_Q_RING + 4) * PBFT_MSG_MAX + l * PBFT_MSG_MAX;
 	u64 clients = (u64)cfg->clients_max *
 		      (sizeof(struct pbft_client) +
-		       PBFT_READINGS * (sizeof(struct pbft_reading) + PBFT_OP_MAX) +
+		       PBFT_READINGS * (sizeof(struct pbft_pending_read) + PBFT_OP_MAX) +
 		       w * (n * sizeof(struct pbft_endorsement) + 2ull * PBFT_OP_MAX));
 	u64 vcs = n * (3 * PBFT_MSG_MAX + n * sizeof(struct pbft_ack_rec));
 
@@ -282,7 +282,7 @@ void pbft_step(struct pbft_core *c, u64 now, const struct pbft_packet *pkt,
 	pbft_finish_entry(c);
 }
 
-void pbft_burst_begins(struct pbft_core *c)
+void pbft_burst_begin(struct pbft_core *c)
 {
 	c->burst = true;
 }
@@ -292,7 +292,7 @@ bool pbft_burst_waits(const struct pbft_core *c)
 	return c->burst_waits;
 }
 
-void pbft_burst_ends(struct pbft_core *c, u64 now)
+void pbft_burst_end(struct pbft_core *c, u64 now)
 {
 	c->burst = false;
 	if (!c->burst_waits)
@@ -319,13 +319,13 @@ int pbft_step_down(struct pbft_core *c, u64 now, bool leaving)
 	return err;
 }
 
-void pbft_hasten_checkpoint(struct pbft_core *c, u64 now)
+void pbft_force_checkpoint(struct pbft_core *c, u64 now)
 {
 	pbft_set_now(c, now);
 	if (c->stopped || c->rollback.waits)
 		return;
 	pbft_votes_due(c);
-	pbft_ask_checkpoint(c);
+	pbft_request_checkpoint(c);
 	pbft_finish_entry(c);
 }
 

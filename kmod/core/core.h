@@ -147,10 +147,10 @@ void pbft_restored(struct pbft_core *core, u64 now);
  * The core then runs the rollback check as after a restore, and does not vote until a quorum has
  * confirmed its state. Call pbft_set_wall_offset() first.
  */
-void pbft_doubt(struct pbft_core *core, u64 now);
+void pbft_suspect_rollback(struct pbft_core *core, u64 now);
 
 /* Will the journal hold all of this replica's votes once every emitted record is durable? */
-bool pbft_remembers(const struct pbft_core *core);
+bool pbft_has_all_votes(const struct pbft_core *core);
 
 /**
  * pbft_persist_all() - emit all live journal records again, for compaction
@@ -216,9 +216,9 @@ bool pbft_vote_late(const struct pbft_vote_marks *at, const struct pbft_head *he
  * in flight. The host must end the burst when it has no more input ready, unless pbft_burst_waits()
  * is false.
  */
-void pbft_burst_begins(struct pbft_core *core);
+void pbft_burst_begin(struct pbft_core *core);
 bool pbft_burst_waits(const struct pbft_core *core);
-void pbft_burst_ends(struct pbft_core *core, u64 now);
+void pbft_burst_end(struct pbft_core *core, u64 now);
 
 /**
  * pbft_step_down() - let another replica propose, without waiting for a timeout
@@ -237,7 +237,7 @@ int pbft_step_down(struct pbft_core *core, u64 now, bool leaving);
  * Ask the proposer to fill the log with null batches up to the next checkpoint, which an idle
  * cluster would reach only by its heartbeats. The request may be lost, and is rate-limited.
  */
-void pbft_hasten_checkpoint(struct pbft_core *core, u64 now);
+void pbft_force_checkpoint(struct pbft_core *core, u64 now);
 
 /* Run the timers that have expired. Calling early or often is harmless. */
 void pbft_tick(struct pbft_core *core, u64 now);

@@ -56,7 +56,7 @@ struct pbft_core {
 	u32 triggers;		/* bits of enum pbft_trigger */
 	u32 due;		/* bits of enum due: steps that have yet to run */
 	u64 held_from, held_to;	/* range in which held PRE-PREPAREs must be rechecked */
-	u64 wish;		/* the view that we want to change to; 0: none */
+	u64 wanted_view;		/* the view that we want to change to; 0: none */
 	const struct pbft_ck_claim *claimed;	/* the checkpoint claim received last */
 
 	/* views.c */
@@ -77,7 +77,7 @@ struct pbft_core {
 	u64 v_progress;		/* last view that reset the timeout back-off: see deliver.c */
 	u64 entered;		/* when our view began */
 	u32 view_batches;	/* non-null batches committed in this view */
-	u64 primary_life;	/* when the primary last showed that it is alive */
+	u64 primary_seen_at;	/* when the primary last showed that it is alive */
 
 	/* proposer.c */
 	u32 proposer;		/* the replica that proposes next_seq */
@@ -129,7 +129,7 @@ struct pbft_core {
 	bool repairing;		/* the transfer replaces a damaged state */
 	bool fetch_asked;	/* the application has been asked to fetch */
 	/* when the fetch was requested, and the timeout until we try a newer checkpoint */
-	u64 fetch_since, fetch_patience;
+	u64 fetch_since, fetch_timeout;
 	struct pbft_ck_claim fetch;
 	u64 behind_since;	/* when we first lagged a certified checkpoint; 0: we do not */
 
@@ -150,7 +150,7 @@ struct pbft_core {
 		u64 all_replied;	/* no client waits for a result up to here; only a hint */
 		u64 highest_sent;	/* highest that we sent LOGGED for; never decreases */
 	} logged;
-	struct list_head held_reads;	/* struct pbft_reading, sorted by floor */
+	struct list_head held_reads;	/* struct pbft_pending_read, sorted by floor */
 
 	/* propose.c */
 	u64 last_pp;		/* when we last proposed */
@@ -251,7 +251,7 @@ static inline bool pbft_proposes(const struct pbft_core *c)
 
 static inline u64 pbft_others(const struct pbft_core *c)
 {
-	return pbft_everybody(&c->voters) & ~BIT_ULL(c->self);
+	return pbft_all_voters(&c->voters) & ~BIT_ULL(c->self);
 }
 
 static inline u64 pbft_high(const struct pbft_core *c)
@@ -295,7 +295,7 @@ static inline bool pbft_within(const struct pbft_core *c, u64 since, u64 t)
  * replicas that were faulty at different times could add up to f + 1. Correct replicas retransmit
  * theirs.
  */
-static inline bool pbft_counts(const struct pbft_core *c, u64 heard)
+static inline bool pbft_vote_fresh(const struct pbft_core *c, u64 heard)
 {
 	return pbft_within(c, heard, c->cfg.t_max);
 }

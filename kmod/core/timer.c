@@ -15,7 +15,7 @@ static bool window_full(const struct pbft_core *c)
  * Have we recently received messages from a quorum, so that a view change can succeed? A replica
  * that is cut off, or up before the others, would leave the view alone and could not return.
  */
-static bool in_company(const struct pbft_core *c)
+static bool quorum_reachable(const struct pbft_core *c)
 {
 	return pbft_is_quorum(&c->voters, pbft_peers_present(c) | BIT_ULL(c->self));
 }
@@ -31,7 +31,7 @@ static struct pbft_client *oldest_waiting(const struct pbft_core *c)
  * Is our own application the cause of the delay? Then we do not suspect the primary, but only for a
  * limited time, and not once a client has waited for T_max.
  */
-static bool busy_here(const struct pbft_core *c)
+static bool app_is_behind(const struct pbft_core *c)
 {
 	struct pbft_client *cl = oldest_waiting(c);
 
@@ -76,7 +76,7 @@ static u64 view_deadline(const struct pbft_core *c)
 		at = min(at, c->vc_timer + t);
 	/* an idle cluster notices a dead primary by its missing heartbeat */
 	if (!pbft_proposes(c))
-		at = min(at, max(c->primary_life, c->commit_progress) +
+		at = min(at, max(c->primary_seen_at, c->commit_progress) +
 			     2 * c->cfg.t_heartbeat + t);
 	return at;
 }
@@ -85,7 +85,7 @@ static u64 view_deadline(const struct pbft_core *c)
  * Stop the view-change timer once the new view has ordered a new batch or has nothing to order.
  * Stable batches count as ordered, even if we do not have them yet.
  */
-static void look_at_rest(struct pbft_core *c)
+static void check_view_settled(struct pbft_core *c)
 {
 	if (!c->pending && c->vc_timer &&
 	    (c->view_batches ||
@@ -108,18 +108,18 @@ static void repeat_view_change(struct pbft_core *c)
 
 static void tick_view(struct pbft_core *c)
 {
-	look_at_rest(c);
+	check_view_settled(c);
 	if (c->pending)
 		repeat_view_change(c);
 	if (!c->pending)
-		pbft_clients_remind(c);
+		pbft_clients_relay_overdue(c);
 	if (c->now < view_deadline(c))
 		return;
-	if (!c->pending && (busy_here(c) || !in_company(c)))
+	if (!c->pending && (app_is_behind(c) || !quorum_reachable(c)))
 		return;
 	if (!c->pending)
 		pbft_clients_expired(c, pbft_timeout(c, c->view));
-	pbft_wish(c, c->view + 1);
+	pbft_request_view(c, c->view + 1);
 	pbft_finish_entry(c);
 }
 

@@ -59,7 +59,7 @@ static const u16 follows[PBFT_TRIGGER_MAX] = {
  * During the rollback check the replica behaves as if it were not up yet. Only the steps that serve
  * its application run; the others stay due.
  */
-#define ASLEEP	(DUE(COMMITTED) | DUE(BEHIND) | DUE(DELIVER))
+#define ROLLBACK_STEPS	(DUE(COMMITTED) | DUE(BEHIND) | DUE(DELIVER))
 
 static void draw(struct pbft_core *c, enum due what)
 {
@@ -68,7 +68,7 @@ static void draw(struct pbft_core *c, enum due what)
 		pbft_claim_count(c);
 		break;
 	case DUE_LEAVE:
-		pbft_try_leave(c);
+		pbft_try_view_change(c);
 		break;
 	case DUE_NEW_VIEW:
 		pbft_try_new_view(c);
@@ -77,7 +77,7 @@ static void draw(struct pbft_core *c, enum due what)
 		pbft_estimation_check(c);
 		break;
 	case DUE_ENTRIES:
-		pbft_take_entries(c);
+		pbft_accept_entries(c);
 		break;
 	case DUE_HELD:
 		pbft_try_held(c);
@@ -110,7 +110,7 @@ void pbft_run_triggers(struct pbft_core *c)
 	while (!c->stopped) {
 		for (; c->triggers; c->triggers &= c->triggers - 1)
 			due |= follows[__ffs64(c->triggers)];
-		now = c->rollback.waits ? due & ASLEEP : due;
+		now = c->rollback.waits ? due & ROLLBACK_STEPS : due;
 		if (!now)
 			break;
 		due &= ~(now & -now);

@@ -32,7 +32,7 @@
  */
 #define IN_PLACE_MAX	(16 * 1024)
 /* The most bytes that are copied into the ring before the lock is released. */
-#define RING_TURN	(32 * 1024)
+#define RING_FILL_MAX	(32 * 1024)
 /* A READ enters the ring only while it holds fewer bytes than this. The rest is for tasks. */
 #define RING_READS_MAX	(32 * 1024)
 /* The same limit for datagrams from other daemons. */
@@ -109,7 +109,7 @@ static bool task_due(struct pbft_daemon *d)
 }
 
 /* Count the task before sending it, because the answer may arrive before the send returns. */
-static void task_leaves(struct pbft_daemon *d, const struct pbft_task *task)
+static void task_count_sent(struct pbft_daemon *d, const struct pbft_task *task)
 {
 	if (pbft_task_executes(task)) {
 		d->unanswered++;
@@ -162,22 +162,22 @@ static void ring_fill(struct pbft_instance *inst)
 
 	if (d->announced)
 		return;
-	for (; task_due(d) && copied < RING_TURN; copied += size) {
+	for (; task_due(d) && copied < RING_FILL_MAX; copied += size) {
 		m = pbft_task_message(queue_at(d, d->head));
 		size = pbft_message_size(&m);
-		if (!pbft_ring_takes(d->ring, size)) {
+		if (!pbft_ring_fits(d->ring, size)) {
 			d->announced = pbft_ring_announce(d->ring);
 			break;
 		}
 		if (!ring_put(inst, &m, size))
 			break;
-		task_leaves(d, m.task);
+		task_count_sent(d, m.task);
 		task_arrived(d);
 	}
 	if (!task_due(d))
 		return;
 	d->urgent = true;
-	if (d->announced || copied >= RING_TURN)
+	if (d->announced || copied >= RING_FILL_MAX)
 		mod_delayed_work(pbft_wq, &d->work, 0);
 	else
 		stall(inst);
@@ -220,7 +220,7 @@ static void task_take(struct pbft_daemon *d, struct pbft_delivery *dv)
 	dv->task = *queue_at(d, d->head);
 	if (dv->task.batch)
 		pbft_batch_get(dv->task.batch);
-	task_leaves(d, &dv->task);
+	task_count_sent(d, &dv->task);
 }
 
 /* Take the next pending notification. Return its command, or 0 if there is none. */
@@ -454,7 +454,7 @@ static bool ring_put_best_effort(struct pbft_instance *inst, const struct pbft_m
 	struct pbft_daemon *d = &inst->daemon;
 	size_t size = pbft_message_size(m);
 
-	return !task_due(d) && pbft_ring_takes(d->ring, size) &&
+	return !task_due(d) && pbft_ring_fits(d->ring, size) &&
 	       pbft_ring_used(d->ring) < most && ring_put(inst, m, size);
 }
 

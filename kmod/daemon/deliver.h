@@ -85,7 +85,7 @@ static inline bool pbft_daemon_is(const struct pbft_instance *inst, u32 portid)
  * Ask the daemon for a proactive recovery. Return 0, -ENETDOWN, -ESHUTDOWN if the instance has
  * stopped, -ENOTCONN if no daemon is bound, or -EALREADY if a recovery is running.
  */
-int pbft_recovery_ask(struct pbft_instance *inst);
+int pbft_recovery_request(struct pbft_instance *inst);
 /* Under inst->lock: record the progress that the daemon reports for its recovery. */
 void pbft_recovery_report(struct pbft_instance *inst, struct pbft_core *core,
 			  const struct pbft_recovery_report *r);

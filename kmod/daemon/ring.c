@@ -22,7 +22,7 @@
 #include "ring.h"
 
 /* Maximum delay of the wakeup for messages that no client waits for. */
-#define REST_MS		10
+#define LAZY_WAKE_MS		10
 
 struct pbft_ring {
 	struct pbft_ring_memory *shared;
@@ -43,7 +43,7 @@ struct pbft_ring {
 
 /* ---- writing ------------------------------------------------------------------------ */
 
-bool pbft_ring_takes(const struct pbft_ring *ring, size_t len)
+bool pbft_ring_fits(const struct pbft_ring *ring, size_t len)
 {
 	return len <= min_t(u32, ring->size / 2, PBFT_RING_MESSAGE_MAX);
 }
@@ -133,7 +133,7 @@ int pbft_ring_answer_get(struct pbft_ring *ring, struct pbft_ring_answer **copy)
 	}
 	len = READ_ONCE(nlh->nlmsg_len);
 	if (used > ring->size || len < NLMSG_HDRLEN || len > min(used, ring->size - at) ||
-	    !pbft_ring_takes(ring, len))
+	    !pbft_ring_fits(ring, len))
 		return -EBADMSG;
 	memcpy(ring->copy->bytes, ring->answers->messages + at, len);
 	*copy = ring->copy;
@@ -157,7 +157,7 @@ void pbft_ring_wake(struct pbft_ring *ring, bool at_once)
 		if (delayed_work_pending(&ring->bell_work))
 			cancel_delayed_work(&ring->bell_work);
 	} else if (ring->timed != ring->tail) {
-		queue_delayed_work(pbft_wq, &ring->bell_work, msecs_to_jiffies(REST_MS));
+		queue_delayed_work(pbft_wq, &ring->bell_work, msecs_to_jiffies(LAZY_WAKE_MS));
 	}
 	ring->timed = ring->tail;
 }

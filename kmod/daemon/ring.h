@@ -27,7 +27,7 @@ void pbft_ring_close(struct pbft_ring *ring);
 /* The caller of the following functions must hold inst->lock. */
 
 /* Is a message of @len bytes small enough for the ring? */
-bool pbft_ring_takes(const struct pbft_ring *ring, size_t len);
+bool pbft_ring_fits(const struct pbft_ring *ring, size_t len);
 /* Bytes that the daemon has not consumed. This depends on its head, which is untrusted. */
 u32 pbft_ring_used(const struct pbft_ring *ring);
 /* Reserve @len bytes, which the caller must write but never read. NULL: the ring is full. */

@@ -29,7 +29,7 @@ void pbft_event_add(struct pbft_instance *inst, struct pbft_core *core,
 		rec = &inst->event[inst->event_tail++ % EVENTS_MAX];
 		rec->event = event;
 		rec->peer = peer;
-		pbft_state_take(inst, core, &rec->now);
+		pbft_state_capture(inst, core, &rec->now);
 	}
 	spin_unlock_bh(&inst->event_lock);
 	queue_work(pbft_wq, &inst->event_work);

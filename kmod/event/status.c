@@ -2,8 +2,8 @@
 /* Encodes the status of an instance as netlink attributes, for both GET and events. */
 #include "status.h"
 
-void pbft_state_take(const struct pbft_instance *inst,
-		     const struct pbft_core *core, struct pbft_state_now *now)
+void pbft_state_capture(const struct pbft_instance *inst,
+			const struct pbft_core *core, struct pbft_state_now *now)
 {
 	memset(now, 0, sizeof(*now));
 	now->state = PBFT_STATE_DOWN;

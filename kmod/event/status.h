@@ -18,8 +18,8 @@ struct pbft_state_now {
 /*
  * Copy the current status. Call this under inst->lock, or with @core NULL if the instance is down.
  */
-void pbft_state_take(const struct pbft_instance *inst,
-		     const struct pbft_core *core, struct pbft_state_now *now);
+void pbft_state_capture(const struct pbft_instance *inst,
+			const struct pbft_core *core, struct pbft_state_now *now);
 int pbft_state_put(struct sk_buff *skb, const struct pbft_instance *inst,
 		   const struct pbft_state_now *now);
 

@@ -63,7 +63,7 @@ int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 	}
 	if (tentative)
 		pbft_allow_tentative(core);
-	pbft_cache_moved(d->cache, head->seq, NULL);
+	pbft_cache_advance(d->cache, head->seq, NULL);
 	sock_hold(sk);
 	d->sk = sk;
 	d->ring = ring;

@@ -6,7 +6,7 @@
 #include "tx/send.h"
 
 /* Move the messages that can share a GSO batch with @tx[0] right behind it. Return the total. */
-static u32 couple(struct pbft_tx *tx, u32 count)
+static u32 group_for_gso(struct pbft_tx *tx, u32 count)
 {
 	u32 i, j, coupled = 1;
 
@@ -27,7 +27,7 @@ static void end_burst(struct pbft_instance *inst)
 	struct pbft_core *core = pbft_lock_core(inst, &now);
 
 	if (core)
-		pbft_burst_ends(core, now);
+		pbft_burst_end(core, now);
 	pbft_unlock_and_act(inst);
 }
 
@@ -54,7 +54,7 @@ static void flush_queue(struct pbft_compat_bh_work *work)
 	rcu_read_lock();
 	sock = rcu_dereference(inst->sock);
 	for (i = 0; sock && i < count; i += coupled) {
-		coupled = couple(tx + i, count - i);
+		coupled = group_for_gso(tx + i, count - i);
 		if (tx[i].client)
 			pbft_transmit_list(inst, tx + i, coupled);
 		else

@@ -12,7 +12,7 @@
 #include "journal/journal.h"
 #include "hibernate.h"
 
-static void doubt(struct pbft_instance *inst)
+static void suspect_rollback(struct pbft_instance *inst)
 {
 	struct pbft_core *core;
 	u64 now;
@@ -20,19 +20,19 @@ static void doubt(struct pbft_instance *inst)
 	core = pbft_lock_core(inst, &now);
 	if (core) {
 		pbft_set_wall_offset(core, ktime_get_real_ns() - now);
-		pbft_doubt(core, now);
+		pbft_suspect_rollback(core, now);
 	}
 	pbft_unlock_and_act(inst);
 }
 
 static void flush_journal(struct pbft_instance *inst)
 {
-	doubt(inst);
+	suspect_rollback(inst);
 	pbft_disk_flush(inst);
 }
 
 /* Rearm the instance's timer. */
-static void wake(struct pbft_instance *inst)
+static void restart_timers(struct pbft_instance *inst)
 {
 	u64 now;
 
@@ -72,9 +72,9 @@ static int pm_event(struct notifier_block *nb, unsigned long event, void *ptr)
 		/*
 		 * restart the check with a new nonce, because earlier answers may predate the image
 		 */
-		each_up(doubt);
+		each_up(suspect_rollback);
 		WRITE_ONCE(pbft_asleep, false);
-		each_up(wake);
+		each_up(restart_timers);
 		break;
 	}
 	return NOTIFY_DONE;

@@ -38,7 +38,7 @@ void pbft_recovery_report(struct pbft_instance *inst, struct pbft_core *core,
 		pbft_event_add(inst, core, PBFT_NL_EV_RECOVERY_BEGUN, 0);
 }
 
-int pbft_recovery_ask(struct pbft_instance *inst)
+int pbft_recovery_request(struct pbft_instance *inst)
 {
 	static const struct pbft_recovery_report begun = { .state = PBFT_RECOVERY_RUNNING };
 	struct pbft_daemon *d = &inst->daemon;

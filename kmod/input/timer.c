@@ -20,7 +20,7 @@ static enum hrtimer_restart timer_fires(struct hrtimer *timer)
 		/* The wall clock may have been set since. */
 		pbft_set_wall_offset(core, ktime_get_real_ns() - now);
 		pbft_tick(core, now);
-		pbft_monitor_look(inst->monitor, core, now);
+		pbft_monitor_sample(inst->monitor, core, now);
 	}
 	pbft_unlock_and_act(inst);	/* this rearms the timer */
 	return HRTIMER_NORESTART;

@@ -96,7 +96,7 @@ struct pbft_nodes *pbft_instance_swap_nodes(struct pbft_instance *inst,
 	struct pbft_nodes *old = pbft_instance_nodes(inst);
 
 	rcu_assign_pointer(inst->nodes, nodes);
-	pbft_survey_nodes_changed(inst);
+	pbft_health_nodes_changed(inst);
 	pbft_pernet(inst->net)->generation++;
 	synchronize_net();
 	return old;
@@ -200,8 +200,8 @@ static int scratch_init(struct pbft_instance *inst)
 }
 
 /* Create a core and register its clients. It is not published yet. */
-static struct pbft_core *core_make(struct pbft_instance *inst, bool genesis,
-				   bool restore)
+static struct pbft_core *core_create(struct pbft_instance *inst, bool genesis,
+				     bool restore)
 {
 	struct pbft_nodes *nodes = pbft_instance_nodes(inst);
 	struct pbft_config *cfg = &inst->conf.core;
@@ -249,8 +249,8 @@ static void journal_leave(void *arg)
  * Create a core from the journal. If the journal is empty, the replica starts as @up requests. If
  * it has lost records, the replica starts as one that has lost its state.
  */
-static int core_remember(struct pbft_instance *inst, const struct pbft_up *up,
-			 struct pbft_core **core, const char **why)
+static int core_restore(struct pbft_instance *inst, const struct pbft_up *up,
+			struct pbft_core **core, const char **why)
 {
 	const struct pbft_durable_host host = {
 		.enter = journal_enter, .leave = journal_leave, .arg = inst,
@@ -263,7 +263,7 @@ static int core_remember(struct pbft_instance *inst, const struct pbft_up *up,
 		return err;
 	disk = inst->disk;
 	*why = NO_MEMORY;
-	*core = core_make(inst, false, true);
+	*core = core_create(inst, false, true);
 	if (!*core)
 		return -ENOMEM;
 	err = pbft_disk_replay(disk, *core, why);
@@ -272,7 +272,7 @@ static int core_remember(struct pbft_instance *inst, const struct pbft_up *up,
 	if (!err) {
 		pbft_core_destroy(*core);
 		*why = NO_MEMORY;
-		*core = core_make(inst, up->genesis && !disk->durable.damage, false);
+		*core = core_create(inst, up->genesis && !disk->durable.damage, false);
 		if (!*core)
 			return -ENOMEM;
 	}
@@ -283,9 +283,9 @@ static int core_get(struct pbft_instance *inst, const struct pbft_up *up,
 		    struct pbft_core **core, const char **why)
 {
 	if (up->journal)
-		return core_remember(inst, up, core, why);
+		return core_restore(inst, up, core, why);
 	*why = NO_MEMORY;
-	*core = core_make(inst, up->genesis, false);
+	*core = core_create(inst, up->genesis, false);
 	return *core ? 0 : -ENOMEM;
 }
 
@@ -302,7 +302,7 @@ static int resources_make(struct pbft_instance *inst)
 	err = pbft_null_init(inst);
 	if (err)
 		goto out_daemon;
-	err = pbft_survey_init(inst);
+	err = pbft_health_init(inst);
 	if (err)
 		goto out_null;
 	return 0;
@@ -318,7 +318,7 @@ out_scratch:
 
 static void resources_free(struct pbft_instance *inst)
 {
-	pbft_survey_exit(inst);
+	pbft_health_exit(inst);
 	pbft_null_exit(inst);
 	pbft_daemon_exit(inst);
 	scratch_free(inst);
@@ -349,7 +349,7 @@ static int core_start(struct pbft_instance *inst, struct pbft_core *fresh)
 }
 
 /* Detach the core, so that nothing calls it any more. Return it for the rest of the teardown. */
-static struct pbft_core *core_take(struct pbft_instance *inst)
+static struct pbft_core *core_detach(struct pbft_instance *inst)
 {
 	struct pbft_core *core;
 
@@ -362,7 +362,7 @@ static struct pbft_core *core_take(struct pbft_instance *inst)
 
 static const char *instance_stop(struct pbft_instance *inst, bool clean)
 {
-	struct pbft_core *core = core_take(inst);
+	struct pbft_core *core = core_detach(inst);
 	const char *why;
 
 	pbft_daemon_down(inst, core);
@@ -401,7 +401,7 @@ int pbft_instance_up(struct pbft_instance *inst, const struct pbft_up *up,
 	 * ran
 	 */
 	pbft_disk_flush(inst);
-	pbft_nodes_forget_routes(pbft_instance_nodes(inst));
+	pbft_nodes_reset_routes(pbft_instance_nodes(inst));
 	err = pbft_socket_open(inst, why);
 	if (err)
 		goto out_stop;

@@ -11,7 +11,7 @@
 #include <linux/sched/mm.h>
 #include "journal.h"
 
-#define NOMEM_PATIENCE	(30 * HZ)	/* give up retrying -ENOMEM after this */
+#define NOMEM_TIMEOUT	(30 * HZ)	/* give up retrying -ENOMEM after this */
 
 /* The journal files in use, in all namespaces. No other lock is taken inside the mutex. */
 static DEFINE_MUTEX(media_mutex);
@@ -34,9 +34,9 @@ u64 pbft_disk_file_size(const struct file *file)
  * -ENOMEM is transient and not a fault of the device, so treat it like slow I/O. If result @n of
  * the I/O that began at @since should be retried, wait for memory and return true.
  */
-static bool try_again(ssize_t n, unsigned long since)
+static bool retry_nomem(ssize_t n, unsigned long since)
 {
-	if (n != -ENOMEM || time_after(jiffies, since + NOMEM_PATIENCE))
+	if (n != -ENOMEM || time_after(jiffies, since + NOMEM_TIMEOUT))
 		return false;
 	memalloc_retry_wait(GFP_NOFS);
 	return true;
@@ -51,7 +51,7 @@ static int file_io_read(void *arg, u64 off, void *buf, u32 len)
 
 	while (len) {
 		n = kernel_read(disk->file, buf, len, &pos);
-		if (try_again(n, since))
+		if (retry_nomem(n, since))
 			continue;
 		if (n <= 0)
 			return n ?: -EIO;
@@ -73,7 +73,7 @@ static int file_io_write(void *arg, u64 off, const void *buf, u32 len)
 		return -EINVAL;
 	while (len) {
 		n = kernel_write(disk->file, buf, len, &pos);
-		if (try_again(n, since))
+		if (retry_nomem(n, since))
 			continue;
 		if (n <= 0)
 			return n ?: -EIO;
@@ -83,7 +83,8 @@ static int file_io_write(void *arg, u64 off, const void *buf, u32 len)
 	return 0;
 }
 
-static void note(struct pbft_instance *inst, void (*what)(struct pbft_monitor *w, u64 now))
+static void notify_monitor(struct pbft_instance *inst,
+			   void (*what)(struct pbft_monitor *w, u64 now))
 {
 	spin_lock_bh(&inst->lock);
 	what(inst->monitor, ktime_get_ns());
@@ -95,9 +96,9 @@ static int file_io_sync(void *arg)
 	struct pbft_disk *disk = arg;
 	int err;
 
-	note(disk->inst, pbft_monitor_flush_begin);
+	notify_monitor(disk->inst, pbft_monitor_flush_begin);
 	err = vfs_fsync(disk->file, 1);
-	note(disk->inst, pbft_monitor_flush_end);
+	notify_monitor(disk->inst, pbft_monitor_flush_end);
 	return err;
 }
 

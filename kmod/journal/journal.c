@@ -32,7 +32,7 @@ void pbft_disk_outdated(struct pbft_instance *inst)
 
 void pbft_disk_kick(struct pbft_instance *inst)
 {
-	if (inst->disk && pbft_durable_waits(&inst->disk->durable))
+	if (inst->disk && pbft_durable_flush_due(&inst->disk->durable))
 		queue_work(disk_wq, &inst->disk->work);
 }
 
@@ -65,7 +65,7 @@ static void report_unlinked(struct pbft_disk *disk)
 static void disk_work(struct work_struct *work)
 {
 	struct pbft_disk *disk = container_of(work, struct pbft_disk, work);
-	const char *why = pbft_durable_round(&disk->durable);
+	const char *why = pbft_durable_flush(&disk->durable);
 
 	if (why)
 		log_failure(disk, why);
@@ -114,7 +114,7 @@ static void finish_work(struct work_struct *work)
 /* Use a work item, because the calling task may have been killed and then cannot write. */
 static const char *finish(struct pbft_disk *disk, const struct pbft_core *core)
 {
-	struct finish f = { .disk = disk, .remembers = pbft_remembers(core) };
+	struct finish f = { .disk = disk, .remembers = pbft_has_all_votes(core) };
 	const char *why;
 
 	INIT_WORK_ONSTACK(&f.work, finish_work);

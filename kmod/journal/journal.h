@@ -65,10 +65,10 @@ static inline bool pbft_disk_ready(const struct pbft_instance *inst)
 }
 
 /* Return true if @out was queued or dropped; its references are then taken over. */
-static inline bool pbft_disk_holds(struct pbft_instance *inst, struct pbft_core *core,
-				   struct pbft_out *out)
+static inline bool pbft_disk_enqueue(struct pbft_instance *inst, struct pbft_core *core,
+				     struct pbft_out *out)
 {
-	return inst->disk && pbft_durable_holds(&inst->disk->durable, core, out);
+	return inst->disk && pbft_durable_enqueue(&inst->disk->durable, core, out);
 }
 
 /* Dequeue the next output that may be released. */

@@ -25,7 +25,7 @@ static const char *format(struct netlink_ext_ack *extack, const char *fmt,
 
 #define TEXTS		512
 #define TEXT_LEN	80
-#define TEXT_REST	(5 * HZ)
+#define TEXT_REUSE_DELAY	(5 * HZ)
 
 static struct {
 	spinlock_t lock;
@@ -43,7 +43,7 @@ static const char *format(struct netlink_ext_ack *extack, const char *fmt,
 
 	spin_lock(&pool.lock);
 	i = pool.next;
-	if (!pool.used[i] || time_after(jiffies, pool.used[i] + TEXT_REST)) {
+	if (!pool.used[i] || time_after(jiffies, pool.used[i] + TEXT_REUSE_DELAY)) {
 		pool.next = (i + 1) % TEXTS;
 		pool.used[i] = jiffies | 1;	/* 0: never */
 		vsnprintf(pool.text[i], TEXT_LEN, fmt, args);

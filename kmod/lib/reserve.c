@@ -15,8 +15,8 @@
 #include "reserve.h"
 
 /* Up to this size the page allocator eventually succeeds, however fragmented memory is. */
-#define SHORT		(PAGE_SIZE << PAGE_ALLOC_COSTLY_ORDER)
-#define KEPT		8	/* unused blocks to keep */
+#define SMALL_MAX		(PAGE_SIZE << PAGE_ALLOC_COSTLY_ORDER)
+#define UNUSED_MAX		8	/* unused blocks to keep */
 
 struct piece {
 	struct list_head list;
@@ -45,7 +45,7 @@ static void put(struct piece *piece)
 	spin_unlock_bh(&lock);
 }
 
-static void tend(struct work_struct *work)
+static void refill_reserve(struct work_struct *work)
 {
 	struct piece *piece;
 	LIST_HEAD(old);
@@ -54,7 +54,7 @@ static void tend(struct work_struct *work)
 	spin_lock_bh(&lock);
 	size = missing;
 	missing = 0;
-	for (; unused_count > KEPT; unused_count--)
+	for (; unused_count > UNUSED_MAX; unused_count--)
 		list_move(unused.prev, &old);
 	spin_unlock_bh(&lock);
 	free_pieces(&old);
@@ -65,9 +65,9 @@ static void tend(struct work_struct *work)
 	}
 }
 
-static DECLARE_WORK(work, tend);
+static DECLARE_WORK(work, refill_reserve);
 
-static void *take(size_t size)
+static void *take_reserved(size_t size)
 {
 	struct piece *piece;
 
@@ -88,9 +88,9 @@ static void *take(size_t size)
 
 void *pbft_alloc(size_t size)
 {
-	void *p = kmalloc(size, GFP_ATOMIC | (size > SHORT ? __GFP_NOWARN : 0));
+	void *p = kmalloc(size, GFP_ATOMIC | (size > SMALL_MAX ? __GFP_NOWARN : 0));
 
-	return p || size <= SHORT ? p : take(size);
+	return p || size <= SMALL_MAX ? p : take_reserved(size);
 }
 
 void pbft_free(const void *p)
@@ -100,7 +100,7 @@ void pbft_free(const void *p)
 		return;
 	}
 	put(container_of(p, struct piece, data[0]));
-	if (READ_ONCE(unused_count) > KEPT)
+	if (READ_ONCE(unused_count) > UNUSED_MAX)
 		queue_work(pbft_wq, &work);
 }
 

@@ -51,7 +51,7 @@ static int journal_get(struct genl_info *info, struct pbft_up *up)
  * memory that is not charged to any control group. And going down waits for the journal, whose
  * owner can stall it, as with FUSE, while others wait for the namespace to be destroyed.
  */
-static int may_not_up(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
+static int refuse_up(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
 	return pbft_refuse(info->extack, NULL, -EPERM,
 			   "bringing an instance up needs CAP_NET_ADMIN in the initial user namespace");
@@ -124,7 +124,7 @@ static int do_recover(struct sk_buff *skb, struct genl_info *info, struct pbft_i
 	if (inst->conf.service != PBFT_SERVICE_DAEMON)
 		return pbft_refuse(info->extack, NULL, -EINVAL,
 				   "this instance runs the null service, which has no state to recover");
-	err = pbft_recovery_ask(inst);
+	err = pbft_recovery_request(inst);
 	switch (err) {
 	case -ENETDOWN:
 		return pbft_refuse(info->extack, NULL, err,
@@ -158,14 +158,14 @@ static int do_step_down(struct sk_buff *skb, struct genl_info *info, struct pbft
 	return err ? pbft_refuse(info->extack, NULL, err, "this replica cannot hand over now") : 0;
 }
 
-static int do_hasten(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
+static int do_force(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
 	struct pbft_core *core;
 	u64 now;
 
 	core = pbft_lock_core(inst, &now);
 	if (core)
-		pbft_hasten_checkpoint(core, now);
+		pbft_force_checkpoint(core, now);
 	pbft_unlock_and_act(inst);
 	return core ? 0 : pbft_refuse(info->extack, NULL, -ENETDOWN,
 				      "the instance is down: bring it up first");
@@ -181,7 +181,7 @@ static int nl_del(struct sk_buff *skb, struct genl_info *info)
 static int nl_up(struct sk_buff *skb, struct genl_info *info)
 {
 	static const struct pbft_command up = { .run = do_up, .waits = true };
-	static const struct pbft_command refuse = { .run = may_not_up };
+	static const struct pbft_command refuse = { .run = refuse_up };
 
 	/* this also checks the socket's opener, because the socket may have been passed on */
 	return pbft_genl_command(skb, info, netlink_capable(skb, CAP_NET_ADMIN) ? &up : &refuse);
@@ -215,11 +215,11 @@ static int nl_step_down(struct sk_buff *skb, struct genl_info *info)
 	return pbft_genl_command(skb, info, &step_down);
 }
 
-static int nl_hasten(struct sk_buff *skb, struct genl_info *info)
+static int nl_force(struct sk_buff *skb, struct genl_info *info)
 {
-	static const struct pbft_command hasten = { .run = do_hasten };
+	static const struct pbft_command force = { .run = do_force };
 
-	return pbft_genl_command(skb, info, &hasten);
+	return pbft_genl_command(skb, info, &force);
 }
 
 /* ---- the family -------------------------------------------------------------------- */
@@ -260,10 +260,10 @@ static const struct genl_ops ops[] = {
 	{ .cmd = PBFT_CMD_RECOVER, .doit = nl_recover, ACCEPTS(recover) },
 	{ .cmd = PBFT_CMD_RECOVERY, .doit = pbft_genl_recovery, ACCEPTS(recovery_report) },
 	{ .cmd = PBFT_CMD_READ_DONE, .doit = pbft_genl_read_done, ACCEPTS(read_done) },
-	{ .cmd = PBFT_CMD_SURVEY, .doit = pbft_genl_survey, ACCEPTS(survey) },
+	{ .cmd = PBFT_CMD_SURVEY, .doit = pbft_genl_health_query, ACCEPTS(health) },
 	{ .cmd = PBFT_CMD_USAGE, .doit = pbft_genl_usage, ACCEPTS(usage) },
 	{ .cmd = PBFT_CMD_STEP_DOWN, .doit = nl_step_down, ACCEPTS(step_down) },
-	{ .cmd = PBFT_CMD_HASTEN, .doit = nl_hasten, ACCEPTS(hasten) },
+	{ .cmd = PBFT_CMD_HASTEN, .doit = nl_force, ACCEPTS(force) },
 	{ .cmd = PBFT_CMD_ANSWERS, .doit = pbft_genl_answers, ACCEPTS(answers) },
 };
 

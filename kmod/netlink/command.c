@@ -20,7 +20,7 @@
 #include <net/sock.h>
 #include "family.h"
 
-struct later {
+struct deferred_cmd {
 	const struct pbft_command *command;
 	/* the message; we hold a reference to its sender's socket */
 	struct sk_buff *skb;
@@ -64,8 +64,8 @@ static int command_run(struct sk_buff *skb, struct genl_info *info,
 }
 
 /* Run the command, and wait as long as that takes. */
-static int run_waiting(struct sk_buff *skb, struct genl_info *info,
-		       const struct pbft_command *command)
+static int run_blocking(struct sk_buff *skb, struct genl_info *info,
+			const struct pbft_command *command)
 {
 	struct pbft_net *pn = pbft_pernet(genl_info_net(info));
 	int err;
@@ -76,7 +76,7 @@ static int run_waiting(struct sk_buff *skb, struct genl_info *info,
 	return err;
 }
 
-static void answer(struct later *l, int err)
+static void answer(struct deferred_cmd *l, int err)
 {
 	if (!err && !(l->info.nlhdr->nlmsg_flags & NLM_F_ACK))
 		return;
@@ -86,7 +86,7 @@ static void answer(struct later *l, int err)
 	l->skb->sk = NULL;
 }
 
-static void later_free(struct later *l)
+static void deferred_free(struct deferred_cmd *l)
 {
 	sock_put(NETLINK_CB(l->skb).sk);
 	put_net(genl_info_net(&l->info));
@@ -94,24 +94,24 @@ static void later_free(struct later *l)
 	kfree(l);
 }
 
-static int later_run(struct inode *inode, struct file *file)
+static int deferred_run(struct inode *inode, struct file *file)
 {
-	struct later *l = file->private_data;
+	struct deferred_cmd *l = file->private_data;
 
-	answer(l, run_waiting(l->skb, &l->info, l->command));
-	later_free(l);
+	answer(l, run_blocking(l->skb, &l->info, l->command));
+	deferred_free(l);
 	return 0;
 }
 
-static const struct file_operations later_ops = {
+static const struct file_operations deferred_ops = {
 	.owner = THIS_MODULE,
-	.release = later_run,
+	.release = deferred_run,
 };
 
-static struct later *later_make(struct sk_buff *skb, struct genl_info *info,
-				const struct pbft_command *command)
+static struct deferred_cmd *deferred_new(struct sk_buff *skb, struct genl_info *info,
+					 const struct pbft_command *command)
 {
-	struct later *l = kzalloc(sizeof(*l), GFP_KERNEL);
+	struct deferred_cmd *l = kzalloc(sizeof(*l), GFP_KERNEL);
 
 	if (!l)
 		return NULL;
@@ -131,29 +131,29 @@ static struct later *later_make(struct sk_buff *skb, struct genl_info *info,
 }
 
 /* Run and answer the command outside of generic netlink. Return false if that is impossible. */
-static bool run_later(struct sk_buff *skb, struct genl_info *info,
-		      const struct pbft_command *command)
+static bool run_deferred(struct sk_buff *skb, struct genl_info *info,
+			 const struct pbft_command *command)
 {
 	struct file *file;
-	struct later *l;
+	struct deferred_cmd *l;
 
 	/* later messages in the same datagram must not overtake this command */
 	if (skb->len > NLMSG_ALIGN(info->nlhdr->nlmsg_len))
 		return false;
-	l = later_make(skb, info, command);
+	l = deferred_new(skb, info, command);
 	if (!l)
 		return false;
 	/* parse again: generic netlink has validated the attributes, but frees its table */
 	if (nlmsg_parse_deprecated(info->nlhdr, GENL_HDRLEN, l->attrs, PBFT_A_MAX, NULL, NULL))
 		goto out;
-	file = anon_inode_getfile("[pbft]", &later_ops, l, O_RDWR);
+	file = anon_inode_getfile("[pbft]", &deferred_ops, l, O_RDWR);
 	if (IS_ERR(file))
 		goto out;
 	fput(file);
 	return true;
 
 out:
-	later_free(l);
+	deferred_free(l);
 	return false;
 }
 
@@ -169,7 +169,7 @@ int pbft_genl_command(struct sk_buff *skb, struct genl_info *info,
 		mutex_unlock(&pn->mutex);
 		return err;
 	}
-	if (run_later(skb, info, command))
-		return -EINTR;	/* makes netlink skip its ack: later_run() sends it */
-	return run_waiting(skb, info, command);
+	if (run_deferred(skb, info, command))
+		return -EINTR;	/* makes netlink skip its ack: deferred_run() sends it */
+	return run_blocking(skb, info, command);
 }

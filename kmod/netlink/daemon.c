@@ -160,7 +160,7 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		err = pbft_checkpointed(core, now, a->seq, &a->digest);
 		break;
 	case PBFT_CMD_STATE_INSTALLED:
-		pbft_cache_moved(cache, a->seq, NULL);
+		pbft_cache_advance(cache, a->seq, NULL);
 		err = pbft_state_installed(core, now, a->seq, &a->digest);
 		break;
 	case PBFT_CMD_FETCH_PROGRESS:
@@ -171,7 +171,7 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		pbft_monitor_usage(inst->monitor, now, a->usage);
 		return 0;
 	case PBFT_CMD_RECOVERY:
-		pbft_cache_forget(cache);	/* a recovery may have repaired pages */
+		pbft_cache_invalidate(cache);	/* a recovery may have repaired pages */
 		pbft_recovery_report(inst, core, a->recovery);
 		err = 0;
 		break;
@@ -279,7 +279,7 @@ static int hints_parse(struct genl_info *info, u16 type, struct pbft_answer *a)
 		return 0;
 	if (nla_len(attr) % sizeof(u16))
 		return pbft_refuse(info->extack, attr, -EINVAL, "each topic must have two bytes");
-	a->topics = (struct pbft_topics){ nla_data(attr), nla_len(attr) / sizeof(u16) };
+	a->topics = (struct pbft_tags){ nla_data(attr), nla_len(attr) / sizeof(u16) };
 	return 0;
 }
 
@@ -333,7 +333,7 @@ static int results_parse(struct genl_info *info, struct pbft_result *results,
 }
 
 /* Stop the instance, because a daemon that has sent malformed results cannot be trusted. */
-static void stop_for(struct genl_info *info, const char *reason)
+static void stop_instance(struct genl_info *info, const char *reason)
 {
 	struct pbft_instance *inst;
 	struct pbft_core *core;
@@ -369,7 +369,7 @@ int pbft_genl_executed(struct sk_buff *skb, struct genl_info *info)
 	err = results_parse(info, results, &a.results.count);
 	a.results.results = results;
 	if (err)
-		stop_for(info, "the daemon sent more results than fit into a batch");
+		stop_instance(info, "the daemon sent more results than fit into a batch");
 	else
 		err = answer(info, &a);
 	kvfree(results);

@@ -39,8 +39,8 @@ int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_answers(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_usage(struct sk_buff *skb, struct genl_info *info);
 
-/* survey.c */
-int pbft_genl_survey(struct sk_buff *skb, struct genl_info *info);
+/* health.c */
+int pbft_genl_health_query(struct sk_buff *skb, struct genl_info *info);
 
 /* get.c: GET */
 int pbft_genl_get(struct sk_buff *skb, struct genl_info *info);

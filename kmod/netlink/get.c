@@ -24,7 +24,7 @@ static int instance_put(struct sk_buff *skb, struct pbft_instance *inst)
 	int err;
 
 	core = pbft_lock_core(inst, &now);
-	pbft_state_take(inst, core, &state);
+	pbft_state_capture(inst, core, &state);
 	if (core) {
 		counters = *pbft_counters_get(core);
 		pbft_disk_show(inst, &disk);

@@ -152,8 +152,8 @@ static int keys_check(struct pbft_setup *s, const struct node_spec *node)
 /* ---- peers ------------------------------------------------------------------------------- */
 
 /* The existing peer, if its keys are still valid for this node. */
-static struct pbft_peer *peer_that_stays(struct pbft_setup *s,
-					 const struct node_spec *node)
+static struct pbft_peer *reusable_peer(struct pbft_setup *s,
+				       const struct node_spec *node)
 {
 	const struct nlattr *pub = node->a[PBFT_NODE_A_PUBLIC_KEY];
 	struct pbft_peer *peer;
@@ -221,7 +221,7 @@ static int peer_make(struct pbft_setup *s, const struct node_spec *node,
 
 static int peer_add(struct pbft_setup *s, const struct node_spec *node)
 {
-	struct pbft_peer *peer = peer_that_stays(s, node);
+	struct pbft_peer *peer = reusable_peer(s, node);
 	int err;
 
 	if (peer) {
@@ -283,7 +283,7 @@ static int node_parse(struct pbft_setup *s, const struct nlattr *attr,
 	return endpoint_parse(s, node) ?: keys_check(s, node);
 }
 
-static int self_take(struct pbft_setup *s, const struct node_spec *node)
+static int self_parse(struct pbft_setup *s, const struct node_spec *node)
 {
 	const struct nlattr *pub = node->a[PBFT_NODE_A_PUBLIC_KEY];
 
@@ -382,7 +382,7 @@ int pbft_setup_nodes(struct pbft_setup *s, u32 count)
 		if (err)
 			return err;
 		err = node.replica && node.id == s->conf.core.self ?
-			self_take(s, &node) : peer_add(s, &node);
+			self_parse(s, &node) : peer_add(s, &node);
 		if (err)
 			return err;
 		cond_resched();

@@ -133,7 +133,7 @@ int pbft_derive_slot(const struct pbft_peer *peer, const struct pbft_identity *i
 	return 0;
 }
 
-int pbft_derive_present(const struct pbft_peer *peer, const struct pbft_identity *id,
+int pbft_derive_current(const struct pbft_peer *peer, const struct pbft_identity *id,
 			struct pbft_key *key, bool tx)
 {
 	const u32 now = pbft_period_now();
@@ -161,7 +161,7 @@ struct pbft_key *pbft_derive_key(const struct pbft_peer *peer,
 	 */
 	if (IS_ERR(key) || !id->encrypt || (!tx && peer->id >= PBFT_N_MAX))
 		return key;
-	err = pbft_derive_present(peer, id, key, tx);
+	err = pbft_derive_current(peer, id, key, tx);
 	if (!err)
 		return key;
 	pbft_key_free(key);

@@ -113,7 +113,7 @@ void pbft_nodes_free(struct pbft_nodes *nodes)
 	kfree(nodes);
 }
 
-void pbft_nodes_forget_routes(struct pbft_nodes *nodes)
+void pbft_nodes_reset_routes(struct pbft_nodes *nodes)
 {
 	struct pbft_peer *peer;
 	unsigned long id;

@@ -68,7 +68,7 @@ struct pbft_peer {
 
 	spinlock_t lock;	/* protects the fields up to dst */
 	union pbft_addr addr;
-	struct pbft_greeting greeting;	/* a client's newest HELLO, which set addr */
+	struct pbft_hello_state last_hello;	/* a client's newest HELLO, which set addr */
 	struct pbft_reasm *reasm;	/* allocated with the first fragment */
 	struct dst_cache dst;	/* per CPU; bottom halves off */
 
@@ -100,7 +100,7 @@ struct pbft_nodes *pbft_nodes_new(u32 n);
 int pbft_nodes_add(struct pbft_nodes *nodes, struct pbft_peer *peer);
 void pbft_nodes_free(struct pbft_nodes *nodes);
 /* Reset the cached routes, because our own address may have changed. */
-void pbft_nodes_forget_routes(struct pbft_nodes *nodes);
+void pbft_nodes_reset_routes(struct pbft_nodes *nodes);
 /* Return the node with this id, or NULL. The caller keeps @nodes alive, usually by RCU. */
 struct pbft_peer *pbft_peer_find(const struct pbft_nodes *nodes, u32 id);
 /* Like pbft_peer_find(), but for a sub-client return the owner, whose keys it uses. */
@@ -145,7 +145,7 @@ struct pbft_traffic *pbft_derive_traffic(const struct pbft_peer *peer,
 int pbft_derive_slot(const struct pbft_peer *peer, const struct pbft_identity *id,
 		     struct pbft_key *key, u32 period, bool tx);
 /* The same for the present period, and for receiving also for the next one. */
-int pbft_derive_present(const struct pbft_peer *peer, const struct pbft_identity *id,
+int pbft_derive_current(const struct pbft_peer *peer, const struct pbft_identity *id,
 			struct pbft_key *key, bool tx);
 
 /* Return the key of generation @id, or NULL. Under RCU. */

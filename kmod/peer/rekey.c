@@ -13,20 +13,20 @@
 #define LEARN_INTERVAL	(HZ / 5)
 
 /* May @peer advance to key generation @id? */
-static bool may_follow(const struct pbft_peer *peer, u8 id)
+static bool may_advance(const struct pbft_peer *peer, u8 id)
 {
 	return (peer->derived && !READ_ONCE(peer->rx_known)) ||
 	       pbft_key_newer(id, READ_ONCE(peer->rx_gen));
 }
 
-void pbft_key_proved(struct pbft_instance *inst, struct pbft_peer *peer, u8 id)
+void pbft_key_verified(struct pbft_instance *inst, struct pbft_peer *peer, u8 id)
 {
 	if (likely(id == READ_ONCE(peer->rx_gen))) {
 		if (unlikely(!READ_ONCE(peer->rx_known)))
 			WRITE_ONCE(peer->rx_known, true);
 		return;
 	}
-	if (!may_follow(peer, id))
+	if (!may_advance(peer, id))
 		return;
 	WRITE_ONCE(peer->rx_gen, id);
 	WRITE_ONCE(peer->rx_known, true);
@@ -44,9 +44,9 @@ bool pbft_key_may_try(struct pbft_peer *peer)
 	return cmpxchg(&peer->learn_after, after, jiffies + LEARN_INTERVAL) == after;
 }
 
-bool pbft_key_worth_learning(struct pbft_peer *peer, u8 id)
+bool pbft_key_should_learn(struct pbft_peer *peer, u8 id)
 {
-	return peer && peer->derived && may_follow(peer, id) && pbft_key_may_try(peer);
+	return peer && peer->derived && may_advance(peer, id) && pbft_key_may_try(peer);
 }
 
 static void replace(struct pbft_instance *inst, struct pbft_key __rcu *slots[2],
@@ -65,7 +65,7 @@ bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 {
 	struct pbft_key *key;
 
-	if (!peer->derived || !may_follow(peer, id))
+	if (!peer->derived || !may_advance(peer, id))
 		return false;
 	key = pbft_derive_key(peer, &inst->conf.self, id, false);
 	if (IS_ERR(key))
@@ -80,7 +80,7 @@ bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 }
 
 /* The last generation has no successor to displace the previous key, so remove that explicitly. */
-static void end_others(struct pbft_instance *inst, struct pbft_peer *peer, u8 keep)
+static void retire_other_keys(struct pbft_instance *inst, struct pbft_peer *peer, u8 keep)
 {
 	struct pbft_key *old;
 
@@ -99,7 +99,7 @@ static void prepare_next(struct pbft_instance *inst, struct pbft_peer *peer)
 		return;
 	WRITE_ONCE(peer->rx_moved, false);
 	if (gen == U8_MAX) {
-		end_others(inst, peer, gen);
+		retire_other_keys(inst, peer, gen);
 		return;
 	}
 	key = pbft_derive_key(peer, &inst->conf.self, gen + 1, false);

@@ -43,11 +43,11 @@ static void renew(struct pbft_instance *inst, struct pbft_peer *peer)
 	mutex_lock(&inst->key_mutex);
 	key = key_of(peer->tx, READ_ONCE(inst->key_id));
 	if (key)
-		pbft_derive_present(peer, &inst->conf.self, key, true);
+		pbft_derive_current(peer, &inst->conf.self, key, true);
 	for (i = 0; i < 2; i++) {
 		key = rcu_dereference_protected(peer->rx[i], lockdep_is_held(&inst->key_mutex));
 		if (key && (peer->id < PBFT_N_MAX || key->id == READ_ONCE(peer->rx_gen)))
-			pbft_derive_present(peer, &inst->conf.self, key, false);
+			pbft_derive_current(peer, &inst->conf.self, key, false);
 	}
 	mutex_unlock(&inst->key_mutex);
 }
@@ -71,7 +71,7 @@ static int learn_near(struct pbft_instance *inst, struct pbft_peer *peer,
 	key = key_of(peer->rx, h->head.key_id);
 	if (key)
 		ret = pbft_derive_slot(peer, &inst->conf.self, key, h->period, false) ?:
-		      pbft_derive_present(peer, &inst->conf.self, key, false) ?: 1;
+		      pbft_derive_current(peer, &inst->conf.self, key, false) ?: 1;
 	mutex_unlock(&inst->key_mutex);
 	return ret;
 }

@@ -27,7 +27,7 @@ enum pbft_drop pbft_rx_decrypt(struct pbft_instance *inst, struct pbft_rx *rx, b
 		return PBFT_DROP_REPLAY;
 	key = pbft_key_find(rx->peer->rx, h.head.key_id);
 	if (unlikely(!key)) {
-		*learn = pbft_key_worth_learning(rx->peer, h.head.key_id);
+		*learn = pbft_key_should_learn(rx->peer, h.head.key_id);
 		return PBFT_DROP_KEY;
 	}
 	traffic = pbft_traffic_rx(key, h.period);
@@ -39,7 +39,7 @@ enum pbft_drop pbft_rx_decrypt(struct pbft_instance *inst, struct pbft_rx *rx, b
 	if (drop != PBFT_OK)
 		return drop;
 	pbft_replay_add(inst->replay, tag);
-	pbft_key_proved(inst, rx->peer, h.head.key_id);
+	pbft_key_verified(inst, rx->peer, h.head.key_id);
 	rx->len = h.msg_len;
 	if (rx->buf)
 		rx->buf->len = h.msg_len;

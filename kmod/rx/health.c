@@ -14,11 +14,11 @@ static u64 clock_of(void *arg)
 	return ((const struct pbft_instance *)arg)->now;
 }
 
-void pbft_survey_nodes_changed(struct pbft_instance *inst)
+void pbft_health_nodes_changed(struct pbft_instance *inst)
 {
 	const struct pbft_identity *self = &inst->conf.self;
 	struct pbft_nodes *nodes = pbft_instance_nodes(inst);
-	u64 own = pbft_key_mark(self->self, self->public_key), replicas = own, clients = 0;
+	u64 own = pbft_key_checksum(self->self, self->public_key), replicas = own, clients = 0;
 	bool derived = self->has_key, open = false;
 	struct pbft_peer *peer;
 	unsigned long id;
@@ -30,23 +30,23 @@ void pbft_survey_nodes_changed(struct pbft_instance *inst)
 		if (!peer)
 			continue;
 		derived &= peer->derived;
-		replicas += pbft_key_mark(id, peer->public_key);
+		replicas += pbft_key_checksum(id, peer->public_key);
 	}
 	xa_for_each(&nodes->clients, id, peer) {
 		derived &= peer->derived;
-		clients += pbft_key_mark(id, peer->public_key);
+		clients += pbft_key_checksum(id, peer->public_key);
 		open |= pbft_is_relay(id) && peer->derived &&
 			!memcmp(peer->public_key, self->public_key, sizeof(self->public_key));
 	}
 	spin_lock_bh(&inst->lock);
-	inst->monitor->roster.open = open;
-	inst->monitor->roster.own_key = derived ? own : 0;
-	inst->monitor->roster.replica_keys = derived ? replicas : 0;
-	inst->monitor->roster.client_keys = derived ? clients : 0;
+	inst->monitor->host_info.open = open;
+	inst->monitor->host_info.own_key = derived ? own : 0;
+	inst->monitor->host_info.replica_keys = derived ? replicas : 0;
+	inst->monitor->host_info.client_keys = derived ? clients : 0;
 	spin_unlock_bh(&inst->lock);
 }
 
-int pbft_survey_init(struct pbft_instance *inst)
+int pbft_health_init(struct pbft_instance *inst)
 {
 	const struct pbft_conf *conf = &inst->conf;
 	int i;
@@ -54,12 +54,12 @@ int pbft_survey_init(struct pbft_instance *inst)
 	inst->monitor = pbft_monitor_new(conf->core.n, conf->self.self, ktime_get_ns(), clock_of, inst);
 	if (!inst->monitor)
 		return -ENOMEM;
-	inst->monitor->roster = (struct pbft_roster){
+	inst->monitor->host_info = (struct pbft_host_info){
 		.release = PBFT_RELEASE, .mac = conf->self.mac, .kernel = true, .mtu = conf->mtu,
 		.recovery = conf->recovery, .random = get_random_u64(),
 		.overhead = conf->self.encrypt ? PBFT_CRYPT_OVERHEAD - PBFT_MAC_LEN : 0,
 	};
-	pbft_survey_nodes_changed(inst);
+	pbft_health_nodes_changed(inst);
 	for (i = 0; i < ARRAY_SIZE(inst->refused); i++) {
 		ratelimit_state_init(&inst->refused[i], HZ, REFUSED_BURST);
 		ratelimit_set_flags(&inst->refused[i], RATELIMIT_MSG_ON_RELEASE);
@@ -67,7 +67,7 @@ int pbft_survey_init(struct pbft_instance *inst)
 	return 0;
 }
 
-void pbft_survey_exit(struct pbft_instance *inst)
+void pbft_health_exit(struct pbft_instance *inst)
 {
 	kvfree(inst->monitor);
 	inst->monitor = NULL;
@@ -93,13 +93,13 @@ static void to_replicas(struct pbft_instance *inst, u64 to, struct pbft_buf *buf
 	pbft_buf_put(buf);
 }
 
-void pbft_survey_ask_all(struct pbft_instance *inst, const struct pbft_reports *out)
+void pbft_health_query_all(struct pbft_instance *inst, const struct pbft_reports *out)
 {
 	to_replicas(inst, U64_MAX, out->all[0]);
 	to_replicas(inst, U64_MAX, out->all[1]);
 }
 
-void pbft_survey_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
+void pbft_health_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
 		      const union pbft_addr *from)
 {
 	struct pbft_reports out = {};
@@ -112,7 +112,7 @@ void pbft_survey_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
 	pbft_unlock_and_act(inst);
 	if (rx->head.sender < PBFT_N_MAX) {
 		to_replicas(inst, BIT_ULL(rx->head.sender), out.answer);
-		pbft_survey_ask_all(inst, &out);
+		pbft_health_query_all(inst, &out);
 		return;
 	}
 	if (out.answer && from)
@@ -120,14 +120,14 @@ void pbft_survey_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
 	pbft_buf_put(out.answer);
 }
 
-bool pbft_survey_refused(struct pbft_instance *inst, const struct pbft_rx *rx, enum pbft_drop drop)
+bool pbft_health_refused(struct pbft_instance *inst, const struct pbft_rx *rx, enum pbft_drop drop)
 {
 	const struct pbft_hdr *h = (const void *)rx->data;
 	struct pbft_reports out = {};
 	struct pbft_core *core;
 	u64 now;
 
-	if (!pbft_monitor_minds(drop) || !__ratelimit(&inst->refused[h->type == PBFT_REPORT]))
+	if (!pbft_monitor_tracks(drop) || !__ratelimit(&inst->refused[h->type == PBFT_REPORT]))
 		return false;
 	core = pbft_lock_core(inst, &now);
 	if (core)

@@ -6,21 +6,21 @@
 #include "receive.h"
 
 /* Under pbft_net.mutex. */
-int pbft_survey_init(struct pbft_instance *inst);
-void pbft_survey_exit(struct pbft_instance *inst);
-void pbft_survey_nodes_changed(struct pbft_instance *inst);
+int pbft_health_init(struct pbft_instance *inst);
+void pbft_health_exit(struct pbft_instance *inst);
+void pbft_health_nodes_changed(struct pbft_instance *inst);
 
 /* Send the queries in @out to all replicas, and drop their references. */
-void pbft_survey_ask_all(struct pbft_instance *inst, const struct pbft_reports *out);
+void pbft_health_query_all(struct pbft_instance *inst, const struct pbft_reports *out);
 /*
  * Process an authenticated REPORT from address @from. Under RCU, with BH off unless @from is NULL.
  */
-void pbft_survey_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
+void pbft_health_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
 		      const union pbft_addr *from);
 /*
  * Report a datagram that failed validation or authentication to the health monitor. Return false if
  * the drop is ignored, because of its reason or the rate limit. Under RCU.
  */
-bool pbft_survey_refused(struct pbft_instance *inst, const struct pbft_rx *rx, enum pbft_drop drop);
+bool pbft_health_refused(struct pbft_instance *inst, const struct pbft_rx *rx, enum pbft_drop drop);
 
 #endif /* PBFT_RX_HEALTH_H */

@@ -78,7 +78,7 @@ enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx)
 	if (!inst->conf.self.encrypt || pbft_wire_auth(rx->head.type) != PBFT_AUTH_MAC) {
 		if (!mac_ok(inst, key, rx->data, &rx->head))
 			return PBFT_DROP_MAC;
-		pbft_key_proved(inst, rx->peer, rx->head.key_id);
+		pbft_key_verified(inst, rx->peer, rx->head.key_id);
 	}
 	atomic_long_inc(&rx->peer->stats.rx);
 	return PBFT_OK;
@@ -163,8 +163,8 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	trace_rx(inst, rx);
 	core = pbft_lock_core(inst, &now);
 	if (core) {
-		pbft_monitor_heard(inst->monitor, now, rx->head.sender);
-		pbft_burst_begins(core);	/* input/burst.c ends it */
+		pbft_monitor_received(inst->monitor, now, rx->head.sender);
+		pbft_burst_begin(core);	/* input/burst.c ends it */
 		if (rx->head.type == PBFT_READ && rx->skb)
 			pbft_gso_read_from(inst, rx->head.sender, udp_hdr(rx->skb)->source);
 	}
@@ -216,7 +216,7 @@ static enum pbft_drop rx_hello(struct pbft_instance *inst, struct pbft_rx *rx)
 {
 	const struct pbft_hello *hello = (const void *)rx->data;
 	struct pbft_peer *peer = pbft_peer_sub(rx->peer, rx->head.sender, true);
-	enum pbft_greeting_verdict verdict;
+	enum pbft_hello_verdict verdict;
 	union pbft_addr addr;
 
 	if (!source_addr(rx, &addr))
@@ -224,19 +224,19 @@ static enum pbft_drop rx_hello(struct pbft_instance *inst, struct pbft_rx *rx)
 	if (!peer)
 		return PBFT_DROP_NOMEM;
 	spin_lock_bh(&peer->lock);
-	verdict = pbft_greeting_check(&peer->greeting, hello, ktime_get_ns());
-	if (verdict == PBFT_GREETING_NEWEST && !pbft_addr_eq(&peer->addr, &addr)) {
+	verdict = pbft_hello_check(&peer->last_hello, hello, ktime_get_ns());
+	if (verdict == PBFT_HELLO_IS_NEWEST && !pbft_addr_eq(&peer->addr, &addr)) {
 		peer->addr = addr;
 		dst_cache_reset(&peer->dst);
 	}
 	spin_unlock_bh(&peer->lock);
-	if (verdict == PBFT_GREETING_NEWEST)
+	if (verdict == PBFT_HELLO_IS_NEWEST)
 		return pbft_rx_step(inst, rx);
 	pbft_count(inst, PBFT_STAT_HELLO_STALE);
-	if (verdict != PBFT_GREETING_LATE) {
+	if (verdict != PBFT_HELLO_IS_LATE) {
 		struct pbft_hello_ack ack;
 
-		pbft_greeting_refuse(&ack, &inst->wire, inst->conf.self.self, hello, verdict);
+		pbft_hello_refuse(&ack, &inst->wire, inst->conf.self.self, hello, verdict);
 		pbft_tx_to(inst, peer, &addr, &ack, sizeof(ack));
 	}
 	return PBFT_OK;
@@ -246,12 +246,12 @@ static enum pbft_drop rx_report(struct pbft_instance *inst, const struct pbft_rx
 {
 	union pbft_addr addr;
 
-	pbft_survey_recv(inst, rx, source_addr(rx, &addr) ? &addr : NULL);
+	pbft_health_recv(inst, rx, source_addr(rx, &addr) ? &addr : NULL);
 	return PBFT_OK;
 }
 
 /* Is the message deferred to the work item? Normal-case messages never are. */
-static bool heavy(const struct pbft_rx *rx)
+static bool is_slow_path(const struct pbft_rx *rx)
 {
 	switch (rx->head.type) {
 	case PBFT_VIEW_CHANGE:
@@ -296,7 +296,7 @@ static enum pbft_drop rx_deliver(struct pbft_instance *inst, struct pbft_rx *rx,
 	case PBFT_REPORT:
 		return rx_report(inst, rx);
 	}
-	if (!queued && heavy(rx))
+	if (!queued && is_slow_path(rx))
 		return pbft_queue_add(inst, rx, PBFT_QUEUED_CHECKED);
 	return pbft_rx_step(inst, rx);
 }
@@ -365,7 +365,7 @@ static enum pbft_drop rx_fragment(struct pbft_instance *inst, struct pbft_rx *rx
  * The buffer to copy a datagram into. That is the CPU's scratch buffer, except under PREEMPT_RT,
  * where another receiver may preempt this one.
  */
-static u8 *room(struct pbft_instance *inst, struct pbft_rx *rx)
+static u8 *rx_buffer(struct pbft_instance *inst, struct pbft_rx *rx)
 {
 	if (!IS_ENABLED(CONFIG_PREEMPT_RT))
 		return *this_cpu_ptr(inst->scratch);
@@ -389,7 +389,7 @@ static enum pbft_drop payload(struct pbft_instance *inst, struct pbft_rx *rx)
 	if (!skb_is_nonlinear(skb) && IS_ALIGNED((unsigned long)skb->data, 8) &&
 	    !(inst->conf.self.encrypt && skb_cloned(skb)))
 		return PBFT_OK;
-	copy = room(inst, rx);
+	copy = rx_buffer(inst, rx);
 	if (!copy)
 		return PBFT_DROP_NOMEM;
 	rx->data = copy;
@@ -407,7 +407,7 @@ static void log_unknown(struct pbft_instance *inst, const struct pbft_rx *rx,
 	struct pbft_hdr notice;
 	union pbft_addr addr;
 
-	if (pbft_survey_refused(inst, rx, drop) &&
+	if (pbft_health_refused(inst, rx, drop) &&
 	    pbft_crypt_notice(&notice, &inst->wire, inst->conf.self.self, h, drop) &&
 	    source_addr(rx, &addr))
 		pbft_tx_notice(inst, &addr, &notice);
@@ -481,7 +481,7 @@ void pbft_receive_skb(struct pbft_instance *inst, struct sk_buff *skb)
 	if (likely(drop == PBFT_OK))
 		drop = rx_deliver(inst, &rx, false);
 	else if (drop == PBFT_DROP_KEY &&
-		 pbft_key_worth_learning(rx.peer, rx.head.key_id))
+		 pbft_key_should_learn(rx.peer, rx.head.key_id))
 		drop = pbft_queue_add(inst, &rx, PBFT_QUEUED_UNKNOWN_KEY);
 	else
 		log_unknown(inst, &rx, drop);

@@ -46,7 +46,7 @@ struct pbft_crypt_head {
 };
 
 /* The longest message, with its authentication, that fits into one datagram. */
-static inline u32 pbft_datagram_room(u32 mtu, bool encrypt)
+static inline u32 pbft_datagram_capacity(u32 mtu, bool encrypt)
 {
 	return encrypt ? mtu - PBFT_CRYPT_OVERHEAD : mtu;
 }

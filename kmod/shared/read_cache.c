@@ -18,7 +18,7 @@
 #include "core/base/packed.h"
 
 #define BUCKETS		32768
-#define TOPICS		32768	/* higher tags are folded onto these */
+#define TAGS		32768	/* higher tags are folded onto these */
 
 struct entry {
 	struct entry *next, **link;	/* links in its hash bucket */
@@ -27,7 +27,7 @@ struct entry {
 	u64 since;
 	struct pbft_result res;
 	struct pbft_digest digest;
-	u32 pass;			/* the client whose pass this is; 0: it is a result */
+	u32 permit;			/* the client whose pass this is; 0: it is a result */
 	u32 op_len;
 	u8 topics;
 	bool unread;			/* it is on the cache's unread list */
@@ -41,7 +41,7 @@ struct pbft_cache {
 	u64 seq;
 	u64 tick;
 	/* tick of the last invalidation: of all, and of each tag */
-	u64 all_changed, changed[TOPICS];
+	u64 all_changed, changed[TAGS];
 	u32 bytes, unread_bytes;
 	struct list_head by_use;	/* least recently used first */
 	struct list_head unread;	/* the daemon's entries without a hit, oldest first */
@@ -113,12 +113,12 @@ static struct entry *add(struct pbft_cache *c, struct entry **bucket, u32 op_len
 	return e;
 }
 
-static bool holds(const struct pbft_cache *c, const struct entry *e)
+static bool is_valid(const struct pbft_cache *c, const struct entry *e)
 {
 	u32 i;
 
 	for (i = 0; i < e->topics; i++)
-		if (c->changed[e->topic[i] % TOPICS] > e->made)
+		if (c->changed[e->topic[i] % TAGS] > e->made)
 			return false;
 	return c->all_changed <= e->made;
 }
@@ -126,7 +126,7 @@ static bool holds(const struct pbft_cache *c, const struct entry *e)
 /* Mark @e as recently used and return it, or drop it and return NULL if it is stale. */
 static struct entry *use(struct pbft_cache *c, struct entry *e)
 {
-	if (!holds(c, e)) {
+	if (!is_valid(c, e)) {
 		drop(c, e);
 		return NULL;
 	}
@@ -135,16 +135,16 @@ static struct entry *use(struct pbft_cache *c, struct entry *e)
 	return e;
 }
 
-static struct entry **pass_bucket(struct pbft_cache *c, u32 client)
+static struct entry **permit_bucket(struct pbft_cache *c, u32 client)
 {
 	return &c->bucket[client % BUCKETS];
 }
 
-static struct entry *pass_of(struct pbft_cache *c, u32 client)
+static struct entry *find_permit(struct pbft_cache *c, u32 client)
 {
-	struct entry *e = *pass_bucket(c, client);
+	struct entry *e = *permit_bucket(c, client);
 
-	while (e && e->pass != client)
+	while (e && e->permit != client)
 		e = e->next;
 	return e ? use(c, e) : NULL;
 }
@@ -159,14 +159,15 @@ static struct entry **result_bucket(struct pbft_cache *c, const struct pbft_read
 
 static struct entry *result_in(struct pbft_cache *c, struct entry *e, const struct pbft_read *read)
 {
-	while (e && (e->pass || e->op_len != read->op_len || memcmp(e->bytes, read->op, e->op_len)))
+	while (e &&
+	       (e->permit || e->op_len != read->op_len || memcmp(e->bytes, read->op, e->op_len)))
 		e = e->next;
 	return e ? use(c, e) : NULL;
 }
 
 /* ---- updates from the daemon ---------------------------------------------- */
 
-void pbft_cache_forget(struct pbft_cache *c)
+void pbft_cache_invalidate(struct pbft_cache *c)
 {
 	if (c)
 		c->all_changed = ++c->tick;
@@ -176,17 +177,17 @@ void pbft_cache_forget(struct pbft_cache *c)
  * After an undo the same number is reported again, without the tags of the undone batch. So
  * invalidate everything unless @seq is the next batch.
  */
-void pbft_cache_moved(struct pbft_cache *c, u64 seq, const struct pbft_topics *changed)
+void pbft_cache_advance(struct pbft_cache *c, u64 seq, const struct pbft_tags *changed)
 {
 	u32 i;
 
 	if (!c)
 		return;
 	if (!changed || seq != c->seq + 1)
-		pbft_cache_forget(c);
+		pbft_cache_invalidate(c);
 	c->tick++;
 	for (i = 0; changed && i < changed->count; i++)
-		c->changed[changed->topic[i] % TOPICS] = c->tick;
+		c->changed[changed->topic[i] % TAGS] = c->tick;
 	c->seq = seq;
 }
 
@@ -195,26 +196,26 @@ static bool is_cacheable(const struct pbft_read *read)
 	return !read->owed && read->client >= PBFT_CLIENT_ID_MIN && read->op_len;
 }
 
-static bool can_keep(const struct pbft_read *read, const struct pbft_result *res, u32 topics)
+static bool can_insert(const struct pbft_read *read, const struct pbft_result *res, u32 topics)
 {
 	return is_cacheable(read) && (u64)read->op_len + res->len <= PBFT_CACHE_ENTRY_MAX &&
 	       topics <= PBFT_TOPICS_MAX;
 }
 
-static void give_pass(struct pbft_cache *c, u32 client, bool unpacks)
+static void grant_permit(struct pbft_cache *c, u32 client, bool unpacks)
 {
-	struct entry *e = pass_of(c, client) ?: add(c, pass_bucket(c, client), 0, 0);
+	struct entry *e = find_permit(c, client) ?: add(c, permit_bucket(c, client), 0, 0);
 
 	if (!e)
 		return;
-	e->pass = client;
+	e->permit = client;
 	e->unpacks |= unpacks;
 }
 
 /* Return the new entry, or NULL if a valid one exists or memory is short. */
-static struct entry *keep(struct pbft_cache *c, const struct pbft_read *read,
-			  const struct pbft_result *res, u64 since,
-			  const struct pbft_topics *topics)
+static struct entry *insert_result(struct pbft_cache *c, const struct pbft_read *read,
+				   const struct pbft_result *res, u64 since,
+				   const struct pbft_tags *topics)
 {
 	struct entry **bucket = result_bucket(c, read);
 	struct entry *e = result_in(c, *bucket, read) ? NULL :
@@ -232,13 +233,13 @@ static struct entry *keep(struct pbft_cache *c, const struct pbft_read *read,
 	return e;
 }
 
-void pbft_cache_keep(struct pbft_cache *c, const struct pbft_read *read,
-		     const struct pbft_read_answer *ans, const struct pbft_topics *topics)
+void pbft_cache_insert(struct pbft_cache *c, const struct pbft_read *read,
+		       const struct pbft_read_answer *ans, const struct pbft_tags *topics)
 {
-	if (!c || ans->seq != c->seq || !ans->res || !can_keep(read, ans->res, topics->count))
+	if (!c || ans->seq != c->seq || !ans->res || !can_insert(read, ans->res, topics->count))
 		return;
-	give_pass(c, read->client, false);
-	keep(c, read, ans->res, ans->since, topics);
+	grant_permit(c, read->client, false);
+	insert_result(c, read, ans->res, ans->since, topics);
 }
 
 static void fill(struct pbft_cache *c, const struct pbft_nl_entry *nl, const u8 *data)
@@ -250,10 +251,10 @@ static void fill(struct pbft_cache *c, const struct pbft_nl_entry *nl, const u8 
 	struct entry *e;
 
 	if (nl->since > c->seq || nl->status > PBFT_ST_APP_ERROR ||
-	    !can_keep(&read, &res, nl->topics))
+	    !can_insert(&read, &res, nl->topics))
 		return;
-	give_pass(c, nl->client, true);
-	e = keep(c, &read, &res, nl->since, &(struct pbft_topics){ nl->topic, nl->topics });
+	grant_permit(c, nl->client, true);
+	e = insert_result(c, &read, &res, nl->since, &(struct pbft_tags){ nl->topic, nl->topics });
 	if (!e)
 		return;
 	set_unread(c, e, true);
@@ -309,7 +310,7 @@ static bool find_packed(struct pbft_cache *c, const struct pbft_read *read, u32 
 bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 		     struct pbft_read_answer *ans)
 {
-	struct entry *e = c && is_cacheable(read) ? pass_of(c, read->client) : NULL;
+	struct entry *e = c && is_cacheable(read) ? find_permit(c, read->client) : NULL;
 	u32 count;
 
 	if (!e)

@@ -15,7 +15,7 @@
 #define PBFT_CACHE_ENTRY_MAX	3900	/* bytes of an operation and its result */
 
 /* Invalidation tags: numbers, chosen by the daemon, that stand for parts of the state. */
-struct pbft_topics {
+struct pbft_tags {
 	const u16 *topic;
 	u32 count;
 };
@@ -32,7 +32,7 @@ struct pbft_cache_hints {
 	 * For a READ: the result's invalidation tags, or NULL if it must not be cached. For a
 	 * batch: the changed tags, or NULL if everything may have changed.
 	 */
-	const struct pbft_topics *topics;
+	const struct pbft_tags *topics;
 	struct pbft_entries entries;
 };
 
@@ -45,14 +45,14 @@ void pbft_cache_free(struct pbft_cache *c);
 /* The following functions accept a NULL cache, which caches nothing. */
 
 /* The daemon has reached batch @seq. Invalidate the tags in @changed, or everything if NULL. */
-void pbft_cache_moved(struct pbft_cache *c, u64 seq, const struct pbft_topics *changed);
+void pbft_cache_advance(struct pbft_cache *c, u64 seq, const struct pbft_tags *changed);
 /* Invalidate all entries, without changing the batch number. */
-void pbft_cache_forget(struct pbft_cache *c);
+void pbft_cache_invalidate(struct pbft_cache *c);
 /*
  * Cache @ans until one of @topics changes. It serves every client that has had a cacheable answer.
  */
-void pbft_cache_keep(struct pbft_cache *c, const struct pbft_read *read,
-		     const struct pbft_read_answer *ans, const struct pbft_topics *topics);
+void pbft_cache_insert(struct pbft_cache *c, const struct pbft_read *read,
+		       const struct pbft_read_answer *ans, const struct pbft_tags *topics);
 /* Cache those of @entries that are well-formed, if they belong to the present batch, @seq. */
 void pbft_cache_fill(struct pbft_cache *c, u64 seq, const struct pbft_entries *entries);
 /* Look up the cached answer to @read, which may be packed. *@ans is valid until the next call. */

@@ -17,7 +17,7 @@
 
 #define SENDS_ON_STACK	10
 #define SENDS_PER_CHUNK	PBFT_TX_LIST_MAX
-#define OUTS_AT_ONCE	4
+#define OUTS_PER_PASS	4
 /* Minimum timer delay, so that short deadlines cannot monopolize the CPU. */
 #define TIMER_MIN_NS	20000
 /* No further answer is taken from the daemon's ring after this many bytes under one lock. */
@@ -64,8 +64,8 @@ static struct pbft_tx *sends_add(struct send_list *list)
 	return &list->last->send[list->count++ % SENDS_PER_CHUNK];
 }
 
-static void take_send(struct pbft_instance *inst, struct send_list *list,
-		      struct pbft_out *out)
+static void queue_send(struct pbft_instance *inst, struct send_list *list,
+		       struct pbft_out *out)
 {
 	struct pbft_tx *send = pbft_gso_slot(inst, out) ?: sends_add(list);
 
@@ -93,8 +93,8 @@ static void log_mismatch(struct pbft_instance *inst, const struct pbft_core *cor
 			inst->name, d.peer, d.setting, d.theirs, d.ours);
 }
 
-static void take_event(struct pbft_instance *inst, struct pbft_core *core,
-		       const struct pbft_out *out)
+static void handle_core_event(struct pbft_instance *inst, struct pbft_core *core,
+			      const struct pbft_out *out)
 {
 	if (out->code == PBFT_EV_STOPPED)
 		inst->stopped = true;
@@ -109,15 +109,15 @@ static void take_event(struct pbft_instance *inst, struct pbft_core *core,
 	pbft_event_add(inst, core, pbft_event_of_core(out->code), out->client);
 }
 
-static void act(struct pbft_instance *inst, struct pbft_core *core, u64 now,
-		struct send_list *sends, struct pbft_out *out)
+static void handle_output(struct pbft_instance *inst, struct pbft_core *core, u64 now,
+			  struct send_list *sends, struct pbft_out *out)
 {
 	switch (out->type) {
 	case PBFT_OUT_SEND:
-		take_send(inst, sends, out);
+		queue_send(inst, sends, out);
 		break;
 	case PBFT_OUT_EVENT:
-		take_event(inst, core, out);
+		handle_core_event(inst, core, out);
 		break;
 	case PBFT_OUT_PERSIST:	/* already durable: nothing to do */
 		break;
@@ -137,21 +137,21 @@ static void act(struct pbft_instance *inst, struct pbft_core *core, u64 now,
  * Drain the core's outbox, and the outputs that no longer wait for the journal. The null service
  * answers at once, which may produce more outputs, so loop until there are none.
  */
-static void take_all(struct pbft_instance *inst, struct pbft_core *core,
-		     u64 now, struct send_list *sends)
+static void drain_outbox(struct pbft_instance *inst, struct pbft_core *core,
+			 u64 now, struct send_list *sends)
 {
-	struct pbft_out outs[OUTS_AT_ONCE];
+	struct pbft_out outs[OUTS_PER_PASS];
 	unsigned int count, i;
 
 	do {
 		while ((count = pbft_ready(core, outs, ARRAY_SIZE(outs)))) {
 			for (i = 0; i < count; i++) {
-				if (!pbft_disk_holds(inst, core, &outs[i]))
-					act(inst, core, now, sends, &outs[i]);
+				if (!pbft_disk_enqueue(inst, core, &outs[i]))
+					handle_output(inst, core, now, sends, &outs[i]);
 			}
 		}
 		for (i = 0; pbft_disk_next(inst, &outs[0]); i++)
-			act(inst, core, now, sends, &outs[0]);
+			handle_output(inst, core, now, sends, &outs[0]);
 	} while (i);
 }
 
@@ -222,7 +222,7 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 	sends_init(&sends);
 	if (inst->core) {
 		do {
-			take_all(inst, inst->core, inst->now, &sends);
+			drain_outbox(inst, inst->core, inst->now, &sends);
 			answered += len;
 			len = answered < ANSWER_BYTES ? pbft_answer_take(inst) : 0;
 		} while (len);

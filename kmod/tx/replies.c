@@ -37,7 +37,7 @@ static bool same_address(struct pbft_peer *a, struct pbft_peer *b)
 }
 
 /* Return the set of the messages in @left that can share a packet with the first of them. */
-static u64 companions(const struct pbft_tx *tx, struct pbft_peer * const *peer, u64 left)
+static u64 joinable_set(const struct pbft_tx *tx, struct pbft_peer * const *peer, u64 left)
 {
 	const u32 first = __ffs64(left), len = tx[first].buf->len;
 	u32 room = PBFT_GSO_BYTES_MAX / (len + PBFT_TX_TRAILER_MAX), i;
@@ -65,7 +65,7 @@ static noinline void transmit_joined(struct pbft_instance *inst, struct socket *
 	for (i = 0; i < count; i++)
 		peer[i] = reply_peer(nodes, &tx[i]);
 	for (left = GENMASK_ULL(count - 1, 0); left; left &= ~set) {
-		set = companions(tx, peer, left);
+		set = joinable_set(tx, peer, left);
 		if (set & (set - 1))
 			pbft_transmit_replies(inst, sock, nodes, tx, peer, set);
 		else

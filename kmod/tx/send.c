@@ -25,9 +25,9 @@ static void set_key_id(void *msg, u8 key_id)
 }
 
 /* The longest message, with its authentication, that needs no fragments. */
-static u32 room(const struct pbft_instance *inst)
+static u32 datagram_max(const struct pbft_instance *inst)
 {
-	return pbft_datagram_room(inst->conf.mtu, inst->conf.self.encrypt);
+	return pbft_datagram_capacity(inst->conf.mtu, inst->conf.self.encrypt);
 }
 
 /* Bytes after the header and body of a datagram with a single MAC. */
@@ -155,7 +155,7 @@ static void send_fragments(const struct route *r, struct pbft_peer *peer,
 			   const void *msg, u32 len)
 {
 	struct pbft_instance *inst = r->inst;
-	u32 mtu = room(inst), count = pbft_frag_count(mtu, len), i, size;
+	u32 mtu = datagram_max(inst), count = pbft_frag_count(mtu, len), i, size;
 	u32 each = sizeof(struct pbft_fragment) + pbft_frag_size(mtu) + trailer_len(inst);
 	u64 id = pbft_frag_id(msg, len);
 	struct sk_buff *skb = NULL;
@@ -234,7 +234,7 @@ static void send_one(const struct route *r, struct pbft_peer *peer,
 		send_small(r, peer, tx, NULL, auth);
 		return;
 	}
-	if (whole->len <= room(r->inst)) {	/* one authenticator for all */
+	if (whole->len <= datagram_max(r->inst)) {	/* one authenticator for all */
 		send_small(r, peer, tx, whole->data + len, auth);
 		return;
 	}
@@ -269,7 +269,7 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 	struct pbft_peer *peer;
 
 	/* Make a complete copy first, to fragment it or to compute its authenticator only once. */
-	if (len > room(inst) || tx->auth == PBFT_AUTH_VECTOR) {
+	if (len > datagram_max(inst) || tx->auth == PBFT_AUTH_VECTOR) {
 		whole = whole_message(&r, tx, auth);
 		if (!whole)
 			return;
@@ -318,7 +318,7 @@ void pbft_transmit_gso(struct pbft_instance *inst, struct socket *sock,
 	};
 	u32 i;
 
-	if (count == 1 || tx->buf->len + PBFT_MAC_LEN > room(inst)) {
+	if (count == 1 || tx->buf->len + PBFT_MAC_LEN > datagram_max(inst)) {
 		for (i = 0; i < count; i++)
 			pbft_transmit(inst, sock, nodes, &tx[i]);
 		return;
@@ -364,7 +364,7 @@ void pbft_transmit_replies(struct pbft_instance *inst, struct socket *sock,
 
 u32 pbft_peer_mtu(const struct pbft_instance *inst)
 {
-	return room(inst) - sizeof(struct pbft_peer_data) - PBFT_MAC_LEN;
+	return datagram_max(inst) - sizeof(struct pbft_peer_data) - PBFT_MAC_LEN;
 }
 
 static bool put_peer_data(const struct route *r, struct pbft_peer *peer, struct sk_buff *skb,

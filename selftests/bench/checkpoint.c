@@ -44,7 +44,7 @@ static void batch(void)
 	}
 	res.count = 0;
 	res.len = 0;
-	check(pbft_store_apply(st, &head, reqs, count, &res) ?: pbft_store_prepare(st));
+	check(pbft_store_apply(st, &head, reqs, count, &res) ?: pbft_store_prehash(st));
 }
 
 /* Return the elapsed time in ns. */
@@ -56,7 +56,7 @@ static u64 phase(u32 which)
 	for (u32 i = 0; which == BATCHES && i < INTERVAL; i++)
 		batch();
 	if (which == DIGEST)
-		check(pbft_store_refresh(st));
+		check(pbft_store_update_tree(st));
 	if (which == COMMIT) {
 		check(pbft_store_checkpoint(st, &root));
 		pbft_store_discard(st, st->head.seq);

@@ -28,7 +28,7 @@ static void put(u64 number)
 
 	check(pbft_wcache_put(st, PBFT_TABLE_KV, key, klen, value, sizeof(value)));
 	if (++done % COMMIT_EVERY == 0)
-		check(pbft_store_tidy(st));
+		check(pbft_store_commit_tree(st));
 	for (u64 next = 10 * number; number && next < min_t(u64, 10 * number + 10, keys); next++)
 		put(next);
 }
@@ -48,7 +48,7 @@ int main(int argc, char **argv)
 		errx(1, "%s", why);
 	for (u32 digit = 0; digit < min(keys, 10u); digit++)
 		put(digit);
-	check(pbft_store_tidy(st));
+	check(pbft_store_commit_tree(st));
 	pbft_store_close(st);
 	return 0;
 }

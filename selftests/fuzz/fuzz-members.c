@@ -16,7 +16,7 @@ static void store(struct pbft_members *m)
 	if (!m->changed)
 		return;
 	fuzz_check(!pbft_members_encode(m) && !pbft_members_decode(&back, m->bytes, m->len) &&
-		   !pbft_members_encode(&back) && pbft_members_are(m, back.bytes),
+		   !pbft_members_encode(&back) && pbft_members_match(m, back.bytes),
 		   "the members are not read back as they were stored");
 	pbft_members_free(&back);
 }
@@ -58,7 +58,7 @@ static void batch(struct pbft_members *m, struct pbft_log_head *head, const char
 
 int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 {
-	const struct pbft_cert *s = pbft_cert_of(data, size, pbft_topic(first_file(), PBFT_CERT_EPOCH));
+	const struct pbft_cert *s = pbft_cert_parse(data, size, pbft_cert_id(first_file(), PBFT_CERT_EPOCH));
 	const char *at = (const char *)data, *end = at + size;
 	struct pbft_log_head head = { .time = 1000000 * NSEC_PER_SEC };
 	struct pbft_members m = { .changed = true };

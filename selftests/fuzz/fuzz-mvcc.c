@@ -100,7 +100,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 		reqs[i] = take_request(&in, &ticks, &ops);
 	answered = try_read(&reqs[0], &read);
 	is_poll = reqs[0].op_len > 1 && ((const u8 *)reqs[0].op)[1] == MVCC_OP_EVENTS;
-	fuzz_check(!pbft_store_try(st, &head, reqs, count, &res), "%s", st->err);
+	fuzz_check(!pbft_store_apply_tentative(st, &head, reqs, count, &res), "%s", st->err);
 	fuzz_check(!answered || is_poll || (read.len == res.r[0].len &&
 					    !memcmp(read.data, res.buf, read.len)),
 		   "a read differs from the ordered operation");
@@ -109,7 +109,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 		try_read(&reqs[i], &read);
 		free((void *)reqs[i].op);
 	}
-	fuzz_check(!pbft_store_take_back(st) && !pbft_store_root(st, &after), "%s", st->err);
+	fuzz_check(!pbft_tentative_rollback(st) && !pbft_store_root(st, &after), "%s", st->err);
 	fuzz_check(pbft_digest_eq(&root, &after), "the batch has left a trace");
 	pbft_store_results_free(&res);
 	return 0;

@@ -181,14 +181,14 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 		talks[i] = usual;
 		reqs[i] = relayed(&in, &talks[i].r, 2 + i);
 	}
-	fuzz_check(!pbft_store_try(st, &head, reqs, count, &res), "%s", st->err);
+	fuzz_check(!pbft_store_apply_tentative(st, &head, reqs, count, &res), "%s", st->err);
 	check_relay_quotas(reqs, count, st->open_requests - looked_at);
 	after = others();
 	fuzz_check(pbft_digest_eq(&before, &after), "an open client has changed a key of others");
-	st->tried.where = PBFT_TRIED_NONE;
+	st->tentative.where = PBFT_TENTATIVE_NONE;
 	st->installs++;
 	fuzz_check(!pbft_frontend_copy(frontend.state, st, 0), "%s", st->err);
-	st->tried.where = PBFT_TRIED_IN;
+	st->tentative.where = PBFT_TENTATIVE_APPLIED;
 	for (u32 i = 0; i < count; i++) {
 		knock(&in, &talks[i], reqs[i].op_len);
 		free((void *)reqs[i].op);
@@ -196,7 +196,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	frontend.state->head = frontend.state->tail;
 	for (u32 i = 0; i < PBFT_FRONTEND_QUEUE; i++)
 		frontend.state->queue[i].id = (struct pbft_digest){ 0 };
-	fuzz_check(!pbft_store_take_back(st), "%s", st->err);
+	fuzz_check(!pbft_tentative_rollback(st), "%s", st->err);
 	pbft_store_results_free(&res);
 	return 0;
 }

@@ -88,7 +88,7 @@ void world_enter(struct fuzz_world *w, const struct pbft_hdr *msg)
 u32 world_proposer(const struct fuzz_world *w, u64 view, u64 seq)
 {
 	u32 who = view % w->id.n, turns;
-	const u64 proposers = (w->proposers & pbft_everybody(&w->voters)) | BIT_ULL(who);
+	const u64 proposers = (w->proposers & pbft_all_voters(&w->voters)) | BIT_ULL(who);
 
 	if (!w->turn || seq <= w->rotation_from)
 		return who;

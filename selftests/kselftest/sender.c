@@ -160,7 +160,7 @@ void sender_fragment(struct sender *m, u32 to, struct pbft_fragment *frag)
 void sender_send(struct sender *m, u32 to, const void *msg, u32 len, u32 mtu)
 {
 	static u8 frag[PBFT_MTU_MAX] __aligned(8);
-	const u32 room = pbft_datagram_room(mtu, m->cluster->encrypt);
+	const u32 room = pbft_datagram_capacity(mtu, m->cluster->encrypt);
 	u32 count = pbft_frag_count(room, len);
 	u64 id = count > 1 ? pbft_frag_id(msg, len) : 0;
 

@@ -62,7 +62,7 @@ void make_found(const struct pbft_cluster *file, u64 voters)
 	struct pbft_cert *s = pbft_bootstrap_cert(file);
 
 	sign_all(s, voters);
-	said_len = pbft_members_op(&said, PBFT_MEMBERS_FOUND, s, le32_to_cpu(s->len));
+	said_len = pbft_members_op(&said, PBFT_MEMBERS_BOOTSTRAP, s, le32_to_cpu(s->len));
 	free(s);
 }
 

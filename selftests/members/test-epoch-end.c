@@ -9,7 +9,7 @@
 
 static struct pbft_app *app;
 static struct pbft_store *st;
-static u64 answered, checkpoint, room;
+static u64 answered, checkpoint, safe_seq;
 static bool has_result, may_keep, all_changed;
 static u8 status;
 
@@ -23,7 +23,7 @@ static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result *results, u32 count)
 {
 	answered = seq;
-	room = b->room;
+	safe_seq = b->safe_seq;
 	all_changed = !b->hints.topics;
 	status = results[0].status;
 	return 0;
@@ -95,10 +95,10 @@ static void come_to_know_the_end(void)
 		make_ready(&st->members, id, 1000 + id, NULL);
 		batch(4 + id, MEMBER_CLIENT(id), id == 3);
 	}
-	ok(room == 16,
+	ok(safe_seq == 16,
 	   "after the last READY, capacity is reported up to the end, which is beyond any LOGGED batch");
 	pbft_app_undo(app, 7);
-	ok(!pbft_store_members(st) && !pbft_store_end(st), "a READY that is undone takes the end along");
+	ok(!pbft_store_members(st) && !pbft_store_epoch_end(st), "a READY that is undone takes the end along");
 	batch(7, MEMBER_CLIENT(3), false);
 }
 
@@ -143,9 +143,9 @@ int main(void)
 		ok(!reads(100), "and no READ");
 		start();
 	}
-	ok(!pbft_store_verify(st) && !pbft_store_move(st, 2, 0), "the database is sound, and goes to the next epoch");
+	ok(!pbft_store_verify(st) && !pbft_store_set_epoch(st, 2, 0), "the database is sound, and goes to the next epoch");
 	batch(17, 100, false);
-	ok(answered == 17 && room > 17 && reads(100) && st->members.now->cfg.epoch == 2, "where all goes on");
+	ok(answered == 17 && safe_seq > 17 && reads(100) && st->members.now->cfg.epoch == 2, "where all goes on");
 	ok(may_keep, "with the cache");
 	ok(!reads(MEMBER_CLIENT(0)) && !reads(MEMBER_CLIENT(4)) && !may_keep,
 	   "neither a voter nor a standby can read as a client does");
@@ -157,7 +157,7 @@ int main(void)
 	batch(19, 101, false);
 	ok(status == PBFT_ST_APP_ERROR && !reads(101), "a revoked client neither writes nor reads");
 	ok(!all_changed && !may_keep, "and gets no answer that would let it into the cache");
-	ok(room == 18, "and gets no LOGGED");
+	ok(safe_seq == 18, "and gets no LOGGED");
 	pbft_app_destroy(app);
 	pbft_store_close(st);
 	relay_cannot_read();

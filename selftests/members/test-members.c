@@ -259,11 +259,11 @@ static void many_clients(void)
 	do {
 		if (++pieces == 2)
 			change("revoke 1500");
-		said_len = pbft_members_ask(&fetch, &copy, &said);
+		said_len = pbft_members_fetch_op(&fetch, &copy, &said);
 		taken(100);
-		rc = pbft_members_take(&fetch, &copy, &result, result_len);
+		rc = pbft_members_fetch_result(&fetch, &copy, &result, result_len);
 	} while (rc == -EAGAIN);
-	ok(!rc && pieces == 4 && pbft_members_are(&copy, m.bytes), "1000 clients come in pieces of one state");
+	ok(!rc && pieces == 4 && pbft_members_match(&copy, m.bytes), "1000 clients come in pieces of one state");
 	ok(!pbft_members_serves(&m, 1500) && pbft_cluster_client(m.now, 1500), "a revoked client's key lingers");
 	for (u32 i = 0; i < 2 * m.now->cfg.l; i++)
 		pass(0);
@@ -275,7 +275,7 @@ static void many_clients(void)
 static struct pbft_cert *epoch_cert(u64 seq, u64 voters)
 {
 	char *text = pbft_cluster_text(m.next);
-	struct pbft_cert *s = pbft_cert_new(pbft_topic(m.now, PBFT_CERT_EPOCH),
+	struct pbft_cert *s = pbft_cert_new(pbft_cert_id(m.now, PBFT_CERT_EPOCH),
 					    &(struct pbft_log_head){ .seq = seq }, &head.chain, text);
 
 	sign_all(s, voters);

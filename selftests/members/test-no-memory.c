@@ -77,7 +77,7 @@ static void sweep(const char *what, u32 client, int expected)
 
 			if (rc == -ENOMEM)
 				stopped++;
-			else if (rc != expected || !pbft_members_are(&got, right.bytes))
+			else if (rc != expected || !pbft_members_match(&got, right.bytes))
 				wrong++;
 		}
 	}

@@ -18,7 +18,7 @@ $(foreach t,$(mvcc-tests),$(eval $(call mvcc-test,$(t))))
 
 progs += byzantine-pbftd
 byzantine-pbftd-src = selftests/mvcc/byzantine-pbftd.c $(pbftd-src)
-byzantine-pbftd-lib = $(pbftd-lib) -Wl,--wrap=pbft_store_apply,--wrap=pbft_store_try \
+byzantine-pbftd-lib = $(pbftd-lib) -Wl,--wrap=pbft_store_apply,--wrap=pbft_store_apply_tentative \
 	-Wl,--wrap=pbft_store_read,--wrap=pbft_waiters_add,--wrap=pbft_ticker_send
 
 progs += mvcc-bench

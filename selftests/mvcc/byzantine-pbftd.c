@@ -136,7 +136,7 @@ static enum behaviour falsify(const u8 *op, u32 op_len, u8 *result, u32 *len)
 /* ---- the functions that are wrapped ------------------------------------------------------ */
 
 __typeof__(pbft_store_apply) __real_pbft_store_apply, __wrap_pbft_store_apply,
-			     __real_pbft_store_try, __wrap_pbft_store_try;
+			     __real_pbft_store_apply_tentative, __wrap_pbft_store_apply_tentative;
 __typeof__(pbft_store_read) __real_pbft_store_read, __wrap_pbft_store_read;
 __typeof__(pbft_waiters_add) __real_pbft_waiters_add, __wrap_pbft_waiters_add;
 __typeof__(pbft_ticker_send) __real_pbft_ticker_send, __wrap_pbft_ticker_send;
@@ -159,11 +159,12 @@ int __wrap_pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *h
 	return falsify_batch(__real_pbft_store_apply(st, head, reqs, count, res), reqs, count, res);
 }
 
-int __wrap_pbft_store_try(struct pbft_store *st, const struct pbft_log_head *head,
-			  const struct pbft_store_req *reqs, u32 count,
-			  struct pbft_store_results *res)
+int __wrap_pbft_store_apply_tentative(struct pbft_store *st, const struct pbft_log_head *head,
+				      const struct pbft_store_req *reqs, u32 count,
+				      struct pbft_store_results *res)
 {
-	return falsify_batch(__real_pbft_store_try(st, head, reqs, count, res), reqs, count, res);
+	return falsify_batch(__real_pbft_store_apply_tentative(st, head, reqs, count, res), reqs,
+			     count, res);
 }
 
 int __wrap_pbft_store_read(struct pbft_store *st, const struct pbft_read *read,

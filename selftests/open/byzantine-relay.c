@@ -80,7 +80,7 @@ static void request(void)
 	if (pbft_sign(r.signature, key, &what))
 		errx(1, "cannot sign");
 	id = pbft_open_id(&r, PBFT_OPEN_HEAD);
-	while (!pbft_open_work(&r, &id, &challenge, 1 << 16) && !stopped)
+	while (!pbft_open_solve(&r, &id, &challenge, 1 << 16) && !stopped)
 		ask_challenge();
 	submit(&r, PBFT_OPEN_HEAD, &executed);
 }

@@ -43,7 +43,7 @@ static void print_requests(struct pbft_store *st)
 
 int main(int argc, char **argv)
 {
-	struct pbft_store_opts opts = { .dir = argv[1], .read_only = true, .no_copies = true };
+	struct pbft_store_opts opts = { .dir = argv[1], .read_only = true, .no_snapshots = true };
 	const bool relay_quotas = argc == 3 && !strcmp(argv[2], "--quotas");
 	char why[PBFT_ERR_MAX];
 	struct pbft_store *st;

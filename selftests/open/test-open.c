@@ -52,7 +52,8 @@ static u64 apply(u32 client, const void *bytes, u32 len, u32 count)
 	struct pbft_store_results res = { 0 };
 	const u64 before = table().is.next;
 
-	must((tentative ? pbft_store_try : pbft_store_apply)(st, &head, reqs, count, &res));
+	must((tentative ? pbft_store_apply_tentative : pbft_store_apply)(st, &head, reqs, count,
+									 &res));
 	pbft_store_results_free(&res);
 	return table().is.next - before;
 }
@@ -67,7 +68,7 @@ static struct made *work(struct made *m)
 	const struct pbft_open_challenge t = challenge();
 
 	m->id = pbft_open_id(&m->r, m->len);
-	pbft_open_work(&m->r, &m->id, &t, U32_MAX);
+	pbft_open_solve(&m->r, &m->id, &t, U32_MAX);
 	return m;
 }
 
@@ -155,20 +156,20 @@ static void test_once(void)
 {
 	struct made done = *put(alice, "a"), late = *put(alice, "b");
 
-	ok(request_status(&done) == PBFT_OPEN_WAITS, "a request waits");
+	ok(request_status(&done) == PBFT_OPEN_PENDING, "a request waits");
 	ok(apply(RELAY, &done.r, done.len, 2) == 1 && !relay(&done), "it executes once, whoever relays it");
 	reopen("first");
 	ok(!relay(&done) && request_status(&done) == PBFT_OPEN_DONE, "also after a restart");
 	fill(PBFT_OPEN_KEPT / 2 - 2, CALM);
-	ok(!relay(&late) && request_status(&late) == PBFT_OPEN_WAITS, "work with an old stamp is worth nothing");
+	ok(!relay(&late) && request_status(&late) == PBFT_OPEN_PENDING, "work with an old stamp is worth nothing");
 	fill(1, CALM);
-	ok(!relay(work(&late)) && request_status(&late) == PBFT_OPEN_LAPSED, "a request lapses after 2048 others");
+	ok(!relay(work(&late)) && request_status(&late) == PBFT_OPEN_EXPIRED, "a request lapses after 2048 others");
 	fill(PBFT_OPEN_KEPT / 2, CALM);
 	ok(request_status(&done) == PBFT_OPEN_DONE, "a result is kept for 4096");
 	fill(1, CALM);
 	ok(!relay(work(&done)) && request_status(&done) == PBFT_OPEN_FORGOTTEN,
 	   "a request that has left the table does not execute again");
-	ok(!pbft_store_tidy(st) && !pbft_store_verify(st), "the database is sound");
+	ok(!pbft_store_commit_tree(st) && !pbft_store_verify(st), "the database is sound");
 	late = *put(alice, "c");
 	agreed += NSEC_PER_SEC;
 	reopen("second");
@@ -258,9 +259,9 @@ static void test_frontend(void)
 	u32 count = 0;
 
 	tentative = true;
-	ok(relay(&m) && request_status(&m) == PBFT_OPEN_WAITS,
+	ok(relay(&m) && request_status(&m) == PBFT_OPEN_PENDING,
 	   "a frontend reveals nothing of a tentative batch");
-	must(pbft_store_take_back(st));
+	must(pbft_tentative_rollback(st));
 	ok(relay(&m), "what is undone may execute again");
 	ok(relay(put(bob, "t")) && request_status(&m) == PBFT_OPEN_DONE, "the next batch makes it final");
 	tentative = false;
@@ -281,7 +282,7 @@ static void test_frontend(void)
 static void test_belief(void)
 {
 	struct pbft_config cfg = { .n = 4, .f = 1, .t_max = 10 };
-	struct pbft_open_heard h = { .voters = 3 };
+	struct pbft_open_responses h = { .voters = 3 };
 
 	for (u32 i = 0; i < 4; i++)
 		h.word[i] = (struct pbft_open_response){ .challenge = challenge(), .request_status = PBFT_OPEN_DONE, .outcome = { { !i } } };
@@ -316,15 +317,15 @@ static bool refill_votes(u32 client, u64 refill)
 /* Return how many of @count requests get a slot. */
 static u32 brings(u32 client, u32 count)
 {
-	u32 places = 0;
+	u32 slots = 0;
 
 	while (count--) {
 		const struct made *m = make(NULL, 0);
 
 		agreed += CALM;
-		places += apply(client, &m->r, m->len, 1);
+		slots += apply(client, &m->r, m->len, 1);
 	}
-	return places;
+	return slots;
 }
 
 /* The quota rule itself is tested in test-relay-quota.c. */
@@ -361,7 +362,7 @@ static void test_relay_quotas(void)
 	ok(!brings(RELAY, 1) && !refill_votes(RELAY + 1, 1), "a restart is no refill");
 	tentative = true;
 	ok(refill_votes(RELAY + 2, 1), "nor does it lose a refill vote");
-	must(pbft_store_take_back(st));
+	must(pbft_tentative_rollback(st));
 	tentative = false;
 	ok(!brings(RELAY, 1), "a refill can be undone");
 	ok(!brings(PBFT_RELAYS, 1) && !brings(RELAY + 4, 1),
@@ -373,7 +374,8 @@ static void test_relay_quotas(void)
 	ok(brings(PBFT_RELAYS + 9, 1) && relay_quotas().relay[0].taken == 1, "with administrators a Serial names the voter");
 	ok(!brings(PBFT_RELAYS + 2, 1) && !brings(PBFT_RELAYS + 3, 1),
 	   "and a standby has no quota");
-	ok(!pbft_store_tidy(st) && !pbft_store_verify(st), "the database is sound with them");
+	ok(!pbft_store_commit_tree(st) && !pbft_store_verify(st),
+	   "the database is sound with them");
 }
 
 /* The daemon continues, so that the next checkpoint detects the damage. */
@@ -384,7 +386,7 @@ static void test_damage(void)
 
 	reopen("damaged");
 	ok(!pbft_store_open_result(st, 100, &res) && res.status == PBFT_ST_APP_ERROR, "a result may be missing");
-	must(pbft_store_keep_reply(st, PBFT_CLIENT_ID_MAX + 4u, 1, PBFT_ST_OK, "short", 5));
+	must(pbft_store_save_reply(st, PBFT_CLIENT_ID_MAX + 4u, 1, PBFT_ST_OK, "short", 5));
 	ok(!pbft_store_open_table(st, &b) && !b.table.is.next,
 	   "a damaged request table is read as an empty one");
 }

@@ -93,12 +93,12 @@ void test_op_add(struct test_op *op, const char *s)
 
 static int apply(const struct pbft_log_head *head, const struct pbft_store_req *req)
 {
-	int err = test_detour ? pbft_store_try(test_db, head, req, 1, &res) : 0;
+	int err = test_detour ? pbft_store_apply_tentative(test_db, head, req, 1, &res) : 0;
 
 	if (err || test_detour == 2)
-		return err ?: pbft_store_set_aside(test_db) ?: pbft_store_keep(test_db);
+		return err ?: pbft_tentative_suspend(test_db) ?: pbft_tentative_confirm(test_db);
 	if (test_detour)
-		err = pbft_store_take_back(test_db);
+		err = pbft_tentative_rollback(test_db);
 	res.count = 0;
 	res.len = 0;
 	return err ?: pbft_store_apply(test_db, head, req, 1, &res);

@@ -20,7 +20,7 @@ static void go_down(struct sim_node *node)
 	u64 synced = d->durable.journal.synced;
 
 	d->appending = true;
-	if (pbft_durable_down(&d->durable, pbft_remembers(node->core)))
+	if (pbft_durable_down(&d->durable, pbft_has_all_votes(node->core)))
 		sim_violation(node->sim, "journal: replica %u cannot end it", node->id);
 	d->appending = false;
 	replica_stop(node);
@@ -119,7 +119,7 @@ const char *cmd_hasten(char **args, u32 count)
 	node = &scene.sim->nodes[__ffs64(set)];
 	if (!node->up)
 		return "that replica is down";
-	pbft_hasten_checkpoint(node->core, replica_enter(node));
+	pbft_force_checkpoint(node->core, replica_enter(node));
 	replica_leave(node);
 	return NULL;
 }

@@ -14,7 +14,7 @@ void app_cache_bind(struct sim_node *node)
 
 	if (!app->cache && plan->cfg.read_only && plan->caches >> node->id & 1)
 		app->cache = pbft_cache_new(secret);
-	pbft_cache_moved(app->cache, app->state.head.seq, NULL);
+	pbft_cache_advance(app->cache, app->state.head.seq, NULL);
 }
 
 /* Offer what a read of the register with @mask returns in the present state. */
@@ -41,7 +41,7 @@ void app_cache_executed(struct sim_node *node, const struct pbft_batch *batch)
 {
 	const struct kv_state *s = &node->app.state;
 	u16 keys[KV_KEYS];
-	struct pbft_topics changed = { keys, 0 };
+	struct pbft_tags changed = { keys, 0 };
 	struct pbft_batch_req req;
 	u32 i;
 
@@ -50,7 +50,7 @@ void app_cache_executed(struct sim_node *node, const struct pbft_batch *batch)
 	for (i = 0; i < KV_KEYS; i++)
 		if (s->changed[i] == s->head.seq)
 			keys[changed.count++] = i;
-	pbft_cache_moved(node->app.cache, s->head.seq, members_end(node) ? NULL : &changed);
+	pbft_cache_advance(node->app.cache, s->head.seq, members_end(node) ? NULL : &changed);
 	if (members_end(node) || !pbft_batch_count(batch))
 		return;
 	pbft_batch_req(batch, 0, &req);
@@ -68,7 +68,7 @@ void app_cache_keep(struct sim_node *node, const struct app_item *it,
 
 	read.op = &it->op;
 	if (read.op_len == sizeof(it->op) && !members_end(node))
-		pbft_cache_keep(node->app.cache, &read, ans, &(struct pbft_topics){ &key, 1 });
+		pbft_cache_insert(node->app.cache, &read, ans, &(struct pbft_tags){ &key, 1 });
 }
 
 /* As in the module, this calls into the core while its outputs are being taken. */

@@ -161,7 +161,7 @@ static u64 promise_room(struct sim_node *node, u64 seq)
 		return 0;
 	if (prng_chance(&sim->rng_logged, sim->plan.full_ppm))
 		room = seq - 1 + prng_below(&sim->rng_logged, 4);
-	room = pbft_epoch_room(members_end(node), room);
+	room = pbft_epoch_logged_limit(members_end(node), room);
 	app->room = max(app->room, room);
 	return room;
 }

@@ -202,7 +202,7 @@ void app_state_resp(struct sim_node *node, struct kv_state *state)
 	app_judge_corrupt(node);
 	if (!node->byz)
 		checker_installed(node, &app->state.head, &d);
-	pbft_cache_moved(app->cache, app->state.head.seq, NULL);
+	pbft_cache_advance(app->cache, app->state.head.seq, NULL);
 	now = replica_enter(node);
 	err = pbft_state_installed(node->core, now, app->state.head.seq, &d);
 	replica_leave(node);

@@ -162,7 +162,7 @@ void disk_kick(struct sim_node *node)
 	struct sim *sim = node->sim;
 	int err;
 
-	if (d->busy || d->stands || !pbft_durable_waits(&d->durable))
+	if (d->busy || d->stands || !pbft_durable_flush_due(&d->durable))
 		return;
 	d->busy = true;
 	d->appending = true;
@@ -216,7 +216,7 @@ void disk_synced(struct sim_node *node)
 		d->synced = was;
 		return;
 	}
-	pbft_durable_pass(&d->durable);
+	pbft_durable_release(&d->durable);
 	if (aim_flush(node, "when what waited is sent"))
 		return;
 	/*
@@ -302,7 +302,7 @@ bool disk_start(struct sim_node *node, struct pbft_config *cfg)
 	cfg->restore = true;
 	replica_make(node, cfg);
 	if (replay(node, nonce) > 0) {
-		if (!pbft_remembers(node->core) || node->sim->rolled_back >> node->id & 1)
+		if (!pbft_has_all_votes(node->core) || node->sim->rolled_back >> node->id & 1)
 			return false;
 		node->sim->stats->resumed++;
 		return true;

@@ -31,7 +31,7 @@ void handover_act(struct sim *sim)
 		return;
 	if (prng_chance(r, 200000)) {
 		trace(sim, "chaos: %s asks for a checkpoint", trace_end(node->id));
-		pbft_hasten_checkpoint(node->core, replica_enter(node));
+		pbft_force_checkpoint(node->core, replica_enter(node));
 		replica_leave(node);
 		return;
 	}

@@ -37,7 +37,7 @@ static bool draw_death(struct members_draft *d, const struct sim *old, u64 frail
 	d->plan.cfg.epoch++;
 	for (i = 0; i < old->id.n; i++)
 		d->party[i] = d->dead >> i & 1 ? old->id.n : i;
-	return frail && pbft_epoch_spares(&old->plan.cfg, d->dead);
+	return frail && pbft_epoch_tolerates(&old->plan.cfg, d->dead);
 }
 
 /* Byzantine and frail machines keep their role. Return: true if they are at most f. */

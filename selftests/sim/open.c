@@ -53,7 +53,7 @@ struct open_client {
 	struct pbft_open_request request;
 	struct pbft_digest id;
 	struct pbft_open_challenge challenge;
-	struct pbft_open_heard heard;
+	struct pbft_open_responses heard;
 };
 
 static struct {
@@ -205,7 +205,7 @@ static void enter(struct sim *sim, struct ledger *l, const struct relayed *m)
 	pbft_open_relay_quotas_in(&l->relay_quotas, m->epoch);
 	refills = l->relay_quotas.refills;
 	if (pbft_open_allows(&l->relay_quotas, PBFT_VOTERS(&sim->plan.cfg), m->voter, &r, m->len))
-		entry = pbft_open_enter(&l->table, &r, m->len, l->time, &id, &place);
+		entry = pbft_open_admit(&l->table, &r, m->len, l->time, &id, &place);
 	else
 		total.beyond++;
 	total.refills += l->relay_quotas.refills - refills;
@@ -304,7 +304,7 @@ static void ask(struct open_client *s, struct sim_node *node)
 		memcpy(&w->outcome, &l->results[place], sizeof(u16));
 	}
 	if (prng_chance(&run.rng, 300000 / s->sim->id.n) && pbft_open_may_send(&a, node->id, 0) &&
-	    pbft_open_fits(&l->table, &s->request, LEN, time, &id))
+	    pbft_open_admissible(&l->table, &s->request, LEN, time, &id))
 		relay(s->sim, node->id, &s->request, LEN);
 }
 
@@ -343,9 +343,9 @@ static void conclude(struct open_client *s, const struct pbft_open_response *w)
 		run.accepted[s->op] = result;
 	total.accepted += w->request_status == PBFT_OPEN_DONE;
 	total.worked += w->request_status == PBFT_OPEN_DONE && s->challenge.bits;
-	total.lapsed += w->request_status == PBFT_OPEN_LAPSED;
+	total.lapsed += w->request_status == PBFT_OPEN_EXPIRED;
 	total.forgotten += w->request_status == PBFT_OPEN_FORGOTTEN;
-	s->state = w->request_status == PBFT_OPEN_LAPSED ? UNSIGNED : s->last ? ENDED : IDLE;
+	s->state = w->request_status == PBFT_OPEN_EXPIRED ? UNSIGNED : s->last ? ENDED : IDLE;
 	s->heard.voters = 0;
 }
 
@@ -367,7 +367,7 @@ static void accept_value(struct open_client *s)
 		s->heard.voters = 0;
 	}
 	if (s->state == SIGNED)
-		pbft_open_work(&s->request, &s->id, &s->challenge, 1024);
+		pbft_open_solve(&s->request, &s->id, &s->challenge, 1024);
 }
 
 /* The later open clients are slow, and lose most of their queries. */
@@ -446,7 +446,7 @@ static void attack(struct sim *sim)
 		return;
 	}
 	id = pbft_open_id(&r, LEN);
-	pbft_open_work(&r, &id, &challenge, 64);
+	pbft_open_solve(&r, &id, &challenge, 64);
 	relay(sim, attacker(sim), &r, LEN);
 }
 

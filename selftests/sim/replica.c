@@ -181,7 +181,7 @@ void replica_pass(struct sim_node *node)
 
 static void take_out(struct sim_node *node, struct pbft_out *out)
 {
-	if (!node->disk.on || !pbft_durable_holds(&node->disk.durable, node->core, out))
+	if (!node->disk.on || !pbft_durable_enqueue(&node->disk.durable, node->core, out))
 		do_out(node, out);
 }
 
@@ -271,7 +271,7 @@ static void step(struct sim_node *node, const struct pbft_head *head, struct pbf
 		checker_receives(node, head);
 	now = replica_enter(node);
 	if (node->sim->plan.burst)
-		pbft_burst_begins(node->core);
+		pbft_burst_begin(node->core);
 	pbft_step(node->core, now, &pkt, &verdict);
 	replica_leave(node);
 }
@@ -343,7 +343,7 @@ void replica_burst_ends(struct sim_node *node)
 	if (journal_behind(node))
 		return;		/* retried after the journal's next sync */
 	node->sim->stats->bursts += pbft_burst_waits(node->core);
-	pbft_burst_ends(node->core, replica_enter(node));
+	pbft_burst_end(node->core, replica_enter(node));
 	replica_leave(node);
 }
 

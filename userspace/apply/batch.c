@@ -17,7 +17,7 @@
  * Reserve space at buf + len for two results of the maximum size: that of the request, and a
  * scratch area for each of its packed operations.
  */
-static int results_room(struct pbft_store_results *res)
+static int results_reserve(struct pbft_store_results *res)
 {
 	if (res->cap - res->len < 2 * PBFT_OP_MAX) {
 		size_t cap = res->cap * 2 + 4 * PBFT_OP_MAX;
@@ -28,14 +28,14 @@ static int results_room(struct pbft_store_results *res)
 		res->buf = p;
 		res->cap = cap;
 	}
-	if (res->count == res->room) {
-		u32 room = res->room * 2 + 64;
-		struct pbft_store_result *r = realloc(res->r, room * sizeof(*r));
+	if (res->count == res->capacity) {
+		u32 capacity = res->capacity * 2 + 64;
+		struct pbft_store_result *r = realloc(res->r, capacity * sizeof(*r));
 
 		if (!r)
 			return -ENOMEM;
 		res->r = r;
-		res->room = room;
+		res->capacity = capacity;
 	}
 	return 0;
 }
@@ -82,7 +82,7 @@ static int repeat_reply(struct pbft_store *st, u32 client, u64 t,
 struct plan {
 	struct planned_request {
 		enum pbft_session_verdict verdict;
-		bool anew;		/* the client starts a new session */
+		bool new_session;		/* the client starts a new session */
 		struct pbft_planned op;
 		struct pbft_packed_plan packed;
 		struct pbft_relayed relayed;
@@ -122,7 +122,7 @@ static bool is_member(const struct pbft_store *st, u32 client)
 	return st->members.now && pbft_cluster_member_of_client(st->members.now, client);
 }
 
-static int withhold(struct pbft_store *st, const struct pbft_log_head *head, u32 number)
+static int check_withheld(struct pbft_store *st, const struct pbft_log_head *head, u32 number)
 {
 	if (st->withheld.seq != head->seq || st->withheld.number != number)
 		return 0;
@@ -140,7 +140,7 @@ static int service_or_skipped(struct pbft_store *st, const struct pbft_log_head 
 
 	if (ret)
 		return ret < 0 ? ret : PBFT_HANDLER_SKIPPED;
-	return withhold(st, head, number) ?: PBFT_HANDLER_SERVICE;
+	return check_withheld(st, head, number) ?: PBFT_HANDLER_SERVICE;
 }
 
 static int handler_of(struct pbft_store *st, const struct pbft_log_head *head,
@@ -166,7 +166,7 @@ static int handler_of(struct pbft_store *st, const struct pbft_log_head *head,
 	ret = is_member(st, req->client) ? PBFT_HANDLER_SERVICE : pbft_packed_handler(st, req);
 	if (ret != PBFT_HANDLER_SERVICE)
 		return ret;
-	ret = pbft_store_for_members(st, req->op, req->op_len);
+	ret = pbft_store_is_members_op(st, req->op, req->op_len);
 	if (ret)
 		return ret < 0 ? ret : PBFT_HANDLER_MEMBERS;
 	if (is_member(st, req->client))
@@ -236,7 +236,7 @@ static int plan_req(struct pbft_store *st, const struct pbft_log_head *head,
 	r->verdict = pbft_session_check(&s, req->session, req->t);
 	if (r->verdict != PBFT_SESSION_EXECUTE)
 		return 0;
-	r->anew = known && s.session != old.session;
+	r->new_session = known && s.session != old.session;
 	err = handler_of(st, head, req, r);
 	if (err < 0)
 		return err;
@@ -254,7 +254,7 @@ static int execute_req(struct pbft_execution *x, const struct pbft_store_req *re
 	struct pbft_store *st = x->st;
 	u8 *out = res->buf + res->len;
 	struct pbft_op op;
-	int err = r->anew ? pbft_store_drop_replies(st, req->client) : 0;
+	int err = r->new_session ? pbft_store_drop_replies(st, req->client) : 0;
 
 	if (!err && r->op.handler == PBFT_HANDLER_PACKED)
 		err = pbft_packed_execute(x, &r->packed, &op, out);
@@ -263,11 +263,11 @@ static int execute_req(struct pbft_execution *x, const struct pbft_store_req *re
 	if (err)
 		return err;
 	if (r->relayed.entry != PBFT_OPEN_IGNORED) {
-		err = pbft_store_open_keep(st, r->relayed.place, &op);
+		err = pbft_store_open_save_result(st, r->relayed.slot, &op);
 		op.result.len = 0;	/* the relay does not need the result */
 	}
 	if (!err)
-		err = pbft_store_keep_reply(st, req->client, req->t, op.status, op.result.out,
+		err = pbft_store_save_reply(st, req->client, req->t, op.status, op.result.out,
 					    op.result.len);
 	if (!err)
 		results_add(res, op.status, op.result.len);
@@ -280,7 +280,7 @@ static int answer_req(struct pbft_execution *x, const struct pbft_store_req *req
 	struct pbft_store *st = x->st;
 	int ret;
 
-	if (results_room(res)) {
+	if (results_reserve(res)) {
 		snprintf(st->err, sizeof(st->err), "out of memory for results");
 		return -ENOMEM;
 	}
@@ -306,16 +306,16 @@ static int answer_req(struct pbft_execution *x, const struct pbft_store_req *req
  * a later one. Restart it and execute one operation at a time, so that st->err names the operation
  * at which it fails again. Nothing of the batch is kept.
  */
-static void find_fault(struct pbft_execution *x, const struct pbft_store_req *reqs, u32 count,
-		       struct plan *plan, u32 i, struct pbft_store_results *res)
+static void find_failing_op(struct pbft_execution *x, const struct pbft_store_req *reqs, u32 count,
+			    struct plan *plan, u32 i, struct pbft_store_results *res)
 {
 	struct pbft_store *st = x->st;
 	const struct pbft_service_ops *s = pbft_service_of(st);
 	char first[PBFT_ERR_MAX];
-	int err = s->again(s);
+	int err = s->restart(s);
 
 	memcpy(first, st->err, sizeof(first));
-	x->singly = true;
+	x->single_step = true;
 	for (; !err && i < count; i++)
 		err = answer_req(x, &reqs[i], &plan->request[i], res);
 	if (err == PBFT_SERVICE_FAILED)
@@ -339,13 +339,13 @@ static int execute_batch(struct pbft_store *st, const struct pbft_log_head *head
 	st->batch_ticked = false;
 	for (i = 0; !err && i < count; i++)
 		err = plan_req(st, head, &reqs[i], &plan, &plan.request[i]);
-	x.packed_room = (u64)(PBFT_BATCH_MAX - plan.n_alone) * PBFT_OP_WRITES_MAX;
+	x.packed_quota = (u64)(PBFT_BATCH_MAX - plan.n_alone) * PBFT_OP_WRITES_MAX;
 	if (!err && plan.n_due && s->begin)
 		err = s->begin(s, st, head, plan.due, plan.n_due);
 	for (i = 0; !err && i < count; i++)
 		err = answer_req(&x, &reqs[i], &plan.request[i], res);
-	if (err == PBFT_SERVICE_FAILED && s->again)
-		find_fault(&x, reqs, count, &plan, i - 1, res);
+	if (err == PBFT_SERVICE_FAILED && s->restart)
+		find_failing_op(&x, reqs, count, &plan, i - 1, res);
 	free(plan.packed);
 	free(plan.due);
 	return err;
@@ -355,7 +355,7 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 		     const struct pbft_store_req *reqs, u32 count,
 		     struct pbft_store_results *res)
 {
-	int err = pbft_store_keep(st);
+	int err = pbft_tentative_confirm(st);
 
 	if (err)
 		return err;
@@ -378,25 +378,25 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 	return err;
 }
 
-int pbft_store_try(struct pbft_store *st, const struct pbft_log_head *head,
-		   const struct pbft_store_req *reqs, u32 count,
-		   struct pbft_store_results *res)
+int pbft_store_apply_tentative(struct pbft_store *st, const struct pbft_log_head *head,
+			       const struct pbft_store_req *reqs, u32 count,
+			       struct pbft_store_results *res)
 {
 	struct pbft_log_head before;
 	u64 used;
-	int err = pbft_store_keep(st);
+	int err = pbft_tentative_confirm(st);
 
 	if (err)
 		return err;
 	before = st->head;
 	used = st->used;
-	pbft_undo_hold(st);
+	pbft_savepoint_begin(st);
 	err = pbft_store_apply(st, head, reqs, count, res);
 	if (err)
 		return err;
-	st->tried.head = before;
-	st->tried.used = used;
-	st->tried.where = PBFT_TRIED_IN;
+	st->tentative.head = before;
+	st->tentative.used = used;
+	st->tentative.where = PBFT_TENTATIVE_APPLIED;
 	return 0;
 }
 
@@ -425,8 +425,8 @@ static bool may_read(const struct pbft_store *st, const struct pbft_read *read)
 	       !pbft_store_is_relayed(st, &req) && !pbft_store_is_limit_client(st, req.client);
 }
 
-int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
-		    struct pbft_store_results *res, u64 *since)
+int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
+			    struct pbft_store_results *res, u64 *since)
 {
 	struct pbft_op op = {
 		.data = read->op, .len = read->op_len, .client = read->client, .read = true,
@@ -435,7 +435,7 @@ int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 	const bool packed = pbft_packed_check(read->op, read->op_len);
 	int err = pbft_store_members(st);
 
-	if (!err && results_room(res)) {
+	if (!err && results_reserve(res)) {
 		snprintf(st->err, sizeof(st->err), "out of memory for results");
 		err = -ENOMEM;
 	}
@@ -445,7 +445,7 @@ int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
 	if (read->owed)
 		return stored_result(st, read, res);
 	if (!(follows || pbft_service_of(st)->reads) ||
-	    !pbft_epoch_reads(pbft_store_end(st), st->head.seq) || !may_read(st, read))
+	    !pbft_epoch_reads(pbft_store_epoch_end(st), st->head.seq) || !may_read(st, read))
 		return 0;
 	if (packed)
 		err = pbft_packed_read(st, &op, res->buf + res->len);

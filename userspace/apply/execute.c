@@ -11,13 +11,13 @@
 static int execute_or_undo(struct pbft_store *st, struct pbft_op *op)
 {
 	const struct pbft_service_ops *s = pbft_service_of(st);
-	struct pbft_op_start start;
+	struct pbft_op_savepoint start;
 	int err;
 
 	pbft_store_op_begin(st, &start);
 	err = op->open_key ? pbft_store_open_execute(op) : s->execute(s, op);
 	if (err == PBFT_SERVICE_FAILED || (!err && op->status != PBFT_ST_OK))
-		err = pbft_store_op_undo(st, &start) ?: err;
+		err = pbft_store_op_rollback(st, &start) ?: err;
 	pbft_store_op_end(st, &start);
 	return err;
 }
@@ -36,7 +36,7 @@ int pbft_execute(struct pbft_store *st, struct pbft_op *op, enum pbft_handler ha
 	 * Flush the cache if it has many deleted keys, so that each packed operation does not have
 	 * to scan past them again.
 	 */
-	const int err = pbft_wcache_bound(st);
+	const int err = pbft_wcache_enforce_limit(st);
 
 	if (err)
 		return err;
@@ -75,7 +75,7 @@ int pbft_execute_planned(struct pbft_execution *x, const struct pbft_planned *p,
 		.open_key = p->open_key, .time = x->head->time, .number = p->number,
 	};
 	x->number = p->number;
-	if (x->singly && p->handler == PBFT_HANDLER_SERVICE)
+	if (x->single_step && p->handler == PBFT_HANDLER_SERVICE)
 		err = s->begin(s, x->st, x->head, &req, 1);
 	err = err ?: pbft_execute(x->st, op, p->handler, out);
 	if (!err)

@@ -32,9 +32,9 @@ struct pbft_planned {
 struct pbft_execution {
 	struct pbft_store *st;
 	const struct pbft_log_head *head;
-	bool singly;		/* announce each operation to the service by itself */
+	bool single_step;		/* announce each operation to the service by itself */
 	u32 number;		/* number of the operation that was started last */
-	u64 packed_room;	/* bytes by which packed operations may still grow the state */
+	u64 packed_quota;	/* bytes by which packed operations may still grow the state */
 };
 
 /* Execute @op and write its result to @out, which holds PBFT_OP_MAX bytes. */

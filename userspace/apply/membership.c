@@ -23,7 +23,7 @@ static int damaged(struct pbft_store *st)
 }
 
 /* Get piece @t of the encoding, counted from 1. */
-static int piece(struct pbft_store *st, u64 t, MDB_val *v)
+static int get_chunk(struct pbft_store *st, u64 t, MDB_val *v)
 {
 	const size_t head = sizeof(struct pbft_reply_rec);
 	u8 key[5];
@@ -48,7 +48,7 @@ static int load(struct pbft_store *st)
 
 	if (!bytes)
 		return no_memory(st);
-	for (u64 t = 1; !piece(st, t, &v) && v.mv_size && v.mv_size <= PBFT_MEMBERS_MAX - len; t++) {
+	for (u64 t = 1; !get_chunk(st, t, &v) && v.mv_size && v.mv_size <= PBFT_MEMBERS_MAX - len; t++) {
 		memcpy(bytes + len, v.mv_data, v.mv_size);
 		len += v.mv_size;
 	}
@@ -60,13 +60,13 @@ static int load(struct pbft_store *st)
 int pbft_store_members(struct pbft_store *st)
 {
 	MDB_val v;
-	int err = piece(st, 1, &v);
+	int err = get_chunk(st, 1, &v);
 
 	if (err == -ENOENT && st->members.now)
 		pbft_members_free(&st->members);
 	if (err)
 		return err == -ENOENT ? 0 : err;
-	return v.mv_size >= PBFT_DIGEST_LEN && pbft_members_are(&st->members, v.mv_data) ? 0 : load(st);
+	return v.mv_size >= PBFT_DIGEST_LEN && pbft_members_match(&st->members, v.mv_data) ? 0 : load(st);
 }
 
 static int save(struct pbft_store *st)
@@ -86,12 +86,12 @@ static int save(struct pbft_store *st)
 		return err == -ENOMEM ? no_memory(st) : damaged(st);
 	err = pbft_store_drop_replies(st, RECORD);
 	for (u32 at = 0; !err && at < m->len; at += PBFT_OP_MAX)
-		err = pbft_store_keep_reply(st, RECORD, s.next++, PBFT_ST_OK, m->bytes + at,
+		err = pbft_store_save_reply(st, RECORD, s.next++, PBFT_ST_OK, m->bytes + at,
 					    min_t(u32, m->len - at, PBFT_OP_MAX));
 	return err ?: pbft_store_save_session(st, RECORD, &s, false);
 }
 
-u64 pbft_store_end(const struct pbft_store *st)
+u64 pbft_store_epoch_end(const struct pbft_store *st)
 {
 	const struct pbft_members *m = &st->members;
 
@@ -102,9 +102,10 @@ u64 pbft_store_end(const struct pbft_store *st)
  * Also stop LOGGED replies at a revocation, because the core sends them to any client whose key it
  * still has.
  */
-u64 pbft_store_members_room(const struct pbft_store *st, u64 room)
+u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
 {
-	return pbft_epoch_room(pbft_store_end(st), min(room, st->members.first_removed ?: room));
+	return pbft_epoch_logged_limit(pbft_store_epoch_end(st),
+				       min(safe_seq, st->members.first_removed ?: safe_seq));
 }
 
 int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head)
@@ -114,7 +115,7 @@ int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *
 }
 
 /* Before the bootstrap, the key-value store rejects these operations as its older releases do. */
-int pbft_store_for_members(struct pbft_store *st, const void *op, u32 len)
+int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len)
 {
 	int ret;
 
@@ -122,7 +123,7 @@ int pbft_store_for_members(struct pbft_store *st, const void *op, u32 len)
 		return 0;
 	if (st->members.now || !pbft_store_is_kv(st))
 		return 1;
-	ret = pbft_members_founds(st->opts.file, op, len);
+	ret = pbft_members_bootstraps(st->opts.file, op, len);
 	return ret < 0 ? no_memory(st) : ret;
 }
 

@@ -23,7 +23,7 @@ int pbft_offers_enable(struct pbft_store *st, bool enable)
 }
 
 /* Return the most bytes that the next entry can have for its operation and result. */
-static u32 room_in(const struct pbft_offers *o)
+static u32 entry_space(const struct pbft_offers *o)
 {
 	const u32 left = sizeof(o->bytes) - o->len;
 
@@ -47,10 +47,10 @@ bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w)
 {
 	struct pbft_recent *r = op->st->recent;
 
-	if (!r || !r->offering || op->open_key || !room_in(&r->of_writes))
+	if (!r || !r->offering || op->open_key || !entry_space(&r->of_writes))
 		return false;
 	*w = (struct pbft_kv_writer){
-		r->of_writes.bytes + r->of_writes.len + HEADER, room_in(&r->of_writes), 0,
+		r->of_writes.bytes + r->of_writes.len + HEADER, entry_space(&r->of_writes), 0,
 	};
 	return true;
 }
@@ -59,17 +59,17 @@ void pbft_offer_write_end(const struct pbft_op *op, const struct pbft_kv_writer 
 {
 	struct pbft_recent *r = op->st->recent;
 	const struct pbft_nl_entry e = {
-		.since = r->changed[r->last_topic], .client = op->client, .op_len = op_len,
-		.result_len = w->len - op_len, .topic = { r->last_topic }, .topics = 1,
+		.since = r->changed[r->last_tag], .client = op->client, .op_len = op_len,
+		.result_len = w->len - op_len, .topic = { r->last_tag }, .topics = 1,
 		.status = PBFT_ST_OK,
 	};
 
-	r->offer_of[r->last_topic] = 1 + r->of_writes.len;
+	r->offer_of[r->last_tag] = 1 + r->of_writes.len;
 	add(&r->of_writes, &e);
 }
 
 /* Remove the entries that a later write has withdrawn, and return the length of the others. */
-static u32 keep_valid(struct pbft_recent *r)
+static u32 compact_entries(struct pbft_recent *r)
 {
 	u8 *bytes = r->of_writes.bytes;
 	struct pbft_nl_entry e;
@@ -97,8 +97,8 @@ struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 
 	if (!r || seq != st->head.seq)
 		return entries;
-	if (r->seq == seq && !r->offers_void && !pbft_store_end(st))
-		entries = (struct pbft_entries){ r->of_writes.bytes, keep_valid(r) };
+	if (r->seq == seq && !r->offers_void && !pbft_store_epoch_end(st))
+		entries = (struct pbft_entries){ r->of_writes.bytes, compact_entries(r) };
 	r->of_writes.len = 0;
 	r->offers_void = false;
 	return entries;
@@ -121,14 +121,14 @@ void pbft_offer_read(const struct pbft_op *op)
 	struct pbft_offers *o = &r->of_read;
 	struct pbft_nl_entry e = {
 		.since = op->since, .client = op->client, .op_len = op->len,
-		.result_len = op->result.len, .topics = r->looked_at.count, .status = op->status,
+		.result_len = op->result.len, .topics = r->read_tags.count, .status = op->status,
 	};
 
-	r->looked_at.count = 0;		/* the next operation has tags of its own */
+	r->read_tags.count = 0;		/* the next operation has tags of its own */
 	if (!r->offering || !e.topics || !op->len || op->order || may_wait(op) ||
-	    op->len + op->result.len > room_in(o))
+	    op->len + op->result.len > entry_space(o))
 		return;
-	memcpy(e.topic, r->looked, e.topics * sizeof(*e.topic));
+	memcpy(e.topic, r->read_tag_buf, e.topics * sizeof(*e.topic));
 	memcpy(o->bytes + o->len + HEADER, op->data, op->len);
 	memcpy(o->bytes + o->len + HEADER + op->len, op->result.out, op->result.len);
 	add(o, &e);
@@ -138,5 +138,5 @@ struct pbft_entries pbft_offered_read(const struct pbft_store *st)
 {
 	const struct pbft_offers *o = &st->recent->of_read;
 
-	return (struct pbft_entries){ o->bytes, pbft_store_end(st) ? 0 : o->len };
+	return (struct pbft_entries){ o->bytes, pbft_store_epoch_end(st) ? 0 : o->len };
 }

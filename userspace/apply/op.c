@@ -24,14 +24,14 @@ static void changed(struct pbft_store *st, const void *key, u32 klen)
 
 static bool wrote_too_much(const struct pbft_op *op)
 {
-	return op->written > PBFT_OP_WRITES_MAX && !pbft_store_limits_itself(op->st);
+	return op->written > PBFT_OP_WRITES_MAX && !pbft_service_enforces_limit(op->st);
 }
 
 int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value, u32 vlen)
 {
 	const u64 size = 8 + (u64)klen + vlen, used = op->st->used;
 	struct pbft_store *st = op->st;
-	int ret = pbft_store_make_room(st, key, klen, vlen);
+	int ret = pbft_quota_charge(st, key, klen, vlen);
 
 	if (ret <= 0)
 		return ret;
@@ -50,7 +50,7 @@ int pbft_op_delete(struct pbft_op *op, const void *key, u32 klen)
 	const u64 used = st->used;
 	MDB_val v;
 	int err = pbft_store_get(st, st->txn, st->kv, key, klen, &v) ?:
-		  pbft_store_give_room(st, key, klen);
+		  pbft_quota_uncharge(st, key, klen);
 
 	if (err)
 		return err;

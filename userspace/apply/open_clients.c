@@ -10,17 +10,17 @@
 /*
  * Record 0 of this session is union facts. After the first refill, record 1 is union relay_quotas.
  */
-#define FACTS	PBFT_SESSION_OPEN
+#define TABLE_META	PBFT_SESSION_OPEN
 /* Session with one record of request ids for each row. */
-#define IDS	(FACTS + 1)
+#define IDS	(TABLE_META + 1)
 /* Session RESULTS + row has one result for each slot of that row. */
-#define RESULTS	(FACTS + 2)
+#define RESULTS	(TABLE_META + 2)
 
 _Static_assert(ROW * ROW == PBFT_OPEN_KEPT, "the ids must fit into one session");
 _Static_assert(2 * PBFT_BATCH_MAX <= PBFT_OPEN_KEPT, "a batch must not use a slot twice");
 
 /* Stored in this layout, little endian. */
-union facts {
+union table_meta {
 	struct {
 		struct pbft_open_state is;
 		u64 seq, time, before;
@@ -28,7 +28,8 @@ union facts {
 	u64 number[10];
 };
 
-_Static_assert(sizeof(union facts) == 10 * sizeof(u64), "this layout is part of the stored state");
+_Static_assert(sizeof(union table_meta) == 10 * sizeof(u64),
+	       "this layout is part of the stored state");
 
 /* Stored in this layout, little endian, but without trailing zeros. */
 union relay_quotas {
@@ -41,37 +42,37 @@ _Static_assert(sizeof(union relay_quotas) == (3 + 2 * PBFT_N_MAX) * sizeof(u64),
 /* ---- records --------------------------------------------------------------------------- */
 
 /* A row that was never written is all zero. */
-static const void *id_at(struct pbft_open_table *table, u32 place)
+static const void *id_at(struct pbft_open_table *table, u32 slot)
 {
 	struct pbft_store_open_table *b = container_of(table, struct pbft_store_open_table, table);
 	static const u8 none[ROW * PBFT_DIGEST_LEN];
 
-	if (!b->ids || b->row != place / ROW) {
+	if (!b->ids || b->row != slot / ROW) {
 		struct pbft_result res = { .data = none };
-		const int err = pbft_state_get(b->st, IDS, place / ROW, sizeof(none),
+		const int err = pbft_state_get(b->st, IDS, slot / ROW, sizeof(none),
 						sizeof(none), &res);
 
 		if (err && err != -ENOENT)
 			b->err = err;
 		b->ids = res.data;
-		b->row = place / ROW;
+		b->row = slot / ROW;
 	}
-	return b->ids + place % ROW * PBFT_DIGEST_LEN;
+	return b->ids + slot % ROW * PBFT_DIGEST_LEN;
 }
 
-static int put_id(struct pbft_store_open_table *b, u32 place, const struct pbft_digest *id)
+static int put_id(struct pbft_store_open_table *b, u32 slot, const struct pbft_digest *id)
 {
 	struct pbft_digest row[ROW];
 
-	memcpy(row, id_at(&b->table, place - place % ROW), sizeof(row));
-	row[place % ROW] = *id;
-	return b->err ?: pbft_state_put(b->st, IDS, place / ROW, PBFT_ST_OK, row, sizeof(row));
+	memcpy(row, id_at(&b->table, slot - slot % ROW), sizeof(row));
+	row[slot % ROW] = *id;
+	return b->err ?: pbft_state_put(b->st, IDS, slot / ROW, PBFT_ST_OK, row, sizeof(row));
 }
 
 int pbft_store_open_table(struct pbft_store *st, struct pbft_store_open_table *b)
 {
-	union facts f;
-	const int err = pbft_state_get_numbers(st, FACTS, 0, sizeof(f), f.number,
+	union table_meta f;
+	const int err = pbft_state_get_numbers(st, TABLE_META, 0, sizeof(f), f.number,
 						ARRAY_SIZE(f.number));
 
 	*b = (struct pbft_store_open_table){
@@ -81,19 +82,20 @@ int pbft_store_open_table(struct pbft_store *st, struct pbft_store_open_table *b
 	return err;
 }
 
-static int put_facts(struct pbft_store_open_table *b, const struct pbft_log_head *head, u64 before)
+static int put_table_meta(struct pbft_store_open_table *b, const struct pbft_log_head *head,
+			  u64 before)
 {
-	const union facts f = {
+	const union table_meta f = {
 		{ b->table.is, head->seq, head->time, b->seq == head->seq ? b->before : before }
 	};
 
-	return pbft_state_put_numbers(b->st, FACTS, 0, f.number, ARRAY_SIZE(f.number));
+	return pbft_state_put_numbers(b->st, TABLE_META, 0, f.number, ARRAY_SIZE(f.number));
 }
 
 int pbft_store_relay_quotas(struct pbft_store *st, struct pbft_open_relay_quotas *a)
 {
 	union relay_quotas u;
-	const int err = pbft_state_get_numbers(st, FACTS, 1, sizeof(u64), u.number,
+	const int err = pbft_state_get_numbers(st, TABLE_META, 1, sizeof(u64), u.number,
 						ARRAY_SIZE(u.number));
 
 	*a = u.are;
@@ -107,24 +109,24 @@ static int put_relay_quotas(struct pbft_store *st, const struct pbft_open_relay_
 
 	while (count && !u.number[count - 1])
 		count--;
-	return a->refills ? pbft_state_put_numbers(st, FACTS, 1, u.number, count) : 0;
+	return a->refills ? pbft_state_put_numbers(st, TABLE_META, 1, u.number, count) : 0;
 }
 
-int pbft_store_open_result(struct pbft_store *st, u32 place, struct pbft_result *res)
+int pbft_store_open_result(struct pbft_store *st, u32 slot, struct pbft_result *res)
 {
-	const int err = pbft_state_get(st, RESULTS + place / ROW, place % ROW, 0,
+	const int err = pbft_state_get(st, RESULTS + slot / ROW, slot % ROW, 0,
 					PBFT_OPEN_RESULT_MAX, res);
 
 	if (err != -ENOENT)
 		return err;
-	pbft_store_session_damaged(st, RESULTS + place / ROW);
+	pbft_store_session_damaged(st, RESULTS + slot / ROW);
 	*res = (struct pbft_result){ .status = PBFT_ST_APP_ERROR, .data = "" };
 	return 0;
 }
 
-int pbft_store_open_keep(struct pbft_store *st, u32 place, const struct pbft_op *op)
+int pbft_store_open_save_result(struct pbft_store *st, u32 slot, const struct pbft_op *op)
 {
-	return pbft_state_put(st, RESULTS + place / ROW, place % ROW, op->status, op->result.out,
+	return pbft_state_put(st, RESULTS + slot / ROW, slot % ROW, op->status, op->result.out,
 			       op->result.len);
 }
 
@@ -145,7 +147,7 @@ bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_
  * Check the relay's quota, regardless of OpenClients. The voters come from the log or, before the
  * bootstrap, from the cluster file. A client that is no voter's relay maps to an invalid voter id.
  */
-static bool allows(const struct pbft_store *st, struct pbft_open_relay_quotas *a, const struct pbft_store_req *req)
+static bool check_relay_quota(const struct pbft_store *st, struct pbft_open_relay_quotas *a, const struct pbft_store_req *req)
 {
 	static const struct pbft_voters none;
 	const struct pbft_cluster *c = st->members.now ?: st->opts.file;
@@ -172,9 +174,9 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 	if (err)
 		return err;
 	r->entry = PBFT_OPEN_IGNORED;
-	if (allows(st, &a, req)) {
+	if (check_relay_quota(st, &a, req)) {
 		st->open_requests += req->op_len >= PBFT_OPEN_HEAD;
-		err = pbft_open_enter(&b.table, inner, req->op_len, head->time, &id, &r->place);
+		err = pbft_open_admit(&b.table, inner, req->op_len, head->time, &id, &r->slot);
 		if (err < 0)
 			return pbft_store_fail(st, "verify a signature", -err);
 		r->entry = err;
@@ -183,8 +185,8 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 		r->req = (struct pbft_store_req){ .op = inner->op, .op_len = req->op_len - PBFT_OPEN_HEAD };
 		r->key = inner->key;
 	}
-	err = r->entry == PBFT_OPEN_IGNORED ? b.err : put_id(&b, r->place, &id);
-	return err ?: put_facts(&b, head, before) ?: put_relay_quotas(st, &a);
+	err = r->entry == PBFT_OPEN_IGNORED ? b.err : put_id(&b, r->slot, &id);
+	return err ?: put_table_meta(&b, head, before) ?: put_relay_quotas(st, &a);
 }
 
 /* The upper half of the store's limit is reserved for registered clients. */

@@ -20,12 +20,12 @@ struct pbft_store_open_table {
 int pbft_store_open_table(struct pbft_store *st, struct pbft_store_open_table *b);
 /* Return the quotas as stored, which may be those of an earlier epoch. */
 int pbft_store_relay_quotas(struct pbft_store *st, struct pbft_open_relay_quotas *a);
-int pbft_store_open_result(struct pbft_store *st, u32 place, struct pbft_result *res);
+int pbft_store_open_result(struct pbft_store *st, u32 slot, struct pbft_result *res);
 
 /* An operation of a relay. */
 struct pbft_relayed {
 	enum pbft_open_entry entry;
-	u32 place;
+	u32 slot;
 	struct pbft_store_req req;	/* the open client's, if it is admitted */
 	const u8 *key;
 };
@@ -36,7 +36,7 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 /* Execute @op within the limits for open clients. The caller rolls back a refused operation. */
 int pbft_store_open_execute(struct pbft_op *op);
 /* Store the result of each request that has taken a slot, in execution order. */
-int pbft_store_open_keep(struct pbft_store *st, u32 place, const struct pbft_op *op);
+int pbft_store_open_save_result(struct pbft_store *st, u32 slot, const struct pbft_op *op);
 
 /* open_namespace.c: execute a key-value operation within its open client's namespace. */
 int pbft_confined_execute(const struct pbft_service_ops *s, struct pbft_op *op);

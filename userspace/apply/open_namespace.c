@@ -4,30 +4,30 @@
 
 #include "open_clients.h"
 
-#define HOME_LEN	((u32)sizeof("open//") - 1 + PBFT_KEY_TEXT_LEN)
+#define PREFIX_LEN	((u32)sizeof("open//") - 1 + PBFT_KEY_TEXT_LEN)
 
 struct name {
-	char s[HOME_LEN + PBFT_KV_KEY_MAX + 1];
+	char s[PREFIX_LEN + PBFT_KV_KEY_MAX + 1];
 	u32 len;
 };
 
-static struct name at_home(const u8 *open_key, const u8 *key, u32 len)
+static struct name namespaced_key(const u8 *open_key, const u8 *key, u32 len)
 {
 	char text[PBFT_KEY_TEXT_LEN + 1];
-	struct name n = { .len = HOME_LEN + len };
+	struct name n = { .len = PREFIX_LEN + len };
 
 	pbft_key_to_text(text, open_key);
 	sprintf(n.s, "open/%s/", text);
 	if (len)
-		memcpy(n.s + HOME_LEN, key, len);
+		memcpy(n.s + PREFIX_LEN, key, len);
 	return n;
 }
 
 /* Re-encode @p with its keys in the client's namespace. Return the length, or -errno. */
-static int move_home(const u8 *open_key, const struct pbft_kv_parsed *p, u8 *out, size_t cap)
+static int add_namespace(const u8 *open_key, const struct pbft_kv_parsed *p, u8 *out, size_t cap)
 {
-	const struct name key = at_home(open_key, p->key, p->klen);
-	const struct name from = at_home(open_key, p->from, p->flen);
+	const struct name key = namespaced_key(open_key, p->key, p->klen);
+	const struct name from = namespaced_key(open_key, p->from, p->flen);
 
 	switch (p->op) {
 	case PBFT_KV_PUT:
@@ -67,13 +67,13 @@ static void shorten_list(struct pbft_kv_writer *result)
 
 	pbft_kv_read_init(&r, result->out + 2, result->len - 2);
 	while (!pbft_kv_read_string(&r, &key, &klen) && !pbft_kv_read_string(&r, &value, &vlen)) {
-		if (w.cap - w.len < 8 + klen - HOME_LEN + vlen) {
+		if (w.cap - w.len < 8 + klen - PREFIX_LEN + vlen) {
 			if (!w.len)
 				return;
 			result->out[1] = 1;
 			break;
 		}
-		pbft_kv_write_string(&w, key + HOME_LEN, klen - HOME_LEN);
+		pbft_kv_write_string(&w, key + PREFIX_LEN, klen - PREFIX_LEN);
 		pbft_kv_write_string(&w, value, vlen);
 	}
 	memcpy(result->out + 2, pairs, w.len);
@@ -82,14 +82,14 @@ static void shorten_list(struct pbft_kv_writer *result)
 
 int pbft_confined_execute(const struct pbft_service_ops *s, struct pbft_op *op)
 {
-	u8 bytes[PBFT_OPEN_OP_MAX + 2 * HOME_LEN];
+	u8 bytes[PBFT_OPEN_OP_MAX + 2 * PREFIX_LEN];
 	struct pbft_op moved = *op;
 	struct pbft_kv_parsed p;
 	int ret;
 
 	if (pbft_kv_parse(&p, op->data, op->len))
 		return invalid(op, 0);
-	ret = move_home(op->open_key, &p, bytes, sizeof(bytes));
+	ret = add_namespace(op->open_key, &p, bytes, sizeof(bytes));
 	if (ret < 0)
 		return invalid(op, PBFT_KV_LONG);
 	moved.data = bytes;

@@ -40,19 +40,19 @@ int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req)
  * Limit how much packed operations can grow the state. Replicas may have answered LOGGED for later
  * batches, assuming that no batch grows it by more than unpacked requests can.
  */
-static int execute_within_room(struct pbft_execution *x, const struct pbft_planned *p,
-			       struct pbft_op *op, u8 *out)
+static int execute_within_quota(struct pbft_execution *x, const struct pbft_planned *p,
+				struct pbft_op *op, u8 *out)
 {
 	struct pbft_store *st = x->st;
 	const u64 limit = st->limit, used = st->used;
 	int err;
 
-	if (!pbft_store_limits_itself(st))
-		st->limit = min(limit, used + x->packed_room);
+	if (!pbft_service_enforces_limit(st))
+		st->limit = min(limit, used + x->packed_quota);
 	err = pbft_execute_planned(x, p, op, out);
 	st->limit = limit;
 	if (st->used > used)
-		x->packed_room -= min(x->packed_room, st->used - used);
+		x->packed_quota -= min(x->packed_quota, st->used - used);
 	return err;
 }
 
@@ -65,7 +65,7 @@ int pbft_packed_execute(struct pbft_execution *x, struct pbft_packed_plan *plan,
 
 	for (; plan->done < plan->count; plan->done++) {
 		const u32 i = plan->done;
-		int err = execute_within_room(x, &plan->op[i], &op, out + PBFT_OP_MAX);
+		int err = execute_within_quota(x, &plan->op[i], &op, out + PBFT_OP_MAX);
 
 		if (err)
 			return err;

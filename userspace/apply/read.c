@@ -18,7 +18,7 @@
 #define ANY	PBFT_RECENT_ANY
 
 /* FNV-1a. Deliberate collisions only cause the affected reads to be ordered. */
-static u16 place(const u8 *key, u32 len)
+static u16 key_tag(const u8 *key, u32 len)
 {
 	u32 h = 2166136261u, i;
 
@@ -52,17 +52,17 @@ int pbft_recent_start(struct pbft_store *st)
 	return 0;
 }
 
-static void write_to(struct pbft_recent *r, u16 topic, u64 seq)
+static void mark_written(struct pbft_recent *r, u16 tag, u64 seq)
 {
-	r->changed[topic] = seq;
-	if (test_bit(topic, r->listed))
+	r->changed[tag] = seq;
+	if (test_bit(tag, r->listed))
 		return;
 	if (r->writes == PBFT_CHANGED_MAX) {
 		r->all_changed = true;
 		return;
 	}
-	__set_bit(topic, r->listed);
-	r->written[r->writes++] = topic;
+	__set_bit(tag, r->listed);
+	r->written[r->writes++] = tag;
 }
 
 /* Record that the current batch changes @key. */
@@ -72,10 +72,10 @@ void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen)
 
 	if (!r)
 		return;
-	write_to(r, ANY, st->head.seq + 1);
-	r->last_topic = place(key, klen);
-	r->offer_of[r->last_topic] = 0;
-	write_to(r, r->last_topic, st->head.seq + 1);
+	mark_written(r, ANY, st->head.seq + 1);
+	r->last_tag = key_tag(key, klen);
+	r->offer_of[r->last_tag] = 0;
+	mark_written(r, r->last_tag, st->head.seq + 1);
 }
 
 void pbft_recent_all_changed(struct pbft_store *st)
@@ -86,7 +86,7 @@ void pbft_recent_all_changed(struct pbft_store *st)
 	st->recent->offers_void = true;
 }
 
-const struct pbft_topics *pbft_recent_changes(struct pbft_store *st)
+const struct pbft_tags *pbft_recent_changes(struct pbft_store *st)
 {
 	struct pbft_recent *r = st->recent;
 	bool all;
@@ -94,7 +94,7 @@ const struct pbft_topics *pbft_recent_changes(struct pbft_store *st)
 	if (!r)
 		return NULL;
 	all = r->all_changed;
-	r->changes = (struct pbft_topics){ r->written, r->writes };
+	r->changes = (struct pbft_tags){ r->written, r->writes };
 	r->all_changed = false;
 	while (r->writes)
 		__clear_bit(r->written[--r->writes], r->listed);
@@ -112,28 +112,28 @@ void pbft_recent_batch(struct pbft_store *st)
 }
 
 /* If a read depends on too many tags, the last one becomes ANY. */
-static u64 look_at(struct pbft_recent *r, u16 topic)
+static u64 mark_read(struct pbft_recent *r, u16 tag)
 {
-	if (r->looked_at.count < PBFT_TOPICS_MAX)
-		r->looked[r->looked_at.count++] = topic;
+	if (r->read_tags.count < PBFT_TOPICS_MAX)
+		r->read_tag_buf[r->read_tags.count++] = tag;
 	else
-		r->looked[PBFT_TOPICS_MAX - 1] = ANY;
-	return r->changed[topic];
+		r->read_tag_buf[PBFT_TOPICS_MAX - 1] = ANY;
+	return r->changed[tag];
 }
 
 u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen)
 {
-	return look_at(st->recent, place(key, klen));
+	return mark_read(st->recent, key_tag(key, klen));
 }
 
 void pbft_recent_uncached(struct pbft_store *st)
 {
-	st->recent->looked_at.count = 0;
+	st->recent->read_tags.count = 0;
 }
 
 u64 pbft_recent_any(const struct pbft_store *st)
 {
-	return look_at(st->recent, ANY);
+	return mark_read(st->recent, ANY);
 }
 
 int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
@@ -146,27 +146,28 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 		return ret;
 	if (r->seq != st->head.seq)
 		begin(r, st->head.seq);
-	r->looked_at = (struct pbft_topics){ .topic = r->looked };
+	r->read_tags = (struct pbft_tags){ .topic = r->read_tag_buf };
 	r->of_read.len = 0;
 	st->read_result.count = 0;
 	st->read_result.len = 0;
-	ret = pbft_wcache_bound(st) ?: pbft_store_peek(st, read, &st->read_result, from);
+	ret = pbft_wcache_enforce_limit(st) ?:
+		      pbft_store_execute_read(st, read, &st->read_result, from);
 	if (ret <= 0) {
-		r->looked_at.count = 0;
+		r->read_tags.count = 0;
 		return ret;
 	}
 	res->status = st->read_result.r[0].status;
 	res->len = st->read_result.r[0].len;
 	res->data = st->read_result.buf;
 	if (read->op_len + res->len > PBFT_CACHE_ENTRY_MAX)
-		r->looked_at.count = 0;
+		r->read_tags.count = 0;
 	return 1;
 }
 
 /* Do not cache once the epoch's end is known, because reads stop there without any key changing. */
-const struct pbft_topics *pbft_recent_topics(const struct pbft_store *st)
+const struct pbft_tags *pbft_recent_read_tags(const struct pbft_store *st)
 {
-	const struct pbft_topics *topics = &st->recent->looked_at;
+	const struct pbft_tags *topics = &st->recent->read_tags;
 
-	return topics->count && !pbft_store_end(st) ? topics : NULL;
+	return topics->count && !pbft_store_epoch_end(st) ? topics : NULL;
 }

@@ -17,19 +17,19 @@ struct pbft_offers {
 struct pbft_recent {
 	u64 seq;		/* the table is valid for the state after this batch */
 	u64 changed[PBFT_RECENT_ANY + 1];
-	struct pbft_topics looked_at;	/* tags that the last read depends on */
-	u16 looked[PBFT_TOPICS_MAX];
+	struct pbft_tags read_tags;	/* tags that the last read depends on */
+	u16 read_tag_buf[PBFT_TOPICS_MAX];
 
 	/* The tags that were written since the last pbft_recent_changes(). */
 	bool all_changed;
 	u32 writes;
 	u16 written[PBFT_CHANGED_MAX];
 	DECLARE_BITMAP(listed, PBFT_RECENT_ANY + 1);	/* the tags in @written */
-	struct pbft_topics changes;
+	struct pbft_tags changes;
 
 	bool offering;		/* the backend accepts cache entries */
 	bool offers_void;	/* the members have changed since pbft_offered_writes() */
-	u16 last_topic;		/* the tag of the key that was written last */
+	u16 last_tag;		/* the tag of the key that was written last */
 	/* For each tag: 1 + the offset of its valid entry in @of_writes, or 0. */
 	u16 offer_of[PBFT_RECENT_ANY];
 	struct pbft_offers of_writes, of_read;

@@ -13,7 +13,7 @@
 #include "store/store.h"
 
 #define NAME	"skip"		/* key in the meta table */
-#define MOST	1024		/* entries; far more than one log window needs */
+#define SKIPPED_MAX	1024		/* entries; far more than one log window needs */
 
 struct pbft_skipped {
 	__le64 seq;
@@ -32,9 +32,9 @@ static int load(struct pbft_store *st)
 		return err;
 	if (err)
 		v.mv_size = 0;
-	if (v.mv_size % sizeof(*st->skipped) || v.mv_size > MOST * sizeof(*st->skipped))
+	if (v.mv_size % sizeof(*st->skipped) || v.mv_size > SKIPPED_MAX * sizeof(*st->skipped))
 		return pbft_store_damaged(st, "the list of operations to skip is malformed");
-	st->skipped = malloc(MOST * sizeof(*st->skipped));
+	st->skipped = malloc(SKIPPED_MAX * sizeof(*st->skipped));
 	if (!st->skipped) {
 		snprintf(st->err, sizeof(st->err), "out of memory for operations to skip");
 		return -ENOMEM;
@@ -45,7 +45,7 @@ static int load(struct pbft_store *st)
 	return 0;
 }
 
-static bool has(const struct pbft_store *st, u64 seq, u32 number)
+static bool is_listed(const struct pbft_store *st, u64 seq, u32 number)
 {
 	u32 i;
 
@@ -59,13 +59,13 @@ int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number)
 {
 	int err = load(st);
 
-	if (err || has(st, seq, number))
+	if (err || is_listed(st, seq, number))
 		return err;
 	if (st->head.seq >= seq)
 		pbft_log(LOG_WARNING,
 			 "batch %llu has been executed here already: if its operation %u was not skipped then, skipping it on the other replicas makes the states diverge",
 			 (unsigned long long)seq, number);
-	if (st->n_skipped == MOST)	/* drop the oldest */
+	if (st->n_skipped == SKIPPED_MAX)	/* drop the oldest */
 		memmove(st->skipped, st->skipped + 1, --st->n_skipped * sizeof(*st->skipped));
 	st->skipped[st->n_skipped++] = (struct pbft_skipped){ cpu_to_le64(seq), cpu_to_le32(number) };
 	return pbft_store_begin(st) ?:
@@ -78,7 +78,7 @@ int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number)
 {
 	int err = load(st);
 
-	if (err || !has(st, seq, number))
+	if (err || !is_listed(st, seq, number))
 		return err;
 	pbft_log(LOG_NOTICE, "operation %u of batch %llu is skipped", number, (unsigned long long)seq);
 	return 1;

@@ -103,7 +103,7 @@ static bool is_decided(const struct pbft_version *v, const struct pbft_voters *v
 		urging |= (u64)(v->offer[id] == (offer | PBFT_OFFER_QUORUM)) << id;
 	}
 	return offer & PBFT_OFFER &&
-	       (ready == pbft_everybody(voters) || pbft_is_quorum(voters, urging));
+	       (ready == pbft_all_voters(voters) || pbft_is_quorum(voters, urging));
 }
 
 int pbft_store_version_offer(struct pbft_op *op, const struct pbft_voters *voters, u32 epoch,

@@ -3,7 +3,7 @@
 
 #include "audit.h"
 #include "client_priv.h"
-#include "lib/health/survey.h"
+#include "lib/health/query.h"
 
 #define OPERATIONS	128	/* operations that are audited; later ones are ignored */
 #define LATE_NS		(200 * NSEC_PER_MSEC)
@@ -88,7 +88,7 @@ static bool comparable(const struct audited *op, const struct vote *v, const str
  * Return 1 if more than f replicas agree on a result that contradicts replica @id, 0 if they agree
  * on the result of @id, or -1 if no result has that much support.
  */
-static int judge(const struct pbft_client *c, const struct audited *op, u32 id)
+static int check_vote(const struct pbft_client *c, const struct audited *op, u32 id)
 {
 	const struct vote *v = &op->votes[id];
 
@@ -121,7 +121,7 @@ void pbft_audit_end(struct pbft_client *c, struct pbft_audit_result *result)
 	result->proven |= a->malformed;
 	for (const struct audited *op = a->op; op < a->op + a->count; op++) {
 		for_each_replica(id, all_replicas(c)) {
-			const int wrong = judge(c, op, id);
+			const int wrong = check_vote(c, op, id);
 
 			result->compared[id] += wrong >= 0;
 			result->wrong[id] += wrong > 0;

@@ -36,7 +36,7 @@ static int open_peer(struct pbft_client *c, u32 i, const u8 private_key[32])
 	return 0;
 }
 
-static void forget_peers(struct pbft_client *c)
+static void clear_peers(struct pbft_client *c)
 {
 	for (u32 i = 0; i < c->room; i++) {
 		pbft_reasm_free(&c->peers[i].reasm);
@@ -45,7 +45,7 @@ static void forget_peers(struct pbft_client *c)
 	}
 }
 
-int pbft_client_room(struct pbft_client *c, u32 n)
+int pbft_client_reserve(struct pbft_client *c, u32 n)
 {
 	struct peer *peers;
 	struct vote *votes;
@@ -77,7 +77,7 @@ int pbft_client_room(struct pbft_client *c, u32 n)
 }
 
 /* Check that @cluster has this client, and that this library supports the cluster's MAC. */
-static int belongs(struct pbft_client *c, const struct pbft_cluster *cluster)
+static int check_member(struct pbft_client *c, const struct pbft_cluster *cluster)
 {
 	const struct pbft_node *self = pbft_cluster_client(cluster, c->id);
 
@@ -88,11 +88,11 @@ static int belongs(struct pbft_client *c, const struct pbft_cluster *cluster)
 	return memcmp(c->public_key, self->public_key, sizeof(c->public_key)) ? -EKEYREJECTED : 0;
 }
 
-int pbft_client_meet(struct pbft_client *c, const u8 private_key[32])
+int pbft_client_derive_keys(struct pbft_client *c, const u8 private_key[32])
 {
-	int ret = belongs(c, c->transport->cluster);
+	int ret = check_member(c, c->transport->cluster);
 
-	forget_peers(c);
+	clear_peers(c);
 	c->cluster = c->transport->cluster;
 	c->wire = c->transport->wire;
 	c->n = c->cluster->n_replicas;
@@ -104,8 +104,8 @@ int pbft_client_meet(struct pbft_client *c, const u8 private_key[32])
 
 static int open_session(struct pbft_client *c, const u8 private_key[32])
 {
-	int ret = pbft_client_room(c, c->transport->wire.n) ?:
-		  pbft_client_meet(c, private_key) ?: pbft_subclient_begin(c);
+	int ret = pbft_client_reserve(c, c->transport->wire.n) ?:
+		  pbft_client_derive_keys(c, private_key) ?: pbft_subclient_begin(c);
 
 	if (ret)
 		return ret;
@@ -138,7 +138,7 @@ int pbft_client_open_on(struct pbft_client **client, struct pbft_transport *t,
 	INIT_LIST_HEAD(&c->active);
 	INIT_LIST_HEAD(&c->closed);
 	c->id = id;
-	ret = pbft_pubkey(c->public_key, private_key) ?: belongs(c, t->cluster) ?:
+	ret = pbft_pubkey(c->public_key, private_key) ?: check_member(c, t->cluster) ?:
 	      pbft_transport_attach(t, c) ?: open_session(c, private_key);
 	if (ret) {
 		pbft_client_free(c);
@@ -157,7 +157,7 @@ int pbft_client_open(struct pbft_client **client,
 
 	if (!client || !cluster || !private_key)
 		return -EINVAL;
-	ret = pbft_transport_make(&t, cluster, PBFT_TRANSPORT_ALONE);
+	ret = pbft_transport_create(&t, cluster, PBFT_TRANSPORT_ALONE);
 	if (ret)
 		return ret;
 	ret = pbft_client_open_on(client, t, id, private_key);
@@ -200,7 +200,7 @@ void pbft_client_free(struct pbft_client *c)
 	pbft_packer_free(c->packer);
 	free_slots(c->slots, PBFT_CLIENT_WINDOW);
 	free_slots(c->reads, PBFT_CLIENT_READS);
-	forget_peers(c);
+	clear_peers(c);
 	explicit_bzero(c->private_key, sizeof(c->private_key));
 	free(c->votes);
 	free(c->peers);
@@ -440,7 +440,7 @@ u64 pbft_client_deadline(const struct pbft_client *c)
 		return U64_MAX;
 	at = min(pbft_client_hello_due(c), pbft_client_read_deadline(c));
 	if (c->transport->follow)
-		at = min(at, c->transport->follow->look_at);
+		at = min(at, c->transport->follow->check_at);
 	if (c->parts)
 		at = min(at, c->packer->expires);
 	if (c->held)

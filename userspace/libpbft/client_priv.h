@@ -144,9 +144,9 @@ struct follow {
 	/* The file of a later epoch than the program's; NULL: none yet. */
 	struct pbft_cluster *cluster;
 	u64 since;		/* since when replies are overdue; 0: they are not */
-	u64 ask_at, look_at;
+	u64 ask_at, check_at;
 	u32 turn;		/* rotates through the voters that are queried */
-	struct pbft_ask ask;
+	struct pbft_cert_fetch ask;
 };
 
 /* Detects that two processes use one transport after fork(). See fork.c. */
@@ -187,11 +187,11 @@ struct pbft_transport {
 	u32 count;		/* clients */
 	struct list_head clients;
 	struct list_head active;	/* clients with pending work */
-	bool heard_all;		/* this iteration has drained the socket */
-	u64 look_at;		/* earliest deadline of the inactive clients */
+	bool rx_drained;		/* this iteration has drained the socket */
+	u64 check_at;		/* earliest deadline of the inactive clients */
 	u64 last_session;
 	u32 hash_mask;
-	struct pbft_client **by_id, **by_greeting;
+	struct pbft_client **by_id, **by_hello;
 	struct fragment_owner *owners;	/* OWNERS per replica; allocated on first use */
 	int called;		/* callbacks made during pbft_transport_poll() */
 
@@ -209,8 +209,8 @@ struct pbft_transport {
 	struct pbft_udp_rx rx;
 	u64 strangers;		/* datagrams for none of the clients */
 	/* The health query; NULL: no operation has been overdue yet. */
-	struct inquiry *inquiry;
-	u32 inquirer;		/* the client that sent the last query */
+	struct health_query *health_query;
+	u32 query_client;		/* the client that sent the last query */
 };
 
 struct pbft_client {
@@ -219,7 +219,7 @@ struct pbft_client {
 	/* In transport->active, or empty if the client is inactive. */
 	struct list_head active;
 	struct list_head closed;	/* in transport->closed */
-	struct pbft_client *next_id, *next_greeting;	/* hash chains */
+	struct pbft_client *next_id, *next_by_hello;	/* hash chains */
 	const struct pbft_cluster *cluster;
 	struct pbft_wire_id wire;
 	u32 id, n;
@@ -237,7 +237,7 @@ struct pbft_client {
 	/* A request was retransmitted, so its first copy may have executed. */
 	bool resent;
 	/* Waiting for HELLO-ACKs to show whether another program uses this id. */
-	bool doubt;
+	bool confirming;
 	bool stale;		/* the session has been replaced */
 	bool closing;		/* set by pbft_client_close() */
 
@@ -281,8 +281,8 @@ struct pbft_client {
 	u64 rng;
 
 	u64 hello_seq;
-	u64 greeting;		/* unique session number in the last HELLO */
-	u64 greeted_at;		/* when that HELLO was first sent */
+	u64 hello_session;		/* unique session number in the last HELLO */
+	u64 hello_first_sent;		/* when that HELLO was first sent */
 	u64 replaced;		/* replicas that answered with a newer session */
 	u64 busy;		/* the subset of @replaced that reported another machine's lease */
 	u64 newest;		/* the HELLO for which f + 1 confirmed this session */
@@ -385,7 +385,7 @@ static inline bool has_free_index(const struct pbft_client *c)
 /* The longest operation that a READ can carry, because a READ is never fragmented. */
 static inline u32 pbft_read_op_max(const struct pbft_client *c)
 {
-	const u32 room = pbft_cluster_room(c->cluster);
+	const u32 room = pbft_cluster_msg_max(c->cluster);
 
 	return min_t(u32, room - sizeof(struct pbft_request) - PBFT_MAC_LEN, PBFT_OP_MAX);
 }
@@ -399,9 +399,9 @@ static inline void client_activate(struct pbft_client *c)
 
 /* client.c */
 /* Size the per-replica arrays for @n replicas, which may discard votes. Return 0 or -ENOMEM. */
-int pbft_client_room(struct pbft_client *c, u32 n);
+int pbft_client_reserve(struct pbft_client *c, u32 n);
 /* Derive the keys for the replicas of the transport's cluster. Returns as pbft_client_open(). */
-int pbft_client_meet(struct pbft_client *c, const u8 private_key[32]);
+int pbft_client_derive_keys(struct pbft_client *c, const u8 private_key[32]);
 void pbft_slot_finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 		      const void *result, u32 len);
 /* Run the operation's callback, unless it has run already. */
@@ -420,17 +420,17 @@ void pbft_client_end(struct pbft_client *c, int err);
 void pbft_client_free(struct pbft_client *c);
 
 /* epoch.c: called at the end of each iteration */
-void pbft_transport_follow(struct pbft_transport *t, u64 now);
+void pbft_transport_track_epoch(struct pbft_transport *t, u64 now);
 
 /* session.c */
 /* Choose the first session number, or the next one to try if the previous one was too low. */
 bool pbft_client_next_session(struct pbft_client *c);
 /* Send HELLO to all replicas, and send all outstanding requests as if for the first time. */
-void pbft_client_begin_again(struct pbft_client *c, u64 now);
+void pbft_client_restart(struct pbft_client *c, u64 now);
 /* The cluster knows a newer session. Start another one, or fail everything with -ESTALE. */
 void pbft_client_replaced(struct pbft_client *c, u64 now);
 /* Enough replicas have confirmed that no other program has opened a session as this client. */
-void pbft_client_alone(struct pbft_client *c, u64 now);
+void pbft_client_id_confirmed(struct pbft_client *c, u64 now);
 
 /* Continue in a new session. The caller must ensure that no undecided operation has been sent. */
 void pbft_client_new_session(struct pbft_client *c, u64 now);
@@ -461,21 +461,21 @@ bool pbft_transport_claim(struct pbft_transport *t);
 
 /* transport.c */
 /* As pbft_transport_open(), also with PBFT_TRANSPORT_ALONE. */
-int pbft_transport_make(struct pbft_transport **transport, const struct pbft_cluster *cluster,
-			u32 flags);
+int pbft_transport_create(struct pbft_transport **transport, const struct pbft_cluster *cluster,
+			  u32 flags);
 /* Replace the socket by a new one under the same descriptor. Return 0 or -errno. */
 int pbft_transport_new_socket(struct pbft_transport *t);
 /* Switch the transport to the cluster @next. On -ENOMEM nothing has changed. */
-int pbft_transport_turn_to(struct pbft_transport *t, const struct pbft_cluster *next);
+int pbft_transport_set_cluster(struct pbft_transport *t, const struct pbft_cluster *next);
 /* Update the replicas' addresses. The names of @silent are looked up again sooner. */
-void pbft_transport_locate(struct pbft_transport *t, u64 silent);
+void pbft_transport_resolve(struct pbft_transport *t, u64 silent);
 /* Return -EEXIST if the transport already has a client with this id. */
 int pbft_transport_attach(struct pbft_transport *t, struct pbft_client *c);
 /*
  * Choose the session number of the next HELLO: at least the session's, and unique in the
  * transport.
  */
-void pbft_transport_greeting(struct pbft_client *c);
+void pbft_transport_next_hello(struct pbft_client *c);
 /* This may free the transport. */
 void pbft_transport_detach(struct pbft_client *c);
 /* Free the closed clients. If this returns true there were some, and the transport may be freed. */
@@ -500,7 +500,7 @@ void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 to, u6
 void pbft_client_to_all(struct pbft_client *c, const void *data, u32 len);
 void pbft_client_hello(struct pbft_client *c, u64 to);
 /* Retransmit the last HELLO unchanged, so that answers to either copy count. */
-void pbft_client_hello_again(struct pbft_client *c, u64 to);
+void pbft_client_resend_hello(struct pbft_client *c, u64 to);
 /* Ask the replicas @to whether their release lacks sub-clients. */
 void pbft_client_probe(struct pbft_client *c, u64 to);
 /*
@@ -521,7 +521,7 @@ bool pbft_client_decrypt(struct pbft_client *c, void *data, const struct pbft_cr
 			 u64 now);
 bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s);
 /* Discard the votes that have expired. */
-void pbft_client_forget(const struct pbft_client *c, struct slot *s, u64 now);
+void pbft_client_expire_votes(const struct pbft_client *c, struct slot *s, u64 now);
 struct body *pbft_client_find_body(struct slot *s, const struct pbft_digest *digest);
 
 /* read.c */
@@ -542,11 +542,11 @@ void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
 /* diagnose.c */
 struct pbft_report;
 /* Called when @s is retransmitted. If it is long overdue, send a health query to find out why. */
-void pbft_client_inquire(struct pbft_client *c, const struct slot *s, u64 now);
+void pbft_client_query_health(struct pbft_client *c, const struct slot *s, u64 now);
 /* Record a replica's verified REPORT. */
 void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
 			  const struct pbft_head *head, u64 now);
-void pbft_client_why(const struct pbft_client *c, FILE *f);
+void pbft_client_diagnose(const struct pbft_client *c, FILE *f);
 
 /* timer.c */
 void pbft_client_timer_init(struct pbft_client *c, u64 now);
@@ -559,7 +559,7 @@ void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now
 void pbft_client_pump(struct pbft_client *c, u64 now);
 void pbft_client_expire(struct pbft_client *c, u64 now);
 void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now);
-void pbft_client_greeted(struct pbft_client *c, u32 replica, u64 now);
+void pbft_client_hello_acked(struct pbft_client *c, u32 replica, u64 now);
 bool pbft_client_may_send(const struct pbft_client *c, const struct slot *s);
 
 #endif /* PBFT_LIBPBFT_CLIENT_PRIV_H */

@@ -11,11 +11,11 @@
 #define ASK_EVERY	(500 * NSEC_PER_MSEC)
 
 /* All clients of a transport share one query. */
-struct inquiry {
+struct health_query {
 	u64 asked, seq;		/* time and number of the last query */
 	u64 until;		/* when the reports expire */
 	struct pbft_report question;
-	struct pbft_survey survey;
+	struct pbft_health_query reports;
 };
 
 /* Return when an operation that waits for @s times out, or 0 if none has a timeout. */
@@ -26,22 +26,22 @@ static u64 first_expiry(const struct pbft_client *c, const struct slot *s)
 	return c->packer->expires == U64_MAX ? 0 : c->packer->expires;
 }
 
-void pbft_client_inquire(struct pbft_client *c, const struct slot *s, u64 now)
+void pbft_client_query_health(struct pbft_client *c, const struct slot *s, u64 now)
 {
 	const u64 expires = first_expiry(c, s);
 	struct pbft_transport *t = c->transport;
-	struct inquiry *q;
+	struct health_query *q;
 
 	if (expires <= now || now - s->first_sent < (expires - s->first_sent) / 4)
 		return;
-	t->inquiry = t->inquiry ?: calloc(1, sizeof(*q));
-	q = t->inquiry;
+	t->health_query = t->health_query ?: calloc(1, sizeof(*q));
+	q = t->health_query;
 	if (!q || now - q->asked < ASK_EVERY)
 		return;
 	if (now > q->until)
-		memset(&q->survey, 0, sizeof(q->survey));
-	t->inquirer = c->id;
-	q->survey.n = c->n;
+		memset(&q->reports, 0, sizeof(q->reports));
+	t->query_client = c->id;
+	q->reports.n = c->n;
 	q->asked = now;
 	q->seq = now + (c->rng >> 3);
 	q->until = max_t(u64, q->until, expires + PBFT_OVERDUE);
@@ -53,24 +53,24 @@ void pbft_client_inquire(struct pbft_client *c, const struct slot *s, u64 now)
 void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
 			  const struct pbft_head *head, u64 now)
 {
-	struct inquiry *q = c->transport->inquiry;
+	struct health_query *q = c->transport->health_query;
 
 	if (!q || m->kind != PBFT_REPORT_ANSWER || head->seq != q->seq)
 		return;
 	/* Only the differences between the clocks matter. */
-	q->survey.seen[head->sender] = (struct pbft_seen){
+	q->reports.seen[head->sender] = (struct pbft_seen){
 		.is = { .authentic = true, .delay = now - q->asked,
 			.clock_ahead = le64_to_cpu(m->clock) - now },
 		.report = *m,
 	};
 }
 
-void pbft_client_why(const struct pbft_client *c, FILE *f)
+void pbft_client_diagnose(const struct pbft_client *c, FILE *f)
 {
-	const struct inquiry *q = c->transport->inquiry;
+	const struct health_query *q = c->transport->health_query;
 
 	if (!q || now_ns() > q->until)
 		return;
-	pbft_why_cluster(&q->survey, f);
-	pbft_why_client(&q->survey, c->cluster, f);
+	pbft_diagnose_cluster(&q->reports, f);
+	pbft_diagnose_client(&q->reports, c->cluster, f);
 }

@@ -36,7 +36,7 @@ static void move_client(struct pbft_client *c, u64 now)
 {
 	/* Any request that was sent may have been executed in the old epoch. */
 	const bool resent = c->resent || c->flight;
-	const int rc = pbft_client_meet(c, c->private_key);
+	const int rc = pbft_client_derive_keys(c, c->private_key);
 
 	move_slots(c, c->slots, PBFT_CLIENT_WINDOW);
 	move_slots(c, c->reads, PBFT_CLIENT_READS);
@@ -45,7 +45,7 @@ static void move_client(struct pbft_client *c, u64 now)
 	c->backoff = 0;
 	/* A client that has no keys for the new epoch cannot send, and move() ends it. */
 	if (!rc)
-		pbft_client_begin_again(c, now);
+		pbft_client_restart(c, now);
 	c->resent = resent;
 	c->left_behind = rc;
 	client_activate(c);
@@ -58,9 +58,9 @@ static bool move(struct pbft_transport *t, struct pbft_cluster *next, u64 now)
 
 	pbft_transport_flush(t);
 	list_for_each_entry(c, &t->clients, entry)
-		if (pbft_client_room(c, next->n_replicas) || !grow_messages(c, next->n_replicas))
+		if (pbft_client_reserve(c, next->n_replicas) || !grow_messages(c, next->n_replicas))
 			return false;
-	if (pbft_transport_turn_to(t, next))
+	if (pbft_transport_set_cluster(t, next))
 		return false;
 	list_for_each_entry(c, &t->clients, entry)
 		move_client(c, now);
@@ -74,7 +74,7 @@ static bool move(struct pbft_transport *t, struct pbft_cluster *next, u64 now)
 
 static bool receive_cert(struct pbft_transport *t, u64 now)
 {
-	struct pbft_cluster *next = pbft_ask_epoch(&t->follow->ask, t->cluster, now);
+	struct pbft_cluster *next = pbft_cert_fetch_epoch(&t->follow->ask, t->cluster, now);
 
 	if (next && move(t, next, now))
 		return true;
@@ -82,7 +82,7 @@ static bool receive_cert(struct pbft_transport *t, u64 now)
 	return false;
 }
 
-static bool anybody_waits(const struct pbft_transport *t)
+static bool any_client_waits(const struct pbft_transport *t)
 {
 	const struct pbft_client *c;
 
@@ -97,7 +97,7 @@ static bool anybody_waits(const struct pbft_transport *t)
  * the transport first asks a quarter of the voters at a time, in rotation. Each client starts
  * at a different voter.
  */
-static u64 whom_to_ask(struct pbft_transport *t, u64 now)
+static u64 voters_to_query(struct pbft_transport *t, u64 now)
 {
 	const struct pbft_client *first = list_first_entry(&t->clients, struct pbft_client, entry);
 	const u32 n = t->cluster->n_replicas;
@@ -110,14 +110,14 @@ static u64 whom_to_ask(struct pbft_transport *t, u64 now)
 	return who;
 }
 
-void pbft_transport_follow(struct pbft_transport *t, u64 now)
+void pbft_transport_track_epoch(struct pbft_transport *t, u64 now)
 {
 	const u64 t_base = t->cluster->cfg.t_base, least = max_t(u64, t_base / 16, 10 * NSEC_PER_MSEC);
-	const bool waits = anybody_waits(t);
+	const bool waits = any_client_waits(t);
 	struct follow *f = t->follow;
 
 	if (!waits || !f->since) {
-		pbft_ask_end(&f->ask);
+		pbft_cert_fetch_end(&f->ask);
 		f->since = waits ? now : 0;
 		f->ask_at = waits ? now + least : U64_MAX;
 	} else if (receive_cert(t, now)) {
@@ -125,10 +125,10 @@ void pbft_transport_follow(struct pbft_transport *t, u64 now)
 		f->ask_at = now;	/* the new epoch may have ended as well */
 	}
 	if (now >= f->ask_at) {
-		pbft_ask_some(&f->ask, t->cluster, whom_to_ask(t, now), pbft_topic(t->cluster, PBFT_CERT_EPOCH),
-			      now);
+		pbft_cert_fetch_from(&f->ask, t->cluster, voters_to_query(t, now), pbft_cert_id(t->cluster, PBFT_CERT_EPOCH),
+				     now);
 		f->ask_at = now + max(least, min((now - f->since) / 4, 8 * t_base));
 	}
-	f->look_at = min(f->ask_at, pbft_ask_deadline(&f->ask, now));
-	t->look_at = min(t->look_at, f->look_at);
+	f->check_at = min(f->ask_at, pbft_cert_fetch_deadline(&f->ask, now));
+	t->check_at = min(t->check_at, f->check_at);
 }

@@ -5,7 +5,7 @@
 
 #include "client_priv.h"
 #include "lib/config/faults_text.h"
-#include "lib/health/survey.h"
+#include "lib/health/query.h"
 
 const char *pbft_client_strerror(int err)
 {
@@ -56,7 +56,7 @@ static void explain_timeout(const struct pbft_client *c, FILE *f)
 	char names[PBFT_REPLICAS_TEXT_LEN];
 
 	fputs("no answer in time", f);
-	if (pbft_is_quorum(&c->voters, pbft_everybody(&c->voters) & ~silent)) {
+	if (pbft_is_quorum(&c->voters, pbft_all_voters(&c->voters) & ~silent)) {
 		fprintf(f, ", though %u of %u replicas are reachable", heard, c->n);
 	} else {
 		fputs(": no messages from ", f);
@@ -80,7 +80,7 @@ static void explain_timeout(const struct pbft_client *c, FILE *f)
 			c->cluster->encrypt ? "yes" : "no",
 			REPLICAS(c->transport->other_encrypt & pbft_client_silent(c)));
 	fputs("; the operation may still execute", f);
-	pbft_client_why(c, f);
+	pbft_client_diagnose(c, f);
 }
 
 const char *pbft_client_explain(struct pbft_client *c, int err)

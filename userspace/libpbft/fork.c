@@ -87,7 +87,7 @@ static bool reopen(struct pbft_transport *t)
 	pbft_fork_guard_free(&t->guard);
 	t->guard = guard;
 	if (t->follow)
-		pbft_ask_end(&t->follow->ask);
+		pbft_cert_fetch_end(&t->follow->ask);
 	/* The locks belong to the open file, and so they stay with the other process. */
 	if (t->locks >= 0)
 		close(t->locks);

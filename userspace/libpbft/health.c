@@ -12,12 +12,12 @@
 #include "lib/certificate/fetch.h"
 #include "lib/config/resolve.h"
 #include "lib/crypto/link.h"
-#include "lib/health/survey.h"
+#include "lib/health/query.h"
 
 #define ASK_EVERY	(200 * NSEC_PER_MSEC)
 #define LOOK_MS		5
 
-struct asker {
+struct querier {
 	const struct pbft_cluster *cluster;
 	struct pbft_wire_id wire;
 	struct pbft_pair_id pair;
@@ -25,19 +25,19 @@ struct asker {
 	struct pbft_link link[PBFT_N_MAX];	/* with encryption */
 	int fd;
 	u64 began, salt;	/* a query's seq is its time plus the salt */
-	struct pbft_survey survey;
-	struct pbft_ask epoch_cert;
+	struct pbft_health_query health_query;
+	struct pbft_cert_fetch epoch_cert;
 	struct pbft_cluster *next;	/* the next epoch, if the current one has ended */
 };
 
-static void key_of(struct asker *a, u32 id, u8 generation, bool tx, struct pbft_mac_key *key)
+static void key_of(struct querier *a, u32 id, u8 generation, bool tx, struct pbft_mac_key *key)
 {
 	a->pair.peer = id;
 	pbft_pair_key_shared(&a->pair, a->shared[id], a->public_key,
 			     a->cluster->replicas[id].public_key, generation, tx, key);
 }
 
-static void ask(struct asker *a, u32 id)
+static void send_query(struct querier *a, u32 id)
 {
 	const struct pbft_node *to = &a->cluster->replicas[id];
 	struct sockaddr_storage addr;
@@ -63,7 +63,7 @@ static void ask(struct asker *a, u32 id)
 }
 
 /* Is this an authentic message of a replica? An encrypted one is decrypted in place. */
-static bool verify(struct asker *a, u8 *data, u32 len, struct pbft_head *head)
+static bool verify(struct querier *a, u8 *data, u32 len, struct pbft_head *head)
 {
 	struct pbft_crypt_head h;
 	struct pbft_mac_key key;
@@ -82,7 +82,7 @@ static bool verify(struct asker *a, u8 *data, u32 len, struct pbft_head *head)
 	return ok;
 }
 
-static void receive(struct asker *a)
+static void receive(struct querier *a)
 {
 	union {
 		struct pbft_report m;
@@ -98,7 +98,7 @@ static void receive(struct asker *a)
 		return;
 	asked = head.seq - a->salt;
 	if (asked >= a->began && asked <= now)
-		a->survey.seen[head.sender] = (struct pbft_seen){
+		a->health_query.seen[head.sender] = (struct pbft_seen){
 			.is = { .authentic = true, .delay = now - asked }, .report = in.m,
 		};
 }
@@ -107,7 +107,7 @@ static void receive(struct asker *a)
  * While any report is missing, query all replicas again, because the others then report how
  * long they have not heard from the missing one.
  */
-static void survey(struct asker *a, u64 timeout)
+static void health_query(struct querier *a, u64 timeout)
 {
 	struct pollfd p = { .fd = a->fd, .events = POLLIN };
 	u64 next = 0, passed = 0;
@@ -116,20 +116,20 @@ static void survey(struct asker *a, u64 timeout)
 	do {
 		if (passed >= next) {
 			for (u32 i = 0; i < a->wire.n; i++)
-				ask(a, i);
+				send_query(a, i);
 			if (next && a->cluster->n_admins)
-				pbft_ask_all(&a->epoch_cert, a->cluster, pbft_topic(a->cluster, PBFT_CERT_EPOCH), now_ns());
+				pbft_cert_fetch_all(&a->epoch_cert, a->cluster, pbft_cert_id(a->cluster, PBFT_CERT_EPOCH), now_ns());
 			next = passed + ASK_EVERY;
 		}
 		if (poll(&p, 1, a->epoch_cert.open ? LOOK_MS : (min(next, timeout) - passed) / NSEC_PER_MSEC + 1) > 0)
 			receive(a);
 		passed = now_ns() - a->began;
-		a->next = pbft_ask_epoch(&a->epoch_cert, a->cluster, now_ns());
+		a->next = pbft_cert_fetch_epoch(&a->epoch_cert, a->cluster, now_ns());
 	} while (!a->next && passed < timeout &&
-		 (u32)hweight64(pbft_survey_answered(&a->survey)) < a->wire.n);
+		 (u32)hweight64(pbft_health_answered(&a->health_query)) < a->wire.n);
 }
 
-static int prepare(struct asker *a, const struct pbft_cluster *c, u32 id, const u8 key[32])
+static int prepare(struct querier *a, const struct pbft_cluster *c, u32 id, const u8 key[32])
 {
 	const struct pbft_node *self = pbft_cluster_client(c, id);
 	int rc = pbft_pubkey(a->public_key, key);
@@ -137,9 +137,9 @@ static int prepare(struct asker *a, const struct pbft_cluster *c, u32 id, const 
 	a->cluster = c;
 	a->wire = (struct pbft_wire_id){ c->cfg.cluster, c->cfg.epoch, c->n_replicas };
 	a->pair = (struct pbft_pair_id){ .cluster = c->cfg.cluster, .epoch = c->cfg.epoch, .self = id };
-	a->survey.n = c->n_replicas;
-	memcpy(a->survey.weight, c->cfg.weight, sizeof(a->survey.weight));
-	a->survey.self = id;
+	a->health_query.n = c->n_replicas;
+	memcpy(a->health_query.weight, c->cfg.weight, sizeof(a->health_query.weight));
+	a->health_query.self = id;
 	if (!self)
 		return -ENOENT;
 	if (rc || memcmp(a->public_key, self->public_key, sizeof(a->public_key)))
@@ -167,7 +167,7 @@ int pbft_cluster_health(const struct pbft_cluster *cluster, u32 id, const u8 pri
 			u64 timeout, struct pbft_health *health)
 {
 	struct pbft_cluster *later = NULL;
-	struct asker *a;
+	struct querier *a;
 	int rc;
 
 	if (!cluster || !private_key || !health)
@@ -178,10 +178,10 @@ int pbft_cluster_health(const struct pbft_cluster *cluster, u32 id, const u8 pri
 	do {
 		rc = prepare(a, later ?: cluster, id, private_key);
 		if (!rc) {
-			survey(a, timeout);
+			health_query(a, timeout);
 			close(a->fd);
-			pbft_ask_end(&a->epoch_cert);
-			pbft_survey_health(&a->survey, a->cluster, health);
+			pbft_cert_fetch_end(&a->epoch_cert);
+			pbft_health_summarize(&a->health_query, a->cluster, health);
 		}
 		for (u32 i = 0; i < PBFT_N_MAX; i++)
 			pbft_link_free(&a->link[i]);

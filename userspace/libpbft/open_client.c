@@ -20,9 +20,9 @@
 #define TRIES		16384			/* nonces tried between two polls of the sockets */
 
 /* The connection to one voter. */
-struct line {
+struct conn {
 	int fd;
-	enum { IDLE, ASKS, LISTENS } state;
+	enum { IDLE, SENDING, RECEIVING } state;
 	u64 at;			/* time of the next query, or its timeout */
 	struct pbft_mac_key secret;
 	struct pbft_open_question question;
@@ -34,25 +34,25 @@ struct line {
 struct pbft_open_client {
 	const struct pbft_cluster *cluster;
 	struct pbft_cluster *later;	/* owns @cluster after an epoch change */
-	struct pbft_ask epoch_cert;
+	struct pbft_cert_fetch epoch_cert;
 	u64 cert_at;
 	u8 private_key[32], reply_key[32];
-	struct line *lines;
+	struct conn *conns;
 	pid_t pid;			/* the process that opened the connections */
 
 	struct pbft_open_request request;
 	u32 len;
 	struct pbft_digest id;		/* random until signed, so no old answer matches */
-	enum { UNSIGNED, WORKS, READY } state;
+	enum { UNSIGNED, SOLVING, READY } state;
 	u64 began, ready_at;
 	struct pbft_open_challenge challenge;
-	struct pbft_open_heard heard;
+	struct pbft_open_responses heard;
 	char explained[320];
 };
 
 /* ---- connections ----------------------------------------------------------------------- */
 
-static void hang_up(struct line *l)
+static void close_conn(struct conn *l)
 {
 	if (l->fd >= 0)
 		close(l->fd);
@@ -60,13 +60,13 @@ static void hang_up(struct line *l)
 	l->state = IDLE;
 }
 
-static void free_lines(struct line *lines, u32 n)
+static void free_conns(struct conn *conns, u32 n)
 {
-	for (u32 i = 0; lines && i < n; i++) {
-		hang_up(&lines[i]);
-		explicit_bzero(&lines[i].secret, sizeof(lines[i].secret));
+	for (u32 i = 0; conns && i < n; i++) {
+		close_conn(&conns[i]);
+		explicit_bzero(&conns[i].secret, sizeof(conns[i].secret));
 	}
-	free(lines);
+	free(conns);
 }
 
 /* After fork() two processes would otherwise read parts of each other's answers. */
@@ -76,32 +76,32 @@ static void close_inherited(struct pbft_open_client *c)
 		return;
 	c->pid = getpid();
 	for (u32 i = 0; i < c->cluster->n_replicas; i++)
-		hang_up(&c->lines[i]);
+		close_conn(&c->conns[i]);
 }
 
 /* Set up the connections for @cluster. On failure nothing changes. */
-static int meet(struct pbft_open_client *c, const struct pbft_cluster *cluster)
+static int set_cluster(struct pbft_open_client *c, const struct pbft_cluster *cluster)
 {
-	struct line *lines;
+	struct conn *conns;
 	int rc = 0;
 
 	if (!cluster->open_clients)
 		return -EACCES;
 	if (!c->cluster)
 		pbft_cluster_resolve(cluster);
-	lines = calloc(cluster->n_replicas, sizeof(*lines));
-	if (!lines)
+	conns = calloc(cluster->n_replicas, sizeof(*conns));
+	if (!conns)
 		return -ENOMEM;
 	for (u32 i = 0; i < cluster->n_replicas; i++) {
-		lines[i].fd = -1;
-		rc = rc ?: pbft_open_secret(&lines[i].secret, c->private_key, cluster->replicas[i].public_key);
+		conns[i].fd = -1;
+		rc = rc ?: pbft_open_secret(&conns[i].secret, c->private_key, cluster->replicas[i].public_key);
 	}
 	if (!rc) {
-		swap(c->lines, lines);
+		swap(c->conns, conns);
 		swap(c->cluster, cluster);
 		c->heard.voters = 0;
 	}
-	free_lines(lines, cluster->n_replicas);
+	free_conns(conns, cluster->n_replicas);
 	return rc;
 }
 
@@ -109,19 +109,21 @@ static int meet(struct pbft_open_client *c, const struct pbft_cluster *cluster)
  * Decide whether to send the request itself to @voter. One voter gets it first. All voters get
  * it if that one does not answer or does not get it executed.
  */
-static bool hands_over(const struct pbft_open_client *c, u32 voter, u64 now)
+static bool should_submit(const struct pbft_open_client *c, u32 voter, u64 now)
 {
 	const u32 chosen = c->id.b[0] % c->cluster->n_replicas;
 
-	return c->state == READY && (voter == chosen || c->lines[chosen].fd < 0 ||
+	return c->state == READY && (voter == chosen || c->conns[chosen].fd < 0 ||
 				     now - c->ready_at > c->cluster->cfg.t_base / 8);
 }
 
-/* ask() and listen_to() return 0, -EAGAIN, or another -errno if the connection is lost. */
-static int ask(struct pbft_open_client *c, u32 voter, u64 now)
+/*
+ * send_query() and receive_answer() return 0, -EAGAIN, or another -errno if the connection is lost.
+ */
+static int send_query(struct pbft_open_client *c, u32 voter, u64 now)
 {
-	const u32 len = hands_over(c, voter, now) ? c->len : 0;
-	struct line *l = &c->lines[voter];
+	const u32 len = should_submit(c, voter, now) ? c->len : 0;
+	struct conn *l = &c->conns[voter];
 	struct pbft_open_question *q = &l->question;
 	const bool encrypt = c->cluster->encrypt;
 	struct pbft_open_encrypted_question out;
@@ -144,12 +146,12 @@ static int ask(struct pbft_open_client *c, u32 voter, u64 now)
 	n = send(l->fd, &out, size, MSG_NOSIGNAL);
 	if (n != (ssize_t)size)
 		return n < 0 ? -errno : -EPIPE;
-	l->state = LISTENS;
+	l->state = RECEIVING;
 	l->got = 0;
 	return -EAGAIN;
 }
 
-static int listen_to(struct line *l, bool encrypt, struct pbft_open_response *word)
+static int receive_answer(struct conn *l, bool encrypt, struct pbft_open_response *word)
 {
 	u8 *in = encrypt ? (u8 *)&l->encrypted : (u8 *)&l->answer;
 	const u32 room = encrypt ? sizeof(l->encrypted) : sizeof(l->answer);
@@ -169,10 +171,10 @@ static int listen_to(struct line *l, bool encrypt, struct pbft_open_response *wo
 }
 
 /* Return true if @voter has just answered about our request. Its connection holds the answer. */
-static bool converse(struct pbft_open_client *c, u32 voter, u64 now)
+static bool advance_conn(struct pbft_open_client *c, u32 voter, u64 now)
 {
 	const u64 longest = min_t(u64, PAUSE_MAX, c->cluster->cfg.t_max / 2);
-	struct line *l = &c->lines[voter];
+	struct conn *l = &c->conns[voter];
 	struct pbft_open_response word;
 	int rc;
 
@@ -181,17 +183,17 @@ static bool converse(struct pbft_open_client *c, u32 voter, u64 now)
 			return false;
 		if (l->fd < 0)
 			l->fd = pbft_dial(&c->cluster->replicas[voter]);
-		l->state = ASKS;
+		l->state = SENDING;
 		l->at = now + ANSWER_TIME;
 	}
-	rc = l->fd < 0 ? -ENOTCONN : l->state == ASKS ? ask(c, voter, now) :
-	     listen_to(l, c->cluster->encrypt, &word);
+	rc = l->fd < 0 ? -ENOTCONN : l->state == SENDING ? send_query(c, voter, now) :
+	     receive_answer(l, c->cluster->encrypt, &word);
 	if (rc == -EAGAIN && now < l->at)
 		return false;
 	l->state = IDLE;
 	l->at = now + min(PAUSE_MIN + (now - (c->ready_at ?: c->began)) / 2, longest);
 	if (rc) {
-		hang_up(l);
+		close_conn(l);
 		l->at += REDIAL;
 		return false;
 	}
@@ -205,9 +207,9 @@ static bool converse(struct pbft_open_client *c, u32 voter, u64 now)
 	return true;
 }
 
-static void ask_at_once(struct pbft_open_client *c)
+static void query_now(struct pbft_open_client *c)
 {
-	for (struct line *l = c->lines; l < c->lines + c->cluster->n_replicas; l++)
+	for (struct conn *l = c->conns; l < c->conns + c->cluster->n_replicas; l++)
 		if (l->state == IDLE)
 			l->at = 0;
 }
@@ -219,21 +221,21 @@ static void rest(const struct pbft_open_client *c, u64 until)
 	u32 i;
 
 	for (i = 0; i < c->cluster->n_replicas; i++) {
-		const struct line *l = &c->lines[i];
+		const struct conn *l = &c->conns[i];
 
-		p[i] = (struct pollfd){ l->state == IDLE ? -1 : l->fd, l->state == ASKS ? POLLOUT : POLLIN, 0 };
+		p[i] = (struct pollfd){ l->state == IDLE ? -1 : l->fd, l->state == SENDING ? POLLOUT : POLLIN, 0 };
 		until = min(until, l->at);
 	}
-	until = min(until, pbft_ask_deadline(&c->epoch_cert, now));
+	until = min(until, pbft_cert_fetch_deadline(&c->epoch_cert, now));
 	if (until > now)
 		ppoll(p, i, &(struct timespec){ 0, min_t(u64, until - now, PAUSE_MAX) }, NULL);
 }
 
 /* Switch to a later epoch. A signed request stays valid in every epoch. */
-static int follow(struct pbft_open_client *c, u64 now)
+static int track_epoch(struct pbft_open_client *c, u64 now)
 {
-	struct pbft_cluster *next = pbft_ask_epoch(&c->epoch_cert, c->cluster, now);
-	const int rc = next ? meet(c, next) : 0;
+	struct pbft_cluster *next = pbft_cert_fetch_epoch(&c->epoch_cert, c->cluster, now);
+	const int rc = next ? set_cluster(c, next) : 0;
 
 	if (next && !rc) {
 		swap(c->later, next);
@@ -241,7 +243,7 @@ static int follow(struct pbft_open_client *c, u64 now)
 	}
 	pbft_cluster_close(next);
 	if (c->cluster->n_admins && now >= c->cert_at) {
-		pbft_ask_all(&c->epoch_cert, c->cluster, pbft_topic(c->cluster, PBFT_CERT_EPOCH), now);
+		pbft_cert_fetch_all(&c->epoch_cert, c->cluster, pbft_cert_id(c->cluster, PBFT_CERT_EPOCH), now);
 		c->cert_at = now + c->cluster->cfg.t_base;
 	}
 	return rc;
@@ -257,7 +259,7 @@ static int begin(struct pbft_open_client *c, u64 now)
 	c->heard.voters = 0;
 	c->request.since = cpu_to_le64(U64_MAX);
 	c->cert_at = now + c->cluster->cfg.t_base / 4;
-	ask_at_once(c);
+	query_now(c);
 	return getrandom(&c->id, sizeof(c->id), 0) == sizeof(c->id) ? 0 : -EIO;
 }
 
@@ -273,7 +275,7 @@ static int sign(struct pbft_open_client *c)
 		return -EIO;
 	c->id = pbft_open_id(r, c->len);
 	c->heard.voters = 0;
-	c->state = WORKS;
+	c->state = SOLVING;
 	return 0;
 }
 
@@ -288,12 +290,12 @@ static int solve_challenge(struct pbft_open_client *c, u64 now)
 		return 0;
 	if (c->state == UNSIGNED && sign(c))
 		return -EIO;
-	if (!pbft_open_work(&c->request, &c->id, &c->challenge, TRIES)) {
-		c->state = WORKS;
-	} else if (c->state == WORKS) {
+	if (!pbft_open_solve(&c->request, &c->id, &c->challenge, TRIES)) {
+		c->state = SOLVING;
+	} else if (c->state == SOLVING) {
 		c->state = READY;
 		c->ready_at = c->ready_at ?: now;
-		ask_at_once(c);
+		query_now(c);
 	}
 	return 0;
 }
@@ -305,8 +307,8 @@ static int solve_challenge(struct pbft_open_client *c, u64 now)
 static const struct pbft_open_answer *decided(struct pbft_open_client *c, u64 now)
 {
 	for (u32 i = 0; i < c->cluster->n_replicas; i++)
-		if (converse(c, i, now) && pbft_open_accept_status(&c->cluster->cfg, &c->heard, now) >= 0)
-			return &c->lines[i].answer;
+		if (advance_conn(c, i, now) && pbft_open_accept_status(&c->cluster->cfg, &c->heard, now) >= 0)
+			return &c->conns[i].answer;
 	return NULL;
 }
 
@@ -318,12 +320,12 @@ static int run(struct pbft_open_client *c, u64 timeout, const struct pbft_open_a
 
 	for (; !rc; now = now_ns()) {
 		*a = decided(c, now);
-		if (*a && (*a)->request_status != PBFT_OPEN_LAPSED)
+		if (*a && (*a)->request_status != PBFT_OPEN_EXPIRED)
 			return (*a)->request_status == PBFT_OPEN_DONE ? 0 : -ESTALE;
 		if (now >= until)
 			return -ETIMEDOUT;
-		rc = *a ? begin(c, now) : solve_challenge(c, now) ?: follow(c, now);
-		if (!rc && c->state != WORKS)
+		rc = *a ? begin(c, now) : solve_challenge(c, now) ?: track_epoch(c, now);
+		if (!rc && c->state != SOLVING)
 			rest(c, until);
 	}
 	return rc;
@@ -345,7 +347,7 @@ int pbft_open_client_call(struct pbft_open_client *c, const void *op, u32 len, u
 	c->len = PBFT_OPEN_HEAD + len;
 	close_inherited(c);
 	rc = run(c, timeout, &a);
-	pbft_ask_end(&c->epoch_cert);
+	pbft_cert_fetch_end(&c->epoch_cert);
 	if (rc)
 		return rc;
 	*status = a->status;
@@ -380,7 +382,7 @@ int pbft_open_client_new(struct pbft_open_client **client, const struct pbft_clu
 	else
 		rc = pbft_genkey(c->private_key);
 	rc = rc ?: pbft_pubkey(c->reply_key, c->private_key) ?:
-	     pbft_sign_key(c->request.key, c->private_key) ?: meet(c, cluster);
+	     pbft_sign_key(c->request.key, c->private_key) ?: set_cluster(c, cluster);
 	if (rc)
 		pbft_open_client_free(c);
 	else
@@ -392,7 +394,7 @@ void pbft_open_client_free(struct pbft_open_client *c)
 {
 	if (!c)
 		return;
-	free_lines(c->lines, c->cluster->n_replicas);
+	free_conns(c->conns, c->cluster->n_replicas);
 	pbft_cluster_close(c->later);
 	explicit_bzero(c->private_key, sizeof(c->private_key));
 	free(c);

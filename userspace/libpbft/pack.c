@@ -35,7 +35,7 @@ static u64 pack_queued(struct pbft_client *c)
 }
 
 /* Give a slot to the first queued operations. Return 0 or -ENOMEM. */
-static int give_slot(struct pbft_client *c)
+static int assign_slot(struct pbft_client *c)
 {
 	struct packer *k = c->packer;
 	const u32 first = index_of(k->first_queued);
@@ -64,7 +64,7 @@ int pbft_pack_flush(struct pbft_client *c)
 	int err = 0;
 
 	while (!err && c->packer->first_queued < c->next_op)
-		err = has_free_slot(c) ? give_slot(c) : -EAGAIN;
+		err = has_free_slot(c) ? assign_slot(c) : -EAGAIN;
 	return err;
 }
 
@@ -72,7 +72,7 @@ int pbft_pack_flush(struct pbft_client *c)
  * Ask whether the cluster supports packed operations. The query also prompts the voters to enable
  * packing.
  */
-static void ask(struct pbft_client *c, u64 now)
+static void query_packing(struct pbft_client *c, u64 now)
 {
 	struct packer *k = c->packer;
 
@@ -104,7 +104,7 @@ void pbft_pack_pump(struct pbft_client *c, u64 now)
 	struct packer *k = c->packer;
 
 	fetch_deferred(c);
-	ask(c, now);
+	query_packing(c, now);
 	if (pbft_pack_flush(c) == -ENOMEM)
 		pbft_part_finish(c, &k->ordered, index_of(k->first_queued++), -ENOMEM, 0, NULL, 0);
 }

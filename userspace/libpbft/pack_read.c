@@ -43,7 +43,7 @@ static u64 pack_queued(struct pbft_client *c)
 	return parts;
 }
 
-static void give_slot(struct pbft_client *c, struct slot *s)
+static void assign_slot(struct pbft_client *c, struct slot *s)
 {
 	struct packer *k = c->packer;
 	const u32 first = __ffs64(k->alone ?: k->queued);
@@ -100,7 +100,7 @@ void pbft_pack_read_pump(struct pbft_client *c, u64 now)
 		k->alone = 0;
 	}
 	while (k->queued && c->reading < PBFT_CLIENT_READS)
-		give_slot(c, pbft_client_free_read(c));
+		assign_slot(c, pbft_client_free_read(c));
 	order_reads(c);
 }
 

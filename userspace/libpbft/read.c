@@ -166,7 +166,7 @@ static void send_read(struct pbft_client *c, struct slot *s, u64 now)
 }
 
 /* Return false if all replicas have been asked already. */
-static bool ask_the_others(struct pbft_client *c, struct slot *s, u64 now)
+static bool send_to_others(struct pbft_client *c, struct slot *s, u64 now)
 {
 	if (s->asked == all_replicas(c))
 		return false;
@@ -176,7 +176,7 @@ static bool ask_the_others(struct pbft_client *c, struct slot *s, u64 now)
 }
 
 /* Only reads that were sent to all are measured, so that a slow quorum cannot raise the estimate. */
-static void remember_quorum(struct pbft_client *c, const struct slot *s, u64 quorum, u64 now)
+static void record_quorum(struct pbft_client *c, const struct slot *s, u64 quorum, u64 now)
 {
 	if (!s->measures) {
 		if (!s->waits && now - s->first_sent > 2 * c->read_rtt + QUORUM_SLACK)
@@ -210,8 +210,8 @@ static u64 agreeing(const struct pbft_client *c, const struct slot *s,
 }
 
 /* Return the largest weight that agrees on a result, and set *@which to one of its votes. */
-static u32 most(const struct pbft_client *c, const struct slot *s,
-		const struct vote **which, u32 *silent, u32 *refused)
+static u32 best_agreement(const struct pbft_client *c, const struct slot *s,
+			  const struct vote **which, u32 *silent, u32 *refused)
 {
 	u32 i, count, best = 0;
 
@@ -239,14 +239,14 @@ static u32 most(const struct pbft_client *c, const struct slot *s,
 }
 
 /* Fall back to ordering. If only the result body is missing, only the replier is blamed. */
-static void give_up(struct pbft_client *c, struct slot *s, u64 now)
+static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 {
 	u32 silent, refused;
 	const struct vote *v;
 
 	s->state = SLOT_ORDER;
-	pbft_client_forget(c, s, now);
-	if (most(c, s, &v, &silent, &refused) >= c->voters.quorum)
+	pbft_client_expire_votes(c, s, now);
+	if (best_agreement(c, s, &v, &silent, &refused) >= c->voters.quorum)
 		c->peers[s->replier].avoid_until = now + AVOID_NS;
 	else if (!s->waits)
 		c->order_until = now + SILENT_NS;
@@ -268,7 +268,7 @@ static void waiting_read_voted(struct pbft_client *c, struct slot *s, bool agree
 		answered |= (u64)(s->votes[i].given && s->votes[i].status != PBFT_ST_ORDER) << i;
 	}
 	if (pbft_has_honest(&c->voters, given))
-		c->batch = pbft_honest_reach(&c->voters, given, seq);
+		c->batch = pbft_honest_max(&c->voters, given, seq);
 	if (pbft_has_honest(&c->voters, answered))
 		s->resend_at = min(s->resend_at, now + spread + pbft_client_timeout(c));
 }
@@ -279,25 +279,25 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 	const struct vote *v;
 	struct body *body;
 
-	best = most(c, s, &v, &silent, &refused);
+	best = best_agreement(c, s, &v, &silent, &refused);
 	if (s->waits)
 		waiting_read_voted(c, s, best >= c->voters.quorum, now);
 	if (best >= c->voters.quorum) {
 		body = pbft_client_find_body(s, &v->digest);
 		/* A replier whose state differs from the quorum's will not answer again. */
 		if (!body && s->votes[s->replier].given)
-			give_up(c, s, now);
+			fall_back_to_order(c, s, now);
 		if (!body) {
 			pbft_client_await_body(c, s, now);
 			return;
 		}
 		if (body->sender == s->replier)
 			c->peers[s->replier].avoid_until = 0;
-		remember_quorum(c, s, agreeing(c, s, v, v), now);
+		record_quorum(c, s, agreeing(c, s, v, v), now);
 		finish(c, s, 0, v->status, body);
 		return;
 	}
-	if (best + silent >= c->voters.quorum || ask_the_others(c, s, now))
+	if (best + silent >= c->voters.quorum || send_to_others(c, s, now))
 		return;
 	if (refused && s->kind == SLOT_PACKED) {
 		release(c, s);
@@ -335,8 +335,8 @@ void pbft_client_read_expire(struct pbft_client *c, u64 now)
 	for (i = 0; i < PBFT_CLIENT_READS; i++) {
 		struct slot *s = &c->reads[i];
 
-		if (s->state == SLOT_SENT && now >= s->resend_at && !ask_the_others(c, s, now))
-			give_up(c, s, now);
+		if (s->state == SLOT_SENT && now >= s->resend_at && !send_to_others(c, s, now))
+			fall_back_to_order(c, s, now);
 		if (s->state != SLOT_FREE && has_expired(&s->callback, now))
 			finish(c, s, -ETIMEDOUT, 0, NULL);
 	}

@@ -52,8 +52,8 @@ static void adopt(struct peer *p, const struct rx_key *key, u64 now)
 	p->rx_old_until = now + KEY_GRACE;
 }
 
-static bool mac_holds(struct pbft_client *c, const void *data,
-		      const struct pbft_head *head, u64 now)
+static bool verify_mac(struct pbft_client *c, const void *data,
+		       const struct pbft_head *head, u64 now)
 {
 	struct peer *p = &c->peers[head->sender];
 	const u8 *mac = (const u8 *)data + head->len;
@@ -92,7 +92,7 @@ bool pbft_client_decrypt(struct pbft_client *c, void *data, const struct pbft_cr
 static bool authentic(struct pbft_client *c, const void *data,
 		      const struct pbft_head *head, u64 now)
 {
-	if (!c->cluster->encrypt && !mac_holds(c, data, head, now))
+	if (!c->cluster->encrypt && !verify_mac(c, data, head, now))
 		return false;
 	c->peers[head->sender].heard = true;
 	c->peers[head->sender].asked = 0;
@@ -104,7 +104,7 @@ static bool authentic(struct pbft_client *c, const void *data,
  * replica has reached it. Unlike the median of the f + 1 views in a reply certificate, f
  * Byzantine replicas can neither raise nor lower it.
  */
-static void heard_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
+static void update_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
 {
 	struct peer *from = &c->peers[sender];
 	bool same = from->view == view && from->view_at &&
@@ -122,7 +122,7 @@ static void heard_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
 			known |= BIT_ULL(i);
 	}
 	if (pbft_has_honest(&c->voters, known))
-		c->view = pbft_honest_reach(&c->voters, known, views);
+		c->view = pbft_honest_max(&c->voters, known, views);
 }
 
 /* ---- results -------------------------------------------------------- */
@@ -201,7 +201,7 @@ static void keep_body(struct pbft_client *c, struct slot *s,
 
 /* ---- deciding ------------------------------------------------------- */
 
-void pbft_client_forget(const struct pbft_client *c, struct slot *s, u64 now)
+void pbft_client_expire_votes(const struct pbft_client *c, struct slot *s, u64 now)
 {
 	u32 i;
 
@@ -217,7 +217,7 @@ static bool votes_match(const struct vote *a, const struct vote *b)
 	       (a->status != PBFT_ST_OUT_OF_ORDER || a->seq == b->seq);
 }
 
-static bool enough(const struct pbft_client *c, u64 who, u8 status)
+static bool enough_votes(const struct pbft_client *c, u64 who, u8 status)
 {
 	bool executed = status == PBFT_ST_OK || status == PBFT_ST_APP_ERROR;
 
@@ -244,7 +244,7 @@ static bool certified(const struct pbft_client *c, const struct slot *s,
 		committed |= (u64)!w->tentative << i;
 		same_view |= (u64)(w->view == v->view) << i;
 	}
-	return enough(c, committed, v->status) || pbft_is_quorum(&c->voters, same_view);
+	return enough_votes(c, committed, v->status) || pbft_is_quorum(&c->voters, same_view);
 }
 
 /* Return true if the digest is decided and only the result itself is missing. */
@@ -386,7 +386,7 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 {
 	struct vote *v = &s->votes[head->sender];
 
-	pbft_client_forget(c, s, now);
+	pbft_client_expire_votes(c, s, now);
 	/* A committed reply is final, so this tentative one was merely delayed. */
 	if (v->given && !v->tentative && m->flags & PBFT_REPLY_TENTATIVE)
 		return;
@@ -428,7 +428,7 @@ static bool handle_reply(struct pbft_client *c, const struct pbft_reply *m,
 		return true;
 	if (!authentic(c, m, head, now) || !reply_ok(s, m))
 		return false;
-	heard_view(c, head->sender, head->view, now);
+	update_view(c, head->sender, head->view, now);
 	take_vote(c, s, m, head, now);
 	return true;
 }
@@ -450,9 +450,9 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
 		return true;
 	if (!authentic(c, m, head, now) || !reply_ok(s, m))
 		return false;
-	heard_view(c, head->sender, head->view, now);
+	update_view(c, head->sender, head->view, now);
 	v = &s->votes[head->sender];
-	pbft_client_forget(c, s, now);
+	pbft_client_expire_votes(c, s, now);
 	v->given = true;
 	v->received_at = now;
 	v->status = m->status;
@@ -469,9 +469,9 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
  * A replica reports a newer session of this client, and will send no more replies in the current
  * session. If f + 1 replicas report that in answer to one HELLO, at least one of them is correct.
  */
-static void heard_replaced(struct pbft_client *c, u32 sender, bool busy, u64 now)
+static void on_replaced(struct pbft_client *c, u32 sender, bool busy, u64 now)
 {
-	if (!still_counts(c, c->greeted_at, now))
+	if (!still_counts(c, c->hello_first_sent, now))
 		return;
 	c->replaced |= 1ull << sender;
 	c->busy |= (u64)busy << sender;
@@ -481,7 +481,8 @@ static void heard_replaced(struct pbft_client *c, u32 sender, bool busy, u64 now
 	 * Requests already sent may have executed before the other session began. And if this
 	 * session was once the newest, another program has since taken over the client id.
 	 */
-	c->begun |= c->first_unsent > c->t_offset + 1 || (c->newest && c->newest < c->greeting);
+	c->begun |=
+		c->first_unsent > c->t_offset + 1 || (c->newest && c->newest < c->hello_session);
 	if ((c->begun || c->busy) && pbft_subclient_move(c, now))
 		return;
 	pbft_client_replaced(c, now);
@@ -496,14 +497,14 @@ static bool handle_hello_ack(struct pbft_client *c,
 	if (le64_to_cpu(m->session) == PBFT_HELLO_PROBE)
 		pbft_subclient_probe_answered(c, head->sender, now);
 	/* Ignore a HELLO-ACK that answers an earlier HELLO or is a replay. */
-	if (le64_to_cpu(m->session) != c->greeting)
+	if (le64_to_cpu(m->session) != c->hello_session)
 		return true;
 	if (head->seq == PBFT_HELLO_REPLACED || head->seq == PBFT_HELLO_BUSY) {
-		heard_replaced(c, head->sender, head->seq == PBFT_HELLO_BUSY, now);
+		on_replaced(c, head->sender, head->seq == PBFT_HELLO_BUSY, now);
 		return true;
 	}
-	heard_view(c, head->sender, head->view, now);
-	pbft_client_greeted(c, head->sender, now);
+	update_view(c, head->sender, head->view, now);
+	pbft_client_hello_acked(c, head->sender, now);
 	return true;
 }
 

@@ -161,7 +161,7 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 	 * The first timeout is long, because there is no measurement yet. So do not rely on a view
 	 * that was reported a while ago: that primary may have handed over and stopped since.
 	 */
-	if (!c->srtt && !c->resent_at && now > c->greeted_at + c->cluster->cfg.t_base / 2)
+	if (!c->srtt && !c->resent_at && now > c->hello_first_sent + c->cluster->cfg.t_base / 2)
 		return all_replicas(c);
 	return 1ull << primary;
 }
@@ -169,7 +169,7 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 static void transmit_fragments(struct pbft_client *c, u64 to, const void *msg,
 			       u32 len)
 {
-	u32 mtu = pbft_cluster_room(c->cluster), stride = ALIGN(mtu, 8), i, part;
+	u32 mtu = pbft_cluster_msg_max(c->cluster), stride = ALIGN(mtu, 8), i, part;
 	struct pbft_transport *t = c->transport;
 	u32 count = pbft_frag_count(mtu, len);
 	u64 id = pbft_frag_id(msg, len);
@@ -201,7 +201,7 @@ void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now)
 		pbft_client_flush_slot(c, s);
 		seal(c, s, now);
 	}
-	if (len <= pbft_cluster_room(c->cluster)) {
+	if (len <= pbft_cluster_msg_max(c->cluster)) {
 		tx_add_set(c, to, s->msg.data, len, false);
 		s->batch = c->transport->batch;
 	} else {
@@ -240,14 +240,14 @@ static void send_hello(struct pbft_client *c, u64 to)
 	u32 i;
 
 	pbft_transport_flush(t);
-	pbft_transport_locate(t, pbft_client_silent(c));
+	pbft_transport_resolve(t, pbft_client_silent(c));
 	c->hello_sent = now_ns();
 	for (i = 0; i < c->n; i++)
 		if (to >> i & 1 && !c->peers[i].asked)
 			c->peers[i].asked = c->hello_sent;
 	pbft_wire_header(&m->hdr, &c->wire, PBFT_HELLO, sizeof(*m), c->sender,
 			 c->sub.enabled ? t->machine : 0, ++c->hello_seq);
-	m->session = cpu_to_le64(c->greeting);
+	m->session = cpu_to_le64(c->hello_session);
 	tx_add_set(c, to, m, sizeof(*m), true);
 	pbft_transport_flush(t);
 }
@@ -258,17 +258,17 @@ static void send_hello(struct pbft_client *c, u64 to)
  */
 void pbft_client_hello(struct pbft_client *c, u64 to)
 {
-	pbft_transport_greeting(c);
+	pbft_transport_next_hello(c);
 	/* Discard the earlier reports, because different replicas may be faulty by now. */
 	c->replaced = 0;
 	c->busy = 0;
 	send_hello(c, to);
-	c->greeted_at = c->hello_sent;
+	c->hello_first_sent = c->hello_sent;
 	if (to == all_replicas(c))
 		c->sub.renewed_at = c->hello_sent;
 }
 
-void pbft_client_hello_again(struct pbft_client *c, u64 to)
+void pbft_client_resend_hello(struct pbft_client *c, u64 to)
 {
 	send_hello(c, to);
 }

@@ -35,12 +35,12 @@ bool pbft_client_next_session(struct pbft_client *c)
 		clock = max(clock, t->last_session + 1);
 		t->last_session = clock;
 	}
-	c->session = max(clock + ahead[c->attempt++], c->greeting + 1);
+	c->session = max(clock + ahead[c->attempt++], c->hello_session + 1);
 	return true;
 }
 
 /* Reset the slot as if its request had never been sent. */
-static void take_back(struct pbft_client *c, struct slot *s)
+static void reset_slot(struct pbft_client *c, struct slot *s)
 {
 	if (s->state == SLOT_FREE)
 		return;
@@ -53,20 +53,20 @@ static void take_back(struct pbft_client *c, struct slot *s)
 	memset(s->votes, 0, c->n * sizeof(*s->votes));
 }
 
-void pbft_client_begin_again(struct pbft_client *c, u64 now)
+void pbft_client_restart(struct pbft_client *c, u64 now)
 {
 	u32 i;
 
 	/* Flush first, because the send batch points into the slots. */
 	pbft_transport_flush(c->transport);
 	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
-		take_back(c, &c->slots[i]);
+		reset_slot(c, &c->slots[i]);
 	for (i = 0; i < PBFT_CLIENT_READS; i++)
-		take_back(c, &c->reads[i]);
+		reset_slot(c, &c->reads[i]);
 	c->first_unsent = c->oldest;
 	c->flight = 0;
 	c->resent = false;
-	c->doubt = false;
+	c->confirming = false;
 	pbft_client_hold(c, now);
 	pbft_client_hello(c, c->hello_wait);
 }
@@ -78,7 +78,7 @@ void pbft_client_new_session(struct pbft_client *c, u64 now)
 	c->begun = false;
 	c->attempt = 0;
 	pbft_client_next_session(c);
-	pbft_client_begin_again(c, now);
+	pbft_client_restart(c, now);
 	client_activate(c);
 }
 
@@ -88,10 +88,10 @@ static void end(struct pbft_client *c)
 	pbft_client_end(c, -ESTALE);
 }
 
-void pbft_client_alone(struct pbft_client *c, u64 now)
+void pbft_client_id_confirmed(struct pbft_client *c, u64 now)
 {
 	if (pbft_client_next_session(c))
-		pbft_client_begin_again(c, now);
+		pbft_client_restart(c, now);
 	else
 		end(c);
 }
@@ -106,9 +106,9 @@ void pbft_client_replaced(struct pbft_client *c, u64 now)
 	if (c->begun) {
 		end(c);
 	} else if (!c->resent) {
-		pbft_client_alone(c, now);
-	} else if (!c->doubt) {
-		c->doubt = true;
+		pbft_client_id_confirmed(c, now);
+	} else if (!c->confirming) {
+		c->confirming = true;
 		c->hello_wait = all_replicas(c);
 		c->hello_interval = c->cluster->cfg.t_base;
 		c->hello_at = now + c->hello_interval;

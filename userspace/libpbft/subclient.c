@@ -37,7 +37,7 @@ static u64 hash_of(const void *data, size_t len)
  * Compute the id of this machine. If there is no lock file, each transport gets a random id and
  * counts as a separate machine.
  */
-static void name_machine(struct pbft_transport *t)
+static void compute_machine_id(struct pbft_transport *t)
 {
 	struct {
 		struct utsname system;
@@ -90,7 +90,7 @@ void pbft_subclient_release(struct pbft_client *c)
  * The registered id comes first, because every release serves it. Each machine then starts at its
  * own index, so that machines rarely compete, and each reuses the sessions that it left behind.
  */
-static bool take_next(struct pbft_client *c)
+static bool lock_next_index(struct pbft_client *c)
 {
 	struct pbft_transport *t = c->transport;
 	struct subclient *s = &c->sub;
@@ -120,9 +120,9 @@ int pbft_subclient_begin(struct pbft_client *c)
 		return 0;
 	if (!t->machine) {
 		t->locks = open("/dev/null", O_WRONLY | O_CLOEXEC | O_NOCTTY);
-		name_machine(t);
+		compute_machine_id(t);
 	}
-	return take_next(c) ? 0 : -EUSERS;
+	return lock_next_index(c) ? 0 : -EUSERS;
 }
 
 bool pbft_subclient_move(struct pbft_client *c, u64 now)
@@ -134,7 +134,7 @@ bool pbft_subclient_move(struct pbft_client *c, u64 now)
 		c->sub.tried = !c->sub.index;
 		c->sub.must_share = true;
 	}
-	if (take_next(c)) {
+	if (lock_next_index(c)) {
 		pbft_client_new_session(c, now);
 	} else {
 		c->left_behind = -EUSERS;
@@ -174,7 +174,7 @@ void pbft_subclient_probe_answered(struct pbft_client *c, u32 replica, u64 now)
 void pbft_subclient_unanswered(struct pbft_client *c, u64 now)
 {
 	const u64 old = c->transport->old_replicas;
-	const u64 confirmed = pbft_everybody(&c->voters) & ~c->hello_wait;
+	const u64 confirmed = pbft_all_voters(&c->voters) & ~c->hello_wait;
 	const bool overdue = now - c->held_since > c->cluster->cfg.t_base;
 
 	if (pbft_has_honest(&c->voters, old) ||
@@ -187,7 +187,7 @@ void pbft_subclient_unanswered(struct pbft_client *c, u64 now)
 	} else {
 		pbft_client_probe(c, c->hello_wait);
 		if (c->oldest != c->next_t)
-			pbft_client_inquire(c, slot_of(c, c->oldest), now);
+			pbft_client_query_health(c, slot_of(c, c->oldest), now);
 	}
 }
 

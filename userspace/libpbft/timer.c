@@ -114,7 +114,7 @@ void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now)
 }
 
 /* Back off once per timeout, however many operations have timed out. */
-static void step_back(struct pbft_client *c, u64 now)
+static void back_off(struct pbft_client *c, u64 now)
 {
 	if (now < c->backoff_at)
 		return;
@@ -131,14 +131,14 @@ static void step_back(struct pbft_client *c, u64 now)
  * Retransmit to all replicas and ask each for the full result. If only the result body is
  * missing, only the replier has failed, so the client does not back off.
  */
-static void send_again(struct pbft_client *c, struct slot *s, u64 now)
+static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 {
-	pbft_client_forget(c, s, now);
+	pbft_client_expire_votes(c, s, now);
 	if (!s->to_all && pbft_client_lacks_body(c, s)) {
 		c->peers[s->replier].avoid_until = now + AVOID_NS;
 	} else {
-		step_back(c, now);
-		pbft_client_inquire(c, s, now);
+		back_off(c, now);
+		pbft_client_query_health(c, s, now);
 		c->resent_at = now;
 	}
 	c->stats.retransmits++;
@@ -162,7 +162,7 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 		struct slot *s = slot_of(c, t);
 
 		if (s->t == t && s->state == SLOT_SENT && now >= s->resend_at)
-			send_again(c, s, now);
+			retransmit(c, s, now);
 		if (s->t == t && s->state != SLOT_FREE && has_expired(&s->callback, now))
 			pbft_slot_finish(c, s, -ETIMEDOUT, 0, NULL, 0);
 	}
@@ -172,17 +172,17 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 
 /* ---- HELLO ---------------------------------------------------------- */
 
-void pbft_client_greeted(struct pbft_client *c, u32 replica, u64 now)
+void pbft_client_hello_acked(struct pbft_client *c, u32 replica, u64 now)
 {
 	c->hello_wait &= ~(1ull << replica);
-	if (pbft_is_quorum(&c->voters, pbft_everybody(&c->voters) & ~c->hello_wait))
+	if (pbft_is_quorum(&c->voters, pbft_all_voters(&c->voters) & ~c->hello_wait))
 		c->sub.unconfirmed = false;
-	if (c->doubt && !pbft_has_survivor(&c->voters, c->hello_wait)) {
-		pbft_client_alone(c, now);
+	if (c->confirming && !pbft_has_survivor(&c->voters, c->hello_wait)) {
+		pbft_client_id_confirmed(c, now);
 		return;
 	}
-	if (!c->newest && pbft_has_survivor(&c->voters, pbft_everybody(&c->voters) & ~c->hello_wait)) {
-		c->newest = c->greeting;
+	if (!c->newest && pbft_has_survivor(&c->voters, pbft_all_voters(&c->voters) & ~c->hello_wait)) {
+		c->newest = c->hello_session;
 		c->newest_at = now;
 	}
 	if (c->hello_wait)
@@ -207,15 +207,15 @@ u64 pbft_client_hello_due(const struct pbft_client *c)
  * Also repeat it to all replicas periodically, because a restarted replica has lost the
  * client's address.
  */
-static void greet(struct pbft_client *c, u64 now)
+static void repeat_hello(struct pbft_client *c, u64 now)
 {
 	if (!client_waits(c) || now < pbft_client_hello_due(c))
 		return;
-	if (c->held && still_counts(c, c->greeted_at, now)) {
+	if (c->held && still_counts(c, c->hello_first_sent, now)) {
 		/* Repeat the same HELLO, so that answers slower than the timeout still count. */
-		if (!c->transport->heard_all)
+		if (!c->transport->rx_drained)
 			return;
-		pbft_client_hello_again(c, c->hello_wait);
+		pbft_client_resend_hello(c, c->hello_wait);
 		if (c->sub.unconfirmed)
 			pbft_subclient_unanswered(c, now);
 		return;
@@ -234,7 +234,7 @@ static void greet(struct pbft_client *c, u64 now)
  * that grow with the silence. A slow replica's reply to one operation may arrive only during the
  * next operation, so a gap of up to two round trips does not count as silence.
  */
-static void remind(struct pbft_client *c, u64 now)
+static void hello_to_silent(struct pbft_client *c, u64 now)
 {
 	const u64 base = c->cluster->cfg.t_base, least = max_t(u64, base / 32, MIN_TIMEOUT);
 	const u64 silence = max(least, 2 * c->srtt);
@@ -247,7 +247,7 @@ static void remind(struct pbft_client *c, u64 now)
 	for (u32 i = 0; i < c->n; i++) {
 		const u64 at = c->peers[i].seen_at;
 
-		/* greet() repeats the HELLO to those that have never answered. */
+		/* repeat_hello() repeats the HELLO to those that have never answered. */
 		if (!at || latest - at < silence)
 			continue;
 		silent |= BIT_ULL(i);
@@ -259,7 +259,7 @@ static void remind(struct pbft_client *c, u64 now)
 	/* Discard the earlier reports, because different replicas may be faulty by now. */
 	c->replaced = 0;
 	c->busy = 0;
-	pbft_client_hello_again(c, silent);
+	pbft_client_resend_hello(c, silent);
 }
 
 /* ---- first transmission --------------------------------------------- */
@@ -325,10 +325,10 @@ void pbft_client_pump(struct pbft_client *c, u64 now)
 		return;
 	pbft_subclient_renew(c, now);
 	held = still_held(c, now);
-	greet(c, now);
+	repeat_hello(c, now);
 	if (held)
 		return;
-	remind(c, now);
+	hello_to_silent(c, now);
 	if (c->reading || c->parts)
 		pbft_client_read_pump(c, now);
 	if (c->parts)

@@ -49,11 +49,11 @@ static void map_to_ipv6(struct address *a)
 	a->len = sizeof(in6);
 }
 
-void pbft_transport_locate(struct pbft_transport *t, u64 silent)
+void pbft_transport_resolve(struct pbft_transport *t, u64 silent)
 {
 	for (u32 i = 0; i < t->wire.n; i++) {
 		const struct pbft_node *node = &t->cluster->replicas[i];
-		const u64 max_age = silent >> i & 1 ? PBFT_RESOLVE_SILENT : PBFT_RESOLVE_USUAL;
+		const u64 max_age = silent >> i & 1 ? PBFT_RESOLVE_SILENT : PBFT_RESOLVE_NORMAL;
 		struct address *a = &t->replicas[i];
 
 		a->len = pbft_node_address(node, max_age, &a->addr) ? node->endpoint_len : 0;
@@ -84,7 +84,7 @@ static int open_socket(struct pbft_transport *t)
 	}
 	t->ipv6 = family == AF_INET6;
 	pbft_cluster_resolve(t->cluster);
-	pbft_transport_locate(t, 0);
+	pbft_transport_resolve(t, 0);
 	t->fd = socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (t->fd < 0)
 		return -errno;
@@ -133,14 +133,14 @@ static int open_tables(struct pbft_transport *t)
 		size *= 2;
 	t->hash_mask = size - 1;
 	t->by_id = calloc(size, sizeof(struct pbft_client *));
-	t->by_greeting = calloc(size, sizeof(struct pbft_client *));
+	t->by_hello = calloc(size, sizeof(struct pbft_client *));
 	t->replicas = calloc(t->cluster->n_admins ? PBFT_N_MAX : t->wire.n, sizeof(*t->replicas));
 	if (t->cluster->n_admins) {
 		t->follow = calloc(1, sizeof(*t->follow));
 		if (!t->follow)
 			return -ENOMEM;
 	}
-	return t->by_id && t->by_greeting && t->replicas ? 0 : -ENOMEM;
+	return t->by_id && t->by_hello && t->replicas ? 0 : -ENOMEM;
 }
 
 static void free_transport(struct pbft_transport *t)
@@ -150,7 +150,7 @@ static void free_transport(struct pbft_transport *t)
 	if (t->locks >= 0)
 		close(t->locks);
 	if (t->follow) {
-		pbft_ask_end(&t->follow->ask);
+		pbft_cert_fetch_end(&t->follow->ask);
 		pbft_cluster_close(t->follow->cluster);
 	}
 	free(t->follow);
@@ -158,18 +158,18 @@ static void free_transport(struct pbft_transport *t)
 	pbft_udp_tx_free(&t->tx);
 	pbft_udp_rx_free(&t->rx);
 	free(t->by_id);
-	free(t->by_greeting);
+	free(t->by_hello);
 	free(t->replicas);
 	free(t->owners);
-	free(t->inquiry);
+	free(t->health_query);
 	free(t->mac);
 	free(t->encrypted);
 	free(t->frag);
 	free(t);
 }
 
-int pbft_transport_make(struct pbft_transport **transport,
-			const struct pbft_cluster *cluster, u32 flags)
+int pbft_transport_create(struct pbft_transport **transport,
+			  const struct pbft_cluster *cluster, u32 flags)
 {
 	struct pbft_transport *t = calloc(1, sizeof(*t));
 	int ret;
@@ -184,7 +184,7 @@ int pbft_transport_make(struct pbft_transport **transport,
 	t->wire.epoch = cluster->cfg.epoch;
 	t->wire.n = cluster->n_replicas;
 	t->shared = !(flags & PBFT_TRANSPORT_ALONE);
-	t->look_at = U64_MAX;
+	t->check_at = U64_MAX;
 	t->batch = 1;
 	t->locks = -1;
 	t->opener = getpid();
@@ -206,7 +206,7 @@ int pbft_transport_make(struct pbft_transport **transport,
  * The socket is kept, because programs poll its descriptor. A membership change never changes
  * the cluster's address family.
  */
-int pbft_transport_turn_to(struct pbft_transport *t, const struct pbft_cluster *next)
+int pbft_transport_set_cluster(struct pbft_transport *t, const struct pbft_cluster *next)
 {
 	struct pbft_udp_rx rx = { 0 };
 
@@ -219,17 +219,17 @@ int pbft_transport_turn_to(struct pbft_transport *t, const struct pbft_cluster *
 	t->rx = rx;
 	free(t->owners);
 	free(t->frag);
-	free(t->inquiry);
+	free(t->health_query);
 	free(t->encrypted);
 	t->encrypted = NULL;
 	t->other_encrypt = 0;
-	t->inquiry = NULL;
+	t->health_query = NULL;
 	t->owners = NULL;
 	t->frag = NULL;
 	t->cluster = next;
 	t->wire.epoch = next->cfg.epoch;
 	t->wire.n = next->n_replicas;
-	pbft_transport_locate(t, 0);
+	pbft_transport_resolve(t, 0);
 	return 0;
 }
 
@@ -238,7 +238,7 @@ int pbft_transport_open(struct pbft_transport **transport,
 {
 	if (!transport || !cluster || (flags & ~PBFT_TRANSPORT_PLAIN))
 		return -EINVAL;
-	return pbft_transport_make(transport, cluster, flags);
+	return pbft_transport_create(transport, cluster, flags);
 }
 
 void pbft_transport_close(struct pbft_transport *t)
@@ -271,38 +271,38 @@ static struct pbft_client *client_by_sender(const struct pbft_transport *t, u32 
 	return client_by_id(t, sender) ?: client_by_id(t, pbft_subclient_owner(sender));
 }
 
-static struct pbft_client *client_by_greeting(const struct pbft_transport *t,
-					      u64 greeting)
+static struct pbft_client *client_by_hello(const struct pbft_transport *t,
+					   u64 hello_session)
 {
-	struct pbft_client *c = t->by_greeting[hash(t, greeting)];
+	struct pbft_client *c = t->by_hello[hash(t, hello_session)];
 
-	while (c && c->greeting != greeting)
-		c = c->next_greeting;
+	while (c && c->hello_session != hello_session)
+		c = c->next_by_hello;
 	return c;
 }
 
-static void drop_greeting(struct pbft_client *c)
+static void unlink_hello(struct pbft_client *c)
 {
-	struct pbft_client **at = &c->transport->by_greeting[hash(c->transport, c->greeting)];
+	struct pbft_client **at = &c->transport->by_hello[hash(c->transport, c->hello_session)];
 
 	while (*at && *at != c)
-		at = &(*at)->next_greeting;
+		at = &(*at)->next_by_hello;
 	if (*at)
-		*at = c->next_greeting;
+		*at = c->next_by_hello;
 }
 
-void pbft_transport_greeting(struct pbft_client *c)
+void pbft_transport_next_hello(struct pbft_client *c)
 {
-	u64 next = max(c->greeting + 1, c->session);
+	u64 next = max(c->hello_session + 1, c->session);
 	struct pbft_transport *t = c->transport;
 	struct pbft_client **at;
 
-	drop_greeting(c);
-	while (client_by_greeting(t, next))
+	unlink_hello(c);
+	while (client_by_hello(t, next))
 		next++;
-	c->greeting = next;
-	at = &t->by_greeting[hash(t, next)];
-	c->next_greeting = *at;
+	c->hello_session = next;
+	at = &t->by_hello[hash(t, next)];
+	c->next_by_hello = *at;
 	*at = c;
 }
 
@@ -331,7 +331,7 @@ void pbft_transport_detach(struct pbft_client *c)
 	for (at = &t->by_id[hash(t, c->id)]; *at != c; at = &(*at)->next_id)
 		;
 	*at = c->next_id;
-	drop_greeting(c);
+	unlink_hello(c);
 	list_del(&c->entry);
 	list_del_init(&c->active);
 	/*
@@ -398,8 +398,8 @@ static struct pbft_client *fragment_client(struct pbft_transport *t,
 	return owner->id == le64_to_cpu(m->id) ? client_by_id(t, owner->client) : NULL;
 }
 
-static struct pbft_client *addressee(struct pbft_transport *t, const void *data,
-				     const struct pbft_head *head)
+static struct pbft_client *destination_client(struct pbft_transport *t, const void *data,
+					      const struct pbft_head *head)
 {
 	switch (head->type) {
 	case PBFT_REPLY:
@@ -408,9 +408,9 @@ static struct pbft_client *addressee(struct pbft_transport *t, const void *data,
 	case PBFT_HELLO_ACK:
 		if (le64_to_cpu(((const struct pbft_hello_ack *)data)->session) == PBFT_HELLO_PROBE)
 			return client_by_id(t, t->prober);
-		return client_by_greeting(t, le64_to_cpu(((const struct pbft_hello_ack *)data)->session));
+		return client_by_hello(t, le64_to_cpu(((const struct pbft_hello_ack *)data)->session));
 	case PBFT_REPORT:
-		return client_by_id(t, t->inquirer);
+		return client_by_id(t, t->query_client);
 	case PBFT_FRAGMENT:
 		return fragment_client(t, data, head);
 	default:
@@ -470,7 +470,7 @@ static void arrived(void *arg, void *data, u32 len,
 	if (t->count == 1)
 		c = list_first_entry(&t->clients, struct pbft_client, entry);
 	else if (good)
-		c = addressee(t, data, &head);
+		c = destination_client(t, data, &head);
 	/* An answer to an earlier HELLO matches no client. It is not counted as stray. */
 	if (!c)
 		t->strangers += !good || head.type != PBFT_HELLO_ACK;
@@ -488,7 +488,7 @@ static void receive(struct pbft_transport *t, u64 now)
 
 	for (round = 0; round < RX_ROUNDS && more; round++)
 		pbft_udp_rx(&t->rx, arrived, &a, &more);
-	t->heard_all = !more;
+	t->rx_drained = !more;
 }
 
 static void pump(struct pbft_transport *t, u64 now)
@@ -500,35 +500,35 @@ static void pump(struct pbft_transport *t, u64 now)
 	pbft_transport_flush(t);
 }
 
-static void rest(struct pbft_transport *t)
+static void deactivate_clients(struct pbft_transport *t)
 {
 	struct pbft_client *c, *next;
 
 	list_for_each_entry_safe(c, next, &t->active, active) {
-		t->look_at = min(t->look_at, pbft_client_deadline(c));
+		t->check_at = min(t->check_at, pbft_client_deadline(c));
 		list_del_init(&c->active);
 	}
 }
 
 /* One iteration: send, receive, retransmit, run callbacks, and send what they submitted. */
-static void turn(struct pbft_transport *t, u64 now)
+static void run_iteration(struct pbft_transport *t, u64 now)
 {
 	struct pbft_client *c;
 
-	if (now >= t->look_at) {
-		t->look_at = U64_MAX;
+	if (now >= t->check_at) {
+		t->check_at = U64_MAX;
 		list_for_each_entry(c, &t->clients, entry)
 			client_activate(c);
 	}
-	t->heard_all = false;
+	t->rx_drained = false;
 	pump(t, now);
 	receive(t, now);
 	list_for_each_entry(c, &t->active, active)
 		pbft_client_expire(c, now);
 	if (t->follow)
-		pbft_transport_follow(t, now);
+		pbft_transport_track_epoch(t, now);
 	pump(t, now);
-	rest(t);
+	deactivate_clients(t);
 }
 
 static void wait_for(const struct pbft_transport *t, u64 until, u64 now)
@@ -552,7 +552,7 @@ u64 pbft_transport_deadline(const struct pbft_transport *t)
 {
 	if (!t)
 		return U64_MAX;
-	return list_empty(&t->active) ? t->look_at : 0;
+	return list_empty(&t->active) ? t->check_at : 0;
 }
 
 /* The socket and the sessions belong to another process now, so neither may be touched. */
@@ -565,7 +565,7 @@ static int fail_after_fork(struct pbft_transport *t, const int *called)
 		pbft_client_end(c, -ESTALE);
 		list_del_init(&c->active);
 	}
-	t->look_at = U64_MAX;
+	t->check_at = U64_MAX;
 	count = *called;
 	pbft_transport_sweep(t);
 	return count ?: -ESTALE;
@@ -583,7 +583,7 @@ int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called)
 	for (;;) {
 		if (!pbft_transport_claim(t))
 			return fail_after_fork(t, called);
-		turn(t, now);
+		run_iteration(t, now);
 		count = *called;
 		/* After a sweep, the client that owns *called may be freed. */
 		if (pbft_transport_sweep(t) || count || now >= end)

@@ -34,7 +34,7 @@ struct daemon {
 	int status_rc;		/* result of that write */
 	/* Batches up to here may have been executed before the store was opened. */
 	u64 executed;
-	bool careful;		/* tentative execution is off, because the service has failed */
+	bool no_tentative;	/* tentative execution is off, because the service has failed */
 	bool ready;		/* "ready" has been logged */
 	struct pbft_watchdog watchdog;
 	struct pbft_file_watch files;
@@ -60,7 +60,7 @@ void pbft_daemon_close_clients(struct daemon *d);
 /* The daemon was told to stop. If its replica is the primary, let the next one take over. */
 void pbft_daemon_hand_over(struct daemon *d);
 /* Close the replica for a restart. If the service has failed, close the store as well. */
-void pbft_daemon_rest(struct daemon *d);
+void pbft_daemon_stop_replica(struct daemon *d);
 void pbft_daemon_close(struct daemon *d);
 /* Return @rc. If it is negative, copy the node configuration's error message to d->err. */
 int pbft_config_error(struct daemon *d, int rc);

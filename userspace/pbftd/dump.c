@@ -19,7 +19,7 @@ static struct pbft_store *open_to_read(const struct options *o)
 	int rc;
 
 	opts.read_only = true;
-	opts.no_copies = true;
+	opts.no_snapshots = true;
 	progress_begin("checking the database");
 	rc = (opts.check && pbft_store_precheck(&o->store, err, sizeof(err))) ||
 	     pbft_store_open(&st, &opts, err, sizeof(err));
@@ -130,7 +130,7 @@ static int print_mvcc_record(struct pbft_store *st, struct dump *dump, const MDB
 /* Records that the output format cannot represent are reported and skipped, to save the rest. */
 static int print_records(struct pbft_store *st, struct dump *dump)
 {
-	int err = pbft_store_begin(st) ?: pbft_store_check_whole(st), rc;
+	int err = pbft_store_begin(st) ?: pbft_store_check_complete(st), rc;
 	MDB_cursor *cur;
 	MDB_val k, v;
 	bool redis, mvcc;
@@ -142,7 +142,7 @@ static int print_records(struct pbft_store *st, struct dump *dump)
 	rc = mdb_cursor_open(st->txn, st->kv, &cur);
 	if (rc)
 		return pbft_store_fail(st, "read the records", rc);
-	while (!err && pbft_output_good() && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
+	while (!err && pbft_output_ok() && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
 		if (redis)
 			err = print_redis_record(st, dump, &k, &v);
 		else if (mvcc)
@@ -171,6 +171,6 @@ int pbft_dump_records(const struct options *o)
 	if (rc)
 		report_error("%s", st->err);
 	pbft_store_close(st);
-	whole = !rc && pbft_output_good() && dump_end(&dump);
+	whole = !rc && pbft_output_ok() && dump_end(&dump);
 	return output_complete() && whole ? EXIT_OK : EXIT_FAILED;
 }

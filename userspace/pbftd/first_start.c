@@ -5,7 +5,7 @@
 
 #include "first_start.h"
 #include "lib/certificate/fetch.h"
-#include "lib/health/survey.h"
+#include "lib/health/query.h"
 #include "lib/log/log.h"
 #include "lib/util/file.h"
 
@@ -21,7 +21,7 @@ struct first_start {
 	char list[PBFT_N_MAX * PBFT_JOIN_NONCE_LEN + 1];
 	bool changed;		/* @list is not published yet */
 	u64 confirmed;		/* the voters that list our nonce */
-	struct pbft_ask ask;
+	struct pbft_cert_fetch ask;
 };
 
 #define ENTRY(list, id)	((list) + (id) * PBFT_JOIN_NONCE_LEN)
@@ -48,7 +48,7 @@ static bool is_ours(const struct first_start *f, const char *list)
  * Merge a peer's list of nonces into ours. If it shows that this replica has joined before, copy
  * all its entries, so that we can detect a second join of other replicas too.
  */
-static void take(struct first_start *f, const struct pbft_cert *s)
+static void receive_list(struct first_start *f, const struct pbft_cert *s)
 {
 	u64 signers;
 
@@ -70,7 +70,7 @@ static int publish(struct first_start *f)
 {
 	static const struct pbft_digest none;
 	struct pbft_node_config *p = f->p;
-	struct pbft_cert *s = pbft_cert_new(pbft_topic(p->cluster, PBFT_CERT_JOIN), NULL, &none,
+	struct pbft_cert *s = pbft_cert_new(pbft_cert_id(p->cluster, PBFT_CERT_JOIN), NULL, &none,
 					    f->list);
 	int rc = s ? pbft_cert_sign(s, f->self, p->key) : -ENOMEM;
 
@@ -85,7 +85,7 @@ static int publish(struct first_start *f)
 static int load_list(struct first_start *f)
 {
 	struct pbft_cert *s;
-	const int rc = pbft_node_load_cert(f->p, pbft_topic(f->p->cluster, PBFT_CERT_JOIN), &s);
+	const int rc = pbft_node_load_cert(f->p, pbft_cert_id(f->p->cluster, PBFT_CERT_JOIN), &s);
 
 	memset(f->list, UNKNOWN, f->n * PBFT_JOIN_NONCE_LEN);
 	memcpy(ENTRY(f->list, f->self), f->nonce, sizeof(f->nonce));
@@ -113,7 +113,7 @@ static u64 awaited(const struct first_start *f)
 
 static int decide(struct first_start *f, int stop_fd, struct pbft_watchdog *watchdog)
 {
-	const struct pbft_topic topic = pbft_topic(f->p->cluster, PBFT_CERT_JOIN);
+	const struct pbft_cert_id cert_id = pbft_cert_id(f->p->cluster, PBFT_CERT_JOIN);
 	struct pollfd stop = { .fd = stop_fd, .events = POLLIN };
 	u64 ask_at = 0, log_at = 0, logged = 0;
 	struct pbft_cert *s;
@@ -131,14 +131,14 @@ static int decide(struct first_start *f, int stop_fd, struct pbft_watchdog *watc
 				 REPLICAS(logged));
 		}
 		if (now >= ask_at) {
-			pbft_ask_some(&f->ask, f->p->cluster, awaited(f), topic, now);
+			pbft_cert_fetch_from(&f->ask, f->p->cluster, awaited(f), cert_id, now);
 			ask_at = now + ASK_INTERVAL;
 		}
 		pbft_watchdog_tick(watchdog, now);
 		if (poll(&stop, 1, POLL_MS) > 0)
 			return -EINTR;
-		while ((s = pbft_ask_next(&f->ask, now_ns()))) {
-			take(f, s);
+		while ((s = pbft_cert_fetch_next(&f->ask, now_ns()))) {
+			receive_list(f, s);
 			free(s);
 		}
 	}
@@ -183,7 +183,7 @@ int pbft_first_start(struct pbft_node_config *p, int stop_fd, struct pbft_watchd
 	pbft_notify_ready();
 	pbft_notify("STATUS=Waits for the other machines to join");
 	rc = load_list(&f) ?: decide(&f, stop_fd, watchdog);
-	pbft_ask_end(&f.ask);
+	pbft_cert_fetch_end(&f.ask);
 	if (rc)
 		return rc;
 	*genesis = is_ours(&f, f.list);

@@ -92,7 +92,7 @@ static void log_stopped(const struct daemon *d)
 
 /* ---- the event loop ------------------------------------------------------------- */
 
-static void keep_status(struct daemon *d, u64 now)
+static void update_status(struct daemon *d, u64 now)
 {
 	u64 since = now - d->status_at;
 	int rc;
@@ -155,7 +155,7 @@ static u64 next_deadline(struct daemon *d, u64 now)
  */
 static bool wait_on(struct daemon *d, int fd, u64 ns, bool busy)
 {
-	enum { WORK, MEMBER_CLIENT, RELAY, BELL, LIMIT, END, HANGUP, CONTROL, METRICS, DOCTOR };
+	enum { WORK, MEMBER_CLIENT, RELAY, DOORBELL, LIMIT, END, HANGUP, CONTROL, METRICS, DOCTOR };
 	struct pollfd p[] = {
 		[WORK] = { .fd = fd, .events = POLLIN },
 		[END] = { .fd = d->sigfd, .events = POLLIN },
@@ -165,7 +165,7 @@ static bool wait_on(struct daemon *d, int fd, u64 ns, bool busy)
 		[MEMBER_CLIENT] = { .fd = pbft_member_client_fd(&d->manager.member_client), .events = POLLIN },
 		[RELAY] = { .fd = pbft_relay_fd(&d->relay), .events = POLLIN },
 		[DOCTOR] = { .fd = d->reporter.fd, .events = POLLIN },
-		[BELL] = { .fd = pbft_relay_eventfd(&d->relay), .events = POLLIN },
+		[DOORBELL] = { .fd = pbft_relay_eventfd(&d->relay), .events = POLLIN },
 		[LIMIT] = { .fd = pbft_limit_voter_fd(&d->limit_voter), .events = POLLIN },
 	};
 	struct timespec ts = { ns / NSEC_PER_SEC, ns % NSEC_PER_SEC };
@@ -175,7 +175,7 @@ static bool wait_on(struct daemon *d, int fd, u64 ns, bool busy)
 		reload(d);
 	if (p[MEMBER_CLIENT].revents)
 		d->manager.due = 0;
-	if (p[RELAY].revents || p[BELL].revents)
+	if (p[RELAY].revents || p[DOORBELL].revents)
 		d->relay.due = 0;
 	if (p[LIMIT].revents)
 		d->limit_voter.due = 0;
@@ -195,12 +195,13 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
  * Wait briefly for the backend without polling signals and administrators, because more work
  * usually follows. The next timer is due in @ns. Return false if the caller must do a full wait.
  */
-static bool doze(struct daemon *d, u64 ns)
+static bool idle_wait(struct daemon *d, u64 ns)
 {
 	struct pbft_backend *b = d->backend;
 
-	if (b->ops->doze)
-		return ns >= SIGNAL_INTERVAL && b->ops->doze(b, SIGNAL_INTERVAL / NSEC_PER_MSEC);
+	if (b->ops->idle_wait)
+		return ns >= SIGNAL_INTERVAL &&
+		       b->ops->idle_wait(b, SIGNAL_INTERVAL / NSEC_PER_MSEC);
 	wait_on(d, b->ops->fd(b), min(ns, SIGNAL_INTERVAL), true);
 	return true;
 }
@@ -252,10 +253,10 @@ static int bind_backend(struct daemon *d)
 }
 
 /*
- * go_round(), stand_by() and outlast_failure() return 0 if the daemon was told to stop,
+ * run_event_loop(), run_standby() and run_failure_vote() return 0 if the daemon was told to stop,
  * PBFT_RESTART_REPLICA, or -errno with d->err.
  */
-static int go_round(struct daemon *d)
+static int run_event_loop(struct daemon *d)
 {
 	u64 now, busy_until = 0, waited = 0, t;
 	const char *err;
@@ -299,7 +300,7 @@ static int go_round(struct daemon *d)
 			report_ready(d);
 		}
 		report_usage(d, now);
-		keep_status(d, now);
+		update_status(d, now);
 		pbft_addresses_tick(&d->addresses, &d->manager.config, d->backend, now);
 		pbft_file_watch_tick(&d->files, now);
 		pbft_reporter_tick(&d->reporter, now);
@@ -311,7 +312,7 @@ static int go_round(struct daemon *d)
 			continue;
 		t = next_deadline(d, now);
 		t = t == U64_MAX ? t : t - now;
-		if (n > 0 && now - waited < SIGNAL_INTERVAL && doze(d, t))
+		if (n > 0 && now - waited < SIGNAL_INTERVAL && idle_wait(d, t))
 			continue;
 		if (wait_for(d, d->backend->ops->fd(d->backend), now < busy_until ? 0 : t))
 			return 0;
@@ -319,7 +320,7 @@ static int go_round(struct daemon *d)
 	}
 }
 
-static int stand_by(struct daemon *d)
+static int run_standby(struct daemon *d)
 {
 	const struct pbft_node_config *p = &d->manager.config;
 	u64 now;
@@ -353,11 +354,11 @@ static int stand_by(struct daemon *d)
  * twice before they report. A replica that is bound by its vote also follows the others into a
  * later epoch.
  */
-static int outlast_failure(struct daemon *d)
+static int run_failure_vote(struct daemon *d)
 {
 	const struct pbft_failed *at = &d->store->failed;
 	struct pbft_node_config *p = &d->manager.config;
-	const u64 until = now_ns() + 2 * d->o.exec.patience + FAILURE_TIMEOUTS * p->cluster->cfg.t_base;
+	const u64 until = now_ns() + 2 * d->o.exec.timeout + FAILURE_TIMEOUTS * p->cluster->cfg.t_base;
 	struct pbft_signatures *epoch_cert = &d->manager.epoch_cert;
 	struct pbft_failure_vote vote;
 	bool stop = false;
@@ -365,16 +366,16 @@ static int outlast_failure(struct daemon *d)
 
 	pbft_log(LOG_WARNING, "this replica will exit unless a quorum reports the same failure (every voter must, if it is a lack of time or memory): %s",
 		 d->err);
-	d->careful = d->backend->tentative;	/* the batch may never commit */
+	d->no_tentative = d->backend->tentative;	/* the batch may never commit */
 	d->executed = max(d->executed, at->head.seq - 1);
-	if (d->careful)
+	if (d->no_tentative)
 		return PBFT_RESTART_REPLICA;
 	pbft_daemon_close_clients(d);
 	rc = pbft_failure_vote_begin(&vote, p, d->backend, at, d->executed);
-	for (u64 now; !rc && !epoch_cert->holds && !stop && (now = now_ns()) < until;) {
+	for (u64 now; !rc && !epoch_cert->complete && !stop && (now = now_ns()) < until;) {
 		d->backend->ops->poll(d->backend);
 		pbft_watchdog_tick(&d->watchdog, now);
-		rc = pbft_signatures_tick(epoch_cert, p, pbft_topic(p->cluster, PBFT_CERT_EPOCH), NSEC_PER_SEC,
+		rc = pbft_signatures_tick(epoch_cert, p, pbft_cert_id(p->cluster, PBFT_CERT_EPOCH), NSEC_PER_SEC,
 					  now) ?: pbft_failure_vote_tick(&vote, now);
 		stop = wait_for(d, -1, SIGNAL_INTERVAL);
 	}
@@ -386,32 +387,32 @@ static int outlast_failure(struct daemon *d)
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
 		pbft_log(LOG_NOTICE, "the other replicas have executed the operation: this one withdraws its vote and tries again");
 	}
-	return stop ? 0 : rc > 0 || epoch_cert->holds ? PBFT_RESTART_REPLICA : pbft_config_error(d, rc) ?: -EIO;
+	return stop ? 0 : rc > 0 || epoch_cert->complete ? PBFT_RESTART_REPLICA : pbft_config_error(d, rc) ?: -EIO;
 }
 
-static int take_part(struct daemon *d)
+static int run_voter(struct daemon *d)
 {
 	int rc = bind_backend(d);
 
 	if (rc > 0)
 		return 0;
 	pbft_file_watch_begin(&d->files, d->store, d->o.user.journal);
-	rc = rc ?: go_round(d);
+	rc = rc ?: run_event_loop(d);
 	if (!rc)
 		pbft_daemon_hand_over(d);
 	if (rc < 0 && d->manager.listeners.first && pbft_has_admins(&d->manager.config) && d->store->failed.number)
-		return outlast_failure(d);
+		return run_failure_vote(d);
 	return rc;
 }
 
-static int live(struct daemon *d)
+static int run_daemon(struct daemon *d)
 {
 	for (;;) {
-		int rc = pbft_daemon_open(d) ?: d->backend ? take_part(d) : stand_by(d);
+		int rc = pbft_daemon_open(d) ?: d->backend ? run_voter(d) : run_standby(d);
 
 		if (rc != PBFT_RESTART_REPLICA)
 			return rc;
-		pbft_daemon_rest(d);
+		pbft_daemon_stop_replica(d);
 	}
 }
 
@@ -439,7 +440,7 @@ int main(int argc, char **argv)
 	int rc;
 
 	pbft_output_begin();
-	pbft_keep_secrets();
+	pbft_disable_coredump();
 	rc = pbft_options_parse(&d.o, argc, argv);
 	if (rc >= 0)
 		return rc;
@@ -450,7 +451,7 @@ int main(int argc, char **argv)
 		return pbft_dump_records(&d.o);
 	pbft_watchdog_begin(&d.watchdog);
 	pbft_self_check_begin(&d.reporter.check, &d.o, &d.manager, &d.files);
-	rc = open_signals(&d) ?: live(&d);
+	rc = open_signals(&d) ?: run_daemon(&d);
 	if (rc == -EINTR)
 		rc = 0;		/* told to stop during startup */
 	if (rc < 0)

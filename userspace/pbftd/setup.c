@@ -196,7 +196,7 @@ static int open_backend(struct daemon *d, struct pbft_node_config *p)
 		     pbft_backend_kernel(&d->backend, o->instance, d->err, sizeof(d->err));
 	if (rc)
 		return rc;
-	d->backend->tentative = o->tentative && !d->careful;
+	d->backend->tentative = o->tentative && !d->no_tentative;
 	d->backend->can_vote = p->cluster && pbft_cluster_allows_limit_clients(p->cluster);
 	d->backend->link = o->link;
 	d->backend->link.no_offload = o->user.no_offload;
@@ -242,7 +242,7 @@ bool pbft_daemon_endpoint_is_back(struct daemon *d)
 {
 	struct pbft_node_config *p = &d->manager.config;
 
-	return p->no_endpoint && !pbft_may_listen(p, p->cluster) &&
+	return p->no_endpoint && !pbft_node_check_listen(p, p->cluster) &&
 	       !pbft_listener_open(&d->manager.listeners, p, p->cluster);
 }
 
@@ -347,7 +347,7 @@ static void close_state(struct daemon *d)
 	d->o.exec.record = NULL;	/* keep the recording of what led to the failure */
 }
 
-void pbft_daemon_rest(struct daemon *d)
+void pbft_daemon_stop_replica(struct daemon *d)
 {
 	bool failed;
 

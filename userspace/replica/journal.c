@@ -17,9 +17,9 @@ void rep_disk_unbind(struct pbft_replica *r)
 void rep_disk_commit(struct pbft_replica *r)
 {
 	/* Releasing an output may produce further records at once, which must be written too. */
-	while (r->disk.mode && pbft_durable_waits(&r->disk.durable)) {
+	while (r->disk.mode && pbft_durable_flush_due(&r->disk.durable)) {
 		rep_flush(r);	/* send what need not wait for the disk */
-		pbft_durable_round(&r->disk.durable);
+		pbft_durable_flush(&r->disk.durable);
 	}
 }
 
@@ -109,7 +109,7 @@ int pbft_replica_down(struct pbft_replica *r)
 	rep_disk_commit(r);
 	if (d->durable.failed)
 		return -EIO;
-	rc = pbft_durable_down(&d->durable, pbft_remembers(r->core));
+	rc = pbft_durable_down(&d->durable, pbft_has_all_votes(r->core));
 	d->durable.failed = true;	/* nothing is released after this */
 	return rc;
 }

@@ -11,7 +11,7 @@
 #include "replica_priv.h"
 
 #define KEY_GRACE	(5 * NSEC_PER_SEC)
-#define LOOK_INTERVAL	NSEC_PER_SEC
+#define OLD_KEY_INTERVAL	NSEC_PER_SEC
 
 static u32 hash_id(u32 id)
 {
@@ -170,7 +170,7 @@ int pbft_replica_set_nodes(struct pbft_replica *r, const struct pbft_cluster *wa
 		return rc;
 	}
 	clients_del(r, was, c);
-	rep_survey_nodes(r, c);
+	rep_health_set_nodes(r, c);
 	return 0;
 }
 
@@ -265,7 +265,7 @@ struct proof {
 	const struct pbft_crypt_head *crypt;
 };
 
-static bool holds(struct rep_peer *p, const struct rep_key *k, const struct proof *proof)
+static bool verify_with_key(struct rep_peer *p, const struct rep_key *k, const struct proof *proof)
 {
 	if (proof->crypt)
 		return pbft_link_decrypt(p->link, proof->datagram, proof->crypt);
@@ -276,16 +276,17 @@ static bool holds(struct rep_peer *p, const struct rep_key *k, const struct proo
  * Check whether @p itself uses an old key generation, as a replica does after losing its
  * database. The check runs at most once a second, because anybody can send such a header.
  */
-static void note_outdated(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
-			  const struct proof *proof)
+static void check_outdated_key(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
+			       const struct proof *proof)
 {
 	struct rep_key old;
 
-	if (p->id >= PBFT_N_MAX || (p->old_looked && r->now - p->old_looked < LOOK_INTERVAL))
+	if (p->id >= PBFT_N_MAX ||
+	    (p->old_checked_at && r->now - p->old_checked_at < OLD_KEY_INTERVAL))
 		return;
-	p->old_looked = r->now;
+	p->old_checked_at = r->now;
 	derive(r, p, key_id, false, &old);
-	if (!holds(p, &old, proof))
+	if (!verify_with_key(p, &old, proof))
 		return;
 	p->outdated = r->now;
 	p->old_generation = key_id;
@@ -300,17 +301,17 @@ static enum pbft_drop learn(struct pbft_replica *r, struct rep_peer *p, u8 key_i
 	if (!have_shared(r, p))
 		return PBFT_DROP_KEY;
 	if (p->rx[0].key.valid && key_id <= p->rx[0].id) {
-		note_outdated(r, p, key_id, proof);
+		check_outdated_key(r, p, key_id, proof);
 		return PBFT_DROP_KEY;
 	}
 	/*
 	 * Verify an AEAD tag before deriving the MAC key, which it does not need. So a forged
 	 * datagram costs one key derivation, with or without encryption.
 	 */
-	if (proof->crypt && !holds(p, NULL, proof))
+	if (proof->crypt && !verify_with_key(p, NULL, proof))
 		return PBFT_DROP_MAC;
 	derive(r, p, key_id, false, &fresh);
-	if (!proof->crypt && !holds(p, &fresh, proof))
+	if (!proof->crypt && !verify_with_key(p, &fresh, proof))
 		return PBFT_DROP_MAC;
 	p->rx[1] = p->rx[0];
 	p->rx[0] = fresh;
@@ -329,7 +330,7 @@ static enum pbft_drop verify(struct pbft_replica *r, struct rep_peer *p, u8 key_
 		    p->rx_old_until < r->now)
 			return learn(r, p, key_id, proof);
 	}
-	return holds(p, k, proof) ? PBFT_OK : PBFT_DROP_MAC;
+	return verify_with_key(p, k, proof) ? PBFT_OK : PBFT_DROP_MAC;
 }
 
 enum pbft_drop rep_authentic(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
@@ -355,7 +356,7 @@ static bool within(const struct pbft_replica *r, u64 at, u64 ns)
 	return at && r->now - at < ns;
 }
 
-void pbft_replica_signs(const struct pbft_replica *r, struct pbft_replica_signs *out)
+void pbft_replica_warnings(const struct pbft_replica *r, struct pbft_replica_warnings *out)
 {
 	u32 i;
 
@@ -366,7 +367,7 @@ void pbft_replica_signs(const struct pbft_replica *r, struct pbft_replica_signs 
 
 		if (i == r->self)
 			continue;
-		if (within(r, p->outdated, r->lately) && p->outdated > w->heard) {
+		if (within(r, p->outdated, r->live_timeout) && p->outdated > w->heard) {
 			out->outdated |= BIT_ULL(i);
 			out->old_generation[i] = p->old_generation;
 		}

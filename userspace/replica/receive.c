@@ -106,7 +106,7 @@ static void check_inner(struct pbft_replica *r, const void *data, u32 len,
 
 /* ---- by type --------------------------------------------------------------- */
 
-static bool carries_others(u8 type)
+static bool has_inner(u8 type)
 {
 	return type == PBFT_PRE_PREPARE || type == PBFT_BATCH ||
 	       type == PBFT_RELAY;
@@ -125,7 +125,7 @@ static struct pbft_buf *copy_of(const struct arrival *m)
 
 static void step_packet(struct pbft_replica *r, const struct pbft_packet *pkt)
 {
-	bool others = carries_others(pkt->head.type);
+	bool others = has_inner(pkt->head.type);
 	struct pbft_verdict verdict;
 
 	if (others)
@@ -155,27 +155,27 @@ static enum pbft_drop step(struct pbft_replica *r, const struct arrival *m)
 	return PBFT_OK;
 }
 
-static void refuse_greeting(struct pbft_replica *r, const struct arrival *m,
-			    enum pbft_greeting_verdict why)
+static void refuse_hello(struct pbft_replica *r, const struct arrival *m,
+			 enum pbft_hello_verdict why)
 {
 	struct pbft_hello_ack ack;
 
-	pbft_greeting_refuse(&ack, &r->wire, r->self, (const void *)m->data, why);
-	rep_send_alone(r, m->from, m->addr, m->addr_len, &ack, sizeof(ack));
+	pbft_hello_refuse(&ack, &r->wire, r->self, (const void *)m->data, why);
+	rep_send_direct(r, m->from, m->addr, m->addr_len, &ack, sizeof(ack));
 }
 
 /* Only a client's newest HELLO sets the address to which its replies are sent. */
 static enum pbft_drop hello(struct pbft_replica *r, const struct arrival *m)
 {
 	struct rep_peer *from = rep_sub(m->from, m->head.sender, true);
-	enum pbft_greeting_verdict verdict;
+	enum pbft_hello_verdict verdict;
 
 	if (!from)
 		return PBFT_DROP_NOMEM;
-	verdict = pbft_greeting_check(&from->greeting, (const void *)m->data, r->now);
-	if (verdict != PBFT_GREETING_NEWEST) {
-		if (verdict != PBFT_GREETING_LATE)
-			refuse_greeting(r, m, verdict);
+	verdict = pbft_hello_check(&from->last_hello, (const void *)m->data, r->now);
+	if (verdict != PBFT_HELLO_IS_NEWEST) {
+		if (verdict != PBFT_HELLO_IS_LATE)
+			refuse_hello(r, m, verdict);
 		r->stats.hellos_old++;
 		return PBFT_OK;
 	}
@@ -231,7 +231,7 @@ static enum pbft_drop dispatch(struct pbft_replica *r, const struct arrival *m)
 	case PBFT_HELLO:
 		return hello(r, m);
 	case PBFT_REPORT:
-		rep_survey_recv(r, m->from, (const void *)m->data, m->addr, m->addr_len);
+		rep_health_recv(r, m->from, (const void *)m->data, m->addr, m->addr_len);
 		return PBFT_OK;
 	case PBFT_PEER_DATA:
 		if (r->ops->peer_recv)
@@ -250,12 +250,12 @@ static enum pbft_drop dispatch(struct pbft_replica *r, const struct arrival *m)
 
 /* ---- datagrams --------------------------------------------------------------- */
 
-static void refused(struct pbft_replica *r, const struct arrival *m, enum pbft_drop drop)
+static void report_drop(struct pbft_replica *r, const struct arrival *m, enum pbft_drop drop)
 {
 	const struct pbft_hdr *h = (const void *)m->data;
 	struct pbft_hdr notice;
 
-	rep_survey_refused(r, h, m->len, drop);
+	rep_health_refused(r, h, m->len, drop);
 	if (r->now - r->noticed_at < NOTICE_GAP ||
 	    !pbft_crypt_notice(&notice, &r->wire, r->self, h, drop))
 		return;
@@ -276,10 +276,10 @@ static void arrived(void *arg, void *data, u32 len,
 		drop = (r->encrypt ? decrypt(r, &m, data) : PBFT_OK) ?: check(r, &m);
 	if (drop == PBFT_OK) {
 		m.from->received++;
-		pbft_monitor_heard(r->monitor, r->now, m.head.sender);
+		pbft_monitor_received(r->monitor, r->now, m.head.sender);
 		drop = dispatch(r, &m);
 	} else {
-		refused(r, &m, drop);
+		report_drop(r, &m, drop);
 	}
 	r->stats.drops[drop]++;
 }

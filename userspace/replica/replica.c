@@ -20,7 +20,7 @@
 
 /* ---- the outbox -------------------------------------------------------------- */
 
-static void act_read(struct pbft_replica *r, const struct pbft_out *out)
+static void handle_read(struct pbft_replica *r, const struct pbft_out *out)
 {
 	struct pbft_read read;
 
@@ -36,7 +36,7 @@ static bool is_logged(const struct pbft_out *out)
 	return out->client && m->hdr.type == PBFT_REPLY && m->status == PBFT_ST_LOGGED;
 }
 
-static void act(struct pbft_replica *r, struct pbft_out *out)
+static void handle_output(struct pbft_replica *r, struct pbft_out *out)
 {
 	const struct pbft_replica_ops *ops = r->ops;
 
@@ -83,7 +83,7 @@ static void act(struct pbft_replica *r, struct pbft_out *out)
 			ops->event(r->arg, out);
 		break;
 	case PBFT_OUT_READ:
-		act_read(r, out);
+		handle_read(r, out);
 		break;
 	case PBFT_OUT_PERSIST:	/* already durable: nothing to do */
 		break;
@@ -104,10 +104,10 @@ void rep_drain(struct pbft_replica *r)
 	do {
 		while ((n = pbft_ready(r->core, out, OUT_BATCH)))
 			for (i = 0; i < n; i++)
-				if (!rep_disk_holds(r, &out[i]))
-					act(r, &out[i]);
+				if (!rep_disk_enqueue(r, &out[i]))
+					handle_output(r, &out[i]);
 		for (i = 0; rep_disk_next(r, &out[0]); i++)
-			act(r, &out[0]);
+			handle_output(r, &out[0]);
 	} while (i);
 	pbft_vote_marks_get(r->core, &r->vote_marks);
 	r->draining = false;
@@ -139,7 +139,7 @@ static void flush(struct pbft_replica *r)
 }
 
 /* The core proposes wall-clock time, and the clock may be stepped while the replica runs. */
-static void look_at_wall(struct pbft_replica *r)
+static void update_wall_offset(struct pbft_replica *r)
 {
 	u64 wall;
 
@@ -228,7 +228,7 @@ static int make_core(struct pbft_replica *r, const struct pbft_replica_config *c
 		return -ENOMEM;
 	}
 	r->wall_at = 0;		/* a new core needs the wall clock */
-	look_at_wall(r);
+	update_wall_offset(r);
 	for (i = 0; i < cfg->cluster->n_clients; i++) {
 		rc = pbft_client_add(r->core, cfg->cluster->clients[i].id);
 		if (rc) {
@@ -244,8 +244,8 @@ static int make_core(struct pbft_replica *r, const struct pbft_replica_config *c
  * Create the core and replay the journal into it. If the journal is empty, the replica starts
  * as @cfg specifies. If records are missing, it starts as a replica that has lost its state.
  */
-static int remember(struct pbft_replica *r, const struct pbft_replica_config *cfg,
-		    char *err, size_t errlen)
+static int restore_core(struct pbft_replica *r, const struct pbft_replica_config *cfg,
+			char *err, size_t errlen)
 {
 	const char *why;
 	int rc = rep_disk_open(r, cfg, &why);
@@ -291,10 +291,10 @@ static int create_core(struct pbft_replica *r,
 		return -EINVAL;
 	}
 	r->now = now_ns();
-	r->lately = max(2 * core.t_base, 20 * core.t_status);
-	r->lately = max(r->lately, 3 * NSEC_PER_SEC);
+	r->live_timeout = max(2 * core.t_base, 20 * core.t_status);
+	r->live_timeout = max(r->live_timeout, 3 * NSEC_PER_SEC);
 	if (cfg->journal_mode != PBFT_JOURNAL_NONE)
-		return remember(r, cfg, err, errlen);
+		return restore_core(r, cfg, err, errlen);
 	return make_core(r, cfg, cfg->genesis, false, err, errlen);
 }
 
@@ -322,7 +322,7 @@ static int create(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	if (rc)
 		return rc;
 	r->replay = r->encrypt ? calloc(1, sizeof(*r->replay)) : NULL;
-	if (rep_peers_init(r, c) || rep_tx_init(r) || rep_survey_init(r, c) ||
+	if (rep_peers_init(r, c) || rep_tx_init(r) || rep_health_init(r, c) ||
 	    (r->encrypt && !r->replay) ||
 	    pbft_udp_rx_init(&r->rx, r->fd, RX_BATCH, c->mtu, r->offload)) {
 		snprintf(err, errlen, "out of memory for the replica");
@@ -349,7 +349,7 @@ int pbft_replica_create(struct pbft_replica **out,
 	r->wire.cluster = c->cfg.cluster;
 	r->wire.epoch = c->cfg.epoch;
 	r->wire.n = c->n_replicas;
-	r->room = pbft_cluster_room(c);
+	r->room = pbft_cluster_msg_max(c);
 	r->encrypt = c->encrypt;
 	r->busy_poll = cfg->busy_poll;
 	r->offload = !cfg->no_offload;
@@ -398,23 +398,23 @@ static void tick(struct pbft_replica *r)
 	if (r->tick_at > r->now)
 		return;
 	r->tick_at = 0;
-	look_at_wall(r);
+	update_wall_offset(r);
 	if (!rep_disk_ready(r))
 		rep_disk_commit(r);
 	pbft_tick(r->core, r->now);
-	pbft_monitor_look(r->monitor, r->core, r->now);
+	pbft_monitor_sample(r->monitor, r->core, r->now);
 	rep_drain(r);
 }
 
-static int round_of_datagrams(struct pbft_replica *r)
+static int receive_burst(struct pbft_replica *r)
 {
 	int total = 0, n;
 	bool more;
 
 	r->in_poll = true;
 	r->now = now_ns();
-	look_at_wall(r);
-	pbft_burst_begins(r->core);
+	update_wall_offset(r);
+	pbft_burst_begin(r->core);
 	do {
 		n = rep_receive(r, &more);
 		if (n > 0)
@@ -422,7 +422,7 @@ static int round_of_datagrams(struct pbft_replica *r)
 	} while (more && total < ROUND_MAX);
 	if (!rep_disk_ready(r))
 		rep_disk_commit(r);
-	pbft_burst_ends(r->core, r->now);
+	pbft_burst_end(r->core, r->now);
 	rep_drain(r);
 	tick(r);
 	finish(r);
@@ -444,14 +444,14 @@ static void sleep_for(struct pbft_replica *r, u64 ns)
 int pbft_replica_poll(struct pbft_replica *r, u64 wait)
 {
 	u64 start, due, left;
-	int n = round_of_datagrams(r);
+	int n = receive_burst(r);
 
 	if (n || !wait)
 		return n;
 	start = r->now;
 	/* Busy-poll first if configured, because a wake-up costs more than a few empty polls. */
 	while (now_ns() - start < min(wait, r->busy_poll)) {
-		n = round_of_datagrams(r);
+		n = receive_burst(r);
 		if (n)
 			return n;
 	}
@@ -464,7 +464,7 @@ int pbft_replica_poll(struct pbft_replica *r, u64 wait)
 		left = min(left, due - r->now);
 	if (left)
 		sleep_for(r, left);
-	return round_of_datagrams(r);
+	return receive_burst(r);
 }
 
 int pbft_replica_fd(const struct pbft_replica *r)
@@ -483,7 +483,7 @@ static void enter(struct pbft_replica *r)
 {
 	if (!r->in_poll && !r->draining) {
 		r->now = now_ns();
-		look_at_wall(r);
+		update_wall_offset(r);
 	}
 }
 
@@ -610,10 +610,10 @@ int pbft_replica_step_down(struct pbft_replica *r, bool leaving)
 	return rc;
 }
 
-void pbft_replica_hasten(struct pbft_replica *r)
+void pbft_replica_force_checkpoint(struct pbft_replica *r)
 {
 	enter(r);
-	pbft_hasten_checkpoint(r->core, r->now);
+	pbft_force_checkpoint(r->core, r->now);
 	flush(r);
 }
 

@@ -13,7 +13,7 @@
 
 #include "core/journal/journal.h"
 #include "lib/config/cluster.h"
-#include "lib/health/survey.h"
+#include "lib/health/query.h"
 #include "linux/pbft.h"
 
 struct pbft_replica;
@@ -131,8 +131,8 @@ int pbft_replica_peer_send(struct pbft_replica *r, u32 peer, const void *data,
 			   u32 len);
 
 /*
- * Switch to the clients and endpoints of @c, which must have passed pbft_cluster_fixed(). The
- * caller may then free @was, the previous cluster. Return 0, or -errno with nothing changed.
+ * Switch to the clients and endpoints of @c, which must have passed pbft_cluster_check_reload().
+ * The caller may then free @was, the previous cluster. Return 0, or -errno with nothing changed.
  */
 int pbft_replica_set_nodes(struct pbft_replica *r, const struct pbft_cluster *was,
 			   const struct pbft_cluster *c);
@@ -150,13 +150,13 @@ struct pbft_replica_node {
 /* Return false if no other node has this id. */
 bool pbft_replica_node(struct pbft_replica *r, u32 id, struct pbft_replica_node *out);
 /* As PBFT_CMD_SURVEY and PBFT_CMD_USAGE. */
-void pbft_replica_survey(struct pbft_replica *r, struct pbft_survey *s, bool ask);
+void pbft_replica_health_query(struct pbft_replica *r, struct pbft_health_query *s, bool ask);
 void pbft_replica_usage(struct pbft_replica *r, const struct pbft_nl_usage *usage);
 
 /* Authenticate what we send under key generation @key_id from now on. */
 int pbft_replica_set_key(struct pbft_replica *r, u8 key_id);
-/* As pbft_hasten_checkpoint() and pbft_step_down() in core.h. */
-void pbft_replica_hasten(struct pbft_replica *r);
+/* As pbft_force_checkpoint() and pbft_step_down() in core.h. */
+void pbft_replica_force_checkpoint(struct pbft_replica *r);
 int pbft_replica_step_down(struct pbft_replica *r, bool leaving);
 /* Stop permanently. @reason is a message for the operator; it is not copied. */
 void pbft_replica_stop(struct pbft_replica *r, const char *reason);
@@ -166,13 +166,13 @@ const struct pbft_counters *pbft_replica_counters(const struct pbft_replica *r);
 void pbft_replica_stats(const struct pbft_replica *r, struct pbft_replica_stats *st);
 
 /* Conditions outside the core that may keep a replica or its cluster from working. */
-struct pbft_replica_signs {
+struct pbft_replica_warnings {
 	u64 outdated;		/* replicas whose last message used an old generation of their keys */
 	u8 generation[PBFT_N_MAX];	/* the newest that each has used; 0 also if unknown */
 	u8 old_generation[PBFT_N_MAX];	/* the generation that each outdated replica uses */
 };
 
-void pbft_replica_signs(const struct pbft_replica *r, struct pbft_replica_signs *out);
+void pbft_replica_warnings(const struct pbft_replica *r, struct pbft_replica_warnings *out);
 
 struct pbft_replica_journal {
 	u32 mode;		/* enum pbft_journal_mode */

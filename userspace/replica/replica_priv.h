@@ -35,11 +35,11 @@ struct rep_peer {
 	struct pbft_link *link;	/* with encryption; allocated together with @shared */
 	u64 received;		/* authentic messages */
 	u64 outdated;		/* when a message of an old generation was dropped */
-	u64 old_looked;		/* when we last checked for an old generation */
+	u64 old_checked_at;		/* when we last checked for an old generation */
 	u8 old_generation;
 	union pbft_udp_addr addr;	/* a replica's comes from the cluster file */
 	socklen_t addr_len;	/* 0: unknown */
-	struct pbft_greeting greeting;	/* client: its HELLO, which set the address */
+	struct pbft_hello_state last_hello;	/* client: its HELLO, which set the address */
 	struct pbft_reasm *reasm;	/* allocated with the first fragment */
 	/* A sub-client uses only the four fields above, and its owner's keys. */
 	bool is_sub;
@@ -82,7 +82,7 @@ struct pbft_replica {
 	u64 tick_at;		/* the core's earliest deadline since its last tick; 0: none */
 	u64 wall_at;		/* when the wall clock was last read */
 	struct pbft_monitor *monitor;
-	u64 lately;		/* ns within which every live replica sends a message */
+	u64 live_timeout;		/* ns within which every live replica sends a message */
 	bool in_poll;		/* sends are queued until the end of the iteration */
 	bool draining;
 	bool sent_logged;	/* LOGGED was queued since the last batch */
@@ -131,17 +131,17 @@ void rep_send_to(struct pbft_replica *r, struct rep_peer *p, struct pbft_buf *ms
  * Send one datagram at once, to an address that may differ from @p's. A failure does not affect
  * other datagrams.
  */
-void rep_send_alone(struct pbft_replica *r, struct rep_peer *p, const union pbft_udp_addr *addr,
-		    socklen_t addr_len, void *msg, u32 len);
+void rep_send_direct(struct pbft_replica *r, struct rep_peer *p, const union pbft_udp_addr *addr,
+		     socklen_t addr_len, void *msg, u32 len);
 void rep_flush(struct pbft_replica *r);
 
 /* health.c */
-int rep_survey_init(struct pbft_replica *r, const struct pbft_cluster *c);
-void rep_survey_nodes(struct pbft_replica *r, const struct pbft_cluster *c);
-void rep_survey_recv(struct pbft_replica *r, struct rep_peer *from, const struct pbft_report *m,
+int rep_health_init(struct pbft_replica *r, const struct pbft_cluster *c);
+void rep_health_set_nodes(struct pbft_replica *r, const struct pbft_cluster *c);
+void rep_health_recv(struct pbft_replica *r, struct rep_peer *from, const struct pbft_report *m,
 		     const union pbft_udp_addr *addr, socklen_t addr_len);
 /* Report a dropped datagram to the health monitor. Its header @h is not authenticated. */
-void rep_survey_refused(struct pbft_replica *r, const struct pbft_hdr *h, u32 len,
+void rep_health_refused(struct pbft_replica *r, const struct pbft_hdr *h, u32 len,
 			enum pbft_drop drop);
 
 /* receive.c */
@@ -171,9 +171,9 @@ static inline bool rep_disk_ready(const struct pbft_replica *r)
 }
 
 /* Return true, and take over its references, if @out has to wait or is discarded. */
-static inline bool rep_disk_holds(struct pbft_replica *r, struct pbft_out *out)
+static inline bool rep_disk_enqueue(struct pbft_replica *r, struct pbft_out *out)
 {
-	return r->disk.mode && pbft_durable_holds(&r->disk.durable, r->core, out);
+	return r->disk.mode && pbft_durable_enqueue(&r->disk.durable, r->core, out);
 }
 
 /* Dequeue the next output that may be released. */

@@ -169,8 +169,8 @@ void rep_send_to(struct pbft_replica *r, struct rep_peer *p, struct pbft_buf *ms
 	fragments_to(r, p, total, pbft_frag_id(r->tx.whole, total));
 }
 
-void rep_send_alone(struct pbft_replica *r, struct rep_peer *p, const union pbft_udp_addr *addr,
-		    socklen_t addr_len, void *msg, u32 len)
+void rep_send_direct(struct pbft_replica *r, struct rep_peer *p, const union pbft_udp_addr *addr,
+		     socklen_t addr_len, void *msg, u32 len)
 {
 	const struct pbft_mac_key *key = rep_tx_key(r, p);
 	u8 mac[PBFT_MAC_LEN];

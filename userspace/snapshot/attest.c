@@ -50,8 +50,8 @@ static bool access_slot(const struct pbft_store *st, u64 seq, struct pbft_digest
 	return n == sizeof(*id);
 }
 
-void pbft_attest_remember(const struct pbft_store *st, const struct pbft_log_head *head,
-			  const struct pbft_digest *root)
+void pbft_attest_record(const struct pbft_store *st, const struct pbft_log_head *head,
+			const struct pbft_digest *root)
 {
 	struct pbft_digest id = pbft_state_id(st->opts.cluster, head, root);
 

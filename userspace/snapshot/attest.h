@@ -30,8 +30,8 @@ struct pbft_digest pbft_state_id(u64 cluster, const struct pbft_log_head *head,
 struct pbft_attest_op pbft_attest_op(u64 seq, const struct pbft_digest *id);
 
 /* Record the id of the checkpoint at @head. On failure, this replica cannot attest it. */
-void pbft_attest_remember(const struct pbft_store *st, const struct pbft_log_head *head,
-			  const struct pbft_digest *root);
+void pbft_attest_record(const struct pbft_store *st, const struct pbft_log_head *head,
+			const struct pbft_digest *root);
 /* The last @count results in @res are those of @reqs. Replace each that we can attest. */
 void pbft_attest_answer(const struct pbft_store *st, const struct pbft_store_req *reqs, u32 count,
 			struct pbft_store_results *res);

@@ -121,12 +121,12 @@ static int read_header(struct reader *r)
 
 /* ---- the records that belong to pbftd ------------------------------------------------ */
 
-static int take_members(void *arg, u64 t, u32 status, const void *data, u32 len)
+static int parse_members(void *arg, u64 t, u32 status, const void *data, u32 len)
 {
 	return pbft_bytes_add(&((struct reader *)arg)->members, data, len);
 }
 
-static int take_service(void *arg, u64 t, u32 status, const void *data, u32 len)
+static int parse_service(void *arg, u64 t, u32 status, const void *data, u32 len)
 {
 	struct reader *r = arg;
 
@@ -139,7 +139,7 @@ static int take_service(void *arg, u64 t, u32 status, const void *data, u32 len)
 	return 0;
 }
 
-static int take_origin(void *arg, u64 t, u32 status, const void *data, u32 len)
+static int parse_origin(void *arg, u64 t, u32 status, const void *data, u32 len)
 {
 	if (len != PBFT_ORIGIN_BYTES)
 		return -EBADMSG;
@@ -151,11 +151,11 @@ static int note_session(struct reader *r, const struct pbft_page_entry *e)
 {
 	switch (pbft_be32_get(e->key)) {
 	case PBFT_SESSION_MEMBERS:
-		return pbft_page_each_reply(e, take_members, r);
+		return pbft_page_each_reply(e, parse_members, r);
 	case PBFT_SESSION_SERVICE:
-		return pbft_page_each_reply(e, take_service, r);
+		return pbft_page_each_reply(e, parse_service, r);
 	case PBFT_SESSION_ORIGIN:
-		return pbft_page_each_reply(e, take_origin, r);
+		return pbft_page_each_reply(e, parse_origin, r);
 	}
 	return 0;
 }

@@ -153,7 +153,7 @@ static int begin(struct pbft_snap_consumer *c, const struct pbft_snap_info *info
 	struct restore *r = container_of(c, struct restore, consumer);
 	const struct pbft_store_opts opts = {
 		.dir = r->work, .service = &r->service, .cluster = r->o->cluster->cfg.cluster,
-		.epoch = r->o->cluster->cfg.epoch, .self = PBFT_SELF_ANY, .no_copies = true,
+		.epoch = r->o->cluster->cfg.epoch, .self = PBFT_SELF_ANY, .no_snapshots = true,
 		.map_size = PBFT_STORE_MAP_DEFAULT, .space = (size_t)1 << 42,
 		.summed = r->o->cluster->state_format == 2,
 	};
@@ -275,7 +275,7 @@ static int put_tree(struct pbft_store *st, const struct pbft_tree *tree)
 	pbft_tree_build(&st->tree, NULL);
 	for (u32 mid = 0; !rc && mid < PBFT_TREE_MIDS; mid++)
 		rc = pbft_store_write_tree(st, mid);
-	return rc ?: pbft_store_refresh(st);
+	return rc ?: pbft_store_update_tree(st);
 }
 
 static int check_id(struct restore *r, const struct pbft_snap_info *info)

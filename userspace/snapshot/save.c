@@ -198,7 +198,7 @@ static int put_all(struct writer *w, const struct pbft_snapshot *from, struct pb
 static int describe(struct writer *w, const struct pbft_snapshot *from, struct pbft_snap_info *info)
 {
 	struct pbft_store *st = w->st;
-	int rc = pbft_store_begin(st) ?: pbft_store_check_whole(st);
+	int rc = pbft_store_begin(st) ?: pbft_store_check_complete(st);
 
 	*info = (struct pbft_snap_info){ .saved = clock_ns(CLOCK_REALTIME) };
 	w->view = from ? from->view : (struct pbft_view){ .txn = st->txn, .summed = st->summed };

@@ -63,7 +63,7 @@ static void *run(void *arg)
  * Copy the store for the thread, without the members that execution keeps using. The thread retains
  * its own buffer for hashing pages.
  */
-static void hand_over(struct pbft_store *st, struct pbft_store *w)
+static void copy_to_writer(struct pbft_store *st, struct pbft_store *w)
 {
 	const struct pbft_page_sum sum = w->sum;
 
@@ -71,7 +71,7 @@ static void hand_over(struct pbft_store *st, struct pbft_store *w)
 	w->sum = sum;
 	w->cache = (struct pbft_wcache){ 0 };
 	w->savepoint = (struct pbft_savepoint){ 0 };
-	w->tried = (struct pbft_tried){ 0 };
+	w->tentative = (struct pbft_tentative_batch){ 0 };
 	w->reader = NULL;
 	w->background = NULL;
 	w->n_snapshots = 0;
@@ -83,7 +83,7 @@ static void hand_over(struct pbft_store *st, struct pbft_store *w)
  * Copy the thread's results back. st->dirty is left alone, because execution may meanwhile have
  * marked the page of a damaged session as dirty.
  */
-static void take_back(struct pbft_store *st, const struct pbft_store *w)
+static void copy_from_writer(struct pbft_store *st, const struct pbft_store *w)
 {
 	st->tree = w->tree;
 	st->undo = w->undo;
@@ -96,7 +96,7 @@ static void take_back(struct pbft_store *st, const struct pbft_store *w)
 
 static int finish(struct pbft_store *st, struct pbft_background *b)
 {
-	take_back(st, &b->writer);
+	copy_from_writer(st, &b->writer);
 	pbft_store_close_reader(st);
 	if (b->changes.cap > CHANGES_KEPT) {
 		free(b->changes.buf);
@@ -158,7 +158,7 @@ int pbft_store_checkpoint_start(struct pbft_store *st)
 	if (!b)
 		return pbft_store_no_memory(st, "a checkpoint");
 	st->background = b;
-	err = pbft_store_join(st) ?: pbft_store_set_aside(st);
+	err = pbft_store_join(st) ?: pbft_tentative_suspend(st);
 	if (err)
 		return err;
 	b->head = st->head;
@@ -172,8 +172,8 @@ int pbft_store_checkpoint_start(struct pbft_store *st)
 	err = pbft_wcache_export(st, &b->changes);
 	if (err)
 		return err;
-	b->oldest = pbft_store_make_way(st);
-	hand_over(st, &b->writer);
+	b->oldest = pbft_store_evict_snapshots(st);
+	copy_to_writer(st, &b->writer);
 	b->pending = true;
 	b->running = spawn(b);
 	if (b->running)

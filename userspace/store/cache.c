@@ -129,7 +129,7 @@ static void drop(struct pbft_wcache *c, bool all)
 	struct pbft_cached **link, *e;
 
 	c->ordered = false;
-	c->cluttered = false;
+	c->many_tombstones = false;
 	for (u32 i = 0; c->count && i < c->buckets; i++) {
 		for (link = &c->bucket[i]; (e = *link);) {
 			if (e->dirty && !all) {
@@ -147,7 +147,7 @@ static void drop(struct pbft_wcache *c, bool all)
 /* ---- execution ---------------------------------------------------------------------- */
 
 /* Log the record's present contents if a savepoint may have to restore them. */
-static int remember(struct pbft_store *st, enum pbft_table table, const MDB_val *key)
+static int savepoint_log(struct pbft_store *st, enum pbft_table table, const MDB_val *key)
 {
 	MDB_val old;
 	int err;
@@ -167,7 +167,7 @@ static int change(struct pbft_store *st, enum pbft_table table, const void *key,
 	const MDB_val k = { klen, (void *)key };
 	struct pbft_wcache *c = &st->cache;
 	struct pbft_cached *e;
-	const int err = remember(st, table, &k);
+	const int err = savepoint_log(st, table, &k);
 
 	if (err)
 		return err;
@@ -183,28 +183,28 @@ static int change(struct pbft_store *st, enum pbft_table table, const void *key,
 	return 0;
 }
 
-int pbft_wcache_bound(struct pbft_store *st)
+int pbft_wcache_enforce_limit(struct pbft_store *st)
 {
-	return st->cache.bytes > BYTES_MAX || st->cache.cluttered ? pbft_store_begin(st) : 0;
+	return st->cache.bytes > BYTES_MAX || st->cache.many_tombstones ? pbft_store_begin(st) : 0;
 }
 
 int pbft_wcache_put(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
 		   const void *value, u32 vlen)
 {
 	return change(st, table, key, klen, &(MDB_val){ vlen, (void *)value }) ?:
-	       pbft_wcache_bound(st);
+	       pbft_wcache_enforce_limit(st);
 }
 
 int pbft_wcache_reserve(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
 		       MDB_val *val)
 {
 	val->mv_data = NULL;
-	return pbft_wcache_bound(st) ?: change(st, table, key, klen, val);
+	return pbft_wcache_enforce_limit(st) ?: change(st, table, key, klen, val);
 }
 
 int pbft_wcache_del(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen)
 {
-	return change(st, table, key, klen, NULL) ?: pbft_wcache_bound(st);
+	return change(st, table, key, klen, NULL) ?: pbft_wcache_enforce_limit(st);
 }
 
 int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val *key, MDB_val *val)

@@ -46,7 +46,7 @@ int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val 
  * Empty the cache into LMDB if it is too large or slows scans down. Like any write, this
  * invalidates pointers to values.
  */
-int pbft_wcache_bound(struct pbft_store *st);
+int pbft_wcache_enforce_limit(struct pbft_store *st);
 
 /* Open the write transaction, and write the changed records to it. They stay in the cache. */
 int pbft_wcache_drain(struct pbft_store *st);

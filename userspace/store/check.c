@@ -103,7 +103,7 @@ static int check_pages(struct pbft_store *st)
 }
 
 /* Check the pages of a snapshot that differ from the current state. */
-static int check_copy(struct pbft_store *st, const struct pbft_snapshot *s)
+static int check_snapshot(struct pbft_store *st, const struct pbft_snapshot *s)
 {
 	struct pbft_tree_node node;
 	u32 i;
@@ -122,7 +122,7 @@ static int check_copy(struct pbft_store *st, const struct pbft_snapshot *s)
 	return 0;
 }
 
-static int check_copies(struct pbft_store *st)
+static int check_snapshots(struct pbft_store *st)
 {
 	u32 i;
 	int err = 0;
@@ -130,7 +130,7 @@ static int check_copies(struct pbft_store *st)
 	if (st->undo.damaged)
 		return pbft_store_damaged(st, "the undo log cannot restore the earlier snapshots");
 	for (i = 0; !err && i < st->n_snapshots; i++)
-		err = check_copy(st, st->snapshots[i]);
+		err = check_snapshot(st, st->snapshots[i]);
 	return err;
 }
 
@@ -143,7 +143,7 @@ int pbft_store_verify(struct pbft_store *st)
 
 	if (!err)
 		err = check_values(st, &count) ?: check_replies(st) ?:
-		      check_pages(st) ?: check_copies(st);
+		      check_pages(st) ?: check_snapshots(st);
 	if (!err && (mdb_stat(st->txn, st->leaf, &leaves) ||
 		     mdb_stat(st->txn, st->session, &sessions) ||
 		     leaves.ms_entries != count + sessions.ms_entries))
@@ -207,7 +207,7 @@ static int machine_crashed(struct pbft_store *st, bool *crashed)
 	return err == -ENOENT ? 0 : err;
 }
 
-static int look(const struct pbft_store_opts *opts, char *err, size_t errlen)
+static int open_and_verify(const struct pbft_store_opts *opts, char *err, size_t errlen)
 {
 	struct pbft_store_opts ro = *opts;
 	struct pbft_store *st;
@@ -248,7 +248,7 @@ static void child(const struct pbft_store_opts *opts, int fd, pid_t parent)
 	if (fd > 3)
 		close_range(3, fd - 1, 0);
 	close_range(fd + 1, ~0U, 0);
-	w.rc = look(opts, w.err, sizeof(w.err));
+	w.rc = open_and_verify(opts, w.err, sizeof(w.err));
 	n = write(fd, &w, sizeof(w));
 	_exit(n != sizeof(w));
 }
@@ -274,7 +274,7 @@ static int read_report(int fd, int stop_fd, struct child_report *w)
 }
 
 /* Did the child die of a signal that LMDB raises on a damaged database? */
-static bool died_of_it(int status)
+static bool died_of_corruption(int status)
 {
 	static const int signals[] = { SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL };
 	u32 i;
@@ -285,9 +285,10 @@ static bool died_of_it(int status)
 	return false;
 }
 
-static int judge(const struct pbft_store_opts *opts, int status, char *err, size_t errlen)
+static int report_child_exit(const struct pbft_store_opts *opts, int status, char *err,
+			     size_t errlen)
 {
-	if (died_of_it(status)) {
+	if (died_of_corruption(status)) {
 		snprintf(err, errlen,
 			 "%s: the database is damaged: reading it failed; move it away and start with an empty one, the other replicas have the state",
 			 opts->dir);
@@ -327,7 +328,7 @@ static int run(const struct pbft_store_opts *opts, const int fds[2], char *err, 
 		return n;
 	}
 	if (n != sizeof(w))
-		return judge(opts, status, err, errlen);
+		return report_child_exit(opts, status, err, errlen);
 	if (w.rc)
 		snprintf(err, errlen, "%.*s", (int)sizeof(w.err) - 1, w.err);
 	return w.rc;

@@ -97,11 +97,11 @@ static int prepare_mid(struct pbft_store *st, u32 mid)
 }
 
 /* Session pages are not hashed in advance, because their clients would change them again. */
-int pbft_store_prepare(struct pbft_store *st)
+int pbft_store_prehash(struct pbft_store *st)
 {
 	/* If no write transaction is open, leave the hashing to the background thread. */
 	const bool ours = st->opts.background ? !!st->txn : !pbft_store_idle(st);
-	const u32 due = ours && st->tried.where == PBFT_TRIED_NONE ? mids_due(st) : 0;
+	const u32 due = ours && st->tentative.where == PBFT_TENTATIVE_NONE ? mids_due(st) : 0;
 	int err = st->prepared < due ? pbft_wcache_drain(st) : 0;
 
 	while (!err && st->prepared < due)
@@ -109,11 +109,11 @@ int pbft_store_prepare(struct pbft_store *st)
 	return err;
 }
 
-int pbft_store_refresh(struct pbft_store *st)
+int pbft_store_update_tree(struct pbft_store *st)
 {
 	bool changed[PBFT_TREE_MIDS];
 	u32 mid;
-	int err = pbft_store_set_aside(st) ?: pbft_wcache_drain(st) ?: pbft_format_update(st);
+	int err = pbft_tentative_suspend(st) ?: pbft_wcache_drain(st) ?: pbft_format_update(st);
 
 	if (!err)
 		err = update_tree(st, &st->tree, changed);
@@ -127,14 +127,14 @@ int pbft_store_refresh(struct pbft_store *st)
 	return 0;
 }
 
-int pbft_store_tidy(struct pbft_store *st)
+int pbft_store_commit_tree(struct pbft_store *st)
 {
 	static const DECLARE_BITMAP(none, PBFT_TREE_PAGES);
 	const int err = pbft_store_join(st);
 
 	if (err || (pbft_store_idle(st) && !st->prepared && !memcmp(st->dirty, none, sizeof(none))))
 		return err;
-	return pbft_store_refresh(st) ?: pbft_store_commit(st);
+	return pbft_store_update_tree(st) ?: pbft_store_commit(st);
 }
 
 int pbft_store_root(struct pbft_store *st, struct pbft_digest *root)
@@ -164,26 +164,26 @@ void pbft_snapshot_close(struct pbft_snapshot *s)
 	free(s);
 }
 
-static void unlist(struct pbft_store *st, u32 i)
+static void unlink_snapshot(struct pbft_store *st, u32 i)
 {
 	st->n_snapshots--;
 	memmove(&st->snapshots[i], &st->snapshots[i + 1],
 		(st->n_snapshots - i) * sizeof(st->snapshots[0]));
 }
 
-void pbft_store_drop(struct pbft_store *st, u32 i)
+void pbft_store_drop_snapshot(struct pbft_store *st, u32 i)
 {
 	pbft_snapshot_close(st->snapshots[i]);
-	unlist(st, i);
+	unlink_snapshot(st, i);
 }
 
-u64 pbft_store_make_way(struct pbft_store *st)
+u64 pbft_store_evict_snapshots(struct pbft_store *st)
 {
 	while (st->n_snapshots &&
 	       st->snapshots[st->n_snapshots - 1]->seq >= st->head.seq)
-		pbft_store_drop(st, st->n_snapshots - 1);
+		pbft_store_drop_snapshot(st, st->n_snapshots - 1);
 	if (st->n_snapshots == PBFT_SNAPSHOTS_MAX)
-		pbft_store_drop(st, 0);
+		pbft_store_drop_snapshot(st, 0);
 	return st->n_snapshots ? st->snapshots[0]->seq : st->head.seq;
 }
 
@@ -212,13 +212,15 @@ int pbft_store_take_snapshot(struct pbft_store *st, u64 seq)
 
 int pbft_store_write_checkpoint(struct pbft_store *st, u64 oldest)
 {
-	return pbft_store_refresh(st) ?: pbft_undo_checkpoint(st, oldest) ?: pbft_store_commit(st);
+	return pbft_store_update_tree(st)		?:
+		       pbft_undo_checkpoint(st, oldest) ?:
+							  pbft_store_commit(st);
 }
 
 int pbft_store_checkpoint(struct pbft_store *st, struct pbft_digest *root)
 {
-	const int err = pbft_store_join(st) ?: pbft_store_set_aside(st) ?:
-			pbft_store_write_checkpoint(st, pbft_store_make_way(st)) ?:
+	const int err = pbft_store_join(st) ?: pbft_tentative_suspend(st) ?:
+			pbft_store_write_checkpoint(st, pbft_store_evict_snapshots(st)) ?:
 			pbft_store_take_snapshot(st, st->head.seq);
 
 	if (!err)
@@ -232,7 +234,7 @@ void pbft_store_discard_idle(struct pbft_store *st, u64 seq, u64 now)
 	while (st->n_snapshots > 2 && st->snapshots[0]->seq < seq) {
 		if (!pbft_store_pin(st, st->snapshots[0], now))
 			pbft_snapshot_close(st->snapshots[0]);
-		unlist(st, 0);
+		unlink_snapshot(st, 0);
 	}
 }
 

@@ -11,7 +11,7 @@
 #define PROBE		(1 << 20)	/* bytes, more than most transactions write */
 #define LOCK_SIZE	8192		/* of a new lock file; more than LMDB needs */
 
-int pbft_store_reason(const struct pbft_store *st, int rc)
+int pbft_store_error_cause(const struct pbft_store *st, int rc)
 {
 	struct rlimit most;
 	struct stat sb;
@@ -58,7 +58,7 @@ static int create_lock_for_owner(struct pbft_store *st)
 	return rc;
 }
 
-int pbft_store_lock_room(struct pbft_store *st)
+int pbft_store_prealloc_lock(struct pbft_store *st)
 {
 	char path[4096];
 	struct stat sb;

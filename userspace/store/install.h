@@ -29,7 +29,7 @@ int pbft_install_changed(struct pbft_install *in, u64 records, u64 bytes);
 /* Remove the mark of a partial state, because the open transaction completes the state. */
 int pbft_install_complete(struct pbft_install *in);
 /* Return -ENODATA if the open transaction sees a partly installed state. */
-int pbft_store_check_whole(struct pbft_store *st);
+int pbft_store_check_complete(struct pbft_store *st);
 /* At startup, empty a partly installed state. Return 1 if there was one, 0 or -errno. */
 int pbft_store_discard_partial(struct pbft_store *st);
 int pbft_store_empty_tables(struct pbft_store *st);

@@ -89,7 +89,7 @@ int pbft_store_commit(struct pbft_store *st)
 
 	if (err || pbft_store_idle(st))
 		return err;
-	err = pbft_store_set_aside(st) ?: pbft_wcache_drain(st) ?: pbft_format_update(st) ?:
+	err = pbft_tentative_suspend(st) ?: pbft_wcache_drain(st) ?: pbft_format_update(st) ?:
 	      pbft_store_write_head(st) ?: pbft_sums_save(st) ?: pbft_undo_flush(st) ?:
 	      pbft_store_end_txn(st);
 	if (err)
@@ -342,7 +342,7 @@ int pbft_store_set_generation(struct pbft_store *st, u8 generation)
 	       pbft_store_commit(st);
 }
 
-int pbft_store_move(struct pbft_store *st, u32 epoch, u32 self)
+int pbft_store_set_epoch(struct pbft_store *st, u32 epoch, u32 self)
 {
 	if (st->opts.epoch == epoch && st->opts.self == self)
 		return 0;
@@ -364,7 +364,7 @@ static int write_fresh(struct pbft_store *st)
 	pbft_tree_init(&st->tree, st->summed);
 	for (mid = 0; !err && mid < PBFT_TREE_MIDS; mid++)
 		err = pbft_store_write_tree(st, mid);
-	return err ?: pbft_store_name(st);
+	return err ?: pbft_store_write_name(st);
 }
 
 static int reset_if_partial(struct pbft_store *st)
@@ -412,7 +412,7 @@ static int load(struct pbft_store *st)
 	st->committed = st->head.seq;
 	/* Tools do not need the size, and computing it may read the whole index. */
 	if (!err && !fresh && (st->opts.cluster || !st->opts.read_only))
-		err = pbft_store_weigh(st);
+		err = pbft_store_compute_usage(st);
 	if (err)
 		goto abort;
 	if (st->opts.read_only) {
@@ -422,7 +422,7 @@ static int load(struct pbft_store *st)
 		err = write_run(st, false) ?: pbft_store_commit(st);
 	}
 	if (!err)
-		return st->opts.no_copies ? 0 : pbft_past_restore(st);
+		return st->opts.no_snapshots ? 0 : pbft_snapshots_restore(st);
 
 abort:
 	pbft_store_abort(st);
@@ -478,7 +478,7 @@ static int take_lock(struct pbft_store *st)
 }
 
 /* Return 1 if the directory has a database, 0 if it is empty or new, or -errno. */
-static int look_at_dir(struct pbft_store *st)
+static int probe_dir(struct pbft_store *st)
 {
 	const char *dir = st->opts.dir;
 	bool data = false, other = false;
@@ -514,7 +514,7 @@ static int look_at_dir(struct pbft_store *st)
 
 static int open_parts(struct pbft_store *st)
 {
-	int exists = look_at_dir(st), err;
+	int exists = probe_dir(st), err;
 
 	if (exists < 0)
 		return exists;
@@ -529,7 +529,7 @@ static int open_parts(struct pbft_store *st)
 				return err;
 		}
 	}
-	err = pbft_store_lock_room(st) ?: open_env(st) ?: load(st);
+	err = pbft_store_prealloc_lock(st) ?: open_env(st) ?: load(st);
 	if (err || exists)
 		return err;
 	return pbft_store_sync_dirs(st);
@@ -539,16 +539,16 @@ static void free_store(struct pbft_store *st)
 {
 	pbft_background_free(st);
 	while (st->n_snapshots)
-		pbft_store_drop(st, st->n_snapshots - 1);
+		pbft_store_drop_snapshot(st, st->n_snapshots - 1);
 	pbft_store_unpin(st, U64_MAX);
-	pbft_store_forget_staged(st);
+	pbft_store_reset_staged(st);
 	pbft_store_abort(st);
 	pbft_store_close_reader(st);
 	pbft_wcache_free(st);
 	pbft_sums_free(st);
 	free(st->undo.pending.buf);
 	free(st->savepoint.log.buf);
-	free(st->tried.way.buf);
+	free(st->tentative.redo.buf);
 	free(st->recent);
 	pbft_store_results_free(&st->read_result);
 	free(st->skipped);

@@ -501,7 +501,7 @@ static int remove_entry(struct pbft_store *st, u32 page, const u8 *key, u32 klen
 }
 
 /* Remove the first leaf of @page and copy its key. Return 1, 0 if there is none, or -errno. */
-static int take_leaf(struct pbft_store *st, u32 page, u8 key[MAX_KEY], u32 *klen)
+static int remove_leaf(struct pbft_store *st, u32 page, u8 key[MAX_KEY], u32 *klen)
 {
 	u8 prefix[2];
 	MDB_val k = { sizeof(prefix), prefix }, v;
@@ -531,7 +531,7 @@ static int clear_page(struct pbft_store *st, u32 page)
 	u32 klen = 0;
 	int ret;
 
-	while ((ret = take_leaf(st, page, key, &klen)) > 0) {
+	while ((ret = remove_leaf(st, page, key, &klen)) > 0) {
 		ret = remove_entry(st, page, key + 2, klen - 2);
 		if (ret)
 			break;
@@ -602,7 +602,7 @@ int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len
 
 	if (ret)
 		return ret;
-	pbft_sums_forget(st, page);
+	pbft_sums_invalidate(st, page);
 	pbft_kv_read_init(&r, data, len);
 	while ((ret = pbft_page_next(&r, page, &prev, &e)) > 0) {
 		ret = pbft_page_install_entry(st, page, &e, NULL);

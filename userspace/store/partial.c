@@ -74,7 +74,7 @@ int pbft_install_complete(struct pbft_install *in)
 	return in->partial ? pbft_store_del(in->st, in->st->meta, MARK, strlen(MARK)) : 0;
 }
 
-int pbft_store_check_whole(struct pbft_store *st)
+int pbft_store_check_complete(struct pbft_store *st)
 {
 	MDB_val v;
 	const int err = pbft_store_get(st, st->txn, st->meta, MARK, strlen(MARK), &v);
@@ -100,7 +100,7 @@ int pbft_store_empty_tables(struct pbft_store *st)
 
 int pbft_store_discard_partial(struct pbft_store *st)
 {
-	int rc = pbft_store_check_whole(st);
+	int rc = pbft_store_check_complete(st);
 
 	if (rc != -ENODATA || st->opts.read_only)
 		return rc;

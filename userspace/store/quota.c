@@ -23,7 +23,7 @@ static int size_now(struct pbft_store *st, const u8 *key, u32 klen, u64 *size)
 	return err == -ENOENT ? 0 : err;
 }
 
-int pbft_store_make_room(struct pbft_store *st, const u8 *key, u32 klen, u32 vlen)
+int pbft_quota_charge(struct pbft_store *st, const u8 *key, u32 klen, u32 vlen)
 {
 	const u64 size = entry_size(klen, vlen);
 	u64 old;
@@ -31,7 +31,7 @@ int pbft_store_make_room(struct pbft_store *st, const u8 *key, u32 klen, u32 vle
 
 	if (err)
 		return err;
-	if (size > old && st->used - old + size > st->limit && !pbft_store_limits_itself(st)) {
+	if (size > old && st->used - old + size > st->limit && !pbft_service_enforces_limit(st)) {
 		st->refused = true;
 		return 0;
 	}
@@ -39,7 +39,7 @@ int pbft_store_make_room(struct pbft_store *st, const u8 *key, u32 klen, u32 vle
 	return 1;
 }
 
-int pbft_store_give_room(struct pbft_store *st, const u8 *key, u32 klen)
+int pbft_quota_uncharge(struct pbft_store *st, const u8 *key, u32 klen)
 {
 	u64 old;
 	int err = size_now(st, key, klen, &old);
@@ -52,18 +52,18 @@ int pbft_store_give_room(struct pbft_store *st, const u8 *key, u32 klen)
  * A key-value operation grows the state by less than its own size, so @batch_limit bounds a batch's
  * growth. Other services may write much more.
  */
-u64 pbft_store_room_until(const struct pbft_store *st, u32 batch_limit)
+u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit)
 {
 	const u64 most = pbft_store_is_kv(st) ?
 			 batch_limit : (u64)PBFT_BATCH_MAX * PBFT_OP_WRITES_MAX;
 
-	if (!batch_limit || st->used > st->limit || pbft_store_limits_itself(st))
+	if (!batch_limit || st->used > st->limit || pbft_service_enforces_limit(st))
 		return 0;
 	return min(st->head.seq + (st->limit - st->used) / most,
 		   st->limit_falls_at ? st->limit_falls_at - 1 : U64_MAX);
 }
 
-int pbft_store_weigh(struct pbft_store *st)
+int pbft_store_compute_usage(struct pbft_store *st)
 {
 	struct pbft_tree_node node;
 	u64 used = 0;

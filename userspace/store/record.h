@@ -56,7 +56,7 @@ void pbft_undo_ended(struct pbft_store *st, bool committed);
  * Restore the snapshots from the undo log. Losing some is not an error; st->lost then has the
  * reason.
  */
-int pbft_past_restore(struct pbft_store *st);
+int pbft_snapshots_restore(struct pbft_store *st);
 void pbft_view_close(struct pbft_view *v);
 int pbft_view_get(struct pbft_store *st, const struct pbft_view *v, MDB_dbi dbi,
 		  const void *key, size_t klen, MDB_val *val);
@@ -175,7 +175,7 @@ static inline u64 pbft_session_low(u64 next)
 }
 
 /* service_name.c: record the service's name in a new database. Return 0 or -errno. */
-int pbft_store_name(struct pbft_store *st);
+int pbft_store_write_name(struct pbft_store *st);
 /*
  * Check that the database belongs to our service. @named is false if its format records no name,
  * which means the key-value store.
@@ -193,7 +193,7 @@ int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number);
  */
 struct pbft_op;
 int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head);
-int pbft_store_for_members(struct pbft_store *st, const void *op, u32 len);
+int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len);
 int pbft_store_members_execute(struct pbft_op *op);
 
 /* diff.c: log how the staged pages of @target differ from our snapshot at @seq. */
@@ -206,12 +206,12 @@ int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_sessi
 void pbft_store_session_damaged(struct pbft_store *st, u32 client);
 int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft_session *s,
 			    bool known);
-int pbft_store_keep_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,
+int pbft_store_save_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,
 			  u32 len);
 int pbft_store_drop_replies(struct pbft_store *st, u32 client);
 /* apply/batch.c: execute a read. Return 1 with a result unchanged since *@since, 0 without. */
-int pbft_store_peek(struct pbft_store *st, const struct pbft_read *read,
-		    struct pbft_store_results *res, u64 *since);
+int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
+			    struct pbft_store_results *res, u64 *since);
 /* apply/read.c: the result of the current read must not be cached. */
 void pbft_recent_uncached(struct pbft_store *st);
 /* apply/read.c: the current batch changes @key, changes everything, or has been applied. */
@@ -237,7 +237,7 @@ void pbft_store_abort(struct pbft_store *st);
 /* Commit the open transaction as it is. */
 int pbft_store_end_txn(struct pbft_store *st);
 /* Get a transaction for reading the current contents of records that are not cached. */
-int pbft_store_current(struct pbft_store *st, MDB_txn **txn);
+int pbft_store_read_txn(struct pbft_store *st, MDB_txn **txn);
 void pbft_store_close_reader(struct pbft_store *st);
 
 /* Is there nothing that pbft_store_abort() would discard? */
@@ -270,7 +270,7 @@ int pbft_store_get(struct pbft_store *st, MDB_txn *txn, MDB_dbi dbi,
 		   const void *key, size_t klen, MDB_val *val);
 int pbft_store_del(struct pbft_store *st, MDB_dbi dbi, const void *key,
 		   size_t klen);	/* a missing record is not an error */
-void pbft_store_drop(struct pbft_store *st, u32 i);	/* drops snapshots[i] */
+void pbft_store_drop_snapshot(struct pbft_store *st, u32 i);	/* drops snapshots[i] */
 int pbft_store_write_head(struct pbft_store *st);
 int pbft_store_write_tree(struct pbft_store *st, u32 mid);
 /* Unless @dirty is NULL, it receives the pages whose stored digests are out of date. */

@@ -12,7 +12,7 @@
 
 /* ---- undo and redo ------------------------------------------------------------ */
 
-void pbft_undo_hold(struct pbft_store *st)
+void pbft_savepoint_begin(struct pbft_store *st)
 {
 	st->savepoint.held = true;
 	st->savepoint.mark = st->savepoint.log.len;
@@ -24,7 +24,7 @@ static void release(struct pbft_store *st)
 	st->savepoint.log.len = 0;
 }
 
-int pbft_undo_collected(struct pbft_store *st, struct pbft_changes *out)
+int pbft_savepoint_take_log(struct pbft_store *st, struct pbft_changes *out)
 {
 	struct pbft_savepoint *s = &st->savepoint;
 	const size_t len = s->log.len - s->mark;
@@ -38,7 +38,7 @@ int pbft_undo_collected(struct pbft_store *st, struct pbft_changes *out)
 	return 0;
 }
 
-static int put_back(struct pbft_store *st, const struct pbft_undo_rec *r)
+static int restore_record(struct pbft_store *st, const struct pbft_undo_rec *r)
 {
 	const u32 klen = le16_to_cpu(r->klen);
 
@@ -48,7 +48,7 @@ static int put_back(struct pbft_store *st, const struct pbft_undo_rec *r)
 }
 
 /* Apply the undo records in reverse order. */
-static int go_back(struct pbft_store *st, const struct pbft_changes *c)
+static int apply_undo(struct pbft_store *st, const struct pbft_changes *c)
 {
 	const struct pbft_undo_rec **recs;
 	size_t at, n = 0;
@@ -62,94 +62,94 @@ static int go_back(struct pbft_store *st, const struct pbft_changes *c)
 	for (at = 0, n = 0; at < c->len; at += pbft_undo_rec_len(c->buf + at))
 		recs[n++] = (const void *)(c->buf + at);
 	while (!err && n)
-		err = put_back(st, recs[--n]);
+		err = restore_record(st, recs[--n]);
 	free(recs);
 	return err;
 }
 
-static void forget(struct pbft_changes *c)
+static void free_changes(struct pbft_changes *c)
 {
 	free(c->buf);
 	memset(c, 0, sizeof(*c));
 }
 
-/* Roll back to the state before the batch, and save the redo records in @way. */
-static int leave(struct pbft_store *st, struct pbft_changes *way)
+/* Roll back to the state before the batch, and save the redo records in @redo. */
+static int rollback_batch(struct pbft_store *st, struct pbft_changes *redo)
 {
 	struct pbft_changes back = { 0 };
-	int err = pbft_undo_collected(st, &back) ?: go_back(st, &back) ?:
-		  pbft_undo_collected(st, way);
+	int err = pbft_savepoint_take_log(st, &back) ?: apply_undo(st, &back) ?:
+		  pbft_savepoint_take_log(st, redo);
 
-	forget(&back);
+	free_changes(&back);
 	if (!err) {
-		swap(st->head, st->tried.head);
-		swap(st->used, st->tried.used);
+		swap(st->head, st->tentative.head);
+		swap(st->used, st->tentative.used);
 	}
 	return err;
 }
 
 /* ---- the batch ------------------------------------------------------------------- */
 
-int pbft_store_set_aside(struct pbft_store *st)
+int pbft_tentative_suspend(struct pbft_store *st)
 {
 	int err;
 
-	if (st->tried.where != PBFT_TRIED_IN)
+	if (st->tentative.where != PBFT_TENTATIVE_APPLIED)
 		return 0;
-	err = leave(st, &st->tried.way);
+	err = rollback_batch(st, &st->tentative.redo);
 	release(st);
-	st->tried.where = PBFT_TRIED_ASIDE;
+	st->tentative.where = PBFT_TENTATIVE_SUSPENDED;
 	return err;
 }
 
-int pbft_store_keep(struct pbft_store *st)
+int pbft_tentative_confirm(struct pbft_store *st)
 {
-	struct pbft_tried *t = &st->tried;
+	struct pbft_tentative_batch *t = &st->tentative;
 	int err = 0;
 
-	if (t->where == PBFT_TRIED_IN)
+	if (t->where == PBFT_TENTATIVE_APPLIED)
 		release(st);
-	if (t->where == PBFT_TRIED_ASIDE) {
-		err = go_back(st, &t->way);
-		forget(&t->way);
+	if (t->where == PBFT_TENTATIVE_SUSPENDED) {
+		err = apply_undo(st, &t->redo);
+		free_changes(&t->redo);
 		st->head = t->head;
 		st->used = t->used;
 	}
-	t->where = PBFT_TRIED_NONE;
+	t->where = PBFT_TENTATIVE_NONE;
 	return err;
 }
 
-int pbft_store_take_back(struct pbft_store *st)
+int pbft_tentative_rollback(struct pbft_store *st)
 {
-	int err = pbft_store_set_aside(st);
+	int err = pbft_tentative_suspend(st);
 
-	forget(&st->tried.way);
-	st->tried.where = PBFT_TRIED_NONE;
+	free_changes(&st->tentative.redo);
+	st->tentative.where = PBFT_TENTATIVE_NONE;
 	return err;
 }
 
 /* ---- one operation ----------------------------------------------------------------- */
 
 /* Savepoints nest: the operation may belong to a tentative batch. */
-void pbft_store_op_begin(struct pbft_store *st, struct pbft_op_start *start)
+void pbft_store_op_begin(struct pbft_store *st, struct pbft_op_savepoint *start)
 {
-	*start = (struct pbft_op_start){ st->savepoint.held, st->savepoint.mark, st->used };
-	pbft_undo_hold(st);
+	*start = (struct pbft_op_savepoint){ st->savepoint.held, st->savepoint.mark, st->used };
+	pbft_savepoint_begin(st);
 }
 
-int pbft_store_op_undo(struct pbft_store *st, const struct pbft_op_start *start)
+int pbft_store_op_rollback(struct pbft_store *st, const struct pbft_op_savepoint *start)
 {
 	struct pbft_changes back = { 0 };
-	int err = pbft_undo_collected(st, &back) ?: go_back(st, &back);
+	int err = pbft_savepoint_take_log(st, &back) ?: apply_undo(st, &back);
 
-	forget(&back);
+	free_changes(&back);
 	/* Discard the undo records that the rollback itself has produced. */
 	st->savepoint.log.len = st->savepoint.mark;
 	st->used = start->used;
 	return err;
 }
 
-void pbft_store_op_end(struct pbft_store *st, const struct pbft_op_start *start)
+void pbft_store_op_end(struct pbft_store *st, const struct pbft_op_savepoint *start)
 {
 	if (start->held)
 		st->savepoint.mark = start->mark;

@@ -81,7 +81,7 @@ int pbft_scan_start(struct pbft_store *st, struct pbft_scan *s, const MDB_val *f
 		    bool backwards)
 {
 	MDB_txn *txn;
-	const int err = pbft_store_current(st, &txn);
+	const int err = pbft_store_read_txn(st, &txn);
 
 	*s = (struct pbft_scan){ .st = st, .key = *from, .backwards = backwards };
 	if (err)
@@ -117,7 +117,7 @@ int pbft_scan_next(struct pbft_scan *s, MDB_val *key, MDB_val *val)
 			s->cached = following(s, key, false);
 		if (order > 0 || !e->absent)
 			return 1;
-		s->st->cache.cluttered |= deleted == DELETED_MAX;
+		s->st->cache.many_tombstones |= deleted == DELETED_MAX;
 	}
 }
 

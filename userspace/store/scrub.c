@@ -89,7 +89,7 @@ static int check_node(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 }
 
 /* Add @what to *@bad if @err is an error. Return 0, or -ENOMEM if the check was inconclusive. */
-static int judge(struct pbft_store *st, int err, enum pbft_scrub_bad what, int *bad)
+static int record_damage(struct pbft_store *st, int err, enum pbft_scrub_damage what, int *bad)
 {
 	if (!err || err == -ENOMEM)
 		return err;
@@ -102,12 +102,12 @@ int pbft_scrub_entries(struct pbft_store *st, const struct pbft_view *v, u32 pag
 		       const struct pbft_tree_node *want, u64 *bytes)
 {
 	int bad = 0;
-	int err = judge(st, check_bytes(st, v, page, want, bytes), PBFT_SCRUB_BYTES,
-			&bad);
+	int err = record_damage(st, check_bytes(st, v, page, want, bytes), PBFT_SCRUB_BYTES,
+				&bad);
 
 	/* A summed page has no stored value digests. */
 	if (!err && !want->summed)
-		err = judge(st, check_digests(st, v, page, want), PBFT_SCRUB_DIGESTS, &bad);
+		err = record_damage(st, check_digests(st, v, page, want), PBFT_SCRUB_DIGESTS, &bad);
 	return err ? err : bad;
 }
 
@@ -115,7 +115,7 @@ int pbft_scrub_page(struct pbft_store *st, const struct pbft_snapshot *s, u32 pa
 		    u64 *bytes)
 {
 	int bad = pbft_scrub_entries(st, &s->view, page, &s->tree.page[page], bytes);
-	int err = bad < 0 ? bad : judge(st, check_node(st, s, page), PBFT_SCRUB_NODE, &bad);
+	int err = bad < 0 ? bad : record_damage(st, check_node(st, s, page), PBFT_SCRUB_NODE, &bad);
 
 	return err ? err : bad;
 }
@@ -129,7 +129,7 @@ static MDB_dbi table_of(const struct pbft_store *st, enum pbft_scrub_table table
 }
 
 /* The page that an entry would be in; a reply belongs to its client's session. */
-static u32 home_of(enum pbft_scrub_table table, const u8 *key, u32 klen)
+static u32 entry_page(enum pbft_scrub_table table, const u8 *key, u32 klen)
 {
 	return pbft_tree_page_of(table == PBFT_SCRUB_KEYS ? PBFT_SPACE_KV :
 							    PBFT_SPACE_SESSION,
@@ -140,8 +140,8 @@ static u32 home_of(enum pbft_scrub_table table, const u8 *key, u32 klen)
  * Is the entry in its page's index, as @txn sees both? For a restored snapshot @txn sees a later
  * state, but the entry and the index are still consistent. Return 1, 0 or -errno.
  */
-static int known(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table table,
-		 const u8 *key, u32 klen)
+static int is_indexed(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table table,
+		      const u8 *key, u32 klen)
 {
 	struct pbft_leaf_key lk;
 	MDB_val v;
@@ -151,7 +151,7 @@ static int known(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table tabl
 	    (table == PBFT_SCRUB_SESSIONS && klen != 4) ||
 	    (table == PBFT_SCRUB_REPLIES && klen != 5))
 		return 0;
-	pbft_leaf_key(&lk, home_of(table, key, klen), key,
+	pbft_leaf_key(&lk, entry_page(table, key, klen), key,
 		      table == PBFT_SCRUB_KEYS ? klen : 4);
 	err = pbft_store_get(st, txn, st->leaf, lk.b, lk.len, &v);
 	return err == -ENOENT ? 0 : err ? err : 1;
@@ -172,7 +172,7 @@ static int drop_stray(struct pbft_store *st, enum pbft_scrub_table table,
 {
 	MDB_dbi dbi = table_of(st, table);
 	MDB_val v;
-	int ret = known(st, st->txn, table, key, klen);
+	int ret = is_indexed(st, st->txn, table, key, klen);
 
 	if (ret)
 		return ret;	/* it has become a valid entry since */
@@ -215,7 +215,7 @@ static int walk_entry(struct pbft_store *st, const struct pbft_snapshot *s,
 		      struct pbft_scrub_walk *w,
 		      void (*bad)(void *arg, u32 page, bool repaired), void *arg)
 {
-	int ret = known(st, s->view.txn, w->table, w->key, w->klen);
+	int ret = is_indexed(st, s->view.txn, w->table, w->key, w->klen);
 
 	if (ret)
 		return min(ret, 0);
@@ -226,7 +226,7 @@ static int walk_entry(struct pbft_store *st, const struct pbft_snapshot *s,
 	/* -EIO is expected here, because LMDB's own structures may be damaged. */
 	if (ret < 0 && ret != -EIO)
 		return ret;
-	bad(arg, home_of(w->table, w->key, w->klen), ret > 0);
+	bad(arg, entry_page(w->table, w->key, w->klen), ret > 0);
 	return 0;
 }
 
@@ -249,7 +249,7 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 			 * The damaged page cannot be identified for certain, and nothing is
 			 * repaired.
 			 */
-			bad(arg, home_of(w->table, w->key, w->klen), false);
+			bad(arg, entry_page(w->table, w->key, w->klen), false);
 			rc = MDB_NOTFOUND;
 			break;
 		}
@@ -262,7 +262,7 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 	if (err)
 		return err;
 	if (rc && rc != MDB_NOTFOUND)
-		bad(arg, home_of(w->table, w->key, w->klen), false);
+		bad(arg, entry_page(w->table, w->key, w->klen), false);
 	if (rc)
 		next_table(w);
 	return w->table < PBFT_SCRUB_TABLES;
@@ -289,7 +289,7 @@ static void unmap_pages(ino_t ino)
  * Evict the file from the page cache, so that the scrub checks what is on the disk. Mapped pages
  * cannot be evicted, so they are unmapped first. Dirty pages stay in the cache.
  */
-void pbft_scrub_cool(struct pbft_store *st)
+void pbft_scrub_drop_cache(struct pbft_store *st)
 {
 	struct stat sb;
 	int fd;

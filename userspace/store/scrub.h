@@ -12,7 +12,7 @@
 #include "store.h"
 
 /* The kinds of damage to a page. */
-enum pbft_scrub_bad {
+enum pbft_scrub_damage {
 	PBFT_SCRUB_BYTES = 1,	/* values, replies or sessions do not match their digests */
 	PBFT_SCRUB_DIGESTS = 2,	/* the digests stored with them are wrong */
 	PBFT_SCRUB_NODE = 4,	/* the stored digest of the page is wrong */
@@ -43,8 +43,8 @@ bool pbft_scrub_tree(const struct pbft_snapshot *s);
 int pbft_scrub_entries(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		       const struct pbft_tree_node *want, u64 *bytes);
 /*
- * Check @page of @s. Return 0, a mask of enum pbft_scrub_bad, or -ENOMEM with st->err. *@bytes is
- * set to the number of bytes checked.
+ * Check @page of @s. Return 0, a mask of enum pbft_scrub_damage, or -ENOMEM with st->err. *@bytes
+ * is set to the number of bytes checked.
  */
 int pbft_scrub_page(struct pbft_store *st, const struct pbft_snapshot *s, u32 page,
 		    u64 *bytes);
@@ -90,6 +90,6 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 int pbft_scrub_repair_node(struct pbft_store *st, u32 page);
 
 /* Evict the database from the page cache where possible, so that later reads hit the disk. */
-void pbft_scrub_cool(struct pbft_store *st);
+void pbft_scrub_drop_cache(struct pbft_store *st);
 
 #endif /* PBFT_STORE_SCRUB_H */

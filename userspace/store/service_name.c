@@ -17,7 +17,7 @@
  */
 #define MARK	PBFT_SESSION_SERVICE
 
-int pbft_store_name(struct pbft_store *st)
+int pbft_store_write_name(struct pbft_store *st)
 {
 	const struct pbft_session s = { .session = 1, .next = 2 };
 	const char *name = pbft_store_service_name(st);
@@ -27,10 +27,10 @@ int pbft_store_name(struct pbft_store *st)
 		return 0;
 	return pbft_store_put(st, st->meta, NAME, sizeof(NAME) - 1, name, len) ?:
 	       pbft_store_save_session(st, MARK, &s, false) ?:
-	       pbft_store_keep_reply(st, MARK, 1, PBFT_ST_OK, name, len);
+	       pbft_store_save_reply(st, MARK, 1, PBFT_ST_OK, name, len);
 }
 
-static bool ours(const struct pbft_store *st, const MDB_val *name)
+static bool is_our_service(const struct pbft_store *st, const MDB_val *name)
 {
 	return name->mv_size == strlen(pbft_store_service_name(st)) &&
 	       !memcmp(name->mv_data, pbft_store_service_name(st), name->mv_size);
@@ -47,7 +47,7 @@ int pbft_store_check_name(struct pbft_store *st, bool named)
 		pbft_store_damaged(st, "the name of its service is missing");
 		return -EINVAL;
 	}
-	if (ours(st, &name))
+	if (is_our_service(st, &name))
 		return 0;
 	snprintf(st->err, sizeof(st->err),
 		 "%s: the database belongs to the service %.*s, not to %s", st->opts.dir,
@@ -87,7 +87,7 @@ int pbft_store_check_state(struct pbft_store *st)
 		name.mv_data = (void *)rec->data;
 		name.mv_size = min(v.mv_size - sizeof(*rec), (size_t)PBFT_SERVICE_NAME_MAX);
 	}
-	if (ours(st, &name))
+	if (is_our_service(st, &name))
 		return 0;
 	snprintf(st->err, sizeof(st->err),
 		 "%s: the other replicas have the service %.*s, and this one %s", st->opts.dir,

@@ -37,7 +37,7 @@ struct pbft_service_ops {
 	/*
 	 * The service enforces st->limit and bounds its own writes, so the store refuses no write.
 	 */
-	bool limits_itself;
+	bool enforces_limit;
 	/* Optional: clients may follow the records whose keys have this prefix (apply/follow.c). */
 	const char *publishes;
 	/*
@@ -53,9 +53,9 @@ struct pbft_service_ops {
 	 * PBFT_SERVICE_FAILED. Restart the service, so that the failing operation can be
 	 * identified. Return 0 or -errno.
 	 */
-	int (*again)(const struct pbft_service_ops *s);
+	int (*restart)(const struct pbft_service_ops *s);
 	/*
-	 * Required with again(): did the service last fail by itself, and not for lack of time or
+	 * Required with restart(): did the service last fail by itself, and not for lack of time or
 	 * memory?
 	 */
 	bool (*crashed)(const struct pbft_service_ops *s);
@@ -72,9 +72,9 @@ static inline const char *pbft_store_service_name(const struct pbft_store *st)
 	return st->service ? st->service->name : "kv";
 }
 
-static inline bool pbft_store_limits_itself(const struct pbft_store *st)
+static inline bool pbft_service_enforces_limit(const struct pbft_store *st)
 {
-	return st->service && st->service->limits_itself;
+	return st->service && st->service->enforces_limit;
 }
 
 /* Is the service the plain key-value store? No other service may have its name. */

@@ -82,7 +82,7 @@ int pbft_store_drop_replies(struct pbft_store *st, u32 client)
 	return err;
 }
 
-int pbft_store_keep_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,
+int pbft_store_save_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,
 			  u32 len)
 {
 	MDB_val v = { sizeof(struct pbft_reply_rec) + len, NULL };

@@ -28,7 +28,7 @@ static bool wanted(const struct pbft_snapshot *s, u64 now)
 	return s->asked_at && now < s->asked_at + PIN_IDLE;
 }
 
-static bool too_dear(const struct pbft_store *st, const struct pbft_pin *pin, u64 now)
+static bool exceeds_budget(const struct pbft_store *st, const struct pbft_pin *pin, u64 now)
 {
 	const u64 most = min_t(u64, PIN_BYTES + 3 * st->used, st->opts.space / 2);
 
@@ -49,15 +49,15 @@ bool pbft_store_pin(struct pbft_store *st, struct pbft_snapshot *s, u64 now)
 void pbft_store_unpin(struct pbft_store *st, u64 now)
 {
 	for (struct pbft_pin *pin = st->pins; pin < st->pins + PBFT_PINS; pin++) {
-		if (!pin->copy || (wanted(pin->copy, now) && !too_dear(st, pin, now)))
+		if (!pin->copy || (wanted(pin->copy, now) && !exceeds_budget(st, pin, now)))
 			continue;
 		pbft_snapshot_close(pin->copy);
 		pin->copy = NULL;
 	}
 }
 
-struct pbft_snapshot *pbft_store_serve(struct pbft_store *st, u64 now, u64 seq,
-				       const struct pbft_digest *root)
+struct pbft_snapshot *pbft_store_peer_snapshot(struct pbft_store *st, u64 now, u64 seq,
+					       const struct pbft_digest *root)
 {
 	struct pbft_snapshot *s = pbft_store_snapshot(st, seq, root);
 

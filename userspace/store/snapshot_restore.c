@@ -12,16 +12,16 @@
 #include "cache.h"
 #include "offline.h"
 
-struct past_change {
+struct undo_entry {
 	const struct pbft_undo_rec *rec;
 	u32 order;		/* chronological position */
 };
 
-struct pbft_past {
+struct pbft_undo_index {
 	MDB_txn *txn;
 	u32 users;		/* snapshots that share it */
 	u32 n, cap;
-	struct past_change *c;	/* by table, key, order */
+	struct undo_entry *c;	/* by table, key, order */
 };
 
 /* ---- looking up ----------------------------------------------------------------- */
@@ -41,14 +41,14 @@ static int rec_cmp(const struct pbft_undo_rec *r, enum pbft_table table,
 
 static int change_cmp(const void *a, const void *b)
 {
-	const struct past_change *x = a, *y = b;
+	const struct undo_entry *x = a, *y = b;
 	int c = rec_cmp(x->rec, y->rec->table, y->rec->key, le16_to_cpu(y->rec->klen));
 
 	return c ? c : x->order < y->order ? -1 : x->order > y->order;
 }
 
 /* Find the first change at or after @since of this record, or else of a later record. */
-static u32 lower_bound(const struct pbft_past *p, u32 since, enum pbft_table table,
+static u32 lower_bound(const struct pbft_undo_index *p, u32 since, enum pbft_table table,
 		       const void *key, u32 klen)
 {
 	u32 low = 0, high = p->n, mid;
@@ -88,7 +88,7 @@ int pbft_view_get(struct pbft_store *st, const struct pbft_view *v, MDB_dbi dbi,
 const struct pbft_undo_rec *pbft_view_next_change(const struct pbft_view *v, enum pbft_table table,
 						  u32 *at)
 {
-	const struct pbft_past *p = v->past;
+	const struct pbft_undo_index *p = v->past;
 
 	for (; p && *at < p->n; ++*at) {
 		const struct pbft_undo_rec *r = p->c[*at].rec;
@@ -153,9 +153,9 @@ static int fetch(struct pbft_store *st, struct pbft_leaf_walk *w)
 }
 
 /* Return the page's next leaf that has changed since the snapshot, or NULL. */
-static const struct pbft_undo_rec *past_leaf(struct pbft_leaf_walk *w)
+static const struct pbft_undo_rec *changed_leaf(struct pbft_leaf_walk *w)
 {
-	const struct pbft_past *p = w->view.past;
+	const struct pbft_undo_index *p = w->view.past;
 
 	for (; p && w->at < p->n; w->at++) {
 		const struct pbft_undo_rec *r = p->c[w->at].rec;
@@ -171,9 +171,9 @@ static const struct pbft_undo_rec *past_leaf(struct pbft_leaf_walk *w)
 }
 
 /* Skip the later changes of the same leaf. */
-static void past_leaf_done(struct pbft_leaf_walk *w, const struct pbft_undo_rec *r)
+static void changed_leaf_done(struct pbft_leaf_walk *w, const struct pbft_undo_rec *r)
 {
-	const struct pbft_past *p = w->view.past;
+	const struct pbft_undo_index *p = w->view.past;
 
 	while (w->at < p->n &&
 	       !rec_cmp(p->c[w->at].rec, r->table, r->key, le16_to_cpu(r->klen)))
@@ -189,7 +189,7 @@ static int next_leaf(struct pbft_store *st, struct pbft_leaf_walk *w)
 		err = fetch(st, w);
 		if (err)
 			return err;
-		r = past_leaf(w);
+		r = changed_leaf(w);
 		if (!r && w->state == PBFT_WALK_END)
 			return 0;
 		c = !r ? 1 : w->state == PBFT_WALK_END ? -1 :
@@ -201,7 +201,7 @@ static int next_leaf(struct pbft_store *st, struct pbft_leaf_walk *w)
 			w->val = w->cval;
 			return 1;
 		}
-		past_leaf_done(w, r);
+		changed_leaf_done(w, r);
 		if (r->absent)
 			continue;
 		w->key.mv_size = le16_to_cpu(r->klen);
@@ -231,7 +231,7 @@ int pbft_walk_next(struct pbft_store *st, struct pbft_leaf_walk *w)
 
 struct restore {
 	struct pbft_store *st;
-	struct pbft_past *past;
+	struct pbft_undo_index *past;
 	u32 n;			/* snapshots found, in ascending order */
 	struct found {
 		u64 seq;
@@ -242,9 +242,9 @@ struct restore {
 	u64 head;		/* the state that the undo log starts from */
 };
 
-static int past_add(struct restore *re, const struct pbft_undo_rec *rec)
+static int index_add(struct restore *re, const struct pbft_undo_rec *rec)
 {
-	struct pbft_past *p = re->past;
+	struct pbft_undo_index *p = re->past;
 
 	if (p->n == p->cap) {
 		u32 cap = p->cap * 2 + 1024;
@@ -281,7 +281,7 @@ static int add_chunk(struct restore *re, const MDB_val *v)
 		if (v->mv_size - at < len || !r->table || r->table >= PBFT_TABLES ||
 		    r->absent > 1 || (r->absent && r->vlen))
 			return -EBADMSG;
-		err = past_add(re, r);
+		err = index_add(re, r);
 		if (err)
 			return err;
 	}
@@ -290,7 +290,7 @@ static int add_chunk(struct restore *re, const MDB_val *v)
 	return 0;
 }
 
-static int add_copy(struct restore *re, u64 seq, const MDB_val *v)
+static int add_snapshot(struct restore *re, u64 seq, const MDB_val *v)
 {
 	struct found *f;
 
@@ -321,7 +321,7 @@ static int add_record(struct restore *re, const MDB_val *k, const MDB_val *v)
 		return -EBADMSG;
 	part = pbft_be32_get(key + 8);
 	if (!part)
-		return add_copy(re, be64_get(key), v);
+		return add_snapshot(re, be64_get(key), v);
 	if (!re->n || re->found[re->n - 1].seq != be64_get(key) ||
 	    part != re->part + 1)
 		return -EBADMSG;
@@ -339,7 +339,7 @@ static void log_lost(struct pbft_store *st, const char *why, bool damaged)
  * Discard the snapshots found so far, because changes cannot be undone across a damaged undo
  * record. Only later snapshots can be restored.
  */
-static void begin_anew(struct restore *re)
+static void discard_found(struct restore *re)
 {
 	log_lost(re->st, "the undo log is damaged", true);
 	re->n = 0;
@@ -358,7 +358,7 @@ static int read_log(struct restore *re)
 	while (!err && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
 		err = add_record(re, &k, &v);
 		if (err == -EBADMSG) {
-			begin_anew(re);
+			discard_found(re);
 			err = 0;
 		}
 	}
@@ -370,7 +370,7 @@ static int read_log(struct restore *re)
 
 void pbft_view_close(struct pbft_view *v)
 {
-	struct pbft_past *p = v->past;
+	struct pbft_undo_index *p = v->past;
 
 	if (p && --p->users)
 		return;
@@ -381,8 +381,8 @@ void pbft_view_close(struct pbft_view *v)
 }
 
 /* Return 0 if the restored snapshot matches its checkpoint, or -EBADMSG. */
-static int check_copy(struct pbft_store *st, struct pbft_snapshot *s,
-		      const struct found *f)
+static int verify_snapshot(struct pbft_store *st, struct pbft_snapshot *s,
+			   const struct found *f)
 {
 	struct pbft_log_head head;
 	int err = pbft_store_load_head(st, &s->view, &head, NULL) ?:
@@ -397,7 +397,7 @@ static int check_copy(struct pbft_store *st, struct pbft_snapshot *s,
 	       pbft_digest_eq(&s->tree.root.digest, &f->root) ? 0 : -EBADMSG;
 }
 
-static int take_copy(struct restore *re, const struct found *f)
+static int restore_snapshot(struct restore *re, const struct found *f)
 {
 	struct pbft_store *st = re->st;
 	struct pbft_snapshot *s = calloc(1, sizeof(*s));
@@ -411,7 +411,7 @@ static int take_copy(struct restore *re, const struct found *f)
 	s->view.txn = re->past->txn;
 	s->view.past = re->past;
 	s->view.since = f->since;
-	err = check_copy(st, s, f);
+	err = verify_snapshot(st, s, f);
 	if (err) {
 		free(s);
 		return err;
@@ -424,7 +424,7 @@ static int take_copy(struct restore *re, const struct found *f)
 }
 
 /* Restore the newest first, because each older snapshot needs more of the undo log. */
-static int take_copies(struct restore *re)
+static int restore_snapshots(struct restore *re)
 {
 	struct pbft_store *st = re->st;
 	u32 i;
@@ -440,7 +440,7 @@ static int take_copies(struct restore *re)
 	if (re->past->n)
 		qsort(re->past->c, re->past->n, sizeof(re->past->c[0]), change_cmp);
 	for (i = re->n; !err && i--; )
-		err = take_copy(re, &re->found[i]);
+		err = restore_snapshot(re, &re->found[i]);
 	if (err == -EBADMSG) {
 		st->err[0] = 0;
 		log_lost(st, "the undo log does not restore the expected state", true);
@@ -455,9 +455,9 @@ static int take_copies(struct restore *re)
 	return err;
 }
 
-int pbft_past_restore(struct pbft_store *st)
+int pbft_snapshots_restore(struct pbft_store *st)
 {
-	struct pbft_past *past;
+	struct pbft_undo_index *past;
 	struct pbft_view v = { 0 }, now = { 0 };
 	struct restore re = { .st = st };
 	int err, rc;
@@ -482,7 +482,7 @@ int pbft_past_restore(struct pbft_store *st)
 	/* A daemon may have committed since a read-only store loaded its head. */
 	err = st->opts.read_only ? pbft_store_load_head(st, &now, &st->head, NULL) : 0;
 	st->committed = st->head.seq;
-	err = err ?: read_log(&re) ?: take_copies(&re);
+	err = err ?: read_log(&re) ?: restore_snapshots(&re);
 	pbft_view_close(&v);
 	return err;
 }

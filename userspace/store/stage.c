@@ -9,7 +9,7 @@
 
 #define HELD_MAX	(32ull << 20)
 
-static void let_go(struct pbft_store *st, u32 page)
+static void free_staged_page(struct pbft_store *st, u32 page)
 {
 	if (!st->held[page])
 		return;
@@ -18,15 +18,15 @@ static void let_go(struct pbft_store *st, u32 page)
 	st->held[page] = NULL;
 }
 
-void pbft_store_forget_staged(struct pbft_store *st)
+void pbft_store_reset_staged(struct pbft_store *st)
 {
 	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
-		let_go(st, i);
+		free_staged_page(st, i);
 	memset(st->staged, 0, sizeof(st->staged));
 }
 
-bool pbft_store_hold(struct pbft_store *st, u32 page, const struct pbft_tree_node *node, u8 **data,
-		     const struct pbft_page_sum *sum)
+bool pbft_store_stage_in_memory(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
+				u8 **data, const struct pbft_page_sum *sum)
 {
 	u64 len;
 	const u8 *index = pbft_page_sum_index(sum, &len);
@@ -37,7 +37,7 @@ bool pbft_store_hold(struct pbft_store *st, u32 page, const struct pbft_tree_nod
 		return false;
 	*data = NULL;
 	memcpy(both + node->size, index, len);
-	let_go(st, page);
+	free_staged_page(st, page);
 	st->held[page] = both;
 	st->held_bytes += node->size + len;
 	st->staged[page] = true;
@@ -62,7 +62,7 @@ int pbft_store_stage(struct pbft_store *st, u32 page,
 	memcpy(v.mv_data, &c, sizeof(c));
 	if (node->size)
 		memcpy((u8 *)v.mv_data + sizeof(c), data, node->size);
-	let_go(st, page);
+	free_staged_page(st, page);
 	st->staged[page] = true;
 	st->stage_node[page] = *node;
 	return 0;
@@ -77,7 +77,7 @@ int pbft_store_unstage(struct pbft_store *st)
 	rc = mdb_drop(st->txn, st->stage, 0);
 	if (rc)
 		return pbft_store_fail(st, "clear the staged pages", rc);
-	pbft_store_forget_staged(st);
+	pbft_store_reset_staged(st);
 	malloc_trim(0);
 	return 0;
 }

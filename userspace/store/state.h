@@ -23,7 +23,7 @@ struct pbft_store_opts {
 	bool any_version;	/* execute with @service, whatever version the state names */
 	u64 cluster;		/* 0: any, for reading only */
 	u32 epoch, self;	/* @self is PBFT_N_MAX on a non-voting member */
-	bool follows;		/* the database may be of an earlier epoch: see pbft_store_move() */
+	bool follows;	/* the database may be of an earlier epoch: see pbft_store_set_epoch() */
 	/* Cluster file that may bootstrap the membership, or NULL. */
 	const struct pbft_cluster *file;
 	/* The next four come from the configuration, and apply until the state has a membership. */
@@ -39,7 +39,7 @@ struct pbft_store_opts {
 	bool summed;		/* a new database gets state format 2 */
 	bool migrate;		/* vote for state format 2 */
 	bool background;	/* a thread may commit the checkpoints */
-	bool no_copies;		/* do not restore snapshots */
+	bool no_snapshots;		/* do not restore snapshots */
 	int stop_fd;		/* when readable, the check is aborted with -EINTR; 0: none */
 };
 
@@ -52,7 +52,7 @@ struct pbft_store_opts {
 
 struct pbft_background;
 struct pbft_cached;
-struct pbft_past;
+struct pbft_undo_index;
 struct pbft_recent;
 struct pbft_skipped;
 struct pbft_sums;
@@ -67,7 +67,7 @@ struct pbft_waiters;
  */
 struct pbft_view {
 	MDB_txn *txn;
-	struct pbft_past *past;
+	struct pbft_undo_index *past;
 	u32 since;
 	bool summed;		/* it has state format 2 */
 };
@@ -128,7 +128,7 @@ struct pbft_wcache {
 	size_t bytes;
 	struct pbft_cached *root;	/* of the treap of keys, if @ordered */
 	bool ordered;
-	bool cluttered;			/* a scan has had to skip many deleted keys */
+	bool many_tombstones;			/* a scan has had to skip many deleted keys */
 	struct pbft_siphash_key key;	/* random, so that clients cannot cause collisions */
 };
 
@@ -140,12 +140,12 @@ struct pbft_savepoint {
 };
 
 /* A tentative batch, which may have to be rolled back (savepoint.c). */
-struct pbft_tried {
+struct pbft_tentative_batch {
 	enum {
-		PBFT_TRIED_NONE,
-		PBFT_TRIED_IN,		/* the state includes the batch */
-		/* The batch is rolled back, and @way has its redo records. */
-		PBFT_TRIED_ASIDE,
+		PBFT_TENTATIVE_NONE,
+		PBFT_TENTATIVE_APPLIED,		/* the state includes the batch */
+		/* The batch is rolled back, and @redo has its redo records. */
+		PBFT_TENTATIVE_SUSPENDED,
 	} where;
 	/*
 	 * @head and @used are those of the state before the batch while it is applied, and of the
@@ -153,7 +153,7 @@ struct pbft_tried {
 	 */
 	struct pbft_log_head head;
 	u64 used;		/* see @head */
-	struct pbft_changes way;
+	struct pbft_changes redo;
 };
 
 /* Results of one or more batches, kept until they are committed. */
@@ -165,7 +165,7 @@ struct pbft_store_results {
 		u32 len;
 		size_t off;	/* in buf */
 	} *r;
-	u32 count, room;
+	u32 count, capacity;
 };
 
 struct pbft_store {
@@ -174,7 +174,7 @@ struct pbft_store {
 	struct pbft_wcache cache;
 	struct pbft_savepoint savepoint;
 	struct pbft_undo undo;
-	struct pbft_tried tried;
+	struct pbft_tentative_batch tentative;
 	MDB_txn *txn;			/* the open write transaction, or NULL */
 	MDB_txn *reader;		/* serves lookups while there is no @txn, or NULL */
 	struct pbft_background *background;	/* NULL until its first checkpoint */
@@ -190,7 +190,7 @@ struct pbft_store {
 	u32 prepared;			/* level 2 nodes hashed ahead; their parents may be stale */
 	DECLARE_BITMAP(sound, PBFT_TREE_PAGES);	/* verified by this process */
 	DECLARE_BITMAP(damaged, PBFT_TREE_PAGES);	/* found damaged by this process */
-	bool scrambled;		/* LMDB's B-tree is corrupt, so all pages must be replaced */
+	bool btree_corrupt;	/* LMDB's B-tree is corrupt, so all pages must be replaced */
 	struct pbft_page_sum sum;
 	u32 n_snapshots;
 	struct pbft_snapshot *snapshots[PBFT_SNAPSHOTS_MAX];	/* by seq, ascending */

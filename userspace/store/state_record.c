@@ -38,7 +38,7 @@ int pbft_state_put(struct pbft_store *st, u32 session, u32 index, u8 status, con
 	int err = pbft_store_load_session(st, session, &s, &known);
 
 	s = (struct pbft_session){ .session = 1, .next = max_t(u64, s.next, index + 2) };
-	return err ?: pbft_store_keep_reply(st, session, index + 1, status, data, len) ?:
+	return err ?: pbft_store_save_reply(st, session, index + 1, status, data, len) ?:
 	       pbft_store_save_session(st, session, &s, known);
 }
 

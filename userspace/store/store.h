@@ -28,16 +28,16 @@ int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 /* Uncommitted batches are discarded. @st may be NULL. */
 void pbft_store_close(struct pbft_store *st);
 /* Durably assign the database to replica @self in @epoch. Return 0 or -errno. */
-int pbft_store_move(struct pbft_store *st, u32 epoch, u32 self);
+int pbft_store_set_epoch(struct pbft_store *st, u32 epoch, u32 self);
 
 /* ---- membership (apply/membership.c) ------------------------------------ */
 
 /* Bring st->members up to date. Return 0, or -errno with st->err. */
 int pbft_store_members(struct pbft_store *st);
 /* Return the last batch of our epoch according to st->members, or 0 if it is not known. */
-u64 pbft_store_end(const struct pbft_store *st);
-/* Return the last batch that may be answered LOGGED, given free space up to batch @room. */
-u64 pbft_store_members_room(const struct pbft_store *st, u64 room);
+u64 pbft_store_epoch_end(const struct pbft_store *st);
+/* Return the last batch that may be answered LOGGED, given free space up to batch @safe_seq. */
+u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq);
 
 /* ---- execution (apply/batch.c) ----------------------------------------- */
 
@@ -62,26 +62,26 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 		     const struct pbft_store_req *reqs, u32 count,
 		     struct pbft_store_results *res);
 /**
- * pbft_store_try() - like pbft_store_apply(), but execute the batch tentatively
+ * pbft_store_apply_tentative() - like pbft_store_apply(), but execute the batch tentatively
  *
  * Until the batch is final it is not made durable and enters no digest. Everything except execution
  * and reads sees the state before it.
  */
-int pbft_store_try(struct pbft_store *st, const struct pbft_log_head *head,
-		   const struct pbft_store_req *reqs, u32 count,
-		   struct pbft_store_results *res);
+int pbft_store_apply_tentative(struct pbft_store *st, const struct pbft_log_head *head,
+			       const struct pbft_store_req *reqs, u32 count,
+			       struct pbft_store_results *res);
 /*
  * Make the tentative batch final. These three return like pbft_store_apply(), and do nothing if
  * there is no tentative batch.
  */
-int pbft_store_keep(struct pbft_store *st);
+int pbft_tentative_confirm(struct pbft_store *st);
 /* Roll back the tentative batch and discard it. */
-int pbft_store_take_back(struct pbft_store *st);
+int pbft_tentative_rollback(struct pbft_store *st);
 /*
  * Roll back the tentative batch temporarily, until it is kept or discarded. st->head is then the
  * head before that batch.
  */
-int pbft_store_set_aside(struct pbft_store *st);
+int pbft_tentative_suspend(struct pbft_store *st);
 /**
  * pbft_store_read() - answer a read-only request from the state at st->head
  * @res: its data is valid until the next call
@@ -93,9 +93,9 @@ int pbft_store_set_aside(struct pbft_store *st);
 int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 		    struct pbft_result *res, u64 *since);
 /* Return the invalidation tags of the last read, or NULL if its result must not be cached. */
-const struct pbft_topics *pbft_recent_topics(const struct pbft_store *st);
+const struct pbft_tags *pbft_recent_read_tags(const struct pbft_store *st);
 /* Return the tags changed since the last call, valid until the next batch. NULL means all. */
-const struct pbft_topics *pbft_recent_changes(struct pbft_store *st);
+const struct pbft_tags *pbft_recent_changes(struct pbft_store *st);
 /* Makes all that was applied durable. */
 int pbft_store_commit(struct pbft_store *st);
 /*
@@ -129,34 +129,34 @@ const struct pbft_traced *pbft_traced_from(struct pbft_store *st, u64 seq, u32 n
 /* ---- savepoints (savepoint.c) ------------------------------------------------- */
 
 /* Start the savepoint of a tentative batch. */
-void pbft_undo_hold(struct pbft_store *st);
+void pbft_savepoint_begin(struct pbft_store *st);
 /* Take the records collected since the savepoint, which the caller frees. Return 0 or -ENOMEM. */
-int pbft_undo_collected(struct pbft_store *st, struct pbft_changes *out);
+int pbft_savepoint_take_log(struct pbft_store *st, struct pbft_changes *out);
 
-struct pbft_op_start {
+struct pbft_op_savepoint {
 	bool held;
 	size_t mark;
 	u64 used;
 };
 
-void pbft_store_op_begin(struct pbft_store *st, struct pbft_op_start *start);
+void pbft_store_op_begin(struct pbft_store *st, struct pbft_op_savepoint *start);
 /* Roll back to @start. Return 0 or -errno. */
-int pbft_store_op_undo(struct pbft_store *st, const struct pbft_op_start *start);
-void pbft_store_op_end(struct pbft_store *st, const struct pbft_op_start *start);
+int pbft_store_op_rollback(struct pbft_store *st, const struct pbft_op_savepoint *start);
+void pbft_store_op_end(struct pbft_store *st, const struct pbft_op_savepoint *start);
 
 /* ---- space accounting (quota.c) --------------------------------------------- */
 
 /* Account for a value of @vlen bytes. Return 1, 0 if it exceeds the limit, or -errno. */
-int pbft_store_make_room(struct pbft_store *st, const u8 *key, u32 klen, u32 vlen);
+int pbft_quota_charge(struct pbft_store *st, const u8 *key, u32 klen, u32 vlen);
 /* Release the space of @key, which is about to be deleted. */
-int pbft_store_give_room(struct pbft_store *st, const u8 *key, u32 klen);
+int pbft_quota_uncharge(struct pbft_store *st, const u8 *key, u32 klen);
 /* Recompute st->used after the state was loaded or replaced. */
-int pbft_store_weigh(struct pbft_store *st);
+int pbft_store_compute_usage(struct pbft_store *st);
 /*
  * Return the last batch that cannot hit the limit if no batch exceeds @batch_limit bytes, or 0 if
  * that is unknown. Call before executing a batch, because a rollback may restore what it deletes.
  */
-u64 pbft_store_room_until(const struct pbft_store *st, u32 batch_limit);
+u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit);
 
 /* ---- checkpoints (checkpoint.c) ------------------------------------------ */
 
@@ -174,11 +174,11 @@ int pbft_store_write_checkpoint(struct pbft_store *st, u64 oldest);
  * Drop the snapshots that a new one at st->head replaces. Return the batch of the oldest remaining
  * snapshot, or st->head.seq if none remains.
  */
-u64 pbft_store_make_way(struct pbft_store *st);
+u64 pbft_store_evict_snapshots(struct pbft_store *st);
 /* Keep a snapshot of the committed state, which is that after batch @seq. */
 int pbft_store_take_snapshot(struct pbft_store *st, u64 seq);
 /* Call between batches to hash ahead when a checkpoint is near. Return 0, or -errno. */
-int pbft_store_prepare(struct pbft_store *st);
+int pbft_store_prehash(struct pbft_store *st);
 /* Drop the snapshots before @seq, but always keep the last two. */
 void pbft_store_discard(struct pbft_store *st, u64 seq);
 /* Like pbft_store_discard(), but pin for a while the snapshots that peers are fetching. */
@@ -216,8 +216,8 @@ void pbft_background_free(struct pbft_store *st);
 /* ---- snapshots that peers are fetching (snapshot_pin.c) ----------------------- */
 
 /* As pbft_store_snapshot(), but include pinned snapshots and record the peer's request. */
-struct pbft_snapshot *pbft_store_serve(struct pbft_store *st, u64 now, u64 seq,
-				       const struct pbft_digest *root);
+struct pbft_snapshot *pbft_store_peer_snapshot(struct pbft_store *st, u64 now, u64 seq,
+					       const struct pbft_digest *root);
 /* Return true if @s was pinned, in which case the store owns it. */
 bool pbft_store_pin(struct pbft_store *st, struct pbft_snapshot *s, u64 now);
 /* Close the pins that have expired, or all if @now is U64_MAX. */
@@ -263,9 +263,9 @@ int pbft_page_current(struct pbft_store *st, u32 page, struct pbft_tree_node *ou
 /* ---- fetched states (stage.c, replace/install.c) ---------------------------- */
 
 /* Bring st->tree up to date with the state at st->head, in a transaction. */
-int pbft_store_refresh(struct pbft_store *st);
+int pbft_store_update_tree(struct pbft_store *st);
 /* Refresh and commit, unless there is nothing to write. */
-int pbft_store_tidy(struct pbft_store *st);
+int pbft_store_commit_tree(struct pbft_store *st);
 /* Stage a verified page for pbft_store_install() in the database, where it survives a restart. */
 int pbft_store_stage(struct pbft_store *st, u32 page,
 		     const struct pbft_tree_node *node, const void *data);
@@ -273,19 +273,19 @@ int pbft_store_stage(struct pbft_store *st, u32 page,
  * Stage in memory a page that @sum has just verified. Return true if the store has taken ownership
  * of the malloc'd *@data, or false if the memory budget is used up.
  */
-bool pbft_store_hold(struct pbft_store *st, u32 page, const struct pbft_tree_node *node, u8 **data,
-		     const struct pbft_page_sum *sum);
+bool pbft_store_stage_in_memory(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
+				u8 **data, const struct pbft_page_sum *sum);
 /* Write the pages that are staged in memory into the open transaction. */
 int pbft_store_spill(struct pbft_store *st);
 /* Get a staged page. Return 0, -EAGAIN if it is gone and now counts as missing, or an error. */
 int pbft_store_staged(struct pbft_store *st, u32 page, const u8 **data);
 /* Mark all pages as not staged, without touching the database. */
-void pbft_store_forget_staged(struct pbft_store *st);
+void pbft_store_reset_staged(struct pbft_store *st);
 /* Delete the staged pages, because the target was abandoned. */
 int pbft_store_unstage(struct pbft_store *st);
 /* Does @page match @want, either in the refreshed state or as a staged page? */
-bool pbft_store_has(const struct pbft_store *st, u32 page,
-		    const struct pbft_tree_node *want);
+bool pbft_store_has_page(const struct pbft_store *st, u32 page,
+			 const struct pbft_tree_node *want);
 /**
  * pbft_store_install() - replace the state with @target at @head
  *
@@ -303,7 +303,7 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
  */
 int pbft_store_sweep(struct pbft_store *st);
 /* Are there as many entries in the index as keys and sessions? */
-bool pbft_store_balanced(struct pbft_store *st);
+bool pbft_store_counts_match(struct pbft_store *st);
 
 /* ---- the disk (disk.c) ---------------------------------------------------------- */
 
@@ -311,9 +311,9 @@ bool pbft_store_balanced(struct pbft_store *st);
  * LMDB reports a short write as EIO. Return the real cause if it can be found, or else the LMDB
  * error @rc.
  */
-int pbft_store_reason(const struct pbft_store *st, int rc);
+int pbft_store_error_cause(const struct pbft_store *st, int rc);
 /* Preallocate LMDB's lock file, because writing to its mapping on a full disk raises SIGBUS. */
-int pbft_store_lock_room(struct pbft_store *st);
+int pbft_store_prealloc_lock(struct pbft_store *st);
 /* Sync the database directory and its parent, so that new entries are durable. */
 int pbft_store_sync_dirs(struct pbft_store *st);
 

@@ -103,7 +103,7 @@ static void verify(struct pbft_store *st, struct pbft_sums *s, u32 page)
 	__set_bit(page, s->valid);
 	pbft_summed_node(&s->page[page], page, &node);
 	if (!test_bit(page, st->dirty) && !pbft_tree_node_eq(&node, &st->tree.page[page]))
-		pbft_sums_forget(st, page);
+		pbft_sums_invalidate(st, page);
 }
 
 int pbft_sums_load(struct pbft_store *st)
@@ -244,7 +244,7 @@ int pbft_sums_update(struct pbft_store *st, u32 page, const void *key, u32 klen,
 	return s->n_pending == CHUNK ? write_pending(st, s) : 0;
 }
 
-void pbft_sums_forget(struct pbft_store *st, u32 page)
+void pbft_sums_invalidate(struct pbft_store *st, u32 page)
 {
 	struct pbft_sums *s = st->sums;
 
@@ -261,7 +261,7 @@ int pbft_sums_restart(struct pbft_store *st, u32 page)
 	static const struct pbft_summed empty;
 	const int err = pbft_sums_load(st);
 
-	pbft_sums_forget(st, page);
+	pbft_sums_invalidate(st, page);
 	if (!err && st->summed)
 		pbft_sums_set(st, page, &empty);
 	return err;

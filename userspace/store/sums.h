@@ -13,7 +13,7 @@
 
 /*
  * Load the sums. Call this before a page of keys changes, and before any of the functions from
- * pbft_sums_has() to pbft_sums_forget().
+ * pbft_sums_has() to pbft_sums_invalidate().
  */
 int pbft_sums_load(struct pbft_store *st);
 bool pbft_sums_has(const struct pbft_store *st, u32 page);
@@ -25,7 +25,7 @@ void pbft_sums_set(struct pbft_store *st, u32 page, const struct pbft_summed *su
 int pbft_sums_update(struct pbft_store *st, u32 page, const void *key, u32 klen, u32 vlen,
 		     const struct pbft_digest *vhash, bool remove);
 /* Invalidate the sum of @page, because its entries change without pbft_sums_update(). */
-void pbft_sums_forget(struct pbft_store *st, u32 page);
+void pbft_sums_invalidate(struct pbft_store *st, u32 page);
 /* @page is replaced. In state format 2 it gets the empty sum, to which the caller adds entries. */
 int pbft_sums_restart(struct pbft_store *st, u32 page);
 

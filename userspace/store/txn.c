@@ -7,7 +7,7 @@
 
 int pbft_store_fail(struct pbft_store *st, const char *what, int rc)
 {
-	rc = pbft_store_reason(st, rc);
+	rc = pbft_store_error_cause(st, rc);
 	if (rc == MDB_MAP_FULL) {
 		snprintf(st->err, sizeof(st->err),
 			 "%s: cannot map %zu bytes of address space for the database: is there a limit (ulimit -v)?",
@@ -52,7 +52,7 @@ static int begin_txn(struct pbft_store *st, bool read_only, MDB_txn **txn)
  * The read transaction may predate a background commit. That is safe, because the cache still holds
  * the records of that commit.
  */
-int pbft_store_current(struct pbft_store *st, MDB_txn **txn)
+int pbft_store_read_txn(struct pbft_store *st, MDB_txn **txn)
 {
 	const int err = st->txn ? 0 : begin_txn(st, true, &st->reader);
 
@@ -178,7 +178,7 @@ int pbft_store_get(struct pbft_store *st, MDB_txn *txn, MDB_dbi dbi,
 
 	if (rc != -EAGAIN)
 		return rc;
-	rc = txn ? 0 : pbft_store_current(st, &txn);
+	rc = txn ? 0 : pbft_store_read_txn(st, &txn);
 	if (rc)
 		return rc;
 	rc = mdb_get(txn, dbi, &k, val);

@@ -164,7 +164,7 @@ int pbft_undo_flush(struct pbft_store *st)
 /* ---- checkpoints ------------------------------------------------------------------ */
 
 /* Set *@same if the newest snapshot in the undo log is a snapshot of the current state. */
-static int same_copy(struct pbft_store *st, bool *same)
+static int snapshot_is_current(struct pbft_store *st, bool *same)
 {
 	const struct pbft_undo_pos *pos = &st->undo.pos;
 	u8 key[PBFT_UNDO_KEY];
@@ -206,7 +206,7 @@ static int prune(struct pbft_store *st, u64 oldest)
 }
 
 /* Empty the undo log, because it does not match the current state. */
-static int begin_anew(struct pbft_store *st)
+static int reset_log(struct pbft_store *st)
 {
 	int rc = mdb_drop(st->txn, st->undo.dbi, 0);
 
@@ -218,7 +218,7 @@ int pbft_undo_checkpoint(struct pbft_store *st, u64 oldest)
 	struct pbft_undo_pos *pos = &st->undo.pos;
 	u8 key[PBFT_UNDO_KEY];
 	bool same;
-	int err = same_copy(st, &same);
+	int err = snapshot_is_current(st, &same);
 
 	if (err)
 		return err;
@@ -230,7 +230,7 @@ int pbft_undo_checkpoint(struct pbft_store *st, u64 oldest)
 	err = pbft_store_write_head(st);
 	if (!err)
 		err = pos->on ? pbft_undo_flush(st) ?: prune(st, oldest) :
-				begin_anew(st);
+				reset_log(st);
 	if (err)
 		return err;
 	undo_key(key, st->head.seq, 0);

@@ -6,7 +6,7 @@ static bool is_quorum(const struct pbft_config *cfg, u64 set)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(cfg);
 
-	return pbft_is_quorum(v, set & pbft_everybody(v));
+	return pbft_is_quorum(v, set & pbft_all_voters(v));
 }
 
 u32 pbft_epoch_may_leave(const struct pbft_config *cfg)
@@ -16,7 +16,7 @@ u32 pbft_epoch_may_leave(const struct pbft_config *cfg)
 	return v->quorum - v->byzantine - 1;
 }
 
-bool pbft_epoch_spares(const struct pbft_config *cfg, u64 leavers)
+bool pbft_epoch_tolerates(const struct pbft_config *cfg, u64 leavers)
 {
 	return pbft_weight(PBFT_VOTERS(cfg), leavers) <= pbft_epoch_may_leave(cfg);
 }
@@ -48,7 +48,7 @@ u64 pbft_epoch_missed(const struct pbft_config *cfg, const u64 *misses, u64 fres
 
 bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch_side *next)
 {
-	if (!pbft_epoch_spares(old->cfg, old->only))
+	if (!pbft_epoch_tolerates(old->cfg, old->only))
 		return false;
 	if (!is_quorum(old->cfg, old->ready))
 		return false;
@@ -89,7 +89,7 @@ bool pbft_epoch_fetches(u64 end, u64 at, u64 target)
 	return !end || at < end || target >= end;
 }
 
-u64 pbft_epoch_room(u64 end, u64 room)
+u64 pbft_epoch_logged_limit(u64 end, u64 room)
 {
 	return end ? min(end, room) : room;
 }

@@ -25,7 +25,7 @@ struct pbft_epoch_side {
  */
 u32 pbft_epoch_may_leave(const struct pbft_config *cfg);
 /* Is the weight of @leavers within pbft_epoch_may_leave()? */
-bool pbft_epoch_spares(const struct pbft_config *cfg, u64 leavers);
+bool pbft_epoch_tolerates(const struct pbft_config *cfg, u64 leavers);
 /*
  * The voters whose last report is younger than @life at @time. @at[@count] holds the time of each
  * voter's report; 0: never.
@@ -56,7 +56,7 @@ bool pbft_epoch_reads(u64 end, u64 seq);
  */
 bool pbft_epoch_fetches(u64 end, u64 at, u64 target);
 /* The value for pbft_allow_logged() if the application has space up to batch @room. */
-u64 pbft_epoch_room(u64 end, u64 room);
+u64 pbft_epoch_logged_limit(u64 end, u64 room);
 
 /* ---- the start of an epoch ------------------------------------------------ */
 

@@ -22,7 +22,7 @@ static u64 final_up_to(const struct pbft_timed_vote *votes, u32 count, u64 seq)
 	return who;
 }
 
-static u64 same_place(const struct pbft_timed_vote *votes, u32 count, const struct pbft_timed_vote *w)
+static u64 same_position(const struct pbft_timed_vote *votes, u32 count, const struct pbft_timed_vote *w)
 {
 	u64 who = 0;
 	u32 i;
@@ -51,7 +51,7 @@ u64 pbft_accept_logged(const struct pbft_voters *v, bool read_only, const struct
 		return seq;
 	}
 	for (i = 0; i < count; i++)
-		if (votes[i].tentative && pbft_is_quorum(v, same_place(votes, count, &votes[i])))
+		if (votes[i].tentative && pbft_is_quorum(v, same_position(votes, count, &votes[i])))
 			return votes[i].seq;
 	return 0;
 }

@@ -35,7 +35,7 @@ u32 pbft_default_faults(const struct pbft_config *cfg)
 	return total ? (total - 1) / (cfg->crash_only ? 2 : 3) / unit * unit : 0;
 }
 
-static u32 fitting(const struct pbft_voters *v, u64 set, u32 room, bool heaviest_first)
+static u32 count_within(const struct pbft_voters *v, u64 set, u32 room, bool heaviest_first)
 {
 	u32 count, next, i;
 
@@ -57,15 +57,15 @@ static u32 fitting(const struct pbft_voters *v, u64 set, u32 room, bool heaviest
 
 u32 pbft_most_within(const struct pbft_voters *v, u64 set, u32 weight)
 {
-	return fitting(v, set, weight, false);
+	return count_within(v, set, weight, false);
 }
 
 u32 pbft_any_within(const struct pbft_voters *v, u64 set, u32 weight)
 {
-	return fitting(v, set, weight, true);
+	return count_within(v, set, weight, true);
 }
 
-u64 pbft_honest_reach(const struct pbft_voters *v, u64 set, const u64 *value)
+u64 pbft_honest_max(const struct pbft_voters *v, u64 set, const u64 *value)
 {
 	u64 best = 0, left, others;
 

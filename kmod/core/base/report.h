@@ -10,7 +10,7 @@
 #include "wire.h"
 
 enum pbft_report_kind {
-	PBFT_REPORT_SURVEY = 1,	/* asks for an ANSWER, and for probes to all replicas */
+	PBFT_REPORT_QUERY = 1,	/* asks for an ANSWER, and for probes to all replicas */
 	PBFT_REPORT_ASK,	/* asks for an ANSWER */
 	PBFT_REPORT_ANSWER,	/* seq echoes that of the query */
 	PBFT_REPORT_LARGE,	/* padded to the Mtu; precedes each query of a replica */
@@ -26,7 +26,7 @@ enum pbft_report_kind {
 #define PBFT_RPF_DURABLE	0x080	/* its journal is in mode sync */
 #define PBFT_RPF_KERNEL		0x100
 #define PBFT_RPF_CRASH_ONLY	0x200
-#define PBFT_RPF_WEIGHTED	0x400	/* replica_keys includes pbft_weight_mark() */
+#define PBFT_RPF_WEIGHTED	0x400	/* replica_keys includes pbft_weight_checksum() */
 #define PBFT_RPF_OPEN		0x800	/* OpenClients */
 
 /* Settings from the cluster file. The first two count its replica and client sections. */
@@ -75,7 +75,7 @@ struct pbft_report {
 	__le64 small_only;	/* peers whose queries arrive, but not their LARGE reports */
 	__le64 older;		/* peers that run a release without REPORT */
 	__le64 faulty;		/* peers that have equivocated recently */
-	/* checksums of public keys, from pbft_key_mark(); 0 if raw keys are configured */
+	/* checksums of public keys, from pbft_key_checksum(); 0 if raw keys are configured */
 	__le64 own_key, replica_keys, client_keys;
 	__le64 setting[PBFT_SETTINGS];
 	char release[16];
@@ -88,7 +88,7 @@ struct pbft_report {
  * A checksum of a node's key. It detects misconfiguration, not forgery. The checksums of several
  * nodes are combined by addition.
  */
-static inline u64 pbft_key_mark(u32 id, const u8 *public_key)
+static inline u64 pbft_key_checksum(u32 id, const u8 *public_key)
 {
 	__le64 word[4];
 
@@ -96,8 +96,8 @@ static inline u64 pbft_key_mark(u32 id, const u8 *public_key)
 	return le64_to_cpu(word[0] ^ word[1] ^ word[2] ^ word[3]) * (2ULL * id + 1);
 }
 
-/* Like pbft_key_mark(), but a checksum of a replica's weight. It is 0 for the weight 1. */
-static inline u64 pbft_weight_mark(u32 id, u32 weight)
+/* Like pbft_key_checksum(), but a checksum of a replica's weight. It is 0 for the weight 1. */
+static inline u64 pbft_weight_checksum(u32 id, u32 weight)
 {
 	u64 place = (id + 1ULL) * 0x9e3779b97f4a7c15ULL;
 

@@ -150,7 +150,7 @@ static bool sender_in_range(const struct type_info *info, u32 sender, u32 n)
 }
 
 /* The drop reason for a header whose magic, version, type, cluster or epoch is wrong. */
-static enum pbft_drop misfit(const struct pbft_wire_id *id, const struct pbft_hdr *h)
+static enum pbft_drop header_drop_reason(const struct pbft_wire_id *id, const struct pbft_hdr *h)
 {
 	if (le32_to_cpu(h->magic) != PBFT_MAGIC)
 		return PBFT_DROP_MAGIC;
@@ -175,7 +175,7 @@ static enum pbft_drop check_header(const struct pbft_wire_id *id,
 	info = type_info(h->type);
 	if (le32_to_cpu(h->magic) != PBFT_MAGIC || h->version != PBFT_VERSION || !info ||
 	    le64_to_cpu(h->cluster) != id->cluster || le32_to_cpu(h->epoch) != id->epoch)
-		return misfit(id, h);
+		return header_drop_reason(id, h);
 
 	body = le32_to_cpu(h->length);
 	if (body < info->min || body > info->max ||

@@ -26,7 +26,7 @@ struct pbft_monitor *pbft_monitor_new(u32 n, u32 self, u64 now, u64 (*clock)(voi
 	return w;
 }
 
-static void took(struct pbft_nl_times *t, u64 ns)
+static void record_latency(struct pbft_nl_times *t, u64 ns)
 {
 	u32 i = 0;
 
@@ -37,7 +37,7 @@ static void took(struct pbft_nl_times *t, u64 ns)
 }
 
 /* Start timing the newest batch, if it is uncommitted and has requests. */
-static void follow(struct pbft_monitor *w, struct pbft_core *c)
+static void start_timing(struct pbft_monitor *w, struct pbft_core *c)
 {
 	const struct pbft_slot *s = pbft_slot(c, c->max_seen);
 
@@ -67,12 +67,12 @@ void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *c)
 	u64 now;
 
 	if (w->phase == PBFT_PHASE_FLUSH && c->max_seen != w->seq)
-		follow(w, c);
+		start_timing(w, c);
 	while (phase_over(w, c)) {
 		now = w->clock(w->arg);
 		/* after a view change the slot may hold a different batch */
 		if (c->view == w->view)
-			took(&w->times[w->phase], now - w->phase_at);
+			record_latency(&w->times[w->phase], now - w->phase_at);
 		w->phase_at = now;
 		/* skip batches proposed meanwhile, because we missed their start */
 		if (++w->phase == PBFT_PHASE_FLUSH)
@@ -80,7 +80,7 @@ void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *c)
 	}
 }
 
-void pbft_monitor_look(struct pbft_monitor *w, const struct pbft_core *c, u64 now)
+void pbft_monitor_sample(struct pbft_monitor *w, const struct pbft_core *c, u64 now)
 {
 	bool votes = !c->stopped && !c->rollback.waits && pbft_may_vote(c);
 	bool owes = c->bound && !c->fetching && w->committed > c->executed.seq;
@@ -121,7 +121,7 @@ void pbft_monitor_flush_end(struct pbft_monitor *w, u64 now)
 	w->flush[1] = w->flush[0];
 	w->flush[0] = now - w->flush_at;
 	w->flush_at = 0;
-	took(&w->times[PBFT_PHASE_FLUSH], w->flush[0]);
+	record_latency(&w->times[PBFT_PHASE_FLUSH], w->flush[0]);
 }
 
 enum pbft_nl_event pbft_event_of_core(u8 code)

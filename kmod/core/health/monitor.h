@@ -14,7 +14,7 @@
 #include "core/base/report.h"
 
 /* The part of the configuration that the host knows and the core does not. */
-struct pbft_roster {
+struct pbft_host_info {
 	const char *release, *mac;
 	bool kernel;
 	bool open;		/* one of the clients is our relay: relay_ids.h */
@@ -39,14 +39,14 @@ struct pbft_monitor_peer {
 };
 
 struct pbft_monitor {
-	struct pbft_roster roster;
+	struct pbft_host_info host_info;
 	u64 (*clock)(void *arg);
 	void *arg;
 	u32 n, self;
 	/* when we last queried all peers: [0] on behalf of a peer, [1] on our own behalf */
 	u64 asked[2];
 
-	/* values at the last pbft_monitor_look(), and when each changed */
+	/* values at the last pbft_monitor_sample(), and when each changed */
 	bool votes;
 	u64 committed, executed;
 	u64 votes_at, committed_at, executed_at;
@@ -74,7 +74,7 @@ struct pbft_monitor {
 /* May sleep. NULL: no memory. The host fills in the roster, and frees the monitor with kvfree(). */
 struct pbft_monitor *pbft_monitor_new(u32 n, u32 self, u64 now, u64 (*clock)(void *arg), void *arg);
 
-static inline void pbft_monitor_heard(struct pbft_monitor *w, u64 now, u32 sender)
+static inline void pbft_monitor_received(struct pbft_monitor *w, u64 now, u32 sender)
 {
 	if (sender < w->n) {
 		w->peer[sender].heard = now;
@@ -85,7 +85,7 @@ static inline void pbft_monitor_heard(struct pbft_monitor *w, u64 now, u32 sende
 }
 
 /* Can a misconfigured node cause this drop? If so, the datagram has a complete header. */
-static inline bool pbft_monitor_minds(enum pbft_drop drop)
+static inline bool pbft_monitor_tracks(enum pbft_drop drop)
 {
 	return BIT(drop) & (BIT(PBFT_DROP_VERSION) | BIT(PBFT_DROP_CLUSTER) | BIT(PBFT_DROP_EPOCH) |
 			    BIT(PBFT_DROP_SENDER) | BIT(PBFT_DROP_KEY) | BIT(PBFT_DROP_MAC) |
@@ -94,7 +94,7 @@ static inline bool pbft_monitor_minds(enum pbft_drop drop)
 
 /* Call _step() after each call into the core, and _look() after each tick. */
 void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *core);
-void pbft_monitor_look(struct pbft_monitor *w, const struct pbft_core *core, u64 now);
+void pbft_monitor_sample(struct pbft_monitor *w, const struct pbft_core *core, u64 now);
 void pbft_monitor_event(struct pbft_monitor *w, u64 now, const struct pbft_out *event);
 void pbft_monitor_usage(struct pbft_monitor *w, u64 now, const struct pbft_nl_usage *usage);
 void pbft_monitor_flush_begin(struct pbft_monitor *w, u64 now);
@@ -115,12 +115,12 @@ struct pbft_reports {
 };
 
 /* Send a health query to all other replicas, at most ten times a second over all callers. */
-void pbft_report_survey(struct pbft_monitor *w, const struct pbft_core *core, u64 now,
-			struct pbft_reports *out);
+void pbft_report_query(struct pbft_monitor *w, const struct pbft_core *core, u64 now,
+		       struct pbft_reports *out);
 /* Process an authenticated REPORT. Messages to send in response are returned in @out. */
 void pbft_report_recv(struct pbft_monitor *w, const struct pbft_core *core, u64 now,
 		      const struct pbft_report *m, struct pbft_reports *out);
-/* Note a dropped datagram of @len bytes, if pbft_monitor_minds() is true for @drop. */
+/* Note a dropped datagram of @len bytes, if pbft_monitor_tracks() is true for @drop. */
 void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *core, u64 now,
 			 const struct pbft_hdr *h, u32 len, enum pbft_drop drop,
 			 struct pbft_reports *out);

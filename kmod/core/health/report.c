@@ -10,7 +10,7 @@
 
 #define MS		1000000ULL
 #define ASK_EVERY	(100 * MS)
-#define SURVEY_FOR	(3000 * MS)	/* results of queries are stale after this */
+#define QUERY_DURATION	(3000 * MS)	/* results of queries are stale after this */
 #define REFUSED_FOR	(15000 * MS)	/* a client without replies sends HELLO every 10 s */
 #define MISSES		4		/* consecutive losses that indicate a fault */
 
@@ -35,7 +35,7 @@ static void put_text(char *to, size_t size, const char *text)
 		memcpy(to, text, strnlen(text, size));
 }
 
-static void put_settings(struct pbft_report *m, const struct pbft_roster *r,
+static void put_settings(struct pbft_report *m, const struct pbft_host_info *r,
 			 const struct pbft_core *c)
 {
 	const u64 value[PBFT_SETTINGS] = {
@@ -61,7 +61,7 @@ static void put_settings(struct pbft_report *m, const struct pbft_roster *r,
 	u32 i;
 
 	for (i = 0; i < c->n; i++)
-		replicas += pbft_weight_mark(i, c->voters.weight[i]);
+		replicas += pbft_weight_checksum(i, c->voters.weight[i]);
 	for (i = 0; i < PBFT_SETTINGS; i++)
 		m->setting[i] = cpu_to_le64(value[i]);
 	m->own_key = cpu_to_le64(r->own_key);
@@ -74,7 +74,7 @@ static void put_settings(struct pbft_report *m, const struct pbft_roster *r,
 static void put_peers(struct pbft_report *m, const struct pbft_monitor *w,
 		      const struct pbft_core *c, u64 now)
 {
-	bool asking = within(now, max(w->asked[0], w->asked[1]), SURVEY_FOR);
+	bool asking = within(now, max(w->asked[0], w->asked[1]), QUERY_DURATION);
 	u32 i;
 
 	for (i = 0; i < w->n; i++) {
@@ -108,8 +108,8 @@ static u16 flags_of(const struct pbft_monitor *w, const struct pbft_core *c)
 	       c->rollback.waits * PBFT_RPF_ASKING | c->stopped * PBFT_RPF_STOPPED |
 	       c->bound * PBFT_RPF_BOUND | c->fetching * PBFT_RPF_FETCHING |
 	       c->repairing * PBFT_RPF_REPAIRING | c->cfg.early * PBFT_RPF_DURABLE |
-	       w->roster.kernel * PBFT_RPF_KERNEL | c->cfg.turn << PBFT_RPF_TURN |
-	       c->cfg.crash_only * PBFT_RPF_CRASH_ONLY | w->roster.open * PBFT_RPF_OPEN |
+	       w->host_info.kernel * PBFT_RPF_KERNEL | c->cfg.turn << PBFT_RPF_TURN |
+	       c->cfg.crash_only * PBFT_RPF_CRASH_ONLY | w->host_info.open * PBFT_RPF_OPEN |
 	       pbft_weighted(&c->voters) * PBFT_RPF_WEIGHTED;
 }
 
@@ -117,7 +117,7 @@ static u16 flags_of(const struct pbft_monitor *w, const struct pbft_core *c)
  * How long the application has been overdue: with the results of a batch, or, once it has reported
  * its usage, with the next usage report.
  */
-static u64 owed_for(const struct pbft_monitor *w, u64 now)
+static u64 app_overdue(const struct pbft_monitor *w, u64 now)
 {
 	u64 word = w->usage_at ? age(now, w->usage_at + PBFT_USAGE_INTERVAL) : 0;
 
@@ -125,7 +125,7 @@ static u64 owed_for(const struct pbft_monitor *w, u64 now)
 }
 
 /* The median of the last three, so that a single slow flush is ignored. */
-static u64 usual_flush(const struct pbft_monitor *w)
+static u64 median_flush(const struct pbft_monitor *w)
 {
 	u64 low = min(w->flush[0], w->flush[1]), high = max(w->flush[0], w->flush[1]);
 
@@ -136,15 +136,15 @@ static u64 usual_flush(const struct pbft_monitor *w)
 static void write_report(struct pbft_report *m, u32 len, struct pbft_monitor *w,
 			 const struct pbft_core *c, u64 now)
 {
-	pbft_monitor_look(w, c, now);
+	pbft_monitor_sample(w, c, now);
 	memset(m, 0, len);
 	pbft_wire_header(&m->hdr, &c->wire, PBFT_REPORT, len, c->self, c->view, 0);
 	m->flags = cpu_to_le16(flags_of(w, c));
 	m->clock = cpu_to_le64(now + c->wall_offset);
 	m->since = cpu_to_le64(age(now, w->votes_at));
 	m->since_commit = cpu_to_le64(age(now, w->committed_at));
-	m->waits = cpu_to_le64(owed_for(w, now));
-	m->flush = cpu_to_le64(usual_flush(w));
+	m->waits = cpu_to_le64(app_overdue(w, now));
+	m->flush = cpu_to_le64(median_flush(w));
 	m->flushing = cpu_to_le64(age(now, w->flush_at));
 	m->h = cpu_to_le64(c->h);
 	m->committed = cpu_to_le64(c->last_committed);
@@ -153,15 +153,15 @@ static void write_report(struct pbft_report *m, u32 len, struct pbft_monitor *w,
 	m->state_limit = cpu_to_le64(w->usage.state_limit);
 	m->disk_free = cpu_to_le64(w->usage.disk_free);
 	put_text(m->reason, sizeof(m->reason), c->reason);
-	put_settings(m, &w->roster, c);
+	put_settings(m, &w->host_info, c);
 	put_peers(m, w, c, now);
 }
 
-static struct pbft_buf *make(struct pbft_monitor *w, const struct pbft_core *c, u64 now, u8 kind,
-			     u64 seq)
+static struct pbft_buf *build_report(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
+				     u8 kind, u64 seq)
 {
 	struct pbft_report *m;
-	u32 large = w->roster.mtu - w->roster.overhead - PBFT_MAC_LEN;
+	u32 large = w->host_info.mtu - w->host_info.overhead - PBFT_MAC_LEN;
 	u32 len = kind == PBFT_REPORT_LARGE ? large : sizeof(*m);
 	struct pbft_buf *buf = pbft_buf_alloc(len);
 
@@ -180,34 +180,34 @@ static struct pbft_buf *make(struct pbft_monitor *w, const struct pbft_core *c, 
 /* A query's seq is its time plus this salt, so that answers from before a restart do not match. */
 static u64 salt(const struct pbft_monitor *w)
 {
-	return w->roster.random >> 2;
+	return w->host_info.random >> 2;
 }
 
-static void ask_all(struct pbft_monitor *w, const struct pbft_core *c, u64 now, u8 kind,
-		    struct pbft_reports *out)
+static void query_all(struct pbft_monitor *w, const struct pbft_core *c, u64 now, u8 kind,
+		      struct pbft_reports *out)
 {
-	u64 *asked = &w->asked[kind == PBFT_REPORT_SURVEY];
+	u64 *asked = &w->asked[kind == PBFT_REPORT_QUERY];
 	u32 i;
 
 	if (within(now, *asked, ASK_EVERY))
 		return;
 	*asked = now;
-	out->all[0] = make(w, c, now, PBFT_REPORT_LARGE, 0);
-	out->all[1] = make(w, c, now, kind, now + salt(w));
+	out->all[0] = build_report(w, c, now, PBFT_REPORT_LARGE, 0);
+	out->all[1] = build_report(w, c, now, kind, now + salt(w));
 	for (i = 0; i < w->n; i++)
 		w->peer[i].unanswered += w->peer[i].unanswered < MISSES;
 }
 
-void pbft_report_survey(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
-			struct pbft_reports *out)
+void pbft_report_query(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
+		       struct pbft_reports *out)
 {
-	ask_all(w, c, now, PBFT_REPORT_SURVEY, out);
+	query_all(w, c, now, PBFT_REPORT_QUERY, out);
 }
 
 /* ---- peers' REPORTs ------------------------------------------------------- */
 
-static void keep(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
-		 const struct pbft_report *m, bool authentic)
+static void store_report(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
+			 const struct pbft_report *m, bool authentic)
 {
 	struct pbft_monitor_peer *p = &w->peer[le32_to_cpu(m->hdr.sender)];
 	u64 asked = le64_to_cpu(m->hdr.seq) - salt(w);
@@ -230,21 +230,21 @@ static void keep(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
 void pbft_report_recv(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
 		      const struct pbft_report *m, struct pbft_reports *out)
 {
-	bool asks = m->kind == PBFT_REPORT_SURVEY || m->kind == PBFT_REPORT_ASK;
+	bool asks = m->kind == PBFT_REPORT_QUERY || m->kind == PBFT_REPORT_ASK;
 	u32 from = le32_to_cpu(m->hdr.sender);
 
-	pbft_monitor_heard(w, now, from);
+	pbft_monitor_received(w, now, from);
 	if (asks)
-		out->answer = make(w, c, now, PBFT_REPORT_ANSWER, le64_to_cpu(m->hdr.seq));
+		out->answer = build_report(w, c, now, PBFT_REPORT_ANSWER, le64_to_cpu(m->hdr.seq));
 	if (from >= w->n)
 		return;
 	w->peer[from].small += asks && w->peer[from].small < MISSES;
 	if (m->kind == PBFT_REPORT_LARGE)
 		w->peer[from].small = 0;
-	else if (m->kind == PBFT_REPORT_SURVEY)
-		ask_all(w, c, now, PBFT_REPORT_ASK, out);
+	else if (m->kind == PBFT_REPORT_QUERY)
+		query_all(w, c, now, PBFT_REPORT_ASK, out);
 	else if (m->kind == PBFT_REPORT_ANSWER)
-		keep(w, c, now, m, true);
+		store_report(w, c, now, m, true);
 }
 
 /*
@@ -274,11 +274,11 @@ void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *c, u64 
 	if (h->type != PBFT_REPORT || len < sizeof(*m) + PBFT_MAC_LEN || h->version != PBFT_VERSION)
 		return;
 	if (m->kind == PBFT_REPORT_ANSWER)
-		keep(w, c, now, m, false);
-	if (m->kind != PBFT_REPORT_SURVEY || within(now, p->hinted, ASK_EVERY))
+		store_report(w, c, now, m, false);
+	if (m->kind != PBFT_REPORT_QUERY || within(now, p->hinted, ASK_EVERY))
 		return;
 	p->hinted = now;
-	out->answer = make(w, c, now, PBFT_REPORT_ANSWER, le64_to_cpu(h->seq));
+	out->answer = build_report(w, c, now, PBFT_REPORT_ANSWER, le64_to_cpu(h->seq));
 }
 
 void pbft_report_seen(struct pbft_monitor *w, const struct pbft_core *c, u64 now, u32 id, void *out)

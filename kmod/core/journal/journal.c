@@ -159,7 +159,7 @@ int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce)
 	 * damaged. Then write FORGOT before the new superblocks, so that no crash leaves a journal
 	 * that looks new.
 	 */
-	err = pbft_super_spoil(j) ?: pbft_journal_append(j, &forgot) ?: pbft_journal_sync(j);
+	err = pbft_super_invalidate(j) ?: pbft_journal_append(j, &forgot) ?: pbft_journal_sync(j);
 	return err ?: pbft_super_write_both(j);
 }
 

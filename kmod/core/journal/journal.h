@@ -130,7 +130,7 @@ int pbft_journal_replay(struct pbft_journal *j,
  * Upgrade the journal to at least format @version, which older programs refuse to open. All
  * appended records must have been flushed. Return: 0 or -errno.
  */
-int pbft_journal_renew(struct pbft_journal *j, u32 version);
+int pbft_journal_upgrade(struct pbft_journal *j, u32 version);
 
 /* Replace the journal with a new one that holds only a FORGOT record. Return: 0 or -errno. */
 int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce);

@@ -72,7 +72,7 @@ static inline u64 frame_pos(const struct pbft_journal *j, u64 pos, u32 len)
 /* superblock.c */
 int pbft_super_write(struct pbft_journal *j);
 int pbft_super_write_both(struct pbft_journal *j);
-int pbft_super_spoil(struct pbft_journal *j);
+int pbft_super_invalidate(struct pbft_journal *j);
 void pbft_journal_seed(struct pbft_journal *j, const u8 *nonce);
 
 /* frame.c */

@@ -33,7 +33,7 @@ bool pbft_output_queue_open(const struct pbft_output_queue *g)
 	return g->cap - (g->tail - g->head) >= g->cap / 2 && g->bytes <= g->bytes_max;
 }
 
-static u32 counted(const struct pbft_output_queue *g, const struct pbft_out *out)
+static u32 counted_bytes(const struct pbft_output_queue *g, const struct pbft_out *out)
 {
 	return out->type == PBFT_OUT_PERSIST && !out->again ? pbft_record_size(&g->id, out) : 0;
 }
@@ -82,7 +82,7 @@ bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 		pbft_out_release(out);
 		return lossy;
 	}
-	g->bytes += counted(g, out);
+	g->bytes += counted_bytes(g, out);
 	if (out->type == PBFT_OUT_PERSIST)
 		g->put = out->after;
 	/* an output that is released in ring order waits for all records before it */
@@ -119,7 +119,7 @@ static struct pbft_out *first_external(struct pbft_output_queue *g)
 	return NULL;
 }
 
-bool pbft_output_queue_passes(struct pbft_output_queue *g, const struct pbft_out *out)
+bool pbft_output_queue_may_skip(struct pbft_output_queue *g, const struct pbft_out *out)
 {
 	if (pbft_output_queue_empty(g))
 		return out->type != PBFT_OUT_PERSIST;
@@ -142,7 +142,7 @@ bool pbft_output_queue_next(struct pbft_output_queue *g, struct pbft_out *out)
 	o = at(g, g->head);
 	if (o->type != PBFT_OUT_PERSIST || o->after <= g->durable) {
 		*out = *o;
-		g->bytes -= counted(g, out);
+		g->bytes -= counted_bytes(g, out);
 		g->head++;
 		return true;
 	}

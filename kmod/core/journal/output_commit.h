@@ -47,7 +47,7 @@ void pbft_output_queue_exit(struct pbft_output_queue *g);
 bool pbft_output_queue_open(const struct pbft_output_queue *g);
 
 /* May @out, just taken from the core, bypass the queue? A PERSIST never may. */
-bool pbft_output_queue_passes(struct pbft_output_queue *g, const struct pbft_out *out);
+bool pbft_output_queue_may_skip(struct pbft_output_queue *g, const struct pbft_out *out);
 /*
  * Queue @out and take over its references. A SEND may be dropped if the queue is too full. Return
  * false if any other output was dropped; the instance must then stop.

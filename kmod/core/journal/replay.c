@@ -63,8 +63,8 @@ struct copies {
 	struct pbft_digest whole_chain;
 };
 
-static void look_for_copy(const struct pbft_journal *j, struct copies *c,
-			  const struct pbft_record *rec, bool begins_frame)
+static void track_copy(const struct pbft_journal *j, struct copies *c,
+		       const struct pbft_record *rec, bool begins_frame)
 {
 	if (!rec->again) {
 		if (c->open) {
@@ -91,7 +91,7 @@ static void look_for_copy(const struct pbft_journal *j, struct copies *c,
  * Free space for the next compaction. Replay begins at a complete copy from now on. A copy that may
  * be partial only repeats earlier records, so it is overwritten.
  */
-static void make_room(struct pbft_journal *j, const struct copies *c)
+static void reclaim_copies(struct pbft_journal *j, const struct copies *c)
 {
 	if (c->open) {
 		j->end = c->first;
@@ -117,7 +117,7 @@ static int frame_records(struct pbft_journal *j,
 		size = pbft_record_get(&j->id, p, left, &rec);
 		if (size < 0)
 			return size;
-		look_for_copy(j, copies, &rec, p == f->records);
+		track_copy(j, copies, &rec, p == f->records);
 		err = fn(arg, &rec);
 		pbft_buf_put(rec.buf);
 		if (err)
@@ -155,8 +155,8 @@ static int lost_records(struct pbft_journal *j)
  * as durable. With @fn, also rewrite the frames beyond that point. They may exist only in the page
  * cache, because after a failed writeback the kernel marks a page clean, and a later sync succeeds.
  */
-static int follow(struct pbft_journal *j, int (*fn)(void *arg, const struct pbft_record *rec),
-		  void *arg, struct copies *copies, const char **why)
+static int walk_chain(struct pbft_journal *j, int (*fn)(void *arg, const struct pbft_record *rec),
+		      void *arg, struct copies *copies, const char **why)
 {
 	const struct frame_disk *f = (const void *)j->frame;
 	int size, err;
@@ -194,7 +194,7 @@ int pbft_journal_replay(struct pbft_journal *j,
 	 */
 	const bool unopened = !(j->generation % UNOPENED);
 	struct copies copies = { .open = false };
-	int err = follow(j, NULL, NULL, NULL, why) ?: follow(j, fn, arg, &copies, why);
+	int err = walk_chain(j, NULL, NULL, NULL, why) ?: walk_chain(j, fn, arg, &copies, why);
 
 	if (!err && j->io.write) {
 		*why = "the journal cannot be written";
@@ -209,7 +209,7 @@ int pbft_journal_replay(struct pbft_journal *j,
 	if (err || !j->io.write)
 		return err;
 	j->fresh |= unopened;
-	make_room(j, &copies);
+	reclaim_copies(j, &copies);
 	j->synced = j->end;
 	*why = "the journal cannot be written";
 	/* the superblock may be only in the page cache too */

@@ -52,7 +52,7 @@ int pbft_super_write_both(struct pbft_journal *j)
 	return pbft_super_write(j) ?: pbft_super_write(j);
 }
 
-int pbft_journal_renew(struct pbft_journal *j, u32 version)
+int pbft_journal_upgrade(struct pbft_journal *j, u32 version)
 {
 	if (j->version >= version)
 		return 0;
@@ -61,7 +61,7 @@ int pbft_journal_renew(struct pbft_journal *j, u32 version)
 }
 
 /* Invalidate both superblocks without making the journal look blank: see super_find(). */
-int pbft_super_spoil(struct pbft_journal *j)
+int pbft_super_invalidate(struct pbft_journal *j)
 {
 	struct super_disk *s = (void *)j->frame;
 

@@ -6,7 +6,7 @@
 
 /* ---- queued outputs ------------------------------------------------------- */
 
-bool pbft_durable_holds(struct pbft_durable *d, struct pbft_core *core, struct pbft_out *out)
+bool pbft_durable_enqueue(struct pbft_durable *d, struct pbft_core *core, struct pbft_out *out)
 {
 	if (d->failed) {
 		/* listeners must still receive events */
@@ -15,7 +15,8 @@ bool pbft_durable_holds(struct pbft_durable *d, struct pbft_core *core, struct p
 		pbft_out_release(out);
 		return true;
 	}
-	if (out->type != PBFT_OUT_PERSIST && (d->async || pbft_output_queue_passes(&d->outq, out)))
+	if (out->type != PBFT_OUT_PERSIST &&
+	    (d->async || pbft_output_queue_may_skip(&d->outq, out)))
 		return false;
 	core->cnt.flush_waits += pbft_is_vote(out);
 	if (!pbft_output_queue_put(&d->outq, out))
@@ -35,7 +36,7 @@ bool pbft_durable_next(struct pbft_durable *d, struct pbft_out *out)
 
 /* ---- writing --------------------------------------------------------------------- */
 
-static u32 take(struct pbft_durable *d)
+static u32 take_records(struct pbft_durable *d)
 {
 	u32 n;
 
@@ -65,7 +66,7 @@ int pbft_durable_append(struct pbft_durable *d)
 	u32 i, n;
 
 	do {
-		n = take(d);
+		n = take_records(d);
 		for (i = 0; i < n; i++) {
 			if (!err)
 				err = append(d, &d->outs[i]);
@@ -84,7 +85,7 @@ int pbft_durable_sync(struct pbft_durable *d)
 	return d->async ? 0 : pbft_journal_sync(&d->journal);
 }
 
-void pbft_durable_pass(struct pbft_durable *d)
+void pbft_durable_release(struct pbft_durable *d)
 {
 	d->host.enter(d->host.arg);
 	pbft_output_queue_durable(&d->outq, d->upto);
@@ -154,10 +155,10 @@ static int upgrade(struct pbft_durable *d)
 	if (!j->fresh || j->version < PBFT_JOURNAL_EARLY ||
 	    READ_ONCE(d->readable) < PBFT_JOURNAL_BRIEF)
 		return 0;
-	return pbft_journal_renew(j, PBFT_JOURNAL_BRIEF);
+	return pbft_journal_upgrade(j, PBFT_JOURNAL_BRIEF);
 }
 
-const char *pbft_durable_round(struct pbft_durable *d)
+const char *pbft_durable_flush(struct pbft_durable *d)
 {
 	const char *why;
 	int err;
@@ -172,7 +173,7 @@ const char *pbft_durable_round(struct pbft_durable *d)
 		fail(d, why);
 		return why;
 	}
-	pbft_durable_pass(d);
+	pbft_durable_release(d);
 	if (pbft_journal_wants_compaction(&d->journal))
 		pbft_durable_compact(d);
 	return NULL;
@@ -181,7 +182,7 @@ const char *pbft_durable_round(struct pbft_durable *d)
 /* ---- I/O ------------------------------------------------------------------ */
 
 /* Keep the first I/O error, because it is more informative than those that follow. */
-static int noted(struct pbft_durable *d, int err, bool sync)
+static int record_io_error(struct pbft_durable *d, int err, bool sync)
 {
 	if (err && !d->io_err) {
 		d->io_err = err;
@@ -194,27 +195,27 @@ static int file_io_read(void *arg, u64 off, void *buf, u32 len)
 {
 	struct pbft_durable *d = arg;
 
-	return noted(d, d->medium.read(d->medium.arg, off, buf, len), false);
+	return record_io_error(d, d->medium.read(d->medium.arg, off, buf, len), false);
 }
 
 static int file_io_write(void *arg, u64 off, const void *buf, u32 len)
 {
 	struct pbft_durable *d = arg;
 
-	return noted(d, d->medium.write(d->medium.arg, off, buf, len), false);
+	return record_io_error(d, d->medium.write(d->medium.arg, off, buf, len), false);
 }
 
 static int file_io_sync(void *arg)
 {
 	struct pbft_durable *d = arg;
 
-	return noted(d, d->medium.sync(d->medium.arg), true);
+	return record_io_error(d, d->medium.sync(d->medium.arg), true);
 }
 
 /* ---- setup and teardown --------------------------------------------------- */
 
 /* Append a record that has only a code, and sync it. */
-static int note(struct pbft_durable *d, u8 code)
+static int append_marker(struct pbft_durable *d, u8 code)
 {
 	struct pbft_out out = { .type = PBFT_OUT_PERSIST, .code = code };
 	int err = pbft_journal_append(&d->journal, &out);
@@ -224,7 +225,7 @@ static int note(struct pbft_durable *d, u8 code)
 }
 
 /* Reset the journal, because its contents cannot be trusted. */
-static int begin_anew(struct pbft_durable *d, const u8 *nonce, const char **why)
+static int reset_journal(struct pbft_durable *d, const u8 *nonce, const char **why)
 {
 	d->damage = *why;
 	d->notes = 1;
@@ -246,11 +247,12 @@ int pbft_durable_open(struct pbft_durable *d, const struct pbft_config *cfg,
 	d->medium = *io;
 	err = pbft_journal_open(&d->journal, &id, cfg->self, &own, bytes, pbft_journal_need(cfg),
 				nonce, why);
-	return err == -EBADMSG ? begin_anew(d, nonce, why) : err;
+	return err == -EBADMSG ? reset_journal(d, nonce, why) : err;
 }
 
 /* The error message for a record that no replica with these settings can have written. */
-static const char *misfit(const struct pbft_config *cfg, const struct pbft_record *rec, u64 h)
+static const char *record_mismatch(const struct pbft_config *cfg, const struct pbft_record *rec,
+				   u64 h)
 {
 	switch (rec->code) {
 	case PBFT_REC_CHECKPOINT:
@@ -269,7 +271,7 @@ static const char *misfit(const struct pbft_config *cfg, const struct pbft_recor
 	return "the journal was written with another configuration (CheckpointInterval, Window): put back the value that it had, or begin a new Epoch";
 }
 
-struct telling {
+struct replay_ctx {
 	struct pbft_durable *d;
 	struct pbft_core *core;
 	const char *why;
@@ -277,21 +279,21 @@ struct telling {
 
 static int replay_record(void *arg, const struct pbft_record *rec)
 {
-	struct telling *t = arg;
+	struct replay_ctx *t = arg;
 	int err;
 
 	if (t->d->host.replayed)
 		t->d->host.replayed(t->d->host.arg, rec);
 	err = pbft_restore(t->core, rec);
 	if (err == -EBADMSG)
-		t->why = misfit(&t->d->cfg, rec, t->core->h);
+		t->why = record_mismatch(&t->d->cfg, rec, t->core->h);
 	return err;
 }
 
 int pbft_durable_replay(struct pbft_durable *d, struct pbft_core *core, u64 now, const u8 *nonce,
 			const char **why)
 {
-	struct telling t = { .d = d, .core = core };
+	struct replay_ctx t = { .d = d, .core = core };
 	int err;
 
 	if (d->damage)
@@ -300,7 +302,7 @@ int pbft_durable_replay(struct pbft_durable *d, struct pbft_core *core, u64 now,
 	if (t.why)
 		*why = t.why;
 	if (err == -EUCLEAN)
-		return begin_anew(d, nonce, why);
+		return reset_journal(d, nonce, why);
 	if (err || !d->journal.replayed)
 		return err;
 	pbft_restored(core, now);
@@ -321,9 +323,9 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 	 */
 	*why = "the journal cannot be written";
 	if (core->cfg.early)
-		err = pbft_journal_renew(&d->journal, PBFT_JOURNAL_EARLY) ?: upgrade(d);
+		err = pbft_journal_upgrade(&d->journal, PBFT_JOURNAL_EARLY) ?: upgrade(d);
 	if (!err && (d->damage || d->async))
-		err = note(d, PBFT_REC_FORGOT);
+		err = append_marker(d, PBFT_REC_FORGOT);
 	/*
 	 * replay counts these records too, so the count that we report to peers must include them
 	 */
@@ -336,9 +338,10 @@ int pbft_durable_down(struct pbft_durable *d, bool remembers)
 	int err = pbft_durable_append(d);
 
 	if (!err && d->async && remembers)
-		err = note(d, PBFT_REC_REMEMBERS);
+		err = append_marker(d, PBFT_REC_REMEMBERS);
 	else if (!err && d->journal.version >= PBFT_JOURNAL_EARLY)
-		err = note(d, PBFT_REC_EARLY);	/* EARLY up to 0: no early vote is missing */
+		/* EARLY up to 0: no early vote is missing. */
+		err = append_marker(d, PBFT_REC_EARLY);
 	return err ? err : pbft_journal_sync(&d->journal);
 }
 

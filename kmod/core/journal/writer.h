@@ -95,11 +95,11 @@ static inline bool pbft_durable_ready(const struct pbft_durable *d)
 }
 
 /* Return true if @out was queued or dropped; its references are then taken over. */
-bool pbft_durable_holds(struct pbft_durable *d, struct pbft_core *core, struct pbft_out *out);
+bool pbft_durable_enqueue(struct pbft_durable *d, struct pbft_core *core, struct pbft_out *out);
 /* Dequeue the next output that may be released. */
 bool pbft_durable_next(struct pbft_durable *d, struct pbft_out *out);
 /* Should the host run the writer now? */
-static inline bool pbft_durable_waits(const struct pbft_durable *d)
+static inline bool pbft_durable_flush_due(const struct pbft_durable *d)
 {
 	return !d->failed && (d->async ? pbft_output_queue_records(&d->outq) : pbft_output_queue_waits(&d->outq));
 }
@@ -110,7 +110,7 @@ static inline bool pbft_durable_waits(const struct pbft_durable *d)
  * One round: write and sync the waiting records, and release the outputs that waited for them.
  * Return: NULL, or why the journal failed; the core has then been stopped.
  */
-const char *pbft_durable_round(struct pbft_durable *d);
+const char *pbft_durable_flush(struct pbft_durable *d);
 
 /*
  * The steps of a round, for hosts that schedule their own flushes. The first two return 0 or
@@ -118,7 +118,7 @@ const char *pbft_durable_round(struct pbft_durable *d);
  */
 int pbft_durable_append(struct pbft_durable *d);	/* write all waiting records */
 int pbft_durable_sync(struct pbft_durable *d);		/* make them durable */
-void pbft_durable_pass(struct pbft_durable *d);		/* release the outputs */
+void pbft_durable_release(struct pbft_durable *d);		/* release the outputs */
 /* Start a compaction to free space in the ring. The next round writes its records. */
 void pbft_durable_compact(struct pbft_durable *d);
 /* The error message for a failure with @err. */

@@ -19,9 +19,9 @@
 
 #define PROBATION_FIRST	8	/* operations */
 #define PROBATION_MAX	65536
-#define VIEWS_OUTLASTED	2
+#define VIEWS_WAITED_MAX	2
 /* in units of T_max; timeouts further apart than this are unrelated */
-#define PATIENCE	60
+#define EXPIRY_WINDOW	60
 
 static void begin_probation(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -39,7 +39,7 @@ static void begin_probation(struct pbft_core *c, struct pbft_client *cl)
 	list_del_init(&cl->prop_node);
 	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
 		if (cl->pending[i].buf)
-			pbft_guard_request(c, cl, &cl->pending[i], true);
+			pbft_endorse_suspected(c, cl, &cl->pending[i], true);
 	pbft_client_wait(c, cl);
 }
 
@@ -48,18 +48,18 @@ static void begin_probation(struct pbft_core *c, struct pbft_client *cl)
  * faulty client could repeat its attack under each of its sub-client ids. The other users become
  * suspected with their next request.
  */
-void pbft_guard_inherit(struct pbft_core *c, struct pbft_client *cl)
+void pbft_suspect_inherit(struct pbft_core *c, struct pbft_client *cl)
 {
 	cl->offences = cl->owner->key_offences;
 	begin_probation(c, cl);
 }
 
-static void put_under_guard(struct pbft_core *c, struct pbft_client *cl)
+static void suspect_client(struct pbft_core *c, struct pbft_client *cl)
 {
 	if (cl->suspected)
 		return;
 	cl->owner->key_offences++;
-	pbft_guard_inherit(c, cl);
+	pbft_suspect_inherit(c, cl);
 }
 
 /*
@@ -75,7 +75,7 @@ static struct pbft_client *endorsed_client(struct pbft_core *c, u32 id)
 		cl = cl && cl->key_offences ? pbft_client_get(c, id) : NULL;
 	}
 	if (cl && cl->offences != cl->owner->key_offences)
-		pbft_guard_inherit(c, cl);
+		pbft_suspect_inherit(c, cl);
 	return cl;
 }
 
@@ -85,13 +85,13 @@ static void blamed(struct pbft_core *c, struct pbft_client *cl)
 	/*
 	 * only time resets the count, because a faulty client can make its other requests execute
 	 */
-	if (!pbft_within(c, cl->expired, PATIENCE * c->cfg.t_max))
-		cl->outlasted = 0;
+	if (!pbft_within(c, cl->expired, EXPIRY_WINDOW * c->cfg.t_max))
+		cl->views_waited = 0;
 	cl->expired = c->now;
 	cl->expired_view = c->view;
 	cl->suspect = BIT_ULL(c->proposer) & pbft_others(c);
-	if (++cl->outlasted >= VIEWS_OUTLASTED)
-		put_under_guard(c, cl);
+	if (++cl->views_waited >= VIEWS_WAITED_MAX)
+		suspect_client(c, cl);
 }
 
 /* Count the end of this view against each client whose request timer has expired. */
@@ -113,13 +113,13 @@ static void nacked(struct pbft_core *c, u32 client, u32 by)
 
 	if (!cl)
 		return;
-	if (!pbft_counts(c, cl->nacked_since)) {
+	if (!pbft_vote_fresh(c, cl->nacked_since)) {
 		cl->nacked_by = 0;
 		cl->nacked_since = c->now;
 	}
 	cl->nacked_by |= BIT_ULL(by);
 	if (pbft_has_honest(&c->voters, cl->nacked_by))
-		put_under_guard(c, cl);
+		suspect_client(c, cl);
 }
 
 /*
@@ -127,7 +127,7 @@ static void nacked(struct pbft_core *c, u32 client, u32 by)
  * whenever the primary retransmits the batch. Replicas that can authenticate the requests answer
  * with an ENDORSE.
  */
-void pbft_guard_hold(struct pbft_core *c, struct pbft_slot *s)
+void pbft_send_nack(struct pbft_core *c, struct pbft_slot *s)
 {
 	const struct pbft_batch *b = s->held_batch;
 	u32 i, n = 0, size;
@@ -188,7 +188,7 @@ static void answer_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 	const struct pbft_batch *b = s ? pbft_slot_body(s, &m->digest) : NULL;
 	u32 i, n = 0, count = le32_to_cpu(m->count);
 
-	if (!b || !pbft_answer_room(c, pkt->head.sender, count * sizeof(struct pbft_endorse)))
+	if (!b || !pbft_peer_budget_take(c, pkt->head.sender, count * sizeof(struct pbft_endorse)))
 		return;
 	/* the NACK lists the clients in the order of the batch */
 	for (i = 0; i < b->count && n < count; i++) {
@@ -218,7 +218,7 @@ void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt)
  * so it is not pending here. But other replicas may lack the result, and the primary may need our
  * endorsement to order it again for them.
  */
-void pbft_guard_answered(struct pbft_core *c, const struct pbft_request *msg)
+void pbft_endorse_answered(struct pbft_core *c, const struct pbft_request *msg)
 {
 	u64 session = le64_to_cpu(msg->session), t = le64_to_cpu(msg->hdr.seq);
 	u32 client = le32_to_cpu(msg->hdr.sender);
@@ -235,8 +235,8 @@ void pbft_guard_answered(struct pbft_core *c, const struct pbft_request *msg)
  * endorsements. With @pass_on also relay it: it came from the client, so the others may not have
  * it. A relayed request is never relayed again, because it would circulate forever.
  */
-void pbft_guard_request(struct pbft_core *c, struct pbft_client *cl,
-			struct pbft_pending *p, bool pass_on)
+void pbft_endorse_suspected(struct pbft_core *c, struct pbft_client *cl,
+			    struct pbft_pending *p, bool pass_on)
 {
 	struct pbft_buf *buf;
 

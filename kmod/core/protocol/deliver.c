@@ -19,12 +19,13 @@ static void count_ops(struct pbft_core *c, const struct pbft_batch *b)
  * may have waited longer. So a starved client keeps the timeouts growing, however promptly others
  * are served (protocol.rst, "Timers").
  */
-static bool prompt(struct pbft_core *c, const struct pbft_slot *s)
+static bool committed_promptly(struct pbft_core *c, const struct pbft_slot *s)
 {
 	u64 soon = c->cfg.t_base / 2;
 	struct pbft_client *cl;
 
-	if (!c->view_batches || !s->pp || s->seq <= c->nv_max || !pbft_within(c, s->pp_heard, soon))
+	if (!c->view_batches || !s->pp || s->seq <= c->nv_max ||
+	    !pbft_within(c, s->pp_received_at, soon))
 		return false;
 	list_for_each_entry(cl, &c->waiting, wait_node) {
 		const struct pbft_pending *p = pbft_client_owed(c, cl);
@@ -39,9 +40,9 @@ static bool prompt(struct pbft_core *c, const struct pbft_slot *s)
  * Does the commit of @s reset the timeout back-off? It does if the batch was prompt, if it is the
  * K-th batch of the view, or if it is a null batch and the view has lasted for T_max.
  */
-static bool view_works(struct pbft_core *c, const struct pbft_slot *s)
+static bool resets_backoff(struct pbft_core *c, const struct pbft_slot *s)
 {
-	if (prompt(c, s))
+	if (committed_promptly(c, s))
 		return true;
 	if (s->cbatch)
 		return c->view_batches + 1 == c->cfg.k;
@@ -58,7 +59,7 @@ void pbft_advance_committed(struct pbft_core *c)
 		c->commit_progress = c->now;
 		c->quorum_lost = false;
 		c->cnt.batches++;
-		if (unlikely(c->v_progress != c->view) && view_works(c, s))
+		if (unlikely(c->v_progress != c->view) && resets_backoff(c, s))
 			c->v_progress = c->view;
 		if (!s->cbatch) {
 			c->cnt.batches_null++;
@@ -88,7 +89,7 @@ void pbft_deliver(struct pbft_core *c)
 			pbft_apply(c, PBFT_OUT_APPLY, &s->head, &s->cd, s->cbatch,
 				   pbft_slot_after(c, s));
 		if (s->seq % c->cfg.k == 0)
-			pbft_ask(c, PBFT_OUT_SNAPSHOT, s->seq);
+			pbft_emit_task(c, PBFT_OUT_SNAPSHOT, s->seq);
 	}
 	if (c->ahead.allowed)
 		pbft_tentative_next(c);

@@ -49,7 +49,7 @@ static u64 allowed_after(struct pbft_core *c, u64 seq)
 		pbft_persist(c, PBFT_REC_EARLY, e->to, c->view, NULL, NULL, NULL);
 		e->at = c->persists;
 	}
-	return max(e->ground, seq <= e->was_to ? e->was_at : e->at);
+	return max(e->base_persist, seq <= e->was_to ? e->was_at : e->at);
 }
 
 /*
@@ -64,7 +64,7 @@ u64 pbft_early_after(struct pbft_core *c, u64 seq)
 	return seq + c->cfg.k > pbft_high(c) ? max(after, c->window_at) : after;
 }
 
-void pbft_early_know(struct pbft_core *c, u32 peer, bool knows)
+void pbft_early_set_support(struct pbft_core *c, u32 peer, bool knows)
 {
 	struct pbft_known_peer *p = &c->peers[peer];
 
@@ -119,7 +119,7 @@ static void persist_lost(struct pbft_core *c, const struct pbft_lost *lost)
 	if (!out)
 		return;
 	if (!c->again)
-		c->early.ground = c->persists;
+		c->early.base_persist = c->persists;
 	out->code = PBFT_REC_LOST;
 	out->view = lost->view;
 	out->again = c->again;

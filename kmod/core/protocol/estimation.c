@@ -38,7 +38,7 @@ bool pbft_may_vote(const struct pbft_core *c)
 	return pbft_may_vote_in(c, c->view);
 }
 
-void pbft_estimation_unhear(struct pbft_core *c, u64 who)
+void pbft_estimation_discard(struct pbft_core *c, u64 who)
 {
 	u32 i;
 
@@ -57,10 +57,10 @@ void pbft_estimation_start(struct pbft_core *c)
 	memset(&c->estimation, 0, sizeof(c->estimation));
 	c->estimation.active = true;
 	c->estimation.nonce = pbft_nonce(c);
-	pbft_estimation_unhear(c, ~0ULL);
+	pbft_estimation_discard(c, ~0ULL);
 }
 
-static void query(struct pbft_core *c)
+static void send_query(struct pbft_core *c)
 {
 	struct pbft_buf *buf = pbft_msg(c, PBFT_QUERY_STABLE,
 					sizeof(struct pbft_query_stable), c->view, 0);
@@ -71,7 +71,7 @@ static void query(struct pbft_core *c)
 	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, buf);
 }
 
-static void ask_to_rejoin(struct pbft_core *c, u64 point, u64 view)
+static void send_rejoin(struct pbft_core *c, u64 point, u64 view)
 {
 	struct pbft_buf *buf = pbft_msg(c, PBFT_REJOIN, sizeof(struct pbft_rejoin),
 					view, point);
@@ -86,7 +86,7 @@ static void ask_to_rejoin(struct pbft_core *c, u64 point, u64 view)
  * recovering. Its h lies below the requested point, so peers only pad the log and do not change
  * views for it.
  */
-void pbft_ask_checkpoint(struct pbft_core *c)
+void pbft_request_checkpoint(struct pbft_core *c)
 {
 	u64 seen = max(c->max_seen, c->h), next;
 
@@ -94,7 +94,7 @@ void pbft_ask_checkpoint(struct pbft_core *c)
 	next = (seen / c->cfg.k + 1) * c->cfg.k;
 	if (c->has_turns)
 		c->pad_until = max(c->pad_until, next);
-	ask_to_rejoin(c, next, c->view);
+	send_rejoin(c, next, c->view);
 }
 
 void pbft_estimation_tick(struct pbft_core *c)
@@ -103,9 +103,9 @@ void pbft_estimation_tick(struct pbft_core *c)
 		return;
 	c->estimation.asked = c->now;
 	if (!c->estimation.estimated || c->estimation.heard != pbft_others(c))
-		query(c);
+		send_query(c);
 	if (c->estimation.estimated)
-		ask_to_rejoin(c, c->estimation.point, c->estimation.min_view);
+		send_rejoin(c, c->estimation.point, c->estimation.min_view);
 }
 
 /* Resume voting once no new vote can contradict a lost one. */
@@ -230,7 +230,7 @@ void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 		m->nonce = q->nonce;
 		m->prepared = cpu_to_le64(last_prepared(c));
 	}
-	pbft_answer(c, pkt->head.sender, PBFT_AUTH_MAC, buf);
+	pbft_send_limited(c, pkt->head.sender, PBFT_AUTH_MAC, buf);
 }
 
 /* ---- helping a recovering peer -------------------------------------------- */
@@ -252,7 +252,7 @@ static u64 slowest(const struct pbft_core *c)
  * primaries and its own. So a faulty replica causes less and less disruption, while a correct one
  * gets at once what a recovery needs.
  */
-static bool renewed(const struct pbft_core *c, struct pbft_quota *q)
+static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 {
 	u64 content = 2 * max(q->interval, (c->most_faulty + 1) * c->cfg.t_max);
 	bool fresh = !q->interval || !pbft_within(c, q->asked, content);
@@ -272,16 +272,16 @@ static bool renewed(const struct pbft_core *c, struct pbft_quota *q)
  */
 static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 {
-	if (point > p->pad_limit && renewed(c, &p->padding))
+	if (point > p->pad_limit && renew_quota(c, &p->padding))
 		p->pad_limit = c->h + 2 * c->cfg.l;
 	if (point <= p->pad_limit)
 		c->pad_until = max(c->pad_until, point);
 }
 
 /* Charge a peer's request for a view change to its quota. */
-static void asks(struct pbft_core *c, struct pbft_known_peer *p)
+static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 {
-	if (renewed(c, &p->rejoin)) {
+	if (renew_quota(c, &p->rejoin)) {
 		p->rejoin_views = 0;
 		p->rejoin_view = U64_MAX;
 	}
@@ -300,7 +300,7 @@ static void asks(struct pbft_core *c, struct pbft_known_peer *p)
 static void grant(struct pbft_core *c, struct pbft_known_peer *p)
 {
 	if (p->rejoin_views <= REJOIN_VIEWS)
-		pbft_wish(c, c->view + 1);
+		pbft_request_view(c, c->view + 1);
 }
 
 void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt)
@@ -315,7 +315,7 @@ void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt)
 	if (le64_to_cpu(((const struct pbft_rejoin *)pkt->data)->h) < point ||
 	    view <= c->view || view > c->view + REJOIN_AHEAD)
 		return;
-	asks(c, p);
+	charge_rejoin(c, p);
 	grant(c, p);
 }
 
@@ -323,7 +323,7 @@ void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt)
  * A peer that has left our view alone cannot return, because it has sent its VIEW-CHANGE. It is
  * correct but cannot take part until we follow it, so we do that after a while.
  */
-void pbft_help_ahead(struct pbft_core *c, u32 from, u64 view, bool pending)
+void pbft_follow_peer_view(struct pbft_core *c, u32 from, u64 view, bool pending)
 {
 	struct pbft_known_peer *p = &c->peers[from];
 
@@ -331,7 +331,7 @@ void pbft_help_ahead(struct pbft_core *c, u32 from, u64 view, bool pending)
 		p->ahead_view = 0;
 		return;
 	}
-	asks(c, p);
+	charge_rejoin(c, p);
 	if (p->ahead_view != view) {
 		p->ahead_view = view;
 		p->ahead_since = c->now;

@@ -23,7 +23,7 @@ static u64 holders(const struct pbft_core *c, const struct pbft_slot *s)
 	return who & pbft_others(c);
 }
 
-static void ask(struct pbft_core *c, struct pbft_slot *s)
+static void send_fetch(struct pbft_core *c, struct pbft_slot *s)
 {
 	u64 who = holders(c, s);
 	struct pbft_buf *buf = pbft_msg(c, PBFT_FETCH, sizeof(struct pbft_fetch),
@@ -56,12 +56,12 @@ void pbft_fetch_due(struct pbft_core *c)
 			continue;
 		left--;
 		if (!pbft_within(c, s->want_asked, c->cfg.t_resend))
-			ask(c, s);
+			send_fetch(c, s);
 	}
 }
 
 /* Prefer the copy that we voted for, which its other voters can authenticate: see early_vote.c. */
-static struct pbft_batch *remembered(struct pbft_slot *s, const struct pbft_digest *d)
+static struct pbft_batch *preferred_batch(struct pbft_slot *s, const struct pbft_digest *d)
 {
 	const struct pbft_qent *e = pbft_q_find(s, d);
 
@@ -72,9 +72,9 @@ void pbft_on_fetch(struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	const struct pbft_fetch *m = pkt->data;
 	struct pbft_slot *s = pbft_slot(c, pkt->head.seq);
-	struct pbft_batch *b = s ? remembered(s, &m->digest) : NULL;
+	struct pbft_batch *b = s ? preferred_batch(s, &m->digest) : NULL;
 
-	if (!b || !pbft_answer_room(c, pkt->head.sender, pbft_batch_wire_size(b)))
+	if (!b || !pbft_peer_budget_take(c, pkt->head.sender, pbft_batch_wire_size(b)))
 		return;
 	pbft_send(c, BIT_ULL(pkt->head.sender), PBFT_AUTH_MAC,
 		  pbft_batch_message(c, PBFT_BATCH, 0, b));

@@ -9,14 +9,14 @@
  */
 static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 {
-	bool late = !pbft_within(c, c->fetch_since, c->fetch_patience);
+	bool late = !pbft_within(c, c->fetch_since, c->fetch_timeout);
 
 	if (!late && c->fetch.seq + c->cfg.l > c->h)
 		return;
 	if (best && best->seq > c->fetch.seq) {
-		pbft_want_state(c, best);
+		pbft_set_fetch_target(c, best);
 	} else if (late) {
-		pbft_ask_checkpoint(c);
+		pbft_request_checkpoint(c);
 		c->fetch_since = c->now;
 	}
 }
@@ -45,7 +45,7 @@ void pbft_check_behind(struct pbft_core *c)
 	found = pbft_claim_best(c, &best);
 	if (c->fetching) {
 		fetch_newer(c, found ? &best : NULL);
-		pbft_ask_state(c);
+		pbft_request_state(c);
 		return;
 	}
 	if (!found) {
@@ -66,5 +66,5 @@ void pbft_check_behind(struct pbft_core *c)
 	    (pbft_within(c, c->behind_since, patience) ||
 	     pbft_within(c, c->commit_progress, patience)))
 		return;
-	pbft_want_state(c, &best);
+	pbft_set_fetch_target(c, &best);
 }

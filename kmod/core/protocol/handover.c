@@ -11,11 +11,11 @@
 
 u64 pbft_peers_present(const struct pbft_core *c)
 {
-	u64 lately = max(2 * c->cfg.t_base, 16 * c->cfg.t_status), here = 0;
+	u64 timeout = max(2 * c->cfg.t_base, 16 * c->cfg.t_status), here = 0;
 	u32 i;
 
 	for (i = 0; i < c->n; i++)
-		if (i != c->self && pbft_within(c, c->peers[i].heard, lately))
+		if (i != c->self && pbft_within(c, c->peers[i].heard, timeout))
 			here |= BIT_ULL(i);
 	return here;
 }
@@ -27,7 +27,7 @@ bool pbft_is_leaving(const struct pbft_core *c, u32 id)
 }
 
 /* The replicas that can be expected to vote in the next view. */
-static u64 staying(const struct pbft_core *c)
+static u64 remaining_voters(const struct pbft_core *c)
 {
 	u64 set = pbft_peers_present(c) | BIT_ULL(c->self);
 	u32 i;
@@ -49,7 +49,7 @@ bool pbft_proposer_left(const struct pbft_core *c)
 		return false;
 	if (c->pending ? !c->vc_timer : c->fetching)
 		return false;
-	return pbft_is_quorum(&c->voters, staying(c));
+	return pbft_is_quorum(&c->voters, remaining_voters(c));
 }
 
 int pbft_hand_over(struct pbft_core *c, bool leaving)
@@ -60,7 +60,7 @@ int pbft_hand_over(struct pbft_core *c, bool leaving)
 		return -EBUSY;
 	if (!pbft_proposes(c))
 		return -EALREADY;
-	stay = staying(c);
+	stay = remaining_voters(c);
 	if (!pbft_is_quorum(&c->voters, stay))
 		return -EHOSTDOWN;
 	/*
@@ -70,6 +70,6 @@ int pbft_hand_over(struct pbft_core *c, bool leaving)
 	if (!leaving && !(stay & BIT_ULL(pbft_primary(c, c->view + 1))))
 		return -EHOSTDOWN;
 	c->stepped_down = c->now;
-	pbft_wish(c, c->view + 1);
+	pbft_request_view(c, c->view + 1);
 	return 0;
 }

@@ -3,29 +3,29 @@
 #include "hello.h"
 #include "core/internal.h"
 
-enum pbft_greeting_verdict pbft_greeting_check(struct pbft_greeting *last,
-					       const struct pbft_hello *m, u64 now)
+enum pbft_hello_verdict pbft_hello_check(struct pbft_hello_state *last,
+					 const struct pbft_hello *m, u64 now)
 {
 	u64 session = le64_to_cpu(m->session), seq = le64_to_cpu(m->hdr.seq);
 	u64 machine = le64_to_cpu(m->hdr.view);
 
 	if (machine && session == PBFT_HELLO_PROBE)
-		return PBFT_GREETING_LATE;
+		return PBFT_HELLO_IS_LATE;
 	if (machine && last->machine && machine != last->machine && now < last->at + PBFT_LEASE_NS)
-		return PBFT_GREETING_BUSY;
+		return PBFT_HELLO_IS_BUSY;
 	if (session < last->session)
-		return PBFT_GREETING_REPLACED;
+		return PBFT_HELLO_IS_REPLACED;
 	if (session == last->session && seq <= last->seq)
-		return PBFT_GREETING_LATE;
-	*last = (struct pbft_greeting){ session, seq, machine, now };
-	return PBFT_GREETING_NEWEST;
+		return PBFT_HELLO_IS_LATE;
+	*last = (struct pbft_hello_state){ session, seq, machine, now };
+	return PBFT_HELLO_IS_NEWEST;
 }
 
-void pbft_greeting_refuse(struct pbft_hello_ack *out, const struct pbft_wire_id *id,
-			  u32 self, const struct pbft_hello *m, enum pbft_greeting_verdict why)
+void pbft_hello_refuse(struct pbft_hello_ack *out, const struct pbft_wire_id *id,
+		       u32 self, const struct pbft_hello *m, enum pbft_hello_verdict why)
 {
 	pbft_wire_header(&out->hdr, id, PBFT_HELLO_ACK, sizeof(*out), self, 0,
-			 why == PBFT_GREETING_BUSY ? PBFT_HELLO_BUSY : PBFT_HELLO_REPLACED);
+			 why == PBFT_HELLO_IS_BUSY ? PBFT_HELLO_BUSY : PBFT_HELLO_REPLACED);
 	out->session = m->session;
 }
 

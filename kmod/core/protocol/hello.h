@@ -11,28 +11,28 @@
 #include "core/base/wire.h"
 
 /* A client's newest HELLO, to whose source address replies are sent. All zero: none yet. */
-struct pbft_greeting {
+struct pbft_hello_state {
 	u64 session, seq;
 	u64 machine, at;	/* the holder of the lease, and when it was renewed */
 };
 
-enum pbft_greeting_verdict {
-	PBFT_GREETING_NEWEST,	/* update the client's address; the core answers */
-	PBFT_GREETING_LATE,	/* reordered or replayed: ignore it */
-	PBFT_GREETING_REPLACED,	/* of an older session: answer by pbft_greeting_refuse() */
-	PBFT_GREETING_BUSY,	/* another machine holds the lease: refuse likewise */
+enum pbft_hello_verdict {
+	PBFT_HELLO_IS_NEWEST,	/* update the client's address; the core answers */
+	PBFT_HELLO_IS_LATE,	/* reordered or replayed: ignore it */
+	PBFT_HELLO_IS_REPLACED,	/* of an older session: answer by pbft_hello_refuse() */
+	PBFT_HELLO_IS_BUSY,	/* another machine holds the lease: refuse likewise */
 };
 
 /* Classify the authenticated HELLO @m, and record it in @last if it is the newest. */
-enum pbft_greeting_verdict pbft_greeting_check(struct pbft_greeting *last,
-					       const struct pbft_hello *m, u64 now);
+enum pbft_hello_verdict pbft_hello_check(struct pbft_hello_state *last,
+					 const struct pbft_hello *m, u64 now);
 
 /*
  * Build the HELLO-ACK, without its MAC, that refuses @m for the reason @why. This is the only
  * message that is sent to the source address of @m. An attacker who replays @m gets no more bytes
  * back than it sends.
  */
-void pbft_greeting_refuse(struct pbft_hello_ack *out, const struct pbft_wire_id *id,
-			  u32 self, const struct pbft_hello *m, enum pbft_greeting_verdict why);
+void pbft_hello_refuse(struct pbft_hello_ack *out, const struct pbft_wire_id *id,
+		       u32 self, const struct pbft_hello *m, enum pbft_hello_verdict why);
 
 #endif /* PBFT_CORE_PROTOCOL_HELLO_H */

@@ -12,7 +12,7 @@
 #define GATHER_MAX	8u
 
 /* The last batch for which LOGGED may be sent now. This bounds how long a READ has to wait. */
-static u64 reach(const struct pbft_core *c)
+static u64 logged_limit(const struct pbft_core *c)
 {
 	if (c->fetching || c->answered != c->executed.seq)
 		return 0;
@@ -45,7 +45,7 @@ static void send_for_batch(struct pbft_core *c, const struct pbft_batch *b, u64 
 	u32 i, sent = 0, count = pbft_batch_count(b);
 
 	/* if the outbox is full, the remaining clients get their results instead */
-	for (i = 0; i < count && pbft_out_roomy(c); i++) {
+	for (i = 0; i < count && pbft_out_has_space(c); i++) {
 		const struct pbft_batch_item *it = &b->items[i];
 		struct pbft_client *cl = pbft_client_find(c, it->client);
 
@@ -61,7 +61,7 @@ static void send_for_batch(struct pbft_core *c, const struct pbft_batch *b, u64 
 
 void pbft_send_logged(struct pbft_core *c)
 {
-	u64 last = min(c->logged.asked, reach(c));
+	u64 last = min(c->logged.asked, logged_limit(c));
 
 	c->logged.looked = max(c->logged.looked, c->executed.seq);
 	while (c->logged.looked < last) {
@@ -82,8 +82,8 @@ bool pbft_app_awaited(const struct pbft_core *c)
  * If the retransmission has PBFT_REQUEST_LOGGED, the client has missed our LOGGED reply. Otherwise
  * the client now wants the result.
  */
-void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
-		       const struct pbft_request *msg)
+void pbft_logged_resend(struct pbft_core *c, struct pbft_client *cl,
+			const struct pbft_request *msg)
 {
 	struct pbft_batch_item it = {
 		.client = cl->id, .session = le64_to_cpu(msg->session), .t = le64_to_cpu(msg->hdr.seq),
@@ -96,7 +96,7 @@ void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
 		cl->logged_at[it.t % PBFT_CLIENT_WINDOW] = 0;
 		c->logged.all_replied = 0;
 	} else if (cl->sent & replied_bit(&it) && !c->repairing &&
-		   pbft_repeat_room(c, cl, sizeof(struct pbft_reply))) {
+		   pbft_client_budget_take(c, cl, sizeof(struct pbft_reply))) {
 		send_logged(c, &it, seq);
 	}
 }

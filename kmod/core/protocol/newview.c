@@ -49,7 +49,7 @@ static void enter(struct pbft_core *c, u64 h)
 	if (c->cfg.turn)
 		pbft_proposers_enter(c, m);
 	c->entered = c->now;
-	c->primary_life = c->now;
+	c->primary_seen_at = c->now;
 	c->last_pp = c->now;
 	c->status_soon = true;
 	c->cnt.new_views++;
@@ -88,7 +88,7 @@ static bool items_authentic(const struct pbft_batch *b)
 }
 
 /* Selects the batch to fetch, among the missing ones that could decide a sequence number. */
-struct lacking {
+struct missing_batch {
 	struct pbft_core *c;
 	const struct pbft_digest *d;	/* NULL: none is missing */
 	/*
@@ -106,12 +106,12 @@ struct lacking {
  * view's timeout. There are at most n - q + 1 claims, because a quorum supports the lowest, and the
  * members that make the other claims are not in that quorum.
  */
-static void lack(struct lacking *l, const struct pbft_slot *s, const struct pbft_digest *d,
-		 bool endorsed)
+static void rank_missing(struct missing_batch *l, const struct pbft_slot *s,
+			 const struct pbft_digest *d, bool endorsed)
 {
 	const struct pbft_core *c = l->c;
 	const struct pbft_voters *v = &c->voters;
-	u32 claims = pbft_most_within(v, pbft_everybody(v), v->total - v->quorum) + 1;
+	u32 claims = pbft_most_within(v, pbft_all_voters(v), v->total - v->quorum) + 1;
 	u64 share = pbft_timeout(c, c->view) / (claims + 1);
 	bool asked = s->want && pbft_digest_eq(&s->want_d, d);
 	u32 rank = l->next && !asked;
@@ -140,7 +140,7 @@ static void lack(struct lacking *l, const struct pbft_slot *s, const struct pbft
  */
 static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool endorsed)
 {
-	struct lacking *l = arg;
+	struct missing_batch *l = arg;
 	struct pbft_core *c = l->c;
 	bool null = pbft_digest_eq(d, &c->null_d);
 	struct pbft_slot *s;
@@ -153,7 +153,7 @@ static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool endo
 		return s;
 	b = pbft_slot_body(s, d);
 	if (!b) {
-		lack(l, s, d, endorsed);
+		rank_missing(l, s, d, endorsed);
 		return false;
 	}
 	if (endorsed || pbft_q_find(s, d))
@@ -162,7 +162,7 @@ static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool endo
 		return false;
 	/* other replicas may have a copy whose MACs are valid here */
 	if (!items_authentic(b))
-		lack(l, s, d, false);
+		rank_missing(l, s, d, false);
 	return items_authentic(b) && pbft_batch_fits(c, b);
 }
 
@@ -170,7 +170,7 @@ static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool endo
 static enum pbft_decision decide_one(struct pbft_core *c, const struct pbft_vcset *set,
 				     u64 seq, struct pbft_digest *x)
 {
-	struct lacking l = { .c = c };
+	struct missing_batch l = { .c = c };
 	enum pbft_decision what = pbft_decide(set, seq, have_body, &l, x);
 	struct pbft_slot *s = pbft_slot(c, seq);
 
@@ -240,7 +240,7 @@ static struct pbft_buf *build_nv(struct pbft_core *c, const struct pbft_vcset *s
 }
 
 /* As the new primary, build the NEW-VIEW and enter the view if everything can be decided. */
-static void try_make(struct pbft_core *c)
+static void try_build(struct pbft_core *c)
 {
 	struct pbft_digest base_d, *x;
 	struct pbft_vcset s;
@@ -356,7 +356,7 @@ static bool justified(const struct pbft_core *c, const struct pbft_vcset *s,
 	return true;
 }
 
-static void call_bad(struct pbft_core *c)
+static void mark_invalid(struct pbft_core *c)
 {
 	c->nv.bad = true;
 	c->cnt.new_views_bad++;
@@ -366,9 +366,9 @@ static void call_bad(struct pbft_core *c)
 static void reject(struct pbft_core *c)
 {
 	if (!c->nv.bad)
-		call_bad(c);
+		mark_invalid(c);
 	if (c->view == c->nv.view && c->pending && pbft_quorum_has_left(c))
-		pbft_wish(c, c->view + 1);
+		pbft_request_view(c, c->view + 1);
 }
 
 /* As a backup, validate the NEW-VIEW once all its VIEW-CHANGEs are proven, and enter the view. */
@@ -401,7 +401,7 @@ static void try_check(struct pbft_core *c)
 void pbft_try_new_view(struct pbft_core *c)
 {
 	if (c->pending && pbft_is_primary(c))
-		try_make(c);
+		try_build(c);
 	try_check(c);
 }
 
@@ -428,7 +428,7 @@ void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf,
 	c->nv.len = len;
 	c->nv.view = view;
 	if (!well_formed(c, m))
-		call_bad(c);
+		mark_invalid(c);
 	c->status_soon = true;
 	pbft_trigger(c, PBFT_TRIGGER_NEW_VIEW);
 }

@@ -35,11 +35,11 @@ static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 static void contradicted(struct pbft_core *c, const struct pbft_slot *s)
 {
 	if (s->c_view < c->view)
-		pbft_violated(c, "a new view contradicts a committed batch: more than f faulty replicas");
+		pbft_invariant_failed(c, "a new view contradicts a committed batch: more than f faulty replicas");
 }
 
 /* Pre-prepare the entries, even those already executed here, because others may need our vote. */
-static void take(struct pbft_core *c, const struct pbft_new_view *m)
+static void accept_entries(struct pbft_core *c, const struct pbft_new_view *m)
 {
 	u64 base = le64_to_cpu(m->base), seq;
 
@@ -84,14 +84,14 @@ static void take(struct pbft_core *c, const struct pbft_new_view *m)
  * A primary that lost them could not list them in Q in the next view change, where it may be
  * needed.
  */
-void pbft_take_entries(struct pbft_core *c)
+void pbft_accept_entries(struct pbft_core *c)
 {
 	const struct pbft_new_view *m = c->nv_in.nv;
 
 	if (c->pending || !m || c->nv_in.view != c->view || c->restoring)
 		return;
 	if (c->nv_done < c->nv_max)
-		take(c, m);
+		accept_entries(c, m);
 	if (!c->nv_unsent || c->nv_done < c->nv_max || c->stopped)
 		return;
 	c->nv_unsent = false;

@@ -120,7 +120,7 @@ static inline bool has_certificate(const struct pbft_core *c, const struct pbft_
 
 static void check_prepared(struct pbft_core *c, struct pbft_slot *s)
 {
-	if (s->prepared || !s->voted || !has_certificate(c, s) || !pbft_pp_counts(c, s))
+	if (s->prepared || !s->voted || !has_certificate(c, s) || !pbft_pp_fresh(c, s))
 		return;
 	s->prepared = true;
 	advance_prepared(c);
@@ -213,7 +213,7 @@ static bool record_prepare(struct pbft_core *c, struct pbft_slot *s, u32 from,
 }
 
 /* The PREPARE does not count yet, but it is evidence that the batch's requests are authentic. */
-static void prepare_waits(struct pbft_core *c, const struct pbft_slot *s)
+static void note_deferred_prepare(struct pbft_core *c, const struct pbft_slot *s)
 {
 	if (s->held)
 		pbft_trigger_held(c, s->seq);
@@ -238,7 +238,7 @@ void pbft_on_prepare(struct pbft_core *c, const struct pbft_packet *pkt)
 		s->prep_ok |= BIT_ULL(from);
 		check_prepared(c, s);
 	} else {
-		prepare_waits(c, s);
+		note_deferred_prepare(c, s);
 	}
 }
 
@@ -260,7 +260,7 @@ void pbft_on_prepare_early(struct pbft_core *c, const struct pbft_packet *pkt)
 		s->prep_ok |= BIT_ULL(from);
 		check_prepared(c, s);
 	} else {
-		prepare_waits(c, s);
+		note_deferred_prepare(c, s);
 	}
 }
 
@@ -320,7 +320,7 @@ void pbft_accept(struct pbft_core *c, struct pbft_slot *s,
 	s->batch = batch ? pbft_batch_get(batch) : NULL;
 	s->pp = true;
 	/* only an acceptable proposal shows that the primary is alive */
-	c->primary_life = c->now;
+	c->primary_seen_at = c->now;
 	pbft_slot_unhold(c, s);
 	c->max_seen = max(c->max_seen, s->seq);
 	s->commit_ok = matching(s->commit_seen, s->commit, d);
@@ -382,7 +382,7 @@ static void try_held(struct pbft_core *c, struct pbft_slot *s)
 		return;
 	}
 	if (!pbft_authentic(c, s, b)) {
-		pbft_guard_hold(c, s);
+		pbft_send_nack(c, s);
 		return;
 	}
 	if (s->want && pbft_digest_eq(&s->want_d, &b->digest))
@@ -433,14 +433,14 @@ static void hold(struct pbft_core *c, struct pbft_slot *s, struct pbft_batch *b)
 		pbft_want(c, s, &s->held_d, false);
 }
 
-static void proposed_again(struct pbft_core *c, struct pbft_slot *s,
-			   const struct pbft_digest *d)
+static void on_duplicate_pp(struct pbft_core *c, struct pbft_slot *s,
+			    const struct pbft_digest *d)
 {
 	if (!pbft_digest_eq(d, &s->d)) {
 		pbft_evidence(c, pbft_proposer(c, s->seq));
 		return;
 	}
-	s->pp_heard = c->now;
+	s->pp_received_at = c->now;
 	check_prepared(c, s);
 }
 
@@ -469,7 +469,7 @@ void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
 	 */
 	if (s->pp || seq <= c->nv_max) {
 		if (s->pp)
-			proposed_again(c, s, digest);
+			on_duplicate_pp(c, s, digest);
 		return;
 	}
 	if (!pbft_slot_agrees(s, digest)) {
@@ -482,12 +482,12 @@ void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
 	pbft_batch_fill(c, b);
 	if (!time_ok(c, b))
 		c->cnt.clock_refused++;
-	if (!pbft_batch_sane(b) || !time_ok(c, b)) {
+	if (!pbft_batch_valid(b) || !time_ok(c, b)) {
 		pbft_batch_put(b);
 		return;
 	}
 	c->cnt.pre_prepares++;
-	s->pp_heard = c->now;
+	s->pp_received_at = c->now;
 	if (!b->count) {
 		pbft_batch_put(b);
 		pbft_accept(c, s, &c->null_d, NULL, NULL);

@@ -6,7 +6,7 @@
  * Update the current proposer. A proposer's turn ends when all of its sequence numbers are
  * pre-prepared or committed here.
  */
-static void pass_turn(struct pbft_core *c)
+static void rotate_proposer(struct pbft_core *c)
 {
 	const struct pbft_slot *s;
 	u32 was = c->proposer;
@@ -26,7 +26,7 @@ static void pass_turn(struct pbft_core *c)
 	}
 	/* we may have proposed at this number before a crash */
 	if (pbft_vote_lost(c, c->next_seq) && pbft_may_vote(c))
-		pbft_wish(c, c->view + 1);
+		pbft_request_view(c, c->view + 1);
 }
 
 static bool may_propose(struct pbft_core *c)
@@ -150,11 +150,11 @@ static bool pre_prepare(struct pbft_core *c, struct pbft_buf *buf, bool sealed)
 	b->sealed = sealed;
 	c->next_seq++;
 	c->last_pp = c->now;
-	s->pp_heard = c->now;
+	s->pp_received_at = c->now;
 	pbft_accept(c, s, &b->digest, b->count ? b : NULL, buf);
 	pbft_batch_put(b);
 	if (c->cfg.turn)
-		pass_turn(c);
+		rotate_proposer(c);
 	return true;
 }
 
@@ -228,7 +228,7 @@ bool pbft_propose_null(struct pbft_core *c)
 void pbft_propose(struct pbft_core *c)
 {
 	if (c->cfg.turn)
-		pass_turn(c);
+		rotate_proposer(c);
 	while (may_propose(c) && in_flight(c) < c->cfg.pipeline) {
 		if (!list_empty(&c->proposable)) {
 			c->burst_waits = c->burst && in_flight(c);

@@ -55,7 +55,7 @@ void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body, b
 			 u32 from);
 void pbft_on_vc_ack(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to);
-void pbft_try_leave(struct pbft_core *c);
+void pbft_try_view_change(struct pbft_core *c);
 
 /* newview.c: making, checking and entering a NEW-VIEW */
 void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf, const struct pbft_new_view *m,
@@ -64,7 +64,7 @@ void pbft_try_new_view(struct pbft_core *c);
 int pbft_new_view_restore(struct pbft_core *c, struct pbft_buf *buf);
 
 /* newview_entries.c: pre-preparing the entries of a NEW-VIEW */
-void pbft_take_entries(struct pbft_core *c);
+void pbft_accept_entries(struct pbft_core *c);
 
 /* state/checkpoint.c, fetch_state.c */
 void pbft_on_checkpoint(struct pbft_core *c, const struct pbft_packet *pkt);
@@ -97,18 +97,18 @@ void pbft_on_request(struct pbft_core *c, const struct pbft_packet *pkt);
 /* Add a request. @authentic: its MAC is valid here; if not, other replicas have endorsed it. */
 void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf, const struct pbft_request *msg,
 		      u32 msg_len, bool relayed, bool authentic);
-void pbft_clients_remind(struct pbft_core *c);
+void pbft_clients_relay_overdue(struct pbft_core *c);
 void pbft_clients_hand_over(struct pbft_core *c);
 void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt);
 
 /* client_auth.c: clients whose MACs are invalid at some replicas */
 void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt);
-void pbft_guard_hold(struct pbft_core *c, struct pbft_slot *s);
-void pbft_guard_inherit(struct pbft_core *c, struct pbft_client *cl);
-void pbft_guard_request(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending *p,
-			bool pass_on);
-void pbft_guard_answered(struct pbft_core *c, const struct pbft_request *msg);
+void pbft_send_nack(struct pbft_core *c, struct pbft_slot *s);
+void pbft_suspect_inherit(struct pbft_core *c, struct pbft_client *cl);
+void pbft_endorse_suspected(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending *p,
+			    bool pass_on);
+void pbft_endorse_answered(struct pbft_core *c, const struct pbft_request *msg);
 void pbft_clients_expired(struct pbft_core *c, u64 timeout);
 
 /* reply.c: answers to clients */
@@ -128,7 +128,7 @@ struct pbft_buf *pbft_reply_build(struct pbft_core *c, const struct pbft_batch_i
 void pbft_reply_send(struct pbft_core *c, const struct pbft_batch_item *it,
 		     struct pbft_buf *reply);
 /* Resend a cached reply to a client that has retransmitted its request. */
-void pbft_reply_again(struct pbft_core *c, u32 client, const struct pbft_buf *kept, u8 replier);
+void pbft_reply_resend(struct pbft_core *c, u32 client, const struct pbft_buf *kept, u8 replier);
 /* Send the client the result of request @it, which is committed and executed. */
 void pbft_reply_to(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq,
 		   const struct pbft_result *res);
@@ -148,8 +148,8 @@ static inline bool pbft_status_executed(u8 status)
 /* logged.c: answers as soon as the order is final */
 void pbft_send_logged(struct pbft_core *c);
 /* Handle a retransmitted request that is committed here but not yet executed. */
-void pbft_logged_again(struct pbft_core *c, struct pbft_client *cl,
-		       const struct pbft_request *msg);
+void pbft_logged_resend(struct pbft_core *c, struct pbft_client *cl,
+			const struct pbft_request *msg);
 /* As pbft_reply_to(), for a whole batch for which LOGGED may have been sent. */
 void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
 			  const struct pbft_result *res);
@@ -161,6 +161,6 @@ void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl, const struct pb
 void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 			const struct pbft_read_answer *ans);
 /* Call this before the application's state is replaced, by a new binding or a fetched state. */
-void pbft_reads_moved(struct pbft_core *c);
+void pbft_read_floor_raise(struct pbft_core *c);
 
 #endif /* PBFT_CORE_PROTOCOL_PROTOCOL_H */

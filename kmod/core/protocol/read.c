@@ -15,18 +15,18 @@
 #include "core/internal.h"
 
 /* After the base timeout the client no longer waits for an answer. */
-static bool given_up(const struct pbft_core *c, const struct pbft_reading *r)
+static bool read_expired(const struct pbft_core *c, const struct pbft_pending_read *r)
 {
 	return !pbft_within(c, r->since, c->cfg.t_base);
 }
 
-static struct pbft_reading *reading_find(struct pbft_client *cl, u64 session, u64 t,
-					 bool owed)
+static struct pbft_pending_read *pending_read_find(struct pbft_client *cl, u64 session, u64 t,
+						   bool owed)
 {
 	u32 i;
 
 	for (i = 0; cl->readings && i < PBFT_READINGS; i++) {
-		struct pbft_reading *r = &cl->readings[i];
+		struct pbft_pending_read *r = &cl->readings[i];
 
 		if (r->since && r->session == session && r->t == t && r->owed == owed)
 			return r;
@@ -35,22 +35,22 @@ static struct pbft_reading *reading_find(struct pbft_client *cl, u64 session, u6
 }
 
 /* Allocate a slot for a read. NULL if none is free, or if the same read is outstanding. */
-static struct pbft_reading *reading_add(struct pbft_core *c, struct pbft_client *cl,
-					u64 session, u64 t, bool owed)
+static struct pbft_pending_read *pending_read_add(struct pbft_core *c, struct pbft_client *cl,
+						  u64 session, u64 t, bool owed)
 {
-	struct pbft_reading *r = reading_find(cl, session, t, owed);
+	struct pbft_pending_read *r = pending_read_find(cl, session, t, owed);
 	u32 i;
 
-	if (r && !given_up(c, r))
+	if (r && !read_expired(c, r))
 		return NULL;
 	if (!cl->readings)
 		cl->readings = kzalloc(PBFT_READINGS * sizeof(*cl->readings), GFP_ATOMIC);
 	for (i = 0; !r && cl->readings && i < PBFT_READINGS; i++)
-		if (given_up(c, &cl->readings[i]))
+		if (read_expired(c, &cl->readings[i]))
 			r = &cl->readings[i];
 	if (!r)
 		return NULL;
-	pbft_reading_unhold(c, r);
+	pbft_read_unhold(c, r);
 	r->since = c->now;
 	r->session = session;
 	r->t = t;
@@ -59,10 +59,10 @@ static struct pbft_reading *reading_add(struct pbft_core *c, struct pbft_client 
 }
 
 /* Pass a read to the application. @buf is the READ, or NULL to look up a stored result. */
-static void ask(struct pbft_core *c, struct pbft_client *cl, struct pbft_reading *r,
-		struct pbft_buf *buf)
+static void submit_read(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending_read *r,
+			struct pbft_buf *buf)
 {
-	struct pbft_out *out = pbft_out_roomy(c) ? pbft_emit(c, PBFT_OUT_READ) : NULL;
+	struct pbft_out *out = pbft_out_has_space(c) ? pbft_emit(c, PBFT_OUT_READ) : NULL;
 
 	if (!out) {
 		c->cnt.reads_dropped++;
@@ -95,7 +95,7 @@ void pbft_out_read(const struct pbft_out *out, struct pbft_read *read)
  * within the window of that time, or in a fetched state, whose checkpoint is in the journal. If the
  * replica has lost its state, it was at most the recovery point.
  */
-void pbft_reads_moved(struct pbft_core *c)
+void pbft_read_floor_raise(struct pbft_core *c)
 {
 	u64 last = c->own_count ? c->own[c->own_count - 1].seq : 0;
 
@@ -157,7 +157,7 @@ static void refuse(struct pbft_core *c, struct pbft_client *cl, u64 session, u64
 }
 
 /* The READ waits only for the batches for which LOGGED has been sent so far. */
-static void hold(struct pbft_core *c, struct pbft_client *cl, struct pbft_reading *r,
+static void hold(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending_read *r,
 		 struct pbft_buf *buf)
 {
 	r->client = cl->id;
@@ -171,15 +171,15 @@ static void hold(struct pbft_core *c, struct pbft_client *cl, struct pbft_readin
 void pbft_reads_due(struct pbft_core *c)
 {
 	while (!list_empty(&c->held_reads)) {
-		struct pbft_reading *r = list_first_entry(&c->held_reads, struct pbft_reading, node);
+		struct pbft_pending_read *r = list_first_entry(&c->held_reads, struct pbft_pending_read, node);
 
 		if (r->floor > c->executed.seq)
 			break;
-		if (may_read(c) && !given_up(c, r))
-			ask(c, pbft_client_find(c, r->client), r, r->held);
+		if (may_read(c) && !read_expired(c, r))
+			submit_read(c, pbft_client_find(c, r->client), r, r->held);
 		else
 			r->since = 0;
-		pbft_reading_unhold(c, r);
+		pbft_read_unhold(c, r);
 	}
 }
 
@@ -188,7 +188,7 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 	const struct pbft_request *m = pkt->data;
 	struct pbft_client *cl = pbft_client_get(c, pkt->head.sender);
 	u64 session = le64_to_cpu(m->session);
-	struct pbft_reading *r;
+	struct pbft_pending_read *r;
 
 	if (!cl)
 		return;
@@ -196,7 +196,7 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 		refuse(c, cl, session, pkt->head.seq);
 		return;
 	}
-	r = reading_add(c, cl, session, pkt->head.seq, false);
+	r = pending_read_add(c, cl, session, pkt->head.seq, false);
 	if (!r) {
 		c->cnt.reads_dropped++;
 		return;
@@ -205,7 +205,7 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 	if (c->logged.highest_sent > c->executed.seq)
 		hold(c, cl, r, pkt->buf);
 	else
-		ask(c, cl, r, pkt->buf);
+		submit_read(c, cl, r, pkt->buf);
 }
 
 /* ---- replies from stored results ------------------------------------------- */
@@ -218,19 +218,19 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl,
 		    const struct pbft_pending *p)
 {
-	struct pbft_reading *r;
+	struct pbft_pending_read *r;
 
 	if (cl->session == cl->pend_session && !cl->unsure && p->t >= cl->next)
 		return;		/* it has yet to be ordered */
 	if (!c->bound || c->fetching)
 		return;
-	r = reading_add(c, cl, cl->pend_session, p->t, true);
+	r = pending_read_add(c, cl, cl->pend_session, p->t, true);
 	if (r)
-		ask(c, cl, r, NULL);
+		submit_read(c, cl, r, NULL);
 }
 
-static void found(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
-		  const struct pbft_result *res)
+static void reply_stored(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
+			 const struct pbft_result *res)
 {
 	struct pbft_pending *p = pbft_pending_find(cl, session, t);
 	struct pbft_batch_item it = { .client = cl->id, .session = session, .t = t };
@@ -250,7 +250,8 @@ void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 			const struct pbft_read_answer *ans)
 {
 	struct pbft_client *cl = pbft_client_find(c, read->client);
-	struct pbft_reading *r = cl ? reading_find(cl, read->session, read->t, read->owed) : NULL;
+	struct pbft_pending_read *r =
+		cl ? pending_read_find(cl, read->session, read->t, read->owed) : NULL;
 
 	if (!r || r->held)
 		return;		/* nobody waits for it any more */
@@ -258,7 +259,7 @@ void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 	if (r->owed) {
 		/* ignore results from a tentative batch or from a damaged state */
 		if (ans->res && ans->seq <= c->executed.seq && !c->repairing)
-			found(c, cl, r->session, r->t, ans->res);
+			reply_stored(c, cl, r->session, r->t, ans->res);
 	} else if (ans->res && pbft_reads_from(c, ans->seq)) {
 		c->cnt.reads++;
 		reply(c, cl, r->session, r->t, r->replier, ans);

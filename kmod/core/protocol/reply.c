@@ -90,8 +90,8 @@ void pbft_reply_send(struct pbft_core *c, const struct pbft_batch_item *it,
 }
 
 /* The resent reply is final, even if the original was tentative. */
-void pbft_reply_again(struct pbft_core *c, u32 client, const struct pbft_buf *kept,
-		      u8 replier)
+void pbft_reply_resend(struct pbft_core *c, u32 client, const struct pbft_buf *kept,
+		       u8 replier)
 {
 	u32 len = le32_to_cpu(((const struct pbft_reply *)kept->data)->full_len);
 	struct pbft_buf *buf = reply_copy(c, kept, pbft_reply_wanted(c, replier, len));

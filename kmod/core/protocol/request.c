@@ -18,7 +18,7 @@ static void relay_to_primary(struct pbft_core *c, struct pbft_pending *p)
 }
 
 /* Relay requests that have waited for half a timeout, because the primary may not have them. */
-void pbft_clients_remind(struct pbft_core *c)
+void pbft_clients_relay_overdue(struct pbft_core *c)
 {
 	struct pbft_client *cl;
 	struct pbft_pending *p;
@@ -63,8 +63,8 @@ void pbft_clients_hand_over(struct pbft_core *c)
 }
 
 /* The client has broadcast its request: the primary may lack it, or we may lack its result. */
-static void asked_again(struct pbft_core *c, struct pbft_client *cl,
-			struct pbft_pending *p)
+static void on_retransmit(struct pbft_core *c, struct pbft_client *cl,
+			  struct pbft_pending *p)
 {
 	/*
 	 * With ReadOnly or in the crash model, the client may need a reply from every live replica.
@@ -78,7 +78,7 @@ static void asked_again(struct pbft_core *c, struct pbft_client *cl,
  * May the primary order an executed request again? A backup that relays such a request has missed
  * its execution, and can learn of it only from the log. So the primary does, at a limited rate.
  */
-static bool repeat_for(struct pbft_core *c, struct pbft_client *cl)
+static bool may_order_again(struct pbft_core *c, struct pbft_client *cl)
 {
 	if (c->pending || !pbft_proposes(c) ||
 	    pbft_within(c, cl->repeated, c->cfg.t_base / 2))
@@ -111,9 +111,9 @@ static bool needs_no_order(struct pbft_core *c, struct pbft_client *cl,
 
 		if (kept) {
 			c->cnt.requests_dup++;
-			if (pbft_repeat_room(c, cl, kept->len))
-				pbft_reply_again(c, cl->id, kept, msg->replier);
-			return !relayed || !repeat_for(c, cl);
+			if (pbft_client_budget_take(c, cl, kept->len))
+				pbft_reply_resend(c, cl->id, kept, msg->replier);
+			return !relayed || !may_order_again(c, cl);
 		}
 		if (t >= next + PBFT_CLIENT_WINDOW && !cl->unsure)
 			return true;
@@ -122,19 +122,19 @@ static bool needs_no_order(struct pbft_core *c, struct pbft_client *cl,
 	if (t >= next || t < executed)
 		return false;
 	if (!relayed)
-		pbft_logged_again(c, cl, msg);
+		pbft_logged_resend(c, cl, msg);
 	return true;
 }
 
 /* Does number @t fit into one client window with the pending requests? */
-static bool in_reach(const struct pbft_client *cl, u64 t)
+static bool fits_window(const struct pbft_client *cl, u64 t)
 {
 	return !cl->pend_count || (t < cl->pend_low + PBFT_CLIENT_WINDOW &&
 				   t + PBFT_CLIENT_WINDOW > cl->pend_low);
 }
 
 /* Is this exact request pending, or does it fit beside the pending ones of its session? */
-static bool has_place(const struct pbft_client *cl, const struct pbft_request *msg)
+static bool has_slot(const struct pbft_client *cl, const struct pbft_request *msg)
 {
 	u64 t = le64_to_cpu(msg->hdr.seq);
 	const struct pbft_pending *p = &cl->pending[t % PBFT_CLIENT_WINDOW];
@@ -144,7 +144,7 @@ static bool has_place(const struct pbft_client *cl, const struct pbft_request *m
 	if (p->buf)
 		return p->t == t && p->msg->op_len == msg->op_len &&
 		       !memcmp(p->msg->op, msg->op, le32_to_cpu(msg->op_len));
-	return in_reach(cl, t);
+	return fits_window(cl, t);
 }
 
 /*
@@ -179,13 +179,13 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
  * request with the same number. So a request that f + 1 replicas endorse supersedes them, unless
  * the client already has a pending request that the primary must order.
  */
-static bool make_place(struct pbft_core *c, struct pbft_client *cl,
-		       const struct pbft_request *msg)
+static bool make_slot(struct pbft_core *c, struct pbft_client *cl,
+		      const struct pbft_request *msg)
 {
 	u64 session = le64_to_cpu(msg->session), t = le64_to_cpu(msg->hdr.seq);
 	bool turn = session > cl->pend_session;
 
-	if (cl->suspected && !has_place(cl, msg))
+	if (cl->suspected && !has_slot(cl, msg))
 		turn = !pbft_client_owed(c, cl) && (turn || pbft_endorsed(c, msg));
 	if (turn)
 		pbft_client_switch(c, cl, session);
@@ -193,18 +193,18 @@ static bool make_place(struct pbft_core *c, struct pbft_client *cl,
 		return false;
 	if (cl->pend_count && t >= cl->pend_low + PBFT_CLIENT_WINDOW)
 		drop_oldest(c, cl, msg);
-	return in_reach(cl, t);
+	return fits_window(cl, t);
 }
 
 /*
  * A node that waits for such an old request has lost its state. If the request is ordered again, it
  * is answered as STALE. Return: true if it becomes pending for that purpose.
  */
-static bool take_outdated(struct pbft_core *c, struct pbft_client *cl,
-			  const struct pbft_request *msg, bool relayed)
+static bool admit_outdated(struct pbft_core *c, struct pbft_client *cl,
+			   const struct pbft_request *msg, bool relayed)
 {
 	if ((!relayed && msg->replier != PBFT_REPLIER_ALL) || cl->pend_count ||
-	    !repeat_for(c, cl))
+	    !may_order_again(c, cl))
 		return false;
 	pbft_client_switch(c, cl, le64_to_cpu(msg->session));
 	cl->prop_session = le64_to_cpu(msg->session);
@@ -212,12 +212,12 @@ static bool take_outdated(struct pbft_core *c, struct pbft_client *cl,
 	return true;
 }
 
-static bool waits(struct pbft_core *c, struct pbft_client *cl, const struct pbft_request *msg,
-		  bool relayed)
+static bool admit_request(struct pbft_core *c, struct pbft_client *cl,
+			  const struct pbft_request *msg, bool relayed)
 {
 	if (outdated(cl, le64_to_cpu(msg->session), le64_to_cpu(msg->hdr.seq)))
-		return take_outdated(c, cl, msg, relayed);
-	return !needs_no_order(c, cl, msg, relayed) && make_place(c, cl, msg);
+		return admit_outdated(c, cl, msg, relayed);
+	return !needs_no_order(c, cl, msg, relayed) && make_slot(c, cl, msg);
 }
 
 /* ---- adding a request ----------------------------------------------------- */
@@ -232,11 +232,11 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 	if (!cl)
 		return;
 	if (unlikely(cl->offences != cl->owner->key_offences))
-		pbft_guard_inherit(c, cl);
-	if (!waits(c, cl, msg, relayed)) {
+		pbft_suspect_inherit(c, cl);
+	if (!admit_request(c, cl, msg, relayed)) {
 		if (relayed && session == cl->session && t < cl->next &&
 		    pbft_reply_kept(cl, session, t))
-			pbft_guard_answered(c, msg);
+			pbft_endorse_answered(c, msg);
 		return;
 	}
 	p = &cl->pending[t % PBFT_CLIENT_WINDOW];
@@ -249,8 +249,8 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 		if (relayed)
 			return;
 		if (p->t == t && msg->replier == PBFT_REPLIER_ALL)
-			asked_again(c, cl, p);
-		pbft_guard_request(c, cl, p, true);
+			on_retransmit(c, cl, p);
+		pbft_endorse_suspected(c, cl, p, true);
 		return;
 	}
 	p->buf = pbft_buf_get(buf);
@@ -270,10 +270,10 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 	c->cnt.requests++;
 	if (list_empty(&cl->wait_node))
 		pbft_client_wait(c, cl);
-	pbft_guard_request(c, cl, p, !relayed);
+	pbft_endorse_suspected(c, cl, p, !relayed);
 	pbft_client_proposable(c, cl);
 	if (!relayed && msg->replier == PBFT_REPLIER_ALL)
-		asked_again(c, cl, p);
+		on_retransmit(c, cl, p);
 	else if (unlikely(c->stepped_down) && !relayed)
 		pass_to_successor(c, p);
 	pbft_trigger_request(c);

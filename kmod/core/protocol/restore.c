@@ -214,7 +214,7 @@ void pbft_restored(struct pbft_core *c, u64 now)
 {
 	c->restoring = false;
 	c->now = max(c->now, now);
-	pbft_wake(c);
+	pbft_timers_restart(c);
 	c->estimation.active = false;
 	if (!c->remembers) {
 		pbft_estimation_start(c);
@@ -225,7 +225,7 @@ void pbft_restored(struct pbft_core *c, u64 now)
 	pbft_early_ended(c);
 }
 
-bool pbft_remembers(const struct pbft_core *c)
+bool pbft_has_all_votes(const struct pbft_core *c)
 {
 	return !c->estimation.active;
 }

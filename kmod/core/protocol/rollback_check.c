@@ -31,7 +31,7 @@ u64 pbft_rollback_check_records(const struct pbft_core *c)
 	return c->records;
 }
 
-static bool beyond(u64 view, u64 records, u64 than_view, u64 than_records)
+static bool is_ahead(u64 view, u64 records, u64 than_view, u64 than_records)
 {
 	return view > than_view || (view == than_view && records > than_records);
 }
@@ -47,7 +47,7 @@ static void send_heard(struct pbft_core *c, u32 to, u64 nonce)
 		m->nonce = cpu_to_le64(nonce);
 		m->records = cpu_to_le64(p->max_records);
 	}
-	pbft_answer(c, to, PBFT_AUTH_MAC, buf);
+	pbft_send_limited(c, to, PBFT_AUTH_MAC, buf);
 }
 
 /*
@@ -56,29 +56,29 @@ static void send_heard(struct pbft_core *c, u32 to, u64 nonce)
  * Otherwise a peer that once lied about its view would be reported as rolled back forever, even
  * after it has recovered.
  */
-void pbft_rollback_check_note(struct pbft_core *c, u32 from, u64 view, u64 records)
+void pbft_rollback_check_update(struct pbft_core *c, u32 from, u64 view, u64 records)
 {
 	struct pbft_known_peer *p = &c->peers[from];
 
 	view = min(view, c->view);
-	if (records && beyond(view, records, p->max_view, p->max_records)) {
+	if (records && is_ahead(view, records, p->max_view, p->max_records)) {
 		p->max_view = view;
 		p->max_records = records;
 	}
 }
 
 /* A peer that reports less than before may not know that it was rolled back. */
-void pbft_rollback_check_remind(struct pbft_core *c, u32 to, u64 view, u64 records)
+void pbft_rollback_check_notify(struct pbft_core *c, u32 to, u64 view, u64 records)
 {
 	const struct pbft_known_peer *p = &c->peers[to];
 
-	if (records && beyond(p->max_view, p->max_records, view, records))
+	if (records && is_ahead(p->max_view, p->max_records, view, records))
 		send_heard(c, to, 0);
 }
 
 /* ---- querying ------------------------------------------------------------- */
 
-static void question(struct pbft_core *c, u64 to)
+static void send_query(struct pbft_core *c, u64 to)
 {
 	struct pbft_buf *buf = pbft_msg(c, PBFT_QUERY_STABLE,
 					sizeof(struct pbft_query_stable), c->view,
@@ -90,11 +90,11 @@ static void question(struct pbft_core *c, u64 to)
 	pbft_send(c, to, PBFT_AUTH_MAC, buf);
 }
 
-static void ask(struct pbft_core *c)
+static void query_all(struct pbft_core *c)
 {
 	c->rollback.asked = c->now;
-	c->rollback.greeted = 0;
-	question(c, pbft_others(c));
+	c->rollback.queried = 0;
+	send_query(c, pbft_others(c));
 }
 
 void pbft_on_query_heard(struct pbft_core *c, const struct pbft_packet *pkt)
@@ -104,9 +104,9 @@ void pbft_on_query_heard(struct pbft_core *c, const struct pbft_packet *pkt)
 
 	send_heard(c, pkt->head.sender, le64_to_cpu(q->nonce));
 	/* the peer started after us and has missed our query */
-	if (c->rollback.waits && !((c->rollback.answered | c->rollback.greeted) & from)) {
-		c->rollback.greeted |= from;
-		question(c, from);
+	if (c->rollback.waits && !((c->rollback.answered | c->rollback.queried) & from)) {
+		c->rollback.queried |= from;
+		send_query(c, from);
 	}
 }
 
@@ -118,7 +118,7 @@ static void begin(struct pbft_core *c, bool wait)
 	c->rollback.denied = 0;
 	c->rollback.since = c->now;
 	c->rollback.records = c->records;
-	ask(c);
+	query_all(c);
 }
 
 void pbft_rollback_check_start(struct pbft_core *c)
@@ -126,7 +126,7 @@ void pbft_rollback_check_start(struct pbft_core *c)
 	begin(c, true);
 }
 
-void pbft_doubt(struct pbft_core *c, u64 now)
+void pbft_suspect_rollback(struct pbft_core *c, u64 now)
 {
 	c->now = max(c->now, now);
 	if (c->stopped)
@@ -142,7 +142,7 @@ void pbft_doubt(struct pbft_core *c, u64 now)
 void pbft_rollback_check_tick(struct pbft_core *c)
 {
 	if (!pbft_within(c, c->rollback.asked, c->cfg.t_status))
-		ask(c);
+		query_all(c);
 }
 
 /* ---- resuming -------------------------------------------------------------- */
@@ -181,9 +181,9 @@ static void resume_slot(struct pbft_core *c, struct pbft_slot *s)
 }
 
 /* Restart the timers, so that the time of inactivity causes no timeout. */
-void pbft_wake(struct pbft_core *c)
+void pbft_timers_restart(struct pbft_core *c)
 {
-	c->primary_life = c->now;
+	c->primary_seen_at = c->now;
 	c->commit_progress = c->now;
 	c->last_pp = c->now;
 	c->v_progress = c->view;
@@ -198,7 +198,7 @@ static void resume(struct pbft_core *c)
 {
 	u64 seq;
 
-	pbft_wake(c);
+	pbft_timers_restart(c);
 	for (seq = c->h + 1; !c->pending && seq <= pbft_high(c); seq++) {
 		struct pbft_slot *s = pbft_slot(c, seq);
 
@@ -209,7 +209,7 @@ static void resume(struct pbft_core *c)
 	c->next_seq = max(c->next_seq, c->h + 1);
 	/* a crash may have lost our own proposals; for proposer rotation see propose.c */
 	if (!c->cfg.turn && !c->pending && pbft_is_primary(c) && pbft_vote_lost(c, c->early.silent))
-		pbft_wish(c, c->view + 1);
+		pbft_request_view(c, c->view + 1);
 	pbft_trigger(c, PBFT_TRIGGER_PREPARED);
 	pbft_trigger(c, PBFT_TRIGGER_ENTERED);
 }
@@ -217,7 +217,7 @@ static void resume(struct pbft_core *c)
 /* ---- answers --------------------------------------------------------------- */
 
 /* A rollback was detected. Continue as a replica that has lost its state: see estimation.c. */
-static void forget(struct pbft_core *c)
+static void on_rollback(struct pbft_core *c)
 {
 	u32 i;
 
@@ -240,12 +240,12 @@ static void forget(struct pbft_core *c)
  * Has the peer seen more records than we have? While we wait we do not vote, but we may take a
  * checkpoint. That adds a record, so compare with the count at the start of the check.
  */
-static bool more(const struct pbft_core *c, const struct pbft_packet *pkt)
+static bool peer_saw_more(const struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	const struct pbft_heard *m = pkt->data;
 
-	return beyond(pkt->head.view, le64_to_cpu(m->records), c->view,
-		      c->rollback.waits ? c->rollback.records : c->records);
+	return is_ahead(pkt->head.view, le64_to_cpu(m->records), c->view,
+			c->rollback.waits ? c->rollback.records : c->records);
 }
 
 /*
@@ -269,7 +269,7 @@ void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	if (!m->nonce || le64_to_cpu(m->nonce) != c->rollback.nonce ||
 	    (!c->rollback.waits && !pbft_within(c, c->rollback.since, c->cfg.t_base))) {
-		if (more(c, pkt) && !c->rollback.waits &&
+		if (peer_saw_more(c, pkt) && !c->rollback.waits &&
 		    !pbft_within(c, c->rollback.asked, c->cfg.t_base))
 			begin(c, false);
 		return;
@@ -277,10 +277,10 @@ void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt)
 	c->rollback.answered |= from;
 	/* only a peer's latest answer counts */
 	c->rollback.denied &= ~from;
-	if (more(c, pkt))
+	if (peer_saw_more(c, pkt))
 		c->rollback.denied |= from;
 	if (pbft_has_honest(&c->voters, c->rollback.denied)) {
-		forget(c);
+		on_rollback(c);
 	} else if (c->rollback.waits && confirmed(c)) {
 		c->rollback.waits = false;
 		resume(c);

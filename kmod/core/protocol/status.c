@@ -19,7 +19,7 @@ static u8 slot_state(struct pbft_core *c, u64 seq)
 		return PBFT_STB_COMMITTED;
 	if (s->prepared)
 		return PBFT_STB_PREPARED;
-	return s->pp && pbft_pp_counts(c, s) ? PBFT_STB_PRE_PREPARED : PBFT_STB_NONE;
+	return s->pp && pbft_pp_fresh(c, s) ? PBFT_STB_PRE_PREPARED : PBFT_STB_NONE;
 }
 
 static u64 status_seq(const struct pbft_core *c)
@@ -89,14 +89,14 @@ void pbft_send_status(struct pbft_core *c)
 
 /* ---- answering ------------------------------------------------------------ */
 
-struct asker {
+struct requester {
 	u32 id;
 	u64 view, seq, h;
 	bool pending;
 	const struct pbft_status_msg *m;
 };
 
-static u8 asker_state(const struct asker *a, u64 seq)
+static u8 requester_state(const struct requester *a, u64 seq)
 {
 	u64 i;
 
@@ -109,14 +109,14 @@ static u8 asker_state(const struct asker *a, u64 seq)
 }
 
 /* Send @msg, with its authenticator, inside a RELAY. */
-static void pass_on(struct pbft_core *c, u32 to, const void *msg, u32 len)
+static void send_relay(struct pbft_core *c, u32 to, const void *msg, u32 len)
 {
 	struct pbft_buf *buf = pbft_msg(c, PBFT_RELAY,
 					sizeof(struct pbft_relay) + len, c->view, 0);
 
 	if (buf)
 		memcpy(((struct pbft_relay *)buf->data)->inner, msg, len);
-	pbft_answer(c, to, PBFT_AUTH_MAC, buf);
+	pbft_send_limited(c, to, PBFT_AUTH_MAC, buf);
 }
 
 static void send_own_vc(struct pbft_core *c, u32 to)
@@ -124,14 +124,14 @@ static void send_own_vc(struct pbft_core *c, u32 to)
 	struct pbft_vc_rec *rec = &c->vc[c->self];
 
 	if (rec->body.buf && rec->view == c->view)
-		pbft_answer(c, to, PBFT_AUTH_VECTOR, pbft_buf_get(rec->body.buf));
+		pbft_send_limited(c, to, PBFT_AUTH_VECTOR, pbft_buf_get(rec->body.buf));
 }
 
 /*
  * Relay the VIEW-CHANGEs of the replicas in @set, each with our ack. Prefer the one that the
  * NEW-VIEW names to the one received last.
  */
-static void send_vcs(struct pbft_core *c, const struct asker *a, u64 set)
+static void send_vcs(struct pbft_core *c, const struct requester *a, u64 set)
 {
 	u32 i;
 
@@ -144,13 +144,13 @@ static void send_vcs(struct pbft_core *c, const struct asker *a, u64 set)
 		if (!body->buf || c->nv_in.view != c->view)
 			body = rec ? &rec->body : NULL;
 		if (body)
-			pass_on(c, a->id, body->vc, body->len);
+			send_relay(c, a->id, body->vc, body->len);
 		pbft_send_ack(c, i, BIT_ULL(a->id));
 	}
 }
 
 /* Resend the NEW-VIEW of our view, with the VIEW-CHANGEs and acks that prove it. */
-static void send_new_view(struct pbft_core *c, const struct asker *a, u64 vcs)
+static void send_new_view(struct pbft_core *c, const struct requester *a, u64 vcs)
 {
 	struct pbft_known_peer *p = &c->peers[a->id];
 	const struct pbft_nv_rec *nv = &c->nv_in;
@@ -160,13 +160,13 @@ static void send_new_view(struct pbft_core *c, const struct asker *a, u64 vcs)
 		return;
 	p->nv_sent = c->now;
 	if (pbft_is_primary(c))
-		pbft_answer(c, a->id, PBFT_AUTH_VECTOR, pbft_buf_get(nv->buf));
+		pbft_send_limited(c, a->id, PBFT_AUTH_VECTOR, pbft_buf_get(nv->buf));
 	else
-		pass_on(c, a->id, nv->nv, nv->len);
+		send_relay(c, a->id, nv->nv, nv->len);
 	send_vcs(c, a, vcs);
 }
 
-static void answer_view(struct pbft_core *c, const struct asker *a)
+static void answer_view(struct pbft_core *c, const struct requester *a)
 {
 	u64 have = le64_to_cpu(a->m->vc_have), need = le64_to_cpu(a->m->vc_need);
 	u64 in_v = 0;
@@ -213,7 +213,7 @@ static void resend_pre_prepare(struct pbft_core *c, u32 to, const struct pbft_sl
 			null->count = 0;
 			null->reserved = 0;
 		}
-		pbft_answer(c, to, PBFT_AUTH_MAC, buf);
+		pbft_send_limited(c, to, PBFT_AUTH_MAC, buf);
 		return;
 	}
 	hdr = (const void *)s->batch->buf->data;
@@ -223,7 +223,7 @@ static void resend_pre_prepare(struct pbft_core *c, u32 to, const struct pbft_sl
 		buf = pbft_buf_get(s->batch->buf);
 	else
 		buf = pbft_batch_message(c, PBFT_PRE_PREPARE, c->view, s->batch);
-	pbft_answer(c, to, PBFT_AUTH_MAC, buf);
+	pbft_send_limited(c, to, PBFT_AUTH_MAC, buf);
 }
 
 static void resend_vote(struct pbft_core *c, u32 to, u8 type, const struct pbft_slot *s)
@@ -233,17 +233,18 @@ static void resend_vote(struct pbft_core *c, u32 to, u8 type, const struct pbft_
 
 	if (buf)
 		((struct pbft_vote *)buf->data)->digest = s->d;
-	pbft_answer(c, to, PBFT_AUTH_MAC, buf);
+	pbft_send_limited(c, to, PBFT_AUTH_MAC, buf);
 }
 
-static void answer_votes(struct pbft_core *c, const struct asker *a)
+static void answer_votes(struct pbft_core *c, const struct requester *a)
 {
 	u64 seq, sent = 0;
 
 	for (seq = max(c->h, a->h) + 1;
-	     seq <= pbft_high(c) && sent < ANSWER_MAX && pbft_answer_room(c, a->id, 0); seq++) {
+	     seq <= pbft_high(c) && sent < ANSWER_MAX && pbft_peer_budget_take(c, a->id, 0);
+	     seq++) {
 		const struct pbft_slot *s = pbft_slot(c, seq);
-		u8 state = asker_state(a, seq);
+		u8 state = requester_state(a, seq);
 
 		if (!s || !s->voted || state == PBFT_STB_COMMITTED ||
 		    pbft_within(c, s->active, c->cfg.t_resend))
@@ -263,7 +264,7 @@ static void answer_votes(struct pbft_core *c, const struct asker *a)
 /*
  * Send the digests of batches that we have committed and the peer has not, if we still have them.
  */
-static void answer_committed(struct pbft_core *c, const struct asker *a)
+static void answer_committed(struct pbft_core *c, const struct requester *a)
 {
 	const struct pbft_slot *first = pbft_slot(c, a->seq + 1);
 	struct pbft_committed *m;
@@ -292,34 +293,34 @@ static void answer_committed(struct pbft_core *c, const struct asker *a)
 		for (i = 0; i < count; i++)
 			m->digests[i] = pbft_slot(c, a->seq + 1 + i)->cd;
 	}
-	pbft_answer(c, a->id, PBFT_AUTH_MAC, buf);
+	pbft_send_limited(c, a->id, PBFT_AUTH_MAC, buf);
 }
 
 /*
  * A peer that took h from a NEW-VIEW needs the proof, either to fetch that state or to detect
  * that its own is damaged. Older releases never set the flag, so they always get the proof.
  */
-static bool needs_claim_at_h(const struct pbft_core *c, const struct asker *a)
+static bool needs_claim_at_h(const struct pbft_core *c, const struct requester *a)
 {
 	return a->seq < a->h ||
 	       (a->h && c->stable.seq == a->h && !(le32_to_cpu(a->m->flags) & PBFT_STF_PROVEN));
 }
 
-static void answer_checkpoints(struct pbft_core *c, const struct asker *a)
+static void answer_checkpoints(struct pbft_core *c, const struct requester *a)
 {
 	struct pbft_ck_own *own = pbft_own_find(c, c->h);
 	u32 i;
 
 	if (a->h < c->h) {
 		if (own)
-			pbft_answer(c, a->id, PBFT_AUTH_MAC, pbft_checkpoint_message(c, own));
+			pbft_send_limited(c, a->id, PBFT_AUTH_MAC, pbft_checkpoint_message(c, own));
 		return;
 	}
 	/* resend our CHECKPOINTs that are not stable at the peer yet */
 	for (i = 0; i < c->own_count; i++) {
 		own = &c->own[i];
 		if (own->held && (own->seq > a->h || (own->seq == a->h && needs_claim_at_h(c, a))))
-			pbft_answer(c, a->id, PBFT_AUTH_MAC, pbft_checkpoint_message(c, own));
+			pbft_send_limited(c, a->id, PBFT_AUTH_MAC, pbft_checkpoint_message(c, own));
 	}
 }
 
@@ -361,15 +362,15 @@ static void proofs_end(struct pbft_core *c, u32 from)
 void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	const struct pbft_status_msg *m = pkt->data;
-	struct asker a = {
+	struct requester a = {
 		.id = pkt->head.sender, .view = pkt->head.view, .seq = pkt->head.seq,
 		.h = le64_to_cpu(m->h), .m = m,
 		.pending = le32_to_cpu(m->flags) & PBFT_STF_PENDING,
 	};
 	bool leaving = le32_to_cpu(m->flags) & PBFT_STF_LEAVING;
 
-	pbft_rollback_check_note(c, a.id, a.view, le64_to_cpu(m->records));
-	pbft_clock_note(c, a.id, le64_to_cpu(m->nonce));
+	pbft_rollback_check_update(c, a.id, a.view, le64_to_cpu(m->records));
+	pbft_clock_record(c, a.id, le64_to_cpu(m->nonce));
 	/* LEAVING may be the sender's last message, so the rate limit does not apply to it */
 	if (le64_to_cpu(m->nonce) > c->peers[a.id].status_nonce)
 		c->peers[a.id].leaving = leaving;
@@ -382,9 +383,9 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	 * back.
 	 */
 	c->peers[a.id].leaving &= leaving;
-	pbft_early_know(c, a.id, le32_to_cpu(m->flags) & PBFT_STF_EARLY);
+	pbft_early_set_support(c, a.id, le32_to_cpu(m->flags) & PBFT_STF_EARLY);
 	pbft_settings_note(c, a.id, le32_to_cpu(m->flags));
-	pbft_rollback_check_remind(c, a.id, a.view, le64_to_cpu(m->records));
+	pbft_rollback_check_notify(c, a.id, a.view, le64_to_cpu(m->records));
 	/*
 	 * Drop the sender's earlier claims that go beyond this STATUS. Otherwise the false claims
 	 * of a replica that has since been repaired would add up with those of the next faulty
@@ -393,7 +394,7 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	pbft_claims_limit(c, a.id, max(a.seq, a.h), a.h);
 	pbft_vc_limit(c, a.id, a.view);
 	proofs_end(c, a.id);
-	pbft_help_ahead(c, a.id, a.view, a.pending);
+	pbft_follow_peer_view(c, a.id, a.view, a.pending);
 	/* the peer is ahead of us, so send our STATUS soon to get what we lack */
 	if (a.view > c->view || a.seq > c->last_committed || a.h > c->h)
 		c->status_soon = true;

@@ -169,15 +169,15 @@ static u64 wanted_by_others(const struct pbft_core *c)
 
 	for (i = 0; i < c->n; i++)
 		view[i] = c->vc[i].body.buf ? c->vc[i].view : 0;
-	return pbft_honest_reach(&c->voters, pbft_others(c), view);
+	return pbft_honest_max(&c->voters, pbft_others(c), view);
 }
 
-void pbft_try_leave(struct pbft_core *c)
+void pbft_try_view_change(struct pbft_core *c)
 {
-	u64 view = max(c->wish, wanted_by_others(c));
+	u64 view = max(c->wanted_view, wanted_by_others(c));
 	u32 i;
 
-	c->wish = 0;
+	c->wanted_view = 0;
 	if (view > c->view) {
 		pbft_leave_view(c, view);
 		c->cnt.view_changes++;
@@ -252,7 +252,7 @@ void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body,
 	}
 	/* the current proposer has left our view, so follow it */
 	if (!c->pending && view > c->view && from == origin && origin == c->proposer)
-		pbft_wish(c, c->view + 1);
+		pbft_request_view(c, c->view + 1);
 }
 
 void pbft_on_vc_ack(struct pbft_core *c, const struct pbft_packet *pkt)

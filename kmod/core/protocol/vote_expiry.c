@@ -7,7 +7,7 @@
  * times cannot add up to f + 1. It also expires with the keys that authenticated it. Correct
  * replicas retransmit a vote for as long as our STATUS shows that we lack it.
  *
- * Votes that have their own timestamp are checked when they are counted, by pbft_counts(). This
+ * Votes that have their own timestamp are checked when they are counted, by pbft_vote_fresh(). This
  * file scans the others twice in T_max, and drops those that it finds a second time.
  */
 #include "core/internal.h"
@@ -39,14 +39,14 @@ static void end_endorsed(struct pbft_slot *s, u64 who)
  * The VIEW-CHANGEs of our current NEW-VIEW do not expire. We accepted them while they were fresh,
  * and replicas that enter the view later need our acks for them.
  */
-static bool stands(const struct pbft_core *c, u32 origin, const struct pbft_vc_rec *rec)
+static bool backs_new_view(const struct pbft_core *c, u32 origin, const struct pbft_vc_rec *rec)
 {
 	return !c->pending && rec->view == c->view && c->nv_in.vc[origin].buf;
 }
 
 static void end_vc(const struct pbft_core *c, u32 origin, struct pbft_vc_rec *rec)
 {
-	if (!rec->body.buf || stands(c, origin, rec))
+	if (!rec->body.buf || backs_new_view(c, origin, rec))
 		return;
 	pbft_buf_put(rec->body.buf);
 	memset(rec, 0, sizeof(*rec));
@@ -116,7 +116,7 @@ void pbft_votes_age(struct pbft_core *c)
 	end_new_view(c, all || c->nv.old);
 	c->nv.old = true;
 	/* estimation and the rollback check repeat their queries until they have enough answers */
-	pbft_estimation_unhear(c, ~0ULL);
+	pbft_estimation_discard(c, ~0ULL);
 	c->rollback.answered = 0;
 	c->rollback.denied = 0;
 }
@@ -136,7 +136,7 @@ void pbft_votes_expire(struct pbft_core *c, u32 from)
 		s->proof_seen &= ~bit;
 		end_endorsed(s, bit);
 		if (from == pbft_proposer(c, seq))
-			s->pp_heard = 0;
+			s->pp_received_at = 0;
 	}
 	pbft_endorse_end(c, from);
 	end_vc(c, from, &c->vc[from]);
@@ -146,7 +146,7 @@ void pbft_votes_expire(struct pbft_core *c, u32 from)
 	for (i = 0; i < c->n; i++)
 		c->acks[i * c->n + from].view = 0;
 	pbft_claims_end(c, from);
-	pbft_estimation_unhear(c, bit);
+	pbft_estimation_discard(c, bit);
 	c->rollback.answered &= ~bit;
 	c->rollback.denied &= ~bit;
 }

@@ -69,11 +69,11 @@ void pbft_tentative_undo(struct pbft_core *c)
 	c->cnt.undone++;
 	/* a client may have seen this batch's result, so no earlier state may answer a READ */
 	c->read_floor = max(c->read_floor, a->seq);
-	pbft_ask(c, PBFT_OUT_UNDO, a->seq);
+	pbft_emit_task(c, PBFT_OUT_UNDO, a->seq);
 	pbft_tentative_clear(a);
 }
 
-void pbft_tentative_forget(struct pbft_core *c)
+void pbft_tentative_discard(struct pbft_core *c)
 {
 	struct pbft_tentative *a = &c->ahead;
 
@@ -86,7 +86,7 @@ void pbft_tentative_forget(struct pbft_core *c)
 
 /* ---- state transfer ------------------------------------------------------- */
 
-void pbft_ask_state(struct pbft_core *c)
+void pbft_request_state(struct pbft_core *c)
 {
 	struct pbft_out *out;
 
@@ -94,7 +94,7 @@ void pbft_ask_state(struct pbft_core *c)
 		return;
 	c->fetch_asked = true;
 	c->fetch_since = c->now;
-	c->fetch_patience = min(2 * max(c->fetch_patience, c->cfg.t_base), c->cfg.t_max);
+	c->fetch_timeout = min(2 * max(c->fetch_timeout, c->cfg.t_base), c->cfg.t_max);
 	out = pbft_emit(c, PBFT_OUT_FETCH_STATE);
 	if (!out)
 		return;
@@ -109,10 +109,10 @@ void pbft_ask_state(struct pbft_core *c)
 }
 
 /* A newer target replaces an older one. */
-void pbft_want_state(struct pbft_core *c, const struct pbft_ck_claim *target)
+void pbft_set_fetch_target(struct pbft_core *c, const struct pbft_ck_claim *target)
 {
 	if (c->fetching && target->seq <= c->fetch.seq) {
-		pbft_ask_state(c);
+		pbft_request_state(c);
 		return;
 	}
 	pbft_tentative_undo(c);
@@ -121,5 +121,5 @@ void pbft_want_state(struct pbft_core *c, const struct pbft_ck_claim *target)
 	c->fetch_asked = false;
 	c->cnt.state_fetches++;
 	pbft_event(c, PBFT_EV_BEHIND, target->seq, 0);
-	pbft_ask_state(c);
+	pbft_request_state(c);
 }

@@ -37,11 +37,11 @@ bool pbft_results_ok(const struct pbft_batch *batch, const struct pbft_result *r
 void pbft_tentative_clear(struct pbft_tentative *a);
 void pbft_tentative_undo(struct pbft_core *c);
 /* The application has unbound, so its tentative batch is gone. */
-void pbft_tentative_forget(struct pbft_core *c);
+void pbft_tentative_discard(struct pbft_core *c);
 
 /* Start a state transfer to the certified checkpoint @target. */
-void pbft_want_state(struct pbft_core *c, const struct pbft_ck_claim *target);
+void pbft_set_fetch_target(struct pbft_core *c, const struct pbft_ck_claim *target);
 /* Ask the application to fetch the target state, unless it has been asked already. */
-void pbft_ask_state(struct pbft_core *c);
+void pbft_request_state(struct pbft_core *c);
 
 #endif /* PBFT_CORE_STATE_APP_STATE_H */

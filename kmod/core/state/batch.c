@@ -177,7 +177,7 @@ static bool repeats(const struct pbft_batch *b, u32 i)
  * The time must be in range, the requests distinct, and their numbers above 0. A bitmap of hashes
  * finds possible duplicates, so a request with a new hash needs no comparison.
  */
-bool pbft_batch_sane(const struct pbft_batch *b)
+bool pbft_batch_valid(const struct pbft_batch *b)
 {
 	DECLARE_BITMAP(marks, MARKS) = {};
 	u32 i;
@@ -212,7 +212,7 @@ u32 pbft_batch_wire_size(const struct pbft_batch *b)
 
 bool pbft_batch_fits(const struct pbft_core *c, const struct pbft_batch *b)
 {
-	return pbft_batch_wire_size(b) <= pbft_batch_limit(&c->cfg) && pbft_batch_sane(b);
+	return pbft_batch_wire_size(b) <= pbft_batch_limit(&c->cfg) && pbft_batch_valid(b);
 }
 
 /*

@@ -44,7 +44,7 @@ void pbft_batch_inherit(struct pbft_batch *b, const struct pbft_batch *from);
 /* The identifier of this copy of the batch. @b is NULL for the null batch, which has one copy. */
 const struct pbft_copy *pbft_batch_copy(struct pbft_batch *b);
 /* Are the batch's time and request numbers in range, with no request repeated? */
-bool pbft_batch_sane(const struct pbft_batch *b);
+bool pbft_batch_valid(const struct pbft_batch *b);
 /* May a primary propose the complete batch @b? It must be sane and within pbft_batch_limit(). */
 bool pbft_batch_fits(const struct pbft_core *c, const struct pbft_batch *b);
 u32 pbft_batch_wire_size(const struct pbft_batch *b);

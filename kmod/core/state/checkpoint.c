@@ -36,7 +36,7 @@ static struct pbft_ck_claim *claim_of(const struct pbft_core *c, u64 seq, u32 fr
 	}
 	if (cl->seq != seq || !seq)
 		return NULL;
-	return from == c->self || pbft_counts(c, cl->heard) ? cl : NULL;
+	return from == c->self || pbft_vote_fresh(c, cl->heard) ? cl : NULL;
 }
 
 /* Is this the base of a NEW-VIEW? Then f + 1 members of V have claimed it. */
@@ -274,7 +274,7 @@ void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim)
 /* ---- stability ------------------------------------------------------------- */
 
 /* After h has moved, transfer the claims that now lie within the window to their slots. */
-static void resettle_high(struct pbft_core *c)
+static void move_high_claims(struct pbft_core *c)
 {
 	u32 i;
 
@@ -294,7 +294,7 @@ static void resettle_high(struct pbft_core *c)
  * later checkpoints and the cached replies, because they would count like the claims of a faulty
  * replica, and another replica may be faulty by now.
  */
-static void disown(struct pbft_core *c, const struct pbft_ck_claim *proof)
+static void discard_diverged(struct pbft_core *c, const struct pbft_ck_claim *proof)
 {
 	u32 i, kept = 0;
 
@@ -314,7 +314,7 @@ static void disown(struct pbft_core *c, const struct pbft_ck_claim *proof)
 	c->own_count = kept;
 	pbft_replies_drop(c);
 	c->repairing = true;
-	pbft_want_state(c, proof);
+	pbft_set_fetch_target(c, proof);
 }
 
 static void check_own(struct pbft_core *c, const struct pbft_ck_claim *proof)
@@ -322,7 +322,7 @@ static void check_own(struct pbft_core *c, const struct pbft_ck_claim *proof)
 	const struct pbft_ck_own *own = pbft_own_find(c, proof->seq);
 
 	if (own && !pbft_digest_eq(&own->d, &proof->d))
-		disown(c, proof);
+		discard_diverged(c, proof);
 }
 
 void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proof)
@@ -352,14 +352,14 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 		pbft_slot_drop_pq(s);
 	}
 	own_prune(c);
-	resettle_high(c);
+	move_high_claims(c);
 	c->next_seq = max(c->next_seq, seq + 1);
 	c->quorum_lost = false;
 	c->cnt.stable++;
 	persist_h(c);
 	/* snapshots are kept one window longer, for peers that fetch one */
 	if (seq > c->cfg.l)
-		pbft_ask(c, PBFT_OUT_DISCARD, seq - c->cfg.l);
+		pbft_emit_task(c, PBFT_OUT_DISCARD, seq - c->cfg.l);
 	pbft_event(c, PBFT_EV_STABLE, seq, 0);
 	if (proof)
 		check_own(c, proof);
@@ -399,7 +399,7 @@ static void add_claim(struct pbft_core *c, u32 from, const struct pbft_ck_claim 
 		at = claim_at(c, claim->seq, from);
 	}
 	if (at->seq == claim->seq && pbft_digest_eq(&at->d, &claim->d)) {
-		at->stable = claim->stable || (at->stable && pbft_counts(c, at->heard));
+		at->stable = claim->stable || (at->stable && pbft_vote_fresh(c, at->heard));
 	} else {
 		if (at->seq == claim->seq)
 			pbft_evidence(c, from);
@@ -416,9 +416,9 @@ void pbft_claims_limit(struct pbft_core *c, u32 from, u64 done, u64 h)
 	struct pbft_ck_claim *stable = claim_high(c, from, true);
 	u64 seq;
 
-	if (high->seq > done || !pbft_counts(c, high->heard))
+	if (high->seq > done || !pbft_vote_fresh(c, high->heard))
 		high->seq = 0;
-	if (stable->seq > h || !pbft_counts(c, stable->heard))
+	if (stable->seq > h || !pbft_vote_fresh(c, stable->heard))
 		stable->seq = 0;
 	for (seq = c->h; seq <= pbft_high(c); seq += c->cfg.k) {
 		struct pbft_ck_claim *cl = claim_at(c, seq, from);
@@ -458,7 +458,7 @@ void pbft_own_checkpoint(struct pbft_core *c, u64 seq,
 		return;
 	if (seq == c->h && c->stable.seq == seq &&
 	    !pbft_digest_eq(&c->stable.d, &e.d)) {
-		disown(c, &c->stable);
+		discard_diverged(c, &c->stable);
 		return;
 	}
 	c->cnt.checkpoints++;

@@ -124,7 +124,7 @@ void pbft_client_renewed(struct pbft_core *c, struct pbft_client *cl, u64 sessio
 		pbft_client_switch(c, cl, session);
 }
 
-void pbft_votes_forget(const struct pbft_core *c, struct pbft_client *cl)
+void pbft_endorsements_free(const struct pbft_core *c, struct pbft_client *cl)
 {
 	u32 i;
 
@@ -143,7 +143,7 @@ static void reply_drop(struct pbft_core *c, struct pbft_client *cl, u32 i)
 	cl->replies[i].buf = NULL;
 }
 
-void pbft_reading_unhold(struct pbft_core *c, struct pbft_reading *r)
+void pbft_read_unhold(struct pbft_core *c, struct pbft_pending_read *r)
 {
 	if (!r->held)
 		return;
@@ -166,9 +166,9 @@ static void destroy(struct pbft_core *c, struct pbft_client *cl)
 		reply_drop(c, cl, i);
 	list_del_init(&cl->wait_node);
 	list_del_init(&cl->prop_node);
-	pbft_votes_forget(c, cl);
+	pbft_endorsements_free(c, cl);
 	for (i = 0; cl->readings && i < PBFT_READINGS; i++)
-		pbft_reading_unhold(c, &cl->readings[i]);
+		pbft_read_unhold(c, &cl->readings[i]);
 	kfree(cl->readings);
 	kfree(cl);
 }

@@ -33,7 +33,7 @@ struct pbft_endorsement {
 };
 
 /* An outstanding query to the application: a READ, or the stored result of an operation. */
-struct pbft_reading {
+struct pbft_pending_read {
 	u64 since;		/* when it was asked; 0: this slot is free */
 	u64 session, t;
 	bool owed;		/* it is for a stored result */
@@ -88,7 +88,7 @@ struct pbft_client {
 	bool suspected;
 	u64 nacked_by;		/* replicas that sent a NACK that names it */
 	u64 nacked_since;	/* start of the period in which those NACKs count */
-	u32 outlasted;		/* views that ended while its request waited */
+	u32 views_waited;		/* views that ended while its request waited */
 	u64 expired;		/* when the last of those views ended */
 	u64 expired_view;	/* the number of that view */
 	u64 suspect;		/* that view's proposer, as a set; 0 once the client is served */
@@ -97,7 +97,7 @@ struct pbft_client {
 	u32 probation;		/* length of its latest probation, in operations */
 	u32 probation_left;
 	struct pbft_endorsement **endorsements;	/* endorsements by replica i: [i][t % W], or NULL */
-	struct pbft_reading *readings;	/* allocated on first use */
+	struct pbft_pending_read *readings;	/* allocated on first use */
 };
 
 /* ---- clients.c: the table ------------------------------------------------- */
@@ -112,7 +112,7 @@ void pbft_client_switch(struct pbft_core *c, struct pbft_client *cl, u64 session
 /* The client has begun @session, so drop its pending requests of older sessions. */
 void pbft_client_renewed(struct pbft_core *c, struct pbft_client *cl, u64 session);
 /* Free the endorsements of the client's requests. */
-void pbft_votes_forget(const struct pbft_core *c, struct pbft_client *cl);
+void pbft_endorsements_free(const struct pbft_core *c, struct pbft_client *cl);
 /*
  * Complete @b from the pending requests: supply those that it lacks, and mark as authentic those
  * that arrived separately.
@@ -120,7 +120,7 @@ void pbft_votes_forget(const struct pbft_core *c, struct pbft_client *cl);
 void pbft_batch_fill(struct pbft_core *c, struct pbft_batch *b);
 
 /* Take @r off the list of held READs, if it is on it. */
-void pbft_reading_unhold(struct pbft_core *c, struct pbft_reading *r);
+void pbft_read_unhold(struct pbft_core *c, struct pbft_pending_read *r);
 
 /* The REPLY to this request, if we still have it. */
 const struct pbft_buf *pbft_reply_kept(const struct pbft_client *cl, u64 session, u64 t);
@@ -138,15 +138,15 @@ void pbft_endorse_end(struct pbft_core *c, u32 by);
 /* Is the client suspected, and have f + 1 replicas endorsed this request? */
 bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg);
 /* May request @p be proposed, and must the primary order it? Always, unless @cl is suspected. */
-bool pbft_pending_counts(struct pbft_core *c, struct pbft_client *cl,
-			 const struct pbft_pending *p);
+bool pbft_pending_eligible(struct pbft_core *c, struct pbft_client *cl,
+			   const struct pbft_pending *p);
 /* Have f + 1 replicas endorsed this request? That substitutes for a valid MAC here. */
 bool pbft_item_endorsed(struct pbft_core *c, const struct pbft_batch_item *it,
 			const struct pbft_digest *d);
 /* May this client's request timer cause a view change? */
 bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl);
 /* Count a served operation of a suspected client, which is trusted again after its probation. */
-void pbft_client_proved(struct pbft_core *c, struct pbft_client *cl);
+void pbft_probation_advance(struct pbft_core *c, struct pbft_client *cl);
 void pbft_request_digest_of(struct pbft_digest *d, const struct pbft_request *msg);
 
 /* ---- request_queue.c: requests that the primary must order ---------------- */
@@ -161,7 +161,7 @@ void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl);
 void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 seq);
 void pbft_clients_new_view(struct pbft_core *c);
 void pbft_clients_take_over(struct pbft_core *c);
-void pbft_clients_forget(struct pbft_core *c);
+void pbft_clients_reset(struct pbft_core *c);
 void pbft_clients_rescan(struct pbft_core *c);
 
 /* ---- committed_sessions.c: the committed-session table -------------------- */

@@ -20,7 +20,7 @@ bool pbft_time_ahead(const struct pbft_core *c, const struct pbft_batch *b)
  * The offset ignores the delay of the STATUS, so it underestimates the peer's clock. That is
  * the safe side: it can only make us wait for the peer's vote.
  */
-void pbft_clock_note(struct pbft_core *c, u32 from, u64 clock)
+void pbft_clock_record(struct pbft_core *c, u32 from, u64 clock)
 {
 	c->peers[from].wall_offset = clock - c->now;
 	c->peers[from].clock_at = c->now;
@@ -32,11 +32,11 @@ u64 pbft_clocks_allow(const struct pbft_core *c, const struct pbft_batch *b)
 	u32 i;
 
 	if (!b || !c->cfg.clock_skew)
-		return pbft_everybody(&c->voters);
+		return pbft_all_voters(&c->voters);
 	for (i = 0; i < c->n; i++) {
 		const struct pbft_known_peer *p = &c->peers[i];
 
-		if (pbft_counts(c, p->clock_at) && !ahead_of(c, b, c->now + p->wall_offset))
+		if (pbft_vote_fresh(c, p->clock_at) && !ahead_of(c, b, c->now + p->wall_offset))
 			who |= BIT_ULL(i);
 	}
 	return who;

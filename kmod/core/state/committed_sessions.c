@@ -23,8 +23,8 @@ static void ordered(struct pbft_core *c, struct pbft_client *cl, const struct pb
 	pbft_client_served(c, cl);
 }
 
-static void note_place(struct pbft_core *c, struct pbft_client *cl,
-		       const struct pbft_batch_item *it, u64 seq)
+static void record_logged_seq(struct pbft_core *c, struct pbft_client *cl,
+			      const struct pbft_batch_item *it, u64 seq)
 {
 	u32 i = it->t % PBFT_CLIENT_WINDOW;
 
@@ -58,7 +58,7 @@ static void take(struct pbft_core *c, struct pbft_client *cl, const struct pbft_
 	    pbft_session_check(&cl->committed_session, it->session, it->t) != PBFT_SESSION_EXECUTE)
 		return;
 	pbft_session_advance(&cl->committed_session);
-	note_place(c, cl, it, seq);
+	record_logged_seq(c, cl, it, seq);
 	ordered(c, cl, it);
 }
 

@@ -45,7 +45,7 @@ static u64 endorsements(const struct pbft_core *c, const struct pbft_client *cl,
 		const struct pbft_endorsement *e = endorsement_of(cl, t, i);
 
 		if (e && e->t == t && e->session == session && pbft_digest_eq(&e->digest, d) &&
-		    (i == c->self || pbft_counts(c, e->heard)))
+		    (i == c->self || pbft_vote_fresh(c, e->heard)))
 			who |= BIT_ULL(i);
 	}
 	return who;
@@ -87,8 +87,8 @@ bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg)
  * A suspected client's request needs 2f + 1 endorsements, so that every replica can still collect
  * f + 1 of them if f endorsers fail.
  */
-bool pbft_pending_counts(struct pbft_core *c, struct pbft_client *cl,
-			 const struct pbft_pending *p)
+bool pbft_pending_eligible(struct pbft_core *c, struct pbft_client *cl,
+			   const struct pbft_pending *p)
 {
 	return !cl->suspected ||
 	       pbft_weight(&c->voters, endorsements(c, cl, cl->pend_session, p->t, &p->digest)) >
@@ -112,16 +112,16 @@ bool pbft_item_endorsed(struct pbft_core *c, const struct pbft_batch_item *it,
  */
 bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl)
 {
-	return cl->outlasted <= c->most_faulty ||
+	return cl->views_waited <= c->most_faulty ||
 	       !pbft_within(c, cl->expired,
-			    c->cfg.t_max << min(cl->outlasted - c->most_faulty - 1, 4u));
+			    c->cfg.t_max << min(cl->views_waited - c->most_faulty - 1, 4u));
 }
 
-void pbft_client_proved(struct pbft_core *c, struct pbft_client *cl)
+void pbft_probation_advance(struct pbft_core *c, struct pbft_client *cl)
 {
 	if (!cl->suspected || --cl->probation_left)
 		return;
 	cl->suspected = false;
 	cl->nacked_by = 0;
-	pbft_votes_forget(c, cl);
+	pbft_endorsements_free(c, cl);
 }

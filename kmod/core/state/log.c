@@ -101,7 +101,7 @@ void pbft_slot_clear(struct pbft_core *c, struct pbft_slot *s)
 	s->committed = false;
 	s->delivered = false;
 	s->proof_seen = 0;
-	s->pp_heard = 0;
+	s->pp_received_at = 0;
 	s->active = 0;
 }
 
@@ -240,7 +240,7 @@ void pbft_slot_commit(struct pbft_core *c, struct pbft_slot *s, const struct pbf
 
 	if (s->committed) {
 		if (!pbft_digest_eq(&s->cd, d))
-			pbft_violated(c, "two different batches committed at one sequence number: more than f faulty replicas");
+			pbft_invariant_failed(c, "two different batches committed at one sequence number: more than f faulty replicas");
 		return;
 	}
 	s->committed = true;
@@ -290,8 +290,8 @@ void pbft_committed_from(struct pbft_core *c, u64 seq)
 }
 
 /* The PRE-PREPARE is a vote and expires like one. A NEW-VIEW's entries are backed by a quorum. */
-bool pbft_pp_counts(const struct pbft_core *c, const struct pbft_slot *s)
+bool pbft_pp_fresh(const struct pbft_core *c, const struct pbft_slot *s)
 {
 	return pbft_proposer(c, s->seq) == c->self || s->seq <= c->nv_max ||
-	       pbft_counts(c, s->pp_heard);
+	       pbft_vote_fresh(c, s->pp_received_at);
 }

@@ -27,7 +27,7 @@ struct pbft_slot {
 	u64 nacked;		/* when we last sent a NACK for the held batch */
 	struct pbft_digest d;
 	struct pbft_batch *batch;
-	u64 pp_heard;		/* when the primary last sent its PRE-PREPARE */
+	u64 pp_received_at;		/* when the primary last sent its PRE-PREPARE */
 	u64 prep_seen, prep_ok;	/* replicas that sent a PREPARE, and those that match d */
 	u64 commit_seen, commit_ok;
 	u64 prep_old, commit_old;	/* votes that expire next: see vote_expiry.c */
@@ -71,7 +71,7 @@ void pbft_slot_drop_pq(struct pbft_slot *s);
 bool pbft_slot_agrees(const struct pbft_slot *s, const struct pbft_digest *d);
 void pbft_slot_unhold(struct pbft_core *c, struct pbft_slot *s);
 /* Is the proposer's vote for this slot (its PRE-PREPARE) still unexpired? */
-bool pbft_pp_counts(const struct pbft_core *c, const struct pbft_slot *s);
+bool pbft_pp_fresh(const struct pbft_core *c, const struct pbft_slot *s);
 
 struct pbft_qent *pbft_q_find(struct pbft_slot *s, const struct pbft_digest *d);
 void pbft_q_add(struct pbft_slot *s, const struct pbft_digest *d, u64 view,

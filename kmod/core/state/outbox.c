@@ -20,7 +20,7 @@ int pbft_outbox_init(struct pbft_core *c)
 	return c->outbox ? 0 : -ENOMEM;
 }
 
-bool pbft_out_roomy(const struct pbft_core *c)
+bool pbft_out_has_space(const struct pbft_core *c)
 {
 	return c->out_cap - c->out_len > c->out_reserve;
 }
@@ -41,7 +41,7 @@ struct pbft_out *pbft_emit(struct pbft_core *c, u8 type)
 	if (!room || (type == PBFT_OUT_SEND && room <= c->out_reserve)) {
 		c->cnt.out_dropped++;
 		if (!room && type != PBFT_OUT_SEND && type != PBFT_OUT_EVENT && !c->stopped)
-			pbft_violated(c, "the outbox overflowed");
+			pbft_invariant_failed(c, "the outbox overflowed");
 		return NULL;
 	}
 	out = &c->outbox[out_index(c, c->out_len++)];
@@ -121,7 +121,7 @@ void pbft_event(struct pbft_core *c, u8 code, u64 seq, u32 who)
 	out->head.seq = seq;
 }
 
-void pbft_ask(struct pbft_core *c, u8 type, u64 seq)
+void pbft_emit_task(struct pbft_core *c, u8 type, u64 seq)
 {
 	struct pbft_out *out = pbft_emit(c, type);
 
@@ -132,7 +132,7 @@ void pbft_ask(struct pbft_core *c, u8 type, u64 seq)
 }
 
 /* The records that determine whether and where we may vote. Early votes wait for them too. */
-#define GROUND	(BIT(PBFT_REC_VIEW_CHANGE) | BIT(PBFT_REC_NEW_VIEW) | BIT(PBFT_REC_BASE) | \
+#define BASE_RECORDS	(BIT(PBFT_REC_VIEW_CHANGE) | BIT(PBFT_REC_NEW_VIEW) | BIT(PBFT_REC_BASE) | \
 		 BIT(PBFT_REC_REMEMBERS) | BIT(PBFT_REC_FORGOT) | BIT(PBFT_REC_LOST))
 
 void pbft_persist(struct pbft_core *c, u8 code, u64 seq, u64 view,
@@ -143,8 +143,8 @@ void pbft_persist(struct pbft_core *c, u8 code, u64 seq, u64 view,
 
 	if (!out)
 		return;
-	if (!c->again && GROUND & BIT(code))
-		c->early.ground = c->persists;
+	if (!c->again && BASE_RECORDS & BIT(code))
+		c->early.base_persist = c->persists;
 	out->code = code;
 	out->view = view;
 	out->again = c->again;
@@ -216,7 +216,7 @@ void pbft_stop(struct pbft_core *c, const char *reason)
 	pbft_event(c, PBFT_EV_STOPPED, 0, 0);
 }
 
-void pbft_violated(struct pbft_core *c, const char *what)
+void pbft_invariant_failed(struct pbft_core *c, const char *what)
 {
 	pbft_stop(c, what);
 }

@@ -14,7 +14,7 @@ void pbft_outbox_exit(struct pbft_core *c);
  * full or the output is suppressed.
  */
 struct pbft_out *pbft_emit(struct pbft_core *c, u8 type);
-bool pbft_out_roomy(const struct pbft_core *c);	/* space for a droppable output? */
+bool pbft_out_has_space(const struct pbft_core *c);	/* space for a droppable output? */
 
 /* Allocate a message of @len bytes and fill in its header. Return NULL if out of memory. */
 struct pbft_buf *pbft_msg(struct pbft_core *c, u8 type, u32 len, u64 view, u64 seq);
@@ -34,7 +34,7 @@ static inline void pbft_send_client(struct pbft_core *c, u32 client, struct pbft
 }
 
 void pbft_event(struct pbft_core *c, u8 code, u64 seq, u32 who);
-void pbft_ask(struct pbft_core *c, u8 type, u64 seq);	/* SNAPSHOT, DISCARD, UNDO */
+void pbft_emit_task(struct pbft_core *c, u8 type, u64 seq);	/* SNAPSHOT, DISCARD, UNDO */
 void pbft_persist(struct pbft_core *c, u8 code, u64 seq, u64 view,
 		  const struct pbft_digest *d, struct pbft_batch *batch,
 		  struct pbft_buf *buf);
@@ -42,6 +42,6 @@ void pbft_persist(struct pbft_core *c, u8 code, u64 seq, u64 view,
 /* Report that replica @who has sent two contradictory messages. */
 void pbft_evidence(struct pbft_core *c, u32 who);
 /* Stop the replica after an invariant violation, which takes a bug or more than f faults. */
-void pbft_violated(struct pbft_core *c, const char *what);
+void pbft_invariant_failed(struct pbft_core *c, const char *what);
 
 #endif /* PBFT_CORE_STATE_OUTBOX_H */

@@ -39,15 +39,15 @@ struct pbft_known_peer {
 
 /* ---- ratelimit.c: byte budgets for responses to peers and clients --------- */
 
-bool pbft_answer_room(struct pbft_core *c, u32 to, u32 bytes);
-void pbft_answer(struct pbft_core *c, u32 to, u8 auth, struct pbft_buf *buf);
-bool pbft_repeat_room(struct pbft_core *c, struct pbft_client *cl, u32 bytes);
+bool pbft_peer_budget_take(struct pbft_core *c, u32 to, u32 bytes);
+void pbft_send_limited(struct pbft_core *c, u32 to, u8 auth, struct pbft_buf *buf);
+bool pbft_client_budget_take(struct pbft_core *c, struct pbft_client *cl, u32 bytes);
 
 /* ---- clock.c: bounds on the time of a batch ------------------------------------ */
 
 /* Is the time of @b more than ClockSkew ahead of our clock? */
 bool pbft_time_ahead(const struct pbft_core *c, const struct pbft_batch *b);
-void pbft_clock_note(struct pbft_core *c, u32 from, u64 clock);
+void pbft_clock_record(struct pbft_core *c, u32 from, u64 clock);
 /* The peers whose clocks are known to be at most ClockSkew behind @b, which may be NULL. */
 u64 pbft_clocks_allow(const struct pbft_core *c, const struct pbft_batch *b);
 

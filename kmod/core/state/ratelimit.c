@@ -24,22 +24,22 @@ static bool spend(struct pbft_core *c, struct pbft_budget *b, u64 interval, u32 
 	return true;
 }
 
-bool pbft_answer_room(struct pbft_core *c, u32 to, u32 bytes)
+bool pbft_peer_budget_take(struct pbft_core *c, u32 to, u32 bytes)
 {
 	return spend(c, &c->peers[to].answers, c->cfg.t_resend, PEER_BYTES, bytes);
 }
 
 /* Send @buf to peer @to if its budget allows. Takes over the reference; @buf may be NULL. */
-void pbft_answer(struct pbft_core *c, u32 to, u8 auth, struct pbft_buf *buf)
+void pbft_send_limited(struct pbft_core *c, u32 to, u8 auth, struct pbft_buf *buf)
 {
-	if (buf && !pbft_answer_room(c, to, buf->len)) {
+	if (buf && !pbft_peer_budget_take(c, to, buf->len)) {
 		pbft_buf_put(buf);
 		return;
 	}
 	pbft_send(c, BIT_ULL(to), auth, buf);
 }
 
-bool pbft_repeat_room(struct pbft_core *c, struct pbft_client *cl, u32 bytes)
+bool pbft_client_budget_take(struct pbft_core *c, struct pbft_client *cl, u32 bytes)
 {
 	return spend(c, &cl->repeats, c->cfg.t_base / 2, CLIENT_BYTES, bytes);
 }

@@ -5,14 +5,14 @@
  */
 #include "core/internal.h"
 
-/* The first pending request from number @t on for which pbft_pending_counts() holds, or NULL. */
-static struct pbft_pending *first_counting(struct pbft_core *c,
+/* The first pending request from number @t on for which pbft_pending_eligible() holds, or NULL. */
+static struct pbft_pending *first_eligible(struct pbft_core *c,
 					   struct pbft_client *cl, u64 t)
 {
 	for (t = max(t, cl->pend_low); t < cl->pend_low + PBFT_CLIENT_WINDOW; t++) {
 		struct pbft_pending *p = &cl->pending[t % PBFT_CLIENT_WINDOW];
 
-		if (p->buf && p->t == t && pbft_pending_counts(c, cl, p))
+		if (p->buf && p->t == t && pbft_pending_eligible(c, cl, p))
 			return p;
 	}
 	return NULL;
@@ -27,7 +27,7 @@ static struct pbft_pending *first_counting(struct pbft_core *c,
 struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *cl)
 {
 	return cl->pend_count ?
-	       first_counting(c, cl, pbft_committed_next(cl, cl->pend_session)) : NULL;
+	       first_eligible(c, cl, pbft_committed_next(cl, cl->pend_session)) : NULL;
 }
 
 /* Restart the client's request timer, or stop it if no request of the client counts. */
@@ -45,20 +45,20 @@ void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl)
  * nothing in between, not even its VIEW-CHANGE, it had failed, and that view does not count against
  * the client. A faulty client cannot silence a correct replica.
  */
-static void acquit(struct pbft_core *c, struct pbft_client *cl)
+static void clear_blame(struct pbft_core *c, struct pbft_client *cl)
 {
 	if (!c->pending && c->view > cl->expired_view &&
 	    c->peers[__ffs64(cl->suspect)].heard < cl->expired)
-		cl->outlasted--;
+		cl->views_waited--;
 	cl->suspect = 0;
 }
 
 void pbft_client_served(struct pbft_core *c, struct pbft_client *cl)
 {
 	if (unlikely(cl->suspect))
-		acquit(c, cl);
+		clear_blame(c, cl);
 	if (cl->suspected)
-		pbft_client_proved(c, cl);
+		pbft_probation_advance(c, cl);
 	pbft_client_wait(c, cl);
 }
 
@@ -95,7 +95,7 @@ void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
 	       !pbft_pending_find(cl, cl->prop_session, cl->prop_next))
 		cl->prop_next++;
 	p = pbft_pending_find(cl, cl->prop_session, cl->prop_next);
-	if (p && pbft_pending_counts(c, cl, p))
+	if (p && pbft_pending_eligible(c, cl, p))
 		list_add_tail(&cl->prop_node, &c->proposable);
 }
 
@@ -162,7 +162,7 @@ void pbft_clients_new_view(struct pbft_core *c)
 }
 
 /* Reset the queues after a state transfer. Call pbft_committed_reset() first. */
-void pbft_clients_forget(struct pbft_core *c)
+void pbft_clients_reset(struct pbft_core *c)
 {
 	struct pbft_client *cl;
 	u32 i;
@@ -191,7 +191,7 @@ void pbft_clients_rescan(struct pbft_core *c)
 			if (!cl->pend_count || !list_empty(&cl->prop_node) ||
 			    cl->prop_seq > c->executed.seq)
 				continue;
-			p = first_counting(c, cl, 0);
+			p = first_eligible(c, cl, 0);
 			if (!p)
 				continue;
 			gap = cl->session == cl->pend_session && !cl->unsure &&

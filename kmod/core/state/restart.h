@@ -30,7 +30,7 @@ struct pbft_rollback_state {
 	u64 asked;		/* when it was last sent */
 	u64 records;		/* our record count when it was first sent */
 	u64 answered;		/* peers that answered */
-	u64 greeted;		/* peers queried individually since the last broadcast */
+	u64 queried;		/* peers queried individually since the last broadcast */
 	u64 denied;		/* peers that have seen more records than we have */
 };
 
@@ -38,7 +38,7 @@ struct pbft_rollback_state {
 struct pbft_early {
 	u64 to, at;		/* we may vote early up to @to once PERSIST @at is durable */
 	u64 was_to, was_at;	/* the same for the previous EARLY record */
-	u64 ground;		/* PERSIST that every early vote waits for */
+	u64 base_persist;		/* PERSIST that every early vote waits for */
 	u64 silent;		/* we may have voted up to here in our view before a crash */
 	u32 unsupported;	/* weight of the peers that do not support early votes */
 	u32 lost_count;
@@ -55,7 +55,7 @@ bool pbft_vote_lost(const struct pbft_core *c, u64 seq);
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b);
 /* The number of PERSISTs that such a vote waits for. Extends the EARLY range in advance. */
 u64 pbft_early_after(struct pbft_core *c, u64 seq);
-void pbft_early_know(struct pbft_core *c, u32 peer, bool knows);
+void pbft_early_set_support(struct pbft_core *c, u32 peer, bool knows);
 /* After a restart: turn the open EARLY range, which a crash leaves behind, into a LOST entry. */
 void pbft_early_ended(struct pbft_core *c);
 int pbft_early_restore(struct pbft_core *c, const struct pbft_record *rec);
@@ -73,11 +73,11 @@ void pbft_estimation_tick(struct pbft_core *c);
 /* End the estimation protocol if voting is safe again. */
 void pbft_estimation_check(struct pbft_core *c);
 /* Discard the answers of the replicas in @who, so that they are queried again. */
-void pbft_estimation_unhear(struct pbft_core *c, u64 who);
+void pbft_estimation_discard(struct pbft_core *c, u64 who);
 /* Ask the primary to pad an idle log up to the next checkpoint. */
-void pbft_ask_checkpoint(struct pbft_core *c);
+void pbft_request_checkpoint(struct pbft_core *c);
 /* If peer @from waits in a @view ahead of ours, follow it after a while. */
-void pbft_help_ahead(struct pbft_core *c, u32 from, u64 view, bool pending);
+void pbft_follow_peer_view(struct pbft_core *c, u32 from, u64 view, bool pending);
 
 /* ---- rollback_check.c ----------------------------------------------------- */
 
@@ -86,10 +86,10 @@ void pbft_rollback_check_tick(struct pbft_core *c);
 /* The record count to report in a STATUS. */
 u64 pbft_rollback_check_records(const struct pbft_core *c);
 /* Note that @from has reported @records journal records in @view. */
-void pbft_rollback_check_note(struct pbft_core *c, u32 from, u64 view, u64 records);
+void pbft_rollback_check_update(struct pbft_core *c, u32 from, u64 view, u64 records);
 /* Send HEARD to peer @to if @view and @records are lower than what it reported before. */
-void pbft_rollback_check_remind(struct pbft_core *c, u32 to, u64 view, u64 records);
+void pbft_rollback_check_notify(struct pbft_core *c, u32 to, u64 view, u64 records);
 /* Restart the timers after a period in which the replica was inactive. */
-void pbft_wake(struct pbft_core *c);
+void pbft_timers_restart(struct pbft_core *c);
 
 #endif /* PBFT_CORE_STATE_RESTART_H */

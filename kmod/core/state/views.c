@@ -15,9 +15,9 @@ u64 pbft_timeout(const struct pbft_core *c, u64 view)
 	return min(t, c->cfg.t_max);
 }
 
-void pbft_wish(struct pbft_core *c, u64 view)
+void pbft_request_view(struct pbft_core *c, u64 view)
 {
-	c->wish = max(c->wish, view);
+	c->wanted_view = max(c->wanted_view, view);
 	pbft_trigger(c, PBFT_TRIGGER_VIEW_CHANGE);
 }
 

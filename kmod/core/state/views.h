@@ -42,7 +42,7 @@ u64 pbft_timeout(const struct pbft_core *c, u64 view);	/* T(v): the timeout in @
 /* Leave the current view, and wait for @view to begin. */
 void pbft_leave_view(struct pbft_core *c, u64 view);
 /* Request a view change to @view. */
-void pbft_wish(struct pbft_core *c, u64 view);
+void pbft_request_view(struct pbft_core *c, u64 view);
 
 void pbft_vc_body_set(struct pbft_vc_body *at, const struct pbft_vc_body *body);
 /* The authenticated VIEW-CHANGE of @origin for @view, or NULL if we hold none. */

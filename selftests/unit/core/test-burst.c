@@ -15,7 +15,7 @@ static void requests(u64 first, u64 last)
 static u32 batches_at_end(void)
 {
 	peers_forget(&p);
-	pbft_burst_ends(p.core, p.now);
+	pbft_burst_end(p.core, p.now);
 	peers_drain(&p);
 	return p.sent[PBFT_PRE_PREPARE];
 }
@@ -25,7 +25,7 @@ int main(void)
 	peers_window = 8;
 	peers_pipeline = 8;
 	peers_start(&p, true);
-	pbft_burst_begins(p.core);
+	pbft_burst_begin(p.core);
 	requests(1, 1);
 	ok(p.sent[PBFT_PRE_PREPARE] == 1 && !pbft_burst_waits(p.core),
 	   "a request that finds no batch in flight is proposed at once");
@@ -36,7 +36,7 @@ int main(void)
 	requests(6, 8);
 	ok(p.sent[PBFT_PRE_PREPARE] == 3, "outside of a burst each has its own batch");
 
-	pbft_burst_begins(p.core);
+	pbft_burst_begin(p.core);
 	requests(9, 9);
 	pbft_stop(p.core, "enough");
 	ok(!batches_at_end() && !pbft_burst_waits(p.core), "a replica that has stopped proposes nothing");

@@ -133,26 +133,26 @@ static void test_hello(void)
 	peers_stop(&p);
 }
 
-static enum pbft_greeting_verdict greet(struct pbft_greeting *last, u64 session, u64 seq)
+static enum pbft_hello_verdict greet(struct pbft_hello_state *last, u64 session, u64 seq)
 {
 	struct pbft_hello m = {
 		.hdr.seq = cpu_to_le64(seq), .session = cpu_to_le64(session),
 	};
 
-	return pbft_greeting_check(last, &m, 0);
+	return pbft_hello_check(last, &m, 0);
 }
 
 static void test_greetings(void)
 {
-	struct pbft_greeting last = { 0 };
+	struct pbft_hello_state last = { 0 };
 
-	ok(greet(&last, 5, 0) == PBFT_GREETING_NEWEST &&
-	   greet(&last, 5, 3) == PBFT_GREETING_NEWEST, "HELLOs whose numbers rise");
-	ok(greet(&last, 5, 3) == PBFT_GREETING_LATE &&
-	   greet(&last, 5, 2) == PBFT_GREETING_LATE, "one that is played back");
-	ok(greet(&last, 4, 9) == PBFT_GREETING_REPLACED && last.session == 5 &&
+	ok(greet(&last, 5, 0) == PBFT_HELLO_IS_NEWEST &&
+	   greet(&last, 5, 3) == PBFT_HELLO_IS_NEWEST, "HELLOs whose numbers rise");
+	ok(greet(&last, 5, 3) == PBFT_HELLO_IS_LATE &&
+	   greet(&last, 5, 2) == PBFT_HELLO_IS_LATE, "one that is played back");
+	ok(greet(&last, 4, 9) == PBFT_HELLO_IS_REPLACED && last.session == 5 &&
 	   last.seq == 3, "one of an older session");
-	ok(greet(&last, 6, 1) == PBFT_GREETING_NEWEST && last.session == 6 &&
+	ok(greet(&last, 6, 1) == PBFT_HELLO_IS_NEWEST && last.session == 6 &&
 	   last.seq == 1, "one of a newer session");
 }
 
@@ -166,7 +166,7 @@ static void test_refused_greeting(void)
 	} out = { 0 };
 	struct pbft_head head;
 
-	pbft_greeting_refuse(&out.ack, &id, 2, &m, PBFT_GREETING_REPLACED);
+	pbft_hello_refuse(&out.ack, &id, 2, &m, PBFT_HELLO_IS_REPLACED);
 	ok(pbft_wire_check(&id, &out, sizeof(out), &head) == PBFT_OK && head.sender == 2 &&
 	   head.type == PBFT_HELLO_ACK && head.seq == PBFT_HELLO_REPLACED &&
 	   out.ack.session == m.session, "the answer that an older session gets");
@@ -439,7 +439,7 @@ static void test_insane(void)
 	peers_stop(&p);
 }
 
-/* pbft_batch_sane() must tell repeated requests from those that only hash alike. */
+/* pbft_batch_valid() must tell repeated requests from those that only hash alike. */
 static void test_repeated_request(void)
 {
 	struct peers_batch b = peers_one(1, 1);

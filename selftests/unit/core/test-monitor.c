@@ -29,7 +29,8 @@ static void begin(void)
 	peers_start(&p, true);
 	p.now += SECOND;
 	w = pbft_monitor_new(PEERS_N, 0, p.now, clock_of, NULL);
-	w->roster = (struct pbft_roster){ .release = "1.2", .mtu = MTU, .random = 0x1234567890123 };
+	w->host_info =
+		(struct pbft_host_info){ .release = "1.2", .mtu = MTU, .random = 0x1234567890123 };
 	p.now += SECOND;
 }
 
@@ -63,7 +64,7 @@ static u64 survey(u32 rounds)
 		struct pbft_reports out = { 0 };
 
 		p.now += SECOND / 5;
-		pbft_report_survey(w, p.core, p.now, &out);
+		pbft_report_query(w, p.core, p.now, &out);
 		take(&out);
 	}
 	return sent.seq;
@@ -76,7 +77,7 @@ static void comes(u32 from, u8 kind, u64 seq, enum pbft_drop drop)
 	struct pbft_reports out = { 0 };
 
 	pbft_wire_header(&m.hdr, &p.id, PBFT_REPORT, sizeof(m), from, 0, seq);
-	if (pbft_monitor_minds(drop))
+	if (pbft_monitor_tracks(drop))
 		pbft_report_refused(w, p.core, p.now, &m.hdr, sizeof(m) + PBFT_MAC_LEN, drop, &out);
 	else
 		pbft_report_recv(w, p.core, p.now, &m, &out);
@@ -97,15 +98,15 @@ static void test_questions(void)
 {
 	begin();
 	survey(1);
-	ok(sent.large + PBFT_MAC_LEN == MTU && sent.question == PBFT_REPORT_SURVEY,
+	ok(sent.large + PBFT_MAC_LEN == MTU && sent.question == PBFT_REPORT_QUERY,
 	   "a survey is a datagram of the Mtu, and a question");
-	comes(1, PBFT_REPORT_SURVEY, 77, PBFT_OK);
+	comes(1, PBFT_REPORT_QUERY, 77, PBFT_OK);
 	ok(sent.answer_seq == 77 && sent.question == PBFT_REPORT_ASK,
 	   "another's is answered, and all are asked, but not to ask in turn");
-	comes(2, PBFT_REPORT_SURVEY, 78, PBFT_OK);
+	comes(2, PBFT_REPORT_QUERY, 78, PBFT_OK);
 	ok(sent.answer && !sent.question && !sent.large, "that is not repeated at once");
 	p.now += SECOND;
-	comes(PEERS_CLIENT, PBFT_REPORT_SURVEY, 79, PBFT_OK);
+	comes(PEERS_CLIENT, PBFT_REPORT_QUERY, 79, PBFT_OK);
 	ok(sent.answer == sizeof(struct pbft_report) && !sent.question,
 	   "a client gets as many bytes as it has sent, and nobody else any");
 	comes(1, PBFT_REPORT_ANSWER, 80, PBFT_OK);
@@ -157,16 +158,16 @@ static void test_refused(void)
 	struct pbft_reports out = { 0 };
 
 	begin();
-	comes(2, PBFT_REPORT_SURVEY, 5, PBFT_DROP_EPOCH);
+	comes(2, PBFT_REPORT_QUERY, 5, PBFT_DROP_EPOCH);
 	ok(OWN(refused) == 0x4 && seen(2).is.refused == PBFT_DROP_EPOCH && sent.answer && !sent.question,
 	   "a refused question is noted and answered, and nobody is asked");
-	comes(2, PBFT_REPORT_SURVEY, 6, PBFT_DROP_EPOCH);
+	comes(2, PBFT_REPORT_QUERY, 6, PBFT_DROP_EPOCH);
 	ok(!sent.answer, "a flood of them is not answered");
-	pbft_monitor_heard(w, p.now, 2);
+	pbft_monitor_received(w, p.now, 2);
 	ok(!OWN(refused) && !seen(2).is.refused,
 	   "a peer with accepted messages is not reported as refused");
-	comes(0, PBFT_REPORT_SURVEY, 7, PBFT_DROP_SENDER);
-	comes(PEERS_N, PBFT_REPORT_SURVEY, 7, PBFT_DROP_SENDER);
+	comes(0, PBFT_REPORT_QUERY, 7, PBFT_DROP_SENDER);
+	comes(PEERS_N, PBFT_REPORT_QUERY, 7, PBFT_DROP_SENDER);
 	ok(!OWN(refused) && !sent.answer, "our own name, and one that nobody has, count for nothing");
 	pbft_wire_header(h, &p.id, PBFT_REPORT, sizeof(struct pbft_report), 3, 0, 0);
 	pbft_report_refused(w, p.core, p.now, h, sizeof(*h), PBFT_DROP_CLUSTER, &out);
@@ -229,7 +230,7 @@ static void test_times(void)
 	peers_vote(&p, PBFT_COMMIT, 1, 1, 1, &d);
 	peers_vote(&p, PBFT_COMMIT, 2, 1, 1, &d);
 	step(2);
-	pbft_monitor_look(w, p.core, p.now);
+	pbft_monitor_sample(w, p.core, p.now);
 	step(3);
 	ok(OWN(waits) == 3 * PEERS_MS && OWN(since_commit) == 3 * PEERS_MS, "a daemon owes the results");
 	peers_execute(&p, 1, 8);
@@ -258,6 +259,6 @@ int main(void)
 	test_refused();
 	test_state();
 	test_times();
-	ok(pbft_key_mark(1, key) != pbft_key_mark(2, key), "the mark of a key depends on whose it is");
+	ok(pbft_key_checksum(1, key) != pbft_key_checksum(2, key), "the mark of a key depends on whose it is");
 	return done_testing();
 }

@@ -103,7 +103,7 @@ static bool holds(u8 type, u64 view, u32 client, u64 after)
 {
 	struct pbft_out out = { .type = type, .view = view, .client = client, .after = after };
 
-	if (pbft_output_queue_passes(&g, &out))
+	if (pbft_output_queue_may_skip(&g, &out))
 		return false;
 	if (type == PBFT_OUT_SEND)
 		out.buf = pbft_buf_alloc(8);

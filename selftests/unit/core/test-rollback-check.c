@@ -88,14 +88,14 @@ static void test_old_copy(void)
 	   out.code == PBFT_REC_FORGOT, "two that have seen more do not: a rollback is detected");
 	p.keep = false;
 	peers_drain(&p);
-	ok(!pbft_remembers(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
+	ok(!pbft_has_all_votes(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
 	   "it does not vote, and reports why");
 	old = p.asked;
 	recover();
-	ok(pbft_remembers(p.core) && peers_status(&p).view == 3, "it recovers");
+	ok(pbft_has_all_votes(p.core) && peers_status(&p).view == 3, "it recovers");
 	p.asked = old;
 	peers_heard(&p, 1, 3, 1);
-	ok(pbft_remembers(p.core), "an answer that comes so late is no news");
+	ok(pbft_has_all_votes(p.core), "an answer that comes so late is no news");
 	tape_stop(&p, &t);
 }
 
@@ -121,16 +121,16 @@ static void test_old_memory(void)
 	peers_heard(&p, 3, 1, all + 1);
 	swap(old, p.asked);
 	peers_heard(&p, 1, 1, all + 1);
-	ok(pbft_remembers(p.core) && p.sent[PBFT_QUERY_STABLE] == 1,
+	ok(pbft_has_all_votes(p.core) && p.sent[PBFT_QUERY_STABLE] == 1,
 	   "the answer to an older question counts for nothing");
 	p.asked = old;
 	p.now += 3600 * 1000 * PEERS_MS;
 	peers_heard(&p, 1, 1, all + 1);
-	ok(pbft_remembers(p.core) && p.sent[PBFT_QUERY_STABLE] == 2,
+	ok(pbft_has_all_votes(p.core) && p.sent[PBFT_QUERY_STABLE] == 2,
 	   "an answer an hour later triggers a new query, because the faulty peer may have changed");
 	peers_heard(&p, 3, 1, all + 1);
 	peers_heard(&p, 1, 1, all + 1);
-	ok(!pbft_remembers(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
+	ok(!pbft_has_all_votes(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
 	   "two answers do");
 	tape_stop(&p, &t);
 }
@@ -152,7 +152,7 @@ static void test_doubt(void)
 	peers_enter(&p, 1, 0, 0);
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
 	peers_forget(&p);
-	pbft_doubt(p.core, p.now);
+	pbft_suspect_rollback(p.core, p.now);
 	peers_drain(&p);
 	ok(peers_status(&p).asking && p.sent[PBFT_QUERY_STABLE] == 1,
 	   "after hibernation the peers are queried");
@@ -160,7 +160,7 @@ static void test_doubt(void)
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
 	ok(!p.sent[PBFT_PREPARE], "no vote is sent meanwhile");
 	asked = p.asked;
-	pbft_doubt(p.core, p.now);
+	pbft_suspect_rollback(p.core, p.now);
 	peers_drain(&p);
 	swap(asked, p.asked);
 	peers_heard(&p, 1, 0, 0);
@@ -180,7 +180,7 @@ static void test_doubt_is_not_for_the_stopped(void)
 	peers_start(&p, true);
 	pbft_stop(p.core, "for good");
 	peers_forget(&p);
-	pbft_doubt(p.core, p.now);
+	pbft_suspect_rollback(p.core, p.now);
 	peers_drain(&p);
 	ok(peers_status(&p).stopped && !p.sent[PBFT_QUERY_STABLE],
 	   "a stopped core sends no rollback query");
@@ -194,7 +194,7 @@ static void test_doubt_is_patient(void)
 	peers_enter(&p, 1, 0, 0);
 	peers_request(&p, PEERS_CLIENT, 1, 8);
 	peers_forget(&p);
-	pbft_doubt(p.core, p.now);
+	pbft_suspect_rollback(p.core, p.now);
 	peers_drain(&p);
 	p.now += 2 * p.cfg.t_base;
 	peers_heard(&p, 1, 0, 0);
@@ -239,7 +239,7 @@ static void test_doubt_of_an_estimate(void)
 		asked[i] = p.asked;
 		ok(peers_status(&p).recover_point == 44, "how far it may have voted is known");
 		pbft_set_wall_offset(p.core, i * PEERS_MS);
-		pbft_doubt(p.core, p.now);
+		pbft_suspect_rollback(p.core, p.now);
 		recover_ask();
 		answer_stable(asked[i], 40);
 		ok(!peers_status(&p).recover_point && p.asked != asked[i],

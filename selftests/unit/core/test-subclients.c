@@ -17,31 +17,31 @@ static void test_ids(void)
 	   !pbft_is_subclient(PBFT_SUBCLIENTS + 1), "no replica has one, and no id has two owners");
 }
 
-static enum pbft_greeting_verdict greet(struct pbft_greeting *last, u64 machine, u64 session,
-					u64 now)
+static enum pbft_hello_verdict greet(struct pbft_hello_state *last, u64 machine, u64 session,
+				     u64 now)
 {
 	const struct pbft_hello m = {
 		.hdr.view = cpu_to_le64(machine), .hdr.seq = cpu_to_le64(1),
 		.session = cpu_to_le64(session),
 	};
 
-	return pbft_greeting_check(last, &m, now);
+	return pbft_hello_check(last, &m, now);
 }
 
 static void test_leases(void)
 {
-	struct pbft_greeting last = { 0 };
+	struct pbft_hello_state last = { 0 };
 
-	ok(greet(&last, 7, PBFT_HELLO_PROBE, 0) == PBFT_GREETING_LATE && !last.session,
+	ok(greet(&last, 7, PBFT_HELLO_PROBE, 0) == PBFT_HELLO_IS_LATE && !last.session,
 	   "a probe is ignored");
 	greet(&last, 7, 10, 0);
-	ok(greet(&last, 8, 11, PBFT_LEASE_NS - 1) == PBFT_GREETING_BUSY && last.session == 10,
+	ok(greet(&last, 8, 11, PBFT_LEASE_NS - 1) == PBFT_HELLO_IS_BUSY && last.session == 10,
 	   "another machine is refused during the lease");
-	ok(greet(&last, 7, 12, 5) == PBFT_GREETING_NEWEST &&
-	   greet(&last, 8, 13, PBFT_LEASE_NS) == PBFT_GREETING_BUSY, "the holder renews it");
-	ok(greet(&last, 8, 13, PBFT_LEASE_NS + 5) == PBFT_GREETING_NEWEST, "it expires");
-	ok(greet(&last, 0, 14, PBFT_LEASE_NS + 6) == PBFT_GREETING_NEWEST &&
-	   greet(&last, 7, 15, PBFT_LEASE_NS + 7) == PBFT_GREETING_NEWEST,
+	ok(greet(&last, 7, 12, 5) == PBFT_HELLO_IS_NEWEST &&
+	   greet(&last, 8, 13, PBFT_LEASE_NS) == PBFT_HELLO_IS_BUSY, "the holder renews it");
+	ok(greet(&last, 8, 13, PBFT_LEASE_NS + 5) == PBFT_HELLO_IS_NEWEST, "it expires");
+	ok(greet(&last, 0, 14, PBFT_LEASE_NS + 6) == PBFT_HELLO_IS_NEWEST &&
+	   greet(&last, 7, 15, PBFT_LEASE_NS + 7) == PBFT_HELLO_IS_NEWEST,
 	   "a client of an earlier release neither respects nor takes one");
 }
 

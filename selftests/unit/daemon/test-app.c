@@ -74,7 +74,7 @@ static int set_key(struct pbft_backend *b, u8 generation)
 	return 0;
 }
 
-static int look_at_keys(struct pbft_backend *b)
+static int refresh_generation(struct pbft_backend *b)
 {
 	if (!look_rc)
 		b->generation = key_now;
@@ -98,7 +98,7 @@ static const struct pbft_backend_ops ops = {
 	.read_done = on_read_done,
 	.peer_mtu = mtu,
 	.set_key = set_key,
-	.look_at_keys = look_at_keys,
+	.refresh_generation = refresh_generation,
 	.stable = stable,
 	.peer_send = peer_send,
 };
@@ -280,17 +280,18 @@ static void test_wait_limits(void)
 {
 	struct pbft_backend b = { .ops = &ops, .timeout = 300, .schedule.n = 4 };
 	const struct pbft_digest root = { 0 };
-	struct pbft_wait w = { 0 };
+	struct pbft_delay w = { 0 };
 
 	told.checkpointed = 0;
-	pbft_wait_recv(&w, &b, 1000, &for_ever, sizeof(for_ever));
-	ok(pbft_wait_deadline(&w) == 1100, "a peer is waited for a third of Timeout at most");
-	ok(!pbft_wait_checkpointed(&w, &b, 8, &root) && !told.checkpointed &&
-	   !pbft_wait_end(&w, &b) && told.checkpointed == 8, "checkpoints are reported afterwards");
-	pbft_wait_recv(&w, &b, 2499, &for_ever, sizeof(for_ever));
-	ok(pbft_wait_deadline(&w) == U64_MAX, "each of three replicas waits for a fifteenth of the time");
-	pbft_wait_recv(&w, &b, 2500, &for_ever, sizeof(for_ever));
-	ok(pbft_wait_deadline(&w) == 2600, "and then again");
+	pbft_delay_recv(&w, &b, 1000, &for_ever, sizeof(for_ever));
+	ok(pbft_delay_deadline(&w) == 1100, "a peer is waited for a third of Timeout at most");
+	ok(!pbft_delay_checkpointed(&w, &b, 8, &root) && !told.checkpointed &&
+		   !pbft_delay_end(&w, &b) && told.checkpointed == 8,
+	   "checkpoints are reported afterwards");
+	pbft_delay_recv(&w, &b, 2499, &for_ever, sizeof(for_ever));
+	ok(pbft_delay_deadline(&w) == U64_MAX, "each of three replicas waits for a fifteenth of the time");
+	pbft_delay_recv(&w, &b, 2500, &for_ever, sizeof(for_ever));
+	ok(pbft_delay_deadline(&w) == 2600, "and then again");
 }
 
 static void test_wait(void)

@@ -22,16 +22,16 @@ static void new_cache(void)
 
 /* ---- alone ------------------------------------------------------------------------------ */
 
-static const struct pbft_topics nothing;
+static const struct pbft_tags nothing;
 
 static void keep(u32 client, u32 op, u64 seq, u16 topic, u32 len)
 {
 	static const u8 zero[PBFT_CACHE_ENTRY_MAX];
 	const struct pbft_result res = { .data = zero, .len = len };
 
-	pbft_cache_keep(cache, &(struct pbft_read){ .client = client, .op = &op, .op_len = sizeof(op) },
-			&(struct pbft_read_answer){ .seq = seq, .res = &res },
-			&(struct pbft_topics){ &topic, 1 });
+	pbft_cache_insert(cache, &(struct pbft_read){ .client = client, .op = &op, .op_len = sizeof(op) },
+			  &(struct pbft_read_answer){ .seq = seq, .res = &res },
+			  &(struct pbft_tags){ &topic, 1 });
 }
 
 static bool has(u32 client, u32 op)
@@ -54,19 +54,19 @@ static void test_rules(void)
 	ok(!has(101, 1) && !has(0, 1), "so is the first answer to a client");
 	keep(101, 3, 0, 8, 10);
 	ok(has(101, 1), "then it gets what others have read");
-	pbft_cache_moved(cache, 1, &(struct pbft_topics){ &(u16){ U16_MAX }, 1 });
+	pbft_cache_advance(cache, 1, &(struct pbft_tags){ &(u16){ U16_MAX }, 1 });
 	ok(has(100, 1) && !has(100, 2), "a batch ends the results of its topics, and no others");
 	keep(100, 4, 0, 9, 10);
 	keep(100, 5, 2, 9, 10);
 	ok(!has(100, 4) && !has(100, 5), "an answer from another state is not kept");
-	pbft_cache_moved(cache, 1, &nothing);
+	pbft_cache_advance(cache, 1, &nothing);
 	keep(100, 6, 1, 9, 10);
 	ok(!has(100, 1), "a batch that is answered a second time ends all results");
 	ok(has(100, 6) && !has(101, 6), "and each client's read goes to the daemon again");
-	pbft_cache_moved(cache, 2, NULL);
+	pbft_cache_advance(cache, 2, NULL);
 	keep(100, 7, 2, 9, 10);
 	ok(!has(100, 6), "so does a batch that names no topics");
-	pbft_cache_forget(cache);
+	pbft_cache_invalidate(cache);
 	keep(100, 8, 2, 9, 10);
 	ok(!has(100, 7) && has(100, 8), "and a recovery, after which the cache fills again");
 }
@@ -142,7 +142,7 @@ static void test_entries(void)
 	offer(101, 6, 0, PBFT_CACHE_ENTRY_MAX, 0);
 	ok(!has(101, 4) && !has(101, 5) && !has(101, 6),
 	   "an entry of another state, a truncated one and a long one are ignored");
-	pbft_cache_moved(cache, 1, &(struct pbft_topics){ &(u16){ 5 }, 1 });
+	pbft_cache_advance(cache, 1, &(struct pbft_tags){ &(u16){ 5 }, 1 });
 	ok(!has(101, 3) && !has_both(101, 1, 3) && has_both(101, 1, 2), "a batch invalidates it");
 	for (u32 op = 10; op < 10 + 2 * PBFT_CACHE_BYTES / 2048; op++)
 		offer(101, op, 1, 1900, 0);
@@ -256,13 +256,13 @@ static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	b->takes_entries = true;
 	answered = executed;
 	find_out(&told);
-	pbft_cache_moved(cache, head->seq, NULL);
+	pbft_cache_advance(cache, head->seq, NULL);
 	return 0;
 }
 
 static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result *results, u32 count)
 {
-	pbft_cache_moved(cache, seq, b->hints.topics);
+	pbft_cache_advance(cache, seq, b->hints.topics);
 	pbft_cache_fill(cache, seq, &b->hints.entries);
 	told = due[answered++ % AHEAD];
 	ask_cache();
@@ -272,7 +272,7 @@ static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result
 static int on_read(struct pbft_backend *b, const struct pbft_read *read, const struct pbft_read_answer *ans)
 {
 	if (b->hints.topics)
-		pbft_cache_keep(cache, read, ans, b->hints.topics);
+		pbft_cache_insert(cache, read, ans, b->hints.topics);
 	pbft_cache_fill(cache, ans->seq, &b->hints.entries);
 	ask_cache();
 	return 0;

@@ -27,7 +27,7 @@ static u8 execute(u32 client, const void *op, u32 len, bool tentative)
 	u8 status;
 
 	st->limit = LOCAL;
-	if ((tentative ? pbft_store_try : pbft_store_apply)(st, &head, &req, 1, &res))
+	if ((tentative ? pbft_store_apply_tentative : pbft_store_apply)(st, &head, &req, 1, &res))
 		abort();
 	status = res.r[0].status;
 	pbft_store_results_free(&res);
@@ -78,7 +78,8 @@ static void first_votes(void)
 	ok(vote(0, 1) == LOCAL && vote(1, 1000) == LOCAL, "two votes of four decide nothing");
 	submit(pbft_limit_id(1, 2), 1000, true);
 	ok(limit() == 1000, "three do, and a Byzantine vote for one byte does not count");
-	ok(!pbft_store_take_back(st) && limit() == LOCAL, "a vote that is undone decides nothing");
+	ok(!pbft_tentative_rollback(st) && limit() == LOCAL,
+	   "a vote that is undone decides nothing");
 	vote(2, 1000);
 	ok(stores(100, 991) && !stores(100, 992), "the limit applies instead of the local one");
 	ok(!pbft_store_commit(st) && !pbft_store_verify(st), "the database passes verification");
@@ -106,7 +107,7 @@ static void lowering(void)
 		vote(id, 1 << 30);
 	vote(0, 1000);
 	ok(vote(1, 2000) == 1 << 30, "two lower votes do not lower the limit at once");
-	promised = pbft_store_room_until(st, 1000);
+	promised = pbft_quota_safe_seq(st, 1000);
 	ok(promised > st->head.seq + pbft_logged_lead(1024), "so that LOGGED answers stay true");
 	while (st->head.seq < promised - 1)
 		vote(0, 1000);
@@ -129,7 +130,7 @@ static void other_operations(void)
 	   "votes of other clients, of other epochs and for no bytes are refused");
 	for (u32 id = 0; id < 3; id++)
 		vote(id, id < 2 ? 4000 : 1000);
-	pbft_store_move(st, 2, 0);
+	pbft_store_set_epoch(st, 2, 0);
 	ok(vote(3, 1000) == 4000 && limit_much_later() == 4000,
 	   "a new epoch keeps the limit and discards the votes");
 	st->opts.uses_limit_ids = true;
@@ -149,7 +150,7 @@ static void peer_send(struct pbft_backend *b, u32 peer, const void *data, u32 le
 }
 
 /* A failed health query counts as having reached every voter. */
-static bool survey(struct pbft_backend *b, struct pbft_survey *s, bool ask)
+static bool query_health(struct pbft_backend *b, struct pbft_health_query *s, bool ask)
 {
 	return false;
 }
@@ -158,7 +159,9 @@ static bool survey(struct pbft_backend *b, struct pbft_survey *s, bool ask)
 static bool accepts_votes(u64 can_vote)
 {
 	static const struct pbft_backend_ops ops = {
-		.add_limit_clients = add_limit_clients, .peer_send = peer_send, .survey = survey,
+		.add_limit_clients = add_limit_clients,
+		.peer_send = peer_send,
+		.query_health = query_health,
 	};
 	struct pbft_backend b = { .ops = &ops, .epoch = st->opts.epoch, .voters = voters };
 	struct pbft_announce announced = {
@@ -180,7 +183,7 @@ static void earlier_releases(void)
 	ok(!accepts_votes(0x7) && accepts_votes(0xf), "voting begins when every voter can vote");
 	vote(0, 1000);
 	ok(accepts_votes(0x7), "then no voter can stop it");
-	pbft_store_move(st, 2, 0);
+	pbft_store_set_epoch(st, 2, 0);
 	ok(!accepts_votes(0x7) && accepts_votes(0xf), "a new epoch waits for every voter again");
 }
 

@@ -565,7 +565,7 @@ static bool never_more(u32 n, u32 f, u64 interval)
 		u32 at_it = 0;
 
 		for (s.self = 0; s.self < n; s.self++)
-			if (pbft_schedule_turn(&s, slot)) {
+			if (pbft_schedule_owns_slot(&s, slot)) {
 				at_it++;
 				turns[s.self]++;
 			}

@@ -69,13 +69,13 @@ static void fill(struct pbft_store *st, u32 from, u32 to, u8 version)
 static int transfer(struct pbft_store *src)
 {
 	const struct pbft_snapshot *s = src->snapshots[src->n_snapshots - 1];
-	int err = pbft_store_tidy(sink);
+	int err = pbft_store_commit_tree(sink);
 
 	for (u32 i = 0; !err && i < PBFT_TREE_PAGES; i++) {
 		u8 *data = NULL;
 		u64 len;
 
-		if (!pbft_store_has(sink, i, &s->tree.page[i]))
+		if (!pbft_store_has_page(sink, i, &s->tree.page[i]))
 			err = pbft_page_encode(src, &s->view, i, &data, &len) ?:
 			      pbft_store_stage(sink, i, &s->tree.page[i], data) ?:
 			      i % 64 ? 0 : pbft_store_commit(sink);

@@ -152,7 +152,7 @@ static bool gives_way(struct pbft_store *src, const char *name, u64 lacking)
 	bool taken;
 
 	network(src, st);
-	pbft_xfer_weigh(peers[0].x, PBFT_VOTERS(&cfg));
+	pbft_xfer_set_voters(peers[0].x, PBFT_VOTERS(&cfg));
 	for (u32 i = 1; i < 4; i++)
 		serves(i, lacking & BIT_ULL(i) ? none : src);
 	ok(!fetch(src, st, 100 * MS) && pbft_xfer_active(peers[0].x), "%s: a fetch is under way", name);

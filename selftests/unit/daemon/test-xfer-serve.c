@@ -159,7 +159,7 @@ static u64 fetch_beside(struct pbft_store *src, u32 busy, u64 cost)
 	while (now < began + 60000 * MS && step())
 		for (u32 i = 1; i < 4; i++)
 			if (busy & 1 << i)
-				pbft_xfer_worked(peers[i].x);
+				pbft_xfer_account_work(peers[i].x);
 	clock_step = 0;
 	ok(installed_seq == src->head.seq && !pbft_xfer_stats(peers[0].x)->timeouts,
 	   "fetched in %llu ms, and nothing was lost", (now - began) / MS);

@@ -92,11 +92,11 @@ int main(void)
 	file_io_begin();
 	journals_begin(&j);
 	whole = write_batch(&j);
-	ok(!pbft_journal_renew(&j, PBFT_JOURNAL_BRIEF), "a journal with a frame is upgraded");
+	ok(!pbft_journal_upgrade(&j, PBFT_JOURNAL_BRIEF), "a journal with a frame is upgraded");
 	brief = write_batch(&j);
 	ok(whole - brief == OMITTED, "the next frame hashes %llu bytes instead of %llu",
 	   (unsigned long long)brief, (unsigned long long)whole);
-	ok(!pbft_journal_renew(&j, PBFT_JOURNAL_EARLY) && j.version == PBFT_JOURNAL_BRIEF,
+	ok(!pbft_journal_upgrade(&j, PBFT_JOURNAL_EARLY) && j.version == PBFT_JOURNAL_BRIEF,
 	   "the version never goes back");
 	pbft_journal_close(&j);
 	ok(records() == 2, "frames of both kinds are replayed");

@@ -25,7 +25,7 @@ static off_t size_of(const char *name)
 /* A journal created for a replica that fails to start is removed again. */
 static void test_undo(void)
 {
-	enum pbft_journal_was was;
+	enum pbft_journal_prior was;
 	char err[256];
 	int fd;
 
@@ -62,7 +62,7 @@ static bool make_member(void)
 
 static void test_foreign(void)
 {
-	enum pbft_journal_was was;
+	enum pbft_journal_prior was;
 	char err[256];
 
 	ok(make_member() &&

@@ -52,7 +52,7 @@ static void leave(void *arg)
 	struct pbft_out out;
 
 	while (pbft_ready(p.core, &out, 1))
-		if (!pbft_durable_holds(&d, p.core, &out))
+		if (!pbft_durable_enqueue(&d, p.core, &out))
 			pbft_out_release(&out);
 	while (pbft_durable_next(&d, &out))
 		pbft_out_release(&out);
@@ -90,8 +90,8 @@ static int up(bool async, const char **why)
 		make_core(false);
 	if (pbft_durable_start(&d, p.core, why))
 		abort();
-	while (leave(NULL), pbft_durable_waits(&d))
-		if (pbft_durable_round(&d))
+	while (leave(NULL), pbft_durable_flush_due(&d))
+		if (pbft_durable_flush(&d))
 			abort();
 	return rc;
 }
@@ -164,7 +164,7 @@ static bool hold(u8 type)
 	struct pbft_out out = { .type = type, .code = PBFT_REC_REMEMBERS,
 				.after = d.outq.durable + 1 };
 
-	return pbft_durable_holds(&d, p.core, &out);
+	return pbft_durable_enqueue(&d, p.core, &out);
 }
 
 static void test_failure(int err, bool sync, const char *words)
@@ -177,13 +177,13 @@ static void test_failure(int err, bool sync, const char *words)
 	hold(PBFT_OUT_SEND);
 	broken = err;
 	at_sync = sync;
-	why = pbft_durable_round(&d);
+	why = pbft_durable_flush(&d);
 	ok(why && strstr(why, words), "error %d: %s", err, why ?: "not noticed");
 	ok(p.core->stopped && p.core->reason == why, "the core stops for that reason");
 	ok(pbft_output_queue_empty(&d.outq) && hold(PBFT_OUT_SEND) && !hold(PBFT_OUT_EVENT),
 	   "nothing passes any more but events");
 	broken = 0;
-	ok(!pbft_durable_round(&d) && !pbft_durable_waits(&d), "nothing is written any more");
+	ok(!pbft_durable_flush(&d) && !pbft_durable_flush_due(&d), "nothing is written any more");
 	pbft_durable_close(&d);
 }
 

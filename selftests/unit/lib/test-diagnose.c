@@ -3,11 +3,11 @@
 #include "lib/health/diagnose.h"
 #include "../tap.h"
 
-static struct pbft_survey s;
+static struct pbft_health_query s;
 
 static void all_well(void)
 {
-	s = (struct pbft_survey){ .n = 4 };
+	s = (struct pbft_health_query){ .n = 4 };
 	for (u32 i = 0; i < s.n; i++) {
 		struct pbft_report *m = &s.seen[i].report;
 
@@ -26,9 +26,9 @@ static bool has(const char *text, const char *words)
 /* With NULL, expect no diagnosis. */
 static bool replica_reports(const char *reason, const char *differs)
 {
-	struct pbft_why why;
+	struct pbft_diagnosis why;
 
-	pbft_why(&s, &(struct pbft_start){ 0 }, &why);
+	pbft_diagnosis(&s, &(struct pbft_start){ 0 }, &why);
 	return has(why.text, reason) && has(why.differs, differs);
 }
 
@@ -37,7 +37,7 @@ static bool client_reports(const char *words)
 	char text[1024] = "";
 	FILE *f = fmemopen(text, sizeof(text), "w");
 
-	pbft_why_cluster(&s, f);
+	pbft_diagnose_cluster(&s, f);
 	fclose(f);
 	return has(text, words);
 }
@@ -47,7 +47,7 @@ static bool own_file_differs(const struct pbft_cluster *c, const char *words)
 	char text[1024] = "";
 	FILE *f = fmemopen(text, sizeof(text), "w");
 
-	pbft_why_client(&s, c, f);
+	pbft_diagnose_client(&s, c, f);
 	fclose(f);
 	return has(text, words);
 }

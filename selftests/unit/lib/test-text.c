@@ -90,7 +90,7 @@ static bool plain(const char *text, const char *want)
 	char copy[100];
 
 	strcpy(copy, text);
-	pbft_text_plain(copy);
+	pbft_text_normalize(copy);
 	return !strcmp(copy, want);
 }
 
@@ -100,8 +100,9 @@ static void test_plain(void)
 	ok(plain("a\302\240=\342\200\257\343\200\2001\240", "a =  1 "), "blanks of all kinds are spaces");
 	ok(plain("\357\273\277a\342\200\213b\302\255", "ab"), "what has no width is gone");
 	ok(plain("\342\200\234\303\251\303", "\342\200\234\303\251\303"), "all else stays");
-	ok(pbft_text_odd("ab\342\200\234", 5) == 0x201c && !pbft_text_odd("ab\342", 2) &&
-	   pbft_text_odd("\342\200", 2) == 0xe2, "the first character that is not ASCII");
+	ok(pbft_text_non_ascii("ab\342\200\234", 5) == 0x201c &&
+		   !pbft_text_non_ascii("ab\342", 2) && pbft_text_non_ascii("\342\200", 2) == 0xe2,
+	   "the first character that is not ASCII");
 	ok(pbft_text_is_utf8((u8 *)"a\303\251", 3) && !pbft_text_is_utf8((u8 *)"a\351z", 3) &&
 	   !pbft_text_is_utf8((u8 *)"\300\200", 2), "what is UTF-8 and what is not");
 }

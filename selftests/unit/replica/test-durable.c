@@ -149,7 +149,7 @@ static bool start(u32 i, bool genesis)
 		.cluster = &tc.cluster, .self = i, .private_key = tc.keys[i],
 		.genesis = genesis, .ops = &ops, .arg = n, .journal_mode = n->mode,
 	};
-	enum pbft_journal_was was;
+	enum pbft_journal_prior was;
 	char err[256];
 
 	n->id = i;
@@ -159,7 +159,7 @@ static bool start(u32 i, bool genesis)
 		diag("replica %u: %s", i, err);
 		return false;
 	}
-	n->forgot = !pbft_remembers(pbft_replica_core(n->r));
+	n->forgot = !pbft_has_all_votes(pbft_replica_core(n->r));
 	return !pbft_replica_bind(n->r, &n->head);
 }
 
@@ -539,7 +539,7 @@ static void test_compaction(void)
 static void test_use(void)
 {
 	char err[256], other[sizeof(dir) + 16];
-	enum pbft_journal_was was;
+	enum pbft_journal_prior was;
 	struct stat st;
 
 	ok(make(PBFT_JOURNAL_SYNC), "four new replicas");
@@ -547,7 +547,7 @@ static void test_use(void)
 	   "a journal serves one replica: %s", err);
 	ok(!pbft_journal_file_undo(path_of(0), was) && !stat(path_of(0), &st) &&
 	   st.st_size == PBFT_JOURNAL_MIN, "a replica that was refused it leaves it alone");
-	ok(pbft_journal_file_look(path_of(0), err, sizeof(err)) == -EBUSY,
+	ok(pbft_journal_file_open_ro(path_of(0), err, sizeof(err)) == -EBUSY,
 	   "nor can one read it meanwhile: %s", err);
 	ok(pbft_journal_file_open(path_of(9), 4096, &was, err, sizeof(err)) == -EINVAL,
 	   "and has a size: %s", err);

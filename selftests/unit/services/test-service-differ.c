@@ -37,7 +37,7 @@ static const char *install(struct pbft_store *ours, struct pbft_store *theirs)
 		u8 *data;
 		u64 len;
 
-		if (pbft_store_has(ours, page, want))
+		if (pbft_store_has_page(ours, page, want))
 			continue;
 		rc = pbft_page_encode(theirs, &theirs->snapshots[theirs->n_snapshots - 1]->view, page,
 				      &data, &len);

@@ -21,13 +21,13 @@ static struct pbft_store *st;
 static struct pbft_store_results res;
 static char err[PBFT_ERR_MAX + 256];
 
-static int start(const char *args, u64 patience)
+static int start(const char *args, u64 timeout)
 {
 	static char command[256];
 	static struct pbft_run_opts opts = { .service = command, .memory = 1u << 30 };
 
 	snprintf(command, sizeof(command), "exec:" PROGRAM " %s", args);
-	opts.patience = patience * 1000000;
+	opts.timeout = timeout * 1000000;
 	err[0] = 0;
 	return pbft_service_exec(&service, &opts, err, sizeof(err));
 }
@@ -56,7 +56,8 @@ static int batch(bool tentative, const char *const *ops, u32 count)
 		reqs[i] = (struct pbft_store_req){ 100 + i, head.seq, 1, ops[i], strlen(ops[i]) };
 	res.count = 0;
 	res.len = 0;
-	return (tentative ? pbft_store_try : pbft_store_apply)(st, &head, reqs, count, &res);
+	return (tentative ? pbft_store_apply_tentative : pbft_store_apply)(st, &head, reqs, count,
+									   &res);
 }
 
 static bool result_is(u32 i, u8 status, const char *want)
@@ -132,10 +133,10 @@ static void test_tentative(void)
 	struct pbft_digest before, after, kept;
 
 	ok(!pbft_store_checkpoint(st, &before) && !batch(true, ops, 3) && result_is(2, 0, "+1") &&
-	   !pbft_store_take_back(st) && !pbft_store_root(st, &after) && pbft_digest_eq(&before, &after),
+	   !pbft_tentative_rollback(st) && !pbft_store_root(st, &after) && pbft_digest_eq(&before, &after),
 	   "a batch with a refused operation is taken back");
-	ok(!batch(true, ops, 3) && !pbft_store_set_aside(st) && !pbft_store_keep(st) &&
-	   !pbft_store_root(st, &after) && !pbft_store_take_back(st), "or set aside, and kept");
+	ok(!batch(true, ops, 3) && !pbft_tentative_suspend(st) && !pbft_tentative_confirm(st) &&
+	   !pbft_store_root(st, &after) && !pbft_tentative_rollback(st), "or set aside, and kept");
 	ok(!pbft_store_checkpoint(st, &kept) && pbft_digest_eq(&after, &kept) && !pbft_store_verify(st),
 	   "with the digest that it has anyway");
 }
@@ -164,8 +165,8 @@ static void test_hello(void)
 		{ "sixteen-letters- 1", "has no name of" },
 		{ "odd", "has ended with status 1" }, { "mute", "has not answered for 1 s" },
 	};
-	const struct pbft_run_opts none = { .service = "exec: ", .patience = 1000, .memory = 1u << 30 };
-	const struct pbft_run_opts folder = { .service = "exec:/", .patience = 1000, .memory = 1u << 30 };
+	const struct pbft_run_opts none = { .service = "exec: ", .timeout = 1000, .memory = 1u << 30 };
+	const struct pbft_run_opts folder = { .service = "exec:/", .timeout = 1000, .memory = 1u << 30 };
 	u32 i;
 
 	for (i = 0; i < ARRAY_SIZE(tries); i++)
@@ -194,7 +195,7 @@ static void test_failures(void)
 		{ "70050000006b6579", "malformed frame of kind 0x70" },
 		{ "6effffffff", "malformed frame of kind 0x6e" },
 	};
-	u64 patience;
+	u64 timeout;
 	u32 i;
 
 	for (i = 0; i < ARRAY_SIZE(tries); i++) {
@@ -205,9 +206,9 @@ static void test_failures(void)
 		 * Where a limit is meant to be hit, set it just above what Python needs to
 		 * start.
 		 */
-		patience = strstr(tries[i].why, "not answered") ? 1000 : LONG;
-		while (start("odd 1", patience) == -ETIMEDOUT)
-			patience *= 2;
+		timeout = strstr(tries[i].why, "not answered") ? 1000 : LONG;
+		while (start("odd 1", timeout) == -ETIMEDOUT)
+			timeout *= 2;
 		if (open_as(service, "odd")) {
 			ok(false, "%s", err);
 			return;
@@ -253,13 +254,13 @@ static void test_skip(void)
 	}
 	ok(!pbft_store_skip(st, seq, 3) && !pbft_store_skip(st, seq, 3) && !batch(true, ops, 4) &&
 	   result_is(0, 0, "") && result_is(1, 3, "") && result_is(2, 3, "the operation was skipped") &&
-	   result_is(3, 0, "") && !pbft_store_keep(st) && !pbft_store_root(st, &root), "it is skipped");
+	   result_is(3, 0, "") && !pbft_tentative_confirm(st) && !pbft_store_root(st, &root), "it is skipped");
 	pbft_store_close(st);		/* nothing of it was durable */
 	if (open_as(service, "odd")) {
 		ok(false, "%s", err);
 		return;
 	}
-	ok(st->head.seq == seq - 1 && !batch(true, ops, 4) && !pbft_store_take_back(st) &&
+	ok(st->head.seq == seq - 1 && !batch(true, ops, 4) && !pbft_tentative_rollback(st) &&
 	   !batch(false, ops, 4) && result_is(2, 3, "the operation was skipped") &&
 	   !pbft_store_root(st, &again) && pbft_digest_eq(&root, &again),
 	   "also without the option, after a crash and after an undo: %s", st->err);

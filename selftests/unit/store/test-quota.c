@@ -32,7 +32,7 @@ static void says(u32 peer, u64 bytes)
 {
 	const struct pbft_xfer_hdr h = {
 		.magic = cpu_to_le32(PBFT_XFER_MAGIC), .version = PBFT_XFER_VERSION,
-		.type = PBFT_XFER_ROOM, .seq = cpu_to_le64(bytes),
+		.type = PBFT_XFER_LIMIT, .seq = cpu_to_le64(bytes),
 	};
 
 	pbft_announce_recv(&room, peer, &h, sizeof(h));
@@ -56,13 +56,13 @@ static void test_promise(void)
 	st->head.seq = 10;
 	st->limit = 5000;
 	st->used = 2001;
-	ok(pbft_store_room_until(st, 1000) == 12, "capacity is reported in whole batches");
-	ok(!pbft_store_room_until(st, 0), "not to a module that does not ask");
+	ok(pbft_quota_safe_seq(st, 1000) == 12, "capacity is reported in whole batches");
+	ok(!pbft_quota_safe_seq(st, 0), "not to a module that does not ask");
 	st->used = 5001;
-	ok(!pbft_store_room_until(st, 1000), "nor beyond the limit");
+	ok(!pbft_quota_safe_seq(st, 1000), "nor beyond the limit");
 	st->service = &other;
 	st->limit = 1 << 30;
-	ok(pbft_store_room_until(st, 1000) == 13, "another service may write 256 MiB in a batch");
+	ok(pbft_quota_safe_seq(st, 1000) == 13, "another service may write 256 MiB in a batch");
 }
 
 int main(void)

@@ -66,7 +66,7 @@ static int try_batch(struct life *l, u64 seq, bool right)
 			b.reqs[i].session += !pick(20);
 		}
 	}
-	return pbft_store_try(l->st, &head, b.reqs, b.count, &l->res);
+	return pbft_store_apply_tentative(l->st, &head, b.reqs, b.count, &l->res);
 }
 
 static bool same_results(const struct pbft_store_results *a,
@@ -114,7 +114,7 @@ static void meddle(struct life *l)
 	if (what == 0)
 		expect(l, !pbft_store_commit(l->st), "a commit");
 	else if (what == 1)
-		expect(l, !pbft_store_refresh(l->st), "the tree is brought up to date");
+		expect(l, !pbft_store_update_tree(l->st), "the tree is brought up to date");
 	else if (what == 2)
 		expect(l, !pbft_store_set_generation(l->st, pick(200)), "keys");
 	if (what < 3) {
@@ -160,7 +160,7 @@ static void checkpoint(struct life *l)
 {
 	struct pbft_digest root;
 
-	expect(l, !pbft_store_keep(l->st) && !pbft_store_checkpoint(l->st, &l->root) &&
+	expect(l, !pbft_tentative_confirm(l->st) && !pbft_store_checkpoint(l->st, &l->root) &&
 	       !pbft_store_checkpoint(l->model, &root), "a checkpoint");
 	expect(l, same_head(l) && pbft_digest_eq(&root, &l->root), "the digests are the same");
 	l->checkpoint = l->model->head.seq;
@@ -169,7 +169,7 @@ static void checkpoint(struct life *l)
 static void one_batch(struct life *l, const char *name)
 {
 	const u64 seq = l->model->head.seq + 1;
-	bool tried = pick(4);
+	bool tentative = pick(4);
 
 	while (!l->wrong && !pick(3)) {
 		expect(l, !try_batch(l, seq, false), "a batch that will not be");
@@ -178,20 +178,20 @@ static void one_batch(struct life *l, const char *name)
 			reopen(l, name);
 			continue;
 		}
-		expect(l, !pbft_store_take_back(l->st), "it is taken back");
+		expect(l, !pbft_tentative_rollback(l->st), "it is taken back");
 		l->back++;
 		if (!pick(4))
 			same_state(l);
 	}
 	empty(&l->res);
 	empty(&l->want);
-	expect(l, !(tried ? try_batch(l, seq, true) : test_apply(l->st, seq, &l->res)),
+	expect(l, !(tentative ? try_batch(l, seq, true) : test_apply(l->st, seq, &l->res)),
 	       "the batch");
-	if (tried)
+	if (tentative)
 		meddle(l);
 	expect(l, !test_apply(l->model, seq, &l->want) && same_results(&l->res, &l->want),
 	       "the results are the same");
-	l->kept += tried;
+	l->kept += tentative;
 }
 
 static void live(u64 seed, u64 batches)
@@ -211,7 +211,7 @@ static void live(u64 seed, u64 batches)
 		else if (!pick(20))
 			reopen(&l, name[0]);
 	}
-	expect(&l, !pbft_store_keep(l.st) && !pbft_store_commit(l.st) &&
+	expect(&l, !pbft_tentative_confirm(l.st) && !pbft_store_commit(l.st) &&
 	       !pbft_store_verify(l.st), "the database verifies");
 	same_state(&l);
 	ok(!l.wrong && l.kept && l.back && l.aside && l.reopened,
@@ -242,7 +242,7 @@ static void test_prepare(void)
 	for (u32 seq = 1; seq <= 158; seq++) {
 		test_fill_large(early, seq % 29, seq % 29 + 1, 20, seq);
 		test_fill_large(late, seq % 29, seq % 29 + 1, 20, seq);
-		same &= !pbft_store_prepare(early);
+		same &= !pbft_store_prehash(early);
 		if (seq == 128)
 			ok(!pbft_store_begin(early) && !pbft_store_begin(late) &&
 			   3 * dirty_pages(early) < dirty_pages(late), "a checkpoint is prepared");

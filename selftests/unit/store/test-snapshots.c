@@ -342,7 +342,7 @@ static void stage(struct pbft_store *st, struct pbft_snapshot *s, bool bad)
 		u8 *data = NULL;
 		u64 len = 0;
 
-		if (pbft_store_has(st, i, &s->tree.page[i]))
+		if (pbft_store_has_page(st, i, &s->tree.page[i]))
 			continue;
 		pbft_page_encode(twin, &s->view, i, &data, &len);
 		pbft_store_stage(st, i, &s->tree.page[i], data);
@@ -368,7 +368,7 @@ static u32 missing(const struct pbft_store *st, const struct pbft_snapshot *s)
 	u32 i, count = 0;
 
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
-		count += !pbft_store_has(st, i, &s->tree.page[i]);
+		count += !pbft_store_has_page(st, i, &s->tree.page[i]);
 	return count;
 }
 
@@ -380,12 +380,12 @@ static void test_install(void)
 
 	prepare(12 * K);
 	s = pbft_store_snapshot(twin, twin->head.seq / K * K, &roots[twin->head.seq / K * K]);
-	pbft_store_refresh(st);
+	pbft_store_update_tree(st);
 	stage(st, s, true);
 	head.seq = s->seq;
 	head.time = s->seq * 1000;
 	head.chain.b[0] = s->seq;
-	ok(pbft_store_install(st, &s->tree, &head) == -EAGAIN && missing(st, s) == 1 && !st->scrambled,
+	ok(pbft_store_install(st, &s->tree, &head) == -EAGAIN && missing(st, s) == 1 && !st->btree_corrupt,
 	   "a staged page that has spoilt is missing again, and no other");
 	ok(st->head.seq == 3 * K + 1 && go(st, 4 * K + 2, 0),
 	   "a state that cannot be installed leaves the old one");
@@ -393,7 +393,7 @@ static void test_install(void)
 	st = reopen(st, "installed");
 	ok(!st->lost[0] && all_right(st), "and the snapshots");
 	pbft_store_unstage(st);
-	pbft_store_refresh(st);
+	pbft_store_update_tree(st);
 	stage(st, s, false);
 	ok(!pbft_store_install(st, &s->tree, &head), "it is installed: %s", st->err);
 	ok(st->n_snapshots > 4 && copies_right(st, K, 4 * K),
@@ -432,7 +432,7 @@ static void test_numbers(void)
 	prepare(s->seq + K + 1);
 	pbft_store_close(st);
 	st = made("numbers2", s->seq + K + 1);
-	pbft_store_refresh(st);
+	pbft_store_update_tree(st);
 	stage(st, s, false);
 	head.seq = s->seq;
 	head.time = s->seq * 1000;

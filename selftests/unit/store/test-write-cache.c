@@ -123,7 +123,7 @@ static void test_bounds(void)
 	memset(model, 0, sizeof(model));
 	for (u32 i = 0; i < 2500; i++)
 		set(st, i, 0);
-	ok(reads_right(st, 0, false) && !pbft_wcache_bound(st) && !st->cache.count,
+	ok(reads_right(st, 0, false) && !pbft_wcache_enforce_limit(st) && !st->cache.count,
 	   "deleted keys do not slow down more than one scan");
 	pbft_store_close(st);
 }

@@ -114,7 +114,7 @@ int pbft_nl_step_down(struct pbft_nl *nl, const char *name, bool leaving)
 	return 0;
 }
 
-int pbft_nl_hasten(struct pbft_nl *nl, const char *name)
+int pbft_nl_force_checkpoint(struct pbft_nl *nl, const char *name)
 {
 	return 0;
 }
@@ -124,7 +124,8 @@ int pbft_nl_reload(struct pbft_nl *nl, const char *name)
 	return -EOPNOTSUPP;
 }
 
-int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s, bool ask)
+int pbft_nl_health_query(struct pbft_nl *nl, const char *name, struct pbft_health_query *s,
+			 bool ask)
 {
 	return -EOPNOTSUPP;
 }

@@ -6,7 +6,7 @@
 
 #include "buf.h"
 
-#define KEPT	4096	/* bytes that an empty buffer may keep allocated */
+#define IDLE_CAP_MAX	4096	/* bytes that an empty buffer may keep allocated */
 
 uint8_t *buf_extend(struct buf *b, size_t len)
 {
@@ -81,7 +81,7 @@ void buf_cut(struct buf *b, size_t len)
 
 void buf_reset(struct buf *b)
 {
-	if (b->cap > KEPT)
+	if (b->cap > IDLE_CAP_MAX)
 		buf_free(b);
 	b->len = 0;
 	b->lost = false;

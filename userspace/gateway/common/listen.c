@@ -70,7 +70,7 @@ static socklen_t parse(const char *where, const char *remote_refusal, union addr
 }
 
 /* Return true if the path is a socket on which no process listens, so that it may be removed. */
-static bool is_left(const union address *a, socklen_t len)
+static bool is_stale_socket(const union address *a, socklen_t len)
 {
 	struct stat sb;
 	bool left;
@@ -122,7 +122,7 @@ int listen_on(const char *where, const char *remote_refusal, char *err, size_t e
 		return -1;
 	}
 	strcpy(a.un.sun_path, where);
-	if (is_left(&a, len))
+	if (is_stale_socket(&a, len))
 		unlink(where);
 	return bind_to(&a, len, err, errlen, where);
 }

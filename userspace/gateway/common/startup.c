@@ -26,7 +26,7 @@ static void stop(int signum)
 }
 
 /* Block signals except while waiting for events. */
-static void take_signals(void)
+static void setup_signals(void)
 {
 	struct sigaction sa = { .sa_handler = stop };
 	sigset_t set;
@@ -105,7 +105,7 @@ static int take_option(struct runtime *rt, const struct program *p, int opt, cha
 	}
 }
 
-static int take_options(struct runtime *rt, const struct program *p, int argc, char **argv)
+static int parse_options(struct runtime *rt, const struct program *p, int argc, char **argv)
 {
 	static const char letters[] = "l:c:i:k:t:hV";
 	int opt, ret;
@@ -132,10 +132,10 @@ int runtime_init(struct runtime *rt, const struct program *p, int argc, char **a
 	*rt = (struct runtime){ .timeout = 60 * NSEC_PER_SEC, .epoll = -1 };
 	rt->conns_max = conns_max();
 	program_name = p->name;
-	pbft_keep_secrets();
+	pbft_disable_coredump();
 	pbft_output_begin();
-	take_signals();
-	ret = take_options(rt, p, argc, argv);
+	setup_signals();
+	ret = parse_options(rt, p, argc, argv);
 	return ret < 0 || output_complete() ? ret : EXIT_USAGE;
 }
 

@@ -118,13 +118,13 @@ void call_begin(struct call *call)
 
 /* ---- input ----------------------------------------------------------------------- */
 
-static bool takes_input(const struct call *call)
+static bool accepts_input(const struct call *call)
 {
 	return !call->finished && call->method->service &&
 	       (call->method->stream || !call->received);
 }
 
-size_t call_room(const struct call *call)
+size_t call_input_space(const struct call *call)
 {
 	const size_t limit = !call->large ? SMALL_INPUT :
 			     call->grpc ? GRPC_PREFIX + GRPC_MESSAGE_MAX : JSON_MESSAGE_MAX;
@@ -134,7 +134,7 @@ size_t call_room(const struct call *call)
 
 void call_input(struct call *call, const u8 *data, size_t len)
 {
-	if (takes_input(call))
+	if (accepts_input(call))
 		buf_add(&call->in, data, len);
 	if (call->in.lost)
 		call_fail(call, -ENOMEM);
@@ -332,9 +332,9 @@ static bool stream_is_busy(const struct call *call)
 					watch_is_busy(call) || call_unread(call) >= MIB);
 }
 
-static void take_messages(struct call *call)
+static void process_messages(struct call *call)
 {
-	while (takes_input(call) && !call->request && !stream_is_busy(call)) {
+	while (accepts_input(call) && !call->request && !stream_is_busy(call)) {
 		const size_t len = call->grpc ? frame_grpc(call) : frame_json(call);
 
 		if (!len) {
@@ -358,7 +358,7 @@ static void take_messages(struct call *call)
 static bool run(struct call *call)
 {
 	if (call->method)
-		take_messages(call);
+		process_messages(call);
 	if (call->finished) {
 		drop_request(call);
 		watch_close(call);

@@ -10,7 +10,7 @@
 #include "gateway.h"
 #include "lib/cli/cli.h"
 
-#define TURN		4	/* reads and writes of one connection per iteration */
+#define IO_BUDGET		4	/* reads and writes of one connection per iteration */
 #define HANDSHAKE_TIME	(10 * NSEC_PER_SEC)
 /*
  * While all connections together buffer more than this, those that have neither sent nor received a
@@ -79,7 +79,7 @@ static void drop(struct conn *c)
  * Close a connection that has not sent a valid request yet, so that such connections cannot lock
  * out real clients.
  */
-static bool make_room(struct gateway *g)
+static bool evict_unused_conn(struct gateway *g)
 {
 	struct conn *c;
 
@@ -102,7 +102,7 @@ void conn_accept(struct gateway *g, int listener)
 
 		if (fd < 0)
 			return;
-		if (g->n_conns < g->conns_max || make_room(g)) {
+		if (g->n_conns < g->conns_max || evict_unused_conn(g)) {
 			conn_add(g, fd, g->tls && peer.ss_family != AF_UNIX);
 		} else {
 			g->refused++;
@@ -198,7 +198,7 @@ static bool transmit(struct conn *c, bool *more)
 
 static bool serve(struct conn *c)
 {
-	for (int i = 0; i < TURN; i++) {
+	for (int i = 0; i < IO_BUDGET; i++) {
 		bool more = false;
 
 		if (!receive(c) || !call_run_all(c) || !transmit(c, &more))

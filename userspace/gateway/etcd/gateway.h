@@ -213,7 +213,7 @@ void call_begin(struct call *call);
 void call_input(struct call *call, const u8 *data, size_t len);
 void call_input_end(struct call *call);
 /* Return how many more bytes of input the call can take now. */
-size_t call_room(const struct call *call);
+size_t call_input_space(const struct call *call);
 /* Called when the protocol has consumed @len bytes of the call's output. */
 void call_output_taken(struct call *call, size_t len);
 /* Called when the protocol no longer refers to the call. */

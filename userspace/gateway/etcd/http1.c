@@ -130,7 +130,7 @@ static ssize_t http1_receive(struct conn *c, const u8 *data, size_t len)
 
 	if (h->malformed || c->closing)
 		return len;
-	if (h->complete || (h->call && !call_room(h->call)))
+	if (h->complete || (h->call && !call_input_space(h->call)))
 		return 0;
 	used = http_parser_execute(&h->parser, &settings, (const char *)data, len);
 	h->malformed = HTTP_PARSER_ERRNO(&h->parser) != HPE_OK && !h->complete;

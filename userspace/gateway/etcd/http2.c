@@ -159,10 +159,10 @@ static bool http2_update(struct call *call)
 {
 	nghttp2_session *s = call->conn->session;
 	const s64 window = nghttp2_session_get_stream_local_window_size(s, call->stream_id);
-	const s64 room = call_room(call);
+	const s64 space = call_input_space(call);
 
-	if (!call->finished && !call->in_ended && window < (room + 1) / 2 &&
-	    nghttp2_submit_window_update(s, 0, call->stream_id, room - window))
+	if (!call->finished && !call->in_ended && window < (space + 1) / 2 &&
+	    nghttp2_submit_window_update(s, 0, call->stream_id, space - window))
 		return false;
 	if (!call->finished && !call_unread(call))
 		return true;

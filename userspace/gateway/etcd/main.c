@@ -45,7 +45,7 @@ static struct gateway gateway = { .progress_interval = 5 * NSEC_PER_SEC };
 static const char *tls_cert, *tls_key, *tls_client_ca;
 
 /* This also takes etcd's units h and m. A number without a unit counts @default_unit ns. */
-static bool take_time(u64 *ns, const char *text, u64 default_unit)
+static bool parse_duration(u64 *ns, const char *text, u64 default_unit)
 {
 	char *end;
 	const double number = strtod(text, &end);
@@ -81,9 +81,9 @@ static bool take_option(int opt, const char *arg)
 		report_error("\"%s\" is not a URL such as https://host.example:2379", arg);
 		return false;
 	case RETENTION:
-		return take_time(&gateway.retention, arg, HOUR);
+		return parse_duration(&gateway.retention, arg, HOUR);
 	default:
-		return take_time(&gateway.progress_interval, arg, NSEC_PER_SEC);
+		return parse_duration(&gateway.progress_interval, arg, NSEC_PER_SEC);
 	}
 }
 

@@ -60,7 +60,7 @@ SSL_CTX *tls_open(const char *cert, const char *key, const char *client_ca)
 	return ctx;
 }
 
-static ssize_t outcome(struct conn *c, int ret)
+static ssize_t io_result(struct conn *c, int ret)
 {
 	const int err = SSL_get_error(c->ssl, ret);
 
@@ -75,10 +75,10 @@ static ssize_t outcome(struct conn *c, int ret)
 
 ssize_t tls_read(struct conn *c, void *data, size_t len)
 {
-	return outcome(c, SSL_read(c->ssl, data, len));
+	return io_result(c, SSL_read(c->ssl, data, len));
 }
 
 ssize_t tls_write(struct conn *c, const void *data, size_t len)
 {
-	return outcome(c, SSL_write(c->ssl, data, min_t(size_t, len, 4 * CONN_WRITE)));
+	return io_result(c, SSL_write(c->ssl, data, min_t(size_t, len, 4 * CONN_WRITE)));
 }

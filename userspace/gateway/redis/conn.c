@@ -12,7 +12,7 @@
 #include "lib/util/escape.h"
 #include "gateway.h"
 
-#define TURN		16		/* reads of one connection per iteration */
+#define READ_BUDGET		16		/* reads of one connection per iteration */
 #define OUT_MAX		(256 * 1024)	/* unread reply bytes before commands are paused */
 #define BACKLOG_MIB	512		/* limit on the commands that are buffered while paused */
 
@@ -182,7 +182,7 @@ static void write_out(struct conn *c)
 }
 
 /* Return false if the connection has used up its reads for this iteration of the event loop. */
-static bool take_turn(struct conn *c)
+static bool consume_budget(struct conn *c)
 {
 	if (c->turns) {
 		c->turns--;
@@ -194,13 +194,13 @@ static bool take_turn(struct conn *c)
 }
 
 /* Return the number of bytes received, 0 if none are available, or -1 at the end of the input. */
-static ssize_t receive(struct conn *c, void *to, size_t room)
+static ssize_t receive(struct conn *c, void *to, size_t space)
 {
 	ssize_t n;
 
-	if (!c->readable || !take_turn(c))
+	if (!c->readable || !consume_budget(c))
 		return 0;
-	n = recv(c->fd, to, room, 0);
+	n = recv(c->fd, to, space, 0);
 	if (n > 0)
 		return n;
 	if (!n || (errno != EAGAIN && errno != EINTR))
@@ -230,11 +230,11 @@ static void fill_backlog(struct conn *c)
 	}
 }
 
-static size_t take_backlog(struct conn *c, void *to, size_t room)
+static size_t read_backlog(struct conn *c, void *to, size_t space)
 {
-	const size_t left = c->backlog.len - c->backlog_at, n = left < room ? left : room;
+	const size_t left = c->backlog.len - c->backlog_at, n = left < space ? left : space;
 
-	if (!take_turn(c))
+	if (!consume_budget(c))
 		return 0;
 	memcpy(to, c->backlog.b + c->backlog_at, n);
 	c->backlog_at += n;
@@ -250,9 +250,9 @@ static size_t take_backlog(struct conn *c, void *to, size_t room)
 /* Return true if input was added to c->in. */
 static bool read_in(struct conn *c)
 {
-	const size_t room = sizeof(c->in) - c->in_len;
-	const ssize_t n = c->backlog.len ? (ssize_t)take_backlog(c, c->in + c->in_len, room) :
-					   receive(c, c->in + c->in_len, room);
+	const size_t space = sizeof(c->in) - c->in_len;
+	const ssize_t n = c->backlog.len ? (ssize_t)read_backlog(c, c->in + c->in_len, space) :
+					   receive(c, c->in + c->in_len, space);
 
 	if (n > 0)
 		c->in_len += n;
@@ -289,7 +289,7 @@ static bool next_command(struct conn *c)
 	return c->have;
 }
 
-static void take_commands(struct conn *c)
+static void process_commands(struct conn *c)
 {
 	while (c->fd >= 0 && !c->busy && c->out.len < OUT_MAX) {
 		if (next_command(c) && command_take(c))
@@ -306,9 +306,9 @@ void conn_run(struct conn *c)
 	bool full = true;
 
 	c->again = false;
-	c->turns = TURN;
+	c->turns = READ_BUDGET;
 	while (full && c->fd >= 0 && c->out.len < OUT_MAX) {
-		take_commands(c);
+		process_commands(c);
 		full = c->out.len >= OUT_MAX;
 		if (c->fd >= 0)
 			write_out(c);

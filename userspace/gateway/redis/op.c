@@ -122,7 +122,7 @@ static void refused(struct conn *c, const char *why, int len)
 	failed(c, text);
 }
 
-static void take_result(struct conn *c, uint8_t status, const uint8_t *data, uint32_t len)
+static void handle_result(struct conn *c, uint8_t status, const uint8_t *data, uint32_t len)
 {
 	struct answer a;
 	struct pbft_kv_reader r;
@@ -161,7 +161,7 @@ static void done(void *arg, int err, uint8_t status, const void *result, uint32_
 			 pbft_client_explain(f->client, err));
 		failed(c, why);
 	} else {
-		take_result(c, status, result, len);
+		handle_result(c, status, result, len);
 	}
 	op_send_waiting(f);
 	conn_run(c);
@@ -177,7 +177,7 @@ static int submit(struct conn *c)
 								   f->timeout, done, c);
 }
 
-static void wait_for_place(struct conn *c)
+static void wait_for_slot(struct conn *c)
 {
 	struct gateway *f = c->gateway;
 
@@ -213,7 +213,7 @@ void op_send(struct conn *c, answer_fn answer)
 	if (!err)
 		err = c->gateway->waiting ? -EAGAIN : submit(c);
 	if (err == -EAGAIN)
-		wait_for_place(c);
+		wait_for_slot(c);
 	else
 		sent(c, err);
 }

@@ -146,7 +146,7 @@ static enum resp_state begin_bulk(struct resp *r, const uint8_t *line, size_t le
 }
 
 /* Consume the available part of a bulk string and of its line end. */
-static enum resp_state take_bulk(struct resp *r, const uint8_t *data, size_t len, size_t *used)
+static enum resp_state parse_bulk(struct resp *r, const uint8_t *data, size_t len, size_t *used)
 {
 	const size_t part = r->bulk_left - 2 < (int64_t)len ? r->bulk_left - 2 : (int64_t)len;
 
@@ -168,7 +168,7 @@ static enum resp_state take_bulk(struct resp *r, const uint8_t *data, size_t len
 
 /* ---- the interface --------------------------------------------------------------- */
 
-static enum resp_state take_line(struct resp *r, const uint8_t *data, size_t len, size_t *used)
+static enum resp_state parse_line(struct resp *r, const uint8_t *data, size_t len, size_t *used)
 {
 	const uint8_t *end = memchr(data, '\n', len);
 	size_t size = end ? (size_t)(end - data) : len;
@@ -196,8 +196,8 @@ enum resp_state resp_take(struct resp *r, const uint8_t *data, size_t len, size_
 		return RESP_ERROR;
 	for (; state == RESP_MORE && *used < len; *used += step) {
 		state = r->args_left && r->bulk_left >= 0 ?
-				take_bulk(r, data + *used, len - *used, &step) :
-				take_line(r, data + *used, len - *used, &step);
+				parse_bulk(r, data + *used, len - *used, &step) :
+				parse_line(r, data + *used, len - *used, &step);
 		if (!step)
 			break;
 	}

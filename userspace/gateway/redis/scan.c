@@ -39,7 +39,7 @@ static struct cursors *cursors_of(struct gateway *f)
 }
 
 /* Return the new cursor, or 0 if there is no memory for it. */
-static uint64_t remember(struct gateway *f, struct token name)
+static uint64_t cursor_save(struct gateway *f, struct token name)
 {
 	struct cursors *all = cursors_of(f);
 	struct cursor *c;
@@ -53,7 +53,7 @@ static uint64_t remember(struct gateway *f, struct token name)
 	return c->number;
 }
 
-static bool recall(struct gateway *f, uint64_t number, struct token *name)
+static bool cursor_lookup(struct gateway *f, uint64_t number, struct token *name)
 {
 	struct cursors *all = cursors_of(f);
 	struct cursor *c;
@@ -71,7 +71,7 @@ static bool recall(struct gateway *f, uint64_t number, struct token *name)
 /* ---- answers --------------------------------------------------------------------- */
 
 /* Parse a RESP line that consists of the type byte @kind and a number. */
-static bool take_number(const uint8_t **p, const uint8_t *end, char kind, long long *v)
+static bool parse_number(const uint8_t **p, const uint8_t *end, char kind, long long *v)
 {
 	const uint8_t *eol = memchr(*p, '\n', end - *p);
 	char text[24];
@@ -86,7 +86,7 @@ static bool take_number(const uint8_t **p, const uint8_t *end, char kind, long l
 }
 
 /* Parse a bulk string. *@nil is set for a null string. */
-static bool take_string(const uint8_t **p, const uint8_t *end, struct token *s, bool *nil)
+static bool parse_string(const uint8_t **p, const uint8_t *end, struct token *s, bool *nil)
 {
 	long long len;
 
@@ -95,7 +95,7 @@ static bool take_string(const uint8_t **p, const uint8_t *end, struct token *s, 
 		*p += 3;
 		return *p <= end;
 	}
-	if (!take_number(p, end, '$', &len))
+	if (!parse_number(p, end, '$', &len))
 		return false;
 	*nil = len < 0;
 	if (*nil)
@@ -108,7 +108,7 @@ static bool take_string(const uint8_t **p, const uint8_t *end, struct token *s, 
 }
 
 /* Forward an error from the replicas, and report any other unexpected result as an error. */
-static void strange(struct conn *c, const struct answer *a)
+static void reply_unexpected(struct conn *c, const struct answer *a)
 {
 	if (a->len && *a->data == '-')
 		buf_add(&c->out, a->data, a->len);
@@ -128,11 +128,11 @@ static void scanned(struct conn *c, const struct answer *a)
 	bool last;
 
 	c->n = 0;
-	if (!take_number(&p, end, '*', &parts) || !take_string(&p, end, &next, &last)) {
-		strange(c, a);
+	if (!parse_number(&p, end, '*', &parts) || !parse_string(&p, end, &next, &last)) {
+		reply_unexpected(c, a);
 		return;
 	}
-	cursor = last ? 0 : remember(c->gateway, next);
+	cursor = last ? 0 : cursor_save(c->gateway, next);
 	/* Cursor 0 would tell the client that it has seen all keys. */
 	if (!last && !cursor) {
 		reply_error(c, "ERR out of memory");
@@ -157,7 +157,7 @@ static bool cursor_arg(struct conn *c, uint32_t i, struct token *from)
 			return false;
 		number = number * 10 + s[at] - '0';
 	}
-	return recall(c->gateway, number, from);
+	return cursor_lookup(c->gateway, number, from);
 }
 
 /* Parse the options that follow the cursor. */
@@ -234,9 +234,9 @@ static void more_keys(struct conn *c, const struct answer *a)
 	bool last;
 
 	c->n = 0;
-	if (!take_number(&p, end, '*', &parts) || !take_string(&p, end, &next, &last) ||
-	    !take_number(&p, end, '*', &count)) {
-		strange(c, a);
+	if (!parse_number(&p, end, '*', &parts) || !parse_string(&p, end, &next, &last) ||
+	    !parse_number(&p, end, '*', &count)) {
+		reply_unexpected(c, a);
 		return;
 	}
 	c->count += count;
@@ -288,8 +288,8 @@ static void flushed(struct conn *c, const struct answer *a)
 	bool last;
 
 	c->n = 0;
-	if (!take_string(&p, p + a->len, &next, &last))
-		strange(c, a);
+	if (!parse_string(&p, p + a->len, &next, &last))
+		reply_unexpected(c, a);
 	else if (last)
 		buf_printf(&c->out, "+OK\r\n");
 	else

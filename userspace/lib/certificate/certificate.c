@@ -26,18 +26,18 @@ static struct pbft_digest digest_of(const struct pbft_cert *s)
 			     unsigned_len(s) - sizeof(s->len));
 }
 
-struct pbft_topic pbft_topic(const struct pbft_cluster *c, enum pbft_topic_kind kind)
+struct pbft_cert_id pbft_cert_id(const struct pbft_cluster *c, enum pbft_cert_kind kind)
 {
-	struct pbft_topic t = {
+	struct pbft_cert_id t = {
 		.cluster = cpu_to_le64(c->cfg.cluster), .epoch = cpu_to_le32(c->cfg.epoch),
 		.kind = cpu_to_le16(kind),
 	};
 
-	memcpy(t.magic, PBFT_TOPIC_MAGIC, sizeof(t.magic));
+	memcpy(t.magic, PBFT_CERT_MAGIC, sizeof(t.magic));
 	return t;
 }
 
-struct pbft_cert *pbft_cert_new(struct pbft_topic topic, const struct pbft_log_head *head,
+struct pbft_cert *pbft_cert_new(struct pbft_cert_id cert_id, const struct pbft_log_head *head,
 				const struct pbft_digest *digest, const char *text)
 {
 	const size_t len = strlen(text) + 1;
@@ -47,7 +47,7 @@ struct pbft_cert *pbft_cert_new(struct pbft_topic topic, const struct pbft_log_h
 		return NULL;
 	s->len = cpu_to_le32(sizeof(*s) + len);
 	s->text_len = cpu_to_le32(len);
-	s->topic = topic;
+	s->cert_id = cert_id;
 	if (head) {
 		s->seq = cpu_to_le64(head->seq);
 		s->time = cpu_to_le64(head->time);
@@ -75,12 +75,12 @@ int pbft_cert_sign(struct pbft_cert *s, u32 signer, const u8 private_key[32])
 	return rc;
 }
 
-const struct pbft_cert *pbft_cert_of(const void *data, size_t len, struct pbft_topic topic)
+const struct pbft_cert *pbft_cert_parse(const void *data, size_t len, struct pbft_cert_id cert_id)
 {
 	const struct pbft_cert *s = data;
 	size_t text, rest;
 
-	if (len < sizeof(*s) || len != le32_to_cpu(s->len) || memcmp(&s->topic, &topic, sizeof(topic)))
+	if (len < sizeof(*s) || len != le32_to_cpu(s->len) || memcmp(&s->cert_id, &cert_id, sizeof(cert_id)))
 		return NULL;
 	text = le32_to_cpu(s->text_len);
 	if (!text || text > len - sizeof(*s) || s->text[text - 1])

@@ -9,10 +9,10 @@
 #include "lib/config/cluster.h"
 #include "lib/crypto/sign.h"
 
-#define PBFT_TOPIC_MAGIC	"pbftask1"
+#define PBFT_CERT_MAGIC	"pbftask1"
 #define PBFT_CERT_MAX	(1u << 20)	/* bytes */
 
-enum pbft_topic_kind {
+enum pbft_cert_kind {
 	PBFT_CERT_BOOTSTRAP,		/* the digest is that of the cluster file */
 	/* The digest is that of the state; the text is the next cluster file. */
 	PBFT_CERT_EPOCH,
@@ -26,7 +26,7 @@ enum pbft_topic_kind {
 	PBFT_REQUIREMENTS,	/* the text is the service's name, and seq the size of the state */
 	PBFT_CERT_JOIN,		/* the text has a nonce for each voter (pbftd/first_start.h) */
 	PBFT_STANDBY_REPORT,	/* the text is a struct pbft_daemon_report in hexadecimal */
-	PBFT_TOPIC_KINDS,
+	PBFT_CERT_KINDS,
 };
 
 /* pbftctl join leaves its nonce in this file, in the daemon's directory "members". */
@@ -36,7 +36,7 @@ enum pbft_topic_kind {
 #define PBFT_FAILURE_KINDS	4
 
 /* The id of a certificate. It is also the request by which a certificate is fetched. */
-struct pbft_topic {
+struct pbft_cert_id {
 	char magic[8];
 	__le64 cluster;
 	__le32 epoch;
@@ -49,7 +49,7 @@ struct pbft_topic {
 struct pbft_cert {
 	__le32 len;		/* total bytes, including the signatures */
 	__le32 text_len;	/* signed from here to the end of the text */
-	struct pbft_topic topic;
+	struct pbft_cert_id cert_id;
 	__le64 seq, time;	/* with @chain, an epoch certificate's log head; otherwise 0 */
 	u8 chain[PBFT_DIGEST_LEN];
 	u8 digest[PBFT_DIGEST_LEN];
@@ -61,13 +61,13 @@ struct pbft_signature {
 	u8 b[PBFT_SIGNATURE_LEN];
 } __packed;
 
-struct pbft_topic pbft_topic(const struct pbft_cluster *c, enum pbft_topic_kind kind);
+struct pbft_cert_id pbft_cert_id(const struct pbft_cluster *c, enum pbft_cert_kind kind);
 
 /*
  * Allocate an unsigned certificate with space for all signatures, which the caller frees. @head may
  * be NULL. Return NULL if memory runs out.
  */
-struct pbft_cert *pbft_cert_new(struct pbft_topic topic, const struct pbft_log_head *head,
+struct pbft_cert *pbft_cert_new(struct pbft_cert_id cert_id, const struct pbft_log_head *head,
 				const struct pbft_digest *digest, const char *text);
 /* Here and in pbft_cert_merge(), @s must come from pbft_cert_new(). Return 0 or -errno. */
 int pbft_cert_sign(struct pbft_cert *s, u32 signer, const u8 private_key[32]);
@@ -75,8 +75,8 @@ int pbft_cert_sign(struct pbft_cert *s, u32 signer, const u8 private_key[32]);
 u64 pbft_cert_merge(struct pbft_cert *s, const struct pbft_cert *other,
 		    const struct pbft_cluster *c);
 
-/* Return the untrusted @data as a certificate if it is well formed and has @topic, else NULL. */
-const struct pbft_cert *pbft_cert_of(const void *data, size_t len, struct pbft_topic topic);
+/* Return the untrusted @data as a certificate if it is well formed and has @cert_id, else NULL. */
+const struct pbft_cert *pbft_cert_parse(const void *data, size_t len, struct pbft_cert_id cert_id);
 /* Set *@signers to the voters of @c whose signatures in @s are valid. Return 0 or -ENOMEM. */
 int pbft_cert_signers(const struct pbft_cert *s, const struct pbft_cluster *c,
 		      u64 *signers);

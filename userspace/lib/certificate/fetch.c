@@ -4,22 +4,22 @@
 
 #include "fetch.h"
 #include "lib/config/resolve.h"
-#include "lib/health/survey.h"
+#include "lib/health/query.h"
 
 #define CONNECT_TIME	(3 * NSEC_PER_SEC)
 #define ANSWER_TIME	(30 * NSEC_PER_SEC)
 
-static void hang_up(struct pbft_ask *a, u32 id)
+static void close_request(struct pbft_cert_fetch *a, u32 id)
 {
 	close(a->to[id].fd);
 	free(a->to[id].answer);
 	a->open &= ~BIT_ULL(id);
 }
 
-void pbft_ask_end(struct pbft_ask *a)
+void pbft_cert_fetch_end(struct pbft_cert_fetch *a)
 {
 	for_each_replica(id, a->open)
-		hang_up(a, id);
+		close_request(a, id);
 	a->reached = 0;
 }
 
@@ -40,13 +40,13 @@ int pbft_dial(const struct pbft_node *node)
 	return -1;
 }
 
-void pbft_ask_some(struct pbft_ask *a, const struct pbft_cluster *c, u64 who, struct pbft_topic topic,
-		   u64 now)
+void pbft_cert_fetch_from(struct pbft_cert_fetch *a, const struct pbft_cluster *c, u64 who, struct pbft_cert_id cert_id,
+			  u64 now)
 {
-	if (memcmp(&a->topic, &topic, sizeof(topic)))
-		pbft_ask_end(a);
-	a->topic = topic;
-	a->stirred = now;
+	if (memcmp(&a->cert_id, &cert_id, sizeof(cert_id)))
+		pbft_cert_fetch_end(a);
+	a->cert_id = cert_id;
+	a->active_at = now;
 	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
 		int fd;
 
@@ -57,13 +57,13 @@ void pbft_ask_some(struct pbft_ask *a, const struct pbft_cluster *c, u64 who, st
 			a->reached &= ~BIT_ULL(id);
 			continue;
 		}
-		a->to[id] = (struct pbft_question){ .fd = fd, .began = now };
+		a->to[id] = (struct pbft_cert_request){ .fd = fd, .began = now };
 		a->open |= BIT_ULL(id);
 	}
 }
 
 /* Receive until @buf has @len bytes. Return 0, -EAGAIN, or another -errno. */
-static int fill(struct pbft_question *q, void *buf, u32 len)
+static int fill(struct pbft_cert_request *q, void *buf, u32 len)
 {
 	while (q->got < len) {
 		const ssize_t n = recv(q->fd, (char *)buf + q->got, len - q->got, 0);
@@ -75,12 +75,12 @@ static int fill(struct pbft_question *q, void *buf, u32 len)
 	return 0;
 }
 
-static int converse(struct pbft_question *q, const struct pbft_topic *topic)
+static int advance_request(struct pbft_cert_request *q, const struct pbft_cert_id *cert_id)
 {
 	u32 len;
 	int rc;
 
-	if (!q->sent && send(q->fd, topic, sizeof(*topic), MSG_NOSIGNAL) < 0)
+	if (!q->sent && send(q->fd, cert_id, sizeof(*cert_id), MSG_NOSIGNAL) < 0)
 		return -errno;
 	q->sent = true;
 	rc = fill(q, &q->len, sizeof(q->len));
@@ -96,36 +96,37 @@ static int converse(struct pbft_question *q, const struct pbft_topic *topic)
 	return fill(q, q->answer, len);
 }
 
-struct pbft_cert *pbft_ask_next(struct pbft_ask *a, u64 now)
+struct pbft_cert *pbft_cert_fetch_next(struct pbft_cert_fetch *a, u64 now)
 {
 	for_each_replica(id, a->open) {
-		struct pbft_question *q = &a->to[id];
+		struct pbft_cert_request *q = &a->to[id];
 		const u32 had = q->got;
-		const int rc = converse(q, &a->topic);
+		const int rc = advance_request(q, &a->cert_id);
 		void *s = NULL;
 
 		if (q->got != had)
-			a->stirred = now;
+			a->active_at = now;
 		if (rc == -EAGAIN && now - q->began < (q->sent ? ANSWER_TIME : CONNECT_TIME))
 			continue;
 		a->reached = (a->reached & ~BIT_ULL(id)) | (u64)!rc << id;
-		if (!rc && q->answer && pbft_cert_of(q->answer, q->got, a->topic)) {
+		if (!rc && q->answer && pbft_cert_parse(q->answer, q->got, a->cert_id)) {
 			s = q->answer;
 			q->answer = NULL;
 		}
-		hang_up(a, id);
+		close_request(a, id);
 		if (s)
 			return s;
 	}
 	return NULL;
 }
 
-struct pbft_cluster *pbft_ask_epoch(struct pbft_ask *a, const struct pbft_cluster *c, u64 now)
+struct pbft_cluster *pbft_cert_fetch_epoch(struct pbft_cert_fetch *a, const struct pbft_cluster *c,
+					   u64 now)
 {
 	struct pbft_cluster *next = NULL;
 	struct pbft_cert *s;
 
-	while (!next && (s = pbft_ask_next(a, now))) {
+	while (!next && (s = pbft_cert_fetch_next(a, now))) {
 		pbft_cert_next_epoch(s, c, &next);
 		free(s);
 	}
@@ -136,7 +137,7 @@ struct pbft_cluster *pbft_ask_epoch(struct pbft_ask *a, const struct pbft_cluste
 	return next;
 }
 
-u64 pbft_ask_deadline(const struct pbft_ask *a, u64 now)
+u64 pbft_cert_fetch_deadline(const struct pbft_cert_fetch *a, u64 now)
 {
-	return a->open ? now + NSEC_PER_MSEC + (now - a->stirred) / 2 : U64_MAX;
+	return a->open ? now + NSEC_PER_MSEC + (now - a->active_at) / 2 : U64_MAX;
 }

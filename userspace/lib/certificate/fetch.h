@@ -6,12 +6,12 @@
 #include "certificate.h"
 
 /* All zero: no request is pending. */
-struct pbft_ask {
-	struct pbft_topic topic;
+struct pbft_cert_fetch {
+	struct pbft_cert_id cert_id;
 	u64 open;		/* members that have yet to answer */
 	u64 reached;		/* members that answered the last request, even with "none" */
-	u64 stirred;		/* when a request was last started, or data last arrived */
-	struct pbft_question {
+	u64 active_at;		/* when a request was last started, or data last arrived */
+	struct pbft_cert_request {
 		int fd;
 		bool sent;
 		u64 began;
@@ -31,25 +31,26 @@ int pbft_dial(const struct pbft_node *node);
  * Send a request to those members in @who that have none pending. Requests for another topic are
  * cancelled.
  */
-void pbft_ask_some(struct pbft_ask *a, const struct pbft_cluster *c, u64 who, struct pbft_topic topic,
-		   u64 now);
+void pbft_cert_fetch_from(struct pbft_cert_fetch *a, const struct pbft_cluster *c, u64 who, struct pbft_cert_id cert_id,
+			  u64 now);
 
-static inline void pbft_ask_all(struct pbft_ask *a, const struct pbft_cluster *c, struct pbft_topic topic,
-				u64 now)
+static inline void pbft_cert_fetch_all(struct pbft_cert_fetch *a, const struct pbft_cluster *c, struct pbft_cert_id cert_id,
+				       u64 now)
 {
-	pbft_ask_some(a, c, U64_MAX, topic, now);
+	pbft_cert_fetch_from(a, c, U64_MAX, cert_id, now);
 }
 
 /* Return the next answer, which the caller frees, or NULL. Its signatures are not verified. */
-struct pbft_cert *pbft_ask_next(struct pbft_ask *a, u64 now);
+struct pbft_cert *pbft_cert_fetch_next(struct pbft_cert_fetch *a, u64 now);
 /*
  * If an answer holds a valid certificate for the epoch after @c, return that epoch's cluster, which
  * the caller frees with pbft_cluster_close(). The file that @c was loaded from is updated if it is
  * writable.
  */
-struct pbft_cluster *pbft_ask_epoch(struct pbft_ask *a, const struct pbft_cluster *c, u64 now);
+struct pbft_cluster *pbft_cert_fetch_epoch(struct pbft_cert_fetch *a, const struct pbft_cluster *c,
+					   u64 now);
 /* Return when to poll again, or U64_MAX if no request is pending. */
-u64 pbft_ask_deadline(const struct pbft_ask *a, u64 now);
-void pbft_ask_end(struct pbft_ask *a);
+u64 pbft_cert_fetch_deadline(const struct pbft_cert_fetch *a, u64 now);
+void pbft_cert_fetch_end(struct pbft_cert_fetch *a);
 
 #endif /* PBFT_LIB_CERTIFICATE_FETCH_H */

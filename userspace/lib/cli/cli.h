@@ -11,17 +11,17 @@
 
 /* ---- format.c ------------------------------------------------------------------ */
 
-/* Returned by value: printf("%s", span_text(ns).s). */
+/* Returned by value: printf("%s", duration_text(ns).s). */
 struct word {
 	char s[32];
 };
 
 /* Format a value, rounded to about five characters: "1.5ms", "12min"; "3.2G"; "17k". */
-struct word span_text(u64 ns);
+struct word duration_text(u64 ns);
 struct word size_text(u64 bytes);
 struct word count_text(double count);
 /* Format a timestamp, in ns since 1970, as ISO 8601 local time with its UTC offset. */
-struct word moment_text(u64 ns);
+struct word timestamp_text(u64 ns);
 
 enum colour {
 	COLOUR_GOOD = 32,

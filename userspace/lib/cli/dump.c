@@ -47,7 +47,8 @@ static bool begins_with_bom(const u8 *key, u32 klen)
 }
 
 /* Return why load would not read this record back unchanged, or NULL. */
-static const char *misfit(const struct dump *d, const u8 *key, u32 klen, const u8 *value, u32 vlen)
+static const char *record_problem(const struct dump *d, const u8 *key, u32 klen, const u8 *value,
+				  u32 vlen)
 {
 	if (!klen || (value && klen > PBFT_KV_KEY_MAX) || vlen > PBFT_KV_VALUE_MAX)
 		return "is left out: its record has an impossible length";
@@ -68,7 +69,7 @@ static const char *misfit(const struct dump *d, const u8 *key, u32 klen, const u
 
 void dump_record(struct dump *d, const u8 *key, u32 klen, const u8 *value, u32 vlen)
 {
-	const char *why = misfit(d, key, klen, value, value ? vlen : 0);
+	const char *why = record_problem(d, key, klen, value, value ? vlen : 0);
 
 	progress_record();
 	if (why) {

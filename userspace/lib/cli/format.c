@@ -23,7 +23,7 @@ static struct word scaled(double value, const struct unit *u)
 	return w;
 }
 
-struct word span_text(u64 ns)
+struct word duration_text(u64 ns)
 {
 	static const struct unit units[] = {
 		{ "us", 1000 }, { "ms", 1000 }, { "s", 60 }, { "min", 60 }, { "h", 24 }, { "d", 0 },
@@ -48,7 +48,7 @@ struct word count_text(double count)
 	return scaled(count, units);
 }
 
-struct word moment_text(u64 ns)
+struct word timestamp_text(u64 ns)
 {
 	const time_t t = ns / NSEC_PER_SEC;
 	struct word w = { "?" };

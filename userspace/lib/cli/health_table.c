@@ -25,7 +25,7 @@ const char *member_state_name(u32 state)
 	return state <= PBFT_MEMBER_VIEW_CHANGE ? names[state] : "unknown";
 }
 
-static bool out_of_reach(const struct pbft_health *h)
+static bool all_unreachable(const struct pbft_health *h)
 {
 	for (u32 i = 0; i < h->replicas; i++)
 		if (h->member[i].state != PBFT_MEMBER_SILENT &&
@@ -36,7 +36,7 @@ static bool out_of_reach(const struct pbft_health *h)
 
 void print_verdict(const struct pbft_health *h)
 {
-	if (out_of_reach(h)) {
+	if (all_unreachable(h)) {
 		print_coloured(COLOUR_BAD, 0, "The cluster is down, or cannot be reached from here.");
 		putchar('\n');
 		return;
@@ -62,7 +62,7 @@ struct json_object *verdict_json(const struct pbft_health *h)
 {
 	struct json_object *o = json_object_new_object();
 
-	put_string(o, "at", moment_text(clock_ns(CLOCK_REALTIME)).s);
+	put_string(o, "at", timestamp_text(clock_ns(CLOCK_REALTIME)).s);
 	put_bool(o, "works", h->works);
 	put_u64(o, "taking_part", h->taking_part);
 	put_u64(o, "quorum", h->quorum);
@@ -82,10 +82,10 @@ struct json_object *member_json(const struct pbft_health *h, u32 id)
 	put_string(o, "endpoint", m->address);
 	put_string(o, "state", member_state_name(m->state));
 	if (m->heard != UINT64_MAX)
-		put_string(o, "last_heard", moment_text(now - m->heard).s);
+		put_string(o, "last_heard", timestamp_text(now - m->heard).s);
 	if (!m->answered)
 		return o;
-	put_string(o, "since", moment_text(now - m->since).s);
+	put_string(o, "since", timestamp_text(now - m->since).s);
 	put_u64(o, "view", m->view);
 	put_u64(o, "last_committed", m->committed);
 	put_u64(o, "last_exec", m->executed);
@@ -111,13 +111,13 @@ static void print_member(const struct pbft_health *h, u32 id, int width)
 	print_coloured(m->state == PBFT_MEMBER_VOTING ? COLOUR_GOOD :
 		       m->state == PBFT_MEMBER_HEARD ? COLOUR_WARNING : COLOUR_BAD,
 		       11, member_state_name(m->state));
-	printf(" %6s", (m->heard == UINT64_MAX ? none : span_text(m->heard)).s);
+	printf(" %6s", (m->heard == UINT64_MAX ? none : duration_text(m->heard)).s);
 	if (m->answered)
-		printf(" %6s %4" PRIu64 " %9" PRIu64 " %6s %5s %5s %6s %s %s", span_text(m->since).s,
-		       m->view, m->executed, (m->delay ? span_text(m->delay) : none).s,
+		printf(" %6s %4" PRIu64 " %9" PRIu64 " %6s %5s %5s %6s %s %s", duration_text(m->since).s,
+		       m->view, m->executed, (m->delay ? duration_text(m->delay) : none).s,
 		       (m->state_limit ? size_text(m->state_bytes) : none).s,
 		       (m->state_limit ? size_text(m->disk_free) : none).s,
-		       (m->flush ? span_text(m->flush) : none).s, m->release,
+		       (m->flush ? duration_text(m->flush) : none).s, m->release,
 		       m->kernel ? "kernel" : "user");
 	putchar('\n');
 }

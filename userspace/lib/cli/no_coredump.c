@@ -3,7 +3,7 @@
 
 #include "no_coredump.h"
 
-void pbft_keep_secrets(void)
+void pbft_disable_coredump(void)
 {
 	/*
 	 * RLIMIT_CORE is not enough, because it is ignored when core dumps are piped to a program.

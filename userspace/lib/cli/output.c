@@ -25,7 +25,7 @@ void pbft_output_begin(void)
 	}
 }
 
-bool pbft_output_good(void)
+bool pbft_output_ok(void)
 {
 	if (!lost && ferror(stdout))
 		lost = errno ?: EIO;
@@ -36,7 +36,7 @@ int pbft_output_end(void)
 {
 	int copy;
 
-	if (pbft_output_good() && fflush(stdout))
+	if (pbft_output_ok() && fflush(stdout))
 		lost = errno;
 	/* NFS reports a failed write only when a descriptor is closed. */
 	copy = lost ? -1 : dup(STDOUT_FILENO);

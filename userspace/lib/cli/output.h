@@ -11,7 +11,7 @@
  */
 void pbft_output_begin(void);
 /* Has all output succeeded so far? Call soon after printing, while errno still has the reason. */
-bool pbft_output_good(void);
+bool pbft_output_ok(void);
 /* Flush standard output. Return 0, or the errno of the first failed write. */
 int pbft_output_end(void);
 

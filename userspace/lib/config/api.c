@@ -7,7 +7,7 @@
 #include "cluster.h"
 
 /* Pass @c to the caller if @ret, the result of loading it, is 0. Otherwise free it. */
-static int hand_over(struct pbft_cluster **cluster, struct pbft_cluster *c, int ret)
+static int finish_open(struct pbft_cluster **cluster, struct pbft_cluster *c, int ret)
 {
 	if (ret)
 		free(c);
@@ -23,7 +23,7 @@ int pbft_cluster_open(struct pbft_cluster **cluster, const char *path, char *err
 	if (!cluster || !path)
 		return -EINVAL;
 	c = malloc(sizeof(*c));
-	return c ? hand_over(cluster, c, pbft_cluster_load(c, path, err, err ? errlen : 0)) :
+	return c ? finish_open(cluster, c, pbft_cluster_load(c, path, err, err ? errlen : 0)) :
 		   -ENOMEM;
 }
 
@@ -35,7 +35,8 @@ int pbft_cluster_open_text(struct pbft_cluster **cluster, const char *name, cons
 	if (!cluster || !name || !text)
 		return -EINVAL;
 	c = malloc(sizeof(*c));
-	return c ? hand_over(cluster, c, pbft_cluster_parse(c, name, text, err, err ? errlen : 0)) :
+	return c ? finish_open(cluster, c,
+			       pbft_cluster_parse(c, name, text, err, err ? errlen : 0)) :
 		   -ENOMEM;
 }
 
@@ -67,7 +68,7 @@ u32 pbft_cluster_faults(const struct pbft_cluster *cluster)
 {
 	const struct pbft_voters *v = cluster ? PBFT_VOTERS(&cluster->cfg) : NULL;
 
-	return v ? pbft_any_within(v, pbft_everybody(v), v->faults) : 0;
+	return v ? pbft_any_within(v, pbft_all_voters(v), v->faults) : 0;
 }
 
 int pbft_cluster_client_id(const struct pbft_cluster *cluster, const u8 public_key[32], u32 *id)

@@ -120,9 +120,9 @@ struct pbft_cluster {
 };
 
 /* The longest message, with its authentication, that needs no fragments. */
-static inline u32 pbft_cluster_room(const struct pbft_cluster *c)
+static inline u32 pbft_cluster_msg_max(const struct pbft_cluster *c)
 {
-	return pbft_datagram_room(c->mtu, c->encrypt);
+	return pbft_datagram_capacity(c->mtu, c->encrypt);
 }
 
 /* Voters and standbys. */
@@ -203,8 +203,8 @@ int pbft_cluster_still_hides(const struct pbft_cluster *old, const struct pbft_c
 			     u32 self, char *err, size_t errlen);
 
 /* May the running replica @self switch from @old to @new? Return 0, or -EBUSY with @err. */
-int pbft_cluster_fixed(const struct pbft_cluster *old, const struct pbft_cluster *new, u32 self,
-		       char *err, size_t errlen);
+int pbft_cluster_check_reload(const struct pbft_cluster *old, const struct pbft_cluster *new,
+			      u32 self, char *err, size_t errlen);
 
 /*
  * Write a cluster file from which pbft_cluster_parse() recreates @c. The text is part of the

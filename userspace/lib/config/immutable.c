@@ -55,8 +55,8 @@ static int refuse(const char *what, char *err, size_t errlen)
 	return -EBUSY;
 }
 
-int pbft_cluster_fixed(const struct pbft_cluster *old, const struct pbft_cluster *new, u32 self,
-		       char *err, size_t errlen)
+int pbft_cluster_check_reload(const struct pbft_cluster *old, const struct pbft_cluster *new,
+			      u32 self, char *err, size_t errlen)
 {
 	const struct pbft_node *a = &old->replicas[self], *b = &new->replicas[self];
 	const u32 other = new_keys(old, new);

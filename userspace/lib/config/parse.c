@@ -466,7 +466,7 @@ static char *next_line(char *buf, int size, void *stream)
 		strcpy(buf, "\n");
 		return buf;
 	}
-	odd = pbft_text_odd(start, strcspn(start, "#;\n"));
+	odd = pbft_text_non_ascii(start, strcspn(start, "#;\n"));
 	if (odd) {
 		fail(p, p->line, -EINVAL,
 		     "U+%04X appears in this line: outside of comments a cluster file is ASCII",
@@ -687,7 +687,7 @@ int pbft_cluster_parse(struct pbft_cluster *c, const char *name,
 	memset(c, 0, sizeof(*c));
 	if (!plain)
 		return fail(&p, 0, -ENOMEM, "out of memory");
-	pbft_text_plain(plain);
+	pbft_text_normalize(plain);
 	p.text = plain;
 	pbft_config_default(&c->cfg);
 	c->cfg.epoch = 1;

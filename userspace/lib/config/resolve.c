@@ -11,7 +11,7 @@
 
 #define WAIT_MAX	(5 * NSEC_PER_SEC)
 /* The remaining wait once a quorum's names have been resolved. */
-#define WAIT_REST	(200 * NSEC_PER_MSEC)
+#define WAIT_AFTER_QUORUM	(200 * NSEC_PER_MSEC)
 #define PORT_DISCARD	9
 
 /* Entries are never freed, so a lookup thread needs no reference. */
@@ -196,8 +196,8 @@ void pbft_cluster_resolve(const struct pbft_cluster *c)
 		}
 		if (!pending || now_ns() >= until)
 			return;
-		if (pbft_is_quorum(v, known & pbft_everybody(v)))
-			until = min(until, now_ns() + WAIT_REST);
+		if (pbft_is_quorum(v, known & pbft_all_voters(v)))
+			until = min(until, now_ns() + WAIT_AFTER_QUORUM);
 		usleep(500);
 	}
 }

@@ -12,7 +12,7 @@
 
 /* How old a cached address may be before it is looked up again. */
 #define PBFT_RESOLVE_SILENT	NSEC_PER_SEC		/* the node does not answer */
-#define PBFT_RESOLVE_USUAL	(10 * NSEC_PER_SEC)
+#define PBFT_RESOLVE_NORMAL	(10 * NSEC_PER_SEC)
 
 /*
  * Set @addr to the last known address of @node, which has node->endpoint_len bytes. Return false if

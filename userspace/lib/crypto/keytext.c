@@ -151,7 +151,7 @@ static const char *decode(u8 *text, size_t len, u8 key[32])
 	if (!wrong && strlen((char *)text) != len)
 		wrong = "is not text";
 	if (!wrong) {
-		pbft_text_plain((char *)text);
+		pbft_text_normalize((char *)text);
 		wrong = parse_file((char *)text, key);
 	}
 	explicit_bzero(text, len);
@@ -200,14 +200,14 @@ static int load(int fd, const char *name, bool lax, u8 private_key[32],
 		char *errbuf, size_t errlen)
 {
 	u8 public_key[32];
-	char unheard[1];
+	char ignored[1];
 	int ret;
 
 	if (!name || !private_key)
 		return -EINVAL;
 	if (!errbuf || !errlen) {
-		errbuf = unheard;
-		errlen = sizeof(unheard);
+		errbuf = ignored;
+		errlen = sizeof(ignored);
 	}
 	*errbuf = '\0';
 	ret = load_fd(fd, name, lax, private_key, errbuf, errlen);

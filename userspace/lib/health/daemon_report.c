@@ -5,7 +5,7 @@
 
 socklen_t pbft_daemon_socket(struct sockaddr_un *addr, const struct pbft_cluster *c, u32 self)
 {
-	const u64 key = pbft_key_mark(self, c->replicas[self].public_key);
+	const u64 key = pbft_key_checksum(self, c->replicas[self].public_key);
 
 	*addr = (struct sockaddr_un){ .sun_family = AF_UNIX };
 	return offsetof(struct sockaddr_un, sun_path) + 1 +
@@ -26,7 +26,7 @@ static int by_size(const void *a, const void *b)
 	return hweight64(*(const u64 *)b) - hweight64(*(const u64 *)a);
 }
 
-static void group_at(const struct pbft_daemon_survey *s, u64 who, u64 seq, struct pbft_states *out)
+static void group_at(const struct pbft_daemon_health *s, u64 who, u64 seq, struct pbft_states *out)
 {
 	*out = (struct pbft_states){ .seq = seq };
 	for_each_replica(i, who) {
@@ -42,7 +42,7 @@ static void group_at(const struct pbft_daemon_survey *s, u64 who, u64 seq, struc
 	qsort(out->group, out->count, sizeof(out->group[0]), by_size);
 }
 
-bool pbft_states_differ(const struct pbft_daemon_survey *s, u64 who, struct pbft_states *out)
+bool pbft_states_differ(const struct pbft_daemon_health *s, u64 who, struct pbft_states *out)
 {
 	struct pbft_states at;
 

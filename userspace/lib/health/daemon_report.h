@@ -8,7 +8,7 @@
 
 #include <sys/un.h>
 
-#include "survey.h"
+#include "query.h"
 
 #define PBFT_DF_ADMINS		(1u << 0)	/* the daemon follows the membership in the log */
 /* The daemon has read the membership from the log. */
@@ -61,7 +61,7 @@ struct pbft_daemon_report {
 } __packed;
 
 /* What the local daemon sends to whoever connects to its socket. */
-struct pbft_daemon_survey {
+struct pbft_daemon_health {
 	u32 size;		/* of this struct */
 	u32 voters, members;
 	u32 replaces;		/* the cluster has ReplaceAfter */
@@ -86,7 +86,7 @@ struct pbft_states {
 };
 
 /* Find the last checkpoint at which the reports of @who differ. Return false if there is none. */
-bool pbft_states_differ(const struct pbft_daemon_survey *s, u64 who, struct pbft_states *out);
+bool pbft_states_differ(const struct pbft_daemon_health *s, u64 who, struct pbft_states *out);
 /* Format the groups as "replicas 0 and 1 have one, replicas 2 and 3 another". Return @text. */
 const char *pbft_states_text(char *text, size_t size, const struct pbft_states *states);
 

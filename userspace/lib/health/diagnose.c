@@ -3,31 +3,31 @@
 
 #include "diagnose.h"
 
-#define ALL_ALIKE	": all replicas must have the same"
+#define MUST_MATCH	": all replicas must have the same"
 #define GENESIS		"start them with --genesis"
 
 #define OURS(s, field)	REPORTED(s, (s)->self, field)
-#define put_text(text, ...)	snprintf(text, PBFT_WHY_LEN, __VA_ARGS__)
+#define put_text(text, ...)	snprintf(text, PBFT_DIAG_LEN, __VA_ARGS__)
 
-static u64 silent(const struct pbft_survey *s)
+static u64 silent(const struct pbft_health_query *s)
 {
 	const u64 timeout = OURS(s, setting[PBFT_SET_TIMEOUT]);
 	u64 set = 0;
 
 	for (u32 i = 0; i < s->n; i++)
-		if (!pbft_survey_receives(s, s->self, i) &&
-		    pbft_survey_ago(s, s->self, i) > 2 * timeout)
+		if (!pbft_health_receives(s, s->self, i) &&
+		    pbft_health_rx_age(s, s->self, i) > 2 * timeout)
 			set |= BIT_ULL(i);
 	return set;
 }
 
-static bool recent(const struct pbft_survey *s, u32 id)
+static bool recent(const struct pbft_health_query *s, u32 id)
 {
-	return s->seen[id].is.age < 3 * PBFT_WHY_CALM * pbft_why_interval(s->n);
+	return s->seen[id].is.age < 3 * PBFT_HEALTH_IDLE_FACTOR * pbft_health_interval(s->n);
 }
 
 /* The other replicas whose messages arrive and whose REPORTs are recent. */
-static u64 reporting(const struct pbft_survey *s)
+static u64 reporting(const struct pbft_health_query *s)
 {
 	u64 set = 0;
 
@@ -39,42 +39,42 @@ static u64 reporting(const struct pbft_survey *s)
 /* ---- another replica --------------------------------------------------------------- */
 
 /* The peer's REPORT fails authentication too, but its contents may hint at the cause. */
-static void not_authentic(const struct pbft_survey *s, u32 id, char *text)
+static void not_authentic(const struct pbft_health_query *s, u32 id, char *text)
 {
 	const bool hint = recent(s, id) && !s->seen[id].is.authentic;
 
 	if (hint && strcmp(REPORTED_TEXT(s, id, mac), REPORTED_TEXT(s, s->self, mac)))
-		put_text(text, "replica %u is rejected: it has Mac = %s, this one %s" ALL_ALIKE, id,
-			 REPORTED_TEXT(s, id, mac), REPORTED_TEXT(s, s->self, mac));
+		put_text(text, "replica %u is rejected: it has Mac = %s, this one %s" MUST_MATCH,
+			 id, REPORTED_TEXT(s, id, mac), REPORTED_TEXT(s, s->self, mac));
 	else if (hint && REPORTED(s, id, replica_keys) != OURS(s, replica_keys))
-		put_text(text, "replica %u is rejected: it has other members, with another PublicKey for itself or for this one" ALL_ALIKE,
+		put_text(text, "replica %u is rejected: it has other members, with another PublicKey for itself or for this one" MUST_MATCH,
 			 id);
 	else
 		put_text(text, "replica %u is rejected: its messages are not authentic; it uses a different Mac, its key or ours does not match the cluster file, or it has this Endpoint for another replica",
 			 id);
 }
 
-static void refused(const struct pbft_survey *s, u32 id, char *text)
+static void refused(const struct pbft_health_query *s, u32 id, char *text)
 {
 	switch (s->seen[id].is.refused) {
 	case 0:
 		break;
 	case PBFT_DROP_EPOCH:
-		put_text(text, "replica %u is rejected: it has Epoch = %u, this one %u" ALL_ALIKE, id,
+		put_text(text, "replica %u is rejected: it has Epoch = %u, this one %u" MUST_MATCH, id,
 			 s->seen[id].is.epoch, le32_to_cpu(s->seen[s->self].report.hdr.epoch));
 		break;
 	case PBFT_DROP_CLUSTER:
-		put_text(text, "replica %u is rejected: it has a different cluster Id" ALL_ALIKE, id);
+		put_text(text, "replica %u is rejected: it has a different cluster Id" MUST_MATCH, id);
 		break;
 	case PBFT_DROP_VERSION:
 		put_text(text, "replica %u is rejected: it uses another version of the protocol; install the same release there",
 			 id);
 		break;
 	case PBFT_DROP_PLAINTEXT:
-		put_text(text, "replica %u is rejected: it has Encrypt = no, this one yes" ALL_ALIKE, id);
+		put_text(text, "replica %u is rejected: it has Encrypt = no, this one yes" MUST_MATCH, id);
 		break;
 	case PBFT_DROP_ENCRYPTED:
-		put_text(text, "replica %u is rejected: it has Encrypt = yes, this one no" ALL_ALIKE, id);
+		put_text(text, "replica %u is rejected: it has Encrypt = yes, this one no" MUST_MATCH, id);
 		break;
 	case PBFT_DROP_KEY:
 		put_text(text, "replica %u is rejected: it uses an old generation of its keys; run pbftctl rotate-key there, with the generation that pbftctl show prints for it here",
@@ -88,7 +88,7 @@ static void refused(const struct pbft_survey *s, u32 id, char *text)
 /*
  * A replica that was given raw pairwise keys reports no public key, so its keys cannot be compared.
  */
-static bool keys_known(const struct pbft_survey *s, u32 a, u32 b)
+static bool keys_known(const struct pbft_health_query *s, u32 a, u32 b)
 {
 	return REPORTED(s, a, own_key) && REPORTED(s, b, own_key);
 }
@@ -97,14 +97,15 @@ static bool keys_known(const struct pbft_survey *s, u32 a, u32 b)
  * Describe the first setting that must be equal but differs between replicas @id and @than. The
  * text refers to replica @than as @name. Return false if there is no such setting.
  */
-static bool compare(const struct pbft_survey *s, u32 id, u32 than, const char *name, char *text)
+static bool compare(const struct pbft_health_query *s, u32 id, u32 than, const char *name,
+		    char *text)
 {
-	for (const struct pbft_flagged *f = pbft_flagged; f->name; f++) {
-		const char *theirs = pbft_survey_flagged(s, id, f), *ours = pbft_survey_flagged(s, than, f);
+	for (const struct pbft_flag_setting *f = pbft_flag_setting; f->name; f++) {
+		const char *theirs = pbft_health_flag_value(s, id, f), *ours = pbft_health_flag_value(s, than, f);
 
 		if (theirs == ours)
 			continue;
-		put_text(text, "replica %u has %s = %s, %s %s" ALL_ALIKE, id, f->name, theirs, name, ours);
+		put_text(text, "replica %u has %s = %s, %s %s" MUST_MATCH, id, f->name, theirs, name, ours);
 		return true;
 	}
 	for (u32 i = 0; i < PBFT_SETTINGS; i++) {
@@ -113,21 +114,21 @@ static bool compare(const struct pbft_survey *s, u32 id, u32 than, const char *n
 		if (theirs == ours || pbft_setting_may_differ(i))
 			continue;
 		if (i == PBFT_SET_REPLICAS)
-			put_text(text, "replica %u has other members: %" PRIu64 " replicas, %s %" PRIu64 ALL_ALIKE,
+			put_text(text, "replica %u has other members: %" PRIu64 " replicas, %s %" PRIu64 MUST_MATCH,
 				 id, theirs, name, ours);
 		else
-			put_text(text, "replica %u has %s = %" PRIu64 ", %s %" PRIu64 ALL_ALIKE, id,
-				 pbft_setting_name(i), theirs, name, ours);
+			put_text(text, "replica %u has %s = %" PRIu64 ", %s %" PRIu64 MUST_MATCH,
+				 id, pbft_setting_name(i), theirs, name, ours);
 		return true;
 	}
 	if (!keys_known(s, id, than) || REPORTED(s, id, replica_keys) == REPORTED(s, than, replica_keys))
 		return false;
-	put_text(text, "replica %u has other members: a replica's %s is not as %s has it" ALL_ALIKE, id,
-		 pbft_survey_marked(s, id, than), name);
+	put_text(text, "replica %u has other members: a replica's %s is not as %s has it" MUST_MATCH, id,
+		 pbft_health_sum_fields(s, id, than), name);
 	return true;
 }
 
-bool pbft_why_differs(const struct pbft_survey *s, u32 id, char text[PBFT_WHY_LEN])
+bool pbft_diagnose_mismatch(const struct pbft_health_query *s, u32 id, char text[PBFT_DIAG_LEN])
 {
 	text[0] = 0;
 	if (silent(s) & BIT_ULL(id))
@@ -140,7 +141,7 @@ bool pbft_why_differs(const struct pbft_survey *s, u32 id, char text[PBFT_WHY_LE
 /* ---- clocks -------------------------------------------------------------------------- */
 
 /* Do the clocks of @a and @b differ by more than @a allows? If so, describe it in @text. */
-static bool clocks_apart(const struct pbft_survey *s, u32 a, u32 b, char *text)
+static bool clocks_apart(const struct pbft_health_query *s, u32 a, u32 b, char *text)
 {
 	const struct pbft_nl_seen *x = &s->seen[a].is, *y = &s->seen[b].is;
 	const bool ahead = x->clock_ahead > y->clock_ahead;
@@ -155,7 +156,7 @@ static bool clocks_apart(const struct pbft_survey *s, u32 a, u32 b, char *text)
 }
 
 /* The clock of @id is wrong if it disagrees with more than f of @others. */
-static bool clock_wrong(const struct pbft_survey *s, u32 id, u64 others, char *text)
+static bool clock_wrong(const struct pbft_health_query *s, u32 id, u64 others, char *text)
 {
 	u64 weight = 0;
 
@@ -167,23 +168,23 @@ static bool clock_wrong(const struct pbft_survey *s, u32 id, u64 others, char *t
 
 /* ---- this replica ------------------------------------------------------------------- */
 
-static bool is_new(const struct pbft_survey *s, u32 id)
+static bool is_new(const struct pbft_health_query *s, u32 id)
 {
 	return !REPORTED(s, id, h) && !REPORTED(s, id, executed);
 }
 
-static enum pbft_why_kind no_vote(const struct pbft_survey *s, const struct pbft_start *start,
-				  char *text, size_t size)
+static enum pbft_diagnosis_kind no_vote(const struct pbft_health_query *s,
+					const struct pbft_start *start, char *text, size_t size)
 {
-	char here[PBFT_WHY_LEN] = "";
+	char here[PBFT_DIAG_LEN] = "";
 
 	if (pbft_reports_flag(s, s->self, PBFT_RPF_ASKING)) {
 		put_text(text, "does not vote yet: it asks the others whether its journal is complete");
-		return PBFT_WHY_ASKING;
+		return PBFT_DIAG_ROLLBACK_CHECK;
 	}
 	if (!is_new(s, s->self)) {
 		put_text(text, "does not vote yet: it has lost the record of its votes, and resumes automatically as long as the others make progress");
-		return PBFT_WHY_MUTE;
+		return PBFT_DIAG_NON_VOTING;
 	}
 	if (start->journal)
 		put_text(here, " (here %s)", start->journal);
@@ -193,10 +194,10 @@ static enum pbft_why_kind no_vote(const struct pbft_survey *s, const struct pbft
 	else
 		snprintf(text, size, "does not vote yet: it has no memory of earlier votes. If this cluster has never run, end all replicas, remove their journals%s, and " GENESIS "; if it has, the replica recovers automatically while the others work",
 			 here);
-	return PBFT_WHY_NEW;
+	return PBFT_DIAG_NEW;
 }
 
-static void voters_of(const struct pbft_survey *s, struct pbft_voters *v)
+static void voters_of(const struct pbft_health_query *s, struct pbft_voters *v)
 {
 	struct pbft_config cfg = {
 		.n = s->n, .f = OURS(s, setting[PBFT_SET_FAULTS]),
@@ -207,57 +208,59 @@ static void voters_of(const struct pbft_survey *s, struct pbft_voters *v)
 	pbft_voters_init(v, &cfg);
 }
 
-static enum pbft_why_kind stands(const struct pbft_survey *s, const struct pbft_start *start,
-				 char *text, size_t size)
+static enum pbft_diagnosis_kind diagnose_stall(const struct pbft_health_query *s,
+					       const struct pbft_start *start, char *text,
+					       size_t size)
 {
 	const u64 known = reporting(s);
 	struct pbft_voters v;
 	u64 refusing = 0;
 
 	voters_of(s, &v);
-	if (!pbft_is_quorum(&v, pbft_everybody(&v) & ~silent(s))) {
+	if (!pbft_is_quorum(&v, pbft_all_voters(&v) & ~silent(s))) {
 		snprintf(text, size, "too few replicas are reachable for a quorum: no messages from %s; are they down, or unreachable%s? %s",
 			 REPLICAS(silent(s)), hweight64(silent(s)) + 1u < s->n ? "" :
 			 ", or do they have another Endpoint for this replica", NEEDED(&v));
-		return PBFT_WHY_SILENT;
+		return PBFT_DIAG_UNREACHABLE;
 	}
 	for_each_replica(i, known)
 		refusing |= (REPORTED(s, i, refused) >> s->self & 1) << i;
 	if (pbft_has_honest(&v, refusing)) {
 		snprintf(text, size, "is rejected by %s: it uses an old generation of its keys, as after the loss of its database. Run pbftctl rotate-key here, with the generation that pbftctl show prints for it there",
 			 REPLICAS(refusing));
-		return PBFT_WHY_SHUT_OUT;
+		return PBFT_DIAG_REJECTED;
 	}
 	if (!pbft_reports_flag(s, s->self, PBFT_RPF_VOTES))
 		return no_vote(s, start, text, size);
-	return clock_wrong(s, s->self, known, text) ? PBFT_WHY_CLOCK : PBFT_WHY_NOT;
+	return clock_wrong(s, s->self, known, text) ? PBFT_DIAG_CLOCK : PBFT_DIAG_NONE;
 }
 
-void pbft_why(const struct pbft_survey *s, const struct pbft_start *start, struct pbft_why *why)
+void pbft_diagnosis(const struct pbft_health_query *s, const struct pbft_start *start,
+		    struct pbft_diagnosis *why)
 {
 	memset(why, 0, sizeof(*why));
 	if (pbft_reports_flag(s, s->self, PBFT_RPF_STOPPED))
 		return;		/* a stopped replica reports its own reason */
-	why->kind = stands(s, start, why->text, sizeof(why->text));
+	why->kind = diagnose_stall(s, start, why->text, sizeof(why->text));
 	if (!why->kind)
 		why->text[0] = 0;
 	for (u32 i = 0; i < s->n && !why->differs[0]; i++)
-		pbft_why_differs(s, i, why->differs);
+		pbft_diagnose_mismatch(s, i, why->differs);
 }
 
 /* ---- for a client ------------------------------------------------------------------- */
 
-static void blame(FILE *f, const char *what, u64 set, const char *advice)
+static void print_cause(FILE *f, const char *what, u64 set, const char *advice)
 {
 	if (set)
 		fprintf(f, "; %s %s: %s", what, REPLICAS(set), advice);
 }
 
-void pbft_why_cluster(const struct pbft_survey *s, FILE *f)
+void pbft_diagnose_cluster(const struct pbft_health_query *s, FILE *f)
 {
-	const u64 answered = pbft_survey_answered(s);
+	const u64 answered = pbft_health_answered(s);
 	u64 stopped = 0, mute = 0, unbound = 0, shunned = 0, old = 0;
-	char text[PBFT_WHY_LEN], name[32];
+	char text[PBFT_DIAG_LEN], name[32];
 	const u32 first = pbft_next_replica(answered, 0);
 
 	for_each_replica(i, answered) {
@@ -270,11 +273,11 @@ void pbft_why_cluster(const struct pbft_survey *s, FILE *f)
 		old |= !is_new(s, i);
 		shunned |= REPORTED(s, i, refused) & (U64_MAX >> (64 - s->n));
 	}
-	blame(f, "a fault has stopped", stopped, "read the log there");
-	blame(f, "no daemon serves", unbound, "start pbftd there");
-	blame(f, "no vote comes from", mute, old ? "a replica that has lost its state needs the others to recover" :
-	      "if this cluster has never run, end all replicas, remove their journals, and " GENESIS);
-	blame(f, "others refuse", shunned, "compare Mac, Epoch and keys in the cluster files");
+	print_cause(f, "a fault has stopped", stopped, "read the log there");
+	print_cause(f, "no daemon serves", unbound, "start pbftd there");
+	print_cause(f, "no vote comes from", mute, old ? "a replica that has lost its state needs the others to recover" :
+		    "if this cluster has never run, end all replicas, remove their journals, and " GENESIS);
+	print_cause(f, "others refuse", shunned, "compare Mac, Epoch and keys in the cluster files");
 	snprintf(name, sizeof(name), "replica %u", first);
 	for_each_replica(i, answered) {
 		if (compare(s, i, first, name, text))
@@ -287,8 +290,8 @@ void pbft_why_cluster(const struct pbft_survey *s, FILE *f)
 	}
 }
 
-static bool client_differs(const struct pbft_survey *s, u32 id, enum pbft_setting which, u64 ours,
-			   FILE *f)
+static bool client_differs(const struct pbft_health_query *s, u32 id, enum pbft_setting which,
+			   u64 ours, FILE *f)
 {
 	const u64 theirs = REPORTED(s, id, setting[which]);
 
@@ -302,14 +305,14 @@ static bool client_differs(const struct pbft_survey *s, u32 id, enum pbft_settin
 	return true;
 }
 
-static bool client_members_differ(const struct pbft_survey *s, u32 id,
+static bool client_members_differ(const struct pbft_health_query *s, u32 id,
 				  const struct pbft_cluster *c, FILE *f)
 {
 	u64 marks = 0;
 
 	for (u32 i = 0; i < c->n_replicas; i++)
-		marks += pbft_key_mark(i, c->replicas[i].public_key) +
-			 pbft_weight_mark(i, c->cfg.weight[i] ?: 1);
+		marks += pbft_key_checksum(i, c->replicas[i].public_key) +
+			 pbft_weight_checksum(i, c->cfg.weight[i] ?: 1);
 	if (pbft_reports_flag(s, id, PBFT_RPF_CRASH_ONLY) != c->cfg.crash_only)
 		fprintf(f, "; this client has another FaultModel than replica %u", id);
 	else if (REPORTED(s, id, own_key) && REPORTED(s, id, replica_keys) != marks)
@@ -320,9 +323,9 @@ static bool client_members_differ(const struct pbft_survey *s, u32 id,
 	return true;
 }
 
-void pbft_why_client(const struct pbft_survey *s, const struct pbft_cluster *c, FILE *f)
+void pbft_diagnose_client(const struct pbft_health_query *s, const struct pbft_cluster *c, FILE *f)
 {
-	const u64 answered = pbft_survey_answered(s);
+	const u64 answered = pbft_health_answered(s);
 
 	for_each_replica(i, answered) {
 		if (client_differs(s, i, PBFT_SET_REPLICAS, c->n_replicas, f) ||

@@ -4,26 +4,26 @@
 #define PBFT_LIB_HEALTH_DIAGNOSE_H
 
 #include <stdio.h>
-#include "survey.h"
+#include "query.h"
 
-#define PBFT_WHY_LEN	256
+#define PBFT_DIAG_LEN	256
 
 /* If several reasons apply, the first is reported. */
-enum pbft_why_kind {
-	PBFT_WHY_NOT,
-	PBFT_WHY_SILENT,	/* too few replicas are reachable */
-	PBFT_WHY_SHUT_OUT,	/* it receives its peers' messages, but they drop its messages */
-	PBFT_WHY_ASKING,
-	PBFT_WHY_NEW,		/* it has no history, and the whole cluster may be new */
-	PBFT_WHY_MUTE,		/* it has lost the record of its votes */
-	PBFT_WHY_CLOCK,
+enum pbft_diagnosis_kind {
+	PBFT_DIAG_NONE,
+	PBFT_DIAG_UNREACHABLE,	/* too few replicas are reachable */
+	PBFT_DIAG_REJECTED,	/* it receives its peers' messages, but they drop its messages */
+	PBFT_DIAG_ROLLBACK_CHECK,
+	PBFT_DIAG_NEW,		/* it has no history, and the whole cluster may be new */
+	PBFT_DIAG_NON_VOTING,		/* it has lost the record of its votes */
+	PBFT_DIAG_CLOCK,
 };
 
 /* The diagnosis of the replica that made the health query. Either text may be empty. */
-struct pbft_why {
-	enum pbft_why_kind kind;
-	char text[2 * PBFT_WHY_LEN];
-	char differs[PBFT_WHY_LEN];	/* describes the first incompatible replica */
+struct pbft_diagnosis {
+	enum pbft_diagnosis_kind kind;
+	char text[2 * PBFT_DIAG_LEN];
+	char differs[PBFT_DIAG_LEN];	/* describes the first incompatible replica */
 };
 
 /* How the replica was started. */
@@ -35,23 +35,24 @@ struct pbft_start {
 /*
  * Interval of a daemon's health queries while something is wrong. Each takes 3n(n - 1) datagrams.
  */
-static inline u64 pbft_why_interval(u32 n)
+static inline u64 pbft_health_interval(u32 n)
 {
 	return n * n * NSEC_PER_SEC / 16;
 }
 
 /* While nothing is wrong, the interval is this many times longer. */
-#define PBFT_WHY_CALM	10
+#define PBFT_HEALTH_IDLE_FACTOR	10
 
-void pbft_why(const struct pbft_survey *s, const struct pbft_start *start, struct pbft_why *why);
+void pbft_diagnosis(const struct pbft_health_query *s, const struct pbft_start *start,
+		    struct pbft_diagnosis *why);
 /* Describe how replica @id is incompatible with this one. Return false if it is not. */
-bool pbft_why_differs(const struct pbft_survey *s, u32 id, char text[PBFT_WHY_LEN]);
+bool pbft_diagnose_mismatch(const struct pbft_health_query *s, u32 id, char text[PBFT_DIAG_LEN]);
 /* For a client: print each reason that the replicas' reports give, prefixed with "; ". */
-void pbft_why_cluster(const struct pbft_survey *s, FILE *f);
+void pbft_diagnose_cluster(const struct pbft_health_query *s, FILE *f);
 /*
- * Like pbft_why_cluster(), print the first setting in which the client's cluster file @c differs
- * from a replica's.
+ * Like pbft_diagnose_cluster(), print the first setting in which the client's cluster file @c
+ * differs from a replica's.
  */
-void pbft_why_client(const struct pbft_survey *s, const struct pbft_cluster *c, FILE *f);
+void pbft_diagnose_client(const struct pbft_health_query *s, const struct pbft_cluster *c, FILE *f);
 
 #endif /* PBFT_LIB_HEALTH_DIAGNOSE_H */

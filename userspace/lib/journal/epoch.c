@@ -26,7 +26,7 @@ int pbft_journal_file_epoch(const char *path, u32 *epoch, char *why, size_t why_
 {
 	u64 bytes = 0;
 	int rc, fd = open_to_read(path, &bytes, why, why_len);
-	struct pbft_journal_io io = pbft_journal_file_io_look(&fd);
+	struct pbft_journal_io io = pbft_journal_file_io_ro(&fd);
 	const char *what = "the file is empty";
 	struct pbft_wire_id id;
 	u32 self;
@@ -42,18 +42,18 @@ int pbft_journal_file_epoch(const char *path, u32 *epoch, char *why, size_t why_
 	return rc;
 }
 
-static int note_memory(void *remembers, const struct pbft_record *rec)
+static int track_has_votes(void *remembers, const struct pbft_record *rec)
 {
 	if (rec->code == PBFT_REC_REMEMBERS || rec->code == PBFT_REC_FORGOT)
 		*(bool *)remembers = rec->code == PBFT_REC_REMEMBERS;
 	return 0;
 }
 
-bool pbft_journal_file_remembers(const char *path, u32 epoch)
+bool pbft_journal_file_has_votes(const char *path, u32 epoch)
 {
 	u64 bytes = 0;
 	int fd = open_to_read(path, &bytes, NULL, 0);
-	struct pbft_journal_io io = pbft_journal_file_io_look(&fd);
+	struct pbft_journal_io io = pbft_journal_file_io_ro(&fd);
 	struct pbft_journal j = { .frame = NULL };
 	bool whole, remembers = false;
 	struct pbft_wire_id id;
@@ -64,7 +64,7 @@ bool pbft_journal_file_remembers(const char *path, u32 epoch)
 		return false;
 	whole = !pbft_journal_peek(&io, &id, &self, &why) && id.epoch == epoch &&
 		!pbft_journal_open(&j, &id, self, &io, bytes, 0, NULL, &why) &&
-		!pbft_journal_replay(&j, note_memory, &remembers, &why);
+		!pbft_journal_replay(&j, track_has_votes, &remembers, &why);
 	pbft_journal_close(&j);
 	close(fd);
 	return whole && remembers;
@@ -108,7 +108,7 @@ int pbft_journal_file_begin(const char *path, const struct pbft_config *cfg,
 {
 	struct pbft_epoch_start start = { .has_state = has_state };
 	int fd, rc = pbft_journal_file_fits(path, cfg, why, why_len);
-	enum pbft_journal_was was;
+	enum pbft_journal_prior was;
 	const char *what;
 
 	if (rc)

@@ -25,7 +25,7 @@ int pbft_journal_file_begin(const char *path, const struct pbft_config *cfg,
  * Return true if the journal belongs to @epoch, is intact, and records all votes of its replica. No
  * replica may be using it.
  */
-bool pbft_journal_file_remembers(const char *path, u32 epoch);
+bool pbft_journal_file_has_votes(const char *path, u32 epoch);
 
 /* These two only read, and work while a replica uses the journal. */
 

@@ -73,7 +73,7 @@ struct pbft_journal_io pbft_journal_file_io(const int *fd)
 	};
 }
 
-struct pbft_journal_io pbft_journal_file_io_look(const int *fd)
+struct pbft_journal_io pbft_journal_file_io_ro(const int *fd)
 {
 	return (struct pbft_journal_io) { .read = file_read, .arg = (void *)fd };
 }

@@ -8,10 +8,10 @@
 #define PBFT_JOURNAL_SIZE_DEFAULT	(256ull << 20)
 
 /* The state of the file before pbft_journal_file_open(). */
-enum pbft_journal_was {
-	PBFT_JOURNAL_WAS_THERE,
+enum pbft_journal_prior {
+	PBFT_JOURNAL_EXISTED,
 	PBFT_JOURNAL_WAS_EMPTY,
-	PBFT_JOURNAL_WAS_NOT,
+	PBFT_JOURNAL_WAS_MISSING,
 };
 
 /**
@@ -27,7 +27,7 @@ enum pbft_journal_was {
  *
  * Return: a descriptor, or -errno with a message in @err; -EBUSY if it is in use.
  */
-int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_was *was,
+int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_prior *was,
 			   char *err, size_t errlen);
 
 /*
@@ -35,20 +35,20 @@ int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_was *wa
  * is needed because the next attempt may want another size, and would mistake the records of the
  * failed start for its own history. Return: 0 or -errno.
  */
-int pbft_journal_file_undo(const char *path, enum pbft_journal_was was);
+int pbft_journal_file_undo(const char *path, enum pbft_journal_prior was);
 
 /*
  * Open a journal read-only. This fails while a replica uses it, because records that are being
  * replaced would look lost. Returns as above.
  */
-int pbft_journal_file_look(const char *path, char *err, size_t errlen);
+int pbft_journal_file_open_ro(const char *path, char *err, size_t errlen);
 
 /* Bytes of the file or device. Return: 0 or -errno. */
 int pbft_journal_file_size(int fd, u64 *bytes);
 
 /* For pbft_journal_open(). The pointer @fd must stay valid. The second variant is read-only. */
 struct pbft_journal_io pbft_journal_file_io(const int *fd);
-struct pbft_journal_io pbft_journal_file_io_look(const int *fd);
+struct pbft_journal_io pbft_journal_file_io_ro(const int *fd);
 
 /* Convert between enum pbft_journal_mode and "none", "async", "sync". Parsing may give -EINVAL. */
 const char *pbft_journal_mode_name(u32 mode);

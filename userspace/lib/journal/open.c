@@ -105,7 +105,7 @@ static int use_check(int fd, const char *path, char *err, size_t errlen)
 
 /* Lock the journal, and allocate it if it is empty, as after an interrupted creation. */
 static int prepare(int fd, const char *path, u64 size, bool made,
-		   enum pbft_journal_was *was, char *err, size_t errlen)
+		   enum pbft_journal_prior *was, char *err, size_t errlen)
 {
 	int rc = pbft_lock(fd, path);
 	struct stat st;
@@ -123,7 +123,7 @@ static int prepare(int fd, const char *path, u64 size, bool made,
 	}
 	if (S_ISBLK(st.st_mode) || st.st_size)
 		return use_check(fd, path, err, errlen);
-	*was = made ? PBFT_JOURNAL_WAS_NOT : PBFT_JOURNAL_WAS_EMPTY;
+	*was = made ? PBFT_JOURNAL_WAS_MISSING : PBFT_JOURNAL_WAS_EMPTY;
 	return allocate(fd, path, size, err, errlen);
 }
 
@@ -155,14 +155,14 @@ static int may_make(const char *path, char *err, size_t errlen)
 	return 0;
 }
 
-static int try_open(const char *path, u64 size, enum pbft_journal_was *was, char *err,
+static int try_open(const char *path, u64 size, enum pbft_journal_prior *was, char *err,
 		    size_t errlen)
 {
 	int fd, rc, flags = O_CREAT;
 	struct stat st;
 	bool made = stat(path, &st);
 
-	*was = PBFT_JOURNAL_WAS_THERE;
+	*was = PBFT_JOURNAL_EXISTED;
 	rc = made ? may_make(path, err, errlen) : 0;
 	if (rc)
 		return rc;
@@ -185,13 +185,13 @@ static int try_open(const char *path, u64 size, enum pbft_journal_was *was, char
 	return rc;
 }
 
-int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_was *was,
+int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_prior *was,
 			   char *err, size_t errlen)
 {
 	int rc;
 
 	if (size < PBFT_JOURNAL_MIN) {
-		*was = PBFT_JOURNAL_WAS_THERE;
+		*was = PBFT_JOURNAL_EXISTED;
 		snprintf(err, errlen, "%s: a journal of less than %llu MB is too small", path,
 			 PBFT_JOURNAL_MIN >> 20);
 		return -EINVAL;
@@ -202,11 +202,11 @@ int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_was *wa
 	return rc;
 }
 
-int pbft_journal_file_undo(const char *path, enum pbft_journal_was was)
+int pbft_journal_file_undo(const char *path, enum pbft_journal_prior was)
 {
 	int fd, rc;
 
-	if (was == PBFT_JOURNAL_WAS_THERE)
+	if (was == PBFT_JOURNAL_EXISTED)
 		return 0;
 	fd = open(path, O_RDWR | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0)
@@ -217,14 +217,14 @@ int pbft_journal_file_undo(const char *path, enum pbft_journal_was was)
 	 */
 	rc = flock(fd, LOCK_EX | LOCK_NB);
 	if (!rc)
-		rc = was == PBFT_JOURNAL_WAS_NOT ? unlink(path) : ftruncate(fd, 0);
+		rc = was == PBFT_JOURNAL_WAS_MISSING ? unlink(path) : ftruncate(fd, 0);
 	if (rc)
 		rc = -errno;
 	close(fd);
 	return rc;
 }
 
-int pbft_journal_file_look(const char *path, char *err, size_t errlen)
+int pbft_journal_file_open_ro(const char *path, char *err, size_t errlen)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 

@@ -13,14 +13,14 @@
 #define ERROR_KEPT	(60 * NSEC_PER_SEC)
 
 static bool verbose;
-static struct pbft_logged last;
+static struct pbft_log_entry last;
 
-const struct pbft_logged *pbft_log_last(void)
+const struct pbft_log_entry *pbft_log_last(void)
 {
 	return &last;
 }
 
-static void remember(int level, const char *text)
+static void save_last(int level, const char *text)
 {
 	const u64 now = now_ns();
 
@@ -57,7 +57,7 @@ void pbft_log(int level, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	remember(level, text);
+	save_last(level, text);
 	pbft_escape(line, sizeof(line), text, strlen(text));
 	if (to_journal())
 		fprintf(stderr, "<%d>%s\n", level, line);

@@ -154,7 +154,7 @@ static int check_signatures(const struct pbft_change *ch, const struct pbft_clus
 	return 0;
 }
 
-int pbft_change_fits(const struct pbft_change *ch, const struct pbft_cluster *c, char *why)
+int pbft_change_verify(const struct pbft_change *ch, const struct pbft_cluster *c, char *why)
 {
 	if (ch->cluster != c->cfg.cluster)
 		return pbft_refusal(why, "the change is for another cluster, 0x%016" PRIx64, ch->cluster);

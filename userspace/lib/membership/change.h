@@ -58,7 +58,7 @@ char *pbft_change_text(const struct pbft_change *ch);
  * Check that @ch is the next change of @c and that its signatures are valid. This does not check
  * that there are enough signatures.
  */
-int pbft_change_fits(const struct pbft_change *ch, const struct pbft_cluster *c, char *why);
+int pbft_change_verify(const struct pbft_change *ch, const struct pbft_cluster *c, char *why);
 
 /* ---- steps.c: the effect ------------------------------------------------------------- */
 

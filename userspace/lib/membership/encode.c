@@ -2,7 +2,7 @@
 /* The encoding of the membership, in the state and in replies to clients. */
 #include "members.h"
 
-#define FACTS	(sizeof(struct pbft_members_facts) / sizeof(u64))
+#define FACTS	(sizeof(struct pbft_members_state) / sizeof(u64))
 
 struct encoding {
 	u8 digest[PBFT_DIGEST_LEN];
@@ -19,7 +19,7 @@ static struct pbft_digest digest_of(const void *bytes, u32 len)
 			     len - PBFT_DIGEST_LEN);
 }
 
-static void keep(struct pbft_members *m, void *bytes, u32 len)
+static void set_encoding(struct pbft_members *m, void *bytes, u32 len)
 {
 	m->bytes = bytes;
 	m->len = len;
@@ -58,7 +58,7 @@ int pbft_members_encode(struct pbft_members *m)
 }
 
 /* Check the invariants that members.c relies on. */
-static bool sound(const struct pbft_members *m)
+static bool is_consistent(const struct pbft_members *m)
 {
 	const u32 count = pbft_cluster_members(m->now);
 
@@ -88,7 +88,7 @@ static int parse(struct pbft_members *m, const struct encoding *e, u32 len)
 	rc = pbft_cluster_open_text(&m->now, "", e->files, NULL, 0);
 	if (!rc && *next)
 		rc = pbft_cluster_open_text(&m->next, "", next, NULL, 0);
-	return rc == -ENOMEM ? rc : rc || !m->now->n_admins || !sound(m) ? -EBADMSG : 0;
+	return rc == -ENOMEM ? rc : rc || !m->now->n_admins || !is_consistent(m) ? -EBADMSG : 0;
 }
 
 int pbft_members_decode(struct pbft_members *m, const void *bytes, u32 len)
@@ -100,14 +100,14 @@ int pbft_members_decode(struct pbft_members *m, const void *bytes, u32 len)
 	if (rc) {
 		free(copy);
 	} else {
-		keep(&new, memcpy(copy, bytes, len), len);
+		set_encoding(&new, memcpy(copy, bytes, len), len);
 		swap(*m, new);
 	}
 	pbft_members_free(&new);
 	return rc;
 }
 
-bool pbft_members_are(const struct pbft_members *m, const void *digest)
+bool pbft_members_match(const struct pbft_members *m, const void *digest)
 {
 	return m->bytes && !m->changed && !memcmp(m->bytes, digest, PBFT_DIGEST_LEN);
 }

@@ -40,7 +40,7 @@ static u64 voters_of_both(const struct pbft_members *m)
 	return first(m->now->n_replicas) | renumber(first(m->next->n_replicas), m->next, m->now);
 }
 
-u64 pbft_members_asked(const struct pbft_members *m)
+u64 pbft_members_awaited(const struct pbft_members *m)
 {
 	if (!m->next || m->is.next.end)
 		return 0;
@@ -49,13 +49,13 @@ u64 pbft_members_asked(const struct pbft_members *m)
 
 u64 pbft_members_reported(const struct pbft_members *m, u64 time)
 {
-	return pbft_epoch_fresh(m->is.next.ready_at, pbft_cluster_members(m->now), time, PBFT_MEMBER_VOTE_LIFE);
+	return pbft_epoch_fresh(m->is.next.ready_at, pbft_cluster_members(m->now), time, PBFT_MEMBER_VOTE_TTL);
 }
 
 u64 pbft_members_missed(const struct pbft_members *m, u64 time)
 {
 	return pbft_epoch_missed(&m->now->cfg, m->is.misses,
-				 pbft_epoch_fresh(m->is.missed_at, m->now->cfg.n, time, PBFT_MEMBER_VOTE_LIFE));
+				 pbft_epoch_fresh(m->is.missed_at, m->now->cfg.n, time, PBFT_MEMBER_VOTE_TTL));
 }
 
 bool pbft_members_serves(const struct pbft_members *m, u32 client)
@@ -94,7 +94,7 @@ static u64 untried(const struct pbft_cluster *next, const struct pbft_cluster *n
 	return set;
 }
 
-static bool enough(const struct pbft_members *m, u64 ready)
+static bool enough_ready(const struct pbft_members *m, u64 ready)
 {
 	const struct pbft_cluster *a = m->now, *b = m->next;
 	const struct pbft_epoch_side old = {
@@ -113,14 +113,14 @@ static bool enough(const struct pbft_members *m, u64 ready)
  */
 static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 {
-	if (!enough(m, ready))
+	if (!enough_ready(m, ready))
 		return false;
 	if (!m->is.next.enough_at) {
 		m->is.next.enough_at = time;
 		m->changed = true;
 	}
 	return !(voters_of_both(m) & ~ready & ~pbft_members_missed(m, time)) ||
-	       time - m->is.next.enough_at >= min_t(u64, GRACE * m->now->cfg.t_base, PBFT_MEMBER_VOTE_LIFE);
+	       time - m->is.next.enough_at >= min_t(u64, GRACE * m->now->cfg.t_base, PBFT_MEMBER_VOTE_TTL);
 }
 
 /* Of the standbys that are ready, the one with the lowest id replaces the missing voter. */
@@ -150,7 +150,7 @@ static int begin_replacing(struct pbft_members *m, u64 time)
 		return 0;
 	missed = pbft_members_missed(m, time);
 	/* Skip a voter whose weight is so large that the state might be lost with it. */
-	while (missed && !pbft_epoch_spares(&c->cfg, missed & -missed))
+	while (missed && !pbft_epoch_tolerates(&c->cfg, missed & -missed))
 		missed &= missed - 1;
 	if (!missed || c->cfg.epoch == U32_MAX)
 		return 0;
@@ -171,7 +171,7 @@ static int advance(struct pbft_members *m, const struct pbft_log_head *head)
 		return begin_replacing(m, time);
 	if (m->is.next.end)
 		return 0;
-	if (time - m->is.next.since > PBFT_CHANGE_LIFE ||
+	if (time - m->is.next.since > PBFT_CHANGE_TTL ||
 	    (replaces && !(pbft_members_missed(m, time) & BIT_ULL(replaces - 1)))) {
 		set_next(m, NULL, time);
 	} else if ((replaces ? is_replaced : is_final)(m, pbft_members_reported(m, time), time)) {
@@ -206,7 +206,7 @@ int pbft_members_batch(struct pbft_members *m, const struct pbft_log_head *head)
 	if (!pbft_epoch_executes(m->is.next.end, head->seq)) {
 		swap(m->now, m->next);
 		set_next(m, NULL, head->time);
-		m->is = (struct pbft_members_facts){ .replaced_at = m->is.replaced_at };
+		m->is = (struct pbft_members_state){ .replaced_at = m->is.replaced_at };
 	} else if (has_lingered(m->now, m->first_removed, head->seq)) {
 		drop_removed(m->now, head->seq);
 		m->changed = true;
@@ -240,7 +240,7 @@ int pbft_members_change(struct pbft_members *m, const struct pbft_change *ch,
 			const struct pbft_log_head *head, char *why)
 {
 	struct pbft_cluster *now, *next;
-	int rc = pbft_change_fits(ch, m->now, why) ?: may_begin(m, ch, why);
+	int rc = pbft_change_verify(ch, m->now, why) ?: may_begin(m, ch, why);
 
 	if (rc)
 		return rc;
@@ -287,7 +287,7 @@ int pbft_members_ready(struct pbft_members *m, u32 client, const struct pbft_mem
 	int rc;
 
 	if (!who || who->serial != le32_to_cpu(r->serial) ||
-	    !(pbft_members_asked(m) & BIT_ULL(who->id)) || le64_to_cpu(r->since) != m->is.next.since ||
+	    !(pbft_members_awaited(m) & BIT_ULL(who->id)) || le64_to_cpu(r->since) != m->is.next.since ||
 	    too_soon(m->is.next.ready_at[who->id], head->time))
 		return -EINVAL;
 	rc = take_keys(m, r);

@@ -11,12 +11,12 @@
 #include "change.h"
 
 /* Lifetime of a READY or MISSING vote. */
-#define PBFT_MEMBER_VOTE_LIFE		(60 * NSEC_PER_SEC)
-#define PBFT_CHANGE_LIFE	(600 * NSEC_PER_SEC)	/* lifetime of a pending change */
+#define PBFT_MEMBER_VOTE_TTL		(60 * NSEC_PER_SEC)
+#define PBFT_CHANGE_TTL	(600 * NSEC_PER_SEC)	/* lifetime of a pending change */
 #define PBFT_MEMBERS_MAX	(2u << 20)		/* bytes, encoded */
 
 /* Stored in this layout, with 8 bytes per number. Times are agreed times, and 0 means never. */
-struct pbft_members_facts {
+struct pbft_members_state {
 	u64 replaced_at;		/* when a missing voter was last replaced */
 	u64 misses[PBFT_N_MAX];		/* for each voter, the voters that it reports as missing */
 	u64 missed_at[PBFT_N_MAX];	/* for each voter, when it made that report */
@@ -34,7 +34,7 @@ struct pbft_members_facts {
 /* All zero: the membership has not been bootstrapped. */
 struct pbft_members {
 	struct pbft_cluster *now, *next;
-	struct pbft_members_facts is;
+	struct pbft_members_state is;
 	/* The lowest Removed batch among the clients of @now, or 0. */
 	u64 first_removed;
 	bool changed;			/* since it was encoded */
@@ -59,7 +59,7 @@ struct pbft_members_op {
 
 enum pbft_members_type {
 	PBFT_MEMBERS_PAD,	/* no body; it only fills a batch */
-	PBFT_MEMBERS_FOUND,	/* the body is a bootstrap certificate */
+	PBFT_MEMBERS_BOOTSTRAP,	/* the body is a bootstrap certificate */
 	PBFT_MEMBERS_CHANGE,	/* the body is the text of the change */
 	PBFT_MEMBERS_READY,
 	PBFT_MEMBERS_MISSING,
@@ -104,7 +104,7 @@ int pbft_members_missing(struct pbft_members *m, u32 client, const struct pbft_m
  * Bitmaps by this epoch's ids: the members whose READY is wanted, those whose READY is valid at
  * @time, and the voters that a quorum reports as missing.
  */
-u64 pbft_members_asked(const struct pbft_members *m);
+u64 pbft_members_awaited(const struct pbft_members *m);
 u64 pbft_members_reported(const struct pbft_members *m, u64 time);
 u64 pbft_members_missed(const struct pbft_members *m, u64 time);
 bool pbft_members_serves(const struct pbft_members *m, u32 client);
@@ -114,7 +114,7 @@ bool pbft_members_serves(const struct pbft_members *m, u32 client);
 int pbft_members_encode(struct pbft_members *m);
 int pbft_members_decode(struct pbft_members *m, const void *bytes, u32 len);
 /* Does the encoding of @m have this digest? */
-bool pbft_members_are(const struct pbft_members *m, const void *digest);
+bool pbft_members_match(const struct pbft_members *m, const void *digest);
 void pbft_members_free(struct pbft_members *m);
 
 /* ---- ops.c ---------------------------------------------------------------------------- */
@@ -126,7 +126,8 @@ struct pbft_digest pbft_ready_digest(const struct pbft_members_ready *r);
 /* Return the unsigned certificate that bootstraps the cluster from @file, as pbft_cert_new(). */
 struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file);
 /* Does @op bootstrap the cluster from @file, which may be NULL? Return 1, 0 or -ENOMEM. */
-int pbft_members_founds(const struct pbft_cluster *file, const struct pbft_members_op *op, u32 len);
+int pbft_members_bootstraps(const struct pbft_cluster *file, const struct pbft_members_op *op,
+			    u32 len);
 /*
  * Return the length of @result, or -ENOMEM. Results are part of the state and must be the same in
  * all releases, so they carry no error message. A client gets one by running pbft_members_change()
@@ -143,13 +144,13 @@ struct pbft_members_fetch {
 };
 
 /* Build the next SHOW operation of a client that has @m. Return its length. */
-u32 pbft_members_ask(const struct pbft_members_fetch *f, const struct pbft_members *m,
-		     struct pbft_members_op *op);
+u32 pbft_members_fetch_op(const struct pbft_members_fetch *f, const struct pbft_members *m,
+			  struct pbft_members_op *op);
 /*
  * Process its result. Return 0 if @m is up to date, -EAGAIN if another SHOW is needed, -ENODATA
  * before the bootstrap, or an error of pbft_members_decode().
  */
-int pbft_members_take(struct pbft_members_fetch *f, struct pbft_members *m,
-		      const struct pbft_members_op *result, u32 len);
+int pbft_members_fetch_result(struct pbft_members_fetch *f, struct pbft_members *m,
+			      const struct pbft_members_op *result, u32 len);
 
 #endif /* PBFT_LIB_MEMBERSHIP_MEMBERS_H */

@@ -34,20 +34,21 @@ struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file)
 		return NULL;
 	d = pbft_labelled("pbft file v1", text, strlen(text));
 	free(text);
-	return pbft_cert_new(pbft_topic(file, PBFT_CERT_BOOTSTRAP), NULL, &d, "");
+	return pbft_cert_new(pbft_cert_id(file, PBFT_CERT_BOOTSTRAP), NULL, &d, "");
 }
 
-int pbft_members_founds(const struct pbft_cluster *file, const struct pbft_members_op *op, u32 len)
+int pbft_members_bootstraps(const struct pbft_cluster *file, const struct pbft_members_op *op,
+			    u32 len)
 {
 	const struct pbft_cert *cert;
 	struct pbft_cert *ours;
 	bool same;
 	int ret;
 
-	if (!file || op->code != PBFT_MEMBERS_FOUND)
+	if (!file || op->code != PBFT_MEMBERS_BOOTSTRAP)
 		return 0;
-	cert = pbft_cert_of(op->body, len - PBFT_MEMBERS_HEAD,
-			    pbft_topic(file, PBFT_CERT_BOOTSTRAP));
+	cert = pbft_cert_parse(op->body, len - PBFT_MEMBERS_HEAD,
+			       pbft_cert_id(file, PBFT_CERT_BOOTSTRAP));
 	ret = cert ? pbft_cert_verify(cert, file) : 0;
 	if (ret <= 0)
 		return ret;
@@ -59,10 +60,10 @@ int pbft_members_founds(const struct pbft_cluster *file, const struct pbft_membe
 	return same;
 }
 
-static int found(struct pbft_members *m, const struct pbft_cluster *file,
-		 const struct pbft_members_op *op, u32 len)
+static int bootstrap(struct pbft_members *m, const struct pbft_cluster *file,
+		     const struct pbft_members_op *op, u32 len)
 {
-	int rc = pbft_members_founds(file, op, len);
+	int rc = pbft_members_bootstraps(file, op, len);
 
 	if (rc <= 0)
 		return rc ?: -EINVAL;
@@ -88,7 +89,7 @@ static int show(const struct pbft_members *m, const struct pbft_members_show *as
 		struct pbft_members_show *out)
 {
 	const u32 at = le32_to_cpu(asked->at);
-	const bool needless = at ? at > m->len : pbft_members_are(m, asked->digest);
+	const bool needless = at ? at > m->len : pbft_members_match(m, asked->digest);
 	const u32 len = needless ? 0 : min_t(u32, m->len - at, PIECE);
 
 	memcpy(out->digest, m->bytes, sizeof(out->digest));
@@ -116,7 +117,7 @@ int pbft_members_execute(struct pbft_members *m, const struct pbft_cluster *file
 			 const struct pbft_log_head *head, const struct pbft_members_op *op, u32 len,
 			 struct pbft_members_op *result)
 {
-	const int rc = !m->now ? found(m, file, op, len) :
+	const int rc = !m->now ? bootstrap(m, file, op, len) :
 		       dispatch(m, client, head, op->code, op->body, len - PBFT_MEMBERS_HEAD, result->body);
 
 	return rc == -ENOMEM ? rc : (int)pbft_members_op(result, rc < 0, NULL, 0) + max(rc, 0);
@@ -124,8 +125,8 @@ int pbft_members_execute(struct pbft_members *m, const struct pbft_cluster *file
 
 /* ---- the client side of SHOW ------------------------------------------------------------ */
 
-u32 pbft_members_ask(const struct pbft_members_fetch *f, const struct pbft_members *m,
-		     struct pbft_members_op *op)
+u32 pbft_members_fetch_op(const struct pbft_members_fetch *f, const struct pbft_members *m,
+			  struct pbft_members_op *op)
 {
 	struct pbft_members_show ask = { .at = cpu_to_le32(f->got) };
 
@@ -134,8 +135,8 @@ u32 pbft_members_ask(const struct pbft_members_fetch *f, const struct pbft_membe
 	return pbft_members_op(op, PBFT_MEMBERS_SHOW, &ask, sizeof(ask));
 }
 
-int pbft_members_take(struct pbft_members_fetch *f, struct pbft_members *m,
-		      const struct pbft_members_op *result, u32 len)
+int pbft_members_fetch_result(struct pbft_members_fetch *f, struct pbft_members *m,
+			      const struct pbft_members_op *result, u32 len)
 {
 	const struct pbft_members_show *s;
 	const u32 had = f->got;
@@ -147,7 +148,7 @@ int pbft_members_take(struct pbft_members_fetch *f, struct pbft_members *m,
 	s = (const void *)result->body;
 	len -= PBFT_MEMBERS_HEAD + sizeof(*s);
 	total = le32_to_cpu(s->at);
-	if (pbft_members_are(m, s->digest))
+	if (pbft_members_match(m, s->digest))
 		return 0;
 	if (had && memcmp(f->bytes, s->digest, sizeof(s->digest)))
 		return -EAGAIN;		/* the membership has changed during the download */

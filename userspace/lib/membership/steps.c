@@ -412,13 +412,14 @@ static int take_steps(struct draft *d, const struct pbft_change *ch, bool new_ep
 	return rc;
 }
 
-static int may_follow(const struct pbft_cluster *now, const struct pbft_cluster *next, char *why)
+static int check_transition(const struct pbft_cluster *now, const struct pbft_cluster *next,
+			    char *why)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&now->cfg);
 
 	if (!next->cfg.epoch)
 		return pbft_refusal(why, "the epoch number is at its maximum");
-	if (!pbft_epoch_spares(&now->cfg, pbft_cluster_only(now, next)))
+	if (!pbft_epoch_tolerates(&now->cfg, pbft_cluster_only(now, next)))
 		return pbft_refusal(why, "at most %u of %u %s may leave at once, or the state might be lost",
 				    pbft_epoch_may_leave(&now->cfg), v->total, pbft_weighted(v) ? "in weight" : "voters");
 	if (pbft_epoch_end(0, 1, now->cfg.k, next->cfg.k) > PADDING_MAX)
@@ -444,7 +445,7 @@ int pbft_change_apply(const struct pbft_change *ch, const struct pbft_cluster *c
 	if (!rc && !pbft_cluster_clients(*now))
 		rc = pbft_refusal(why, "no client would be left to submit a change");
 	if (!rc && new_epoch)
-		rc = take_steps(&d, ch, true, *now, next) ?: may_follow(*now, *next, why);
+		rc = take_steps(&d, ch, true, *now, next) ?: check_transition(*now, *next, why);
 	if (rc) {
 		pbft_cluster_close(*now);
 		pbft_cluster_close(*next);

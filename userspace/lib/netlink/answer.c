@@ -85,7 +85,7 @@ int pbft_nl_flush(struct pbft_nl *nl)
 }
 
 /* Find space for a message of at most @size bytes: in the ring, the shared datagram or the heap. */
-static void *place(struct pbft_nl *nl, struct writer *w, size_t size)
+static void *reserve_message(struct pbft_nl *nl, struct writer *w, size_t size)
 {
 	const bool ring = nl->ring && nl->ring->answers;
 	void *at;
@@ -145,10 +145,10 @@ static size_t hints_size(const struct pbft_cache_hints *h)
 	return !h ? 0 : (h->topics ? h->topics->count * sizeof(u16) : 0) + h->entries.len;
 }
 
-static void hints_put(struct writer *w, u16 topics_type, const struct pbft_cache_hints *h)
+static void hints_put(struct writer *w, u16 tags_type, const struct pbft_cache_hints *h)
 {
 	if (h && h->topics)
-		put(w, topics_type, h->topics->topic, h->topics->count * sizeof(u16));
+		put(w, tags_type, h->topics->topic, h->topics->count * sizeof(u16));
 	if (h && h->entries.len)
 		put(w, PBFT_A_ENTRIES, h->entries.data, h->entries.len);
 }
@@ -165,7 +165,7 @@ static int begin(struct pbft_nl *nl, struct writer *w, u8 cmd, u32 id, u64 seq,
 					    results[i].len, PBFT_OP_MAX);
 		size += NLA_HDRLEN + sizeof(struct pbft_nl_result) + NLA_ALIGN(results[i].len);
 	}
-	w->nlh = place(nl, w, size);
+	w->nlh = reserve_message(nl, w, size);
 	if (!w->nlh)
 		return pbft_nl_fail(nl, -ENOMEM, "out of memory");
 	header_put(nl, w->nlh, cmd);

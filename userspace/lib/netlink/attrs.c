@@ -269,7 +269,7 @@ int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl
 	return rc;
 }
 
-bool pbft_nl_dispensable(const struct pbft_cluster *c, size_t without)
+bool pbft_nl_may_omit(const struct pbft_cluster *c, size_t without)
 {
 	const struct field *f = &cluster_fields[ARRAY_SIZE(cluster_fields) - without];
 	static const u8 zero[sizeof(c->cfg.weight)];

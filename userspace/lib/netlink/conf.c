@@ -43,7 +43,7 @@ int pbft_nl_set(struct pbft_nl *nl, const char *name,
 	rc = set(nl, name, &s, without);
 	/* An older module rejects the whole message, so retry without the newest attributes. */
 	while (rc == -EINVAL && strstr(nl->error, "Unknown attribute type") &&
-	       pbft_nl_dispensable(s.cluster, ++without))
+	       pbft_nl_may_omit(s.cluster, ++without))
 		rc = set(nl, name, &s, without);
 	return rc;
 }
@@ -93,7 +93,7 @@ int pbft_nl_step_down(struct pbft_nl *nl, const char *name, bool leaving)
 	return pbft_nl_transact(nl, msg, NULL, NULL);
 }
 
-int pbft_nl_hasten(struct pbft_nl *nl, const char *name)
+int pbft_nl_force_checkpoint(struct pbft_nl *nl, const char *name)
 {
 	return simple(nl, PBFT_CMD_HASTEN, name);
 }

@@ -11,11 +11,11 @@
 
 #include "control_socket.h"
 
-int pbft_control_patience = 60;
+int pbft_control_timeout = 60;
 
 static int attach(const struct sockaddr_un *addr, bool listens)
 {
-	const struct timeval patience = { .tv_sec = pbft_control_patience };
+	const struct timeval patience = { .tv_sec = pbft_control_timeout };
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | (listens ? SOCK_NONBLOCK : 0), 0), rc;
 
 	if (fd < 0)

@@ -11,7 +11,7 @@
 #define PBFT_CONTROL_FAMILY	0x10		/* nlmsg_type of messages on the control socket */
 
 /* Seconds that a replica may take to answer this program. It may be waiting for its disk. */
-extern int pbft_control_patience;
+extern int pbft_control_timeout;
 
 /* Return a socket that listens at or is connected to @path, which may be long, or -errno. */
 int pbft_control_socket(const char *path, bool listens);

@@ -27,7 +27,7 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 	int rem;
 
 	/* Earlier messages belong to a binding that has ended. */
-	pbft_nl_forget(ba->nl);
+	pbft_nl_drop_stash(ba->nl);
 	pbft_nl_ring_free(ba->nl->ring);
 	ba->nl->ring = ba->ring;
 	ba->ring = NULL;
@@ -441,7 +441,7 @@ static int from_ring(struct dispatch *dp, unsigned int max)
 }
 
 /* Drain the ring first, so that a message on the socket never overtakes one in the ring. */
-static int beside_ring(void *arg, struct nlmsghdr *nlh)
+static int on_socket_message(void *arg, struct nlmsghdr *nlh)
 {
 	struct dispatch *dp = arg;
 	const struct nlmsghdr *mark;
@@ -464,10 +464,10 @@ static int from_both(struct dispatch *dp, unsigned int max)
 	int rc = 0;
 
 	if (pbft_nl_ring_woken(nl->ring) || nl->stash)
-		rc = pbft_nl_receive(nl, max, beside_ring, dp);
+		rc = pbft_nl_receive(nl, max, on_socket_message, dp);
 	if (rc >= 0)
 		rc = from_ring(dp, max);
-	pbft_nl_ring_leave(nl->ring);
+	pbft_nl_ring_rearm(nl->ring);
 	return rc;
 }
 
@@ -476,7 +476,7 @@ bool pbft_nl_pending(const struct pbft_nl *nl)
 	return nl->ring && pbft_nl_ring_used(nl->ring);
 }
 
-bool pbft_nl_doze(struct pbft_nl *nl, int ms)
+bool pbft_nl_wait_ring(struct pbft_nl *nl, int ms)
 {
 	if (nl->ring)
 		pbft_nl_ring_wait(nl->ring, ms);

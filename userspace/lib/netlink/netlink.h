@@ -13,7 +13,7 @@
 #include "shared/read_cache.h"
 #include "lib/config/cluster.h"
 #include "linux/pbft.h"
-#include "lib/health/survey.h"
+#include "lib/health/query.h"
 
 struct pbft_nl;
 
@@ -57,11 +57,12 @@ int pbft_nl_recover(struct pbft_nl *nl, const char *name);
 /* Returns as pbft_step_down() in core.h. */
 int pbft_nl_step_down(struct pbft_nl *nl, const char *name, bool leaving);
 /* Ask for the next checkpoint, without waiting for it. */
-int pbft_nl_hasten(struct pbft_nl *nl, const char *name);
+int pbft_nl_force_checkpoint(struct pbft_nl *nl, const char *name);
 /* Have a userspace replica read its cluster file again. */
 int pbft_nl_reload(struct pbft_nl *nl, const char *name);
 /* Get the last health reports of all replicas. @ask also requests new ones, for a later call. */
-int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s, bool ask);
+int pbft_nl_health_query(struct pbft_nl *nl, const char *name, struct pbft_health_query *s,
+			 bool ask);
 
 /* The progress of the current or last recovery, in pages of the state. */
 struct pbft_nl_recovery {
@@ -168,7 +169,7 @@ bool pbft_nl_pending(const struct pbft_nl *nl);
  * Sleep up to @ms for a message; the caller must then call pbft_nl_dispatch(). Return false,
  * without sleeping, if there is no ring.
  */
-bool pbft_nl_doze(struct pbft_nl *nl, int ms);
+bool pbft_nl_wait_ring(struct pbft_nl *nl, int ms);
 
 /**
  * pbft_nl_bind() - become the application of instance @name

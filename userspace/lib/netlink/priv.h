@@ -14,7 +14,7 @@ struct nl_ring;
 struct nl_stash;
 
 #define NL_POSTED	256
-#define NL_AT_ONCE	4	/* datagrams of one recvmmsg() */
+#define NL_RECV_BATCH	4	/* datagrams of one recvmmsg() */
 #define NL_GATHER	3584	/* bytes; the kernel uses vmalloc() for longer datagrams */
 
 struct pbft_nl {
@@ -22,7 +22,7 @@ struct pbft_nl {
 	int fd;
 	int family;
 	bool control;			/* fd is a control socket, and not that of sk */
-	/* Space for NL_AT_ONCE datagrams. Only the pages that are used are ever touched. */
+	/* Space for NL_RECV_BATCH datagrams. Only the pages that are used are ever touched. */
 	u8 *buf;
 	size_t cap;			/* bytes per datagram */
 	struct nl_stash *stash;		/* messages that arrived while a reply was awaited */
@@ -75,7 +75,7 @@ int pbft_nl_control_send(struct pbft_nl *nl, const struct nlmsghdr *nlh);
 int pbft_nl_control_receive(struct pbft_nl *nl);
 
 /* Discard the messages that arrived while a reply was awaited. */
-void pbft_nl_forget(struct pbft_nl *nl);
+void pbft_nl_drop_stash(struct pbft_nl *nl);
 
 /*
  * Return the -errno of an NLMSG_ERROR or NLMSG_DONE, with the kernel's message in @text. @sent is
@@ -96,9 +96,9 @@ int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl
 /* Put the attributes of EVENT, GET and SURVEY, for replies on a control socket. */
 int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
-int pbft_nl_survey_put(struct nl_msg *msg, const struct pbft_survey *s);
+int pbft_nl_health_put(struct nl_msg *msg, const struct pbft_health_query *s);
 /* May SET omit the last @without cluster fields, for a module that lacks them? */
-bool pbft_nl_dispensable(const struct pbft_cluster *c, size_t without);
+bool pbft_nl_may_omit(const struct pbft_cluster *c, size_t without);
 
 /* The value of an attribute, if its length is right. */
 bool pbft_nl_u32(const struct nlattr *a, u32 *v);

@@ -11,7 +11,7 @@
 
 #include "ring.h"
 
-static int listen_to(struct nl_ring *ring, int fd, u32 events)
+static int watch_fd(struct nl_ring *ring, int fd, u32 events)
 {
 	struct epoll_event ev = { .events = events, .data.fd = fd };
 
@@ -36,7 +36,7 @@ struct nl_ring *pbft_nl_ring_new(u32 size, bool answers, int sock)
 	/* The eventfd is edge-triggered, so its counter never has to be read. */
 	if (ring->shared != MAP_FAILED && ring->bell >= 0 && ring->fd >= 0 &&
 	    !madvise(ring->shared, ring->mapped, MADV_DONTFORK) &&
-	    !listen_to(ring, ring->bell, EPOLLIN | EPOLLET) && !listen_to(ring, sock, EPOLLIN))
+	    !watch_fd(ring, ring->bell, EPOLLIN | EPOLLET) && !watch_fd(ring, sock, EPOLLIN))
 		return ring;
 	err = errno;
 	pbft_nl_ring_free(ring);
@@ -74,7 +74,7 @@ bool pbft_nl_ring_woken(struct nl_ring *ring)
 	return ring->socket;
 }
 
-void pbft_nl_ring_leave(struct nl_ring *ring)
+void pbft_nl_ring_rearm(struct nl_ring *ring)
 {
 	const struct nlmsghdr *first = pbft_nl_ring_first(ring);
 

@@ -35,7 +35,7 @@ void pbft_nl_ring_wait(struct nl_ring *ring, int ms);
 /* Consume the eventfd's edge before reading the ring. Return whether the socket is readable. */
 bool pbft_nl_ring_woken(struct nl_ring *ring);
 /* Signal the eventfd again if a message remains in the ring. */
-void pbft_nl_ring_leave(struct nl_ring *ring);
+void pbft_nl_ring_rearm(struct nl_ring *ring);
 
 /* Return the bytes of queued messages. */
 u32 pbft_nl_ring_used(const struct nl_ring *ring);

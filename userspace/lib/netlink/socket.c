@@ -125,7 +125,7 @@ static int prepare(struct pbft_nl *nl, const char *path)
 	nl->stash_tail = &nl->stash;
 	nl->sk = nl_socket_alloc();
 	nl->cap = RECV_CAP;
-	nl->buf = malloc(NL_AT_ONCE * nl->cap);
+	nl->buf = malloc(NL_RECV_BATCH * nl->cap);
 	if (!nl->sk || !nl->buf)
 		return pbft_nl_fail(nl, -ENOMEM, "out of memory");
 	if (path)
@@ -178,7 +178,7 @@ int pbft_nl_events_open(struct pbft_nl **nl, char *err, size_t errlen)
 	return pbft_nl_connect(nl, NULL, true, err, errlen);
 }
 
-void pbft_nl_forget(struct pbft_nl *nl)
+void pbft_nl_drop_stash(struct pbft_nl *nl)
 {
 	while (nl->stash) {
 		struct nl_stash *s = nl->stash;
@@ -193,7 +193,7 @@ void pbft_nl_close(struct pbft_nl *nl)
 {
 	if (!nl)
 		return;
-	pbft_nl_forget(nl);
+	pbft_nl_drop_stash(nl);
 	if (nl->control)
 		close(nl->fd);
 	if (nl->sk)
@@ -310,7 +310,7 @@ static int wait_readable(struct pbft_nl *nl, const struct nlmsghdr *sent)
 
 	/* A shutdown has no timeout, because it waits for the disk. */
 	if (nl->control)
-		ms = nl_cmd(sent) == PBFT_CMD_DOWN ? -1 : pbft_control_patience * 1000;
+		ms = nl_cmd(sent) == PBFT_CMD_DOWN ? -1 : pbft_control_timeout * 1000;
 	do {
 		n = poll(&p, 1, ms);
 	} while (n < 0 && errno == EINTR);
@@ -417,8 +417,8 @@ int pbft_nl_transact(struct pbft_nl *nl, struct nl_msg *msg, nl_message_fn fn,
 	return rc;
 }
 
-static int hand_out(struct pbft_nl *nl, struct nlmsghdr *nlh, nl_message_fn fn,
-		    void *arg)
+static int dispatch_msg(struct pbft_nl *nl, struct nlmsghdr *nlh, nl_message_fn fn,
+			void *arg)
 {
 	if (nlh->nlmsg_type != NLMSG_ERROR && !nl_is_ours(nl, nlh))
 		return 0;
@@ -434,7 +434,7 @@ static int receive_stash(struct pbft_nl *nl, nl_message_fn fn, void *arg)
 		nl->stash = s->next;
 		if (!nl->stash)
 			nl->stash_tail = &nl->stash;
-		rc = hand_out(nl, s->nlh, fn, arg);
+		rc = dispatch_msg(nl, s->nlh, fn, arg);
 		free(s);
 		if (rc < 0)
 			return rc;
@@ -442,14 +442,14 @@ static int receive_stash(struct pbft_nl *nl, nl_message_fn fn, void *arg)
 	return 0;
 }
 
-static int hand_out_datagram(struct pbft_nl *nl, void *buf, int len,
+static int dispatch_datagram(struct pbft_nl *nl, void *buf, int len,
 			     nl_message_fn fn, void *arg)
 {
 	struct nlmsghdr *nlh;
 	int rc;
 
 	for (nlh = buf; nlmsg_ok(nlh, len); nlh = nlmsg_next(nlh, &len)) {
-		rc = hand_out(nl, nlh, fn, arg);
+		rc = dispatch_msg(nl, nlh, fn, arg);
 		if (rc < 0)
 			return rc;
 	}
@@ -457,18 +457,18 @@ static int hand_out_datagram(struct pbft_nl *nl, void *buf, int len,
 }
 
 /*
- * Receive up to @max datagrams, at most NL_AT_ONCE, with one system call. Return their number or
+ * Receive up to @max datagrams, at most NL_RECV_BATCH, with one system call. Return their number or
  * the first error. Fewer than @max means that the socket is empty.
  */
 static int receive_some(struct pbft_nl *nl, unsigned int max, nl_message_fn fn,
 			void *arg)
 {
-	struct sockaddr_nl from[NL_AT_ONCE];
-	struct mmsghdr msg[NL_AT_ONCE] = { 0 };
-	struct iovec iov[NL_AT_ONCE];
+	struct sockaddr_nl from[NL_RECV_BATCH];
+	struct mmsghdr msg[NL_RECV_BATCH] = { 0 };
+	struct iovec iov[NL_RECV_BATCH];
 	int i, n, rc = 0;
 
-	for (i = 0; i < NL_AT_ONCE; i++) {
+	for (i = 0; i < NL_RECV_BATCH; i++) {
 		iov[i] = (struct iovec){ nl->buf + i * nl->cap, nl->cap };
 		msg[i].msg_hdr = (struct msghdr){
 			.msg_name = &from[i], .msg_namelen = sizeof(from[i]),
@@ -484,7 +484,7 @@ static int receive_some(struct pbft_nl *nl, unsigned int max, nl_message_fn fn,
 		if (msg[i].msg_len > nl->cap)
 			rc = too_long(nl, msg[i].msg_len);
 		else if (!from[i].nl_pid)	/* only the kernel is port 0 */
-			rc = hand_out_datagram(nl, iov[i].iov_base, msg[i].msg_len,
+			rc = dispatch_datagram(nl, iov[i].iov_base, msg[i].msg_len,
 					       fn, arg);
 	}
 	return rc ? rc : received(nl, n);
@@ -502,10 +502,10 @@ int pbft_nl_receive(struct pbft_nl *nl, unsigned int max, nl_message_fn fn,
 		n = pbft_nl_control_receive(nl);
 		if (n < 0)
 			return n == -EAGAIN ? 0 : n;
-		return hand_out_datagram(nl, nl->buf, n, fn, arg) ?: 1;
+		return dispatch_datagram(nl, nl->buf, n, fn, arg) ?: 1;
 	}
 	do {
-		want = max ? min(max - got, (unsigned int)NL_AT_ONCE) : NL_AT_ONCE;
+		want = max ? min(max - got, (unsigned int)NL_RECV_BATCH) : NL_RECV_BATCH;
 		n = receive_some(nl, want, fn, arg);
 		if (n < 0)
 			return n;

@@ -43,8 +43,8 @@ struct pbft_digest pbft_open_to_sign(const struct pbft_open_request *r, u32 len)
 struct pbft_digest pbft_open_id(const struct pbft_open_request *r, u32 len);
 bool pbft_open_has_work(const struct pbft_open_request *r, const struct pbft_digest *id, u32 bits);
 /* Try at most @tries nonces. Return true if @r meets @challenge. */
-bool pbft_open_work(struct pbft_open_request *r, const struct pbft_digest *id,
-		    const struct pbft_open_challenge *challenge, u32 tries);
+bool pbft_open_solve(struct pbft_open_request *r, const struct pbft_digest *id,
+		     const struct pbft_open_challenge *challenge, u32 tries);
 
 /* ---- request_table.c: the replicated state --------------------------------------------- */
 
@@ -76,9 +76,9 @@ struct pbft_open_table {
 };
 
 enum pbft_open_status {
-	PBFT_OPEN_WAITS,	/* not executed yet, but it still may be */
+	PBFT_OPEN_PENDING,	/* not executed yet, but it still may be */
 	PBFT_OPEN_DONE,
-	PBFT_OPEN_LAPSED,	/* not executed, and it never will be */
+	PBFT_OPEN_EXPIRED,	/* not executed, and it never will be */
 	PBFT_OPEN_FORGOTTEN,	/* possibly executed, but it will not be from now on */
 };
 
@@ -93,13 +93,13 @@ struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, 
 enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id, u64 since,
 				       u32 *place);
 /* Would the table accept the untrusted request @r at @time? Its signature is not verified. */
-bool pbft_open_fits(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
-		    struct pbft_digest *id);
+bool pbft_open_admissible(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len,
+			  u64 time, struct pbft_digest *id);
 /*
  * Execute an operation of a relay. Unless it is ignored, the caller stores *@id in slot *@place.
  * Return enum pbft_open_entry, or -ENOMEM, after which the caller must discard @b.
  */
-int pbft_open_enter(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
+int pbft_open_admit(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id, u32 *place);
 
 /* ---- relay_quota.c: also replicated ---------------------------------------------------- */
@@ -137,7 +137,7 @@ bool pbft_open_wants_refill_vote(const struct pbft_open_relay_quotas *a, u32 sel
 /* ---- reply_quorum.c: the client -------------------------------------------------------- */
 
 /* Each voter's latest reply about one request. */
-struct pbft_open_heard {
+struct pbft_open_responses {
 	u64 voters;
 	struct pbft_open_response {
 		struct pbft_open_challenge challenge;
@@ -151,8 +151,10 @@ struct pbft_open_heard {
 	} word[PBFT_N_MAX];
 };
 
-/* Both return a voter whose reply has enough support, or -1. PBFT_OPEN_WAITS is never accepted. */
-int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now);
-int pbft_open_accept_status(const struct pbft_config *cfg, const struct pbft_open_heard *h, u64 now);
+/*
+ * Both return a voter whose reply has enough support, or -1. PBFT_OPEN_PENDING is never accepted.
+ */
+int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_responses *h, u64 now);
+int pbft_open_accept_status(const struct pbft_config *cfg, const struct pbft_open_responses *h, u64 now);
 
 #endif /* PBFT_LIB_OPEN_OPEN_H */

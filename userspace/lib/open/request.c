@@ -35,8 +35,8 @@ bool pbft_open_has_work(const struct pbft_open_request *r, const struct pbft_dig
 	return bits < 64 && !(le64_to_cpu(low) & (BIT_ULL(bits) - 1));
 }
 
-bool pbft_open_work(struct pbft_open_request *r, const struct pbft_digest *id,
-		    const struct pbft_open_challenge *challenge, u32 tries)
+bool pbft_open_solve(struct pbft_open_request *r, const struct pbft_digest *id,
+		     const struct pbft_open_challenge *challenge, u32 tries)
 {
 	r->stamp = challenge->stamp;
 	for (; tries; tries--, r->nonce = cpu_to_le64(le64_to_cpu(r->nonce) + 1))

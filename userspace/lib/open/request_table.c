@@ -72,7 +72,7 @@ enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct p
 	const u64 oldest = next - min(next - b->is.first, kept);
 
 	if (since > next)
-		return PBFT_OPEN_WAITS;
+		return PBFT_OPEN_PENDING;
 	for (u64 number = max(since, oldest); number < min(next, since + kept / 2); number++) {
 		*place = number % kept;
 		if (!memcmp(b->id_at(b, *place), id, sizeof(*id)))
@@ -80,11 +80,11 @@ enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct p
 	}
 	if (since < oldest)
 		return PBFT_OPEN_FORGOTTEN;
-	return next - since < kept / 2 ? PBFT_OPEN_WAITS : PBFT_OPEN_LAPSED;
+	return next - since < kept / 2 ? PBFT_OPEN_PENDING : PBFT_OPEN_EXPIRED;
 }
 
-bool pbft_open_fits(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
-		    struct pbft_digest *id)
+bool pbft_open_admissible(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len,
+			  u64 time, struct pbft_digest *id)
 {
 	u64 stamp, since;
 	u32 place;
@@ -98,7 +98,7 @@ bool pbft_open_fits(struct pbft_open_table *b, const struct pbft_open_request *r
 		return false;
 	*id = pbft_open_id(r, len);
 	return pbft_open_has_work(r, id, bits_at(b, time)) &&
-	       pbft_open_status(b, id, since, &place) == PBFT_OPEN_WAITS;
+	       pbft_open_status(b, id, since, &place) == PBFT_OPEN_PENDING;
 }
 
 /* Numbering starts from the time, so that a recreated cluster rejects requests to the old one. */
@@ -115,7 +115,7 @@ static void begin(struct pbft_open_table *b, u64 time)
  * The signature is verified last, so that each verification has been paid for by a proof of work. A
  * request counts as load even if its signature is invalid.
  */
-int pbft_open_enter(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
+int pbft_open_admit(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id, u32 *place)
 {
 	struct pbft_digest what;
@@ -123,7 +123,7 @@ int pbft_open_enter(struct pbft_open_table *b, const struct pbft_open_request *r
 
 	if (!b->is.next)
 		begin(b, time);
-	if (!pbft_open_fits(b, r, len, time, id))
+	if (!pbft_open_admissible(b, r, len, time, id))
 		return PBFT_OPEN_IGNORED;
 	*place = b->is.next++ % b->rule->kept;
 	count(b, time);

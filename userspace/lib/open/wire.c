@@ -20,7 +20,8 @@ int pbft_open_secret(struct pbft_mac_key *k, const u8 own_private[32], const u8 
  * The MAC also covers the query, which names the voter, because a faulty voter may have copied
  * another voter's PublicKey.
  */
-static struct pbft_digest both(const struct pbft_open_answer *a, const struct pbft_open_question *q)
+static struct pbft_digest exchange_digest(const struct pbft_open_answer *a,
+					  const struct pbft_open_question *q)
 {
 	const struct pbft_iov iov[] = {
 		{ q, sizeof(*q) }, { (const u8 *)a + sizeof(a->mac), pbft_open_answer_len(a) - sizeof(a->mac) },
@@ -34,7 +35,7 @@ static struct pbft_digest both(const struct pbft_open_answer *a, const struct pb
 void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question *q,
 		    const struct pbft_mac_key *k)
 {
-	const struct pbft_digest d = both(a, q);
+	const struct pbft_digest d = exchange_digest(a, q);
 
 	pbft_mac(k, &d, sizeof(d), a->mac);
 }
@@ -50,7 +51,7 @@ int pbft_open_receive(const struct pbft_open_answer *a, u32 len, const struct pb
 		return -EBADMSG;
 	if (len < pbft_open_answer_len(a))
 		return -EAGAIN;
-	d = both(a, q);
+	d = exchange_digest(a, q);
 	if (!pbft_mac_ok(k, &d, sizeof(d), a->mac) || a->request_status > PBFT_OPEN_FORGOTTEN)
 		return -EBADMSG;
 	word->challenge = a->challenge;

@@ -112,7 +112,8 @@ static struct json_object *journal_json(const struct pbft_nl_journal *j)
 	return o;
 }
 
-struct json_object *replica_json(const struct pbft_nl_instance *in, const struct pbft_why *why)
+struct json_object *replica_json(const struct pbft_nl_instance *in,
+				 const struct pbft_diagnosis *why)
 {
 	struct json_object *o = status_json(&in->st);
 

@@ -18,6 +18,7 @@ extern const struct flag_name status_flags[], journal_flags[];
 struct json_object *status_json(const struct pbft_nl_status *st);
 struct json_object *counters_json(const struct pbft_nl_counters *cs);
 /* The status, the reason for a stall, the journal and the counters. */
-struct json_object *replica_json(const struct pbft_nl_instance *in, const struct pbft_why *why);
+struct json_object *replica_json(const struct pbft_nl_instance *in,
+				 const struct pbft_diagnosis *why);
 
 #endif /* PBFT_LIB_STATUS_JSON_H */

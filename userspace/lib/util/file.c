@@ -114,7 +114,7 @@ int pbft_file_replace(const char *path, const void *data, size_t len)
 	return replace(path, data, len, true) ?: pbft_file_sync_name(path);
 }
 
-int pbft_file_replace_lightly(const char *path, const void *data, size_t len)
+int pbft_file_replace_nosync(const char *path, const void *data, size_t len)
 {
 	return replace(path, data, len, false);
 }

@@ -12,7 +12,7 @@ int pbft_file_text(const char *path, size_t max, char **text, char *err, size_t 
 /* Replace a file atomically and durably. It keeps its owner and mode; a new file is private. */
 int pbft_file_replace(const char *path, const void *data, size_t len);
 /* The same without syncing, so a power cut may leave any contents. */
-int pbft_file_replace_lightly(const char *path, const void *data, size_t len);
+int pbft_file_replace_nosync(const char *path, const void *data, size_t len);
 /* Make the name @path durable in its directory. */
 int pbft_file_sync_name(const char *path);
 

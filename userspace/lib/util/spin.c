@@ -15,11 +15,11 @@ bool pbft_spin_on(struct pbft_spin *s, u64 now)
 {
 	if (!s->idle_since) {
 		s->idle_since = now;
-	} else if (now - s->looked > GAP_MOST) {
+	} else if (now - s->polled_at > GAP_MOST) {
 		s->not_before = now + PAUSE;
 		s->span = 0;
 	}
-	s->looked = now;
+	s->polled_at = now;
 	return now - s->idle_since < s->span;
 }
 

@@ -11,7 +11,7 @@ struct pbft_spin {
 	u64 limit;		/* the longest spin; 0: never spin */
 	u64 span;		/* duration of the next spin */
 	u64 idle_since;		/* 0: the daemon is working */
-	u64 looked;		/* time of the last poll */
+	u64 polled_at;		/* time of the last poll */
 	u64 not_before;		/* no spinning before then, because the CPU was contended */
 };
 

@@ -31,7 +31,7 @@ static void end(struct pbft_server *s, struct pbft_connection *c)
 }
 
 /* Leave the closing to the next poll, because the caller may still use the request. */
-static void give_up(struct pbft_connection *c)
+static void abort_connection(struct pbft_connection *c)
 {
 	shutdown(c->fd, SHUT_RDWR);
 	c->out_len = 0;
@@ -43,7 +43,7 @@ static void flush(struct pbft_server *s, struct pbft_connection *c)
 	ssize_t n = send(c->fd, c->out, c->out_len, MSG_NOSIGNAL);
 
 	if (n < 0 && errno != EAGAIN)
-		give_up(c);
+		abort_connection(c);
 	if (n > 0) {
 		c->out_len -= n;
 		memmove(c->out, c->out + n, c->out_len);
@@ -57,7 +57,7 @@ void pbft_server_send(struct pbft_server *s, struct pbft_connection *c, const vo
 	u8 *out = c->out_len + len > OUT_MAX ? NULL : realloc(c->out, c->out_len + len + 1);
 
 	if (!out) {
-		give_up(c);
+		abort_connection(c);
 		return;
 	}
 	memcpy(out + c->out_len, data, len);

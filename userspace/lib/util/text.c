@@ -172,13 +172,13 @@ static bool is_blank(u32 c)
 }
 
 /* Soft hyphen, zero-width blanks and joiners, marks of direction, byte-order mark. */
-static bool is_nothing(u32 c)
+static bool is_zero_width(u32 c)
 {
 	return c == 0xad || (c >= 0x200b && c <= 0x200f) || (c >= 0x202a && c <= 0x202e) ||
 	       (c >= 0x2060 && c <= 0x2064) || (c >= 0x2066 && c <= 0x2069) || c == 0xfeff;
 }
 
-void pbft_text_plain(char *text)
+void pbft_text_normalize(char *text)
 {
 	const u8 *p = (const u8 *)text, *end = p + strlen(text);
 	char *out = text;
@@ -187,7 +187,7 @@ void pbft_text_plain(char *text)
 
 	for (; p < end; p += len) {
 		c = pbft_text_char(p, end - p, &len);
-		if (is_nothing(c))
+		if (is_zero_width(c))
 			continue;
 		if (c == '\r') {
 			if (p[1] != '\n')
@@ -203,12 +203,12 @@ void pbft_text_plain(char *text)
 	explicit_bzero(out, text + (end - (const u8 *)text) - out);
 }
 
-static bool unseen(const u8 *p, size_t left, size_t *len)
+static bool is_invisible(const u8 *p, size_t left, size_t *len)
 {
 	u32 c = pbft_text_char(p, left, len);
 
 	/* A lone invalid byte may be part of binary data, so it is not a space. */
-	return c == ' ' || c == '\t' || (*len > 1 && (is_blank(c) || is_nothing(c)));
+	return c == ' ' || c == '\t' || (*len > 1 && (is_blank(c) || is_zero_width(c)));
 }
 
 bool pbft_text_trim(const u8 **text, u32 *len)
@@ -217,12 +217,12 @@ bool pbft_text_trim(const u8 **text, u32 *len)
 	u32 before = *len;
 	size_t n;
 
-	while (p < end && unseen(p, end - p, &n))
+	while (p < end && is_invisible(p, end - p, &n))
 		p += n;
 	for (; p < end; end = last) {
 		for (last = end - 1; last > p && (*last & 0xc0) == 0x80; last--)
 			;
-		if (!unseen(last, end - last, &n) || last + n != end)
+		if (!is_invisible(last, end - last, &n) || last + n != end)
 			break;
 	}
 	*text = p;
@@ -242,7 +242,7 @@ bool pbft_text_is_utf8(const u8 *data, size_t len)
 	return true;
 }
 
-u32 pbft_text_odd(const char *text, size_t len)
+u32 pbft_text_non_ascii(const char *text, size_t len)
 {
 	const u8 *p = (const u8 *)text;
 	size_t i, n;

@@ -31,13 +31,13 @@ void pbft_text_unify_lines(u8 *data, size_t *len, enum pbft_line_ends ends);
  * For settings and keys, which are ASCII: convert line ends to LF and Unicode spaces to ' ', and
  * remove zero-width characters. This works in place on the NUL-terminated @text.
  */
-void pbft_text_plain(char *text);
+void pbft_text_normalize(char *text);
 /* Trim spaces of all kinds from both ends. Return true if there were any. */
 bool pbft_text_trim(const u8 **text, u32 *len);
 /* Decode the character at @p and set *@len to its length. An invalid byte counts as a character. */
 u32 pbft_text_char(const u8 *p, size_t left, size_t *len);
 bool pbft_text_is_utf8(const u8 *data, size_t len);
 /* The first character of @len bytes that is not ASCII, or 0. */
-u32 pbft_text_odd(const char *text, size_t len);
+u32 pbft_text_non_ascii(const char *text, size_t len);
 
 #endif /* PBFT_LIB_UTIL_TEXT_H */

@@ -5,24 +5,24 @@
 
 #include "clock.h"
 
-#define PBFT_SHARE		8			/* the budget is 1/PBFT_SHARE of the time */
-#define PBFT_SHARE_SPAN		NSEC_PER_SEC		/* the span over which usage is averaged */
+#define PBFT_BUDGET_RATIO	8		/* the budget is one part in this many */
+#define PBFT_BUDGET_SPAN	NSEC_PER_SEC	/* the span over which usage is averaged */
 /* The debt is capped, because a daemon that was suspended was not working all that time. */
-#define PBFT_SHARE_DEBT_MAX	(600 * NSEC_PER_SEC)
+#define PBFT_BUDGET_DEBT_MAX	(600 * NSEC_PER_SEC)
 
-struct pbft_share {
+struct pbft_time_budget {
 	u64 paid_until;		/* when the budget will have caught up with the time used so far */
 };
 
-static inline void pbft_share_take(struct pbft_share *s, u64 now, u64 ns)
+static inline void pbft_time_budget_charge(struct pbft_time_budget *s, u64 now, u64 ns)
 {
-	s->paid_until = min_t(u64, max(s->paid_until, now) + PBFT_SHARE * ns, now + PBFT_SHARE_DEBT_MAX);
+	s->paid_until = min_t(u64, max(s->paid_until, now) + PBFT_BUDGET_RATIO * ns, now + PBFT_BUDGET_DEBT_MAX);
 }
 
 /* Return the time from which the budget allows more work. */
-static inline u64 pbft_share_due(const struct pbft_share *s)
+static inline u64 pbft_time_budget_due(const struct pbft_time_budget *s)
 {
-	return s->paid_until - min_t(u64, s->paid_until, PBFT_SHARE_SPAN);
+	return s->paid_until - min_t(u64, s->paid_until, PBFT_BUDGET_SPAN);
 }
 
 #endif /* PBFT_LIB_UTIL_TIME_BUDGET_H */

@@ -143,7 +143,7 @@ static u32 put_parts(const struct pbft_udp_datagram *d, struct iovec *iov)
 	return d->part[1].iov_len ? 2 : 1;
 }
 
-static void lay_out(struct pbft_udp_tx *tx)
+static void build_msghdrs(struct pbft_udp_tx *tx)
 {
 	struct iovec *iov = tx->iov;
 	u32 i, k, n, at;
@@ -195,7 +195,7 @@ static u32 push(struct pbft_udp_tx *tx, struct mmsghdr *msg, u32 count)
 }
 
 /* Send one by one the datagrams of a packet that the kernel refused to segment. */
-static void send_apart(struct pbft_udp_tx *tx, const struct pbft_udp_packet *p)
+static void send_without_gso(struct pbft_udp_tx *tx, const struct pbft_udp_packet *p)
 {
 	struct mmsghdr msg[SEGMENTS_MAX] = { { .msg_len = 0 } };
 	struct iovec iov[2 * SEGMENTS_MAX];
@@ -225,7 +225,7 @@ static void send_apart(struct pbft_udp_tx *tx, const struct pbft_udp_packet *p)
 	}
 }
 
-static bool will_not_cut(int err)
+static bool is_gso_error(int err)
 {
 	return err == EINVAL || err == EIO || err == EMSGSIZE || err == EOPNOTSUPP;
 }
@@ -237,7 +237,7 @@ void pbft_udp_tx_send(struct pbft_udp_tx *tx)
 
 	if (!tx->count)
 		return;
-	lay_out(tx);
+	build_msghdrs(tx);
 	while (done < tx->packets) {
 		sent = push(tx, tx->msg + done, tx->packets - done);
 		for (; sent; sent--, done++) {
@@ -249,8 +249,8 @@ void pbft_udp_tx_send(struct pbft_udp_tx *tx)
 			break;
 		/* Only the first unsent packet has failed, so still try the others. */
 		err = errno;
-		if (tx->packet[done].count > 1 && will_not_cut(err))
-			send_apart(tx, &tx->packet[done]);
+		if (tx->packet[done].count > 1 && is_gso_error(err))
+			send_without_gso(tx, &tx->packet[done]);
 		else
 			tx->stats.errors += tx->packet[done].count;
 		done++;

@@ -80,7 +80,7 @@ static void answered(struct mvcc_task *t, void *arg, int err, struct mvcc_reader
 static int send_from(struct mvcc_call *c, struct pbft_slice from)
 {
 	const struct pbft_mvcc_request *rq = &c->rq;
-	enum mvcc_way way = MVCC_READ;
+	enum mvcc_mode way = MVCC_READ;
 	struct pbft_kv_writer w = MVCC_FIELDS;
 
 	switch (rq->type) {

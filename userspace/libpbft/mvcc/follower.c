@@ -26,7 +26,7 @@ void mvcc_follower_stop(struct mvcc_follower *f)
  * Poll for events. If the previous result ended inside a revision, read only the rest of that
  * revision, and do not wait.
  */
-static void ask(struct mvcc_follower *f)
+static void poll_events(struct mvcc_follower *f)
 {
 	const bool rest = f->at.index;
 	struct pbft_kv_writer w = MVCC_FIELDS;
@@ -94,7 +94,7 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	}
 	f->at = end;
 	if (end.index) {
-		ask(f);
+		poll_events(f);
 		return;
 	}
 	f->idle = !f->n_events && f->newest_watch == U64_MAX && !more &&
@@ -112,7 +112,7 @@ static void follower_timer(struct mvcc_task *t, u64 now)
 	if (t->m->closing)
 		mvcc_follower_stop(to_follower(t));
 	else
-		ask(to_follower(t));
+		poll_events(to_follower(t));
 }
 
 void mvcc_follower_start(struct mvcc_follower *f, struct pbft_mvcc *m, u64 not_before)
@@ -128,5 +128,5 @@ void mvcc_follower_start(struct mvcc_follower *f, struct pbft_mvcc *m, u64 not_b
 	if (not_before)
 		mvcc_task_set_timer(&f->task, not_before);
 	else
-		ask(f);
+		poll_events(f);
 }

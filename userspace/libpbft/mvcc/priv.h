@@ -16,12 +16,12 @@
 /*
  * How an operation is sent. Each mode has its own queue and its own limit on operations in flight.
  */
-enum mvcc_way {
+enum mvcc_mode {
 	MVCC_RENEWAL,		/* ordered, ahead of the others, so that leases survive a backlog */
 	MVCC_ORDERED,
 	MVCC_READ,
 	MVCC_POLL,		/* a read that waits */
-	MVCC_WAYS,
+	MVCC_MODES,
 };
 
 #define MVCC_POLLS	4	/* long polls in flight at a time */
@@ -41,9 +41,9 @@ typedef void mvcc_reply_fn(struct mvcc_task *t, void *arg, int err, struct mvcc_
 struct pbft_mvcc {
 	struct pbft_client *client;
 	size_t memory_limit;
-	struct list_head queue[MVCC_WAYS];
+	struct list_head queue[MVCC_MODES];
 	struct list_head sent;
-	u32 in_flight[MVCC_WAYS];
+	u32 in_flight[MVCC_MODES];
 	bool blocked;		/* the client's window is full */
 	struct list_head tasks;
 	u64 timer_at;		/* no task's timer is earlier */
@@ -71,7 +71,7 @@ void mvcc_task_end(struct mvcc_task *t);
  * Queue @opcode with a copy of its @fields. Operations with MVCC_OP_REQUESTS have one request, and
  * may be packed. Return 0 or -ENOMEM.
  */
-int mvcc_send(struct mvcc_task *t, enum mvcc_way way, u8 opcode, const struct pbft_kv_writer *fields,
+int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct pbft_kv_writer *fields,
 	      mvcc_reply_fn *fn, void *arg);
 /* Extract one request's result from the result of MVCC_OP_REQUESTS. Return its code, or -errno. */
 int mvcc_unpack(struct mvcc_reader *packed, struct mvcc_reader *one);

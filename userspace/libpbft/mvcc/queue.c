@@ -15,7 +15,7 @@
  */
 #define ENTRY_MIN	5
 
-static const u32 in_flight_max[MVCC_WAYS] = {
+static const u32 in_flight_max[MVCC_MODES] = {
 	[MVCC_RENEWAL] = 24, [MVCC_ORDERED] = 16,
 	[MVCC_READ] = PBFT_CLIENT_READS - MVCC_POLLS, [MVCC_POLL] = MVCC_POLLS,
 };
@@ -36,7 +36,7 @@ struct op {
 struct flight {
 	struct list_head node;		/* in m->sent */
 	struct pbft_mvcc *m;		/* NULL: the struct pbft_mvcc has been closed */
-	enum mvcc_way way;
+	enum mvcc_mode way;
 	struct list_head ops;
 };
 
@@ -152,7 +152,7 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 
 /* ---- sending --------------------------------------------------------------------------- */
 
-int mvcc_send(struct mvcc_task *t, enum mvcc_way way, u8 opcode, const struct pbft_kv_writer *fields,
+int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct pbft_kv_writer *fields,
 	      mvcc_reply_fn *fn, void *arg)
 {
 	struct op *op = malloc(sizeof(*op) + fields->len);
@@ -170,10 +170,11 @@ int mvcc_send(struct mvcc_task *t, enum mvcc_way way, u8 opcode, const struct pb
  * Packed reads must fit in one datagram, and packed writes should be small enough to be inlined in
  * a batch.
  */
-static size_t pack_limit(const struct pbft_client *c, enum mvcc_way way)
+static size_t pack_limit(const struct pbft_client *c, enum mvcc_mode way)
 {
 	if (way == MVCC_READ && c->cluster->cfg.read_only)
-		return pbft_cluster_room(c->cluster) - sizeof(struct pbft_request) - PBFT_MAC_LEN;
+		return pbft_cluster_msg_max(c->cluster) - sizeof(struct pbft_request) -
+		       PBFT_MAC_LEN;
 	return max_t(size_t, min_t(size_t, c->cluster->cfg.inline_max, PACKED_MAX), 1024);
 }
 
@@ -184,7 +185,7 @@ static u32 entries_of(const struct op *op)
 }
 
 /* Encode the first operations of the queue as a single operation. Return their number. */
-static u32 pack(struct pbft_mvcc *m, enum mvcc_way way, struct pbft_kv_writer *w)
+static u32 pack(struct pbft_mvcc *m, enum mvcc_mode way, struct pbft_kv_writer *w)
 {
 	const size_t limit = pack_limit(m->client, way);
 	u32 count = 0, entries = 0;
@@ -205,12 +206,12 @@ static u32 pack(struct pbft_mvcc *m, enum mvcc_way way, struct pbft_kv_writer *w
 	return count;
 }
 
-static bool can_send(const struct pbft_mvcc *m, enum mvcc_way way)
+static bool can_send(const struct pbft_mvcc *m, enum mvcc_mode way)
 {
 	return !list_empty(&m->queue[way]) && m->in_flight[way] < in_flight_max[way] && !m->blocked;
 }
 
-static void send_next(struct pbft_mvcc *m, enum mvcc_way way)
+static void send_next(struct pbft_mvcc *m, enum mvcc_mode way)
 {
 	int (*const submit)(struct pbft_client *c, const void *op, u32 len, u64 timeout,
 			    pbft_done_fn done, void *arg) =
@@ -246,7 +247,7 @@ static void send_next(struct pbft_mvcc *m, enum mvcc_way way)
 
 static u64 own_deadline(const struct pbft_mvcc *m)
 {
-	for (u32 way = 0; way < MVCC_WAYS; way++)
+	for (u32 way = 0; way < MVCC_MODES; way++)
 		if (can_send(m, way))
 			return 0;
 	/*
@@ -265,7 +266,7 @@ static void run(struct pbft_mvcc *m)
 {
 	run_timers(m, now_ns());
 	m->blocked = false;
-	for (u32 way = 0; way < MVCC_WAYS; way++)
+	for (u32 way = 0; way < MVCC_MODES; way++)
 		while (can_send(m, way))
 			send_next(m, way);
 }
@@ -311,7 +312,7 @@ int pbft_mvcc_open(struct pbft_mvcc **mvcc, struct pbft_client *client)
 	if (!m)
 		return -ENOMEM;
 	*m = (struct pbft_mvcc){ .client = client, .memory_limit = SIZE_MAX, .timer_at = U64_MAX };
-	for (u32 way = 0; way < MVCC_WAYS; way++)
+	for (u32 way = 0; way < MVCC_MODES; way++)
 		INIT_LIST_HEAD(&m->queue[way]);
 	INIT_LIST_HEAD(&m->sent);
 	INIT_LIST_HEAD(&m->tasks);

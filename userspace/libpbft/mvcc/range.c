@@ -171,7 +171,7 @@ static void fetch_values(struct mvcc_call *c)
 
 static mvcc_reply_fn page_arrived;
 
-static int ask_for_page(struct mvcc_call *c, const struct mvcc_pages *p)
+static int request_page(struct mvcc_call *c, const struct mvcc_pages *p)
 {
 	const u32 limit = is_range(p) ? mvcc_range_limit(p->rq) : 0;
 	const bool only_count = limit && p->response->n_kvs >= limit;
@@ -184,7 +184,7 @@ static int ask_for_page(struct mvcc_call *c, const struct mvcc_pages *p)
 	return mvcc_send(&c->task, MVCC_READ, MVCC_OP_PAGE, &w, page_arrived, NULL);
 }
 
-static void read_on(struct mvcc_call *c, const struct mvcc_reader *decoded)
+static void continue_range(struct mvcc_call *c, const struct mvcc_reader *decoded)
 {
 	int err = c->arena.err ?: mvcc_get_done(decoded) ? 0 : -EBADMSG;
 
@@ -194,7 +194,7 @@ static void read_on(struct mvcc_call *c, const struct mvcc_reader *decoded)
 		fetch_values(c);
 		return;
 	}
-	err = err ?: ask_for_page(c, &c->pages[c->pages_done]);
+	err = err ?: request_page(c, &c->pages[c->pages_done]);
 	if (err)
 		fail(c, err);
 }
@@ -208,11 +208,11 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 		return;
 	}
 	decode_page(c, &c->pages[c->pages_done], r);
-	read_on(c, r);
+	continue_range(c, r);
 }
 
 void mvcc_call_decode(struct mvcc_call *c, struct mvcc_reader *r)
 {
 	decode(c, &c->rq, &c->response, r);
-	read_on(c, r);
+	continue_range(c, r);
 }

@@ -52,7 +52,7 @@ struct piece {
 
 static mvcc_reply_fn piece_arrived;
 
-static int ask_for_piece(struct mvcc_fetch *f, struct mvcc_task *t)
+static int request_piece(struct mvcc_fetch *f, struct mvcc_task *t)
 {
 	struct pbft_mvcc_kv *kv = f->missing[f->next];
 	struct piece *p = mvcc_alloc(f->arena, sizeof(*p));
@@ -75,10 +75,10 @@ static int ask_for_piece(struct mvcc_fetch *f, struct mvcc_task *t)
 	return mvcc_send(t, MVCC_READ, MVCC_OP_VALUE, &w, piece_arrived, p);
 }
 
-static void go_on(struct mvcc_fetch *f, struct mvcc_task *t, int err)
+static void continue_fetch(struct mvcc_fetch *f, struct mvcc_task *t, int err)
 {
 	while (!err && f->next < f->count && f->in_flight < WINDOW)
-		err = ask_for_piece(f, t);
+		err = request_piece(f, t);
 	if (err)
 		mvcc_task_cancel(t);
 	if (err || !f->in_flight)
@@ -94,7 +94,7 @@ static void piece_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_r
 		err = -EBADMSG;
 	if (!err)
 		memcpy(p->to, r->p, p->len);
-	go_on(p->fetch, t, err);
+	continue_fetch(p->fetch, t, err);
 }
 
 void mvcc_fetch_start(struct mvcc_fetch *f, struct mvcc_task *t, struct mvcc_arena *a,
@@ -102,5 +102,5 @@ void mvcc_fetch_start(struct mvcc_fetch *f, struct mvcc_task *t, struct mvcc_are
 {
 	f->arena = a;
 	f->done = done;
-	go_on(f, t, a->err);
+	continue_fetch(f, t, a->err);
 }

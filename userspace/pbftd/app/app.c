@@ -23,12 +23,12 @@ static void xfer_installed(void *arg, u64 seq, const struct pbft_digest *root)
 
 	app->trace.installed = seq;
 	if (app->st)
-		pbft_attest_remember(app->st, &app->st->head, root);
+		pbft_attest_record(app->st, &app->st->head, root);
 	pbft_waiters_wake_all(&app->waiters);
 	if (app->recovery)
 		pbft_recovery_moved(app->recovery);
 	if (app->st)
-		check_store(app, pbft_announce_installed(&app->room));
+		check_store(app, pbft_announce_installed(&app->announce));
 	check_backend(app, app->backend->ops->state_installed(app->backend, seq,
 							      root));
 }
@@ -148,14 +148,14 @@ void pbft_app_destroy(struct pbft_app *app)
 }
 
 /* Commit the final batches and drop their answers, which the new binding does not expect. */
-static int begin_anew(struct pbft_app *app)
+static int reset_for_bind(struct pbft_app *app)
 {
 	u32 i;
 
 	if (!app->st)
 		return 0;
 	pbft_app_collect(app, true);
-	check_store(app, pbft_store_take_back(app->st) ?: pbft_store_commit(app->st));
+	check_store(app, pbft_tentative_rollback(app->st) ?: pbft_store_commit(app->st));
 	if (failed(app))
 		return -EIO;
 	for (i = 0; i < ARRAY_SIZE(app->groups); i++) {
@@ -168,7 +168,7 @@ static int begin_anew(struct pbft_app *app)
 	app->wait.count = 0;
 	app->recover = false;
 	if (app->recovery)
-		pbft_recovery_give_up(app->recovery);
+		pbft_recovery_abort(app->recovery);
 	if (app->xfer)
 		pbft_xfer_stop(app->xfer);
 	return 0;
@@ -191,7 +191,7 @@ int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b)
 
 	app->backend = b;
 	b->app = app;
-	rc = begin_anew(app);
+	rc = reset_for_bind(app);
 	if (rc)
 		return rc;
 	b->lost = false;
@@ -208,10 +208,10 @@ int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b)
 		app->st->opts.voters = &b->voters;
 		app->st->opts.uses_limit_ids = b->uses_limit_ids;
 		app->st->opts.uses_subclient_ids = b->uses_subclient_ids;
-		check_store(app, pbft_announce_bind(&app->room, app->st, b));
+		check_store(app, pbft_announce_bind(&app->announce, app->st, b));
 		pbft_trace_bind(&app->trace, app->st, b);
 		check_store(app, pbft_generation_bind(&app->generation, app->st, b));
-		pbft_xfer_weigh(app->xfer, &b->voters);
+		pbft_xfer_set_voters(app->xfer, &b->voters);
 		pbft_recovery_bind(app->recovery, app->xfer, &b->schedule);
 	}
 	if (failed(app))
@@ -248,11 +248,12 @@ void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head
 		pbft_trace_start(&app->trace, now_ns(), head->seq);
 		pbft_log(LOG_WARNING, "state digest mismatch: the state at batch %llu is another here than on the other replicas (nondeterministic service or damaged database); fetching the state from peers",
 			 (unsigned long long)head->seq);
-	} else if (!pbft_epoch_fetches(pbft_store_end(app->st), app->st->head.seq, head->seq)) {
+	} else if (!pbft_epoch_fetches(pbft_store_epoch_end(app->st), app->st->head.seq,
+				       head->seq)) {
 		pbft_app_flush(app);
 		return;
 	}
-	check_store(app, pbft_store_keep(app->st));
+	check_store(app, pbft_tentative_confirm(app->st));
 	app->fetch.wanted = true;
 	app->fetch.head = *head;
 	app->fetch.root = *root;
@@ -275,7 +276,7 @@ void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 
 	if (b && b->peer_recv && b->peer_recv(b->peer_recv_arg, peer, data, len))
 		return;
-	if (failed(app) || !app->xfer || pbft_announce_recv(&app->room, peer, data, len) ||
+	if (failed(app) || !app->xfer || pbft_announce_recv(&app->announce, peer, data, len) ||
 	    pbft_trace_recv(&app->trace, peer, data, len))
 		return;
 	check_store(app, pbft_origin_check_recv(&app->origin, peer, data, len, &done));
@@ -287,7 +288,7 @@ void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 	/* Answer executed batches first, because this message may complete an installation. */
 	pbft_app_flush(app);
 	now = now_ns();
-	if (failed(app) || pbft_wait_recv(&app->wait, app->backend, now, data, len))
+	if (failed(app) || pbft_delay_recv(&app->wait, app->backend, now, data, len))
 		return;
 	check_store(app, pbft_xfer_recv(app->xfer, now, peer, data, len));
 	pbft_app_report_progress(app, now);
@@ -298,7 +299,7 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 	if (failed(app) || !app->xfer)
 		return;
 	pbft_app_serve_waiters(app, now);
-	if (pbft_app_collect(app, false) || waited_enough(app))
+	if (pbft_app_collect(app, false) || delay_expired(app))
 		pbft_app_flush(app);
 	if (pbft_xfer_deadline(app->xfer) <= now) {
 		pbft_app_flush(app);
@@ -308,10 +309,10 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 	recover(app, now);
 	if (failed(app) || app->backend->lost)
 		return;
-	pbft_announce_tick(&app->room, now);
+	pbft_announce_tick(&app->announce, now);
 	pbft_trace_tick(&app->trace, now);
 	check_store(app, pbft_origin_check_tick(&app->origin, now));
-	check_store(app, pbft_store_prepare(app->st));
+	check_store(app, pbft_store_prehash(app->st));
 }
 
 u64 pbft_app_deadline(const struct pbft_app *app)
@@ -325,7 +326,7 @@ u64 pbft_app_deadline(const struct pbft_app *app)
 	t = min(pbft_xfer_deadline(app->xfer), pbft_recovery_deadline(app->recovery));
 	if (pbft_store_checkpoint_pending(app->st))
 		t = min(t, now_ns() + COLLECT_EVERY);
-	t = min(t, pbft_wait_deadline(&app->wait));
+	t = min(t, pbft_delay_deadline(&app->wait));
 	t = min(t, pbft_origin_check_deadline(&app->origin));
 	t = min(t, pbft_waiters_deadline(&app->waiters));
 	return min(t, pbft_trace_deadline(&app->trace));
@@ -336,17 +337,17 @@ const struct pbft_recovery_report *pbft_app_recovery(const struct pbft_app *app)
 	return app->recovery ? pbft_recovery_report(app->recovery) : NULL;
 }
 
-const struct pbft_store *pbft_app_room(const struct pbft_app *app)
+const struct pbft_store *pbft_app_store(const struct pbft_app *app)
 {
 	return app->st;
 }
 
 struct pbft_announce *pbft_app_limit(struct pbft_app *app)
 {
-	return &app->room;
+	return &app->announce;
 }
 
-const struct pbft_share *pbft_app_open_share(const struct pbft_app *app)
+const struct pbft_time_budget *pbft_app_open_share(const struct pbft_app *app)
 {
 	return &app->open_share;
 }

@@ -29,7 +29,7 @@
 struct app_answer {
 	u64 seq;
 	u32 count;		/* number of results */
-	u64 room;		/* no batch from this one up to @room can hit the store's limit */
+	u64 safe_seq;	/* no batch from this one up to @safe_seq can hit the store's limit */
 	bool checkpoint;
 	struct pbft_digest root;
 };
@@ -56,11 +56,11 @@ struct pbft_app {
 	bool answering;		/* the other group's answers are being sent */
 	struct app_fetch fetch;	/* starts once all answers are sent */
 	u64 progress_at;	/* time of the last transfer progress report */
-	struct pbft_announce room;
-	struct pbft_share open_share;
+	struct pbft_announce announce;
+	struct pbft_time_budget open_share;
 	struct pbft_waiters waiters;
 	struct pbft_trace trace;
-	struct pbft_wait wait;
+	struct pbft_delay wait;
 	struct pbft_origin_check origin;
 	struct pbft_generation generation;
 	struct pbft_recovery *recovery;
@@ -99,7 +99,7 @@ static inline void check_backend(struct pbft_app *app, int rc)
 }
 
 /* Checkpoints that were delayed for a peer must be reported before our own fetch starts. */
-static inline bool waited_enough(const struct pbft_app *app)
+static inline bool delay_expired(const struct pbft_app *app)
 {
 	return app->wait.until && (app->fetch.wanted || now_ns() >= app->wait.until);
 }

@@ -2,23 +2,23 @@
 /* Health queries that work with either backend. */
 #include "backend.h"
 
-struct pbft_survey *pbft_backend_survey(struct pbft_backend *b)
+struct pbft_health_query *pbft_backend_query_health(struct pbft_backend *b)
 {
-	struct pbft_survey *v = malloc(sizeof(*v));
+	struct pbft_health_query *v = malloc(sizeof(*v));
 
-	if (v && b->ops->survey(b, v, true))
+	if (v && b->ops->query_health(b, v, true))
 		return v;
 	free(v);
 	return NULL;
 }
 
-bool pbft_backend_heard(struct pbft_backend *b, u64 voters)
+bool pbft_backend_any_alive(struct pbft_backend *b, u64 voters)
 {
-	struct pbft_survey *v = pbft_backend_survey(b);
+	struct pbft_health_query *v = pbft_backend_query_health(b);
 	bool heard = !v;
 
 	for_each_replica(id, voters)
-		heard = heard || pbft_survey_hearers(v, id);
+		heard = heard || pbft_health_receivers(v, id);
 	free(v);
 	return heard;
 }

@@ -39,7 +39,7 @@ struct pbft_backend_ops {
 	 * Refresh pbft_backend.generation, because an administrator may have advanced it. Return 0,
 	 * or -EAGAIN if it cannot be read now.
 	 */
-	int (*look_at_keys)(struct pbft_backend *b);
+	int (*refresh_generation)(struct pbft_backend *b);
 	/* Authenticate under this generation of keys from now on. */
 	int (*set_key)(struct pbft_backend *b, u8 generation);
 	/* Send a datagram to a peer's daemon. Delivery is not guaranteed. */
@@ -57,7 +57,7 @@ struct pbft_backend_ops {
 	 * Optional: sleep for up to @ms on fd() alone, which is cheaper than ppoll() on all
 	 * descriptors. The caller then calls poll(). Return false if this is not possible.
 	 */
-	bool (*doze)(struct pbft_backend *b, int ms);
+	bool (*idle_wait)(struct pbft_backend *b, int ms);
 	void (*tick)(struct pbft_backend *b, u64 now);	/* after a successful poll() */
 
 	/*
@@ -65,7 +65,7 @@ struct pbft_backend_ops {
 	 * return NULL or false if the information is unavailable.
 	 */
 	struct pbft_nl_instance *(*instance)(struct pbft_backend *b);
-	bool (*survey)(struct pbft_backend *b, struct pbft_survey *s, bool ask);
+	bool (*query_health)(struct pbft_backend *b, struct pbft_health_query *s, bool ask);
 	/* Optional: reload the cluster file. If it is rejected, @err has the reason. */
 	int (*reload)(struct pbft_backend *b, char *err, size_t errlen);
 	/* Optional: apply the client list of @c, which was agreed in the log. */
@@ -108,8 +108,8 @@ struct pbft_backend {
 	bool uses_limit_ids;	/* pbft_cluster_uses_limit_ids(), after bind() */
 	bool uses_subclient_ids;	/* pbft_cluster_uses_subclient_ids(), after bind() */
 	bool can_vote;		/* the daemon can vote on the store's limit: set before bind() */
-	u32 batch_limit;	/* most bytes in a batch, after bind(); 0: @room is unused */
-	u64 room;		/* for pbft_allow_logged(): set before executed() */
+	u32 batch_limit;	/* most bytes in a batch, after bind(); 0: @safe_seq is unused */
+	u64 safe_seq;		/* for pbft_allow_logged(): set before executed() */
 	/* The backend caches reads and needs their invalidation tags; valid after bind(). */
 	bool caches;
 	/* The cache also accepts results that no single READ has requested. */
@@ -128,7 +128,7 @@ struct pbft_backend {
 	char err[PBFT_ERR_MAX];
 };
 
-static inline struct pbft_nl_recovery pbft_recovery_shown(const struct pbft_recovery_report *r)
+static inline struct pbft_nl_recovery pbft_recovery_to_nl(const struct pbft_recovery_report *r)
 {
 	return (struct pbft_nl_recovery){
 		.state = r->state, .scheduled = r->scheduled, .seq = r->seq, .total = r->total,
@@ -139,9 +139,9 @@ static inline struct pbft_nl_recovery pbft_recovery_shown(const struct pbft_reco
 /*
  * Return the replicas' latest health reports, or NULL, and query new ones. The caller frees them.
  */
-struct pbft_survey *pbft_backend_survey(struct pbft_backend *b);
+struct pbft_health_query *pbft_backend_query_health(struct pbft_backend *b);
 /* Has any replica recently received a message from one of @voters? Also true if unknown. */
-bool pbft_backend_heard(struct pbft_backend *b, u64 voters);
+bool pbft_backend_any_alive(struct pbft_backend *b, u64 voters);
 
 struct pbft_user_opts {
 	const char *cluster_path, *key_path;

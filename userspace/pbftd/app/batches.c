@@ -27,7 +27,7 @@ static void answer_batch(struct pbft_app *app, const struct app_group *g,
 		app->results[i].len = r->len;
 		app->results[i].data = g->results.buf + r->off;
 	}
-	app->backend->room = a->room;
+	app->backend->safe_seq = a->safe_seq;
 	if (app->backend->caches)
 		app->backend->hints = hints_for(app, a->seq);
 	check_backend(app, app->backend->ops->executed(app->backend, a->seq,
@@ -43,7 +43,8 @@ static void answer_group(struct pbft_app *app, struct app_group *g)
 		const struct app_answer *a = &g->answers[i];
 
 		if (a->checkpoint)
-			check_backend(app, pbft_wait_checkpointed(&app->wait, b, a->seq, &a->root));
+			check_backend(app,
+				      pbft_delay_checkpointed(&app->wait, b, a->seq, &a->root));
 		else
 			answer_batch(app, g, a, first);
 		first += a->count;
@@ -96,9 +97,9 @@ void pbft_app_flush(struct pbft_app *app)
 	if (!app->st || app->answering)
 		return;
 	app->answering = true;
-	while (!failed(app) && (app->open->count || waited_enough(app))) {
-		if (waited_enough(app))
-			check_backend(app, pbft_wait_end(&app->wait, app->backend));
+	while (!failed(app) && (app->open->count || delay_expired(app))) {
+		if (delay_expired(app))
+			check_backend(app, pbft_delay_end(&app->wait, app->backend));
 		g = app->open;
 		check_store(app, pbft_store_flush(app->st));
 		app->open = g == &app->groups[0] ? &app->groups[1] :
@@ -127,20 +128,20 @@ static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
 }
 
 /* Batches past the end of the epoch are dropped, so that no client ever gets a result of them. */
-static bool is_over(struct pbft_app *app, u64 seq)
+static bool must_drop_batch(struct pbft_app *app, u64 seq)
 {
 	if (failed(app) || !app->st)
 		return failed(app);
 	if (is_held(app))
 		return true;
 	check_store(app, pbft_store_members(app->st));
-	return failed(app) || !pbft_epoch_executes(pbft_store_end(app->st), seq);
+	return failed(app) || !pbft_epoch_executes(pbft_store_epoch_end(app->st), seq);
 }
 
 static void null_apply(struct pbft_app *app, u64 seq, u32 count)
 {
 	app->null_seq = seq;
-	app->backend->room = app->backend->batch_limit ? U64_MAX : 0;
+	app->backend->safe_seq = app->backend->batch_limit ? U64_MAX : 0;
 	check_backend(app, app->backend->ops->executed(app->backend, seq,
 						       app->results, count));
 }
@@ -163,11 +164,13 @@ static int execute(struct pbft_app *app, const struct pbft_log_head *head,
 {
 	const u64 began = app->backend->open_clients && has_relayed(reqs, count) ? now_ns() : 0;
 	const u32 before = app->st->open_requests;
-	const int rc = tentative ? pbft_store_try(app->st, head, reqs, count, &app->open->results) :
-				   pbft_store_apply(app->st, head, reqs, count, &app->open->results);
+	const int rc = tentative ?
+			       pbft_store_apply_tentative(app->st, head, reqs, count,
+							  &app->open->results) :
+			       pbft_store_apply(app->st, head, reqs, count, &app->open->results);
 
 	if (began && app->st->open_requests != before)
-		pbft_share_take(&app->open_share, began, now_ns() - began);
+		pbft_time_budget_charge(&app->open_share, began, now_ns() - began);
 	return rc;
 }
 
@@ -176,7 +179,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 {
 	struct app_answer *a;
 
-	if (is_over(app, head->seq))
+	if (must_drop_batch(app, head->seq))
 		return;
 	if (count > PBFT_BATCH_MAX) {
 		fail(app, "a batch exceeds the maximum number of requests");
@@ -189,7 +192,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	if (app->xfer && pbft_xfer_active(app->xfer))
 		check_store(app, pbft_xfer_cancel(app->xfer));
 	if (app->xfer && count)
-		pbft_xfer_worked(app->xfer);
+		pbft_xfer_account_work(app->xfer);
 	app->fetch.wanted = false;
 	a = next_answer(app, head->seq);
 	if (!a)
@@ -197,14 +200,14 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	app->st->opts.uses_limit_ids = app->backend->uses_limit_ids;
 	app->st->opts.uses_subclient_ids = app->backend->uses_subclient_ids;
 	check_store(app, pbft_offers_enable(app->st, app->backend->takes_entries));
-	check_store(app, pbft_announce_batch(&app->room, head->time));
+	check_store(app, pbft_announce_batch(&app->announce, head->time));
 	if (failed(app))
 		return;
-	a->room = pbft_store_room_until(app->st, app->backend->batch_limit);
+	a->safe_seq = pbft_quota_safe_seq(app->st, app->backend->batch_limit);
 	check_store(app, execute(app, head, reqs, count, tentative));
 	if (!failed(app))
 		pbft_attest_answer(app->st, reqs, count, &app->open->results);
-	a->room = pbft_store_members_room(app->st, a->room);
+	a->safe_seq = pbft_store_max_logged_seq(app->st, a->safe_seq);
 	a->count = count;
 	app->open->count++;
 }
@@ -212,14 +215,14 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 /* The backend still receives the batch's results, even though the batch is rolled back. */
 void pbft_app_undo(struct pbft_app *app, u64 seq)
 {
-	if (is_over(app, seq))
+	if (must_drop_batch(app, seq))
 		return;
 	if (!app->st) {
 		app->null_seq = seq - 1;
 		return;
 	}
 	pbft_waiters_wake_all(&app->waiters);
-	check_store(app, pbft_store_take_back(app->st));
+	check_store(app, pbft_tentative_rollback(app->st));
 	if (app->st->head.seq != seq - 1)
 		fail(app, "cannot roll back a batch that is not the last tentative one");
 }
@@ -236,7 +239,7 @@ bool pbft_app_collect(struct pbft_app *app, bool wait)
 	a = ret > 0 ? next_answer(app, head.seq) : NULL;
 	if (!a)
 		return false;
-	pbft_attest_remember(app->st, &head, &root);
+	pbft_attest_record(app->st, &head, &root);
 	a->checkpoint = true;
 	a->root = root;
 	app->open->count++;
@@ -254,7 +257,7 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 {
 	struct pbft_digest none = { 0 };	/* all zero: the null service has no state */
 
-	if (is_over(app, seq))
+	if (must_drop_batch(app, seq))
 		return;
 	if (!app->st) {
 		check_backend(app, app->backend->ops->checkpointed(app->backend,
@@ -262,7 +265,7 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 		return;
 	}
 	pbft_app_collect(app, true);
-	check_store(app, pbft_store_keep(app->st));
+	check_store(app, pbft_tentative_confirm(app->st));
 	if (failed(app))
 		return;
 	if (app->st->head.seq != seq) {
@@ -273,6 +276,6 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 	/*
 	 * Wait for the digest of an epoch's last checkpoint, because the daemon must sign it next.
 	 */
-	pbft_app_collect(app, pbft_store_end(app->st));
+	pbft_app_collect(app, pbft_store_epoch_end(app->st));
 	pbft_app_flush(app);
 }

@@ -4,34 +4,35 @@
 #define WAIT_MAX	NSEC_PER_SEC
 #define WAIT_SHARE	5	/* delays take at most 1/WAIT_SHARE of the cluster's time */
 
-bool pbft_wait_recv(struct pbft_wait *w, struct pbft_backend *b, u64 now, const void *data, u32 len)
+bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, const void *data,
+		     u32 len)
 {
 	const struct pbft_xfer_hdr *h = data;
 	u64 ns;
 
 	if (!pbft_xfer_is(data, len, PBFT_XFER_WAIT))
 		return false;
-	if (now < w->rest_until || w->until)
+	if (now < w->ignore_until || w->until)
 		return true;
 	/* Stay well below Timeout, so that no backup suspects the primary. */
 	ns = min_t(u64, b->timeout / 3, WAIT_MAX);
 	ns = min_t(u64, ns, le64_to_cpu(h->seq));
 	w->until = now + ns;
 	/* Scale by n - 1, because a Byzantine replica could ask each replica in turn. */
-	w->rest_until = now + ns * WAIT_SHARE * (b->schedule.n - 1);
+	w->ignore_until = now + ns * WAIT_SHARE * (b->schedule.n - 1);
 	return true;
 }
 
-int pbft_wait_checkpointed(struct pbft_wait *w, struct pbft_backend *b, u64 seq,
-			   const struct pbft_digest *root)
+int pbft_delay_checkpointed(struct pbft_delay *w, struct pbft_backend *b, u64 seq,
+			    const struct pbft_digest *root)
 {
 	if (!w->until || w->count == ARRAY_SIZE(w->kept))
 		return b->ops->checkpointed(b, seq, root);
-	w->kept[w->count++] = (struct pbft_kept_back){ seq, *root };
+	w->kept[w->count++] = (struct pbft_delayed_checkpoint){ seq, *root };
 	return 0;
 }
 
-int pbft_wait_end(struct pbft_wait *w, struct pbft_backend *b)
+int pbft_delay_end(struct pbft_delay *w, struct pbft_backend *b)
 {
 	const u32 count = w->count;
 	int rc = 0;

@@ -9,27 +9,27 @@
 #include "backend.h"
 
 /* All zero: no checkpoint is being delayed. */
-struct pbft_wait {
+struct pbft_delay {
 	u64 until;
-	u64 rest_until;		/* WAIT requests are ignored until then */
+	u64 ignore_until;		/* WAIT requests are ignored until then */
 	u32 count;
-	struct pbft_kept_back {
+	struct pbft_delayed_checkpoint {
 		u64 seq;
 		struct pbft_digest root;
 	} kept[PBFT_SNAPSHOTS_MAX];
 };
 
 /* Return true if the datagram was a WAIT. */
-bool pbft_wait_recv(struct pbft_wait *w, struct pbft_backend *b, u64 now, const void *data, u32 len);
+bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, const void *data, u32 len);
 /*
- * Report the checkpoint to the backend, now or after the delay. This function and pbft_wait_end()
+ * Report the checkpoint to the backend, now or after the delay. This function and pbft_delay_end()
  * return the backend's result.
  */
-int pbft_wait_checkpointed(struct pbft_wait *w, struct pbft_backend *b, u64 seq,
-			   const struct pbft_digest *root);
-int pbft_wait_end(struct pbft_wait *w, struct pbft_backend *b);
+int pbft_delay_checkpointed(struct pbft_delay *w, struct pbft_backend *b, u64 seq,
+			    const struct pbft_digest *root);
+int pbft_delay_end(struct pbft_delay *w, struct pbft_backend *b);
 
-static inline u64 pbft_wait_deadline(const struct pbft_wait *w)
+static inline u64 pbft_delay_deadline(const struct pbft_delay *w)
 {
 	return w->until ?: U64_MAX;
 }

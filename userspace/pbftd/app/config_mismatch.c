@@ -52,8 +52,8 @@ static void log_client(struct pbft_mismatch *m, const struct pbft_report *own, u
 
 /* ---- settings ---------------------------------------------------------------------- */
 
-static const char *value_text(char text[PBFT_TIME_TEXT_LEN], const struct pbft_survey *s, u32 id,
-			      enum pbft_setting which)
+static const char *value_text(char text[PBFT_TIME_TEXT_LEN], const struct pbft_health_query *s,
+			      u32 id, enum pbft_setting which)
 {
 	const u64 value = REPORTED(s, id, setting[which]);
 
@@ -68,7 +68,7 @@ static const char *value_text(char text[PBFT_TIME_TEXT_LEN], const struct pbft_s
  * Log each setting only once per replica, because a Byzantine replica could flood the log by
  * changing its values.
  */
-static void log_settings(struct pbft_mismatch *m, const struct pbft_survey *s, u32 id)
+static void log_settings(struct pbft_mismatch *m, const struct pbft_health_query *s, u32 id)
 {
 	char theirs[PBFT_TIME_TEXT_LEN], ours[PBFT_TIME_TEXT_LEN];
 
@@ -85,9 +85,9 @@ static void log_settings(struct pbft_mismatch *m, const struct pbft_survey *s, u
 	}
 }
 
-void pbft_mismatch_look(struct pbft_mismatch *m, const struct pbft_survey *s, u64 now)
+void pbft_mismatch_check(struct pbft_mismatch *m, const struct pbft_health_query *s, u64 now)
 {
-	const u64 others = pbft_survey_answered(s) & ~BIT_ULL(s->self);
+	const u64 others = pbft_health_answered(s) & ~BIT_ULL(s->self);
 
 	log_client(m, &s->seen[s->self].report, now);
 	for_each_replica(i, others)
@@ -114,7 +114,7 @@ static void log_unreachable(struct pbft_backend *b, u32 id)
 }
 
 bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
-			   const struct pbft_survey *s, u64 age)
+			   const struct pbft_health_query *s, u64 age)
 {
 	bool suspect = false;
 
@@ -124,13 +124,13 @@ bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
 		if (answered && m->ignored[i] == IGNORED_MAX)
 			pbft_log(LOG_NOTICE, "replica %u answers again", i);
 		/* A peer that runs an older release does not support the query. */
-		if (answered || i == s->self || !pbft_survey_receives(s, s->self, i) ||
+		if (answered || i == s->self || !pbft_health_receives(s, s->self, i) ||
 		    REPORTED(s, s->self, older) & BIT_ULL(i)) {
 			m->ignored[i] = 0;
 			continue;
 		}
 		suspect = true;
-		if (pbft_survey_ago(s, s->self, i) < age && m->ignored[i] < IGNORED_MAX &&
+		if (pbft_health_rx_age(s, s->self, i) < age && m->ignored[i] < IGNORED_MAX &&
 		    ++m->ignored[i] == IGNORED_MAX)
 			log_unreachable(b, i);
 	}

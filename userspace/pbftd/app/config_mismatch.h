@@ -7,7 +7,7 @@
 #ifndef PBFT_PBFTD_APP_CONFIG_MISMATCH_H
 #define PBFT_PBFTD_APP_CONFIG_MISMATCH_H
 
-#include "lib/health/survey.h"
+#include "lib/health/query.h"
 
 #define PBFT_CLIENTS_LOGGED	16
 
@@ -25,12 +25,12 @@ struct pbft_mismatch {
 };
 
 /* Call with the result of each health query. */
-void pbft_mismatch_look(struct pbft_mismatch *m, const struct pbft_survey *s, u64 now);
+void pbft_mismatch_check(struct pbft_mismatch *m, const struct pbft_health_query *s, u64 now);
 /*
  * Call once for each query of the other replicas, @age ns after it was sent.
  * Return: true if a live replica has not answered, so that the next query should follow soon.
  */
 bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
-			   const struct pbft_survey *s, u64 age);
+			   const struct pbft_health_query *s, u64 age);
 
 #endif /* PBFT_PBFTD_APP_CONFIG_MISMATCH_H */

@@ -11,7 +11,7 @@
 #include "divergence.h"
 #include "pbftd/transfer/fetch.h"
 
-#define PATIENCE	(200 * NSEC_PER_MSEC)
+#define RETRY_INTERVAL	(200 * NSEC_PER_MSEC)
 #define TRIES		20
 #define ANSWER		1	/* value of the header's rid field that marks an answer */
 #define ENTRIES		64	/* per datagram, if the MTU allows */
@@ -43,7 +43,7 @@ static void ask_all(struct pbft_trace *t, u64 now)
 	for (i = 0; i < t->backend->schedule.n; i++)
 		if (i != t->backend->self && !t->peers[i].found)
 			ask(t, i);
-	t->next = now + PATIENCE;
+	t->next = now + RETRY_INTERVAL;
 }
 
 void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq)
@@ -75,11 +75,12 @@ static void answer(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *q
 	u8 packet[sizeof(struct pbft_xfer_hdr) + ENTRIES * sizeof(struct answer_entry)] __aligned(8);
 	struct pbft_xfer_hdr *head = (void *)packet;
 	struct answer_entry *entries = (void *)head->data;
-	const u32 room = (t->backend->ops->peer_mtu(t->backend) - sizeof(*head)) / sizeof(*entries);
+	const u32 capacity =
+		(t->backend->ops->peer_mtu(t->backend) - sizeof(*head)) / sizeof(*entries);
 	const struct pbft_traced *e;
 	u32 n;
 
-	for (n = 0; n < min(room, (u32)ENTRIES); n++) {
+	for (n = 0; n < min(capacity, (u32)ENTRIES); n++) {
 		e = pbft_traced_from(t->st, le64_to_cpu(question->seq), le32_to_cpu(question->index), n);
 		if (!e)
 			break;

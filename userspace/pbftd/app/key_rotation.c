@@ -5,13 +5,13 @@
 #include "lib/log/log.h"
 #include "pbftd/transfer/fetch.h"
 
-static int look(struct pbft_backend *b)
+static int read_generation(struct pbft_backend *b)
 {
-	return b->ops->look_at_keys ? b->ops->look_at_keys(b) : 0;
+	return b->ops->refresh_generation ? b->ops->refresh_generation(b) : 0;
 }
 
 /* Switch to @generation. If its keys are unavailable, the current ones stay in use. */
-static void use(struct pbft_backend *b, u8 generation)
+static void use_generation(struct pbft_backend *b, u8 generation)
 {
 	if (b->ops->set_key(b, generation))
 		pbft_log(LOG_WARNING, "key rotation failed, still using generation %u: %s",
@@ -26,7 +26,7 @@ int pbft_generation_rotate(struct pbft_generation *g)
 	u8 next;
 	int rc;
 
-	look(g->b);
+	read_generation(g->b);
 	next = g->b->generation + 1;
 	if (!next) {
 		pbft_log(LOG_WARNING, "cannot rotate the keys, because the last generation is in use: start a new Epoch");
@@ -34,7 +34,7 @@ int pbft_generation_rotate(struct pbft_generation *g)
 	}
 	rc = pbft_store_set_generation(g->st, next);
 	if (!rc)
-		use(g->b, next);
+		use_generation(g->b, next);
 	return rc;
 }
 
@@ -47,7 +47,7 @@ int pbft_generation_bind(struct pbft_generation *g, struct pbft_store *st,
 	memset(g, 0, sizeof(*g));
 	g->st = st;
 	g->b = b;
-	look(b);
+	read_generation(b);
 	last = b->generation;
 	rc = pbft_store_generation(st, &last);
 	if (rc && rc != -ENOENT)
@@ -55,7 +55,7 @@ int pbft_generation_bind(struct pbft_generation *g, struct pbft_store *st,
 	if (b->generation > last)
 		return pbft_store_set_generation(st, b->generation);
 	if (b->generation < last)
-		use(b, last);
+		use_generation(b, last);
 	return 0;
 }
 
@@ -64,7 +64,7 @@ int pbft_generation_record(struct pbft_generation *g, bool *done)
 	u8 now, last;
 	int rc;
 
-	*done = !look(g->b);
+	*done = !read_generation(g->b);
 	if (!*done)
 		return 0;	/* the caller retries */
 	now = g->b->generation;
@@ -86,14 +86,14 @@ void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation)
 }
 
 /* The latest generation that f + 1 peers report, so that a correct one is among them. */
-static u8 known(const struct pbft_generation *g)
+static u8 peers_generation(const struct pbft_generation *g)
 {
 	const struct pbft_voters *v = &g->b->voters;
 	u64 reported[PBFT_N_MAX];
 
 	for (u32 i = 0; i < v->n; i++)
 		reported[i] = g->reported[i];
-	return pbft_honest_reach(v, pbft_everybody(v), reported);
+	return pbft_honest_max(v, pbft_all_voters(v), reported);
 }
 
 int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, u32 len,
@@ -107,12 +107,12 @@ int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, 
 	if (!*ours || peer >= PBFT_N_MAX || le32_to_cpu(h->index) > 255)
 		return 0;
 	g->reported[peer] = le32_to_cpu(h->index);
-	gen = known(g);
+	gen = peers_generation(g);
 	if (gen <= g->b->generation)
 		return 0;
 	pbft_log(LOG_NOTICE, "peers report generation %u of our keys; switching to it", gen);
 	rc = pbft_store_set_generation(g->st, gen);
 	if (!rc)
-		use(g->b, gen);
+		use_generation(g->b, gen);
 	return rc;
 }

@@ -24,7 +24,7 @@ static void announce(const struct pbft_announce *r, u32 peer, bool ask)
 {
 	const u64 self = BIT_ULL(r->backend->self);
 	const struct pbft_xfer_hdr h = {
-		PBFT_XFER_OF(PBFT_XFER_ROOM), .rid = cpu_to_le32(ask ? ANSWER : 0),
+		PBFT_XFER_OF(PBFT_XFER_LIMIT), .rid = cpu_to_le32(ask ? ANSWER : 0),
 		.level = (r->can_vote & self ? CAN_VOTE : 0) | (r->has_keys & self ? HAS_KEYS : 0) |
 			 (r->offering & self ? OFFERING : 0),
 		.seq = cpu_to_le64(r->allowed[r->backend->self]),
@@ -74,7 +74,7 @@ int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pb
 	return set_limit(r);
 }
 
-static u64 with(u64 set, u32 id, bool in)
+static u64 assign_bit(u64 set, u32 id, bool in)
 {
 	return (set & ~BIT_ULL(id)) | (u64)in << id;
 }
@@ -83,14 +83,14 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 {
 	const struct pbft_xfer_hdr *h = data;
 
-	if (len != sizeof(*h) || !pbft_xfer_is(h, len, PBFT_XFER_ROOM))
+	if (len != sizeof(*h) || !pbft_xfer_is(h, len, PBFT_XFER_LIMIT))
 		return false;
 	if (peer >= PBFT_N_MAX || !r->backend || peer == r->backend->self)
 		return true;
 	r->allowed[peer] = le64_to_cpu(h->seq);
-	r->can_vote = with(r->can_vote, peer, h->level & CAN_VOTE);
-	r->has_keys = with(r->has_keys, peer, h->level & HAS_KEYS);
-	r->offering = with(r->offering, peer, h->level & OFFERING);
+	r->can_vote = assign_bit(r->can_vote, peer, h->level & CAN_VOTE);
+	r->has_keys = assign_bit(r->has_keys, peer, h->level & HAS_KEYS);
+	r->offering = assign_bit(r->offering, peer, h->level & OFFERING);
 	if (le32_to_cpu(h->rid) & ANSWER)
 		announce(r, peer, false);
 	return true;
@@ -108,7 +108,7 @@ void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys)
 {
 	const u64 was = r->has_keys;
 
-	r->has_keys = with(was, r->backend->self, has_keys);
+	r->has_keys = assign_bit(was, r->backend->self, has_keys);
 	if (r->has_keys != was)
 		announce_all(r, true);
 }
@@ -117,7 +117,7 @@ void pbft_announce_set_offering(struct pbft_announce *r, bool offering)
 {
 	const u64 was = r->offering;
 
-	r->offering = with(was, r->backend->self, offering);
+	r->offering = assign_bit(was, r->backend->self, offering);
 	if (r->offering != was)
 		announce_all(r, true);
 }

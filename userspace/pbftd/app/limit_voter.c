@@ -34,9 +34,9 @@ static void close_client(struct pbft_limit_voter *v)
 	v->ticker.sent_at = 0;
 }
 
-void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *room, const u8 key[32])
+void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *announce, const u8 key[32])
 {
-	*v = (struct pbft_limit_voter){ .room = room, .key = key };
+	*v = (struct pbft_limit_voter){ .announce = announce, .key = key };
 }
 
 void pbft_limit_voter_end(struct pbft_limit_voter *v)
@@ -56,9 +56,9 @@ static bool needs_votes(const struct pbft_announce *r, const struct pbft_limit *
 
 static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l, u64 now)
 {
-	const struct pbft_announce *r = v->room;
+	const struct pbft_announce *r = v->announce;
 	const struct pbft_voters *voters = &r->backend->voters;
-	const u64 others = pbft_everybody(voters) & ~r->can_vote;
+	const u64 others = pbft_all_voters(voters) & ~r->can_vote;
 
 	/*
 	 * A new epoch may add a voter of an earlier release, so only votes from the current epoch
@@ -66,7 +66,7 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	 */
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
-	if (pbft_backend_heard(r->backend, others))
+	if (pbft_backend_any_alive(r->backend, others))
 		v->silent_since = 0;
 	else if (!v->silent_since)
 		v->silent_since = now;
@@ -75,18 +75,18 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 
 static void install_keys(struct pbft_limit_voter *v, u64 now)
 {
-	struct pbft_backend *b = v->room->backend;
+	struct pbft_backend *b = v->announce->backend;
 
 	if (v->installed_at && now - v->installed_at < REINSTALL)
 		return;
 	v->installed_at = now;
-	pbft_announce_set_has_keys(v->room, !b->ops->add_limit_clients(b));
+	pbft_announce_set_has_keys(v->announce, !b->ops->add_limit_clients(b));
 }
 
 /* A primary without the keys would not order the vote, so wait briefly for the last voters. */
 static bool peers_have_keys(struct pbft_limit_voter *v, u64 now)
 {
-	const struct pbft_announce *r = v->room;
+	const struct pbft_announce *r = v->announce;
 	const struct pbft_backend *b = r->backend;
 
 	if (!(r->has_keys & BIT_ULL(b->self)) || !pbft_is_quorum(&b->voters, r->has_keys))
@@ -94,7 +94,7 @@ static bool peers_have_keys(struct pbft_limit_voter *v, u64 now)
 	else if (!v->quorum_since)
 		v->quorum_since = now;
 	return v->quorum_since &&
-	       (r->has_keys == pbft_everybody(&b->voters) || now - v->quorum_since >= IDLE / 2);
+	       (r->has_keys == pbft_all_voters(&b->voters) || now - v->quorum_since >= IDLE / 2);
 }
 
 static void answered(void *arg, int err, u8 status, const void *result, u32 len)
@@ -108,7 +108,7 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 
 static int open_client(struct pbft_limit_voter *v)
 {
-	struct pbft_backend *b = v->room->backend;
+	struct pbft_backend *b = v->announce->backend;
 	struct pbft_cluster *c;
 
 	v->instance = b->ops->instance(b);
@@ -134,7 +134,7 @@ static int submit(struct pbft_limit_voter *v, const void *op, u32 len, u64 timeo
 static void vote(struct pbft_limit_voter *v)
 {
 	const struct pbft_limit_vote op = {
-		.magic = PBFT_LIMIT_MAGIC, .bytes = cpu_to_le64(v->room->st->opts.map_size),
+		.magic = PBFT_LIMIT_MAGIC, .bytes = cpu_to_le64(v->announce->st->opts.map_size),
 	};
 
 	v->voting = !submit(v, &op, sizeof(op), 0, answered);
@@ -145,10 +145,10 @@ static void vote(struct pbft_limit_voter *v)
  */
 static bool has_to_vote(const struct pbft_limit_voter *v, const struct pbft_limit *l)
 {
-	const struct pbft_backend *b = v->room->backend;
+	const struct pbft_backend *b = v->announce->backend;
 
 	return l->lower_at || (!v->voted && (l->epoch != b->epoch ||
-					     l->vote[b->self] != v->room->st->opts.map_size));
+					     l->vote[b->self] != v->announce->st->opts.map_size));
 }
 
 /* ---- offers of the service's next version ------------------------------------------------ */
@@ -172,10 +172,10 @@ static void offer(struct pbft_limit_voter *v)
 
 static int update_offer(struct pbft_limit_voter *v, u64 now)
 {
-	struct pbft_store *st = v->room->st;
-	const int err = pbft_upgrade_update(&v->upgrade, st, v->room->backend, now);
+	struct pbft_store *st = v->announce->st;
+	const int err = pbft_upgrade_update(&v->upgrade, st, v->announce->backend, now);
 
-	pbft_announce_set_offering(v->room, v->upgrade.pending ||
+	pbft_announce_set_offering(v->announce, v->upgrade.pending ||
 				   (st->opts.migrate && !st->summed));
 	return err;
 }
@@ -198,7 +198,7 @@ static void offer_cluster_version(struct pbft_limit_voter *v)
 static int offers_migration(struct pbft_limit_voter *v, const struct pbft_cluster_version *is,
 			    u64 now)
 {
-	struct pbft_store *st = v->room->st;
+	struct pbft_store *st = v->announce->st;
 	bool expected = st->opts.migrate;
 	int ready;
 
@@ -207,7 +207,7 @@ static int offers_migration(struct pbft_limit_voter *v, const struct pbft_cluste
 	/* A commit performs the switch, and an idle cluster may take no checkpoint. */
 	if (is->active >= PBFT_VERSION_SUMMED)
 		return pbft_store_commit(st);
-	for (u32 id = 0; id < v->room->backend->voters.n; id++)
+	for (u32 id = 0; id < v->announce->backend->voters.n; id++)
 		expected |= is->offer[id] >= PBFT_VERSION_SUMMED;
 	ready = expected ? pbft_format_prepare(st, PREPARE_STEP) : 0;
 	if (expected && !ready)
@@ -230,9 +230,9 @@ static void log_migration(struct pbft_limit_voter *v, u64 lacking)
  */
 static int update_cluster_version(struct pbft_limit_voter *v, u64 now)
 {
-	const struct pbft_backend *b = v->room->backend;
-	const u64 lacking = pbft_everybody(&b->voters) & ~v->room->can_vote;
-	struct pbft_store *st = v->room->st;
+	const struct pbft_backend *b = v->announce->backend;
+	const u64 lacking = pbft_all_voters(&b->voters) & ~v->announce->can_vote;
+	struct pbft_store *st = v->announce->st;
 	struct pbft_cluster_version is;
 	int ret = pbft_store_cluster_version(st, &is);
 
@@ -279,7 +279,7 @@ static void send_tick(struct pbft_limit_voter *v, u64 now)
 /* Return 1 if a tick is due, 0 if not, or -errno. */
 static int has_to_tick(struct pbft_limit_voter *v, u64 now)
 {
-	struct pbft_store *st = v->room->st;
+	struct pbft_store *st = v->announce->st;
 	struct pbft_ticker *t = &v->ticker;
 	int needed;
 
@@ -287,7 +287,7 @@ static int has_to_tick(struct pbft_limit_voter *v, u64 now)
 		return 0;
 	needed = st->service->needs_ticks(st);
 	if (!t->timeout)
-		pbft_ticker_begin(t, now, v->room->backend->timeout, needed > 0);
+		pbft_ticker_begin(t, now, v->announce->backend->timeout, needed > 0);
 	t->due = now + PBFT_TICK_PERIOD;
 	return needed;
 }
@@ -296,7 +296,7 @@ static int has_to_tick(struct pbft_limit_voter *v, u64 now)
 
 int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 {
-	struct pbft_announce *r = v->room;
+	struct pbft_announce *r = v->announce;
 	bool has_clock, votes, raises;
 	struct pbft_limit l;
 	int ticks;

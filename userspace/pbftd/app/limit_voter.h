@@ -14,7 +14,7 @@
 
 /* All zero: this daemon does not vote. */
 struct pbft_limit_voter {
-	struct pbft_announce *room;
+	struct pbft_announce *announce;
 	const u8 *key;			/* the replica's private key */
 	struct pbft_nl_instance *instance;	/* holds the cluster of @client */
 	struct pbft_client *client;
@@ -35,7 +35,7 @@ struct pbft_limit_voter {
 	u64 began, due;
 };
 
-void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *room, const u8 key[32]);
+void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *announce, const u8 key[32]);
 void pbft_limit_voter_end(struct pbft_limit_voter *v);
 /*
  * Call in every iteration of the event loop, and by the deadline. Set v->due to 0 first if the
@@ -50,7 +50,7 @@ static inline int pbft_limit_voter_fd(const struct pbft_limit_voter *v)
 
 static inline u64 pbft_limit_voter_deadline(const struct pbft_limit_voter *v)
 {
-	return v->room ? v->due : U64_MAX;
+	return v->announce ? v->due : U64_MAX;
 }
 
 #endif /* PBFT_PBFTD_APP_LIMIT_VOTER_H */

@@ -2,7 +2,7 @@
 /* Compares the origin of a restored state with the peers': see origin_check.h. */
 #include <errno.h>
 
-#include "lib/health/survey.h"
+#include "lib/health/query.h"
 #include "lib/log/log.h"
 #include "origin_check.h"
 #include "pbftd/transfer/fetch.h"
@@ -85,7 +85,7 @@ static void count(struct pbft_origin_check *c, u32 peer, bool same)
 		c->waits = false;
 		c->passed = true;
 		b->lost = true;		/* a new binding delivers the dropped batches again */
-	} else if (pbft_is_quorum(&b->voters, pbft_everybody(&b->voters) & ~c->other)) {
+	} else if (pbft_is_quorum(&b->voters, pbft_all_voters(&b->voters) & ~c->other)) {
 		c->fail_at = 0;
 	} else if (!c->fail_at) {
 		c->fail_at = now_ns() + LINGER;

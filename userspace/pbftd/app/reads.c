@@ -36,7 +36,7 @@ static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64
 	b->hints = (struct pbft_cache_hints){ 0 };
 	if (b->caches && may_cache(app))
 		b->hints = (struct pbft_cache_hints){
-			pbft_recent_topics(app->st), pbft_offered_read(app->st),
+			pbft_recent_read_tags(app->st), pbft_offered_read(app->st),
 		};
 	check_backend(app, b->ops->read_done(b, read, &ans));
 }
@@ -54,7 +54,7 @@ void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
 	if (!can_read(app))
 		return;
 	if (app->xfer)
-		pbft_xfer_worked(app->xfer);
+		pbft_xfer_account_work(app->xfer);
 	execute_read(app, read, 0);
 }
 

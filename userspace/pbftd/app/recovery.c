@@ -19,10 +19,10 @@
 #define STEP_PAGES	16
 #define STEP_BYTES	(256u << 10)
 #define STEP_STRAYS	256
-#define LOOK_AGAIN	(100 * NSEC_PER_MSEC)	/* polling interval while waiting */
+#define POLL_INTERVAL	(100 * NSEC_PER_MSEC)	/* polling interval while waiting */
 #define FETCH_MAX	(10000 * NSEC_PER_MSEC)	/* per page; then use a newer snapshot */
 /* Give up after this long without progress. */
-#define PATIENCE	(300000 * NSEC_PER_MSEC)
+#define STALL_TIMEOUT	(300000 * NSEC_PER_MSEC)
 
 enum phase {
 	PHASE_IDLE,
@@ -155,7 +155,7 @@ int pbft_recovery_start(struct pbft_recovery *r, u64 now, bool scheduled)
 	if (err)
 		return err;
 	pbft_log(LOG_NOTICE, "recovery begins%s", scheduled ? ", by schedule" : "");
-	pbft_scrub_cool(r->st);
+	pbft_scrub_drop_cache(r->st);
 	r->report.scheduled = scheduled;
 	begin(r, now);
 	return 0;
@@ -167,7 +167,7 @@ void pbft_recovery_restart(struct pbft_recovery *r, u64 now)
 		begin(r, now);
 }
 
-void pbft_recovery_give_up(struct pbft_recovery *r)
+void pbft_recovery_abort(struct pbft_recovery *r)
 {
 	if (r->phase != PHASE_IDLE)
 		end(r, PBFT_RECOVERY_GIVEN_UP);
@@ -210,8 +210,8 @@ int pbft_recovery_clock(struct pbft_recovery *r, u64 now, u64 wall)
 	if (r->slot <= slot)
 		return 0;	/* the same slot, or an earlier one because a clock was wrong */
 	if (r->report.scheduled)
-		pbft_recovery_give_up(r);
-	return pbft_schedule_turn(&r->schedule, r->slot) ?
+		pbft_recovery_abort(r);
+	return pbft_schedule_owns_slot(&r->schedule, r->slot) ?
 		       pbft_recovery_start(r, now, true) : 0;
 }
 
@@ -223,7 +223,7 @@ static void ask_stable(struct pbft_recovery *r, u64 now)
 	const struct pbft_store *st = r->st;
 
 	if (!st->n_snapshots || st->snapshots[st->n_snapshots - 1]->seq <= r->stable ||
-	    (r->asked && now - r->asked < LOOK_AGAIN))
+	    (r->asked && now - r->asked < POLL_INTERVAL))
 		return;
 	r->asked = now;
 	r->stable = r->ops->stable(r->arg);
@@ -242,7 +242,7 @@ static const struct pbft_snapshot *newest(struct pbft_recovery *r, u64 now)
 }
 
 /* Return the reference snapshot: the newest if @newer, else the previous one. NULL: none yet. */
-static const struct pbft_snapshot *take_copy(struct pbft_recovery *r, u64 now, bool newer)
+static const struct pbft_snapshot *select_snapshot(struct pbft_recovery *r, u64 now, bool newer)
 {
 	const struct pbft_snapshot *s = NULL;
 
@@ -262,14 +262,14 @@ static const struct pbft_snapshot *take_copy(struct pbft_recovery *r, u64 now, b
 
 /* ---- checking ------------------------------------------------------------------------------ */
 
-static void found(struct pbft_recovery *r, u32 page)
+static void mark_damaged(struct pbft_recovery *r, u32 page)
 {
 	if (!test_bit(page, r->bad))
 		r->report.damaged++;
 	__set_bit(page, r->bad);
 }
 
-static void right_again(struct pbft_recovery *r, u32 page, u64 now)
+static void mark_repaired(struct pbft_recovery *r, u32 page, u64 now)
 {
 	__clear_bit(page, r->todo);
 	r->report.repaired++;
@@ -289,7 +289,7 @@ static int step_pages(struct pbft_recovery *r, const struct pbft_snapshot *s)
 			return bad;
 		r->report.checked++;
 		if (bad) {
-			found(r, r->page);
+			mark_damaged(r, r->page);
 			__set_bit(r->page, r->todo);
 		}
 		sum += bytes;
@@ -305,7 +305,7 @@ static void found_stray(void *arg, u32 page, bool repaired)
 	struct pbft_recovery *r = arg;
 	bool known = test_bit(page, r->bad);
 
-	found(r, page);
+	mark_damaged(r, page);
 	if (repaired) {
 		/*
 		 * If the page has other damage too, it counts as repaired only once that damage is.
@@ -338,7 +338,7 @@ static int repair_with(struct pbft_recovery *r, u64 now, const struct pbft_snaps
 	if (ret < 0)
 		return ret;
 	if (ret)
-		right_again(r, page, now);
+		mark_repaired(r, page, now);
 	else
 		r->after[page] = s->seq;
 	return 0;
@@ -368,13 +368,13 @@ static int repair_page(struct pbft_recovery *r, u64 now, const struct pbft_snaps
 	if (bad < 0)
 		return bad;
 	if (!bad) {		/* execution or a repair has rewritten it since */
-		right_again(r, page, now);
+		mark_repaired(r, page, now);
 		return 0;
 	}
 	if (bad == PBFT_SCRUB_NODE) {
 		bad = pbft_scrub_repair_node(r->st, page);
 		if (!bad)
-			right_again(r, page, now);
+			mark_repaired(r, page, now);
 		return bad;
 	}
 	return fetch_page(r, now, s, page);
@@ -393,7 +393,7 @@ static int step_repair(struct pbft_recovery *r, u64 now, const struct pbft_snaps
 			return repair_page(r, now, s, page);
 	for (page = 0; page < PBFT_TREE_PAGES; page++)
 		if (test_bit(page, r->todo)) {
-			r->next = now + LOOK_AGAIN;
+			r->next = now + POLL_INTERVAL;
 			return 0;
 		}
 	end(r, PBFT_RECOVERY_DONE);	/* what is left cannot be repaired */
@@ -430,9 +430,9 @@ static int step(struct pbft_recovery *r, u64 now)
 	const struct pbft_snapshot *s = NULL;
 
 	if (!wait_for_page(r, now))
-		s = take_copy(r, now, r->phase == PHASE_REPAIR);
+		s = select_snapshot(r, now, r->phase == PHASE_REPAIR);
 	if (!s) {
-		r->next = now + LOOK_AGAIN;
+		r->next = now + POLL_INTERVAL;
 		return 0;
 	}
 	if (r->phase == PHASE_REPAIR)
@@ -450,10 +450,10 @@ int pbft_recovery_tick(struct pbft_recovery *r, u64 now)
 		return 0;
 	if (pbft_xfer_active(r->x)) {
 		r->progress = now;
-		r->next = now + LOOK_AGAIN;
+		r->next = now + POLL_INTERVAL;
 		return 0;
 	}
-	if (now - r->progress > PATIENCE) {
+	if (now - r->progress > STALL_TIMEOUT) {
 		state = r->phase == PHASE_REPAIR ? PBFT_RECOVERY_DONE :
 						   PBFT_RECOVERY_GIVEN_UP;
 		end(r, state);

@@ -61,7 +61,7 @@ void pbft_recovery_restart(struct pbft_recovery *r, u64 now);
 /* The state has jumped to another log position. The jump does not count as the start of a slot. */
 void pbft_recovery_moved(struct pbft_recovery *r);
 /* Abandon the running recovery. */
-void pbft_recovery_give_up(struct pbft_recovery *r);
+void pbft_recovery_abort(struct pbft_recovery *r);
 
 const struct pbft_recovery_report *pbft_recovery_report(const struct pbft_recovery *r);
 

@@ -23,7 +23,7 @@ static inline struct pbft_schedule pbft_schedule_of(const struct pbft_voters *v,
 {
 	return (struct pbft_schedule){
 		.interval = interval, .n = v->n, .self = self,
-		.f = pbft_any_within(v, pbft_everybody(v), v->faults) ?: 1,
+		.f = pbft_any_within(v, pbft_all_voters(v), v->faults) ?: 1,
 	};
 }
 
@@ -43,7 +43,7 @@ static inline u64 pbft_schedule_slot(const struct pbft_schedule *s, u64 time)
 	return time / pbft_schedule_slot_length(s);
 }
 
-static inline bool pbft_schedule_turn(const struct pbft_schedule *s, u64 slot)
+static inline bool pbft_schedule_owns_slot(const struct pbft_schedule *s, u64 slot)
 {
 	return s->self / s->f == slot % pbft_schedule_groups(s);
 }

@@ -3,8 +3,8 @@
 #include "lib/log/log.h"
 
 /* Slightly less than the interval at which an idle daemon wakes up. */
-#define LOOK_EVERY	(PBFT_USAGE_INTERVAL * 9 / 10)
-#define FIRST_SURVEYS	3
+#define CHECK_INTERVAL	(PBFT_USAGE_INTERVAL * 9 / 10)
+#define FIRST_QUERIES	3
 /* Time without falling behind that counts as caught up. */
 #define STEADY		(5 * NSEC_PER_SEC)
 
@@ -36,31 +36,31 @@ static void log_caught_up(struct pbft_stall_log *t, u64 now)
 	}
 }
 
-static void log_differences(struct pbft_stall_log *t, const struct pbft_survey *s)
+static void log_differences(struct pbft_stall_log *t, const struct pbft_health_query *s)
 {
-	char text[PBFT_WHY_LEN];
+	char text[PBFT_DIAG_LEN];
 
 	for (u32 i = 0; i < s->n; i++) {
-		if (pbft_why_differs(s, i, text) && strcmp(text, t->differs[i]))
+		if (pbft_diagnose_mismatch(s, i, text) && strcmp(text, t->differs[i]))
 			pbft_log(LOG_WARNING, "%s", text);
 		strcpy(t->differs[i], text);
 	}
 }
 
 /* Log a reason only if two consecutive checks find it. */
-static void log_reason(struct pbft_stall_log *t, const struct pbft_why *why)
+static void log_reason(struct pbft_stall_log *t, const struct pbft_diagnosis *why)
 {
-	const enum pbft_why_kind logged = t->why.kind, seemed = t->seemed;
+	const enum pbft_diagnosis_kind logged = t->why.kind, last_reason = t->last_reason;
 
-	t->seemed = why->kind;
-	if (why->kind != seemed)
+	t->last_reason = why->kind;
+	if (why->kind != last_reason)
 		return;
 	t->why = *why;
 	if (why->kind == logged)
 		return;
-	if (logged == PBFT_WHY_SILENT)
+	if (logged == PBFT_DIAG_UNREACHABLE)
 		pbft_log(LOG_NOTICE, "enough replicas are reachable for a quorum");
-	if (logged == PBFT_WHY_CLOCK && !why->kind)
+	if (logged == PBFT_DIAG_CLOCK && !why->kind)
 		pbft_log(LOG_NOTICE, "the clocks agree again");
 	if (why->kind)
 		pbft_log(LOG_WARNING, "%s", why->text);
@@ -68,34 +68,34 @@ static void log_reason(struct pbft_stall_log *t, const struct pbft_why *why)
 
 bool pbft_stall_log_tick(struct pbft_stall_log *t, struct pbft_backend *b, u64 now)
 {
-	const u64 interval = pbft_why_interval(b->schedule.n);
-	static struct pbft_survey s;
-	struct pbft_why why;
+	const u64 interval = pbft_health_interval(b->schedule.n);
+	static struct pbft_health_query s;
+	struct pbft_diagnosis why;
 	bool ask;
 
-	if (now - t->looked_at < LOOK_EVERY)
+	if (now - t->checked_at < CHECK_INTERVAL)
 		return false;
-	t->looked_at = now;
+	t->checked_at = now;
 	log_caught_up(t, now);
 	t->began = t->began ?: now;
-	ask = now - (t->asked_at ?: t->began) + LOOK_EVERY > interval * (t->uneasy ? 1 : PBFT_WHY_CALM);
-	if (!b->ops->survey(b, &s, ask))
+	ask = now - (t->asked_at ?: t->began) + CHECK_INTERVAL > interval * (t->query_often ? 1 : PBFT_HEALTH_IDLE_FACTOR);
+	if (!b->ops->query_health(b, &s, ask))
 		return false;
 	if (t->asked_at && !t->judged)
 		t->ignored = pbft_mismatch_queried(&t->mismatch, b, &s, now_ns() - t->asked_at);
 	t->judged = !ask;
 	if (ask)
 		t->asked_at = now;
-	pbft_why(&s, &t->start, &why);
+	pbft_diagnosis(&s, &t->start, &why);
 	t->votes = pbft_reports_flag(&s, s.self, PBFT_RPF_VOTES);
-	t->uneasy = why.kind || why.differs[0] || REPORTED(&s, s.self, refused) || t->ignored ||
-		    now - t->began < FIRST_SURVEYS * interval;
+	t->query_often = why.kind || why.differs[0] || REPORTED(&s, s.self, refused) ||
+			 t->ignored || now - t->began < FIRST_QUERIES * interval;
 	if (pbft_reports_flag(&s, s.self, PBFT_RPF_STOPPED)) {
 		t->why = why;
 		return true;
 	}
 	log_differences(t, &s);
-	pbft_mismatch_look(&t->mismatch, &s, now);
+	pbft_mismatch_check(&t->mismatch, &s, now);
 	log_reason(t, &why);
 	return true;
 }

@@ -12,12 +12,12 @@ struct pbft_backend;
 
 struct pbft_stall_log {
 	struct pbft_start start;	/* set by the backend; the rest starts as zero */
-	u64 began, looked_at, asked_at;
-	bool uneasy;			/* something is wrong or still unknown: query often */
+	u64 began, checked_at, asked_at;
+	bool query_often;	/* something is wrong or still unknown: query often */
 	bool votes;			/* at the last check */
-	enum pbft_why_kind seemed;	/* the reason found at the last check */
-	struct pbft_why why;		/* the reason that was logged */
-	char differs[PBFT_N_MAX][PBFT_WHY_LEN];
+	enum pbft_diagnosis_kind last_reason;	/* the reason found at the last check */
+	struct pbft_diagnosis why;		/* the reason that was logged */
+	char differs[PBFT_N_MAX][PBFT_DIAG_LEN];
 	struct pbft_mismatch mismatch;
 	bool ignored;		/* a live replica has not answered the last query */
 	bool judged;		/* the answers to that query have been counted */

@@ -17,8 +17,8 @@ static void log_switch(struct pbft_upgrade *u, const struct pbft_store *st,
 
 static bool others_are_down(struct pbft_upgrade *u, struct pbft_backend *b, u64 lacking, u64 now)
 {
-	if (!pbft_is_quorum(&b->voters, pbft_everybody(&b->voters) & ~lacking) ||
-	    pbft_backend_heard(b, lacking))
+	if (!pbft_is_quorum(&b->voters, pbft_all_voters(&b->voters) & ~lacking) ||
+	    pbft_backend_any_alive(b, lacking))
 		u->silent_since = 0;
 	else if (!u->silent_since)
 		u->silent_since = now;

@@ -106,13 +106,14 @@ static int do_get(struct pbft_control *c)
 	return rc;
 }
 
-static int do_survey(struct pbft_control *c, struct nlmsghdr *nlh)
+static int do_query_health(struct pbft_control *c, struct nlmsghdr *nlh)
 {
-	struct pbft_survey s;
+	struct pbft_health_query s;
 	struct nl_msg *msg = message(PBFT_CMD_SURVEY, c->request.nlmsg_seq, sizeof(s) + SHORT_MAX);
 
-	pbft_replica_survey(c->u->replica, &s, !nlmsg_find_attr(nlh, GENL_HDRLEN, PBFT_A_PASSIVE));
-	return notify(c, c->from, msg, msg && !pbft_nl_survey_put(msg, &s));
+	pbft_replica_health_query(c->u->replica, &s,
+				  !nlmsg_find_attr(nlh, GENL_HDRLEN, PBFT_A_PASSIVE));
+	return notify(c, c->from, msg, msg && !pbft_nl_health_put(msg, &s));
 }
 
 /* Print the configuration and parse it again, so that it is validated like a cluster file. */
@@ -162,7 +163,7 @@ static int do_set(struct pbft_control *c, struct nlmsghdr *nlh)
 }
 
 /* Run the application now, so that the command has taken effect when it is answered. */
-static int at_once(struct pbft_control *c, struct pbft_app *app)
+static int run_app_now(struct pbft_control *c, struct pbft_app *app)
 {
 	pbft_app_tick(app, now_ns());
 	return pbft_app_error(app) ? refuse(c, -EIO, "%s", pbft_app_error(app)) : 0;
@@ -182,7 +183,7 @@ static int do_set_key(struct pbft_control *c, struct nlmsghdr *nlh)
 	pbft_replica_set_key(c->u->replica, id);
 	b->generation = id;
 	pbft_app_rekeyed(b->app);
-	return at_once(c, b->app);
+	return run_app_now(c, b->app);
 }
 
 static int do_recover(struct pbft_control *c)
@@ -194,7 +195,7 @@ static int do_recover(struct pbft_control *c)
 	if (pbft_app_recovery(app)->state == PBFT_RECOVERY_RUNNING)
 		return refuse(c, -EALREADY, "a recovery is under way already");
 	pbft_app_revalidate(app);
-	return at_once(c, app);
+	return run_app_now(c, app);
 }
 
 static int do_step_down(struct pbft_control *c, struct nlmsghdr *nlh)
@@ -211,7 +212,7 @@ static int command(struct pbft_control *c, struct nlmsghdr *nlh)
 	case PBFT_CMD_GET:
 		return do_get(c);
 	case PBFT_CMD_SURVEY:
-		return do_survey(c, nlh);
+		return do_query_health(c, nlh);
 	case PBFT_CMD_SET:
 		return do_set(c, nlh);
 	case PBFT_CMD_SET_KEY:
@@ -221,7 +222,7 @@ static int command(struct pbft_control *c, struct nlmsghdr *nlh)
 	case PBFT_CMD_STEP_DOWN:
 		return do_step_down(c, nlh);
 	case PBFT_CMD_HASTEN:
-		pbft_replica_hasten(c->u->replica);
+		pbft_replica_force_checkpoint(c->u->replica);
 		return 0;
 	case PBFT_CMD_EVENT:
 		c->from->listens = true;
@@ -272,7 +273,7 @@ static void find_name(struct pbft_control *c)
 	name = basename(path);
 	if (!strncmp(path, PBFT_STATE_DIR "/", sizeof(PBFT_STATE_DIR)))
 		name = path + sizeof(PBFT_STATE_DIR);
-	pbft_survey_text(c->name, name, min_t(size_t, strcspn(name, "/"), PBFT_NAME_MAX));
+	pbft_health_text(c->name, name, min_t(size_t, strcspn(name, "/"), PBFT_NAME_MAX));
 }
 
 /* Remove the stale socket of a killed daemon, but never any other file. */
@@ -335,12 +336,12 @@ void pbft_control_unlink(struct pbft_control *c)
 		unlink(c->path);
 }
 
-void pbft_control_close(struct pbft_control *c, const char *trouble)
+void pbft_control_close(struct pbft_control *c, const char *errmsg)
 {
 	if (!c)
 		return;
 	if (c->down)
-		acknowledge(c, *trouble ? refuse(c, -EIO, "it is down, but %s", trouble) : 0);
+		acknowledge(c, *errmsg ? refuse(c, -EIO, "it is down, but %s", errmsg) : 0);
 	pbft_server_close(&c->server);
 	free(c);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 #include "gso.h"
 
-static void leave(struct pbft_gso_queue *all, u32 peer)
+static void send_batch(struct pbft_gso_queue *all, u32 peer)
 {
 	struct pbft_gso_batch *t = &all->to[peer];
 
@@ -15,7 +15,7 @@ void pbft_gso_add(struct pbft_gso_queue *all, u32 peer, const void *data, u32 le
 	struct pbft_gso_batch *t = &all->to[peer];
 
 	if (t->len && (!len || len > t->each))
-		leave(all, peer);
+		send_batch(all, peer);
 	if (!all->open || !len || len > PBFT_GSO_BYTES) {
 		all->send(all, peer, data, len, len);
 		return;
@@ -26,12 +26,12 @@ void pbft_gso_add(struct pbft_gso_queue *all, u32 peer, const void *data, u32 le
 	t->len += len;
 	all->waiting |= BIT_ULL(peer);
 	if (len < t->each || t->len == PBFT_GSO_MAX * len || t->len + len > PBFT_GSO_BYTES)
-		leave(all, peer);
+		send_batch(all, peer);
 }
 
 void pbft_gso_flush(struct pbft_gso_queue *all)
 {
 	while (all->waiting)
-		leave(all, __builtin_ctzll(all->waiting));
+		send_batch(all, __builtin_ctzll(all->waiting));
 	all->open = false;
 }

@@ -12,7 +12,7 @@
 #include "gso.h"
 
 /* Most datagrams received in one event-loop iteration before their batches are committed. */
-#define TURN_MAX	64
+#define DISPATCH_MAX	64
 /* Large enough for several batches of the default size, and small enough for a CPU cache. */
 #define RING_SIZE	(256 * 1024)
 
@@ -98,7 +98,7 @@ static void on_read(void *arg, u32 id, const struct pbft_read *read)
 static void on_snapshot(void *arg, u32 id, u64 seq)
 {
 	struct kernel *k = arg;
-	const struct pbft_store *st = pbft_app_room(k->b.app);
+	const struct pbft_store *st = pbft_app_store(k->b.app);
 
 	if (st && st->opts.sync != PBFT_SYNC_ALWAYS) {
 		pbft_app_flush(k->b.app);
@@ -314,7 +314,7 @@ static int kernel_executed(struct pbft_backend *b, u64 seq,
 
 	return post_failed(k, "cannot send results",
 			   pbft_nl_executed(k->nl, k->bound.id, seq, results,
-					    count, b->room, &b->hints));
+					    count, b->safe_seq, &b->hints));
 }
 
 static int kernel_checkpointed(struct pbft_backend *b, u64 seq,
@@ -362,7 +362,7 @@ static void kernel_usage(struct pbft_backend *b, u64 seq, const struct pbft_nl_u
 
 static int kernel_recovery(struct pbft_backend *b, const struct pbft_recovery_report *r)
 {
-	const struct pbft_nl_recovery nl = pbft_recovery_shown(r);
+	const struct pbft_nl_recovery nl = pbft_recovery_to_nl(r);
 	struct kernel *k = to_kernel(b);
 
 	return post_failed(k, "cannot report the progress of the recovery",
@@ -426,10 +426,10 @@ static int kernel_set_addresses(struct pbft_backend *b, u64 peers,
 	return rc;
 }
 
-static bool kernel_survey(struct pbft_backend *b, struct pbft_survey *s, bool ask)
+static bool kernel_query_health(struct pbft_backend *b, struct pbft_health_query *s, bool ask)
 {
 	struct kernel *k = to_kernel(b);
-	bool answered = !open_admin(k) && !pbft_nl_survey(k->admin, k->name, s, ask);
+	bool answered = !open_admin(k) && !pbft_nl_health_query(k->admin, k->name, s, ask);
 
 	b->err[0] = 0;
 	return answered;
@@ -444,7 +444,7 @@ static u64 kernel_stable(struct pbft_backend *b)
 	return stable;
 }
 
-static int kernel_look_at_keys(struct pbft_backend *b)
+static int kernel_refresh_generation(struct pbft_backend *b)
 {
 	struct pbft_nl_instance *inst = kernel_instance(b);
 
@@ -497,10 +497,10 @@ static u64 kernel_deadline(struct pbft_backend *b)
 	return U64_MAX;
 }
 
-static int take_turn(struct kernel *k)
+static int dispatch_tasks(struct kernel *k)
 {
 	struct pbft_backend *b = &k->b;
-	int n = pbft_nl_dispatch(k->nl, &daemon_ops, k, TURN_MAX);
+	int n = pbft_nl_dispatch(k->nl, &daemon_ops, k, DISPATCH_MAX);
 
 	if (n == -ENETDOWN || n == -ENOBUFS) {
 		pbft_log(LOG_WARNING, "instance %s: %s", k->name,
@@ -515,7 +515,7 @@ static int take_turn(struct kernel *k)
 }
 
 /* Busy-poll for more work, so that the caller's next wait returns without needing a wakeup. */
-static void look_out(struct kernel *k, u64 woke)
+static void busy_poll(struct kernel *k, u64 woke)
 {
 	pbft_spin_end(&k->spin, woke);
 	while (pbft_spin_on(&k->spin, now_ns()) && !pbft_nl_pending(k->nl))
@@ -530,17 +530,17 @@ static int kernel_poll(struct pbft_backend *b)
 
 	pbft_nl_gather(k->nl);
 	k->gso_queue.open = !k->no_gso;
-	n = take_turn(k);
+	n = dispatch_tasks(k);
 	pbft_gso_flush(&k->gso_queue);
 	rc = post_failed(k, "cannot send results", pbft_nl_flush(k->nl));
 	if (n > 0 && k->spin.limit)
-		look_out(k, woke);
+		busy_poll(k, woke);
 	return rc ?: n;
 }
 
-static bool kernel_doze(struct pbft_backend *b, int ms)
+static bool kernel_idle_wait(struct pbft_backend *b, int ms)
 {
-	return pbft_nl_doze(to_kernel(b)->nl, ms);
+	return pbft_nl_wait_ring(to_kernel(b)->nl, ms);
 }
 
 static void kernel_tick(struct pbft_backend *b, u64 now)
@@ -570,17 +570,17 @@ static const struct pbft_backend_ops kernel_ops = {
 	.instance = kernel_instance,
 	.set_addresses = kernel_set_addresses,
 	.add_limit_clients = kernel_add_limit_clients,
-	.survey = kernel_survey,
+	.query_health = kernel_query_health,
 	.votes = kernel_votes,
 	.stable = kernel_stable,
-	.look_at_keys = kernel_look_at_keys,
+	.refresh_generation = kernel_refresh_generation,
 	.set_key = kernel_set_key,
 	.peer_send = kernel_peer_send,
 	.peer_mtu = kernel_peer_mtu,
 	.fd = kernel_fd,
 	.deadline = kernel_deadline,
 	.poll = kernel_poll,
-	.doze = kernel_doze,
+	.idle_wait = kernel_idle_wait,
 	.tick = kernel_tick,
 	.close = kernel_close,
 };

@@ -108,9 +108,9 @@ static int refused(struct user *u, const char *what, u64 seq, int rc)
  * Has --genesis marked a pre-existing journal as that of a new replica? Unlike a journal that we
  * created, it is not removed on failure, so the operator must remove it.
  */
-static bool journal_misleads(const struct user *u)
+static bool genesis_marked_old_journal(const struct user *u)
 {
-	return u->journal_fd >= 0 && u->journal_was == PBFT_JOURNAL_WAS_THERE;
+	return u->journal_fd >= 0 && u->journal_was == PBFT_JOURNAL_EXISTED;
 }
 
 static int user_bind(struct pbft_backend *b, const struct pbft_log_head *head)
@@ -125,10 +125,13 @@ static int user_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	rc = pbft_replica_bind(u->replica, head);
 	u->began |= !rc;
 	if (rc == -ESTALE)
-		snprintf(b->err, sizeof(b->err),
-			 "--genesis begins a new cluster, but the database is at batch %llu: %sstart without --genesis",
-			 (unsigned long long)head->seq,
-			 journal_misleads(u) ? "remove the journal, or zero its device, and " : "");
+		snprintf(
+			b->err, sizeof(b->err),
+			"--genesis begins a new cluster, but the database is at batch %llu: %sstart without --genesis",
+			(unsigned long long)head->seq,
+			genesis_marked_old_journal(u) ?
+				"remove the journal, or zero its device, and " :
+				"");
 	else if (rc == -EBADMSG)
 		snprintf(b->err, sizeof(b->err),
 			 "the state at batch %llu does not match this cluster's log",
@@ -141,7 +144,7 @@ static int user_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 static int user_executed(struct pbft_backend *b, u64 seq,
 			 const struct pbft_result *results, u32 count)
 {
-	pbft_replica_allow_logged(to_user(b)->replica, b->room);
+	pbft_replica_allow_logged(to_user(b)->replica, b->safe_seq);
 	return refused(to_user(b), "the results of batch", seq,
 		       pbft_replica_executed(to_user(b)->replica, seq, results,
 					     count));
@@ -174,7 +177,7 @@ static int user_recovery(struct pbft_backend *b, const struct pbft_recovery_repo
 	struct user *u = to_user(b);
 	const bool ran = u->recovery.state == PBFT_RECOVERY_RUNNING;
 
-	u->recovery = pbft_recovery_shown(r);
+	u->recovery = pbft_recovery_to_nl(r);
 	if (r->state != PBFT_RECOVERY_RUNNING) {
 		u->recovery.ended = clock_ns(CLOCK_REALTIME);
 		pbft_control_event(u->control, PBFT_NL_EV_RECOVERY_ENDED, 0);
@@ -189,9 +192,9 @@ static void user_usage(struct pbft_backend *b, u64 seq, const struct pbft_nl_usa
 	pbft_replica_usage(to_user(b)->replica, usage);
 }
 
-static bool user_survey(struct pbft_backend *b, struct pbft_survey *s, bool ask)
+static bool user_query_health(struct pbft_backend *b, struct pbft_health_query *s, bool ask)
 {
-	pbft_replica_survey(to_user(b)->replica, s, ask);
+	pbft_replica_health_query(to_user(b)->replica, s, ask);
 	return true;
 }
 
@@ -305,9 +308,9 @@ static const struct pbft_backend_ops user_ops = {
 	.recovery = user_recovery,
 	.usage = user_usage,
 	.instance = pbft_user_instance,
-	.survey = user_survey,
+	.query_health = user_query_health,
 	.reload = pbft_user_reload,
-	.set = pbft_user_follow,
+	.set = pbft_user_set_agreed,
 	.set_addresses = user_set_addresses,
 	.add_limit_clients = pbft_user_add_limit_clients,
 	.stable = user_stable,

@@ -18,7 +18,7 @@ struct user {
 	struct pbft_notify notify;
 	int journal_fd;
 	const char *journal;
-	enum pbft_journal_was journal_was;
+	enum pbft_journal_prior journal_was;
 	bool began;		/* the replica has been bound, so it may have sent messages */
 	struct pbft_nl_recovery recovery;
 	struct pbft_control *control;	/* NULL: there is none */
@@ -39,7 +39,7 @@ struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b);
  * error message in @err.
  */
 int pbft_user_set(struct user *u, struct pbft_cluster *c, char *err, size_t errlen);
-int pbft_user_follow(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen);
+int pbft_user_set_agreed(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen);
 int pbft_user_add_limit_clients(struct pbft_backend *b);
 int pbft_user_reload(struct pbft_backend *b, char *err, size_t errlen);
 

@@ -167,10 +167,10 @@ int pbft_user_add_limit_clients(struct pbft_backend *b)
 	return rc;
 }
 
-static int take_over(struct user *u, struct pbft_cluster *c, char *err, size_t errlen)
+static int replace_cluster(struct user *u, struct pbft_cluster *c, char *err, size_t errlen)
 {
 	int rc = pbft_cluster_still_hides(u->cluster, c, u->b.self, err, errlen) ?:
-		 pbft_cluster_fixed(u->cluster, c, u->b.self, err, errlen);
+		 pbft_cluster_check_reload(u->cluster, c, u->b.self, err, errlen);
 
 	if (rc) {
 		pbft_cluster_close(c);
@@ -195,17 +195,19 @@ static int take_over(struct user *u, struct pbft_cluster *c, char *err, size_t e
 int pbft_user_set(struct user *u, struct pbft_cluster *c, char *err, size_t errlen)
 {
 	if (!u->cluster->n_admins && !pbft_cluster_has_member_clients(c))
-		return take_over(u, c, err, errlen);
+		return replace_cluster(u, c, err, errlen);
 	pbft_cluster_close(c);
 	snprintf(err, errlen, PBFT_LIVE_TEXT);
 	return -EBUSY;
 }
 
-int pbft_user_follow(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen)
+int pbft_user_set_agreed(struct pbft_backend *b, const struct pbft_cluster *c, char *err,
+			 size_t errlen)
 {
 	struct pbft_cluster *copy;
 
-	return pbft_cluster_copy(&copy, c, err, errlen) ?: take_over(to_user(b), copy, err, errlen);
+	return pbft_cluster_copy(&copy, c, err, errlen) ?:
+		       replace_cluster(to_user(b), copy, err, errlen);
 }
 
 int pbft_user_reload(struct pbft_backend *b, char *err, size_t errlen)

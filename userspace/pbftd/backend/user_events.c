@@ -6,7 +6,7 @@
 #include "user_events.h"
 
 #define LOG_EVERY	NSEC_PER_SEC
-#define LOOK_EVERY	(250 * NSEC_PER_MSEC)
+#define CHECK_INTERVAL	(250 * NSEC_PER_MSEC)
 
 static void evidence(struct pbft_notify *t, u32 who)
 {
@@ -55,8 +55,8 @@ void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *ev)
 }
 
 /* A replica that has lost its database restarts with the first key generation. */
-static void look_at_keys(struct pbft_notify *t, u64 now, struct pbft_app *app,
-			 const struct pbft_replica_signs *signs)
+static void check_peer_keys(struct pbft_notify *t, u64 now, struct pbft_app *app,
+			    const struct pbft_replica_warnings *signs)
 {
 	const u64 fresh = signs->outdated & ~t->outdated;
 	u32 i;
@@ -84,11 +84,11 @@ bool pbft_notify_votes(const struct pbft_notify *t)
 
 void pbft_notify_tick(struct pbft_notify *t, u64 now, struct pbft_app *app)
 {
-	struct pbft_replica_signs signs;
+	struct pbft_replica_warnings signs;
 
-	if (now - t->looked_at < LOOK_EVERY)
+	if (now - t->checked_at < CHECK_INTERVAL)
 		return;
-	t->looked_at = now;
-	pbft_replica_signs(t->replica, &signs);
-	look_at_keys(t, now, app, &signs);
+	t->checked_at = now;
+	pbft_replica_warnings(t->replica, &signs);
+	check_peer_keys(t, now, app, &signs);
 }

@@ -9,7 +9,7 @@ struct pbft_app;
 
 struct pbft_notify {
 	const struct pbft_replica *replica;
-	u64 looked_at;
+	u64 checked_at;
 	u64 logged_at;		/* when peers with outdated keys were last notified */
 	u64 evidence, outdated;	/* replicas that have been logged */
 };

@@ -246,7 +246,7 @@ int pbft_node_release(struct pbft_node_config *p, bool released)
 	return failed(p, path.s, unlink(path.s) ? -errno : pbft_file_sync_name(path.s));
 }
 
-static const char *const kind_names[PBFT_TOPIC_KINDS] = {
+static const char *const kind_names[PBFT_CERT_KINDS] = {
 	[PBFT_CERT_BOOTSTRAP] = "founding",
 	[PBFT_CERT_EPOCH] = "closing",
 	[PBFT_FAILURE] = "failure",
@@ -264,7 +264,7 @@ static bool is_failure(u32 kind)
 }
 
 /* @t is untrusted input. An unknown kind maps to a name that no file has. */
-static struct path path_of(const char *dir, struct pbft_topic t)
+static struct path path_of(const char *dir, struct pbft_cert_id t)
 {
 	const u32 kind = le16_to_cpu(t.kind);
 	char name[64] = "unknown";
@@ -272,12 +272,12 @@ static struct path path_of(const char *dir, struct pbft_topic t)
 	if (is_failure(kind))
 		snprintf(name, sizeof(name), "%s.%llu.%u", kind_names[kind],
 			 (unsigned long long)le64_to_cpu(t.batch), le16_to_cpu(t.operation));
-	else if (kind < PBFT_TOPIC_KINDS)
+	else if (kind < PBFT_CERT_KINDS)
 		snprintf(name, sizeof(name), "%s.%u", kind_names[kind], le32_to_cpu(t.epoch));
 	return in_dir(dir, name);
 }
 
-bool pbft_node_topic_of(const struct pbft_node_config *p, const char *name, struct pbft_topic *topic)
+bool pbft_node_cert_id_of(const struct pbft_node_config *p, const char *name, struct pbft_cert_id *cert_id)
 {
 	unsigned long long batch;
 	unsigned short operation;
@@ -288,9 +288,9 @@ bool pbft_node_topic_of(const struct pbft_node_config *p, const char *name, stru
 	for (u32 kind = PBFT_FAILURE; is_failure(kind); kind++) {
 		if (strcmp(kind_name, kind_names[kind]))
 			continue;
-		*topic = pbft_topic(p->cluster, kind);
-		topic->batch = cpu_to_le64(batch);
-		topic->operation = cpu_to_le16(operation);
+		*cert_id = pbft_cert_id(p->cluster, kind);
+		cert_id->batch = cpu_to_le64(batch);
+		cert_id->operation = cpu_to_le16(operation);
 		return true;
 	}
 	return false;
@@ -298,51 +298,52 @@ bool pbft_node_topic_of(const struct pbft_node_config *p, const char *name, stru
 
 int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s)
 {
-	const struct path path = path_of(p->dir, s->topic);
+	const struct path path = path_of(p->dir, s->cert_id);
 
 	memset(&p->held, 0, sizeof(p->held));	/* @s may overwrite the verified certificate */
-	return failed(p, path.s, have_dir(p) ?: pbft_file_replace_lightly(path.s, s, le32_to_cpu(s->len)));
+	return failed(p, path.s, have_dir(p) ?: pbft_file_replace_nosync(path.s, s, le32_to_cpu(s->len)));
 }
 
 int pbft_node_store_cert(struct pbft_node_config *p, const struct pbft_cert *s)
 {
-	const int rc = put(p, path_of(p->dir, s->topic).s, s, le32_to_cpu(s->len));
+	const int rc = put(p, path_of(p->dir, s->cert_id).s, s, le32_to_cpu(s->len));
 
 	if (!rc)
-		p->held = s->topic;
+		p->held = s->cert_id;
 	return rc;
 }
 
-void pbft_node_withdraw(struct pbft_node_config *p, struct pbft_topic topic)
+void pbft_node_withdraw(struct pbft_node_config *p, struct pbft_cert_id cert_id)
 {
-	unlink(path_of(p->dir, topic).s);
+	unlink(path_of(p->dir, cert_id).s);
 }
 
-static int read_cert(const char *dir, struct pbft_topic topic, struct pbft_cert **s)
+static int read_cert(const char *dir, struct pbft_cert_id cert_id, struct pbft_cert **s)
 {
 	size_t len;
 	u8 *data;
-	const int rc = pbft_file_read(path_of(dir, topic).s, PBFT_CERT_MAX, &data, &len);
+	const int rc = pbft_file_read(path_of(dir, cert_id).s, PBFT_CERT_MAX, &data, &len);
 
-	*s = !rc && pbft_cert_of(data, len, topic) ? (void *)data : NULL;
+	*s = !rc && pbft_cert_parse(data, len, cert_id) ? (void *)data : NULL;
 	if (!*s)
 		free(data);
 	return rc == -ENOENT ? 0 : rc;
 }
 
-int pbft_node_load_cert(struct pbft_node_config *p, struct pbft_topic topic, struct pbft_cert **s)
+int pbft_node_load_cert(struct pbft_node_config *p, struct pbft_cert_id cert_id,
+			struct pbft_cert **s)
 {
-	const int rc = read_cert(p->dir, topic, s);
+	const int rc = read_cert(p->dir, cert_id, s);
 
-	return rc ? refuse(p, rc, "%.300s cannot be read: %s", path_of(p->dir, topic).s,
+	return rc ? refuse(p, rc, "%.300s cannot be read: %s", path_of(p->dir, cert_id).s,
 			   strerror(-rc)) : 0;
 }
 
-struct pbft_cert *pbft_stored_cert(const char *dir, struct pbft_topic topic)
+struct pbft_cert *pbft_stored_cert(const char *dir, struct pbft_cert_id cert_id)
 {
 	struct pbft_cert *s;
 
-	read_cert(dir, topic, &s);
+	read_cert(dir, cert_id, &s);
 	return s;
 }
 

@@ -38,7 +38,7 @@ struct pbft_node_config {
 		bool differs;
 		u64 check_at;
 	} key_file;
-	struct pbft_topic held;		/* last stored certificate, whose signatures are verified */
+	struct pbft_cert_id held;	/* last stored certificate, whose signatures are verified */
 	char err[PBFT_ERR_MAX];
 };
 
@@ -66,13 +66,14 @@ int pbft_node_release(struct pbft_node_config *p, bool released);
 int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s);
 /* Store @s durably. It is a complete certificate, or a vote that binds this replica. */
 int pbft_node_store_cert(struct pbft_node_config *p, const struct pbft_cert *s);
-void pbft_node_withdraw(struct pbft_node_config *p, struct pbft_topic topic);
+void pbft_node_withdraw(struct pbft_node_config *p, struct pbft_cert_id cert_id);
 /* Set *@s to the stored certificate, which the caller frees, or to NULL if there is none. */
-int pbft_node_load_cert(struct pbft_node_config *p, struct pbft_topic topic, struct pbft_cert **s);
+int pbft_node_load_cert(struct pbft_node_config *p, struct pbft_cert_id cert_id,
+			struct pbft_cert **s);
 /* If @name is the file of a failure vote or report, set its id in this epoch and return true. */
-bool pbft_node_topic_of(const struct pbft_node_config *p, const char *name, struct pbft_topic *topic);
+bool pbft_node_cert_id_of(const struct pbft_node_config *p, const char *name, struct pbft_cert_id *cert_id);
 /* Return the stored certificate, which the caller frees, or NULL. This is thread-safe. */
-struct pbft_cert *pbft_stored_cert(const char *dir, struct pbft_topic topic);
+struct pbft_cert *pbft_stored_cert(const char *dir, struct pbft_cert_id cert_id);
 
 int pbft_node_make_key(struct pbft_node_config *p);
 /* Replace the current key with the next one. The current key is erased irrecoverably. */
@@ -99,7 +100,7 @@ void pbft_given_file_check(const struct pbft_node_config *p);
 /* ---- membership/epoch_switch.c ------------------------------------------------------- */
 
 /* Return 0 if the replica can listen, or already listens, on its address in @c. */
-int pbft_may_listen(struct pbft_node_config *p, const struct pbft_cluster *c);
+int pbft_node_check_listen(struct pbft_node_config *p, const struct pbft_cluster *c);
 /* Acquire everything that the epoch of @next needs. The error is why this member is not ready. */
 int pbft_epoch_switch_prepare(struct pbft_node_config *p, const struct pbft_cluster *next);
 /*
@@ -113,7 +114,7 @@ int pbft_epoch_switch(struct pbft_node_config *p, struct pbft_store *st);
 /* Configure the kernel instance from the node configuration and bring it up. */
 int pbft_instance_up(struct pbft_node_config *p);
 /* Test with a temporary instance whether the module accepts our configuration in @next. */
-int pbft_instance_try(struct pbft_node_config *p, const struct pbft_cluster *next);
+int pbft_instance_probe(struct pbft_node_config *p, const struct pbft_cluster *next);
 /* Bring the instance down if it exists. If @gone is set, also delete it and its keys. */
 int pbft_instance_down(struct pbft_node_config *p, bool gone);
 

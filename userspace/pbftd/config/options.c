@@ -229,7 +229,7 @@ static int set_metrics(struct options *o, const char *text)
 	return 0;
 }
 
-static int set_word(struct options *o, int opt, const char *text)
+static int set_keyword(struct options *o, int opt, const char *text)
 {
 	if (opt == OPT_SYNC) {
 		if (!strcmp(text, "always"))
@@ -347,7 +347,7 @@ static int set_option(struct options *o, int opt, const char *arg)
 	case OPT_SYNC:
 	case OPT_JOURNAL_MODE:
 	case OPT_SERVICE:
-		return set_word(o, opt, arg) ?: -1;
+		return set_keyword(o, opt, arg) ?: -1;
 	case OPT_METRICS:
 		return set_metrics(o, arg) ?: -1;
 	case OPT_LISTEN:

@@ -19,7 +19,7 @@ static const struct pbft_cluster *current(struct pbft_addresses *a,
 	    memcmp(&sb.st_mtim, &a->modified, sizeof(a->modified))) {
 		a->modified = sb.st_mtim;
 		if (!pbft_cluster_open(&c, path, NULL, 0) &&
-		    !pbft_cluster_fixed(p->cluster, c, p->o->user.self, NULL, 0))
+		    !pbft_cluster_check_reload(p->cluster, c, p->o->user.self, NULL, 0))
 			swap(a->reread, c);
 		pbft_cluster_close(c);
 	}
@@ -41,13 +41,13 @@ static u64 named_peers(const struct pbft_cluster *c, u32 self)
  */
 static u64 silent_peers(struct pbft_backend *b)
 {
-	struct pbft_survey *s = malloc(sizeof(*s));
+	struct pbft_health_query *s = malloc(sizeof(*s));
 	u64 set = U64_MAX;
 
-	if (s && b->ops->survey(b, s, false)) {
+	if (s && b->ops->query_health(b, s, false)) {
 		set = REPORTED(s, b->self, unanswered);
 		for (u32 id = 0; id < s->n; id++)
-			set |= (u64)!pbft_survey_receives(s, b->self, id) << id;
+			set |= (u64)!pbft_health_receives(s, b->self, id) << id;
 	}
 	free(s);
 	return set;
@@ -91,7 +91,7 @@ void pbft_addresses_tick(struct pbft_addresses *a, const struct pbft_node_config
 	silent = silent_peers(b);
 	for_each_replica(id, named)
 		pbft_node_address(&c->replicas[id], silent >> id & 1 ? PBFT_RESOLVE_SILENT :
-								       PBFT_RESOLVE_USUAL, addr);
+								       PBFT_RESOLVE_NORMAL, addr);
 	if (changes == a->changes)
 		return;
 	pbft_cluster_addresses(c, addr);

@@ -9,9 +9,9 @@
 #include "apply/cluster_version.h"
 #include "manager.h"
 
-#define AGAIN		(PBFT_MEMBER_VOTE_LIFE / 3)
-#define TRY_AGAIN	NSEC_PER_SEC
-#define CHECK_AGAIN	(20 * NSEC_PER_MSEC)
+#define RESEND_INTERVAL		(PBFT_MEMBER_VOTE_TTL / 3)
+#define RETRY_INTERVAL	NSEC_PER_SEC
+#define CHECK_INTERVAL	(20 * NSEC_PER_MSEC)
 #define SHOW_WAITING	(200 * NSEC_PER_MSEC)
 
 /* ---- operations: each builds @op and returns its length, or 0 if none is needed --------- */
@@ -25,12 +25,12 @@ static u32 make_found(struct pbft_manager *s, struct pbft_members_op *op, u64 no
 	const struct pbft_signatures *g = &s->bootstrap;
 	const u64 others = ~g->signers & (U64_MAX >> (64 - s->config.cluster->n_replicas));
 
-	if (!g->holds || !g->signers)
+	if (!g->complete || !g->signers)
 		return 0;
-	*due = now + TRY_AGAIN;
-	if (others && pbft_backend_heard(s->backend, others))
+	*due = now + RETRY_INTERVAL;
+	if (others && pbft_backend_any_alive(s->backend, others))
 		return 0;
-	return pbft_members_op(op, PBFT_MEMBERS_FOUND, g->have, le32_to_cpu(g->have->len));
+	return pbft_members_op(op, PBFT_MEMBERS_BOOTSTRAP, g->have, le32_to_cpu(g->have->len));
 }
 
 static u32 not_ready(struct pbft_manager *s, const char *why)
@@ -45,7 +45,7 @@ static u32 not_ready(struct pbft_manager *s, const char *why)
 static u32 not_ready_yet(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	if (now - s->member_client.asked_at < PBFT_OVERDUE)
-		*due = now + CHECK_AGAIN;
+		*due = now + CHECK_INTERVAL;
 	else
 		not_ready(s, s->config.err);
 	if (!pbft_readiness_needs_probe(s->config.cluster, s->members.next))
@@ -62,12 +62,12 @@ static u32 make_ready(struct pbft_manager *s, struct pbft_members_op *op, u64 no
 	};
 	struct pbft_digest d;
 
-	if (!(pbft_members_asked(m) & BIT_ULL(p->self->id)) || !p->own || m->now->change != p->cluster->change)
+	if (!(pbft_members_awaited(m) & BIT_ULL(p->self->id)) || !p->own || m->now->change != p->cluster->change)
 		return 0;
 	if (!pbft_epoch_closed(&m->now->cfg, s->epoch_cert.ask.reached))
 		return now - s->member_client.asked_at < PBFT_OVERDUE ? 0 :
 		       not_ready(s, "too few daemons answer by TCP at their replicas' ports: is there a firewall?");
-	*due = now + TRY_AGAIN;
+	*due = now + RETRY_INTERVAL;
 	if (pbft_epoch_switch_prepare(p, m->next) ||
 	    pbft_listener_open(&s->listeners, p, m->next))
 		return not_ready(s, p->err);
@@ -79,7 +79,7 @@ static u32 make_ready(struct pbft_manager *s, struct pbft_members_op *op, u64 no
 	d = pbft_ready_digest(&r);
 	if (pbft_sign(r.proof, p->next_key, &d))
 		return not_ready(s, "out of memory");
-	*due = now + AGAIN;
+	*due = now + RESEND_INTERVAL;
 	op->body[sizeof(r)] = PBFT_CLUSTER_VERSION_MAX;
 	return pbft_members_op(op, PBFT_MEMBERS_READY, &r, sizeof(r)) + s->member_client.names_version;
 }
@@ -93,7 +93,7 @@ static u32 make_missing(struct pbft_manager *s, struct pbft_members_op *op, u64 
 	if (!s->members.now || (!s->detector.missing && !s->members.is.misses[s->config.self->id]))
 		return 0;
 	s->member_client.missing = s->detector.missing;
-	*due = now + AGAIN;
+	*due = now + RESEND_INTERVAL;
 	return pbft_members_op(op, PBFT_MEMBERS_MISSING, &w, sizeof(w));
 }
 
@@ -106,13 +106,13 @@ static u32 make_pad(struct pbft_manager *s, struct pbft_members_op *op, u64 now,
 
 static u32 make_show(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
-	*due = now + (s->members.next ? SHOW_WAITING : TRY_AGAIN);
-	return s->backend ? 0 : pbft_members_ask(&s->member_client.fetch, &s->members, op);
+	*due = now + (s->members.next ? SHOW_WAITING : RETRY_INTERVAL);
+	return s->backend ? 0 : pbft_members_fetch_op(&s->member_client.fetch, &s->members, op);
 }
 
-static u32 (*const makers[])(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due) = {
+static u32 (*const op_builders[])(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due) = {
 	[PBFT_MEMBERS_PAD] = make_pad,
-	[PBFT_MEMBERS_FOUND] = make_found,
+	[PBFT_MEMBERS_BOOTSTRAP] = make_found,
 	[PBFT_MEMBERS_READY] = make_ready,
 	[PBFT_MEMBERS_MISSING] = make_missing,
 	[PBFT_MEMBERS_SHOW] = make_show,
@@ -131,7 +131,7 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	if (!err)
 		pbft_readiness_round_trip(&sp->readiness, now_ns() - sp->sent_at);
 	if (!err && pbft_is_members_op(result, len) && ((const struct pbft_members_op *)result)->code)
-		sp->due[sp->type] = now_ns() + TRY_AGAIN;
+		sp->due[sp->type] = now_ns() + RETRY_INTERVAL;
 	/* Earlier releases refuse a READY with our version, so we add it only when asked to. */
 	if (!err && sp->type == PBFT_MEMBERS_READY && len > PBFT_MEMBERS_HEAD && !sp->names_version) {
 		sp->names_version = true;
@@ -139,7 +139,7 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	}
 	if (err || sp->type != PBFT_MEMBERS_SHOW)
 		return;
-	err = pbft_members_take(&sp->fetch, &s->members, result, len);
+	err = pbft_members_fetch_result(&sp->fetch, &s->members, result, len);
 	s->changed |= !err;
 	if (err == -EAGAIN)
 		sp->due[PBFT_MEMBERS_SHOW] = 0;
@@ -164,7 +164,7 @@ static int open_client(struct pbft_member_client *sp, const struct pbft_node_con
  * When the missing voters or the pending change differ from before, submit at once instead of
  * waiting for the next periodic repetition.
  */
-static void notice(struct pbft_manager *s, u64 now)
+static void reschedule_on_change(struct pbft_manager *s, u64 now)
 {
 	struct pbft_member_client *sp = &s->member_client;
 
@@ -180,16 +180,16 @@ static void notice(struct pbft_manager *s, u64 now)
 	sp->due[PBFT_MEMBERS_SHOW] = 0;
 }
 
-static void speak(struct pbft_manager *s, u64 now)
+static void submit_due_op(struct pbft_manager *s, u64 now)
 {
 	struct pbft_member_client *sp = &s->member_client;
 	struct pbft_members_op op;
 	u32 len = 0;
 
-	notice(s, now);
-	for (u32 type = 0; !len && type < ARRAY_SIZE(makers); type++)
-		if (makers[type] && now >= sp->due[type])
-			len = makers[type](s, &op, now, &sp->due[type]);
+	reschedule_on_change(s, now);
+	for (u32 type = 0; !len && type < ARRAY_SIZE(op_builders); type++)
+		if (op_builders[type] && now >= sp->due[type])
+			len = op_builders[type](s, &op, now, &sp->due[type]);
 	if (!len || open_client(sp, &s->config))
 		return;
 	sp->type = op.code;
@@ -207,7 +207,7 @@ u64 pbft_member_client_tick(struct pbft_manager *s, u64 now)
 	if (sp->ended)
 		pbft_member_client_end(sp);
 	else if (!sp->busy && !s->changed)
-		speak(s, now);
+		submit_due_op(s, now);
 	if (sp->due[PBFT_MEMBERS_READY] > now)
 		return min(pbft_client_deadline(sp->client), sp->due[PBFT_MEMBERS_READY]);
 	return pbft_client_deadline(sp->client);

@@ -16,7 +16,7 @@
 static int have_journal(struct pbft_node_config *p)
 {
 	const struct pbft_user_opts *u = &p->o->user;
-	enum pbft_journal_was was;
+	enum pbft_journal_prior was;
 	struct stat sb;
 	int fd;
 
@@ -42,7 +42,7 @@ static int may_write_key(struct pbft_node_config *p)
 	return rc;
 }
 
-int pbft_may_listen(struct pbft_node_config *p, const struct pbft_cluster *c)
+int pbft_node_check_listen(struct pbft_node_config *p, const struct pbft_cluster *c)
 {
 	const struct pbft_node *then = pbft_cluster_serial(c, p->self->serial);
 	char where[PBFT_ENDPOINT_TEXT_LEN];
@@ -68,7 +68,7 @@ int pbft_may_listen(struct pbft_node_config *p, const struct pbft_cluster *c)
 
 int pbft_epoch_switch_prepare(struct pbft_node_config *p, const struct pbft_cluster *next)
 {
-	return may_write_key(p) ?: pbft_may_listen(p, next) ?:
+	return may_write_key(p) ?: pbft_node_check_listen(p, next) ?:
 	       have_journal(p) ?:
 	       pbft_journal_file_fits(p->o->user.journal, &next->cfg, p->err, sizeof(p->err)) ?:
 	       pbft_node_make_key(p);
@@ -95,8 +95,8 @@ static int begin_journal(struct pbft_node_config *p, struct pbft_store *st, cons
  * A voter knows that it has not voted in the next epoch if it still has both keys, or if it has a
  * journal of the current epoch that has lost no records.
  */
-static int cross(struct pbft_node_config *p, struct pbft_store *st, const struct pbft_cert *s,
-		 const struct pbft_cluster *next)
+static int enter_next_epoch(struct pbft_node_config *p, struct pbft_store *st,
+			    const struct pbft_cert *s, const struct pbft_cluster *next)
 {
 	const struct pbft_node *then = p->self && p->has_next ?
 				       pbft_cluster_member(next, p->next_sign_key) : NULL;
@@ -105,7 +105,7 @@ static int cross(struct pbft_node_config *p, struct pbft_store *st, const struct
 	int rc = pbft_instance_down(p, false);
 
 	if (!rc && self && self->id < next->n_replicas &&
-	    (then || (journal && pbft_journal_file_remembers(journal, p->cluster->cfg.epoch))))
+	    (then || (journal && pbft_journal_file_has_votes(journal, p->cluster->cfg.epoch))))
 		rc = begin_journal(p, st, s, next, self->id);
 	rc = rc ?: then ? pbft_node_rotate_key(p) : pbft_node_drop_key(p);
 	rc = rc ?: pbft_node_adopt(p, next);
@@ -117,21 +117,21 @@ static int cross(struct pbft_node_config *p, struct pbft_store *st, const struct
 }
 
 /* Return 1 after advancing one epoch, 0 if there is no valid epoch certificate, or -errno. */
-static int step(struct pbft_node_config *p, struct pbft_store *st)
+static int advance_epoch(struct pbft_node_config *p, struct pbft_store *st)
 {
 	struct pbft_cluster *next = NULL;
 	struct pbft_cert *s;
-	int rc = pbft_node_load_cert(p, pbft_topic(p->cluster, PBFT_CERT_EPOCH), &s);
+	int rc = pbft_node_load_cert(p, pbft_cert_id(p->cluster, PBFT_CERT_EPOCH), &s);
 
 	if (!s)
 		return rc;
-	rc = !memcmp(&s->topic, &p->held, sizeof(p->held)) ? 1 : pbft_cert_verify(s, p->cluster);
+	rc = !memcmp(&s->cert_id, &p->held, sizeof(p->held)) ? 1 : pbft_cert_verify(s, p->cluster);
 	if (rc < 0)
 		snprintf(p->err, sizeof(p->err), "cannot verify the epoch certificate: %s",
 			 strerror(-rc));
 	if (rc > 0)
 		rc = pbft_cluster_open_text(&next, "the file of the next epoch", s->text, p->err, sizeof(p->err)) ?:
-		     cross(p, st, s, next) ?: 1;
+		     enter_next_epoch(p, st, s, next) ?: 1;
 	pbft_cluster_close(next);
 	free(s);
 	return rc;
@@ -141,7 +141,7 @@ static int step(struct pbft_node_config *p, struct pbft_store *st)
  * If the journal is still from an earlier epoch, this voter may have voted in the current one with
  * another journal. It therefore starts as a replica that has lost its state.
  */
-static int forget(struct pbft_node_config *p)
+static int reset_stale_journal(struct pbft_node_config *p)
 {
 	struct pbft_config cfg = p->cluster->cfg;
 	const char *path = p->o->user.journal;
@@ -160,12 +160,12 @@ int pbft_epoch_switch(struct pbft_node_config *p, struct pbft_store *st)
 {
 	int rc;
 
-	while ((rc = step(p, st)) > 0)
+	while ((rc = advance_epoch(p, st)) > 0)
 		;
 	if (rc || !pbft_is_voter(p))
 		return rc ?: pbft_instance_down(p, true);
-	rc = pbft_store_move(st, p->cluster->cfg.epoch, p->self->id);
+	rc = pbft_store_set_epoch(st, p->cluster->cfg.epoch, p->self->id);
 	if (rc)
 		snprintf(p->err, sizeof(p->err), "%s", st->err);
-	return rc ?: forget(p);
+	return rc ?: reset_stale_journal(p);
 }

@@ -6,7 +6,7 @@
 /*
  * Return a progress marker of replica @id, which changes as long as it executes or fetches a state.
  */
-static u64 mark(const struct pbft_survey *v, u32 id)
+static u64 mark(const struct pbft_health_query *v, u32 id)
 {
 	if (!v->seen[id].is.authentic)
 		return 0;
@@ -19,14 +19,14 @@ void pbft_detect_failures(struct pbft_manager *s, u64 now)
 	const u64 after = s->config.cluster->replace_after;
 	char names[PBFT_REPLICAS_TEXT_LEN];
 	struct pbft_failure_detector *r = &s->detector;
-	struct pbft_survey *v;
+	struct pbft_health_query *v;
 	u64 missing = 0;
 
 	if (!after)
 		r->missing = 0;
 	if (!s->backend || !after || now - r->called_at < after / 8 || r->seq == s->st->head.seq)
 		return;
-	v = pbft_backend_survey(s->backend);
+	v = pbft_backend_query_health(s->backend);
 	if (!v)
 		return;
 	for (u32 id = 0; id < v->n; id++) {

@@ -11,27 +11,27 @@
 
 #define ROUND	(250 * NSEC_PER_MSEC)
 
-static struct pbft_failure_tally *tally(struct pbft_failure_vote *v, enum pbft_topic_kind kind)
+static struct pbft_failure_tally *tally(struct pbft_failure_vote *v, enum pbft_cert_kind kind)
 {
 	return &v->tally[kind - PBFT_FAILURE];
 }
 
-static bool is_vote(enum pbft_topic_kind kind)
+static bool is_vote(enum pbft_cert_kind kind)
 {
 	return kind == PBFT_FAILURE || kind == PBFT_FAILURE_UNANIMOUS;
 }
 
 #define for_each_kind(kind) \
-	for (enum pbft_topic_kind kind = PBFT_FAILURE; kind < PBFT_FAILURE + PBFT_FAILURE_KINDS; kind++)
+	for (enum pbft_cert_kind kind = PBFT_FAILURE; kind < PBFT_FAILURE + PBFT_FAILURE_KINDS; kind++)
 
-static struct pbft_topic topic_of(const struct pbft_node_config *p, enum pbft_topic_kind kind, u64 seq,
-				  u32 number)
+static struct pbft_cert_id cert_id_of(const struct pbft_node_config *p, enum pbft_cert_kind kind, u64 seq,
+				      u32 number)
 {
-	struct pbft_topic topic = pbft_topic(p->cluster, kind);
+	struct pbft_cert_id cert_id = pbft_cert_id(p->cluster, kind);
 
-	topic.batch = cpu_to_le64(seq);
-	topic.operation = cpu_to_le16(number);
-	return topic;
+	cert_id.batch = cpu_to_le64(seq);
+	cert_id.operation = cpu_to_le16(number);
+	return cert_id;
 }
 
 static int no_memory(struct pbft_node_config *p)
@@ -46,17 +46,17 @@ static int no_memory(struct pbft_node_config *p)
 static int load_vote(struct pbft_node_config *p, struct pbft_store *st, const char *name)
 {
 	struct pbft_cert *s;
-	struct pbft_topic topic;
+	struct pbft_cert_id cert_id;
 	u64 seq;
 	int rc;
 
-	if (!pbft_node_topic_of(p, name, &topic) || !is_vote(le16_to_cpu(topic.kind)))
+	if (!pbft_node_cert_id_of(p, name, &cert_id) || !is_vote(le16_to_cpu(cert_id.kind)))
 		return 0;
-	seq = le64_to_cpu(topic.batch);
-	rc = pbft_node_load_cert(p, topic, &s);
-	if (s && (seq > st->withheld.seq ||
-		  (seq == st->withheld.seq && le16_to_cpu(topic.operation) > st->withheld.number)))
-		st->withheld = (struct pbft_withheld){ seq, le16_to_cpu(topic.operation) };
+	seq = le64_to_cpu(cert_id.batch);
+	rc = pbft_node_load_cert(p, cert_id, &s);
+	if (s && (seq > st->withheld.seq || (seq == st->withheld.seq &&
+					     le16_to_cpu(cert_id.operation) > st->withheld.number)))
+		st->withheld = (struct pbft_withheld){ seq, le16_to_cpu(cert_id.operation) };
 	free(s);
 	return rc;
 }
@@ -79,7 +79,7 @@ int pbft_failure_votes_load(struct pbft_node_config *p, struct pbft_store *st)
 
 /* ---- signing ---------------------------------------------------------------------------- */
 
-static int sign(struct pbft_failure_vote *v, enum pbft_topic_kind kind)
+static int sign(struct pbft_failure_vote *v, enum pbft_cert_kind kind)
 {
 	struct pbft_failure_tally *t = tally(v, kind);
 	const u32 self = v->p->self->id;
@@ -90,7 +90,7 @@ static int sign(struct pbft_failure_vote *v, enum pbft_topic_kind kind)
 	return (is_vote(kind) ? pbft_node_store_cert : pbft_node_publish)(v->p, t->cert);
 }
 
-static int vote(struct pbft_failure_vote *v, enum pbft_topic_kind kind)
+static int vote(struct pbft_failure_vote *v, enum pbft_cert_kind kind)
 {
 	if (v->bound && (tally(v, kind)->signers & BIT_ULL(v->p->self->id)))
 		return 0;
@@ -98,22 +98,22 @@ static int vote(struct pbft_failure_vote *v, enum pbft_topic_kind kind)
 	return sign(v, kind);
 }
 
-static int begin_tally(struct pbft_failure_vote *v, enum pbft_topic_kind kind,
+static int begin_tally(struct pbft_failure_vote *v, enum pbft_cert_kind kind,
 		       const struct pbft_failed *at)
 {
-	const struct pbft_topic topic = topic_of(v->p, kind, at->head.seq, at->number);
+	const struct pbft_cert_id cert_id = cert_id_of(v->p, kind, at->head.seq, at->number);
 	struct pbft_failure_tally *t = tally(v, kind);
 	struct pbft_cert *earlier;
 	int rc;
 
-	t->cert = pbft_cert_new(topic, NULL, &at->head.chain, "");
+	t->cert = pbft_cert_new(cert_id, NULL, &at->head.chain, "");
 	if (!t->cert)
 		return no_memory(v->p);
 	if (!is_vote(kind)) {
-		pbft_node_withdraw(v->p, topic);	/* left behind by a run that was killed */
+		pbft_node_withdraw(v->p, cert_id);	/* left behind by a run that was killed */
 		return 0;
 	}
-	rc = pbft_node_load_cert(v->p, topic, &earlier);
+	rc = pbft_node_load_cert(v->p, cert_id, &earlier);
 	if (earlier) {
 		t->signers = pbft_cert_merge(t->cert, earlier, v->p->cluster);
 		v->bound = true;
@@ -158,17 +158,17 @@ static void begin_round(struct pbft_failure_vote *v, u64 now)
 
 		if (!is_vote(kind))
 			t->signers &= self;
-		pbft_ask_some(&t->ask, v->p->cluster, ~self, t->cert->topic, now);
+		pbft_cert_fetch_from(&t->ask, v->p->cluster, ~self, t->cert->cert_id, now);
 	}
 }
 
-static void receive(struct pbft_failure_vote *v, enum pbft_topic_kind kind, u64 now)
+static void receive(struct pbft_failure_vote *v, enum pbft_cert_kind kind, u64 now)
 {
 	struct pbft_failure_tally *t = tally(v, kind);
 	struct pbft_cert *s;
 	u64 signers;
 
-	while ((s = pbft_ask_next(&t->ask, now))) {
+	while ((s = pbft_cert_fetch_next(&t->ask, now))) {
 		if (is_vote(kind))
 			t->signers = pbft_cert_merge(t->cert, s, v->p->cluster);
 		else if (!memcmp(s->digest, t->cert->digest, sizeof(s->digest)) &&
@@ -181,11 +181,11 @@ static void receive(struct pbft_failure_vote *v, enum pbft_topic_kind kind, u64 
 /* Does a correct peer report a stable checkpoint that includes the batch? */
 static bool peers_have_passed(struct pbft_failure_vote *v)
 {
-	const u64 seq = le64_to_cpu(tally(v, PBFT_FAILURE)->cert->topic.batch);
-	struct pbft_survey *s = pbft_backend_survey(v->backend);
+	const u64 seq = le64_to_cpu(tally(v, PBFT_FAILURE)->cert->cert_id.batch);
+	struct pbft_health_query *s = pbft_backend_query_health(v->backend);
 	u64 past = 0;
 
-	for_each_replica(id, s ? pbft_survey_answered(s) : 0)
+	for_each_replica(id, s ? pbft_health_answered(s) : 0)
 		past |= (u64)(REPORTED(s, id, h) >= seq) << id;
 	free(s);
 	return pbft_has_honest(&v->backend->voters, past);
@@ -202,14 +202,14 @@ static bool others_have_executed(struct pbft_failure_vote *v)
 	const u64 answered = tally(v, PBFT_FAILURE)->ask.reached &
 			     tally(v, PBFT_FAILURE_UNANIMOUS)->ask.reached;
 
-	return v->passed && pbft_is_quorum(voters, pbft_everybody(voters) &
+	return v->passed && pbft_is_quorum(voters, pbft_all_voters(voters) &
 					   (answered | BIT_ULL(v->p->self->id)));
 }
 
 static int withdraw_votes(struct pbft_failure_vote *v)
 {
 	for_each_kind(kind)
-		pbft_node_withdraw(v->p, tally(v, kind)->cert->topic);
+		pbft_node_withdraw(v->p, tally(v, kind)->cert->cert_id);
 	return PBFT_FAILURE_EXECUTE;
 }
 
@@ -225,13 +225,13 @@ static int decide(struct pbft_failure_vote *v)
 
 	if (pbft_is_quorum(voters, quorum->signers))
 		return pbft_node_store_cert(v->p, quorum->cert) ?: PBFT_FAILURE_REFUSE;
-	if (all->signers == pbft_everybody(voters))
+	if (all->signers == pbft_all_voters(voters))
 		return pbft_node_store_cert(v->p, all->cert) ?: PBFT_FAILURE_REFUSE;
 	if (v->bound && others_have_executed(v))
 		return withdraw_votes(v);
 	if (v->crashed && pbft_is_quorum(voters, crashed))
 		rc = vote(v, PBFT_FAILURE);
-	if (!rc && v->reported && failed == pbft_everybody(voters))
+	if (!rc && v->reported && failed == pbft_all_voters(voters))
 		rc = vote(v, PBFT_FAILURE_UNANIMOUS);
 	return rc;
 }
@@ -242,7 +242,7 @@ int pbft_failure_vote_tick(struct pbft_failure_vote *v, u64 now)
 		if (v->bound && !v->passed && peers_have_passed(v)) {
 			v->passed = true;
 			for_each_kind(kind)
-				pbft_ask_end(&tally(v, kind)->ask);
+				pbft_cert_fetch_end(&tally(v, kind)->ask);
 		}
 		begin_round(v, now);
 	}
@@ -257,8 +257,8 @@ void pbft_failure_vote_end(struct pbft_failure_vote *v)
 		struct pbft_failure_tally *t = tally(v, kind);
 
 		if (t->cert && !is_vote(kind))
-			pbft_node_withdraw(v->p, t->cert->topic);
-		pbft_ask_end(&t->ask);
+			pbft_node_withdraw(v->p, t->cert->cert_id);
+		pbft_cert_fetch_end(&t->ask);
 		free(t->cert);
 	}
 }

@@ -19,7 +19,7 @@ struct pbft_failure_vote {
 	struct pbft_node_config *p;
 	struct pbft_backend *backend;
 	struct pbft_failure_tally {
-		struct pbft_ask ask;
+		struct pbft_cert_fetch ask;
 		struct pbft_cert *cert;
 		u64 signers;
 	} tally[PBFT_FAILURE_KINDS];

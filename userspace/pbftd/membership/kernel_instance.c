@@ -16,7 +16,7 @@ static int refused(struct pbft_node_config *p, struct pbft_nl *nl, int rc)
  * Get the instance's *@state, which is DOWN if the instance does not exist. Fail if it is running
  * for another cluster.
  */
-static int look(struct pbft_node_config *p, struct pbft_nl *nl, u32 *state)
+static int get_state(struct pbft_node_config *p, struct pbft_nl *nl, u32 *state)
 {
 	struct pbft_nl_instance *in = NULL;
 	int rc = pbft_nl_get(nl, p->o->instance, &in);
@@ -31,11 +31,11 @@ static int look(struct pbft_node_config *p, struct pbft_nl *nl, u32 *state)
 	return rc;
 }
 
-static int up(struct pbft_node_config *p, struct pbft_nl *nl)
+static int bring_up(struct pbft_node_config *p, struct pbft_nl *nl)
 {
 	const struct pbft_user_opts *u = &p->o->user;
 	struct pbft_nl_up how = { .genesis = u->genesis, .journal_mode = PBFT_JOURNAL_NONE };
-	enum pbft_journal_was was;
+	enum pbft_journal_prior was;
 	int rc;
 
 	if (!u->journal)
@@ -63,19 +63,19 @@ int pbft_instance_up(struct pbft_node_config *p)
 
 	if (rc)
 		return rc;
-	rc = look(p, nl, &state) ?: refused(p, nl, pbft_nl_set(nl, p->o->instance, &setup));
+	rc = get_state(p, nl, &state) ?: refused(p, nl, pbft_nl_set(nl, p->o->instance, &setup));
 	/* A running instance has a fixed number of client slots, so restart it to add more. */
 	if (rc == -ENOSPC && state == PBFT_STATE_UP && pbft_has_admins(p)) {
 		rc = refused(p, nl, pbft_nl_down(nl, p->o->instance) ?: pbft_nl_set(nl, p->o->instance, &setup));
 		state = PBFT_STATE_DOWN;
 	}
 	if (!rc && state == PBFT_STATE_DOWN)
-		rc = up(p, nl);
+		rc = bring_up(p, nl);
 	pbft_nl_close(nl);
 	return rc;
 }
 
-int pbft_instance_try(struct pbft_node_config *p, const struct pbft_cluster *next)
+int pbft_instance_probe(struct pbft_node_config *p, const struct pbft_cluster *next)
 {
 	const struct pbft_node *then = pbft_cluster_serial(next, p->self->serial);
 	const bool rekeyed = memcmp(then->sign_key, p->sign_key, sizeof(p->sign_key));
@@ -109,7 +109,7 @@ int pbft_instance_down(struct pbft_node_config *p, bool gone)
 	rc = pbft_nl_open(&nl, p->err, sizeof(p->err));
 	if (rc)
 		return rc;
-	rc = look(p, nl, &state);
+	rc = get_state(p, nl, &state);
 	if (!rc && state != PBFT_STATE_DOWN)
 		rc = refused(p, nl, pbft_nl_down(nl, p->o->instance));
 	if (!rc && gone)

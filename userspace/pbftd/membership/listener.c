@@ -20,7 +20,7 @@ struct pbft_listener {
 	struct pbft_server server;
 	pthread_t thread;
 	int stop;
-	bool yields;
+	bool niced;
 };
 
 static size_t open_client(struct pbft_listener *d, struct pbft_connection *c)
@@ -53,13 +53,13 @@ static size_t request(struct pbft_server *server, struct pbft_connection *c)
 	struct pbft_cert *s;
 	const __le32 none = 0;
 
-	if (c->in_len < sizeof(struct pbft_topic))
+	if (c->in_len < sizeof(struct pbft_cert_id))
 		return 0;
 	if (!memcmp(c->in, PBFT_OPEN_ASK_MAGIC, strlen(PBFT_OPEN_ASK_MAGIC)))
 		return open_client(d, c);
 	if (!memcmp(c->in, PBFT_OPEN_ENCRYPTED_MAGIC, strlen(PBFT_OPEN_ENCRYPTED_MAGIC)))
 		return open_client_encrypted(d, c);
-	s = pbft_stored_cert(d->dir, *(const struct pbft_topic *)c->in);
+	s = pbft_stored_cert(d->dir, *(const struct pbft_cert_id *)c->in);
 	if (s)
 		pbft_server_send(server, c, s, le32_to_cpu(s->len));
 	else
@@ -70,12 +70,12 @@ static size_t request(struct pbft_server *server, struct pbft_connection *c)
 }
 
 /* On Linux the nice value is per thread, so this affects only the listener. */
-static void give_way(struct pbft_listener *d)
+static void lower_priority(struct pbft_listener *d)
 {
-	if (d->yields || !pbft_frontend_is_open(d->frontend))
+	if (d->niced || !pbft_frontend_is_open(d->frontend))
 		return;
 	setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICE);
-	d->yields = true;
+	d->niced = true;
 }
 
 static void *serve(void *arg)
@@ -84,7 +84,7 @@ static void *serve(void *arg)
 	struct pollfd p[] = { { .fd = d->server.fd, .events = POLLIN }, { .fd = d->stop, .events = POLLIN } };
 
 	while (poll(p, ARRAY_SIZE(p), -1) < 0 || !p[1].revents) {
-		give_way(d);
+		lower_priority(d);
 		pbft_server_poll(&d->server);
 	}
 	return NULL;

@@ -46,7 +46,7 @@ static bool state_changed(const struct pbft_manager *s)
 	const struct pbft_members *m = &s->st->members;
 
 	return s->backend && m->bytes && m->now->cfg.epoch == s->config.cluster->cfg.epoch &&
-	       !pbft_members_are(&s->members, m->bytes);
+	       !pbft_members_match(&s->members, m->bytes);
 }
 
 static int read_state(struct pbft_manager *s)
@@ -56,7 +56,7 @@ static int read_state(struct pbft_manager *s)
 
 	/* Only committed batches may change the membership, so set a tentative one aside. */
 	if (!rc && state_changed(s))
-		rc = pbft_store_set_aside(st) ?: pbft_store_members(st);
+		rc = pbft_tentative_suspend(st) ?: pbft_store_members(st);
 	if (!rc && state_changed(s)) {
 		rc = pbft_members_decode(&s->members, st->members.bytes, st->members.len);
 		s->changed = !rc;
@@ -114,7 +114,7 @@ static int apply_changes(struct pbft_manager *s)
 
 /* ---- signing --------------------------------------------------------------------------- */
 
-static int found(struct pbft_manager *s, u64 now)
+static int collect_bootstrap_cert(struct pbft_manager *s, u64 now)
 {
 	struct pbft_signatures *g = &s->bootstrap;
 	struct pbft_node_config *p = &s->config;
@@ -125,8 +125,8 @@ static int found(struct pbft_manager *s, u64 now)
 		return 0;
 	}
 	rc = g->have ? 0 : pbft_signatures_sign(g, p, pbft_bootstrap_cert(p->cluster), now);
-	rc = rc ?: pbft_signatures_tick(g, p, pbft_topic(p->cluster, PBFT_CERT_BOOTSTRAP), ASK_AGAIN, now);
-	s->due = min(s->due, g->look_at);
+	rc = rc ?: pbft_signatures_tick(g, p, pbft_cert_id(p->cluster, PBFT_CERT_BOOTSTRAP), ASK_AGAIN, now);
+	s->due = min(s->due, g->poll_at);
 	return rc;
 }
 
@@ -147,7 +147,7 @@ static int publish_requirements(struct pbft_manager *s, u64 now)
  * Return the digest of the epoch's last state if we have not signed it yet. Its snapshot is final
  * and durable, but a state transfer may replace it if it turns out to be wrong.
  */
-static const struct pbft_digest *to_sign(const struct pbft_manager *s)
+static const struct pbft_digest *root_to_sign(const struct pbft_manager *s)
 {
 	const struct pbft_store *st = s->st;
 	const struct pbft_snapshot *copy = st->n_snapshots ? st->snapshots[st->n_snapshots - 1] : NULL;
@@ -164,7 +164,7 @@ static const struct pbft_digest *to_sign(const struct pbft_manager *s)
  * Return the interval between requests for the epoch certificate. A replica that makes progress
  * asks rarely, because it will reach the end of the epoch, sign, and ask then.
  */
-static u64 ask_pause(struct pbft_manager *s, u64 now)
+static u64 cert_poll_interval(struct pbft_manager *s, u64 now)
 {
 	if (s->seq != s->st->head.seq) {
 		s->seq = s->st->head.seq;
@@ -177,8 +177,8 @@ static u64 ask_pause(struct pbft_manager *s, u64 now)
 
 static int close_epoch(struct pbft_manager *s, u64 now)
 {
-	const struct pbft_topic topic = pbft_topic(s->config.cluster, PBFT_CERT_EPOCH);
-	const struct pbft_digest *state = to_sign(s);
+	const struct pbft_cert_id cert_id = pbft_cert_id(s->config.cluster, PBFT_CERT_EPOCH);
+	const struct pbft_digest *state = root_to_sign(s);
 	struct pbft_signatures *g = &s->epoch_cert;
 	int rc = 0;
 
@@ -186,12 +186,12 @@ static int close_epoch(struct pbft_manager *s, u64 now)
 		char *text = pbft_cluster_text(s->members.next);
 
 		rc = pbft_signatures_sign(g, &s->config,
-					  text ? pbft_cert_new(topic, &s->st->head, state, text) : NULL, now);
+					  text ? pbft_cert_new(cert_id, &s->st->head, state, text) : NULL, now);
 		free(text);
 	}
-	rc = rc ?: pbft_signatures_tick(g, &s->config, topic, ask_pause(s, now), now);
-	s->due = min(s->due, g->look_at);
-	return rc ?: g->holds ? PBFT_RESTART_REPLICA : 0;
+	rc = rc ?: pbft_signatures_tick(g, &s->config, cert_id, cert_poll_interval(s, now), now);
+	s->due = min(s->due, g->poll_at);
+	return rc ?: g->complete ? PBFT_RESTART_REPLICA : 0;
 }
 
 /*
@@ -223,7 +223,7 @@ int pbft_manager_tick(struct pbft_manager *s, u64 now)
 	pbft_key_file_check(&s->config, now);
 	if (s->backend && s->members.next)
 		pbft_readiness_batch(&s->member_client.readiness, &s->st->head);
-	if (!s->st || (now < s->due && !state_changed(s) && !to_sign(s)))
+	if (!s->st || (now < s->due && !state_changed(s) && !root_to_sign(s)))
 		return 0;
 	s->due = now + TICK;
 	rc = s->backend ? read_state(s) : 0;
@@ -232,7 +232,7 @@ int pbft_manager_tick(struct pbft_manager *s, u64 now)
 	if (rc || !pbft_has_admins(&s->config))
 		return rc;
 	rc = pbft_node_release(&s->config, is_released(s)) ?: close_epoch(s, now) ?:
-	     (s->backend ? found(s, now) ?: publish_requirements(s, now) : 0);
+	     (s->backend ? collect_bootstrap_cert(s, now) ?: publish_requirements(s, now) : 0);
 	if (rc || !s->config.self)
 		return rc;
 	pbft_detect_failures(s, now);

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "lib/certificate/requirements.h"
-#include "lib/health/survey.h"
+#include "lib/health/query.h"
 #include "lib/config/resolve.h"
 #include "readiness.h"
 #include "apply/service.h"
@@ -36,7 +36,7 @@ int pbft_requirements_publish(struct pbft_node_config *p, const struct pbft_stor
 
 	more.version = cpu_to_le32(pbft_service_of(st)->version);
 	more.supports = cpu_to_le32(PBFT_SUPPORTS_ENCRYPT);
-	s = pbft_cert_new(pbft_topic(p->cluster, PBFT_REQUIREMENTS), &head, &more.digest,
+	s = pbft_cert_new(pbft_cert_id(p->cluster, PBFT_REQUIREMENTS), &head, &more.digest,
 			  pbft_store_service_name(st));
 	rc = s ? pbft_cert_sign(s, p->self->id, p->key) : -ENOMEM;
 	if (rc)
@@ -63,7 +63,7 @@ void pbft_readiness_batch(struct pbft_readiness *r, const struct pbft_log_head *
 }
 
 /* Only values that become stricter are checked, so that a change can always relax one. */
-static bool skew_falls(const struct pbft_config *now, const struct pbft_config *next)
+static bool skew_tightens(const struct pbft_config *now, const struct pbft_config *next)
 {
 	return next->clock_skew && next->clock_skew < (now->clock_skew ?: U64_MAX);
 }
@@ -71,7 +71,7 @@ static bool skew_falls(const struct pbft_config *now, const struct pbft_config *
 bool pbft_readiness_needs_probe(const struct pbft_cluster *now, const struct pbft_cluster *next)
 {
 	return next->cfg.t_base < now->cfg.t_base || next->cfg.t_max < now->cfg.t_max ||
-	       skew_falls(&now->cfg, &next->cfg);
+	       skew_tightens(&now->cfg, &next->cfg);
 }
 
 static int check_timers(const struct pbft_readiness *r, struct pbft_node_config *p,
@@ -93,7 +93,7 @@ static int check_timers(const struct pbft_readiness *r, struct pbft_node_config 
 	if (cfg->t_max < was->t_max && cfg->t_max < t_max)
 		return not_ready(p, "TimeoutMax is too short for a view change: it must be at least %.3g ms here",
 				 MS(t_max));
-	if (skew_falls(was, cfg) && cfg->clock_skew < skew)
+	if (skew_tightens(was, cfg) && cfg->clock_skew < skew)
 		return not_ready(p, "ClockSkew is too small: with the clocks and delays here it must be at least %.3g ms",
 				 MS(skew));
 	return 0;
@@ -112,7 +112,7 @@ static u32 route_payload(const struct pbft_node *node)
 
 	if (fd < 0)
 		return U32_MAX;
-	if (pbft_node_address(node, PBFT_RESOLVE_USUAL, &to) &&
+	if (pbft_node_address(node, PBFT_RESOLVE_NORMAL, &to) &&
 	    !connect(fd, (const void *)&to, node->endpoint_len))
 		getsockopt(fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_MTU : IP_MTU, &mtu, &len);
 	close(fd);
@@ -136,11 +136,11 @@ static int check_endpoints(const struct pbft_readiness *r, struct pbft_node_conf
 			   const struct pbft_cluster *next)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&next->cfg);
-	const u64 reached = r->endpoints.reached & pbft_everybody(v);
+	const u64 reached = r->endpoints.reached & pbft_all_voters(v);
 
 	if (!pbft_is_quorum(v, reached))
 		return not_ready(p, "no quorum answers by TCP at the endpoints of that epoch; silent: %s",
-				 REPLICAS(pbft_everybody(v) & ~reached));
+				 REPLICAS(pbft_all_voters(v) & ~reached));
 	if (next->cfg.t_base > TIMEOUT_LONG && !(reached & 1))
 		return not_ready(p, "its first primary, replica 0, does not answer, and Timeout is above a minute");
 	return 0;
@@ -155,8 +155,8 @@ static bool has_version(const struct pbft_store *st, u32 version)
 	return version == (now ? now->version : 0) || (next && version == next->version);
 }
 
-static void take_requirements(struct pbft_readiness *r, const struct pbft_cert *s,
-			      const struct pbft_cluster *c, const struct pbft_store *st)
+static void receive_requirements(struct pbft_readiness *r, const struct pbft_cert *s,
+				 const struct pbft_cluster *c, const struct pbft_store *st)
 {
 	const bool other = strcmp(s->text, pbft_store_service_name(st));
 	union pbft_requirements more;
@@ -196,11 +196,11 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 			      const struct pbft_store *st, const struct pbft_cluster *next)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&p->cluster->cfg);
-	const u64 bytes = pbft_honest_reach(v, r->answered, r->state_bytes);
-	const u64 clock_error = pbft_honest_reach(v, r->answered, r->clock_error);
+	const u64 bytes = pbft_honest_max(v, r->answered, r->state_bytes);
+	const u64 clock_error = pbft_honest_max(v, r->answered, r->clock_error);
 	struct statvfs fs;
 
-	if (!pbft_is_quorum(v, r->requirements.reached & pbft_everybody(v)))
+	if (!pbft_is_quorum(v, r->requirements.reached & pbft_all_voters(v)))
 		return not_ready(p, "too few voters have reported by TCP which service they run");
 	if (pbft_has_honest(v, r->other_service))
 		return not_ready(p, "the voters run the service %s, and this daemon runs %s: see --service",
@@ -225,10 +225,10 @@ static int check_module(struct pbft_readiness *r, struct pbft_node_config *p,
 {
 	int rc = 0;
 
-	if (!r->module_tried && (!pbft_is_voter(p) || strcmp(next->mac, p->cluster->mac) ||
-				 next->encrypt != p->cluster->encrypt))
-		rc = pbft_instance_try(p, next);
-	r->module_tried = !rc;
+	if (!r->module_probed && (!pbft_is_voter(p) || strcmp(next->mac, p->cluster->mac) ||
+				  next->encrypt != p->cluster->encrypt))
+		rc = pbft_instance_probe(p, next);
+	r->module_probed = !rc;
 	return rc;
 }
 
@@ -237,19 +237,19 @@ static int check_module(struct pbft_readiness *r, struct pbft_node_config *p,
 static void ask_peers(struct pbft_readiness *r, const struct pbft_node_config *p,
 		      const struct pbft_store *st, const struct pbft_cluster *next, u64 now)
 {
-	const struct pbft_topic topic = pbft_topic(p->cluster, PBFT_REQUIREMENTS);
+	const struct pbft_cert_id cert_id = pbft_cert_id(p->cluster, PBFT_REQUIREMENTS);
 	struct pbft_cert *s;
 
 	if (now - r->asked_at >= ASK_EVERY) {
 		r->asked_at = now;
-		pbft_ask_some(&r->endpoints, next, pbft_everybody(PBFT_VOTERS(&next->cfg)), topic, now);
+		pbft_cert_fetch_from(&r->endpoints, next, pbft_all_voters(PBFT_VOTERS(&next->cfg)), cert_id, now);
 		if (!pbft_is_voter(p))
-			pbft_ask_all(&r->requirements, p->cluster, topic, now);
+			pbft_cert_fetch_all(&r->requirements, p->cluster, cert_id, now);
 	}
-	while ((s = pbft_ask_next(&r->endpoints, now)))
+	while ((s = pbft_cert_fetch_next(&r->endpoints, now)))
 		free(s);
-	while ((s = pbft_ask_next(&r->requirements, now))) {
-		take_requirements(r, s, p->cluster, st);
+	while ((s = pbft_cert_fetch_next(&r->requirements, now))) {
+		receive_requirements(r, s, p->cluster, st);
 		free(s);
 	}
 }
@@ -265,7 +265,7 @@ int pbft_readiness_check(struct pbft_readiness *r, struct pbft_node_config *p, s
 
 void pbft_readiness_end(struct pbft_readiness *r)
 {
-	pbft_ask_end(&r->endpoints);
-	pbft_ask_end(&r->requirements);
+	pbft_cert_fetch_end(&r->endpoints);
+	pbft_cert_fetch_end(&r->requirements);
 	memset(r, 0, sizeof(*r));
 }

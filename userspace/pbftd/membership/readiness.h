@@ -12,8 +12,9 @@
 
 /* All zero at first, and again for each change. */
 struct pbft_readiness {
-	struct pbft_ask endpoints;	/* probes the endpoints of the next epoch's voters */
-	struct pbft_ask requirements;	/* fetches the requirements of the current voters */
+	/* Probes the endpoints of the next epoch's voters. */
+	struct pbft_cert_fetch endpoints;
+	struct pbft_cert_fetch requirements;	/* fetches the requirements of the current voters */
 	u64 other_version;	/* voters whose version of the service this daemon lacks */
 	u32 version;		/* the version that @other_version run */
 	u64 answered, other_service;	/* those that replied; those with another service */
@@ -24,7 +25,7 @@ struct pbft_readiness {
 	/* The smallest difference seen between a batch's agreed time and our clock, in ns. */
 	u64 clock_offset;
 	u64 seq;			/* the last batch that was measured */
-	bool module_tried;
+	bool module_probed;
 };
 
 /* Publish what a machine needs to run the state in @st. Return 0, or -errno with p->err. */

@@ -20,23 +20,23 @@ int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, 
 static bool receive_cert(struct pbft_signatures *g, const struct pbft_cluster *c,
 			 struct pbft_cert *s)
 {
-	bool holds = g->holds;
+	bool complete = g->complete;
 
 	if (g->signers) {
 		g->signers = pbft_cert_merge(g->have, s, c);
-		holds = pbft_epoch_closed(&c->cfg, g->signers);
+		complete = pbft_epoch_closed(&c->cfg, g->signers);
 	}
 	/* A peer's complete certificate counts even if its content differs from what we signed. */
-	if (!holds && pbft_cert_verify(s, c) > 0) {
+	if (!complete && pbft_cert_verify(s, c) > 0) {
 		swap(g->have, s);
 		g->signers = 0;
-		holds = true;
+		complete = true;
 	}
 	free(s);
-	return holds;
+	return complete;
 }
 
-int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_topic topic, u64 pause,
+int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_cert_id cert_id, u64 pause,
 			 u64 now)
 {
 	/*
@@ -50,22 +50,22 @@ int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p, 
 	if (g->signed_at)
 		pause = min(pause, PAUSE_MIN + (now - g->signed_at) / 4);
 	if (!g->asked_at || now - g->asked_at >= pause) {
-		pbft_ask_some(&g->ask, p->cluster, who, topic, now);
+		pbft_cert_fetch_from(&g->ask, p->cluster, who, cert_id, now);
 		g->asked_at = now;
 	}
-	while ((s = pbft_ask_next(&g->ask, now)))
-		if (receive_cert(g, p->cluster, s) && !g->holds) {
+	while ((s = pbft_cert_fetch_next(&g->ask, now)))
+		if (receive_cert(g, p->cluster, s) && !g->complete) {
 			rc = pbft_node_store_cert(p, g->have);
-			g->holds = !rc;
+			g->complete = !rc;
 			break;	/* more signatures can wait */
 		}
-	g->look_at = min(g->asked_at + pause, pbft_ask_deadline(&g->ask, now));
+	g->poll_at = min(g->asked_at + pause, pbft_cert_fetch_deadline(&g->ask, now));
 	return rc;
 }
 
 void pbft_signatures_end(struct pbft_signatures *g)
 {
-	pbft_ask_end(&g->ask);
+	pbft_cert_fetch_end(&g->ask);
 	free(g->have);
 	memset(g, 0, sizeof(*g));
 }

@@ -8,17 +8,17 @@
 
 /* Initially all zero. */
 struct pbft_signatures {
-	struct pbft_ask ask;
+	struct pbft_cert_fetch ask;
 	struct pbft_cert *have;	/* a complete certificate, else the one we signed, else NULL */
-	bool holds;			/* @have is complete and durable */
+	bool complete;			/* @have is complete and durable */
 	u64 signers;			/* of the certificate that we signed */
-	u64 signed_at, asked_at, look_at;
+	u64 signed_at, asked_at, poll_at;
 };
 
 /* These return 0, or -errno with p->err. @s is consumed; NULL means that its allocation failed. */
 int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_cert *s, u64 now);
-/* Query the peers every @pause, and more often just after signing. Call again by g->look_at. */
-int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_topic topic, u64 pause,
+/* Query the peers every @pause, and more often just after signing. Call again by g->poll_at. */
+int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_cert_id cert_id, u64 pause,
 			 u64 now);
 void pbft_signatures_end(struct pbft_signatures *g);
 

@@ -32,7 +32,7 @@ static void counter(const struct page *p, const char *name, u64 value, const cha
 }
 
 static void print_state(const struct page *p, const struct pbft_nl_instance *in,
-			const struct pbft_survey *s)
+			const struct pbft_health_query *s)
 {
 	const struct pbft_report *own = &s->seen[s->self].report;
 	const struct pbft_config *cfg = &in->cluster.cfg;
@@ -42,7 +42,7 @@ static void print_state(const struct page *p, const struct pbft_nl_instance *in,
 	family(p, "replica_info", "gauge", "Which replica this is.");
 	fprintf(p->f, "pbft_replica_info{cluster=\"0x%016" PRIx64 "\",epoch=\"%u\",replica=\"%u\",kind=\"%s\",version=\"%s\"} 1\n",
 		cfg->cluster, cfg->epoch, self, pbft_reports_flag(s, self, PBFT_RPF_KERNEL) ? "kernel" : "user",
-		pbft_survey_text(release, own->release, sizeof(own->release)));
+		pbft_health_text(release, own->release, sizeof(own->release)));
 	gauge(p, "replicas", s->n, "Replicas in the cluster.");
 	gauge(p, "quorum", PBFT_VOTERS(cfg)->quorum, "The weight that must take part.");
 	gauge(p, "weight", PBFT_VOTERS(cfg)->weight[self], "The weight of this replica; 1 unless Weight is set.");
@@ -93,7 +93,7 @@ static void print_counters(const struct page *p, const struct pbft_nl_counters *
 				c->name + strlen(drop), c->value);
 }
 
-static void print_times(const struct page *p, const struct pbft_survey *s)
+static void print_times(const struct page *p, const struct pbft_health_query *s)
 {
 	family(p, "phase_seconds", "histogram", "Duration of a batch's phases and of journal flushes.");
 	for (u32 phase = 0; phase < PBFT_PHASES; phase++) {
@@ -115,7 +115,7 @@ static void print_times(const struct page *p, const struct pbft_survey *s)
 	}
 }
 
-static void print_peers(const struct page *p, const struct pbft_survey *s)
+static void print_peers(const struct page *p, const struct pbft_health_query *s)
 {
 	const u64 others = U64_MAX >> (64 - s->n) & ~BIT_ULL(s->self);
 	u64 answered = 0;
@@ -139,9 +139,9 @@ bool pbft_metrics_print(FILE *f, struct pbft_backend *b, bool open_metrics)
 {
 	const struct page p = { f, open_metrics };
 	struct pbft_nl_instance *in;
-	struct pbft_survey s;
+	struct pbft_health_query s;
 
-	in = b->ops->survey(b, &s, true) ? b->ops->instance(b) : NULL;
+	in = b->ops->query_health(b, &s, true) ? b->ops->instance(b) : NULL;
 	if (!in)
 		return false;
 	print_state(&p, in, &s);

@@ -37,7 +37,7 @@ static struct pbft_node_config *config_of(const struct pbft_reporter *r)
 
 static u64 peers_of(const struct pbft_reporter *r)
 {
-	return pbft_everybody(&r->backend->voters) & ~BIT_ULL(r->backend->self);
+	return pbft_all_voters(&r->backend->voters) & ~BIT_ULL(r->backend->self);
 }
 
 /* ---- loss ------------------------------------------------------------------------------- */
@@ -98,7 +98,7 @@ static void from_hex(void *data, size_t len, const char *text)
 		((u8 *)data)[i] = strtoul((char []){ text[2 * i], text[2 * i + 1], 0 }, NULL, 16);
 }
 
-static void take_standby(struct pbft_reporter *r, const struct pbft_cert *s, u64 now)
+static void receive_standby_report(struct pbft_reporter *r, const struct pbft_cert *s, u64 now)
 {
 	const struct pbft_cluster *c = config_of(r)->cluster;
 	struct pbft_cluster *all = malloc(sizeof(*all));
@@ -111,8 +111,8 @@ static void take_standby(struct pbft_reporter *r, const struct pbft_cert *s, u64
 		pbft_cert_signers(s, all, &signers);
 	}
 	free(all);
-	for_each_replica(id, signers & ~pbft_everybody(&r->backend->voters)) {
-		struct pbft_daemon_report *old = &r->survey->of[id].report, report;
+	for_each_replica(id, signers & ~pbft_all_voters(&r->backend->voters)) {
+		struct pbft_daemon_report *old = &r->reports->of[id].report, report;
 
 		/*
 		 * A hung daemon's listener still serves its last report, so only a new clock
@@ -166,10 +166,10 @@ static void check_tcp(struct pbft_reporter *r, u64 now, u64 interval)
 	if (!r->connecting_since && now >= r->connect_at) {
 		r->connecting_since = now;
 		r->connect_at = now + interval;
-		pbft_ask_some(&r->tcp, c, others, pbft_topic(c, PBFT_STANDBY_REPORT), now);
+		pbft_cert_fetch_from(&r->tcp, c, others, pbft_cert_id(c, PBFT_STANDBY_REPORT), now);
 	}
-	while ((s = pbft_ask_next(&r->tcp, now))) {
-		take_standby(r, s, now);
+	while ((s = pbft_cert_fetch_next(&r->tcp, now))) {
+		receive_standby_report(r, s, now);
 		free(s);
 	}
 	if (r->connecting_since &&
@@ -178,7 +178,7 @@ static void check_tcp(struct pbft_reporter *r, u64 now, u64 interval)
 		r->no_tcp = others & ~r->tcp.reached;
 		r->tcp_checked = true;
 		r->connecting_since = 0;
-		pbft_ask_end(&r->tcp);
+		pbft_cert_fetch_end(&r->tcp);
 		if (now >= r->measuring_until)
 			log_tcp(r, now);
 	}
@@ -209,11 +209,11 @@ static void publish(struct pbft_reporter *r, u64 now)
 	 */
 	if (now - r->began > PBFT_OVERDUE) {
 		report.flags |= cpu_to_le32(PBFT_DF_TCP_CHECKED);
-		report.no_tcp = cpu_to_le64(pbft_everybody(PBFT_VOTERS(&p->cluster->cfg)) &
+		report.no_tcp = cpu_to_le64(pbft_all_voters(PBFT_VOTERS(&p->cluster->cfg)) &
 					    ~r->check.manager->epoch_cert.ask.reached);
 	}
 	to_hex(text, &report, sizeof(report));
-	s = pbft_cert_new(pbft_topic(p->cluster, PBFT_STANDBY_REPORT), NULL, &none, text);
+	s = pbft_cert_new(pbft_cert_id(p->cluster, PBFT_STANDBY_REPORT), NULL, &none, text);
 	if (s && !pbft_cert_sign(s, p->self->id, p->key))
 		pbft_node_publish(p, s);
 	free(s);
@@ -263,7 +263,7 @@ static bool receive(void *arg, u32 peer, const void *data, u32 len)
 	} else if (h->level == PROBE) {
 		count_probe(&r->from[peer], le32_to_cpu(h->index));
 	} else if (h->level == ANSWER && len >= sizeof(struct message)) {
-		memcpy(&r->survey->of[peer].report, h->data, sizeof(struct pbft_daemon_report));
+		memcpy(&r->reports->of[peer].report, h->data, sizeof(struct pbft_daemon_report));
 		r->received_at[peer] = now;
 	}
 	return true;
@@ -281,10 +281,10 @@ static void log_split(struct pbft_reporter *r, u64 now, u64 interval)
 	u64 fresh = BIT_ULL(self);
 	char text[600];
 
-	own_report(r, &r->survey->of[self].report, now);
+	own_report(r, &r->reports->of[self].report, now);
 	for_each_replica(id, peers_of(r))
 		fresh |= (u64)(now - r->received_at[id] < 2 * interval) << id;
-	if (!pbft_states_differ(r->survey, fresh, &states) || states.seq == r->split_logged ||
+	if (!pbft_states_differ(r->reports, fresh, &states) || states.seq == r->split_logged ||
 	    pbft_is_quorum(&r->backend->voters, states.group[0]))
 		return;
 	if (states.seq == r->split_seq) {
@@ -307,7 +307,7 @@ void pbft_reporter_tick(struct pbft_reporter *r, u64 now)
 		return;
 	}
 	n = r->backend->voters.n;
-	calm = pbft_why_interval(n) * PBFT_WHY_CALM / 2;
+	calm = pbft_health_interval(n) * PBFT_HEALTH_IDLE_FACTOR / 2;
 	for_each_replica(id, r->owed)
 		answer(r, id, now);
 	r->owed = 0;
@@ -332,10 +332,10 @@ void pbft_reporter_tick(struct pbft_reporter *r, u64 now)
 
 /* ---- pbftctl doctor --------------------------------------------------------------------- */
 
-static void send_survey(struct pbft_reporter *r, int fd, u64 now)
+static void send_reports(struct pbft_reporter *r, int fd, u64 now)
 {
 	const struct pbft_cluster *c = config_of(r)->cluster;
-	struct pbft_daemon_survey *s = r->survey;
+	struct pbft_daemon_health *s = r->reports;
 	const u32 self = r->backend->self;
 
 	own_report(r, &s->of[self].report, now);
@@ -370,7 +370,7 @@ void pbft_reporter_serve(struct pbft_reporter *r)
 		}
 		r->asking_until = now + ACTIVE;
 		measure(r, now);
-		send_survey(r, fd, now);
+		send_reports(r, fd, now);
 	}
 	close(fd);
 }
@@ -396,8 +396,8 @@ void pbft_reporter_begin(struct pbft_reporter *r, struct pbft_store *st, struct 
 {
 	pbft_reporter_end(r);
 	r->check.store = st;
-	r->survey = calloc(1, sizeof(*r->survey));
-	if (!r->survey)
+	r->reports = calloc(1, sizeof(*r->reports));
+	if (!r->reports)
 		return;
 	r->backend = b;
 	r->began = now_ns();
@@ -413,11 +413,11 @@ void pbft_reporter_begin(struct pbft_reporter *r, struct pbft_store *st, struct 
 
 void pbft_reporter_end(struct pbft_reporter *r)
 {
-	if (r->survey && r->fd >= 0)
+	if (r->reports && r->fd >= 0)
 		close(r->fd);
 	if (r->backend)
 		r->backend->peer_recv = NULL;
-	pbft_ask_end(&r->tcp);
-	free(r->survey);
+	pbft_cert_fetch_end(&r->tcp);
+	free(r->reports);
 	*r = (struct pbft_reporter){ .check = r->check, .fd = -1, .due = U64_MAX };
 }

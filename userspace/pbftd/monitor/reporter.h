@@ -19,7 +19,7 @@ struct pbft_reporter {
 
 	/* The rest lasts from pbft_reporter_begin() to pbft_reporter_end(). */
 	struct pbft_backend *backend;	/* NULL on a standby */
-	struct pbft_daemon_survey *survey;	/* NULL: the reporter does not run */
+	struct pbft_daemon_health *reports;	/* NULL: the reporter does not run */
 	u64 began;
 	u64 received_at[PBFT_N_MAX], answered_at[PBFT_N_MAX];
 	u64 asking_until;	/* until then, doctor counts as connected to this daemon */
@@ -30,7 +30,7 @@ struct pbft_reporter {
 		u32 first, last, count;
 	} from[PBFT_N_MAX];
 	u64 owed;		/* peers that wait for our report */
-	struct pbft_ask tcp;
+	struct pbft_cert_fetch tcp;
 	u64 connecting_since;	/* 0: no round of connections is pending */
 	u64 no_tcp;		/* peers that the last round of TCP connections did not reach */
 	bool tcp_checked;	/* a round has ended since doctor connected, so @no_tcp is valid */

@@ -11,7 +11,7 @@
 #include "lib/log/log.h"
 #include "sd_notify.h"
 
-#define SIGNS	4	/* keep-alives per watchdog timeout, because some may be lost */
+#define KEEPALIVES	4	/* keep-alives per watchdog timeout, because some may be lost */
 
 static bool begun;	/* READY=1 has been sent */
 
@@ -65,7 +65,7 @@ void pbft_watchdog_begin(struct pbft_watchdog *w)
 	if (pid && (!pbft_number_from_text(&v, pid, U32_MAX) || v != (u64)getpid()))
 		return;
 	if (time && pbft_number_from_text(&v, time, U64_MAX / 1000))
-		w->interval = v * 1000 / SIGNS;
+		w->interval = v * 1000 / KEEPALIVES;
 }
 
 void pbft_watchdog_tick(struct pbft_watchdog *w, u64 now)

@@ -85,7 +85,7 @@ void pbft_self_check_exit(const struct pbft_self_check *c, const char *error)
 	char path[PATH_MAX];
 
 	if (error)
-		pbft_file_replace_lightly(exit_path(c, path), error, strlen(error));
+		pbft_file_replace_nosync(exit_path(c, path), error, strlen(error));
 	else
 		unlink(exit_path(c, path));
 }
@@ -147,7 +147,7 @@ static bool is_edited(const struct pbft_self_check *c, const struct pbft_cluster
 	if (!b)
 		return false;
 	if (file->n_admins != p->cluster->n_admins ||
-	    pbft_cluster_fixed(p->cluster, file, b->self, NULL, 0))
+	    pbft_cluster_check_reload(p->cluster, file, b->self, NULL, 0))
 		return true;
 	in = b->ops->instance(b);
 	edited = in &&
@@ -274,7 +274,7 @@ static u32 put_membership(struct pbft_self_check *c, struct pbft_daemon_report *
 		c->pending_at = now;
 	}
 	if (members->next && !members->is.next.end) {
-		r->awaited = cpu_to_le64(pbft_members_asked(members) &
+		r->awaited = cpu_to_le64(pbft_members_awaited(members) &
 					 ~pbft_members_reported(members, clock_ns(CLOCK_REALTIME)));
 		r->awaited_for = cpu_to_le64(now - c->pending_at);
 		put_line(&r->not_ready, m->member_client.not_ready, 0, false);
@@ -287,7 +287,7 @@ void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u6
 	const struct pbft_backend *b = c->manager->backend;
 	const bool switched = c->store && c->store->service != c->store->opts.service;
 	const struct pbft_program *program = &c->program[switched];
-	const struct pbft_logged *logged = pbft_log_last();
+	const struct pbft_log_entry *logged = pbft_log_last();
 	const u64 clock = clock_ns(CLOCK_REALTIME);
 
 	if (!c->files_at || now - c->files_at >= FILES_EVERY) {

@@ -43,9 +43,9 @@ static struct json_object *file_json(struct pbft_backend *b, const struct pbft_a
 	o = replica_json(in, &b->stall_log.why);
 	pbft_nl_instance_free(in);
 	json_object_object_del(o, "name");
-	if (pbft_app_room(app)) {
-		put_u64(o, "state_bytes", pbft_app_room(app)->used);
-		put_u64(o, "state_limit", pbft_app_room(app)->limit);
+	if (pbft_app_store(app)) {
+		put_u64(o, "state_bytes", pbft_app_store(app)->used);
+		put_u64(o, "state_limit", pbft_app_store(app)->limit);
 	}
 	put_json(o, "state_transfer", xfer_json(pbft_app_xfer_stats(app)));
 	return o;

@@ -10,9 +10,9 @@
 
 /* ---- the copy of the request table ----------------------------------------------------- */
 
-static const void *id_at(struct pbft_open_table *b, u32 place)
+static const void *id_at(struct pbft_open_table *b, u32 slot)
 {
-	return &container_of(b, struct pbft_frontend_state, table)->places[place].id;
+	return &container_of(b, struct pbft_frontend_state, table)->slots[slot].id;
 }
 
 /* Estimate the time of the next batch, because the agreed time stops in an idle cluster. */
@@ -21,11 +21,11 @@ static u64 time_at(const struct pbft_frontend_state *h, u64 now)
 	return h->time + max(now, h->time_at) - h->time_at;
 }
 
-static int copy_place(struct pbft_frontend_state *h, struct pbft_store_open_table *b, u32 place)
+static int copy_slot(struct pbft_frontend_state *h, struct pbft_store_open_table *b, u32 slot)
 {
-	struct pbft_frontend_slot *p = &h->places[place];
+	struct pbft_frontend_slot *p = &h->slots[slot];
 	struct pbft_result res;
-	int err = pbft_store_open_result(b->st, place, &res);
+	int err = pbft_store_open_result(b->st, slot, &res);
 	u8 *bytes;
 
 	if (err)
@@ -38,7 +38,7 @@ static int copy_place(struct pbft_frontend_state *h, struct pbft_store_open_tabl
 	p->result = memcpy(bytes, res.data, res.len);
 	p->len = res.len;
 	p->status = res.status;
-	memcpy(&p->id, b->table.id_at(&b->table, place), sizeof(p->id));
+	memcpy(&p->id, b->table.id_at(&b->table, slot), sizeof(p->id));
 	return b->err;
 }
 
@@ -47,21 +47,21 @@ int pbft_frontend_copy(struct pbft_frontend_state *h, struct pbft_store *st, u64
 	struct pbft_store_open_table b;
 	int err = pbft_store_open_table(st, &b);
 	const struct pbft_open_state *is = &b.table.is;
-	const bool tried = st->tried.where == PBFT_TRIED_IN && b.seq == st->head.seq && b.before != is->next;
-	const u64 final = tried ? b.before : is->next;
+	const bool tentative = st->tentative.where == PBFT_TENTATIVE_APPLIED && b.seq == st->head.seq && b.before != is->next;
+	const u64 final = tentative ? b.before : is->next;
 	const u64 oldest = is->next - min_t(u64, is->next - is->first, PBFT_OPEN_KEPT);
 	u64 first = h->table.is.first, next = h->table.is.next;
 
 	h->table.is = (struct pbft_open_state){ 0 };
 	if (err || !final)
-		return err ?: tried;
+		return err ?: tentative;
 	if (h->installs != st->installs || next < oldest || next > final) {
 		h->installs = st->installs;
 		first = oldest;
 		next = oldest;
 	}
 	for (; !err && next < min(final, is->next); next++)
-		err = copy_place(h, &b, next % PBFT_OPEN_KEPT);
+		err = copy_slot(h, &b, next % PBFT_OPEN_KEPT);
 	if (err)
 		return err;
 	h->table.is = *is;
@@ -71,7 +71,7 @@ int pbft_frontend_copy(struct pbft_frontend_state *h, struct pbft_store *st, u64
 		h->time = b.time;
 		h->time_at = now;
 	}
-	return tried;
+	return tentative;
 }
 
 /* ---- the queue ------------------------------------------------------------------------- */
@@ -87,19 +87,19 @@ static bool is_queued(const struct pbft_frontend_state *h, const struct pbft_dig
 	return false;
 }
 
-static void take(struct pbft_frontend_state *h, const void *request, u32 len, u64 now)
+static void enqueue_request(struct pbft_frontend_state *h, const void *request, u32 len, u64 now)
 {
 	struct pbft_queued *q = &h->queue[h->tail % PBFT_FRONTEND_QUEUE];
 	struct pbft_digest id;
 
 	if (h->tail - h->head == PBFT_FRONTEND_QUEUE ||
-	    !pbft_open_fits(&h->table, request, len, time_at(h, now), &id) || is_queued(h, &id, now))
+	    !pbft_open_admissible(&h->table, request, len, time_at(h, now), &id) || is_queued(h, &id, now))
 		return;
 	q->id = id;
 	q->len = len;
 	memcpy(&q->request, request, len);
 	if (h->tail++ == h->head)
-		eventfd_write(h->bell, 1);
+		eventfd_write(h->doorbell, 1);
 }
 
 const struct pbft_queued *pbft_frontend_next(struct pbft_frontend_state *h, u64 now)
@@ -107,7 +107,7 @@ const struct pbft_queued *pbft_frontend_next(struct pbft_frontend_state *h, u64 
 	while (h->head != h->tail) {
 		struct pbft_queued *q = &h->queue[h->head++ % PBFT_FRONTEND_QUEUE];
 
-		if (pbft_open_fits(&h->table, &q->request, q->len, time_at(h, now), &q->id)) {
+		if (pbft_open_admissible(&h->table, &q->request, q->len, time_at(h, now), &q->id)) {
 			h->taken_at = now;
 			return q;
 		}
@@ -135,23 +135,23 @@ static int answer(struct pbft_frontend_state *h, const struct pbft_open_question
 {
 	const struct pbft_mac_key *key = secret_of(h, q->reply_key);
 	struct pbft_digest id;
-	u32 place;
+	u32 slot;
 
 	if (!key)
 		return -EKEYREJECTED;
 	if (!h->asked) {
 		h->asked = true;
-		eventfd_write(h->bell, 1);
+		eventfd_write(h->doorbell, 1);
 	}
-	take(h, q + 1, le16_to_cpu(q->request_len), now);
+	enqueue_request(h, q + 1, le16_to_cpu(q->request_len), now);
 	memcpy(&id, q->id, sizeof(id));
 	memset(a, 0, PBFT_OPEN_ANSWER_HEAD);
 	a->challenge = pbft_open_challenge(&h->table, time_at(h, now));
-	a->request_status = pbft_open_status(&h->table, &id, le64_to_cpu(q->since), &place);
+	a->request_status = pbft_open_status(&h->table, &id, le64_to_cpu(q->since), &slot);
 	if (a->request_status == PBFT_OPEN_DONE) {
-		a->status = h->places[place].status;
-		a->result_len = cpu_to_le16(h->places[place].len);
-		memcpy(a->result, h->places[place].result, h->places[place].len);
+		a->status = h->slots[slot].status;
+		a->result_len = cpu_to_le16(h->slots[slot].len);
+		memcpy(a->result, h->slots[slot].result, h->slots[slot].len);
 	}
 	pbft_open_seal(a, q, key);
 	return 0;
@@ -184,11 +184,11 @@ static int answer_in_share(struct pbft_frontend_state *h, const struct pbft_open
 	if (!h || le64_to_cpu(q->cluster) != h->table.cluster || le32_to_cpu(q->epoch) != h->epoch ||
 	    le16_to_cpu(q->voter) != h->self || h->encrypt != !!out)
 		return -ENOENT;
-	if (now < pbft_share_due(&h->share))
+	if (now < pbft_time_budget_due(&h->share))
 		return -EBUSY;
 	began = clock_ns(CLOCK_THREAD_CPUTIME_ID);
 	rc = out ? answer_encrypted(h, q, now, a, out) : answer(h, q, now, a);
-	pbft_share_take(&h->share, now, clock_ns(CLOCK_THREAD_CPUTIME_ID) - began);
+	pbft_time_budget_charge(&h->share, now, clock_ns(CLOCK_THREAD_CPUTIME_ID) - began);
 	return rc;
 }
 
@@ -246,17 +246,17 @@ bool pbft_frontend_is_open(struct pbft_frontend *d)
 
 int pbft_frontend_open(struct pbft_frontend *d, const struct pbft_cluster *c, u32 self, const u8 key[32])
 {
-	const int bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	const int doorbell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	struct pbft_frontend_state *h;
 
-	if (bell < 0)
+	if (doorbell < 0)
 		return -errno;
 	h = calloc(1, sizeof(*h));
 	if (!h) {
-		close(bell);
+		close(doorbell);
 		return -ENOMEM;
 	}
-	h->bell = bell;
+	h->doorbell = doorbell;
 	h->epoch = c->cfg.epoch;
 	h->self = self;
 	h->encrypt = c->encrypt;
@@ -274,8 +274,8 @@ void pbft_frontend_close(struct pbft_frontend *d)
 		return;
 	set_state(d, NULL);
 	for (u32 i = 0; i < PBFT_OPEN_KEPT; i++)
-		free(h->places[i].result);
-	close(h->bell);
+		free(h->slots[i].result);
+	close(h->doorbell);
 	explicit_bzero(h, sizeof(*h));
 	free(h);
 }

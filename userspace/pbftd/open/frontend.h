@@ -20,9 +20,9 @@ struct pbft_frontend_state {
 	u32 epoch, self;
 	bool encrypt;
 	u8 key[32];
-	int bell;		/* eventfd, signalled when a request is queued */
-	bool asked;		/* a query has been received; the first one also signals @bell */
-	struct pbft_share share;	/* the listener thread's time budget */
+	int doorbell;		/* eventfd, signalled when a request is queued */
+	bool asked;	/* a query has been received; the first one also signals @doorbell */
+	struct pbft_time_budget share;	/* the listener thread's time budget */
 
 	struct pbft_open_table table;	/* committed requests only */
 	u64 time, time_at;	/* the last agreed time, and when we saw it */
@@ -31,7 +31,7 @@ struct pbft_frontend_state {
 		struct pbft_digest id;
 		u8 status, *result;
 		u32 len;
-	} places[PBFT_OPEN_KEPT];
+	} slots[PBFT_OPEN_KEPT];
 
 	u32 head, tail;
 	u64 taken_at;		/* when a request was last dequeued */

@@ -60,7 +60,7 @@ static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
 {
-	const u64 paid = pbft_share_due(r->share);
+	const u64 paid = pbft_time_budget_due(r->share);
 	const struct pbft_queued *q;
 
 	if (now < paid)
@@ -68,7 +68,7 @@ static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state 
 	while (h->head != h->tail && pbft_open_may_send(a, h->self, r->sent) &&
 	       may_submit(r, r->window, max(r->paced, paid), now) && (q = pbft_frontend_next(h, now))) {
 		r->sent += submit(r, &q->request, q->len, request_answered, now);
-		r->spoke_at = now;
+		r->submitted_at = now;
 	}
 }
 
@@ -80,14 +80,14 @@ static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state 
 			u64 now)
 {
 	const struct pbft_open_refill_vote c = pbft_open_refill_vote(a->refills);
-	const u64 paid = a->refills ? pbft_share_due(r->share) : 0;
+	const u64 paid = a->refills ? pbft_time_budget_due(r->share) : 0;
 
 	if (r->refill_voted > a->refills || !pbft_open_wants_refill_vote(a, h->self) ||
 	    (h->head != h->tail && pbft_open_may_send(a, h->self, r->sent)))
 		return;
 	if (may_submit(r, WINDOW, max(r->paced, paid), now) && submit(r, &c, sizeof(c), answered, now)) {
 		r->refill_voted = a->refills + 1;
-		r->spoke_at = now;
+		r->submitted_at = now;
 	}
 }
 
@@ -96,7 +96,7 @@ static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state 
  * operation starts a view change. A relay therefore submits nothing until the log shows that the
  * others have the setting, or an open client sends a query.
  */
-static bool may_speak(const struct pbft_relay_client *r, const struct pbft_frontend_state *h, const struct pbft_store_open_table *b)
+static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_frontend_state *h, const struct pbft_store_open_table *b)
 {
 	const struct pbft_cluster *members = r->st->members.now;
 
@@ -107,9 +107,9 @@ static bool may_speak(const struct pbft_relay_client *r, const struct pbft_front
  * A refill vote may be based on a batch that was rolled back, so an idle relay discards its own
  * counts and uses those in the state.
  */
-static void follow_table(struct pbft_relay_client *r, u64 taken, u64 now)
+static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 {
-	if (!pbft_client_outstanding(r->client) && now >= r->spoke_at + TICK) {
+	if (!pbft_client_outstanding(r->client) && now >= r->submitted_at + TICK) {
 		r->sent = 0;
 		r->refill_voted = 0;
 	}
@@ -117,7 +117,7 @@ static void follow_table(struct pbft_relay_client *r, u64 taken, u64 now)
 }
 
 /* After a tentative batch, submit an empty operation, because the next batch makes it final. */
-static int visit(struct pbft_relay_client *r, struct pbft_frontend_state *h, u64 now)
+static int service_frontend(struct pbft_relay_client *r, struct pbft_frontend_state *h, u64 now)
 {
 	const int tentative = pbft_frontend_copy(h, r->st, now);
 	struct pbft_open_relay_quotas a;
@@ -129,10 +129,10 @@ static int visit(struct pbft_relay_client *r, struct pbft_frontend_state *h, u64
 		return err;
 	}
 	r->due = now + TICK;
-	if (!may_speak(r, h, &b))
+	if (!relay_enabled(r, h, &b))
 		return 0;
 	pbft_open_relay_quotas_in(&a, h->epoch);
-	follow_table(r, a.relay[h->self].taken, now);
+	sync_quota(r, a.relay[h->self].taken, now);
 	empty_queue(r, h, &a, now);
 	refill_vote(r, h, &a, now);
 	if (tentative && may_submit(r, 1, r->paced, now))
@@ -149,14 +149,14 @@ int pbft_relay_tick(struct pbft_relay_client *r, u64 now)
 		return 0;
 	r->seq = r->st->head.seq;
 	if (now >= r->due) {
-		eventfd_read(r->frontend->state->bell, &rings);
+		eventfd_read(r->frontend->state->doorbell, &rings);
 		pbft_client_poll(r->client, 0);
 	}
 	if (r->ended)
 		end_client(r);
 	r->due = now + LOCKED;
 	if (!pthread_mutex_trylock(&r->frontend->lock)) {
-		rc = visit(r, r->frontend->state, now);
+		rc = service_frontend(r, r->frontend->state, now);
 		pthread_mutex_unlock(&r->frontend->lock);
 	}
 	r->due = min(r->due, pbft_client_deadline(r->client));
@@ -164,7 +164,7 @@ int pbft_relay_tick(struct pbft_relay_client *r, u64 now)
 }
 
 int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend, struct pbft_node_config *p,
-		     struct pbft_store *st, const struct pbft_share *share)
+		     struct pbft_store *st, const struct pbft_time_budget *share)
 {
 	int rc = pbft_cluster_copy(&r->cluster, p->cluster, NULL, 0) ?:
 		 pbft_frontend_open(frontend, p->cluster, p->self->id, p->key);

@@ -13,7 +13,8 @@
 struct pbft_relay_client {
 	struct pbft_node_config *config;
 	struct pbft_store *st;
-	const struct pbft_share *share;	/* time budget for executing the operations of all relays */
+	/* Time budget for executing the operations of all relays. */
+	const struct pbft_time_budget *share;
 	struct pbft_frontend *frontend;
 	struct pbft_cluster *cluster;
 	struct pbft_client *client;	/* opened for the first operation */
@@ -24,14 +25,14 @@ struct pbft_relay_client {
 	u64 first_seq;		/* the state's last batch when the relay started */
 	u64 sent;		/* our quota usage once the requests in flight are executed */
 	u64 refill_voted;		/* we have voted for all refills below this one */
-	u64 spoke_at;		/* time of the last request or refill vote */
+	u64 submitted_at;		/* time of the last request or refill vote */
 	u64 paced;		/* earliest time of the next operation */
 	u64 due;
 };
 
 /* These two return 0, or -errno with an error message in the node configuration. */
 int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend, struct pbft_node_config *p,
-		     struct pbft_store *st, const struct pbft_share *share);
+		     struct pbft_store *st, const struct pbft_time_budget *share);
 /*
  * Call in every event-loop iteration, and by the deadline. Set r->due to 0 first if a descriptor is
  * readable.
@@ -46,7 +47,7 @@ static inline u64 pbft_relay_deadline(const struct pbft_relay_client *r)
 
 static inline int pbft_relay_eventfd(const struct pbft_relay_client *r)
 {
-	return r->frontend ? r->frontend->state->bell : -1;
+	return r->frontend ? r->frontend->state->doorbell : -1;
 }
 
 static inline int pbft_relay_fd(const struct pbft_relay_client *r)

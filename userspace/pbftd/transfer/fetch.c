@@ -23,13 +23,13 @@ struct pbft_xfer *pbft_xfer_create(struct pbft_store *st, u32 mtu,
 	x->ops = ops;
 	x->arg = arg;
 	x->retry = U64_MAX;
-	x->flight_max = 2 * XFER_FLIGHT_MIN;
+	x->window = 2 * XFER_WINDOW_MIN;
 	x->choice = 1;
-	x->patience = XFER_TIMEOUT;
+	x->rto = XFER_TIMEOUT;
 	return x;
 }
 
-void pbft_xfer_weigh(struct pbft_xfer *x, const struct pbft_voters *v)
+void pbft_xfer_set_voters(struct pbft_xfer *x, const struct pbft_voters *v)
 {
 	x->voters = *v;
 }
@@ -122,25 +122,25 @@ static int stage_empty(struct pbft_xfer *x, u32 page)
  * Clear the record of which pages plan() found locally, because they may be damaged or belong to
  * another target.
  */
-static void look_anew(struct pbft_xfer *x)
+static void reset_local_pages(struct pbft_xfer *x)
 {
 	memset(x->here, 0, sizeof(x->here));
 }
 
 static bool can_start(struct pbft_xfer *x, u64 now)
 {
-	return x->retry == U64_MAX && pbft_xfer_job_room(x, now);
+	return x->retry == U64_MAX && pbft_xfer_job_can_start(x, now);
 }
 
 struct plan {
 	u64 now;
-	bool room;		/* another job can be started */
+	bool has_capacity;		/* another job can be started */
 	u32 missing;
 };
 
-static bool goes_on(const struct plan *p)
+static bool plan_continues(const struct plan *p)
 {
-	return p->room || !p->missing;
+	return p->has_capacity || !p->missing;
 }
 
 static int start(struct pbft_xfer *x, struct plan *p, u32 level, u32 index)
@@ -148,10 +148,10 @@ static int start(struct pbft_xfer *x, struct plan *p, u32 level, u32 index)
 	int err;
 
 	p->missing++;
-	if (!p->room || busy(x, level, index))
+	if (!p->has_capacity || busy(x, level, index))
 		return 0;
 	err = pbft_xfer_job_start(x, p->now, level, index);
-	p->room = can_start(x, p->now);
+	p->has_capacity = can_start(x, p->now);
 	return err;
 }
 
@@ -160,7 +160,7 @@ static int plan_level(struct pbft_xfer *x, struct plan *p, u32 level)
 	const u32 count = pbft_tree_count(level);
 	int err = 0;
 
-	for (u32 i = 0; !err && i < count && goes_on(p); i++)
+	for (u32 i = 0; !err && i < count && plan_continues(p); i++)
 		if (!x->known[level][i] &&
 		    (!level || x->known[level - 1][i * pbft_tree_count(level - 1) / count]))
 			err = start(x, p, level, i);
@@ -171,7 +171,7 @@ static int plan_page(struct pbft_xfer *x, struct plan *p, u32 page)
 {
 	const struct pbft_tree_node *want = &x->target.page[page];
 
-	if (!pbft_store_has(x->st, page, want))
+	if (!pbft_store_has_page(x->st, page, want))
 		return want->size ? start(x, p, PBFT_TREE_PAGE_LEVEL, page) : stage_empty(x, page);
 	x->here[page / PBFT_TREE_FANOUT] |= 1u << page % PBFT_TREE_FANOUT;
 	return 0;
@@ -190,7 +190,7 @@ static int plan_pages(struct pbft_xfer *x, struct plan *p)
 	}
 	for (u32 mid = 0; mid < PBFT_TREE_MIDS; mid++) {
 		left = x->known[PBFT_TREE_PAGE_LEVEL - 1][mid] ? ~(x->here[mid] | asked[mid]) : 0;
-		for (; !err && left && goes_on(p); left &= left - 1)
+		for (; !err && left && plan_continues(p); left &= left - 1)
 			err = plan_page(x, p, mid * PBFT_TREE_FANOUT + __builtin_ctz(left));
 	}
 	return err;
@@ -199,7 +199,7 @@ static int plan_pages(struct pbft_xfer *x, struct plan *p)
 /* Start jobs for missing nodes. *@missing is 0 only if none is missing or still being fetched. */
 static int plan(struct pbft_xfer *x, u64 now, u32 *missing)
 {
-	struct plan p = { .now = now, .room = can_start(x, now) };
+	struct plan p = { .now = now, .has_capacity = can_start(x, now) };
 	int err = 0;
 
 	for (u32 level = 0; !err && level < PBFT_TREE_PAGE_LEVEL; level++)
@@ -207,7 +207,7 @@ static int plan(struct pbft_xfer *x, u64 now, u32 *missing)
 	err = err ?: plan_pages(x, &p);
 	*missing = p.missing;
 	if (!p.missing)
-		look_anew(x);
+		reset_local_pages(x);
 	return err;
 }
 
@@ -228,7 +228,7 @@ static int finish(struct pbft_xfer *x)
 	x->active = false;
 	x->stats.installed++;
 	x->installed = seq;
-	x->pace.polite = 0;
+	x->pace.pause_targets = 0;
 	x->stats.pages_damaged += x->damaged;
 	x->damaged = 0;
 	x->stats.pages_kept += kept;
@@ -237,7 +237,7 @@ static int finish(struct pbft_xfer *x)
 }
 
 /* A peer that lacked the last target may have this one. A silent peer keeps its backoff. */
-static void forget_nones(struct pbft_xfer *x)
+static void reset_peer_backoff(struct pbft_xfer *x)
 {
 	u32 i;
 
@@ -268,7 +268,7 @@ static void ask_to_wait(struct pbft_xfer *x, u64 now)
 			x->ops->send(x->arg, i, &h, sizeof(h));
 }
 
-static int take_newer(struct pbft_xfer *x, u64 now)
+static int switch_target(struct pbft_xfer *x, u64 now)
 {
 	int err;
 
@@ -282,15 +282,15 @@ static int take_newer(struct pbft_xfer *x, u64 now)
 	x->overtaken = false;
 	x->lacking = 0;
 	x->moved_at = now;
-	look_anew(x);
+	reset_local_pages(x);
 	memset(x->known, 0, sizeof(x->known));
-	forget_nones(x);
+	reset_peer_backoff(x);
 	x->target.root.digest = x->newer.root;
 	x->stats.fetches++;
 	/* Our state is wrong, so pages may have been corrupted since they were verified. */
 	if (x->head.seq <= x->st->head.seq)
 		memset(x->st->sound, 0, sizeof(x->st->sound));
-	err = pbft_store_tidy(x->st);
+	err = pbft_store_commit_tree(x->st);
 	if (err)
 		return err;
 	pbft_xfer_adopt(x, 0, 0);
@@ -302,7 +302,7 @@ static int take_newer(struct pbft_xfer *x, u64 now)
  * would never finish, so a target stays while it makes progress. A Byzantine peer can neither hold
  * us at a target that the others have dropped, nor force us off one.
  */
-static bool gives_way(const struct pbft_xfer *x, u64 now)
+static bool should_switch_target(const struct pbft_xfer *x, u64 now)
 {
 	return x->overtaken && (!x->active || now > x->moved_at + XFER_STALL ||
 				2 * pbft_weight(&x->voters, x->lacking | x->silent) >
@@ -314,17 +314,17 @@ int pbft_xfer_advance(struct pbft_xfer *x, u64 now)
 {
 	u32 missing;
 	bool done;
-	int err = gives_way(x, now) ? take_newer(x, now) : 0;
+	int err = should_switch_target(x, now) ? switch_target(x, now) : 0;
 
 	if (err)
 		return err;
 	if (x->single && x->retry == U64_MAX && !busy(x, PBFT_TREE_PAGE_LEVEL, x->page))
 		return pbft_xfer_job_start(x, now, PBFT_TREE_PAGE_LEVEL, x->page);
 	if (!x->active)
-		return pbft_xfer_job_help(x, now);
+		return pbft_xfer_job_hedge(x, now);
 	err = plan(x, now, &missing);
 	if (err || missing)
-		return err ?: pbft_xfer_job_help(x, now);
+		return err ?: pbft_xfer_job_hedge(x, now);
 	err = pbft_xfer_check(x, &done);
 	if (!err && done)
 		err = plan(x, now, &missing);
@@ -335,7 +335,7 @@ int pbft_xfer_advance(struct pbft_xfer *x, u64 now)
 		return 0;
 	}
 	err = finish(x);
-	if (!err && gives_way(x, now))
+	if (!err && should_switch_target(x, now))
 		return pbft_xfer_advance(x, now);
 	if (err != -EAGAIN)
 		return err;
@@ -374,7 +374,7 @@ int pbft_xfer_page(struct pbft_xfer *x, u64 now, u64 seq, const struct pbft_dige
 	x->page = page;
 	x->head = (struct pbft_log_head){ .seq = seq };
 	x->peers = peers;
-	forget_nones(x);
+	reset_peer_backoff(x);
 	x->target.root.digest = *root;
 	x->target.page[page] = *want;
 	return pbft_xfer_advance(x, now);
@@ -425,7 +425,7 @@ int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
 		return pbft_xfer_job_recv(x, now, j, h, len - sizeof(*h));
 	if (j && h->type == PBFT_XFER_NONE) {
 		pbft_xfer_job_none(x, j, now);
-		return gives_way(x, now) ? pbft_xfer_advance(x, now) : 0;
+		return should_switch_target(x, now) ? pbft_xfer_advance(x, now) : 0;
 	}
 	x->stats.unexpected++;
 	return 0;
@@ -491,7 +491,7 @@ bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p)
 	*p = (struct pbft_xfer_progress){ .seq = x->overtaken ? x->newer.head.seq : x->head.seq };
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
 		p->total += x->target.page[i].size;
-		if (pbft_store_has(x->st, i, &x->target.page[i]))
+		if (pbft_store_has_page(x->st, i, &x->target.page[i]))
 			p->done += x->target.page[i].size;
 	}
 	return true;

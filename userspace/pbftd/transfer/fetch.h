@@ -21,7 +21,7 @@ enum pbft_xfer_type {
 	PBFT_XFER_GET = 1,	/* requests part of a tree node's encoding */
 	PBFT_XFER_DATA,
 	PBFT_XFER_NONE,		/* the sender does not have that state */
-	PBFT_XFER_ROOM,		/* seq: the sender's --map-size (app/limit_announce.c) */
+	PBFT_XFER_LIMIT,		/* seq: the sender's --map-size (app/limit_announce.c) */
 	PBFT_XFER_KEYS,		/* index: the receiver's key generation (app/key_rotation.c) */
 	PBFT_XFER_TRACE,	/* checksums of operations from batch seq on (app/divergence.c) */
 	PBFT_XFER_WAIT,		/* seq: ns to delay checkpoints (app/checkpoint_delay.c) */
@@ -87,7 +87,7 @@ struct pbft_xfer;
 struct pbft_xfer *pbft_xfer_create(struct pbft_store *st, u32 mtu,
 				   const struct pbft_xfer_ops *ops, void *arg);
 /* Set the weights by which peers are counted. */
-void pbft_xfer_weigh(struct pbft_xfer *x, const struct pbft_voters *v);
+void pbft_xfer_set_voters(struct pbft_xfer *x, const struct pbft_voters *v);
 /* Change the largest datagram size. Return 0 or -ENOMEM. */
 int pbft_xfer_set_mtu(struct pbft_xfer *x, u32 mtu);
 void pbft_xfer_destroy(struct pbft_xfer *x);
@@ -130,7 +130,7 @@ int pbft_xfer_tick(struct pbft_xfer *x, u64 now);
 u64 pbft_xfer_deadline(const struct pbft_xfer *x);	/* U64_MAX: none */
 bool pbft_xfer_active(const struct pbft_xfer *x);
 /* Record work done for a client, because clients have priority over fetching peers. */
-void pbft_xfer_worked(struct pbft_xfer *x);
+void pbft_xfer_account_work(struct pbft_xfer *x);
 /* The core no longer needs snapshots before @seq. */
 void pbft_xfer_discard(struct pbft_xfer *x, u64 now, u64 seq);
 /* The verified and total bytes of the state after batch @seq, which is being fetched. */

@@ -9,7 +9,7 @@
 #include "fetch_priv.h"
 #include "sketch.h"
 
-#define PATIENCE_MAX	(1600 * NSEC_PER_MSEC)
+#define RTO_MAX	(1600 * NSEC_PER_MSEC)
 #define PEER_PAUSE	(500 * NSEC_PER_MSEC)	/* initial backoff for a peer that gives no data */
 #define PROBE_MIN	(5 * NSEC_PER_MSEC)
 /*
@@ -22,13 +22,13 @@
 
 enum xfer_chunk {
 	CHUNK_TODO,
-	CHUNK_ASKED,
-	CHUNK_GOT,
-	CHUNK_HERE,	/* available locally, so never requested */
+	CHUNK_REQUESTED,
+	CHUNK_RECEIVED,
+	CHUNK_LOCAL,	/* available locally, so never requested */
 };
 
 /* Add @n to the number of chunks in flight for @j. */
-static void fly(struct pbft_xfer *x, struct xfer_job *j, int n)
+static void add_inflight(struct pbft_xfer *x, struct xfer_job *j, int n)
 {
 	j->inflight += n;
 	x->inflight += n;
@@ -37,7 +37,7 @@ static void fly(struct pbft_xfer *x, struct xfer_job *j, int n)
 
 void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j)
 {
-	fly(x, j, -j->inflight);
+	add_inflight(x, j, -j->inflight);
 	x->job_bytes -= j->size;
 	free(j->buf);
 	free(j->state);
@@ -54,7 +54,7 @@ static u32 chunk_len(const struct pbft_xfer *x, const struct xfer_job *j, u32 ch
 	return min((u64)max, j->size - (u64)chunk * max);
 }
 
-static void ask(struct pbft_xfer *x, const struct xfer_job *j, u32 chunk, u8 more)
+static void request_chunks(struct pbft_xfer *x, const struct xfer_job *j, u32 chunk, u8 more)
 {
 	struct pbft_xfer_hdr *h = (void *)x->packet;
 
@@ -79,28 +79,28 @@ static void ask(struct pbft_xfer *x, const struct xfer_job *j, u32 chunk, u8 mor
  */
 static bool has_share(const struct pbft_xfer *x, u32 peer)
 {
-	return x->inflight < x->flight_max || x->asked[peer] < x->flight_max / x->choice;
+	return x->inflight < x->window || x->asked[peer] < x->window / x->choice;
 }
 
-static bool untouched(const struct xfer_job *j, u32 chunk)
+static bool is_unrequested(const struct xfer_job *j, u32 chunk)
 {
 	return chunk < j->chunks && j->state[chunk] == CHUNK_TODO && !j->part[chunk];
 }
 
 /* Return how many chunks after the next one can be added to the same request. */
-static u8 followers(const struct pbft_xfer *x, const struct xfer_job *j)
+static u8 count_extra_chunks(const struct pbft_xfer *x, const struct xfer_job *j)
 {
 	u8 more = 0;
 
-	if (j->timeouts || !has_share(x, j->peer) || !untouched(j, j->next))
+	if (j->timeouts || !has_share(x, j->peer) || !is_unrequested(j, j->next))
 		return 0;
-	while (more < x->more[j->peer] && untouched(j, j->next + more + 1))
+	while (more < x->more[j->peer] && is_unrequested(j, j->next + more + 1))
 		more++;
 	return more;
 }
 
 /* Each job may have one chunk in flight even when the window is full. */
-static void ask_more(struct pbft_xfer *x, struct xfer_job *j)
+static void request_more(struct pbft_xfer *x, struct xfer_job *j)
 {
 	u8 more;
 
@@ -109,24 +109,24 @@ static void ask_more(struct pbft_xfer *x, struct xfer_job *j)
 			continue;
 		if (j->inflight && !has_share(x, j->peer))
 			break;
-		more = followers(x, j);
-		memset(j->state + j->next, CHUNK_ASKED, 1 + more);
-		fly(x, j, 1 + more);
-		ask(x, j, j->next, more);
+		more = count_extra_chunks(x, j);
+		memset(j->state + j->next, CHUNK_REQUESTED, 1 + more);
+		add_inflight(x, j, 1 + more);
+		request_chunks(x, j, j->next, more);
 	}
 }
 
 /* Request all chunks that have not arrived, including those that were requested before. */
-static void ask_again(struct pbft_xfer *x, struct xfer_job *j)
+static void request_again(struct pbft_xfer *x, struct xfer_job *j)
 {
 	u32 i;
 
 	for (i = 0; i < j->chunks; i++)
-		if (j->state[i] == CHUNK_ASKED)
+		if (j->state[i] == CHUNK_REQUESTED)
 			j->state[i] = CHUNK_TODO;
-	fly(x, j, -j->inflight);
+	add_inflight(x, j, -j->inflight);
 	j->next = 0;
-	ask_more(x, j);
+	request_more(x, j);
 }
 
 /*
@@ -148,14 +148,14 @@ void pbft_xfer_job_probe(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	x->lost_at = now;
 	j->probes++;
 	plan_probe(x, j, now);
-	ask_again(x, j);
+	request_again(x, j);
 }
 
 /* A peer is eligible unless it has sent bad data, is in backoff, or was granted a pause. */
-static bool may_be_asked(const struct pbft_xfer *x, u32 peer, u64 now)
+static bool peer_is_eligible(const struct pbft_xfer *x, u32 peer, u64 now)
 {
 	if (!(x->peers & ~x->blamed & BIT_ULL(peer)) || x->absent_until[peer] > now ||
-	    x->pace.rest_until[peer] > now)
+	    x->pace.pause_until[peer] > now)
 		return false;
 	/* Probe a silent peer with only one request at a time. */
 	return !(x->silent & BIT_ULL(peer)) || !x->asked[peer];
@@ -172,7 +172,7 @@ static int next_peer(struct pbft_xfer *x, u64 now)
 	x->choice = 0;
 	for (i = 1; i <= PBFT_N_MAX; i++) {
 		p = (x->last_peer + i) % PBFT_N_MAX;
-		if (!may_be_asked(x, p, now))
+		if (!peer_is_eligible(x, p, now))
 			continue;
 		x->choice++;
 		if (best < 0 || load[p] < load[best])
@@ -215,17 +215,17 @@ static void assign(struct pbft_xfer *x, struct xfer_job *j, u32 peer, u64 now)
 	j->got = 0;
 	memset(j->part, 0, j->chunks * sizeof(*j->part));
 	for (i = 0; i < j->chunks; i++) {
-		if (j->state[i] == CHUNK_HERE)
+		if (j->state[i] == CHUNK_LOCAL)
 			j->got++;
 		else
 			j->state[i] = CHUNK_TODO;
 	}
 	j->begun = now;
 	j->since = now;
-	j->deadline = now + x->patience;
+	j->deadline = now + x->rto;
 	j->probes = 0;
 	plan_probe(x, j, now);
-	ask_again(x, j);
+	request_again(x, j);
 }
 
 /* Fetch the whole node again from another peer, so that a wrong node has a single culprit. */
@@ -233,7 +233,7 @@ void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	int peer;
 
-	fly(x, j, -j->inflight);
+	add_inflight(x, j, -j->inflight);
 	peer = pick_peer(x, now);
 	if (peer >= 0) {
 		assign(x, j, peer, now);
@@ -291,7 +291,7 @@ static u8 first_level(const struct pbft_xfer *x, u32 page)
 							    PBFT_TREE_PAGE_LEVEL;
 }
 
-static bool place_free(const struct pbft_xfer *x)
+static bool has_free_slot(const struct pbft_xfer *x)
 {
 	u32 used = 0;
 
@@ -300,11 +300,11 @@ static bool place_free(const struct pbft_xfer *x)
 	return used < (x->job_bytes > XFER_JOB_BYTES ? XFER_JOBS_MIN : XFER_JOBS);
 }
 
-bool pbft_xfer_job_room(struct pbft_xfer *x, u64 now)
+bool pbft_xfer_job_can_start(struct pbft_xfer *x, u64 now)
 {
 	int peer;
 
-	if (!place_free(x))
+	if (!has_free_slot(x))
 		return false;
 	peer = next_peer(x, now);
 	return peer < 0 || has_share(x, peer);
@@ -346,24 +346,24 @@ static bool same_node(const struct xfer_job *a, const struct xfer_job *b)
  * Return how long a node may take before one more peer is asked for it. The time doubles with each
  * peer, because our own link may be the bottleneck and every duplicate adds load to it.
  */
-static u64 patience_for(const struct pbft_xfer *x, const struct xfer_job *j)
+static u64 hedge_delay(const struct pbft_xfer *x, const struct xfer_job *j)
 {
 	const struct xfer_job *k;
 	u64 wait = XFER_TIMEOUT;
 
-	for (k = x->jobs; k < x->jobs + XFER_JOBS && wait < PATIENCE_MAX; k++)
+	for (k = x->jobs; k < x->jobs + XFER_JOBS && wait < RTO_MAX; k++)
 		if (k != j && same_node(k, j))
 			wait *= 2;
 	return wait;
 }
 
 /* Return the overdue job that has waited longest, or NULL. */
-static struct xfer_job *latest(struct pbft_xfer *x, u64 now)
+static struct xfer_job *most_overdue(struct pbft_xfer *x, u64 now)
 {
 	struct xfer_job *late = NULL, *j;
 
 	for (j = x->jobs; j < x->jobs + XFER_JOBS; j++)
-		if (j->used && now - j->since >= patience_for(x, j) &&
+		if (j->used && now - j->since >= hedge_delay(x, j) &&
 		    (!late || j->since < late->since))
 			late = j;
 	return late;
@@ -373,16 +373,16 @@ static struct xfer_job *latest(struct pbft_xfer *x, u64 now)
  * Ask idle peers for nodes that another peer is slow to deliver. The slow job continues, because
  * all peers may be equally slow. The first complete answer wins.
  */
-int pbft_xfer_job_help(struct pbft_xfer *x, u64 now)
+int pbft_xfer_job_hedge(struct pbft_xfer *x, u64 now)
 {
 	struct xfer_job *j;
 	int peer, err = 0;
 
 	while (!err) {
 		peer = next_peer(x, now);
-		if (peer < 0 || x->asked[peer] || !place_free(x))
+		if (peer < 0 || x->asked[peer] || !has_free_slot(x))
 			break;
-		j = latest(x, now);
+		j = most_overdue(x, now);
 		if (!j)
 			break;
 		j->since = now;
@@ -426,7 +426,7 @@ struct xfer_job *pbft_xfer_job_find(struct pbft_xfer *x, u32 peer,
 	return NULL;
 }
 
-static int take_interior(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+static int receive_interior(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	u32 first, n, i;
 
@@ -457,7 +457,7 @@ static int deliver_page(struct pbft_xfer *x, struct xfer_job *j)
 	return err;
 }
 
-static int take_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+static int receive_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	const struct pbft_tree_node *want = &x->target.page[j->index];
 	int err = pbft_page_verify_known(x->st, j->index, want, j->buf, j->size);
@@ -468,7 +468,7 @@ static int take_page(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	if (!err && x->single)
 		return deliver_page(x, j);
 	x->stats.pages += !err;
-	if (err || pbft_store_hold(x->st, j->index, want, &j->buf, &x->st->sum))
+	if (err || pbft_store_stage_in_memory(x->st, j->index, want, &j->buf, &x->st->sum))
 		return err;
 	err = pbft_store_stage(x->st, j->index, want, j->buf);
 	x->staged_bytes += want->size;
@@ -494,7 +494,7 @@ static void mark_missing(void *arg, u64 off, u64 len)
 }
 
 /* With an index or a sketch, fetch those chunks of the page that are not available locally. */
-static int take_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	const struct pbft_tree_node *want = &x->target.page[j->index];
 	struct missing m = { j, xfer_chunk_max(x) };
@@ -512,7 +512,7 @@ static int take_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	j->level = PBFT_TREE_PAGE_LEVEL;
 	err = job_memory(x, j);
 	if (!err) {
-		memset(j->state, CHUNK_HERE, j->chunks);
+		memset(j->state, CHUNK_LOCAL, j->chunks);
 		j->sketched = sketch;
 		j->sketch_peer = j->peer;
 		err = sketch ? pbft_sketch_prefill(x->st, j->index, &x->target.root.digest, index,
@@ -524,10 +524,10 @@ static int take_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	if (err)
 		return err == -EBADMSG ? 1 : err;
 	for (i = 0; i < j->chunks; i++)
-		if (j->state[i] == CHUNK_HERE)
+		if (j->state[i] == CHUNK_LOCAL)
 			x->stats.bytes_kept += chunk_len(x, j, i);
 	/* Do not pause in the middle of a node, because its index would be lost. */
-	x->pace.rest_until[j->peer] = 0;
+	x->pace.pause_until[j->peer] = 0;
 	/* The same peer sends the rest, so that it alone is to blame if the page is wrong. */
 	if (sketch)
 		assign(x, j, j->peer, now);
@@ -552,18 +552,18 @@ static void reject(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 }
 
 /* Verify a complete node. Return 0, 1 if it does not match its parent's digest, or -errno. */
-static int take_node(struct pbft_xfer *x, struct xfer_job *j, u64 now)
+static int receive_node(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	int ret;
 
 	if (j->level < PBFT_TREE_PAGE_LEVEL)
-		return take_interior(x, j, now);
+		return receive_interior(x, j, now);
 	if (j->level == PBFT_TREE_PAGE_LEVEL)
-		return take_page(x, j, now);
-	ret = take_index(x, j, now);
+		return receive_page(x, j, now);
+	ret = receive_index(x, j, now);
 	/* The whole page may be available locally, if entries were only deleted. */
 	if (!ret && j->used && j->got == j->chunks)
-		ret = take_page(x, j, now);
+		ret = receive_page(x, j, now);
 	return ret;
 }
 
@@ -571,8 +571,8 @@ static int take_node(struct pbft_xfer *x, struct xfer_job *j, u64 now)
  * Store the data of @h, and return true if it completes a chunk. If the peer's datagrams are
  * smaller than ours, request the rest of the chunk.
  */
-static bool take_chunk(struct pbft_xfer *x, struct xfer_job *j,
-		       const struct pbft_xfer_hdr *h, u32 len)
+static bool receive_chunk(struct pbft_xfer *x, struct xfer_job *j,
+			  const struct pbft_xfer_hdr *h, u32 len)
 {
 	u64 off = le64_to_cpu(h->offset), chunk = off / xfer_chunk_max(x);
 	u32 at = off % xfer_chunk_max(x);
@@ -582,16 +582,16 @@ static bool take_chunk(struct pbft_xfer *x, struct xfer_job *j,
 		x->stats.unexpected++;
 		return false;
 	}
-	if (j->state[chunk] != CHUNK_ASKED || at != j->part[chunk])
+	if (j->state[chunk] != CHUNK_REQUESTED || at != j->part[chunk])
 		return false;	/* a duplicate */
 	memcpy(j->buf + off, h->data, len);
 	x->stats.bytes += len;
 	j->part[chunk] += len;
 	if (j->part[chunk] < chunk_len(x, j, chunk)) {
-		ask(x, j, chunk, 0);
+		request_chunks(x, j, chunk, 0);
 		return false;
 	}
-	j->state[chunk] = CHUNK_GOT;
+	j->state[chunk] = CHUNK_RECEIVED;
 	return true;
 }
 
@@ -600,33 +600,33 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 {
 	int ret;
 
-	if (!take_chunk(x, j, h, len))
+	if (!receive_chunk(x, j, h, len))
 		return 0;
-	fly(x, j, -1);
+	add_inflight(x, j, -1);
 	/* Shrink the window for a busy peer, so that each burst delays few of its operations. */
 	if (pbft_pace_grant(&x->pace, now, j->peer, le16_to_cpu(h->rest)))
-		x->flight_max -= x->flight_max > XFER_FLIGHT_MIN;
-	else if (x->flight_max < XFER_FLIGHT_MAX && j->got % 4 == 0)
-		x->flight_max++;
+		x->window -= x->window > XFER_WINDOW_MIN;
+	else if (x->window < XFER_WINDOW_MAX && j->got % 4 == 0)
+		x->window++;
 	/* Karn's rule: the answer to a repeated request may belong to either copy. */
 	if (!j->got && !j->timeouts && !j->probes)
 		x->rtt = x->rtt ? x->rtt - x->rtt / 8 + (now - j->begun) / 8 : now - j->begun + 1;
 	j->got++;
 	j->timeouts = 0;
 	plan_probe(x, j, now);
-	x->patience -= (x->patience - XFER_TIMEOUT) / 64;
-	j->deadline = now + x->patience;
+	x->rto -= (x->rto - XFER_TIMEOUT) / 64;
+	j->deadline = now + x->rto;
 	x->strikes[j->peer] = 0;
 	x->lacking &= ~BIT_ULL(j->peer);
 	x->more[j->peer] = min_t(u32, le16_to_cpu(h->more_max), XFER_MORE);
 	x->silent &= ~BIT_ULL(j->peer);
 	if (j->got < j->chunks) {
-		ask_more(x, j);
+		request_more(x, j);
 		/* This node is slow, and other peers may have become idle. */
-		return now - j->since >= XFER_TIMEOUT && pbft_xfer_job_room(x, now) ?
+		return now - j->since >= XFER_TIMEOUT && pbft_xfer_job_can_start(x, now) ?
 			       pbft_xfer_advance(x, now) : 0;
 	}
-	ret = take_node(x, j, now);
+	ret = receive_node(x, j, now);
 	if (ret < 0)
 		return ret;
 	if (ret) {
@@ -644,10 +644,10 @@ void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	x->stats.timeouts++;
 	x->lost_at = now;
-	if (now - x->shrunk_at > x->patience) {
+	if (now - x->shrunk_at > x->rto) {
 		x->shrunk_at = now;
-		x->patience = min(x->patience * 2, PATIENCE_MAX);
-		x->flight_max = max(x->flight_max / 2, (u32)XFER_FLIGHT_MIN);
+		x->rto = min(x->rto * 2, RTO_MAX);
+		x->window = max(x->window / 2, (u32)XFER_WINDOW_MIN);
 	}
 	if (++j->timeouts > 2 || x->silent & BIT_ULL(j->peer)) {
 		x->silent |= BIT_ULL(j->peer);
@@ -655,8 +655,8 @@ void pbft_xfer_job_timeout(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 		pbft_xfer_job_restart(x, j, now);
 		return;
 	}
-	j->deadline = now + (x->patience << j->timeouts);
-	ask_again(x, j);
+	j->deadline = now + (x->rto << j->timeouts);
+	request_again(x, j);
 }
 
 void pbft_xfer_job_none(struct pbft_xfer *x, struct xfer_job *j, u64 now)

@@ -12,8 +12,8 @@
 #define XFER_JOB_BYTES	(16ull << 20)
 /* Jobs allowed whatever their size, so that one slow peer cannot block the transfer. */
 #define XFER_JOBS_MIN	4
-#define XFER_FLIGHT_MIN	32	/* bounds of the window of chunks in flight */
-#define XFER_FLIGHT_MAX	512
+#define XFER_WINDOW_MIN	32	/* bounds of the window of chunks in flight */
+#define XFER_WINDOW_MAX	512
 /* Encoded pages that are cached for later chunk requests, for several fetching peers at once. */
 #define XFER_CACHE	(4 * XFER_JOBS)
 #define XFER_CACHE_BYTES	(128ull << 20)	/* most bytes in that cache */
@@ -66,16 +66,16 @@ struct xfer_budget {
 
 struct xfer_pace {
 	/* serving */
-	u32 worked;		/* client batches and reads since @looked_at */
-	u64 looked_at;
+	u32 worked;		/* client batches and reads since @checked_at */
+	u64 checked_at;
 	bool busy;		/* the last interval had enough client work to throttle serving */
 	u64 used;		/* virtual time up to which serving has used its share */
 	/* fetching */
 	/*
 	 * Number of targets, including the current one, for which we still grant pauses to peers.
 	 */
-	u32 polite;
-	u64 rest_until[PBFT_N_MAX];
+	u32 pause_targets;
+	u64 pause_until[PBFT_N_MAX];
 };
 
 struct xfer_target {
@@ -116,11 +116,11 @@ struct pbft_xfer {
 	u8 strikes[PBFT_N_MAX];	/* consecutive failures of each peer */
 	u32 last_peer, last_rid;
 	u64 retry;		/* when to retry after no peer was eligible */
-	u32 inflight, flight_max;	/* chunks; the window shrinks on loss */
+	u32 inflight, window;	/* chunks; the window shrinks on loss */
 	u64 shrunk_at;		/* when the window was last reduced */
 	u32 asked[PBFT_N_MAX];	/* chunks in flight from each peer */
 	u32 choice;		/* number of eligible peers at the last selection */
-	u64 patience;		/* timeout in ns: grows with timeouts, shrinks with answers */
+	u64 rto;		/* timeout in ns: grows with timeouts, shrinks with answers */
 	u64 rtt;		/* smoothed time until a node's first chunk; 0: not measured */
 	u64 lost_at;		/* when a request last had to be repeated; 0: never */
 	u64 job_bytes;
@@ -143,13 +143,13 @@ int pbft_xfer_advance(struct pbft_xfer *x, u64 now);
 
 /* fetch_node.c */
 /* Is there a free job slot, and a peer whose share of the window is not used up? */
-bool pbft_xfer_job_room(struct pbft_xfer *x, u64 now);
+bool pbft_xfer_job_can_start(struct pbft_xfer *x, u64 now);
 /* Return the tree level of the job's node. An index or a sketch counts as its page. */
 u32 pbft_xfer_job_level(const struct xfer_job *j);
 /* Start fetching a node. A job slot must be free. Return 0 or -ENOMEM. */
 int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index);
 /* Ask idle peers for nodes that other peers are slow to deliver. Return 0 or -ENOMEM. */
-int pbft_xfer_job_help(struct pbft_xfer *x, u64 now);
+int pbft_xfer_job_hedge(struct pbft_xfer *x, u64 now);
 /* Fetch the whole node again from another peer, so that a wrong node has a single culprit. */
 void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j);
@@ -176,7 +176,7 @@ int pbft_xfer_check(struct pbft_xfer *x, bool *done);
 u64 pbft_pace_begin(struct xfer_pace *p, u64 now);
 void pbft_pace_end(struct xfer_pace *p, u64 now, u64 began, u32 chunks);
 /* Return the pause, in ms, to request from the fetching peer. */
-u16 pbft_pace_rest(const struct xfer_pace *p, u64 now);
+u16 pbft_pace_pause_ms(const struct xfer_pace *p, u64 now);
 /* A new target was set, @idle ns after the previous one last made progress. */
 void pbft_pace_target(struct xfer_pace *p, u64 idle);
 /* @peer requests a pause of @ms. Return true if it is granted. */

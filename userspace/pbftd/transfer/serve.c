@@ -52,7 +52,7 @@ void pbft_xfer_cache_free(struct pbft_xfer *x)
  * would evict one that is still being fetched, whose next chunk would evict another, and every page
  * would be encoded repeatedly.
  */
-static bool goes_before(const struct xfer_cached *a, const struct xfer_cached *b)
+static bool evicts_before(const struct xfer_cached *a, const struct xfer_cached *b)
 {
 	if (!a->used || !b->used)
 		return !a->used && b->used;
@@ -60,7 +60,7 @@ static bool goes_before(const struct xfer_cached *a, const struct xfer_cached *b
 }
 
 /* Evict the least useful entry, and more while the cache is too large. Return a free entry. */
-static struct xfer_cached *make_room(struct pbft_xfer *x)
+static struct xfer_cached *evict_cached(struct pbft_xfer *x)
 {
 	struct xfer_cached *oldest;
 	u32 i;
@@ -72,7 +72,7 @@ static struct xfer_cached *make_room(struct pbft_xfer *x)
 
 			if (x->cache_bytes > XFER_CACHE_BYTES && !c->used)
 				continue;
-			if (!oldest || goes_before(c, oldest))
+			if (!oldest || evicts_before(c, oldest))
 				oldest = c;
 		}
 		cached_free(x, oldest);
@@ -115,7 +115,7 @@ static struct xfer_cached *add_cached(struct pbft_xfer *x, const struct pbft_sna
 		return NULL;
 	}
 	new.used = ++x->cache_clock;
-	c = make_room(x);
+	c = evict_cached(x);
 	*c = new;
 	x->cache_bytes += c->len;
 	return c;
@@ -165,7 +165,7 @@ static void answer(struct pbft_xfer *x, u32 peer, const struct pbft_xfer_hdr *re
 	*h = *req;
 	h->type = type;
 	h->more_max = cpu_to_le16(XFER_MORE);
-	h->rest = cpu_to_le16(pbft_pace_rest(&x->pace, x->served_at));
+	h->rest = cpu_to_le16(pbft_pace_pause_ms(&x->pace, x->served_at));
 	h->offset = cpu_to_le64(off);
 	h->len = cpu_to_le32(len);
 	if (len)
@@ -184,8 +184,8 @@ static bool may_answer(struct pbft_xfer *x, u64 now, u32 peer)
 }
 
 /* Send the requested chunks of @bytes. Return true if the last byte was among them. */
-static bool give(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_hdr *req,
-		 const u8 *bytes, u64 total)
+static bool send_chunks(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer_hdr *req,
+			const u8 *bytes, u64 total)
 {
 	const u32 want = le32_to_cpu(req->len);
 	u32 more = min_t(u32, req->more, XFER_MORE), len;
@@ -221,7 +221,7 @@ static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer
 		return;
 	x->served_at = now;
 	memcpy(root.b, req->data, sizeof(root.b));
-	s = pbft_store_serve(x->st, now, le64_to_cpu(req->seq), &root);
+	s = pbft_store_peer_snapshot(x->st, now, le64_to_cpu(req->seq), &root);
 	if (!s) {
 		x->stats.served_none++;
 		answer(x, peer, req, PBFT_XFER_NONE, off, NULL, 0);
@@ -240,7 +240,7 @@ static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer
 		x->stats.unexpected++;
 		return;
 	}
-	given = give(x, now, peer, req, bytes, total);
+	given = send_chunks(x, now, peer, req, bytes, total);
 	if (c)
 		c->given = given;
 }

@@ -43,7 +43,7 @@ static void skip_group(struct pbft_kv_reader *r, const struct pbft_digest *salt)
 }
 
 /* Cut a page into at most slots_for(@len) groups, and return their number. */
-static u64 cut(const struct pbft_digest *salt, const u8 *page, u64 len, struct group *out)
+static u64 split_page(const struct pbft_digest *salt, const u8 *page, u64 len, struct group *out)
 {
 	struct pbft_kv_reader r;
 	struct pbft_digest d;
@@ -71,7 +71,7 @@ u8 *pbft_sketch_make(const struct pbft_digest *salt, const u8 *page, u64 len)
 	struct group *groups = calloc(slots_for(len), sizeof(*groups));
 	struct pbft_sketch_slot *sketch = groups ? calloc(slots_for(len), sizeof(*sketch)) : NULL;
 
-	for (u64 n = sketch ? cut(salt, page, len, groups) : 0; n--;)
+	for (u64 n = sketch ? split_page(salt, page, len, groups) : 0; n--;)
 		sketch[n] = groups[n].slot;
 	free(groups);
 	return (u8 *)sketch;
@@ -107,13 +107,13 @@ static int collect(struct pbft_store *st, u32 page, const struct pbft_digest *sa
 	k->groups = calloc(slots_for(len) + slots_for(staged_len), sizeof(*k->groups));
 	if (!k->groups)
 		return pbft_store_no_memory(st, "a page");
-	k->count = cut(salt, k->local, len, k->groups);
-	k->count += cut(salt, staged, staged_len, k->groups + k->count);
+	k->count = split_page(salt, k->local, len, k->groups);
+	k->count += split_page(salt, staged, staged_len, k->groups + k->count);
 	qsort(k->groups, k->count, sizeof(*k->groups), group_cmp);
 	return 0;
 }
 
-static bool adds_up(const struct pbft_sketch_slot *slot, u64 size)
+static bool sizes_match(const struct pbft_sketch_slot *slot, u64 size)
 {
 	u64 sum = 0;
 
@@ -129,7 +129,7 @@ int pbft_sketch_prefill(struct pbft_store *st, u32 page, const struct pbft_diges
 	const struct pbft_sketch_slot *slot = sketch;
 	const bool mine = pbft_store_idle(st);
 	struct known k = { 0 };
-	const int err = adds_up(slot, size) ? collect(st, page, salt, &k) : -EBADMSG;
+	const int err = sizes_match(slot, size) ? collect(st, page, salt, &k) : -EBADMSG;
 
 	for (u64 off = 0; !err && off < size; off += le32_to_cpu(slot->len), slot++) {
 		const struct group *g = bsearch(slot, k.groups, k.count, sizeof(*g), group_cmp);

@@ -12,7 +12,7 @@
 #define STEP_BYTES	(1u << 20)
 
 /* Return 0, or the store's error if the page could not be checked. */
-static int look(struct pbft_xfer *x, u32 page, u64 *bytes)
+static int verify_page(struct pbft_xfer *x, u32 page, u64 *bytes)
 {
 	const struct pbft_tree_node *want = &x->target.page[page];
 	struct pbft_store *st = x->st;
@@ -47,7 +47,7 @@ int pbft_xfer_check(struct pbft_xfer *x, bool *done)
 			continue;
 		if (n++ == STEP_PAGES || sum > STEP_BYTES)
 			break;
-		err = look(x, page, &bytes);
+		err = verify_page(x, page, &bytes);
 		sum += bytes;
 	}
 	if (mine)

@@ -25,7 +25,7 @@ struct exec {
 	u64 seq;		/* of the batch */
 	struct pbft_bytes batch;	/* in wire format */
 	const char *refused;	/* why the current operation is refused, or NULL */
-	bool again;		/* it was restarted to locate a failure */
+	bool restart;		/* it was restarted to locate a failure */
 	struct pbft_recording *record;
 };
 
@@ -56,7 +56,7 @@ static int failed(const struct exec *x, const struct pbft_op *op)
 		 "the service %s %s; it had not answered operation %u of batch %llu, client %u, \"%s\"%s", x->name,
 		 x->run.why, op->number, (unsigned long long)x->seq, op->client, text,
 		 i < op->len ? "..." : "");
-	if (x->again && len < (int)sizeof(op->st->err))
+	if (x->restart && len < (int)sizeof(op->st->err))
 		snprintf(op->st->err + len, sizeof(op->st->err) - len,
 			 "; if all replicas end so, start each with --skip %llu.%u",
 			 (unsigned long long)x->seq, op->number);
@@ -313,7 +313,7 @@ static bool parse_version(u32 *version, const u8 *text, u32 len)
 	return !len || value;
 }
 
-static int take_name(struct exec *x, const u8 *text, u32 size)
+static int parse_name(struct exec *x, const u8 *text, u32 size)
 {
 	const u8 *at = memchr(text, '@', min_t(u32, size, PBFT_SERVICE_NAME_MAX + 1));
 	const u32 len = at ? (u32)(at - text) : size;
@@ -337,13 +337,13 @@ static int take_name(struct exec *x, const u8 *text, u32 size)
 }
 
 /* A zero byte and the prefix of the published entries may follow the name. */
-static int take_name_and_prefix(struct exec *x, const u8 *text, u32 size)
+static int parse_name_and_prefix(struct exec *x, const u8 *text, u32 size)
 {
 	const u32 len = strnlen((const char *)text, min_t(u32, size, PBFT_FRAME_MAX - 5));
 	const u32 plen = size - min(size, len + 1);
 
 	if (len == size)
-		return take_name(x, text, size);
+		return parse_name(x, text, size);
 	if (!plen || plen > PREFIX_MAX || text[len] || memchr(text + len + 1, 0, plen)) {
 		snprintf(x->run.why, sizeof(x->run.why),
 			 "has no prefix of 1 to %u bytes, none of them zero, for its published entries",
@@ -351,7 +351,7 @@ static int take_name_and_prefix(struct exec *x, const u8 *text, u32 size)
 		return -EPROTO;
 	}
 	x->ops.publishes = memcpy(x->publishes, text + len + 1, plen);
-	return take_name(x, text, len);
+	return parse_name(x, text, len);
 }
 
 /* Exchange protocol versions, and receive the service's name. */
@@ -374,18 +374,18 @@ static int hello(struct exec *x)
 			 "speaks version %u of the protocol, this program version %u",
 			 le32_to_cpu(version), PBFT_SERVICE_PROTOCOL);
 	else
-		return take_name_and_prefix(x, f.data + 4, f.len - 4);
+		return parse_name_and_prefix(x, f.data + 4, f.len - 4);
 	return -EPROTO;
 }
 
-static int again(const struct pbft_service_ops *ops)
+static int restart(const struct pbft_service_ops *ops)
 {
 	struct exec *x = to_exec(ops);
 
 	pbft_run_stop(&x->run);
 	pbft_recording_close(x->record);	/* the recording already has the batch */
 	x->record = NULL;
-	x->again = true;
+	x->restart = true;
 	return pbft_run_start(&x->run, x->run.opts) ?: hello(x);
 }
 
@@ -412,7 +412,7 @@ int pbft_service_exec(const struct pbft_service_ops **out, const struct pbft_run
 	}
 	x->ops = (struct pbft_service_ops){
 		.name = x->name, .has_versions = true,
-		.refuses = true, .begin = begin, .execute = execute, .again = again,
+		.refuses = true, .begin = begin, .execute = execute, .restart = restart,
 		.crashed = crashed,
 	};
 	rc = pbft_run_start(&x->run, opts) ?: hello(x);

@@ -29,7 +29,7 @@
 #define READ_DIR	(1u << 3)
 #define TRUNCATE	(1u << 14)
 #define READ		(EXECUTE | READ_FILE | READ_DIR)
-#define ONLY_FOLDERS	(~(EXECUTE | WRITE_FILE | READ_FILE | TRUNCATE))
+#define ONLY_DIRS	(~(EXECUTE | WRITE_FILE | READ_FILE | TRUNCATE))
 
 struct ruleset {
 	u64 files, net, scoped;
@@ -57,7 +57,7 @@ static void allow_fd(const struct files *f, int fd, u64 access)
 	struct stat sb;
 
 	if (!fstat(fd, &sb) && !S_ISDIR(sb.st_mode))
-		rule.access &= ~(u64)ONLY_FOLDERS;
+		rule.access &= ~(u64)ONLY_DIRS;
 	syscall(SYS_landlock_add_rule, f->fd, PATH_BENEATH, &rule, 0);
 }
 
@@ -179,7 +179,7 @@ static void try_landlock(void)
 
 int pbft_limit_files(char *const *argv, const char *readable, const char *modules, bool *signals)
 {
-	const bool may = pbft_may(try_landlock);
+	const bool may = pbft_probe_in_child(try_landlock);
 	const int version = may ? syscall(SYS_landlock_create_ruleset, NULL, 0, ASK_VERSION) : 0;
 	const struct ruleset set = {
 		.files = version < 1 ? 0 : file_rights[min(version, (int)ARRAY_SIZE(file_rights) - 1)],

@@ -35,7 +35,7 @@ const char *pbft_service_option(struct pbft_run_opts *o, int opt, const char *te
 {
 	switch (opt) {
 	case PBFT_OPT_SERVICE_TIME:
-		if (pbft_seconds_from_text(&o->patience, text, 3600) && o->patience)
+		if (pbft_seconds_from_text(&o->timeout, text, 3600) && o->timeout)
 			return NULL;
 		return "--service-time is a number of seconds, or a time such as 500ms";
 	case PBFT_OPT_SERVICE_MEMORY:

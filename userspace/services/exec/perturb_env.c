@@ -8,7 +8,7 @@
 #include "perturb_env.h"
 
 /* Make file arguments absolute, because the working directory changes. */
-static void keep_files(char **argv)
+static void make_paths_absolute(char **argv)
 {
 	static char text[4 * PATH_MAX];
 	char folder[PATH_MAX];
@@ -28,7 +28,7 @@ static void keep_files(char **argv)
 	}
 }
 
-char *const *pbft_strange_place(char **argv)
+char *const *pbft_perturb_env(char **argv)
 {
 	static char *const env[] = {
 		"PATH=/usr/local/bin:/usr/bin:/bin", "LANG=C.UTF-8", "TZ=XST-05:45", "HOME=/nowhere",
@@ -37,7 +37,7 @@ char *const *pbft_strange_place(char **argv)
 	};
 	static const char host[] = "strange-place";
 
-	keep_files(argv);
+	make_paths_absolute(argv);
 	if (chdir("/"))
 		return env;
 	/* Without the permission to do this, the host name stays unchanged. */

@@ -58,7 +58,8 @@ static char *const *with_python_path(char *const *env, const char *dir)
 enum { INPUT, OUTPUT, ERRORS, START, PIPES };
 
 /* In the child. Return only if it fails. */
-static void become(const struct pbft_run_opts *o, char **argv, int fds[PIPES][2], pid_t parent)
+static void exec_service(const struct pbft_run_opts *o, char **argv, int fds[PIPES][2],
+			 pid_t parent)
 {
 	static char *const usual[] = {
 		"PATH=/usr/local/bin:/usr/bin:/bin", "LANG=C.UTF-8", "TZ=UTC",
@@ -81,8 +82,8 @@ static void become(const struct pbft_run_opts *o, char **argv, int fds[PIPES][2]
 	dup2(fds[OUTPUT][1], STDOUT_FILENO);
 	limit(RLIMIT_CORE, 0);
 	argv[0] = pbft_command_find(argv[0]);
-	if (o->strange)
-		env = pbft_strange_place(argv);
+	if (o->perturb)
+		env = pbft_perturb_env(argv);
 	python = pbft_python_path(argv);
 	if (python)
 		env = with_python_path(env, python);
@@ -98,13 +99,13 @@ static void child(const struct pbft_run_opts *o, char **argv, int fds[PIPES][2],
 	int err;
 
 	close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
-	become(o, argv, fds, parent);
+	exec_service(o, argv, fds, parent);
 	err = errno;
 	_exit(write(fds[START][1], &err, sizeof(err)) != sizeof(err));
 }
 
 /* Wait until the child has called exec. Return 0, or the errno of its failure. */
-static int began(int fd)
+static int wait_for_exec(int fd)
 {
 	int err = 0;
 
@@ -147,7 +148,7 @@ static int run(struct pbft_run *r, char **argv, int fds[PIPES][2])
 	r->in = fds[OUTPUT][0];
 	fcntl(r->out, F_SETFL, O_NONBLOCK);
 	fcntl(r->in, F_SETFL, O_NONBLOCK);
-	err = -pbft_service_log_start(&r->log, fds[ERRORS][0]) ?: began(fds[START][0]);
+	err = -pbft_service_log_start(&r->log, fds[ERRORS][0]) ?: wait_for_exec(fds[START][0]);
 	close(fds[START][0]);
 	if (!err)
 		return 0;
@@ -247,7 +248,7 @@ static int ended(struct pbft_run *r)
 
 void pbft_run_wait(struct pbft_run *r)
 {
-	r->deadline = now_ns() + r->opts->patience;
+	r->deadline = now_ns() + r->opts->timeout;
 }
 
 /* Wait until @fd is ready for @events, or kill the service at the deadline. */
@@ -264,7 +265,7 @@ static int wait_for(struct pbft_run *r, int fd, short events)
 	}
 	pbft_run_stop(r);
 	snprintf(r->why, sizeof(r->why), "has not answered for %.3g s",
-		 (double)r->opts->patience / NSEC_PER_SEC);
+		 (double)r->opts->timeout / NSEC_PER_SEC);
 	return -ETIMEDOUT;
 }
 

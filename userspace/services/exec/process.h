@@ -14,15 +14,15 @@
 /* Set from the options of pbftd. */
 struct pbft_run_opts {
 	const char *service;	/* must satisfy pbft_is_command() */
-	u64 patience;		/* ns for an operation */
+	u64 timeout;		/* ns for an operation */
 	u64 memory;		/* bytes of data */
 	const char *readable;	/* for pbft_sandbox() */
 	const char *record;	/* file that records the service's input, or NULL */
-	bool strange;		/* perturb its environment (perturb_env.h) */
+	bool perturb;		/* perturb its environment (perturb_env.h) */
 };
 
 #define PBFT_RUN_DEFAULTS \
-	((struct pbft_run_opts){ .patience = 10 * 1000000000ull, .memory = 1ull << 30 })
+	((struct pbft_run_opts){ .timeout = 10 * 1000000000ull, .memory = 1ull << 30 })
 
 struct pbft_run {
 	const struct pbft_run_opts *opts;

@@ -200,7 +200,7 @@ void pbft_recording_open_key(struct pbft_recording *r, const u8 *key)
 }
 
 /* Mark the key as known. Return true if it already was. */
-static bool know(struct pbft_recording *r, const u8 *key, u32 klen)
+static bool test_and_set_known(struct pbft_recording *r, const u8 *key, u32 klen)
 {
 	u32 hash = 2166136261u, i;	/* FNV-1a */
 	bool was;
@@ -216,12 +216,12 @@ static bool know(struct pbft_recording *r, const u8 *key, u32 klen)
 void pbft_recording_found(struct pbft_recording *r, const void *key, u32 klen, const void *value,
 			  u32 vlen)
 {
-	if (r && !know(r, key, klen))
+	if (r && !test_and_set_known(r, key, klen))
 		add_frame(r, 'S', key, klen, value, vlen);
 }
 
 void pbft_recording_changed(struct pbft_recording *r, const void *key, u32 klen)
 {
 	if (r)
-		know(r, key, klen);
+		test_and_set_known(r, key, klen);
 }

@@ -21,7 +21,7 @@
 #include "sandbox.h"
 #include "seccomp.h"
 
-bool pbft_may(void (*try)(void))
+bool pbft_probe_in_child(void (*try)(void))
 {
 	const pid_t pid = fork();
 	int status = 0;
@@ -66,7 +66,7 @@ static void drop_privileges(void)
 	caps[0].effective = caps[0].permitted;
 	caps[0].inheritable = 0;
 	memset(&caps[1], 0, sizeof(caps[1]));
-	if (pbft_may(set_caps))
+	if (pbft_probe_in_child(set_caps))
 		set_caps();
 }
 

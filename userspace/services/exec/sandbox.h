@@ -16,6 +16,6 @@ void pbft_sandbox(char *const *argv, const char *readable, const char *modules);
  * Would this process survive calling @try? A service manager's seccomp filter may kill a process
  * for an unlisted system call, so a child tries it first.
  */
-bool pbft_may(void (*try)(void));
+bool pbft_probe_in_child(void (*try)(void));
 
 #endif /* PBFT_SERVICES_EXEC_SANDBOX_H */

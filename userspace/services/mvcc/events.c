@@ -43,15 +43,15 @@ static bool is_due(const struct poll *p, const struct mvcc_event *e)
 static int add_event(struct mvcc *m, struct poll *p, const struct mvcc_event *e)
 {
 	const bool with_prev = p->flags & PBFT_MVCC_PREV_KV && e->v.version != 1;
-	const size_t size = 2 * MVCC_VERSION_SIZE + 1 + e->key.len, room = m->out->cap - m->out->len;
+	const size_t size = 2 * MVCC_VERSION_SIZE + 1 + e->key.len, space = m->out->cap - m->out->len;
 	struct mvcc_event prev = { 0 };
 	bool values;
 	int err = with_prev ? mvcc_event(m, e->prev, &prev) : 0;
 
 	if (err)
 		return err == -ENOENT ? mvcc_damaged(m) : err;
-	values = size + e->v.vlen + prev.v.vlen <= room;
-	if (p->found && (size > room || (!values && e->v.vlen + prev.v.vlen <= MVCC_PIECE)))
+	values = size + e->v.vlen + prev.v.vlen <= space;
+	if (p->found && (size > space || (!values && e->v.vlen + prev.v.vlen <= MVCC_PIECE)))
 		return 0;
 	if (p->omitted >= OMITTED_MAX && !e->v.pos.index)
 		return 0;
@@ -85,7 +85,7 @@ static int scan_events(struct mvcc *m, struct poll *p)
 			p->end = e.v.pos;
 			break;
 		}
-		if (!m->looks) {
+		if (!m->budget) {
 			ret = 0;
 		} else if (mvcc_contains(&p->range, e.key)) {
 			ret = add_event(m, p, &e);
@@ -99,7 +99,7 @@ static int scan_events(struct mvcc *m, struct poll *p)
 			p->more = true;
 			break;
 		}
-		m->looks -= MVCC_LOOK;
+		m->budget -= MVCC_STEP;
 	}
 	pbft_pairs_end(&pairs);
 	if (!p->found && due_end.rev)
@@ -110,7 +110,7 @@ static int scan_events(struct mvcc *m, struct poll *p)
 /* Return 1 if no key of the range has changed, 0 if one has or there are too many, or -errno. */
 static int is_quiet(struct mvcc *m, const struct poll *p)
 {
-	u32 left = min_t(u64, m->revision - p->from.rev, m->looks) / 4;
+	u32 left = min_t(u64, m->revision - p->from.rev, m->budget) / 4;
 	struct mvcc_version v;
 	struct pbft_slice key;
 	struct mvcc_walk w;
@@ -220,7 +220,7 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 	mvcc_patch(m->out, start + 8, p.end.index, 4);
 	mvcc_patch(m->out, start + 12, p.more, 1);
 	if (!op->read)
-		op->st->batch_work += MVCC_PAGE_WORK - m->looks;
+		op->st->batch_work += MVCC_PAGE_WORK - m->budget;
 	else if (!p.found && !p.more && !(p.flags & MVCC_NO_WAIT))
 		wait_for_range(m, &p.range);
 	return ret;

@@ -99,7 +99,7 @@ int mvcc_rewind(struct mvcc *m, struct mvcc_version *v, struct mvcc_pos at)
 	while (!mvcc_before(v->pos, at)) {
 		const int err = mvcc_event(m, pos, &e);
 
-		m->looks -= min_t(u32, m->looks, MVCC_SEEK);
+		m->budget -= min_t(u32, m->budget, MVCC_SEEK);
 		if (err) {
 			*v = (struct mvcc_version){ 0 };
 			return err == -ENOENT ? 0 : err;
@@ -166,7 +166,8 @@ int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft
 	*order = 0;
 	for (u32 at = 0; !*order && at < common; at += MVCC_PIECE) {
 		const u32 len = min_t(u32, common - at, MVCC_PIECE);
-		const int ret = mvcc_spend(m, MVCC_SEEK + len / 512) ?: piece_at(m, v, at, &piece);
+		const int ret =
+			mvcc_charge_work(m, MVCC_SEEK + len / 512) ?: piece_at(m, v, at, &piece);
 
 		if (ret)
 			return ret;

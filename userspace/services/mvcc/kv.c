@@ -86,7 +86,7 @@ static int list(struct mvcc *m, const struct pbft_kv_parsed *p)
 	m->work_max = max_t(u32, m->work_max, MVCC_PAGE_WORK);
 	while ((ret = mvcc_walk_next(m, &w, &key, &v)) > 0) {
 		const bool plain = key.len <= PBFT_KV_KEY_MAX && v.vlen <= PBFT_KV_VALUE_MAX;
-		const bool spent = mvcc_spend(m, MVCC_LOOK);
+		const bool spent = mvcc_charge_work(m, MVCC_STEP);
 
 		if (!spent && (!v.version || !mvcc_cmp(key, from)))
 			continue;

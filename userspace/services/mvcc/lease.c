@@ -173,7 +173,7 @@ int mvcc_op_revoke(struct mvcc *m, struct mvcc_reader *r)
 
 	if (!mvcc_get_done(r))
 		return PBFT_MVCC_MALFORMED;
-	ret = load(m, id, &l) ?: mvcc_spend(m, l.keys * (MVCC_WRITE + MVCC_SEEK)) ?:
+	ret = load(m, id, &l) ?: mvcc_charge_work(m, l.keys * (MVCC_WRITE + MVCC_SEEK)) ?:
 	      end_lease(m, id, &l);
 	if (!ret)
 		mvcc_put(m->out, m->revision, 8);

@@ -52,14 +52,14 @@ struct mvcc {
 	u64 restored;		/* how often the state has been restored from a snapshot */
 	u64 revision;		/* the last complete revision */
 	struct mvcc_pos next;	/* position of the next event */
-	/* Work done by the current request, and its limit: see mvcc_spend(). */
+	/* Work done by the current request, and its limit: see mvcc_charge_work(). */
 	u32 work, work_max;
-	u32 looks;		/* remaining work budget for the pages of this operation */
+	u32 budget;		/* remaining work budget for the pages of this operation */
 	u32 deleted;		/* keys deleted by the current request */
 };
 
 /* Units of work, of about 50 ns each. */
-#define MVCC_LOOK	1	/* step to the next record */
+#define MVCC_STEP	1	/* step to the next record */
 #define MVCC_SEEK	8	/* look up a record */
 #define MVCC_WRITE	32	/* write an event */
 #define MVCC_PAGE_WORK	16384	/* work budget for the pages of one operation */
@@ -101,7 +101,7 @@ bool mvcc_batch_is_full(const struct mvcc *m);
 /* Start the accounting of a request's work. */
 void mvcc_begin_request(struct mvcc *m);
 /* Account for work, and refuse the request if it has done too much. */
-int mvcc_spend(struct mvcc *m, u32 work);
+int mvcc_charge_work(struct mvcc *m, u32 work);
 /* Refuse a request that would add @bytes to a full store. Deletions are never refused. */
 int mvcc_check_space(struct mvcc *m, u64 bytes);
 

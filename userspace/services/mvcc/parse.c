@@ -129,7 +129,7 @@ static int check_pairs(struct mvcc *m, const struct mvcc_entry *a, const struct 
 		       const struct mvcc_entry *end)
 {
 	for (; a < b; a++) {
-		const int ret = is_write(a) ? mvcc_spend(m, (end - b) / 2) : 0;
+		const int ret = is_write(a) ? mvcc_charge_work(m, (end - b) / 2) : 0;
 
 		if (ret)
 			return ret;

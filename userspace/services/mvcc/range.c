@@ -72,20 +72,20 @@ struct page {
 /* Return 1 if @key has been handled, 0 if it belongs to the next page, or -errno. */
 static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct mvcc_version *v)
 {
-	const size_t size = MVCC_VERSION_SIZE + key.len, room = p->end - m->out->len;
+	const size_t size = MVCC_VERSION_SIZE + key.len, space = p->end - m->out->len;
 	bool with_value = !(p->q->flags & PBFT_MVCC_KEYS_ONLY);
 	int err;
 
-	if (!m->looks)
+	if (!m->budget)
 		return 0;
-	m->looks -= MVCC_LOOK;
+	m->budget -= MVCC_STEP;
 	err = mvcc_rewind(m, v, p->q->at);
 	if (err || !v->version)
 		return err ?: 1;
 	if (!(p->q->flags & PBFT_MVCC_COUNT_ONLY) && (!p->q->limit || p->listed < p->q->limit)) {
-		if (with_value && size + v->vlen > room && v->vlen > SMALL_VALUE)
+		if (with_value && size + v->vlen > space && v->vlen > SMALL_VALUE)
 			with_value = false;
-		if (size + (with_value ? v->vlen : 0) > room)
+		if (size + (with_value ? v->vlen : 0) > space)
 			return 0;
 		err = mvcc_write_version(m, key, v, with_value);
 		p->listed++;
@@ -100,12 +100,12 @@ int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
 {
 	const size_t start = m->out->len;
 	struct page p = { .q = q, .end = m->out->cap - reserve - PAGE_TAIL };
-	const u32 looks = m->looks;
+	const u32 budget = m->budget;
 	struct mvcc_version v;
 	struct pbft_slice key;
 	int ret, more;
 
-	if (start + PAGE_HEAD > p.end || !m->looks) {
+	if (start + PAGE_HEAD > p.end || !m->budget) {
 		mvcc_put(m->out, MVCC_PAGE_UNREAD, 1);
 		return 0;
 	}
@@ -124,7 +124,7 @@ int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
 	mvcc_patch(m->out, start + 1, p.counted, 4);
 	mvcc_patch(m->out, start + 5, p.listed, 4);
 	if (!m->op->read)
-		m->op->st->batch_work += looks - m->looks + p.listed * MVCC_SEEK;
+		m->op->st->batch_work += budget - m->budget + p.listed * MVCC_SEEK;
 	return min(more, 0) ?: min(ret, 0);
 }
 

@@ -131,7 +131,7 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 	MDB_val last;
 	int err;
 
-	*m = (struct mvcc){ .op = op, .out = &op->result, .revision = 1, .looks = MVCC_PAGE_WORK };
+	*m = (struct mvcc){ .op = op, .out = &op->result, .revision = 1, .budget = MVCC_PAGE_WORK };
 	err = mvcc_load_numbers(m, mvcc_key(&k, MVCC_META), (u64 *)&m->meta, META_NUMBERS);
 	if (err && err != -ENOENT)
 		return err;
@@ -151,7 +151,7 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 		m->next.rev = max(m->revision + (1ull << 32), op->time / 1000);
 	mvcc_begin_request(m);
 	if (mvcc_batch_is_full(m))
-		m->looks = SMALL_WORK;
+		m->budget = SMALL_WORK;
 	return 0;
 }
 
@@ -176,7 +176,7 @@ void mvcc_begin_request(struct mvcc *m)
 	m->deleted = 0;
 }
 
-int mvcc_spend(struct mvcc *m, u32 work)
+int mvcc_charge_work(struct mvcc *m, u32 work)
 {
 	m->work += work;
 	if (!m->op->read)

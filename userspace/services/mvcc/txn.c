@@ -54,13 +54,15 @@ static int compare(struct mvcc *m, const struct mvcc_entry *e, bool *holds)
 	struct pbft_slice key;
 	struct mvcc_walk w;
 	bool found = false;
-	int more = 0, ret = mvcc_spend(m, MVCC_SEEK) ?: mvcc_walk_start(m, &w, &e->range);
+	int more = 0, ret = mvcc_charge_work(m, MVCC_SEEK) ?: mvcc_walk_start(m, &w, &e->range);
 
 	if (ret)
 		return ret;
 	while (!ret && *holds && (more = mvcc_walk_next(m, &w, &key, &v)) > 0) {
 		found |= v.version;
-		ret = mvcc_spend(m, MVCC_LOOK) ?: v.version ? compare_version(m, e, &v, holds) : 0;
+		ret = mvcc_charge_work(m, MVCC_STEP) ?:
+			      v.version		     ? compare_version(m, e, &v, holds) :
+						       0;
 	}
 	mvcc_walk_end(&w);
 	if (ret || more < 0 || found)
@@ -139,7 +141,7 @@ int mvcc_put_key(struct mvcc *m, struct pbft_slice key, const struct mvcc_versio
 
 	return (lease && lease != old->lease ? mvcc_lease_check(m, lease) : 0) ?:
 	       mvcc_check_space(m, 3 * key.len + value.len + pieces * RECORD_OVERHEAD) ?:
-	       mvcc_spend(m, MVCC_WRITE + value.len / 256) ?:
+	       mvcc_charge_work(m, MVCC_WRITE + value.len / 256) ?:
 	       mvcc_append(m, key, old, &value, lease);
 }
 
@@ -180,12 +182,12 @@ static int first_key(struct mvcc *m, const struct mvcc_range *range, u8 *buf,
 		     struct pbft_slice *key, struct mvcc_version *v)
 {
 	struct mvcc_walk w;
-	int more = 0, ret = mvcc_spend(m, MVCC_SEEK) ?: mvcc_walk_start(m, &w, range);
+	int more = 0, ret = mvcc_charge_work(m, MVCC_SEEK) ?: mvcc_walk_start(m, &w, range);
 
 	if (ret)
 		return ret;
 	while (!ret && (more = mvcc_walk_next(m, &w, key, v)) > 0 && !v->version)
-		ret = mvcc_spend(m, MVCC_LOOK);
+		ret = mvcc_charge_work(m, MVCC_STEP);
 	if (more > 0)
 		key->data = memmove(buf, key->data, key->len);
 	else
@@ -206,7 +208,7 @@ static int run_delete(struct mvcc *m, const struct mvcc_entry *e)
 	while (!(ret = first_key(m, &rest, buf, &key, &old)) && old.version) {
 		if (++m->deleted > PBFT_MVCC_KEYS_MAX)
 			return PBFT_MVCC_TOO_MANY_KEYS;
-		ret = mvcc_spend(m, MVCC_WRITE) ?: mvcc_append(m, key, &old, NULL, 0);
+		ret = mvcc_charge_work(m, MVCC_WRITE) ?: mvcc_append(m, key, &old, NULL, 0);
 		if (ret || !rest.end.len)
 			break;
 		buf[key.len] = 0;
@@ -248,7 +250,7 @@ static int run_atomically(struct mvcc *m, struct mvcc_requests *rq, u32 index)
 {
 	struct run run = { m, rq, 0 };
 	struct pbft_store *st = m->op->st;
-	struct pbft_op_start start;
+	struct pbft_op_savepoint start;
 	int ret;
 
 	mvcc_begin_request(m);
@@ -258,7 +260,7 @@ static int run_atomically(struct mvcc *m, struct mvcc_requests *rq, u32 index)
 	pbft_store_op_begin(st, &start);
 	ret = run_entry(&run, index) ?: run.range_error;
 	if (ret > 0) {
-		ret = pbft_store_op_undo(st, &start) ?: ret;
+		ret = pbft_store_op_rollback(st, &start) ?: ret;
 		m->next.index = 0;
 	}
 	pbft_store_op_end(st, &start);

@@ -239,7 +239,7 @@ static int all_fields(struct redis *r, bool names, bool values)
 	if (ret)
 		return ret;
 	while ((ret = pbft_pairs_next(&pairs, &n, &v)) > 0) {
-		ret = redis_look(r, 0) ?: reply_pair(r, &n, &v, names, values);
+		ret = redis_charge(r, 0) ?: reply_pair(r, &n, &v, names, values);
 		if (ret)
 			break;
 	}
@@ -267,7 +267,7 @@ int redis_cmd_hvals(struct redis *r)
 /* A cursor is 'f' and the last field's name, which may be empty. An empty cursor is the start. */
 static int scan_fields(struct redis *r, struct redis_scan *s, struct pbft_pairs *pairs)
 {
-	u8 place[1 + PBFT_REDIS_KEY_MAX] = "f";
+	u8 pos[1 + PBFT_REDIS_KEY_MAX] = "f";
 	MDB_val n, v;
 	bool same;
 	int ret;
@@ -277,13 +277,13 @@ static int scan_fields(struct redis *r, struct redis_scan *s, struct pbft_pairs 
 			(const u8 *)n.mv_data + REDIS_ID_KEY, n.mv_size - REDIS_ID_KEY,
 		};
 
-		ret = redis_match_look(r, s->pattern, name, &same);
+		ret = redis_match_charged(r, s->pattern, name, &same);
 		if (same) {
 			ret = reply_pair(r, &n, &v, true, true);
 			s->found += ret ? 0 : 2;
 		}
-		memcpy(place + 1, name.s, name.len);
-		ret = redis_scan_next(r, s, ret, place, 1 + name.len);
+		memcpy(pos + 1, name.s, name.len);
+		ret = redis_scan_next(r, s, ret, pos, 1 + name.len);
 		if (ret || s->full)
 			return ret;
 	}
@@ -293,8 +293,8 @@ static int scan_fields(struct redis *r, struct redis_scan *s, struct pbft_pairs 
 int redis_cmd_hscan(struct redis *r)
 {
 	u8 prefix[REDIS_ID_KEY], from[REDIS_ID_KEY + PBFT_REDIS_KEY_MAX];
-	const struct redis_str place = r->argv[2];
-	const u32 len = place.len ? place.len - 1 : 0;
+	const struct redis_str pos = r->argv[2];
+	const u32 len = pos.len ? pos.len - 1 : 0;
 	struct pbft_pairs pairs;
 	struct redis_scan s;
 	struct redis_key k;
@@ -307,8 +307,8 @@ int redis_cmd_hscan(struct redis *r)
 	if (k.exists) {
 		redis_id_key(from, REDIS_FIELD, k.id);
 		if (len)
-			memcpy(from + REDIS_ID_KEY, place.s + 1, len);
-		ret = fields_start(r, &k, &pairs, prefix, from, place.len ? REDIS_ID_KEY + len : 0);
+			memcpy(from + REDIS_ID_KEY, pos.s + 1, len);
+		ret = fields_start(r, &k, &pairs, prefix, from, pos.len ? REDIS_ID_KEY + len : 0);
 		if (ret)
 			return ret;
 		ret = scan_fields(r, &s, &pairs);

@@ -250,25 +250,25 @@ int redis_find_type(struct redis *r, struct redis_str key, enum redis_type type,
 
 /* ---- modification ---------------------------------------------------------------- */
 
-int redis_forget_elements(struct redis *r, const struct redis_key *k)
+int redis_unlink_elements(struct redis *r, const struct redis_key *k)
 {
 	u8 key[REDIS_ID_KEY], type = k->type;
 
 	if (k->type == REDIS_STRING || !k->size)
 		return 0;
-	redis_id_key(key, REDIS_GONE, k->id);
+	redis_id_key(key, REDIS_GARBAGE, k->id);
 	return redis_put(r, key, sizeof(key), &type, sizeof(type));
 }
 
 /* Remove all of a key's records but the main one, which the caller overwrites or removes. */
-static int forget(struct redis *r, struct redis_key *k)
+static int delete_aux_records(struct redis *r, struct redis_key *k)
 {
 	u8 key[2 + REDIS_NAME_MAX];
 	int ret;
 
 	if (!k->more)
 		return 0;
-	ret = write_expire(r, k, false) ?: redis_forget_elements(r, k) ?:
+	ret = write_expire(r, k, false) ?: redis_unlink_elements(r, k) ?:
 	      redis_delete(r, key, record_key(k, key));
 	k->more = false;
 	k->expire = 0;
@@ -280,7 +280,9 @@ static int forget(struct redis *r, struct redis_key *k)
 
 int redis_remove(struct redis *r, struct redis_key *k)
 {
-	const int ret = forget(r, k) ?: redis_delete(r, k->name, k->len) ?: count_key(r, -1);
+	const int ret = delete_aux_records(r, k)		 ?:
+				redis_delete(r, k->name, k->len) ?:
+								   count_key(r, -1);
 
 	k->exists = false;
 	k->stale = false;
@@ -291,7 +293,7 @@ int redis_remove(struct redis *r, struct redis_key *k)
 int redis_store(struct redis *r, struct redis_key *k, const void *value, u32 len, u64 expire)
 {
 	u8 copy[PBFT_KV_VALUE_MAX];
-	const bool anew = !k->exists;
+	const bool is_new = !k->exists;
 	int ret;
 
 	if (len > sizeof(copy))
@@ -301,8 +303,8 @@ int redis_store(struct redis *r, struct redis_key *k, const void *value, u32 len
 		memcpy(copy, value, len);
 	if (k->exists && k->type == REDIS_STRING && k->expire == expire)
 		return redis_put(r, k->name, k->len, copy, len);
-	ret = forget(r, k) ?: redis_put(r, k->name, k->len, copy, len) ?:
-	      (anew ? count_key(r, 1) : 0);
+	ret = delete_aux_records(r, k) ?: redis_put(r, k->name, k->len, copy, len) ?:
+	      (is_new ? count_key(r, 1) : 0);
 	if (ret)
 		return ret;
 	k->exists = true;
@@ -375,7 +377,7 @@ int redis_mark(struct redis *r, const struct redis_key *k, u8 mark[PBFT_REDIS_MA
 		{ string ? k->value.mv_data : "", string ? k->value.mv_size : 0 },
 	};
 	struct pbft_digest digest;
-	const int ret = redis_look(r, iov[1].len);
+	const int ret = redis_charge(r, iov[1].len);
 
 	if (ret)
 		return ret;

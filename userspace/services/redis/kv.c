@@ -106,9 +106,9 @@ static int is_stale(struct redis *r, const MDB_val *name, bool *stale)
 	int ret;
 
 	*stale = false;
-	if (!r->looks)
+	if (!r->budget)
 		return 0;
-	r->looks--;
+	r->budget--;
 	ret = redis_peek(r, name->mv_data, name->mv_size, &k);
 	*stale = k.stale;
 	return ret;

@@ -26,7 +26,7 @@ static int get(struct redis *r, const struct redis_key *k, u64 i, struct redis_s
 	redis_item_key(key, k->id, k->first + i);
 	err = pbft_op_get(r->op, key, sizeof(key), &found);
 	*v = (struct redis_str){ found.mv_data, found.mv_size };
-	return err && err != -ENOENT ? err : redis_look(r, found.mv_size);
+	return err && err != -ENOENT ? err : redis_charge(r, found.mv_size);
 }
 
 static int put(struct redis *r, const struct redis_key *k, u64 i, struct redis_str v)
@@ -59,7 +59,7 @@ static int reply_element(struct redis *r, const struct redis_key *k, u64 i)
 }
 
 /* Remove @count elements from one end. The caller saves @k. */
-static int cut(struct redis *r, struct redis_key *k, bool left, u64 count)
+static int remove_from_end(struct redis *r, struct redis_key *k, bool left, u64 count)
 {
 	u8 key[REDIS_ITEM_KEY];
 	int ret = 0;
@@ -127,7 +127,7 @@ static int pop_many(struct redis *r, struct redis_key *k, bool left, s64 count)
 	ret = redis_reply_array(r, count);
 	for (i = 0; !ret && i < count; i++)
 		ret = reply_element(r, k, left ? i : (s64)k->size - 1 - i);
-	return ret || !count ? ret : cut(r, k, left, count) ?: redis_save(r, k);
+	return ret || !count ? ret : remove_from_end(r, k, left, count) ?: redis_save(r, k);
 }
 
 static int pop(struct redis *r, bool left)
@@ -147,7 +147,7 @@ static int pop(struct redis *r, bool left)
 		return pop_many(r, &k, left, count);
 	if (!k.exists)
 		return redis_reply_nil(r);
-	return reply_element(r, &k, left ? 0 : k.size - 1) ?: cut(r, &k, left, 1) ?:
+	return reply_element(r, &k, left ? 0 : k.size - 1) ?: remove_from_end(r, &k, left, 1) ?:
 	       redis_save(r, &k);
 }
 
@@ -176,7 +176,7 @@ static int move(struct redis *r, bool from_left, bool to_left)
 		return ret;
 	memcpy(value, v.s, v.len);
 	v.s = value;
-	ret = cut(r, &from, from_left, 1);
+	ret = remove_from_end(r, &from, from_left, 1);
 	if (!ret && from.len == to.len && !memcmp(from.name, to.name, to.len))
 		ret = add(r, &from, to_left, v) ?: redis_save(r, &from);
 	else if (!ret)
@@ -275,7 +275,7 @@ static int keep(struct redis *r, struct redis_key *k, u64 from, u64 to)
 {
 	struct redis_key old = *k;
 	u64 i;
-	int ret = redis_forget_elements(r, k) ?: redis_new_id(r, &k->id);
+	int ret = redis_unlink_elements(r, k) ?: redis_new_id(r, &k->id);
 
 	for (i = from; !ret && i < to; i++)
 		ret = copy(r, &old, i, k, i - from);
@@ -296,7 +296,9 @@ int redis_cmd_ltrim(struct redis *r)
 	else if (2 * (to - from) < (s64)k.size)
 		ret = keep(r, &k, from, to) ?: redis_save(r, &k);
 	else
-		ret = cut(r, &k, false, k.size - to) ?: cut(r, &k, true, from) ?: redis_save(r, &k);
+		ret = remove_from_end(r, &k, false, k.size - to) ?:
+			      remove_from_end(r, &k, true, from) ?:
+								   redis_save(r, &k);
 	return ret ?: redis_reply_ok(r);
 }
 
@@ -363,12 +365,12 @@ int redis_cmd_lrem(struct redis *r)
 			ret = copy(r, &k, from, &k, left ? from - gone : from + gone);
 	}
 	if (!ret && gone)
-		ret = cut(r, &k, !left, gone) ?: redis_save(r, &k);
+		ret = remove_from_end(r, &k, !left, gone) ?: redis_save(r, &k);
 	return ret ?: redis_reply_int(r, gone);
 }
 
 struct find {
-	s64 rank, count, look;
+	s64 rank, count, maxlen;
 	bool many;
 };
 
@@ -384,7 +386,7 @@ static int find_options(struct redis *r, struct find *f)
 		else if (redis_is(r->argv[i], "count"))
 			to = &f->count;
 		else if (redis_is(r->argv[i], "maxlen"))
-			to = &f->look;
+			to = &f->maxlen;
 		else
 			return redis_syntax(r);
 		if (i + 1 == r->argc)
@@ -398,7 +400,7 @@ static int find_options(struct redis *r, struct find *f)
 		return redis_error(r, "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list");
 	if (f->count < 0)
 		return redis_error(r, "ERR COUNT can't be negative");
-	return f->look < 0 ? redis_error(r, "ERR MAXLEN can't be negative") : 0;
+	return f->maxlen < 0 ? redis_error(r, "ERR MAXLEN can't be negative") : 0;
 }
 
 int redis_cmd_lpos(struct redis *r)
@@ -413,7 +415,7 @@ int redis_cmd_lpos(struct redis *r)
 	if (ret)
 		return ret;
 	skip = (f.rank < 0 ? -f.rank : f.rank) - 1;
-	most = f.look ? min(k.size, (u64)f.look) : k.size;
+	most = f.maxlen ? min(k.size, (u64)f.maxlen) : k.size;
 	for (i = 0; i < most && (!f.count || n < (u64)f.count); i++) {
 		at = f.rank > 0 ? i : k.size - 1 - i;
 		ret = get(r, &k, at, &v);

@@ -61,7 +61,7 @@ static int run(struct redis *r)
 static int run_or_undo(struct redis *r, redis_command *fn)
 {
 	struct pbft_store *st = r->op->st;
-	struct pbft_op_start start;
+	struct pbft_op_savepoint start;
 	int ret, err = 0;
 
 	if (r->op->read)
@@ -69,7 +69,7 @@ static int run_or_undo(struct redis *r, redis_command *fn)
 	pbft_store_op_begin(st, &start);
 	ret = fn(r);
 	if (ret == STOP || (!ret && r->op->status != PBFT_ST_OK))
-		err = pbft_store_op_undo(st, &start);
+		err = pbft_store_op_rollback(st, &start);
 	pbft_store_op_end(st, &start);
 	return err ?: ret;
 }
@@ -87,7 +87,7 @@ static int reply_error(struct redis *r, const char *error)
 	return redis_reply(r, line, len);
 }
 
-static const char *limit_error(enum redis_why why)
+static const char *limit_error(enum redis_stop_reason why)
 {
 	switch (why) {
 	case REDIS_REPLY:
@@ -222,7 +222,7 @@ static int execute(const struct pbft_service_ops *s, struct pbft_op *op)
 {
 	struct redis_str argv[ARGS_MAX];
 	struct redis r = {
-		.op = op, .now = op->time / 1000000, .looks = REDIS_LOOKS_MAX, .argv = argv,
+		.op = op, .now = op->time / 1000000, .budget = REDIS_WORK_MAX, .argv = argv,
 	};
 	const bool ours = op->len && *(const u8 *)op->data == PBFT_REDIS_OP;
 	int ret = op->read ? 0 : redis_clean(&r);

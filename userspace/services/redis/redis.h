@@ -17,20 +17,20 @@ extern const struct pbft_service_ops pbft_service_redis;
 
 #define STOP	1
 
-enum redis_why {
+enum redis_stop_reason {
 	REDIS_ERROR,	/* r->error has the message */
 	REDIS_ORDER,	/* it was sent as a read, but must be ordered */
 	/* A limit of this operation was reached, so the command may succeed in the next one. */
 	REDIS_REPLY,
 	REDIS_WRITES,
-	REDIS_LOOKS,
+	REDIS_WORK,
 };
 
 /*
  * The budget of records that an operation may visit in scans of unknown length. Each KiB that it
  * processes counts as another record.
  */
-#define REDIS_LOOKS_MAX	16384
+#define REDIS_WORK_MAX	16384
 
 struct redis_str {
 	const u8 *s;
@@ -41,8 +41,8 @@ struct redis {
 	struct pbft_op *op;
 	u64 now;		/* ms since 1970; not valid for reads */
 	bool resp3;
-	u64 looks;		/* what remains of REDIS_LOOKS_MAX */
-	enum redis_why why;
+	u64 budget;		/* what remains of REDIS_WORK_MAX */
+	enum redis_stop_reason why;
 	char error[160];
 	const char *name;	/* of the command */
 	u32 argc;		/* includes the command name, as the client wrote it */
@@ -75,11 +75,11 @@ redis_command redis_cmd_dbsize, redis_cmd_del, redis_cmd_echo, redis_cmd_exists,
 
 /* ---- reply.c --------------------------------------------------------------------- */
 
-int redis_stop(struct redis *r, enum redis_why why);
+int redis_stop(struct redis *r, enum redis_stop_reason why);
 /* Stop with this error as the reply. The text has no leading '-'. */
 int redis_error(struct redis *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 int redis_syntax(struct redis *r);
-int redis_look(struct redis *r, u64 bytes);	/* charge for one record and @bytes */
+int redis_charge(struct redis *r, u64 bytes);	/* charge for one record and @bytes */
 
 int redis_reply(struct redis *r, const void *data, u32 len);	/* append raw bytes */
 int redis_reply_ok(struct redis *r);
@@ -105,14 +105,14 @@ int redis_decimal_arg(struct redis *r, struct redis_str old, u32 arg, char out[R
 /* *, ?, [a-z], [^a-z] and \x; at most len(pattern) * len(s) steps. */
 bool redis_match(struct redis_str pattern, struct redis_str s);
 /* The same, but charge the steps to the operation's budget. */
-int redis_match_look(struct redis *r, struct redis_str pattern, struct redis_str s, bool *same);
+int redis_match_charged(struct redis *r, struct redis_str pattern, struct redis_str s, bool *same);
 
 /* ---- records (key.c describes their layout) -------------------------------------- */
 
 enum redis_record {	/* the byte after a leading zero byte */
 	REDIS_RECORD = 0x80,
 	REDIS_EXPIRE,
-	REDIS_GONE,
+	REDIS_GARBAGE,
 	REDIS_FIELD,
 	REDIS_ITEM,
 	REDIS_COUNTS,
@@ -130,11 +130,11 @@ static inline void redis_id_key(u8 key[REDIS_ID_KEY], enum redis_record kind, u6
 
 #define REDIS_ITEM_KEY	18
 
-static inline void redis_item_key(u8 key[REDIS_ITEM_KEY], u64 id, u64 place)
+static inline void redis_item_key(u8 key[REDIS_ITEM_KEY], u64 id, u64 pos)
 {
 	redis_id_key(key, REDIS_ITEM, id);
-	pbft_be32(key + 10, place >> 32);
-	pbft_be32(key + 14, place);
+	pbft_be32(key + 10, pos >> 32);
+	pbft_be32(key + 14, pos);
 }
 
 static inline u64 redis_id_of(const u8 *id)
@@ -191,7 +191,7 @@ int redis_mark(struct redis *r, const struct redis_key *k, u8 mark[PBFT_REDIS_MA
 int redis_new_id(struct redis *r, u64 *id);
 int redis_save(struct redis *r, struct redis_key *k);
 /* Mark the elements for removal by later operations, because there may be any number of them. */
-int redis_forget_elements(struct redis *r, const struct redis_key *k);
+int redis_unlink_elements(struct redis *r, const struct redis_key *k);
 /* If @k does not exist, prepare it as a new key of @type. */
 int redis_begin(struct redis *r, struct redis_key *k, enum redis_type type);
 /* Write or delete one record. Deleting a missing record is not an error. */
@@ -220,16 +220,16 @@ struct redis_scan {
 	u32 found, found_before;	/* strings in the reply, now and before the last entry */
 	size_t at, len;		/* reply offsets of the first string and of the last entry */
 	bool full;		/* stopped early at the count or the reply size */
-	u8 place[REDIS_NAME_MAX];	/* the cursor of the last entry */
-	u32 place_len;
+	u8 pos[REDIS_NAME_MAX];	/* the cursor of the last entry */
+	u32 cursor_len;
 };
 
 /* Argument @arg is the number of entries to visit, and the next argument is the pattern. */
 int redis_scan_begin(struct redis *r, struct redis_scan *s, u32 arg);
 /* Another entry exists. Return true if it may be visited. */
 bool redis_scan_more(struct redis *r, struct redis_scan *s);
-/* Finish an entry whose visit returned @ret. @place is the cursor that continues after it. */
-int redis_scan_next(struct redis *r, struct redis_scan *s, int ret, const void *place, u32 len);
+/* Finish an entry whose visit returned @ret. @pos is the cursor that continues after it. */
+int redis_scan_next(struct redis *r, struct redis_scan *s, int ret, const void *pos, u32 len);
 int redis_scan_end(struct redis *r, struct redis_scan *s);
 /* Remove some expired keys, and some elements of deleted hashes and lists. */
 int redis_clean(struct redis *r);

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include "redis.h"
 
-int redis_stop(struct redis *r, enum redis_why why)
+int redis_stop(struct redis *r, enum redis_stop_reason why)
 {
 	r->why = why;
 	return STOP;
@@ -25,13 +25,13 @@ int redis_syntax(struct redis *r)
 	return redis_error(r, "ERR syntax error");
 }
 
-int redis_look(struct redis *r, u64 bytes)
+int redis_charge(struct redis *r, u64 bytes)
 {
 	const u64 cost = 1 + bytes / 1024;
 
-	if (r->looks < cost)
-		return redis_stop(r, REDIS_LOOKS);
-	r->looks -= cost;
+	if (r->budget < cost)
+		return redis_stop(r, REDIS_WORK);
+	r->budget -= cost;
 	return 0;
 }
 

@@ -34,11 +34,11 @@ bool redis_scan_more(struct redis *r, struct redis_scan *s)
 	return !s->full;
 }
 
-int redis_scan_next(struct redis *r, struct redis_scan *s, int ret, const void *place, u32 len)
+int redis_scan_next(struct redis *r, struct redis_scan *s, int ret, const void *pos, u32 len)
 {
 	if (!ret && r->op->result.len + HEAD > r->op->result.cap)
 		ret = redis_stop(r, REDIS_REPLY);
-	if (ret == STOP && r->why != REDIS_ORDER && s->place_len) {
+	if (ret == STOP && r->why != REDIS_ORDER && s->cursor_len) {
 		/* Leave this entry for the next operation. */
 		r->op->result.len = s->len;
 		s->found = s->found_before;
@@ -47,8 +47,8 @@ int redis_scan_next(struct redis *r, struct redis_scan *s, int ret, const void *
 	}
 	s->left--;
 	s->found_before = s->found;
-	memcpy(s->place, place, len);
-	s->place_len = len;
+	memcpy(s->pos, pos, len);
+	s->cursor_len = len;
 	return ret;
 }
 
@@ -61,7 +61,7 @@ int redis_scan_end(struct redis *r, struct redis_scan *s)
 	memcpy(found, w->out + s->at, len);
 	w->len = s->at;
 	return redis_reply_array(r, 2) ?:
-	       (s->full ? redis_reply_bulk(r, s->place, s->place_len) : redis_reply_nil(r)) ?:
+	       (s->full ? redis_reply_bulk(r, s->pos, s->cursor_len) : redis_reply_nil(r)) ?:
 	       redis_reply_array(r, s->found) ?: redis_reply(r, found, len);
 }
 
@@ -78,7 +78,7 @@ static int scan_key(struct redis *r, struct redis_scan *s, struct redis_str type
 	if (ret)
 		return ret;
 	key = redis_key_name(&k);
-	ret = redis_match_look(r, s->pattern, key, &same);
+	ret = redis_match_charged(r, s->pattern, key, &same);
 	if (ret || k.stale || !same ||
 	    (type.len && !redis_is(type, redis_type_name(k.type))))
 		return ret;

@@ -232,10 +232,10 @@ bool redis_match(struct redis_str pattern, struct redis_str str)
 	return p == pend;
 }
 
-int redis_match_look(struct redis *r, struct redis_str pattern, struct redis_str s, bool *same)
+int redis_match_charged(struct redis *r, struct redis_str pattern, struct redis_str s, bool *same)
 {
 	/* A matching step is cheaper than processing a byte elsewhere. */
-	const int ret = redis_look(r, (u64)pattern.len * s.len / 4);
+	const int ret = redis_charge(r, (u64)pattern.len * s.len / 4);
 
 	*same = !ret && redis_match(pattern, s);
 	return ret;

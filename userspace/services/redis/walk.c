@@ -41,12 +41,12 @@ void redis_walk_end(struct redis_walk *w)
 
 /* ---- expired and deleted data ---------------------------------------------------- */
 
-#define AT_ONCE		16	/* keys, or elements, that one operation removes */
+#define REMOVE_MAX		16	/* keys, or elements, that one operation removes */
 
 /* Record names are collected first, because records cannot be removed during an iteration. */
 struct names {
-	u8 name[AT_ONCE][PBFT_KV_KEY_MAX];
-	u32 len[AT_ONCE], count;
+	u8 name[REMOVE_MAX][PBFT_KV_KEY_MAX];
+	u32 len[REMOVE_MAX], count;
 };
 
 /* Collect the names with @prefix. If @before is set, take only those with an earlier time. */
@@ -59,7 +59,7 @@ static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, stru
 	n->count = 0;
 	if (ret)
 		return ret;
-	while (n->count < AT_ONCE && (ret = pbft_pairs_next(&pairs, &k, &v)) > 0) {
+	while (n->count < REMOVE_MAX && (ret = pbft_pairs_next(&pairs, &k, &v)) > 0) {
 		if (before && (k.mv_size < REDIS_ID_KEY ||
 			       redis_id_of((u8 *)k.mv_data + 2) >= before))
 			break;
@@ -90,7 +90,7 @@ static int remove_stale(struct redis *r, struct names *n)
 /* Remove some elements of the first deleted hash or list. */
 static int remove_elements(struct redis *r, struct names *n)
 {
-	const u8 prefix[] = { 0, REDIS_GONE };
+	const u8 prefix[] = { 0, REDIS_GARBAGE };
 	u8 gone[REDIS_ID_KEY], element[REDIS_ID_KEY];
 	struct pbft_pairs pairs;
 	MDB_val k, v;
@@ -115,7 +115,7 @@ static int remove_elements(struct redis *r, struct names *n)
 		ret = redis_delete(r, n->name[i], n->len[i]);
 		r->op->written = 0;
 	}
-	return ret ?: n->count < AT_ONCE ? redis_delete(r, gone, sizeof(gone)) : 0;
+	return ret ?: n->count < REMOVE_MAX ? redis_delete(r, gone, sizeof(gone)) : 0;
 }
 
 int redis_clean(struct redis *r)

@@ -18,7 +18,7 @@ struct difference {
 };
 
 /* Return our snapshot at @seq. It must differ, or the peers' state would not be needed. */
-static const struct pbft_snapshot *copy_at(const struct pbft_store *st, u64 seq)
+static const struct pbft_snapshot *snapshot_at(const struct pbft_store *st, u64 seq)
 {
 	u32 i;
 
@@ -28,8 +28,8 @@ static const struct pbft_snapshot *copy_at(const struct pbft_store *st, u64 seq)
 	return NULL;
 }
 
-static void note(struct difference *d, const struct pbft_page_entry *here,
-		 const struct pbft_page_entry *there)
+static void record_difference(struct difference *d, const struct pbft_page_entry *here,
+			      const struct pbft_page_entry *there)
 {
 	const struct pbft_page_entry *any = here ?: there;
 	char key[PBFT_SHOWN], mine[PBFT_SHOWN] = "missing", theirs[PBFT_SHOWN] = "missing";
@@ -63,7 +63,7 @@ static void compare(struct difference *d, u32 page, const void *ours, u64 our_le
 	while (more_a > 0 || more_b > 0) {
 		order = more_a <= 0 ? 1 : more_b <= 0 ? -1 : pbft_key_cmp(a.key, a.klen, b.key, b.klen);
 		if (order || a.vlen != b.vlen || memcmp(a.value, b.value, a.vlen))
-			note(d, order > 0 ? NULL : &a, order < 0 ? NULL : &b);
+			record_difference(d, order > 0 ? NULL : &a, order < 0 ? NULL : &b);
 		if (order <= 0)
 			more_a = pbft_page_next(&ra, page, &last_a, &a);
 		if (order >= 0)
@@ -73,7 +73,7 @@ static void compare(struct difference *d, u32 page, const void *ours, u64 our_le
 
 void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq)
 {
-	const struct pbft_snapshot *s = copy_at(st, seq);
+	const struct pbft_snapshot *s = snapshot_at(st, seq);
 	struct difference d = { 0 };
 	char err[PBFT_ERR_MAX];
 	u32 page;

@@ -11,21 +11,21 @@
 #include "store/sums.h"
 
 /* Does @page of the refreshed state match @want? */
-static bool stands(const struct pbft_store *st, u32 page, const struct pbft_tree_node *want)
+static bool page_matches(const struct pbft_store *st, u32 page, const struct pbft_tree_node *want)
 {
 	return !test_bit(page, st->damaged) && pbft_tree_node_eq(&st->tree.page[page], want);
 }
 
-bool pbft_store_has(const struct pbft_store *st, u32 page,
-		    const struct pbft_tree_node *want)
+bool pbft_store_has_page(const struct pbft_store *st, u32 page,
+			 const struct pbft_tree_node *want)
 {
-	if (!test_bit(page, st->dirty) && stands(st, page, want))
+	if (!test_bit(page, st->dirty) && page_matches(st, page, want))
 		return true;
 	return st->staged[page] && pbft_tree_node_eq(&st->stage_node[page], want);
 }
 
 /* After a failed installation, unstage corrupted pages. Return true if there were any. */
-static bool drop_spoilt(struct pbft_store *st)
+static bool unstage_corrupt(struct pbft_store *st)
 {
 	bool found = false;
 	const u8 *data;
@@ -86,12 +86,12 @@ static int clean_up(struct pbft_store *st)
 {
 	u32 i;
 
-	if (st->scrambled)
+	if (st->btree_corrupt)
 		return pbft_store_empty_tables(st);
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
 		if (test_bit(i, st->damaged))
 			return pbft_store_sweep(st);
-	return pbft_store_balanced(st) ? 0 : pbft_store_sweep(st);
+	return pbft_store_counts_match(st) ? 0 : pbft_store_sweep(st);
 }
 
 /*
@@ -118,11 +118,11 @@ static int install_pages(struct pbft_install *in, u64 seq)
 	int err;
 
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
-		if (!pbft_store_has(st, i, &target->page[i]))
+		if (!pbft_store_has_page(st, i, &target->page[i]))
 			return -EAGAIN;
 	pbft_store_log_difference(st, target, seq);
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
-		if (!stands(st, i, &target->page[i]))
+		if (!page_matches(st, i, &target->page[i]))
 			__set_bit(i, in->pages);
 	err = adopt_format(in) ?: clean_up(st) ?: replace_pages(in);
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
@@ -132,9 +132,9 @@ static int install_pages(struct pbft_install *in, u64 seq)
 }
 
 /* All pages are installed. Check that no other records remain. */
-static int check_balance(struct pbft_store *st)
+static int check_counts(struct pbft_store *st)
 {
-	return pbft_store_balanced(st) ? 0 :
+	return pbft_store_counts_match(st) ? 0 :
 	       pbft_store_damaged(st, "the index has entries without a key or session");
 }
 
@@ -144,15 +144,15 @@ static void note_installed(struct pbft_store *st, const struct pbft_tree *before
 	u32 i;
 
 	for (i = 0; i < PBFT_TREE_PAGES; i++)
-		if (!stands(st, i, &before->page[i]))
+		if (!page_matches(st, i, &before->page[i]))
 			__set_bit(i, st->sound);
 	memset(st->damaged, 0, sizeof(st->damaged));
-	pbft_store_forget_staged(st);
-	st->scrambled = false;
+	pbft_store_reset_staged(st);
+	st->btree_corrupt = false;
 }
 
 /* Abort the transaction and return to the committed state. */
-static void back_out(struct pbft_store *st, const struct pbft_tree *tree)
+static void abort_install(struct pbft_store *st, const struct pbft_tree *tree)
 {
 	pbft_store_abort(st);
 	pbft_sums_free(st);
@@ -174,13 +174,15 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		return -ENOMEM;
 	}
 	/* Commit first, so that aborting the installation loses nothing else. */
-	err = pbft_store_keep(st) ?: pbft_store_tidy(st) ?: pbft_store_begin(st);
+	err = pbft_tentative_confirm(st) ?: pbft_store_commit_tree(st) ?: pbft_store_begin(st);
 	*before = st->tree;
 	in.was_summed = st->summed;
 	old = st->head;
 	if (!err) {
 		pbft_undo_stop(st);
-		err = install_pages(&in, head->seq) ?: check_balance(st) ?: pbft_store_refresh(st);
+		err = install_pages(&in, head->seq) ?:
+			      check_counts(st)	    ?:
+						      pbft_store_update_tree(st);
 	}
 	if (!err && !pbft_digest_eq(&st->tree.root.digest, &target->root.digest)) {
 		snprintf(st->err, sizeof(st->err),
@@ -198,24 +200,24 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 			   pbft_store_checkpoint(st, &root);
 	}
 	if (err) {
-		back_out(st, before);
+		abort_install(st, before);
 		st->head = old;
 		st->summed = in.was_summed;
 	} else {
 		note_installed(st, before);
 		st->installs++;
-		err = pbft_store_weigh(st);
+		err = pbft_store_compute_usage(st);
 	}
 	free(before);
 	malloc_trim(0);
 	/* The old state is gone, so the replica stops. It will restart with an empty state. */
 	if (err && in.partial)
 		return err == -EAGAIN ? pbft_store_damaged(st, "a staged page is missing") : err;
-	if (err == -EIO && drop_spoilt(st))
+	if (err == -EIO && unstage_corrupt(st))
 		err = -EAGAIN;
-	if (err == -EIO && !st->scrambled) {
+	if (err == -EIO && !st->btree_corrupt) {
 		/* LMDB's keys may be out of order. Retry without reusing any local data. */
-		st->scrambled = true;
+		st->btree_corrupt = true;
 		memset(st->damaged, 0xff, sizeof(st->damaged));
 		err = -EAGAIN;
 	}

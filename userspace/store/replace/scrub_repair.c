@@ -26,18 +26,18 @@ static bool val_eq(const MDB_val *v, const void *data, size_t len)
 
 /* Compares one record in the snapshot and in the current state (the head). */
 struct record {
-	bool in_copy, at_head;
+	bool in_snapshot, at_head;
 	bool right;		/* the head has the correct contents */
 	bool same;		/* the head has the same contents as the snapshot */
 };
 
-static int look(const struct repair *r, MDB_dbi dbi, const void *key, size_t klen,
-		const void *want, size_t wlen, struct record *rec)
+static int compare_record(const struct repair *r, MDB_dbi dbi, const void *key, size_t klen,
+			  const void *want, size_t wlen, struct record *rec)
 {
 	MDB_val copy, head;
 	int err = pbft_scrub_get(r->st, r->s, dbi, key, klen, &copy);
 
-	rec->in_copy = !err;
+	rec->in_snapshot = !err;
 	if (err && err != -ENOENT)
 		return err;
 	err = pbft_store_get(r->st, r->st->txn, dbi, key, klen, &head);
@@ -45,13 +45,13 @@ static int look(const struct repair *r, MDB_dbi dbi, const void *key, size_t kle
 	if (err && err != -ENOENT)
 		return err;
 	rec->right = rec->at_head && val_eq(&head, want, wlen);
-	rec->same = rec->in_copy == rec->at_head &&
+	rec->same = rec->in_snapshot == rec->at_head &&
 		    (!rec->at_head || val_eq(&head, copy.mv_data, copy.mv_size));
 	return 0;
 }
 
-static int put_wrong(const struct repair *r, const struct record *rec, MDB_dbi dbi,
-		     const void *key, size_t klen, const void *want, size_t wlen)
+static int put_if_wrong(const struct repair *r, const struct record *rec, MDB_dbi dbi,
+			const void *key, size_t klen, const void *want, size_t wlen)
 {
 	return rec->right ? 0 : pbft_scrub_put(r->st, dbi, key, klen, want, wlen);
 }
@@ -70,8 +70,8 @@ static int repair_kv(const struct repair *r, const struct pbft_page_entry *e)
 	pbft_value_digest(&vhash, e->value, e->vlen);
 	memcpy(leaf.vhash, vhash.b, sizeof(leaf.vhash));
 	pbft_leaf_key(&lk, r->page, e->key, e->klen);
-	err = look(r, r->st->kv, e->key, e->klen, e->value, e->vlen, &value) ?:
-	      look(r, r->st->leaf, lk.b, lk.len, &leaf, llen, &index);
+	err = compare_record(r, r->st->kv, e->key, e->klen, e->value, e->vlen, &value) ?:
+	      compare_record(r, r->st->leaf, lk.b, lk.len, &leaf, llen, &index);
 	if (err)
 		return err;
 	index.right |= r->st->summed && index.at_head;
@@ -81,8 +81,8 @@ static int repair_kv(const struct repair *r, const struct pbft_page_entry *e)
 	if (!r->whole && (!value.same || !index.same ||
 			  (!value.at_head && !index.at_head)))
 		return 0;
-	return put_wrong(r, &value, r->st->kv, e->key, e->klen, e->value, e->vlen) ?:
-	       put_wrong(r, &index, r->st->leaf, lk.b, lk.len, &leaf, llen);
+	return put_if_wrong(r, &value, r->st->kv, e->key, e->klen, e->value, e->vlen) ?:
+	       put_if_wrong(r, &index, r->st->leaf, lk.b, lk.len, &leaf, llen);
 }
 
 /* ---- a session and its replies ---------------------------------------------------------- */
@@ -104,10 +104,10 @@ static int repair_reply(const struct repair *r, u32 client, u64 t, u32 status,
 	memcpy(rec->digest, digest.b, sizeof(rec->digest));
 	memcpy(rec->data, data, len);
 	pbft_reply_key(key, client, t);
-	err = look(r, r->st->reply, key, sizeof(key), rec, sizeof(*rec) + len, &now);
+	err = compare_record(r, r->st->reply, key, sizeof(key), rec, sizeof(*rec) + len, &now);
 	if (!err && (r->whole || (now.same && now.at_head)))
-		err = put_wrong(r, &now, r->st->reply, key, sizeof(key), rec,
-				sizeof(*rec) + len);
+		err = put_if_wrong(r, &now, r->st->reply, key, sizeof(key), rec,
+				   sizeof(*rec) + len);
 	free(rec);
 	return err;
 }
@@ -155,15 +155,15 @@ static int repair_session(const struct repair *r, const struct pbft_page_entry *
 	int err;
 
 	pbft_leaf_key(&lk, r->page, e->key, 4);
-	err = look(r, r->st->session, e->key, 4, e->value, len, &session) ?:
-	      look(r, r->st->leaf, lk.b, lk.len, "", 0, &index) ?:
+	err = compare_record(r, r->st->session, e->key, 4, e->value, len, &session) ?:
+	      compare_record(r, r->st->leaf, lk.b, lk.len, "", 0, &index) ?:
 	      same_session(r, e, &session, &same);
 	if (err || !same)
 		return err;
 	if (r->whole || session.same)
-		err = put_wrong(r, &session, r->st->session, e->key, 4, e->value, len);
+		err = put_if_wrong(r, &session, r->st->session, e->key, 4, e->value, len);
 	/* Sessions are never deleted, so the leaf must exist in any case. */
-	return err ?: put_wrong(r, &index, r->st->leaf, lk.b, lk.len, "", 0) ?:
+	return err ?: put_if_wrong(r, &index, r->st->leaf, lk.b, lk.len, "", 0) ?:
 	       pbft_page_each_reply(e, each_reply, &arg);
 }
 
@@ -295,7 +295,7 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 	r.whole = unchanged(st, s, page);
 	/* A sum that was prepared for the migration may include the damage. */
 	if (!st->summed)
-		pbft_sums_forget(st, page);
+		pbft_sums_invalidate(st, page);
 	ret = drop_extra(&r, data, len) ?: repair_entries(&r, data, len) ?:
 	      write_node(st, page);
 	if (!ret)

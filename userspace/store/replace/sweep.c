@@ -29,7 +29,7 @@ static int has_leaf(struct pbft_store *st, const struct table *t, const MDB_val 
 }
 
 /* Is a leaf in the page that its key hashes to? If not, mark the leaf's page dirty. */
-static bool leaf_at_home(struct pbft_store *st, const MDB_val *k)
+static bool leaf_in_right_page(struct pbft_store *st, const MDB_val *k)
 {
 	const u8 *b = k->mv_data;
 	const u32 page = k->mv_size < 2 ? PBFT_TREE_PAGES : b[0] << 8 | b[1];
@@ -64,7 +64,7 @@ static int sweep(struct pbft_store *st, MDB_dbi dbi, const struct table *t)
 	if (rc)
 		return pbft_store_fail(st, "scan for stray records", rc);
 	while (!rc && ret >= 0 && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT))) {
-		ret = t ? has_leaf(st, t, &k) : leaf_at_home(st, &k);
+		ret = t ? has_leaf(st, t, &k) : leaf_in_right_page(st, &k);
 		if (!ret)
 			rc = mdb_cursor_del(cur, 0);
 		else if (ret > 0 && !ascends(&last, &k))
@@ -91,7 +91,7 @@ int pbft_store_sweep(struct pbft_store *st)
 	return err;
 }
 
-bool pbft_store_balanced(struct pbft_store *st)
+bool pbft_store_counts_match(struct pbft_store *st)
 {
 	MDB_stat leaves, keys, sessions;
 

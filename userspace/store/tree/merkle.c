@@ -158,7 +158,7 @@ u32 pbft_tree_page_of(enum pbft_tree_space space, const void *key, u32 klen)
 	       (d.b[0] | (u32)d.b[1] << 8) % PBFT_TREE_SPACE_PAGES;
 }
 
-static u8 *sum_room(struct pbft_page_sum *s, size_t len)
+static u8 *sum_reserve(struct pbft_page_sum *s, size_t len)
 {
 	u8 *p;
 
@@ -246,7 +246,7 @@ void pbft_page_sum_start(struct pbft_page_sum *s, u32 page, bool summed)
 	s->len = 0;
 	s->size = 0;
 	s->nomem = false;
-	p = sum_room(s, PAGE_PREFIX);
+	p = sum_reserve(s, PAGE_PREFIX);
 	if (!p)
 		return;
 	memcpy(p, LABEL_PAGE, sizeof(LABEL_PAGE) - 1);
@@ -256,7 +256,7 @@ void pbft_page_sum_start(struct pbft_page_sum *s, u32 page, bool summed)
 void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,
 		       u32 vlen, const struct pbft_digest *vhash)
 {
-	u8 *p = sum_room(s, 8 + klen + PBFT_DIGEST_LEN);
+	u8 *p = sum_reserve(s, 8 + klen + PBFT_DIGEST_LEN);
 
 	if (!p)
 		return;

@@ -210,7 +210,7 @@ int main(int argc, char **argv)
 	int ret;
 
 	program_name = "pbft-bench";
-	pbft_keep_secrets();
+	pbft_disable_coredump();
 	pbft_output_begin();
 	ret = start(argc, argv);
 	return output_complete() ? ret : ret ?: EXIT_OUTPUT;

@@ -189,7 +189,7 @@ static bool workload(const char *text, struct config *cfg)
 	return good;
 }
 
-static bool take(int opt, const char *arg, struct config *cfg)
+static bool parse_option(int opt, const char *arg, struct config *cfg)
 {
 	switch (opt) {
 	case 'c':
@@ -314,7 +314,7 @@ int parse_options(int argc, char **argv, struct config *cfg)
 		}
 		if (opt == '?')
 			wrong_option(argv);
-		if (!take(opt, optarg, cfg))
+		if (!parse_option(opt, optarg, cfg))
 			return 1 + 2;
 	}
 	if (optind < argc) {

@@ -136,7 +136,7 @@ static void fill_client(struct bench_client *c, u64 now)
 }
 
 /* Open loop: issue every operation that is due, to any client with a free slot. */
-static void arrive(struct bench *b, u64 now)
+static void issue_arrivals(struct bench *b, u64 now)
 {
 	double ns_each = NSEC_PER_SEC / b->cfg.rate;
 	u32 tried = 0;
@@ -244,7 +244,7 @@ static int watch_clients(struct bench *b)
 	return ep;
 }
 
-static void take_turn(struct bench *b, u32 i)
+static void poll_client(struct bench *b, u32 i)
 {
 	if (b->transport)
 		pbft_transport_poll(b->transport, 0);
@@ -263,7 +263,7 @@ static void scan(struct bench *b, u64 now)
 		if (!b->cfg.rate)
 			fill_client(c, now);
 		if (!b->transport && pbft_client_deadline(c->client) <= now)
-			take_turn(b, i);
+			poll_client(b, i);
 	}
 }
 
@@ -271,11 +271,11 @@ static void scan(struct bench *b, u64 now)
 static void submit_all(struct bench *b, u64 now)
 {
 	if (b->transport && pbft_transport_deadline(b->transport) <= now)
-		take_turn(b, 0);
+		poll_client(b, 0);
 }
 
 /* Return the time until the next timer scan or the next arrival. */
-static struct timespec pause_for(const struct bench *b, u64 now, u64 scan_at)
+static struct timespec poll_timeout(const struct bench *b, u64 now, u64 scan_at)
 {
 	u64 until = scan_at, due;
 
@@ -303,12 +303,12 @@ static void loop(struct bench *b, int ep)
 			scan_at = now + SCAN_NS;
 		}
 		if (b->cfg.rate)
-			arrive(b, now);
+			issue_arrivals(b, now);
 		submit_all(b, now);
-		wait = pause_for(b, now, scan_at);
+		wait = poll_timeout(b, now, scan_at);
 		got = epoll_pwait2(ep, events, EVENTS, &wait, NULL);
 		for (i = 0; i < got; i++)
-			take_turn(b, events[i].data.u32);
+			poll_client(b, events[i].data.u32);
 		now = now_ns();
 	}
 }

@@ -5,7 +5,7 @@
 
 #define ID	"%016llx"
 
-bool take_ttl(const char *text, s64 *ttl)
+bool parse_ttl(const char *text, s64 *ttl)
 {
 	u64 ns;
 
@@ -75,7 +75,7 @@ static const struct {
 	{ "revoke", PBFT_MVCC_REVOKE }, { "show", PBFT_MVCC_LEASE }, { "list", PBFT_MVCC_LEASES },
 };
 
-static bool take_request(int argc, char **argv, struct pbft_mvcc_request *rq)
+static bool parse_request(int argc, char **argv, struct pbft_mvcc_request *rq)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(verbs); i++)
 		if (!strcmp(argv[0], verbs[i].name))
@@ -86,7 +86,7 @@ static bool take_request(int argc, char **argv, struct pbft_mvcc_request *rq)
 	}
 	rq->flags = rq->type == PBFT_MVCC_LEASE ? PBFT_MVCC_KEYS_ONLY : 0;
 	if (rq->type == PBFT_MVCC_GRANT)
-		return take_ttl(argv[1], &rq->ttl);
+		return parse_ttl(argv[1], &rq->ttl);
 	return argc == 1 || take_lease(argv[1], &rq->lease);
 }
 
@@ -96,7 +96,7 @@ int cmd_lease(struct tool *t, int argc, char **argv)
 	struct pbft_mvcc_response *res;
 	int ret;
 
-	if (!take_request(argc, argv, &rq))
+	if (!parse_request(argc, argv, &rq))
 		return EXIT_USAGE;
 	ret = mvcc_request(t, &rq, &res) ?:
 	      mvcc_exit_status(t, res->ttl < 0 ? PBFT_MVCC_LEASE_NOT_FOUND : 0);

@@ -33,7 +33,7 @@ static void lock_changed(void *arg, int err, s64 token)
 	h->lost = err;
 }
 
-static void take_signal(struct holder *h)
+static void handle_signal(struct holder *h)
 {
 	struct signalfd_siginfo info;
 	int status;
@@ -52,14 +52,14 @@ static void take_signal(struct holder *h)
 }
 
 /* Serve the client and the signals once, and wait until @until at the latest. */
-static void turn(struct holder *h, u64 until)
+static void poll_once(struct holder *h, u64 until)
 {
 	struct pollfd p[] = { { pbft_client_fd(h->t->client), POLLIN, 0 }, { h->signals, POLLIN, 0 } };
 	const u64 now = now_ns(), due = min(until, pbft_mvcc_deadline(h->t->mvcc));
 	const u64 ns = max(due, now) - now;
 
 	ppoll(p, ARRAY_SIZE(p), &(struct timespec){ ns / NSEC_PER_SEC, ns % NSEC_PER_SEC }, NULL);
-	take_signal(h);
+	handle_signal(h);
 	h->lost = min(pbft_mvcc_poll(h->t->mvcc, 0), 0) ?: h->lost;
 }
 
@@ -75,7 +75,7 @@ static int acquire(struct holder *h)
 
 		if (now_ns() >= until)
 			return mvcc_exit_status(h->t, -ETIMEDOUT);
-		turn(h, until);
+		poll_once(h, until);
 	}
 	return h->signal ? 128 + h->signal : mvcc_exit_status(h->t, h->lost);
 }
@@ -92,7 +92,7 @@ static pid_t start_command(const struct holder *h, char **command)
 	return supervisor_start(command, &h->old_mask);
 }
 
-static int hold(struct holder *h, char **command)
+static int hold_lock(struct holder *h, char **command)
 {
 	if (!*command)
 		printf(wants_json ? "{\"token\":%lld}\n" : "%lld\n", (long long)h->token);
@@ -103,7 +103,7 @@ static int hold(struct holder *h, char **command)
 		return EXIT_USAGE;
 	}
 	while (!h->lost && (*command ? h->child : !h->signal))
-		turn(h, U64_MAX);
+		poll_once(h, U64_MAX);
 	if (!h->lost || (*command && !h->child))
 		return h->status;
 	report_error("the lock is lost, because %s%s",
@@ -131,7 +131,7 @@ static void release(struct holder *h, s64 ttl)
 	if (pbft_mvcc_lock_close(h->lock, min_t(s64, ttl, DEFAULT_TTL) * NSEC_PER_SEC, released, &done))
 		return;
 	while (!done && !h->signal)
-		turn(h, U64_MAX);
+		poll_once(h, U64_MAX);
 }
 
 static int run_locked(struct tool *t, const char *name, const char *value, char **command)
@@ -152,7 +152,7 @@ static int run_locked(struct tool *t, const char *name, const char *value, char 
 						   pbft_slice_of(value), ttl, lock_changed, &h));
 	if (ret)
 		return ret;
-	ret = acquire(&h) ?: hold(&h, command);
+	ret = acquire(&h) ?: hold_lock(&h, command);
 	release(&h, ttl);
 	return ret;
 }

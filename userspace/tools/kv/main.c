@@ -145,7 +145,7 @@ static const struct option long_options[] = {
 	{ 0 }
 };
 
-static bool take_command_option(int opt, struct tool *t)
+static bool parse_command_option(int opt, struct tool *t)
 {
 	switch (opt) {
 	case 'F':
@@ -161,7 +161,7 @@ static bool take_command_option(int opt, struct tool *t)
 	case 'N':
 		return take_number("the count", optarg, &t->count);
 	case 'T':
-		return take_ttl(optarg, &t->ttl);
+		return parse_ttl(optarg, &t->ttl);
 	default:
 		if (pbft_seconds_from_text(&t->wait, optarg, 1000000000))
 			return true;
@@ -171,14 +171,14 @@ static bool take_command_option(int opt, struct tool *t)
 }
 
 /* Return 0 to go on, else the exit status + 1. */
-static int take_option(int opt, char **argv, struct tool *t, struct options *o)
+static int parse_option(int opt, char **argv, struct tool *t, struct options *o)
 {
 	double number;
 
 	if (strchr("FEPRNTW", opt)) {
 		if (!strchr(o->given, opt))
 			o->given[strlen(o->given)] = opt;
-		return take_command_option(opt, t) ? 0 : 1 + EXIT_USAGE;
+		return parse_command_option(opt, t) ? 0 : 1 + EXIT_USAGE;
 	}
 	switch (opt) {
 	case 'c':
@@ -301,7 +301,7 @@ static bool open_client(struct tool *t, const struct options *o)
 	return !ret;
 }
 
-static bool be_open_client(struct tool *t, const struct options *o)
+static bool run_as_open_client(struct tool *t, const struct options *o)
 {
 	char err[512];
 	const char *cluster = pbft_find_cluster(o->cluster, "-c FILE", err, sizeof(err));
@@ -319,7 +319,7 @@ static bool be_open_client(struct tool *t, const struct options *o)
 	return !ret;
 }
 
-static bool be_client(struct tool *t, struct options *o, const struct command *cmd)
+static bool run_as_client(struct tool *t, struct options *o, const struct command *cmd)
 {
 	if (!o->open)
 		return read_files(t, o) && (cmd->run == cmd_status || open_client(t, o));
@@ -328,20 +328,20 @@ static bool be_client(struct tool *t, struct options *o, const struct command *c
 		return false;
 	}
 	if (!t->id && !t->logged && cmd->run != cmd_status)
-		return be_open_client(t, o);
+		return run_as_open_client(t, o);
 	report_error("--id, --logged and status are for registered clients, not for --open");
 	return false;
 }
 
 /* Unless @anywhere is set, options end at the first argument, so later ones may look like options. */
-static int take_options(int argc, char **argv, bool anywhere, struct tool *t, struct options *o)
+static int parse_options(int argc, char **argv, bool anywhere, struct tool *t, struct options *o)
 {
 	static const char letters[] = "+c:i:k:t:0qhV";
 	int opt, ret;
 
 	optind = 0;
 	while ((opt = getopt_long(argc, argv, letters + anywhere, long_options, NULL)) != -1) {
-		ret = take_option(opt, argv, t, o);
+		ret = parse_option(opt, argv, t, o);
 		if (ret)
 			return ret;
 	}
@@ -365,18 +365,18 @@ static int run(int argc, char **argv)
 	const char *name;
 	int ret;
 
-	ret = take_options(argc, argv, false, &tool, &options);
+	ret = parse_options(argc, argv, false, &tool, &options);
 	if (ret)
 		return ret - 1;
 	argc -= optind;
 	argv += optind;
 	name = argv[0];
-	ret = name ? take_options(argc, argv, false, &tool, &options) : 0;
+	ret = name ? parse_options(argc, argv, false, &tool, &options) : 0;
 	if (ret)
 		return ret - 1;
 	cmd = find_command(name);
 	if (cmd && has_late_options(cmd, argc - optind, argv + optind))
-		ret = take_options(argc, argv, true, &tool, &options);
+		ret = parse_options(argc, argv, true, &tool, &options);
 	if (ret)
 		return ret - 1;
 	argc -= optind;
@@ -384,7 +384,7 @@ static int run(int argc, char **argv)
 	if (!cmd || !check_usage(cmd, &tool, &options, argc))
 		return EXIT_USAGE;
 	ret = EXIT_USAGE;
-	if (be_client(&tool, &options, cmd))
+	if (run_as_client(&tool, &options, cmd))
 		ret = cmd->run(&tool, argc, argv);
 	explicit_bzero(tool.key, sizeof(tool.key));
 	pbft_mvcc_close(tool.mvcc);
@@ -399,7 +399,7 @@ int main(int argc, char **argv)
 	int ret;
 
 	program_name = "pbft-kv";
-	pbft_keep_secrets();
+	pbft_disable_coredump();
 	pbft_output_begin();
 	signal(SIGPIPE, SIG_IGN);
 	ret = run(argc, argv);

@@ -246,7 +246,7 @@ static int visit_range(struct tool *t, struct pbft_mvcc_request rq,
 			rq.key = (struct pbft_slice){ res->kvs[i].key.data, res->kvs[i].key.len + 1 };
 		}
 		rq.revision = rq.revision ?: res->revision;
-	} while (res->more && pbft_output_good());
+	} while (res->more && pbft_output_ok());
 	pbft_mvcc_response_free(res);
 	return EXIT_DONE;
 }

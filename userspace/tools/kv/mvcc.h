@@ -19,7 +19,7 @@ bool take_range(const struct tool *t, int argc, char **argv, struct pbft_mvcc_re
 		u8 buf[PBFT_MVCC_KEY_MAX + 1]);
 bool take_lease(const char *text, s64 *id);
 bool take_number(const char *what, const char *text, s64 *number);
-bool take_ttl(const char *text, s64 *ttl);
+bool parse_ttl(const char *text, s64 *ttl);
 
 /* Print a tab, and untrusted bytes as one line of text. */
 void print_field(struct pbft_slice s);

@@ -143,12 +143,12 @@ static bool has_blank_end(const u8 *s, u32 len, bool or_beginning)
 }
 
 /* A line's bytes are stored unchanged. These count the records where that may be unintended. */
-struct doubts {
+struct warnings {
 	unsigned long long quotes, blank_keys, blank_values, foreign, nuls, bare, tabs;
 	bool first_bare;
 };
 
-static void count_doubts(struct doubts *d, const struct record *v, bool first)
+static void count_warnings(struct warnings *d, const struct record *v, bool first)
 {
 	d->quotes += quoted(v->key, v->klen) && (!v->vlen || quoted(v->value, v->vlen));
 	d->blank_keys += has_blank_end(v->key, v->klen, true);
@@ -160,7 +160,7 @@ static void count_doubts(struct doubts *d, const struct record *v, bool first)
 	d->foreign += !pbft_text_is_utf8(v->key, v->klen) || !pbft_text_is_utf8(v->value, v->vlen);
 }
 
-static void report_doubts(const struct records *r, const struct doubts *d)
+static void report_warnings(const struct records *r, const struct warnings *d)
 {
 	const char *path = r->in.path;
 
@@ -190,7 +190,7 @@ static void report_doubts(const struct records *r, const struct doubts *d)
 
 static bool check_all(struct records *r)
 {
-	struct doubts doubts = { 0 };
+	struct warnings warnings = { 0 };
 	u8 last[PBFT_KV_KEY_MAX];
 	struct record rec;
 	u32 last_len = 0;
@@ -204,7 +204,7 @@ static bool check_all(struct records *r)
 		last_len = rec.klen;
 		memcpy(last, rec.key, last_len);
 		if (r->parse == parse_line)
-			count_doubts(&doubts, &rec, r->pass.done == 1);
+			count_warnings(&warnings, &rec, r->pass.done == 1);
 	}
 	if (next == NEXT_FAILED)
 		return false;
@@ -212,7 +212,7 @@ static bool check_all(struct records *r)
 	if (!r->count)
 		report_error("%s: there is nothing in it", r->in.path);
 	else if (r->parse == parse_line)
-		report_doubts(r, &doubts);
+		report_warnings(r, &warnings);
 	return records_rewind(r);
 }
 

@@ -47,7 +47,7 @@ static bool bytes_field(struct json_object *o, const char *name, const char *hex
 
 /* These return NEXT_END for a valid line that is not a record. */
 
-static enum next take_record(struct records *r, struct json_object *o, struct record *out)
+static enum next parse_record(struct records *r, struct json_object *o, struct record *out)
 {
 	static u8 key[PBFT_KV_KEY_MAX], value[PBFT_KV_VALUE_MAX];
 	size_t klen, vlen;
@@ -65,7 +65,7 @@ static enum next take_record(struct records *r, struct json_object *o, struct re
 	return NEXT_RECORD;
 }
 
-static enum next take_header(struct records *r, struct json_object *o)
+static enum next parse_header(struct records *r, struct json_object *o)
 {
 	size_t len;
 
@@ -80,7 +80,7 @@ static enum next take_header(struct records *r, struct json_object *o)
 	return NEXT_END;
 }
 
-static enum next take_trailer(struct records *r, struct json_object *o)
+static enum next parse_trailer(struct records *r, struct json_object *o)
 {
 	const u64 records = json_object_get_uint64(json_object_object_get(o, "records"));
 	char hex[2 * sizeof(r->pass.sum.sha256) + 1];
@@ -100,7 +100,7 @@ static enum next take_trailer(struct records *r, struct json_object *o)
 	return NEXT_END;
 }
 
-static enum next take_line(struct records *r, const u8 *line, u32 len, struct record *out)
+static enum next parse_line(struct records *r, const u8 *line, u32 len, struct record *out)
 {
 	struct json_tokener *parser = json_tokener_new();
 	struct json_object *o;
@@ -117,11 +117,11 @@ static enum next take_line(struct records *r, const u8 *line, u32 len, struct re
 		next = malformed(r, r->pass.unterminated ? "is incomplete: the file is truncated" :
 							   "is not one JSON object");
 	else if (json_object_object_get(o, "format"))
-		next = take_header(r, o);
+		next = parse_header(r, o);
 	else if (json_object_object_get(o, "checksum"))
-		next = take_trailer(r, o);
+		next = parse_trailer(r, o);
 	else
-		next = take_record(r, o, out);
+		next = parse_record(r, o, out);
 	json_object_put(o);
 	json_tokener_free(parser);
 	return next;
@@ -140,7 +140,7 @@ enum next records_parse_json(struct records *r, struct record *out)
 		len = size - (size && line[size - 1] == '\r');
 		pbft_text_trim(&line, &len);
 		if (len)
-			next = take_line(r, line, len, out);
+			next = parse_line(r, line, len, out);
 	}
 	if (next != NEXT_END || (!r->pass.in_backup && (r->pass.had_backup || !r->only_backup)))
 		return next;

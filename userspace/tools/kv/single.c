@@ -70,7 +70,7 @@ static bool ask(struct tool *t, int len, struct answer *a)
 	return ask_by(t->logged ? pbft_client_call_append : pbft_client_call, t, len, a);
 }
 
-static bool take_string(struct answer *a, const u8 **s, u32 *len)
+static bool parse_string(struct answer *a, const u8 **s, u32 *len)
 {
 	if (!pbft_kv_read_string(&a->rest, s, len))
 		return true;
@@ -96,7 +96,7 @@ static int ask_code(struct tool *t, int len, const char *no)
 }
 
 /* Return true if the plain encoder has failed, with the result @len, and the cluster runs mvcc. */
-static bool only_mvcc_can(struct tool *t, int len, const char *key)
+static bool require_mvcc(struct tool *t, int len, const char *key)
 {
 	return len < 0 && *key && runs_mvcc(t, PROBE_NS);
 }
@@ -128,7 +128,7 @@ int cmd_put(struct tool *t, int argc, char **argv)
 	if (t->file && !read_value(t->file, &value))
 		return EXIT_USAGE;
 	len = pbft_kv_put(op, sizeof(op), key.data, key.len, value.data, value.len);
-	if (t->lease || only_mvcc_can(t, len, argv[0]))
+	if (t->lease || require_mvcc(t, len, argv[0]))
 		return mvcc_put(t, key, value);
 	return ask_code(t, len, "not stored");
 }
@@ -137,7 +137,7 @@ int cmd_del(struct tool *t, int argc, char **argv)
 {
 	const int len = pbft_kv_delete(op, sizeof(op), argv[0], strlen(argv[0]));
 
-	if (t->prefix || only_mvcc_can(t, len, argv[0]))
+	if (t->prefix || require_mvcc(t, len, argv[0]))
 		return mvcc_del(t, argv[0]);
 	return ask_code(t, len, "no such key");
 }
@@ -166,7 +166,7 @@ int cmd_get(struct tool *t, int argc, char **argv)
 
 	if (t->prefix)
 		return cmd_range(t, argc, argv);
-	if (t->revision || only_mvcc_can(t, len, argv[0]))
+	if (t->revision || require_mvcc(t, len, argv[0]))
 		return mvcc_get(t, argv[0]);
 	if (!encoded(t, len))
 		return EXIT_USAGE;
@@ -174,7 +174,7 @@ int cmd_get(struct tool *t, int argc, char **argv)
 		if (a.code != PBFT_KV_OK) {
 			report_error("no such key");
 			ret = EXIT_NO;
-		} else if (take_string(&a, &value, &vlen)) {
+		} else if (parse_string(&a, &value, &vlen)) {
 			print_value(t, "value", value, vlen);
 			ret = EXIT_DONE;
 		}
@@ -183,7 +183,7 @@ int cmd_get(struct tool *t, int argc, char **argv)
 	return a.needs_mvcc ? mvcc_get(t, argv[0]) : ret;
 }
 
-static int take_conflict(struct answer *a)
+static int parse_conflict(struct answer *a)
 {
 	const u8 *value;
 	u32 vlen;
@@ -195,7 +195,7 @@ static int take_conflict(struct answer *a)
 	}
 	if (!have)
 		return report_conflict(NULL);
-	if (!take_string(a, &value, &vlen))
+	if (!parse_string(a, &value, &vlen))
 		return EXIT_CLUSTER;
 	return report_conflict(&(struct pbft_slice){ value, vlen });
 }
@@ -208,12 +208,12 @@ int cmd_cas(struct tool *t, int argc, char **argv)
 	struct answer a;
 	int ret = EXIT_CLUSTER;
 
-	if (only_mvcc_can(t, len, argv[0]))
+	if (require_mvcc(t, len, argv[0]))
 		return mvcc_cas(t, argv[0], have_old ? argv[1] : NULL, argv[2]);
 	if (!encoded(t, len))
 		return EXIT_USAGE;
 	if (ask(t, len, &a))
-		ret = a.code == PBFT_KV_OK ? EXIT_DONE : take_conflict(&a);
+		ret = a.code == PBFT_KV_OK ? EXIT_DONE : parse_conflict(&a);
 	free(a.data);
 	return a.needs_mvcc ? mvcc_cas(t, argv[0], have_old ? argv[1] : NULL, argv[2]) : ret;
 }
@@ -235,7 +235,7 @@ static bool parse_page(struct answer *a, struct page *page)
 	for (page->count = 0; !pbft_kv_read_end(&a->rest); page->count++) {
 		struct record r;
 
-		if (!take_string(a, &r.key, &r.klen) || !take_string(a, &r.value, &r.vlen))
+		if (!parse_string(a, &r.key, &r.klen) || !parse_string(a, &r.value, &r.vlen))
 			return false;
 		if (r.klen > PBFT_KV_KEY_MAX || page->count == PAGE_RECORDS) {
 			report_error("the key-value service gave too long a key, or too many");
@@ -272,7 +272,7 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 	dump_begin(&dump, t->backup ? DUMP_BACKUP : wants_json ? DUMP_JSON :
 			  t->nul ? DUMP_PAIRS : DUMP_LINES);
 	/* main() reports an output error. */
-	while (good && page.more && pbft_output_good()) {
+	while (good && page.more && pbft_output_ok()) {
 		len = pbft_kv_list(op, sizeof(op), prefix, strlen(prefix), last, last_len,
 				   PAGE_RECORDS);
 		if (!encoded(t, len))
@@ -298,7 +298,7 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 	progress_end();
 	if (!good)
 		return EXIT_CLUSTER;
-	if (!pbft_output_good())
+	if (!pbft_output_ok())
 		return EXIT_OUTPUT;
 	return dump_end(&dump) ? EXIT_DONE : EXIT_USAGE;
 }

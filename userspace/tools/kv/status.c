@@ -4,14 +4,15 @@
 #include "tool.h"
 
 /* After this time the other replicas have also noticed that a replica has stopped. */
-#define PATIENCE	(3500 * NSEC_PER_MSEC)
+#define QUERY_TIMEOUT	(3500 * NSEC_PER_MSEC)
 
 int cmd_status(struct tool *t, int argc, char **argv)
 {
 	struct pbft_health health;
 	bool shown = waiting(t);
 	int ret = pbft_cluster_health(t->cluster, t->id, t->key,
-				      min_t(u64, t->timeout ?: PATIENCE, PATIENCE), &health);
+				      min_t(u64, t->timeout ?: QUERY_TIMEOUT, QUERY_TIMEOUT),
+				      &health);
 
 	waited(shown);
 	if (ret) {

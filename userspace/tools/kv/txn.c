@@ -61,7 +61,7 @@ static bool at_end(struct parser *p)
 }
 
 /* Decode what follows a backslash. Return the byte, or -1. */
-static int take_escape(struct parser *p)
+static int parse_escape(struct parser *p)
 {
 	static const char letters[] = "nrt\\\"", bytes[] = "\n\r\t\\\"";
 	const char *letter = *p->at ? strchr(letters, *p->at) : NULL;
@@ -79,7 +79,7 @@ static int take_escape(struct parser *p)
 }
 
 /* A word is in double quotes, or ends at one of @stops. */
-static bool take_word(struct parser *p, const char *stops, const char *missing, struct pbft_slice *s)
+static bool parse_token(struct parser *p, const char *stops, const char *missing, struct pbft_slice *s)
 {
 	char *out;
 
@@ -95,7 +95,7 @@ static bool take_word(struct parser *p, const char *stops, const char *missing, 
 	*s = (struct pbft_slice){ out, 0 };
 	for (p->at++; *p->at != '"';) {
 		const u8 c = *p->at++;
-		const int byte = c == '\\' ? take_escape(p) : c;
+		const int byte = c == '\\' ? parse_escape(p) : c;
 
 		if (!c || byte < 0)
 			return refuse(p, c ? "an escape is none of \\n, \\r, \\t, \\\\, \\\" and \\xNN" :
@@ -106,12 +106,12 @@ static bool take_word(struct parser *p, const char *stops, const char *missing, 
 	return true;
 }
 
-static bool take_integer(struct parser *p, int base, s64 *number)
+static bool parse_integer(struct parser *p, int base, s64 *number)
 {
 	char text[24] = { 0 }, *end;
 	struct pbft_slice s;
 
-	if (!take_word(p, BLANKS, "a number is missing", &s))
+	if (!parse_token(p, BLANKS, "a number is missing", &s))
 		return false;
 	memcpy(text, s.data, min(s.len, sizeof(text) - 1));
 	errno = 0;
@@ -138,7 +138,7 @@ static bool parse_compare(struct parser *p, struct pbft_mvcc_compare *c)
 		;
 	if (c->field == ARRAY_SIZE(fields) || !skip(p, "("))
 		return refuse(p, "a comparison begins with value(KEY), version(KEY), create(KEY), mod(KEY) or lease(KEY); requests follow an empty line, or the keyword then");
-	if (!take_word(p, BLANKS ")", "the key is missing", &c->key))
+	if (!parse_token(p, BLANKS ")", "the key is missing", &c->key))
 		return false;
 	if (!skip(p, ")"))
 		return refuse(p, "a closing parenthesis is missing; put a key with blanks in double quotes");
@@ -148,8 +148,8 @@ static bool parse_compare(struct parser *p, struct pbft_mvcc_compare *c)
 		return refuse(p, "the relation is none of =, !=, < and >");
 	p->at += *p->at == '=';
 	if (c->field == PBFT_MVCC_VALUE)
-		return take_word(p, BLANKS, "the value is missing; an empty one is \"\"", &c->value);
-	return take_integer(p, c->field == PBFT_MVCC_LEASE_ID ? 16 : 10, &c->number);
+		return parse_token(p, BLANKS, "the value is missing; an empty one is \"\"", &c->value);
+	return parse_integer(p, c->field == PBFT_MVCC_LEASE_ID ? 16 : 10, &c->number);
 }
 
 static bool parse_request(struct parser *p, struct pbft_mvcc_request *rq, u8 *end)
@@ -158,19 +158,19 @@ static bool parse_request(struct parser *p, struct pbft_mvcc_request *rq, u8 *en
 		   skip(p, "del") ? PBFT_MVCC_DELETE : 0;
 	if (!rq->type)
 		return refuse(p, "a request begins with put, get or del");
-	if (!take_word(p, BLANKS, "the key is missing", &rq->key))
+	if (!parse_token(p, BLANKS, "the key is missing", &rq->key))
 		return false;
 	if (rq->type == PBFT_MVCC_PUT)
-		return take_word(p, BLANKS, "the value is missing; an empty one is \"\"", &rq->value) &&
-		       (!(skip(p, "--lease=") || skip(p, "--lease")) || take_integer(p, 16, &rq->lease));
+		return parse_token(p, BLANKS, "the value is missing; an empty one is \"\"", &rq->value) &&
+		       (!(skip(p, "--lease=") || skip(p, "--lease")) || parse_integer(p, 16, &rq->lease));
 	if (skip(p, "--prefix"))
 		pbft_mvcc_prefix(rq->key, &rq->key, &rq->end, end);
 	else if (!at_end(p) && strncmp(p->at, "--", 2))
-		return take_word(p, BLANKS, "", &rq->end);
+		return parse_token(p, BLANKS, "", &rq->end);
 	return true;
 }
 
-static int take_keyword(struct parser *p)
+static int parse_keyword(struct parser *p)
 {
 	for (int i = IF; i <= ELSE; i++)
 		if (skip(p, keywords[i]))
@@ -180,7 +180,7 @@ static int take_keyword(struct parser *p)
 
 static bool parse_line(struct parser *p)
 {
-	const int keyword = take_keyword(p);
+	const int keyword = parse_keyword(p);
 	size_t n;
 
 	if (keyword >= 0 && keyword < (int)p->section)
@@ -216,7 +216,7 @@ static bool parse(struct parser *p, char *text, size_t len)
 		if (next > line && next[-1] == '\r')
 			next[-1] = ' ';
 		p->at = line;
-		p->has_keywords |= take_keyword(p) >= 0;
+		p->has_keywords |= parse_keyword(p) >= 0;
 	}
 	for (char *line = text; line < text + len; line = next + 1) {
 		next = line + strlen(line);

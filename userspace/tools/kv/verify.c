@@ -133,7 +133,7 @@ static int verify_encode(struct pipeline *p, struct pending *item, void *out, si
 	return pbft_kv_get(out, cap, r.key, r.klen);
 }
 
-static void judge(struct verify *v, const struct pending *item, bool found, bool matched)
+static void record_outcome(struct verify *v, const struct pending *item, bool found, bool matched)
 {
 	v->keys++;
 	if (matched)
@@ -163,14 +163,14 @@ static bool verify_result(struct pipeline *p, const struct pending *item, u8 cod
 	}
 	matched = found && vlen == item->vlen && !memcmp(value, item->value, vlen);
 	if (v->table.fd < 0) {
-		judge(v, item, found, matched);
+		record_outcome(v, item, found, matched);
 		return true;
 	}
 	if (key_table_get(&v->table, item->key, item->klen, &e)) {
 		e.found |= found;
 		e.matched |= matched;
 		if (++e.answered == candidates(v, &e))
-			judge(v, item, e.found, e.matched);
+			record_outcome(v, item, e.found, e.matched);
 		if (key_table_put(&v->table, &e))
 			return true;
 	}

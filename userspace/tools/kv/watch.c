@@ -17,9 +17,9 @@ struct watching {
 };
 
 /* Count one line of output. Return false if the command should end. */
-static bool go_on(struct watching *w)
+static bool count_line(struct watching *w)
 {
-	w->done = ++w->printed == w->t->count || !pbft_output_good();
+	w->done = ++w->printed == w->t->count || !pbft_output_ok();
 	return !w->done;
 }
 
@@ -50,7 +50,7 @@ static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 	w->created = true;
 	for (size_t i = 0; i < u->n_events && !w->done; i++) {
 		print_event(&u->events[i]);
-		go_on(w);
+		count_line(w);
 	}
 	fflush(stdout);
 	if (w->done || !err)
@@ -77,7 +77,7 @@ int cmd_watch(struct tool *t, int argc, char **argv)
 				   wants_json ? PBFT_MVCC_PREV_KV : 0, updated, &w);
 	if (err)
 		return mvcc_exit_status(t, err);
-	while (!err && !w.done && pbft_output_good()) {
+	while (!err && !w.done && pbft_output_ok()) {
 		err = min(pbft_mvcc_poll(t->mvcc, w.created ? U64_MAX : t->timeout ?: U64_MAX), 0);
 		err = err ?: w.created ? 0 : -ETIMEDOUT;
 	}
@@ -115,7 +115,7 @@ static bool print_entries(struct following *f, struct pbft_kv_reader *r)
 			print_field((struct pbft_slice){ value, vlen });
 			putchar('\n');
 		}
-		if (!go_on(&f->w))
+		if (!count_line(&f->w))
 			break;
 	}
 	return true;
@@ -150,7 +150,7 @@ int cmd_follow(struct tool *t, int argc, char **argv)
 	}
 	if (argc)
 		memcpy(f.last, argv[0], f.len);
-	for (; !f.w.done && pbft_output_good(); timeout = 0) {
+	for (; !f.w.done && pbft_output_ok(); timeout = 0) {
 		const s64 before = f.w.printed;
 		const int len = pbft_kv_follow(op, sizeof(op), f.last, f.len);
 		int err = pbft_client_long_poll(t->client, op, len, timeout, polled, &f);

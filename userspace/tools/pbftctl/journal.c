@@ -11,7 +11,7 @@
 #include "lib/journal/file.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
-struct look {
+struct inspection {
 	const char *path;
 	int fd;
 	bool dump;
@@ -34,7 +34,7 @@ static bool has_seq(u8 code)
 	       code != PBFT_REC_FORGOT;
 }
 
-static void print_record(const struct look *l, const struct pbft_record *rec)
+static void print_record(const struct inspection *l, const struct pbft_record *rec)
 {
 	char digest[2 * 8 + 1];
 
@@ -54,7 +54,7 @@ static void print_record(const struct look *l, const struct pbft_record *rec)
 	putchar('\n');
 }
 
-static struct json_object *record_json(const struct look *l, const struct pbft_record *rec)
+static struct json_object *record_json(const struct inspection *l, const struct pbft_record *rec)
 {
 	struct json_object *o = json_object_new_object();
 	char digest[2 * PBFT_DIGEST_LEN + 1];
@@ -75,7 +75,7 @@ static struct json_object *record_json(const struct look *l, const struct pbft_r
 
 static int on_record(void *arg, const struct pbft_record *rec)
 {
-	struct look *l = arg;
+	struct inspection *l = arg;
 
 	if (!l->any || l->last != l->j.end)
 		l->frames++;
@@ -94,9 +94,9 @@ static int on_record(void *arg, const struct pbft_record *rec)
 	return 0;
 }
 
-static int read_all(struct look *l, const char **why)
+static int read_all(struct inspection *l, const char **why)
 {
-	struct pbft_journal_io io = pbft_journal_file_io_look(&l->fd);
+	struct pbft_journal_io io = pbft_journal_file_io_ro(&l->fd);
 	struct pbft_wire_id id = { 0 };
 	u32 self = 0;
 	u64 bytes;
@@ -126,7 +126,7 @@ static int read_all(struct look *l, const char **why)
 	return rc;
 }
 
-static struct json_object *summary_json(const struct look *l, int rc)
+static struct json_object *summary_json(const struct inspection *l, int rc)
 {
 	struct json_object *o = json_object_new_object();
 
@@ -140,7 +140,7 @@ static struct json_object *summary_json(const struct look *l, int rc)
 	return o;
 }
 
-static void summary(const struct look *l, int rc)
+static void summary(const struct inspection *l, int rc)
 {
 	if (wants_json) {
 		print_json_line(summary_json(l, rc));
@@ -161,13 +161,13 @@ static void summary(const struct look *l, int rc)
 	putchar('\n');
 }
 
-static int look_at(const struct command *cmd, struct look *l)
+static int inspect_journal(const struct command *cmd, struct inspection *l)
 {
 	const char *why;
 	char err[256];
 	int rc;
 
-	l->fd = pbft_journal_file_look(l->path, err, sizeof(err));
+	l->fd = pbft_journal_file_open_ro(l->path, err, sizeof(err));
 	if (l->fd < 0)
 		return failed(cmd, "%s", err);
 	rc = read_all(l, &why);
@@ -182,7 +182,7 @@ static int look_at(const struct command *cmd, struct look *l)
 static int run(const struct command *cmd, int argc, char **argv)
 {
 	const char *pos[2] = { 0 };
-	struct look l = { 0 };
+	struct inspection l = { 0 };
 
 	if (parse_args(cmd, argc, argv, NULL, 0, pos, 2, 2))
 		return EXIT_USAGE;
@@ -190,7 +190,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	l.dump = !strcmp(pos[0], "dump");
 	if (!l.dump && strcmp(pos[0], "verify"))
 		return misused(cmd, "%s: the journal commands are dump and verify", pos[0]);
-	return look_at(cmd, &l);
+	return inspect_journal(cmd, &l);
 }
 
 const struct command cmd_journal = {

@@ -8,7 +8,7 @@
 struct journal_args {
 	const char *path, *mode, *size;
 	u64 bytes;
-	enum pbft_journal_was was;
+	enum pbft_journal_prior was;
 };
 
 /* Return 0 with up->journal_mode set, or an exit status. */

@@ -64,7 +64,7 @@ static void usage(FILE *f)
 		   "Exit status: 0 done, 1 failed, 2 usage, 3 timeout.\n");
 }
 
-static const struct command *known(const char *name)
+static const struct command *find_or_exit(const char *name)
 {
 	const struct command *cmd = find(name);
 
@@ -87,7 +87,7 @@ int main(int argc, char **argv)
 {
 	const struct command *cmd;
 
-	pbft_keep_secrets();
+	pbft_disable_coredump();
 	pbft_output_begin();
 	/*
 	 * Look for --json first, so that an error in an earlier argument is also reported in
@@ -104,7 +104,7 @@ int main(int argc, char **argv)
 		char *help[] = { argc > 2 ? argv[2] : NULL, (char *)"--help", NULL };
 
 		if (argc > 2) {
-			cmd = known(argv[2]);
+			cmd = find_or_exit(argv[2]);
 			return cmd->run(cmd, 2, help);
 		}
 		usage(stdout);
@@ -114,6 +114,6 @@ int main(int argc, char **argv)
 		pbft_print_version("pbftctl");
 		return finish(NULL, EXIT_OK);
 	}
-	cmd = known(argv[1]);
+	cmd = find_or_exit(argv[1]);
 	return finish(cmd, cmd->run(cmd, argc - 1, argv + 1));
 }

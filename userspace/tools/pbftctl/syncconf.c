@@ -140,7 +140,7 @@ static int sync_to(const struct command *cmd, const char *name, struct pbft_clus
 		/* The module does not know about OpenClients. */
 		if ((dry_run || in->cluster.open_clients != c->open_clients) &&
 		    in->st.state != PBFT_STATE_DOWN &&
-		    pbft_cluster_fixed(&in->cluster, c, in->st.self, err, sizeof(err)))
+		    pbft_cluster_check_reload(&in->cluster, c, in->st.self, err, sizeof(err)))
 			rc = failed(cmd, "%s: %s", name, err);
 		else if (!dry_run && pbft_nl_set(nl, name, &setup))
 			rc = set_failed(cmd, nl, name);

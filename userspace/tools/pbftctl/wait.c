@@ -20,7 +20,7 @@
 
 #define POLL_MS		50
 #define POLL_EVENTS_MS	1000	/* if every awaited condition has an event */
-#define PATIENCE	NSEC_PER_SEC	/* after this long, a terminal shows the progress */
+#define PROGRESS_DELAY	NSEC_PER_SEC	/* after this long, a terminal shows the progress */
 /* Wait for a userspace replica to start, without --timeout. */
 #define START_TIME	(30 * NSEC_PER_SEC)
 /* Seconds; small enough that the deadline cannot overflow. */
@@ -38,7 +38,7 @@ struct wanted {
 	u64 deadline;		/* CLOCK_MONOTONIC ns; 0: none */
 };
 
-static bool fulfilled(const struct wanted *w, const struct pbft_nl_status *st)
+static bool condition_met(const struct wanted *w, const struct pbft_nl_status *st)
 {
 	if (st->state != PBFT_STATE_UP)
 		return w->or_down && st->state == PBFT_STATE_DOWN;
@@ -64,7 +64,7 @@ static void draw(struct wanted *w, const struct pbft_nl_status *st)
 	int width = sizeof(full) - 1, n;
 
 	if (!(st->flags & PBFT_F_FETCHING) || !st->fetch_total) {
-		if (now_ns() - w->began < PATIENCE || !isatty(STDERR_FILENO))
+		if (now_ns() - w->began < PROGRESS_DELAY || !isatty(STDERR_FILENO))
 			return;
 		if (st->recovery.state == PBFT_RECOVERY_RUNNING)
 			fprintf(stderr, "\r%s: %u of %u pages checked\033[K", w->name,
@@ -72,7 +72,7 @@ static void draw(struct wanted *w, const struct pbft_nl_status *st)
 		else
 			fprintf(stderr, "\r%s: view %" PRIu64 ", executed %" PRIu64 ", waiting for %s\033[K",
 				w->name, (u64)st->view, (u64)st->head.seq,
-				span_text(now_ns() - w->began).s);
+				duration_text(now_ns() - w->began).s);
 		w->drawn = true;
 		return;
 	}
@@ -94,38 +94,38 @@ static void print_timeout(const struct wanted *w, const struct pbft_nl_status *s
 {
 	char line[2048] = "";
 	FILE *f = fmemopen(line, sizeof(line) - 1, "w");
-	struct pbft_why why;
+	struct pbft_diagnosis why;
 
 	if (f) {
 		print_status_line(f, st);
-		find_why(w->name, st, true, &why);
-		print_why(f, "; ", st, &why);
+		query_stall_reason(w->name, st, true, &why);
+		print_stall_reason(f, "; ", st, &why);
 		fclose(f);
 	}
 	failed(w->cmd, "%s: timeout; it is %s", w->name, line);
 }
 
 /* The status covers only some settings. A health query compares the rest, and the members. */
-static bool all_alike(struct wanted *w, const struct pbft_nl_instance *in)
+static bool configs_match(struct wanted *w, const struct pbft_nl_instance *in)
 {
 	const bool ask = now_ns() >= w->ask_at;
-	struct pbft_why why;
+	struct pbft_diagnosis why;
 
 	if (ask)
-		w->ask_at = now_ns() + pbft_why_interval(in->cluster.n_replicas);
-	find_why(w->name, &in->st, ask, &why);
+		w->ask_at = now_ns() + pbft_health_interval(in->cluster.n_replicas);
+	query_stall_reason(w->name, &in->st, ask, &why);
 	return !why.differs[0];
 }
 
 /* Return -1 to keep waiting, or else the exit status. */
-static int look(struct wanted *w, struct pbft_nl *nl)
+static int poll_status(struct wanted *w, struct pbft_nl *nl)
 {
 	struct pbft_nl_instance *in;
 	int rc;
 
 	if (get_instance(w->cmd, nl, w->name, &in))
 		return EXIT_FAILED;
-	rc = fulfilled(w, &in->st) && (!w->synced || all_alike(w, in)) ? EXIT_OK : -1;
+	rc = condition_met(w, &in->st) && (!w->synced || configs_match(w, in)) ? EXIT_OK : -1;
 	if (rc < 0 && w->progress)
 		draw(w, &in->st);
 	else
@@ -155,7 +155,7 @@ static int pause_ms(const struct wanted *w)
 	return left < (u64)ms ? (int)left : ms;
 }
 
-/* The event is only a wake-up, because look() reads the state. */
+/* The event is only a wake-up, because poll_status() reads the state. */
 static void on_event(void *arg, enum pbft_nl_event event,
 		     const struct pbft_nl_status *st)
 {
@@ -167,7 +167,7 @@ static int wait_for(struct wanted *w, struct pbft_nl *nl,
 	struct pollfd p = { .fd = pbft_nl_fd(events), .events = POLLIN };
 	int rc;
 
-	while ((rc = look(w, nl)) < 0) {
+	while ((rc = poll_status(w, nl)) < 0) {
 		if (poll(&p, 1, pause_ms(w)) < 0 && errno != EINTR)
 			return failed(w->cmd, "poll: %s", strerror(errno));
 		rc = pbft_nl_events_recv(events, on_event, NULL);

@@ -27,7 +27,7 @@ struct check {
 	struct pbft_recorded file;
 	struct side first, second;
 	struct outcome *outcomes;	/* of all operations in the first run */
-	u32 n, room;
+	u32 n, capacity;
 	u32 batches;
 	char what[512];
 	struct batch batch;
@@ -123,14 +123,14 @@ static int next_batch(struct check *c)
 
 static int add(struct check *c, const struct outcome *o)
 {
-	if (c->n == c->room) {
-		const u32 more = c->room * 2 + 64;
+	if (c->n == c->capacity) {
+		const u32 more = c->capacity * 2 + 64;
 		struct outcome *p = realloc(c->outcomes, more * sizeof(*p));
 
 		if (!p)
 			return fail("out of memory");
 		c->outcomes = p;
-		c->room = more;
+		c->capacity = more;
 	}
 	c->outcomes[c->n++] = *o;
 	return SAME;
@@ -176,7 +176,7 @@ static int run_second(struct check *c)
 	u32 i, n = 0;
 
 	while ((more = next_batch(c)) > 0) {
-		if (n && n < c->n && side_anew(s))
+		if (n && n < c->n && side_restart(s))
 			return fail(s->err);
 		for (i = 0; i < c->batch.count; i++) {
 			if (n == c->n)
@@ -283,7 +283,7 @@ int main(int argc, char **argv)
 	rc = parse(&c.first.opts, argc, argv);
 	if (rc < 0) {
 		c.second.opts = c.first.opts;
-		c.second.opts.strange = true;
+		c.second.opts.perturb = true;
 		progress_begin("executing");
 		rc = check(&c, argv[optind + 1]);
 	}

@@ -51,7 +51,7 @@ struct side {
 /* These return 0, or -errno with s->err. */
 int side_open(struct side *s);
 /* Replace the service's process by a new one. */
-int side_anew(struct side *s);
+int side_restart(struct side *s);
 int side_put(struct side *s, const void *key, u32 klen, const void *value, u32 vlen);
 /* Pass @count operations of @b, starting at @first, to the service, and then run each. */
 int side_begin(struct side *s, const struct batch *b, u32 first, u32 count);

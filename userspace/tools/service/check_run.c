@@ -53,7 +53,7 @@ int side_open(struct side *s)
 {
 	struct pbft_store_opts opts = { .cluster = 1, .epoch = 1 };
 	const char *tmp = getenv("TMPDIR");
-	int rc = side_anew(s);
+	int rc = side_restart(s);
 
 	if (rc)
 		return rc;
@@ -72,7 +72,7 @@ int side_open(struct side *s)
 	return pbft_store_open(&s->st, &opts, s->err, sizeof(s->err));
 }
 
-int side_anew(struct side *s)
+int side_restart(struct side *s)
 {
 	int err;
 
@@ -125,7 +125,7 @@ int side_begin(struct side *s, const struct batch *b, u32 first, u32 count)
 
 /* ---- the outcome of an operation --------------------------------------------------------------- */
 
-static void *room(size_t size)
+static void *xmalloc(size_t size)
 {
 	void *p = malloc(size + 1);
 
@@ -138,7 +138,7 @@ static void *room(size_t size)
 
 static struct piece piece(const void *data, size_t len)
 {
-	struct piece p = { room(len), len };
+	struct piece p = { xmalloc(len), len };
 
 	if (len)
 		memcpy(p.data, data, len);
@@ -201,13 +201,13 @@ static int collect(struct side *s, struct outcome *out)
 {
 	struct pbft_changes all;
 	size_t at, n = 0;
-	int err = pbft_undo_collected(s->st, &all);
+	int err = pbft_savepoint_take_log(s->st, &all);
 
 	if (err)
 		return err;
 	for (at = 0; at < all.len; at += pbft_undo_rec_len(all.buf + at))
 		n++;
-	out->changes = room(n * sizeof(*out->changes));
+	out->changes = xmalloc(n * sizeof(*out->changes));
 	for (at = 0; !err && at < all.len; at += pbft_undo_rec_len(all.buf + at)) {
 		const struct pbft_undo_rec *rec = (const void *)(all.buf + at);
 
@@ -228,14 +228,15 @@ int side_execute(struct side *s, const struct batch *b, u32 i, struct outcome *o
 		.client = b->reqs[i].client, .time = b->head.time, .number = i + 1,
 		.open_key = b->open_keys[i], .result = { result, sizeof(result), 0 },
 	};
-	struct pbft_op_start start;
+	struct pbft_op_savepoint start;
 	int err;
 
 	*out = (struct outcome){ 0 };
 	pbft_store_op_begin(s->st, &start);
 	err = s->ops->execute(s->ops, &op);
 	if (!err)
-		err = op.status == PBFT_ST_OK ? collect(s, out) : pbft_store_op_undo(s->st, &start);
+		err = op.status == PBFT_ST_OK ? collect(s, out) :
+						pbft_store_op_rollback(s->st, &start);
 	pbft_store_op_end(s->st, &start);
 	out->status = op.status;
 	if (!err)

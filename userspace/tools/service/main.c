@@ -40,7 +40,7 @@ static struct running *to_running(struct pbft_op *op)
 	return (struct running *)op;	/* its first member */
 }
 
-static struct pbft_bytes give(struct running *r, const void *data, size_t len)
+static struct pbft_bytes copy_for_service(struct running *r, const void *data, size_t len)
 {
 	struct given *g = need(malloc(sizeof(*g) + len + 1));
 	const struct pbft_bytes b = { g->data, len };
@@ -62,7 +62,7 @@ static int answer(struct running *r, struct pbft_bytes *rest)
 		exit(0);
 	if (len < 2 || frame[0] != 'V')
 		errx(1, "pbftd has sent a malformed answer");
-	*rest = frame[1] ? give(r, frame + 2, len - 2) : (struct pbft_bytes){ "", 0 };
+	*rest = frame[1] ? copy_for_service(r, frame + 2, len - 2) : (struct pbft_bytes){ "", 0 };
 	len = frame[1];
 	free(frame);
 	return len;
@@ -94,7 +94,7 @@ static int op_next(struct pbft_op *op, struct pbft_bytes prefix, struct pbft_byt
 	klen = pair.len < 4 ? 0 : get_le32(p);
 	if (!klen || klen > pair.len - 4)
 		errx(1, "pbftd has sent a malformed answer");
-	*key = give(r, p + 4, klen);
+	*key = copy_for_service(r, p + 4, klen);
 	*value = (struct pbft_bytes){ p + 4 + klen, pair.len - 4 - klen };
 	return 1;
 }
@@ -187,7 +187,7 @@ static __attribute__((noinline)) void fill_stack(void)
 
 static void execute(struct running *r, const uint8_t *request, uint32_t len)
 {
-	const struct pbft_bytes given = give(r, request, len);
+	const struct pbft_bytes given = copy_for_service(r, request, len);
 	struct given *g;
 	uint8_t status;
 	int ret;

@@ -27,14 +27,14 @@ static u64 allocated(int dir)
 
 static int rewrite(struct database *db)
 {
-	const struct pbft_store_opts opts = { .dir = db->dir, .no_copies = true };
+	const struct pbft_store_opts opts = { .dir = db->dir, .no_snapshots = true };
 	char err[PBFT_ERR_MAX];
 	struct pbft_store *st;
 	int rc = open_database(db, false, &st);
 
 	if (rc)
 		return rc;
-	if (pbft_store_begin(st) || pbft_store_check_whole(st))
+	if (pbft_store_begin(st) || pbft_store_check_complete(st))
 		rc = failed(db->cmd, "%s", st->err);
 	pbft_store_close(st);
 	if (rc || pbft_store_open(&st, &opts, err, sizeof(err)))

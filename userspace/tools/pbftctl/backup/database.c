@@ -32,7 +32,7 @@ int find_database(struct database *db, const struct command *cmd, const char *na
 int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
 {
 	const struct pbft_store_opts opts = {
-		.dir = db->dir, .read_only = true, .no_copies = !checkpoints,
+		.dir = db->dir, .read_only = true, .no_snapshots = !checkpoints,
 	};
 	char err[PBFT_ERR_MAX];
 
@@ -43,19 +43,19 @@ int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
  * Ask the replica for an early checkpoint. If that fails, as with an older release, the cluster's
  * heartbeats reach the next checkpoint anyway.
  */
-static void hasten(const struct database *db)
+static void force_checkpoint(const struct database *db)
 {
 	struct pbft_nl *nl;
 	char err[512];
 
 	if (pbft_nl_connect(&nl, control_path(db->name), false, err, sizeof(err)))
 		return;
-	pbft_nl_hasten(nl, db->name);
+	pbft_nl_force_checkpoint(nl, db->name);
 	pbft_nl_close(nl);
 }
 
 /* *@last is the batch of the newest checkpoint, or 0. */
-static int look(struct database *db, u64 *last)
+static int read_last_checkpoint(struct database *db, u64 *last)
 {
 	struct pbft_store *st;
 	const int rc = open_database(db, true, &st);
@@ -70,13 +70,13 @@ static int look(struct database *db, u64 *last)
 int await_checkpoint(struct database *db, u64 deadline)
 {
 	u64 first, last, ask_at = 0;
-	int rc = look(db, &first);
+	int rc = read_last_checkpoint(db, &first);
 
-	for (last = first; !rc && last == first && pbft_store_in_use(db->dir); rc = look(db, &last)) {
+	for (last = first; !rc && last == first && pbft_store_in_use(db->dir); rc = read_last_checkpoint(db, &last)) {
 		if (now_ns() >= deadline)
 			return EXIT_TIMEOUT;
 		if (now_ns() >= ask_at) {
-			hasten(db);
+			force_checkpoint(db);
 			ask_at = now_ns() + ASK_INTERVAL;
 		}
 		poll(NULL, 0, POLL_MS);

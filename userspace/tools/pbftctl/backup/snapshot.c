@@ -74,8 +74,8 @@ static void print_info(FILE *f, const struct pbft_snap_info *info, bool attested
 		info->service, info->cluster, info->epoch);
 	fprintf(f, "batch    %" PRIu64 "\nsize     %" PRIu64 " bytes in %" PRIu64 " records\n",
 		info->head.seq, info->bytes, info->pairs);
-	fprintf(f, "time     %s\n", info->head.time ? moment_text(info->head.time).s : "none");
-	fprintf(f, "saved    %s\ndigest   %s\n", moment_text(info->saved).s, root);
+	fprintf(f, "time     %s\n", info->head.time ? timestamp_text(info->head.time).s : "none");
+	fprintf(f, "saved    %s\ndigest   %s\n", timestamp_text(info->saved).s, root);
 	if (attested)
 		fprintf(f, "A correct replica vouches for this snapshot.\n");
 }

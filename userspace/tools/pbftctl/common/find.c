@@ -46,7 +46,8 @@ static int no_module(const struct command *cmd, const char *err, int rc)
 		      " A userspace replica is named by the path of its database, such as ./db");
 }
 
-static int reach(const struct command *cmd, const char *name, bool events, struct pbft_nl **nl)
+static int connect_replica(const struct command *cmd, const char *name, bool events,
+			   struct pbft_nl **nl)
 {
 	char err[512];
 	int rc = pbft_nl_connect(nl, control_path(name), events, err, sizeof(err));
@@ -56,12 +57,12 @@ static int reach(const struct command *cmd, const char *name, bool events, struc
 
 int open_replica(const struct command *cmd, const char *name, struct pbft_nl **nl)
 {
-	return reach(cmd, name, false, nl);
+	return connect_replica(cmd, name, false, nl);
 }
 
 int open_events(const struct command *cmd, const char *name, struct pbft_nl **nl)
 {
-	return reach(cmd, name, true, nl);
+	return connect_replica(cmd, name, true, nl);
 }
 
 static void get_services(struct pbft_nl_instance **end)

@@ -84,7 +84,7 @@ int find_cluster(const struct command *cmd, struct pbft_cluster *c, const char *
 const char *instance_file(const struct command *cmd, const char *name, const char *ending,
 			  const char *what);
 /* Warn if the client library does not support the cluster's MAC. */
-void look_at_mac(const struct command *cmd, const struct pbft_cluster *c);
+void warn_unknown_mac(const struct command *cmd, const struct pbft_cluster *c);
 /* Resolve the members' host names, and warn of those that fail. */
 void resolve_cluster(const struct command *cmd, const struct pbft_cluster *c);
 /* A group may share a client's key file, but not that of a replica or administrator. */
@@ -157,9 +157,10 @@ const struct pbft_nl_peer *peer_of(const struct pbft_nl_instance *in, u32 id);
 /* ---- why.c ---------------------------------------------------------------- */
 
 /* Diagnose a stall. With @ask, query the peers and wait briefly. Unknown causes stay empty. */
-void find_why(const char *name, const struct pbft_nl_status *st, bool ask, struct pbft_why *why);
+void query_stall_reason(const char *name, const struct pbft_nl_status *st, bool ask,
+			struct pbft_diagnosis *why);
 /* Print each diagnosis that the status line lacks, prefixed with @before. */
-void print_why(FILE *f, const char *before, const struct pbft_nl_status *st,
-	       const struct pbft_why *why);
+void print_stall_reason(FILE *f, const char *before, const struct pbft_nl_status *st,
+			const struct pbft_diagnosis *why);
 
 #endif /* PBFT_TOOLS_PBFTCTL_COMMON_PBFTCTL_H */

@@ -17,7 +17,7 @@ int probe_begin(struct probe *v, const struct command *cmd, const char *name)
 
 int probe_round(struct probe *v)
 {
-	if (pbft_nl_survey(v->nl, v->name, &v->s, true))
+	if (pbft_nl_health_query(v->nl, v->name, &v->s, true))
 		return set_failed(v->cmd, v->nl, v->name);
 	if (v->s.n != v->in->cluster.n_replicas)
 		return failed(v->cmd, "%s was reconfigured meanwhile: try again", v->name);
@@ -33,7 +33,7 @@ int probe_round(struct probe *v)
 			v->of[i].delay = is->delay;
 	}
 	v->rounds++;
-	pbft_survey_health(&v->s, &v->in->cluster, &v->health);
+	pbft_health_summarize(&v->s, &v->in->cluster, &v->health);
 	return 0;
 }
 
@@ -43,14 +43,14 @@ int probe_for(struct probe *v, u64 ns, bool until_all)
 	int rc = 0;
 
 	for (u64 left = ns; !rc && left; left -= min_t(u64, left, PROBE_ROUND)) {
-		const u32 answered = hweight64(pbft_survey_answered(&v->s));
+		const u32 answered = hweight64(pbft_health_answered(&v->s));
 		int len = 0;
 
 		if (until_all && answered == v->s.n)
 			break;
 		if (shown)
 			len = fprintf(stderr, "%u of %u replicas answer; %s left", answered, v->s.n,
-				      span_text(left).s);
+				      duration_text(left).s);
 		if (v->each_round)
 			v->each_round(v);
 		usleep(PROBE_ROUND / 1000);

@@ -13,7 +13,7 @@ struct probe {
 	struct pbft_nl *nl;
 	struct pbft_nl_instance *in;	/* at the start of the probe */
 	u64 began;
-	struct pbft_survey s;		/* the latest, without reports older than the probe */
+	struct pbft_health_query s;	/* the latest, without reports older than the probe */
 	struct pbft_health health;	/* the health derived from @s */
 	u32 rounds;
 	void (*each_round)(const struct probe *v);	/* optional */

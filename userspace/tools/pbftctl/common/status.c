@@ -30,7 +30,7 @@ void print_recovery(FILE *f, const struct pbft_nl_status *st)
 		fprintf(f, " at %" PRIu64, (u64)r->seq);
 	fprintf(f, ", %u damaged, %u repaired", r->damaged, r->repaired);
 	if (r->state != PBFT_RECOVERY_RUNNING)
-		fprintf(f, ", ended %s", moment_text(r->ended).s);
+		fprintf(f, ", ended %s", timestamp_text(r->ended).s);
 }
 
 void print_status_line(FILE *f, const struct pbft_nl_status *st)

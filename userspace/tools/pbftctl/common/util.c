@@ -56,8 +56,8 @@ static void print_help(const struct command *cmd)
 	exit(finish(cmd, EXIT_OK));
 }
 
-static int take_opt(const struct command *cmd, const struct opt *o,
-		    const char *arg)
+static int parse_opt(const struct command *cmd, const struct opt *o,
+		     const char *arg)
 {
 	if (o->flag) {
 		*o->flag = true;
@@ -114,7 +114,7 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 		for (i = 0; c < 256 && i < n_opts; i++)
 			if (opts[i].letter == c)
 				c = 256 + i;
-		if (take_opt(cmd, &opts[c - 256], optarg))
+		if (parse_opt(cmd, &opts[c - 256], optarg))
 			return EXIT_USAGE;
 	}
 	if (argc - optind < min)
@@ -183,7 +183,7 @@ const char *instance_file(const struct command *cmd, const char *name, const cha
 	return NULL;
 }
 
-void look_at_mac(const struct command *cmd, const struct pbft_cluster *c)
+void warn_unknown_mac(const struct command *cmd, const struct pbft_cluster *c)
 {
 	enum pbft_mac_kind kind;
 

@@ -25,7 +25,7 @@ int load_change(const struct command *cmd, struct pbft_change *ch, struct key_pr
 
 	if (pbft_file_text(path, 1 << 20, &text, err, sizeof(err)))
 		return failed(cmd, "%s", err);
-	pbft_text_plain(text);
+	pbft_text_normalize(text);
 	key_proofs_parse(proofs, text);
 	rc = pbft_change_parse(ch, text, strlen(text), err);
 	free(text);
@@ -36,14 +36,14 @@ int load_change(const struct command *cmd, struct pbft_change *ch, struct key_pr
  * Apply the change locally. *@after is the cluster after the steps that take effect at once. The
  * caller frees it with pbft_cluster_close().
  */
-static int try_change(const struct command *cmd, const struct pbft_change *ch,
-		      const struct pbft_cluster *c, struct pbft_cluster **after)
+static int validate_change(const struct command *cmd, const struct pbft_change *ch,
+			   const struct pbft_cluster *c, struct pbft_cluster **after)
 {
 	char why[PBFT_REFUSAL_MAX] = "out of memory";
 	struct pbft_cluster *now, *next;
 	int rc = 0;
 
-	if (pbft_change_fits(ch, c, why))
+	if (pbft_change_verify(ch, c, why))
 		return failed(cmd, "%s, by the cluster file; pbftctl members brings that up to date", why);
 	if (pbft_change_apply(ch, c, 1, &now, &next, why))
 		return failed(cmd, "%s", why);
@@ -82,8 +82,10 @@ static int run_change(const struct command *cmd, int argc, char **argv)
 	if (!words)
 		return failed(cmd, "out of memory");
 	rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), words, 1, argc) ?:
-	     find_founded(cmd, &c, path) ?: compose(cmd, &ch, &c, words) ?:
-	     try_change(cmd, &ch, &c, &after) ?: print_file(cmd, "change", pbft_change_text(&ch));
+		     find_founded(cmd, &c, path)				 ?:
+		     compose(cmd, &ch, &c, words)				 ?:
+		     validate_change(cmd, &ch, &c, &after)			 ?:
+		     print_file(cmd, "change", pbft_change_text(&ch));
 	pbft_cluster_close(after);
 	pbft_change_free(&ch);
 	pbft_cluster_free(&c);
@@ -140,7 +142,7 @@ static int sign(struct signing *s, const char *key_path, const char *path)
 	return rc ? failed(s->cmd, "%s cannot be written: %s", path, strerror(-rc)) : 0;
 }
 
-static const char *meaning(const struct pbft_step *step)
+static const char *describe_step(const struct pbft_step *step)
 {
 	static char text[512];
 	char *out = text;
@@ -162,7 +164,7 @@ static void print_as_json(const struct pbft_change *ch, u32 needed, const char *
 	put_u64(o, "needed", needed);
 	put_string(o, "lockout", lockout);
 	for (u32 i = 0; i < ch->n_steps; i++)
-		json_object_array_add(steps, json_object_new_string(meaning(&ch->steps[i])));
+		json_object_array_add(steps, json_object_new_string(describe_step(&ch->steps[i])));
 	for (u32 i = 0; i < ch->n_signed; i++)
 		json_object_array_add(admins, json_object_new_uint64(ch->signature[i].admin));
 	print_json(o);
@@ -172,7 +174,7 @@ static void print_change(const struct pbft_change *ch, u32 needed, const char *l
 {
 	printf("change %" PRIu64 " in epoch %" PRIu64 ":\n", ch->number, ch->epoch);
 	for (u32 i = 0; i < ch->n_steps; i++)
-		printf("  %s\n", meaning(&ch->steps[i]));
+		printf("  %s\n", describe_step(&ch->steps[i]));
 	printf("signed by %s", ch->n_signed ? "" : "nobody");
 	for (u32 i = 0; i < ch->n_signed; i++)
 		printf("%sadmin %" PRIu64, i ? ", " : "", ch->signature[i].admin);
@@ -195,7 +197,7 @@ static int run_sign(const struct command *cmd, int argc, char **argv)
 	char lockout[PBFT_REFUSAL_MAX] = "";
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &file, 1, 1) ?:
 		 find_founded(cmd, &s.before, path) ?: load_change(cmd, &s.ch, &s.proofs, file) ?:
-		 try_change(cmd, &s.ch, &s.before, &s.after);
+		 validate_change(cmd, &s.ch, &s.before, &s.after);
 
 	if (!rc && key)
 		rc = sign(&s, key, file);

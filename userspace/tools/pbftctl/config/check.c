@@ -6,7 +6,7 @@
 #include "lib/cli/default_paths.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
-static void name_heavy(const struct pbft_voters *v)
+static void warn_heavy_voters(const struct pbft_voters *v)
 {
 	for (u32 i = 0; i < v->n; i++)
 		if (pbft_has_survivor(v, BIT_ULL(i)))
@@ -33,8 +33,8 @@ static int run(const struct command *cmd, int argc, char **argv)
 		printf("%s: cluster 0x%016" PRIx64 ", epoch %u: %u replicas, %s, quorum %u, %u clients\n",
 		       path, c.cfg.cluster, c.cfg.epoch, c.cfg.n, SURVIVED(&c.cfg),
 		       PBFT_VOTERS(&c.cfg)->quorum, pbft_cluster_clients(&c));
-	name_heavy(PBFT_VOTERS(&c.cfg));
-	look_at_mac(cmd, &c);
+	warn_heavy_voters(PBFT_VOTERS(&c.cfg));
+	warn_unknown_mac(cmd, &c);
 	pbft_cluster_free(&c);
 	return EXIT_OK;
 }

@@ -186,7 +186,7 @@ static int make_text(struct genconf *g)
 	if (pbft_cluster_parse(&c, "the new cluster file", g->text, err,
 			       sizeof(err)))
 		return failed(g->cmd, "%s", err);
-	look_at_mac(g->cmd, &c);
+	warn_unknown_mac(g->cmd, &c);
 	pbft_cluster_free(&c);
 	return 0;
 }

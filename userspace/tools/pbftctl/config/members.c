@@ -109,8 +109,8 @@ static int fetch(struct connection *t)
 	int rc;
 
 	do {
-		rc = call(t, pbft_members_ask(&t->fetch, &t->m, &t->op)) ?:
-		     pbft_members_take(&t->fetch, &t->m, t->result, t->result_len);
+		rc = call(t, pbft_members_fetch_op(&t->fetch, &t->m, &t->op)) ?:
+		     pbft_members_fetch_result(&t->fetch, &t->m, t->result, t->result_len);
 		if (rc == -ENODATA) {
 			snprintf(t->waits, sizeof(t->waits),
 				 "the members are not in the log yet: start each daemon with this cluster file, and open the replicas' ports for TCP");
@@ -123,9 +123,9 @@ static int fetch(struct connection *t)
 /* ---- output ---------------------------------------------------------------------------- */
 
 /* Describe the change in progress, or return an empty string. */
-static const char *under_way(const struct pbft_members *m)
+static const char *describe_pending(const struct pbft_members *m)
 {
-	const u64 awaited = pbft_members_asked(m) & ~pbft_members_reported(m, clock_ns(CLOCK_REALTIME));
+	const u64 awaited = pbft_members_awaited(m) & ~pbft_members_reported(m, clock_ns(CLOCK_REALTIME));
 	char names[PBFT_REPLICAS_TEXT_LEN];
 	static char text[400];
 
@@ -161,7 +161,7 @@ static void print_as_json(const struct pbft_members *m)
 	put_u64(o, "clients", pbft_cluster_clients(c));
 	put_u64(o, "admins", c->n_admins);
 	put_u64(o, "approvals", c->approvals);
-	put_string(o, "under_way", under_way(m));
+	put_string(o, "under_way", describe_pending(m));
 	put_json(o, "members", list);
 	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
 		struct json_object *member = json_object_new_object();
@@ -196,7 +196,7 @@ static int print_members(const struct pbft_members *m)
 		putchar('\n');
 	}
 	if (m->next)
-		puts(under_way(m));
+		puts(describe_pending(m));
 	return 0;
 }
 
@@ -210,7 +210,8 @@ static int run_members(const struct command *cmd, int argc, char **argv)
 /* ---- submit ---------------------------------------------------------------------------- */
 
 /* Apply the change locally, as the replicas will, and return the outcome in *@then. */
-static int foresee(struct connection *t, const struct pbft_change *ch, struct pbft_members *then)
+static int simulate_change(struct connection *t, const struct pbft_change *ch,
+			   struct pbft_members *then)
 {
 	const struct pbft_log_head head = { .seq = 1, .time = clock_ns(CLOCK_REALTIME) };
 	char why[PBFT_REFUSAL_MAX] = "out of memory";
@@ -229,7 +230,8 @@ static int foresee(struct connection *t, const struct pbft_change *ch, struct pb
 	return 0;
 }
 
-static int hand_in(struct connection *t, const struct pbft_change *ch, struct pbft_members *then)
+static int submit_change(struct connection *t, const struct pbft_change *ch,
+			 struct pbft_members *then)
 {
 	char *text = pbft_change_text(ch);
 	int rc = !text || strlen(text) > sizeof(t->op.body) ?
@@ -239,7 +241,7 @@ static int hand_in(struct connection *t, const struct pbft_change *ch, struct pb
 	free(text);
 	if (rc || (pbft_is_members_op(t->result, t->result_len) && !t->result->code))
 		return rc;
-	return foresee(t, ch, then) ?: failed(t->cmd, "refused: the members changed meanwhile; submit it again");
+	return simulate_change(t, ch, then) ?: failed(t->cmd, "refused: the members changed meanwhile; submit it again");
 }
 
 static bool replaces_own_key(const struct connection *t, const struct pbft_members *then)
@@ -274,7 +276,7 @@ static int check_new_key(const struct connection *t, const struct pbft_members *
 static int submit_own_key(struct connection *t, const struct pbft_change *ch,
 			  const struct pbft_members *then)
 {
-	const u64 patience = 5 * t->file.cfg.t_base;
+	const u64 call_timeout = 5 * t->file.cfg.t_base;
 	char *text = pbft_change_text(ch);
 	struct pbft_node *self = (struct pbft_node *)pbft_cluster_client(&t->file, t->id);
 	void *result = NULL;
@@ -286,7 +288,7 @@ static int submit_own_key(struct connection *t, const struct pbft_change *ch,
 		return failed(t->cmd, "the change is too long: split it in two");
 	}
 	len = pbft_members_op(&t->op, PBFT_MEMBERS_CHANGE, text, strlen(text));
-	pbft_client_call(t->client, &t->op, len, patience, &status, &result, &len);
+	pbft_client_call(t->client, &t->op, len, call_timeout, &status, &result, &len);
 	free(result);
 	free(text);
 	pbft_client_close(t->client);
@@ -306,10 +308,10 @@ static int await_epoch(struct connection *t, const struct pbft_change *ch, const
 	while (!(rc = fetch(t)) && then->next && m->now->cfg.epoch == ch->epoch) {
 		if (!m->next || m->is.next.replaces || m->now->change != ch->number)
 			return failed(t->cmd, "change %" PRIu64 " was dropped, or has lapsed", ch->number);
-		if (!wants_json && strcmp(t->waits, under_way(m)))
-			puts(under_way(m));
+		if (!wants_json && strcmp(t->waits, describe_pending(m)))
+			puts(describe_pending(m));
 		fflush(stdout);
-		snprintf(t->waits, sizeof(t->waits), "%s", under_way(m));
+		snprintf(t->waits, sizeof(t->waits), "%s", describe_pending(m));
 		poll(NULL, 0, PAUSE_MS);
 	}
 	if (!rc && then->next && (m->now->change != ch->number || pbft_cluster_only(m->now, then->next)))
@@ -324,7 +326,7 @@ static int run_submit(const struct command *cmd, int argc, char **argv)
 	struct pbft_change ch = { 0 };
 	const char *file = NULL;
 	int rc = begin(&t, argc, argv, &file) ?: load_change(cmd, &ch, &t.proofs, file) ?:
-		 foresee(&t, &ch, &then);
+		 simulate_change(&t, &ch, &then);
 	const bool own_key = !rc && replaces_own_key(&t, &then);
 
 	if (own_key)
@@ -332,7 +334,7 @@ static int run_submit(const struct command *cmd, int argc, char **argv)
 	if (!rc && t.dry_run)
 		rc = print_members(&(struct pbft_members){ .now = then.next ?: then.now });
 	else if (!rc)
-		rc = (own_key ? submit_own_key(&t, &ch, &then) : hand_in(&t, &ch, &then)) ?:
+		rc = (own_key ? submit_own_key(&t, &ch, &then) : submit_change(&t, &ch, &then)) ?:
 		     await_epoch(&t, &ch, &then) ?: print_members(&t.m);
 	pbft_members_free(&then);
 	pbft_change_free(&ch);
@@ -383,7 +385,7 @@ static int sign_alone(struct connection *t, struct pbft_change *ch, const char *
 	return 0;
 }
 
-int admin_agree(struct admin_session *s, const char *admin_key, const char *step)
+int admin_submit(struct admin_session *s, const char *admin_key, const char *step)
 {
 	struct connection *t = &s->t;
 	const struct pbft_cluster *c = t->m.now;
@@ -395,8 +397,10 @@ int admin_agree(struct admin_session *s, const char *admin_key, const char *step
 	snprintf(text, sizeof(text), "cluster 0x%016" PRIx64 " epoch %u change %u\n%s",
 		 c->cfg.cluster, c->cfg.epoch, c->change + 1, step);
 	rc = pbft_change_parse(&ch, text, strlen(text), why) ? failed(t->cmd, "%s", why) :
-	     sign_alone(t, &ch, admin_key) ?: foresee(t, &ch, &then) ?: hand_in(t, &ch, &then) ?:
-	     fetch(t);
+	     sign_alone(t, &ch, admin_key)		     ?:
+	     simulate_change(t, &ch, &then)		     ?:
+	     submit_change(t, &ch, &then)		     ?:
+							       fetch(t);
 	pbft_members_free(&then);
 	pbft_change_free(&ch);
 	return rc;

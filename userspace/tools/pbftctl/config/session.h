@@ -16,7 +16,7 @@ int admin_open(struct admin_session **s, const struct command *cmd, const char *
 /* The current cluster file, which is valid until the next change. */
 const struct pbft_cluster *admin_cluster(const struct admin_session *s);
 /* Sign a change with one step, and submit it. This does not wait for a new epoch. */
-int admin_agree(struct admin_session *s, const char *admin_key, const char *step);
+int admin_submit(struct admin_session *s, const char *admin_key, const char *step);
 void admin_close(struct admin_session *s);
 
 #endif /* PBFT_TOOLS_PBFTCTL_CONFIG_SESSION_H */

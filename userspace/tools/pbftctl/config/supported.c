@@ -5,13 +5,13 @@
 #include "lib/certificate/fetch.h"
 #include "lib/certificate/requirements.h"
 #include "lib/config/resolve.h"
-#include "lib/health/survey.h"
+#include "lib/health/query.h"
 #include "lib/util/clock.h"
 #include "supported.h"
 
-#define PATIENCE	(10 * NSEC_PER_SEC)
+#define QUERY_TIMEOUT	(10 * NSEC_PER_SEC)
 #define ASK_EVERY	(200 * NSEC_PER_MSEC)
-#define LOOK_MS		5
+#define POLL_MS		5
 
 /* Encrypt=no counts too, because an earlier release refuses the key whatever its value. */
 static bool sets_encrypt(const struct pbft_change *ch)
@@ -24,23 +24,23 @@ static bool sets_encrypt(const struct pbft_change *ch)
 }
 
 /* Set *@answered to the voters that answered, and return those that support encryption. */
-static u64 ask_voters(const struct pbft_cluster *c, u64 voters, u64 *answered)
+static u64 query_voters(const struct pbft_cluster *c, u64 voters, u64 *answered)
 {
-	const u64 until = now_ns() + PATIENCE;
+	const u64 until = now_ns() + QUERY_TIMEOUT;
 	u64 able = 0, next = 0, signers, now;
 	union pbft_requirements more;
-	struct pbft_ask ask = { 0 };
+	struct pbft_cert_fetch ask = { 0 };
 	struct pbft_cert *s;
 
 	pbft_cluster_resolve(c);
 	while (*answered != voters && (now = now_ns()) < until) {
 		if (now >= next) {
-			pbft_ask_some(&ask, c, voters & ~*answered, pbft_topic(c, PBFT_REQUIREMENTS),
-				      now);
+			pbft_cert_fetch_from(&ask, c, voters & ~*answered, pbft_cert_id(c, PBFT_REQUIREMENTS),
+					     now);
 			next = now + ASK_EVERY;
 		}
-		poll(NULL, 0, LOOK_MS);
-		while ((s = pbft_ask_next(&ask, now))) {
+		poll(NULL, 0, POLL_MS);
+		while ((s = pbft_cert_fetch_next(&ask, now))) {
 			memcpy(&more, s->digest, sizeof(more));
 			if (!pbft_cert_signers(s, c, &signers)) {
 				*answered |= signers;
@@ -50,18 +50,18 @@ static u64 ask_voters(const struct pbft_cluster *c, u64 voters, u64 *answered)
 			free(s);
 		}
 	}
-	pbft_ask_end(&ask);
+	pbft_cert_fetch_end(&ask);
 	return able;
 }
 
 int supported_check(const struct pbft_change *ch, const struct pbft_cluster *now, char *why)
 {
-	const u64 voters = pbft_everybody(PBFT_VOTERS(&now->cfg));
+	const u64 voters = pbft_all_voters(PBFT_VOTERS(&now->cfg));
 	u64 answered = 0, able;
 
 	if (now->encrypt || !sets_encrypt(ch))
 		return 0;
-	able = ask_voters(now, voters, &answered);
+	able = query_voters(now, voters, &answered);
 	if (able == voters)
 		return 0;
 	return pbft_refusal(why, "every voter must run a release that knows Encrypt, and %s did not confirm that: upgrade and start pbftd there, or replace the machine first",

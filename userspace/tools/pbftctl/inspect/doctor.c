@@ -10,7 +10,7 @@
 
 #define TIME_DEFAULT	(5 * NSEC_PER_SEC)	/* long enough for a stall to become overdue */
 /* Seconds to wait for the replica; a hang is reported too. */
-#define PATIENCE	8
+#define CONTROL_TIMEOUT	8
 #define TIME_MAX	3600			/* s */
 
 static const char *const severities[] = { "problem", "warning", "note" };
@@ -61,7 +61,7 @@ static void whole_cluster(struct doctor *d)
 	for (u32 i = 0; i < h->replicas; i++)
 		if (h->member[i].state != PBFT_MEMBER_VOTING && h->member[i].state != PBFT_MEMBER_HEARD)
 			missing |= BIT_ULL(i);
-	if (views > max(1u, pbft_most_within(v, pbft_everybody(v), v->faults)))
+	if (views > max(1u, pbft_most_within(v, pbft_all_voters(v), v->faults)))
 		finding(d, PROBLEM, "views", WHOLE_CLUSTER,
 			"The view has changed %" PRIu64 " times during this check.\nIf nothing else is wrong, Timeout is too short for the load.",
 			views);
@@ -75,7 +75,7 @@ static void whole_cluster(struct doctor *d)
 	else if (!d->split)
 		finding(d, PROBLEM, "standstill", WHOLE_CLUSTER,
 			"Nothing was committed here for %s.\nIf nothing else is wrong, the replicas replace their primary, replica %u, after the timeout.",
-			span_text(REPORTED(d->s, d->s->self, since_commit)).s,
+			duration_text(REPORTED(d->s, d->s->self, since_commit)).s,
 			(u32)(REPORTED(d->s, d->s->self, hdr.view) % d->s->n));
 }
 
@@ -125,7 +125,7 @@ static void run_checks(struct doctor *d)
 static int examine(const struct probe *v, const char *key_path, const char *operation)
 {
 	struct doctor d = {
-		.v = v, .s = &v->s, .answered = pbft_survey_answered(&v->s),
+		.v = v, .s = &v->s, .answered = pbft_health_answered(&v->s),
 		.others = U64_MAX >> (64 - v->s.n) & ~BIT_ULL(v->s.self),
 		.elapsed = now_ns() - v->began, .key_path = key_path, .operation = operation,
 		.unchecked = json_object_new_array(),
@@ -177,7 +177,7 @@ static void print_last_error(const struct command *cmd, const char *name)
 	if (pbft_file_read(path, 4096, &data, &len))
 		return;
 	failed(cmd, "its daemon has ended with an error: %s",
-	       pbft_survey_text(text, (char *)data, min(len, sizeof(text) - 1)));
+	       pbft_health_text(text, (char *)data, min(len, sizeof(text) - 1)));
 	free(data);
 }
 
@@ -197,7 +197,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		return EXIT_USAGE;
 	if (time && (!pbft_seconds_from_text(&ns, time, TIME_MAX) || ns < NSEC_PER_SEC))
 		return misused(cmd, "--time %s: not a time from 1s to 60min", time);
-	pbft_control_patience = PATIENCE;
+	pbft_control_timeout = CONTROL_TIMEOUT;
 	rc = probe_begin(&v, cmd, name);
 	if (rc && !v.nl)
 		print_last_error(cmd, name);

@@ -17,12 +17,12 @@ enum severity {
 
 struct doctor {
 	const struct probe *v;
-	const struct pbft_survey *s;
+	const struct pbft_health_query *s;
 	u64 answered, others;		/* sets of replicas */
 	u64 elapsed;			/* since the probe began */
 	const char *key_path, *operation;	/* of -k and --operation, or NULL */
 
-	struct pbft_daemon_survey *daemons;	/* NULL: the local daemon has not answered */
+	struct pbft_daemon_health *daemons;	/* NULL: the local daemon has not answered */
 	u64 reported;			/* members whose daemons' reports are fresh */
 	u64 diverged;			/* voters whose state differs, or lately did */
 	bool split;			/* no quorum agrees on a state */
@@ -35,7 +35,7 @@ struct doctor {
 #define DAEMON(d, id)	(&(d)->daemons->of[id].report)
 /* A reported line that is safe to print; valid until the end of the enclosing block. */
 #define LINE_TEXT(line) \
-	pbft_survey_text((char [sizeof((line)->text) + 1]) { 0 }, (line)->text, \
+	pbft_health_text((char [sizeof((line)->text) + 1]) { 0 }, (line)->text, \
 			 sizeof((line)->text))
 
 static inline bool daemon_has(const struct doctor *d, u32 id, u32 flag)

@@ -33,11 +33,11 @@ void doctor_wake_daemons(const struct probe *v)
 
 void doctor_fetch_daemons(struct doctor *d)
 {
-	const struct timeval patience = { .tv_sec = 2 };
-	struct pbft_daemon_survey *s = malloc(sizeof(*s));
+	const struct timeval timeout = { .tv_sec = 2 };
+	struct pbft_daemon_health *s = malloc(sizeof(*s));
 	const int fd = connect_daemon(d->v);
 	const bool got = s && fd >= 0 && !fcntl(fd, F_SETFL, 0) &&
-			 !setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) &&
+			 !setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) &&
 			 recv(fd, s, sizeof(*s), MSG_WAITALL) == sizeof(*s);
 
 	if (fd >= 0)
@@ -97,7 +97,7 @@ static void own_findings(struct doctor *d, u32 id)
 	if (exit->age && le64_to_cpu(exit->age) < RECENT)
 		finding(d, le64_to_cpu(exit->age) < ERROR_LASTS ? WARNING : NOTE, "restarted", id,
 			"The daemon of replica %u ended %s ago, and was restarted: %s.\nRemove that cause, unless it has passed.",
-			id, span_text(le64_to_cpu(exit->age)).s, LINE_TEXT(exit));
+			id, duration_text(le64_to_cpu(exit->age)).s, LINE_TEXT(exit));
 }
 
 void doctor_daemons(struct doctor *d)
@@ -129,6 +129,6 @@ void doctor_logs(struct doctor *d, bool wrong)
 		if (age && age < RECENT && (serious || d->troubled & BIT_ULL(id)))
 			finding(d, serious && !wrong ? WARNING : NOTE, "log", id,
 				"The daemon of replica %u logged %s ago: %s.\nIts log has more.", id,
-				span_text(age).s, LINE_TEXT(line));
+				duration_text(age).s, LINE_TEXT(line));
 	}
 }

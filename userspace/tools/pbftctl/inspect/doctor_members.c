@@ -7,7 +7,7 @@
 #define CLOCK_SLACK	(5 * NSEC_PER_SEC)
 
 /* The members among @who that report @id in the bitmap at offset @at. */
-static u64 naming(const struct doctor *d, u64 who, size_t at, u32 id)
+static u64 reporters_of(const struct doctor *d, u64 who, size_t at, u32 id)
 {
 	u64 set = 0;
 
@@ -20,10 +20,10 @@ static u64 naming(const struct doctor *d, u64 who, size_t at, u32 id)
 	return set;
 }
 
-#define NAMING(d, who, field, id) \
-	naming(d, who, offsetof(struct pbft_daemon_report, field), id)
+#define REPORTERS_OF(d, who, field, id) \
+	reporters_of(d, who, offsetof(struct pbft_daemon_report, field), id)
 
-static u64 having(const struct doctor *d, u32 flag)
+static u64 daemons_with(const struct doctor *d, u32 flag)
 {
 	u64 set = 0;
 
@@ -59,7 +59,7 @@ static void loss(struct doctor *d)
 static void names(struct doctor *d)
 {
 	for (u32 id = 0; id < d->daemons->members; id++) {
-		const u64 by = NAMING(d, d->reported, unresolved, id);
+		const u64 by = REPORTERS_OF(d, d->reported, unresolved, id);
 
 		if (by)
 			finding(d, WARNING, "name", id,
@@ -68,14 +68,14 @@ static void names(struct doctor *d)
 	}
 }
 
-static void tcp(struct doctor *d)
+static void check_tcp(struct doctor *d)
 {
-	const u64 checked = having(d, PBFT_DF_TCP_CHECKED);
-	const u64 pending = having(d, PBFT_DF_ADMINS) & voters_of(d) & ~checked;
+	const u64 checked = daemons_with(d, PBFT_DF_TCP_CHECKED);
+	const u64 pending = daemons_with(d, PBFT_DF_ADMINS) & voters_of(d) & ~checked;
 
 	/* A voter without a daemon is reported separately. */
 	for_each_replica(id, d->reported) {
-		const u64 from = NAMING(d, checked, no_tcp, id);
+		const u64 from = REPORTERS_OF(d, checked, no_tcp, id);
 
 		if (from)
 			finding(d, PROBLEM, "tcp", id,
@@ -108,12 +108,12 @@ static void standby(struct doctor *d, u32 id)
 	if (apart > PBFT_OVERDUE + CLOCK_SLACK)
 		finding(d, WARNING, "clock", id,
 			"The clock of the standby, replica %u, is %s %s this one's, or its daemon hangs.\nSet it, and keep it in time by NTP.",
-			id, span_text(apart).s, theirs > here ? "ahead of" : "behind");
+			id, duration_text(apart).s, theirs > here ? "ahead of" : "behind");
 }
 
-static void standbys(struct doctor *d)
+static void check_standbys(struct doctor *d)
 {
-	const struct pbft_daemon_survey *s = d->daemons;
+	const struct pbft_daemon_health *s = d->daemons;
 	const u64 unreachable = le64_to_cpu(DAEMON(d, d->s->self)->no_tcp);
 
 	for (u32 id = s->voters; id < s->members; id++) {
@@ -126,7 +126,7 @@ static void standbys(struct doctor *d)
 		else if (s->of[id].age != U64_MAX && d->elapsed >= PBFT_OVERDUE)
 			finding(d, WARNING, "standby", id,
 				"The daemon of the standby, replica %u, has published no report for %s.\nIt hangs, or its disk is full: read its log.",
-				id, span_text(s->of[id].age).s);
+				id, duration_text(s->of[id].age).s);
 		else
 			unchecked(d, "standby", "the standby, replica %u: it has no report for this epoch, so its release or its cluster file is older",
 				  id);
@@ -138,12 +138,12 @@ static void standbys(struct doctor *d)
 
 /* ---- changes ---------------------------------------------------------------------------- */
 
-static void membership(struct doctor *d)
+static void check_membership(struct doctor *d)
 {
 	const struct pbft_daemon_report *ours = DAEMON(d, d->s->self);
 	const u64 waited = le64_to_cpu(ours->awaited_for);
 
-	if (daemon_has(d, d->s->self, PBFT_DF_ADMINS) && !having(d, PBFT_DF_FOUNDED) &&
+	if (daemon_has(d, d->s->self, PBFT_DF_ADMINS) && !daemons_with(d, PBFT_DF_FOUNDED) &&
 	    le64_to_cpu(ours->uptime) > 2 * PBFT_OVERDUE)
 		finding(d, PROBLEM, "not-founded", WHOLE_CLUSTER,
 			"The cluster file has administrators, but the members are not in the log, so no change is possible.\nA quorum of daemons must have the same file, and reach each other by TCP.");
@@ -153,7 +153,7 @@ static void membership(struct doctor *d)
 
 		finding(d, WARNING, "change", id,
 			"A membership change has waited %s for replica %u: %s.\nRemove that cause, or take the change back by the step drop.",
-			span_text(waited).s, id, !reported ? "its daemon does not report" :
+			duration_text(waited).s, id, !reported ? "its daemon does not report" :
 			why->age ? LINE_TEXT(why) : "it gives no reason");
 	}
 }
@@ -164,7 +164,7 @@ void doctor_members(struct doctor *d)
 		return;
 	loss(d);
 	names(d);
-	tcp(d);
-	standbys(d);
-	membership(d);
+	check_tcp(d);
+	check_standbys(d);
+	check_membership(d);
 }

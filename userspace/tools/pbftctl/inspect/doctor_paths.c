@@ -15,8 +15,8 @@ static const char *address(const struct doctor *d, u32 id)
 /* The MACs of @id fail verification here. Its rejected REPORT may still show the cause. */
 static void not_authentic(struct doctor *d, u32 id)
 {
-	const struct pbft_survey *s = d->s;
-	const u64 listed = pbft_key_mark(id, d->v->in->cluster.replicas[id].public_key);
+	const struct pbft_health_query *s = d->s;
+	const u64 listed = pbft_key_checksum(id, d->v->in->cluster.replicas[id].public_key);
 	const bool hint = s->seen[id].is.age < PBFT_OVERDUE;
 	const bool keys = hint && REPORTED(s, id, own_key) && REPORTED(s, s->self, own_key);
 
@@ -74,7 +74,7 @@ static void refused_here(struct doctor *d, u32 id)
 	}
 }
 
-static void cut(struct doctor *d, u32 blamed, u64 from, u64 to)
+static void report_unreachable(struct doctor *d, u32 blamed, u64 from, u64 to)
 {
 	finding(d, PROBLEM, "unreachable", blamed,
 		"Nothing from %s reaches %s.\nCheck firewalls and routes for UDP in this direction, and the Endpoints in the sender's cluster file.",
@@ -82,11 +82,11 @@ static void cut(struct doctor *d, u32 blamed, u64 from, u64 to)
 }
 
 /* Check that the others receive what @id sends. Return true if they do. */
-static bool way_out(struct doctor *d, u32 id)
+static bool check_outbound(struct doctor *d, u32 id)
 {
-	const u64 hearers = pbft_survey_hearers(d->s, id), self = BIT_ULL(d->s->self);
+	const u64 hearers = pbft_health_receivers(d->s, id), self = BIT_ULL(d->s->self);
 	const u64 deaf = d->answered & ~BIT_ULL(id) & ~hearers;
-	const u64 refusing = deaf & pbft_survey_naming(d->s, REPORTED_AT(refused), id);
+	const u64 refusing = deaf & pbft_health_reporters(d->s, REPORTED_AT(refused), id);
 	const u64 ago = d->v->health.member[id].heard;
 
 	if (refusing & self)
@@ -98,30 +98,30 @@ static bool way_out(struct doctor *d, u32 id)
 	else if (!hearers && !(d->answered & BIT_ULL(id)))
 		finding(d, PROBLEM, "silent", id,
 			"Replica %u at %s has been silent since %s, for %s.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.",
-			id, address(d, id), moment_text(clock_ns(CLOCK_REALTIME) - ago).s,
-			span_text(ago).s);
+			id, address(d, id), timestamp_text(clock_ns(CLOCK_REALTIME) - ago).s,
+			duration_text(ago).s);
 	else if (deaf)
-		cut(d, id, BIT_ULL(id), deaf);
+		report_unreachable(d, id, BIT_ULL(id), deaf);
 	return !deaf;
 }
 
 /* All replicas receive messages from @id, but it does not answer this replica. */
-static void way_in(struct doctor *d, u32 id)
+static void check_inbound(struct doctor *d, u32 id)
 {
-	const u64 in_vain = pbft_survey_naming(d->s, REPORTED_AT(unanswered), id);
+	const u64 in_vain = pbft_health_reporters(d->s, REPORTED_AT(unanswered), id);
 
 	if (REPORTED(d->s, d->s->self, older) & BIT_ULL(id))
 		finding(d, NOTE, "older", id,
 			"Replica %u is reachable, but its release is too old to report its health.\nUpgrade it.", id);
 	else if (d->v->health.member[id].heard < min_t(u64, now_ns() - d->v->began, 2 * NSEC_PER_SEC))
-		cut(d, id, in_vain | BIT_ULL(d->s->self), BIT_ULL(id));
+		report_unreachable(d, id, in_vain | BIT_ULL(d->s->self), BIT_ULL(id));
 	else
 		finding(d, PROBLEM, "silent", id,
 			"Replica %u at %s does not answer, and its last message came %s ago.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.",
-			id, address(d, id), span_text(d->v->health.member[id].heard).s);
+			id, address(d, id), duration_text(d->v->health.member[id].heard).s);
 }
 
-static void large_ones(struct doctor *d, u32 id)
+static void check_large_datagrams(struct doctor *d, u32 id)
 {
 	const u64 mtu = REPORTED(d->s, id, setting[PBFT_SET_MTU]);
 	u64 from = 0;
@@ -135,7 +135,7 @@ static void large_ones(struct doctor *d, u32 id)
 			REPLICAS(from), id, mtu);
 }
 
-static void quality(struct doctor *d, u32 id)
+static void check_link_quality(struct doctor *d, u32 id)
 {
 	const u64 delay = d->v->of[id].delay, timeout = d->v->in->cluster.cfg.t_base;
 	const u32 asked = d->v->rounds - 1 - min_t(u64, delay / PROBE_ROUND, d->v->rounds - 1);
@@ -143,7 +143,7 @@ static void quality(struct doctor *d, u32 id)
 	if (delay > timeout / 4)
 		finding(d, WARNING, "delay", id,
 			"A message takes %s to replica %u and back, and Timeout is only %s.\nCheck the network and the load there, or raise Timeout.",
-			span_text(delay).s, id, span_text(timeout).s);
+			duration_text(delay).s, id, duration_text(timeout).s);
 	if (!(d->lossy & BIT_ULL(id)) && asked >= ROUNDS_FOR_LOSS &&
 	    d->v->of[id].answers < asked * 4 / 5)
 		finding(d, WARNING, "loss", id,
@@ -206,7 +206,7 @@ static void clients(struct doctor *d)
  * If no replica answers and none is rejected, report one finding, because the fault may be
  * local.
  */
-static bool alone(struct doctor *d)
+static bool check_isolated(struct doctor *d)
 {
 	const u32 self = d->s->self;
 	u64 heard = 0, ago = U64_MAX;
@@ -214,28 +214,28 @@ static bool alone(struct doctor *d)
 	if (d->answered & d->others || REPORTED(d->s, self, refused) || REPORTED(d->s, self, older))
 		return false;
 	for_each_replica(i, d->others) {
-		heard |= (u64)!!pbft_survey_hearers(d->s, i) << i;
+		heard |= (u64)!!pbft_health_receivers(d->s, i) << i;
 		ago = min_t(u64, ago, d->v->health.member[i].heard);
 	}
 	if (heard == d->others)
-		cut(d, self, BIT_ULL(self), heard);
+		report_unreachable(d, self, BIT_ULL(self), heard);
 	else if (!heard)
 		finding(d, PROBLEM, "alone", self,
 			"This replica has received nothing from %s for %s.\nThey are all down, or UDP to %s does not arrive: check the firewall here.",
-			REPLICAS(d->others), span_text(ago).s, address(d, self));
+			REPLICAS(d->others), duration_text(ago).s, address(d, self));
 	return heard == d->others || !heard;
 }
 
 void doctor_paths(struct doctor *d)
 {
 	clients(d);
-	if (alone(d))
+	if (check_isolated(d))
 		return;
 	for (u32 i = 0; i < d->s->n; i++)
-		if (way_out(d, i) && !(d->answered & BIT_ULL(i)))
-			way_in(d, i);
+		if (check_outbound(d, i) && !(d->answered & BIT_ULL(i)))
+			check_inbound(d, i);
 	for_each_replica(i, d->answered)
-		large_ones(d, i);
+		check_large_datagrams(d, i);
 	for_each_replica(i, d->answered & d->others)
-		quality(d, i);
+		check_link_quality(d, i);
 }

@@ -17,11 +17,11 @@ static void disk(struct doctor *d, u32 id)
 	if (REPORTED(d->s, id, flushing) > PBFT_OVERDUE)
 		finding(d, PROBLEM, "disk-hangs", id,
 			"The disk of replica %u hangs: a flush of its journal has lasted %s.\nRead the kernel's log there.",
-			id, span_text(REPORTED(d->s, id, flushing)).s);
+			id, duration_text(REPORTED(d->s, id, flushing)).s);
 	else if (REPORTED(d->s, id, flush) > FLUSH_SLOW)
 		finding(d, WARNING, "disk-slow", id,
 			"The disk of replica %u is slow: a flush of its journal takes %s.\nGive the journal a faster disk, or one of its own.",
-			id, span_text(REPORTED(d->s, id, flush)).s);
+			id, duration_text(REPORTED(d->s, id, flush)).s);
 	if (!limit)
 		return;
 	if (left < DISK_SCARCE || left < min_t(u64, DISK_AMPLE, used / 2))
@@ -29,7 +29,7 @@ static void disk(struct doctor *d, u32 id)
 			"The disk of replica %u is nearly full: %s are left.\nFree some space there: its daemon exits when the disk is full.",
 			id, size_text(left).s);
 	/* All replicas have the same state, so report this once. */
-	if (id == pbft_survey_usual(d->s, REPORTED_AT(state_limit)) && used >= limit / 5 * 4)
+	if (id == pbft_health_plurality(d->s, REPORTED_AT(state_limit)) && used >= limit / 5 * 4)
 		finding(d, WARNING, "database-full", WHOLE_CLUSTER,
 			"The database is nearly full: %s of %s are used.\nDelete records, or restart one replica after the other with a larger pbftd --map-size.",
 			size_text(used).s, size_text(limit).s);
@@ -38,7 +38,7 @@ static void disk(struct doctor *d, u32 id)
 /* Check the daemon of @id. Return true if it is healthy. */
 static bool daemon_of(struct doctor *d, u32 id)
 {
-	const struct pbft_survey *s = d->s;
+	const struct pbft_health_query *s = d->s;
 	const u64 done = REPORTED(s, id, executed), lag = max_t(u64, REPORTED(s, id, committed), done) - done;
 
 	if (!pbft_reports_flag(s, id, PBFT_RPF_BOUND))
@@ -50,7 +50,7 @@ static bool daemon_of(struct doctor *d, u32 id)
 	else if (REPORTED(s, id, waits) > PBFT_OVERDUE)
 		finding(d, PROBLEM, "daemon-stuck", id,
 			"The daemon of replica %u is stuck: it has not answered for %s.\nSee whether pbftd is stopped, or waits for its service or its disk; restart it.",
-			id, span_text(REPORTED(s, id, waits)).s);
+			id, duration_text(REPORTED(s, id, waits)).s);
 	else if (pbft_reports_flag(s, id, PBFT_RPF_REPAIRING))
 		finding(d, PROBLEM, "state-differs", id,
 			"The state of replica %u differs from the others', and is being replaced.\nIts disk is damaged, or its service is different or not deterministic: read its log.",
@@ -74,13 +74,13 @@ static void view(struct doctor *d, u32 id)
 		finding(d, WARNING, "view-change", id,
 			"Replica %u has left its view, and waits for view %" PRIu64 ".\nThis ends by itself while a quorum is there.",
 			id, (u64)REPORTED(d->s, id, hdr.view));
-	else if (d->v->health.works && !pbft_survey_moves(d->s, id))
+	else if (d->v->health.works && !pbft_health_progressing(d->s, id))
 		finding(d, WARNING, "behind", id,
 			"Replica %u has committed nothing for %s, while the others go on.\nIf nothing else is wrong, it catches up by itself.",
-			id, span_text(REPORTED(d->s, id, since_commit)).s);
+			id, duration_text(REPORTED(d->s, id, since_commit)).s);
 }
 
-static void memories(struct doctor *d)
+static void check_non_voting(struct doctor *d)
 {
 	u64 mute = 0, furthest = 0;
 
@@ -97,7 +97,7 @@ static void memories(struct doctor *d)
 		for_each_replica(i, mute)
 			finding(d, WARNING, "mute", i,
 				"Replica %u has lost the record of its votes, and has not voted for %s.\nIt votes again by itself while the others work: restart no other until then.",
-				i, span_text(REPORTED(d->s, i, since)).s);
+				i, duration_text(REPORTED(d->s, i, since)).s);
 	else if (furthest)
 		finding(d, PROBLEM, "forgotten", WHOLE_CLUSTER,
 			"%s have lost the record of their votes, and are too many to recover.\nStart them with their journals, or see \"Disaster\" in the guide.",
@@ -108,9 +108,9 @@ static void memories(struct doctor *d)
 			REPLICAS(mute));
 }
 
-static void conduct(struct doctor *d, u32 id)
+static void check_misbehavior(struct doctor *d, u32 id)
 {
-	const u64 accusers = pbft_survey_naming(d->s, REPORTED_AT(faulty), id);
+	const u64 accusers = pbft_health_reporters(d->s, REPORTED_AT(faulty), id);
 	const struct pbft_nl_peer *p = peer_of(d->v->in, id);
 	const u32 generation = p ? p->key_id : id == d->s->self ? d->v->in->st.key_id : 0;
 	/* A replica that repairs its state sends a second digest for the same checkpoint. */
@@ -149,7 +149,7 @@ void doctor_replicas(struct doctor *d)
 		if (daemon_of(d, i))
 			view(d, i);
 	}
-	memories(d);
+	check_non_voting(d);
 	for (u32 i = 0; i < d->s->n; i++)
-		conduct(d, i);
+		check_misbehavior(d, i);
 }

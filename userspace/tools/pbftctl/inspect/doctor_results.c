@@ -141,7 +141,7 @@ static const char *open_client(struct doctor *d, struct pbft_client **client)
 }
 
 /* Return NULL if the results can be checked, or else the reason. */
-static const char *obstacle(const struct doctor *d)
+static const char *skip_reason(const struct doctor *d)
 {
 	if (!d->v->health.works)
 		return "the cluster is stalled";
@@ -158,7 +158,7 @@ void doctor_results(struct doctor *d)
 {
 	struct pbft_audit_result result = { 0 };
 	struct pbft_client *client = NULL;
-	const char *why = obstacle(d) ?: open_client(d, &client);
+	const char *why = skip_reason(d) ?: open_client(d, &client);
 	u64 silent = 0;
 	int rc;
 

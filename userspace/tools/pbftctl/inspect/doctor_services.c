@@ -4,11 +4,11 @@
 
 #include "doctor.h"
 
-#define SERVICE(d, id)	pbft_survey_text((char [17]) { 0 }, DAEMON(d, id)->service, 16)
+#define SERVICE(d, id)	pbft_health_text((char [17]) { 0 }, DAEMON(d, id)->service, 16)
 #define FIELD(name)	offsetof(struct pbft_daemon_report, name), sizeof(DAEMON(d, 0)->name)
 
 /* Return the largest set of voters among @who whose reports agree in one field. */
-static u64 usual(const struct doctor *d, u64 who, size_t at, size_t size)
+static u64 largest_agreeing(const struct doctor *d, u64 who, size_t at, size_t size)
 {
 	u64 best = 0;
 
@@ -28,7 +28,7 @@ static u64 usual(const struct doctor *d, u64 who, size_t at, size_t size)
 /* Report the members whose service differs from the most common one. Return the others. */
 static u64 names(struct doctor *d)
 {
-	const u64 most = usual(d, d->reported, FIELD(service));
+	const u64 most = largest_agreeing(d, d->reported, FIELD(service));
 	const u32 model = pbft_next_replica(most, 0);
 	u64 same = 0;
 
@@ -52,9 +52,9 @@ static u64 offering(const struct doctor *d, u64 who, u32 version)
 	return set;
 }
 
-static void versions(struct doctor *d, u64 who)
+static void check_versions(struct doctor *d, u64 who)
 {
-	const u64 most = usual(d, who, FIELD(version));
+	const u64 most = largest_agreeing(d, who, FIELD(version));
 	const u32 model = pbft_next_replica(most, 0);
 	const u32 active = le32_to_cpu(DAEMON(d, model)->version);
 	u64 left = who & ~offering(d, who, active);
@@ -77,10 +77,10 @@ static void versions(struct doctor *d, u64 who)
 	}
 }
 
-static void programs(struct doctor *d, u64 who)
+static void check_programs(struct doctor *d, u64 who)
 {
-	const u64 current = usual(d, who, FIELD(version));
-	const u64 most = usual(d, current, FIELD(program));
+	const u64 current = largest_agreeing(d, who, FIELD(version));
+	const u64 most = largest_agreeing(d, current, FIELD(program));
 	const u32 model = pbft_next_replica(most, 0);
 	u64 differ = 0;
 
@@ -125,9 +125,9 @@ static void states(struct doctor *d)
 }
 
 /* Volatile storage is not reported if all members use it, because that is probably intentional. */
-static void storage(struct doctor *d)
+static void check_storage(struct doctor *d)
 {
-	const u64 most = usual(d, d->reported, FIELD(map_size));
+	const u64 most = largest_agreeing(d, d->reported, FIELD(map_size));
 	const u32 model = pbft_next_replica(most, 0);
 	u64 in_memory = 0;
 
@@ -151,8 +151,8 @@ void doctor_services(struct doctor *d)
 	if (!(d->reported & voters_of(d)))
 		return;
 	same = names(d);
-	versions(d, same);
-	programs(d, same);
+	check_versions(d, same);
+	check_programs(d, same);
 	states(d);
-	storage(d);
+	check_storage(d);
 }

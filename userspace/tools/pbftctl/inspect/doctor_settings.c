@@ -23,7 +23,7 @@ static struct word value_of(const struct doctor *d, u32 id, enum pbft_setting wh
 
 static void setting(struct doctor *d, enum pbft_setting which)
 {
-	const u32 usual = pbft_survey_usual(d->s, REPORTED_AT(setting[which]));
+	const u32 usual = pbft_health_plurality(d->s, REPORTED_AT(setting[which]));
 
 	for_each_replica(i, d->answered)
 		if (REPORTED(d->s, i, setting[which]) != REPORTED(d->s, usual, setting[which]))
@@ -35,8 +35,8 @@ static void setting(struct doctor *d, enum pbft_setting which)
 
 static void members(struct doctor *d, u32 id)
 {
-	const struct pbft_survey *s = d->s;
-	u32 usual = pbft_survey_usual(s, REPORTED_AT(setting[PBFT_SET_REPLICAS]));
+	const struct pbft_health_query *s = d->s;
+	u32 usual = pbft_health_plurality(s, REPORTED_AT(setting[PBFT_SET_REPLICAS]));
 
 	if (REPORTED(s, id, setting[PBFT_SET_REPLICAS]) != REPORTED(s, usual, setting[PBFT_SET_REPLICAS])) {
 		finding(d, PROBLEM, "members", id,
@@ -48,12 +48,12 @@ static void members(struct doctor *d, u32 id)
 	/* A replica with raw pairwise keys reports no public key to compare. */
 	if (!REPORTED(s, id, own_key))
 		return;
-	usual = pbft_survey_usual(s, REPORTED_AT(replica_keys));
+	usual = pbft_health_plurality(s, REPORTED_AT(replica_keys));
 	if (REPORTED(s, usual, own_key) && REPORTED(s, id, replica_keys) != REPORTED(s, usual, replica_keys))
 		finding(d, PROBLEM, "members", id,
 			"Replica %u has other members: a replica's %s is not as replica %u has it.\n" SAME_FILE,
-			id, pbft_survey_marked(s, id, usual), usual);
-	usual = pbft_survey_usual(s, REPORTED_AT(client_keys));
+			id, pbft_health_sum_fields(s, id, usual), usual);
+	usual = pbft_health_plurality(s, REPORTED_AT(client_keys));
 	if (REPORTED(s, usual, own_key) && REPORTED(s, id, client_keys) != REPORTED(s, usual, client_keys))
 		finding(d, WARNING, "clients", id,
 			"Replica %u has other clients or keys of clients than replica %u: it has %s, that one %s.\nGive all replicas the same cluster file, and run pbftctl reload.",
@@ -61,7 +61,7 @@ static void members(struct doctor *d, u32 id)
 			value_of(d, usual, PBFT_SET_CLIENTS).s);
 }
 
-static u32 middle_clock(const struct doctor *d)
+static u32 median_clock(const struct doctor *d)
 {
 	for_each_replica(i, d->answered) {
 		u32 before = 0, after = 0;
@@ -76,9 +76,9 @@ static u32 middle_clock(const struct doctor *d)
 	return d->s->self;
 }
 
-static void clocks(struct doctor *d)
+static void check_clocks(struct doctor *d)
 {
-	const struct pbft_nl_seen *middle = &d->s->seen[middle_clock(d)].is;
+	const struct pbft_nl_seen *middle = &d->s->seen[median_clock(d)].is;
 	const u64 skew = d->v->in->cluster.cfg.clock_skew ?: U64_MAX;
 
 	for_each_replica(i, d->answered) {
@@ -89,14 +89,14 @@ static void clocks(struct doctor *d)
 		if (apart > min_t(u64, CLOCKS_APART, skew / 2) + is->delay + middle->delay)
 			finding(d, apart > skew ? PROBLEM : WARNING, "clock", i,
 				"The clock of replica %u is %s %s the others'%s.\nSet it, and keep it in time by NTP.",
-				i, span_text(apart).s, ahead ? "ahead of" : "behind",
+				i, duration_text(apart).s, ahead ? "ahead of" : "behind",
 				apart > skew ? ": beyond ClockSkew, it votes for no operation" : "");
 	}
 }
 
 static void limit(struct doctor *d)
 {
-	const u32 usual = pbft_survey_usual(d->s, REPORTED_AT(state_limit));
+	const u32 usual = pbft_health_plurality(d->s, REPORTED_AT(state_limit));
 	const u64 bytes = REPORTED(d->s, usual, state_limit);
 
 	for_each_replica(i, d->answered)
@@ -107,7 +107,7 @@ static void limit(struct doctor *d)
 }
 
 /* If no replica has a journal, that is taken to be intentional. */
-static void journals(struct doctor *d)
+static void check_journals(struct doctor *d)
 {
 	u64 durable = 0;
 
@@ -119,15 +119,15 @@ static void journals(struct doctor *d)
 			i);
 }
 
-static void flagged(struct doctor *d, const struct pbft_flagged *f)
+static void flagged(struct doctor *d, const struct pbft_flag_setting *f)
 {
-	const u32 usual = pbft_survey_usual_flagged(d->s, f);
+	const u32 usual = pbft_health_flag_plurality(d->s, f);
 
 	for_each_replica(i, d->answered)
-		if (pbft_survey_flagged(d->s, i, f) != pbft_survey_flagged(d->s, usual, f))
+		if (pbft_health_flag_value(d->s, i, f) != pbft_health_flag_value(d->s, usual, f))
 			finding(d, PROBLEM, "setting", i,
 				"Replica %u has %s = %s, replica %u has %s.\n" SAME_FILE, i, f->name,
-				pbft_survey_flagged(d->s, i, f), usual, pbft_survey_flagged(d->s, usual, f));
+				pbft_health_flag_value(d->s, i, f), usual, pbft_health_flag_value(d->s, usual, f));
 }
 
 void doctor_settings(struct doctor *d)
@@ -137,9 +137,9 @@ void doctor_settings(struct doctor *d)
 			setting(d, i);
 	for_each_replica(i, d->answered)
 		members(d, i);
-	for (const struct pbft_flagged *f = pbft_flagged; f->name; f++)
+	for (const struct pbft_flag_setting *f = pbft_flag_setting; f->name; f++)
 		flagged(d, f);
-	clocks(d);
+	check_clocks(d);
 	limit(d);
-	journals(d);
+	check_journals(d);
 }

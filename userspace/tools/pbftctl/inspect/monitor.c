@@ -40,7 +40,7 @@ static void print_event(const struct monitor *m, enum pbft_nl_event event,
 	if (event == PBFT_NL_EV_EVIDENCE)
 		put_u64(o, "suspect", st->suspect);
 	put_u64(o, "received", clock_ns(CLOCK_REALTIME));
-	put_string(o, "at", moment_text(clock_ns(CLOCK_REALTIME)).s);
+	put_string(o, "at", timestamp_text(clock_ns(CLOCK_REALTIME)).s);
 	print_json_line(o);
 }
 

@@ -57,7 +57,7 @@ static void print_journal(const struct pbft_nl_journal *j)
 	putchar('\n');
 }
 
-static void print_instance(const struct pbft_nl_instance *in, const struct pbft_why *why)
+static void print_instance(const struct pbft_nl_instance *in, const struct pbft_diagnosis *why)
 {
 	const struct pbft_cluster *c = &in->cluster;
 	char key[PBFT_KEY_TEXT_LEN + 1], digest[2 * PBFT_DIGEST_LEN + 1];
@@ -65,7 +65,7 @@ static void print_instance(const struct pbft_nl_instance *in, const struct pbft_
 	pbft_key_to_text(key, in->public_key);
 	printf("instance %s: ", in->st.name);
 	print_status_line(stdout, &in->st);
-	print_why(stdout, "\n  ", &in->st, why);
+	print_stall_reason(stdout, "\n  ", &in->st, why);
 	printf("\n  cluster 0x%016" PRIx64 " epoch %u: replica %u of %u, %s\n",
 	       c->cfg.cluster, c->cfg.epoch, in->st.self, c->cfg.n, SURVIVED(&c->cfg));
 	if (c->cfg.crash_only)
@@ -184,7 +184,7 @@ struct json_object *cluster_json(const struct pbft_cluster *c)
 	return put_nodes(o, &bare);
 }
 
-static struct json_object *instance_json(const struct pbft_nl_instance *in, const struct pbft_why *why)
+static struct json_object *instance_json(const struct pbft_nl_instance *in, const struct pbft_diagnosis *why)
 {
 	struct json_object *o = replica_json(in, why);
 	char key[PBFT_KEY_TEXT_LEN + 1];
@@ -199,11 +199,12 @@ static struct json_object *instance_json(const struct pbft_nl_instance *in, cons
 static void print_list(const struct pbft_nl_instance *in, const char *name)
 {
 	struct json_object *all = wants_json ? json_object_new_array() : NULL;
-	struct pbft_why why;
+	struct pbft_diagnosis why;
 
 	for (; in; in = in->next) {
 		/* A bound daemon already queries the peers. */
-		find_why(name ?: in->st.name, &in->st, !(in->st.flags & PBFT_F_BOUND), &why);
+		query_stall_reason(name ?: in->st.name, &in->st, !(in->st.flags & PBFT_F_BOUND),
+				   &why);
 		if (wants_json)
 			json_object_array_add(all, instance_json(in, &why));
 		else

@@ -46,7 +46,7 @@ static u64 received(const struct pbft_nl_instance *in, u32 id)
 }
 
 /* Counters restart from zero when the replica restarts. */
-static u64 grown(u64 from, u64 to)
+static u64 counter_delta(u64 from, u64 to)
 {
 	return to < from ? to : to - from;
 }
@@ -56,7 +56,7 @@ static struct top_node node_of(const struct top *t, const struct pbft_nl_instanc
 {
 	struct top_node n = { .id = node->id, .total = received(in, node->id), .address = "-" };
 
-	n.rate = 1e9 * grown(received(t->in, n.id), n.total) / t->frame.interval;
+	n.rate = 1e9 * counter_delta(received(t->in, n.id), n.total) / t->frame.interval;
 	if (node->endpoint.ss_family)
 		pbft_endpoint_to_text(n.address, &node->endpoint);
 	if (n.id < PBFT_N_MAX)
@@ -76,13 +76,15 @@ static void compare(struct top *t, const struct pbft_nl_instance *in, u64 now)
 	f->interval = now - t->at;
 	for (u32 i = 0; i < TOP_RATES; i++) {
 		f->rates[i].name = rates[i];
-		f->rates[i].rate = 1e9 * grown(counter(&t->in->counters, rates[i]),
-					       counter(&in->counters, rates[i])) / f->interval;
+		f->rates[i].rate = 1e9 *
+				   counter_delta(counter(&t->in->counters, rates[i]),
+						 counter(&in->counters, rates[i])) /
+				   f->interval;
 	}
 	for (u32 p = 0; p < PBFT_PHASES; p++) {
-		f->times[p].sum = grown(t->times[p].sum, t->v.s.times[p].sum);
+		f->times[p].sum = counter_delta(t->times[p].sum, t->v.s.times[p].sum);
 		for (u32 i = 0; i < PBFT_TIMES_BUCKETS; i++)
-			f->times[p].count[i] = grown(t->times[p].count[i], t->v.s.times[p].count[i]);
+			f->times[p].count[i] = counter_delta(t->times[p].count[i], t->v.s.times[p].count[i]);
 	}
 	f->n_replicas = in->cluster.n_replicas;
 	for (u32 i = 0; i < f->n_replicas; i++)
@@ -93,7 +95,7 @@ static void compare(struct top *t, const struct pbft_nl_instance *in, u64 now)
 			f->clients[f->n_clients++] = node_of(t, in, &in->cluster.clients[i]);
 }
 
-static int look(struct top *t)
+static int take_sample(struct top *t)
 {
 	struct pbft_nl_instance *list, *in;
 	const u64 now = now_ns();
@@ -154,7 +156,7 @@ static void draw(struct top *t)
 }
 
 /* Read keys unbuffered and without echo, and receive terminating signals through a descriptor. */
-static void take_terminal(struct top *t)
+static void setup_terminal(struct top *t)
 {
 	static const int taken[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT };
 	struct termios raw = t->terminal;
@@ -188,9 +190,9 @@ static void pause_until(struct top *t, u64 end)
 	}
 }
 
-static int go_round(struct top *t)
+static int refresh_loop(struct top *t)
 {
-	int rc = look(t);
+	int rc = take_sample(t);
 
 	/* Keep querying during a long interval, so that the peers' reports stay current. */
 	while (!rc && !t->quit) {
@@ -198,7 +200,7 @@ static int go_round(struct top *t)
 		rc = probe_round(&t->v);
 		if (rc || now_ns() < t->at + t->interval)
 			continue;
-		rc = look(t);
+		rc = take_sample(t);
 		if (!rc)
 			draw(t);
 	}
@@ -230,8 +232,8 @@ static int run(const struct command *cmd, int argc, char **argv)
 	t.live = !rc && !t.once && !wants_json && isatty(STDOUT_FILENO) &&
 		 !tcgetattr(STDIN_FILENO, &t.terminal);
 	if (t.live)
-		take_terminal(&t);
-	rc = rc ?: go_round(&t);
+		setup_terminal(&t);
+	rc = rc ?: refresh_loop(&t);
 	if (t.live) {
 		tcsetattr(STDIN_FILENO, TCSANOW, &t.terminal);
 		putchar('\n');

@@ -35,8 +35,9 @@ static void print_phases(const struct top_frame *f)
 
 		printf("%-8s %7s", pbft_phase_name(i), count_text(samples(t)).s);
 		if (samples(t))
-			printf(" %7s %12s %11s", span_text(t->sum / samples(t)).s,
-			       span_text(percentile(t, 50)).s, span_text(percentile(t, 99)).s);
+			printf(" %7s %12s %11s", duration_text(t->sum / samples(t)).s,
+			       duration_text(percentile(t, 50)).s,
+			       duration_text(percentile(t, 99)).s);
 		putchar('\n');
 	}
 }
@@ -48,11 +49,12 @@ static void print_node(const struct top_node *n)
 
 void top_print(const struct top_frame *f, u32 rows)
 {
-	const u32 room = max_t(u32, rows, FIXED_ROWS + 2) - FIXED_ROWS;
-	const u32 kept = min(f->n_clients, room / 2), replicas = min(f->n_replicas, room - kept);
+	const u32 free_rows = max_t(u32, rows, FIXED_ROWS + 2) - FIXED_ROWS;
+	const u32 kept = min(f->n_clients, free_rows / 2),
+		  replicas = min(f->n_replicas, free_rows - kept);
 
 	printf("%.12s: replica %u, view %" PRIu64 ", %u waiting, %s\n", f->st->name, f->st->self,
-	       (u64)f->st->view, f->st->pending, moment_text(clock_ns(CLOCK_REALTIME)).s);
+	       (u64)f->st->view, f->st->pending, timestamp_text(clock_ns(CLOCK_REALTIME)).s);
 	print_verdict(f->health);
 	printf("A second:");
 	for (u32 i = 0; i < TOP_RATES; i++)
@@ -66,11 +68,11 @@ void top_print(const struct top_frame *f, u32 rows)
 		print_node(&f->replicas[i]);
 		printf(" %-11s", member_state_name(m->state));
 		if (m->answered)
-			printf(" %6s %11" PRIu64, m->delay ? span_text(m->delay).s : "-", m->executed);
+			printf(" %6s %11" PRIu64, m->delay ? duration_text(m->delay).s : "-", m->executed);
 		putchar('\n');
 	}
 	printf("\n    CLIENT ADDRESS                  MSG/S  TOTAL\n");
-	for (u32 i = 0; i < min(f->n_clients, room - replicas); i++) {
+	for (u32 i = 0; i < min(f->n_clients, free_rows - replicas); i++) {
 		print_node(&f->clients[i]);
 		putchar('\n');
 	}

@@ -19,8 +19,8 @@
 #include "tools/pbftctl/common/pbftctl.h"
 #include "tracefs.h"
 
-#define KEPT	32768	/* steps */
-#define LOOK_MS	20	/* waking on every event would distort the times */
+#define STEPS_MAX	32768	/* steps */
+#define POLL_MS	20	/* waking on every event would distort the times */
 
 enum phase { REQUEST, PRE_PREPARE, PREPARE, COMMIT, TENTATIVE, UNDO, APPLY, EXECUTED, REPLY };
 
@@ -54,9 +54,9 @@ struct trace {
 	u64 client, count, deadline;	/* 0: any, no end, none */
 	u32 self;
 	u64 began, shown;
-	struct step steps[KEPT];	/* a ring */
+	struct step steps[STEPS_MAX];	/* a ring */
 	u64 n_steps;
-	const struct step *path[KEPT];	/* of one operation; the REPLY is the last */
+	const struct step *path[STEPS_MAX];	/* of one operation; the REPLY is the last */
 	u32 n_path;
 };
 
@@ -114,8 +114,8 @@ static bool find_path(struct trace *tr, const struct step *reply)
 	bool proposed = false;
 
 	tr->n_path = 0;
-	for (u64 i = tr->n_steps - min_t(u64, tr->n_steps, KEPT); i < tr->n_steps; i++) {
-		const struct step *s = &tr->steps[i % KEPT];
+	for (u64 i = tr->n_steps - min_t(u64, tr->n_steps, STEPS_MAX); i < tr->n_steps; i++) {
+		const struct step *s = &tr->steps[i % STEPS_MAX];
 
 		if (!belongs(s, reply))
 			continue;
@@ -190,9 +190,9 @@ static void print_steps_json(const struct trace *tr, const struct step *reply)
 
 /* ---- the command ------------------------------------------------------------------- */
 
-static void take_line(struct trace *tr, const char *line)
+static void handle_line(struct trace *tr, const char *line)
 {
-	struct step *s = &tr->steps[tr->n_steps % KEPT];
+	struct step *s = &tr->steps[tr->n_steps % STEPS_MAX];
 
 	if (!parse_step(s, line)) {
 		if (!strncmp(line, "CPU:", 4) && strstr(line, "[LOST ")) {
@@ -220,7 +220,7 @@ static int follow(struct trace *tr, struct tracefs *fs)
 	char *line;
 
 	fprintf(stderr, "pbftctl trace: %s: waiting for an operation\n", tr->name);
-	while (!interrupted && pbft_output_good() && (!tr->count || tr->shown < tr->count)) {
+	while (!interrupted && pbft_output_ok() && (!tr->count || tr->shown < tr->count)) {
 		int rc = tracefs_line(fs, &line);
 
 		if (rc < 0)
@@ -233,8 +233,8 @@ static int follow(struct trace *tr, struct tracefs *fs)
 			return EXIT_TIMEOUT;
 		}
 		if (rc)
-			take_line(tr, line);
-		else if (poll(&reader, 1, LOOK_MS) > 0)
+			handle_line(tr, line);
+		else if (poll(&reader, 1, POLL_MS) > 0)
 			break;
 	}
 	return EXIT_OK;

@@ -36,7 +36,7 @@ static int set(const struct tracefs *t, const char *file, const char *value)
 }
 
 /* Under `ip netns exec`, /sys lacks tracefs, so mount it in a private mount namespace. */
-static int reach(void)
+static int mount_tracefs(void)
 {
 	if (!access(TRACEFS "/instances", F_OK))
 		return 0;
@@ -85,7 +85,7 @@ static int set_up(struct tracefs *t)
 
 int tracefs_open(struct tracefs *t)
 {
-	int rc = reach();
+	int rc = mount_tracefs();
 
 	if (rc)
 		return rc;

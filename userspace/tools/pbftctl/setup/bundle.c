@@ -83,7 +83,7 @@ int bundle_read(const struct command *cmd, struct bundle *b, const char *path)
 	memset(b, 0, sizeof(*b));
 	if (pbft_file_text(path, BUNDLE_MAX, &b->text, err, sizeof(err)))
 		return failed(cmd, "%s", err);
-	pbft_text_plain(b->text);
+	pbft_text_normalize(b->text);
 	if (strncmp(b->text, FIRST_LINE, strlen(FIRST_LINE)))
 		return failed(cmd, "%s is not a bundle that this release of pbftctl writes", path);
 	if (!parse_head(b, sum))

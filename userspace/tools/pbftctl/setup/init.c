@@ -132,7 +132,7 @@ static int make_cluster(struct init *in)
 	} else if (pbft_cluster_parse(&c, "the new cluster file", text, err, sizeof(err))) {
 		rc = failed(in->cmd, "%s", err);
 	} else {
-		look_at_mac(in->cmd, &c);
+		warn_unknown_mac(in->cmd, &c);
 		in->text = pbft_cluster_text(&c);
 		rc = in->text ? 0 : failed(in->cmd, "out of memory");
 		pbft_cluster_free(&c);

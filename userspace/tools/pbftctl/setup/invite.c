@@ -21,7 +21,7 @@ struct invite {
 
 /* Sign the step @format as the administrator, and submit it. */
 __attribute__((format(printf, 3, 4)))
-static int agree(struct invite *v, struct admin_session *s, const char *format, ...)
+static int submit_step(struct invite *v, struct admin_session *s, const char *format, ...)
 {
 	char step[512];
 	va_list ap;
@@ -29,7 +29,7 @@ static int agree(struct invite *v, struct admin_session *s, const char *format, 
 	va_start(ap, format);
 	vsnprintf(step, sizeof(step), format, ap);
 	va_end(ap);
-	return admin_agree(s, v->admin_key, step);
+	return admin_submit(s, v->admin_key, step);
 }
 
 /* The clients' bundle, which init has left in the directory, names the service. */
@@ -101,7 +101,7 @@ static int register_standby(struct invite *v, struct admin_session *s)
 	if (!access(v->bundle, F_OK))
 		return failed(v->cmd, "%s: there is such a file already", v->bundle);
 	rc = make_key(v->cmd, &v->key) ?:
-	     agree(v, s, "standby %s %s %s", v->endpoint, v->key.public_key, v->key.sign_key);
+	     submit_step(v, s, "standby %s %s %s", v->endpoint, v->key.public_key, v->key.sign_key);
 	if (rc)
 		return rc;
 	text = pbft_cluster_text(admin_cluster(s));
@@ -125,8 +125,8 @@ static int invite(struct invite *v, struct admin_session *s)
 	if (!node)
 		return failed(v->cmd, "the cluster has another endpoint than %s for the standby: see pbftctl members",
 			      v->endpoint);
-	return v->add ? agree(v, s, "add %u", node->id) :
-			agree(v, s, "replace %" PRIu64 " %u", voter, node->id);
+	return v->add ? submit_step(v, s, "add %u", node->id) :
+			submit_step(v, s, "replace %" PRIu64 " %u", voter, node->id);
 }
 
 static void report(const struct invite *v)

@@ -57,7 +57,7 @@ static int os_failed(const struct join *j, const char *path, int err)
 		      err == EACCES && !j->dir ? "; run this as root, or use --dir" : "");
 }
 
-static int give_to_daemon(const struct join *j, const char *path)
+static int chown_to_daemon(const struct join *j, const char *path)
 {
 	return j->uid != (uid_t)-1 && lchown(path, j->uid, j->gid) ? os_failed(j, path, errno) : 0;
 }
@@ -277,19 +277,22 @@ static int mark_first_start(const struct join *j)
 	if (getentropy(nonce, sizeof(nonce)))
 		return failed(j->cmd, "no random numbers: %s", strerror(errno));
 	hex_text(text, nonce, sizeof(nonce));
-	return make_dir(j, dir.s, 0700) ?: give_to_daemon(j, dir.s) ?:
-	       put_file(j, marker.s, text, 0600) ?: give_to_daemon(j, marker.s);
+	return make_dir(j, dir.s, 0700) ?: chown_to_daemon(j, dir.s) ?:
+	       put_file(j, marker.s, text, 0600) ?: chown_to_daemon(j, marker.s);
 }
 
 static int install_state(const struct join *j)
 {
 	const struct path db = in_state(j, "db");
-	int rc = make_dir(j, j->dir ?: PBFT_STATE_DIR, 0755) ?: make_dir(j, j->state, 0700) ?:
-		 give_to_daemon(j, j->state) ?: make_dir(j, db.s, 0700) ?: give_to_daemon(j, db.s);
+	int rc = make_dir(j, j->dir ?: PBFT_STATE_DIR, 0755) ?:
+			 make_dir(j, j->state, 0700)	     ?:
+			 chown_to_daemon(j, j->state)	     ?:
+			 make_dir(j, db.s, 0700)	     ?:
+							       chown_to_daemon(j, db.s);
 
 	if (!rc && j->restore && !exists(in_state(j, "db/data.mdb").s))
 		rc = restore(j, db.s);
-	return rc ?: mark_first_start(j) ?: give_to_daemon(j, j->key);
+	return rc ?: mark_first_start(j) ?: chown_to_daemon(j, j->key);
 }
 
 /* ---- starting -------------------------------------------------------------------------- */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Analyzes the REPORTs of a health query: which replicas take part, and whether that is enough. */
-#include "survey.h"
+#include "query.h"
 
-u64 pbft_survey_answered(const struct pbft_survey *s)
+u64 pbft_health_answered(const struct pbft_health_query *s)
 {
 	u64 set = 0;
 
@@ -12,37 +12,37 @@ u64 pbft_survey_answered(const struct pbft_survey *s)
 	return set;
 }
 
-static u64 reported_at(const struct pbft_survey *s, u32 id, size_t at)
+static u64 reported_at(const struct pbft_health_query *s, u32 id, size_t at)
 {
 	return le64_to_cpu(*(const __le64 *)((const char *)&s->seen[id].report + at));
 }
 
-u64 pbft_survey_ago(const struct pbft_survey *s, u32 by, u32 id)
+u64 pbft_health_rx_age(const struct pbft_health_query *s, u32 by, u32 id)
 {
 	return le32_to_cpu(s->seen[by].report.heard[id]) * NSEC_PER_MSEC;
 }
 
 /* Allow 20 status intervals, because an idle replica sends a STATUS only in every eighth. */
-bool pbft_survey_receives(const struct pbft_survey *s, u32 by, u32 id)
+bool pbft_health_receives(const struct pbft_health_query *s, u32 by, u32 id)
 {
 	const u64 idle = 20 * REPORTED(s, by, setting[PBFT_SET_STATUS_INTERVAL]);
 
-	return pbft_survey_ago(s, by, id) < max_t(u64, PBFT_OVERDUE, idle);
+	return pbft_health_rx_age(s, by, id) < max_t(u64, PBFT_OVERDUE, idle);
 }
 
-u64 pbft_survey_hearers(const struct pbft_survey *s, u32 id)
+u64 pbft_health_receivers(const struct pbft_health_query *s, u32 id)
 {
-	const u64 others = pbft_survey_answered(s) & ~BIT_ULL(id);
+	const u64 others = pbft_health_answered(s) & ~BIT_ULL(id);
 	u64 set = 0;
 
 	for_each_replica(i, others)
-		set |= (u64)pbft_survey_receives(s, i, id) << i;
+		set |= (u64)pbft_health_receives(s, i, id) << i;
 	return set;
 }
 
-u64 pbft_survey_naming(const struct pbft_survey *s, size_t at, u32 id)
+u64 pbft_health_reporters(const struct pbft_health_query *s, size_t at, u32 id)
 {
-	const u64 others = pbft_survey_answered(s) & ~BIT_ULL(id);
+	const u64 others = pbft_health_answered(s) & ~BIT_ULL(id);
 	u64 set = 0;
 
 	for_each_replica(i, others)
@@ -50,9 +50,9 @@ u64 pbft_survey_naming(const struct pbft_survey *s, size_t at, u32 id)
 	return set;
 }
 
-u32 pbft_survey_usual(const struct pbft_survey *s, size_t at)
+u32 pbft_health_plurality(const struct pbft_health_query *s, size_t at)
 {
-	const u64 answered = pbft_survey_answered(s);
+	const u64 answered = pbft_health_answered(s);
 	u32 best = 0, most = 0;
 
 	for_each_replica(i, answered) {
@@ -68,7 +68,7 @@ u32 pbft_survey_usual(const struct pbft_survey *s, size_t at)
 	return best;
 }
 
-bool pbft_survey_moves(const struct pbft_survey *s, u32 id)
+bool pbft_health_progressing(const struct pbft_health_query *s, u32 id)
 {
 	return REPORTED(s, id, since_commit) < REPORTED(s, id, setting[PBFT_SET_HEARTBEAT]) + PBFT_OVERDUE;
 }
@@ -101,7 +101,7 @@ const char *pbft_setting_name(enum pbft_setting which)
 	return names[which];
 }
 
-const char *pbft_survey_text(char *out, const char *text, size_t size)
+const char *pbft_health_text(char *out, const char *text, size_t size)
 {
 	size_t i;
 
@@ -124,28 +124,29 @@ static const char *const turns[PBFT_TURN_MAX + 1] = {
 
 static const char *const no_yes[] = { "no", "yes" };
 
-const struct pbft_flagged pbft_flagged[] = {
+const struct pbft_flag_setting pbft_flag_setting[] = {
 	{ "FaultModel", PBFT_RPF_CRASH_ONLY, pbft_fault_models },
 	{ "Turn", PBFT_TURN_MAX << PBFT_RPF_TURN, turns },
 	{ "OpenClients", PBFT_RPF_OPEN, no_yes },
 	{ 0 }
 };
 
-const char *pbft_survey_flagged(const struct pbft_survey *s, u32 id, const struct pbft_flagged *f)
+const char *pbft_health_flag_value(const struct pbft_health_query *s, u32 id,
+				   const struct pbft_flag_setting *f)
 {
 	return f->words[(le16_to_cpu(s->seen[id].report.flags) & f->mask) >> __ffs64(f->mask)];
 }
 
-u32 pbft_survey_usual_flagged(const struct pbft_survey *s, const struct pbft_flagged *f)
+u32 pbft_health_flag_plurality(const struct pbft_health_query *s, const struct pbft_flag_setting *f)
 {
-	const u64 answered = pbft_survey_answered(s);
+	const u64 answered = pbft_health_answered(s);
 	u32 most = 0, usual = 0;
 
 	for_each_replica(i, answered) {
 		u32 same = 0;
 
 		for_each_replica(j, answered)
-			same += j <= i && pbft_survey_flagged(s, j, f) == pbft_survey_flagged(s, i, f);
+			same += j <= i && pbft_health_flag_value(s, j, f) == pbft_health_flag_value(s, i, f);
 		if (same > most) {
 			most = same;
 			usual = i;
@@ -154,7 +155,7 @@ u32 pbft_survey_usual_flagged(const struct pbft_survey *s, const struct pbft_fla
 	return usual;
 }
 
-const char *pbft_survey_marked(const struct pbft_survey *s, u32 a, u32 b)
+const char *pbft_health_sum_fields(const struct pbft_health_query *s, u32 a, u32 b)
 {
 	return pbft_reports_flag(s, a, PBFT_RPF_WEIGHTED) || pbft_reports_flag(s, b, PBFT_RPF_WEIGHTED) ?
 	       "Weight or PublicKey" : "PublicKey";
@@ -162,28 +163,28 @@ const char *pbft_survey_marked(const struct pbft_survey *s, u32 a, u32 b)
 
 /* ---- health -------------------------------------------------------------------- */
 
-static bool differs(const struct pbft_survey *s, u32 id)
+static bool differs(const struct pbft_health_query *s, u32 id)
 {
 	for (u32 i = 0; i < PBFT_SETTINGS; i++)
 		if (!pbft_setting_may_differ(i) && REPORTED(s, id, setting[i]) !=
-		    REPORTED(s, pbft_survey_usual(s, REPORTED_AT(setting[i])), setting[i]))
+		    REPORTED(s, pbft_health_plurality(s, REPORTED_AT(setting[i])), setting[i]))
 			return true;
-	for (const struct pbft_flagged *f = pbft_flagged; f->name; f++)
-		if (pbft_survey_flagged(s, id, f) != pbft_survey_flagged(s, pbft_survey_usual_flagged(s, f), f))
+	for (const struct pbft_flag_setting *f = pbft_flag_setting; f->name; f++)
+		if (pbft_health_flag_value(s, id, f) != pbft_health_flag_value(s, pbft_health_flag_plurality(s, f), f))
 			return true;
 	return false;
 }
 
 /* Do messages get from @by to @id and back, as far as @by can tell? */
-static bool reaches(const struct pbft_survey *s, u32 by, u32 id)
+static bool reaches(const struct pbft_health_query *s, u32 by, u32 id)
 {
-	return by != id && pbft_survey_receives(s, by, id) &&
+	return by != id && pbft_health_receives(s, by, id) &&
 	       !(REPORTED(s, by, unanswered) & ~REPORTED(s, by, older) & BIT_ULL(id));
 }
 
-static enum pbft_member_state state_by_others(const struct pbft_survey *s, u32 id)
+static enum pbft_member_state state_by_others(const struct pbft_health_query *s, u32 id)
 {
-	const u64 answered = pbft_survey_answered(s);
+	const u64 answered = pbft_health_answered(s);
 	u32 count = 0;
 
 	for_each_replica(i, answered)
@@ -191,7 +192,7 @@ static enum pbft_member_state state_by_others(const struct pbft_survey *s, u32 i
 	return 2 * count > (u32)hweight64(answered) ? PBFT_MEMBER_HEARD : PBFT_MEMBER_SILENT;
 }
 
-static enum pbft_member_state state_by_itself(const struct pbft_survey *s, u32 id)
+static enum pbft_member_state state_by_itself(const struct pbft_health_query *s, u32 id)
 {
 	bool alone = true;
 
@@ -214,17 +215,17 @@ static enum pbft_member_state state_by_itself(const struct pbft_survey *s, u32 i
 	return pbft_reports_flag(s, id, PBFT_RPF_PENDING) ? PBFT_MEMBER_VIEW_CHANGE : PBFT_MEMBER_VOTING;
 }
 
-static void member_of(const struct pbft_survey *s, u32 id, struct pbft_member *m)
+static void member_of(const struct pbft_health_query *s, u32 id, struct pbft_member *m)
 {
 	const struct pbft_seen *seen = &s->seen[id];
-	const u64 answered = pbft_survey_answered(s);
+	const u64 answered = pbft_health_answered(s);
 
 	m->answered = answered >> id & 1;
 	if (!m->answered) {
 		m->state = state_by_others(s, id);
 		m->heard = U64_MAX;
 		for_each_replica(i, answered)
-			m->heard = min_t(u64, m->heard, pbft_survey_ago(s, i, id) + s->seen[i].is.age);
+			m->heard = min_t(u64, m->heard, pbft_health_rx_age(s, i, id) + s->seen[i].is.age);
 		return;
 	}
 	m->state = state_by_itself(s, id);
@@ -239,11 +240,11 @@ static void member_of(const struct pbft_survey *s, u32 id, struct pbft_member *m
 	m->disk_free = REPORTED(s, id, disk_free);
 	m->flush = REPORTED(s, id, flush);
 	m->kernel = pbft_reports_flag(s, id, PBFT_RPF_KERNEL);
-	pbft_survey_text(m->release, seen->report.release, sizeof(seen->report.release));
+	pbft_health_text(m->release, seen->report.release, sizeof(seen->report.release));
 }
 
-void pbft_survey_health(const struct pbft_survey *s, const struct pbft_cluster *c,
-			struct pbft_health *h)
+void pbft_health_summarize(const struct pbft_health_query *s, const struct pbft_cluster *c,
+			   struct pbft_health *h)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&c->cfg);
 	char where[PBFT_ENDPOINT_TEXT_LEN];
@@ -251,7 +252,7 @@ void pbft_survey_health(const struct pbft_survey *s, const struct pbft_cluster *
 
 	memset(h, 0, sizeof(*h));
 	h->replicas = s->n;
-	h->quorum = pbft_any_within(v, pbft_everybody(v), v->quorum - 1) + 1;
+	h->quorum = pbft_any_within(v, pbft_all_voters(v), v->quorum - 1) + 1;
 	for (u32 i = 0; i < s->n; i++) {
 		struct pbft_member *m = &h->member[i];
 
@@ -259,14 +260,14 @@ void pbft_survey_health(const struct pbft_survey *s, const struct pbft_cluster *
 			 pbft_node_endpoint(where, &c->replicas[i]));
 		member_of(s, i, m);
 		taking_part |= (u64)(m->state == PBFT_MEMBER_VOTING || m->state == PBFT_MEMBER_HEARD) << i;
-		moving |= (u64)(m->answered && pbft_survey_moves(s, i)) << i;
+		moving |= (u64)(m->answered && pbft_health_progressing(s, i)) << i;
 	}
 	h->taking_part = hweight64(taking_part);
 	h->weight_total = v->total;
 	h->weight_quorum = v->quorum;
 	h->weight_taking_part = pbft_weight(v, taking_part);
 	h->works = pbft_is_quorum(v, taking_part) &&
-		   (moving == pbft_survey_answered(s) || pbft_has_survivor(v, moving));
+		   (moving == pbft_health_answered(s) || pbft_has_survivor(v, moving));
 	if (h->works)
 		h->spare = pbft_any_within(v, taking_part, min(h->weight_taking_part - v->quorum, v->faults));
 }

@@ -4,21 +4,21 @@
 
 #include "priv.h"
 
-struct survey_arg {
+struct health_arg {
 	struct pbft_nl *nl;
-	struct pbft_survey *s;
+	struct pbft_health_query *s;
 };
 
 /* A later release may append fields. */
-static bool take(void *to, size_t size, const struct nlattr *a)
+static bool copy_attr(void *to, size_t size, const struct nlattr *a)
 {
 	return (size_t)nla_memcpy(to, a, size) == size;
 }
 
-static int on_survey(void *arg, struct nlmsghdr *nlh)
+static int on_health(void *arg, struct nlmsghdr *nlh)
 {
-	struct survey_arg *sa = arg;
-	struct pbft_survey *s = sa->s;
+	struct health_arg *sa = arg;
+	struct pbft_health_query *s = sa->s;
 	const struct nlattr *a;
 	bool good = true;
 	u32 phases = 0;
@@ -28,25 +28,27 @@ static int on_survey(void *arg, struct nlmsghdr *nlh)
 		if (nla_type(a) == PBFT_A_SELF)
 			good &= pbft_nl_u32(a, &s->self);
 		else if (nla_type(a) == PBFT_A_WEIGHTS)
-			good &= take(s->weight, sizeof(s->weight), a);
+			good &= copy_attr(s->weight, sizeof(s->weight), a);
 		else if (nla_type(a) == PBFT_A_SEEN)
-			good &= s->n < PBFT_N_MAX && take(&s->seen[s->n++], sizeof(s->seen[0]), a);
+			good &= s->n < PBFT_N_MAX &&
+				copy_attr(&s->seen[s->n++], sizeof(s->seen[0]), a);
 		else if (nla_type(a) == PBFT_A_TIMES && phases < PBFT_PHASES)
-			good &= take(&s->times[phases++], sizeof(s->times[0]), a);
+			good &= copy_attr(&s->times[phases++], sizeof(s->times[0]), a);
 	}
 	return good ? 0 : pbft_nl_fail(sa->nl, -EBADMSG, "its health report is malformed");
 }
 
-int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s, bool ask)
+int pbft_nl_health_query(struct pbft_nl *nl, const char *name, struct pbft_health_query *s,
+			 bool ask)
 {
 	struct nl_msg *msg = pbft_nl_named(nl, PBFT_CMD_SURVEY, name);
-	struct survey_arg sa = { nl, s };
+	struct health_arg sa = { nl, s };
 	int rc;
 
 	memset(s, 0, sizeof(*s));
 	if (msg && !ask)
 		nla_put_flag(msg, PBFT_A_PASSIVE);
-	rc = msg ? pbft_nl_transact(nl, msg, on_survey, &sa) : -ENOMEM;
+	rc = msg ? pbft_nl_transact(nl, msg, on_health, &sa) : -ENOMEM;
 	if (rc == -EOPNOTSUPP)
 		return pbft_nl_fail(nl, rc, "the module is older than this program: load the new one");
 	if (!rc && s->self >= s->n)
@@ -54,7 +56,7 @@ int pbft_nl_survey(struct pbft_nl *nl, const char *name, struct pbft_survey *s, 
 	return rc;
 }
 
-int pbft_nl_survey_put(struct nl_msg *msg, const struct pbft_survey *s)
+int pbft_nl_health_put(struct nl_msg *msg, const struct pbft_health_query *s)
 {
 	int rc = nla_put_u32(msg, PBFT_A_SELF, s->self);
 

@@ -4,7 +4,7 @@
 #include "rx/health.h"
 
 /* Under inst->lock. */
-static int survey_put(struct sk_buff *msg, struct pbft_monitor *w, const struct pbft_core *core,
+static int health_put(struct sk_buff *msg, struct pbft_monitor *w, const struct pbft_core *core,
 		      u64 now)
 {
 	const struct pbft_config *cfg = pbft_config_of(core);
@@ -24,7 +24,7 @@ static int survey_put(struct sk_buff *msg, struct pbft_monitor *w, const struct 
 	       nla_put(msg, PBFT_A_WEIGHTS, sizeof(cfg->weight), cfg->weight);
 }
 
-static int survey(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
+static int health_query(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
 	struct pbft_reports out = {};
 	struct pbft_core *core;
@@ -44,11 +44,11 @@ static int survey(struct sk_buff *skb, struct genl_info *info, struct pbft_insta
 		return pbft_refuse(info->extack, NULL, -ENOMEM, "no memory for the answer");
 	hdr = genlmsg_put_reply(msg, info, &pbft_genl_family, 0, PBFT_CMD_SURVEY);
 	core = pbft_lock_core(inst, &now);
-	err = hdr ? survey_put(msg, inst->monitor, core, now) : -EMSGSIZE;
+	err = hdr ? health_put(msg, inst->monitor, core, now) : -EMSGSIZE;
 	if (!info->attrs[PBFT_A_PASSIVE])
-		pbft_report_survey(inst->monitor, core, now, &out);
+		pbft_report_query(inst->monitor, core, now, &out);
 	pbft_unlock_and_act(inst);
-	pbft_survey_ask_all(inst, &out);
+	pbft_health_query_all(inst, &out);
 	if (err) {
 		nlmsg_free(msg);
 		return err;
@@ -57,9 +57,9 @@ static int survey(struct sk_buff *skb, struct genl_info *info, struct pbft_insta
 	return genlmsg_reply(msg, info);
 }
 
-int pbft_genl_survey(struct sk_buff *skb, struct genl_info *info)
+int pbft_genl_health_query(struct sk_buff *skb, struct genl_info *info)
 {
-	static const struct pbft_command command = { .run = survey };
+	static const struct pbft_command command = { .run = health_query };
 
 	return pbft_genl_command(skb, info, &command);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /* The result of a health query: each replica's last REPORT as one node has it, and its analysis. */
-#ifndef PBFT_LIB_HEALTH_SURVEY_H
-#define PBFT_LIB_HEALTH_SURVEY_H
+#ifndef PBFT_LIB_HEALTH_QUERY_H
+#define PBFT_LIB_HEALTH_QUERY_H
 
 #include <pbft/health.h>
 #include "core/health/monitor.h"
@@ -12,7 +12,7 @@
 /* A replica, daemon or disk that has not answered for this long is more than just slow. */
 #define PBFT_OVERDUE	(3 * NSEC_PER_SEC)
 
-struct pbft_survey {
+struct pbft_health_query {
 	u32 n, self;		/* self may be a client */
 	u32 weight[PBFT_N_MAX];	/* as in the configuration of self */
 	struct pbft_seen seen[PBFT_N_MAX];
@@ -27,7 +27,7 @@ struct pbft_survey {
 /* "replicas 1 and 2"; valid until the end of the enclosing block. */
 #define REPLICAS(set)	pbft_replicas_to_text((char [PBFT_REPLICAS_TEXT_LEN]) { 0 }, set)
 #define REPORTED_TEXT(s, id, field) \
-	pbft_survey_text((char [sizeof((s)->seen[0].report.field) + 1]) { 0 }, \
+	pbft_health_text((char [sizeof((s)->seen[0].report.field) + 1]) { 0 }, \
 			 (s)->seen[id].report.field, sizeof((s)->seen[0].report.field))
 
 #define for_each_replica(id, set) \
@@ -38,49 +38,51 @@ static inline u32 pbft_next_replica(u64 set, u32 from)
 	return from < PBFT_N_MAX && set >> from ? from + __ffs64(set >> from) : PBFT_N_MAX;
 }
 
-static inline bool pbft_reports_flag(const struct pbft_survey *s, u32 id, u16 flag)
+static inline bool pbft_reports_flag(const struct pbft_health_query *s, u32 id, u16 flag)
 {
 	return le16_to_cpu(s->seen[id].report.flags) & flag;
 }
 
 /* A setting that must be equal on all replicas, and is sent in the flags of a REPORT. */
-struct pbft_flagged {
+struct pbft_flag_setting {
 	const char *name;	/* in the cluster file; NULL ends the list */
 	u16 mask;
 	const char *const *words;	/* by value */
 };
 
-extern const struct pbft_flagged pbft_flagged[];
+extern const struct pbft_flag_setting pbft_flag_setting[];
 
 /* The value that @id has. Equal values are equal pointers. */
-const char *pbft_survey_flagged(const struct pbft_survey *s, u32 id, const struct pbft_flagged *f);
+const char *pbft_health_flag_value(const struct pbft_health_query *s, u32 id,
+				   const struct pbft_flag_setting *f);
 /* Return a replica that has the most common value. */
-u32 pbft_survey_usual_flagged(const struct pbft_survey *s, const struct pbft_flagged *f);
+u32 pbft_health_flag_plurality(const struct pbft_health_query *s,
+			       const struct pbft_flag_setting *f);
 /* Name the settings that can make the membership checksums of two replicas differ. */
-const char *pbft_survey_marked(const struct pbft_survey *s, u32 a, u32 b);
+const char *pbft_health_sum_fields(const struct pbft_health_query *s, u32 a, u32 b);
 
 /* Replicas whose REPORTs are fresh and authentic. The functions below ignore all others. */
-u64 pbft_survey_answered(const struct pbft_survey *s);
+u64 pbft_health_answered(const struct pbft_health_query *s);
 /* How long ago did @by last receive a message from @id, and is that recent? */
-u64 pbft_survey_ago(const struct pbft_survey *s, u32 by, u32 id);
-bool pbft_survey_receives(const struct pbft_survey *s, u32 by, u32 id);
+u64 pbft_health_rx_age(const struct pbft_health_query *s, u32 by, u32 id);
+bool pbft_health_receives(const struct pbft_health_query *s, u32 by, u32 id);
 /* The other replicas that have recently received a message from @id. */
-u64 pbft_survey_hearers(const struct pbft_survey *s, u32 id);
+u64 pbft_health_receivers(const struct pbft_health_query *s, u32 id);
 /* The other replicas that report @id in the bitmap at offset @at. */
-u64 pbft_survey_naming(const struct pbft_survey *s, size_t at, u32 id);
+u64 pbft_health_reporters(const struct pbft_health_query *s, size_t at, u32 id);
 /* Return a replica that reports the most common value at offset @at. One must have answered. */
-u32 pbft_survey_usual(const struct pbft_survey *s, size_t at);
+u32 pbft_health_plurality(const struct pbft_health_query *s, size_t at);
 /* Has @id committed a batch at least as recently as an idle cluster would? */
-bool pbft_survey_moves(const struct pbft_survey *s, u32 id);
+bool pbft_health_progressing(const struct pbft_health_query *s, u32 id);
 /* Can a replica work with others that have a different value? */
 bool pbft_setting_may_differ(enum pbft_setting which);
 /* Return the setting's key in the cluster file, or NULL for the numbers of replicas and clients. */
 const char *pbft_setting_name(enum pbft_setting which);
 /* Copy a REPORT's text in a form that is safe to print. @out holds @size + 1 bytes. Return @out. */
-const char *pbft_survey_text(char *out, const char *text, size_t size);
+const char *pbft_health_text(char *out, const char *text, size_t size);
 const char *pbft_phase_name(enum pbft_nl_phase phase);
 
-void pbft_survey_health(const struct pbft_survey *s, const struct pbft_cluster *c,
-			struct pbft_health *health);
+void pbft_health_summarize(const struct pbft_health_query *s, const struct pbft_cluster *c,
+			   struct pbft_health *health);
 
-#endif /* PBFT_LIB_HEALTH_SURVEY_H */
+#endif /* PBFT_LIB_HEALTH_QUERY_H */
