@@ -77,12 +77,15 @@ int mvcc_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 	       mvcc_decode_event(m, &(MDB_val){ k.len, k.b }, &value, e);
 }
 
-/* Get the first event at or after @pos. */
+/* Get the first event at or after @pos. Try a lookup first, because it is cheaper than a scan. */
 int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 {
+	const int err = mvcc_event(m, pos, e);
 	struct mvcc_key k;
 	MDB_val key, value;
 
+	if (err != -ENOENT)
+		return err;
 	return mvcc_first(m, mvcc_key_pos(&k, MVCC_EVENT, pos), 1, &key, &value) ?:
 	       mvcc_decode_event(m, &key, &value, e);
 }
