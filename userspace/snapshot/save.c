@@ -14,7 +14,7 @@
 #include "store/offline.h"
 
 #define CHUNK		(256u << 10)
-#define WRITEBACK	(8u << 20)
+#define WRITEBACK	(1u << 20)
 
 struct writer {
 	struct pbft_store *st;
@@ -39,13 +39,15 @@ static int store_failed(struct writer *w, int rc)
 
 /*
  * Keep little dirty data in the page cache, because one large fsync at the end would stall the
- * journal on the same disk. On a pipe the calls fail harmlessly.
+ * journal on the same disk. Drop what has been written, so that the file does not evict the
+ * database. On a pipe the calls fail harmlessly.
  */
 static void write_back(struct writer *w)
 {
 	if (w->written - w->synced < WRITEBACK)
 		return;
 	sync_file_range(w->f->fd, 0, w->written, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
+	posix_fadvise(w->f->fd, 0, w->written, POSIX_FADV_DONTNEED);
 	w->synced = w->written;
 }
 

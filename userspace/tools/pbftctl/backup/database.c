@@ -67,19 +67,39 @@ static int read_last_checkpoint(struct database *db, u64 *last)
 	return 0;
 }
 
+/* Return when the database was last written, in ns, or 0 if that is unknown. */
+static u64 modified_at(const struct database *db)
+{
+	char path[PATH_MAX + sizeof("/data.mdb")];
+	struct stat sb;
+
+	snprintf(path, sizeof(path), "%s/data.mdb", db->dir);
+	return stat(path, &sb) ? 0 : sb.st_mtim.tv_sec * NSEC_PER_SEC + sb.st_mtim.tv_nsec;
+}
+
+/*
+ * Reading the last checkpoint sorts the whole undo log, so do it only after a write. The file's time
+ * is coarse and may hide one, so also do it with each request to the replica.
+ */
 int await_checkpoint(struct database *db, u64 deadline)
 {
-	u64 first, last, ask_at = 0;
+	u64 first = 0, last, ask_at = 0, seen = modified_at(db);
 	int rc = read_last_checkpoint(db, &first);
 
-	for (last = first; !rc && last == first && pbft_store_in_use(db->dir); rc = read_last_checkpoint(db, &last)) {
+	for (last = first; !rc && last == first && pbft_store_in_use(db->dir);) {
+		const bool ask = now_ns() >= ask_at;
+		const u64 before = seen;
+
 		if (now_ns() >= deadline)
 			return EXIT_TIMEOUT;
-		if (now_ns() >= ask_at) {
+		if (ask) {
 			force_checkpoint(db);
 			ask_at = now_ns() + ASK_INTERVAL;
 		}
 		poll(NULL, 0, POLL_MS);
+		seen = modified_at(db);
+		if (ask || seen != before)
+			rc = read_last_checkpoint(db, &last);
 	}
 	return rc;
 }
