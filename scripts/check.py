@@ -51,7 +51,7 @@ SLOW = {
     "model": "the view change",
     "etcd": "pbft-etcd or the service mvcc",
     "demo-plaintext": "encryption",
-    "fuzz-search": "a parser or the core",
+    "fuzz": "a parser or the core",
     "kselftest-long": "the module or the journal",
     "vms": "the VM runner",
     "installed": "installation or DKMS",
@@ -119,9 +119,7 @@ def cpu_tests() -> dict[str, list[Test]]:
         "static-module": [once("static-module", STATIC, "clang", "coccinelle")],
         # This step includes unit tests that depend on real time.
         "coverage": [once("coverage", "selftests/coverage/check.sh", nice=0)],
-        "fuzz": [make("fuzz", "FUZZ_TIME=3")],
-        "fuzz-search": [Test("fuzz-search", ["make", "-s", "fuzz", f"FUZZ_TIME={seconds}",
-                                             f"B={B}"])],
+        "fuzz": [make("fuzz", f"FUZZ_TIME={seconds}")],
         "sim": sim(),
         "scenarios-prove": [once("scenarios-prove", "selftests/scenarios/prove.sh")],
         "mvcc-mutants": [Test("mvcc-mutants", ["selftests/mvcc/mutants.py"])],
@@ -135,6 +133,13 @@ def kselftests(name: str, long: bool) -> list[Test]:
     listed = subprocess.check_output(["selftests/run.sh", "-l"], text=True).split()
     chosen = [test for test in listed if (test in LONG_KSELFTESTS) == long]
     return [Test(name, ["scripts/kselftest.sh", "-j", *chosen], limit=7200, nice=0)]
+
+
+def debug_kernel() -> Test:
+    """KASAN takes hours under emulation, so User Mode Linux runs it unless the VMs use KVM."""
+    flavour = f"$(grep -qs ^kvm {B}/vm/accel && echo debug || echo uml)"
+    return Test("debug-kernel", ["sh", "-c", f"exec make -s check-debug B={B} FLAVOUR={flavour}"],
+                limit=14400, nice=0)
 
 
 def vm_tests() -> dict[str, list[Test]]:
@@ -155,8 +160,7 @@ def vm_tests() -> dict[str, list[Test]]:
                                          capture + ".plain", "7000"], tap=False, nice=0)],
         "packages": [once("packages", "scripts/packaging/test.sh", nice=0)],
         "other-kernels": [once("other-kernels", "scripts/check-kernels.sh", nice=0)],
-        "debug-kernel": [Test("debug-kernel", ["make", "-s", "check-debug", f"B={B}"], limit=14400,
-                              nice=0)],
+        "debug-kernel": [debug_kernel()],
     }
 
 
@@ -286,8 +290,7 @@ def main() -> int:
     steps = ["build", *cpu_tests(), *vm_tests()]
     wanted = sys.argv[1:] or [name for name in steps if name not in SLOW]
     if wanted == ["all"]:
-        # fuzz-search includes fuzz, and both would build into the same directory.
-        wanted = [name for name in steps if name != "fuzz"]
+        wanted = steps
     if wanted == ["list"]:
         print("\n".join(steps))
         return 0
