@@ -3,10 +3,12 @@
 """snapshot.py [MEGABYTES [VALUE_BYTES]]: time pbftctl snapshot against a copy with its SHA-256.
 
 The snapshot is written here from Documentation/internals/snapshot-format.rst, so this also checks
-that page. PBFT_BIN names another directory with the tools than build/bin.
+that page. It has state format 1, and is converted to format 2 by restoring and saving it.
+PBFT_BIN names another directory with the tools than build/bin.
 """
 import hashlib
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -68,23 +70,31 @@ def measure(name: str, *argv: str) -> None:
     _, status, usage = os.wait4(process.pid, 0)
     if status:
         sys.exit(f"{name} has failed")
-    print(f"{name:8}{time.monotonic() - began:7.2f} s, {usage.ru_utime + usage.ru_stime:6.2f} s "
+    print(f"{name:24}{time.monotonic() - began:7.2f} s, {usage.ru_utime + usage.ru_stime:6.2f} s "
           f"of processor time, {usage.ru_maxrss >> 10:4} MB resident", flush=True)
 
 
 def main() -> None:
     megabytes, size = map(int, sys.argv[1:] + ["1024", "1000"][len(sys.argv) - 1:])
     pbftctl = f"{BIN}/pbftctl"
+    snapshot = [pbftctl, "snapshot"]
+    restore = [*snapshot, "restore", "--db", "db"]
     with tempfile.TemporaryDirectory() as where:
         os.chdir(where)
         make("made", (megabytes << 20) // (size + 24), size)
-        subprocess.run([pbftctl, "genconf", "--keys", "keys", "-o", "cluster.conf", "--replica",
-                        ",".join(f"{i}=127.0.0.1:{7000 + i}" for i in range(4))], check=True)
+        for number, state_format in (1, 1), (2, 2), (3, 2):
+            subprocess.run([pbftctl, "genconf", "--keys", f"keys{number}", "-o", f"conf{number}",
+                            "--set", f"StateFormat={state_format}", "--replica",
+                            ",".join(f"{i}=127.0.0.1:{7000 + i}" for i in range(4))], check=True)
         measure("copy", sys.executable, "-c", COPY)
-        measure("verify", pbftctl, "snapshot", "verify", "made")
-        measure("restore", pbftctl, "snapshot", "restore", "made", "-c", "cluster.conf", "--db",
-                "db")
-        measure("save", pbftctl, "snapshot", "save", "./db", "saved")
+        measure("restore format 1", *restore, "made", "-c", "conf1")
+        measure("save format 1", *snapshot, "save", "./db", "saved1")
+        shutil.rmtree("db")
+        measure("restore format 1 as 2", *restore, "made", "-c", "conf2")
+        measure("save format 2", *snapshot, "save", "./db", "saved2")
+        measure("verify format 2", *snapshot, "verify", "saved2")
+        shutil.rmtree("db")
+        measure("restore format 2", *restore, "saved2", "-c", "conf3")
 
 
 if __name__ == "__main__":

@@ -3,6 +3,9 @@
 # `make bench-etcd`: one load generator against pbft-etcd with four replicas, and against the leader
 # of three members of etcd. Both flush their logs to the disk of TMPDIR. The two take turns for
 # ROUNDS rounds of DURATION seconds, and the table has the medians. Use an idle machine.
+#
+# The generator is etcd's Go client. On a small machine it takes up to half of the processors, so the
+# rows for throughput are repeated with h2load, which is much cheaper but uses only one key.
 # shellcheck disable=SC2317,SC2119 # called by name; no options
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"
@@ -14,6 +17,25 @@
 rounds=${ROUNDS:-5}
 
 median() { cut -d ' ' -f "$2" "$1" | sort -g | sed -n "$(((rounds + 1) / 2))p"; }
+
+# with_h2load ENDPOINT put|get COUNT SECONDS: print operations per second
+with_h2load()
+{
+	if [ "$2" = put ]; then
+		method=Put least=8
+		printf '\000\000\000\001\010\012\003key\022\200\002%0256d' 0
+	else
+		method=Range least=256
+		printf '\000\000\000\000\005\012\003key'
+	fi >request
+	# A gRPC error also has status 200, but no data.
+	h2load -c "$3" -D "$4" -d request -H 'content-type: application/grpc' -H 'te: trailers' \
+		"http://${1#http://}/etcdserverpb.KV/$method" | tr -d '()' |
+		awk -v least=$least -v seconds="$4" '
+			$1 == "requests:" { count = $8 }
+			$1 == "traffic:" { data = $(NF - 1) }
+			END { if (!count || data < least * count) exit 1; print int(count / seconds) }'
+}
 
 row()	# NAME COLUMN TARGET MODE COUNT
 {
@@ -27,10 +49,10 @@ row()	# NAME COLUMN TARGET MODE COUNT
 		'BEGIN { printf "%-34s %10s %10s %6.2f  %s\n", name, a, b, a / b, target }'
 }
 
-needs go etcd etcdctl
+needs go etcd etcdctl h2load
 build_generator
 
-first_daemon=pbftd journal_size=256M
+first_daemon=pbftd journal_size=256M log_settings=
 start_cluster
 start_gateway
 start_members
@@ -41,4 +63,7 @@ row "put, 1 connection, ms" 2 "at most 1.2" put 1
 row "put, 64 connections, per second" 1 "at least 3" put 64
 row "get, 64 connections, per second" 1 "at least 3" get 64
 row "event for 1000 watchers, ms" 2 "at most 1" watch 1000
+generator=with_h2load
+row "put, 64 connections of h2load" 1 "at least 3" put 64
+row "get, 64 connections of h2load" 1 "at least 3" get 64
 echo "peak memory of the gateway: $(sed -n 's/^VmHWM:\s*//p' "/proc/$gateway/status")"

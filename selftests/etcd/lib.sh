@@ -51,11 +51,14 @@ start_gateway()
 		bail "pbft-etcd does not listen: $(cat gateway.log)"
 }
 
+# The tests use a short log, so that they reach many checkpoints and need only small journals.
+log_settings='Window=32 CheckpointInterval=16 BatchBytes=65536'
+
 # start_cluster [OPTION OF PBFTD...]
 start_cluster()
 {
-	new_cluster ReadOnly=yes InlineMax=16384 Window=32 CheckpointInterval=16 BatchBytes=65536 \
-		StateFormat=2
+	# shellcheck disable=SC2086 # one word for each setting
+	new_cluster ReadOnly=yes InlineMax=16384 StateFormat=2 $log_settings
 	for replica in 0 1 2 3; do start_replica $replica --genesis "$@"; done
 	all_ready
 	grep -h SEED log.0 | sed 's/^/# /'

@@ -11,9 +11,9 @@
 #include <linux/kernel.h>
 #include <pbft/key.h>
 #include <pbft/mvcc.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/epoll.h>
 
 #include "lib/util/clock.h"
 
@@ -23,8 +23,9 @@
 
 static struct pbft_cluster *cluster;
 static struct pbft_mvcc *mvcc[CLIENTS_MAX];
-static struct pollfd fds[CLIENTS_MAX];
+static int epoll;
 static u32 clients, outstanding;
+static u64 next_scan;	/* no client has an earlier deadline; 0 after a submission */
 static u8 value[PBFT_MVCC_VALUE_MAX];
 
 static void check(int error)
@@ -44,23 +45,39 @@ static struct pbft_mvcc *open_client(u32 id)
 	    pbft_key_load(path, false, key, why, sizeof(why)))
 		errx(1, "%s", why);
 	check(pbft_client_open(&client, cluster, id, key) ?: pbft_mvcc_open(&mvcc[clients], client));
-	fds[clients] = (struct pollfd){ pbft_client_fd(client), POLLIN, 0 };
+	if (epoll_ctl(epoll, EPOLL_CTL_ADD, pbft_client_fd(client),
+		      &(struct epoll_event){ EPOLLIN, { .ptr = mvcc[clients] } }))
+		err(1, "cannot watch a client's socket");
 	return mvcc[clients++];
 }
 
-static void turn(void)
+/*
+ * Reading the deadlines of a hundred idle clients costs more than serving one of them, so they are
+ * read again only when the earliest may have passed.
+ */
+static void run_once(void)
 {
-	u64 due = now_ns() + NSEC_PER_SEC, now;
+	struct epoll_event events[CLIENTS_MAX];
+	u64 now = now_ns(), wait;
+	int ready;
 
-	for (u32 i = 0; i < clients; i++)
-		due = min(due, pbft_mvcc_deadline(mvcc[i]));
-	now = now_ns();
-	due = max(due, now) - now;
-	ppoll(fds, clients, &(struct timespec){ due / NSEC_PER_SEC, due % NSEC_PER_SEC }, NULL);
-	now = now_ns();
-	for (u32 i = 0; i < clients; i++)
-		if (fds[i].revents || pbft_mvcc_deadline(mvcc[i]) <= now)
-			pbft_mvcc_poll(mvcc[i], 0);
+	if (now >= next_scan) {
+		next_scan = now + NSEC_PER_SEC;
+		for (u32 i = 0; i < clients; i++) {
+			if (pbft_mvcc_deadline(mvcc[i]) <= now) {
+				pbft_mvcc_poll(mvcc[i], 0);
+				next_scan = now;
+			}
+			next_scan = min(next_scan, pbft_mvcc_deadline(mvcc[i]));
+		}
+	}
+	wait = max(next_scan, now) - now;
+	ready = epoll_pwait2(epoll, events, CLIENTS_MAX,
+			     &(struct timespec){ wait / NSEC_PER_SEC, wait % NSEC_PER_SEC }, NULL);
+	for (int i = 0; i < ready; i++) {
+		pbft_mvcc_poll(events[i].data.ptr, 0);
+		next_scan = min(next_scan, pbft_mvcc_deadline(events[i].data.ptr));
+	}
 }
 
 static void stamp_response(void *at, int error, struct pbft_mvcc_response *res)
@@ -87,6 +104,7 @@ static void put(struct pbft_mvcc *m, const char *prefix, u32 number, u64 *done_a
 	};
 
 	outstanding++;
+	next_scan = 0;
 	check(pbft_mvcc_submit(m, &rq, 0, stamp_response, done_at));
 }
 
@@ -98,9 +116,10 @@ static void watch(struct pbft_mvcc *m, const char *prefix, u64 *updated_at)
 
 	pbft_mvcc_prefix(pbft_slice_of(prefix), &key, &end, buf);
 	*updated_at = 0;
+	next_scan = 0;
 	check(pbft_mvcc_watch_open(&w, m, key, end, 0, 0, stamp_update, updated_at));
 	while (!*updated_at)
-		turn();
+		run_once();
 }
 
 static int by_value(const void *a, const void *b)
@@ -125,7 +144,7 @@ static double sample_puts(struct pbft_mvcc *m, u64 *event_at, u64 *events)
 
 		put(m, "sample/", i, &done_at);
 		while (!done_at || (event_at && *event_at < start))
-			turn();
+			run_once();
 		puts[i] = done_at - start;
 		if (event_at)
 			events[i] = *event_at - start;
@@ -156,7 +175,7 @@ static void watchers(u32 count)
 	puts("watching");
 	fflush(stdout);
 	for (;;)
-		turn();
+		run_once();
 }
 
 static void fill(struct pbft_mvcc *m, const char *prefix, u32 from, u32 to)
@@ -164,7 +183,7 @@ static void fill(struct pbft_mvcc *m, const char *prefix, u32 from, u32 to)
 	while (from < to || outstanding) {
 		while (from < to && outstanding < OUTSTANDING)
 			put(m, prefix, from++, NULL);
-		turn();
+		run_once();
 	}
 }
 
@@ -212,6 +231,7 @@ static void largest(void)
 
 int main(int argc, char **argv)
 {
+	epoll = epoll_create1(0);
 	if (argc == 2 && !strcmp(argv[1], "latency"))
 		latency();
 	else if (argc == 3 && !strcmp(argv[1], "watchers"))

@@ -194,6 +194,7 @@ def profile(cluster, clients, delay, workload):
     text = Guest.boot("profile", ["N=4", f"MAC={MAC}", f"CLUSTERS={cluster}",
                                   f"THROUGHPUT_CLIENTS={clients}", f"DELAY={delay}",
                                   f"PROFILED={workload}",
+                                  "ENCRYPTED=" if "/" in workload else "ENCRYPTED=j0 w0",
                                   "SET=" if "/" in workload else
                                   "SET=ReadOnly=yes StateFormat=2"],
                       True, 1, LIMIT, ["/usr/bin/perf"])
