@@ -260,10 +260,10 @@ static const struct genl_ops ops[] = {
 	{ .cmd = PBFT_CMD_RECOVER, .doit = nl_recover, ACCEPTS(recover) },
 	{ .cmd = PBFT_CMD_RECOVERY, .doit = pbft_genl_recovery, ACCEPTS(recovery_report) },
 	{ .cmd = PBFT_CMD_READ_DONE, .doit = pbft_genl_read_done, ACCEPTS(read_done) },
-	{ .cmd = PBFT_CMD_SURVEY, .doit = pbft_genl_health_query, ACCEPTS(health) },
+	{ .cmd = PBFT_CMD_SURVEY, .doit = pbft_genl_health_query, ACCEPTS(survey) },
 	{ .cmd = PBFT_CMD_USAGE, .doit = pbft_genl_usage, ACCEPTS(usage) },
 	{ .cmd = PBFT_CMD_STEP_DOWN, .doit = nl_step_down, ACCEPTS(step_down) },
-	{ .cmd = PBFT_CMD_HASTEN, .doit = nl_force, ACCEPTS(force) },
+	{ .cmd = PBFT_CMD_HASTEN, .doit = nl_force, ACCEPTS(hasten) },
 	{ .cmd = PBFT_CMD_ANSWERS, .doit = pbft_genl_answers, ACCEPTS(answers) },
 };
 
