@@ -27,7 +27,8 @@ void pbft_user_status(struct user *u, struct pbft_nl_status *out)
 	snprintf(out->reason, sizeof(out->reason), "%s", st.reason ?: "");
 	memcpy(out->head.chain, st.head.chain.b, PBFT_DIGEST_LEN);
 	memcpy(out->checkpoint_digest, st.checkpoint_app.b, PBFT_DIGEST_LEN);
-	if (st.fetching && pbft_app_progress(u->b.app, &p)) {
+	/* Replaying the journal may start a transfer before the application is bound. */
+	if (st.fetching && u->b.app && pbft_app_progress(u->b.app, &p)) {
 		out->fetch_done = p.done;
 		out->fetch_total = p.total;
 	}
