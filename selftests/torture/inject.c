@@ -80,6 +80,7 @@ static void initialize_libcrypto(void)
 	EVP_MD_free(EVP_MD_fetch(NULL, "SHA512", NULL));
 	EVP_CIPHER_free(EVP_CIPHER_fetch(NULL, "AES-256-CTR", NULL));
 	EVP_CIPHER_free(EVP_CIPHER_fetch(NULL, "AES-256-ECB", NULL));
+	EVP_CIPHER_free(EVP_CIPHER_fetch(NULL, "AES-256-GCM", NULL));
 	EVP_MAC_free(EVP_MAC_fetch(NULL, "SIPHASH", NULL));
 }
 

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-#include <openssl/evp.h>
-
 #include "aead.h"
+#include "cipher.h"
 
 bool pbft_aead_set_key(struct pbft_aead *a, const u8 key[PBFT_KEY_LEN])
 {
-	const EVP_CIPHER *cipher = a->ctx ? NULL : EVP_aes_256_gcm();
+	static EVP_CIPHER *_Atomic gcm;
+	/* Without a cipher, EVP_EncryptInit_ex() keeps that of the context, or fails. */
+	const EVP_CIPHER *cipher = a->ctx ? NULL : pbft_cipher(&gcm, "AES-256-GCM");
 
 	a->ctx = a->ctx ?: EVP_CIPHER_CTX_new();
 	if (a->ctx && EVP_EncryptInit_ex(a->ctx, cipher, NULL, key, NULL) == 1)

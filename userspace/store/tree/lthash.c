@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /* An element's vector is the key stream of AES-256 in counter mode, with its digest as the key. */
 #include <errno.h>
-#include <openssl/evp.h>
 
+#include "lib/crypto/cipher.h"
 #include "lthash.h"
 
 static bool expand(struct pbft_expander *x, const struct pbft_digest *key, struct pbft_lthash *out)
 {
 	static const u8 zero[sizeof(*out)];
+	static EVP_CIPHER *_Atomic ctr;
 	int len;
 
 	if (!x->ctx) {
 		x->ctx = EVP_CIPHER_CTX_new();
-		if (!x->ctx || !EVP_EncryptInit_ex(x->ctx, EVP_aes_256_ctr(), NULL, NULL, NULL))
+		if (!x->ctx ||
+		    !EVP_EncryptInit_ex(x->ctx, pbft_cipher(&ctr, "AES-256-CTR"), NULL, NULL, NULL))
 			return false;
 	}
 	return EVP_EncryptInit_ex(x->ctx, NULL, NULL, key->b, zero) &&

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Fetches a cipher from libcrypto once for the process. Passing EVP_aes_256_gcm() or the like
+ * fetches it for each new context, which takes a global lock, and OpenSSL 3.0 can crash there if an
+ * allocation fails.
+ */
+#ifndef PBFT_LIB_CRYPTO_CIPHER_H
+#define PBFT_LIB_CRYPTO_CIPHER_H
+
+#include <openssl/evp.h>
+#include <stdatomic.h>
+
+/* Return the cipher @name, which *@cache keeps from then on, or NULL. Any thread may call this. */
+static inline const EVP_CIPHER *pbft_cipher(EVP_CIPHER *_Atomic *cache, const char *name)
+{
+	EVP_CIPHER *cached = atomic_load(cache), *fetched;
+
+	if (cached)
+		return cached;
+	fetched = EVP_CIPHER_fetch(NULL, name, NULL);
+	if (atomic_compare_exchange_strong(cache, &cached, fetched))
+		return fetched;
+	EVP_CIPHER_free(fetched);
+	return cached;
+}
+
+#endif /* PBFT_LIB_CRYPTO_CIPHER_H */
