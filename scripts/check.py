@@ -137,9 +137,11 @@ def kselftests(name: str, long: bool) -> list[Test]:
 
 def debug_kernel() -> Test:
     """KASAN takes hours under emulation, so User Mode Linux runs it unless the VMs use KVM."""
-    flavour = f"$(grep -qs ^kvm {B}/vm/accel && echo debug || echo uml)"
-    return Test("debug-kernel", ["sh", "-c", f"exec make -s check-debug B={B} FLAVOUR={flavour}"],
-                limit=14400, nice=0)
+    # Booting a VM makes the runner probe for KVM and record the result.
+    script = f"""scripts/vm/vm run -- true || exit
+        case ${{ACCEL:-$(cat {B}/vm/accel)}} in kvm*) flavour=debug ;; *) flavour=uml ;; esac
+        exec make -s check-debug B={B} FLAVOUR=$flavour"""
+    return Test("debug-kernel", ["sh", "-c", script], limit=14400, nice=0)
 
 
 def vm_tests() -> dict[str, list[Test]]:

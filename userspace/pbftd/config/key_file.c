@@ -47,7 +47,7 @@ static int save_key(struct pbft_node_config *p)
 		pbft_log(LOG_ERR, "the key file %s no longer has the key that this replica uses, which is lost when the daemon ends: %s",
 			 path, p->err);
 	else
-		pbft_log(LOG_WARNING, "the key file %s no longer has the key that this replica uses: the key is saved in %s/" PBFT_RUNNING_KEY "; copy it back, and keep other programs from restoring the key file",
+		pbft_log(LOG_WARNING, "the key file %s no longer has the key that this replica uses: the key is saved in %s/" PBFT_RUNNING_KEY "; copy it to the key file, and stop other programs from overwriting that file",
 			 path, p->dir);
 	return rc;
 }

@@ -130,7 +130,10 @@ static int collect_bootstrap_cert(struct pbft_manager *s, u64 now)
 	return rc;
 }
 
-/* While a change is pending, republish every second, because the clock reading must be fresh. */
+/*
+ * The requirements that a new voter must meet include our time and the store's size. Republish them
+ * at most once a second, while a change is pending or after the size has changed by a step.
+ */
 static int publish_requirements(struct pbft_manager *s, u64 now)
 {
 	const u64 size = s->st->used / SIZE_STEP;

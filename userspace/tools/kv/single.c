@@ -95,7 +95,10 @@ static int ask_code(struct tool *t, int len, const char *no)
 	return ret;
 }
 
-/* Return true if the plain encoder has failed, with the result @len, and the cluster runs mvcc. */
+/*
+ * Return true if the operation must be sent in mvcc's encoding: the key-value store's encoder has
+ * refused its size (@len < 0), @key is not empty, and the cluster runs mvcc.
+ */
 static bool require_mvcc(struct tool *t, int len, const char *key)
 {
 	return len < 0 && *key && runs_mvcc(t, PROBE_NS);
