@@ -150,7 +150,7 @@ void pbft_restored(struct pbft_core *core, u64 now);
 void pbft_suspect_rollback(struct pbft_core *core, u64 now);
 
 /* Will the journal hold all of this replica's votes once every emitted record is durable? */
-bool pbft_has_all_votes(const struct pbft_core *core);
+bool pbft_knows_own_votes(const struct pbft_core *core);
 
 /**
  * pbft_persist_all() - emit all live journal records again, for compaction

@@ -59,7 +59,7 @@ static const u16 follows[PBFT_TRIGGER_MAX] = {
  * During the rollback check the replica behaves as if it were not up yet. Only the steps that serve
  * its application run; the others stay due.
  */
-#define ROLLBACK_STEPS	(DUE(COMMITTED) | DUE(BEHIND) | DUE(DELIVER))
+#define ROLLBACK_CHECK_STEPS	(DUE(COMMITTED) | DUE(BEHIND) | DUE(DELIVER))
 
 static void draw(struct pbft_core *c, enum due what)
 {
@@ -110,7 +110,7 @@ void pbft_run_triggers(struct pbft_core *c)
 	while (!c->stopped) {
 		for (; c->triggers; c->triggers &= c->triggers - 1)
 			due |= follows[__ffs64(c->triggers)];
-		now = c->rollback.waits ? due & ROLLBACK_STEPS : due;
+		now = c->rollback.waits ? due & ROLLBACK_CHECK_STEPS : due;
 		if (!now)
 			break;
 		due &= ~(now & -now);

@@ -17,7 +17,7 @@ static int apply_executed(struct pbft_instance *inst, const struct pbft_answer *
 	struct pbft_cache *cache = inst->daemon.cache;
 	int err;
 
-	pbft_cache_advance(cache, a->seq, a->topics.topic ? &a->topics : NULL);
+	pbft_cache_advance(cache, a->seq, a->tags.tag ? &a->tags : NULL);
 	pbft_cache_fill(cache, a->seq, &a->entries);
 	pbft_allow_logged(inst->core, a->room);
 	err = pbft_executed(inst->core, inst->now, a->seq, a->results, a->count);
@@ -29,8 +29,8 @@ static int apply_read(struct pbft_instance *inst, const struct pbft_answer *a)
 {
 	const struct pbft_read_answer ans = { .seq = a->seq, .since = a->since, .res = a->results };
 
-	if (a->topics.topic)
-		pbft_cache_insert(inst->daemon.cache, &a->read, &ans, &a->topics);
+	if (a->tags.tag)
+		pbft_cache_insert(inst->daemon.cache, &a->read, &ans, &a->tags);
 	pbft_cache_fill(inst->daemon.cache, a->seq, &a->entries);
 	return pbft_read_done(inst->core, inst->now, &a->read, &ans);
 }
@@ -119,9 +119,9 @@ static bool attr_get(struct pbft_answer *a, struct pbft_result *results, const s
 		return !batch && number_get(attr, &a->since);
 	case PBFT_A_CHANGED:
 	case PBFT_A_TOPICS:
-		a->topics = (struct pbft_tags){ nla_data(attr), len / sizeof(u16) };
+		a->tags = (struct pbft_tags){ nla_data(attr), len / sizeof(u16) };
 		return batch == (attr->nla_type == PBFT_A_CHANGED) && !(len % sizeof(u16)) &&
-		       a->topics.count <= (batch ? PBFT_CHANGED_MAX : PBFT_TOPICS_MAX);
+		       a->tags.count <= (batch ? PBFT_CHANGED_MAX : PBFT_TOPICS_MAX);
 	case PBFT_A_ENTRIES:
 		a->entries = (struct pbft_entries){ nla_data(attr), len };
 		return len <= PBFT_ENTRIES_MAX;

@@ -19,7 +19,7 @@ struct pbft_answer {
 	 * Invalidation tags of the read's result, or those that the batch changed; all zero: none
 	 * given.
 	 */
-	struct pbft_tags topics;
+	struct pbft_tags tags;
 	struct pbft_entries entries;
 };
 

@@ -114,7 +114,7 @@ static void finish_work(struct work_struct *work)
 /* Use a work item, because the calling task may have been killed and then cannot write. */
 static const char *finish(struct pbft_disk *disk, const struct pbft_core *core)
 {
-	struct finish f = { .disk = disk, .remembers = pbft_has_all_votes(core) };
+	struct finish f = { .disk = disk, .remembers = pbft_knows_own_votes(core) };
 	const char *why;
 
 	INIT_WORK_ONSTACK(&f.work, finish_work);

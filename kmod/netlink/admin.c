@@ -158,7 +158,7 @@ static int do_step_down(struct sk_buff *skb, struct genl_info *info, struct pbft
 	return err ? pbft_refuse(info->extack, NULL, err, "this replica cannot hand over now") : 0;
 }
 
-static int do_force(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
+static int do_checkpoint(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
 	struct pbft_core *core;
 	u64 now;
@@ -215,9 +215,9 @@ static int nl_step_down(struct sk_buff *skb, struct genl_info *info)
 	return pbft_genl_command(skb, info, &step_down);
 }
 
-static int nl_force(struct sk_buff *skb, struct genl_info *info)
+static int nl_checkpoint(struct sk_buff *skb, struct genl_info *info)
 {
-	static const struct pbft_command force = { .run = do_force };
+	static const struct pbft_command force = { .run = do_checkpoint };
 
 	return pbft_genl_command(skb, info, &force);
 }
@@ -263,7 +263,7 @@ static const struct genl_ops ops[] = {
 	{ .cmd = PBFT_CMD_SURVEY, .doit = pbft_genl_health_query, ACCEPTS(survey) },
 	{ .cmd = PBFT_CMD_USAGE, .doit = pbft_genl_usage, ACCEPTS(usage) },
 	{ .cmd = PBFT_CMD_STEP_DOWN, .doit = nl_step_down, ACCEPTS(step_down) },
-	{ .cmd = PBFT_CMD_HASTEN, .doit = nl_force, ACCEPTS(hasten) },
+	{ .cmd = PBFT_CMD_HASTEN, .doit = nl_checkpoint, ACCEPTS(hasten) },
 	{ .cmd = PBFT_CMD_ANSWERS, .doit = pbft_genl_answers, ACCEPTS(answers) },
 };
 

@@ -279,7 +279,7 @@ static int hints_parse(struct genl_info *info, u16 type, struct pbft_answer *a)
 		return 0;
 	if (nla_len(attr) % sizeof(u16))
 		return pbft_refuse(info->extack, attr, -EINVAL, "each topic must have two bytes");
-	a->topics = (struct pbft_tags){ nla_data(attr), nla_len(attr) / sizeof(u16) };
+	a->tags = (struct pbft_tags){ nla_data(attr), nla_len(attr) / sizeof(u16) };
 	return 0;
 }
 

@@ -29,11 +29,11 @@ struct entry {
 	struct pbft_digest digest;
 	u32 permit;			/* the client whose pass this is; 0: it is a result */
 	u32 op_len;
-	u8 topics;
+	u8 tags;
 	bool unread;			/* it is on the cache's unread list */
 	bool unpacks;			/* a pass that is valid for packed READs, too */
 	bool digested;			/* @digest is valid; it is computed on the first hit */
-	u16 topic[PBFT_TOPICS_MAX];
+	u16 tag[PBFT_TOPICS_MAX];
 	u8 bytes[];			/* operation and result */
 };
 
@@ -117,8 +117,8 @@ static bool is_valid(const struct pbft_cache *c, const struct entry *e)
 {
 	u32 i;
 
-	for (i = 0; i < e->topics; i++)
-		if (c->changed[e->topic[i] % TAGS] > e->made)
+	for (i = 0; i < e->tags; i++)
+		if (c->changed[e->tag[i] % TAGS] > e->made)
 			return false;
 	return c->all_changed <= e->made;
 }
@@ -187,7 +187,7 @@ void pbft_cache_advance(struct pbft_cache *c, u64 seq, const struct pbft_tags *c
 		pbft_cache_invalidate(c);
 	c->tick++;
 	for (i = 0; changed && i < changed->count; i++)
-		c->changed[changed->topic[i] % TAGS] = c->tick;
+		c->changed[changed->tag[i] % TAGS] = c->tick;
 	c->seq = seq;
 }
 
@@ -196,10 +196,10 @@ static bool is_cacheable(const struct pbft_read *read)
 	return !read->owed && read->client >= PBFT_CLIENT_ID_MIN && read->op_len;
 }
 
-static bool can_insert(const struct pbft_read *read, const struct pbft_result *res, u32 topics)
+static bool can_insert(const struct pbft_read *read, const struct pbft_result *res, u32 tags)
 {
 	return is_cacheable(read) && (u64)read->op_len + res->len <= PBFT_CACHE_ENTRY_MAX &&
-	       topics <= PBFT_TOPICS_MAX;
+	       tags <= PBFT_TOPICS_MAX;
 }
 
 static void grant_permit(struct pbft_cache *c, u32 client, bool unpacks)
@@ -215,7 +215,7 @@ static void grant_permit(struct pbft_cache *c, u32 client, bool unpacks)
 /* Return the new entry, or NULL if a valid one exists or memory is short. */
 static struct entry *insert_result(struct pbft_cache *c, const struct pbft_read *read,
 				   const struct pbft_result *res, u64 since,
-				   const struct pbft_tags *topics)
+				   const struct pbft_tags *tags)
 {
 	struct entry **bucket = result_bucket(c, read);
 	struct entry *e = result_in(c, *bucket, read) ? NULL :
@@ -226,20 +226,20 @@ static struct entry *insert_result(struct pbft_cache *c, const struct pbft_read 
 	e->since = since;
 	e->res.status = res->status;
 	e->res.data = e->bytes + e->op_len;
-	e->topics = topics->count;
-	memcpy(e->topic, topics->topic, e->topics * sizeof(e->topic[0]));
+	e->tags = tags->count;
+	memcpy(e->tag, tags->tag, e->tags * sizeof(e->tag[0]));
 	memcpy(e->bytes, read->op, e->op_len);
 	memcpy(e->bytes + e->op_len, res->data, e->res.len);
 	return e;
 }
 
 void pbft_cache_insert(struct pbft_cache *c, const struct pbft_read *read,
-		       const struct pbft_read_answer *ans, const struct pbft_tags *topics)
+		       const struct pbft_read_answer *ans, const struct pbft_tags *tags)
 {
-	if (!c || ans->seq != c->seq || !ans->res || !can_insert(read, ans->res, topics->count))
+	if (!c || ans->seq != c->seq || !ans->res || !can_insert(read, ans->res, tags->count))
 		return;
 	grant_permit(c, read->client, false);
-	insert_result(c, read, ans->res, ans->since, topics);
+	insert_result(c, read, ans->res, ans->since, tags);
 }
 
 static void fill(struct pbft_cache *c, const struct pbft_nl_entry *nl, const u8 *data)

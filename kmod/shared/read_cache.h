@@ -16,7 +16,7 @@
 
 /* Invalidation tags: numbers, chosen by the daemon, that stand for parts of the state. */
 struct pbft_tags {
-	const u16 *topic;
+	const u16 *tag;
 	u32 count;
 };
 
@@ -32,7 +32,7 @@ struct pbft_cache_hints {
 	 * For a READ: the result's invalidation tags, or NULL if it must not be cached. For a
 	 * batch: the changed tags, or NULL if everything may have changed.
 	 */
-	const struct pbft_tags *topics;
+	const struct pbft_tags *tags;
 	struct pbft_entries entries;
 };
 
@@ -49,10 +49,10 @@ void pbft_cache_advance(struct pbft_cache *c, u64 seq, const struct pbft_tags *c
 /* Invalidate all entries, without changing the batch number. */
 void pbft_cache_invalidate(struct pbft_cache *c);
 /*
- * Cache @ans until one of @topics changes. It serves every client that has had a cacheable answer.
+ * Cache @ans until one of @tags changes. It serves every client that has had a cacheable answer.
  */
 void pbft_cache_insert(struct pbft_cache *c, const struct pbft_read *read,
-		       const struct pbft_read_answer *ans, const struct pbft_tags *topics);
+		       const struct pbft_read_answer *ans, const struct pbft_tags *tags);
 /* Cache those of @entries that are well-formed, if they belong to the present batch, @seq. */
 void pbft_cache_fill(struct pbft_cache *c, u64 seq, const struct pbft_entries *entries);
 /* Look up the cached answer to @read, which may be packed. *@ans is valid until the next call. */

@@ -24,7 +24,7 @@ static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result
 {
 	answered = seq;
 	safe_seq = b->safe_seq;
-	all_changed = !b->hints.topics;
+	all_changed = !b->hints.tags;
 	status = results[0].status;
 	return 0;
 }
@@ -38,7 +38,7 @@ static int on_checkpointed(struct pbft_backend *b, u64 seq, const struct pbft_di
 static int on_read(struct pbft_backend *b, const struct pbft_read *read, const struct pbft_read_answer *ans)
 {
 	has_result = ans->res;
-	may_keep = b->hints.topics;
+	may_keep = b->hints.tags;
 	return 0;
 }
 

@@ -20,7 +20,7 @@ static void go_down(struct sim_node *node)
 	u64 synced = d->durable.journal.synced;
 
 	d->appending = true;
-	if (pbft_durable_down(&d->durable, pbft_has_all_votes(node->core)))
+	if (pbft_durable_down(&d->durable, pbft_knows_own_votes(node->core)))
 		sim_violation(node->sim, "journal: replica %u cannot end it", node->id);
 	d->appending = false;
 	replica_stop(node);

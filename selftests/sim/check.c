@@ -630,7 +630,7 @@ void checker_check(struct sim_node *node)
 	if (node->disk.on && !pbft_output_queue_empty(&node->disk.durable.outq))
 		return;
 	if (!(node->sim->rolled_back >> node->id & 1) &&
-	    (node->disk.on ? pbft_has_all_votes(c) : pbft_may_vote(c)))
+	    (node->disk.on ? pbft_knows_own_votes(c) : pbft_may_vote(c)))
 		node->sim->forgetful &= ~(1ull << node->id);
 	for (; gn->left_to < c->view; gn->left_to++)
 		gn->left[gn->left_to % CHECKER_VIEWS] = node->sim->now;

@@ -302,7 +302,7 @@ bool disk_start(struct sim_node *node, struct pbft_config *cfg)
 	cfg->restore = true;
 	replica_make(node, cfg);
 	if (replay(node, nonce) > 0) {
-		if (!pbft_has_all_votes(node->core) || node->sim->rolled_back >> node->id & 1)
+		if (!pbft_knows_own_votes(node->core) || node->sim->rolled_back >> node->id & 1)
 			return false;
 		node->sim->stats->resumed++;
 		return true;

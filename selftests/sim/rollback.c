@@ -15,7 +15,7 @@ void rollback_copy(struct sim_node *node)
 	struct sim_disk *d = &node->disk;
 
 	if (!(node->sim->plan.faults >> SIM_F_OLD_IMAGE & 1) || d->image ||
-	    !pbft_has_all_votes(node->core) ||
+	    !pbft_knows_own_votes(node->core) ||
 	    d->dirty_count || !pbft_output_queue_empty(&d->durable.outq))
 		return;
 	d->image = malloc(d->top);

@@ -146,7 +146,7 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 		return ret;
 	if (r->seq != st->head.seq)
 		begin(r, st->head.seq);
-	r->read_tags = (struct pbft_tags){ .topic = r->read_tag_buf };
+	r->read_tags = (struct pbft_tags){ .tag = r->read_tag_buf };
 	r->of_read.len = 0;
 	st->read_result.count = 0;
 	st->read_result.len = 0;
@@ -167,7 +167,7 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 /* Do not cache once the epoch's end is known, because reads stop there without any key changing. */
 const struct pbft_tags *pbft_recent_read_tags(const struct pbft_store *st)
 {
-	const struct pbft_tags *topics = &st->recent->read_tags;
+	const struct pbft_tags *tags = &st->recent->read_tags;
 
-	return topics->count && !pbft_store_epoch_end(st) ? topics : NULL;
+	return tags->count && !pbft_store_epoch_end(st) ? tags : NULL;
 }

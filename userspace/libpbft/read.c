@@ -268,7 +268,7 @@ static void waiting_read_voted(struct pbft_client *c, struct slot *s, bool agree
 		answered |= (u64)(s->votes[i].given && s->votes[i].status != PBFT_ST_ORDER) << i;
 	}
 	if (pbft_has_honest(&c->voters, given))
-		c->batch = pbft_honest_max(&c->voters, given, seq);
+		c->batch = pbft_honest_bound(&c->voters, given, seq);
 	if (pbft_has_honest(&c->voters, answered))
 		s->resend_at = min(s->resend_at, now + spread + pbft_client_timeout(c));
 }

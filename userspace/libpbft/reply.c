@@ -122,7 +122,7 @@ static void update_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
 			known |= BIT_ULL(i);
 	}
 	if (pbft_has_honest(&c->voters, known))
-		c->view = pbft_honest_max(&c->voters, known, views);
+		c->view = pbft_honest_bound(&c->voters, known, views);
 }
 
 /* ---- results -------------------------------------------------------- */

@@ -109,7 +109,7 @@ int pbft_replica_down(struct pbft_replica *r)
 	rep_disk_commit(r);
 	if (d->durable.failed)
 		return -EIO;
-	rc = pbft_durable_down(&d->durable, pbft_has_all_votes(r->core));
+	rc = pbft_durable_down(&d->durable, pbft_knows_own_votes(r->core));
 	d->durable.failed = true;	/* nothing is released after this */
 	return rc;
 }

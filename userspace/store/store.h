@@ -128,9 +128,12 @@ const struct pbft_traced *pbft_traced_from(struct pbft_store *st, u64 seq, u32 n
 
 /* ---- savepoints (savepoint.c) ------------------------------------------------- */
 
-/* Start the savepoint of a tentative batch. */
+/* Start a savepoint, for a tentative batch or for one operation. */
 void pbft_savepoint_begin(struct pbft_store *st);
-/* Take the records collected since the savepoint, which the caller frees. Return 0 or -ENOMEM. */
+/*
+ * Move the undo records that were logged since the savepoint to @out. The caller frees @out->buf.
+ * Return 0 or -ENOMEM.
+ */
 int pbft_savepoint_take_log(struct pbft_store *st, struct pbft_changes *out);
 
 struct pbft_op_savepoint {

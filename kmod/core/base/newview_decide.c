@@ -306,7 +306,7 @@ static s64 alt_bound(const struct pbft_vcset *s, u64 seq)
 		above[origin(s, i)] = alt_view(s->vc[i], seq) + 1;
 		sn |= member(s, i);
 	}
-	return (s64)pbft_honest_max(s->voters, sn, above) - 1;
+	return (s64)pbft_honest_bound(s->voters, sn, above) - 1;
 }
 
 bool pbft_decide_null(const struct pbft_vcset *s, u64 seq)
@@ -425,5 +425,5 @@ u64 pbft_decide_h(const struct pbft_vcset *s)
 		h[origin(s, i)] = le64_to_cpu(s->vc[i]->h);
 		all |= member(s, i);
 	}
-	return pbft_honest_max(s->voters, all, h);
+	return pbft_honest_bound(s->voters, all, h);
 }

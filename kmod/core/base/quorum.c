@@ -65,7 +65,7 @@ u32 pbft_any_within(const struct pbft_voters *v, u64 set, u32 weight)
 	return count_within(v, set, weight, true);
 }
 
-u64 pbft_honest_max(const struct pbft_voters *v, u64 set, const u64 *value)
+u64 pbft_honest_bound(const struct pbft_voters *v, u64 set, const u64 *value)
 {
 	u64 best = 0, left, others;
 

@@ -37,7 +37,7 @@ u32 pbft_any_within(const struct pbft_voters *v, u64 set, u32 weight);
  * The (f + 1)-th largest @value[id] in @set, so that a correct replica has at least that value. 0
  * if there is none.
  */
-u64 pbft_honest_max(const struct pbft_voters *v, u64 set, const u64 *value);
+u64 pbft_honest_bound(const struct pbft_voters *v, u64 set, const u64 *value);
 
 static inline u64 pbft_all_voters(const struct pbft_voters *v)
 {

@@ -225,7 +225,7 @@ void pbft_restored(struct pbft_core *c, u64 now)
 	pbft_early_ended(c);
 }
 
-bool pbft_has_all_votes(const struct pbft_core *c)
+bool pbft_knows_own_votes(const struct pbft_core *c)
 {
 	return !c->estimation.active;
 }

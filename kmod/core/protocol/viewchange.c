@@ -169,7 +169,7 @@ static u64 wanted_by_others(const struct pbft_core *c)
 
 	for (i = 0; i < c->n; i++)
 		view[i] = c->vc[i].body.buf ? c->vc[i].view : 0;
-	return pbft_honest_max(&c->voters, pbft_others(c), view);
+	return pbft_honest_bound(&c->voters, pbft_others(c), view);
 }
 
 void pbft_try_view_change(struct pbft_core *c)

@@ -86,7 +86,7 @@ static bool resume(void)
 
 static bool has_begun(void)
 {
-	return resume() && pbft_has_all_votes(p.core) && peers_status(&p).h == END;
+	return resume() && pbft_knows_own_votes(p.core) && peers_status(&p).h == END;
 }
 
 static void make_old(void)
@@ -144,7 +144,7 @@ static void test_media(void)
 	medium.data[JOURNALS_SUPER_DIGEST] ^= 1;
 	medium.data[JOURNALS_BLOCK + JOURNALS_SUPER_DIGEST] ^= 1;
 	ok(!pbft_journal_begin(&next, &without, &file_io_io, JOURNALS_SIZE, 0, journals_nonce[0], &why) &&
-	   resume() && !pbft_has_all_votes(p.core), "a journal of an unknown epoch counts as having lost its votes");
+	   resume() && !pbft_knows_own_votes(p.core), "a journal of an unknown epoch counts as having lost its votes");
 	make_old();
 	next.cluster++;
 	ok(begin(&without) == -EXDEV && is_old(), "that of another cluster stays");
@@ -152,7 +152,7 @@ static void test_media(void)
 	ok(begin(&odd) == -EINVAL, "an epoch begins at a checkpoint only");
 	ok(pbft_journal_begin(&next, NULL, &file_io_io, JOURNALS_SIZE, JOURNALS_SIZE + 1,
 			      journals_nonce[1], &why) == -ENOSPC, "and with enough space");
-	ok(!begin(NULL) && resume() && !pbft_has_all_votes(p.core),
+	ok(!begin(NULL) && resume() && !pbft_knows_own_votes(p.core),
 	   "without a start it has lost its votes");
 	file_io_blank();
 	medium.data[0] = 1;

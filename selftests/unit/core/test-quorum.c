@@ -91,7 +91,7 @@ static void test_counting(void)
 
 	ok(pbft_most_within(v, 0x3f, 3) == 3 && pbft_any_within(v, 0x3f, 3) == 1 &&
 	   pbft_any_within(v, 0x5, 3) == 2, "three light replicas may fail, or any one");
-	ok(pbft_honest_max(v, 0x3f, value) == 7 && !pbft_honest_max(v, 0x25, value),
+	ok(pbft_honest_bound(v, 0x3f, value) == 7 && !pbft_honest_bound(v, 0x25, value),
 	   "the light ones cannot raise a value");
 }
 

@@ -60,7 +60,7 @@ static bool resumes(const struct tape *t, const struct tape *again, const struct
 	now = peers_status(&p);
 	good &= now.view == st->view && now.pending == st->pending && now.h == st->h;
 	pbft_restored(p.core, p.now);
-	good &= pbft_has_all_votes(p.core);
+	good &= pbft_knows_own_votes(p.core);
 	tape_hush(&p);
 	got = tape_votes(&p);
 	good &= tapes_equal(&got, want);
@@ -154,14 +154,14 @@ static void test_forgot(void)
 	tape_reborn(&p);
 	ok(!tape_replay(&p, &t, t.count) && !pbft_restore(p.core, &forgot), "a last record: FORGOT");
 	pbft_restored(p.core, p.now);
-	ok(!pbft_has_all_votes(p.core) && peers_status(&p).mute,
+	ok(!pbft_knows_own_votes(p.core) && peers_status(&p).mute,
 	   "a core that has lost its state does not vote");
 	ok(pbft_restore(p.core, &remembers) == -EBADMSG, "and replays nothing more");
 	tape_reborn(&p);
 	pbft_restore(p.core, &forgot);
 	pbft_restore(p.core, &remembers);
 	pbft_restored(p.core, p.now);
-	ok(pbft_has_all_votes(p.core), "the last record counts: REMEMBERS");
+	ok(pbft_knows_own_votes(p.core), "the last record counts: REMEMBERS");
 	tape_stop(&p, &t);
 }
 

@@ -88,14 +88,14 @@ static void test_old_copy(void)
 	   out.code == PBFT_REC_FORGOT, "two that have seen more do not: a rollback is detected");
 	p.keep = false;
 	peers_drain(&p);
-	ok(!pbft_has_all_votes(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
+	ok(!pbft_knows_own_votes(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
 	   "it does not vote, and reports why");
 	old = p.asked;
 	recover();
-	ok(pbft_has_all_votes(p.core) && peers_status(&p).view == 3, "it recovers");
+	ok(pbft_knows_own_votes(p.core) && peers_status(&p).view == 3, "it recovers");
 	p.asked = old;
 	peers_heard(&p, 1, 3, 1);
-	ok(pbft_has_all_votes(p.core), "an answer that comes so late is no news");
+	ok(pbft_knows_own_votes(p.core), "an answer that comes so late is no news");
 	tape_stop(&p, &t);
 }
 
@@ -121,16 +121,16 @@ static void test_old_memory(void)
 	peers_heard(&p, 3, 1, all + 1);
 	swap(old, p.asked);
 	peers_heard(&p, 1, 1, all + 1);
-	ok(pbft_has_all_votes(p.core) && p.sent[PBFT_QUERY_STABLE] == 1,
+	ok(pbft_knows_own_votes(p.core) && p.sent[PBFT_QUERY_STABLE] == 1,
 	   "the answer to an older question counts for nothing");
 	p.asked = old;
 	p.now += 3600 * 1000 * PEERS_MS;
 	peers_heard(&p, 1, 1, all + 1);
-	ok(pbft_has_all_votes(p.core) && p.sent[PBFT_QUERY_STABLE] == 2,
+	ok(pbft_knows_own_votes(p.core) && p.sent[PBFT_QUERY_STABLE] == 2,
 	   "an answer an hour later triggers a new query, because the faulty peer may have changed");
 	peers_heard(&p, 3, 1, all + 1);
 	peers_heard(&p, 1, 1, all + 1);
-	ok(!pbft_has_all_votes(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
+	ok(!pbft_knows_own_votes(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
 	   "two answers do");
 	tape_stop(&p, &t);
 }

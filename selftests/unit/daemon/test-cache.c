@@ -24,14 +24,14 @@ static void new_cache(void)
 
 static const struct pbft_tags nothing;
 
-static void keep(u32 client, u32 op, u64 seq, u16 topic, u32 len)
+static void keep(u32 client, u32 op, u64 seq, u16 tag, u32 len)
 {
 	static const u8 zero[PBFT_CACHE_ENTRY_MAX];
 	const struct pbft_result res = { .data = zero, .len = len };
 
 	pbft_cache_insert(cache, &(struct pbft_read){ .client = client, .op = &op, .op_len = sizeof(op) },
 			  &(struct pbft_read_answer){ .seq = seq, .res = &res },
-			  &(struct pbft_tags){ &topic, 1 });
+			  &(struct pbft_tags){ &tag, 1 });
 }
 
 static bool has(u32 client, u32 op)
@@ -55,7 +55,7 @@ static void test_rules(void)
 	keep(101, 3, 0, 8, 10);
 	ok(has(101, 1), "then it gets what others have read");
 	pbft_cache_advance(cache, 1, &(struct pbft_tags){ &(u16){ U16_MAX }, 1 });
-	ok(has(100, 1) && !has(100, 2), "a batch ends the results of its topics, and no others");
+	ok(has(100, 1) && !has(100, 2), "a batch ends the results of its tags, and no others");
 	keep(100, 4, 0, 9, 10);
 	keep(100, 5, 2, 9, 10);
 	ok(!has(100, 4) && !has(100, 5), "an answer from another state is not kept");
@@ -65,7 +65,7 @@ static void test_rules(void)
 	ok(has(100, 6) && !has(101, 6), "and each client's read goes to the daemon again");
 	pbft_cache_advance(cache, 2, NULL);
 	keep(100, 7, 2, 9, 10);
-	ok(!has(100, 6), "so does a batch that names no topics");
+	ok(!has(100, 6), "so does a batch that names no tags");
 	pbft_cache_invalidate(cache);
 	keep(100, 8, 2, 9, 10);
 	ok(!has(100, 7) && has(100, 8), "and a recovery, after which the cache fills again");
@@ -262,7 +262,7 @@ static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 
 static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result *results, u32 count)
 {
-	pbft_cache_advance(cache, seq, b->hints.topics);
+	pbft_cache_advance(cache, seq, b->hints.tags);
 	pbft_cache_fill(cache, seq, &b->hints.entries);
 	told = due[answered++ % AHEAD];
 	ask_cache();
@@ -271,8 +271,8 @@ static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result
 
 static int on_read(struct pbft_backend *b, const struct pbft_read *read, const struct pbft_read_answer *ans)
 {
-	if (b->hints.topics)
-		pbft_cache_insert(cache, read, ans, b->hints.topics);
+	if (b->hints.tags)
+		pbft_cache_insert(cache, read, ans, b->hints.tags);
 	pbft_cache_fill(cache, ans->seq, &b->hints.entries);
 	ask_cache();
 	return 0;

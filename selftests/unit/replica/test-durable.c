@@ -159,7 +159,7 @@ static bool start(u32 i, bool genesis)
 		diag("replica %u: %s", i, err);
 		return false;
 	}
-	n->forgot = !pbft_has_all_votes(pbft_replica_core(n->r));
+	n->forgot = !pbft_knows_own_votes(pbft_replica_core(n->r));
 	return !pbft_replica_bind(n->r, &n->head);
 }
 

@@ -142,13 +142,13 @@ static void result_put(struct writer *w, const struct pbft_result *r)
 
 static size_t hints_size(const struct pbft_cache_hints *h)
 {
-	return !h ? 0 : (h->topics ? h->topics->count * sizeof(u16) : 0) + h->entries.len;
+	return !h ? 0 : (h->tags ? h->tags->count * sizeof(u16) : 0) + h->entries.len;
 }
 
 static void hints_put(struct writer *w, u16 tags_type, const struct pbft_cache_hints *h)
 {
-	if (h && h->topics)
-		put(w, tags_type, h->topics->topic, h->topics->count * sizeof(u16));
+	if (h && h->tags)
+		put(w, tags_type, h->tags->tag, h->tags->count * sizeof(u16));
 	if (h && h->entries.len)
 		put(w, PBFT_A_ENTRIES, h->entries.data, h->entries.len);
 }
@@ -217,7 +217,7 @@ int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
 		.client = read->client, .session = read->session, .t = read->t,
 		.flags = read->owed ? PBFT_RF_STORED : 0,
 	};
-	const u32 op_len = hints && hints->topics ? read->op_len : 0;
+	const u32 op_len = hints && hints->tags ? read->op_len : 0;
 	struct writer w;
 	int rc = begin(nl, &w, PBFT_CMD_READ_DONE, id, ans->seq, ans->res, !!ans->res,
 		       op_len + hints_size(hints));

@@ -10,7 +10,7 @@ static struct pbft_cache_hints hints_for(struct pbft_app *app, u64 seq)
 	const struct pbft_entries entries = pbft_offered_writes(app->st, seq);
 
 	return (struct pbft_cache_hints){
-		.topics = pbft_recent_changes(app->st),
+		.tags = pbft_recent_changes(app->st),
 		.entries = may_cache(app) ? entries : (struct pbft_entries){ 0 },
 	};
 }

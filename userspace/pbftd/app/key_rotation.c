@@ -93,7 +93,7 @@ static u8 peers_generation(const struct pbft_generation *g)
 
 	for (u32 i = 0; i < v->n; i++)
 		reported[i] = g->reported[i];
-	return pbft_honest_max(v, pbft_all_voters(v), reported);
+	return pbft_honest_bound(v, pbft_all_voters(v), reported);
 }
 
 int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, u32 len,

@@ -196,8 +196,8 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 			      const struct pbft_store *st, const struct pbft_cluster *next)
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&p->cluster->cfg);
-	const u64 bytes = pbft_honest_max(v, r->answered, r->state_bytes);
-	const u64 clock_error = pbft_honest_max(v, r->answered, r->clock_error);
+	const u64 bytes = pbft_honest_bound(v, r->answered, r->state_bytes);
+	const u64 clock_error = pbft_honest_bound(v, r->answered, r->clock_error);
 	struct statvfs fs;
 
 	if (!pbft_is_quorum(v, r->requirements.reached & pbft_all_voters(v)))

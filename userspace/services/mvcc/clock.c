@@ -35,7 +35,7 @@ static int advance(struct mvcc *m, const struct pbft_tick *tick)
 	 */
 	time = min(tick->time, m->meta.clock + PBFT_TICK_LEAD);
 	t.time[tick->voter] = max(t.time[tick->voter], time);
-	time = pbft_honest_max(tick->voters, pbft_all_voters(tick->voters), t.time);
+	time = pbft_honest_bound(tick->voters, pbft_all_voters(tick->voters), t.time);
 	m->meta_changed |= time > m->meta.clock;
 	m->meta.clock = max(m->meta.clock, time);
 	return mvcc_store_numbers(m, &k, (u64 *)&t, count);
