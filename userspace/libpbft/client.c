@@ -207,7 +207,10 @@ void pbft_client_free(struct pbft_client *c)
 	free(c);
 }
 
-/* A callback may close a client that the loop still uses, so the loop frees it afterwards. */
+/*
+ * A callback may close a client that the transport's event loop still uses. In that case the client
+ * is only put on a list here, and the loop frees it afterwards.
+ */
 void pbft_client_close(struct pbft_client *c)
 {
 	struct pbft_transport *t;
@@ -346,8 +349,8 @@ int pbft_client_append(struct pbft_client *c, const void *op, u32 len, u64 timeo
 }
 
 /*
- * Send the same REQUEST without the LOGGED flag to all replicas. It stays in its slot until a
- * newer request reuses the slot.
+ * Fetch the result of an appended operation by sending its REQUEST again to all replicas, without
+ * the LOGGED flag. The REQUEST stays in its slot until a newer request reuses the slot.
  */
 int pbft_client_result(struct pbft_client *c, u64 ticket, u64 timeout, pbft_done_fn done,
 		       void *arg)

@@ -30,7 +30,8 @@
 #include "lib/util/udp.h"
 
 #define TX_FRAGS	16	/* different fragments in one batch of datagrams */
-#define AVOID_NS	(5 * NSEC_PER_SEC)	/* how long a failed replier is avoided */
+/* How long a replica that failed to send a full result is not chosen to send one again. */
+#define AVOID_NS	(5 * NSEC_PER_SEC)
 #define PBFT_TRANSPORT_ALONE	(1u << 31)	/* for one client, without GRO */
 #define PBFT_CLIENT_READS	16	/* outstanding unordered reads */
 /* Outstanding ordered operations and reads together. */
@@ -175,7 +176,8 @@ struct pbft_transport {
 	int locks;		/* the file for sub-client locks, or -1 */
 	pid_t opener;		/* the process that opened it */
 	u64 machine;		/* identifies this machine as lease holder; 0: not chosen yet */
-	u64 old_replicas;	/* replicas that answered a probe, and so lack sub-clients */
+	/* Replicas whose release lacks sub-clients, as found by pbft_client_probe(). */
+	u64 old_replicas;
 	u32 prober;		/* the client that sent the last probe */
 	bool shared;		/* made for several clients */
 	bool closing;		/* freed with the last client */
@@ -205,7 +207,7 @@ struct pbft_transport {
 	struct pbft_hello hello;
 	u8 *frag;		/* TX_FRAGS of mtu bytes; allocated when first needed */
 	u32 frags;
-	u64 fragmented;		/* requests that a lone client has sent in fragments */
+	u64 fragmented;		/* requests sent in fragments; counted only if !@shared */
 	struct pbft_udp_rx rx;
 	u64 strangers;		/* datagrams for none of the clients */
 	/* The health query; NULL: no operation has been overdue yet. */
@@ -285,7 +287,11 @@ struct pbft_client {
 	u64 hello_first_sent;		/* when that HELLO was first sent */
 	u64 replaced;		/* replicas that answered with a newer session */
 	u64 busy;		/* the subset of @replaced that reported another machine's lease */
-	u64 newest;		/* the HELLO for which f + 1 confirmed this session */
+	/*
+	 * The @hello_session for which f + 1 replicas confirmed that this session is the newest; 0:
+	 * they have not yet.
+	 */
+	u64 newest;
 	u64 newest_at;		/* when they confirmed it */
 	u64 hello_wait;		/* replicas that have not answered */
 	u64 remind_at;		/* when to look for replicas that have stopped answering */

@@ -57,7 +57,10 @@ void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
 
 	if (!q || m->kind != PBFT_REPORT_ANSWER || head->seq != q->seq)
 		return;
-	/* Only the differences between the clocks matter. */
+	/*
+	 * @now is not wall-clock time, so clock_ahead has an arbitrary offset. That is harmless,
+	 * because only the differences between the replicas' clocks are used.
+	 */
 	q->reports.seen[head->sender] = (struct pbft_seen){
 		.is = { .authentic = true, .delay = now - q->asked,
 			.clock_ahead = le64_to_cpu(m->clock) - now },

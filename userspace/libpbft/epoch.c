@@ -11,7 +11,10 @@
 
 static bool grow_messages(struct pbft_client *c, u32 n)
 {
-	/* Free slots count too, because pbft_client_result() may reopen them. */
+	/*
+	 * Make room for @n MACs in each request. Include the free slots, because
+	 * pbft_client_result() may send their requests again.
+	 */
 	for (u32 i = 0; i < PBFT_CLIENT_WINDOW; i++) {
 		struct bytes *msg = &c->slots[i].msg;
 

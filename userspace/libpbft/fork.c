@@ -88,7 +88,10 @@ static bool reopen(struct pbft_transport *t)
 	t->guard = guard;
 	if (t->follow)
 		pbft_cert_fetch_end(&t->follow->ask);
-	/* The locks belong to the open file, and so they stay with the other process. */
+	/*
+	 * The locks on sub-client ids belong to the open file description, so the other process
+	 * keeps them when we close our descriptor.
+	 */
 	if (t->locks >= 0)
 		close(t->locks);
 	t->locks = -1;

@@ -42,7 +42,11 @@ struct pbft_open_client {
 
 	struct pbft_open_request request;
 	u32 len;
-	struct pbft_digest id;		/* random until signed, so no old answer matches */
+	/*
+	 * The request's id. It is random until the request is signed, so that no answer about an
+	 * earlier request matches.
+	 */
+	struct pbft_digest id;
 	enum { UNSIGNED, SOLVING, READY } state;
 	u64 began, ready_at;
 	struct pbft_open_challenge challenge;

@@ -238,7 +238,11 @@ static u32 best_agreement(const struct pbft_client *c, const struct slot *s,
 	return best;
 }
 
-/* Fall back to ordering. If only the result body is missing, only the replier is blamed. */
+/*
+ * Give up on an unordered read, and have it ordered instead. If a quorum agrees on the digest and
+ * only the full result is missing, avoid the designated replier for a while. Otherwise order all
+ * reads for a while, unless this one is a long poll.
+ */
 static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 {
 	u32 silent, refused;
@@ -284,7 +288,10 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 		waiting_read_voted(c, s, best >= c->voters.quorum, now);
 	if (best >= c->voters.quorum) {
 		body = pbft_client_find_body(s, &v->digest);
-		/* A replier whose state differs from the quorum's will not answer again. */
+		/*
+		 * The designated replier has answered, but not with the quorum's result, and it
+		 * will not answer again.
+		 */
 		if (!body && s->votes[s->replier].given)
 			fall_back_to_order(c, s, now);
 		if (!body) {

@@ -179,7 +179,10 @@ static void transmit_fragments(struct pbft_client *c, u64 to, const void *msg,
 		t->frag = malloc((size_t)TX_FRAGS * stride);
 	if (!t->frag)
 		return;
-	/* A lone client starts without GSO, so that a capture of one command shows its datagrams. */
+	/*
+	 * A client with its own socket enables GSO only after several fragmented requests, so that
+	 * a packet capture of a short command shows the individual datagrams.
+	 */
 	if (!t->shared && ++t->fragmented == GSO_AFTER)
 		pbft_udp_tx_enable_gso(&t->tx);
 	for (i = 0; i < count; i++) {
@@ -259,7 +262,10 @@ static void send_hello(struct pbft_client *c, u64 to)
 void pbft_client_hello(struct pbft_client *c, u64 to)
 {
 	pbft_transport_next_hello(c);
-	/* Discard the earlier reports, because different replicas may be faulty by now. */
+	/*
+	 * Forget which replicas have reported a newer session, so that reports from replicas that
+	 * were faulty at different times cannot add up to f + 1.
+	 */
 	c->replaced = 0;
 	c->busy = 0;
 	send_hello(c, to);

@@ -19,7 +19,10 @@
 #include "client_priv.h"
 
 #define RENEW_NS	(PBFT_LEASE_NS / 3)
-/* After this long without renewal, requests wait for one. */
+/*
+ * If the lease on the client's id has not been renewed for this long, new requests are held back
+ * until the replicas have confirmed a renewal.
+ */
 #define CONFIRM_NS	(PBFT_LEASE_NS / 2)
 
 /* ---- locks ------------------------------------------------------------------------------ */
@@ -182,7 +185,10 @@ void pbft_subclient_unanswered(struct pbft_client *c, u64 now)
 		stop_sharing(c, now);
 	} else if (overdue && c->replaced &&
 		   pbft_is_quorum(&c->voters, confirmed | c->replaced)) {
-		/* Two machines each hold some of the replicas' leases. */
+		/*
+		 * Some replicas have leased this id to us and others to another machine, so try the
+		 * next id.
+		 */
 		pbft_subclient_move(c, now);
 	} else {
 		pbft_client_probe(c, c->hello_wait);

@@ -256,7 +256,10 @@ static void hello_to_silent(struct pbft_client *c, u64 now)
 	c->remind_at = now + (silent ? max(pause, silence) : least);
 	if (!silent)
 		return;
-	/* Discard the earlier reports, because different replicas may be faulty by now. */
+	/*
+	 * Forget which replicas have reported a newer session, so that reports from replicas that
+	 * were faulty at different times cannot add up to f + 1.
+	 */
 	c->replaced = 0;
 	c->busy = 0;
 	pbft_client_resend_hello(c, silent);
@@ -296,7 +299,10 @@ u64 pbft_client_held_until(const struct pbft_client *c)
 	/* Replicas of earlier releases would drop the requests of an unconfirmed sub-client. */
 	if (c->sub.unconfirmed)
 		return U64_MAX;
-	/* The cluster seems to encrypt, so our operations must not appear on the network. */
+	/*
+	 * The replicas seem to have another Encrypt setting. Keep holding the requests, so that
+	 * they are not sent in plaintext to a cluster that encrypts.
+	 */
 	if (c->transport->other_encrypt && pbft_client_silent(c) == all_replicas(c))
 		return U64_MAX;
 	return c->newest ? c->newest_at + t_base / 10 : c->held_since + 3 * t_base;

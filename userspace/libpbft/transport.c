@@ -335,8 +335,8 @@ void pbft_transport_detach(struct pbft_client *c)
 	list_del(&c->entry);
 	list_del_init(&c->active);
 	/*
-	 * Unlock only in the process that opened the transport and still owns it, because after
-	 * fork() the locks are shared with another process.
+	 * Release the lock on the sub-client id only in the process that opened the transport and
+	 * still owns it, because after fork() another process shares the locks.
 	 */
 	if (!--t->count && t->closing)
 		free_transport(t);
@@ -367,7 +367,10 @@ static struct fragment_owner *owner_of(struct pbft_transport *t, u32 sender, u64
 	return &t->owners[sender * OWNERS + id % OWNERS];
 }
 
-/* Each replica has its own entries, so it cannot evict those of another replica. */
+/*
+ * Record that the fragments of message @frag_id from @sender are for client @c. Each replica has
+ * its own part of the table, so that it cannot evict the entries of another replica.
+ */
 void pbft_transport_owner(struct pbft_client *c, u32 sender, u64 frag_id)
 {
 	struct pbft_transport *t = c->transport;

@@ -11,7 +11,7 @@
  * Return a descriptor, or -1 with an error message in @err.
  */
 int listen_on(const char *where, const char *remote_refusal, char *err, size_t errlen);
-/* Remove the Unix socket, if it is one. */
+/* If @where is the path of a Unix socket, remove that file. */
 void listen_end(const char *where);
 
 #endif /* PBFT_GATEWAY_COMMON_LISTEN_H */

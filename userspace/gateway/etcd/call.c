@@ -205,7 +205,10 @@ static void release_large(struct call *call)
 	call->conn->large--;
 }
 
-/* Both functions return the length of the first message with its framing, or 0 if there is none. */
+/*
+ * frame_grpc() and frame_json() return the length of the first message in the call's input,
+ * including its framing, or 0 if the input has no complete message.
+ */
 static size_t frame_grpc(struct call *call)
 {
 	const u8 *p = call->in.b;
@@ -354,7 +357,10 @@ static void process_messages(struct call *call)
 	}
 }
 
-/* A call is freed when both the protocol and the cluster client are done with it. */
+/*
+ * Process a call that was woken. Free it once the HTTP layer has detached it and none of its
+ * requests to the cluster is outstanding. Return false to close the connection.
+ */
 static bool run(struct call *call)
 {
 	if (call->method)

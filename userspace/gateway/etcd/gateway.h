@@ -63,14 +63,18 @@ struct method {
 	const char *path, *old_path;	/* for JSON, after the version prefix */
 	const ProtobufCMessageDescriptor *request;
 	void (*handle)(struct call *call, const void *request);
-	/* Estimate how many values of the largest size the response may need. NULL: none. */
+	/*
+	 * Return the request's weight: an estimate of how many values of the largest size its
+	 * response may hold. If this is NULL, the weight is 0.
+	 */
 	u32 (*weigh)(const void *request);
 	/* For a stream, how many messages may execute at a time. 0: a unary call. */
 	u32 stream;
 };
 
 #define METHODS_MAX	24
-#define WEIGHT_RANGE	16	/* the weight of a request for any number of keys */
+/* The estimated number of values in the response to a request for a range of keys. */
+#define WEIGHT_RANGE	16
 #define LATENCY_BUCKETS	14
 #define SAMPLES		10
 

@@ -56,7 +56,7 @@ static void put_varint(struct buf *b, u64 v)
 	} while (v);
 }
 
-/* Both alphabets are accepted, with or without padding. */
+/* Accept both the standard and the URL-safe base64 alphabet, with or without padding. */
 static bool decode_base64(struct buf *out, const char *text, size_t len)
 {
 	u32 bits = 0, n = 0;

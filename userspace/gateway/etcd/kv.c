@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The service KV: translates ranges, puts, deletions, transactions and compactions. */
+/* etcd's gRPC service KV: translates ranges, puts, deletions, transactions and compactions. */
 #include <errno.h>
 
 #include "gateway.h"
@@ -56,7 +56,10 @@ static int from_delete(struct pbft_mvcc_request *rq, const Pb__Delete *m)
 	return m->key.len ? 0 : PBFT_MVCC_EMPTY_KEY;
 }
 
-/* An operand that does not belong to the target counts as zero or empty. */
+/*
+ * Translate one comparison of an etcd transaction. If its operand is of another kind than the field
+ * that it compares (the target), the operand counts as zero or empty.
+ */
 static int from_condition(struct pbft_mvcc_compare *c, const Pb__Condition *m)
 {
 	static const struct { u32 field, operand; } targets[] = {

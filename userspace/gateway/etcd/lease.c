@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The service Lease. The replicas expire leases, so the gateway keeps no state about them. */
+/*
+ * etcd's gRPC service Lease. The replicas expire leases, so the gateway keeps no state about them.
+ */
 #include <errno.h>
 
 #include "gateway.h"

@@ -44,7 +44,10 @@ static const struct option options[] = {
 static struct gateway gateway = { .progress_interval = 5 * NSEC_PER_SEC };
 static const char *tls_cert, *tls_key, *tls_client_ca;
 
-/* This also takes etcd's units h and m. A number without a unit counts @default_unit ns. */
+/*
+ * Parse a duration, which may also have etcd's units h and m. A number without a unit is a multiple
+ * of @default_unit ns.
+ */
 static bool parse_duration(u64 *ns, const char *text, u64 default_unit)
 {
 	char *end;

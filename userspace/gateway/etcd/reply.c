@@ -36,7 +36,10 @@ static const struct {
 	{ ERR_NO_LEADER, GRPC_UNAVAILABLE, "no leader" },
 	{ ERR_TOO_MANY_REQUESTS, GRPC_RESOURCE_EXHAUSTED, "too many requests" },
 	{ ERR_AUTH_DISABLED, GRPC_FAILED_PRECONDITION, "authentication is not enabled" },
-	/* After these, a write may have executed, which is what a timeout means to clients. */
+	/*
+	 * After the following errors a write may have executed. They are reported as a timeout,
+	 * because etcd's clients take that to mean an unknown outcome.
+	 */
 	{ -ETIMEDOUT, GRPC_UNAVAILABLE, "request timed out" },
 	{ -ENODATA, GRPC_UNAVAILABLE, "request timed out" },
 	{ -ECANCELED, GRPC_UNAVAILABLE, "server stopped" },
@@ -234,7 +237,8 @@ static void answer(const struct submitted *s, int err, const struct pbft_mvcc_re
 	else if (err && call->method->service)
 		call_fail(call, err);
 	else if (!call->finished)
-		call->reply(call, res);		/* a page formats its own errors */
+		/* A plain HTTP page, such as /health, formats its own errors. */
+		call->reply(call, res);
 }
 
 static void answered(void *arg, int err, struct pbft_mvcc_response *res)

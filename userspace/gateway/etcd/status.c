@@ -70,7 +70,8 @@ void status_members(struct call *call, const void *request)
 }
 
 /*
- * The alarm is informational only, because the store accepts writes again as soon as it has space.
+ * etcd's NOSPACE alarm is only informational here and need not be disarmed, because the store
+ * accepts writes again as soon as it has space.
  */
 void status_alarm(struct call *call, const void *request)
 {
@@ -93,7 +94,10 @@ void status_alarm(struct call *call, const void *request)
 	call_send(call, &m, g->revision);
 }
 
-/* There is nothing to defragment, and an empty AuthStatus means that authentication is disabled. */
+/*
+ * Send an empty reply, for the methods Defragment and AuthStatus. There is nothing to defragment,
+ * and an empty AuthStatus means that authentication is disabled.
+ */
 void status_nothing(struct call *call, const void *request)
 {
 	Pb__Done m = PB__DONE__INIT;

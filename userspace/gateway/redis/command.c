@@ -32,7 +32,7 @@ struct command {
 	void (*run)(struct conn *c);
 	enum within_multi {
 		REFUSED,
-		QUEUED,		/* the replicas implement it too */
+		QUEUED,		/* queued until EXEC, because the replicas implement it too */
 		AT_ONCE,
 	} within;
 };
@@ -199,7 +199,7 @@ bool command_take(struct conn *c)
 	if (op_add(c, &c->resp.command, !r->reads))
 		return true;
 	if (c->n)
-		return false;	/* it goes into the next operation */
+		return false;	/* the command must wait for the next operation */
 	reply_error(c, "ERR a command has at most 60 KiB, with what is watched");
 	return true;
 }

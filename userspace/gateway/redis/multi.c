@@ -94,7 +94,10 @@ void multi_exec(struct conn *c)
 
 /* ---- WATCH ----------------------------------------------------------------------- */
 
-/* Parse the next mark, a RESP bulk string, from the reply to WATCH. */
+/*
+ * Parse the next mark from the reply to WATCH, where it is a RESP bulk string. A mark is a checksum
+ * by which the replicas detect at EXEC that a watched key has changed.
+ */
 static bool next_mark(const uint8_t **p, const uint8_t *end, const uint8_t **mark)
 {
 	static const char head[] = "$16\r\n";

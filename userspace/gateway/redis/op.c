@@ -19,7 +19,10 @@ uint64_t op_now(void)
 	return ts.tv_sec * 1000000000ull + ts.tv_nsec;
 }
 
-/* The header precedes the commands: two bytes, and a string with the marks of watched keys. */
+/*
+ * Return the length of the header that precedes an operation's commands: the opcode, the flags, and
+ * a string with the watched keys and their checksums.
+ */
 static size_t head_len(const struct conn *c)
 {
 	return 2 + 4 + c->marks.len;
@@ -99,7 +102,8 @@ void op_answered(struct conn *c, const struct answer *a)
 {
 	buf_add(&c->out, a->data, a->len);
 	if (a->done < c->n && a->done && drop_commands(c, a->done))
-		op_send(c, op_answered);	/* the remaining replies did not fit */
+		/* Send the remaining commands again, because the replicas stopped before them. */
+		op_send(c, op_answered);
 	else
 		c->n = 0;
 }

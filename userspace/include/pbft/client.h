@@ -243,7 +243,7 @@ int pbft_client_call_append(struct pbft_client *client, const void *op, uint32_t
 struct pbft_client_stats {
 	uint64_t submitted, completed, retransmits, stale, out_of_order;
 	uint64_t reads;			/* completed without being ordered */
-	/* Bad: invalid MAC or format, or contradicts the accepted result. */
+	/* A reply is bad if its MAC or format is invalid, or it contradicts the accepted result. */
 	uint64_t replies, replies_bad;
 	uint64_t view;			/* the view that f + 1 replicas report having reached */
 	uint64_t rtt;			/* smoothed, ns; 0: not measured yet */

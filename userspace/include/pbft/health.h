@@ -28,7 +28,8 @@ struct pbft_member {
 	char address[80];
 	uint32_t state;		/* enum pbft_member_state */
 	uint32_t answered;	/* if 0, the fields after @heard are 0 */
-	uint64_t heard;		/* since any node received a message from it; UINT64_MAX: unknown */
+	/* Time since any node last received a message from this replica; UINT64_MAX: unknown. */
+	uint64_t heard;
 	uint64_t delay;		/* round-trip time */
 	uint64_t since;		/* how long it has been voting, or not voting */
 	uint64_t view, committed, executed;

@@ -122,7 +122,8 @@ u64 pbft_cert_merge(struct pbft_cert *s, const struct pbft_cert *other,
 
 	for_each_signature(sig, s)
 		signers |= BIT_ULL(sig->signer);
-	count(other, &d, c, &signers, s);	/* the caller asks again for what is missing */
+	/* Ignore a failure, because the caller asks again for the signatures that are missing. */
+	count(other, &d, c, &signers, s);
 	return signers;
 }
 

@@ -17,7 +17,8 @@ enum pbft_cert_kind {
 	/* The digest is that of the state; the text is the next cluster file. */
 	PBFT_CERT_EPOCH,
 	/*
-	 * These four concern a service failure at one operation (pbftd/membership/failure_vote.c).
+	 * The next four kinds report that the service has failed while executing one operation
+	 * (pbftd/membership/failure_vote.c).
 	 */
 	PBFT_FAILURE,		/* a vote to refuse the operation; needs a quorum */
 	PBFT_FAILURE_UNANIMOUS,	/* a vote to refuse the operation; needs all voters */
@@ -48,7 +49,8 @@ struct pbft_cert_id {
 /* The header is followed by the NUL-terminated text, and then by the signatures. */
 struct pbft_cert {
 	__le32 len;		/* total bytes, including the signatures */
-	__le32 text_len;	/* signed from here to the end of the text */
+	/* The signatures cover everything from this field to the end of the text. */
+	__le32 text_len;
 	struct pbft_cert_id cert_id;
 	__le64 seq, time;	/* with @chain, an epoch certificate's log head; otherwise 0 */
 	u8 chain[PBFT_DIGEST_LEN];

@@ -31,7 +31,10 @@ int pbft_dial(const struct pbft_node *node)
 
 	if (fd < 0)
 		return -1;
-	/* Without this, our ephemeral port could block a daemon that is about to listen on it. */
+	/*
+	 * Without SO_REUSEADDR, our ephemeral port could block a daemon that is about to listen on
+	 * that port.
+	 */
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
 	if (pbft_node_address(node, 2 * PBFT_RESOLVE_SILENT, &to) &&
 	    (!connect(fd, (const void *)&to, node->endpoint_len) || errno == EINPROGRESS))

@@ -16,7 +16,10 @@ void pbft_output_begin(void)
 	for (fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
 		if (fcntl(fd, F_GETFD) >= 0)
 			continue;
-		/* Open it in the wrong direction, so that any use fails as if it were closed. */
+		/*
+		 * Open /dev/null in the wrong direction, so that any use of the descriptor still
+		 * fails as if it were closed.
+		 */
 		none = open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
 		if (none < 0 || none == fd)
 			continue;

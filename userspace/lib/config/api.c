@@ -46,7 +46,7 @@ int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, 
 	int rc = text ? pbft_cluster_open_text(copy, "", text, why, sizeof(why)) : -ENOMEM;
 
 	free(text);
-	/* Drop the line number, because it refers to no real file. */
+	/* Drop the line number from the error message, because it refers to no real file. */
 	if (rc)
 		snprintf(err, errlen, "%s", strchr(why, ' ') + 1);
 	return !rc || rc == -ENOMEM ? rc : -EINVAL;

@@ -89,10 +89,15 @@ struct pbft_node {
 	u8 sign_key[32];	/* members and administrators */
 	u32 serial;		/* members: unique forever, and unchanged when the id changes */
 	/*
-	 * Clients: the batch that revoked the client, or 0. Its key is kept for two more windows.
+	 * For a client, the batch that revoked it, or 0. The key of a revoked client is kept for
+	 * another 2 * Window batches, in case its requests must be verified again.
 	 */
 	u64 removed;
-	bool relay;		/* clients: implicit, with a voter's key; not in the file */
+	/*
+	 * This client is a voter's relay for open clients. It uses the voter's key, and the cluster
+	 * file does not list it.
+	 */
+	bool relay;
 };
 
 struct pbft_cluster {
@@ -100,14 +105,15 @@ struct pbft_cluster {
 	char mac[64];
 	u32 encrypt;
 	u32 mtu;
-	u64 recovery;		/* ns; 0: never */
+	u64 recovery;		/* interval of proactive recovery, in ns; 0: never */
 	u32 open_clients;
 	u32 state_format;	/* of a new database; 0: not given, which means 1 */
 	u32 n_replicas;
 	struct pbft_node replicas[PBFT_N_MAX];	/* by id; standbys follow the voters */
 	u32 n_clients;
 	struct pbft_node *clients;	/* by id, ascending; includes member clients and relays */
-	bool limit_clients;	/* the replica has the clients that vote on the limit */
+	/* @clients includes those through which the voters vote on the store's size limit. */
+	bool limit_clients;
 
 	u32 n_admins;		/* 0: the membership is static, and the next six are 0 */
 	struct pbft_node admins[PBFT_ADMINS_MAX];
@@ -180,7 +186,10 @@ u32 pbft_cluster_relay(const struct pbft_cluster *c, u32 id);
 void pbft_cluster_find_relays(struct pbft_cluster *c);
 /* Is a client registered with an id for which pbft_is_limit_id() is true? */
 bool pbft_cluster_uses_limit_ids(const struct pbft_cluster *c);
-/* Is a client registered with the id of a sub-client? Then clients do not share keys. */
+/*
+ * Return true if a registered client has an id from the range of sub-client ids. In such a cluster,
+ * several processes cannot share a client key.
+ */
 bool pbft_cluster_uses_subclient_ids(const struct pbft_cluster *c);
 /* Return the registered client whose key @id uses: itself, or the owner of a sub-client. */
 const struct pbft_node *pbft_cluster_key_owner(const struct pbft_cluster *c, u32 id);

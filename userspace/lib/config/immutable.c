@@ -6,7 +6,10 @@
 
 #include "cluster.h"
 
-/* The names and the order are those of the module. */
+/*
+ * The settings that are fixed while a replica is up. Their names and order match the module's, so
+ * that both report the same error.
+ */
 static const struct {
 	const char *name;
 	size_t offset, size;

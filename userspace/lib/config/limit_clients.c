@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The implicit clients through which voters vote on the store's limit. No file lists them. */
+/*
+ * The implicit clients through which voters vote on the store's size limit. The cluster file does
+ * not list them.
+ */
 #include <errno.h>
 
 #include "cluster.h"

@@ -545,8 +545,8 @@ static int check_keys(struct parser *p)
 		const struct entry *a = sorted[i - 1], *b = sorted[i];
 
 		/*
-		 * Allow this duplicate, because members choose their own keys and a faulty member
-		 * may copy another's.
+		 * After the first epoch two replicas may have the same PublicKey, because members
+		 * choose their own keys and a faulty member may copy another's.
 		 */
 		if (p->c->n_admins && p->c->cfg.epoch > 1 && a->is == SEC_REPLICA && b->is == a->is)
 			continue;

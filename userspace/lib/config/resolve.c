@@ -10,7 +10,7 @@
 #include "resolve.h"
 
 #define WAIT_MAX	(5 * NSEC_PER_SEC)
-/* The remaining wait once a quorum's names have been resolved. */
+/* How long to wait for the other host names once those of a quorum have been resolved. */
 #define WAIT_AFTER_QUORUM	(200 * NSEC_PER_MSEC)
 #define PORT_DISCARD	9
 
@@ -202,7 +202,10 @@ void pbft_cluster_resolve(const struct pbft_cluster *c)
 	}
 }
 
-/* IPv4 has no discard prefix as IPv6 has in RFC 6666, so use the loopback network. */
+/*
+ * Set @addr to a placeholder for voter @id, at which nothing receives datagrams. IPv6 has a discard
+ * prefix for this (RFC 6666). IPv4 has none, so use the loopback network.
+ */
 static void discard_address(struct sockaddr_storage *addr, int family, u32 id)
 {
 	*addr = (struct sockaddr_storage){ .ss_family = family };

@@ -5,7 +5,10 @@
 bool pbft_aead_set_key(struct pbft_aead *a, const u8 key[PBFT_KEY_LEN])
 {
 	static EVP_CIPHER *_Atomic gcm;
-	/* Without a cipher, EVP_EncryptInit_ex() keeps that of the context, or fails. */
+	/*
+	 * If @cipher is NULL, EVP_EncryptInit_ex() keeps the cipher of an existing context, and
+	 * fails for a new context.
+	 */
 	const EVP_CIPHER *cipher = a->ctx ? NULL : pbft_cipher(&gcm, "AES-256-GCM");
 
 	a->ctx = a->ctx ?: EVP_CIPHER_CTX_new();

@@ -7,8 +7,9 @@
 #include "link.h"
 
 /*
- * Indexes into rx. The two keys that have decrypted a datagram come first. Three slots follow for
- * the periods near our clock, and one for any other key.
+ * Indexes into a link's cache of receive keys, rx[]. The first two slots hold keys that have
+ * decrypted a datagram. Three slots follow for the key periods nearest to our clock, and one for
+ * any other key.
  */
 enum { RX_NEAR = 2, RX_OTHER = RX_NEAR + 3 };
 
@@ -18,7 +19,10 @@ void pbft_link_reseed(struct pbft_link *l)
 {
 	u32 offset;
 
-	/* Without random numbers the hash in the nonce still separates processes. */
+	/*
+	 * If getrandom() fails, two processes may use the same counter. Their nonces still differ
+	 * for different messages, because a nonce also has a hash of the message.
+	 */
 	if (getrandom(&offset, sizeof(offset), 0) == sizeof(offset))
 		l->counter += offset;
 }

@@ -28,7 +28,10 @@ struct pbft_link {
 	u8 nonce_key[PBFT_KEY_LEN];
 	void *siphash;
 	u32 counter;
-	/* The first two have decrypted a datagram, and forged datagrams cannot evict them. */
+	/*
+	 * The cache of receive keys. The first two entries have each decrypted a datagram, and
+	 * forged datagrams cannot evict them.
+	 */
 	struct pbft_traffic_key rx[PBFT_LINK_RX_KEYS];
 	u32 trials;		/* derivations of unexpected keys during the second @trials_at */
 	time_t trials_at;
@@ -43,7 +46,7 @@ void pbft_link_init(struct pbft_link *l, const struct pbft_pair_id *id, const u8
 		    const u8 own_public[32], const u8 peer_public[32]);
 /* This is also safe for a zeroed link. */
 void pbft_link_free(struct pbft_link *l);
-/* Continue with a random counter. Call this in a new process after fork(). */
+/* Advance the nonce counter by a random amount. Call this in a new process after fork(). */
 void pbft_link_reseed(struct pbft_link *l);
 
 /*
@@ -53,7 +56,8 @@ void pbft_link_reseed(struct pbft_link *l);
  */
 bool pbft_link_encrypt(struct pbft_link *l, u32 period, void *msg, u32 len);
 /*
- * Like pbft_crypt_mark(), under the key generation in the header. Return false if libcrypto fails.
+ * Write a keyed hash of a message that will be sent in fragments into its MAC field, with
+ * pbft_crypt_mark(). The header names the key generation. Return false if libcrypto fails.
  */
 bool pbft_link_mark(struct pbft_link *l, u32 period, void *msg, u32 len);
 /*

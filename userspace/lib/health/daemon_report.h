@@ -13,14 +13,15 @@
 #define PBFT_DF_ADMINS		(1u << 0)	/* the daemon follows the membership in the log */
 /* The daemon has read the membership from the log. */
 #define PBFT_DF_FOUNDED		(1u << 1)
-#define PBFT_DF_NO_CONFIG	(1u << 2)	/* it lacks the -c and -k that its cluster needs */
+/* The daemon was started without the cluster file (-c) and key (-k) that it needs. */
+#define PBFT_DF_NO_CONFIG	(1u << 2)
 #define PBFT_DF_TCP_CHECKED	(1u << 3)
 #define PBFT_DF_FILES_GONE	(1u << 4)	/* its open database or journal was deleted */
 #define PBFT_DF_KEY_LOST	(1u << 5)	/* the key file no longer has its key */
 #define PBFT_DF_KEY_EXPOSED	(1u << 6)	/* others may read the key file */
 #define PBFT_DF_READ_ONLY	(1u << 7)	/* it cannot write a file that it will need to */
-#define PBFT_DF_CONF_BROKEN	(1u << 8)	/* the file of -c is missing or invalid */
-/* The file of -c differs from the running configuration. */
+#define PBFT_DF_CONF_BROKEN	(1u << 8)	/* its cluster file is missing or invalid */
+/* The daemon's cluster file differs from the running configuration. */
 #define PBFT_DF_CONF_EDITED	(1u << 9)
 #define PBFT_DF_PROGRAM_CHANGED	(1u << 10)	/* the service's program was changed on disk */
 #define PBFT_DF_VOLATILE	(1u << 11)	/* its database or journal is in memory */
@@ -43,10 +44,12 @@ struct pbft_daemon_report {
 	__le64 clock, uptime;
 	char service[16];
 	__le32 version;		/* of the program that executes */
-	__le32 offered;		/* 1 + another version that it is ready to switch to, or 0 */
+	/* 1 + the version of the service that the daemon is ready to switch to; 0: none. */
+	__le32 offered;
 	__le64 program;		/* a checksum of the service's program; 0: built in */
 	struct {
-		__le64 seq, digest;	/* the digest's first bytes; 0: none */
+		/* A checkpoint, and the first bytes of its state digest; 0: none. */
+		__le64 seq, digest;
 	} __packed state[PBFT_REPORTED_STATES];
 	__le64 diverged;	/* time since its state was found to differ; 0: it never was */
 	__le64 map_size, disk_free, state_bytes;

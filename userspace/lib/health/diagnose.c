@@ -38,7 +38,10 @@ static u64 reporting(const struct pbft_health_query *s)
 
 /* ---- another replica --------------------------------------------------------------- */
 
-/* The peer's REPORT fails authentication too, but its contents may hint at the cause. */
+/*
+ * Explain in @text why the messages of replica @id fail authentication. Its REPORT fails too, but
+ * the unverified contents may hint at the cause.
+ */
 static void not_authentic(const struct pbft_health_query *s, u32 id, char *text)
 {
 	const bool hint = recent(s, id) && !s->seen[id].is.authentic;

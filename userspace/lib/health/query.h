@@ -52,7 +52,7 @@ struct pbft_flag_setting {
 
 extern const struct pbft_flag_setting pbft_flag_setting[];
 
-/* The value that @id has. Equal values are equal pointers. */
+/* Return the value of setting @f at replica @id, as text. Equal values are equal pointers. */
 const char *pbft_health_flag_value(const struct pbft_health_query *s, u32 id,
 				   const struct pbft_flag_setting *f);
 /* Return a replica that has the most common value. */
@@ -68,13 +68,16 @@ u64 pbft_health_rx_age(const struct pbft_health_query *s, u32 by, u32 id);
 bool pbft_health_receives(const struct pbft_health_query *s, u32 by, u32 id);
 /* The other replicas that have recently received a message from @id. */
 u64 pbft_health_receivers(const struct pbft_health_query *s, u32 id);
-/* The other replicas that report @id in the bitmap at offset @at. */
+/* Return the other replicas whose REPORTs list @id in the bitmap field at offset @at. */
 u64 pbft_health_reporters(const struct pbft_health_query *s, size_t at, u32 id);
-/* Return a replica that reports the most common value at offset @at. One must have answered. */
+/*
+ * Return a replica whose REPORT has the most common value in the field at offset @at. At least one
+ * replica must have answered.
+ */
 u32 pbft_health_plurality(const struct pbft_health_query *s, size_t at);
 /* Has @id committed a batch at least as recently as an idle cluster would? */
 bool pbft_health_progressing(const struct pbft_health_query *s, u32 id);
-/* Can a replica work with others that have a different value? */
+/* Return true if replicas can work together although their values of setting @which differ. */
 bool pbft_setting_may_differ(enum pbft_setting which);
 /* Return the setting's key in the cluster file, or NULL for the numbers of replicas and clients. */
 const char *pbft_setting_name(enum pbft_setting which);

@@ -46,7 +46,10 @@ int pbft_journal_file_open_ro(const char *path, char *err, size_t errlen);
 /* Bytes of the file or device. Return: 0 or -errno. */
 int pbft_journal_file_size(int fd, u64 *bytes);
 
-/* For pbft_journal_open(). The pointer @fd must stay valid. The second variant is read-only. */
+/*
+ * Return the I/O operations on *@fd for pbft_journal_open(). The pointer @fd must stay valid. The
+ * _ro variant is read-only.
+ */
 struct pbft_journal_io pbft_journal_file_io(const int *fd);
 struct pbft_journal_io pbft_journal_file_io_ro(const int *fd);
 

@@ -32,8 +32,9 @@ static void set_encoding(struct pbft_members *m, void *bytes, u32 len)
 }
 
 /*
- * The rules modify @m in place, but fields such as the relays are derived only by the parser. @m is
- * therefore replaced by what the bytes decode to, which is also what a restarted replica has.
+ * Encode @m, and then replace it by what the encoding decodes to, as a restarted replica would.
+ * This is needed because members.c modifies @m in place, while only the cluster file's parser
+ * derives fields such as the relay clients.
  */
 int pbft_members_encode(struct pbft_members *m)
 {

@@ -183,7 +183,10 @@ static int advance(struct pbft_members *m, const struct pbft_log_head *head)
 
 /* ---- batches -------------------------------------------------------------------------- */
 
-/* Keep a revoked client's key for two windows, in case its requests must be verified again. */
+/*
+ * A revoked client's key is kept for 2 * Window batches, in case its requests must be verified
+ * again.
+ */
 static bool has_lingered(const struct pbft_cluster *c, u64 removed, u64 seq)
 {
 	return removed && (seq < removed || seq - removed >= 2 * c->cfg.l);

@@ -22,10 +22,15 @@ struct pbft_members_state {
 	u64 missed_at[PBFT_N_MAX];	/* for each voter, when it made that report */
 	struct {			/* all 0 without a next epoch */
 		u64 since;
-		/* 1 + the id of a missing voter; 0: the change was signed */
+		/*
+		 * 1 + the id of the missing voter that is being replaced; 0: administrators have
+		 * signed the change.
+		 */
 		u64 replaces;
-		u64 ready_at[PBFT_N_MAX];	/* by the ids of this epoch */
-		u64 enough_at;		/* when enough were ready; the rest get a grace period */
+		/* When each member reported READY, indexed by its id in this epoch. */
+		u64 ready_at[PBFT_N_MAX];
+		/* When enough members had reported READY; the others then get a grace period. */
+		u64 enough_at;
 		/* The last batch of this epoch; 0: the change is not final. */
 		u64 end;
 	} next;
@@ -35,7 +40,7 @@ struct pbft_members_state {
 struct pbft_members {
 	struct pbft_cluster *now, *next;
 	struct pbft_members_state is;
-	/* The lowest Removed batch among the clients of @now, or 0. */
+	/* The earliest batch that revoked a client that @now still lists, or 0. */
 	u64 first_removed;
 	bool changed;			/* since it was encoded */
 	u8 *bytes;			/* the encoding; it begins with the digest of the rest */

@@ -9,13 +9,19 @@
 #include "core/base/epoch.h"
 #include "change.h"
 
-/* The most batches between two checkpoints that both epochs have in common. */
+/*
+ * An epoch ends at a common multiple of the old and the new checkpoint interval. This limits the
+ * least common multiple, and so the number of batches until the epoch can end.
+ */
 #define PADDING_MAX	4096
 
 struct draft {
 	struct pbft_cluster *c;
 	u64 seq;
-	/* The serial for each id in the change; new standbys are appended. */
+	/*
+	 * Maps each member id that the change uses to that member's serial, its permanent number,
+	 * because steps renumber the members. New standbys are appended.
+	 */
 	u32 n_ids, serial[PBFT_N_MAX];
 	bool faults_set;
 	char *why;
@@ -207,8 +213,8 @@ static int step_standby(struct draft *d, const char *const *arg)
 }
 
 /*
- * Remove the standby's member client at once, because a faulty member may have another member's
- * key.
+ * Remove a standby, and with it the client as which its daemon submits operations. That client gets
+ * no grace period, because a faulty member may have another member's key.
  */
 static int step_forget(struct draft *d, const char *const *arg)
 {
@@ -384,7 +390,10 @@ static bool needs_epoch(const struct pbft_step *step)
 	return rule_of(step)->new_epoch;
 }
 
-/* A cluster that tolerated the maximum number of faults keeps doing so. */
+/*
+ * Return f for the new configuration @is. If @was tolerated as many faults as its size allowed, so
+ * does @is. Otherwise f is kept, as far as the new size allows.
+ */
 static u32 faults(const struct pbft_config *was, const struct pbft_config *is)
 {
 	const u32 most = pbft_default_faults(is);

@@ -74,7 +74,8 @@ static const struct field cluster_fields[] = {
 	CLUSTER(PBFT_A_HEARTBEAT, F_U64, cfg.t_heartbeat),
 	CLUSTER(PBFT_A_CLOCK_SKEW, F_U64, cfg.clock_skew),
 	/*
-	 * Later additions, in order. The default of 0 is the behaviour from before each was added.
+	 * Later releases added the following attributes, in this order. For each, the value 0
+	 * selects the behaviour of a release that lacks it.
 	 */
 	CLUSTER(PBFT_A_RECOVERY_INTERVAL, F_U64, recovery),
 	CLUSTER(PBFT_A_READ_ONLY, F_U32, cfg.read_only),

@@ -136,7 +136,10 @@ static void read_extack(const struct nlmsghdr *nlh, const struct nlmsghdr *sent,
 	}
 	if (!words[0])
 		return;
-	/* Generic validation checks only the length of the name. */
+	/*
+	 * Netlink's policy checks only the length of PBFT_A_NAME, so a generic error about that
+	 * attribute means that the name is too long.
+	 */
 	if (name == attr_names[PBFT_A_NAME] && is_general(words))
 		snprintf(text, len, "the name is longer than %u bytes", PBFT_NAME_MAX);
 	else if (name && is_general(words))

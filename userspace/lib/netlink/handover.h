@@ -8,13 +8,19 @@
 
 #include "core/base/types.h"
 
-/* How long it waits for the next view. The other replicas can complete the view change alone. */
+/*
+ * How long a primary that is being stopped waits for the next view. The wait can be short, because
+ * the other replicas can complete the view change without it.
+ */
 static inline u64 pbft_handover_limit(u64 timeout)
 {
 	return timeout / 4;
 }
 
-/* How long it stays in the next view, to forward the requests that clients still send to it. */
+/*
+ * How long the former primary keeps running in the next view, to forward the requests that clients
+ * still send to it.
+ */
 static inline u64 pbft_handover_linger(u64 timeout)
 {
 	return timeout / 50;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Netlink: PBFT_CMD_SURVEY, and its answer in both directions. */
+/* Netlink: sends the health query (PBFT_CMD_SURVEY), and encodes and decodes its answer. */
 #include <errno.h>
 
 #include "priv.h"

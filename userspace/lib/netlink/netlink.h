@@ -151,8 +151,9 @@ const char *pbft_nl_event_name(u32 event);	/* "new-view", ... */
 struct pbft_nl_bound {
 	u32 id;				/* the instance's id, for the functions below */
 	u32 batch_limit;		/* bytes; 0: the module does not know PBFT_A_ROOM */
-	u32 cache;			/* bytes; 0: do not send invalidation tags */
-	bool entries;			/* the cache takes entries */
+	/* Size of the module's read cache in bytes; 0: do not send invalidation tags. */
+	u32 cache;
+	bool entries;			/* the daemon may send entries to the module's read cache */
 	u32 peer_mtu;			/* most bytes of one pbft_nl_peer_send() */
 };
 
@@ -214,9 +215,10 @@ int pbft_nl_peer_send_gso(struct pbft_nl *nl, u32 id, u32 peer, const void *data
 			  u32 each);
 
 /*
- * Between these two calls, the results of batches and reads share their system calls.
- * They keep their order relative to other answers, and are delayed only while READs are processed.
- * pbft_nl_flush() returns an error if any could not be sent.
+ * Between pbft_nl_gather() and pbft_nl_flush(), the results of batches and reads are coalesced, so
+ * that they need fewer system calls. They keep their order relative to other answers, and are
+ * delayed only while READs are processed. pbft_nl_flush() returns an error if any could not be
+ * sent.
  */
 void pbft_nl_gather(struct pbft_nl *nl);
 int pbft_nl_flush(struct pbft_nl *nl);

@@ -10,14 +10,18 @@
 struct nl_ring {
 	struct pbft_ring_memory *shared;
 	size_t mapped;		/* bytes at @shared */
-	u32 size;		/* of the messages of each ring */
+	u32 size;		/* bytes that each ring has for messages */
 	u32 head;
 	struct pbft_ring_memory *answers;	/* NULL: there is no answer ring */
 	u32 answers_tail;
 	int bell;
 	/* Readable when the eventfd is signalled or the socket is readable. */
 	int fd;
-	bool waited, socket;	/* the eventfd's edge is consumed; the socket was readable then */
+	/*
+	 * @waited: pbft_nl_ring_wait() has consumed the eventfd's wakeup. @socket: the socket was
+	 * readable at that time.
+	 */
+	bool waited, socket;
 };
 
 /*

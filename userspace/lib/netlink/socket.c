@@ -87,7 +87,10 @@ static int resolve(struct pbft_nl *nl)
 				    "no generic netlink here: %s",
 				    nl_geterror(rc));
 	nl->family = genl_ctrl_resolve(nl->sk, PBFT_GENL_NAME);
-	/* libnl returns the same error if the kernel had no memory for its reply. */
+	/*
+	 * The module is probably not loaded, although libnl also returns this error if the kernel
+	 * had no memory for its reply.
+	 */
 	if (nl->family == -NLE_OBJ_NOTFOUND)
 		return pbft_nl_fail(nl, -ENOENT,
 				    "netlink family \"%s\" cannot be found: is the module loaded?",

@@ -43,7 +43,7 @@ static int encrypt_message(void *msg, u32 head, u32 size, const struct pbft_mac_
 
 	pbft_hash(&d, &(struct pbft_iov){ msg, len }, 1);
 	memcpy(input + 1, &d, sizeof(d));
-	/* These bytes only hide that a message is repeated. */
+	/* The random bytes serve only to make two encryptions of one message look different. */
 	if (getrandom(input + 1 + sizeof(d), PBFT_MAC_LEN, 0) != PBFT_MAC_LEN)
 		return -EIO;
 	pbft_mac(k, input, sizeof(input), t->salt);

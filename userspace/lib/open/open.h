@@ -20,7 +20,8 @@
 struct pbft_open_request {
 	char magic[PBFT_OPEN_EMPTY];
 	__le64 stamp, nonce;			/* the proof of work */
-	u8 signature[PBFT_SIGNATURE_LEN];	/* the id is the digest from here on */
+	/* The request's id is the digest of this field and all that follow. */
+	u8 signature[PBFT_SIGNATURE_LEN];
 	__le64 cluster;				/* the signature covers everything from here on */
 	__le64 since;
 	u8 key[32];
@@ -52,9 +53,14 @@ bool pbft_open_solve(struct pbft_open_request *r, const struct pbft_digest *id,
 
 struct pbft_open_rule {
 	u32 kept;		/* capacity of the table in requests; a multiple of 8 */
-	u32 load;		/* this many requests within one step double the required work */
-	u32 least;		/* fewest bits, if any work is required */
-	u64 step, round;	/* ns; a stamp lasts for two rounds */
+	/* This many requests within one @step double the required proof of work. */
+	u32 load;
+	u32 least;		/* the lowest difficulty in bits, if any work is required */
+	/*
+	 * In ns. The difficulty is adjusted once per @step. The challenge gets a new stamp in each
+	 * @round, and a stamp is valid for two rounds.
+	 */
+	u64 step, round;
 };
 
 /* The parameters of all clusters. The simulator uses smaller ones. */

@@ -24,9 +24,10 @@ void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch)
 }
 
 /*
- * A refill needs a quorum, so that it includes a correct voter from each checkpoint's quorum, which
- * has executed the requests. A voter that has fetched the state instead does not know their cost.
- * The first refill only turns the limit on, so a single vote is enough for it.
+ * Count the vote of @voter to refill the relays' quotas. A refill needs a quorum, because that
+ * shares a correct voter with each checkpoint's quorum, and such a voter has executed the requests.
+ * A voter that has fetched the state instead does not know how long they took. The first refill
+ * only turns the limit on, so a single vote is enough for it.
  */
 static void refill_vote(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter, u64 refill)
 {

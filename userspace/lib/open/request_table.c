@@ -62,8 +62,9 @@ struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, 
 /* ---- deduplication --------------------------------------------------------------------- */
 
 /*
- * A request can execute only with a number less than kept / 2 above @since, so the table remembers
- * the request for longer than it could be executed again.
+ * Look up the request @id. The table numbers the requests that it admits, and remembers the last
+ * rule->kept of them. A request is admitted only under a number from @since to below
+ * @since + kept / 2, so it is remembered for longer than a replay of it could execute.
  */
 enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id, u64 since,
 				       u32 *place)

@@ -39,7 +39,7 @@ enum mvcc_opcode {
 /* How a page of a range ends. */
 enum mvcc_page_end {
 	MVCC_PAGE_LAST,
-	MVCC_PAGE_MORE,		/* the next key follows the versions */
+	MVCC_PAGE_MORE,		/* the page ends with the key at which the range continues */
 	MVCC_PAGE_UNREAD,	/* the result had no space, so the page has no further field */
 };
 

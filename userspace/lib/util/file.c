@@ -72,7 +72,10 @@ int pbft_file_sync_name(const char *path)
 	return rc;
 }
 
-/* A seccomp filter may kill a caller of fchown(), so call it only if the owner differs. */
+/*
+ * Give @fd the owner and mode of the file @path, if that exists. A seccomp filter may kill a caller
+ * of fchown(), so call it only if the owner differs.
+ */
 static int inherit(int fd, const char *path)
 {
 	struct stat old, new;

@@ -114,7 +114,7 @@ static void admit(struct pbft_server *s)
 		serve(s, c);	/* serve it now, before later connections can evict it */
 }
 
-/* Handle one event per call, so that the replica has priority. */
+/* Handle only one event per call, so that connections cannot delay the daemon's other work. */
 void pbft_server_poll(struct pbft_server *s)
 {
 	struct epoll_event ev;

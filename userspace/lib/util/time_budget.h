@@ -7,7 +7,10 @@
 
 #define PBFT_BUDGET_RATIO	8		/* the budget is one part in this many */
 #define PBFT_BUDGET_SPAN	NSEC_PER_SEC	/* the span over which usage is averaged */
-/* The debt is capped, because a daemon that was suspended was not working all that time. */
+/*
+ * Limit on how far the budget can be overdrawn, because a daemon that was suspended was not working
+ * all that time.
+ */
 #define PBFT_BUDGET_DEBT_MAX	(600 * NSEC_PER_SEC)
 
 struct pbft_time_budget {

@@ -30,7 +30,10 @@ static void renew(struct mvcc_task *t, u64 now)
 	struct pbft_mvcc_keepalive *k = container_of(t, struct pbft_mvcc_keepalive, task);
 	struct pbft_kv_writer w = MVCC_FIELDS;
 
-	/* The user did not close the keepalive. Do not free it here, because a lock may own it. */
+	/*
+	 * The mvcc client is being closed while this keepalive is still open. Do not free the
+	 * keepalive here, because a lock may own it.
+	 */
 	if (t->m->closing) {
 		mvcc_task_end(t);
 		return;

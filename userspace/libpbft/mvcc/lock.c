@@ -120,7 +120,10 @@ static int find_contenders(struct mvcc_call **call, struct pbft_mvcc *m,
 
 static void checked(void *arg, int err, struct pbft_mvcc_response *res);
 
-/* Provided that our key still exists, find the last one that was created before it. */
+/*
+ * Find our predecessor in the lock's queue: the last contender's key that was created before ours.
+ * The same transaction checks that our key still exists.
+ */
 static int check(struct pbft_mvcc_lock *l)
 {
 	const struct pbft_mvcc_compare ours = {

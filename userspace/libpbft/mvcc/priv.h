@@ -123,7 +123,10 @@ void mvcc_fetch_start(struct mvcc_fetch *f, struct mvcc_task *t, struct mvcc_are
 
 /* Check a RANGE, PUT, DELETE or TXN, and encode it. The caller frees w->out. */
 int mvcc_encode(struct pbft_kv_writer *w, const struct pbft_mvcc_request *rq, bool *writes);
-/* Copy to @a what is needed to complete the response to @rq, which omits values and comparisons. */
+/*
+ * Copy to @a the parts of @rq that are needed to complete its response. Values and comparisons are
+ * not copied.
+ */
 void mvcc_copy_request(struct mvcc_arena *a, struct pbft_mvcc_request *rq);
 /* The flags and the limit that the service gets for a range. The client sorts and filters. */
 u32 mvcc_range_flags(const struct pbft_mvcc_request *rq);
@@ -204,7 +207,10 @@ struct pbft_mvcc_watch {
 	void *arg;
 };
 
-/* One poll for events, and the reads that complete its page. */
+/*
+ * A follower fetches one page of events on behalf of the watches. It sends one long poll, and then
+ * the reads that complete the page.
+ */
 struct mvcc_follower {
 	struct mvcc_task task;
 	bool active;

@@ -135,7 +135,10 @@ static void sort_and_limit(const struct mvcc_pages *p)
 
 /* ---- reading the rest --------------------------------------------------------------------- */
 
-/* If the position has been compacted meanwhile, a read can start again, but a write cannot. */
+/*
+ * Handle a failure to read the rest of a response. If its revision has been compacted meanwhile, a
+ * read-only request starts again. A request that writes cannot, because it has already executed.
+ */
 static void fail(struct mvcc_call *c, int err)
 {
 	if (err == PBFT_MVCC_COMPACTED && !c->writes)

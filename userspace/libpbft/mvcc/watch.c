@@ -103,8 +103,9 @@ static bool plan(struct pbft_mvcc *m, struct mvcc_follower *f, bool widen)
 }
 
 /*
- * A long poll cannot be cancelled, so each new watch could occupy another follower. To prevent
- * that, the third follower covers all keys, which leaves the last one for watches that catch up.
+ * Start followers, which poll for events, for the watches that have none. A long poll cannot be
+ * cancelled, so each new watch could occupy another of the four followers. To prevent that, the
+ * third follower covers all keys, which leaves the last one for watches that catch up.
  */
 static void start_followers(struct mvcc_task *t, u64 now)
 {
@@ -175,7 +176,10 @@ static void deliver_page(const struct mvcc_follower *f, struct pbft_mvcc_watch *
 		notify(w, 0, &u);
 }
 
-/* A page that is too old or too large ends only the watches that need exactly that page. */
+/*
+ * Report to watch @w that @f could not fetch its page of events. If the events were compacted or
+ * too large, a watch that has already passed them is not affected.
+ */
 static void deliver_error(const struct mvcc_follower *f, struct pbft_mvcc_watch *w, int err,
 			  u64 resume)
 {

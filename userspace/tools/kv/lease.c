@@ -55,7 +55,10 @@ static void renewed(void *arg, int err, u64 until)
 	*(int *)arg = err;
 }
 
-/* The first renewal has succeeded within --timeout. Later ones wait through outages. */
+/*
+ * Keep renewing @lease. The caller has already renewed it once, within --timeout. These later
+ * renewals have no timeout, so that they continue after an outage of the cluster.
+ */
 static int keep_alive(struct tool *t, s64 lease)
 {
 	struct pbft_mvcc_keepalive *k = NULL;

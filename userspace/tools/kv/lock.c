@@ -122,7 +122,10 @@ static void released(void *arg, int err, struct pbft_mvcc_response *res)
 	pbft_mvcc_response_free(res);
 }
 
-/* It is not worth waiting longer than the TTL, after which the lock ends by itself. */
+/*
+ * Release the lock. Wait for the cluster no longer than the lease's TTL, because the lock then ends
+ * by itself.
+ */
 static void release(struct holder *h, s64 ttl)
 {
 	static bool done;

@@ -29,7 +29,7 @@ void print_kv(const struct pbft_mvcc_kv *kv);
 /* Report the value that cas found instead of the expected one. NULL: the key does not exist. */
 int report_conflict(const struct pbft_slice *value);
 
-/* put, get, cas and del for requests that the plain key-value operations cannot express. */
+/* Put, get, cas and del for requests that the operations of <pbft/kv.h> cannot express. */
 int mvcc_put(struct tool *t, struct pbft_slice key, struct pbft_slice value);
 int mvcc_get(struct tool *t, const char *key);
 int mvcc_cas(struct tool *t, const char *key, const char *old, const char *value);

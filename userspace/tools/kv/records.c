@@ -142,7 +142,10 @@ static bool has_blank_end(const u8 *s, u32 len, bool or_beginning)
 	return pbft_text_trim(&p, &left) && (or_beginning || !left || p + left != s + len);
 }
 
-/* A line's bytes are stored unchanged. These count the records where that may be unintended. */
+/*
+ * Keys and values are stored exactly as the file has them. These counters are for warnings about
+ * records where that may be unintended, such as those in quotes.
+ */
 struct warnings {
 	unsigned long long quotes, blank_keys, blank_values, foreign, nuls, bare, tabs;
 	bool first_bare;

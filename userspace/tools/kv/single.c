@@ -10,8 +10,8 @@
 
 #define PAGE_RECORDS	512	/* a result holds fewer if they are large */
 /*
- * Only the service mvcc accepts keys and values beyond the plain limits. Wait this long for the
- * cluster to confirm that it runs mvcc, before reporting a usage error.
+ * Only the service mvcc accepts keys and values beyond the limits of <pbft/kv.h>. Wait this long
+ * for the cluster to confirm that it runs mvcc, before reporting a usage error.
  */
 #define PROBE_NS	(5 * 1000000000ull)
 
@@ -33,7 +33,8 @@ static bool encoded(const struct tool *t, int len)
 
 struct answer {
 	void *data;
-	bool needs_mvcc;	/* the result is beyond the plain limits; nothing was reported */
+	/* The result exceeds the limits of <pbft/kv.h>. No error has been printed. */
+	bool needs_mvcc;
 	u8 code;		/* enum pbft_kv_code */
 	struct pbft_kv_reader rest;
 };

@@ -3,7 +3,10 @@
 #include "lib/util/clock.h"
 #include "tool.h"
 
-/* After this time the other replicas have also noticed that a replica has stopped. */
+/*
+ * How long to wait for all replicas. It exceeds PBFT_OVERDUE, so that by then a stopped replica's
+ * peers also report it as silent.
+ */
 #define QUERY_TIMEOUT	(3500 * NSEC_PER_MSEC)
 
 int cmd_status(struct tool *t, int argc, char **argv)

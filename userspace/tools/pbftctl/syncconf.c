@@ -137,7 +137,10 @@ static int sync_to(const struct command *cmd, const char *name, struct pbft_clus
 	} else if (pbft_cluster_still_hides(&in->cluster, c, in->st.self, err, sizeof(err))) {
 		rc = failed(cmd, "%s: %s", name, err);
 	} else if (diff(&in->cluster, c)) {
-		/* The module does not know about OpenClients. */
+		/*
+		 * Check here whether the change is allowed if the module cannot: in a dry run, and
+		 * if OpenClients changes, because the module does not know that setting.
+		 */
 		if ((dry_run || in->cluster.open_clients != c->open_clients) &&
 		    in->st.state != PBFT_STATE_DOWN &&
 		    pbft_cluster_check_reload(&in->cluster, c, in->st.self, err, sizeof(err)))

@@ -232,7 +232,10 @@ static int parse(struct wanted *w, int argc, char **argv)
 	return w->released ? misused(w->cmd, "--released goes with no other state: no replica runs then") : 0;
 }
 
-/* A standby has no instance to query, so its daemon writes a file beside the database. */
+/*
+ * Wait for --released: until this member no longer votes and no change is pending. A standby has no
+ * instance to query, so its daemon signals this by a file beside the database.
+ */
 static int wait_released(const struct wanted *w)
 {
 	char path[PATH_MAX], dir[PATH_MAX];

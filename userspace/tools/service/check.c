@@ -137,8 +137,9 @@ static int add(struct check *c, const struct outcome *o)
 }
 
 /*
- * Return DIFFERS, with c->first.err set, if the service exits or hangs. Earlier outcomes may
- * show why.
+ * Run all operations for the first time, and record their outcomes. If the service exits or hangs,
+ * set c->first.err and return DIFFERS, so that the caller still compares the earlier outcomes,
+ * which may show the cause.
  */
 static int run_first(struct check *c)
 {

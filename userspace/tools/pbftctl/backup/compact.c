@@ -12,8 +12,9 @@
 
 #define POLL_MS		50
 /*
- * Deleted values stay in the two checkpoints that a daemon keeps, and then in its undo log, whose
- * own pages become free two checkpoints later.
+ * The number of checkpoints to wait for before compacting. Deleted values stay in the two
+ * checkpoints that a daemon keeps, and then in its undo log, whose own pages become free two
+ * checkpoints later.
  */
 #define CHECKPOINTS	6
 #define CHECKPOINTS_NS	(20 * NSEC_PER_SEC)
@@ -76,7 +77,10 @@ static int ask_daemon(struct database *db, int dir, u64 deadline)
 	fd = openat(dir, PBFT_RECLAIM_FILE, O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return failed(db->cmd, "%s: %s", db->dir, strerror(errno));
-	/* The daemon may run as the directory's owner, and writes its error into the file. */
+	/*
+	 * Give the request file to the directory's owner, because the daemon may run as that user
+	 * and must be able to write an error message into the file.
+	 */
 	if (!geteuid() && !fstat(dir, &sb) && fchown(fd, sb.st_uid, sb.st_gid))
 		rc = failed(db->cmd, "%s: %s", db->dir, strerror(errno));
 	else
@@ -121,7 +125,10 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (dir < 0)
 		return failed(cmd, "%s: %s", db.dir, strerror(errno));
 	before = allocated(dir);
-	/* Opening for writing forks, so no thread may show progress yet. */
+	/*
+	 * Do not start the progress thread before rewrite(), because opening the database for
+	 * writing calls fork().
+	 */
 	if (pbft_store_in_use(db.dir)) {
 		progress_begin("compacting");
 		rc = ask_daemon(&db, dir, deadline);

@@ -62,7 +62,7 @@ static void print_info(FILE *f, const struct pbft_snap_info *info, bool attested
 		struct json_object *o = info_json(info);
 
 		put_bool(o, "attested", attested);
-		/* The standard output may carry the snapshot itself. */
+		/* Print to @f, because the standard output may carry the snapshot itself. */
 		fprintf(f, "%s\n", json_object_to_json_string_ext(o, JSON_C_TO_STRING_PRETTY |
 								     JSON_C_TO_STRING_SPACED));
 		json_object_put(o);

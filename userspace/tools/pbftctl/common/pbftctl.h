@@ -121,8 +121,9 @@ bool runs_at(const char *path);
 
 struct pbft_change;
 
-/* As find_cluster(), for a file with administrators. */
 struct key_proofs;
+
+/* As find_cluster(), for a file with administrators. */
 int find_founded(const struct command *cmd, struct pbft_cluster *c, const char *path);
 int load_change(const struct command *cmd, struct pbft_change *ch, struct key_proofs *proofs,
 		const char *path);
@@ -154,7 +155,7 @@ void print_flags(FILE *f, const struct flag_name *names, u32 flags);
 /* Return NULL for the replica itself and for an unknown peer. */
 const struct pbft_nl_peer *peer_of(const struct pbft_nl_instance *in, u32 id);
 
-/* ---- why.c ---------------------------------------------------------------- */
+/* ---- diagnose.c ----------------------------------------------------------- */
 
 /* Diagnose a stall. With @ask, query the peers and wait briefly. Unknown causes stay empty. */
 void query_stall_reason(const char *name, const struct pbft_nl_status *st, bool ask,

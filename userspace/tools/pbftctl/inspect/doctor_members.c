@@ -3,7 +3,10 @@
 #include "doctor.h"
 
 #define LOSS_PERCENT	3
-/* Tolerated in addition to the age of a standby's report. */
+/*
+ * How far the clock in a standby's report may differ from ours, beyond the PBFT_OVERDUE that is
+ * allowed for the report's age.
+ */
 #define CLOCK_SLACK	(5 * NSEC_PER_SEC)
 
 /* The members among @who that report @id in the bitmap at offset @at. */

@@ -113,7 +113,10 @@ static void check_misbehavior(struct doctor *d, u32 id)
 	const u64 accusers = pbft_health_reporters(d->s, REPORTED_AT(faulty), id);
 	const struct pbft_nl_peer *p = peer_of(d->v->in, id);
 	const u32 generation = p ? p->key_id : id == d->s->self ? d->v->in->st.key_id : 0;
-	/* A replica that repairs its state sends a second digest for the same checkpoint. */
+	/*
+	 * A replica that has repaired its state sends a second digest for the same checkpoint,
+	 * which its peers report as a contradiction although it is not Byzantine.
+	 */
 	const bool explained = d->diverged & BIT_ULL(id);
 	const bool proven = accusers & BIT_ULL(d->s->self) ||
 			    pbft_has_honest(PBFT_VOTERS(&d->v->in->cluster.cfg), accusers);

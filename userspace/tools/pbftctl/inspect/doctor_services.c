@@ -116,7 +116,10 @@ static void states(struct doctor *d)
 		if (ago && ago < 2 * d->v->in->cluster.cfg.t_max)
 			d->diverged |= BIT_ULL(id);
 	}
-	/* A repair that is in progress is reported from the replica's own flag. */
+	/*
+	 * Skip a replica that is still repairing its state, because another check reports its flag
+	 * PBFT_RPF_REPAIRING.
+	 */
 	for_each_replica(id, d->diverged)
 		if (!pbft_reports_flag(d->s, id, PBFT_RPF_REPAIRING))
 			finding(d, PROBLEM, "state-differs", id,

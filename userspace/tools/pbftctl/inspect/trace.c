@@ -125,8 +125,9 @@ static bool find_path(struct trace *tr, const struct step *reply)
 		tr->path[tr->n_path++] = s;
 	}
 	/*
-	 * On the primary, a path without a REQUEST is incomplete if the trace has only just begun.
-	 * Otherwise the request arrived in a RELAY.
+	 * If the first step is our own PRE-PREPARE, no REQUEST was traced. In the first second of
+	 * the trace the REQUEST may have been missed, so skip the operation. Later it means that
+	 * the request arrived in a RELAY.
 	 */
 	first = tr->path[0];
 	if (first->phase == PRE_PREPARE && first->way && !strcmp(first->way, "to"))

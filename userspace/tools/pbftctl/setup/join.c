@@ -237,7 +237,10 @@ static int restore(const struct join *j, const char *db)
 {
 	const struct pbft_cluster *c = &j->b.cluster;
 	u32 *ids = calloc(c->n_clients + 1, sizeof(*ids));
-	/* init took the clients from the snapshot or created them, so accept all of them. */
+	/*
+	 * Accept all clients of the cluster file, because pbftctl init either took them from the
+	 * snapshot or created them.
+	 */
 	const struct pbft_restore_opts o = {
 		.dir = db, .cluster = c, .new_clients = ids, .n_new_clients = c->n_clients,
 		.id = j->b.snapshot,
