@@ -94,11 +94,11 @@ struct pbft_daemon {
 	struct pbft_cache *cache;	/* cached results of READs; NULL without ReadOnly */
 	/* a marker in the ring has told the daemon that the next task comes through the socket */
 	bool announced;
-	bool urgent;		/* the ring holds something other than committed batches */
+	bool urgent;		/* wake the daemon at once: the ring holds more than just APPLYs */
 	struct pbft_task *task;	/* queue; its size is a power of two */
 	u32 mask, head, tail;	/* free-running */
 	bool answered;		/* the daemon has answered a batch, so its BIND is complete */
-	bool added;		/* a task or credit was added since the lock was taken */
+	bool added;		/* a task may have become deliverable since the lock was taken */
 	bool in_place;		/* the first task is being sent directly, not by the work item */
 	u32 unanswered;		/* APPLYs that were sent and not yet answered */
 	u64 sent;		/* seq of the last APPLY sent and not undone */
@@ -127,7 +127,7 @@ struct pbft_tx {
 struct pbft_gso_queue {
 	u64 until;		/* votes for later batches are sent without queueing */
 	bool due;		/* @flush_work is queued */
-	/* the current READ seems to come from a socket that clients share */
+	/* the READ being processed came from the same port as another client's READ before it */
 	bool shared_socket;
 	__be16 read_port;	/* source port and client of the last READ */
 	u32 read_client;
@@ -162,8 +162,8 @@ struct pbft_instance {
 	u32 scratch_size;
 	struct pbft_replay *replay;	/* replay filter; only with encryption */
 	/*
-	 * Warnings already logged; bit 0: a node with another cluster or epoch, bit 1: with another
-	 * Encrypt.
+	 * Warnings that were already logged. Bit 0: a node has another cluster id or epoch. Bit 1:
+	 * a node has another Encrypt setting.
 	 */
 	unsigned long warned_unknown;
 	unsigned long mismatch_logged;	/* a bit for each peer whose settings mismatch was logged */
@@ -257,7 +257,7 @@ void pbft_unlock_and_act(struct pbft_instance *inst);
 /* Queue an event with the present status. The caller does not hold inst->lock. */
 void pbft_event_now(struct pbft_instance *inst, enum pbft_nl_event event);
 
-/* step.c calls one of these three for each output to the application, under inst->lock. */
+/* step.c calls one of the next three functions for each task or READ, under inst->lock. */
 void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 		   struct pbft_out *out);
 /* Under inst->lock: pass a READ to the daemon, or drop it. */
@@ -288,7 +288,7 @@ void pbft_key_verified(struct pbft_instance *inst, struct pbft_peer *peer, u8 id
  * allowed only a few times a second for each peer. Under RCU.
  */
 bool pbft_key_should_learn(struct pbft_peer *peer, u8 id);
-/* Apply only the rate limit of pbft_key_should_learn(). */
+/* Like pbft_key_should_learn(), but check only the rate limit on deriving keys for @peer. */
 bool pbft_key_may_try(struct pbft_peer *peer);
 /*
  * Does @msg verify under generation @id of @peer's keys? If so, install that key. @msg is NULL if

@@ -39,22 +39,25 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	c->executed = *head;
 	c->answered = head->seq;
 	pbft_committed_from(c, head->seq);
-	/* batches will be counted as committed a second time */
+	/*
+	 * last_committed has moved back, so the committed-session table would see some batches
+	 * twice.
+	 */
 	if (c->last_committed < committed)
 		pbft_committed_reset(c);
 	c->app_progress = c->now;
 	pbft_timers_bound(c);
 	/*
-	 * even if we claimed this checkpoint before, its snapshot may be lost or the state may
-	 * differ
+	 * Request a snapshot even if we have sent a CHECKPOINT for this batch before, because the
+	 * application may have lost that snapshot, or its state may differ now.
 	 */
 	if (head->seq && head->seq % c->cfg.k == 0)
 		pbft_emit_task(c, PBFT_OUT_SNAPSHOT, head->seq);
-	/* the previous application may have died with our fetch request */
+	/* the previous application may have died before it fetched the state, so ask again */
 	c->fetch_asked = false;
 	/*
-	 * the application has reached the target; during a repair its state is still the damaged
-	 * one
+	 * End a state transfer whose target the application has already reached. A transfer that
+	 * repairs a damaged state must continue, whatever the position of that state.
 	 */
 	if (c->fetching && !c->repairing && head->seq >= c->fetch.seq)
 		c->fetching = false;
@@ -65,7 +68,7 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 
 void pbft_allow_tentative(struct pbft_core *c)
 {
-	/* in the crash model tentative execution saves no round */
+	/* In the crash-fault model, executing before the commit would not save a message delay. */
 	c->ahead.allowed = c->bound && !c->cfg.crash_only;
 	pbft_trigger(c, PBFT_TRIGGER_PREPARED);
 	pbft_finish_entry(c);
@@ -101,8 +104,8 @@ static int executed(struct pbft_core *c, u64 seq, const struct pbft_result *resu
 	c->answered = seq;
 	c->app_progress = c->now;
 	/*
-	 * the window has passed this batch, or the state is damaged: a fetched state will replace
-	 * it
+	 * Ignore the results if the log has already dropped this batch, or if our state is damaged.
+	 * In both cases a state transfer will replace the application's state.
 	 */
 	if (!s || !s->delivered || seq != c->executed.seq + 1 || c->repairing)
 		return 0;
@@ -125,7 +128,7 @@ static int checkpointed(struct pbft_core *c, u64 seq, const struct pbft_digest *
 	if (!c->bound || !seq || seq % c->cfg.k || seq > c->answered)
 		return -EINVAL;
 	if (seq > c->executed.seq || c->repairing)
-		return 0;	/* stale or damaged: see executed() */
+		return 0;	/* a state transfer will replace this state: see executed() */
 	if (seq == c->executed.seq)
 		pbft_own_checkpoint(c, seq, app, &c->executed);
 	else if (s && s->delivered)
@@ -138,7 +141,7 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	if (!c->bound || !c->fetching || seq > c->fetch.seq)
 		return -EINVAL;
 	if (seq < c->fetch.seq)
-		return 0;	/* an earlier target; a newer one is being fetched */
+		return 0;	/* we have asked for a newer checkpoint since */
 	if (!pbft_digest_eq(app, &c->fetch.app))
 		return -EINVAL;
 	c->fetching = false;
@@ -162,7 +165,11 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	pbft_clients_reset(c);
 	pbft_event(c, PBFT_EV_SYNCED, seq, 0);
 	pbft_own_checkpoint(c, seq, app, &c->executed);
-	/* the checkpoint may lie beyond the window, so replies wait for its record: see read.c */
+	/*
+	 * The installed checkpoint may lie beyond our window. Replies wait until its journal record
+	 * is durable, so that after a restart we know how new a state clients may have seen
+	 * (read.c).
+	 */
 	c->window_at = c->persists;
 	pbft_trigger(c, PBFT_TRIGGER_APPLICATION);
 	return 0;

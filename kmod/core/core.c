@@ -77,7 +77,7 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->held_from = U64_MAX;
 	c->cfg.early = cfg->early && cfg->journal;
 	c->early.unsupported = pbft_weight(&c->voters, pbft_others(c));
-	c->status_soon = c->cfg.early;	/* announce that we support early votes */
+	c->status_soon = c->cfg.early;	/* tell peers that we accept PREPARE-EARLY */
 	/* stagger the replicas' STATUS messages over the interval, deterministically */
 	c->status_at = now + cfg->t_status * cfg->self / cfg->n;
 	if (cfg->restore) {
@@ -132,8 +132,8 @@ u64 pbft_config_memory(const struct pbft_config *cfg)
 	u64 slots = 2 * l * (sizeof(struct pbft_slot) +
 			     n * (3 * sizeof(struct pbft_digest) + sizeof(struct pbft_copy)));
 	/*
-	 * Each slot of the window may hold the batches in Q and an accepted, held, spare and
-	 * committed one.
+	 * Each slot of the window may hold PBFT_Q_RING pre-prepared batches and four others: the
+	 * accepted one, one that waits to be accepted, a fetched one and the committed one.
 	 */
 	u64 batches = l * (PBFT_Q_RING + 4) * PBFT_MSG_MAX + l * PBFT_MSG_MAX;
 	u64 clients = (u64)cfg->clients_max *

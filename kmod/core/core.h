@@ -48,7 +48,8 @@ struct pbft_config {
 	u32 read_only;
 	u32 turn;		/* checkpoint intervals until the proposer rotates; 0: never */
 	u32 crash_only;		/* 1: no replica is Byzantine, so n >= 2f + 1 is enough */
-	u32 weight[PBFT_N_MAX];	/* by id, 0 stands for 1; f is a weight as well */
+	/* voting weight by replica id, where 0 stands for 1; f is measured in weight too */
+	u32 weight[PBFT_N_MAX];
 };
 
 #define PBFT_WEIGHT_MAX	10000000
@@ -188,7 +189,7 @@ struct pbft_packet {
 void pbft_step(struct pbft_core *core, u64 now, const struct pbft_packet *pkt,
 	       const struct pbft_verdict *verdict);
 
-/* The host's cached copy of the sequence numbers up to which no more votes are needed. */
+/* The sequence numbers up to which the core needs no more votes, as cached by the host. */
 struct pbft_vote_marks {
 	u64 view;
 	u64 prepared;		/* all up to here are prepared in @view */
@@ -212,9 +213,10 @@ void pbft_vote_marks_get(const struct pbft_core *core, struct pbft_vote_marks *a
 bool pbft_vote_late(const struct pbft_vote_marks *at, const struct pbft_head *head);
 
 /*
- * A host may mark a burst of input. During a burst, the proposer collects requests while a batch is
- * in flight. The host must end the burst when it has no more input ready, unless pbft_burst_waits()
- * is false.
+ * A host that has several messages ready may enclose them in pbft_burst_begin() and
+ * pbft_burst_end(). In between, the proposer starts no new batch while one is in flight, so that
+ * the requests share a batch. If pbft_burst_waits() is true, requests are being held back, and the
+ * host must end the burst as soon as it has no more input ready.
  */
 void pbft_burst_begin(struct pbft_core *core);
 bool pbft_burst_waits(const struct pbft_core *core);
@@ -303,7 +305,10 @@ void pbft_allow_logged(struct pbft_core *core, u64 room);
  */
 bool pbft_app_awaited(const struct pbft_core *core);
 
-/* How many batches LOGGED replies may run ahead of execution, with window @l. */
+/*
+ * A LOGGED reply tells a client that its request is committed, before it executes. Return how many
+ * batches such replies may run ahead of execution, with window @l.
+ */
 static inline u32 pbft_logged_lead(u32 l)
 {
 	return max(l / 8, 1u);
@@ -427,17 +432,20 @@ enum pbft_out_type {
 };
 
 enum pbft_persist {
-	PBFT_REC_PRE_PREPARED,	/* Q: head.seq, view, digest, batch */
-	PBFT_REC_PREPARED,	/* P: head.seq, view, digest */
-	PBFT_REC_VIEW_CHANGE,	/* left for view; buf: our VIEW-CHANGE, or NULL */
+	PBFT_REC_PRE_PREPARED,	/* an entry of the set Q: head.seq, view, digest, batch */
+	PBFT_REC_PREPARED,	/* an entry of the set P: head.seq, view, digest */
+	PBFT_REC_VIEW_CHANGE,	/* changing to @view; buf: our VIEW-CHANGE, or NULL */
 	PBFT_REC_NEW_VIEW,	/* view entered; buf: the NEW-VIEW, or a RELAY of it */
 	PBFT_REC_CHECKPOINT,	/* own checkpoint at head, digest of the state */
-	PBFT_REC_BASE,		/* checkpoint head.seq, digest D_ck, attested by others */
-	PBFT_REC_STABLE,	/* h = head.seq, proven for head and the state's digest */
+	PBFT_REC_BASE,		/* a checkpoint known only from others: head.seq, digest */
+	PBFT_REC_STABLE,	/* the checkpoint at head is stable; digest of its state */
 	PBFT_REC_RAISED,	/* h = head.seq, taken from a NEW-VIEW without proof */
 	PBFT_REC_REMEMBERS,	/* the journal holds all votes up to here */
 	PBFT_REC_FORGOT,	/* some earlier votes are missing from the journal */
-	/* early votes are allowed in view up to head.seq; head.seq 0: no early vote is missing */
+	/*
+	 * In @view we may send votes up to head.seq before their records are durable. A record with
+	 * head.seq 0 marks a clean shutdown, at which none of those records was lost.
+	 */
 	PBFT_REC_EARLY,
 	/* a crash may have lost our votes in view, from seq head.time to head.seq */
 	PBFT_REC_LOST,
@@ -451,7 +459,7 @@ enum pbft_event {
 	PBFT_EV_QUORUM_LOST,	/* primary: its batches do not commit */
 	PBFT_EV_BEHIND,		/* state transfer needed to head.seq */
 	PBFT_EV_SYNCED,		/* state transfer to head.seq done */
-	PBFT_EV_RECOVERED,	/* estimation is over, and the replica votes again */
+	PBFT_EV_RECOVERED,	/* the replica had lost its state, and now votes again */
 	PBFT_EV_EVIDENCE,	/* replica @client has sent contradictory messages */
 	PBFT_EV_FORGOT,		/* rollback: peers saw votes that the journal lacks */
 	PBFT_EV_STOPPED,	/* pbft_status.reason says why */
@@ -520,13 +528,13 @@ struct pbft_counters {
 	u64 checkpoints;	/* checkpoints that this replica took */
 	u64 stable;
 	u64 fetches;		/* batches asked for */
-	u64 proofs;		/* sequence numbers committed by COMMITTED-PROOF */
+	u64 proofs;		/* batches committed because f + 1 peers sent COMMITTED */
 	u64 state_fetches;
 	u64 evidence;
 	u64 out_dropped;	/* SENDs dropped: no memory, or the outbox was full */
 	u64 held;		/* PRE-PREPAREs that waited for requests or endorsements */
 	u64 clock_refused;	/* PRE-PREPAREs refused: their time is too far from ours */
-	u64 reads;		/* answered from the state, unordered */
+	u64 reads;		/* READs answered from the current state, without ordering */
 	u64 reads_refused;	/* READs that the client must resubmit for ordering */
 	u64 reads_dropped;	/* READs over the client's limit, or with a full outbox */
 	u64 owed;		/* replies rebuilt from the application's stored results */
@@ -534,7 +542,7 @@ struct pbft_counters {
 	u64 undone;		/* tentative batches that were rolled back */
 	u64 early;		/* votes sent before they were durable: early_vote.c */
 	u64 logged;		/* LOGGED replies sent */
-	u64 reads_held;		/* READs that waited for LOGGED batches to execute */
+	u64 reads_held;		/* READs that waited for acknowledged writes to execute */
 	u64 turns;		/* times this replica became the proposer within a view */
 	u64 flush_waits;	/* PRE-PREPAREs, PREPAREs and COMMITs that waited for the journal */
 };
@@ -542,8 +550,8 @@ struct pbft_counters {
 struct pbft_status {
 	u64 view;
 	bool pending;		/* between VIEW-CHANGE and NEW-VIEW */
-	bool mute;		/* non-voting until the estimation protocol ends */
-	bool asking;		/* waiting for a quorum to answer the rollback check */
+	bool mute;		/* has lost its state, and may not vote yet */
+	bool asking;		/* restarted, and asking peers whether its journal is outdated */
 	bool bound;
 	bool stopped;
 	bool fetching;		/* state transfer under way */
@@ -557,7 +565,7 @@ struct pbft_status {
 	u64 checkpoint;		/* our latest checkpoint; its state digest follows */
 	struct pbft_digest checkpoint_app;
 	u64 fetch_target;	/* when fetching */
-	u64 recover_point;	/* non-voting until this is stable; 0 while estimating */
+	u64 recover_point;	/* may not vote until this checkpoint is stable; 0: not known yet */
 	u64 recover_view;	/* non-voting in views below this */
 	u32 pending_requests;
 	u64 memory;		/* bytes of requests and batches held now */

@@ -13,8 +13,8 @@ static inline void pbft_votes_due(struct pbft_core *c)
 }
 
 /*
- * Run all pending triggers, and propose if the pipeline allows it. Every entry point ends with this
- * call.
+ * Run the protocol steps that new input has enabled (triggers.c), and propose a batch if the
+ * pipeline has space. Every entry point ends with this call.
  */
 static inline void pbft_finish_entry(struct pbft_core *c)
 {

@@ -55,9 +55,9 @@ struct pbft_core {
 	/* triggers.c */
 	u32 triggers;		/* bits of enum pbft_trigger */
 	u32 due;		/* bits of enum due: steps that have yet to run */
-	u64 held_from, held_to;	/* range in which held PRE-PREPAREs must be rechecked */
+	u64 held_from, held_to;	/* sequence numbers whose waiting PRE-PREPAREs must be rechecked */
 	u64 wanted_view;		/* the view that we want to change to; 0: none */
-	const struct pbft_ck_claim *claimed;	/* the checkpoint claim received last */
+	const struct pbft_ck_claim *claimed;	/* the contents of the CHECKPOINT received last */
 
 	/* views.c */
 	u64 view;
@@ -71,7 +71,8 @@ struct pbft_core {
 	struct pbft_nv_rec nv_in;	/* NEW-VIEW of the view that we entered last */
 	u64 nv_done;		/* entries of nv_in are pre-prepared up to here */
 	u64 nv_max;		/* sequence number of the last entry of nv_in */
-	bool nv_unsent;		/* we built nv_in, and send it once its entries are pre-prepared */
+	/* we built nv_in, and will send it once we have pre-prepared the batches that it lists */
+	bool nv_unsent;
 	u64 vc_timer;		/* when the view-change timer started; 0: it is stopped */
 	u64 vc_resend;
 	u64 v_progress;		/* last view that reset the timeout back-off: see deliver.c */
@@ -88,7 +89,7 @@ struct pbft_core {
 	/* log.c */
 	u64 h;
 	bool burst;		/* the host has more input ready */
-	bool burst_waits;	/* requests wait for the end of the burst */
+	bool burst_waits;	/* requests are not proposed until pbft_burst_end() */
 	u64 next_seq;		/* next to propose; without rotation, valid only on the primary */
 	u64 max_seen;		/* highest sequence number pre-prepared or committed */
 	u64 prepared;		/* all up to here are prepared in this view, or stable */
@@ -100,7 +101,7 @@ struct pbft_core {
 	u32 held_count;
 	u32 want_count;
 	u64 last_committed;	/* all up to here are committed, and we have their batches */
-	/* number of PERSISTs that include our own votes for those batches */
+	/* our votes up to last_committed are durable once this many journal records are */
 	u64 committed_after;
 	u64 commit_progress;	/* when last_committed or h last moved */
 
@@ -111,15 +112,15 @@ struct pbft_core {
 	struct pbft_ck_claim *claims_high;
 	struct pbft_ck_own *own;	/* our checkpoints, in ascending order */
 	u32 own_count, own_cap;
-	struct pbft_ck_claim stable;	/* proof of h, if we know its digest */
+	struct pbft_ck_claim stable;	/* the last checkpoint proven stable; may be below h */
 
 	/* app_state.c */
 	bool bound;
 	struct pbft_log_head delivered;	/* last batch passed to the application */
 	struct pbft_log_head executed;	/* last batch that it reported as executed */
 	/*
-	 * Last batch answered; exceeds executed.seq if results were ignored because the window had
-	 * passed them.
+	 * The last batch for which the application returned results. It exceeds executed.seq if we
+	 * ignored results, because the log had already dropped their batch or the state is damaged.
 	 */
 	u64 answered;
 	struct pbft_tentative ahead;
@@ -131,7 +132,8 @@ struct pbft_core {
 	/* when the fetch was requested, and the timeout until we try a newer checkpoint */
 	u64 fetch_since, fetch_timeout;
 	struct pbft_ck_claim fetch;
-	u64 behind_since;	/* when we first lagged a certified checkpoint; 0: we do not */
+	/* since when peers have had a checkpoint ahead of us; 0: none has */
+	u64 behind_since;
 
 	/* clients.c, request_queue.c, reply.c */
 	struct pbft_client *clients[PBFT_CLIENT_BUCKETS];
@@ -145,10 +147,10 @@ struct pbft_core {
 	/* logged.c, read.c; all fields are sequence numbers */
 	struct {
 		u64 room;	/* the application guarantees space up to here */
-		u64 asked;	/* last batch in which a client asks for LOGGED */
+		u64 asked;	/* last batch with a request that asks for a LOGGED reply */
 		u64 looked;	/* no LOGGED reply remains to be sent up to here */
 		u64 all_replied;	/* no client waits for a result up to here; only a hint */
-		u64 highest_sent;	/* highest that we sent LOGGED for; never decreases */
+		u64 highest_sent;	/* last batch with a LOGGED reply; never decreases */
 	} logged;
 	struct list_head held_reads;	/* struct pbft_pending_read, sorted by floor */
 
@@ -176,12 +178,12 @@ struct pbft_core {
 	struct pbft_rollback_state rollback;
 	u64 records;		/* journal records emitted, without compaction copies */
 	u64 persists;		/* PERSISTs since this core was created, copies included */
-	u64 window_at;		/* the PERSIST that records our current window */
+	u64 window_at;		/* value of @persists at the record of our current window */
 	bool restoring;		/* replaying the journal: outputs are suppressed */
 	bool again;		/* inside pbft_persist_all(): records are copies */
 	bool remembers;		/* during replay: no vote is missing so far */
 	bool restored_state;	/* during replay: a record has changed the protocol state */
-	bool skip_copy;		/* during replay: skip the current compaction copy */
+	bool skip_copy;		/* during replay: skip the records that compaction repeated */
 
 	/* handover.c */
 	u64 stepped_down;	/* when we last left a view as its proposer, on request */
@@ -200,7 +202,7 @@ static inline void pbft_trigger(struct pbft_core *c, enum pbft_trigger what)
 	c->triggers |= BIT(what);
 }
 
-/* The PRE-PREPARE that is held at @seq may have become acceptable. */
+/* The PRE-PREPARE at @seq, which we could not accept so far, may have become acceptable. */
 static inline void pbft_trigger_held(struct pbft_core *c, u64 seq)
 {
 	c->held_from = min(c->held_from, seq);
@@ -216,7 +218,10 @@ static inline void pbft_trigger_request(struct pbft_core *c)
 	pbft_trigger(c, PBFT_TRIGGER_REQUEST);
 }
 
-/* The application has executed a batch. Only LOGGED replies and held READs wait for that. */
+/*
+ * The application has executed a batch. That matters only if LOGGED replies remain to be sent,
+ * because they may run only a few batches ahead of execution, or if READs wait for a batch.
+ */
 static inline void pbft_trigger_executed(struct pbft_core *c)
 {
 	if (c->logged.looked < c->logged.asked || !list_empty(&c->held_reads))

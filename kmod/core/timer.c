@@ -66,9 +66,9 @@ static u64 view_deadline(const struct pbft_core *c)
 	if (c->fetching || window_full(c))
 		return c->fetching || !cl || !c->bound ? U64_MAX : cl->wait_since + c->cfg.t_max;
 	/*
-	 * Without an application nothing executes here under any primary, and after a restart the
-	 * log does not advance. Replicas that have one may suspect the primary, and we follow f + 1
-	 * of them.
+	 * Request timers run only while an application is bound. Without one nothing executes here
+	 * under any primary, and after a restart the log does not advance. Replicas that have an
+	 * application may suspect the primary, and we follow f + 1 of them.
 	 */
 	if (cl && c->bound)
 		at = min(at, cl->wait_since + t);
@@ -207,7 +207,7 @@ u64 pbft_next_deadline(const struct pbft_core *c)
 		at = min(at, c->now + c->cfg.t_resend);
 	if (!c->pending && pbft_proposes(c)) {
 		at = min(at, c->last_pp + c->cfg.t_heartbeat);
-		/* pbft_clients_rescan() has time-based conditions */
+		/* pbft_clients_rescan() must run, to propose requests that have waited too long */
 		if (c->pending_total)
 			at = min(at, c->now + c->cfg.t_resend);
 	}

@@ -11,8 +11,8 @@
 struct pbft_core;
 
 enum pbft_trigger {
-	PBFT_TRIGGER_CLAIM,	/* a replica claims a checkpoint */
-	PBFT_TRIGGER_H,		/* h has moved */
+	PBFT_TRIGGER_CLAIM,	/* a CHECKPOINT was received or created */
+	PBFT_TRIGGER_H,		/* the low water mark h has moved */
 	PBFT_TRIGGER_VIEW_CHANGE,	/* we or another replica want a view change */
 	PBFT_TRIGGER_NEW_VIEW,	/* a NEW-VIEW arrived, or a VIEW-CHANGE-ACK */
 	PBFT_TRIGGER_ENTERED,	/* a view has begun */

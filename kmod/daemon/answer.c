@@ -49,10 +49,10 @@ int pbft_answer_apply(struct pbft_instance *inst, const struct pbft_answer *a)
 }
 
 /*
- * Generic netlink drops a message that it has no memory for, and the daemon may send the next one
- * before it sees the error. Such a gap is not the daemon's fault: it has executed its batches
- * correctly, and reports its position when it binds again. READ_DONE is not checked, because its
- * state may include a batch that has been undone since.
+ * Does this answer skip a batch? Generic netlink drops a message that it has no memory for, and the
+ * daemon may send the next one before it sees the error. Such a gap is not the daemon's fault: it
+ * has executed its batches correctly, and reports its position when it binds again. READ_DONE is
+ * not checked, because its state may include a batch that has been undone since.
  */
 bool pbft_answer_follows_lost(const struct pbft_daemon *d, u8 cmd, u64 seq)
 {
@@ -102,7 +102,10 @@ static bool number_get(const struct nlattr *attr, u64 *value)
 	return true;
 }
 
-/* Apply the limits of the netlink policy and of netlink/daemon.c to one attribute. */
+/*
+ * Decode one attribute of an answer from the ring into @a. Return false if it violates the limits
+ * that the netlink policy and netlink/daemon.c enforce for answers on the socket.
+ */
 static bool attr_get(struct pbft_answer *a, struct pbft_result *results, const struct nlattr *attr)
 {
 	const u32 len = nla_len(attr);
@@ -164,7 +167,8 @@ static bool decode(struct pbft_answer *a, struct pbft_ring_answer *m, u32 len)
 }
 
 /*
- * An answer that fails stays in the ring, so that the daemon sends ANSWERS and receives the error.
+ * A rejected answer stays in the ring. The daemon therefore sends PBFT_CMD_ANSWERS to have the ring
+ * drained, and receives the error in the reply.
  */
 u32 pbft_answer_take(struct pbft_instance *inst)
 {

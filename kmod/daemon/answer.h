@@ -16,8 +16,8 @@ struct pbft_answer {
 	struct pbft_read read;
 	u64 since;
 	/*
-	 * Invalidation tags of the read's result, or those that the batch changed; all zero: none
-	 * given.
+	 * The read cache's tags for the parts of the state that the read depends on, or that the
+	 * batch has changed. All zero if the daemon gave none.
 	 */
 	struct pbft_tags tags;
 	struct pbft_entries entries;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Delivers the core's tasks to the daemon.
+ * Delivers the core's tasks (execute, undo, snapshot, discard, fetch state) to the daemon.
  *
  * Tasks are queued in order under the instance's lock and sent by unicast, one at a time. A task is
  * removed only when the daemon's socket has accepted it. If it is the only task, it is sent
@@ -35,7 +35,7 @@
 #define RING_FILL_MAX	(32 * 1024)
 /* A READ enters the ring only while it holds fewer bytes than this. The rest is for tasks. */
 #define RING_READS_MAX	(32 * 1024)
-/* The same limit for datagrams from other daemons. */
+/* A datagram from another daemon enters the ring only while it holds fewer bytes than this. */
 #define RING_PEERS_MAX	(128 * 1024)
 
 /* ---- the queue, under inst->lock --------------------------------------------- */
@@ -205,7 +205,7 @@ static bool sock_full(const struct sock *sk, u32 bytes)
 	return used && used + bytes > (u32)READ_ONCE(sk->sk_rcvbuf);
 }
 
-/* Copy the destination, so that a change of the binding cannot affect this delivery. */
+/* Copy the daemon's socket and port id, so that an unbind cannot affect this delivery. */
 static void delivery_begin(struct pbft_daemon *d, struct pbft_delivery *dv)
 {
 	memset(dv, 0, sizeof(*dv));
@@ -284,7 +284,10 @@ static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
 	}
 	if (dv->in_place) {
 		d->in_place = false;
-		/* The tasks may be of a newer binding. Without a binding the queue stays empty. */
+		/*
+		 * Tasks were queued during the direct send, possibly for a daemon that has bound
+		 * since. While no daemon is bound, the queue stays empty.
+		 */
 		if (!queue_empty(d))
 			queue_delayed_work(pbft_wq, &d->work, 0);
 	}
@@ -379,7 +382,7 @@ void pbft_daemon_rekeyed(struct pbft_instance *inst)
 	spin_unlock_bh(&inst->lock);
 }
 
-/* Uncharge @skb, which has left daemon.peer_recv. Return true if it is a READ. */
+/* Remove the dequeued @skb from its peer's quota, or from that of READs. Return true for a READ. */
 static bool uncharge(struct pbft_daemon *d, struct sk_buff *skb)
 {
 	struct pbft_peer *peer = PEER_RECV_CB(skb)->peer;

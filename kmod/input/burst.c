@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The bottom-half work that ends the core's burst and sends what tx/gso.c has queued. */
+/*
+ * Bottom-half work that runs once the datagrams that had already arrived are processed. It lets the
+ * core propose the requests among them, and sends the messages that tx/gso.c has queued.
+ */
 #include "burst.h"
 #include "tx/gso.h"
 #include "tx/replies.h"

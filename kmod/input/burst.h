@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The bottom-half work that ends a burst and sends the queued votes. */
+/* Bottom-half work that proposes requests and sends queued votes after a burst of datagrams. */
 #ifndef PBFT_INPUT_BURST_H
 #define PBFT_INPUT_BURST_H
 

@@ -70,7 +70,8 @@ static int pm_event(struct notifier_block *nb, unsigned long event, void *ptr)
 		break;
 	case PM_POST_HIBERNATION:
 		/*
-		 * restart the check with a new nonce, because earlier answers may predate the image
+		 * Restart the rollback check with a new nonce, because earlier answers may predate
+		 * the hibernation image.
 		 */
 		each_up(suspect_rollback);
 		WRITE_ONCE(pbft_asleep, false);

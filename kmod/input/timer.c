@@ -17,7 +17,7 @@ static enum hrtimer_restart timer_fires(struct hrtimer *timer)
 	core = pbft_lock_core(inst, &now);
 	inst->armed = 0;
 	if (core && pbft_disk_ready(inst) && !READ_ONCE(pbft_asleep)) {
-		/* The wall clock may have been set since. */
+		/* The wall clock may have been set since the last tick. */
 		pbft_set_wall_offset(core, ktime_get_real_ns() - now);
 		pbft_tick(core, now);
 		pbft_monitor_sample(inst->monitor, core, now);
@@ -34,7 +34,7 @@ void pbft_timer_init(struct pbft_instance *inst)
 void pbft_timer_stop(struct pbft_instance *inst)
 {
 	/*
-	 * Inst->core is NULL by now, so a callback that is still running does not rearm the timer.
+	 * inst->core is NULL by now, so a callback that is still running does not rearm the timer.
 	 */
 	hrtimer_cancel(&inst->timer);
 	inst->armed = 0;

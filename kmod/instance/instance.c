@@ -177,7 +177,7 @@ static int scratch_init(struct pbft_instance *inst)
 	void *buf;
 	int cpu;
 
-	/* Peers with the same Mtu send no longer datagrams than we do. */
+	/* Peers have the same Mtu setting, so their datagrams are at most as long as ours. */
 	inst->scratch_size = max_t(u32, inst->conf.mtu, PBFT_MTU_DEFAULT);
 	inst->scratch = alloc_percpu(void *);
 	if (!inst->scratch)

@@ -18,7 +18,8 @@ struct pbft_disk {
 	u64 replayed;
 	bool torn;
 
-	bool old;			/* the rollback check found it outdated; under inst->lock */
+	/* peers have seen votes that the journal lacks; under inst->lock */
+	bool old;
 	bool unlinked;			/* its deletion has been logged; for the work item only */
 	struct work_struct work;
 	struct pbft_durable durable;
@@ -58,7 +59,7 @@ const char *pbft_disk_close(struct pbft_instance *inst, const struct pbft_core *
 /* The rollback check has found that the replica's state is outdated. */
 void pbft_disk_outdated(struct pbft_instance *inst);
 
-/* May the core be given a message or a tick? False while the journal is behind. */
+/* May the core be given a message or a tick? False while too many records wait to be written. */
 static inline bool pbft_disk_ready(const struct pbft_instance *inst)
 {
 	return !inst->disk || pbft_durable_ready(&inst->disk->durable);

@@ -4,8 +4,9 @@
  * transforms.
  *
  * Before Linux 6.15, x86 offers its AES-NI implementation only behind an asynchronous wrapper,
- * which defers to a worker if a softirq has interrupted another user of the FPU. On such kernels a
- * key also has the implementation inside that wrapper, and falls back to the generic one instead.
+ * which defers to a worker if a softirq has interrupted another user of the FPU. On such kernels
+ * each key has two transforms: the AES-NI one from inside that wrapper, and the generic one for
+ * when the FPU is not available.
  */
 #include <crypto/aead.h>
 #include <linux/err.h>

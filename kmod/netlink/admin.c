@@ -183,7 +183,7 @@ static int nl_up(struct sk_buff *skb, struct genl_info *info)
 	static const struct pbft_command up = { .run = do_up, .waits = true };
 	static const struct pbft_command refuse = { .run = refuse_up };
 
-	/* this also checks the socket's opener, because the socket may have been passed on */
+	/* netlink_capable() also checks who opened the socket, in case it was passed on */
 	return pbft_genl_command(skb, info, netlink_capable(skb, CAP_NET_ADMIN) ? &up : &refuse);
 }
 

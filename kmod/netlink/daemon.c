@@ -183,8 +183,9 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 }
 
 /*
- * Was an earlier answer lost? The daemon has its ring drained before it answers through the socket,
- * so answers left in the ring mean that an ANSWERS message was lost.
+ * Was an earlier answer lost? Before the daemon answers through the socket, it sends
+ * PBFT_CMD_ANSWERS to make us drain its answer ring. So answers that are still in the ring mean
+ * that this message was lost.
  */
 static bool follows_lost(const struct pbft_daemon *d, const struct answer *a)
 {
@@ -268,7 +269,10 @@ int pbft_genl_answers(struct sk_buff *skb, struct genl_info *info)
 	return answer_head(info, PBFT_CMD_ANSWERS, &a) ?: answer(info, &a);
 }
 
-/* Parse the hints for the read cache: the invalidation tags in attribute @type, and the entries. */
+/*
+ * Parse the daemon's hints for the read cache: the invalidation tags in attribute @type, and the
+ * results that it offers for caching in PBFT_A_ENTRIES.
+ */
 static int hints_parse(struct genl_info *info, u16 type, struct pbft_answer *a)
 {
 	const struct nlattr *attr = info->attrs[type], *entries = info->attrs[PBFT_A_ENTRIES];
@@ -403,7 +407,7 @@ int pbft_genl_state_installed(struct sk_buff *skb, struct genl_info *info)
 
 /* ---- progress ------------------------------------------------------------------------ */
 
-/* This is only displayed, so an invalid report is rejected without stopping the instance. */
+/* Progress is only displayed, so an invalid report is rejected without stopping the instance. */
 int pbft_genl_fetch_progress(struct sk_buff *skb, struct genl_info *info)
 {
 	struct nlattr *done = info->attrs[PBFT_A_FETCH_DONE];

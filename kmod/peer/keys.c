@@ -156,8 +156,8 @@ struct pbft_key *pbft_derive_key(const struct pbft_peer *peer,
 	key = pbft_key_new(id->mac, key_id, bytes.b);
 	memzero_explicit(&bytes, sizeof(bytes));
 	/*
-	 * Clients may be many and idle, so their receive traffic keys are derived on the first
-	 * datagram.
+	 * Clients may be many and idle, so the keys that decrypt a client's datagrams are derived
+	 * only when its first datagram arrives.
 	 */
 	if (IS_ERR(key) || !id->encrypt || (!tx && peer->id >= PBFT_N_MAX))
 		return key;

@@ -59,7 +59,7 @@ struct pbft_peer {
 	u8 rx_gen;		/* the newest generation seen in an authentic message */
 	bool rx_known;		/* at least one authentic message has been seen */
 	bool rx_moved;		/* rx_gen has changed: derive the next key */
-	bool period_ended;	/* its traffic keys are due to be replaced */
+	bool period_ended;	/* its encryption keys are for a past period: see traffic.c */
 	unsigned long learn_after;	/* jiffies: earliest next try of an unknown generation */
 
 	bool derived;		/* keys are derived from @shared; otherwise they are raw */
@@ -106,8 +106,9 @@ struct pbft_peer *pbft_peer_find(const struct pbft_nodes *nodes, u32 id);
 /* Like pbft_peer_find(), but for a sub-client return the owner, whose keys it uses. */
 struct pbft_peer *pbft_peer_of_sender(const struct pbft_nodes *nodes, u32 id);
 /*
- * Return the holder of the address and reassembly slots of @id, which uses the keys of @peer, or
- * NULL. Set @create only after a message of @id has been authenticated. Any context.
+ * Return the struct that has the address and reassembly slots of node @id: @peer itself, or one of
+ * the sub-clients that share its keys. Return NULL if that sub-client does not exist. Set @create
+ * only after a message of @id has been authenticated. Any context.
  */
 struct pbft_peer *pbft_peer_sub(struct pbft_peer *peer, u32 id, bool create);
 
@@ -134,7 +135,10 @@ struct pbft_key *pbft_derive_key(const struct pbft_peer *peer,
 				 const struct pbft_identity *id, u8 key_id,
 				 bool tx);
 
-/* Derive one traffic key in the same way. May sleep. Return an ERR_PTR on failure. */
+/*
+ * Derive the encryption key for one period of time from the peer's shared secret. May sleep. Return
+ * an ERR_PTR on failure.
+ */
 struct pbft_traffic *pbft_derive_traffic(const struct pbft_peer *peer,
 					 const struct pbft_identity *id, u8 key_id, u32 period,
 					 bool tx);
@@ -144,7 +148,7 @@ struct pbft_traffic *pbft_derive_traffic(const struct pbft_peer *peer,
  */
 int pbft_derive_slot(const struct pbft_peer *peer, const struct pbft_identity *id,
 		     struct pbft_key *key, u32 period, bool tx);
-/* The same for the present period, and for receiving also for the next one. */
+/* Call pbft_derive_slot() for the present period and, unless @tx, also for the next one. */
 int pbft_derive_current(const struct pbft_peer *peer, const struct pbft_identity *id,
 			struct pbft_key *key, bool tx);
 

@@ -79,7 +79,10 @@ bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 	return true;
 }
 
-/* The last generation has no successor to displace the previous key, so remove that explicitly. */
+/*
+ * Remove the peer's previous receive key. Usually the key of the next generation overwrites it, but
+ * generation 255 has no successor.
+ */
 static void retire_other_keys(struct pbft_instance *inst, struct pbft_peer *peer, u8 keep)
 {
 	struct pbft_key *old;

@@ -30,7 +30,10 @@ static struct pbft_key *key_of(struct pbft_key __rcu *slots[2], u8 id)
 	return key;
 }
 
-/* Also prepare for the next period, so that no datagram has to wait for its key. */
+/*
+ * Replace the peer's encryption keys after their period has ended. Also derive the receive keys of
+ * the next period, so that no datagram has to wait for its key.
+ */
 static void renew(struct pbft_instance *inst, struct pbft_peer *peer)
 {
 	struct pbft_key *key;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The traffic keys of a peer. They are stored in the MAC key of their direction and generation, and
- * are freed with it. A MAC key for sending has one traffic key, in slot 0. A MAC key for receiving
- * has a slot for each period near our own clock, and one more for a peer whose clock is far off.
+ * The traffic keys of a peer, which encrypt its datagrams for one period of time each. They are
+ * stored in the MAC key of their direction and generation, and are freed with it. A MAC key for
+ * sending has one traffic key, in slot 0. A MAC key for receiving has a slot for each period near
+ * our own clock, and one more for a peer whose clock is far off.
  */
 #ifndef PBFT_PEER_TRAFFIC_H
 #define PBFT_PEER_TRAFFIC_H
@@ -41,8 +42,9 @@ static inline struct pbft_traffic *pbft_traffic_rx(const struct pbft_key *key, u
 struct pbft_traffic *pbft_traffic_tx(struct pbft_instance *inst, struct pbft_peer *peer, u8 id);
 
 /*
- * Derive the key for a datagram that pbft_traffic_rx() has no key for, and install it if that is
- * safe. Return true if the datagram is worth receiving again. May sleep.
+ * Derive the key for a datagram that pbft_traffic_rx() has no key for. Install it if its period is
+ * near our clock, or if the datagram is authentic under it. Return true if the caller should try
+ * again to decrypt the datagram. May sleep.
  */
 bool pbft_traffic_learn(struct pbft_instance *inst, struct pbft_peer *peer, const void *data,
 			u32 len);

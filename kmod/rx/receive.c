@@ -164,7 +164,7 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	core = pbft_lock_core(inst, &now);
 	if (core) {
 		pbft_monitor_received(inst->monitor, now, rx->head.sender);
-		pbft_burst_begin(core);	/* input/burst.c ends it */
+		pbft_burst_begin(core);	/* input/burst.c calls pbft_burst_end() */
 		if (rx->head.type == PBFT_READ && rx->skb)
 			pbft_gso_read_from(inst, rx->head.sender, udp_hdr(rx->skb)->source);
 	}

@@ -56,7 +56,7 @@ static inline u32 pbft_period(u64 seconds)
 	return seconds >> PBFT_PERIOD_SHIFT & PBFT_PERIOD_MAX;
 }
 
-/* Turn the input for a MAC key into that for the key of @period with this @label. */
+/* Change @k, the derivation input for a MAC key, so that it derives key @label of @period. */
 void pbft_crypt_kdf(struct pbft_kdf *k, const char *label, u32 period);
 
 /*

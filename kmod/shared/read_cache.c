@@ -7,11 +7,12 @@
  * space is needed.
  *
  * The daemon may refuse a client that the core still knows. So the cache serves a client only if it
- * has an entry of its own, called a pass. A client gets its pass when the daemon gives it a
- * cacheable answer, or names it in an entry. Only a pass of the second kind is valid for packed
- * READs, because only a daemon that sends entries supports packing.
+ * holds a special entry for that client, a permit. A client gets its permit when the daemon gives
+ * it a cacheable answer, or names it in a result that the daemon offers unasked (PBFT_A_ENTRIES).
+ * Only a permit of the second kind is valid for packed READs, because only a daemon that offers
+ * results supports packing.
  *
- * The daemon's entries are mostly values that were just written. Until they are read they may fill
+ * The offered results are mostly values that were just written. Until they are read they may fill
  * only half of the cache, so that a stream of writes does not evict the results that are in use.
  */
 #include "read_cache.h"
@@ -27,11 +28,12 @@ struct entry {
 	u64 since;
 	struct pbft_result res;
 	struct pbft_digest digest;
-	u32 permit;			/* the client whose pass this is; 0: it is a result */
+	/* a client that the cache may serve; 0: the entry is a result */
+	u32 permit;
 	u32 op_len;
 	u8 tags;
 	bool unread;			/* it is on the cache's unread list */
-	bool unpacks;			/* a pass that is valid for packed READs, too */
+	bool unpacks;			/* that client may be served packed READs, too */
 	bool digested;			/* @digest is valid; it is computed on the first hit */
 	u16 tag[PBFT_TOPICS_MAX];
 	u8 bytes[];			/* operation and result */
@@ -44,7 +46,8 @@ struct pbft_cache {
 	u64 all_changed, changed[TAGS];
 	u32 bytes, unread_bytes;
 	struct list_head by_use;	/* least recently used first */
-	struct list_head unread;	/* the daemon's entries without a hit, oldest first */
+	/* results that the daemon offered and nobody has read, oldest first */
+	struct list_head unread;
 	struct pbft_siphash_key secret;
 	struct entry *bucket[BUCKETS];
 	struct pbft_result packed;	/* result of the last packed READ */
@@ -174,8 +177,9 @@ void pbft_cache_invalidate(struct pbft_cache *c)
 }
 
 /*
- * After an undo the same number is reported again, without the tags of the undone batch. So
- * invalidate everything unless @seq is the next batch.
+ * After the daemon has undone a tentative batch, it reports the same batch number again, without
+ * the tags that the undone batch had changed. So invalidate everything unless @seq is the next
+ * batch.
  */
 void pbft_cache_advance(struct pbft_cache *c, u64 seq, const struct pbft_tags *changed)
 {
@@ -286,7 +290,10 @@ static struct entry *find(struct pbft_cache *c, const void *op, u32 len)
 	return len <= PBFT_CACHE_ENTRY_MAX ? result_in(c, *result_bucket(c, &read), &read) : NULL;
 }
 
-/* Build the result as pbftd does, if all @count operations are cached and their results fit. */
+/*
+ * Answer a READ that packs @count operations, if all are cached and their results fit into one
+ * reply. The encoding must equal pbftd's, so that the replies of all replicas match.
+ */
 static bool find_packed(struct pbft_cache *c, const struct pbft_read *read, u32 count,
 			struct pbft_read_answer *ans)
 {
@@ -331,8 +338,8 @@ bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 }
 
 /*
- * If the core cannot use the cached answer, the daemon is asked: a tentative batch may be final by
- * the time that it answers.
+ * The core refuses a cached answer while clients have seen a tentative batch. The READ then goes to
+ * the daemon, because that batch may be final by the time that the daemon answers.
  */
 bool pbft_cache_answer(struct pbft_cache *c, struct pbft_core *core, u64 now,
 		       const struct pbft_read *read)

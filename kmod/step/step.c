@@ -20,7 +20,7 @@
 #define OUTS_PER_PASS	4
 /* Minimum timer delay, so that short deadlines cannot monopolize the CPU. */
 #define TIMER_MIN_NS	20000
-/* No further answer is taken from the daemon's ring after this many bytes under one lock. */
+/* The most bytes of answers that are taken from the daemon's ring before the lock is released. */
 #define ANSWER_BYTES	(32 * 1024)
 
 struct send_chunk {
@@ -182,8 +182,8 @@ static void update_timer(struct pbft_instance *inst, u64 now)
 	u64 deadline = pbft_next_deadline(inst->core);
 
 	/*
-	 * There are no ticks while the journal is behind. Its work item calls us when it catches
-	 * up.
+	 * Do not arm the timer while too many records wait for the journal. The journal's work item
+	 * calls this function again when it has caught up.
 	 */
 	if (inst->stopped || !pbft_disk_ready(inst) || READ_ONCE(pbft_asleep))
 		return;

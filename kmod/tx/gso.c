@@ -7,10 +7,11 @@
  * datagrams that had already arrived, or at once outside of a softirq. So nothing waits for a
  * future datagram.
  *
- * The cache's replies to clients that share a socket wait for that work too, so that they can leave
- * together (replies.c).
+ * Replies from the read cache to clients that share a socket wait for that work item too, so that
+ * they can leave together (replies.c).
  *
- * The same work ends the core's burst, so that the requests among those datagrams share a batch.
+ * The same work item calls pbft_burst_end(), so that the requests among those datagrams share a
+ * batch.
  */
 #include "journal/journal.h"
 #include "gso.h"
@@ -54,9 +55,10 @@ struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out 
 }
 
 /*
- * The burst continues while the daemon executes batches that clients wait for, because more batches
- * would only queue behind them, and while the journal is behind. Both call into the core when they
- * have caught up.
+ * Should the core now propose the requests that it has collected since pbft_burst_begin()? Not
+ * while the daemon executes batches that clients wait for, because more batches would only queue
+ * behind them, and not while the journal is behind. The daemon and the journal each call into the
+ * core when they have caught up, which repeats this check.
  */
 bool pbft_burst_is_over(struct pbft_instance *inst)
 {

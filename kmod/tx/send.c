@@ -37,8 +37,8 @@ static u32 trailer_len(const struct pbft_instance *inst)
 }
 
 /*
- * Append the MAC for @peer at @msg + @len. With encryption, append pbft_crypt_mark()'s hash
- * instead.
+ * Append the MAC for @peer at @msg + @len. With encryption no MAC is needed, so append a hash of
+ * the message instead, from which pbft_frag_id() derives the id of its fragments.
  */
 static bool append_mac(const struct route *r, struct pbft_peer *peer, void *msg,
 		       u32 len)

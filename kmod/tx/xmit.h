@@ -15,7 +15,10 @@ struct sk_buff *pbft_skb_alloc(u32 len);
  * NULL, the caller must send them singly.
  */
 struct sk_buff *pbft_skb_alloc_gso(u32 count, u32 each);
-/* The same for a caller that writes its datagrams bytewise, so that @each may be any number. */
+/*
+ * Like pbft_skb_alloc_gso(), but @each need not be a multiple of 8, so the caller must cope with
+ * unaligned message headers.
+ */
 struct sk_buff *pbft_skb_alloc_gso_unaligned(u32 count, u32 each);
 /* Send @skb to the peer's address. Always consumes the skb. Under RCU, BH off. */
 void pbft_xmit(struct pbft_instance *inst, struct socket *sock,

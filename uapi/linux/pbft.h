@@ -58,13 +58,18 @@ enum pbft_cmd {
 	 * replica
 	 */
 	PBFT_CMD_EVENT,
-	/* daemon to kernel; GET shows it: PBFT_A_SEQ, PBFT_A_FETCH_DONE, PBFT_A_FETCH_TOTAL */
+	/*
+	 * Daemon to kernel: the progress of a state transfer, which GET then reports. Has
+	 * PBFT_A_SEQ, PBFT_A_FETCH_DONE and PBFT_A_FETCH_TOTAL.
+	 */
 	PBFT_CMD_FETCH_PROGRESS,
 	/* administration: ask the daemon to rotate its keys and verify its state */
 	PBFT_CMD_RECOVER,
-	/* kernel to daemon: forwards a RECOVER */
+	/* kernel to daemon: start the recovery that PBFT_CMD_RECOVER has requested */
 	PBFT_CMD_REVALIDATE,
-	/* daemon to kernel; GET shows it: PBFT_A_SEQ, PBFT_A_RECOVERY */
+	/*
+	 * daemon to kernel: progress of a recovery, which GET reports; PBFT_A_SEQ, PBFT_A_RECOVERY
+	 */
 	PBFT_CMD_RECOVERY,
 	/* kernel to daemon: answer PBFT_A_REQUEST from the current state, without ordering it */
 	PBFT_CMD_READ,
@@ -77,11 +82,11 @@ enum pbft_cmd {
 	/* administration: return each replica's last REPORT, and send a new health query */
 	PBFT_CMD_SURVEY,
 	/*
-	 * Daemon to kernel: PBFT_A_SEQ, PBFT_A_USAGE; if sent at all, then every
-	 * PBFT_USAGE_INTERVAL.
+	 * Daemon to kernel: its storage usage, in PBFT_A_SEQ and PBFT_A_USAGE. This is optional,
+	 * but a daemon that sends it once must repeat it every PBFT_USAGE_INTERVAL.
 	 */
 	PBFT_CMD_USAGE,
-	/* administration: hand over to the next primary; with PBFT_A_LEAVING before DOWN */
+	/* administration: hand over to the next primary; set PBFT_A_LEAVING if DOWN will follow */
 	PBFT_CMD_STEP_DOWN,
 	/* administration: ask for null batches up to the next checkpoint */
 	PBFT_CMD_HASTEN,
@@ -118,7 +123,7 @@ enum pbft_attr {
 	PBFT_A_STATUS_INTERVAL,	/* u64 ns */
 	PBFT_A_HEARTBEAT,	/* u64 ns */
 	PBFT_A_CLOCK_SKEW,	/* u64 ns; 0: any */
-	/* If either is present, they replace the whole node list. Otherwise it is unchanged. */
+	/* If a SET has either of the next two attributes, it replaces the whole list of nodes. */
 	PBFT_A_REPLICA,		/* nested, repeated: PBFT_NODE_A_*; ids 0..n-1, each once */
 	PBFT_A_CLIENT,		/* nested, repeated: PBFT_NODE_A_* */
 	PBFT_A_SERVICE,		/* u32: enum pbft_service_kind */
@@ -184,18 +189,22 @@ enum pbft_attr {
 	PBFT_A_USAGE,		/* struct pbft_nl_usage */
 
 	/* LOGGED replies, which are sent before execution */
-	PBFT_A_BATCH_LIMIT,	/* u32, BIND's reply: batch size limit; implies ROOM support */
-	PBFT_A_ROOM,		/* u64, EXECUTED: space is guaranteed up to this batch */
+	/* u32, BIND's reply: the most bytes in a batch; also shows that PBFT_A_ROOM is supported */
+	PBFT_A_BATCH_LIMIT,
+	/* u64, EXECUTED: the daemon has storage space for all batches up to this one */
+	PBFT_A_ROOM,
 
 	PBFT_A_RING,		/* struct pbft_nl_ring, BIND: tasks come by shared memory */
 	PBFT_A_PASSIVE,		/* flag, SURVEY: do not send a new health query */
 
 	PBFT_A_TURN,		/* u32, configuration: checkpoint intervals per proposer; 0: off */
 	PBFT_A_CRASH_ONLY,	/* u32, configuration: 1: crash faults only, not Byzantine */
-	PBFT_A_WEIGHTS,		/* 64 u32 by id, configuration and SURVEY: 0 stands for 1 */
+	/* 64 u32, configuration and SURVEY: voting weight by replica id; 0 stands for 1 */
+	PBFT_A_WEIGHTS,
 
 	/* the cache of READs */
-	PBFT_A_CACHE,		/* u32, BIND's reply: size in bytes; the next two are supported */
+	/* u32, BIND's reply: cache size in bytes; also shows that the next two are supported */
+	PBFT_A_CACHE,
 	PBFT_A_TOPICS,		/* u16 each, READ_DONE: the result's invalidation tags */
 	PBFT_A_CHANGED,		/* u16 each, EXECUTED: all tags that the batch changed */
 
@@ -203,8 +212,10 @@ enum pbft_attr {
 
 	/* A module that supports one of the next three attributes supports all three. */
 	PBFT_A_JOURNAL_VERSION,	/* u32, BIND: the latest journal format that the daemon reads */
-	PBFT_A_ANSWER_RING,	/* flag, BIND: a ring of the same size follows PBFT_A_RING's */
-	PBFT_A_ENTRIES,		/* struct pbft_nl_entry each, EXECUTED, READ_DONE: to be cached */
+	/* flag, BIND: a second ring, for the daemon's answers, follows the PBFT_A_RING in memory */
+	PBFT_A_ANSWER_RING,
+	/* struct pbft_nl_entry each, EXECUTED, READ_DONE: results offered to the read cache */
+	PBFT_A_ENTRIES,
 
 	PBFT_A_ENCRYPT,		/* u32, configuration: 1: datagrams are encrypted */
 
@@ -296,8 +307,8 @@ enum pbft_service_kind {
 };
 
 /*
- * The former name of this enum. <pbft/service.h> uses that name for a struct, which takes
- * precedence in a program that includes both headers.
+ * pbft_service is the former name of enum pbft_service_kind. <pbft/service.h> uses that name for a
+ * struct, which takes precedence in a program that includes both headers.
  */
 #if !defined(__KERNEL__) && !defined(PBFT_PUBLIC_SERVICE_H)
 #define pbft_service pbft_service_kind
@@ -314,7 +325,7 @@ enum pbft_state {
 #define PBFT_F_BOUND		(1U << 2)	/* a daemon is bound */
 #define PBFT_F_FETCHING		(1U << 3)	/* state transfer under way */
 #define PBFT_F_GENESIS		(1U << 4)
-#define PBFT_F_ASKING		(1U << 5)	/* resumed; waits for the rollback check */
+#define PBFT_F_ASKING		(1U << 5)	/* asks peers whether its journal is outdated */
 
 enum pbft_nl_event {
 	PBFT_NL_EV_SNAPSHOT,	/* the current status, which a subscriber itself obtains with GET */
@@ -383,7 +394,9 @@ struct pbft_nl_entry {
 #define PBFT_RING_ALIGN	16U
 #define PBFT_RING_MESSAGE_MAX	(1U << 16)
 
-/* Documentation/internals/netlink.rst, "The ring" */
+/*
+ * Shared memory for messages to the daemon: see "The ring" in Documentation/internals/netlink.rst.
+ */
 struct pbft_nl_ring {
 	__u64 address;		/* of a zeroed, page-aligned struct pbft_ring_memory */
 	__u32 size;		/* bytes in messages[]: a power of two, PBFT_RING_MIN to _MAX */

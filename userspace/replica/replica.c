@@ -127,7 +127,10 @@ static void finish(struct pbft_replica *r)
 	}
 }
 
-/* Call this after every call into the core. Outside of poll it runs an iteration of its own. */
+/*
+ * Call this after every call into the core, to carry out its outputs. Outside of
+ * pbft_replica_poll() it also writes the journal and sends the queued datagrams.
+ */
 static void flush(struct pbft_replica *r)
 {
 	rep_drain(r);
@@ -146,7 +149,7 @@ static void update_wall_offset(struct pbft_replica *r)
 	if (r->wall_at && r->now - r->wall_at < WALL_INTERVAL)
 		return;
 	r->wall_at = r->now;
-	/* r->now may be old, and would add its age to the offset. */
+	/* Read the monotonic clock again, because a stale r->now would inflate the offset. */
 	wall = clock_ns(CLOCK_REALTIME);
 	pbft_set_wall_offset(r->core, (s64)(wall - now_ns()));
 }
@@ -317,7 +320,7 @@ static int create(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	rc = check_key(r, &c->replicas[cfg->self], err, errlen);
 	if (rc)
 		return rc;
-	/* Bind first, which excludes a second process, and only then replay the journal. */
+	/* Bind the socket before replaying the journal, so that a second process fails here. */
 	rc = open_socket(r, &c->replicas[cfg->self], cfg, err, errlen);
 	if (rc)
 		return rc;

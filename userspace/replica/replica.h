@@ -101,7 +101,7 @@ void pbft_replica_destroy(struct pbft_replica *r);	/* NULL is allowed */
  */
 int pbft_replica_down(struct pbft_replica *r);
 
-/* when it is readable, call pbft_replica_poll() */
+/* Return the replica's socket. Call pbft_replica_poll() when it is readable. */
 int pbft_replica_fd(const struct pbft_replica *r);
 u64 pbft_replica_deadline(const struct pbft_replica *r);
 /*
@@ -149,7 +149,10 @@ struct pbft_replica_node {
 
 /* Return false if no other node has this id. */
 bool pbft_replica_node(struct pbft_replica *r, u32 id, struct pbft_replica_node *out);
-/* As PBFT_CMD_SURVEY and PBFT_CMD_USAGE. */
+/*
+ * Get each replica's last health report, and set the application's storage usage for ours. These
+ * correspond to PBFT_CMD_SURVEY and PBFT_CMD_USAGE. @ask also sends a new query to the peers.
+ */
 void pbft_replica_health_query(struct pbft_replica *r, struct pbft_health_query *s, bool ask);
 void pbft_replica_usage(struct pbft_replica *r, const struct pbft_nl_usage *usage);
 

@@ -57,7 +57,7 @@ struct rep_tx {
 struct rep_disk {
 	u32 mode;		/* enum pbft_journal_mode; 0: there is no journal */
 	int fd;
-	bool old;		/* the rollback check found it outdated */
+	bool old;		/* peers have seen votes that the journal lacks */
 	struct pbft_durable durable;
 };
 
@@ -85,7 +85,7 @@ struct pbft_replica {
 	u64 live_timeout;		/* ns within which every live replica sends a message */
 	bool in_poll;		/* sends are queued until the end of the iteration */
 	bool draining;
-	bool sent_logged;	/* LOGGED was queued since the last batch */
+	bool sent_logged;	/* a LOGGED reply was queued since the last batch was applied */
 	bool applied;		/* a batch was applied since the last ops->flush() */
 	struct rep_peer replicas[PBFT_N_MAX];
 	u32 n_clients;
@@ -105,8 +105,9 @@ struct rep_peer *rep_peer(struct pbft_replica *r, u32 id);	/* NULL: unknown, or 
 /* Return the node whose keys @id uses: itself, or the owner of a sub-client. */
 struct rep_peer *rep_peer_of_sender(struct pbft_replica *r, u32 id);
 /*
- * Return the holder of the address and reassembly slots of @id, which uses the keys of @p, or NULL.
- * Set @create only after a message of @id has been authenticated.
+ * Return the struct that has the address and reassembly slots of node @id: @p itself, or one of the
+ * sub-clients that share its keys. Return NULL if that sub-client does not exist. Set @create only
+ * after a message of @id has been authenticated.
  */
 struct rep_peer *rep_sub(struct rep_peer *p, u32 id, bool create);
 /* Return the key for messages to @p, or NULL if its public key is invalid. */
@@ -114,9 +115,9 @@ const struct pbft_mac_key *rep_tx_key(struct pbft_replica *r, struct rep_peer *p
 /* Verify @mac for a message of @len bytes from @p under its key generation @key_id. */
 enum pbft_drop rep_authentic(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
 			     const void *data, u32 len, const u8 *mac);
-/* Return the link to @p, or NULL as above. Only with encryption. */
+/* Return the encryption state for @p, or NULL if its public key is invalid or memory is short. */
 struct pbft_link *rep_link(struct pbft_replica *r, struct rep_peer *p);
-/* Decrypt a datagram from @p in place, and follow its key generation as above. */
+/* Decrypt a datagram from @p in place. If it is authentic, adopt a newer key generation in it. */
 enum pbft_drop rep_decrypt(struct pbft_replica *r, struct rep_peer *p, void *data,
 			   const struct pbft_crypt_head *h);
 
@@ -164,7 +165,9 @@ void rep_disk_commit(struct pbft_replica *r);
 /* The application has unbound, so discard the queued outputs for it. */
 void rep_disk_unbind(struct pbft_replica *r);
 
-/* Return true if the core may be given a message or a tick. Otherwise commit first. */
+/*
+ * Return true if the core may be given a message or a tick. Otherwise call rep_disk_commit() first.
+ */
 static inline bool rep_disk_ready(const struct pbft_replica *r)
 {
 	return !r->disk.mode || pbft_durable_ready(&r->disk.durable);

@@ -238,7 +238,7 @@ static void send_same(struct pbft_replica *r, u64 to, struct pbft_buf *msg,
 			queue_copy(r, &r->replicas[i], msg, auth, auth_len);
 			continue;
 		}
-		/* Each datagram gets a copy, because a flush in between resets the arena. */
+		/* Copy the authenticator for each datagram, because a flush resets the arena. */
 		own = reserve(r, auth_len);
 		if (auth_len)
 			memcpy(own, auth, auth_len);

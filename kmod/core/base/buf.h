@@ -12,7 +12,7 @@ struct pbft_buf {
 	u8 data[] __aligned(8);
 };
 
-/* NULL when memory is short: the message is then lost, as on a network. */
+/* Return NULL if out of memory. Callers treat that like the loss of a message on the network. */
 static inline struct pbft_buf *pbft_buf_alloc(u32 cap)
 {
 	struct pbft_buf *b = pbft_alloc(sizeof(*b) + cap);

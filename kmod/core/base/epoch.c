@@ -56,8 +56,9 @@ bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch
 }
 
 /*
- * The epoch ends at a checkpoint at least pbft_logged_lead() batches after @c, because a core whose
- * application has not executed @c yet may already have sent LOGGED for those batches.
+ * The membership change became final in batch @c. The epoch ends at a checkpoint at least
+ * pbft_logged_lead() batches later, because a replica that has not executed @c yet may already have
+ * promised clients, in LOGGED replies, that those batches will execute.
  */
 u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k)
 {
@@ -78,7 +79,7 @@ bool pbft_epoch_executes(u64 end, u64 seq)
 	return !end || seq <= end;
 }
 
-/* The state at @end may be stale, because the next epoch may already have executed writes. */
+/* The state at the epoch's last batch, @end, may be stale: the next epoch may have changed it. */
 bool pbft_epoch_reads(u64 end, u64 seq)
 {
 	return !end || seq < end;
@@ -109,8 +110,9 @@ u32 pbft_epoch_records(const struct pbft_wire_id *id, const struct pbft_epoch_st
 	out[2] = out[1];
 	out[2].code = PBFT_REC_CHECKPOINT;
 	/*
-	 * a view change needs f + 1 replicas to list this checkpoint, but only one may have its
-	 * state
+	 * A replica without the state still records the starting checkpoint, because a view change
+	 * needs f + 1 replicas to list that checkpoint, and possibly only one replica has its
+	 * state.
 	 */
 	if (!start->has_state) {
 		out[2].code = PBFT_REC_BASE;

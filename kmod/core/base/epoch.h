@@ -20,15 +20,15 @@ struct pbft_epoch_side {
 };
 
 /*
- * The weight that may leave in one change, such that a correct replica remains that has signed the
- * epoch certificate and has the state.
+ * The total weight of the voters that one membership change may remove. The limit ensures that a
+ * correct replica remains that has the old epoch's final state and has signed it.
  */
 u32 pbft_epoch_may_leave(const struct pbft_config *cfg);
 /* Is the weight of @leavers within pbft_epoch_may_leave()? */
 bool pbft_epoch_tolerates(const struct pbft_config *cfg, u64 leavers);
 /*
- * The voters whose last report is younger than @life at @time. @at[@count] holds the time of each
- * voter's report; 0: never.
+ * Return the set of voters whose last report is younger than @life at @time. @at has @count
+ * entries, each the time of one voter's report, or 0 if that voter has sent none.
  */
 u64 pbft_epoch_fresh(const u64 *at, u32 count, u64 time, u64 life);
 /*
@@ -38,7 +38,10 @@ u64 pbft_epoch_fresh(const u64 *at, u32 count, u64 time, u64 life);
 u64 pbft_epoch_missed(const struct pbft_config *cfg, const u64 *misses, u64 fresh);
 /* Are enough old and new voters ready for the membership change to become final? */
 bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch_side *next);
-/* The last batch of the epoch, if the change became final in batch @c. Intervals must not be 0. */
+/*
+ * Return the last batch of the epoch, if the membership change became final in batch @c. @old_l is
+ * the old epoch's window. @old_k and @new_k are the checkpoint intervals, and must not be 0.
+ */
 u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k);
 /* Are the signatures of @signers enough for an epoch certificate? */
 bool pbft_epoch_closed(const struct pbft_config *cfg, u64 signers);
@@ -50,9 +53,10 @@ bool pbft_epoch_executes(u64 end, u64 seq);
 /* May the application answer a READ from the state after batch @seq? */
 bool pbft_epoch_reads(u64 end, u64 seq);
 /*
- * May the state after batch @target replace an undamaged state at @at? The daemon may have executed
- * up to the end of the epoch before it sees its core's request to fetch. It may have signed that
- * final state, so it must keep it. The core asks for a newer state after a while.
+ * May the daemon replace its undamaged state, at batch @at, by fetching the state at @target? It
+ * may have executed up to @end, the last batch of the epoch, before it sees the core's request to
+ * fetch an older state. It may have signed that final state, so it must keep it. The core asks for
+ * a newer state after a while.
  */
 bool pbft_epoch_fetches(u64 end, u64 at, u64 target);
 /* The value for pbft_allow_logged() if the application has space up to batch @room. */

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The client's side of LOGGED. See logged_cert.h. */
+/* Decides when a client may accept LOGGED replies, which promise that an operation will execute. */
 #include "logged_cert.h"
 
 /*
- * A refusal does not count, because Byzantine replicas could otherwise turn one correct replica's
- * "out of space" into an acknowledgement.
+ * A reply that refuses the operation does not count. Otherwise Byzantine replicas could combine
+ * their LOGGED replies with a correct replica's "out of space" error to make the client believe
+ * that the operation succeeds.
  */
 static bool is_accepted(const struct pbft_timed_vote *w)
 {

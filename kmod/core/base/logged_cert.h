@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The rule by which a client accepts LOGGED replies. Shared by libpbft and the simulator. */
+/*
+ * The rule by which a client accepts LOGGED replies, which say that an operation's order is final
+ * although it has not executed yet. Shared by libpbft and the simulator.
+ */
 #ifndef PBFT_CORE_BASE_LOGGED_CERT_H
 #define PBFT_CORE_BASE_LOGGED_CERT_H
 
 #include "quorum.h"
 
-/* The fields of one replica's REPLY that the rule uses. */
+/* The fields of one replica's REPLY that pbft_accept_logged() needs. */
 struct pbft_timed_vote {
 	u64 view, seq;
 	u8 status;		/* enum pbft_reply_status */

@@ -41,8 +41,9 @@ static const struct pbft_vc_pq *find_q(const struct pbft_view_change *vc,
 }
 
 /*
- * The view below which this VIEW-CHANGE shows that nothing committed at @seq, or -1. The evidence
- * is a second digest pre-prepared in that view, or a LOST entry for it.
+ * Return a view v such that this VIEW-CHANGE shows that nothing committed at @seq before v, or -1.
+ * It shows that if its sender pre-prepared a second digest at @seq in v, or if it has a LOST entry
+ * for v (see struct pbft_vc_lost).
  */
 static s64 alt_view(const struct pbft_view_change *vc, u64 seq)
 {
@@ -171,9 +172,10 @@ static u64 member(const struct pbft_vcset *s, u32 i)
 }
 
 /*
- * Does the set show that the digest which @hold list at @seq is the stable one? A member with
- * h = @seq lists the stable digest, whereas one with a lower h may have a damaged state. Only a
- * member of an older release can have an h without listing its digest.
+ * The replicas in @hold list the same digest for checkpoint @seq. Do the VIEW-CHANGEs in @s show
+ * that this digest is the stable one? A sender whose low water mark h equals @seq lists the stable
+ * digest, whereas one with a lower h may have a damaged state. Only older releases may omit the
+ * digest of their h.
  */
 static bool base_stable(const struct pbft_vcset *s, u64 seq, u64 hold)
 {
@@ -192,8 +194,8 @@ static bool base_stable(const struct pbft_vcset *s, u64 seq, u64 hold)
 }
 
 /*
- * No replica votes below the base again, so its state must survive any f faults. That holds for a
- * stable checkpoint.
+ * May checkpoint (@seq, @d) be the base from which the new view starts? No replica votes below the
+ * base again, so its state must survive any f faults. That holds for a stable checkpoint.
  */
 static bool base_ok(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d)
@@ -204,7 +206,9 @@ static bool base_ok(const struct pbft_vcset *s, u64 seq,
 	for (i = 0; i < s->count; i++) {
 		const struct pbft_vc_c *cs = pbft_vc_cs(s->vc[i]);
 
-		/* count all members, not only those that hold this checkpoint */
+		/*
+		 * count the senders of all VIEW-CHANGEs, not only those that list this checkpoint
+		 */
 		if (le64_to_cpu(s->vc[i]->h) <= seq)
 			reach |= member(s, i);
 		for (j = 0; j < le32_to_cpu(s->vc[i]->c_count); j++)
@@ -269,8 +273,8 @@ static bool cond_a1(const struct pbft_vcset *s, u64 seq,
 }
 
 /*
- * A2: f + 1 members (members, not entries) report that @d was pre-prepared in @view or later, or
- * show by their alt_view() that nothing committed below @view.
+ * Condition A2: f + 1 different VIEW-CHANGEs each report that @d was pre-prepared in @view or
+ * later, or show by their alt_view() that nothing committed below @view.
  */
 static bool cond_a2(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d, u64 view)
@@ -294,7 +298,7 @@ static bool cond_a2(const struct pbft_vcset *s, u64 seq,
 	return pbft_has_honest(s->voters, who);
 }
 
-/* The (f + 1)-th largest alt_view(). A claim from a lower view cannot have committed. */
+/* The (f + 1)-th largest alt_view(). A batch prepared in a lower view cannot have committed. */
 static s64 alt_bound(const struct pbft_vcset *s, u64 seq)
 {
 	u64 above[PBFT_N_MAX], sn = 0;
@@ -352,9 +356,9 @@ static bool same_claim(const struct pbft_vc_pq *a, const struct pbft_vc_pq *b)
 }
 
 /*
- * The distinct P entries of the members at @seq, highest view first. Most members claim the same,
- * and evaluating a claim is slow with many replicas, so duplicates are dropped. Return: the number
- * of entries.
+ * Collect in @out the distinct prepared (P) entries that the VIEW-CHANGEs have for @seq, highest
+ * view first. Duplicates are dropped, because most entries are equal and evaluating one is slow
+ * with many replicas. Return: the number of entries.
  */
 static u32 claims_of(const struct pbft_vcset *s, u64 seq, const struct pbft_vc_pq **out)
 {

@@ -54,21 +54,22 @@ enum pbft_decision pbft_decide(const struct pbft_vcset *s, u64 seq,
 					    bool endorsed),
 			       void *arg, struct pbft_digest *out);
 
-/* Does a member claim to have prepared @d at @seq, in a view for which A1 and A2 hold? */
+/* Does a VIEW-CHANGE in @s list @d as prepared at @seq, in a view for which A1 and A2 hold? */
 bool pbft_decide_supports(const struct pbft_vcset *s, u64 seq,
 			  const struct pbft_digest *d);
 
 /*
- * Do f + 1 members list @d in Q at @seq, so that at least one correct replica found its requests
- * authentic? Unlike in A2, a member that lists only other digests does not count.
+ * Do f + 1 VIEW-CHANGEs list @d as pre-prepared (in Q) at @seq, so that at least one correct
+ * replica found its requests authentic? Unlike in condition A2, a VIEW-CHANGE that lists only other
+ * digests does not count.
  */
 bool pbft_decide_endorsed(const struct pbft_vcset *s, u64 seq,
 			  const struct pbft_digest *d);
 
-/* Condition B at @seq. */
+/* Condition B: does @s show that nothing committed at @seq, so that a null batch may fill it? */
 bool pbft_decide_null(const struct pbft_vcset *s, u64 seq);
 
-/* The (f + 1)-th largest h in the set. It is stable at one or more correct replicas. */
+/* The (f + 1)-th largest low water mark h in @s. At least one correct replica has reached it. */
 u64 pbft_decide_h(const struct pbft_vcset *s);
 
 /* Accessors of a VIEW-CHANGE's parts. */

@@ -35,12 +35,15 @@ struct pbft_packed_result {
 	u8 result[];
 } __packed;
 
-/* READ only: the operation has no result here, and the client must send it by itself. */
+/* Status in a packed READ's result: the client must send this operation again, unpacked. */
 #define PBFT_PACKED_ALONE	0x80
-/* REQUEST only: the result did not fit and is stored. The bytes are its pbft_result_digest(). */
+/*
+ * Status in a packed REQUEST's result: this operation's result did not fit, and the entry holds its
+ * pbft_result_digest() instead. The client fetches it with a struct pbft_deferred_op.
+ */
 #define PBFT_PACKED_DEFERRED	0x81
 
-/* The operation that returns a deferred result. */
+/* The operation by which a client fetches a result that was marked PBFT_PACKED_DEFERRED. */
 struct pbft_deferred_op {
 	char magic[8];		/* PBFT_DEFERRED_MAGIC */
 	u8 index;		/* the operation's index in the client's window */
@@ -115,7 +118,7 @@ struct pbft_packed_writer {
 	struct pbft_packed_result *last;
 };
 
-/* Does a result of @len bytes fit, so that each of @later results can at least be deferred? */
+/* Does a result of @len bytes fit, leaving space for a digest of each of the @later results? */
 static inline bool pbft_packed_fits(const struct pbft_packed_writer *w, u32 len, u32 later)
 {
 	const u32 header = sizeof(struct pbft_packed_result);

@@ -18,7 +18,10 @@ const struct pbft_voters *pbft_voters_init(struct pbft_voters *v, const struct p
 	return v;
 }
 
-/* Round down to the weights' greatest common divisor, so that equal weights act like none. */
+/*
+ * The result is rounded down to a multiple of the weights' greatest common divisor, so that a
+ * cluster with equal weights behaves like one without weights.
+ */
 u32 pbft_default_faults(const struct pbft_config *cfg)
 {
 	u32 total = 0, unit = 0, i;

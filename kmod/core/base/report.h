@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * REPORT: a replica's own account of its health. It is for operators and has no effect on the
- * protocol. Hosts exchange it (health/monitor.h), so a replica answers even without a daemon, and
- * after it has stopped.
+ * protocol. The health monitor (health/monitor.h) exchanges REPORTs outside of the protocol, so a
+ * replica answers even without a daemon, and after its core has stopped.
  */
 #ifndef PBFT_CORE_BASE_REPORT_H
 #define PBFT_CORE_BASE_REPORT_H
@@ -10,10 +10,10 @@
 #include "wire.h"
 
 enum pbft_report_kind {
-	PBFT_REPORT_QUERY = 1,	/* asks for an ANSWER, and for probes to all replicas */
+	PBFT_REPORT_QUERY = 1,	/* like ASK, and the receiver also sends ASK to its peers */
 	PBFT_REPORT_ASK,	/* asks for an ANSWER */
 	PBFT_REPORT_ANSWER,	/* seq echoes that of the query */
-	PBFT_REPORT_LARGE,	/* padded to the Mtu; precedes each query of a replica */
+	PBFT_REPORT_LARGE,	/* padded to the Mtu to test the path; sent before each query */
 };
 
 #define PBFT_RPF_VOTES		0x001

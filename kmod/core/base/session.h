@@ -19,7 +19,7 @@ struct pbft_session {
 };
 
 enum pbft_session_verdict {
-	PBFT_SESSION_EXECUTE,	/* run it, store the result under t, then advance() */
+	PBFT_SESSION_EXECUTE,	/* run it, store its result, call pbft_session_advance() */
 	PBFT_SESSION_REPEAT,	/* executed before: answer with the result stored under t */
 	PBFT_SESSION_STALE,	/* answer PBFT_ST_STALE */
 	PBFT_SESSION_OUT_OF_ORDER,	/* answer PBFT_ST_OUT_OF_ORDER */

@@ -25,8 +25,8 @@
 #define PBFT_LEASE_NS		30000000000ULL
 #define PBFT_HELLO_BUSY		((u64)S64_MAX)
 /*
- * A session number that detects old replicas: only releases without sub-clients answer a HELLO that
- * names a machine and has this session.
+ * A client sends a HELLO with this session number and a machine id to detect old replicas. Releases
+ * that support sub-clients ignore such a HELLO, and older ones answer it.
  */
 #define PBFT_HELLO_PROBE	1
 

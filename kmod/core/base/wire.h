@@ -31,13 +31,13 @@ enum pbft_type {
 	PBFT_VIEW_CHANGE_ACK,
 	PBFT_NEW_VIEW,		/* authenticator */
 	PBFT_STATUS,
-	PBFT_COMMITTED,		/* COMMITTED-PROOF */
+	PBFT_COMMITTED,		/* digests of batches that the sender has committed */
 	PBFT_FETCH,		/* requests the batch with a given digest */
 	PBFT_BATCH,		/* a whole batch, every request inline */
 	PBFT_RELAY,		/* another node's message, whole */
 	PBFT_QUERY_STABLE,
 	PBFT_REPLY_STABLE,
-	PBFT_REJOIN,		/* a recovering replica names its recovery point */
+	PBFT_REJOIN,		/* asks peers to advance the log, so the sender may vote again */
 	PBFT_NACK,		/* names clients whose MACs are invalid at the sender */
 	PBFT_ENDORSE,		/* a request's MAC is valid at the sender */
 	PBFT_FRAGMENT,		/* a piece of a message above the MTU */
@@ -46,8 +46,8 @@ enum pbft_type {
 	PBFT_HELLO_ACK,
 	PBFT_READ,		/* client -> replica: a read that is not ordered */
 	PBFT_READ_REPLY,
-	PBFT_HEARD,		/* the highest record count seen in the receiver's STATUS */
-	PBFT_PREPARE_EARLY,	/* a PREPARE that is not durable yet */
+	PBFT_HEARD,		/* how many journal records the receiver has reported earlier */
+	PBFT_PREPARE_EARLY,	/* a PREPARE sent before its journal record is durable */
 	PBFT_REPORT,		/* replica health, for operators: report.h */
 	PBFT_TYPE_MAX = PBFT_REPORT,
 };
@@ -123,7 +123,10 @@ enum pbft_reply_status {
 	PBFT_ST_OUT_OF_ORDER = 2,
 	PBFT_ST_APP_ERROR = 3,	/* executed; the application refused the operation */
 	PBFT_ST_ORDER = 4,	/* READ-REPLY only: resubmit as an ordered request */
-	PBFT_ST_LOGGED = 5,	/* REPLY only: it will execute; the result is seq, as __le64 */
+	/*
+	 * REPLY only: the request is committed and will execute; the result is its seq, as __le64
+	 */
+	PBFT_ST_LOGGED = 5,
 };
 
 /* PRE-PREPARE (view, seq) and BATCH (seq; view unused) */
@@ -169,11 +172,12 @@ struct pbft_early_vote {
 /* CHECKPOINT. The header's seq is the sequence number of the checkpoint. */
 struct pbft_checkpoint {
 	struct pbft_hdr hdr;
-	struct pbft_digest digest;	/* D_ck, pbft_checkpoint_digest() of the rest */
+	/* pbft_checkpoint_digest() of seq and the next three fields */
+	struct pbft_digest digest;
 	struct pbft_digest app;		/* the application's state, sessions included */
 	struct pbft_digest chain;	/* hash chain over batches 1..seq */
 	__le64 time;		/* agreed time after batch seq */
-	__le32 flags;		/* PBFT_CK_STABLE: the sender has a quorum's proof */
+	__le32 flags;		/* PBFT_CK_STABLE: the checkpoint is stable at the sender */
 	__le32 reserved;
 } __packed __aligned(8);
 
@@ -261,7 +265,7 @@ struct pbft_status_msg {
 #define PBFT_STF_PENDING	0x01	/* between VIEW-CHANGE and NEW-VIEW */
 #define PBFT_STF_HAVE_NEW_VIEW	0x02
 #define PBFT_STF_MUTE		0x04	/* recovering: does not vote */
-#define PBFT_STF_EARLY		0x08	/* supports PREPARE-EARLY and LOST */
+#define PBFT_STF_EARLY		0x08	/* supports PREPARE-EARLY and struct pbft_vc_lost */
 #define PBFT_STF_PROVEN		0x40000000	/* holds the proof that h is stable */
 #define PBFT_STF_LEAVING	0x80000000	/* is about to stop: see handover.c */
 /*
@@ -305,7 +309,7 @@ struct pbft_query_stable {
 } __packed __aligned(8);
 
 #define PBFT_QUERY_ESTIMATE	0	/* answered by REPLY-STABLE: checkpoint and view */
-#define PBFT_QUERY_HEARD	1	/* answered by HEARD: the rollback check */
+#define PBFT_QUERY_HEARD	1	/* answered by HEARD: see rollback_check.c */
 
 /* REPLY-STABLE. The header holds the replier's view and, as seq, its last checkpoint. */
 struct pbft_reply_stable {
@@ -325,8 +329,9 @@ struct pbft_heard {
 } __packed __aligned(8);
 
 /*
- * REJOIN. The header's view is the lowest in which the sender may vote. Its seq is the sequence
- * number that the log should reach, usually the sender's recovery point.
+ * REJOIN, from a replica that may not vote because it has lost its state. The header's view is the
+ * lowest in which the sender may vote again. Its seq is the sequence number that the log should
+ * reach, usually the checkpoint that must become stable before the sender votes.
  */
 struct pbft_rejoin {
 	struct pbft_hdr hdr;
@@ -334,8 +339,8 @@ struct pbft_rejoin {
 } __packed __aligned(8);
 
 /*
- * NACK. The sender holds the batch at the header's view and seq, because it cannot authenticate the
- * requests of these clients.
+ * NACK. The sender cannot accept the batch at the header's view and seq yet, because it cannot
+ * authenticate the requests of these clients.
  */
 struct pbft_nack {
 	struct pbft_hdr hdr;
@@ -418,7 +423,7 @@ enum pbft_drop {
 	PBFT_DROP_QUOTA,
 	PBFT_DROP_NOMEM,
 	PBFT_DROP_STOPPED,	/* the instance does not run */
-	PBFT_DROP_JOURNAL,	/* the journal is behind */
+	PBFT_DROP_JOURNAL,	/* too many records wait to be written to the journal */
 	PBFT_DROP_LATE,		/* a vote that is no longer needed */
 	PBFT_DROP_PLAINTEXT,	/* not encrypted, and this node has Encrypt = yes */
 	PBFT_DROP_ENCRYPTED,	/* encrypted, and this node has Encrypt = no */
@@ -476,9 +481,9 @@ void pbft_result_digest(struct pbft_digest *out, u8 status, const void *result,
 #define PBFT_COPY_STEP	16
 
 /*
- * Compute the digest that identifies a copy of a batch. Pass the authenticators of its requests in
- * order, at most PBFT_COPY_STEP in each call, with @first set in the first call. The leading bytes
- * of the result are the struct pbft_copy.
+ * Hash the client MACs in a batch, which tell apart copies of the batch that have the same digest.
+ * Pass the authenticators of its requests in order, at most PBFT_COPY_STEP in each call, with
+ * @first set in the first call. The leading bytes of the result are the struct pbft_copy.
  */
 void pbft_copy_next(struct pbft_digest *copy, bool first, const struct pbft_iov *macs, u32 count);
 

@@ -17,7 +17,7 @@
 struct pbft_host_info {
 	const char *release, *mac;
 	bool kernel;
-	bool open;		/* one of the clients is our relay: relay_ids.h */
+	bool open;		/* OpenClients is set: see relay_ids.h */
 	u32 mtu;
 	u32 overhead;		/* bytes that encryption adds to a REPORT */
 	u64 recovery;
@@ -28,7 +28,7 @@ struct pbft_host_info {
 struct pbft_monitor_peer {
 	u64 heard;		/* time of the peer's last authentic message */
 	u64 refused;		/* time of its last rejected message; 0 after an authentic one */
-	u64 hinted;		/* when we last answered a query of its that we rejected */
+	u64 hinted;		/* when we last answered a query from it that failed our checks */
 	u64 faulty;		/* when it last equivocated */
 	u64 answered;		/* when @report arrived; 0: never */
 	u64 question;		/* send time of the last query that it answered */
@@ -56,7 +56,7 @@ struct pbft_monitor {
 	u64 client_at;
 
 	struct pbft_nl_usage usage;
-	u64 usage_at;		/* 0: this application has not reported its usage */
+	u64 usage_at;		/* when @usage was reported; 0: not since the application bound */
 
 	/* The monitor samples one batch at a time and times its phases. */
 	u64 seq, view;
@@ -71,7 +71,10 @@ struct pbft_monitor {
 
 /* ---- monitor.c ------------------------------------------------------------ */
 
-/* May sleep. NULL: no memory. The host fills in the roster, and frees the monitor with kvfree(). */
+/*
+ * May sleep. Return NULL if out of memory. The caller fills in host_info, and frees the monitor
+ * with kvfree().
+ */
 struct pbft_monitor *pbft_monitor_new(u32 n, u32 self, u64 now, u64 (*clock)(void *arg), void *arg);
 
 static inline void pbft_monitor_received(struct pbft_monitor *w, u64 now, u32 sender)
@@ -92,7 +95,7 @@ static inline bool pbft_monitor_tracks(enum pbft_drop drop)
 			    BIT(PBFT_DROP_PLAINTEXT) | BIT(PBFT_DROP_ENCRYPTED));
 }
 
-/* Call _step() after each call into the core, and _look() after each tick. */
+/* Call pbft_monitor_step() after each call into the core, and _sample() after each tick. */
 void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *core);
 void pbft_monitor_sample(struct pbft_monitor *w, const struct pbft_core *core, u64 now);
 void pbft_monitor_event(struct pbft_monitor *w, u64 now, const struct pbft_out *event);
@@ -131,7 +134,7 @@ struct pbft_seen {
 	struct pbft_report report;
 };
 
-/* What is known of replica @id, which may be this one. @out: a struct pbft_seen, not aligned. */
+/* Write what we know of replica @id, or of ourselves, to @out as an unaligned struct pbft_seen. */
 void pbft_report_seen(struct pbft_monitor *w, const struct pbft_core *core, u64 now, u32 id,
 		      void *out);
 

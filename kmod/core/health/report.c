@@ -114,8 +114,8 @@ static u16 flags_of(const struct pbft_monitor *w, const struct pbft_core *c)
 }
 
 /*
- * How long the application has been overdue: with the results of a batch, or, once it has reported
- * its usage, with the next usage report.
+ * Return for how long the application has failed to respond. It owes us the results of each
+ * committed batch and, once it has sent a storage usage report, another one in each interval.
  */
 static u64 app_overdue(const struct pbft_monitor *w, u64 now)
 {
@@ -124,7 +124,7 @@ static u64 app_overdue(const struct pbft_monitor *w, u64 now)
 	return max(word, age(now, w->executed_at));
 }
 
-/* The median of the last three, so that a single slow flush is ignored. */
+/* The median duration of the last three journal flushes, so that a single slow one is ignored. */
 static u64 median_flush(const struct pbft_monitor *w)
 {
 	u64 low = min(w->flush[0], w->flush[1]), high = max(w->flush[0], w->flush[1]);
@@ -249,7 +249,7 @@ void pbft_report_recv(struct pbft_monitor *w, const struct pbft_core *c, u64 now
 
 /*
  * Two replicas that reject each other's messages still exchange REPORTs between their configured
- * addresses. Neither can authenticate the other's, but it shows an operator which setting or key
+ * addresses. Such a REPORT cannot be authenticated, but it shows an operator which setting or key
  * differs.
  */
 void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *c, u64 now,

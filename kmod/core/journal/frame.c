@@ -26,7 +26,10 @@ static bool operation_intact(const struct pbft_entry *e, const struct pbft_reque
 	return pbft_digest_eq(&d, &e->digest);
 }
 
-/* Leave out the operations of the entries in @left bytes at @at. Return false if one is damaged. */
+/*
+ * Exclude from the frame's digest the operations of the batch entries in the @left bytes at @at.
+ * With p->verify, return false if an operation does not match the digest in its entry.
+ */
 static bool omit_operations(struct pieces *p, const u8 *at, u32 left)
 {
 	while (left >= sizeof(struct pbft_entry) + sizeof(struct pbft_request)) {

@@ -5,8 +5,9 @@
 /* ---- sizing --------------------------------------------------------------- */
 
 /*
- * The size of the largest batch as a record in its own frame. The allowance for padding exceeds all
- * other records of a sequence number: P, and its entries in VIEW-CHANGE and NEW-VIEW.
+ * The journal space for the largest batch, in a frame of its own. The extra block covers padding
+ * and all other records of that sequence number: its PREPARED record, and its entries in a
+ * VIEW-CHANGE and a NEW-VIEW.
  */
 static u64 batch_size(const struct pbft_config *cfg)
 {
@@ -19,9 +20,9 @@ u64 pbft_journal_backlog(const struct pbft_config *cfg)
 }
 
 /*
- * The worst case: half of the ring is used and a full backlog waits. While that is written, another
- * backlog arrives. Then compaction copies all of Q, which may by now hold a different batch for
- * each view at each sequence number.
+ * Size the journal for the worst case: half of the ring is used, and the most records allowed
+ * (pbft_journal_backlog()) wait to be written. While they are written, as many arrive again. Then
+ * compaction copies all pre-prepared batches, up to PBFT_Q_RING for each sequence number.
  */
 u64 pbft_journal_need(const struct pbft_config *cfg)
 {
@@ -65,9 +66,9 @@ int pbft_journal_flush(struct pbft_journal *j)
 }
 
 /*
- * Call this before appending @out, to handle the first new record after a compaction copy. If a
- * power cut interrupted an earlier copy, the ring may have no space for the records that arrived
- * meanwhile. In that case free the old records first.
+ * Call this before appending @out. If @out is the first new record after the records that a
+ * compaction has copied, and the ring is nearly full, free the old records now. The ring can be
+ * that full if a power cut interrupted an earlier compaction.
  */
 static int end_copy(struct pbft_journal *j, const struct pbft_out *out)
 {
@@ -155,9 +156,9 @@ int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce)
 	j->mark = 0;
 	j->used = sizeof(struct frame_disk);
 	/*
-	 * The new journal may overwrite the evidence of the loss, so first mark the journal as
-	 * damaged. Then write FORGOT before the new superblocks, so that no crash leaves a journal
-	 * that looks new.
+	 * The new journal may overwrite the frames which show that records were lost, so first
+	 * invalidate the superblocks. Then write the FORGOT record before the new superblocks, so
+	 * that no crash leaves a journal that looks as if the replica had never voted.
 	 */
 	err = pbft_super_invalidate(j) ?: pbft_journal_append(j, &forgot) ?: pbft_journal_sync(j);
 	return err ?: pbft_super_write_both(j);

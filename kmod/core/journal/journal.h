@@ -29,8 +29,8 @@
 #define PBFT_JOURNAL_BLOCK	4096
 #define PBFT_JOURNAL_MIN	(16ull << 20)
 #define PBFT_JOURNAL_NONCE	16
-#define PBFT_JOURNAL_EARLY	3	/* from this version on: EARLY and LOST records */
-/* from this version on, a frame's digest may omit operations */
+#define PBFT_JOURNAL_EARLY	3	/* first format version with EARLY and LOST records */
+/* first format version in which a frame's digest need not cover operations: see frame.c */
 #define PBFT_JOURNAL_BRIEF	4
 #define PBFT_JOURNAL_LATEST	PBFT_JOURNAL_BRIEF
 
@@ -66,7 +66,7 @@ struct pbft_journal {
 	struct pbft_digest chain;	/* digest of the last frame */
 	u64 mark;		/* start of the compaction in progress; 0: none */
 	struct pbft_digest mark_chain;
-	bool repeats;		/* compaction copies have been appended since the mark */
+	bool repeats;		/* the compaction in progress has appended records */
 	u8 *frame;		/* the frame that is being filled */
 	u32 used;		/* bytes of @frame in use */
 	struct pbft_iov *pieces;	/* scratch space for the digest of @frame */
@@ -164,7 +164,7 @@ int pbft_journal_append(struct pbft_journal *j, const struct pbft_out *out);
 int pbft_journal_flush(struct pbft_journal *j);
 int pbft_journal_sync(struct pbft_journal *j);	/* flushes first */
 
-/* Half of the ring is used: time for pbft_journal_mark() and pbft_persist_all(). */
+/* True if half of the ring is used. Then call pbft_journal_mark() and pbft_persist_all(). */
 bool pbft_journal_wants_compaction(const struct pbft_journal *j);
 /* Flush, and mark the start of a compaction: the caller appends all live records next. */
 int pbft_journal_mark(struct pbft_journal *j);

@@ -39,8 +39,9 @@ static u32 counted_bytes(const struct pbft_output_queue *g, const struct pbft_ou
 }
 
 /*
- * Records of early votes need no flush of their own. A later output that depends on them requests
- * the flush.
+ * Can the journal flush for this record be deferred? PRE_PREPARED and EARLY records belong to votes
+ * that may be sent before they are durable (early_vote.c). They are flushed when a later output
+ * depends on them.
  */
 static bool can_wait(const struct pbft_out *out)
 {

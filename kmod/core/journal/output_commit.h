@@ -25,7 +25,7 @@ struct pbft_output_queue {
 	/* Free-running ring indices. None of them exceeds @tail. */
 	u64 head;		/* oldest output not yet released */
 	u64 taken;		/* the writer has taken all PERSISTs before this */
-	u64 external;		/* no output for the application or a client is before this */
+	u64 external;		/* no earlier entry is an output for the application or a client */
 	u64 tail;
 	/* Numbers of PERSISTs, counted like pbft_out.after; written <= put. */
 	u64 durable;		/* synced to disk */
@@ -79,9 +79,9 @@ static inline bool pbft_output_queue_records(const struct pbft_output_queue *g)
 }
 
 /*
- * Does an output wait for the unwritten records? None waits for the record of an early vote
- * (early_vote.c). Writing it can be deferred, so that the flush that the COMMIT needs starts when
- * the COMMIT is queued, and not before.
+ * Should the unwritten records be flushed now? Yes if an output waits for them, or if many have
+ * accumulated. No output waits for the record of a PREPARE that was sent early (early_vote.c).
+ * Deferring that record keeps the disk idle, so the flush for the COMMIT can start at once.
  */
 static inline bool pbft_output_queue_waits(const struct pbft_output_queue *g)
 {

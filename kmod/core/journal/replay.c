@@ -52,8 +52,8 @@ static int frame_next(struct pbft_journal *j)
 }
 
 /*
- * Power cuts may have interrupted compaction once or several times. This tracks where the first and
- * the last copy after the old records begin.
+ * Compaction appends a copy of all live records. Power cuts may have interrupted it, so replay can
+ * find several such copies after the old records. This tracks where the first and the last begin.
  */
 struct copies {
 	bool open;		/* only copied records have followed the first copy */
@@ -88,8 +88,9 @@ static void track_copy(const struct pbft_journal *j, struct copies *c,
 }
 
 /*
- * Free space for the next compaction. Replay begins at a complete copy from now on. A copy that may
- * be partial only repeats earlier records, so it is overwritten.
+ * Free space for the next compaction. If replay found a complete copy of the live records, start
+ * future replays there. If the journal ends in a copy that may be partial, overwrite that copy,
+ * because it only repeats earlier records.
  */
 static void reclaim_copies(struct pbft_journal *j, const struct copies *c)
 {
@@ -151,9 +152,10 @@ static int lost_records(struct pbft_journal *j)
 }
 
 /*
- * Follow the chain to its end. Without @fn, only find out how far later frames record earlier ones
- * as durable. With @fn, also rewrite the frames beyond that point. They may exist only in the page
- * cache, because after a failed writeback the kernel marks a page clean, and a later sync succeeds.
+ * Follow the chain of frames to its end. Without @fn, only set j->synced to the position that the
+ * last frame records as durable. With @fn, pass each record to it, and rewrite the frames beyond
+ * j->synced. They may exist only in the page cache, because after a failed writeback the kernel
+ * marks a page clean, and a later sync succeeds.
  */
 static int walk_chain(struct pbft_journal *j, int (*fn)(void *arg, const struct pbft_record *rec),
 		      void *arg, struct copies *copies, const char **why)
@@ -212,6 +214,8 @@ int pbft_journal_replay(struct pbft_journal *j,
 	reclaim_copies(j, &copies);
 	j->synced = j->end;
 	*why = "the journal cannot be written";
-	/* the superblock may be only in the page cache too */
+	/*
+	 * rewrite the superblock, because after a failed writeback it may be only in the page cache
+	 */
 	return unopened ? pbft_super_write_both(j) : pbft_super_write(j);
 }

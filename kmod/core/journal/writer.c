@@ -9,7 +9,7 @@
 bool pbft_durable_enqueue(struct pbft_durable *d, struct pbft_core *core, struct pbft_out *out)
 {
 	if (d->failed) {
-		/* listeners must still receive events */
+		/* after a journal failure, drop all outputs except events, which operators need */
 		if (out->type == PBFT_OUT_EVENT)
 			return false;
 		pbft_out_release(out);
@@ -79,7 +79,7 @@ int pbft_durable_append(struct pbft_durable *d)
 
 int pbft_durable_sync(struct pbft_durable *d)
 {
-	/* all live records from before the mark have been copied by now */
+	/* a compaction in progress has copied all live records by now, so free the old ones */
 	if (d->journal.mark)
 		return pbft_journal_reclaim(&d->journal);
 	return d->async ? 0 : pbft_journal_sync(&d->journal);
@@ -327,7 +327,8 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 	if (!err && (d->damage || d->async))
 		err = append_marker(d, PBFT_REC_FORGOT);
 	/*
-	 * replay counts these records too, so the count that we report to peers must include them
+	 * Count the marker records that the writer added itself, because replay counts them too,
+	 * and the record count that we report to peers must be the same after a restart.
 	 */
 	core->records += d->notes;
 	return err;
@@ -340,7 +341,7 @@ int pbft_durable_down(struct pbft_durable *d, bool remembers)
 	if (!err && d->async && remembers)
 		err = append_marker(d, PBFT_REC_REMEMBERS);
 	else if (!err && d->journal.version >= PBFT_JOURNAL_EARLY)
-		/* EARLY up to 0: no early vote is missing. */
+		/* An EARLY record with seq 0 states that every vote sent is in the journal. */
 		err = append_marker(d, PBFT_REC_EARLY);
 	return err ? err : pbft_journal_sync(&d->journal);
 }

@@ -51,7 +51,7 @@ struct pbft_durable {
 	struct pbft_journal_io medium;
 	struct pbft_out outs[PBFT_TAKE_MAX];
 	u64 upto;		/* records before it have been appended */
-	bool again;		/* the next compaction copy starts a compaction */
+	bool again;		/* a compaction was requested, and its first record is still due */
 	u32 notes;		/* records that did not come from the core */
 	int io_err;		/* the first I/O error */
 	bool io_sync;		/* that error came from a sync */

@@ -5,9 +5,9 @@
  * A faulty client can give valid MACs to the primary only. Then no backup can accept the batch, and
  * the correct primary is blamed (the "big MAC attack", Clement et al., NSDI 2009). Or it gives them
  * to one backup only. Then the primary cannot order the request that this backup waits for, and is
- * blamed again. So a backup that must hold a batch names the responsible clients in a NACK. A
- * client becomes suspected if f + 1 replicas have named it, or if its request has outlasted two
- * views.
+ * blamed again. So a backup that cannot authenticate a batch names the responsible clients in a
+ * NACK. A client becomes suspected if f + 1 replicas have named it, or if its request has outlasted
+ * two views.
  *
  * A request of a suspected client counts only when 2f + 1 replicas report that they could
  * authenticate it (ENDORSE). Only then does the primary propose it, and do backups wait for it.
@@ -20,7 +20,7 @@
 #define PROBATION_FIRST	8	/* operations */
 #define PROBATION_MAX	65536
 #define VIEWS_WAITED_MAX	2
-/* in units of T_max; timeouts further apart than this are unrelated */
+/* a client's request timeouts are counted together if at most this many T_max lie between them */
 #define EXPIRY_WINDOW	60
 
 static void begin_probation(struct pbft_core *c, struct pbft_client *cl)
@@ -79,11 +79,12 @@ static struct pbft_client *endorsed_client(struct pbft_core *c, u32 id)
 	return cl;
 }
 
-/* The client's request timer expired and ends the view. */
+/* The request timer of @cl has ended this view. Suspect the client if that keeps happening. */
 static void blamed(struct pbft_core *c, struct pbft_client *cl)
 {
 	/*
-	 * only time resets the count, because a faulty client can make its other requests execute
+	 * Reset views_waited only after a long time without a timeout, and not when a request
+	 * executes, because a faulty client can mix valid requests with its bad ones.
 	 */
 	if (!pbft_within(c, cl->expired, EXPIRY_WINDOW * c->cfg.t_max))
 		cl->views_waited = 0;
@@ -123,9 +124,9 @@ static void nacked(struct pbft_core *c, u32 client, u32 by)
 }
 
 /*
- * Send a NACK for a held batch, because we cannot authenticate some of its requests. We repeat it
- * whenever the primary retransmits the batch. Replicas that can authenticate the requests answer
- * with an ENDORSE.
+ * Send a NACK that names the clients whose requests in the slot's waiting batch we cannot
+ * authenticate. We repeat it whenever the primary retransmits the batch. Replicas that can
+ * authenticate the requests answer with an ENDORSE.
  */
 void pbft_send_nack(struct pbft_core *c, struct pbft_slot *s)
 {
@@ -177,9 +178,9 @@ static void send_endorse(struct pbft_core *c, u32 client, u64 session, u64 t,
 }
 
 /*
- * Another replica holds a batch because of these clients' requests. It may have lost our
- * endorsements, or attributed them to another request with the same number. So endorse again those
- * that are authentic here.
+ * The sender of this NACK cannot authenticate some requests of a batch. It may have lost our
+ * ENDORSE messages for them, or attributed those to another request with the same number. So send
+ * ENDORSE again for each listed request whose MAC is valid here.
  */
 static void answer_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 {
@@ -258,8 +259,9 @@ void pbft_endorse_suspected(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * Store an endorsement with each held batch that contains the request, where no other request can
- * displace it.
+ * Record that replica @by has endorsed a request in each batch that contains it and waits to be
+ * accepted. The client's own endorsement table is not enough, because a different request with the
+ * same number can overwrite the entry there.
  */
 static void endorse_held(struct pbft_core *c, const struct pbft_endorse *m, u32 by)
 {
@@ -292,7 +294,7 @@ void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt)
 		send_endorse(c, cl->id, session, t, &p->digest, BIT_ULL(pkt->head.sender), 0);
 	if (cl->suspected) {
 		pbft_endorse_request(c, cl, session, t, &m->digest, pkt->head.sender);
-		/* start the client's timer if a request now counts, or stop it if none does */
+		/* start the client's timer if a request has enough endorsements, else stop it */
 		if (list_empty(&cl->wait_node) || !pbft_client_owed(c, cl))
 			pbft_client_wait(c, cl);
 		pbft_client_proposable(c, cl);

@@ -37,8 +37,9 @@ static bool committed_promptly(struct pbft_core *c, const struct pbft_slot *s)
 }
 
 /*
- * Does the commit of @s reset the timeout back-off? It does if the batch was prompt, if it is the
- * K-th batch of the view, or if it is a null batch and the view has lasted for T_max.
+ * Does the commit of @s reset the view-change timeout to its base value? It does if
+ * committed_promptly() holds, if the view has now ordered a checkpoint interval of batches, or if
+ * @s is a null batch and the view has lasted for the maximum timeout.
  */
 static bool resets_backoff(struct pbft_core *c, const struct pbft_slot *s)
 {

@@ -15,19 +15,23 @@
  */
 #include "core/internal.h"
 
-#define AHEAD	64		/* minimum range of one EARLY record */
+#define AHEAD	64		/* an EARLY record covers at least this many sequence numbers */
 
 /* ---- voting early --------------------------------------------------------- */
 
 /*
- * We never vote early for entries of the NEW-VIEW, or for requests that only others have
- * authenticated.
+ * May our vote for batch @b be sent before its journal record is durable? Never for sequence
+ * numbers that the NEW-VIEW decides, or for requests that only other replicas have authenticated.
  */
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 {
 	if (!c->cfg.early || c->early.unsupported > c->voters.faults || seq <= c->nv_max)
 		return false;
-	/* the crash model has no PREPARE, and its voters need not authenticate the batch again */
+	/*
+	 * In the crash-fault model only the proposer votes early, because backups usually skip the
+	 * PREPARE. In the Byzantine model all requests must be inline in the batch, with MACs that
+	 * are valid here.
+	 */
 	if (c->cfg.crash_only ? pbft_proposer(c, seq) != c->self : b && !b->sealed)
 		return false;
 	pbft_lost_prune(c);
@@ -35,8 +39,9 @@ bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 }
 
 /*
- * Return the number of PERSISTs that an early vote at @seq waits for. The next EARLY record is
- * emitted when half of the range is used, so that it can share another record's flush.
+ * Return how many journal records must be durable before we may vote early at @seq. They include an
+ * EARLY record whose range covers @seq. The next such record is emitted before the current range
+ * runs out, so that it can share another record's flush.
  */
 static u64 allowed_after(struct pbft_core *c, u64 seq)
 {
@@ -68,7 +73,7 @@ void pbft_early_set_support(struct pbft_core *c, u32 peer, bool knows)
 {
 	struct pbft_known_peer *p = &c->peers[peer];
 
-	/* the peer has just appeared, and may not know yet that we support early votes too */
+	/* the peer has just started, so tell it soon that we accept PREPARE-EARLY too */
 	if (c->cfg.early && knows && !p->early)
 		c->status_soon = true;
 	c->early.unsupported += (p->early - knows) * c->voters.weight[peer];
@@ -94,7 +99,8 @@ void pbft_lost_prune(struct pbft_core *c)
 }
 
 /*
- * Add a LOST entry. It replaces the entries that start at or above it, because its view is later.
+ * Record a range of sequence numbers in which a crash may have lost our votes. It replaces the
+ * ranges that start at or above it, because its view is later.
  */
 static void add_lost(struct pbft_core *c, struct pbft_lost lost)
 {

@@ -21,10 +21,13 @@
 /* View changes granted to one peer in each interval. One recovery needs at most this many. */
 #define REJOIN_VIEWS	3
 #define REJOIN_SLOWEST	360
-/* V_M is at most one above the view that q - f correct replicas are in. */
+/*
+ * The most views that a REJOIN may be ahead of ours. A recovering replica asks for V_M + 2, and V_M
+ * is at most one above the view that q - f correct replicas are in.
+ */
 #define REJOIN_AHEAD	3
 
-/* Until estimation is over, a new vote could contradict one that the replica has lost. */
+/* A replica that has lost its state may not vote while it could contradict a forgotten vote. */
 bool pbft_may_vote_in(const struct pbft_core *c, u64 view)
 {
 	return !c->rollback.waits &&
@@ -236,8 +239,8 @@ void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 /* ---- helping a recovering peer -------------------------------------------- */
 
 /*
- * The longest quota interval. All other replicas may ask one after another, and the view must be
- * able to settle in between.
+ * The longest interval after which a peer's quota of view changes is renewed. All other replicas
+ * may use their quotas one after another, and the view must be able to settle in between.
  */
 static u64 slowest(const struct pbft_core *c)
 {
@@ -246,11 +249,12 @@ static u64 slowest(const struct pbft_core *c)
 }
 
 /*
- * Does a new interval, with a fresh quota, begin for this peer? Each interval in which the peer
- * asks is twice as long as the one before, up to slowest(). The length is reset when the peer has
- * been quiet for twice the interval, and for longer than it takes to time out the views of f faulty
- * primaries and its own. So a faulty replica causes less and less disruption, while a correct one
- * gets at once what a recovery needs.
+ * The help that a recovering peer gets (view changes or null batches) is limited for each interval
+ * of time. Return true if a new interval begins now. Each interval in which the peer asks is twice
+ * as long as the one before, up to slowest(). The length is reset when the peer has been quiet for
+ * twice the interval, and for longer than it takes to time out the views of f faulty primaries and
+ * its own. So a faulty replica causes less and less disruption, while a correct one gets at once
+ * what a recovery needs.
  */
 static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 {
@@ -266,9 +270,9 @@ static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 }
 
 /*
- * Pad the log up to @point for peer @p, within its quota. One recovery needs at most two windows,
- * however long it lasts, and keeps asking for the same point. So a new quota interval begins only
- * when the peer wants more than it was granted.
+ * Fill the log with null batches up to @point, if the quota of the recovering peer @p allows it.
+ * One recovery needs at most two windows, however long it lasts, and keeps asking for the same
+ * point. So a new quota interval begins only when the peer wants more than it was granted.
  */
 static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 {
@@ -293,9 +297,9 @@ static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 }
 
 /*
- * We leave only a view in which we are active, and only for the next one. So whenever a correct
- * replica is in view w, q - f replicas are in w - 1 or later. The estimate of V_M rests on
- * that.
+ * Start a view change for the recovering peer @p, if its quota allows it. We leave only a view that
+ * we have entered, and only for the next one. So whenever a correct replica is in view w, q - f
+ * replicas are in w - 1 or later, which view_estimate() relies on.
  */
 static void grant(struct pbft_core *c, struct pbft_known_peer *p)
 {
@@ -320,8 +324,8 @@ void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt)
 }
 
 /*
- * A peer that has left our view alone cannot return, because it has sent its VIEW-CHANGE. It is
- * correct but cannot take part until we follow it, so we do that after a while.
+ * A peer that was the only one to send a VIEW-CHANGE cannot return to our view. It may be correct,
+ * but cannot take part until we change views too, so we do that after a while.
  */
 void pbft_follow_peer_view(struct pbft_core *c, u32 from, u64 view, bool pending)
 {

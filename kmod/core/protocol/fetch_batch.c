@@ -60,7 +60,10 @@ void pbft_fetch_due(struct pbft_core *c)
 	}
 }
 
-/* Prefer the copy that we voted for, which its other voters can authenticate: see early_vote.c. */
+/*
+ * Copies of a batch can differ in their client MACs. Prefer to send the copy that we voted for,
+ * because the other replicas that voted for it can authenticate it: see early_vote.c.
+ */
 static struct pbft_batch *preferred_batch(struct pbft_slot *s, const struct pbft_digest *d)
 {
 	const struct pbft_qent *e = pbft_q_find(s, d);
@@ -80,7 +83,10 @@ void pbft_on_fetch(struct pbft_core *c, const struct pbft_packet *pkt)
 		  pbft_batch_message(c, PBFT_BATCH, 0, b));
 }
 
-/* Replace the held batch by the complete copy @b, and keep earlier authentication results. */
+/*
+ * The slot's waiting batch lacks requests. Replace it by the complete copy @b, and keep what we
+ * know about which requests are authentic.
+ */
 static void complete_held(struct pbft_core *c, struct pbft_slot *s,
 			  struct pbft_batch *b)
 {

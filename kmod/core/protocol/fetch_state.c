@@ -22,8 +22,8 @@ static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 }
 
 /*
- * Do we lack batches from before this epoch? In view 0 the only base is the start of the epoch, and
- * no replica has the batches before it.
+ * Do we lack batches from before this epoch? In view 0, a checkpoint whose state we do not hold can
+ * only be the one at which the epoch starts, and no replica's log has the batches before it.
  */
 static bool before_epoch(const struct pbft_core *c)
 {
@@ -31,8 +31,9 @@ static bool before_epoch(const struct pbft_core *c)
 }
 
 /*
- * Fetch a certified checkpoint if it is a window ahead of us, because peers no longer keep the
- * batches in between, or if it is ahead and nothing has committed here for a while.
+ * Start a state transfer to a checkpoint that enough peers attest, in two cases: it is a window
+ * ahead of us, so peers no longer keep the batches in between, or it is ahead of us and nothing has
+ * committed here for a while.
  */
 void pbft_check_behind(struct pbft_core *c)
 {

@@ -20,7 +20,10 @@ u64 pbft_peers_present(const struct pbft_core *c)
 	return here;
 }
 
-/* Our own announcement expires, in case the host does not stop the replica after all. */
+/*
+ * Has replica @id announced that it is about to stop? Our own announcement expires after the base
+ * timeout, in case the host does not stop the replica after all.
+ */
 bool pbft_is_leaving(const struct pbft_core *c, u32 id)
 {
 	return id == c->self ? pbft_within(c, c->leaving_at, c->cfg.t_base) : c->peers[id].leaving;
@@ -39,9 +42,10 @@ static u64 remaining_voters(const struct pbft_core *c)
 }
 
 /*
- * Should we leave the view now, because its proposer is stopping? A pending view is skipped only
- * after a quorum has reached it, as with a timeout: the estimation protocol relies on that. Without
- * a quorum that stays, no later view can work either.
+ * Should we leave the view now, because its proposer is stopping? A view that has not begun yet is
+ * skipped only after a quorum has sent VIEW-CHANGEs for it, as with a timeout, because estimation.c
+ * relies on that. We also stay if the replicas that keep running form no quorum, because no later
+ * view could work either.
  */
 bool pbft_proposer_left(const struct pbft_core *c)
 {

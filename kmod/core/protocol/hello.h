@@ -13,14 +13,15 @@
 /* A client's newest HELLO, to whose source address replies are sent. All zero: none yet. */
 struct pbft_hello_state {
 	u64 session, seq;
-	u64 machine, at;	/* the holder of the lease, and when it was renewed */
+	/* the machine that holds this client id, and when it last sent HELLO */
+	u64 machine, at;
 };
 
 enum pbft_hello_verdict {
 	PBFT_HELLO_IS_NEWEST,	/* update the client's address; the core answers */
 	PBFT_HELLO_IS_LATE,	/* reordered or replayed: ignore it */
 	PBFT_HELLO_IS_REPLACED,	/* of an older session: answer by pbft_hello_refuse() */
-	PBFT_HELLO_IS_BUSY,	/* another machine holds the lease: refuse likewise */
+	PBFT_HELLO_IS_BUSY,	/* another machine uses this client id: refuse likewise */
 };
 
 /* Classify the authenticated HELLO @m, and record it in @last if it is the newest. */

@@ -8,7 +8,7 @@
  */
 #include "core/internal.h"
 
-/* Limit on the batches that collect before the application runs, since a READ may wait for them. */
+/* Wake the application once this many batches await execution, since a READ may wait for them. */
 #define GATHER_MAX	8u
 
 /* The last batch for which LOGGED may be sent now. This bounds how long a READ has to wait. */
@@ -79,8 +79,9 @@ bool pbft_app_awaited(const struct pbft_core *c)
 }
 
 /*
- * If the retransmission has PBFT_REQUEST_LOGGED, the client has missed our LOGGED reply. Otherwise
- * the client now wants the result.
+ * Handle the retransmission of a request that is committed but not yet executed. If it has
+ * PBFT_REQUEST_LOGGED set, the client has missed our LOGGED reply, so resend that. Otherwise the
+ * client now wants the result.
  */
 void pbft_logged_resend(struct pbft_core *c, struct pbft_client *cl,
 			const struct pbft_request *msg)
@@ -102,8 +103,8 @@ void pbft_logged_resend(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * Can the result be omitted? It can if we have sent LOGGED, or if the client is so far ahead that
- * it must have accepted the replies of other replicas.
+ * May we skip sending the result of request @it? We may if we have sent a LOGGED reply for it, or
+ * if the client is so far ahead that it must have accepted the replies of other replicas.
  */
 static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batch_item *it, u64 seq)
 {
@@ -113,8 +114,8 @@ static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batc
 }
 
 /*
- * An error result is always sent, because the client does not count it as LOGGED and may still need
- * replies.
+ * Send the results of batch @b, except to clients that need only a LOGGED reply. An error result is
+ * always sent, because the client does not count it as LOGGED and may still need replies.
  */
 void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
 			  const struct pbft_result *res)

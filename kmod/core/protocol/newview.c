@@ -2,15 +2,16 @@
 /*
  * NEW-VIEW: the new primary builds it, backups check it, and all enter the view.
  *
- * A backup accepts a VIEW-CHANGE that V names if it has authenticated it itself, or if f + 1 other
- * replicas attest its digest: the primary by naming it, and f by acks. It must authenticate the
- * primary's own VIEW-CHANGE itself. It validates a NEW-VIEW against V alone, once it has all of V.
+ * V is the set of VIEW-CHANGEs that a NEW-VIEW names. A backup accepts one of them if it has
+ * authenticated it itself, or if f + 1 other replicas attest its digest: the primary by naming it,
+ * and f by acks. It must authenticate the primary's own VIEW-CHANGE itself. It validates a NEW-VIEW
+ * against V alone, once it has all of V.
  */
 #include "core/internal.h"
 
 /* ---- entering -------------------------------------------------------------- */
 
-/* Drop the entries of P that the NEW-VIEW contradicts, because they can no longer commit. */
+/* Forget prepared batches (the set P) that the NEW-VIEW contradicts: they can no longer commit. */
 static void prune(struct pbft_core *c, const struct pbft_new_view *m)
 {
 	u64 base = le64_to_cpu(m->base), seq;
@@ -35,7 +36,8 @@ static void enter(struct pbft_core *c, u64 h)
 	pbft_persist(c, PBFT_REC_NEW_VIEW, base, c->view, &m->base_digest, NULL,
 		     c->nv.buf);
 	/*
-	 * The primary sends the NEW-VIEW only after its entries are durable: see newview_entries.c.
+	 * The primary sends the NEW-VIEW only after its votes for the batches listed in it are
+	 * durable: see newview_entries.c.
 	 */
 	c->nv_unsent = pbft_is_primary(c);
 	pbft_nv_release(&c->nv_in);
@@ -54,9 +56,10 @@ static void enter(struct pbft_core *c, u64 h)
 	c->status_soon = true;
 	c->cnt.new_views++;
 	/*
-	 * Only a checkpoint that f + 1 replicas report as stable moves h. The base has only a weak
-	 * certificate. If it moved h, this replica could be the only one to exclude lower bases,
-	 * while the faulty replica that claimed the higher one denies it.
+	 * The low water mark h moves only to a checkpoint that f + 1 replicas report as stable. The
+	 * checkpoint from which the view starts (its base) has only a weak certificate. If we
+	 * raised h to it, this replica could be the only one to exclude lower bases, while the
+	 * faulty replica that claimed the higher one denies it.
 	 *
 	 * In the crash model one VIEW-CHANGE decides which digest is stable at its h. So h moves
 	 * only with the proof, which peers send in response to our STATUS.
@@ -92,19 +95,20 @@ struct missing_batch {
 	struct pbft_core *c;
 	const struct pbft_digest *d;	/* NULL: none is missing */
 	/*
-	 * Priority of @d: 3 if f + 1 members list it in Q, 2 if it is being fetched and has time
-	 * left, 1 if it is next in the rotation, otherwise 0.
+	 * Priority of @d: 3 if f + 1 VIEW-CHANGEs list it as pre-prepared, 2 if it is being fetched
+	 * and has time left, 1 if it follows the digest that is being fetched, otherwise 0.
 	 */
 	u32 rank;
-	bool next;	/* the previous claim is the one being fetched */
+	bool next;	/* the digest that was ranked last is the one being fetched */
 };
 
 /*
- * A1 and A2 can hold for several claims, including a Byzantine replica's claim of a batch that does
- * not exist. If f + 1 members list a claim in Q, a correct replica has the batch, so it will arrive
- * and no other claim may displace it. Otherwise we fetch each claim in turn, for a share of the
- * view's timeout. There are at most n - q + 1 claims, because a quorum supports the lowest, and the
- * members that make the other claims are not in that quorum.
+ * Choose which missing batch to fetch. Conditions A1 and A2 (newview_decide.c) can hold for several
+ * digests, including one that a Byzantine replica has invented. If f + 1 VIEW-CHANGEs list a digest
+ * as pre-prepared, a correct replica has the batch, so it will arrive and no other digest may
+ * displace it. Otherwise we fetch each digest in turn, for a share of the view's timeout. There are
+ * at most n - q + 1 digests, because a quorum supports the one with the lowest view, and the
+ * replicas that list the others are not in that quorum.
  */
 static void rank_missing(struct missing_batch *l, const struct pbft_slot *s,
 			 const struct pbft_digest *d, bool endorsed)
@@ -128,10 +132,11 @@ static void rank_missing(struct missing_batch *l, const struct pbft_slot *s,
 }
 
 /*
- * Condition A3. The NEW-VIEW counts as our pre-prepare of every entry. So we must be able to record
- * each in Q at once: it is in our window, and we have its batch. Otherwise a backup could prepare
- * it with the help of f Byzantine replicas, while fewer than f + 1 correct replicas could list it
- * in the next view change, and no view would ever begin again.
+ * Condition A3: may we, the new primary, propose @d at @seq? The NEW-VIEW counts as our pre-prepare
+ * of every entry. So we must be able to record each in Q at once: it is in our window, and we have
+ * its batch. Otherwise a backup could prepare it with the help of f Byzantine replicas, while fewer
+ * than f + 1 correct replicas could list it in the next view change, and no view would ever begin
+ * again.
  *
  * @endorsed: f + 1 members have the digest in Q, so a correct one has authenticated the batch and
  * serves it on request. If not, we must have pre-prepared it, or check its requests and its time
@@ -166,7 +171,7 @@ static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool endo
 	return items_authentic(b) && pbft_batch_fits(c, b);
 }
 
-/* Decide @seq, or fetch the batch that the decision needs. */
+/* Decide what the new view orders at @seq, or start fetching a batch that the decision needs. */
 static enum pbft_decision decide_one(struct pbft_core *c, const struct pbft_vcset *set,
 				     u64 seq, struct pbft_digest *x)
 {
@@ -282,7 +287,7 @@ static void try_build(struct pbft_core *c)
 
 /* ---- backups --------------------------------------------------------------- */
 
-/* The members of V whose VIEW-CHANGE we lack or cannot verify yet. */
+/* The replicas whose VIEW-CHANGE the NEW-VIEW names, but which we lack or cannot verify yet. */
 static u64 missing_vcs(struct pbft_core *c)
 {
 	const struct pbft_new_view *m = c->nv.nv;
@@ -328,7 +333,7 @@ static bool well_formed(const struct pbft_core *c, const struct pbft_new_view *m
 	return pbft_is_quorum(&c->voters, members);
 }
 
-/* Do the base, every entry and the number of entries all follow from V? */
+/* Do the starting checkpoint and all digests in NEW-VIEW @m follow from its VIEW-CHANGEs, @s? */
 static bool justified(const struct pbft_core *c, const struct pbft_vcset *s,
 		      const struct pbft_new_view *m)
 {
@@ -382,8 +387,8 @@ static void try_check(struct pbft_core *c)
 		if (missing_vcs(c))
 			return;
 		/*
-		 * Wait until the VIEW-CHANGEs in V have made us leave our view, so that we send our
-		 * own before we enter.
+		 * Wait until the VIEW-CHANGEs that the NEW-VIEW names have made us leave our view,
+		 * so that we send our own VIEW-CHANGE before we enter the new one.
 		 */
 		if (c->nv.view > c->view || !c->pending)
 			return;
@@ -417,7 +422,7 @@ void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf,
 		return;
 	/*
 	 * Keep the first NEW-VIEW for the view that we wait for. One for a later view is kept only
-	 * until another arrives, so a faulty replica cannot block the slot with an invented one.
+	 * until another arrives, so a faulty replica cannot occupy c->nv with an invented one.
 	 * Peers retransmit it once f + 1 VIEW-CHANGEs have taken us to that view.
 	 */
 	if (c->nv.buf && (c->nv.view == c->view || c->nv.view == view))

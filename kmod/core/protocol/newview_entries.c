@@ -6,13 +6,15 @@
 #include "core/internal.h"
 
 /*
- * May we pre-prepare an entry? One Byzantine replica and the second digests of others can make A1
- * and A2 hold for a batch with forged requests that no correct replica has seen. So a correct
- * replica must have authenticated the requests: one of f + 1 in V that pre-prepared the batch, this
- * replica, or one of f backups that prepare it now.
+ * May we pre-prepare batch @b, which the NEW-VIEW lists? Conditions A1 and A2 (newview_decide.c)
+ * can hold for a batch with forged requests that only a Byzantine replica lists, because A2 also
+ * counts replicas that pre-prepared two other digests. So a correct replica must have authenticated
+ * the requests: one of f + 1 whose VIEW-CHANGEs list the batch as pre-prepared, this replica, or
+ * one of f backups that prepare it now.
  *
- * The time of such a batch may be forged too, so we check it unless f + 1 in V have. There is no
- * lower bound, because a batch that was really proposed may be arbitrarily old by now.
+ * The time of such a batch may be forged too, so we check it unless f + 1 VIEW-CHANGEs list the
+ * batch. There is no lower bound, because a batch that was really proposed may be arbitrarily old
+ * by now.
  */
 static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 			    struct pbft_batch *b)
@@ -38,7 +40,10 @@ static void contradicted(struct pbft_core *c, const struct pbft_slot *s)
 		pbft_invariant_failed(c, "a new view contradicts a committed batch: more than f faulty replicas");
 }
 
-/* Pre-prepare the entries, even those already executed here, because others may need our vote. */
+/*
+ * Pre-prepare the batches that NEW-VIEW @m lists, even those already executed here, because other
+ * replicas may need our vote.
+ */
 static void accept_entries(struct pbft_core *c, const struct pbft_new_view *m)
 {
 	u64 base = le64_to_cpu(m->base), seq;
@@ -80,9 +85,9 @@ static void accept_entries(struct pbft_core *c, const struct pbft_new_view *m)
 }
 
 /*
- * The NEW-VIEW is the primary's vote for its entries, so it is sent only when they are durable too.
- * A primary that lost them could not list them in Q in the next view change, where it may be
- * needed.
+ * The NEW-VIEW is the primary's vote for the batches that it lists, so the primary sends it only
+ * after it has pre-prepared them all and those records are durable. Otherwise a crash could erase
+ * them from its next VIEW-CHANGE, where the following view may need them.
  */
 void pbft_accept_entries(struct pbft_core *c)
 {

@@ -8,7 +8,10 @@
 
 /* ---- votes ----------------------------------------------------------------- */
 
-/* Send a PREPARE before it is durable. It names one copy of the batch: see early_vote.c. */
+/*
+ * Send a PREPARE before its journal record is durable. It includes a hash of the client MACs in our
+ * copy of the batch: see early_vote.c.
+ */
 static void prepare_early(struct pbft_core *c, struct pbft_slot *s, u64 after)
 {
 	struct pbft_buf *buf = pbft_msg(c, PBFT_PREPARE_EARLY, sizeof(struct pbft_early_vote),
@@ -45,7 +48,7 @@ static u64 matching(u64 seen, const struct pbft_digest *votes, const struct pbft
 	return ok;
 }
 
-/* Is the early PREPARE of @from for the copy that we have? */
+/* Is the PREPARE-EARLY of @from for a copy of the batch with the same client MACs as ours? */
 static bool same_copy(struct pbft_slot *s, u32 from)
 {
 	return !memcmp(&s->prep_copy[from], pbft_slot_copy(s), sizeof(struct pbft_copy));
@@ -100,9 +103,10 @@ static void advance_prepared(struct pbft_core *c)
 }
 
 /*
- * In the crash model no other batch can be prepared at this number, so votes are needed only to
- * confirm the time: a batch in P may be ordered by any later view without a check. A peer whose
- * clock is known to allow the time need not vote. The entries of a NEW-VIEW were in P before.
+ * Does a quorum accept the timestamp of the slot's batch? In the crash-fault model no other batch
+ * can be prepared at this sequence number, so PREPAREs serve only to check the timestamp, which
+ * later views do not check again. A peer whose clock is known to allow the timestamp need not vote.
+ * Batches from a NEW-VIEW were prepared before, and need no check.
  */
 static bool time_confirmed(const struct pbft_core *c, const struct pbft_slot *s)
 {
@@ -200,7 +204,10 @@ static inline bool record_vote(struct pbft_core *c, u32 from, u64 *seen, u64 *ol
 	return true;
 }
 
-/* Return true if the PREPARE is new, or replaces an early one and so counts for any batch copy. */
+/*
+ * Return true if the PREPARE is new, or if it replaces the sender's PREPARE-EARLY, which counted
+ * only for one copy of the batch.
+ */
 static bool record_prepare(struct pbft_core *c, struct pbft_slot *s, u32 from,
 			   const struct pbft_digest *d)
 {
@@ -212,7 +219,10 @@ static bool record_prepare(struct pbft_core *c, struct pbft_slot *s, u32 from,
 	return record_vote(c, from, &s->prep_seen, &s->prep_old, s->prep, d);
 }
 
-/* The PREPARE does not count yet, but it is evidence that the batch's requests are authentic. */
+/*
+ * A PREPARE has arrived that we cannot count yet. It is still evidence that the batch's requests
+ * are authentic, so check again whether we can accept the batch.
+ */
 static void note_deferred_prepare(struct pbft_core *c, const struct pbft_slot *s)
 {
 	if (s->held)
@@ -275,7 +285,7 @@ void pbft_on_commit(struct pbft_core *c, const struct pbft_packet *pkt)
 	c->cnt.commits++;
 	if (s->pp && pbft_digest_eq(d, &s->d))
 		s->commit_ok |= BIT_ULL(from);
-	/* in the crash model a COMMIT may confirm the time of a batch that is not prepared yet */
+	/* in the crash-fault model a COMMIT also counts as a PREPARE: see time_confirmed() */
 	if (unlikely(c->cfg.crash_only))
 		check_prepared(c, s);
 	check_committed(c, s);
@@ -283,7 +293,10 @@ void pbft_on_commit(struct pbft_core *c, const struct pbft_packet *pkt)
 
 /* ---- accepting ------------------------------------------------------------- */
 
-/* Vote for the batch and persist the vote. It is usually sent early: see early_vote.c. */
+/*
+ * Vote for the batch, and journal the vote. The vote is usually sent without waiting for that
+ * record: see early_vote.c.
+ */
 static void vote(struct pbft_core *c, struct pbft_slot *s, struct pbft_buf *pre_prepare)
 {
 	bool early = pbft_vote_early(c, s->seq, s->batch);
@@ -342,7 +355,7 @@ static bool time_ok(const struct pbft_core *c, const struct pbft_batch *b)
 	       here - b->time <= c->cfg.clock_skew;
 }
 
-/* Have f other backups prepared it? Then a correct replica found the batch authentic. */
+/* Have f other backups sent a PREPARE for @d? Then a correct replica found the batch authentic. */
 static bool others_prepared(const struct pbft_core *c, const struct pbft_slot *s,
 			    const struct pbft_digest *d)
 {
@@ -406,8 +419,8 @@ void pbft_try_held(struct pbft_core *c)
 
 /*
  * Hold a PRE-PREPARE that cannot be accepted yet, one for each sequence number. A retransmission
- * may carry requests that the first message lacked. Authentication results are shared between the
- * two.
+ * may carry requests that the first message lacked. A request that is authentic in either message
+ * counts as authentic in both.
  */
 static void hold(struct pbft_core *c, struct pbft_slot *s, struct pbft_batch *b)
 {

@@ -24,7 +24,7 @@ static void rotate_proposer(struct pbft_core *c)
 		c->last_pp = c->now;
 		pbft_clients_take_over(c);
 	}
-	/* we may have proposed at this number before a crash */
+	/* a crash may have lost our own proposal at this number, so leave the view to others */
 	if (pbft_vote_lost(c, c->next_seq) && pbft_may_vote(c))
 		pbft_request_view(c, c->view + 1);
 }
@@ -48,7 +48,7 @@ static u64 in_flight(const struct pbft_core *c)
 	return c->next_seq - 1 > done ? c->next_seq - 1 - done : 0;
 }
 
-/* The bytes that a request takes in a BATCH. entry_size() gives those in our PRE-PREPARE. */
+/* The bytes that a request takes in a batch when it is inline, as it always is in a BATCH. */
 static u32 whole_size(const struct pbft_pending *p)
 {
 	return sizeof(struct pbft_entry) + ALIGN(p->msg_len, 8);

@@ -133,8 +133,8 @@ void pbft_reply_resend(struct pbft_core *c, u32 client, const struct pbft_buf *k
 void pbft_reply_to(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq,
 		   const struct pbft_result *res);
 /*
- * The bookkeeping of pbft_reply_to(), for a @reply that needs no sending. Takes over its reference;
- * NULL: it could not be allocated.
+ * Like pbft_reply_to(), but only cache @reply and update the client's state, without sending. Takes
+ * over the reference to @reply, which is NULL if it could not be allocated.
  */
 void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq, u8 status,
 		  struct pbft_buf *reply);

@@ -91,9 +91,10 @@ void pbft_out_read(const struct pbft_out *out, struct pbft_read *read)
 /* ---- when READs may be answered ------------------------------------------- */
 
 /*
- * Raise read_floor to the last batch that our replies may have revealed. Before a restart that was
- * within the window of that time, or in a fetched state, whose checkpoint is in the journal. If the
- * replica has lost its state, it was at most the recovery point.
+ * Raise read_floor, the batch that must be executed before READs are answered, to the last batch
+ * whose results we may have sent to clients. After a restart we know only a bound: one window
+ * beyond the last checkpoint in the journal. For a replica that has lost its state, may_read() uses
+ * the bound from the estimation protocol instead.
  */
 void pbft_read_floor_raise(struct pbft_core *c)
 {
@@ -146,7 +147,7 @@ static void reply(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 
 	pbft_send_client(c, cl->id, buf);
 }
 
-/* Refuse explicitly, so that the client need not wait for a timeout. */
+/* Tell the client to resubmit its READ as an ordered request, so that it need not time out. */
 static void refuse(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t)
 {
 	static const struct pbft_result none = { .status = PBFT_ST_ORDER };
@@ -156,7 +157,10 @@ static void refuse(struct pbft_core *c, struct pbft_client *cl, u64 session, u64
 	reply(c, cl, session, t, PBFT_REPLIER_ALL, &ans);
 }
 
-/* The READ waits only for the batches for which LOGGED has been sent so far. */
+/*
+ * Delay a READ until the application has executed all batches for which we have sent LOGGED replies
+ * so far, because clients expect to see those writes. Later batches do not delay it.
+ */
 static void hold(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending_read *r,
 		 struct pbft_buf *buf)
 {
@@ -211,9 +215,9 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 /* ---- replies from stored results ------------------------------------------- */
 
 /*
- * A client waits for q replies, ours among them, to an operation that we may never execute, because
- * it is part of a fetched state or was executed before a restart. The application's session record
- * has the result.
+ * Ask the application for the stored result of request @p. The client may need our reply to
+ * complete its quorum, but we may never execute the operation, because it is part of a fetched
+ * state or was executed before a restart.
  */
 void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl,
 		    const struct pbft_pending *p)
@@ -241,7 +245,10 @@ static void reply_stored(struct pbft_core *c, struct pbft_client *cl, u64 sessio
 	c->cnt.owed++;
 	it.msg = p->msg;
 	pbft_reply_to(c, &it, c->executed.seq, res);
-	/* the state may be further ahead: this result reveals nothing about later operations */
+	/*
+	 * Restore cl->unsure, which pbft_reply_to() has cleared, because a stored result does not
+	 * show whether later operations of the session have executed too.
+	 */
 	if (cl->session == session)
 		cl->unsure = unsure;
 }

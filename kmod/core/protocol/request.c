@@ -76,7 +76,8 @@ static void on_retransmit(struct pbft_core *c, struct pbft_client *cl,
 
 /*
  * May the primary order an executed request again? A backup that relays such a request has missed
- * its execution, and can learn of it only from the log. So the primary does, at a limited rate.
+ * its execution, and can learn of it only from the log. So the primary orders it again, but at a
+ * limited rate.
  */
 static bool may_order_again(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -148,9 +149,9 @@ static bool has_slot(const struct pbft_client *cl, const struct pbft_request *ms
 }
 
 /*
- * Drop the oldest pending requests that are executed and wait only for a repeated reply. If we do
- * not know the session, drop those that can only be replays, because a client has the results of
- * all but its last window of requests.
+ * Make space for @msg in the client's window, by dropping pending requests that are executed and
+ * wait only for a repeated reply. If we do not know the session's position, drop those that are a
+ * whole window older than @msg. They can only be replays, because the client has their results.
  */
 static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 			const struct pbft_request *msg)
@@ -197,8 +198,9 @@ static bool make_slot(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * A node that waits for such an old request has lost its state. If the request is ordered again, it
- * is answered as STALE. Return: true if it becomes pending for that purpose.
+ * @msg is so old that no replica keeps its result, so the client or backup that still waits for it
+ * has lost its state. The proposer orders it again, so that it is answered with PBFT_ST_STALE.
+ * Return: true if the request should become pending for that purpose.
  */
 static bool admit_outdated(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_request *msg, bool relayed)

@@ -102,7 +102,7 @@ static int restore_view_change(struct pbft_core *c, const struct pbft_record *re
 
 	if (rec->view < c->view || rec->view > S64_MAX)
 		return -EBADMSG;
-	/* a compaction copy may name the view that we have already entered: stay in it */
+	/* a record that compaction repeated may name the view that we have entered: stay in it */
 	if (rec->view > c->view)
 		pbft_leave_view(c, rec->view);
 	if (!rec->buf)
@@ -160,10 +160,11 @@ static int restore_checkpoint(struct pbft_core *c, const struct pbft_record *rec
 }
 
 /*
- * Is @rec part of a compaction copy that must be skipped? A copy begins with REMEMBERS or FORGOT.
- * If earlier records have restored the state, the copy adds nothing, and a crash may have cut it
- * off after any record. Applying only a prefix would be unsafe: a LOST record cancels the EARLY
- * range and a CHECKPOINT record cancels a repair, and only later records of the copy restore them.
+ * Must replay skip @rec? Compaction appends a copy of all live records, which begins with a
+ * REMEMBERS or FORGOT record. If earlier records have restored the state, the copy adds nothing,
+ * and a crash may have cut it off after any record. Applying only a prefix would be unsafe: a LOST
+ * record cancels the EARLY range and a CHECKPOINT record cancels a repair, and only later records
+ * of the copy restore them.
  */
 static bool redundant(struct pbft_core *c, const struct pbft_record *rec)
 {
@@ -220,7 +221,10 @@ void pbft_restored(struct pbft_core *c, u64 now)
 		pbft_estimation_start(c);
 		return;
 	}
-	/* start the check first, so that it counts only the records that were replayed */
+	/*
+	 * Start the rollback check first, so that its record count excludes the LOST record that
+	 * pbft_early_ended() may add.
+	 */
 	pbft_rollback_check_start(c);
 	pbft_early_ended(c);
 }

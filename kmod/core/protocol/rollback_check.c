@@ -21,8 +21,9 @@
 /* ---- record counts in STATUS ---------------------------------------------- */
 
 /*
- * Report 0 if our view is not in the journal, because peers would later take it for a rollback.
- * Also report 0 if we know that we have lost our state, because we need no reminder.
+ * Return the journal record count for our STATUS, or 0 to report none. We report none while our
+ * view is not in the journal, because after a restart peers would take the lower view for a
+ * rollback. We also report none if we already know that we have lost our state.
  */
 u64 pbft_rollback_check_records(const struct pbft_core *c)
 {
@@ -67,7 +68,10 @@ void pbft_rollback_check_update(struct pbft_core *c, u32 from, u64 view, u64 rec
 	}
 }
 
-/* A peer that reports less than before may not know that it was rolled back. */
+/*
+ * Tell a peer that its view and record count are lower than it reported before, because it may not
+ * know that it was rolled back.
+ */
 void pbft_rollback_check_notify(struct pbft_core *c, u32 to, u64 view, u64 records)
 {
 	const struct pbft_known_peer *p = &c->peers[to];
@@ -193,7 +197,7 @@ void pbft_timers_restart(struct pbft_core *c)
 		c->vc_timer = c->now;
 }
 
-/* The check has passed: the journal is complete. */
+/* Peers have confirmed that our journal lacks no votes, so resume with the votes in it. */
 static void resume(struct pbft_core *c)
 {
 	u64 seq;
@@ -207,7 +211,10 @@ static void resume(struct pbft_core *c)
 	}
 	c->next_seq = max(c->next_seq, c->nv_max + 1);
 	c->next_seq = max(c->next_seq, c->h + 1);
-	/* a crash may have lost our own proposals; for proposer rotation see propose.c */
+	/*
+	 * A primary that may have lost its own proposals in a crash must leave the view. With
+	 * proposer rotation, rotate_proposer() checks for that instead.
+	 */
 	if (!c->cfg.turn && !c->pending && pbft_is_primary(c) && pbft_vote_lost(c, c->early.silent))
 		pbft_request_view(c, c->view + 1);
 	pbft_trigger(c, PBFT_TRIGGER_PREPARED);
@@ -237,8 +244,9 @@ static void on_rollback(struct pbft_core *c)
 }
 
 /*
- * Has the peer seen more records than we have? While we wait we do not vote, but we may take a
- * checkpoint. That adds a record, so compare with the count at the start of the check.
+ * Has the peer seen us report more journal records than we have? During the rollback check we do
+ * not vote, but we may take a checkpoint. That adds a record, so compare with the count at the
+ * start of the check.
  */
 static bool peer_saw_more(const struct pbft_core *c, const struct pbft_packet *pkt)
 {
@@ -249,9 +257,9 @@ static bool peer_saw_more(const struct pbft_core *c, const struct pbft_packet *p
 }
 
 /*
- * The check passes when a quorum, this replica included, has answered and fewer than f + 1 report a
- * rollback. Those that do may be Byzantine, or the only ones that still know. So if there are any,
- * wait for the remaining peers for up to the base timeout.
+ * The rollback check passes when a quorum, this replica included, has answered and fewer than f + 1
+ * peers report a rollback. A peer that reports one may be Byzantine, or may be the only one that
+ * saw our lost votes. So in that case wait for the remaining peers, up to the base timeout.
  */
 static bool confirmed(const struct pbft_core *c)
 {

@@ -40,8 +40,9 @@ static u64 vcs_held(const struct pbft_core *c)
 }
 
 /*
- * Peers ignore a STATUS whose nonce is not higher than the last. An ordinary one is repeated, but
- * LEAVING may be our last message, so its nonce rises even if the wall clock has been set back.
+ * The nonce is our wall clock, and peers ignore a STATUS whose nonce is not higher than the last.
+ * Losing an ordinary STATUS is harmless. But one that announces our shutdown (PBFT_STF_LEAVING) may
+ * be our last message, so its nonce rises even if the clock has been set back.
  */
 static u64 next_nonce(struct pbft_core *c)
 {
@@ -297,8 +298,9 @@ static void answer_committed(struct pbft_core *c, const struct requester *a)
 }
 
 /*
- * A peer that took h from a NEW-VIEW needs the proof, either to fetch that state or to detect
- * that its own is damaged. Older releases never set the flag, so they always get the proof.
+ * Does the peer need our CHECKPOINT for its own low water mark h? If it took h from a NEW-VIEW, it
+ * needs that proof to fetch the state or to detect that its own is damaged. Older releases never
+ * set PBFT_STF_PROVEN, so they always get it.
  */
 static bool needs_claim_at_h(const struct pbft_core *c, const struct requester *a)
 {
@@ -343,7 +345,7 @@ static bool due(struct pbft_core *c, u32 from, u64 nonce)
 	return true;
 }
 
-/* Drop the COMMITTED claims of @from. It sends them again in response to our next STATUS. */
+/* Forget the COMMITTED messages of @from. It sends them again in response to our next STATUS. */
 static void proofs_end(struct pbft_core *c, u32 from)
 {
 	struct pbft_slot *s;
@@ -371,7 +373,7 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 
 	pbft_rollback_check_update(c, a.id, a.view, le64_to_cpu(m->records));
 	pbft_clock_record(c, a.id, le64_to_cpu(m->nonce));
-	/* LEAVING may be the sender's last message, so the rate limit does not apply to it */
+	/* a STATUS that announces a shutdown may be the last, so note that before the rate limit */
 	if (le64_to_cpu(m->nonce) > c->peers[a.id].status_nonce)
 		c->peers[a.id].leaving = leaving;
 	if (a.seq > U64_MAX / 2 || a.h > U64_MAX / 2 || !due(c, a.id, le64_to_cpu(m->nonce)))
@@ -379,17 +381,17 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	c->peers[a.id].mute = le32_to_cpu(m->flags) & PBFT_STF_MUTE;
 	c->peers[a.id].view = a.view;
 	/*
-	 * A cleared flag counts even with a lower nonce, because the peer's clock may have been set
-	 * back.
+	 * Clear the peer's leaving flag even if this STATUS has a lower nonce than the last,
+	 * because the peer's clock may have been set back.
 	 */
 	c->peers[a.id].leaving &= leaving;
 	pbft_early_set_support(c, a.id, le32_to_cpu(m->flags) & PBFT_STF_EARLY);
 	pbft_settings_note(c, a.id, le32_to_cpu(m->flags));
 	pbft_rollback_check_notify(c, a.id, a.view, le64_to_cpu(m->records));
 	/*
-	 * Drop the sender's earlier claims that go beyond this STATUS. Otherwise the false claims
-	 * of a replica that has since been repaired would add up with those of the next faulty
-	 * replica.
+	 * Drop the sender's earlier CHECKPOINT, VIEW-CHANGE and COMMITTED messages, as far as this
+	 * STATUS does not confirm them. Otherwise the false claims of a replica that has since been
+	 * repaired would add up with those of the next faulty replica.
 	 */
 	pbft_claims_limit(c, a.id, max(a.seq, a.h), a.h);
 	pbft_vc_limit(c, a.id, a.view);

@@ -45,8 +45,8 @@ void pbft_tentative_next(struct pbft_core *c)
 /* ---- answers --------------------------------------------------------------- */
 
 /*
- * A rejection, such as OUT_OF_ORDER, is not sent before its batch commits, because it is rare and
- * clients act on it.
+ * Build the reply to a tentatively executed request, and send it. A rejection, such as
+ * PBFT_ST_OUT_OF_ORDER, is kept until its batch commits, because it is rare and clients act on it.
  */
 static struct pbft_buf *answer(struct pbft_core *c, const struct pbft_batch_item *it,
 			       u64 seq, const struct pbft_result *res)

@@ -59,8 +59,9 @@ static struct pbft_vc_pq *put_q(struct pbft_vc_pq *out, const struct pbft_slot *
 }
 
 /*
- * In the crash model C begins with the stable digest even if we lack that state, so that a damaged
- * state of another member cannot become the base: see newview_decide.c.
+ * Must our VIEW-CHANGE list the stable checkpoint although we do not have its state? It must in the
+ * crash-fault model, so that the new view cannot start from another replica's damaged state at that
+ * checkpoint: see base_stable() in newview_decide.c.
  */
 static bool lists_proof(const struct pbft_core *c)
 {
@@ -196,7 +197,10 @@ void pbft_try_view_change(struct pbft_core *c)
 
 /* ---- others' VIEW-CHANGEs -------------------------------------------------- */
 
-/* The first VIEW-CHANGE for a view counts, for as long as its origin retransmits it. */
+/*
+ * @origin's VIEW-CHANGE for a view has arrived again. We keep the first one, and a different one is
+ * evidence of a fault. Only a copy from @origin itself, not a relayed one, postpones its expiry.
+ */
 static void repeated(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
 		     const struct pbft_digest *dv, bool by_itself)
 {

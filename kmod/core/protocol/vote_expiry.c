@@ -26,7 +26,10 @@ static void end_votes(const struct pbft_core *c, struct pbft_slot *s, u64 prep, 
 	s->commit_old &= ~commit;
 }
 
-/* Drop the endorsements by @who from a held batch. Our NACKs request them again. */
+/*
+ * Drop the endorsements by @who from the batch that waits to be accepted in this slot. Our next
+ * NACK makes those replicas send them again.
+ */
 static void end_endorsed(struct pbft_slot *s, u64 who)
 {
 	u32 i;
@@ -85,8 +88,9 @@ static void age_view_changes(struct pbft_core *c, bool all)
 }
 
 /*
- * An unproven NEW-VIEW is a vote of its primary, and names the votes of others, so it expires too.
- * Peers retransmit it, and its VIEW-CHANGEs are then proven again.
+ * A NEW-VIEW that we have not verified yet expires like a vote, because it is its primary's vote
+ * and names the votes of others. Drop it if @whole is set. Otherwise only require its VIEW-CHANGEs
+ * to be verified again. Peers retransmit what we then lack.
  */
 static void end_new_view(struct pbft_core *c, bool whole)
 {

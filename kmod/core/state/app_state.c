@@ -3,7 +3,8 @@
 #include "core/internal.h"
 
 /*
- * The agreed time is the proposed time, but it always increases. A null batch leaves it unchanged.
+ * The agreed time becomes the timestamp of @batch, but advances by at least 1 ns. A null batch
+ * leaves it unchanged.
  */
 void pbft_head_next(struct pbft_log_head *head, const struct pbft_digest *d,
 		    const struct pbft_batch *batch)
@@ -108,7 +109,7 @@ void pbft_request_state(struct pbft_core *c)
 	out->head.chain = c->fetch.chain;
 }
 
-/* A newer target replaces an older one. */
+/* A state transfer in progress switches to @target only if that checkpoint is newer. */
 void pbft_set_fetch_target(struct pbft_core *c, const struct pbft_ck_claim *target)
 {
 	if (c->fetching && target->seq <= c->fetch.seq) {

@@ -247,7 +247,10 @@ void pbft_batch_write(void *dst, const struct pbft_wire_id *id, u8 type, u32 sen
 	}
 }
 
-/* Build that message in a new buffer. Return NULL if a request is missing or if out of memory. */
+/*
+ * Like pbft_batch_write(), but into a new buffer. Return NULL if a request of @b is missing, or if
+ * out of memory.
+ */
 struct pbft_buf *pbft_batch_message(const struct pbft_core *c, u8 type, u64 view,
 				    const struct pbft_batch *b)
 {

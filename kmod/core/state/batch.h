@@ -13,7 +13,8 @@ struct pbft_batch_item {
 	u64 t;
 	struct pbft_buf *buf;		/* holds msg, if the batch's own buffer does not */
 	bool authentic;			/* this replica has authenticated it itself */
-	u64 endorsers;			/* replicas that endorsed it while the batch was held */
+	/* replicas that sent ENDORSE for it while the batch waited */
+	u64 endorsers;
 };
 
 struct pbft_batch {
@@ -37,11 +38,14 @@ struct pbft_batch {
  */
 struct pbft_batch *pbft_batch_parse(const struct pbft_core *c, const struct pbft_packet *pkt,
 				    const struct pbft_verdict *verdict);
-/* The same for a PRE-PREPARE that we have just built, whose digests need no verification. */
+/* Like pbft_batch_parse(), for our own new PRE-PREPARE, whose digests need no verification. */
 struct pbft_batch *pbft_batch_own(const struct pbft_core *c, const struct pbft_packet *pkt);
 /* Merge the authentication results and endorsements of @from into @b, the same batch. */
 void pbft_batch_inherit(struct pbft_batch *b, const struct pbft_batch *from);
-/* The identifier of this copy of the batch. @b is NULL for the null batch, which has one copy. */
+/*
+ * Return the hash of the client MACs in @b, which tells apart copies of one batch. @b is NULL for
+ * the null batch.
+ */
 const struct pbft_copy *pbft_batch_copy(struct pbft_batch *b);
 /* Are the batch's time and request numbers in range, with no request repeated? */
 bool pbft_batch_valid(const struct pbft_batch *b);

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Checkpoints (section 4.3 of the paper): the claims of other replicas, our own checkpoints, and h.
- * A checkpoint (n, D) is stable if q CHECKPOINTs match, or if f + 1 replicas report that they have
- * that proof. f + 1 matching claims are enough to fetch the state, because one of them is from a
- * correct replica.
+ * Checkpoints (section 4.3 of the paper): our own, the low water mark h, and those that other
+ * replicas claim in their CHECKPOINT messages. A checkpoint (n, D) is stable if q CHECKPOINTs
+ * match, or if f + 1 replicas report that they have that proof. f + 1 matching claims are enough to
+ * fetch the state, because one of them is from a correct replica.
  *
- * Within the window there is one slot for each sender and checkpoint. Above it each sender has two:
- * for its highest claim, and for the highest that it reports as stable. The latter moves the
- * window. The former can lie beyond anything that becomes stable without us. So no sender can make
- * us store more.
+ * Within the window there is one slot for each sender and checkpoint. Above the window each sender
+ * has only two slots, which bounds what it can make us store. One holds the highest checkpoint that
+ * it reports as stable, which can move our window. The other holds its highest claim, because that
+ * checkpoint may be unable to become stable until we have fetched it.
  */
 #include "core/internal.h"
 
@@ -39,7 +39,7 @@ static struct pbft_ck_claim *claim_of(const struct pbft_core *c, u64 seq, u32 fr
 	return from == c->self || pbft_vote_fresh(c, cl->heard) ? cl : NULL;
 }
 
-/* Is this the base of a NEW-VIEW? Then f + 1 members of V have claimed it. */
+/* Does a NEW-VIEW start from this checkpoint? Then f + 1 of its VIEW-CHANGEs have listed it. */
 static bool is_base(const struct pbft_core *c, u64 seq, const struct pbft_digest *d)
 {
 	u32 i;
@@ -51,7 +51,10 @@ static bool is_base(const struct pbft_core *c, u64 seq, const struct pbft_digest
 	return false;
 }
 
-/* The replicas that claim (@seq, @d). *@stable: those of them that have the proof. */
+/*
+ * Return the replicas that sent a CHECKPOINT for (@seq, @d). *@stable is set to those of them that
+ * report it as stable.
+ */
 static u64 claimers(const struct pbft_core *c, u64 seq, const struct pbft_digest *d, u64 *stable)
 {
 	u64 who = 0;
@@ -71,8 +74,8 @@ static u64 claimers(const struct pbft_core *c, u64 seq, const struct pbft_digest
 
 /*
  * Is this state correct and available? It is if f + 1 replicas claim it, or if it is stable. For
- * the base of a view one claim is enough, because the other holders may have lost it since, and no
- * replica votes below it any more.
+ * the checkpoint from which a view starts, one claim is enough, because the other holders may have
+ * lost the state since, and no replica votes below that checkpoint any more.
  */
 static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
 {
@@ -82,7 +85,10 @@ static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
 	       (who && is_base(c, cl->seq, &cl->d));
 }
 
-/* Fall back to our proof of the stable checkpoint, because peers do not claim that one again. */
+/*
+ * Find the best checkpoint to fetch. If the CHECKPOINTs of peers certify none, use our own stable
+ * checkpoint, because peers do not send CHECKPOINTs for that one again.
+ */
 bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best)
 {
 	bool found = false;
@@ -227,8 +233,9 @@ static void persist_own(struct pbft_core *c, const struct pbft_ck_own *own)
 }
 
 /*
- * Our state differs from the certified one. Persist both, so that the replica continues the repair
- * after a restart.
+ * Our state differs from the stable checkpoint. Journal a checkpoint of our own with a wrong
+ * digest, and then the stable one, so that replay detects the mismatch again and the repair
+ * continues.
  */
 static void persist_repair(struct pbft_core *c)
 {
@@ -381,9 +388,10 @@ void pbft_claim_count(struct pbft_core *c)
 /* ---- claims ---------------------------------------------------------------- */
 
 /*
- * The last claim counts, even if it contradicts an earlier one, because the replica may have
- * repaired its state. A quorum has f + 1 correct replicas at any time. So a Byzantine replica gains
- * no more by changing its claim than by sending different claims to different replicas.
+ * Store a CHECKPOINT of replica @from. Its last claim counts, even if it contradicts an earlier
+ * one, because the replica may have repaired its state. A quorum has f + 1 correct replicas at any
+ * time. So a Byzantine replica gains no more by changing its claim than by sending different claims
+ * to different replicas.
  */
 static void add_claim(struct pbft_core *c, u32 from, const struct pbft_ck_claim *claim)
 {
@@ -465,7 +473,7 @@ void pbft_own_checkpoint(struct pbft_core *c, u64 seq,
 	own_add(c, &e);
 	persist_own(c, &e);
 	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, pbft_checkpoint_message(c, &e));
-	/* the claim for a repaired state replaces our earlier one */
+	/* drop our earlier claim for this checkpoint, which may have been for a damaged state */
 	mine = claim_of(c, seq, c->self);
 	if (mine)
 		mine->seq = 0;

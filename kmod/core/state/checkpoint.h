@@ -22,7 +22,10 @@ struct pbft_ck_own {
 	u64 time;
 };
 
-/* Drop the claims of @from that go beyond its STATUS: committed up to @done, stable up to @h. */
+/*
+ * Drop the CHECKPOINTs of @from that contradict its STATUS, which says that it has committed up to
+ * @done and that its stable checkpoint is @h.
+ */
 void pbft_claims_limit(struct pbft_core *c, u32 from, u64 done, u64 h);
 /* Drop all claims of @from above our stable checkpoint. */
 void pbft_claims_end(struct pbft_core *c, u32 from);
@@ -34,7 +37,10 @@ bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best);
 void pbft_own_checkpoint(struct pbft_core *c, u64 seq, const struct pbft_digest *app,
 			 const struct pbft_log_head *head);
 struct pbft_ck_own *pbft_own_find(struct pbft_core *c, u64 seq);
-/* Restore our own checkpoint from the journal. The claim is valid, but its snapshot is gone. */
+/*
+ * Restore one of our own checkpoints from the journal. We still vouch for its digest, although the
+ * application's snapshot of it is gone.
+ */
 void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim);
 /* Add the base of an accepted NEW-VIEW to C, the checkpoints that our VIEW-CHANGEs list. */
 void pbft_add_base(struct pbft_core *c, u64 seq, const struct pbft_digest *d);

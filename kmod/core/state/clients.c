@@ -23,8 +23,8 @@ struct pbft_client *pbft_client_find(const struct pbft_core *c, u32 id)
 }
 
 /*
- * In a new log, the committed-session table knows a client from the start. Otherwise it learns the
- * client's position when the application executes one of its operations.
+ * In a new cluster that has committed nothing, every client's session is known to be at its start.
+ * Otherwise we learn the client's position when the application executes one of its operations.
  */
 static void init_committed(const struct pbft_core *c, struct pbft_client *cl)
 {

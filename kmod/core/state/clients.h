@@ -36,7 +36,7 @@ struct pbft_endorsement {
 struct pbft_pending_read {
 	u64 since;		/* when it was asked; 0: this slot is free */
 	u64 session, t;
-	bool owed;		/* it is for a stored result */
+	bool owed;		/* looks up the stored result of an operation; not a READ */
 	u8 replier;
 	/* a READ that is held until the application has executed batch @floor */
 	u32 client;
@@ -60,9 +60,12 @@ struct pbft_client {
 	/* the session position after all committed batches: see committed_sessions.c */
 	bool committed_known;
 	struct pbft_session committed_session;
-	struct pbft_session fresh;	/* operations before this may be repetitions */
-	/* for the last W committed operations; number t has slot and bit t % W */
-	u64 logged_at[PBFT_CLIENT_WINDOW];	/* its batch; 0: LOGGED was not requested */
+	/* earlier operations may have executed before, so they get no LOGGED reply */
+	struct pbft_session fresh;
+	/*
+	 * for the last W = PBFT_CLIENT_WINDOW committed operations; number t has slot and bit t % W
+	 */
+	u64 logged_at[PBFT_CLIENT_WINDOW];	/* its batch; 0: no LOGGED reply was requested */
 	u64 sent;		/* bit set: LOGGED has been sent */
 	/* pending requests, all of one session; number t has slot t % W */
 	u64 pend_session;
@@ -94,7 +97,7 @@ struct pbft_client {
 	u64 suspect;		/* that view's proposer, as a set; 0 once the client is served */
 	u32 key_offences;	/* owners only: how often a user of this key became suspected */
 	u32 offences;		/* owner->key_offences when this client was last suspected */
-	u32 probation;		/* length of its latest probation, in operations */
+	u32 probation;		/* operations for which it stays suspected; doubles each time */
 	u32 probation_left;
 	struct pbft_endorsement **endorsements;	/* endorsements by replica i: [i][t % W], or NULL */
 	struct pbft_pending_read *readings;	/* allocated on first use */
@@ -140,12 +143,15 @@ bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg);
 /* May request @p be proposed, and must the primary order it? Always, unless @cl is suspected. */
 bool pbft_pending_eligible(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_pending *p);
-/* Have f + 1 replicas endorsed this request? That substitutes for a valid MAC here. */
+/*
+ * Have f + 1 replicas reported that they could authenticate this request? That substitutes for a
+ * valid MAC here.
+ */
 bool pbft_item_endorsed(struct pbft_core *c, const struct pbft_batch_item *it,
 			const struct pbft_digest *d);
 /* May this client's request timer cause a view change? */
 bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl);
-/* Count a served operation of a suspected client, which is trusted again after its probation. */
+/* Count an operation of a suspected client. It is trusted again after cl->probation of them. */
 void pbft_probation_advance(struct pbft_core *c, struct pbft_client *cl);
 void pbft_request_digest_of(struct pbft_digest *d, const struct pbft_request *msg);
 
@@ -169,10 +175,10 @@ void pbft_clients_rescan(struct pbft_core *c);
 void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch);
 void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq);
 void pbft_committed_reset(struct pbft_core *c);
-/* The batch in which this operation executes, if its client asks for LOGGED; else 0. */
+/* The committed batch that contains this operation, if it asks for a LOGGED reply; else 0. */
 u64 pbft_committed_batch_of(const struct pbft_client *cl, u64 session, u64 t);
 
-/* Is operation @t of @session beyond what the committed-session table knows? */
+/* Is operation @t of @session later than all of the client's operations known as committed? */
 static inline bool pbft_committed_behind(const struct pbft_client *cl, u64 session, u64 t)
 {
 	return !cl->committed_known || session > cl->committed_session.session ||

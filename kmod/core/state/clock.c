@@ -17,8 +17,9 @@ bool pbft_time_ahead(const struct pbft_core *c, const struct pbft_batch *b)
 }
 
 /*
- * The offset ignores the delay of the STATUS, so it underestimates the peer's clock. That is
- * the safe side: it can only make us wait for the peer's vote.
+ * Record the wall clock that peer @from sent in its STATUS. The offset ignores the network delay,
+ * so it underestimates the peer's clock. That is safe: at worst we wait for the peer's vote to
+ * confirm the timestamp of a batch.
  */
 void pbft_clock_record(struct pbft_core *c, u32 from, u64 clock)
 {
@@ -44,7 +45,7 @@ u64 pbft_clocks_allow(const struct pbft_core *c, const struct pbft_batch *b)
 
 void pbft_set_wall_offset(struct pbft_core *c, s64 offset)
 {
-	/* Peers must not rely on our last reading once the clock has been set back. */
+	/* Our clock was set back, so send a STATUS soon to correct the peers' estimate of it. */
 	if (offset < c->wall_offset && (u64)c->wall_offset - offset > c->cfg.t_status)
 		c->status_soon = true;
 	c->wall_offset = offset;

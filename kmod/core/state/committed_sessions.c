@@ -79,8 +79,9 @@ void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch)
  * Set the client's position from an operation that the application executed in batch @seq, then
  * rescan the later batches that are already committed.
  *
- * The result may have been for a repeated request. Then the session is up to W operations further,
- * and the application may have refused some of these for lack of space.
+ * The operation may have been a retransmission. In that case the session is really up to
+ * PBFT_CLIENT_WINDOW operations further, and the application may have refused some of those for
+ * lack of space, so they get no LOGGED reply.
  */
 void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq)
 {
@@ -102,8 +103,8 @@ void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 sessi
 }
 
 /*
- * Invalidate the table, because batches were skipped or the application's state was damaged. Each
- * session is at the position that we last saw, or further.
+ * Invalidate the committed-session table, because batches were skipped or the application's state
+ * was damaged. Each session is at the position that we last saw, or further.
  */
 void pbft_committed_reset(struct pbft_core *c)
 {

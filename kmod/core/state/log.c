@@ -33,9 +33,8 @@ struct pbft_slot *pbft_slot_get(struct pbft_core *c, u64 seq)
 }
 
 /*
- * A committed digest is backed by f + 1 replicas, and a proposal by one. A conflicting proposal
- * does not prove a fault, because its primary may have missed the view in which the other batch
- * committed.
+ * Is the proposed digest @d compatible with what has committed in this slot? A conflict does not
+ * prove a fault, because the proposer may have missed the view in which the other batch committed.
  */
 bool pbft_slot_agrees(const struct pbft_slot *s, const struct pbft_digest *d)
 {
@@ -268,9 +267,10 @@ bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s)
 }
 
 /*
- * A sequence number may have counted as committed only because the application had already executed
- * it, although we have not had its batch since the restart. Such a batch is then fetched like any
- * other. If no replica has it any more, a state is fetched: see fetch_state.c.
+ * Recompute last_committed for an application that is at @seq. A sequence number may have counted
+ * as committed only because the application had already executed it, although we have not had its
+ * batch since the restart. Such a batch is then fetched like any other. If no replica has it any
+ * more, a state is fetched: see fetch_state.c.
  */
 void pbft_committed_from(struct pbft_core *c, u64 seq)
 {
@@ -289,7 +289,10 @@ void pbft_committed_from(struct pbft_core *c, u64 seq)
 	c->last_committed = max(c->last_committed, seq);
 }
 
-/* The PRE-PREPARE is a vote and expires like one. A NEW-VIEW's entries are backed by a quorum. */
+/*
+ * A PRE-PREPARE from another replica expires like any vote (vote_expiry.c). The batches that a
+ * NEW-VIEW lists do not expire, because a quorum backs them.
+ */
 bool pbft_pp_fresh(const struct pbft_core *c, const struct pbft_slot *s)
 {
 	return pbft_proposer(c, s->seq) == c->self || s->seq <= c->nv_max ||

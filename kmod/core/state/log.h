@@ -32,14 +32,14 @@ struct pbft_slot {
 	u64 commit_seen, commit_ok;
 	u64 prep_old, commit_old;	/* votes that expire next: see vote_expiry.c */
 	u64 prep_early;		/* senders of a PREPARE that is not durable yet */
-	struct pbft_copy *prep_copy;	/* [n]: the batch copy that each of those names */
+	struct pbft_copy *prep_copy;	/* [n]: the hash of client MACs in each PREPARE-EARLY */
 	struct pbft_digest *prep, *commit;	/* [n] */
 	struct pbft_digest held_d;
 	struct pbft_batch *held_batch;
 
 	/* state that survives view changes */
 	u64 p_view;		/* view in which p_d was prepared; valid if p_set */
-	u64 p_at;		/* the PERSIST that records P; 0: restored, so durable */
+	u64 p_at;		/* number of the journal record of p_d; 0: replayed, so durable */
 	struct pbft_digest p_d;
 	struct pbft_qent q[PBFT_Q_RING];
 
@@ -77,7 +77,10 @@ struct pbft_qent *pbft_q_find(struct pbft_slot *s, const struct pbft_digest *d);
 void pbft_q_add(struct pbft_slot *s, const struct pbft_digest *d, u64 view,
 		struct pbft_batch *batch);
 
-/* Identify our copy of the accepted batch. If we have voted for it, that is the copy in Q. */
+/*
+ * Return pbft_batch_copy() of the accepted batch. If we have voted for the batch, use the copy that
+ * we voted for, which is stored in s->q.
+ */
 const struct pbft_copy *pbft_slot_copy(struct pbft_slot *s);
 /* The complete batch with digest @d, wherever this slot has it. */
 struct pbft_batch *pbft_slot_body(const struct pbft_slot *s, const struct pbft_digest *d);
@@ -98,8 +101,9 @@ void pbft_slot_commit(struct pbft_core *c, struct pbft_slot *s, const struct pbf
 /* Attach the committed batch to the slot if it has arrived by now. */
 void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s);
 /*
- * The number of PERSISTs that outputs for this batch wait for, so that our own vote is durable: up
- * to the record of P or, if the batch is not prepared here in this view, all records so far.
+ * Return how many journal records must be durable before this batch is executed or answered, so
+ * that a crash cannot undo our own vote. That is all up to its PREPARED record or, if the batch is
+ * not prepared here in this view, all records so far.
  */
 u64 pbft_slot_after(const struct pbft_core *c, const struct pbft_slot *s);
 /* Is the slot committed, and do we have its batch? @s may be NULL. */

@@ -131,7 +131,10 @@ void pbft_emit_task(struct pbft_core *c, u8 type, u64 seq)
 	out->after = 0;
 }
 
-/* The records that determine whether and where we may vote. Early votes wait for them too. */
+/*
+ * The journal records that determine whether and in which view we may vote. Even a vote that does
+ * not wait for its own record (early_vote.c) waits until these are durable.
+ */
 #define BASE_RECORDS	(BIT(PBFT_REC_VIEW_CHANGE) | BIT(PBFT_REC_NEW_VIEW) | BIT(PBFT_REC_BASE) | \
 		 BIT(PBFT_REC_REMEMBERS) | BIT(PBFT_REC_FORGOT) | BIT(PBFT_REC_LOST))
 

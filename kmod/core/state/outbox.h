@@ -24,7 +24,7 @@ struct pbft_buf *pbft_msg(struct pbft_core *c, u8 type, u32 len, u64 view, u64 s
  * has already waited for the journal.
  */
 void pbft_send(struct pbft_core *c, u64 to, u8 auth, struct pbft_buf *buf);
-/* These two send as soon as the first @after PERSISTs are durable. */
+/* The next two functions send as soon as the first @after journal records are durable. */
 void pbft_send_after(struct pbft_core *c, u64 after, u64 to, u8 auth, struct pbft_buf *buf);
 void pbft_send_client_after(struct pbft_core *c, u64 after, u32 client, struct pbft_buf *buf);
 

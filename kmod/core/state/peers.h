@@ -25,11 +25,11 @@ struct pbft_known_peer {
 	u32 settings;		/* the settings in its last STATUS: see config_check.c */
 	bool mute;		/* it reports that it has lost its state and does not vote */
 	bool leaving;		/* it has announced that it is stopping */
-	bool early;		/* it supports PREPARE-EARLY and LOST */
+	bool early;		/* it supports votes sent before they are durable: early_vote.c */
 	u64 max_view;		/* highest view that it reported with a record count */
 	u64 max_records;	/* highest record count that it reported in that view */
 	struct pbft_quota padding;
-	u64 pad_limit;		/* in this interval, we pad the log for the peer up to here */
+	u64 pad_limit;		/* in this interval, the peer may ask for null batches up to here */
 	struct pbft_quota rejoin;
 	u64 rejoin_view;	/* our view when the peer last asked for a view change */
 	u32 rejoin_views;	/* number of views in which it asked during this interval */

@@ -30,7 +30,10 @@ struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *c
 	       first_eligible(c, cl, pbft_committed_next(cl, cl->pend_session)) : NULL;
 }
 
-/* Restart the client's request timer, or stop it if no request of the client counts. */
+/*
+ * Restart the client's request timer. Stop it instead if the primary owes the client nothing, or if
+ * the client has caused too many view changes.
+ */
 void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl)
 {
 	list_del_init(&cl->wait_node);
@@ -41,9 +44,10 @@ void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl)
 }
 
 /*
- * The client's timer has ended a view, and the client is served now. If the old proposer has sent
- * nothing in between, not even its VIEW-CHANGE, it had failed, and that view does not count against
- * the client. A faulty client cannot silence a correct replica.
+ * The client's request timer caused a view change, and the client has now been served. If the old
+ * proposer has sent nothing since, not even its VIEW-CHANGE, then the proposer was at fault, and
+ * that view change does not count against the client. A faulty client cannot exploit this, because
+ * it cannot silence a correct replica.
  */
 static void clear_blame(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -123,7 +127,10 @@ void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 
 	}
 }
 
-/* Resume after the last committed request that we know of, because our application may lag. */
+/*
+ * Propose the client's requests from the last one that we know as committed, not from the last
+ * executed one, because our application may lag.
+ */
 static void propose_from_start(struct pbft_core *c, struct pbft_client *cl)
 {
 	list_del_init(&cl->prop_node);
@@ -208,8 +215,9 @@ void pbft_clients_rescan(struct pbft_core *c)
 }
 
 /*
- * Advance only over requests that are next in their session. A faulty replica may have proposed a
- * later one, to make us skip those before it.
+ * Another replica has proposed batch @b, so do not propose its requests again. Skip only requests
+ * that are next in their session, because a faulty replica may have proposed a later one to make us
+ * omit those before it.
  */
 static void proposed_by_another(struct pbft_core *c, const struct pbft_batch *b)
 {

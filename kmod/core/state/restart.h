@@ -14,8 +14,8 @@ struct pbft_estimation {
 	bool active;		/* the replica may not vote yet */
 	bool estimated;
 	u64 nonce;
-	u64 point;		/* H_M: it votes once this is stable */
-	u64 min_view;		/* V_M + 2: the lowest view in which it may vote */
+	u64 point;		/* the replica may vote once this checkpoint is stable */
+	u64 min_view;		/* the lowest view in which it may vote */
 	u64 heard;		/* peers that answered */
 	u64 c[PBFT_N_MAX];	/* least checkpoint reported */
 	u64 p[PBFT_N_MAX];	/* highest number reported as prepared */
@@ -38,7 +38,8 @@ struct pbft_rollback_state {
 struct pbft_early {
 	u64 to, at;		/* we may vote early up to @to once PERSIST @at is durable */
 	u64 was_to, was_at;	/* the same for the previous EARLY record */
-	u64 base_persist;		/* PERSIST that every early vote waits for */
+	/* number of the journal record that every early vote waits for */
+	u64 base_persist;
 	u64 silent;		/* we may have voted up to here in our view before a crash */
 	u32 unsupported;	/* weight of the peers that do not support early votes */
 	u32 lost_count;
@@ -53,14 +54,20 @@ struct pbft_early {
 bool pbft_vote_lost(const struct pbft_core *c, u64 seq);
 /* May our vote for this batch at @seq be sent before it is durable? */
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b);
-/* The number of PERSISTs that such a vote waits for. Extends the EARLY range in advance. */
+/*
+ * Return how many journal records must be durable before an early vote at @seq is sent. This may
+ * emit an EARLY record, which extends the range in which we may vote early.
+ */
 u64 pbft_early_after(struct pbft_core *c, u64 seq);
 void pbft_early_set_support(struct pbft_core *c, u32 peer, bool knows);
-/* After a restart: turn the open EARLY range, which a crash leaves behind, into a LOST entry. */
+/*
+ * Call this after replay. Unless the shutdown was clean, record that our votes may have been lost
+ * in the range in which we were allowed to vote early.
+ */
 void pbft_early_ended(struct pbft_core *c);
 int pbft_early_restore(struct pbft_core *c, const struct pbft_record *rec);
 void pbft_early_persist(struct pbft_core *c);
-/* Drop the LOST entries that a stable checkpoint covers. */
+/* Drop the ranges of possibly lost votes that a stable checkpoint covers. */
 void pbft_lost_prune(struct pbft_core *c);
 
 /* ---- estimation.c --------------------------------------------------------- */

@@ -103,7 +103,10 @@ void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *b
 	pbft_trigger(c, PBFT_TRIGGER_VIEW_CHANGE);
 }
 
-/* Messages for our view, or for the one we are changing to, are kept: see pbft_vc_store(). */
+/*
+ * Drop the VIEW-CHANGE and acks of @from for views after @view, which it has just reported. Those
+ * for our view, or for the one we are changing to, are kept: see pbft_vc_store().
+ */
 void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view)
 {
 	struct pbft_vc_rec *rec = &c->vc[from];

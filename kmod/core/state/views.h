@@ -35,7 +35,7 @@ struct pbft_nv_rec {
 	bool bad;		/* provably invalid */
 	bool old;		/* expires at the next scan: see vote_expiry.c */
 	u64 proven;		/* origins whose VIEW-CHANGE is verified: see newview.c */
-	struct pbft_vc_body vc[PBFT_N_MAX];	/* by origin, with the digests that V names */
+	struct pbft_vc_body vc[PBFT_N_MAX];	/* the VIEW-CHANGEs that nv names, by sender */
 };
 
 u64 pbft_timeout(const struct pbft_core *c, u64 view);	/* T(v): the timeout in @view */
@@ -53,12 +53,15 @@ void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *b
 		   const struct pbft_digest *dv);
 /* @from reports @view, so drop its VIEW-CHANGE and its acks for later views. */
 void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view);
-/* The replicas that attest @dv of @origin: the primary of @view, and the senders of acks. */
+/*
+ * The replicas that attest that @origin's VIEW-CHANGE has digest @dv: the primary of @view, and the
+ * senders of matching acks.
+ */
 u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pbft_digest *dv);
 /* On the new primary: has this VIEW-CHANGE enough acks to be used for the NEW-VIEW (set S)? */
 bool pbft_vc_certified(const struct pbft_core *c, u32 origin);
 
-/* V and X of a NEW-VIEW. */
+/* The two arrays of a NEW-VIEW: V names its VIEW-CHANGEs, and X has the digests of its batches. */
 static inline const struct pbft_nv_v *pbft_nv_vs(const struct pbft_new_view *m)
 {
 	return (const void *)m->body;
