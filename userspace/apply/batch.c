@@ -78,7 +78,10 @@ static int repeat_reply(struct pbft_store *st, u32 client, u64 t,
 
 /* ---- batches -------------------------------------------------------------------- */
 
-/* How each request is handled. This depends only on sessions, membership and the request table. */
+/*
+ * How each request of a batch is handled. This depends only on the sessions, the membership and the
+ * open clients' request table, so it is decided before any operation is executed.
+ */
 struct plan {
 	struct planned_request {
 		enum pbft_session_verdict verdict;
@@ -115,7 +118,8 @@ static int plan_alloc(struct pbft_store *st, struct plan *p, const struct pbft_s
 }
 
 /*
- * The client id under which a member submits membership operations gives no access to the service.
+ * Is @client the id under which a member of the cluster submits membership operations? Such an id
+ * gives no access to the service.
  */
 static bool is_member(const struct pbft_store *st, u32 client)
 {
@@ -133,7 +137,7 @@ static int check_withheld(struct pbft_store *st, const struct pbft_log_head *hea
 	return -ECANCELED;
 }
 
-/* These two return enum pbft_handler, or -errno. */
+/* service_or_skipped() and handler_of() return an enum pbft_handler, or -errno. */
 static int service_or_skipped(struct pbft_store *st, const struct pbft_log_head *head, u32 number)
 {
 	const int ret = pbft_store_skips(st, head->seq, number);
@@ -177,9 +181,9 @@ static int handler_of(struct pbft_store *st, const struct pbft_log_head *head,
 }
 
 /*
- * Does @r take its client's packed operations in this batch above the client window? A correct
- * client never has more outstanding. The limit keeps a Byzantine one from putting more work into a
- * batch by packing than separate requests could.
+ * Would @r raise the number of its client's packed operations in this batch above
+ * PBFT_CLIENT_WINDOW? A correct client never has more outstanding. The limit keeps a Byzantine
+ * client from putting more work into a batch by packing than it could with separate requests.
  */
 static bool exceeds_window(const struct plan *p, const struct planned_request *r)
 {
@@ -414,7 +418,7 @@ static int stored_result(struct pbft_store *st, const struct pbft_read *read,
 	return repeat_reply(st, read->client, read->t, res);
 }
 
-/* A READ reaches the service only if an ordered operation of its client would. */
+/* Pass a READ to the service only if an ordered operation of that client would reach it too. */
 static bool may_read(const struct pbft_store *st, const struct pbft_read *read)
 {
 	const struct pbft_store_req req = {
@@ -457,8 +461,8 @@ int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 	results_add(res, op.status, op.result.len);
 	*since = op.immutable ? 0 : op.since;
 	/*
-	 * Do not cache reads that may wait, because the cache would answer them at once and their
-	 * clients would spin. A packed READ is cached per operation instead (offer.c).
+	 * Do not cache long polls, because the module's read cache would answer them at once and
+	 * their clients would spin. A packed READ is cached per operation instead (offer.c).
 	 */
 	if (op.immutable || follows || packed)
 		pbft_recent_uncached(st);

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
-/* How offers in the log raise the cluster version. */
+/*
+ * Each voter offers a cluster version by an ordered operation, and a quorum of offers activates it.
+ */
 #include "cluster_version.h"
 #include "core/base/quorum.h"
 #include "store/state_record.h"
@@ -33,7 +35,10 @@ bool pbft_is_cluster_version_offer(const struct pbft_op *op)
 	       !memcmp(m->magic, PBFT_CLUSTER_VERSION_MAGIC, sizeof(m->magic));
 }
 
-/* A quorum has a correct member, so Byzantine voters cannot raise the version by themselves. */
+/*
+ * Record the offer of @voter, and raise the cluster version if a quorum has offered at least that
+ * version. A quorum has a correct member, so Byzantine voters cannot raise it by themselves.
+ */
 int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_voters *voters,
 				     u32 epoch, u32 voter)
 {
@@ -45,7 +50,9 @@ int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_voter
 
 	if (err)
 		return err;
-	/* In a new epoch the same ids may belong to other machines. */
+	/*
+	 * Discard offers of an earlier epoch, because their replica ids may have been reassigned.
+	 */
 	if (r.is.epoch != epoch)
 		memset(r.is.offer, 0, sizeof(r.is.offer));
 	r.is.epoch = epoch;

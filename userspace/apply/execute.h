@@ -32,14 +32,15 @@ struct pbft_planned {
 struct pbft_execution {
 	struct pbft_store *st;
 	const struct pbft_log_head *head;
-	bool single_step;		/* announce each operation to the service by itself */
+	/* Call the service's begin() for each operation separately. */
+	bool single_step;
 	u32 number;		/* number of the operation that was started last */
 	u64 packed_quota;	/* bytes by which packed operations may still grow the state */
 };
 
 /* Execute @op and write its result to @out, which holds PBFT_OP_MAX bytes. */
 int pbft_execute(struct pbft_store *st, struct pbft_op *op, enum pbft_handler handler, u8 *out);
-/* The same for an operation of a batch. This initializes @op. */
+/* Like pbft_execute(), for the operation @p of a batch. This initializes @op. */
 int pbft_execute_planned(struct pbft_execution *x, const struct pbft_planned *p, struct pbft_op *op,
 			 u8 *out);
 

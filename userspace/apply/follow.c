@@ -38,7 +38,10 @@ int pbft_store_follow_execute(struct pbft_op *op)
 	pbft_pairs_end(&pairs);
 	w->out[1] = ret > 0;
 	if (w->len == 2) {
-		/* No key of a service is as long as @end, so all with the prefix sort before it. */
+		/*
+		 * No entry was found, so wait for one. @end is the prefix padded with 0xff. It is
+		 * longer than any key, so all keys with the prefix sort before it.
+		 */
 		memset(end, 0xff, sizeof(end));
 		pbft_op_wait(op, from, flen, memcpy(end, prefix, plen), sizeof(end));
 	}

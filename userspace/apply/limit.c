@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
-/* How votes in the log decide the store's limit. */
+/*
+ * Each voter votes on the store's size limit by an ordered operation. This file counts the votes.
+ */
 #include "cluster_version.h"
 #include "core/base/quorum.h"
 #include "limit.h"
@@ -45,8 +47,9 @@ int pbft_store_limit_load(struct pbft_store *st)
 }
 
 /*
- * A cluster of an earlier release may have registered an ordinary client under such an id. That
- * client keeps the id, so it never votes on the limit.
+ * Is @client one of the ids under which voters submit their votes on the size limit? A cluster of
+ * an earlier release may have registered an ordinary client under such an id. That client keeps the
+ * id, and its operations are not treated as votes.
  */
 bool pbft_store_is_limit_client(const struct pbft_store *st, u32 client)
 {
@@ -125,7 +128,7 @@ int pbft_store_limit_execute(struct pbft_op *op)
 	err = pbft_store_limit(st, &r.is);
 	if (err)
 		return err;
-	/* In a new epoch the same ids may belong to other machines. */
+	/* Discard votes of an earlier epoch, because their replica ids may have been reassigned. */
 	if (r.is.epoch != epoch)
 		memset(r.is.vote, 0, sizeof(r.is.vote));
 	r.is.epoch = epoch;

@@ -12,12 +12,13 @@
 #define PBFT_LIMIT_MAGIC	"\0pbftlm\1"
 
 /*
- * A lower limit applies this many batches after the vote that decides it, because replicas may
- * already have answered LOGGED for batches up to an eighth of the largest window ahead.
+ * A lower limit applies this many batches after the vote that decides it. Replicas may already have
+ * sent LOGGED replies, which promise space in the store, for batches up to an eighth of the largest
+ * log window ahead.
  */
 #define PBFT_LIMIT_DELAY	(1024 / 8 + 2)
 
-/* The operation by which a voter votes. */
+/* The operation by which a voter votes for a size limit of @bytes. */
 struct pbft_limit_vote {
 	char magic[8];
 	__le64 bytes;
@@ -25,7 +26,10 @@ struct pbft_limit_vote {
 
 #define PBFT_TICK_MAGIC		"\0pbfttk\1"
 
-/* The voters' clients also submit the ticks of a service's lease clock: see struct pbft_tick. */
+/*
+ * A tick, which advances a service's lease clock (see struct pbft_tick). A voter submits it under
+ * the same client id as its votes on the limit.
+ */
 struct pbft_tick_op {
 	char magic[8];
 	__le64 time;
@@ -48,7 +52,7 @@ u64 pbft_limit_allowed(const struct pbft_voters *v, const u64 *vote, u64 absent)
 
 /* These return 0, or -errno with st->err. */
 
-/* Get the record as it applies to the next batch. */
+/* Get the size limit and the votes on it, as they apply to the next batch. */
 int pbft_store_limit(struct pbft_store *st, struct pbft_limit *l);
 /* Set st->limit for the next batch, if the state has a limit. */
 int pbft_store_limit_load(struct pbft_store *st);

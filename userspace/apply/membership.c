@@ -99,8 +99,8 @@ u64 pbft_store_epoch_end(const struct pbft_store *st)
 }
 
 /*
- * Also stop LOGGED replies at a revocation, because the core sends them to any client whose key it
- * still has.
+ * LOGGED replies must also stop at the batch that revokes a client, because the core sends them to
+ * any client whose key it still has.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
 {
@@ -114,7 +114,10 @@ int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *
 	       pbft_members_batch(&st->members, head) == -ENOMEM ? no_memory(st) : save(st);
 }
 
-/* Before the bootstrap, the key-value store rejects these operations as its older releases do. */
+/*
+ * Until the cluster file has been bootstrapped into the log, the key-value store treats only the
+ * bootstrap itself as a membership operation, and rejects the others as its older releases do.
+ */
 int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len)
 {
 	int ret;
@@ -128,9 +131,10 @@ int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len)
 }
 
 /*
- * A machine that does not know the cluster version must not become a voter. From version 1 on, READY
- * therefore ends with one more byte, the highest version that its sender knows. A refusal names the
- * version that is needed. Return 1 after refusing, 0 with the byte removed, or -errno.
+ * A machine that does not know the cluster version must not become a voter. From version 1 on, its
+ * READY operation therefore ends with one more byte, the highest version that its sender knows. A
+ * refusal names the version that is needed. Return 1 after refusing, 0 with the byte removed, or
+ * -errno.
  */
 static int check_version(struct pbft_op *op)
 {

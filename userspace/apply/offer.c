@@ -3,8 +3,9 @@
  * Collects entries for the module's read cache: the result that a read of a written key would get,
  * so that its first read is a hit, and the results of the operations in a packed READ.
  *
- * The entry of a write is valid only while no later write has its tag. Every write passes
- * pbft_recent_changed(), which withdraws it, so a service need not offer all of its writes.
+ * The entry for a written key is valid only until a later write has the same invalidation tag.
+ * Every write calls pbft_recent_changed(), which withdraws such an entry, so a service need not
+ * offer an entry for each of its writes.
  */
 #include "recent.h"
 #include "waiters.h"
@@ -30,7 +31,7 @@ static u32 entry_space(const struct pbft_offers *o)
 	return left > HEADER ? min_t(u32, left - HEADER, PBFT_CACHE_ENTRY_MAX) : 0;
 }
 
-/* Complete the entry whose operation and result are in place. */
+/* Write the header @e of a cache entry whose operation and result are already in o->bytes. */
 static void add(struct pbft_offers *o, const struct pbft_nl_entry *e)
 {
 	memcpy(o->bytes + o->len, e, HEADER);
@@ -40,8 +41,8 @@ static void add(struct pbft_offers *o, const struct pbft_nl_entry *e)
 /* ---- writes ---------------------------------------------------------------- */
 
 /*
- * Offer nothing for an open client, because it cannot send unordered reads and its operation may
- * still be rolled back.
+ * An open client's write gets no cache entry, because such a client cannot send unordered reads and
+ * its operation may still be rolled back.
  */
 bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w)
 {
@@ -88,7 +89,8 @@ static u32 compact_entries(struct pbft_recent *r)
 }
 
 /*
- * Offer nothing once the epoch's end is known, because reads stop there without any key changing.
+ * Return no cache entries once the epoch's last batch is known. Reads must not be answered after
+ * that batch, and no write would invalidate the entries then.
  */
 struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 {

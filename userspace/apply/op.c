@@ -15,7 +15,7 @@ int pbft_op_get(struct pbft_op *op, const void *key, u32 klen, MDB_val *value)
 	return pbft_store_get(op->st, op->st->txn, op->st->kv, key, klen, value);
 }
 
-/* Record the change for read-only requests. */
+/* Invalidate the cached results that depend on @key, and wake the reads that wait for it. */
 static void changed(struct pbft_store *st, const void *key, u32 klen)
 {
 	pbft_recent_changed(st, key, klen);

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Like the membership, the request table is stored in the replies of reserved sessions, so that it
- * is digested, undone and transferred like the rest. Its slots are grouped in rows.
+ * The request table has the ids and results of open clients' recent requests. Like the membership,
+ * it is stored in the replies of reserved sessions, so that it is digested, undone and transferred
+ * like the rest. Its slots are grouped in rows.
  */
 #include "open_clients.h"
 #include "store/state_record.h"
 
 #define ROW	PBFT_CLIENT_WINDOW		/* slots per row */
 /*
- * Record 0 of this session is union facts. After the first refill, record 1 is union relay_quotas.
+ * Record 0 of this session is union table_meta. Record 1 is union relay_quotas, and exists once the
+ * relays' quotas have been refilled for the first time.
  */
 #define TABLE_META	PBFT_SESSION_OPEN
 /* Session with one record of request ids for each row. */
@@ -41,7 +43,7 @@ _Static_assert(sizeof(union relay_quotas) == (3 + 2 * PBFT_N_MAX) * sizeof(u64),
 
 /* ---- records --------------------------------------------------------------------------- */
 
-/* A row that was never written is all zero. */
+/* Return the request id in @slot. The ids of a row that was never written are all zero. */
 static const void *id_at(struct pbft_open_table *table, u32 slot)
 {
 	struct pbft_store_open_table *b = container_of(table, struct pbft_store_open_table, table);
@@ -133,8 +135,9 @@ int pbft_store_open_save_result(struct pbft_store *st, u32 slot, const struct pb
 /* ---- executing ------------------------------------------------------------------------- */
 
 /*
- * A correct relay's operations are executed identically with and without OpenClients, so that
- * replicas can get the setting one by one. Without it, such an id may be a registered client's.
+ * Is @req an open client's request that a relay has submitted? For a correct relay the answer does
+ * not depend on the setting OpenClients, so that replicas can enable it one by one. Without that
+ * setting, an id in the relays' range may belong to a registered client.
  */
 bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req)
 {

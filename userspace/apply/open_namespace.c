@@ -55,7 +55,8 @@ static int invalid(struct pbft_op *op, u8 why)
 }
 
 /*
- * Strip the prefix from listed keys. Pairs that exceed the size limit are left for the next page.
+ * Strip the client's namespace from the keys in a LIST result. Pairs that do not fit into
+ * PBFT_OPEN_RESULT_MAX bytes are left for the client's next LIST.
  */
 static void shorten_list(struct pbft_kv_writer *result)
 {

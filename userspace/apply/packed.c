@@ -37,8 +37,9 @@ int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req)
 }
 
 /*
- * Limit how much packed operations can grow the state. Replicas may have answered LOGGED for later
- * batches, assuming that no batch grows it by more than unpacked requests can.
+ * Limit how much packed operations can grow the state. Replicas may have promised space to later
+ * batches by LOGGED replies, assuming that no batch grows the state by more than unpacked requests
+ * can.
  */
 static int execute_within_quota(struct pbft_execution *x, const struct pbft_planned *p,
 				struct pbft_op *op, u8 *out)

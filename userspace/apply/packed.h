@@ -6,7 +6,7 @@
 #include "execute.h"
 #include "core/base/packed.h"
 
-/* The operations of a batch, when all of its requests are packed. */
+/* The most operations that a batch can have, which it reaches if all requests are packed. */
 #define PBFT_BATCH_OPS_MAX	(PBFT_BATCH_MAX * PBFT_PACKED_MAX)
 
 /* The operations of one request. */
@@ -18,8 +18,8 @@ struct pbft_packed_plan {
 };
 
 /*
- * Return the handler of a request that belongs to packing, PBFT_HANDLER_SERVICE for any other, or
- * -errno.
+ * Return the enum pbft_handler for a packed request, a packing query or a request for a deferred
+ * result. Return PBFT_HANDLER_SERVICE for any other request, or -errno.
  */
 int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req);
 

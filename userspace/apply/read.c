@@ -17,7 +17,10 @@
 
 #define ANY	PBFT_RECENT_ANY
 
-/* FNV-1a. Deliberate collisions only cause the affected reads to be ordered. */
+/*
+ * Hash a key to its invalidation tag with FNV-1a. A deliberate collision does no harm beyond making
+ * clients repeat the affected reads as ordered operations.
+ */
 static u16 key_tag(const u8 *key, u32 len)
 {
 	u32 h = 2166136261u, i;
@@ -27,7 +30,7 @@ static u16 key_tag(const u8 *key, u32 len)
 	return (h ^ h >> 16) % ANY;
 }
 
-/* Reset the table, because the state is new or was replaced. */
+/* Treat every key as changed in batch @seq, because the state is new or was replaced. */
 static void begin(struct pbft_recent *r, u64 seq)
 {
 	u32 i;
@@ -111,7 +114,10 @@ void pbft_recent_batch(struct pbft_store *st)
 		r->seq = st->head.seq;
 }
 
-/* If a read depends on too many tags, the last one becomes ANY. */
+/*
+ * Record that the current read depends on @tag, and return the last batch that changed the tag. If
+ * the read has too many tags, its last one becomes ANY, which every write changes.
+ */
 static u64 mark_read(struct pbft_recent *r, u16 tag)
 {
 	if (r->read_tags.count < PBFT_TOPICS_MAX)
@@ -164,7 +170,10 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 	return 1;
 }
 
-/* Do not cache once the epoch's end is known, because reads stop there without any key changing. */
+/*
+ * Do not cache a result once the epoch's last batch is known. Reads must not be answered after that
+ * batch, and no write would invalidate the result then.
+ */
 const struct pbft_tags *pbft_recent_read_tags(const struct pbft_store *st)
 {
 	const struct pbft_tags *tags = &st->recent->read_tags;

@@ -5,7 +5,7 @@
 
 #include "service.h"
 
-/* The slot that every write changes; keys hash to the slots below it. */
+/* The invalidation tag that every write changes. Keys hash to the tags below it. */
 #define PBFT_RECENT_ANY	32767
 
 /* Entries for the module's cache. */
@@ -40,7 +40,7 @@ int pbft_recent_start(struct pbft_store *st);
 
 /* ---- offer.c --------------------------------------------------------------- */
 
-/* Collect entries from now on, or stop. Call it between batches. Return 0 or -ENOMEM. */
+/* Start or stop collecting read cache entries. Call it between batches. Return 0 or -ENOMEM. */
 int pbft_offers_enable(struct pbft_store *st, bool enable);
 /*
  * Call when @op has just written a key, to offer a cache entry for it. If this returns true, the
@@ -48,17 +48,17 @@ int pbft_offers_enable(struct pbft_store *st, bool enable);
  * get now. The result must depend only on that key.
  */
 bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w);
-/* Offer the read in the first @op_len bytes of @w. */
+/* Finish the cache entry in @w: the first @op_len bytes are the read, the rest is its result. */
 void pbft_offer_write_end(const struct pbft_op *op, const struct pbft_kv_writer *w, u32 op_len);
-/* @op is one operation of a packed READ, and has just been executed. */
+/* Offer a cache entry for @op, an operation of a packed READ that has just been executed. */
 void pbft_offer_read(const struct pbft_op *op);
 
 /*
- * Return the entries of the writes since the last call if the state is that after batch @seq, and
- * otherwise none. They are valid until the next batch.
+ * Return the cache entries for the keys written since the last call if the state is that after
+ * batch @seq, and otherwise none. They are valid until the next batch.
  */
 struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq);
-/* Return the entries of the last READ, which are valid until the next. */
+/* Return the cache entries of the last packed READ, which are valid until the next READ. */
 struct pbft_entries pbft_offered_read(const struct pbft_store *st);
 
 #endif /* PBFT_APPLY_RECENT_H */

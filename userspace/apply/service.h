@@ -30,12 +30,12 @@ struct pbft_op {
 	struct pbft_kv_writer result;	/* holds PBFT_OP_MAX bytes */
 	u64 since;		/* for a read: the last batch that changed what it accessed */
 	u32 records;		/* number of records that it has examined */
-	/* Bytes that it has written, including the entries that it replaced. */
+	/* Bytes that the operation has written, including the entries that it replaced. */
 	u64 written;
 	u64 sum;		/* checksum of its writes (op_digest.c) */
 };
 
-/* @why is stored in the state, so it must be identical in all releases. */
+/* Refuse @op. The text @why enters the replicated state, so it must be equal in all releases. */
 static inline void pbft_op_refuse(struct pbft_op *op, const char *why)
 {
 	op->status = PBFT_ST_APP_ERROR;
@@ -58,11 +58,11 @@ const struct pbft_service_ops *pbft_service_named(const char *name);
 
 /* ---- checksums of recent operations (op_digest.c) ------------------------------ */
 
-/* @value is NULL if @key is deleted. */
+/* Add a write to the checksum of @op. @value is NULL if @key is deleted. */
 void pbft_trace_write(struct pbft_op *op, const void *key, u32 klen, const MDB_val *value);
-/* Batch @seq begins. */
+/* Call before executing batch @seq. This drops the checksums of any earlier execution of it. */
 void pbft_trace_batch(struct pbft_store *st, u64 seq);
-/* An operation of that batch has finished. */
+/* Record the checksum of @op, an operation of batch @seq that has finished. */
 void pbft_trace_operation(struct pbft_store *st, u64 seq, const struct pbft_op *op);
 
 /* ---- access to the state, for services (op.c) --------------------------------- */

@@ -90,8 +90,10 @@ bool pbft_is_version_offer(const struct pbft_op *op)
 }
 
 /*
- * A voter without the new version stops at the switch. So all must offer it, or a quorum must have
- * found the others down. A quorum has correct members, so Byzantine voters cannot force a switch.
+ * Do the offers suffice to switch to the service version in @offer? A voter that lacks the new
+ * version stops at the switch, so either all voters must offer it, or a quorum must offer it and
+ * report the other voters as down. A quorum has correct members, so Byzantine voters cannot force a
+ * switch.
  */
 static bool is_decided(const struct pbft_version *v, const struct pbft_voters *voters, u64 offer)
 {
@@ -115,7 +117,9 @@ int pbft_store_version_offer(struct pbft_op *op, const struct pbft_voters *voter
 
 	if (err)
 		return err;
-	/* In a new epoch the same ids may belong to other machines. */
+	/*
+	 * Discard offers of an earlier epoch, because their replica ids may have been reassigned.
+	 */
 	if (v.epoch != epoch)
 		memset(v.offer, 0, sizeof(v.offer));
 	v.epoch = epoch;

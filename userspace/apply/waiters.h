@@ -49,14 +49,14 @@ void pbft_waiters_clear(struct pbft_waiters *ws);
  */
 bool pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
 		      const struct pbft_read_answer *ans, u64 until, u64 patience);
-/* The current batch changes @key. @ws may be NULL. */
+/* Wake the reads that wait for @key, which the current batch changes. @ws may be NULL. */
 void pbft_waiters_changed(struct pbft_waiters *ws, const void *key, u32 klen);
-/* The state was rolled back or replaced. */
+/* Wake all waiting reads, because the state was rolled back or replaced. */
 void pbft_waiters_wake_all(struct pbft_waiters *ws);
 
-/* Return when pbft_waiters_take() has the next waiter, or U64_MAX. */
+/* Return the time at which pbft_waiters_take() will next return a waiter, or U64_MAX. */
 u64 pbft_waiters_deadline(const struct pbft_waiters *ws);
-/* Remove a waiter that is woken or whose time is over, which the caller frees. NULL: none. */
+/* Remove and return a waiter that was woken or has timed out, or NULL. The caller frees it. */
 struct pbft_waiter *pbft_waiters_take(struct pbft_waiters *ws, u64 now);
 
 #endif /* PBFT_APPLY_WAITERS_H */

@@ -51,8 +51,8 @@ int pbft_daemon_open(struct daemon *d);
 /* Can a voter that could not listen on its endpoint do so now? */
 bool pbft_daemon_endpoint_is_back(struct daemon *d);
 /*
- * Call after each binding to start voting on the limit and serving open clients. Return 0, or
- * -errno with d->err.
+ * Call each time that the daemon has bound to its backend. This starts voting on the store's size
+ * limit and serving open clients. Return 0, or -errno with d->err.
  */
 int pbft_daemon_bound(struct daemon *d);
 /* Close the clients by which this daemon submits operations, because nobody will poll them. */

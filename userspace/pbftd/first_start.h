@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Decides whether a replica that pbftctl join has installed may start as one that has never voted.
- * Its own disk cannot tell, because the bundle may be used again after that disk was lost.
+ * Its own disk cannot tell, because the bundle of files that pbftctl join installs may be used a
+ * second time after the first disk was lost.
  *
  * Each join draws a nonce. Each daemon durably records the first nonce that it sees of every voter,
  * never replaces one, and publishes the list with its signature. A replica starts as new only if
@@ -20,7 +21,10 @@
  */
 int pbft_first_start(struct pbft_node_config *p, int stop_fd, struct pbft_watchdog *watchdog,
 		     bool *genesis);
-/* The replica runs, so its journal exists. Return 0, or -errno with p->err. */
+/*
+ * Remove the marker file of pbftctl join. Call this once the replica runs, because its journal then
+ * records whether it has voted. Return 0, or -errno with p->err.
+ */
 int pbft_first_start_done(struct pbft_node_config *p);
 
 #endif /* PBFT_PBFTD_FIRST_START_H */

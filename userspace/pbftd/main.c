@@ -110,7 +110,10 @@ static void update_status(struct daemon *d, u64 now)
 	d->status_rc = rc;
 }
 
-/* The report also serves as a heartbeat, which shows that this daemon is not stuck. */
+/*
+ * Report the store's size and the free disk space to the backend. The report also serves as a
+ * heartbeat, which shows that this daemon is not stuck.
+ */
 static void report_usage(struct daemon *d, u64 now)
 {
 	struct pbft_nl_usage usage = { 0 };
@@ -349,10 +352,10 @@ static int run_standby(struct daemon *d)
 }
 
 /*
- * The voters may agree to refuse the operation at which the service fails. The replica keeps
- * running meanwhile, because its peers may need it to reach that batch. Their services may hang
- * twice before they report. A replica that is bound by its vote also follows the others into a
- * later epoch.
+ * Our service has failed at an operation. Wait for the voters to agree to refuse that operation.
+ * The replica keeps running meanwhile, because its peers may need it to reach that batch. The
+ * deadline allows for two service timeouts, because a peer retries a hanging service once before it
+ * reports the failure. The wait also ends if the others begin a later epoch.
  */
 static int run_failure_vote(struct daemon *d)
 {
@@ -364,7 +367,7 @@ static int run_failure_vote(struct daemon *d)
 	bool stop = false;
 	int rc;
 
-	pbft_log(LOG_WARNING, "this replica will exit unless a quorum reports the same failure (every voter must, if it is a lack of time or memory): %s",
+	pbft_log(LOG_WARNING, "the service has failed at an operation; this replica will exit unless a quorum reports the same failure (all voters, if the service ran out of time or memory): %s",
 		 d->err);
 	d->no_tentative = d->backend->tentative;	/* the batch may never commit */
 	d->executed = max(d->executed, at->head.seq - 1);
@@ -383,7 +386,7 @@ static int run_failure_vote(struct daemon *d)
 	if (rc == PBFT_FAILURE_REFUSE) {
 		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas: the operation is refused");
 		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
-		d->o.n_skip = 1;	/* the database has the earlier ones */
+		d->o.n_skip = 1;	/* the database has recorded the earlier skips */
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
 		pbft_log(LOG_NOTICE, "the other replicas have executed the operation: this one withdraws its vote and tries again");
 	}

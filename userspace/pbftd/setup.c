@@ -20,7 +20,7 @@ int pbft_config_error(struct daemon *d, int rc)
 	return rc;
 }
 
-/* The file stays locked while we run, so that a second daemon cannot overwrite or remove it. */
+/* The pidfile stays locked while we run, so that a second daemon cannot overwrite or remove it. */
 static int write_pidfile(struct daemon *d)
 {
 	char text[16];
@@ -109,8 +109,9 @@ static int start_services(struct daemon *d)
 }
 
 /*
- * A daemon without the state's version would end at its first batch. Refuse it before it appears
- * to have started, unless it has been away so long that it may fetch a later state instead.
+ * A daemon that lacks the service version that the state requires would exit at its first batch.
+ * Fail now, before it appears to have started, unless its state is so old that it may fetch a later
+ * one instead.
  */
 static int check_version(struct daemon *d)
 {
@@ -158,7 +159,7 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 	if (!rc)
 		rc = pbft_config_error(d, pbft_failure_votes_load(p, d->store));
 	if (!rc && !d->executed && !(u->genesis && !d->store->head.seq))
-		/* Each checkpoint is durable. */
+		/* Checkpoints are durable, so the last run executed at most k further batches. */
 		d->executed = d->store->head.seq + p->cluster->cfg.k;
 	if (!rc && p->self)
 		rc = pbft_config_error(d, pbft_listener_open(&d->manager.listeners, p, p->cluster));
@@ -222,8 +223,9 @@ static int open_replica(struct daemon *d)
 }
 
 /*
- * A voter that cannot listen on its address runs like a standby, because the "move" step of a
- * change needs its READY. It learns of that change as a client, which needs no particular address.
+ * A voter that cannot listen on its address runs like a standby, because a membership change that
+ * gives it a new address needs its READY. It learns of that change as a client, which needs no
+ * particular address.
  */
 static int open_member(struct daemon *d, struct pbft_node_config *p)
 {
@@ -233,7 +235,7 @@ static int open_member(struct daemon *d, struct pbft_node_config *p)
 			 pbft_is_voter(p) && !d->backend;
 	if (!p->no_endpoint)
 		return rc;
-	pbft_log(LOG_ERR, "%s; this replica does not vote until it can listen there, or the step move of pbftctl change gives it another Endpoint",
+	pbft_log(LOG_ERR, "%s; this replica does not vote until it can listen there, or until pbftctl change gives it another Endpoint with a \"move\" step",
 		 d->err);
 	return write_pidfile(d);
 }
@@ -290,7 +292,7 @@ int pbft_daemon_bound(struct daemon *d)
 		pbft_limit_voter_begin(&d->limit_voter, pbft_app_limit(d->app),
 				       d->manager.config.key);
 	else if (d->store && d->store->service && d->store->service->tick)
-		pbft_log(LOG_WARNING, "this daemon cannot advance the lease clock, because it lacks -c and -k, or the cluster has no client slot for each voter; unless more than f voters can, leases never expire and compaction frees no space");
+		pbft_log(LOG_WARNING, "this daemon cannot advance the lease clock, because it lacks -c and -k, or the cluster has no client slot for each voter; unless more than f voters can advance it, leases never expire and compaction frees no space");
 	return pbft_config_error(d, pbft_first_start_done(&d->manager.config)) ?:
 	       serve_open_clients(d);
 }

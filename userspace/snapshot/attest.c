@@ -6,7 +6,10 @@
 #include "attest.h"
 #include "store/offline.h"
 
-/* A prime, so that this many consecutive checkpoints get different slots with any interval. */
+/*
+ * Slots in the file of checkpoint ids, indexed by sequence number. The count is prime, so that this
+ * many consecutive checkpoints get different slots with any checkpoint interval.
+ */
 #define SLOTS	262139
 
 struct pbft_digest pbft_state_id(u64 cluster, const struct pbft_log_head *head,

@@ -4,10 +4,10 @@
  * recent checkpoints in a file beside its database, and a client asks for one by an ordered
  * operation. A client accepts only a result that f + 1 replicas send, so one of them is correct.
  *
- * The list is local knowledge, so it must not affect the state. The query is therefore executed as
- * an unknown membership operation, and its refusal is stored, exactly as by older releases. A
- * daemon that knows the id replaces the result only in its reply to the client, and not in the
- * state.
+ * The file of ids differs between replicas, so it must not affect the state. The query is therefore
+ * executed as an unknown membership operation, and its refusal is stored, exactly as by older
+ * releases. A daemon that knows the id replaces the result only in its reply to the client, and not
+ * in the state.
  */
 #ifndef PBFT_SNAPSHOT_ATTEST_H
 #define PBFT_SNAPSHOT_ATTEST_H
@@ -32,7 +32,10 @@ struct pbft_attest_op pbft_attest_op(u64 seq, const struct pbft_digest *id);
 /* Record the id of the checkpoint at @head. On failure, this replica cannot attest it. */
 void pbft_attest_record(const struct pbft_store *st, const struct pbft_log_head *head,
 			const struct pbft_digest *root);
-/* The last @count results in @res are those of @reqs. Replace each that we can attest. */
+/*
+ * The last @count results in @res are those of @reqs. For each query about a checkpoint that this
+ * replica has recorded, replace the refusal with the attestation.
+ */
 void pbft_attest_answer(const struct pbft_store *st, const struct pbft_store_req *reqs, u32 count,
 			struct pbft_store_results *res);
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Decides which clients a restored cluster serves. The state does not remember revoked clients for
- * long, so a cluster file from before a revocation would bring them back. A file that descends from
- * the saved cluster's may therefore list only clients that the snapshot serves, unless the operator
- * names the others.
+ * long, so a cluster file from before a revocation would bring them back. A cluster file that
+ * shares a key or its cluster id with the saved cluster may therefore list only clients that the
+ * snapshot serves, unless the operator names the others.
  */
 #include <errno.h>
 

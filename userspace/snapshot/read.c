@@ -18,7 +18,7 @@ struct reader {
 	struct pbft_snap_header header;
 	struct pbft_snap_sum *sum;
 	struct pbft_bytes members;
-	char service[PBFT_SERVICE_NAME_MAX + 1];	/* according to the state */
+	char service[PBFT_SERVICE_NAME_MAX + 1];	/* the name found in the records */
 	u8 *buf;
 	size_t at, len;		/* the unread part of @buf */
 	u64 offset;		/* of @at in the file */
@@ -56,7 +56,7 @@ static int fill(struct reader *r, size_t len)
 	return 0;
 }
 
-/* *@data is valid until the next call. */
+/* Consume the next @len bytes of the file. *@data points to them until the next call. */
 static int take(struct reader *r, size_t len, const u8 **data)
 {
 	const int rc = fill(r, len);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Builds the database of a new cluster from a snapshot file. The new log begins at batch 0. The
- * service's records and the agreed time carry over. Sessions, votes on the limit and the members
- * belong to the old cluster and do not.
+ * service's records and the agreed time carry over. Client sessions, the votes on the store's size
+ * limit and the membership belong to the old cluster, and are dropped.
  *
  * The database is built in a subdirectory, and moved into place when the whole file has been
  * verified. While that subdirectory exists, pbftd refuses to create a database beside it.
@@ -187,7 +187,10 @@ static int put_pair(struct pbft_store *st, const struct pbft_snap_entry *r)
 	       pbft_sums_update(st, r->page, r->e.key, r->e.klen, r->e.vlen, &r->vhash, false);
 }
 
-/* Bound the transaction's memory, and let the disk write while we continue. */
+/*
+ * Commit what has been restored so far, to bound the transaction's memory, and start writing it to
+ * the disk in the background.
+ */
 static int commit_part(struct restore *r)
 {
 	int fd, rc = pbft_store_commit(r->st);
@@ -231,7 +234,10 @@ static int put_members(struct pbft_store *st, const struct pbft_members *m)
 	return rc;
 }
 
-/* The id covers everything on which the restored state depends. */
+/*
+ * Record the origin of the restored state (store/origin.h). Its id is a hash of everything that
+ * this state depends on: the snapshot, the new cluster id and epoch, and the new membership.
+ */
 static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 		      const struct pbft_members *m)
 {
@@ -248,8 +254,9 @@ static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 }
 
 /*
- * Keep only the active version, which is the first number of record 1 of the service's session
- * (apply/version.h). The rest refers to the old log and the old voters' offers.
+ * Keep only the service's active version, which is the first number of record 1 of the service's
+ * session (apply/version.h). Clear the other numbers, because they refer to the old cluster's log
+ * and voters.
  */
 static int drop_offers(struct pbft_store *st)
 {

@@ -121,7 +121,10 @@ static int put_pair(struct writer *w, const void *key, size_t klen, const void *
 	return put_record(w, PBFT_SNAP_PAIR, &(struct pbft_page_entry){ key, value, klen, vlen });
 }
 
-/* Merge the table with the undo records of the pairs that have changed since the checkpoint. */
+/*
+ * Write the key-value pairs as they were at the checkpoint. For a pair that has changed since, the
+ * undo log supplies the old value.
+ */
 static int put_pairs(struct writer *w)
 {
 	const struct pbft_undo_rec *old;
@@ -154,7 +157,10 @@ static int put_pairs(struct writer *w)
 	return err;
 }
 
-/* Compare with the digests that the database has stored, or with its index where they are stale. */
+/*
+ * Compare the page digests in @got, computed from the saved records, with those that the database
+ * has stored. The stored digest of a dirty page is out of date, so it is recomputed.
+ */
 static int compare(struct writer *w, const struct pbft_snapshot *from, const struct pbft_tree *got)
 {
 	struct pbft_store *st = w->st;

@@ -5,7 +5,8 @@
  * The thread works on its own copy of struct pbft_store and on a copy of the changed records, so
  * the two threads share no memory that either writes. Meanwhile execution reads from the cache,
  * which keeps those records, and from a read transaction. Everything else that needs the database
- * first joins the thread, which hands the tree, the sums and the undo log's position back.
+ * first joins the thread, which hands back the Merkle tree, the homomorphic page hashes (sums.h)
+ * and the undo log's position.
  *
  * An LMDB write transaction belongs to the thread that began it. If one is open, for example
  * because the cache has overflowed, the calling thread takes the checkpoint itself.
@@ -27,7 +28,7 @@ struct pbft_background {
 	bool running;			/* the thread has not been joined */
 	atomic_bool finished;
 	bool pending;			/* the result has not been collected */
-	/* Never cleared, because the failed commit has lost its changes. */
+	/* The thread's error. It is never cleared, because a failed commit has lost its changes. */
 	int err;
 	struct pbft_log_head head;
 	struct pbft_digest root;
@@ -60,8 +61,8 @@ static void *run(void *arg)
 }
 
 /*
- * Copy the store for the thread, without the members that execution keeps using. The thread retains
- * its own buffer for hashing pages.
+ * Copy the store to @w for the commit thread, except for the fields that execution keeps using. The
+ * thread retains its own buffer for hashing pages.
  */
 static void copy_to_writer(struct pbft_store *st, struct pbft_store *w)
 {

@@ -77,8 +77,8 @@ static void set_value(struct pbft_cached *e, const MDB_val *val)
 }
 
 /*
- * Set a record, and return it, or NULL with st->err. @key and @val may point into its old contents.
- * If val->mv_data is NULL, the caller fills in the value.
+ * Create or update a cache entry and return it, or NULL with st->err. @key and @val may point into
+ * the entry that is replaced. If val->mv_data is NULL, the caller fills in the value.
  */
 static struct pbft_cached *set(struct pbft_store *st, enum pbft_table table, const MDB_val *key,
 			       const MDB_val *val)

@@ -15,7 +15,7 @@ struct pbft_cached {
 	struct pbft_cached *next;
 	struct pbft_cached *child[2];	/* in the treap of keys (scan.c) */
 	u32 hash;
-	u32 vlen, cap;		/* of the value */
+	u32 vlen, cap;		/* length of the value, and the bytes allocated for it */
 	u32 dirty;		/* position in the list of changed records, from 1; else 0 */
 	u16 klen;
 	u8 table;
@@ -48,7 +48,7 @@ int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val 
  */
 int pbft_wcache_enforce_limit(struct pbft_store *st);
 
-/* Open the write transaction, and write the changed records to it. They stay in the cache. */
+/* Open the write transaction, and write the changed records to it. The records stay cached. */
 int pbft_wcache_drain(struct pbft_store *st);
 /*
  * Append the changed records to @out, for a background commit. They must stay cached until LMDB has
@@ -64,8 +64,9 @@ void pbft_wcache_free(struct pbft_store *st);
 /* ---- write_back.c ----------------------------------------------------------------- */
 
 /*
- * Write a record to the open transaction, or delete it if @val is NULL. This also updates its leaf,
- * its page's sum and the undo log, and marks its page dirty.
+ * Write a record to the open transaction, or delete it if @val is NULL. This also updates the
+ * record's leaf in the page index, the homomorphic hash of its page and the undo log, and marks the
+ * page dirty.
  */
 int pbft_write_back(struct pbft_store *st, enum pbft_table table, MDB_val *key, MDB_val *val);
 

@@ -15,7 +15,10 @@
 #include "scrub.h"
 #include "store.h"
 
-/* Check that every key has a leaf, and that the leaf has the digest of the key's value. */
+/*
+ * Check that every key has an entry (a leaf) in the page index. In state format 1, also check that
+ * the leaf has the digest of the key's value.
+ */
 static int check_values(struct pbft_store *st, u64 *count)
 {
 	struct pbft_digest vhash;

@@ -12,7 +12,7 @@
 #include "cache.h"
 #include "format.h"
 
-/* Each of this many batches before a checkpoint hashes a part of the keys in advance. */
+/* Hashing the changed pages for a checkpoint is spread over this many batches before it. */
 #define AHEAD		8
 #define KV_MIDS		(PBFT_TREE_SPACE_PAGES / PBFT_TREE_FANOUT)
 
@@ -23,7 +23,7 @@
 static void mark_damaged(struct pbft_store *st, u32 page, struct pbft_tree_node *node)
 {
 	if (!test_bit(page, st->damaged))
-		pbft_log(LOG_ERR, "%s: the state is wrong until it has been fetched from the other replicas", st->err);
+		pbft_log(LOG_ERR, "%s: this replica's state is wrong until the damaged part has been fetched from the other replicas", st->err);
 	__set_bit(page, st->damaged);
 	st->err[0] = 0;
 	memset(node, 0, sizeof(*node));
@@ -32,7 +32,7 @@ static void mark_damaged(struct pbft_store *st, u32 page, struct pbft_tree_node 
 	node->summed = st->summed && pbft_tree_page_space(page) == PBFT_SPACE_KV;
 }
 
-/* Recompute the dirty pages below @mid. *@changed is set if there were any. */
+/* Rehash the dirty pages under the level 2 node @mid. *@changed is set if there were any. */
 static int update_pages(struct pbft_store *st, struct pbft_tree *tree, u32 mid, bool *changed)
 {
 	int err;
@@ -66,8 +66,8 @@ static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
 }
 
 /*
- * Return how many level 2 nodes should have been hashed ahead of the next checkpoint by now. The
- * last two snapshots give the checkpoint interval.
+ * Return how many level 2 nodes of the Merkle tree should by now have been hashed in advance of the
+ * next checkpoint. The checkpoint interval is the distance between the last two snapshots.
  */
 static u32 mids_due(const struct pbft_store *st)
 {
@@ -199,7 +199,10 @@ int pbft_store_take_snapshot(struct pbft_store *st, u64 seq)
 	s->seq = seq;
 	s->view.summed = st->summed;
 	s->tree = st->tree;
-	/* Clear stale readers, because one left by a killed dump would prevent all page reuse. */
+	/*
+	 * Clear the read transactions of dead processes, such as a killed dump tool, because they
+	 * would keep LMDB from reusing any freed page.
+	 */
 	mdb_reader_check(st->env, NULL);
 	rc = mdb_txn_begin(st->env, NULL, MDB_RDONLY, &s->view.txn);
 	if (rc) {

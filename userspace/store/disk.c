@@ -8,8 +8,9 @@
 #include <unistd.h>
 #include "store.h"
 
-#define PROBE		(1 << 20)	/* bytes, more than most transactions write */
-#define LOCK_SIZE	8192		/* of a new lock file; more than LMDB needs */
+/* Bytes to allocate as a test for a full disk; more than most transactions write. */
+#define PROBE		(1 << 20)
+#define LOCK_SIZE	8192		/* bytes of a new lock file; more than LMDB needs */
 
 int pbft_store_error_cause(const struct pbft_store *st, int rc)
 {
@@ -71,7 +72,10 @@ int pbft_store_prealloc_lock(struct pbft_store *st)
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return refuse(st, errno);
-	/* Keep an existing size, because it sets the reader count that current readers rely on. */
+	/*
+	 * Do not resize an existing lock file, because LMDB derives the number of reader slots from
+	 * its size, and other processes may be using them.
+	 */
 	if (fstat(fd, &sb) || fallocate(fd, 0, 0, sb.st_size ?: LOCK_SIZE))
 		rc = errno == EOPNOTSUPP ? 0 : errno;
 	close(fd);

@@ -51,7 +51,10 @@ int pbft_format_prepare(struct pbft_store *st, u64 ns)
 		if (now_ns() > until)
 			return 0;
 		err = pbft_wcache_drain(st) ?: pbft_page_summed(st, page, &node);
-		/* A damaged page is replaced after the next checkpoint. */
+		/*
+		 * The page is damaged. Mark it dirty, so that the next checkpoint detects the
+		 * damage and a state transfer replaces the page.
+		 */
 		if (err == -EIO) {
 			__set_bit(page, st->dirty);
 			return 0;

@@ -19,8 +19,9 @@
  */
 int pbft_format_update(struct pbft_store *st);
 /*
- * Compute page sums (sums.h) for about @ns, so that the switch does not have to read the state.
- * Return 1 if all pages have a sum, or else 0.
+ * Spend about @ns nanoseconds on computing the homomorphic hashes of pages (sums.h), so that the
+ * switch to format 2 does not have to read the whole state. Return 1 if all pages of keys have such
+ * a hash, or else 0.
  */
 int pbft_format_prepare(struct pbft_store *st, u64 ns);
 

@@ -10,7 +10,8 @@ struct pbft_install {
 	struct pbft_store *st;
 	const struct pbft_tree *target;
 	DECLARE_BITMAP(pages, PBFT_TREE_PAGES);	/* the pages to replace */
-	struct pbft_view before;	/* the old state and the staged pages */
+	/* A read-only view of the old state and of the staged pages. */
+	struct pbft_view before;
 	u64 old_bytes;		/* size of the old state's B-tree leaves */
 	u64 records, bytes;	/* changed in the open transaction */
 	bool was_summed;	/* the old state has format 2 */
@@ -24,9 +25,9 @@ int pbft_store_staged_in(struct pbft_store *st, MDB_txn *txn, u32 page, const u8
 int pbft_install_merge(struct pbft_install *in);
 
 /* partial.c. These return 0, or -errno with st->err. */
-/* Count changes, and commit if the open transaction has become large. */
+/* Add @records and @bytes to the open transaction's size, and commit it if it has become large. */
 int pbft_install_changed(struct pbft_install *in, u64 records, u64 bytes);
-/* Remove the mark of a partial state, because the open transaction completes the state. */
+/* Delete the record that marks the state as partly installed, in the last transaction. */
 int pbft_install_complete(struct pbft_install *in);
 /* Return -ENODATA if the open transaction sees a partly installed state. */
 int pbft_store_check_complete(struct pbft_store *st);

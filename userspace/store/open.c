@@ -320,8 +320,8 @@ static int open_dbis(struct pbft_store *st, bool create)
 }
 
 /*
- * The generation of our keys is made durable before it is used, because peers would drop all
- * messages of a replica that restarted with an older one.
+ * The key generation, which every key rotation advances, is made durable before it is used, because
+ * peers would drop all messages of a replica that restarted with an older generation.
  */
 #define GENERATION "generation"
 
@@ -410,7 +410,7 @@ static int load(struct pbft_store *st)
 		      pbft_store_load_tree(st, NULL, &st->tree) ?:
 		      load_stage(st);
 	st->committed = st->head.seq;
-	/* Tools do not need the size, and computing it may read the whole index. */
+	/* Tools do not need the state's size, and computing it may read the whole index. */
 	if (!err && !fresh && (st->opts.cluster || !st->opts.read_only))
 		err = pbft_store_compute_usage(st);
 	if (err)

@@ -15,8 +15,9 @@ struct pbft_origin {
 	u64 restores;		/* number of restores in this state's history */
 	struct pbft_digest snapshot;	/* the id of the snapshot */
 	/*
-	 * Equal at the replicas of one restored cluster. It differs from that of the saved state,
-	 * and also between two restores of one snapshot into different clusters or epochs.
+	 * Identifies this restore, and is the same on all replicas of the restored cluster. It
+	 * differs from the saved state's origin id, and between two restores of one snapshot into
+	 * different clusters or epochs.
 	 */
 	struct pbft_digest id;
 };

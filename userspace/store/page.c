@@ -82,7 +82,10 @@ static void session_sum_done(const struct session_sum *s, struct pbft_digest *ou
 
 /* ---- from the database ---------------------------------------------------------- */
 
-/* A client's replies are adjacent, so MDB_NEXT finds the next one unless their ring wraps. */
+/*
+ * Move @cur to the reply with @key, and return true if it exists. A client's replies are adjacent,
+ * so MDB_NEXT finds the next one unless the slot number, key[4], has wrapped to 0.
+ */
 static bool step_to(MDB_cursor *cur, u8 key[5], bool first, MDB_val *val)
 {
 	MDB_val k = { 5, key };
@@ -91,7 +94,7 @@ static bool step_to(MDB_cursor *cur, u8 key[5], bool first, MDB_val *val)
 	       k.mv_size == 5 && !memcmp(k.mv_data, key, 5);
 }
 
-/* The replies of one client, by ascending t. */
+/* Reads the stored replies of one client, in ascending order of their request timestamps t. */
 struct replies {
 	const struct pbft_view *view;
 	u32 client, loaded;
@@ -423,7 +426,10 @@ int pbft_page_entry_digest(u32 page, const struct pbft_page_entry *e,
 	return 0;
 }
 
-/* If @st is NULL, every value is hashed instead of being looked up locally. */
+/*
+ * Check the encoded page @data against @want. Values that the local state @st already has are not
+ * hashed again; if @st is NULL, every value is hashed.
+ */
 static int verify(struct pbft_store *st, struct pbft_page_sum *sum, u32 page,
 		  const struct pbft_tree_node *want, const void *data, u64 len)
 {
@@ -479,7 +485,10 @@ int pbft_page_verify_known(struct pbft_store *st, u32 page, const struct pbft_tr
 
 /* ---- installing ----------------------------------------------------------------- */
 
-/* Remove the records that a leaf refers to. Ignore an invalid leaf: the index may be damaged. */
+/*
+ * Remove the value, or the session with its replies, that the index of @page lists as @key. Ignore
+ * a key that cannot belong to @page, because the index may be damaged.
+ */
 static int remove_entry(struct pbft_store *st, u32 page, const u8 *key, u32 klen)
 {
 	const bool session = pbft_tree_page_space(page) == PBFT_SPACE_SESSION;

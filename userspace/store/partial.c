@@ -2,9 +2,10 @@
 /*
  * LMDB keeps all that a transaction writes in memory, so a large state is installed in several
  * transactions. Between the first and the last the tables hold neither the old state nor the new
- * one. The record "installing" marks that time, and the log head is absent, so that releases
- * which do not know the mark refuse the database. A start that finds the mark empties the state,
- * as if the database were new. The staged pages stay, so few must be fetched again.
+ * one. During that time the database has the marker record "installing". It also lacks its log
+ * head, so that releases which do not know the marker refuse it. A daemon that finds the marker at
+ * startup empties the state, as if the database were new. It keeps the pages that were fetched and
+ * staged, so few must be fetched again.
  */
 #include <errno.h>
 #include <stdio.h>

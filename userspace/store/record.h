@@ -16,13 +16,17 @@ struct pbft_undo_rec {
 	u8 key[];		/* followed by the value */
 } __packed;
 
-/* Undo records in chronological order. @head is the log position when they were written. */
+/* Undo records in chronological order. @head is the last executed batch when they were written. */
 struct pbft_undo_chunk {
 	__le64 head;
 	u8 recs[];
 } __packed;
 
-#define PBFT_UNDO_KEY	12	/* be64 snapshot, be32 part: 0 is the root digest, then chunks */
+/*
+ * Length of a key in the undo log: the snapshot's sequence number as be64, then a part number as
+ * be32. Part 0 has the snapshot's root digest, and the later parts are chunks.
+ */
+#define PBFT_UNDO_KEY	12
 
 /* Return the open transaction's cursor for @table. */
 int pbft_undo_cursor(struct pbft_store *st, enum pbft_table table, MDB_cursor **cur);
@@ -47,9 +51,9 @@ int pbft_changes_add(struct pbft_store *st, struct pbft_changes *c, enum pbft_ta
 		     const MDB_val *key, const MDB_val *val);
 /* Record a snapshot of the state that is about to be committed, and prune those before @oldest. */
 int pbft_undo_checkpoint(struct pbft_store *st, u64 oldest);
-/* Stop logging, because the state is being replaced and older snapshots cannot be restored. */
+/* Stop writing undo records, because the state is being replaced and older snapshots are lost. */
 void pbft_undo_stop(struct pbft_store *st);
-/* The write transaction has ended. */
+/* Call when the write transaction has ended. An abort rewinds the undo log's position. */
 void pbft_undo_ended(struct pbft_store *st, bool committed);
 
 /*
@@ -61,7 +65,7 @@ void pbft_view_close(struct pbft_view *v);
 int pbft_view_get(struct pbft_store *st, const struct pbft_view *v, MDB_dbi dbi,
 		  const void *key, size_t klen, MDB_val *val);
 
-/* An iterator over the leaves of a page. */
+/* An iterator over the leaves of a page, which are its entries in the index table st->leaf. */
 struct pbft_leaf_walk {
 	MDB_val key, val;	/* as stored: the key is prefixed with the page number */
 	MDB_cursor *cur;
@@ -110,7 +114,7 @@ struct pbft_session_rec {
 struct pbft_reply_rec {
 	__le64 t;
 	__le32 status;
-	u8 digest[PBFT_DIGEST_LEN];	/* of the bytes */
+	u8 digest[PBFT_DIGEST_LEN];	/* of @data */
 	u8 data[];
 } __packed;
 
@@ -160,7 +164,7 @@ int pbft_page_each_reply(const struct pbft_page_entry *e,
 			 int (*fn)(void *arg, u64 t, u32 status, const void *data,
 				   u32 len), void *arg);
 
-/* As LMDB orders keys. */
+/* Compare two keys in LMDB's order: bytewise, with a prefix before the longer key. */
 static inline int pbft_key_cmp(const void *a, u32 alen, const void *b, u32 blen)
 {
 	int c = memcmp(a, b, min(alen, blen));
@@ -181,7 +185,7 @@ int pbft_store_write_name(struct pbft_store *st);
  * which means the key-value store.
  */
 int pbft_store_check_name(struct pbft_store *st, bool named);
-/* Check that a fetched state is of our service. */
+/* Check that a fetched state belongs to the service that this daemon runs. */
 int pbft_store_check_state(struct pbft_store *st);
 
 /* apply/skip.c: is operation @number of batch @seq to be skipped? Return 1, 0 or -errno. */
@@ -199,9 +203,9 @@ int pbft_store_members_execute(struct pbft_op *op);
 /* diff.c: log how the staged pages of @target differ from our snapshot at @seq. */
 void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq);
 
-/* session.c: *@known is set if @client has a session. Return 0 or -errno. */
 /* Return the id by which services know @client: for a sub-client, its owner's registered id. */
 u32 pbft_store_key_owner(const struct pbft_store *st, u32 client);
+/* session.c: load the session of @client, and set *@known if it has one. Return 0 or -errno. */
 int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_session *s, bool *known);
 void pbft_store_session_damaged(struct pbft_store *st, u32 client);
 int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft_session *s,
@@ -209,12 +213,18 @@ int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft
 int pbft_store_save_reply(struct pbft_store *st, u32 client, u64 t, u8 status, const void *data,
 			  u32 len);
 int pbft_store_drop_replies(struct pbft_store *st, u32 client);
-/* apply/batch.c: execute a read. Return 1 with a result unchanged since *@since, 0 without. */
+/*
+ * apply/batch.c: execute a read-only request. Return 1 with a result that has not changed since
+ * batch *@since, 0 if the request gets no answer, or -errno.
+ */
 int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 			    struct pbft_store_results *res, u64 *since);
 /* apply/read.c: the result of the current read must not be cached. */
 void pbft_recent_uncached(struct pbft_store *st);
-/* apply/read.c: the current batch changes @key, changes everything, or has been applied. */
+/*
+ * apply/read.c: track changes for read-only requests. These record that the current batch changes
+ * @key, that it invalidates all cached results, and that it has been applied.
+ */
 void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen);
 void pbft_recent_all_changed(struct pbft_store *st);
 void pbft_recent_batch(struct pbft_store *st);
@@ -283,7 +293,10 @@ enum pbft_table pbft_store_table(const struct pbft_store *st, MDB_dbi dbi,
 MDB_dbi pbft_store_dbi(const struct pbft_store *st, enum pbft_table table);
 void pbft_boot_id(char out[40]);
 
-/* The record in the meta database that a run leaves for the next one. */
+/*
+ * Stored in the meta table at startup and shutdown, so that the next start can tell whether the
+ * machine crashed while the database was in use.
+ */
 struct pbft_run_rec {
 	char boot_id[40];
 	u8 clean;

@@ -7,7 +7,7 @@
 #include "cache.h"
 #include "scan.h"
 
-/* Deleted keys that one step may skip before the cache must be flushed. */
+/* If one step of a scan skips this many deleted keys, the cache is flushed to LMDB afterwards. */
 #define DELETED_MAX	256
 
 static int compare(const MDB_val *a, const MDB_val *b)

@@ -105,7 +105,7 @@ int pbft_scrub_entries(struct pbft_store *st, const struct pbft_view *v, u32 pag
 	int err = record_damage(st, check_bytes(st, v, page, want, bytes), PBFT_SCRUB_BYTES,
 				&bad);
 
-	/* A summed page has no stored value digests. */
+	/* In state format 2, a page of keys has no stored value digests to check. */
 	if (!err && !want->summed)
 		err = record_damage(st, check_digests(st, v, page, want), PBFT_SCRUB_DIGESTS, &bad);
 	return err ? err : bad;
@@ -137,8 +137,9 @@ static u32 entry_page(enum pbft_scrub_table table, const u8 *key, u32 klen)
 }
 
 /*
- * Is the entry in its page's index, as @txn sees both? For a restored snapshot @txn sees a later
- * state, but the entry and the index are still consistent. Return 1, 0 or -errno.
+ * Does the page index in @txn list the entry @key? For a snapshot that was restored from the undo
+ * log, @txn sees a later state, but its entries and its index still agree with each other. Return
+ * 1, 0 or -errno.
  */
 static int is_indexed(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table table,
 		      const u8 *key, u32 klen)

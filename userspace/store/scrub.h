@@ -33,7 +33,7 @@ int pbft_scrub_put(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t k
 		   const void *val, size_t vlen);
 int pbft_scrub_del(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t klen);
 
-/* Does the tree of @s hash to its root? */
+/* Do the page digests of the snapshot @s hash to its root digest? */
 bool pbft_scrub_tree(const struct pbft_snapshot *s);
 
 /*

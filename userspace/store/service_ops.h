@@ -12,8 +12,9 @@
 struct pbft_op;
 
 /*
- * The lease clock runs in ms. A correct voter's estimate of it advances no faster than real time,
- * and stays within PBFT_TICK_LEAD of the last value that the voter has seen.
+ * The lease clock, the replicated time against which leases expire, counts milliseconds. A correct
+ * voter's estimate of it advances no faster than real time, and stays within PBFT_TICK_LEAD of the
+ * last clock value that the voter has seen.
  */
 #define PBFT_TICK_LEAD		600
 
@@ -32,17 +33,18 @@ struct pbft_service_ops {
 	bool refuses;
 	/* The service answers read-only requests, identically for all clients. */
 	bool reads;
-	/* Open clients use the key-value operations, on their own keys only. */
+	/* Open (unregistered) clients may use only key-value operations, on their own keys. */
 	bool confines;
 	/*
-	 * The service enforces st->limit and bounds its own writes, so the store refuses no write.
+	 * The service itself enforces the size limit st->limit and bounds the writes of each
+	 * operation, so the store refuses no write.
 	 */
 	bool enforces_limit;
 	/* Optional: clients may follow the records whose keys have this prefix (apply/follow.c). */
 	const char *publishes;
 	/*
-	 * Optional: announce the operations that will be executed next, in this order. All
-	 * functions return 0, or a fatal -errno with st->err.
+	 * Optional: tell the service which operations will be executed next, in this order. All
+	 * callbacks return 0, or a fatal -errno with st->err.
 	 */
 	int (*begin)(const struct pbft_service_ops *s, struct pbft_store *st,
 		     const struct pbft_log_head *head, const struct pbft_store_req *const *reqs,
@@ -60,8 +62,9 @@ struct pbft_service_ops {
 	 */
 	bool (*crashed)(const struct pbft_service_ops *s);
 	/*
-	 * Optional, for a service with a lease clock. The daemons submit ticks while needs_ticks()
-	 * returns 1. The result of a tick is the clock, as 8 bytes.
+	 * Optional, for a service with a lease clock. The daemons submit ticks, the operations that
+	 * advance this clock, while needs_ticks() returns 1. The result of a tick is the clock, as
+	 * 8 bytes.
 	 */
 	int (*needs_ticks)(struct pbft_store *st);
 	int (*tick)(struct pbft_op *op, const struct pbft_tick *tick);

@@ -47,7 +47,10 @@ static int change_cmp(const void *a, const void *b)
 	return c ? c : x->order < y->order ? -1 : x->order > y->order;
 }
 
-/* Find the first change at or after @since of this record, or else of a later record. */
+/*
+ * Return the position in p->c of the first undo record for @table and @key whose number is at least
+ * @since. If there is none, return the position of the next higher key.
+ */
 static u32 lower_bound(const struct pbft_undo_index *p, u32 since, enum pbft_table table,
 		       const void *key, u32 klen)
 {
@@ -170,7 +173,7 @@ static const struct pbft_undo_rec *changed_leaf(struct pbft_leaf_walk *w)
 	return NULL;
 }
 
-/* Skip the later changes of the same leaf. */
+/* Advance the iterator past all undo records that have the same key as @r. */
 static void changed_leaf_done(struct pbft_leaf_walk *w, const struct pbft_undo_rec *r)
 {
 	const struct pbft_undo_index *p = w->view.past;
@@ -239,7 +242,7 @@ struct restore {
 		struct pbft_digest root;
 	} found[PBFT_SNAPSHOTS_MAX];
 	u32 part;		/* last chunk read for the last snapshot */
-	u64 head;		/* the state that the undo log starts from */
+	u64 head;		/* the last batch whose changes the undo log covers */
 };
 
 static int index_add(struct restore *re, const struct pbft_undo_rec *rec)

@@ -20,7 +20,7 @@ struct pbft_store_opts {
 	const char *dir;
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */
 	const struct pbft_service_ops *next_service;	/* another version of @service, or NULL */
-	bool any_version;	/* execute with @service, whatever version the state names */
+	bool any_version;	/* use @service even if the state requires another version */
 	u64 cluster;		/* 0: any, for reading only */
 	u32 epoch, self;	/* @self is PBFT_N_MAX on a non-voting member */
 	bool follows;	/* the database may be of an earlier epoch: see pbft_store_set_epoch() */
@@ -32,7 +32,7 @@ struct pbft_store_opts {
 	bool uses_limit_ids;	/* as pbft_cluster_uses_limit_ids() */
 	bool uses_subclient_ids;	/* as pbft_cluster_uses_subclient_ids() */
 	enum pbft_sync sync;
-	size_t map_size;	/* our vote on the limit, in bytes of keys and values */
+	size_t map_size;	/* the size limit that we vote for, in bytes of keys and values */
 	size_t space;		/* address space for the whole file; 0: choose an ample size */
 	bool check;		/* verify everything before use */
 	bool read_only;
@@ -43,7 +43,7 @@ struct pbft_store_opts {
 	int stop_fd;		/* when readable, the check is aborted with -EINTR; 0: none */
 };
 
-/* In the database directory: see pbftd/config/node_config.h. */
+/* The subdirectory of the database with the membership files: see pbftd/config/node_config.h. */
 #define PBFT_MEMBERS_DIR	"members"
 #define PBFT_STORE_MAP_DEFAULT	(16ull << 30)
 #define PBFT_SNAPSHOTS_MAX	40	/* more than the checkpoints of any log window, L / K */
@@ -62,8 +62,8 @@ struct pbft_voters;
 struct pbft_waiters;
 
 /*
- * A readable state: the one that @txn sees or, with @past, the one that results from undoing the
- * changes in @past from number @since on.
+ * A readable version of the state: the one that @txn sees or, if @past is set, an earlier one that
+ * results from applying the undo records in @past whose numbers are at least @since.
  */
 struct pbft_view {
 	MDB_txn *txn;
@@ -77,7 +77,7 @@ struct pbft_snapshot {
 	u64 seq;
 	struct pbft_view view;
 	struct pbft_tree tree;
-	u64 asked_at;		/* last request by a peer; 0: never */
+	u64 asked_at;		/* when a peer last requested a part of it; 0: never */
 };
 
 #define PBFT_PINS	8
@@ -177,7 +177,7 @@ struct pbft_store {
 	struct pbft_tentative_batch tentative;
 	MDB_txn *txn;			/* the open write transaction, or NULL */
 	MDB_txn *reader;		/* serves lookups while there is no @txn, or NULL */
-	struct pbft_background *background;	/* NULL until its first checkpoint */
+	struct pbft_background *background;	/* the commit thread; NULL until first used */
 	u64 committed;			/* the last batch whose commit has begun */
 	int lock_fd;
 	struct pbft_store_opts opts;
@@ -187,7 +187,11 @@ struct pbft_store {
 	bool summed;			/* the state has format 2 */
 	struct pbft_sums *sums;		/* NULL: not loaded */
 	DECLARE_BITMAP(dirty, PBFT_TREE_PAGES);
-	u32 prepared;			/* level 2 nodes hashed ahead; their parents may be stale */
+	/*
+	 * Number of level 2 nodes of @tree that were hashed in advance of the next checkpoint.
+	 * Their parents may be out of date.
+	 */
+	u32 prepared;
 	DECLARE_BITMAP(sound, PBFT_TREE_PAGES);	/* verified by this process */
 	DECLARE_BITMAP(damaged, PBFT_TREE_PAGES);	/* found damaged by this process */
 	bool btree_corrupt;	/* LMDB's B-tree is corrupt, so all pages must be replaced */
@@ -203,7 +207,7 @@ struct pbft_store {
 	struct pbft_skipped *skipped;	/* operations to refuse; NULL: not loaded yet */
 	u32 n_skipped;
 	struct pbft_members members;	/* as of the last pbft_store_members() or batch */
-	struct pbft_failed {		/* set when the service fails again on the retry */
+	struct pbft_failed {		/* set if the service fails again after a restart */
 		struct pbft_log_head head;
 		u32 number;		/* the failing operation; 0: no failure */
 		bool crashed;		/* it failed on its own, not for lack of time or memory */
@@ -220,12 +224,18 @@ struct pbft_store {
 	u64 held_bytes;
 	struct pbft_pin pins[PBFT_PINS];
 	u64 used, limit;	/* bytes of keys and values, and their limit */
-	/* A client tried to pack operations; local, not part of the state. */
+	/*
+	 * A client has tried to pack operations, which needs cluster version 1. This flag is local,
+	 * and not part of the replicated state.
+	 */
 	bool wants_cluster_version;
-	bool limit_replicated;	/* @limit is from the state (apply/limit.c), not announced */
+	bool limit_replicated;	/* @limit was decided by votes in the log (apply/limit.c) */
 	u64 limit_falls_at;	/* the first batch with a lower limit; 0: none is pending */
 	u32 installs;		/* number of fetched states installed */
-	/* Open-client requests within their relays' quotas that this process has examined. */
+	/*
+	 * Number of open clients' requests that this process has examined, not counting those that
+	 * exceeded their relay's quota.
+	 */
 	u32 open_requests;
 	bool refused;		/* a write was refused because of the limit */
 	char err[PBFT_ERR_MAX];

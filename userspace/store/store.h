@@ -36,7 +36,10 @@ int pbft_store_set_epoch(struct pbft_store *st, u32 epoch, u32 self);
 int pbft_store_members(struct pbft_store *st);
 /* Return the last batch of our epoch according to st->members, or 0 if it is not known. */
 u64 pbft_store_epoch_end(const struct pbft_store *st);
-/* Return the last batch that may be answered LOGGED, given free space up to batch @safe_seq. */
+/*
+ * Return the last batch whose requests may get a LOGGED reply, which is sent before execution,
+ * given that the store is sure to have space up to batch @safe_seq.
+ */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq);
 
 /* ---- execution (apply/batch.c) ----------------------------------------- */
@@ -78,8 +81,8 @@ int pbft_tentative_confirm(struct pbft_store *st);
 /* Roll back the tentative batch and discard it. */
 int pbft_tentative_rollback(struct pbft_store *st);
 /*
- * Roll back the tentative batch temporarily, until it is kept or discarded. st->head is then the
- * head before that batch.
+ * Roll back the tentative batch temporarily, until it is confirmed or discarded. st->head is then
+ * the head before that batch.
  */
 int pbft_tentative_suspend(struct pbft_store *st);
 /**
@@ -94,9 +97,12 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 		    struct pbft_result *res, u64 *since);
 /* Return the invalidation tags of the last read, or NULL if its result must not be cached. */
 const struct pbft_tags *pbft_recent_read_tags(const struct pbft_store *st);
-/* Return the tags changed since the last call, valid until the next batch. NULL means all. */
+/*
+ * Return the invalidation tags of the keys that were written since the last call, or NULL if all
+ * cached results are stale. The list is valid until the next batch.
+ */
 const struct pbft_tags *pbft_recent_changes(struct pbft_store *st);
-/* Makes all that was applied durable. */
+/* Make all applied batches durable, except a tentative one. */
 int pbft_store_commit(struct pbft_store *st);
 /*
  * Commit if opts.sync requires durability before results are returned. Otherwise the changes
@@ -121,8 +127,8 @@ struct pbft_traced {
 };
 
 /*
- * Return the first traced operation at or after @number of batch @seq, or the one @skip entries
- * later. Return NULL if there is none, or it is no longer kept.
+ * Return the checksum record of the first operation at or after @number of batch @seq, or the
+ * record @skip entries later. Return NULL if there is none, or it is no longer kept.
  */
 const struct pbft_traced *pbft_traced_from(struct pbft_store *st, u64 seq, u32 number, u32 skip);
 
@@ -156,8 +162,9 @@ int pbft_quota_uncharge(struct pbft_store *st, const u8 *key, u32 klen);
 /* Recompute st->used after the state was loaded or replaced. */
 int pbft_store_compute_usage(struct pbft_store *st);
 /*
- * Return the last batch that cannot hit the limit if no batch exceeds @batch_limit bytes, or 0 if
- * that is unknown. Call before executing a batch, because a rollback may restore what it deletes.
+ * Return the last batch that cannot reach the store's size limit if no batch exceeds @batch_limit
+ * bytes, or 0 if that is unknown. Call this before executing a batch, because the space that a
+ * tentative batch frees is taken again if the batch is rolled back.
  */
 u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit);
 
@@ -180,7 +187,10 @@ int pbft_store_write_checkpoint(struct pbft_store *st, u64 oldest);
 u64 pbft_store_evict_snapshots(struct pbft_store *st);
 /* Keep a snapshot of the committed state, which is that after batch @seq. */
 int pbft_store_take_snapshot(struct pbft_store *st, u64 seq);
-/* Call between batches to hash ahead when a checkpoint is near. Return 0, or -errno. */
+/*
+ * Call between batches. When a checkpoint is near, this hashes some of the changed pages in
+ * advance, so that the checkpoint takes less time. Return 0, or -errno.
+ */
 int pbft_store_prehash(struct pbft_store *st);
 /* Drop the snapshots before @seq, but always keep the last two. */
 void pbft_store_discard(struct pbft_store *st, u64 seq);
@@ -203,16 +213,20 @@ int pbft_store_root(struct pbft_store *st, struct pbft_digest *root);
  */
 int pbft_store_checkpoint_start(struct pbft_store *st);
 /*
- * Collect that checkpoint. Return 1 with its head and digest once it is durable, 0 if none was
- * started or if it is still running and @wait is false, or -errno with st->err.
+ * Get the result of pbft_store_checkpoint_start(). Return 1 with its head and digest once it is
+ * durable, 0 if none was started or if it is still running and @wait is false, or -errno with
+ * st->err.
  */
 int pbft_store_checkpoint_collect(struct pbft_store *st, bool wait, struct pbft_log_head *head,
 				  struct pbft_digest *root);
-/* Is there a checkpoint that has not been collected? */
+/* Has a checkpoint been started whose result has not been collected yet? */
 bool pbft_store_checkpoint_pending(const struct pbft_store *st);
-/* Is the thread yet to be joined? Until then it owns the write transaction, tree and sums. */
+/*
+ * Is the checkpoint thread yet to be joined? Until then it owns the write transaction, the Merkle
+ * tree and the page hashes in st->sums.
+ */
 bool pbft_store_busy(const struct pbft_store *st);
-/* Wait for the thread. Return 0, or its -errno with st->err. */
+/* Wait for the checkpoint thread. Return 0, or its -errno with st->err. */
 int pbft_store_join(struct pbft_store *st);
 void pbft_background_free(struct pbft_store *st);
 
@@ -221,9 +235,9 @@ void pbft_background_free(struct pbft_store *st);
 /* As pbft_store_snapshot(), but include pinned snapshots and record the peer's request. */
 struct pbft_snapshot *pbft_store_peer_snapshot(struct pbft_store *st, u64 now, u64 seq,
 					       const struct pbft_digest *root);
-/* Return true if @s was pinned, in which case the store owns it. */
+/* Keep @s open if a peer is fetching it. Return true if so, in which case the store owns it. */
 bool pbft_store_pin(struct pbft_store *st, struct pbft_snapshot *s, u64 now);
-/* Close the pins that have expired, or all if @now is U64_MAX. */
+/* Close the pinned snapshots that have expired, or all of them if @now is U64_MAX. */
 void pbft_store_unpin(struct pbft_store *st, u64 now);
 
 /* ---- pages (page.c) ------------------------------------------------------ */
@@ -267,7 +281,7 @@ int pbft_page_current(struct pbft_store *st, u32 page, struct pbft_tree_node *ou
 
 /* Bring st->tree up to date with the state at st->head, in a transaction. */
 int pbft_store_update_tree(struct pbft_store *st);
-/* Refresh and commit, unless there is nothing to write. */
+/* Bring st->tree up to date and commit, unless there is nothing to write. */
 int pbft_store_commit_tree(struct pbft_store *st);
 /* Stage a verified page for pbft_store_install() in the database, where it survives a restart. */
 int pbft_store_stage(struct pbft_store *st, u32 page,
@@ -284,9 +298,12 @@ int pbft_store_spill(struct pbft_store *st);
 int pbft_store_staged(struct pbft_store *st, u32 page, const u8 **data);
 /* Mark all pages as not staged, without touching the database. */
 void pbft_store_reset_staged(struct pbft_store *st);
-/* Delete the staged pages, because the target was abandoned. */
+/* Delete the staged pages, because the state transfer that fetched them was abandoned. */
 int pbft_store_unstage(struct pbft_store *st);
-/* Does @page match @want, either in the refreshed state or as a staged page? */
+/*
+ * Does @page match @want, either in the local state or as a staged page? A dirty local page never
+ * matches, so call pbft_store_update_tree() first.
+ */
 bool pbft_store_has_page(const struct pbft_store *st, u32 page,
 			 const struct pbft_tree_node *want);
 /**
@@ -322,9 +339,9 @@ int pbft_store_sync_dirs(struct pbft_store *st);
 
 /* ---- keys (open.c) ------------------------------------------------------------ */
 
-/* The generation of our keys that was used last. -ENOENT: not recorded. */
+/* Get the key generation that this replica used last. Return -ENOENT if none is recorded. */
 int pbft_store_generation(struct pbft_store *st, u8 *generation);
-/* Durable on return. */
+/* Record the key generation. It is durable on return. */
 int pbft_store_set_generation(struct pbft_store *st, u8 generation);
 
 /* ---- verification (check.c) ------------------------------------------------ */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Keeps the sums of the pages in memory, and in the table "sums" for the next process.
+ * Keeps the homomorphic hashes ("sums") of the pages in memory, and also in the table "sums" so
+ * that they survive a restart.
  *
  * A sum has 2 KiB, so storing each changed one would cost a commit as much as the keys do. The
  * table therefore has the sums of an earlier time, followed by a log of the entries that were added
@@ -29,10 +30,13 @@ struct pbft_sums {
 	u32 n_pending;
 	u32 logged;		/* deltas in the table */
 	bool rewrite;		/* the table is out of date, or has a wrong sum */
-	bool changed;		/* in the open transaction */
+	bool changed;		/* a sum has changed in the open transaction */
 };
 
-/* The key of a sum is be32 page, and that of a log record be32 PAGES + the deltas before it. */
+/*
+ * In the table "sums", the key of a page's sum is the page number as be32. The key of a log record
+ * is PAGES plus the number of deltas that were logged before it.
+ */
 struct sum_rec {
 	__le64 size, index;
 	struct pbft_lthash hash;

@@ -49,8 +49,8 @@ static int begin_txn(struct pbft_store *st, bool read_only, MDB_txn **txn)
 }
 
 /*
- * The read transaction may predate a background commit. That is safe, because the cache still holds
- * the records of that commit.
+ * Return the write transaction if one is open, or else a read transaction. The latter may predate a
+ * background commit, which is safe because the cache still holds the records of that commit.
  */
 int pbft_store_read_txn(struct pbft_store *st, MDB_txn **txn)
 {

@@ -63,8 +63,8 @@ int pbft_undo_add(struct pbft_store *st, enum pbft_table table, const MDB_val *k
 }
 
 /*
- * Reading the old value and writing the new one use the same cursor, so that the key is not
- * searched for twice.
+ * Each table has one cursor, which is used both to read a record's old value and to write the new
+ * one, so that the key is searched for only once.
  */
 int pbft_undo_cursor(struct pbft_store *st, enum pbft_table table, MDB_cursor **cur)
 {

@@ -13,7 +13,7 @@ struct write {
 	struct pbft_digest vhash;	/* of the new value of a key */
 };
 
-/* The page's sum loses the old entry and gains the new one. */
+/* Remove the old entry from the page's homomorphic hash (sums.h), and add the new one. */
 static int update_sum(struct write *w)
 {
 	const MDB_val *k = w->key;

@@ -147,7 +147,10 @@ void pbft_app_destroy(struct pbft_app *app)
 	free(app);
 }
 
-/* Commit the final batches and drop their answers, which the new binding does not expect. */
+/*
+ * Before binding to the backend again, roll back a tentative batch, commit the others, and drop
+ * their unsent results, which the new binding does not expect.
+ */
 static int reset_for_bind(struct pbft_app *app)
 {
 	u32 i;
@@ -174,7 +177,7 @@ static int reset_for_bind(struct pbft_app *app)
 	return 0;
 }
 
-/* Each binding may have a different datagram size. */
+/* Set up state transfer and recovery, or update their @mtu, which may change with each binding. */
 static int prepare_transfer(struct pbft_app *app, u32 mtu)
 {
 	if (app->xfer)
@@ -285,7 +288,7 @@ void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 	check_store(app, pbft_generation_recv(&app->generation, peer, data, len, &done));
 	if (done)
 		return;
-	/* Answer executed batches first, because this message may complete an installation. */
+	/* Send pending results first, because this message may complete a state transfer. */
 	pbft_app_flush(app);
 	now = now_ns();
 	if (failed(app) || pbft_delay_recv(&app->wait, app->backend, now, data, len))

@@ -61,10 +61,11 @@ const struct pbft_recovery_report *pbft_app_recovery(const struct pbft_app *app)
 /* Return the store, for reading its usage and limit, or NULL for the null service. */
 const struct pbft_store *pbft_app_store(const struct pbft_app *app);
 /*
- * What the daemons have announced about the limit. The application must be bound and have a store.
+ * Return what the daemons have announced to each other about the store's size limit. The
+ * application must be bound and have a store.
  */
 struct pbft_announce *pbft_app_limit(struct pbft_app *app);
-/* Return the account of execution time used by the operations of open clients. */
+/* Return the time budget that is charged for executing the operations of open clients. */
 const struct pbft_time_budget *pbft_app_open_share(const struct pbft_app *app);
 const struct pbft_xfer_stats *pbft_app_xfer_stats(const struct pbft_app *app);
 

@@ -34,7 +34,7 @@ struct app_answer {
 	struct pbft_digest root;
 };
 
-/* What was executed in one transaction. */
+/* The answers to the batches of one group commit. They are sent after that commit. */
 struct app_group {
 	struct app_answer answers[GROUP_MAX];
 	u32 count;
@@ -98,19 +98,26 @@ static inline void check_backend(struct pbft_app *app, int rc)
 		fail(app, app->backend->err);
 }
 
-/* Checkpoints that were delayed for a peer must be reported before our own fetch starts. */
+/*
+ * Is it time to report the checkpoints that we have delayed to let a peer catch up? The delay also
+ * ends early when we need a state transfer ourselves.
+ */
 static inline bool delay_expired(const struct pbft_app *app)
 {
 	return app->wait.until && (app->fetch.wanted || now_ns() >= app->wait.until);
 }
 
-/* Tasks are dropped during the origin check. The binding that follows it delivers them again. */
+/*
+ * Must batches and reads be dropped? They are while a restored replica checks that its peers were
+ * restored from the same snapshot (origin_check.h). After the check the daemon binds again, and the
+ * backend redelivers the batches.
+ */
 static inline bool is_held(const struct pbft_app *app)
 {
 	return app->origin.waits || (app->origin.passed && app->backend->lost);
 }
 
-/* Nothing is cached during a recovery, because it repairs pages between batches. */
+/* Read results are not cached during a proactive recovery, which repairs pages between batches. */
 static inline bool may_cache(const struct pbft_app *app)
 {
 	return app->recovery_state != PBFT_RECOVERY_RUNNING;

@@ -75,7 +75,10 @@ struct pbft_backend_ops {
 	int (*set_addresses)(struct pbft_backend *b, u64 peers,
 			     const struct sockaddr_storage *addr);
 
-	/* Let the replica authenticate the votes on the store's limit. It may do so already. */
+	/*
+	 * Give the replica the keys of the client ids under which voters vote on the store's size
+	 * limit. It may have them already.
+	 */
 	int (*add_limit_clients)(struct pbft_backend *b);
 
 	/*
@@ -112,7 +115,7 @@ struct pbft_backend {
 	u64 safe_seq;		/* for pbft_allow_logged(): set before executed() */
 	/* The backend caches reads and needs their invalidation tags; valid after bind(). */
 	bool caches;
-	/* The cache also accepts results that no single READ has requested. */
+	/* The read cache also accepts the results for written keys and of packed READs. */
 	bool takes_entries;
 	struct pbft_cache_hints hints;	/* with @caches: set before executed(), read_done() */
 	bool tentative;		/* the application can roll back a batch: set before bind() */
@@ -137,7 +140,8 @@ static inline struct pbft_nl_recovery pbft_recovery_to_nl(const struct pbft_reco
 }
 
 /*
- * Return the replicas' latest health reports, or NULL, and query new ones. The caller frees them.
+ * Return the replicas' latest health reports, which the caller frees, or NULL. This also asks the
+ * replicas for new reports.
  */
 struct pbft_health_query *pbft_backend_query_health(struct pbft_backend *b);
 /* Has any replica recently received a message from one of @voters? Also true if unknown. */

@@ -155,9 +155,10 @@ static bool has_relayed(const struct pbft_store_req *reqs, u32 count)
 }
 
 /*
- * A service may execute all operations of a batch together, so a batch with an open client's
- * operation is charged to the open clients in full. Operations that no relay quota limits are not
- * charged, because a Byzantine replica could use them to keep every time budget exhausted.
+ * Execute a batch. If it has an open client's operation, charge all of its time to the open
+ * clients' time budget, because a service may execute the operations together. Operations that do
+ * not count against a relay's quota cause no charge, because a Byzantine replica could send any
+ * number of them to keep the budget exhausted.
  */
 static int execute(struct pbft_app *app, const struct pbft_log_head *head,
 		   const struct pbft_store_req *reqs, u32 count, bool tentative)

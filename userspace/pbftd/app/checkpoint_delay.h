@@ -19,7 +19,7 @@ struct pbft_delay {
 	} kept[PBFT_SNAPSHOTS_MAX];
 };
 
-/* Return true if the datagram was a WAIT. */
+/* Handle a peer's request to delay checkpoints. Return false if the datagram is something else. */
 bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, const void *data, u32 len);
 /*
  * Report the checkpoint to the backend, now or after the delay. This function and pbft_delay_end()

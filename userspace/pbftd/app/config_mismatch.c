@@ -29,7 +29,10 @@ static const char *refusal(u8 drop)
 	return "authentication fails; compare Mac, PublicKeys and Endpoints in the cluster files";
 }
 
-/* Anybody can forge a refused datagram, so the size of the table limits the rate of log lines. */
+/*
+ * Log why a client's messages are dropped. Anybody can forge such a message, so at most
+ * PBFT_CLIENTS_LOGGED lines are logged per REPEAT_AFTER.
+ */
 static void log_client(struct pbft_mismatch *m, const struct pbft_report *own, u64 now)
 {
 	const u32 id = le32_to_cpu(own->client);
@@ -97,8 +100,9 @@ void pbft_mismatch_check(struct pbft_mismatch *m, const struct pbft_health_query
 /* ---- endpoints --------------------------------------------------------------------- */
 
 /*
- * The source address of a peer's datagrams proves nothing, because a multihomed or NATed machine
- * sends from an address that it does not listen on. The evidence is that the peer never answers.
+ * Log that replica @id sends to us but never answers our queries, which suggests that we have a
+ * wrong endpoint for it. Comparing its source address would prove nothing, because a multihomed or
+ * NATed machine sends from an address that it does not listen on.
  */
 static void log_unreachable(struct pbft_backend *b, u32 id)
 {

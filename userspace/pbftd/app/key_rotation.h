@@ -23,7 +23,7 @@ int pbft_generation_bind(struct pbft_generation *g, struct pbft_store *st,
 			 struct pbft_backend *b);
 /* Advance our session keys to the next generation. */
 int pbft_generation_rotate(struct pbft_generation *g);
-/* Store a generation that was changed externally and is in use. *@done is set once it is stored. */
+/* Store the key generation after an administrator has changed it. *@done is set once stored. */
 int pbft_generation_record(struct pbft_generation *g, bool *done);
 /* Notify @peer that its messages are dropped because it has used the later @generation before. */
 void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Daemons announce to each other their --map-size, and whether they can vote on the store's limit
- * in the log (limit_voter.c). Until the state has a limit they use the announcements, as earlier
- * releases do: the limit is the largest size that all but f allow, and it changes at the start of a
- * second of agreed time. A replica that allows less follows the others, because its database maps
- * address space beyond its own limit (store/open.c).
+ * Daemons announce to each other their --map-size, and whether they can vote on the store's size
+ * limit in the log (limit_voter.c). Until such votes have decided a limit, each daemon derives it
+ * from the announcements, as earlier releases do: it is the largest size that all but f voters
+ * allow, and is updated once per second of agreed time. A replica with a smaller --map-size can
+ * follow the others, because its database maps more address space than that (store/open.c).
  */
 #ifndef PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
 #define PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
@@ -21,7 +21,10 @@ struct pbft_announce {
 	u64 slot;
 	u64 can_vote;		/* voters whose daemons can vote on the limit */
 	u64 has_keys;		/* voters whose replicas can authenticate those votes */
-	/* Voters that offer a version, for which all replicas need the voters' client keys. */
+	/*
+	 * Voters that offer a new service or cluster version. Offers use the same client ids as
+	 * votes on the limit, so all replicas then need the keys of those ids.
+	 */
 	u64 offering;
 	u64 logged;		/* the replicated limit that was logged last */
 	u64 ask_at;		/* earliest time to query the peers again */
@@ -32,16 +35,16 @@ struct pbft_announce {
 
 /* These three set st->limit. They return 0, or -errno with st->err. */
 int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pbft_backend *b);
-/* A batch of agreed time @time is about to be executed. */
+/* Call before executing a batch whose agreed time is @time. */
 int pbft_announce_batch(struct pbft_announce *r, u64 time);
-/* A state transfer has replaced the state. */
+/* Call after a state transfer has replaced the state. */
 int pbft_announce_installed(struct pbft_announce *r);
 
 /* Return false if the message is not an announcement. */
 bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32 len);
 /* Ask the other daemons to repeat their announcements, at most once a second. */
 void pbft_announce_ask(struct pbft_announce *r, u64 now);
-/* Announce whether our replica can authenticate the votes. */
+/* Announce whether our replica has the keys to authenticate votes on the size limit. */
 void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys);
 void pbft_announce_set_offering(struct pbft_announce *r, bool offering);
 /* Repeat our announcement periodically, and log a warning when space runs low. */

@@ -14,13 +14,22 @@
 
 #define IDLE		NSEC_PER_SEC
 #define BUSY		(100 * NSEC_PER_MSEC)
-/* The keys are installed repeatedly, because pbftctl syncconf removes them from the module. */
+/*
+ * Interval at which the replica is given the voters' client keys again, because pbftctl syncconf
+ * removes them from the module.
+ */
 #define REINSTALL	(10 * NSEC_PER_SEC)
 /* After this much silence, a voter is considered down and is no longer waited for. */
 #define SILENT		(30 * NSEC_PER_SEC)
-/* The migration is prepared in steps of this length, with equally long pauses between them. */
+/*
+ * The migration to state format 2 is prepared in steps of this length, with equally long pauses
+ * between them.
+ */
 #define PREPARE_STEP	(2 * NSEC_PER_MSEC)
-/* After this many Timeouts without a reply, a tick is sent again from a new session. */
+/*
+ * A tick of the lease clock that gets no reply within this many Timeouts is sent again from a new
+ * session.
+ */
 #define TICK_TIMEOUTS	20
 
 static void close_client(struct pbft_limit_voter *v)
@@ -83,7 +92,10 @@ static void install_keys(struct pbft_limit_voter *v, u64 now)
 	pbft_announce_set_has_keys(v->announce, !b->ops->add_limit_clients(b));
 }
 
-/* A primary without the keys would not order the vote, so wait briefly for the last voters. */
+/*
+ * Do enough replicas have the keys to authenticate our vote? Once a quorum has them, still wait
+ * briefly for the others, because a primary without the keys would not order the vote.
+ */
 static bool peers_have_keys(struct pbft_limit_voter *v, u64 now)
 {
 	const struct pbft_announce *r = v->announce;
@@ -141,7 +153,8 @@ static void vote(struct pbft_limit_voter *v)
 }
 
 /*
- * While a lower limit is pending, repeated votes bring an idle log to the batch where it applies.
+ * Vote if the state does not record our --map-size yet. Also vote repeatedly while a lower limit is
+ * pending, so that an idle cluster reaches the batch from which that limit applies.
  */
 static bool has_to_vote(const struct pbft_limit_voter *v, const struct pbft_limit *l)
 {
@@ -204,7 +217,10 @@ static int offers_migration(struct pbft_limit_voter *v, const struct pbft_cluste
 
 	if (st->summed)
 		return 0;
-	/* A commit performs the switch, and an idle cluster may take no checkpoint. */
+	/*
+	 * Format 2 is agreed, and the store switches at its next commit. Commit now, because an
+	 * idle cluster may not reach a checkpoint for a long time.
+	 */
 	if (is->active >= PBFT_VERSION_SUMMED)
 		return pbft_store_commit(st);
 	for (u32 id = 0; id < v->announce->backend->voters.n; id++)
@@ -303,13 +319,16 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 
 	if (!r || (now < v->due && v->wanted == r->st->wants_cluster_version))
 		return 0;
-	/* Announcements arrive just after the start, and the first vote should not wait. */
+	/* Poll faster just after the start, when the peers' announcements arrive, to vote early. */
 	v->began = v->began ?: now;
 	v->due = now + (now - v->began < IDLE ? BUSY : IDLE);
 	pbft_client_poll(v->client, 0);
 	if (v->failed)
 		close_client(v);
-	/* Earlier releases have no service with a clock, so none of their daemons can be a voter. */
+	/*
+	 * A service with a lease clock does not exist in earlier releases, so with such a service
+	 * there is no need to check that all voters can vote.
+	 */
 	has_clock = pbft_service_of(r->st)->tick;
 	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?:
 		update_cluster_version(v, now) ?: has_to_tick(v, now);

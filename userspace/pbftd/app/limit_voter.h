@@ -31,7 +31,7 @@ struct pbft_limit_voter {
 	 * When the last voter that cannot vote on the limit fell silent; 0: such a voter is alive.
 	 */
 	u64 silent_since;
-	u64 quorum_since;		/* since when a quorum has those keys; 0: it has not */
+	u64 quorum_since;		/* since when a quorum has the voters' client keys, or 0 */
 	u64 began, due;
 };
 

@@ -8,7 +8,8 @@
 #include "pbftd/transfer/fetch.h"
 
 #define ASK_INTERVAL	(100 * NSEC_PER_MSEC)
-#define LINGER		(2 * NSEC_PER_SEC)	/* lets the peers learn of the mismatch, too */
+/* Delay before exiting on a mismatch, so that the peers learn of it too. */
+#define LINGER		(2 * NSEC_PER_SEC)
 /* Value of the header's rid field that marks an answer. */
 #define ANSWER		1
 
@@ -64,7 +65,7 @@ static void report(struct pbft_origin_check *c, u32 peer, const struct pbft_orig
 		return;
 	c->reported |= BIT_ULL(peer);
 	if (pbft_digest_eq(&m->id, &none))
-		pbft_log(LOG_WARNING, "replica %u was not restored from a snapshot, and this one from %08x: they do not work together until it has that state",
+		pbft_log(LOG_WARNING, "replica %u was not restored from a snapshot, but this one was, from %08x: the two cannot work together until that replica has the restored state",
 			 peer, short_id(&ours->snapshot));
 	else if (pbft_digest_eq(&m->snapshot, &ours->snapshot))
 		pbft_log(LOG_ERR, "replica %u was restored from the same snapshot with different members or clients: they do not work together",
@@ -81,7 +82,8 @@ static void count(struct pbft_origin_check *c, u32 peer, bool same)
 	c->same = same ? c->same | BIT_ULL(peer) : c->same & ~BIT_ULL(peer);
 	c->other = same ? c->other & ~BIT_ULL(peer) : c->other | BIT_ULL(peer);
 	if (pbft_is_quorum(&b->voters, c->same | BIT_ULL(b->self))) {
-		pbft_log(LOG_NOTICE, "a quorum was restored from the same snapshot");
+		pbft_log(LOG_NOTICE,
+			 "a quorum was restored from the same snapshot: execution begins");
 		c->waits = false;
 		c->passed = true;
 		b->lost = true;		/* a new binding delivers the dropped batches again */

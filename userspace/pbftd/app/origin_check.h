@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A restored replica executes its first batch only when a quorum has the same origin
- * (store/origin.h). Otherwise replicas restored from different snapshots would give different
- * answers, until a state transfer silently replaced the state of some.
+ * A replica that was restored from a snapshot executes its first batch only when a quorum reports
+ * the same origin, that is, the same snapshot and membership (store/origin.h). Otherwise replicas
+ * restored from different snapshots would give different answers, until a state transfer silently
+ * replaced the state of some.
  */
 #ifndef PBFT_PBFTD_APP_ORIGIN_CHECK_H
 #define PBFT_PBFTD_APP_ORIGIN_CHECK_H
@@ -21,7 +22,10 @@ struct pbft_origin_check {
 	u64 fail_at;		/* no quorum is possible, so the daemon exits at this time */
 };
 
-/* These return 0, or -errno with st->err. A check that passes sets backend->lost. */
+/*
+ * These return 0, or -errno with st->err. When the check passes it sets backend->lost, so that the
+ * daemon binds again and receives the batches that it dropped meanwhile.
+ */
 int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 			   struct pbft_backend *b);
 /* *@done is set if the datagram was for this check. */

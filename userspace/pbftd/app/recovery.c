@@ -21,7 +21,7 @@
 #define STEP_STRAYS	256
 #define POLL_INTERVAL	(100 * NSEC_PER_MSEC)	/* polling interval while waiting */
 #define FETCH_MAX	(10000 * NSEC_PER_MSEC)	/* per page; then use a newer snapshot */
-/* Give up after this long without progress. */
+/* A recovery gives up after this long without progress. */
 #define STALL_TIMEOUT	(300000 * NSEC_PER_MSEC)
 
 enum phase {
@@ -154,7 +154,7 @@ int pbft_recovery_start(struct pbft_recovery *r, u64 now, bool scheduled)
 	err = r->ops->rotate(r->arg);
 	if (err)
 		return err;
-	pbft_log(LOG_NOTICE, "recovery begins%s", scheduled ? ", by schedule" : "");
+	pbft_log(LOG_NOTICE, "proactive recovery begins%s", scheduled ? ", by schedule" : "");
 	pbft_scrub_drop_cache(r->st);
 	r->report.scheduled = scheduled;
 	begin(r, now);
@@ -217,7 +217,10 @@ int pbft_recovery_clock(struct pbft_recovery *r, u64 now, u64 wall)
 
 /* ---- snapshots ---------------------------------------------------------------------------- */
 
-/* Query the stable checkpoint if we hold a snapshot that is not yet known to be certified. */
+/*
+ * Ask the backend for its last stable checkpoint, if our newest snapshot is not yet known to be of
+ * a stable one.
+ */
 static void ask_stable(struct pbft_recovery *r, u64 now)
 {
 	const struct pbft_store *st = r->st;
@@ -241,7 +244,10 @@ static const struct pbft_snapshot *newest(struct pbft_recovery *r, u64 now)
 	return NULL;
 }
 
-/* Return the reference snapshot: the newest if @newer, else the previous one. NULL: none yet. */
+/*
+ * Return the certified snapshot to check pages against, or NULL if there is none yet. Keep using
+ * the previous one as long as it exists, unless @newer asks for the newest.
+ */
 static const struct pbft_snapshot *select_snapshot(struct pbft_recovery *r, u64 now, bool newer)
 {
 	const struct pbft_snapshot *s = NULL;
@@ -308,7 +314,7 @@ static void found_stray(void *arg, u32 page, bool repaired)
 	mark_damaged(r, page);
 	if (repaired) {
 		/*
-		 * If the page has other damage too, it counts as repaired only once that damage is.
+		 * A page that also has other damage counts as repaired only when that is fixed too.
 		 */
 		r->report.repaired += !known;
 	} else if (!test_bit(page, r->lost)) {

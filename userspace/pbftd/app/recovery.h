@@ -58,7 +58,10 @@ u64 pbft_recovery_deadline(const struct pbft_recovery *r);	/* U64_MAX: none */
 
 /* A state transfer is replacing the state, so discard the findings and start over. */
 void pbft_recovery_restart(struct pbft_recovery *r, u64 now);
-/* The state has jumped to another log position. The jump does not count as the start of a slot. */
+/*
+ * Call when the state has jumped to another log position, as after a state transfer. The jump in
+ * agreed time does not trigger a scheduled recovery.
+ */
 void pbft_recovery_moved(struct pbft_recovery *r);
 /* Abandon the running recovery. */
 void pbft_recovery_abort(struct pbft_recovery *r);

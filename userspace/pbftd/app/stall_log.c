@@ -47,7 +47,7 @@ static void log_differences(struct pbft_stall_log *t, const struct pbft_health_q
 	}
 }
 
-/* Log a reason only if two consecutive checks find it. */
+/* Log why the replica is stalled, but only if two consecutive checks find the same reason. */
 static void log_reason(struct pbft_stall_log *t, const struct pbft_diagnosis *why)
 {
 	const enum pbft_diagnosis_kind logged = t->why.kind, last_reason = t->last_reason;

@@ -20,7 +20,7 @@ struct pbft_stall_log {
 	char differs[PBFT_N_MAX][PBFT_DIAG_LEN];
 	struct pbft_mismatch mismatch;
 	bool ignored;		/* a live replica has not answered the last query */
-	bool judged;		/* the answers to that query have been counted */
+	bool judged;		/* the answers to the last health query have been counted */
 	bool behind;		/* "behind" was logged, and "caught up" not yet */
 	u64 synced_at;		/* when the last transfer finished; 0: not yet, or already logged */
 	u64 target;

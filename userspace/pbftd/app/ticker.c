@@ -10,9 +10,9 @@
 #include "ticker.h"
 
 /*
- * A tick that takes OUTAGE Timeouts shows that the cluster was unavailable. The estimate then
- * pauses for GRACE Timeouts. Clients retransmit within eight Timeouts, so their renewals arrive
- * before their leases expire.
+ * If a tick takes OUTAGE times the cluster's Timeout to be answered, the cluster was unavailable.
+ * Our estimate of the lease clock then pauses for GRACE Timeouts. Clients retransmit within eight
+ * Timeouts, so their renewals arrive before their leases expire.
  */
 #define OUTAGE	3
 #define GRACE	10

@@ -18,7 +18,10 @@ bool pbft_control_poll(struct pbft_control *c);
 /* The functions below accept a NULL @c. */
 int pbft_control_fd(const struct pbft_control *c);
 void pbft_control_event(struct pbft_control *c, enum pbft_nl_event event, u32 suspect);
-/* Call while the database is still locked, because afterwards another daemon may own the path. */
+/*
+ * Remove the socket's file. Call this while the database is still locked, because afterwards
+ * another daemon may own the path.
+ */
 void pbft_control_unlink(struct pbft_control *c);
 /* Call once the replica has released everything. @errmsg is the shutdown error, or "". */
 void pbft_control_close(struct pbft_control *c, const char *errmsg);

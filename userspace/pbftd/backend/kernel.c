@@ -258,7 +258,10 @@ static int bind_with(struct kernel *k, const struct pbft_nl_head *head, u32 ring
 	pbft_nl_use_ring(k->nl, ring_size);
 	pbft_nl_use_extensions(k->nl, true);
 	rc = pbft_nl_bind(k->nl, k->name, head, k->b.tentative, &k->bound);
-	/* The module may be older, or RLIMIT_MEMLOCK may suffice for one ring only. */
+	/*
+	 * On these errors, retry without the extensions such as the answer ring: an older module
+	 * may lack them, or RLIMIT_MEMLOCK may suffice for one ring only.
+	 */
 	if (rc != -EINVAL && rc != -EDQUOT)
 		return rc;
 	pbft_nl_use_extensions(k->nl, false);
@@ -369,7 +372,10 @@ static int kernel_recovery(struct pbft_backend *b, const struct pbft_recovery_re
 			   pbft_nl_recovery(k->nl, k->bound.id, &nl));
 }
 
-/* Commands with a reply need their own socket, because the bound one does not wait for replies. */
+/*
+ * Open a second netlink socket for commands that have a reply, because the socket that is bound to
+ * the instance does not wait for replies.
+ */
 static int open_admin(struct kernel *k)
 {
 	return k->admin ? 0 : pbft_nl_open(&k->admin, k->b.err, sizeof(k->b.err));

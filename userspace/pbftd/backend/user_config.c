@@ -37,7 +37,7 @@ void pbft_user_status(struct user *u, struct pbft_nl_status *out)
 			 d.peer, d.setting, (unsigned long long)d.theirs, (unsigned long long)d.ours);
 }
 
-/* The counter is omitted if memory runs out. */
+/* Append a counter to @counters, or omit it if memory runs out. */
 static void add_counter(struct pbft_nl_counters *counters, const char *name, u64 value)
 {
 	struct pbft_nl_counter *c = pbft_nl_counter_add(counters);
@@ -177,7 +177,10 @@ static int replace_cluster(struct user *u, struct pbft_cluster *c, char *err, si
 		pbft_cluster_close(c);
 		return rc;
 	}
-	/* If this fails, the daemon tries again by pbft_user_add_limit_clients(). */
+	/*
+	 * Keep the client ids under which voters vote on the size limit. If this fails, the daemon
+	 * adds them later by pbft_user_add_limit_clients().
+	 */
 	if (u->cluster->limit_clients)
 		pbft_cluster_add_limit_clients(c);
 	rc = set_nodes(u, c);

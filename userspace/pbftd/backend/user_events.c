@@ -11,7 +11,7 @@
 static void evidence(struct pbft_notify *t, u32 who)
 {
 	if (who < 64 && !(t->evidence & BIT_ULL(who)))
-		pbft_log(LOG_WARNING, "replica %u has sent contradictory messages: it has repaired a state that differed, runs twice, or is Byzantine", who);
+		pbft_log(LOG_WARNING, "replica %u has sent contradictory messages: either its state had diverged and was repaired, two copies of it are running, or it is Byzantine", who);
 	t->evidence |= who < 64 ? BIT_ULL(who) : 0;
 }
 
@@ -54,7 +54,10 @@ void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *ev)
 	}
 }
 
-/* A replica that has lost its database restarts with the first key generation. */
+/*
+ * Log and notify the peers that use an outdated key generation. A replica that has lost its
+ * database does so, because it restarts with the first generation.
+ */
 static void check_peer_keys(struct pbft_notify *t, u64 now, struct pbft_app *app,
 			    const struct pbft_replica_warnings *signs)
 {

@@ -17,7 +17,10 @@ static const char *first_difference(const char *text, const char *other)
 	return line;
 }
 
-/* Ignore revoked clients, because they are dropped from the file later, without a new change. */
+/*
+ * Return @c as text for a comparison. Leave out revoked clients, because the cluster drops them
+ * from its file later without advancing the change number.
+ */
 static char *text_without_revoked(const struct pbft_cluster *c)
 {
 	struct pbft_cluster *copy;
@@ -77,7 +80,7 @@ void pbft_given_file_check(const struct pbft_node_config *p)
 	if (same_change(given, own))
 		warn_if_edited(p, given);
 	else if (given->cfg.epoch <= own->cfg.epoch && given->change <= own->change)
-		pbft_log(LOG_WARNING, "%s is out of date (epoch %u, change %u) and has no effect: the daemon uses %s/cluster.conf (epoch %u, change %u), and a restore must begin with that file",
+		pbft_log(LOG_WARNING, "%s is out of date (epoch %u, change %u) and has no effect: the daemon uses %s/cluster.conf (epoch %u, change %u), which is also the file to use when restoring a snapshot",
 			 path, given->cfg.epoch, given->change, p->dir, own->cfg.epoch, own->change);
 	pbft_cluster_close(given);
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Watches the key file while the daemon runs. With administrators each epoch writes a new key into
- * it, so a tool that restores the file leaves the only copy of that key in this process.
+ * Watches the key file while the daemon runs. In a cluster with administrators, the daemon writes a
+ * new key into the file for each epoch. If another program then puts the old file back, this
+ * process has the only copy of the new key.
  */
 #include <pbft/key.h>
 

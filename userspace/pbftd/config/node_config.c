@@ -60,7 +60,10 @@ static int derive_sign_key(struct pbft_node_config *p, u8 sign_key[32], const u8
 
 #define refuse(p, rc, ...)	(snprintf((p)->err, sizeof((p)->err), __VA_ARGS__), rc)
 
-/* Is @key that of a member in the later of our two cluster files? Return 1, 0 or -errno. */
+/*
+ * Is @key that of a member in the newer of two cluster files, the one given by -c and the one
+ * stored with the database? Return 1, 0 or -errno.
+ */
 static int is_member_key(struct pbft_node_config *p, const u8 key[32])
 {
 	struct pbft_cluster *own;
@@ -114,8 +117,8 @@ static int load_next_key(struct pbft_node_config *p)
 }
 
 /*
- * Detect an Epoch that was raised by hand: an epoch agreed in the log has new keys. Switching to
- * any other epoch would destroy the journal.
+ * Was the Epoch in @given raised by hand? An epoch that was agreed in the log has new keys, so a
+ * higher Epoch with only known keys is an edit. Switching to it would destroy the journal.
  */
 static bool is_edited(const struct pbft_cluster *given, const struct pbft_cluster *own)
 {
@@ -126,9 +129,9 @@ static bool is_edited(const struct pbft_cluster *given, const struct pbft_cluste
 }
 
 /*
- * Choose between our own cluster file and that of -c, which an administrator may have replaced with
- * a later epoch's. A member that has a key for the next epoch keeps its own file and reaches that
- * epoch through the certificate.
+ * Choose between the cluster file stored with the database and the one given by -c, which an
+ * administrator may have replaced with that of a later epoch. A member that has prepared a key for
+ * the next epoch keeps the stored file, and enters that epoch through the epoch certificate.
  */
 static int load_own(struct pbft_node_config *p)
 {
@@ -373,7 +376,10 @@ int pbft_node_make_key(struct pbft_node_config *p)
 	return rc;
 }
 
-/* Overwrite in place with one write, because a new file would leave the old key on the disk. */
+/*
+ * Overwrite the key file in place with one write, because replacing it with a new file would leave
+ * the old key on the disk.
+ */
 static int overwrite(int fd, const u8 *key)
 {
 	struct stat sb;

@@ -79,7 +79,10 @@ int pbft_node_make_key(struct pbft_node_config *p);
 /* Replace the current key with the next one. The current key is erased irrecoverably. */
 int pbft_node_rotate_key(struct pbft_node_config *p);
 int pbft_node_drop_key(struct pbft_node_config *p);
-/* Store @key in the file @name of the directory, or overwrite and remove that file. */
+/*
+ * pbft_node_save_key() stores @key in the file @name of p->dir. pbft_node_shred_key() overwrites
+ * and removes that file.
+ */
 int pbft_node_save_key(struct pbft_node_config *p, const char *name, const u8 key[32]);
 int pbft_node_shred_key(struct pbft_node_config *p, const char *name);
 
@@ -101,7 +104,10 @@ void pbft_given_file_check(const struct pbft_node_config *p);
 
 /* Return 0 if the replica can listen, or already listens, on its address in @c. */
 int pbft_node_check_listen(struct pbft_node_config *p, const struct pbft_cluster *c);
-/* Acquire everything that the epoch of @next needs. The error is why this member is not ready. */
+/*
+ * Check that this member can run the epoch of @next, and create its journal and its next key if
+ * they are missing. On failure, p->err says why the member is not ready.
+ */
 int pbft_epoch_switch_prepare(struct pbft_node_config *p, const struct pbft_cluster *next);
 /*
  * Advance @st, the journal and the configuration through all stored epoch certificates. No replica

@@ -5,7 +5,10 @@
 
 #define INTERVAL	(500 * NSEC_PER_MSEC)
 
-/* pbftctl reload changes a kernel instance without the daemon, so read the file again. */
+/*
+ * Return the cluster file in use. Without administrators, read it again if it was modified, because
+ * pbftctl reload reconfigures a kernel instance without telling the daemon.
+ */
 static const struct pbft_cluster *current(struct pbft_addresses *a,
 					  const struct pbft_node_config *p)
 {

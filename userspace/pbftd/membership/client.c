@@ -18,7 +18,7 @@
 
 /*
  * Wait for every running voter to sign the bootstrap certificate, because a voter that runs without
- * this cluster file would execute FOUND differently.
+ * this cluster file would execute the bootstrap operation differently.
  */
 static u32 make_found(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
@@ -41,7 +41,10 @@ static u32 not_ready(struct pbft_manager *s, const char *why)
 	return 0;
 }
 
-/* Replies and measurements take a moment, so the reason is logged only if it persists. */
+/*
+ * A readiness check has not passed yet. The checks wait for replies from peers, so log the reason
+ * only if it persists. If the round-trip time must be measured, submit a PAD operation for that.
+ */
 static u32 not_ready_yet(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	if (now - s->member_client.asked_at < PBFT_OVERDUE)
@@ -97,7 +100,10 @@ static u32 make_missing(struct pbft_manager *s, struct pbft_members_op *op, u64 
 	return pbft_members_op(op, PBFT_MEMBERS_MISSING, &w, sizeof(w));
 }
 
-/* Pad the log, because an idle cluster would reach the end of the epoch only by heartbeats. */
+/*
+ * Submit no-op PAD operations until the log reaches the epoch's last batch, because an idle cluster
+ * would get there only slowly, by heartbeats.
+ */
 static u32 make_pad(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	return s->backend && s->st->head.seq < s->members.is.next.end ?
@@ -132,7 +138,10 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 		pbft_readiness_round_trip(&sp->readiness, now_ns() - sp->sent_at);
 	if (!err && pbft_is_members_op(result, len) && ((const struct pbft_members_op *)result)->code)
 		sp->due[sp->type] = now_ns() + RETRY_INTERVAL;
-	/* Earlier releases refuse a READY with our version, so we add it only when asked to. */
+	/*
+	 * Earlier releases refuse a READY that includes our highest cluster version, so we add that
+	 * only after a refusal has asked for it.
+	 */
 	if (!err && sp->type == PBFT_MEMBERS_READY && len > PBFT_MEMBERS_HEAD && !sp->names_version) {
 		sp->names_version = true;
 		sp->due[PBFT_MEMBERS_READY] = 0;
@@ -155,7 +164,7 @@ static int open_client(struct pbft_member_client *sp, const struct pbft_node_con
 
 	if (rc || sp->client)
 		return rc;
-	/* Do not follow into the next epoch, which uses another key. */
+	/* Keep the client from following the cluster into the next epoch, where our key changes. */
 	sp->cluster->n_admins = 0;
 	return pbft_client_open(&sp->client, sp->cluster, PBFT_MEMBER_IDS + p->self->serial, p->key);
 }

@@ -92,7 +92,8 @@ static int begin_journal(struct pbft_node_config *p, struct pbft_store *st, cons
 }
 
 /*
- * A voter knows that it has not voted in the next epoch if it still has both keys, or if it has a
+ * Enter the epoch of @next. A voter gets a fresh journal that lets it vote at once only if it is
+ * sure not to have voted in that epoch: it still has both its current and its next key, or it has a
  * journal of the current epoch that has lost no records.
  */
 static int enter_next_epoch(struct pbft_node_config *p, struct pbft_store *st,

@@ -42,7 +42,10 @@ static int no_memory(struct pbft_node_config *p)
 
 /* ---- votes of earlier runs ------------------------------------------------------------- */
 
-/* A replica stops at its first undecided vote, so only the latest one can be undecided. */
+/*
+ * If the file @name is our vote to refuse an operation, record the latest such operation in
+ * st->withheld. A replica stops executing at an undecided vote, so all earlier votes are decided.
+ */
 static int load_vote(struct pbft_node_config *p, struct pbft_store *st, const char *name)
 {
 	struct pbft_cert *s;
@@ -147,7 +150,10 @@ int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config
 
 /* ---- deciding --------------------------------------------------------------------------- */
 
-/* Reports can be withdrawn, so they count only within one round. */
+/*
+ * Ask all peers again for their failure reports and votes. A peer may withdraw its report, so the
+ * reports of the previous round no longer count.
+ */
 static void begin_round(struct pbft_failure_vote *v, u64 now)
 {
 	const u64 self = BIT_ULL(v->p->self->id);
@@ -178,7 +184,7 @@ static void receive(struct pbft_failure_vote *v, enum pbft_cert_kind kind, u64 n
 	}
 }
 
-/* Does a correct peer report a stable checkpoint that includes the batch? */
+/* Does a correct peer report a stable checkpoint at or after the batch at which we failed? */
 static bool peers_have_passed(struct pbft_failure_vote *v)
 {
 	const u64 seq = le64_to_cpu(tally(v, PBFT_FAILURE)->cert->cert_id.batch);
@@ -218,7 +224,7 @@ static int decide(struct pbft_failure_vote *v)
 	const struct pbft_voters *voters = &v->backend->voters;
 	const struct pbft_failure_tally *quorum = tally(v, PBFT_FAILURE);
 	const struct pbft_failure_tally *all = tally(v, PBFT_FAILURE_UNANIMOUS);
-	/* Earlier releases vote without a report. */
+	/* Count a vote as a report too, because earlier releases vote without reporting first. */
 	const u64 crashed = tally(v, PBFT_CRASH_REPORT)->signers | quorum->signers;
 	const u64 failed = crashed | tally(v, PBFT_RESOURCE_REPORT)->signers | all->signers;
 	int rc = 0;

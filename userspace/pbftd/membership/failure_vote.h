@@ -27,7 +27,8 @@ struct pbft_failure_vote {
 	bool reported;		/* peers can fetch our report */
 	bool bound;		/* our vote is durable */
 	/*
-	 * Before this round began, a correct peer had a stable checkpoint that includes the batch.
+	 * Before the current round of queries, a correct peer already had a stable checkpoint at or
+	 * after the failing batch.
 	 */
 	bool passed;
 	u64 round_at;

@@ -54,7 +54,9 @@ static int read_state(struct pbft_manager *s)
 	struct pbft_store *st = s->st;
 	int rc = pbft_store_members(st);
 
-	/* Only committed batches may change the membership, so set a tentative one aside. */
+	/*
+	 * Only committed batches may change the membership, so roll a tentative one back for now.
+	 */
 	if (!rc && state_changed(s))
 		rc = pbft_tentative_suspend(st) ?: pbft_store_members(st);
 	if (!rc && state_changed(s)) {
@@ -64,7 +66,10 @@ static int read_state(struct pbft_manager *s)
 	return store_failed(s, rc);
 }
 
-/* Without a new change number, the cluster file can only lose (revoked) clients. */
+/*
+ * Is @c newer than the cluster file in use? Two files with the same change number differ only in
+ * that the newer one has dropped revoked clients.
+ */
 static bool is_later(const struct pbft_cluster *c, const struct pbft_node_config *p)
 {
 	if (c->change != p->cluster->change)
@@ -73,7 +78,8 @@ static bool is_later(const struct pbft_cluster *c, const struct pbft_node_config
 }
 
 /*
- * Update the replica's client list. Restart it if that fails, because its client slots are fixed.
+ * Update the replica's client list. If that fails, restart the replica, because a running one
+ * cannot add client slots.
  */
 static int update_replica(struct pbft_manager *s)
 {
@@ -87,8 +93,8 @@ static int update_replica(struct pbft_manager *s)
 }
 
 /*
- * Adopt the agreed cluster file. Commit the state first, because the FOUND operation could not be
- * replayed with a later file.
+ * Adopt the agreed cluster file. Commit the state first, because after a crash the bootstrap
+ * operation could not be replayed with a later cluster file.
  */
 static int apply_changes(struct pbft_manager *s)
 {
@@ -131,8 +137,9 @@ static int collect_bootstrap_cert(struct pbft_manager *s, u64 now)
 }
 
 /*
- * The requirements that a new voter must meet include our time and the store's size. Republish them
- * at most once a second, while a change is pending or after the size has changed by a step.
+ * Publish what a machine needs to become a voter (readiness.h), which includes our clock reading
+ * and the state's size. Republish at most once a second: after the size has changed by SIZE_STEP,
+ * and while a membership change is pending, because new voters compare their clocks with ours.
  */
 static int publish_requirements(struct pbft_manager *s, u64 now)
 {
@@ -198,8 +205,9 @@ static int close_epoch(struct pbft_manager *s, u64 now)
 }
 
 /*
- * Can the cluster do without this machine? A standby obtains the membership by a request, so having
- * it proves that the epoch works without the standby. A pending change may still need it.
+ * Can the cluster do without this machine? A standby learns the membership through an ordered
+ * request, so knowing it proves that the voters work without the standby. A pending membership
+ * change may still need the standby.
  */
 static bool is_released(const struct pbft_manager *s)
 {

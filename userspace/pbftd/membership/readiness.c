@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The checks of a next epoch: see readiness.h. */
+/* Checks that the next epoch can work before a member reports READY: see readiness.h. */
 #include <netinet/in.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -62,7 +62,7 @@ void pbft_readiness_batch(struct pbft_readiness *r, const struct pbft_log_head *
 			      distance(head->time, clock_ns(CLOCK_REALTIME)) + 1);
 }
 
-/* Only values that become stricter are checked, so that a change can always relax one. */
+/* Does @next lower ClockSkew? Only stricter values are checked, so one can always be relaxed. */
 static bool skew_tightens(const struct pbft_config *now, const struct pbft_config *next)
 {
 	return next->clock_skew && next->clock_skew < (now->clock_skew ?: U64_MAX);
@@ -119,7 +119,10 @@ static u32 route_payload(const struct pbft_node *node)
 	return mtu ? mtu - (v6 ? 48u : 28u) : U32_MAX;
 }
 
-/* Many networks drop IP fragments, and nothing would show that before the epoch begins. */
+/*
+ * Refuse a larger Mtu that needs IP fragmentation. Many networks drop fragments, and that would
+ * show only after the epoch has begun.
+ */
 static int check_mtu(struct pbft_node_config *p, const struct pbft_cluster *next)
 {
 	for (u32 id = 0; next->mtu > p->cluster->mtu && id < next->n_replicas; id++) {
@@ -180,7 +183,10 @@ static void receive_requirements(struct pbft_readiness *r, const struct pbft_cer
 	}
 }
 
-/* Up to f voters may have a wrong clock, also in the crash model, and must remain replaceable. */
+/*
+ * Does our clock differ by more than @skew from those of more than f voters? Up to f voters may
+ * have a wrong clock, even in the crash model, and that must not prevent their replacement.
+ */
 static bool clock_is_off(const struct pbft_readiness *r, const struct pbft_voters *v, u64 skew)
 {
 	u64 differ = 0;
@@ -219,7 +225,10 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 	return 0;
 }
 
-/* A running instance has shown that the module works, but not with another Mac or Encrypt. */
+/*
+ * Test whether the kernel module accepts the configuration @next. A voter's running instance has
+ * already shown that, unless the setting Mac or Encrypt changes.
+ */
 static int check_module(struct pbft_readiness *r, struct pbft_node_config *p,
 			const struct pbft_cluster *next)
 {

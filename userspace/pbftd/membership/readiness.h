@@ -31,9 +31,9 @@ struct pbft_readiness {
 /* Publish what a machine needs to run the state in @st. Return 0, or -errno with p->err. */
 int pbft_requirements_publish(struct pbft_node_config *p, const struct pbft_store *st);
 
-/* One of our operations was ordered and answered in @ns. */
+/* Record that one of this member's operations was ordered and answered in @ns nanoseconds. */
 void pbft_readiness_round_trip(struct pbft_readiness *r, u64 ns);
-/* Call soon after each batch while a change is pending. */
+/* Measure our clock against the agreed time. Call soon after a batch while a change is pending. */
 void pbft_readiness_batch(struct pbft_readiness *r, const struct pbft_log_head *head);
 /* Does the check of @next need pbft_readiness_round_trip()? */
 bool pbft_readiness_needs_probe(const struct pbft_cluster *now, const struct pbft_cluster *next);

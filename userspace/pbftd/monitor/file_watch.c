@@ -55,7 +55,7 @@ static void check(struct pbft_watched_file *f, u64 now)
 		return;
 	f->reported_at = now;
 	pbft_log(LOG_ERR,
-		 "the %s %s was %s while in use (%s): the replica goes on, but a restart will not find what it writes; take a backup, then restart affected replicas one at a time",
+		 "the %s %s was %s while in use (%s): the replica keeps running, but what it writes to that file is lost at its next restart; take a backup, then restart affected replicas one at a time",
 		 f->role, f->path, err ? "deleted or moved" : "replaced",
 		 err ? strerror(err) : "another file has its name");
 }

@@ -6,14 +6,14 @@
 #include "pbftd/transfer/fetch.h"
 #include "reporter.h"
 
-/* How long measuring continues after doctor's last connection. */
+/* How long packet loss is still measured after the last connection from pbftctl doctor. */
 #define ACTIVE		(1500 * NSEC_PER_MSEC)
 #define ASK_EVERY	(200 * NSEC_PER_MSEC)
 #define ANSWER_EVERY	(50 * NSEC_PER_MSEC)	/* least time between two answers to one peer */
-/* Interval with four voters; it grows with the square of their number. */
+/* Interval between loss probes with four voters. It grows with the square of their number. */
 #define PROBE_EVERY	(20 * NSEC_PER_MSEC)
 #define PROBES_MIN	20			/* fewer probes are too few to measure loss */
-/* Fewer missing probes may be due to chance or reordering. */
+/* Loss is reported only if this many probes are missing; fewer may be chance or reordering. */
 #define LOST_MIN	3
 #define CONNECT_TIME	(700 * NSEC_PER_MSEC)	/* a slower connection counts as failed */
 #define PUBLISH_EVERY	NSEC_PER_SEC
@@ -63,7 +63,7 @@ static void measure(struct pbft_reporter *r, u64 now)
 	r->measuring_until = now + ACTIVE;
 }
 
-/* A much lower number means that the sender has restarted. */
+/* Count a received loss probe. A much lower @number means that the sender has restarted. */
 static void count_probe(struct pbft_probes *p, u32 number)
 {
 	if (!p->count || number + PROBES_MIN < p->last)
@@ -132,7 +132,10 @@ static bool needs_tcp(const struct pbft_reporter *r)
 	return p->cluster && (pbft_has_admins(p) || p->cluster->open_clients);
 }
 
-/* A voter that is down is logged elsewhere, so name only those that answer by UDP. */
+/*
+ * Log the members that two rounds of TCP connections in a row have failed to reach. Skip voters
+ * that do not answer by UDP either, because a voter that is down is logged elsewhere.
+ */
 static void log_tcp(struct pbft_reporter *r, u64 now)
 {
 	const struct pbft_cluster *c = config_of(r)->cluster;
@@ -256,7 +259,10 @@ static bool receive(void *arg, u32 peer, const void *data, u32 len)
 	now = now_ns();
 	if (h->level == ASK_AND_MEASURE)
 		measure(r, now);
-	/* The local checks may call the backend, which is calling us, so answer from the loop. */
+	/*
+	 * Defer the answer to the event loop, because building our report may call into the
+	 * backend, and this function runs in one of the backend's callbacks.
+	 */
 	if (h->level == ASK || h->level == ASK_AND_MEASURE) {
 		r->owed |= BIT_ULL(peer);
 		r->due = now;

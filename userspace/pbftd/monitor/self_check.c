@@ -193,7 +193,7 @@ static bool is_volatile(const char *path)
 	struct statfs fs;
 	struct stat sb;
 
-	/* A block device's node is in memory, but its contents are not. */
+	/* A block device is durable although its node in /dev is on a memory file system. */
 	return path && !stat(path, &sb) && !S_ISBLK(sb.st_mode) && !statfs(path, &fs) &&
 	       (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC);
 }

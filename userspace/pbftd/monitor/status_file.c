@@ -32,7 +32,7 @@ static struct json_object *xfer_json(const struct pbft_xfer_stats *s)
 	return o;
 }
 
-/* NULL: no memory. */
+/* Build the contents of the status file. Return NULL if memory runs out. */
 static struct json_object *file_json(struct pbft_backend *b, const struct pbft_app *app)
 {
 	struct pbft_nl_instance *in = b->ops->instance(b);

@@ -6,7 +6,8 @@
 
 /* The last RECENT dequeued requests count as in flight, so that their duplicates are dropped. */
 #define RECENT		16
-#define RECENT_TIME	(NSEC_PER_SEC / 4)	/* how long they count, from the last dequeue */
+/* How long after the last dequeue they are in flight. */
+#define RECENT_TIME	(NSEC_PER_SEC / 4)
 
 /* ---- the copy of the request table ----------------------------------------------------- */
 
@@ -192,7 +193,7 @@ static int answer_in_share(struct pbft_frontend_state *h, const struct pbft_open
 	return rc;
 }
 
-/* @out is NULL unless the query is encrypted. */
+/* Answer the query at @in. @out receives the answer to an encrypted query, and is else NULL. */
 static int serve(struct pbft_frontend *d, const void *in, size_t len, u64 now,
 		 struct pbft_open_answer *a, struct pbft_open_encrypted_answer *out)
 {

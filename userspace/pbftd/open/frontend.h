@@ -62,7 +62,10 @@ bool pbft_frontend_is_open(struct pbft_frontend *d);
  * -errno if the connection must be closed.
  */
 int pbft_frontend_answer(struct pbft_frontend *d, const void *in, size_t len, u64 now, struct pbft_open_answer *a);
-/* The same for an encrypted query. A frontend answers only the form that its cluster has. */
+/*
+ * Like pbft_frontend_answer(), for an encrypted query. A frontend answers only encrypted queries if
+ * its cluster sets Encrypt, and only plain ones otherwise.
+ */
 int pbft_frontend_answer_encrypted(struct pbft_frontend *d, const void *in, size_t len, u64 now,
 				   struct pbft_open_encrypted_answer *out);
 

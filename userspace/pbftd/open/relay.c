@@ -54,8 +54,9 @@ static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 }
 
 /*
- * An operation's cost is known only after its execution, so the window restarts at one whenever the
- * time budget was exceeded.
+ * Submit queued requests as far as our quota and window allow. An operation's cost is known only
+ * after its execution, so the window restarts at one whenever the open clients have exceeded their
+ * time budget.
  */
 static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
@@ -73,8 +74,9 @@ static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state 
 }
 
 /*
- * Drain our own queue before voting for a refill. Otherwise a Byzantine replica could use up every
- * refill before this relay gets any of it.
+ * Vote to refill the quotas that limit each relay's requests, but first use what is left of ours
+ * for queued requests. Otherwise a Byzantine replica could use up every refill before this relay
+ * gets any of it.
  */
 static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state *h, const struct pbft_open_relay_quotas *a,
 			u64 now)
@@ -104,8 +106,8 @@ static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_f
 }
 
 /*
- * A refill vote may be based on a batch that was rolled back, so an idle relay discards its own
- * counts and uses those in the state.
+ * Update r->sent from @taken, our quota usage according to the state. An idle relay also forgets
+ * its own counts, because its last refill vote may have been based on a batch that was rolled back.
  */
 static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 {
@@ -116,7 +118,11 @@ static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 	r->sent = max(r->sent, taken);
 }
 
-/* After a tentative batch, submit an empty operation, because the next batch makes it final. */
+/*
+ * Update the frontend's copy of the request table, and submit queued requests. If a tentative batch
+ * holds open clients' requests, also submit an empty operation, because the next batch makes their
+ * results final.
+ */
 static int service_frontend(struct pbft_relay_client *r, struct pbft_frontend_state *h, u64 now)
 {
 	const int tentative = pbft_frontend_copy(h, r->st, now);

@@ -236,7 +236,10 @@ static int finish(struct pbft_xfer *x)
 	return 0;
 }
 
-/* A peer that lacked the last target may have this one. A silent peer keeps its backoff. */
+/*
+ * End the backoff of peers that lacked the previous target state, because they may have the new
+ * one. A peer that does not answer at all keeps its backoff.
+ */
 static void reset_peer_backoff(struct pbft_xfer *x)
 {
 	u32 i;
@@ -287,7 +290,7 @@ static int switch_target(struct pbft_xfer *x, u64 now)
 	reset_peer_backoff(x);
 	x->target.root.digest = x->newer.root;
 	x->stats.fetches++;
-	/* Our state is wrong, so pages may have been corrupted since they were verified. */
+	/* The target is not ahead of us, so our state is wrong: verify all local pages again. */
 	if (x->head.seq <= x->st->head.seq)
 		memset(x->st->sound, 0, sizeof(x->st->sound));
 	err = pbft_store_commit_tree(x->st);
@@ -298,9 +301,10 @@ static int switch_target(struct pbft_xfer *x, u64 now)
 }
 
 /*
- * Should the newer target replace the current one? Restarting at every checkpoint of a busy cluster
- * would never finish, so a target stays while it makes progress. A Byzantine peer can neither hold
- * us at a target that the others have dropped, nor force us off one.
+ * Should we abandon the checkpoint being fetched for a newer one? Restarting at every checkpoint of
+ * a busy cluster would never finish, so we switch only if the transfer has stalled, or if most
+ * peers lack the checkpoint or are silent. A single Byzantine peer can therefore neither force nor
+ * prevent a switch.
  */
 static bool should_switch_target(const struct pbft_xfer *x, u64 now)
 {
@@ -476,7 +480,7 @@ bool pbft_xfer_active(const struct pbft_xfer *x)
 	return x->active;
 }
 
-/* The digests and sizes of the pages are known only once all interior nodes are. */
+/* Progress is known only once all interior nodes have arrived, because they hold the page sizes. */
 bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p)
 {
 	u32 level, i;

@@ -130,9 +130,9 @@ static void request_again(struct pbft_xfer *x, struct xfer_job *j)
 }
 
 /*
- * Under loss, nearly every transfer would wait for several timeouts, and a replica would never
- * catch up with a busy cluster. So once a datagram has been lost, small requests are repeated after
- * a few round trips.
+ * Schedule an early retransmission (a probe) for @j. Under packet loss, nearly every transfer would
+ * wait for several timeouts, and a replica would never catch up with a busy cluster. So once a
+ * datagram has been lost, small requests are repeated after a few round trips.
  */
 static void plan_probe(const struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
@@ -228,7 +228,7 @@ static void assign(struct pbft_xfer *x, struct xfer_job *j, u32 peer, u64 now)
 	request_again(x, j);
 }
 
-/* Fetch the whole node again from another peer, so that a wrong node has a single culprit. */
+/* Fetch the whole node again from one other peer, which alone is to blame if the node is wrong. */
 void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	int peer;
@@ -275,8 +275,9 @@ static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 }
 
 /*
- * Fetch the sketch or the index first if a large page may share entries with local data. An index
- * is of no use for a repair, because the local digests may be wrong.
+ * Decide what to fetch first for @page. If it is large and may share entries with local data, begin
+ * with its sketch (sketch.h) or its index, which show the parts that we lack. An index is of no use
+ * for a repair, because the local value digests may be wrong.
  */
 static u8 first_level(const struct pbft_xfer *x, u32 page)
 {
@@ -526,7 +527,7 @@ static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	for (i = 0; i < j->chunks; i++)
 		if (j->state[i] == CHUNK_LOCAL)
 			x->stats.bytes_kept += chunk_len(x, j, i);
-	/* Do not pause in the middle of a node, because its index would be lost. */
+	/* Ignore a pause that the peer has requested, because stopping now would lose the index. */
 	x->pace.pause_until[j->peer] = 0;
 	/* The same peer sends the rest, so that it alone is to blame if the page is wrong. */
 	if (sketch)
@@ -622,7 +623,7 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	x->silent &= ~BIT_ULL(j->peer);
 	if (j->got < j->chunks) {
 		request_more(x, j);
-		/* This node is slow, and other peers may have become idle. */
+		/* This tree node is arriving slowly, so ask any peers that have become idle too. */
 		return now - j->since >= XFER_TIMEOUT && pbft_xfer_job_can_start(x, now) ?
 			       pbft_xfer_advance(x, now) : 0;
 	}

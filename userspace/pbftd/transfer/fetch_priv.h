@@ -20,7 +20,8 @@
 #define XFER_MORE	15	/* most chunks per request after the first */
 /* After this long without progress, a newer target replaces the current one. */
 #define XFER_STALL	(2 * NSEC_PER_SEC)
-#define XFER_LATE	2	/* after this many late transfers, ask the peers to wait */
+/* After this many short transfers in a row, ask the peers to delay their checkpoints. */
+#define XFER_LATE	2
 #define XFER_STAGE_GROUP	64	/* pages staged in one transaction */
 #define XFER_STAGE_BYTES	(16ull << 20)	/* most bytes staged in one transaction */
 
@@ -72,7 +73,8 @@ struct xfer_pace {
 	u64 used;		/* virtual time up to which serving has used its share */
 	/* fetching */
 	/*
-	 * Number of targets, including the current one, for which we still grant pauses to peers.
+	 * Pauses that busy peers request are granted for this many more target states, counting the
+	 * current one.
 	 */
 	u32 pause_targets;
 	u64 pause_until[PBFT_N_MAX];
@@ -150,7 +152,7 @@ u32 pbft_xfer_job_level(const struct xfer_job *j);
 int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index);
 /* Ask idle peers for nodes that other peers are slow to deliver. Return 0 or -ENOMEM. */
 int pbft_xfer_job_hedge(struct pbft_xfer *x, u64 now);
-/* Fetch the whole node again from another peer, so that a wrong node has a single culprit. */
+/* Fetch the whole node again from one other peer, which alone is to blame if the node is wrong. */
 void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j);
 /* Return the job that the answer @h from @peer belongs to, or NULL. */
@@ -177,7 +179,7 @@ u64 pbft_pace_begin(struct xfer_pace *p, u64 now);
 void pbft_pace_end(struct xfer_pace *p, u64 now, u64 began, u32 chunks);
 /* Return the pause, in ms, to request from the fetching peer. */
 u16 pbft_pace_pause_ms(const struct xfer_pace *p, u64 now);
-/* A new target was set, @idle ns after the previous one last made progress. */
+/* Call when a new target state is set, @idle ns after the previous one last made progress. */
 void pbft_pace_target(struct xfer_pace *p, u64 idle);
 /* @peer requests a pause of @ms. Return true if it is granted. */
 bool pbft_pace_grant(struct xfer_pace *p, u64 now, u32 peer, u16 ms);

@@ -11,7 +11,7 @@
 #include "fetch_priv.h"
 #include "sketch.h"
 
-/* Limits a peer to 80 MB/s, a quarter of our time. */
+/* Time charged to a peer per datagram. This limits it to 80 MB/s, a quarter of our time. */
 #define REQUEST_COST	(NSEC_PER_SEC / 60000)
 #define REQUEST_CREDIT	(100 * NSEC_PER_MSEC)
 #define ENCODE_COST	4	/* charge 4 times the real cost: a quarter of our time */
@@ -102,7 +102,7 @@ static struct xfer_cached *add_cached(struct pbft_xfer *x, const struct pbft_sna
 	struct xfer_cached *c, new = { .root = *root, .page = page, .level = level };
 
 	if (level == PBFT_TREE_SKETCH_LEVEL) {
-		/* The requests for the page's chunks follow, so it stays in the cache too. */
+		/* Cache the encoded page too, because the peer will request its chunks next. */
 		c = find_cached(x, root, PBFT_TREE_PAGE_LEVEL, page) ?:
 		    add_cached(x, s, PBFT_TREE_PAGE_LEVEL, page);
 		new.buf = c ? pbft_sketch_make(root, c->buf, c->len) : NULL;

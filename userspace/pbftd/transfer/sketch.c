@@ -91,7 +91,10 @@ static int group_cmp(const void *a, const void *b)
 	return memcmp(a, b, sizeof(struct pbft_sketch_slot));
 }
 
-/* The checksums are of the bytes themselves, so a damaged page still yields its intact groups. */
+/*
+ * Collect in @k the groups of entries that the local and the staged copy of @page have. Their
+ * checksums are computed from the actual bytes, so the intact groups of a damaged page are usable.
+ */
 static int collect(struct pbft_store *st, u32 page, const struct pbft_digest *salt, struct known *k)
 {
 	u64 len = 0, staged_len = 0;

@@ -15,10 +15,14 @@
 /* Least ns charged per chunk, because it may be sent after the measurement. */
 #define CHUNK_COST_MIN	2000ull
 #define CHECK_INTERVAL	(100 * NSEC_PER_MSEC)
-/* Clients with longer gaps between requests are hardly affected by serving. */
+/* Throttle only if client requests arrive at least this often; rarer ones are hardly delayed. */
 #define BUSY_GAP	(50 * NSEC_PER_MSEC)
 #define PAUSE_MAX	(XFER_STALL / 4)
-#define PAUSE_TARGETS	2	/* the first target may be discarded before we request it */
+/*
+ * Number of target states for which we grant pauses. It is two, because peers may discard the first
+ * before we request it.
+ */
+#define PAUSE_TARGETS	2
 #define PAUSE_RESET_TIME	(30 * NSEC_PER_SEC)
 
 /* ---- serving --------------------------------------------------------------------- */

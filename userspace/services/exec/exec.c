@@ -25,7 +25,7 @@ struct exec {
 	u64 seq;		/* of the batch */
 	struct pbft_bytes batch;	/* in wire format */
 	const char *refused;	/* why the current operation is refused, or NULL */
-	bool restart;		/* it was restarted to locate a failure */
+	bool restart;		/* the service was restarted to locate a failure */
 	struct pbft_recording *record;
 };
 

@@ -57,7 +57,7 @@ static char *const *with_python_path(char *const *env, const char *dir)
 /* The pipes to and from a service. START carries the errno of a failed exec. */
 enum { INPUT, OUTPUT, ERRORS, START, PIPES };
 
-/* In the child. Return only if it fails. */
+/* Runs in the child: set up the service's environment and exec it. Return only on failure. */
 static void exec_service(const struct pbft_run_opts *o, char **argv, int fds[PIPES][2],
 			 pid_t parent)
 {
@@ -88,9 +88,10 @@ static void exec_service(const struct pbft_run_opts *o, char **argv, int fds[PIP
 	if (python)
 		env = with_python_path(env, python);
 	pbft_sandbox(argv, o->readable, python);
-	/* After pbft_sandbox(), which logs to pbftd's stderr. */
+	/* Redirect stderr only now, because pbft_sandbox() logs to pbftd's stderr. */
 	dup2(fds[ERRORS][1], STDERR_FILENO);
-	limit(RLIMIT_DATA, o->memory);	/* last, because we may be using more than that */
+	/* Limit memory last, because this copy of the daemon may already exceed the limit. */
+	limit(RLIMIT_DATA, o->memory);
 	execvpe(argv[0], argv, env);
 }
 

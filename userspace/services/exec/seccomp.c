@@ -61,14 +61,16 @@ static const struct rule rules[] = {
 	{ "socketpair", { BITS(1, 0xf, SOCK_RAW) } },
 	/* socketcall() passes the type in memory, which a filter cannot read. */
 	{ "socketcall", { IS(0, SYS_SOCKETPAIR), IS_NOT(1, 0) } },
-	/* Landlock checks neither of these as a write, yet both can truncate the file. */
+	/*
+	 * Landlock treats neither of these open modes as a write, yet both can truncate the file.
+	 */
 	{ "open", { BITS(1, O_ACCMODE | O_TRUNC, O_RDONLY | O_TRUNC) } },
 	{ "open", { BITS(1, O_ACCMODE, O_ACCMODE) } },
 	{ "openat", { BITS(2, O_ACCMODE | O_TRUNC, O_RDONLY | O_TRUNC) } },
 	{ "openat", { BITS(2, O_ACCMODE, O_ACCMODE) } },
 	{ "ioctl", { IS(1, TIOCSTI) } },
 	{ "ioctl", { IS(1, TIOCLINUX) } },
-	/* File systems accept these on read-only descriptors: generic, XFS, Btrfs, F2FS. */
+	/* File systems accept these ioctls on read-only descriptors: generic, XFS, Btrfs, F2FS. */
 	{ "ioctl", { IOCTL_TYPE('f') } },
 	{ "ioctl", { IOCTL_TYPE('v') } },
 	{ "ioctl", { IOCTL_TYPE('X') } },
@@ -96,7 +98,7 @@ static const struct rule signal_rules[] = {
 	{ "ioctl", { IS(1, SIOCSPGRP) } },
 };
 
-/* Their first argument is the process that receives the signal. */
+/* System calls whose first argument is the process that receives a signal. */
 static const char *const signal_calls[] = {
 	"kill", "tkill", "tgkill", "rt_sigqueueinfo", "rt_tgsigqueueinfo",
 };
@@ -174,7 +176,9 @@ static int refuse_listed(bool signals)
 	for (i = 0; i < ARRAY_SIZE(rules); i++)
 		add(&f, REFUSE, &rules[i]);
 	refuse_other_pids(&f, "prlimit64", pid);
-	/* Its flags are in memory, which a filter cannot read. Callers fall back to openat(). */
+	/*
+	 * A filter cannot read the flags of openat2(). Report ENOSYS, so that callers use openat().
+	 */
 	add(&f, ABSENT, &(struct rule){ .name = "openat2" });
 	for (i = 0; signals && i < ARRAY_SIZE(signal_rules); i++)
 		add(&f, REFUSE, &signal_rules[i]);

@@ -37,7 +37,7 @@ static void add_byte(struct pbft_service_log *log, char c)
 	log->line[log->len++] = c;
 }
 
-/* Return as read() does. */
+/* Read from the pipe once, and log the complete lines. Return the result of read(). */
 static ssize_t copy(struct pbft_service_log *log)
 {
 	char buf[4096];

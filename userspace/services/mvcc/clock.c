@@ -3,7 +3,8 @@
  * The lease clock. The agreed time is unfit for leases, because a Byzantine primary can move it by
  * twice ClockSkew and because it jumps after an outage. Instead each voter submits its own estimate
  * of this clock (pbftd/app/ticker.c), and the clock is the latest time that a correct voter has
- * reached. Ticks also drive everything else that happens without a client.
+ * reached. These operations, called ticks, also drive everything else that happens without a
+ * client.
  */
 #include "core/base/quorum.h"
 #include "mvcc.h"
@@ -25,7 +26,9 @@ static int advance(struct mvcc *m, const struct pbft_tick *tick)
 
 	if (err && err != -ENOENT)
 		return err;
-	/* In a new epoch the same ids may belong to other machines. */
+	/*
+	 * Discard estimates of an earlier epoch, because their voter ids may have been reassigned.
+	 */
 	if (t.epoch != tick->epoch)
 		t = (struct ticks){ .epoch = tick->epoch };
 	/*

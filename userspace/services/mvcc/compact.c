@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Compaction has three stages, so that it neither stalls a batch nor breaks readers in progress.
- * The operation only refuses new reads below its revision. RELEASE_DELAY later, polls and pages
- * below it are refused too. Ticks and writes then purge the old versions, a bounded number at a time.
+ * The COMPACT operation only makes the service refuse new reads below its revision. RELEASE_DELAY
+ * later that revision is released: watches and paged reads that are in progress below it are
+ * refused too. Ticks and writes then purge the old versions, a bounded number at a time.
  */
 #include "mvcc.h"
 
@@ -111,7 +112,7 @@ int mvcc_purge(struct mvcc *m, u32 events)
 	return err;
 }
 
-/* Purging at every PURGE_EVERY-th revision saves most writes of the metadata. */
+/* Purge only at every PURGE_EVERY-th revision, because each purge rewrites the metadata record. */
 int mvcc_purge_after(struct mvcc *m, u64 before)
 {
 	const u64 steps = m->revision / PURGE_EVERY - before / PURGE_EVERY;

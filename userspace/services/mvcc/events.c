@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Answers the polls of watches. A page holds all events of a range between two positions.
+ * Answers the polls of watches. Each answer is a page: all events of a key range between two
+ * positions in the history.
  *
  * Under load the replicas are at different batches, yet a quorum must return the same page, or the
  * poll has to be ordered. Where a page ends therefore depends on the request and the history, and
@@ -12,12 +13,13 @@
 #include "mvcc.h"
 
 /*
- * Fewest revisions to scan for which it pays to check first whether the range has changed at all.
+ * If a poll is at least this many revisions behind, first check whether its range has changed at
+ * all, which is cheaper than scanning the events.
  */
 #define SHORTCUT_MIN	64
 /*
- * A page ends when its omitted values total this many bytes, because the client holds all values of
- * a page in memory.
+ * A page ends when the values that did not fit into it total this many bytes, because the client
+ * fetches them separately and holds all of them in memory.
  */
 #define OMITTED_MAX	(16 * 1024 * 1024)
 
@@ -107,7 +109,10 @@ static int scan_events(struct mvcc *m, struct poll *p)
 	return min(ret, 0);
 }
 
-/* Return 1 if no key of the range has changed, 0 if one has or there are too many, or -errno. */
+/*
+ * Return 1 if no key of the range has changed since p->from, 0 if one has or if the range has too
+ * many keys to check, or -errno.
+ */
 static int is_quiet(struct mvcc *m, const struct poll *p)
 {
 	u32 left = min_t(u64, m->revision - p->from.rev, m->budget) / 4;
@@ -155,7 +160,10 @@ static int fill_page(struct mvcc *m, struct poll *p)
 	return quiet < 0 ? quiet : quiet ? skip_due_events(m, p) : scan_events(m, p);
 }
 
-/* Every event rewrites the head record of its key, so the poll waits for those of the range. */
+/*
+ * Make the poll wait for a change in @range. Every event rewrites the head record (the newest
+ * version) of its key, so it suffices to wait for the head records of the range.
+ */
 static void wait_for_range(struct mvcc *m, const struct mvcc_range *range)
 {
 	struct mvcc_key low, high;

@@ -91,8 +91,8 @@ int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 }
 
 /*
- * A link leads to a purged event only if that event was a deletion, so a missing event means that
- * the key did not exist.
+ * Follow the links between the key's events back to before @at. A link leads to a purged event only
+ * if that event was a deletion, so a missing event means that the key did not exist.
  */
 int mvcc_rewind(struct mvcc *m, struct mvcc_version *v, struct mvcc_pos at)
 {
@@ -273,8 +273,8 @@ int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume)
 	if (err)
 		return err == -ENOENT ? mvcc_damaged(m) : err;
 	/*
-	 * A watch that starts at the first revision after the gap passes the revision just before
-	 * it, so that one is accepted.
+	 * Accept the last of the revisions that a restore has skipped, because that is what callers
+	 * pass for a watch that starts right after them.
 	 */
 	*resume = e.v.pos.rev;
 	return e.v.pos.rev > revision + 1 ? PBFT_MVCC_COMPACTED : 0;

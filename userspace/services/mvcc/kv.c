@@ -6,7 +6,7 @@
  */
 #include "mvcc.h"
 
-/* The caller has written nothing to the state. */
+/* Refuse @op with the reason @why. Nothing is rolled back, so it must not have written yet. */
 static int refuse(struct pbft_op *op, enum pbft_kv_why why)
 {
 	op->result.len = 0;

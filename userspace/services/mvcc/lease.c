@@ -50,7 +50,10 @@ int mvcc_lease_check(struct mvcc *m, u64 id)
 	return load(m, id, &l) ?: l.keys < PBFT_MVCC_KEYS_MAX ? 0 : PBFT_MVCC_LEASE_FULL;
 }
 
-/* end_lease() erases the lease before its keys, so that it is not rewritten for each of them. */
+/*
+ * Attach @key to lease @id, or detach it. The lease may be missing, because end_lease() erases it
+ * before its keys, so that its key count is not rewritten for each of them.
+ */
 static int set_attached(struct mvcc *m, u64 id, struct pbft_slice key, bool attached)
 {
 	struct mvcc_key k;
@@ -96,7 +99,10 @@ static int start_ttl(struct mvcc *m, u64 id, struct lease *l)
 	return store(m, id, l) ?: mvcc_store(m, deadline_key(&k, id, l), "", 0);
 }
 
-/* Ids follow the agreed time, so that a restored cluster does not repeat those of the old one. */
+/*
+ * Choose an unused lease id. Ids are at least the agreed time, so that a cluster that was restored
+ * from a snapshot does not repeat the ids of the old cluster.
+ */
 static int choose_id(struct mvcc *m, u64 *id)
 {
 	struct lease l;

@@ -54,7 +54,7 @@ struct mvcc {
 	struct mvcc_pos next;	/* position of the next event */
 	/* Work done by the current request, and its limit: see mvcc_charge_work(). */
 	u32 work, work_max;
-	u32 budget;		/* remaining work budget for the pages of this operation */
+	u32 budget;		/* work that this operation may still spend on result pages */
 	u32 deleted;		/* keys deleted by the current request */
 };
 
@@ -76,7 +76,7 @@ struct mvcc_key *mvcc_key(struct mvcc_key *k, enum mvcc_record type);
 struct mvcc_key *mvcc_key_number(struct mvcc_key *k, u64 number, u32 size);
 struct mvcc_key *mvcc_key_bytes(struct mvcc_key *k, struct pbft_slice bytes);
 struct mvcc_key *mvcc_key_pos(struct mvcc_key *k, enum mvcc_record type, struct mvcc_pos pos);
-/* Decode a number of a key. */
+/* Decode the big-endian number of @size bytes at @offset in a record's key. */
 u64 mvcc_number_at(const MDB_val *key, u32 offset, u32 size);
 
 /* Return 0, -ENOENT or a fatal -errno. */
@@ -89,11 +89,14 @@ int mvcc_load_numbers(struct mvcc *m, const struct mvcc_key *k, u64 *number, u32
 int mvcc_store_numbers(struct mvcc *m, const struct mvcc_key *k, const u64 *number, u32 count);
 /* Iterate over the records from @k on that share its first @prefix bytes. @k must stay valid. */
 int mvcc_scan(struct mvcc *m, struct pbft_pairs *p, const struct mvcc_key *k, u32 prefix);
-/* Get the first of these records. Return 0, -ENOENT or a fatal -errno. */
+/* Get the first record that mvcc_scan() would return. Return 0, -ENOENT or a fatal -errno. */
 int mvcc_first(struct mvcc *m, const struct mvcc_key *k, u32 prefix, MDB_val *key, MDB_val *value);
 int mvcc_damaged(struct mvcc *m);
 
-/* Load the metadata and the current revision, and store the metadata if it has changed. */
+/*
+ * mvcc_begin() loads the metadata and the current revision for @op. mvcc_end() stores the metadata
+ * if it has changed.
+ */
 int mvcc_begin(struct mvcc *m, struct pbft_op *op);
 int mvcc_end(struct mvcc *m);
 /* Has the current batch done so much work that only small requests may follow? */
@@ -215,11 +218,11 @@ int mvcc_put_key(struct mvcc *m, struct pbft_slice key, const struct mvcc_versio
 
 /* ---- leases (lease.c) and the history's end (compact.c) ------------------------------------ */
 
-/* Refuse a put that would attach one more key to @lease. */
+/* Check that @lease exists and has room for one more key. */
 int mvcc_lease_check(struct mvcc *m, u64 lease);
 /* Move @key from one lease to another. 0 stands for none. */
 int mvcc_lease_move(struct mvcc *m, struct pbft_slice key, u64 from, u64 to);
-/* The following do a bounded part of the work that is due. */
+/* Background work for expiry and compaction. Each call does a bounded part of what is due. */
 int mvcc_expire_leases(struct mvcc *m);
 int mvcc_expire_uploads(struct mvcc *m);
 void mvcc_release(struct mvcc *m);

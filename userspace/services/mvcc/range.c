@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Reads ranges of keys, page by page. A result that does not fit in one reply is not stored,
- * because the history does not change: the client reads the rest at the position of the first page.
+ * because the history does not change: the client requests the remaining pages as of the same
+ * position in the history.
  */
 #include "mvcc.h"
 
-/* How the page ends (MVCC_PAGE_*), and two counts. */
+/* Bytes of a page's header: how it ends (MVCC_PAGE_*), and the keys counted and listed. */
 #define PAGE_HEAD	9
 #define PAGE_TAIL	(4 + PBFT_MVCC_KEY_MAX)	/* the next key */
 /* A larger value that does not fit is left for the client to fetch, and does not end the page. */
@@ -128,7 +129,10 @@ int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
 	return min(more, 0) ?: min(ret, 0);
 }
 
-/* A replica that has not reached the position yet leaves the answer to the others. */
+/*
+ * Check that our history has reached @pos. If not, give no answer to a read-only request, which
+ * other replicas can answer, and refuse an ordered one.
+ */
 static int check_reached(struct mvcc *m, struct mvcc_pos pos)
 {
 	m->op->immutable = true;

@@ -99,7 +99,7 @@ static int choose_path(struct run *run, u32 index)
 
 /* ---- requests ---------------------------------------------------------------------- */
 
-/* The state that includes the events of this transaction so far. */
+/* Return the history position at which a read sees this transaction's own writes so far. */
 static struct mvcc_pos current_position(const struct mvcc *m)
 {
 	return m->next.index ? m->next : (struct mvcc_pos){ m->revision + 1, 0 };

@@ -104,7 +104,10 @@ int mvcc_op_commit(struct mvcc *m, struct mvcc_reader *r)
 	ret = load(m, &u);
 	if (ret || len != u.stored.len)
 		return ret ?: MVCC_NO_UPLOAD;
-	/* The upload is kept, so that the client need only repeat this operation. */
+	/*
+	 * Keep the uploaded pieces when we are busy, so that the client need only repeat the
+	 * commit.
+	 */
 	if (mvcc_batch_is_full(m))
 		return MVCC_BUSY;
 	request = malloc(len);

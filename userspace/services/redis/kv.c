@@ -5,7 +5,7 @@
  */
 #include "redis.h"
 
-/* The caller rolls back what was written, so the state is unchanged. */
+/* Refuse the operation with the reason @why. The caller rolls back its writes. */
 static int refuse(struct redis *r, enum pbft_kv_why why)
 {
 	struct pbft_op *op = r->op;

@@ -16,7 +16,7 @@ static int find_list(struct redis *r, u32 arg, struct redis_key *k)
 
 /* ---- elements, indexed from 0 ---------------------------------------------------- */
 
-/* Valid until the next write. */
+/* Get element @i of the list @k. *@v is valid until the next write. */
 static int get(struct redis *r, const struct redis_key *k, u64 i, struct redis_str *v)
 {
 	u8 key[REDIS_ITEM_KEY];

@@ -145,7 +145,10 @@ static bool read_command(struct pbft_kv_reader *p, struct redis *r)
 	return true;
 }
 
-/* Has a watched key changed? */
+/*
+ * @marks lists the keys of a WATCH, each with a hash of its contents at that time. Set *@changed if
+ * any of them differs now, and clear *@valid if @marks is malformed.
+ */
 static int check_marks(struct redis *r, struct redis_str marks, bool *changed, bool *valid)
 {
 	u8 now[PBFT_REDIS_MARK];

@@ -104,7 +104,7 @@ int redis_decimal_arg(struct redis *r, struct redis_str old, u32 arg, char out[R
 #define REDIS_PATTERN_MAX	256	/* bytes */
 /* *, ?, [a-z], [^a-z] and \x; at most len(pattern) * len(s) steps. */
 bool redis_match(struct redis_str pattern, struct redis_str s);
-/* The same, but charge the steps to the operation's budget. */
+/* Like redis_match(), but charge the steps to the operation's work budget. */
 int redis_match_charged(struct redis *r, struct redis_str pattern, struct redis_str s, bool *same);
 
 /* ---- records (key.c describes their layout) -------------------------------------- */
@@ -175,7 +175,7 @@ int redis_peek(struct redis *r, const void *name, u32 len, struct redis_key *k);
 int redis_peek_key(struct redis *r, struct redis_str key, struct redis_key *k);
 /* Look up a key, and remove it if it has expired. */
 int redis_find(struct redis *r, struct redis_str key, struct redis_key *k);
-/* The same, but stop with WRONGTYPE if the key exists and is not of @type. */
+/* Like redis_find(), but stop with WRONGTYPE if the key exists and is not of @type. */
 int redis_find_type(struct redis *r, struct redis_str key, enum redis_type type,
 		    struct redis_key *k);
 int redis_remove(struct redis *r, struct redis_key *k);
@@ -187,10 +187,16 @@ int redis_move(struct redis *r, struct redis_key *from, struct redis_key *to);
 int redis_count(struct redis *r, u64 *keys);
 int redis_mark(struct redis *r, const struct redis_key *k, u8 mark[PBFT_REDIS_MARK]);
 
-/* Allocate the id of a hash or list, and save its metadata. Saving an empty one removes it. */
+/*
+ * redis_new_id() allocates the id of a hash or list. redis_save() stores the metadata of a hash or
+ * list, or removes the key if it is empty.
+ */
 int redis_new_id(struct redis *r, u64 *id);
 int redis_save(struct redis *r, struct redis_key *k);
-/* Mark the elements for removal by later operations, because there may be any number of them. */
+/*
+ * Mark the elements of the hash or list @k for removal by later operations, because there may be
+ * too many for one.
+ */
 int redis_unlink_elements(struct redis *r, const struct redis_key *k);
 /* If @k does not exist, prepare it as a new key of @type. */
 int redis_begin(struct redis *r, struct redis_key *k, enum redis_type type);
@@ -226,7 +232,7 @@ struct redis_scan {
 
 /* Argument @arg is the number of entries to visit, and the next argument is the pattern. */
 int redis_scan_begin(struct redis *r, struct redis_scan *s, u32 arg);
-/* Another entry exists. Return true if it may be visited. */
+/* Call for each entry that the scan finds. Return false if the scan must stop before it. */
 bool redis_scan_more(struct redis *r, struct redis_scan *s);
 /* Finish an entry whose visit returned @ret. @pos is the cursor that continues after it. */
 int redis_scan_next(struct redis *r, struct redis_scan *s, int ret, const void *pos, u32 len);

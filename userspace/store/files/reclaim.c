@@ -23,10 +23,10 @@ static int note_reader(const char *line, void *oldest)
 }
 
 /*
- * Mark the pages from @first on that LMDB itself could overwrite in the next transaction: those
- * freed before the last transaction and before every reader's. So no snapshot, no reader in another
- * process and neither meta page refers to them. We are the only writer, and later readers begin at
- * the last transaction.
+ * Set in @pages the LMDB pages from @first on that LMDB itself could overwrite in the next
+ * transaction. These were freed before the last commit and before the oldest open read transaction,
+ * so no snapshot, no reader in another process and neither of LMDB's meta pages refers to them.
+ * That stays true, because we are the only writer and later readers begin at the last commit.
  */
 static int find_free(struct pbft_store *st, u64 first, unsigned long *pages)
 {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Delta transfer of pages. A page's index lists its entries by key and value digest. With it,
- * unchanged values are taken from the local state or from a page staged for an earlier target, and
- * only the others are fetched. Otherwise a replica could never catch up with a state in which a
- * small part of every page changes all the time.
+ * unchanged values are taken from the local state or from a page that was fetched for an earlier
+ * checkpoint, and only the others are fetched. Otherwise a replica could never catch up with a
+ * state in which a small part of every page changes all the time.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -71,7 +71,7 @@ static void base_start(struct base *b, u32 page, u8 *buf, u64 len)
 	base_next(b, page);
 }
 
-/* Use the local page as a base, unless it is damaged, in which case it will be replaced. */
+/* Reuse values from the local page, unless it is damaged, in which case it will be replaced. */
 static void open_local(struct pbft_store *st, u32 page, struct base *b)
 {
 	u8 *buf = NULL;
@@ -101,7 +101,7 @@ static int open_bases(struct pbft_store *st, u32 page, struct base b[2])
 		return err == -EAGAIN ? 0 : err;
 	buf = malloc(len + 1);
 	if (!buf)
-		return 0;	/* the local base is enough */
+		return 0;	/* reuse values from the local page only */
 	memcpy(buf, staged, len);
 	base_start(&b[1], page, buf, len);
 	return 0;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Installs a fetched state. Verified pages are staged as they arrive, and then replace the local
- * pages together with the log head. This takes one transaction, unless that would be too large
- * (partial.c). Until then the replica serves and executes on the old state.
+ * Installs a fetched state. Verified pages are set aside (staged) as they arrive. When all are
+ * there, they replace the local pages, and the log head is updated with them. This takes one
+ * transaction, unless that would be too large (partial.c). Until then the replica serves and
+ * executes on the old state.
  */
 #include <errno.h>
 #include <malloc.h>
@@ -10,7 +11,7 @@
 #include "store/install.h"
 #include "store/sums.h"
 
-/* Does @page of the refreshed state match @want? */
+/* Is the local @page undamaged and equal to @want? The page's digest must be up to date. */
 static bool page_matches(const struct pbft_store *st, u32 page, const struct pbft_tree_node *want)
 {
 	return !test_bit(page, st->damaged) && pbft_tree_node_eq(&st->tree.page[page], want);
@@ -70,7 +71,7 @@ static int replace_pages(struct pbft_install *in)
 
 	if (err)
 		return pbft_store_fail(st, "read the staged pages", err);
-	/* Unless both states have format 1, only the keys of the old leaves matter. */
+	/* Ignore the value digests in the old leaves, unless both states have format 1. */
 	in->before.summed = in->was_summed || st->summed;
 	in->old_bytes = leaf_bytes(st->txn, st->kv) + leaf_bytes(st->txn, st->leaf);
 	err = pbft_install_merge(in);
@@ -81,7 +82,10 @@ static int replace_pages(struct pbft_install *in)
 	return err;
 }
 
-/* In a damaged database, first remove the records that no page would replace. */
+/*
+ * If the database is damaged, remove the records that no page's index lists, because replacing
+ * pages would leave them behind.
+ */
 static int clean_up(struct pbft_store *st)
 {
 	u32 i;

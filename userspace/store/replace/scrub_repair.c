@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Repairs a page from its certified encoding. The snapshot in which the damage was found is older
- * than the current state, and the repair must write what the current state would have without the
- * damage. If the page has not changed since the snapshot, it is restored completely. Otherwise an
- * entry is repaired only if it is still exactly as in the snapshot, including the damage, because
- * execution would have replaced it.
+ * Repairs a damaged page from a peer's copy, which was verified against a certified checkpoint. The
+ * snapshot in which the damage was found is older than the current state, and the repair must write
+ * what the current state would have without the damage. If the page has not changed since the
+ * snapshot, it is restored completely. Otherwise an entry is repaired only if it is still exactly
+ * as in the snapshot, including the damage, because a later write has already replaced any other
+ * entry.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -76,7 +77,8 @@ static int repair_kv(const struct repair *r, const struct pbft_page_entry *e)
 		return err;
 	index.right |= r->st->summed && index.at_head;
 	/*
-	 * Skip an entry that was changed since: a put writes both records, a delete removes both.
+	 * Skip an entry that was written or deleted since the snapshot. A write changes both the
+	 * value and its leaf in the index, and a delete removes both.
 	 */
 	if (!r->whole && (!value.same || !index.same ||
 			  (!value.at_head && !index.at_head)))
@@ -124,7 +126,7 @@ static int each_reply(void *arg, u64 t, u32 status, const void *data, u32 len)
 	return repair_reply(a->r, a->client, t, status, data, len);
 }
 
-/* Is the client's current session still the one that the replies belong to? */
+/* Set *@same if the client is still in the session that the entry @e describes. */
 static int same_session(const struct repair *r, const struct pbft_page_entry *e,
 			const struct record *rec, bool *same)
 {
@@ -293,7 +295,7 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 	if (ret)
 		return ret;
 	r.whole = unchanged(st, s, page);
-	/* A sum that was prepared for the migration may include the damage. */
+	/* A page hash that was precomputed for the switch to format 2 may include the damage. */
 	if (!st->summed)
 		pbft_sums_invalidate(st, page);
 	ret = drop_extra(&r, data, len) ?: repair_entries(&r, data, len) ?:

@@ -33,7 +33,10 @@
 #define PBFT_TREE_PAGE_LEVEL	3
 /* A pseudo-level for state transfer: the index of a page, with its keys and value digests. */
 #define PBFT_TREE_INDEX_LEVEL	4
-/* A pseudo-level for the sketch of a page (pbftd/transfer/sketch.h). */
+/*
+ * A pseudo-level for state transfer: the sketch of a page, from which a replica finds the entries
+ * that differ from its own (pbftd/transfer/sketch.h).
+ */
 #define PBFT_TREE_SKETCH_LEVEL	5
 
 enum pbft_tree_space {
@@ -83,7 +86,7 @@ struct pbft_tree_node *pbft_tree_node(struct pbft_tree *t, u32 level, u32 index)
 /* Return how many children node (@level, @index) has. *@first is the first's index on level + 1. */
 u32 pbft_tree_children(u32 level, u32 index, u32 *first);
 
-/* Encode the children of an interior node; return bytes. */
+/* Encode the children of an interior node into @out, and return the length in bytes. */
 u32 pbft_tree_encode(struct pbft_tree *t, u32 level, u32 index, void *out);
 
 /*
