@@ -81,10 +81,13 @@ def snapshot(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> No
     if monitor.digests.contradicts(saved["batch"], saved["digest"]):
         raise Failure(f"the snapshot of {machine} is not the checkpoint {saved['batch']}")
     # Replicas of the old release, and those that skipped the checkpoint, cannot vouch for it. They
-    # must execute the query like the others.
-    vouched, text = monitor.ask("snapshot", "verify", "snapshot")
+    # must execute the query like the others. With both releases and an impaired voter, neither
+    # answer may have enough replies, and the command must then time out.
+    split = bool(impaired) and any(m.programs != PROGRAMS for m in monitor.members().voters)
+    vouched, text = monitor.ask("snapshot", "verify", "snapshot",
+                                timeout="10s" if split else "600min")
     monitor.log("the cluster vouches for it" if vouched else text)
-    if not vouched and "does not vouch" not in text:
+    if not vouched and "does not vouch" not in text and not (split and "is known to vouch" in text):
         raise Failure(text)
     _check_restore(saved["id"])
     if machine.programs == PROGRAMS:

@@ -67,11 +67,11 @@ class Monitor:
         for workload in self.workloads:
             self.wait(f"answers to {workload.name}", lambda: workload.answered >= workload.goal)
 
-    def ask(self, *arguments: str) -> tuple[bool, str]:
+    def ask(self, *arguments: str, timeout: str = "600min") -> tuple[bool, str]:
         """Run pbftctl as a client. Return whether it succeeded, and its output or its error."""
         process = subprocess.Popen(
             [PROGRAMS / "pbftctl", *arguments, "-c", CONF, "-k", f"keys/client-{ADMIN_CLIENT}.key",
-             "--timeout", "600min"],
+             "--timeout", timeout],
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, errors="replace")
         self.wait(f"pbftctl {arguments[0]}", lambda: process.poll() is not None)
         output, error = process.communicate()
