@@ -184,7 +184,8 @@ static void check_disk(struct pbft_announce *r)
 	u64 left;
 	int fd;
 
-	if (mdb_env_get_fd(r->st->env, &fd) || fstat(fd, &sb) || fstatvfs(fd, &fs))
+	/* A file system that reports no size, such as ramfs, imposes no limit. */
+	if (mdb_env_get_fd(r->st->env, &fd) || fstat(fd, &sb) || fstatvfs(fd, &fs) || !fs.f_blocks)
 		return;
 	left = (u64)fs.f_bavail * fs.f_frsize;
 	if (left > (u64)sb.st_size || left > DISK_AMPLE)
