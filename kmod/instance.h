@@ -103,7 +103,6 @@ struct pbft_daemon {
 	u32 unanswered;		/* APPLYs that were sent and not yet answered */
 	u64 sent;		/* seq of the last APPLY sent and not undone */
 	u64 undone;		/* an undone batch whose answer is still due; 0: none */
-	u32 room;		/* capacity of the daemon's socket, in bytes */
 	struct pbft_fetch_progress progress;	/* total 0: not reported */
 	bool revalidate;	/* a REVALIDATE is to be sent */
 	bool rekeyed;		/* a REKEYED is to be sent */
