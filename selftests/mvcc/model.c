@@ -296,6 +296,9 @@ void model_check(struct model *m, const struct pbft_mvcc_request *rq, int err,
 		run(&p, rq, NULL);
 		m->count = p.first;
 		wanted = touches(rq).duplicate ? PBFT_MVCC_DUPLICATE_KEY : p.put_error ?: p.range_error;
+		if (rq->type == PBFT_MVCC_PUT && !(rq->flags & PBFT_MVCC_IGNORE_LEASE) && rq->lease &&
+		    !m->lease[rq->lease])
+			wanted = PBFT_MVCC_LEASE_NOT_FOUND;
 		if (!wanted && !err)
 			run(&p, rq, res);
 	}

@@ -245,6 +245,18 @@ static int run_entry(struct run *run, u32 index)
 	return ret;
 }
 
+/* Outside a transaction, etcd reports a put's missing lease before its missing key. */
+static int put_error(struct mvcc *m, const struct mvcc_entry *e, int error)
+{
+	int ret;
+
+	if (error != PBFT_MVCC_KEY_NOT_FOUND || e->type != PBFT_MVCC_PUT || !e->number ||
+	    e->flags & PBFT_MVCC_IGNORE_LEASE)
+		return error;
+	ret = mvcc_lease_check(m, e->number);
+	return ret && ret != PBFT_MVCC_LEASE_FULL ? ret : error;
+}
+
 /* Run the top-level request at @index, and roll back its writes if it is refused. */
 static int run_atomically(struct mvcc *m, struct mvcc_requests *rq, u32 index)
 {
@@ -258,7 +270,7 @@ static int run_atomically(struct mvcc *m, struct mvcc_requests *rq, u32 index)
 	if (ret || m->op->read)
 		return ret ?: run_entry(&run, index) ?: run.range_error;
 	pbft_store_op_begin(st, &start);
-	ret = run_entry(&run, index) ?: run.range_error;
+	ret = put_error(m, &rq->entry[index], run_entry(&run, index)) ?: run.range_error;
 	if (ret > 0) {
 		ret = pbft_store_op_rollback(st, &start) ?: ret;
 		m->next.index = 0;
