@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0
 # The long tests of pbft-etcd, after installing the programs that they run. Prints TAP.
 cd "${0%/*}/../.." || exit 1
-export PBFT_BIN="${B:-build}/bin"
+PBFT_BIN=$(realpath -m "${B:-build}/bin")
+export PBFT_BIN
 # A test whose programs are missing reports that it is skipped.
 scripts/deps.sh etcd
 scripts/fetch-kubernetes
