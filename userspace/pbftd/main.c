@@ -125,8 +125,9 @@ static void report_usage(struct daemon *d, u64 now)
 	if (d->store && !statvfs(d->o.db, &fs)) {
 		usage.state_bytes = d->store->used;
 		usage.state_limit = d->store->limit;
-		/* A file system that reports no size imposes no limit. */
-		usage.disk_free = fs.f_blocks ? (u64)fs.f_bavail * fs.f_frsize : usage.state_limit;
+		/* A file system that reports no size imposes no limit, so report ample space. */
+		usage.disk_free = fs.f_blocks ? (u64)fs.f_bavail * fs.f_frsize :
+						max_t(u64, usage.state_limit, 1u << 30);
 	}
 	d->backend->ops->usage(d->backend, d->store ? d->store->head.seq : 0, &usage);
 }
