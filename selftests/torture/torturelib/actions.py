@@ -2,6 +2,7 @@
 """What operators do to a cluster. Each action of plan.ACTIONS is the function of that name."""
 import random
 import shutil
+import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Optional
@@ -14,6 +15,7 @@ from .monitor import Monitor
 
 # The steps of a change for these members, or None if the change is not needed.
 Steps = Callable[[Members], Optional[list[str]]]
+LOSSY_SECONDS = 30
 
 
 def change(monitor: Monitor, steps_for: Steps) -> None:
@@ -46,9 +48,13 @@ def add_standby(monitor: Monitor, replace_after: str) -> None:
 
 def await_replacement(monitor: Monitor, unreachable: set[Machine], impaired: set[Machine]) -> None:
     """With ReplaceAfter, a healthy standby must take the place of an unreachable voter."""
-    cluster = monitor.cluster
+    cluster, began = monitor.cluster, time.monotonic()
 
     def replaced() -> bool:
+        # Without the voter each batch needs every remaining message, so heavy loss may prolong the
+        # replacement without bound. It must complete once the loss has ended.
+        if time.monotonic() - began > LOSSY_SECONDS and cluster.network.end_random_loss():
+            monitor.log("the loss of packets ends")
         return impaired.issuperset(monitor.members().standbys)
 
     if unreachable.intersection(cluster.members.voters):

@@ -70,6 +70,13 @@ class Network:
             self._loss[link] = max(share, self._loss.get(link, 0))
         self._apply()
 
+    def end_random_loss(self) -> bool:
+        """Keep only the partitions. Return whether any other link was losing packets."""
+        before = len(self._loss)
+        self._loss = {link: share for link, share in self._loss.items() if share == 1}
+        self._apply()
+        return len(self._loss) < before
+
     def heal(self) -> None:
         self._loss.clear()
         self._apply()
