@@ -43,8 +43,8 @@ int pbft_dial(const struct pbft_node *node)
 	return -1;
 }
 
-void pbft_cert_fetch_from(struct pbft_cert_fetch *a, const struct pbft_cluster *c, u64 who, struct pbft_cert_id cert_id,
-			  u64 now)
+void pbft_cert_fetch_from(struct pbft_cert_fetch *a, const struct pbft_cluster *c, u64 who,
+			  struct pbft_cert_id cert_id, u64 now)
 {
 	if (memcmp(&a->cert_id, &cert_id, sizeof(cert_id)))
 		pbft_cert_fetch_end(a);
