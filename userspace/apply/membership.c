@@ -48,7 +48,8 @@ static int load(struct pbft_store *st)
 
 	if (!bytes)
 		return no_memory(st);
-	for (u64 t = 1; !get_chunk(st, t, &v) && v.mv_size && v.mv_size <= PBFT_MEMBERS_MAX - len; t++) {
+	for (u64 t = 1; !get_chunk(st, t, &v) && v.mv_size && v.mv_size <= PBFT_MEMBERS_MAX - len;
+	     t++) {
 		memcpy(bytes + len, v.mv_data, v.mv_size);
 		len += v.mv_size;
 	}
@@ -66,7 +67,9 @@ int pbft_store_members(struct pbft_store *st)
 		pbft_members_free(&st->members);
 	if (err)
 		return err == -ENOENT ? 0 : err;
-	return v.mv_size >= PBFT_DIGEST_LEN && pbft_members_match(&st->members, v.mv_data) ? 0 : load(st);
+	return v.mv_size >= PBFT_DIGEST_LEN && pbft_members_match(&st->members, v.mv_data) ?
+		       0 :
+		       load(st);
 }
 
 static int save(struct pbft_store *st)

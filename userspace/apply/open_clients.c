@@ -150,7 +150,8 @@ bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_
  * Check the relay's quota, regardless of OpenClients. The voters come from the log or, before the
  * bootstrap, from the cluster file. A client that is no voter's relay maps to an invalid voter id.
  */
-static bool check_relay_quota(const struct pbft_store *st, struct pbft_open_relay_quotas *a, const struct pbft_store_req *req)
+static bool check_relay_quota(const struct pbft_store *st, struct pbft_open_relay_quotas *a,
+			      const struct pbft_store_req *req)
 {
 	static const struct pbft_voters none;
 	const struct pbft_cluster *c = st->members.now ?: st->opts.file;
@@ -161,7 +162,8 @@ static bool check_relay_quota(const struct pbft_store *st, struct pbft_open_rela
 	if (!c)
 		return pbft_open_allows(a, st->opts.voters ?: &none, serial - 1, req->op, req->op_len);
 	member = pbft_cluster_serial(c, serial);
-	return pbft_open_allows(a, PBFT_VOTERS(&c->cfg), member ? member->id : PBFT_N_MAX, req->op, req->op_len);
+	return pbft_open_allows(a, PBFT_VOTERS(&c->cfg), member ? member->id : PBFT_N_MAX, req->op,
+				req->op_len);
 }
 
 int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *head,
@@ -185,7 +187,8 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 		r->entry = err;
 	}
 	if (r->entry == PBFT_OPEN_ADMITTED) {
-		r->req = (struct pbft_store_req){ .op = inner->op, .op_len = req->op_len - PBFT_OPEN_HEAD };
+		r->req = (struct pbft_store_req){ .op = inner->op,
+						  .op_len = req->op_len - PBFT_OPEN_HEAD };
 		r->key = inner->key;
 	}
 	err = r->entry == PBFT_OPEN_IGNORED ? b.err : put_id(&b, r->slot, &id);

@@ -37,7 +37,8 @@ static int add_namespace(const u8 *open_key, const struct pbft_kv_parsed *p, u8 
 	case PBFT_KV_DELETE:
 		return pbft_kv_delete(out, cap, key.s, key.len);
 	case PBFT_KV_CAS:
-		return pbft_kv_cas(out, cap, key.s, key.len, p->old, p->olen, p->have_old, p->value, p->vlen);
+		return pbft_kv_cas(out, cap, key.s, key.len, p->old, p->olen, p->have_old, p->value,
+				   p->vlen);
 	case PBFT_KV_LIST:
 		return pbft_kv_list(out, cap, key.s, key.len, from.s, from.len, p->limit);
 	default:

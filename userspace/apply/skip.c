@@ -50,7 +50,8 @@ static bool is_listed(const struct pbft_store *st, u64 seq, u32 number)
 	u32 i;
 
 	for (i = 0; i < st->n_skipped; i++)
-		if (le64_to_cpu(st->skipped[i].seq) == seq && le32_to_cpu(st->skipped[i].number) == number)
+		if (le64_to_cpu(st->skipped[i].seq) == seq &&
+		    le32_to_cpu(st->skipped[i].number) == number)
 			return true;
 	return false;
 }

@@ -46,7 +46,8 @@ void pbft_client_query_health(struct pbft_client *c, const struct slot *s, u64 n
 	q->seq = now + (c->rng >> 3);
 	q->until = max_t(u64, q->until, expires + PBFT_OVERDUE);
 	q->question.kind = PBFT_REPORT_ASK;
-	pbft_wire_header(&q->question.hdr, &c->wire, PBFT_REPORT, sizeof(q->question), c->id, 0, q->seq);
+	pbft_wire_header(&q->question.hdr, &c->wire, PBFT_REPORT, sizeof(q->question), c->id, 0,
+			 q->seq);
 	pbft_client_to_all(c, &q->question, sizeof(q->question));
 }
 

@@ -128,8 +128,8 @@ void pbft_transport_track_epoch(struct pbft_transport *t, u64 now)
 		f->ask_at = now;	/* the new epoch may have ended as well */
 	}
 	if (now >= f->ask_at) {
-		pbft_cert_fetch_from(&f->ask, t->cluster, voters_to_query(t, now), pbft_cert_id(t->cluster, PBFT_CERT_EPOCH),
-				     now);
+		pbft_cert_fetch_from(&f->ask, t->cluster, voters_to_query(t, now),
+				     pbft_cert_id(t->cluster, PBFT_CERT_EPOCH), now);
 		f->ask_at = now + max(least, min((now - f->since) / 4, 8 * t_base));
 	}
 	f->check_at = min(f->ask_at, pbft_cert_fetch_deadline(&f->ask, now));

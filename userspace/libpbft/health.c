@@ -118,10 +118,15 @@ static void health_query(struct querier *a, u64 timeout)
 			for (u32 i = 0; i < a->wire.n; i++)
 				send_query(a, i);
 			if (next && a->cluster->n_admins)
-				pbft_cert_fetch_all(&a->epoch_cert, a->cluster, pbft_cert_id(a->cluster, PBFT_CERT_EPOCH), now_ns());
+				pbft_cert_fetch_all(&a->epoch_cert, a->cluster,
+						    pbft_cert_id(a->cluster, PBFT_CERT_EPOCH),
+						    now_ns());
 			next = passed + ASK_EVERY;
 		}
-		if (poll(&p, 1, a->epoch_cert.open ? LOOK_MS : (min(next, timeout) - passed) / NSEC_PER_MSEC + 1) > 0)
+		if (poll(&p, 1,
+			 a->epoch_cert.open ?
+				 LOOK_MS :
+				 (min(next, timeout) - passed) / NSEC_PER_MSEC + 1) > 0)
 			receive(a);
 		passed = now_ns() - a->began;
 		a->next = pbft_cert_fetch_epoch(&a->epoch_cert, a->cluster, now_ns());

@@ -98,7 +98,9 @@ static int set_cluster(struct pbft_open_client *c, const struct pbft_cluster *cl
 		return -ENOMEM;
 	for (u32 i = 0; i < cluster->n_replicas; i++) {
 		conns[i].fd = -1;
-		rc = rc ?: pbft_open_secret(&conns[i].secret, c->private_key, cluster->replicas[i].public_key);
+		rc = rc	   ?:
+			     pbft_open_secret(&conns[i].secret, c->private_key,
+					      cluster->replicas[i].public_key);
 	}
 	if (!rc) {
 		swap(c->conns, conns);
@@ -227,7 +229,8 @@ static void rest(const struct pbft_open_client *c, u64 until)
 	for (i = 0; i < c->cluster->n_replicas; i++) {
 		const struct conn *l = &c->conns[i];
 
-		p[i] = (struct pollfd){ l->state == IDLE ? -1 : l->fd, l->state == SENDING ? POLLOUT : POLLIN, 0 };
+		p[i] = (struct pollfd){ l->state == IDLE ? -1 : l->fd,
+					l->state == SENDING ? POLLOUT : POLLIN, 0 };
 		until = min(until, l->at);
 	}
 	until = min(until, pbft_cert_fetch_deadline(&c->epoch_cert, now));
@@ -247,7 +250,8 @@ static int track_epoch(struct pbft_open_client *c, u64 now)
 	}
 	pbft_cluster_close(next);
 	if (c->cluster->n_admins && now >= c->cert_at) {
-		pbft_cert_fetch_all(&c->epoch_cert, c->cluster, pbft_cert_id(c->cluster, PBFT_CERT_EPOCH), now);
+		pbft_cert_fetch_all(&c->epoch_cert, c->cluster,
+				    pbft_cert_id(c->cluster, PBFT_CERT_EPOCH), now);
 		c->cert_at = now + c->cluster->cfg.t_base;
 	}
 	return rc;
@@ -311,7 +315,8 @@ static int solve_challenge(struct pbft_open_client *c, u64 now)
 static const struct pbft_open_answer *decided(struct pbft_open_client *c, u64 now)
 {
 	for (u32 i = 0; i < c->cluster->n_replicas; i++)
-		if (advance_conn(c, i, now) && pbft_open_accept_status(&c->cluster->cfg, &c->heard, now) >= 0)
+		if (advance_conn(c, i, now) &&
+		    pbft_open_accept_status(&c->cluster->cfg, &c->heard, now) >= 0)
 			return &c->conns[i].answer;
 	return NULL;
 }

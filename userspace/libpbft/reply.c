@@ -227,7 +227,8 @@ static bool enough_votes(const struct pbft_client *c, u64 who, u8 status)
 	 * One reply does not suffice in the crash model either, because one replica's
 	 * application may have more free space than the others, or be damaged.
 	 */
-	return c->cluster->cfg.read_only ? pbft_is_quorum(&c->voters, who) : pbft_has_survivor(&c->voters, who);
+	return c->cluster->cfg.read_only ? pbft_is_quorum(&c->voters, who) :
+					   pbft_has_survivor(&c->voters, who);
 }
 
 static bool certified(const struct pbft_client *c, const struct slot *s,
@@ -316,7 +317,8 @@ static bool try_logged(struct pbft_client *c, struct slot *s, u64 now)
 		const struct vote *v = &s->votes[i];
 
 		if (v->given)
-			timed[count++] = (struct pbft_timed_vote){ v->view, v->seq, v->status, v->tentative, i };
+			timed[count++] = (struct pbft_timed_vote){ v->view, v->seq, v->status,
+								   v->tentative, i };
 	}
 	seq = count ? pbft_accept_logged(&c->voters, c->cluster->cfg.read_only, timed, count) : 0;
 	if (!seq)

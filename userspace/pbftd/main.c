@@ -166,7 +166,8 @@ static bool wait_on(struct daemon *d, int fd, u64 ns, bool busy)
 		[HANGUP] = { .fd = d->hupfd, .events = POLLIN },
 		[CONTROL] = { .fd = pbft_control_fd(d->control), .events = POLLIN },
 		[METRICS] = { .fd = pbft_metrics_fd(d->metrics), .events = POLLIN },
-		[MEMBER_CLIENT] = { .fd = pbft_member_client_fd(&d->manager.member_client), .events = POLLIN },
+		[MEMBER_CLIENT] = { .fd = pbft_member_client_fd(&d->manager.member_client),
+				    .events = POLLIN },
 		[RELAY] = { .fd = pbft_relay_fd(&d->relay), .events = POLLIN },
 		[DOCTOR] = { .fd = d->reporter.fd, .events = POLLIN },
 		[DOORBELL] = { .fd = pbft_relay_eventfd(&d->relay), .events = POLLIN },
@@ -290,7 +291,8 @@ static int run_event_loop(struct daemon *d)
 			now = now_ns();
 			busy_until = now + 1;
 		}
-		rc = pbft_config_error(d, pbft_relay_tick(&d->relay, now) ?: pbft_manager_tick(&d->manager, now));
+		rc = pbft_config_error(d, pbft_relay_tick(&d->relay, now) ?:
+						  pbft_manager_tick(&d->manager, now));
 		if (rc)
 			return rc;
 		rc = pbft_limit_voter_tick(&d->limit_voter, now) ?:
@@ -379,8 +381,8 @@ static int run_failure_vote(struct daemon *d)
 	for (u64 now; !rc && !epoch_cert->complete && !stop && (now = now_ns()) < until;) {
 		d->backend->ops->poll(d->backend);
 		pbft_watchdog_tick(&d->watchdog, now);
-		rc = pbft_signatures_tick(epoch_cert, p, pbft_cert_id(p->cluster, PBFT_CERT_EPOCH), NSEC_PER_SEC,
-					  now) ?: pbft_failure_vote_tick(&vote, now);
+		rc = pbft_signatures_tick(epoch_cert, p, pbft_cert_id(p->cluster, PBFT_CERT_EPOCH), NSEC_PER_SEC, now) ?:
+			     pbft_failure_vote_tick(&vote, now);
 		stop = wait_for(d, -1, SIGNAL_INTERVAL);
 	}
 	pbft_failure_vote_end(&vote);
@@ -391,7 +393,10 @@ static int run_failure_vote(struct daemon *d)
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
 		pbft_log(LOG_NOTICE, "the other replicas have executed the operation: this one withdraws its vote and tries again");
 	}
-	return stop ? 0 : rc > 0 || epoch_cert->complete ? PBFT_RESTART_REPLICA : pbft_config_error(d, rc) ?: -EIO;
+	return stop			      ? 0 :
+	       rc > 0 || epoch_cert->complete ? PBFT_RESTART_REPLICA :
+	       pbft_config_error(d, rc)	      ?:
+						-EIO;
 }
 
 static int run_voter(struct daemon *d)
@@ -404,7 +409,8 @@ static int run_voter(struct daemon *d)
 	rc = rc ?: run_event_loop(d);
 	if (!rc)
 		pbft_daemon_hand_over(d);
-	if (rc < 0 && d->manager.listeners.first && pbft_has_admins(&d->manager.config) && d->store->failed.number)
+	if (rc < 0 && d->manager.listeners.first && pbft_has_admins(&d->manager.config) &&
+	    d->store->failed.number)
 		return run_failure_vote(d);
 	return rc;
 }

@@ -155,7 +155,7 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 
 	d->o.store.follows = p->founded;
 	rc = open_state(d, p->cluster->cfg.cluster, epoch, pbft_is_voter(p) ? p->self->id : PBFT_N_MAX) ?:
-	     pbft_config_error(d, pbft_epoch_switch(p, d->store));
+		     pbft_config_error(d, pbft_epoch_switch(p, d->store));
 	if (!rc)
 		rc = pbft_config_error(d, pbft_failure_votes_load(p, d->store));
 	if (!rc && !d->executed && !(u->genesis && !d->store->head.seq))

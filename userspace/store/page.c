@@ -444,7 +444,9 @@ static int verify(struct pbft_store *st, struct pbft_page_sum *sum, u32 page,
 	pbft_kv_read_init(&r, data, len);
 	pbft_page_sum_start(sum, page, want->summed);
 	while ((ret = pbft_page_next(&r, page, &prev, &e)) > 0) {
-		ret = pbft_known_entry(st, page, &e, &vhash) ? 0 : pbft_page_entry_digest(page, &e, &vhash);
+		ret = pbft_known_entry(st, page, &e, &vhash) ?
+			      0 :
+			      pbft_page_entry_digest(page, &e, &vhash);
 		if (ret)
 			break;
 		pbft_page_sum_add(sum, e.key, e.klen, e.vlen, &vhash);

@@ -16,7 +16,9 @@ static const struct pbft_leaf *leaf_of(struct pbft_store *st, u32 page, const st
 
 	pbft_leaf_key(&lk, page, e->key, e->klen);
 	k = (MDB_val){ lk.len, lk.b };
-	return mdb_get(st->txn, st->leaf, &k, &v) || v.mv_size != sizeof(struct pbft_leaf) ? NULL : v.mv_data;
+	return mdb_get(st->txn, st->leaf, &k, &v) || v.mv_size != sizeof(struct pbft_leaf) ?
+		       NULL :
+		       v.mv_data;
 }
 
 bool pbft_known_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e,

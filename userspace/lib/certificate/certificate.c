@@ -80,7 +80,8 @@ const struct pbft_cert *pbft_cert_parse(const void *data, size_t len, struct pbf
 	const struct pbft_cert *s = data;
 	size_t text, rest;
 
-	if (len < sizeof(*s) || len != le32_to_cpu(s->len) || memcmp(&s->cert_id, &cert_id, sizeof(cert_id)))
+	if (len < sizeof(*s) || len != le32_to_cpu(s->len) ||
+	    memcmp(&s->cert_id, &cert_id, sizeof(cert_id)))
 		return NULL;
 	text = le32_to_cpu(s->text_len);
 	if (!text || text > len - sizeof(*s) || s->text[text - 1])

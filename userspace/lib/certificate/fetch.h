@@ -34,8 +34,8 @@ int pbft_dial(const struct pbft_node *node);
 void pbft_cert_fetch_from(struct pbft_cert_fetch *a, const struct pbft_cluster *c, u64 who,
 			  struct pbft_cert_id cert_id, u64 now);
 
-static inline void pbft_cert_fetch_all(struct pbft_cert_fetch *a, const struct pbft_cluster *c, struct pbft_cert_id cert_id,
-				       u64 now)
+static inline void pbft_cert_fetch_all(struct pbft_cert_fetch *a, const struct pbft_cluster *c,
+				       struct pbft_cert_id cert_id, u64 now)
 {
 	pbft_cert_fetch_from(a, c, U64_MAX, cert_id, now);
 }

@@ -40,7 +40,8 @@ int pbft_cluster_open_text(struct pbft_cluster **cluster, const char *name, cons
 		   -ENOMEM;
 }
 
-int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, char *err, size_t errlen)
+int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, char *err,
+		      size_t errlen)
 {
 	char *text = pbft_cluster_text(c), why[256] = ": out of memory";
 	int rc = text ? pbft_cluster_open_text(copy, "", text, why, sizeof(why)) : -ENOMEM;

@@ -158,7 +158,8 @@ int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen);
  * Copy @c by printing and parsing it, so that the copy has passed every check. Free it with
  * pbft_cluster_close(). Returns as pbft_cluster_load().
  */
-int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, char *err, size_t errlen);
+int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, char *err,
+		      size_t errlen);
 /* Overwrite @path with @c if it is an older file of this cluster. Return 1 if so, 0 or -errno. */
 int pbft_cluster_update(const struct pbft_cluster *c, const char *path);
 

@@ -42,7 +42,8 @@ int pbft_cluster_update(const struct pbft_cluster *c, const char *path)
 	if (stat(path, &sb) || !S_ISREG(sb.st_mode) || pbft_cluster_open(&old, path, NULL, 0))
 		return 0;
 	earlier = old->cfg.cluster == c->cfg.cluster &&
-		  (old->cfg.epoch == c->cfg.epoch ? old->change < c->change : old->cfg.epoch < c->cfg.epoch);
+		  (old->cfg.epoch == c->cfg.epoch ? old->change < c->change :
+						    old->cfg.epoch < c->cfg.epoch);
 	pbft_cluster_close(old);
 	if (!earlier)
 		return 0;

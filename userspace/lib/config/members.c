@@ -124,7 +124,8 @@ void pbft_cluster_find_relays(struct pbft_cluster *c)
 	for (u32 i = 0; i < c->n_clients; i++) {
 		struct pbft_node *node = &c->clients[i];
 
-		node->relay = pbft_is_relay(node->id) && memcmp(node->public_key, no_key, sizeof(no_key)) &&
+		node->relay = pbft_is_relay(node->id) &&
+			      memcmp(node->public_key, no_key, sizeof(no_key)) &&
 			      pbft_cluster_by_key(c, node->public_key)->id < PBFT_CLIENT_ID_MIN;
 		c->open_clients |= node->relay;
 	}

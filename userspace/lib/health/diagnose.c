@@ -104,7 +104,8 @@ static bool compare(const struct pbft_health_query *s, u32 id, u32 than, const c
 		    char *text)
 {
 	for (const struct pbft_flag_setting *f = pbft_flag_setting; f->name; f++) {
-		const char *theirs = pbft_health_flag_value(s, id, f), *ours = pbft_health_flag_value(s, than, f);
+		const char *theirs = pbft_health_flag_value(s, id, f),
+			   *ours = pbft_health_flag_value(s, than, f);
 
 		if (theirs == ours)
 			continue;
@@ -124,7 +125,8 @@ static bool compare(const struct pbft_health_query *s, u32 id, u32 than, const c
 				 id, pbft_setting_name(i), theirs, name, ours);
 		return true;
 	}
-	if (!keys_known(s, id, than) || REPORTED(s, id, replica_keys) == REPORTED(s, than, replica_keys))
+	if (!keys_known(s, id, than) ||
+	    REPORTED(s, id, replica_keys) == REPORTED(s, than, replica_keys))
 		return false;
 	put_text(text, "replica %u has other members: a replica's %s is not as %s has it" MUST_MATCH, id,
 		 pbft_health_sum_fields(s, id, than), name);

@@ -70,7 +70,8 @@ u32 pbft_health_plurality(const struct pbft_health_query *s, size_t at)
 
 bool pbft_health_progressing(const struct pbft_health_query *s, u32 id)
 {
-	return REPORTED(s, id, since_commit) < REPORTED(s, id, setting[PBFT_SET_HEARTBEAT]) + PBFT_OVERDUE;
+	return REPORTED(s, id, since_commit) <
+	       REPORTED(s, id, setting[PBFT_SET_HEARTBEAT]) + PBFT_OVERDUE;
 }
 
 bool pbft_setting_may_differ(enum pbft_setting which)
@@ -146,7 +147,8 @@ u32 pbft_health_flag_plurality(const struct pbft_health_query *s, const struct p
 		u32 same = 0;
 
 		for_each_replica(j, answered)
-			same += j <= i && pbft_health_flag_value(s, j, f) == pbft_health_flag_value(s, i, f);
+			same += j <= i &&
+				pbft_health_flag_value(s, j, f) == pbft_health_flag_value(s, i, f);
 		if (same > most) {
 			most = same;
 			usual = i;
@@ -157,8 +159,10 @@ u32 pbft_health_flag_plurality(const struct pbft_health_query *s, const struct p
 
 const char *pbft_health_sum_fields(const struct pbft_health_query *s, u32 a, u32 b)
 {
-	return pbft_reports_flag(s, a, PBFT_RPF_WEIGHTED) || pbft_reports_flag(s, b, PBFT_RPF_WEIGHTED) ?
-	       "Weight or PublicKey" : "PublicKey";
+	return pbft_reports_flag(s, a, PBFT_RPF_WEIGHTED) ||
+			       pbft_reports_flag(s, b, PBFT_RPF_WEIGHTED) ?
+		       "Weight or PublicKey" :
+		       "PublicKey";
 }
 
 /* ---- health -------------------------------------------------------------------- */
@@ -170,7 +174,8 @@ static bool differs(const struct pbft_health_query *s, u32 id)
 		    REPORTED(s, pbft_health_plurality(s, REPORTED_AT(setting[i])), setting[i]))
 			return true;
 	for (const struct pbft_flag_setting *f = pbft_flag_setting; f->name; f++)
-		if (pbft_health_flag_value(s, id, f) != pbft_health_flag_value(s, pbft_health_flag_plurality(s, f), f))
+		if (pbft_health_flag_value(s, id, f) !=
+		    pbft_health_flag_value(s, pbft_health_flag_plurality(s, f), f))
 			return true;
 	return false;
 }
@@ -212,7 +217,8 @@ static enum pbft_member_state state_by_itself(const struct pbft_health_query *s,
 		return PBFT_MEMBER_STUCK;
 	if (pbft_reports_flag(s, id, PBFT_RPF_FETCHING))
 		return PBFT_MEMBER_FETCHING;
-	return pbft_reports_flag(s, id, PBFT_RPF_PENDING) ? PBFT_MEMBER_VIEW_CHANGE : PBFT_MEMBER_VOTING;
+	return pbft_reports_flag(s, id, PBFT_RPF_PENDING) ? PBFT_MEMBER_VIEW_CHANGE :
+							    PBFT_MEMBER_VOTING;
 }
 
 static void member_of(const struct pbft_health_query *s, u32 id, struct pbft_member *m)
@@ -225,7 +231,8 @@ static void member_of(const struct pbft_health_query *s, u32 id, struct pbft_mem
 		m->state = state_by_others(s, id);
 		m->heard = U64_MAX;
 		for_each_replica(i, answered)
-			m->heard = min_t(u64, m->heard, pbft_health_rx_age(s, i, id) + s->seen[i].is.age);
+			m->heard = min_t(u64, m->heard,
+					 pbft_health_rx_age(s, i, id) + s->seen[i].is.age);
 		return;
 	}
 	m->state = state_by_itself(s, id);
@@ -259,7 +266,8 @@ void pbft_health_summarize(const struct pbft_health_query *s, const struct pbft_
 		snprintf(m->address, sizeof(m->address), "%.*s", (int)sizeof(m->address) - 1,
 			 pbft_node_endpoint(where, &c->replicas[i]));
 		member_of(s, i, m);
-		taking_part |= (u64)(m->state == PBFT_MEMBER_VOTING || m->state == PBFT_MEMBER_HEARD) << i;
+		taking_part |=
+			(u64)(m->state == PBFT_MEMBER_VOTING || m->state == PBFT_MEMBER_HEARD) << i;
 		moving |= (u64)(m->answered && pbft_health_progressing(s, i)) << i;
 	}
 	h->taking_part = hweight64(taking_part);
@@ -269,5 +277,6 @@ void pbft_health_summarize(const struct pbft_health_query *s, const struct pbft_
 	h->works = pbft_is_quorum(v, taking_part) &&
 		   (moving == pbft_health_answered(s) || pbft_has_survivor(v, moving));
 	if (h->works)
-		h->spare = pbft_any_within(v, taking_part, min(h->weight_taking_part - v->quorum, v->faults));
+		h->spare = pbft_any_within(v, taking_part,
+					   min(h->weight_taking_part - v->quorum, v->faults));
 }

@@ -49,13 +49,15 @@ u64 pbft_members_awaited(const struct pbft_members *m)
 
 u64 pbft_members_reported(const struct pbft_members *m, u64 time)
 {
-	return pbft_epoch_fresh(m->is.next.ready_at, pbft_cluster_members(m->now), time, PBFT_MEMBER_VOTE_TTL);
+	return pbft_epoch_fresh(m->is.next.ready_at, pbft_cluster_members(m->now), time,
+				PBFT_MEMBER_VOTE_TTL);
 }
 
 u64 pbft_members_missed(const struct pbft_members *m, u64 time)
 {
-	return pbft_epoch_missed(&m->now->cfg, m->is.misses,
-				 pbft_epoch_fresh(m->is.missed_at, m->now->cfg.n, time, PBFT_MEMBER_VOTE_TTL));
+	return pbft_epoch_missed(
+		&m->now->cfg, m->is.misses,
+		pbft_epoch_fresh(m->is.missed_at, m->now->cfg.n, time, PBFT_MEMBER_VOTE_TTL));
 }
 
 bool pbft_members_serves(const struct pbft_members *m, u32 client)
@@ -120,7 +122,8 @@ static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 		m->changed = true;
 	}
 	return !(voters_of_both(m) & ~ready & ~pbft_members_missed(m, time)) ||
-	       time - m->is.next.enough_at >= min_t(u64, GRACE * m->now->cfg.t_base, PBFT_MEMBER_VOTE_TTL);
+	       time - m->is.next.enough_at >=
+		       min_t(u64, GRACE * m->now->cfg.t_base, PBFT_MEMBER_VOTE_TTL);
 }
 
 /* Of the standbys that are ready, the one with the lowest id replaces the missing voter. */
@@ -175,7 +178,8 @@ static int advance(struct pbft_members *m, const struct pbft_log_head *head)
 	    (replaces && !(pbft_members_missed(m, time) & BIT_ULL(replaces - 1)))) {
 		set_next(m, NULL, time);
 	} else if ((replaces ? is_replaced : is_final)(m, pbft_members_reported(m, time), time)) {
-		m->is.next.end = pbft_epoch_end(head->seq, m->now->cfg.l, m->now->cfg.k, m->next->cfg.k);
+		m->is.next.end =
+			pbft_epoch_end(head->seq, m->now->cfg.l, m->now->cfg.k, m->next->cfg.k);
 		m->changed = true;
 	}
 	return 0;
@@ -290,7 +294,8 @@ int pbft_members_ready(struct pbft_members *m, u32 client, const struct pbft_mem
 	int rc;
 
 	if (!who || who->serial != le32_to_cpu(r->serial) ||
-	    !(pbft_members_awaited(m) & BIT_ULL(who->id)) || le64_to_cpu(r->since) != m->is.next.since ||
+	    !(pbft_members_awaited(m) & BIT_ULL(who->id)) ||
+	    le64_to_cpu(r->since) != m->is.next.since ||
 	    too_soon(m->is.next.ready_at[who->id], head->time))
 		return -EINVAL;
 	rc = take_keys(m, r);

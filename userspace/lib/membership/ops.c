@@ -118,7 +118,8 @@ int pbft_members_execute(struct pbft_members *m, const struct pbft_cluster *file
 			 struct pbft_members_op *result)
 {
 	const int rc = !m->now ? bootstrap(m, file, op, len) :
-		       dispatch(m, client, head, op->code, op->body, len - PBFT_MEMBERS_HEAD, result->body);
+				 dispatch(m, client, head, op->code, op->body,
+					  len - PBFT_MEMBERS_HEAD, result->body);
 
 	return rc == -ENOMEM ? rc : (int)pbft_members_op(result, rc < 0, NULL, 0) + max(rc, 0);
 }

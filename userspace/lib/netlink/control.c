@@ -48,7 +48,8 @@ int pbft_nl_control_receive(struct pbft_nl *nl)
 	ssize_t n;
 
 	while (done < len) {
-		n = TEMP_FAILURE_RETRY(recv(nl->fd, nl->buf + done, len - done, done ? 0 : MSG_DONTWAIT));
+		n = TEMP_FAILURE_RETRY(
+			recv(nl->fd, nl->buf + done, len - done, done ? 0 : MSG_DONTWAIT));
 		if (n < 0 && !done && errno == EAGAIN)
 			return -EAGAIN;
 		if (n <= 0)

@@ -96,8 +96,8 @@ enum pbft_open_entry {
 
 struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, u64 time);
 /* *@place is set to the request's slot if it is done. */
-enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id, u64 since,
-				       u32 *place);
+enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id,
+				       u64 since, u32 *place);
 /* Would the table accept the untrusted request @r at @time? Its signature is not verified. */
 bool pbft_open_admissible(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len,
 			  u64 time, struct pbft_digest *id);
@@ -160,7 +160,9 @@ struct pbft_open_responses {
 /*
  * Both return a voter whose reply has enough support, or -1. PBFT_OPEN_PENDING is never accepted.
  */
-int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_responses *h, u64 now);
-int pbft_open_accept_status(const struct pbft_config *cfg, const struct pbft_open_responses *h, u64 now);
+int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_responses *h,
+			       u64 now);
+int pbft_open_accept_status(const struct pbft_config *cfg, const struct pbft_open_responses *h,
+			    u64 now);
 
 #endif /* PBFT_LIB_OPEN_OPEN_H */

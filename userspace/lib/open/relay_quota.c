@@ -29,7 +29,8 @@ void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch)
  * A voter that has fetched the state instead does not know how long they took. The first refill
  * only turns the limit on, so a single vote is enough for it.
  */
-static void refill_vote(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter, u64 refill)
+static void refill_vote(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter,
+			u64 refill)
 {
 	if (voter >= v->n || refill != a->refills)
 		return;

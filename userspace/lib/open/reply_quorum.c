@@ -8,8 +8,10 @@ static bool enough(const struct pbft_config *cfg, u64 voters, bool quorum)
 	return (quorum ? pbft_is_quorum : pbft_has_survivor)(PBFT_VOTERS(cfg), voters);
 }
 
-static int accept_value(const struct pbft_config *cfg, const struct pbft_open_responses *h, u64 now, bool quorum,
-			bool (*same)(const struct pbft_open_response *a, const struct pbft_open_response *b))
+static int accept_value(const struct pbft_config *cfg, const struct pbft_open_responses *h, u64 now,
+			bool quorum,
+			bool (*same)(const struct pbft_open_response *a,
+				     const struct pbft_open_response *b))
 {
 	for (u64 one = h->voters; one; one &= one - 1) {
 		u64 with = 0;
@@ -33,14 +35,16 @@ static bool same_challenge(const struct pbft_open_response *a, const struct pbft
  * Accepting a challenge needs a quorum, because a smaller set could consist of the Byzantine voters
  * and a correct voter that lags far behind.
  */
-int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_responses *h, u64 now)
+int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_responses *h,
+			       u64 now)
 {
 	return accept_value(cfg, h, now, true, same_challenge);
 }
 
 static bool same_status(const struct pbft_open_response *a, const struct pbft_open_response *b)
 {
-	return a->request_status != PBFT_OPEN_PENDING && a->request_status == b->request_status && pbft_digest_eq(&a->outcome, &b->outcome);
+	return a->request_status != PBFT_OPEN_PENDING && a->request_status == b->request_status &&
+	       pbft_digest_eq(&a->outcome, &b->outcome);
 }
 
 /*

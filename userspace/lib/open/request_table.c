@@ -3,7 +3,11 @@
 #include "open.h"
 
 const struct pbft_open_rule pbft_open_rule = {
-	.kept = PBFT_OPEN_KEPT, .load = 100, .least = 12, .step = NSEC_PER_SEC, .round = 10 * NSEC_PER_SEC,
+	.kept = PBFT_OPEN_KEPT,
+	.load = 100,
+	.least = 12,
+	.step = NSEC_PER_SEC,
+	.round = 10 * NSEC_PER_SEC,
 };
 
 /* ---- proof of work --------------------------------------------------------------------- */
@@ -66,8 +70,8 @@ struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, 
  * rule->kept of them. A request is admitted only under a number from @since to below
  * @since + kept / 2, so it is remembered for longer than a replay of it could execute.
  */
-enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id, u64 since,
-				       u32 *place)
+enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id,
+				       u64 since, u32 *place)
 {
 	const u64 kept = b->rule->kept, next = b->is.next;
 	const u64 oldest = next - min(next - b->is.first, kept);

@@ -24,7 +24,8 @@ static struct pbft_digest exchange_digest(const struct pbft_open_answer *a,
 					  const struct pbft_open_question *q)
 {
 	const struct pbft_iov iov[] = {
-		{ q, sizeof(*q) }, { (const u8 *)a + sizeof(a->mac), pbft_open_answer_len(a) - sizeof(a->mac) },
+		{ q, sizeof(*q) },
+		{ (const u8 *)a + sizeof(a->mac), pbft_open_answer_len(a) - sizeof(a->mac) },
 	};
 	struct pbft_digest d;
 

@@ -86,7 +86,8 @@ static int inherit(int fd, const char *path)
 		return -EINVAL;
 	if (fstat(fd, &new))
 		return -errno;
-	if ((old.st_uid != new.st_uid || old.st_gid != new.st_gid) && fchown(fd, old.st_uid, old.st_gid))
+	if ((old.st_uid != new.st_uid || old.st_gid != new.st_gid) &&
+	    fchown(fd, old.st_uid, old.st_gid))
 		return -errno;
 	return fchmod(fd, old.st_mode & 0777) ? -errno : 0;
 }

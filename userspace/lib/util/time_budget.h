@@ -19,7 +19,8 @@ struct pbft_time_budget {
 
 static inline void pbft_time_budget_charge(struct pbft_time_budget *s, u64 now, u64 ns)
 {
-	s->paid_until = min_t(u64, max(s->paid_until, now) + PBFT_BUDGET_RATIO * ns, now + PBFT_BUDGET_DEBT_MAX);
+	s->paid_until = min_t(u64, max(s->paid_until, now) + PBFT_BUDGET_RATIO * ns,
+			      now + PBFT_BUDGET_DEBT_MAX);
 }
 
 /* Return the time from which the budget allows more work. */

@@ -165,9 +165,9 @@ static void checked(void *arg, int err, struct pbft_mvcc_response *res)
 		l->first = !res->responses[0].n_kvs;
 		if (!l->held)
 			mvcc_task_set_timer(&l->task, l->first ? U64_MAX : l->give_up);
-		err = pbft_mvcc_watch_open(&l->watch, l->task.m,
-					   l->first ? l->key : res->responses[0].kvs[0].key,
-					   (struct pbft_slice){ 0 }, res->revision + 1, 0, key_changed, l);
+		err = pbft_mvcc_watch_open(
+			&l->watch, l->task.m, l->first ? l->key : res->responses[0].kvs[0].key,
+			(struct pbft_slice){ 0 }, res->revision + 1, 0, key_changed, l);
 	}
 	pbft_mvcc_response_free(res);
 	if (err)

@@ -79,7 +79,8 @@ static void decode(struct mvcc_call *c, const struct pbft_mvcc_request *rq,
 		res->n_responses = res->succeeded ? rq->n_success : rq->n_failure;
 		res->responses = mvcc_alloc(&c->arena, res->n_responses * sizeof(*res));
 		for (size_t i = 0; !c->arena.err && i < res->n_responses; i++)
-			decode(c, (res->succeeded ? rq->success : rq->failure) + i, res->responses + i, r);
+			decode(c, (res->succeeded ? rq->success : rq->failure) + i,
+			       res->responses + i, r);
 	}
 	res->revision = mvcc_get(r, 8);
 }

@@ -54,7 +54,8 @@ static bool lacks_follower(const struct pbft_mvcc *m, const struct pbft_mvcc_wat
 {
 	for (u32 i = 0; i < MVCC_POLLS; i++) {
 		const struct mvcc_follower *f = &m->watches->follower[i];
-		const bool syncs = w->sync < w->next || (f->flags & MVCC_NO_WAIT && f->through >= w->sync);
+		const bool syncs =
+			w->sync < w->next || (f->flags & MVCC_NO_WAIT && f->through >= w->sync);
 
 		if (f->active && fits(f, w) && position_of(m, w) <= f->after + NEAR && syncs)
 			return false;

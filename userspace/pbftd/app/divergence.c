@@ -81,7 +81,8 @@ static void answer(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *q
 	u32 n;
 
 	for (n = 0; n < min(capacity, (u32)ENTRIES); n++) {
-		e = pbft_traced_from(t->st, le64_to_cpu(question->seq), le32_to_cpu(question->index), n);
+		e = pbft_traced_from(t->st, le64_to_cpu(question->seq),
+				     le32_to_cpu(question->index), n);
 		if (!e)
 			break;
 		entries[n] = (struct answer_entry){
@@ -164,7 +165,8 @@ bool pbft_trace_recv(struct pbft_trace *t, u32 peer, const void *data, u32 len)
 	if (le32_to_cpu(h->rid) != ANSWER)
 		answer(t, peer, h);
 	else if (t->until && !t->peers[peer].found)
-		compare(t, peer, (const void *)h->data, (len - sizeof(*h)) / sizeof(struct answer_entry));
+		compare(t, peer, (const void *)h->data,
+			(len - sizeof(*h)) / sizeof(struct answer_entry));
 	return true;
 }
 

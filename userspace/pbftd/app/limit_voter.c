@@ -43,7 +43,8 @@ static void close_client(struct pbft_limit_voter *v)
 	v->ticker.sent_at = 0;
 }
 
-void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *announce, const u8 key[32])
+void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *announce,
+			    const u8 key[32])
 {
 	*v = (struct pbft_limit_voter){ .announce = announce, .key = key };
 }

@@ -35,7 +35,8 @@ struct pbft_limit_voter {
 	u64 began, due;
 };
 
-void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *announce, const u8 key[32]);
+void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *announce,
+			    const u8 key[32]);
 void pbft_limit_voter_end(struct pbft_limit_voter *v);
 /*
  * Call in every iteration of the event loop, and by the deadline. Set v->due to 0 first if the

@@ -78,7 +78,8 @@ bool pbft_stall_log_tick(struct pbft_stall_log *t, struct pbft_backend *b, u64 n
 	t->checked_at = now;
 	log_caught_up(t, now);
 	t->began = t->began ?: now;
-	ask = now - (t->asked_at ?: t->began) + CHECK_INTERVAL > interval * (t->query_often ? 1 : PBFT_HEALTH_IDLE_FACTOR);
+	ask = now - (t->asked_at ?: t->began) + CHECK_INTERVAL >
+	      interval * (t->query_often ? 1 : PBFT_HEALTH_IDLE_FACTOR);
 	if (!b->ops->query_health(b, &s, ask))
 		return false;
 	if (t->asked_at && !t->judged)

@@ -386,7 +386,8 @@ int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *op
 	}
 	cfg.cluster = u->cluster;
 	cfg.private_key = key;
-	rc = open_journal(u, opts, &cfg, err, errlen) ?: pbft_replica_create(&u->replica, &cfg, err, errlen);
+	rc = open_journal(u, opts, &cfg, err, errlen) ?:
+		     pbft_replica_create(&u->replica, &cfg, err, errlen);
 	if (rc) {
 		user_close(&u->b);
 		return rc;

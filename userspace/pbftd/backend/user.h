@@ -39,7 +39,8 @@ struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b);
  * error message in @err.
  */
 int pbft_user_set(struct user *u, struct pbft_cluster *c, char *err, size_t errlen);
-int pbft_user_set_agreed(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen);
+int pbft_user_set_agreed(struct pbft_backend *b, const struct pbft_cluster *c, char *err,
+			 size_t errlen);
 int pbft_user_add_limit_clients(struct pbft_backend *b);
 int pbft_user_reload(struct pbft_backend *b, char *err, size_t errlen);
 

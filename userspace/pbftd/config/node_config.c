@@ -74,7 +74,10 @@ static int is_member_key(struct pbft_node_config *p, const u8 key[32])
 	if (ret)
 		return ret;
 	ret = !!pbft_cluster_member(p->cluster->change > own->change ||
-				    p->cluster->cfg.epoch > own->cfg.epoch ? p->cluster : own, sign_key);
+						    p->cluster->cfg.epoch > own->cfg.epoch ?
+					    p->cluster :
+					    own,
+				    sign_key);
 	pbft_cluster_close(own);
 	return ret;
 }
@@ -280,7 +283,8 @@ static struct path path_of(const char *dir, struct pbft_cert_id t)
 	return in_dir(dir, name);
 }
 
-bool pbft_node_cert_id_of(const struct pbft_node_config *p, const char *name, struct pbft_cert_id *cert_id)
+bool pbft_node_cert_id_of(const struct pbft_node_config *p, const char *name,
+			  struct pbft_cert_id *cert_id)
 {
 	unsigned long long batch;
 	unsigned short operation;
@@ -304,7 +308,8 @@ int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s)
 	const struct path path = path_of(p->dir, s->cert_id);
 
 	memset(&p->held, 0, sizeof(p->held));	/* @s may overwrite the verified certificate */
-	return failed(p, path.s, have_dir(p) ?: pbft_file_replace_nosync(path.s, s, le32_to_cpu(s->len)));
+	return failed(p, path.s,
+		      have_dir(p) ?: pbft_file_replace_nosync(path.s, s, le32_to_cpu(s->len)));
 }
 
 int pbft_node_store_cert(struct pbft_node_config *p, const struct pbft_cert *s)

@@ -71,7 +71,8 @@ void pbft_node_withdraw(struct pbft_node_config *p, struct pbft_cert_id cert_id)
 int pbft_node_load_cert(struct pbft_node_config *p, struct pbft_cert_id cert_id,
 			struct pbft_cert **s);
 /* If @name is the file of a failure vote or report, set its id in this epoch and return true. */
-bool pbft_node_cert_id_of(const struct pbft_node_config *p, const char *name, struct pbft_cert_id *cert_id);
+bool pbft_node_cert_id_of(const struct pbft_node_config *p, const char *name,
+			  struct pbft_cert_id *cert_id);
 /* Return the stored certificate, which the caller frees, or NULL. This is thread-safe. */
 struct pbft_cert *pbft_stored_cert(const char *dir, struct pbft_cert_id cert_id);
 

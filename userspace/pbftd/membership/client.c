@@ -65,7 +65,8 @@ static u32 make_ready(struct pbft_manager *s, struct pbft_members_op *op, u64 no
 	};
 	struct pbft_digest d;
 
-	if (!(pbft_members_awaited(m) & BIT_ULL(p->self->id)) || !p->own || m->now->change != p->cluster->change)
+	if (!(pbft_members_awaited(m) & BIT_ULL(p->self->id)) || !p->own ||
+	    m->now->change != p->cluster->change)
 		return 0;
 	if (!pbft_epoch_closed(&m->now->cfg, s->epoch_cert.ask.reached))
 		return now - s->member_client.asked_at < PBFT_OVERDUE ? 0 :
@@ -116,11 +117,10 @@ static u32 make_show(struct pbft_manager *s, struct pbft_members_op *op, u64 now
 	return s->backend ? 0 : pbft_members_fetch_op(&s->member_client.fetch, &s->members, op);
 }
 
-static u32 (*const op_builders[])(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due) = {
-	[PBFT_MEMBERS_PAD] = make_pad,
-	[PBFT_MEMBERS_BOOTSTRAP] = make_found,
-	[PBFT_MEMBERS_READY] = make_ready,
-	[PBFT_MEMBERS_MISSING] = make_missing,
+static u32 (*const op_builders[])(struct pbft_manager *s, struct pbft_members_op *op, u64 now,
+				  u64 *due) = {
+	[PBFT_MEMBERS_PAD] = make_pad,	   [PBFT_MEMBERS_BOOTSTRAP] = make_found,
+	[PBFT_MEMBERS_READY] = make_ready, [PBFT_MEMBERS_MISSING] = make_missing,
 	[PBFT_MEMBERS_SHOW] = make_show,
 };
 

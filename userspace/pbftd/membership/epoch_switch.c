@@ -87,8 +87,9 @@ static int begin_journal(struct pbft_node_config *p, struct pbft_store *st, cons
 	memcpy(head.chain.b, s->chain, sizeof(head.chain));
 	memcpy(state.b, s->digest, sizeof(state));
 	return have_journal(p) ?:
-	       pbft_journal_file_begin(p->o->user.journal, &cfg, &head, &state,
-				       pbft_store_snapshot(st, head.seq, &state), p->err, sizeof(p->err));
+				 pbft_journal_file_begin(p->o->user.journal, &cfg, &head, &state,
+							 pbft_store_snapshot(st, head.seq, &state), p->err,
+							 sizeof(p->err));
 }
 
 /*
@@ -148,7 +149,8 @@ static int reset_stale_journal(struct pbft_node_config *p)
 	const char *path = p->o->user.journal;
 	u32 epoch;
 
-	if (!path || pbft_journal_file_epoch(path, &epoch, p->err, sizeof(p->err)) || epoch >= cfg.epoch)
+	if (!path || pbft_journal_file_epoch(path, &epoch, p->err, sizeof(p->err)) ||
+	    epoch >= cfg.epoch)
 		return 0;
 	cfg.self = p->self->id;
 	pbft_log(LOG_WARNING, "this replica has no record of its votes in epoch %u, because its journal is of an earlier one; not voting until it has recovered",

@@ -24,8 +24,8 @@ static bool is_vote(enum pbft_cert_kind kind)
 #define for_each_kind(kind) \
 	for (enum pbft_cert_kind kind = PBFT_FAILURE; kind < PBFT_FAILURE + PBFT_FAILURE_KINDS; kind++)
 
-static struct pbft_cert_id cert_id_of(const struct pbft_node_config *p, enum pbft_cert_kind kind, u64 seq,
-				      u32 number)
+static struct pbft_cert_id cert_id_of(const struct pbft_node_config *p, enum pbft_cert_kind kind,
+				      u64 seq, u32 number)
 {
 	struct pbft_cert_id cert_id = pbft_cert_id(p->cluster, kind);
 

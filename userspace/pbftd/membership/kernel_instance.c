@@ -41,7 +41,8 @@ static int bring_up(struct pbft_node_config *p, struct pbft_nl *nl)
 	if (!u->journal)
 		return refused(p, nl, pbft_nl_up(nl, p->o->instance, &how));
 	how.journal_mode = u->journal_mode;
-	how.journal_fd = pbft_journal_file_open(u->journal, u->journal_size, &was, p->err, sizeof(p->err));
+	how.journal_fd =
+		pbft_journal_file_open(u->journal, u->journal_size, &was, p->err, sizeof(p->err));
 	if (how.journal_fd < 0)
 		return how.journal_fd;
 	rc = refused(p, nl, pbft_nl_up(nl, p->o->instance, &how));
@@ -66,7 +67,9 @@ int pbft_instance_up(struct pbft_node_config *p)
 	rc = get_state(p, nl, &state) ?: refused(p, nl, pbft_nl_set(nl, p->o->instance, &setup));
 	/* A running instance has a fixed number of client slots, so restart it to add more. */
 	if (rc == -ENOSPC && state == PBFT_STATE_UP && pbft_has_admins(p)) {
-		rc = refused(p, nl, pbft_nl_down(nl, p->o->instance) ?: pbft_nl_set(nl, p->o->instance, &setup));
+		rc = refused(p, nl,
+			     pbft_nl_down(nl, p->o->instance) ?:
+				     pbft_nl_set(nl, p->o->instance, &setup));
 		state = PBFT_STATE_DOWN;
 	}
 	if (!rc && state == PBFT_STATE_DOWN)

@@ -81,7 +81,8 @@ static void lower_priority(struct pbft_listener *d)
 static void *serve(void *arg)
 {
 	struct pbft_listener *d = arg;
-	struct pollfd p[] = { { .fd = d->server.fd, .events = POLLIN }, { .fd = d->stop, .events = POLLIN } };
+	struct pollfd p[] = { { .fd = d->server.fd, .events = POLLIN },
+			      { .fd = d->stop, .events = POLLIN } };
 
 	while (poll(p, ARRAY_SIZE(p), -1) < 0 || !p[1].revents) {
 		lower_priority(d);

@@ -86,7 +86,8 @@ static int update_replica(struct pbft_manager *s)
 	struct pbft_node_config *p = &s->config;
 	struct pbft_backend *b = s->backend;
 
-	if (!b || !(p->o->instance ? pbft_instance_up(p) : b->ops->set(b, p->cluster, p->err, sizeof(p->err))))
+	if (!b || !(p->o->instance ? pbft_instance_up(p) :
+				     b->ops->set(b, p->cluster, p->err, sizeof(p->err))))
 		return 0;
 	pbft_log(LOG_NOTICE, "%s; restarting the replica", p->err);
 	return pbft_instance_down(p, false) ?: PBFT_RESTART_REPLICA;
@@ -131,7 +132,9 @@ static int collect_bootstrap_cert(struct pbft_manager *s, u64 now)
 		return 0;
 	}
 	rc = g->have ? 0 : pbft_signatures_sign(g, p, pbft_bootstrap_cert(p->cluster), now);
-	rc = rc ?: pbft_signatures_tick(g, p, pbft_cert_id(p->cluster, PBFT_CERT_BOOTSTRAP), ASK_AGAIN, now);
+	rc = rc	   ?:
+		     pbft_signatures_tick(g, p, pbft_cert_id(p->cluster, PBFT_CERT_BOOTSTRAP),
+					  ASK_AGAIN, now);
 	s->due = min(s->due, g->poll_at);
 	return rc;
 }
@@ -165,7 +168,8 @@ static const struct pbft_digest *root_to_sign(const struct pbft_manager *s)
 
 	if (!s->backend || !end || st->head.seq != end || !copy || copy->seq != end)
 		return NULL;
-	if (s->epoch_cert.have && !memcmp(s->epoch_cert.have->digest, &copy->tree.root.digest, PBFT_DIGEST_LEN))
+	if (s->epoch_cert.have &&
+	    !memcmp(s->epoch_cert.have->digest, &copy->tree.root.digest, PBFT_DIGEST_LEN))
 		return NULL;
 	return &copy->tree.root.digest;
 }
@@ -181,7 +185,8 @@ static u64 cert_poll_interval(struct pbft_manager *s, u64 now)
 		s->moved_at = now;
 	}
 	if (s->members.next)
-		return s->members.is.next.end && now - s->moved_at > ASK_WAITING ? ASK_ENDING : ASK_WAITING;
+		return s->members.is.next.end && now - s->moved_at > ASK_WAITING ? ASK_ENDING :
+										   ASK_WAITING;
 	return now - s->moved_at > ASK_AGAIN ? ASK_AGAIN : ASK_MOVING;
 }
 
@@ -195,8 +200,9 @@ static int close_epoch(struct pbft_manager *s, u64 now)
 	if (state) {
 		char *text = pbft_cluster_text(s->members.next);
 
-		rc = pbft_signatures_sign(g, &s->config,
-					  text ? pbft_cert_new(cert_id, &s->st->head, state, text) : NULL, now);
+		rc = pbft_signatures_sign(
+			g, &s->config,
+			text ? pbft_cert_new(cert_id, &s->st->head, state, text) : NULL, now);
 		free(text);
 	}
 	rc = rc ?: pbft_signatures_tick(g, &s->config, cert_id, cert_poll_interval(s, now), now);

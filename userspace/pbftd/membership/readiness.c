@@ -251,7 +251,8 @@ static void ask_peers(struct pbft_readiness *r, const struct pbft_node_config *p
 
 	if (now - r->asked_at >= ASK_EVERY) {
 		r->asked_at = now;
-		pbft_cert_fetch_from(&r->endpoints, next, pbft_all_voters(PBFT_VOTERS(&next->cfg)), cert_id, now);
+		pbft_cert_fetch_from(&r->endpoints, next, pbft_all_voters(PBFT_VOTERS(&next->cfg)),
+				     cert_id, now);
 		if (!pbft_is_voter(p))
 			pbft_cert_fetch_all(&r->requirements, p->cluster, cert_id, now);
 	}

@@ -4,7 +4,8 @@
 
 #define PAUSE_MIN	(10 * NSEC_PER_MSEC)
 
-int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_cert *s, u64 now)
+int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_cert *s,
+			 u64 now)
 {
 	pbft_signatures_end(g);
 	g->have = s;
@@ -36,8 +37,8 @@ static bool receive_cert(struct pbft_signatures *g, const struct pbft_cluster *c
 	return complete;
 }
 
-int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_cert_id cert_id, u64 pause,
-			 u64 now)
+int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p,
+			 struct pbft_cert_id cert_id, u64 pause, u64 now)
 {
 	/*
 	 * At first query only the replicas whose signatures we lack, because the others are

@@ -16,10 +16,11 @@ struct pbft_signatures {
 };
 
 /* These return 0, or -errno with p->err. @s is consumed; NULL means that its allocation failed. */
-int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_cert *s, u64 now);
-/* Query the peers every @pause, and more often just after signing. Call again by g->poll_at. */
-int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_cert_id cert_id, u64 pause,
+int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_cert *s,
 			 u64 now);
+/* Query the peers every @pause, and more often just after signing. Call again by g->poll_at. */
+int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p,
+			 struct pbft_cert_id cert_id, u64 pause, u64 now);
 void pbft_signatures_end(struct pbft_signatures *g);
 
 #endif /* PBFT_PBFTD_MEMBERSHIP_SIGNATURES_H */

@@ -48,7 +48,8 @@ int pbft_frontend_copy(struct pbft_frontend_state *h, struct pbft_store *st, u64
 	struct pbft_store_open_table b;
 	int err = pbft_store_open_table(st, &b);
 	const struct pbft_open_state *is = &b.table.is;
-	const bool tentative = st->tentative.where == PBFT_TENTATIVE_APPLIED && b.seq == st->head.seq && b.before != is->next;
+	const bool tentative = st->tentative.where == PBFT_TENTATIVE_APPLIED &&
+			       b.seq == st->head.seq && b.before != is->next;
 	const u64 final = tentative ? b.before : is->next;
 	const u64 oldest = is->next - min_t(u64, is->next - is->first, PBFT_OPEN_KEPT);
 	u64 first = h->table.is.first, next = h->table.is.next;
@@ -94,7 +95,8 @@ static void enqueue_request(struct pbft_frontend_state *h, const void *request, 
 	struct pbft_digest id;
 
 	if (h->tail - h->head == PBFT_FRONTEND_QUEUE ||
-	    !pbft_open_admissible(&h->table, request, len, time_at(h, now), &id) || is_queued(h, &id, now))
+	    !pbft_open_admissible(&h->table, request, len, time_at(h, now), &id) ||
+	    is_queued(h, &id, now))
 		return;
 	q->id = id;
 	q->len = len;
@@ -121,7 +123,8 @@ const struct pbft_queued *pbft_frontend_next(struct pbft_frontend_state *h, u64 
 
 static const struct pbft_mac_key *secret_of(struct pbft_frontend_state *h, const u8 reply_key[32])
 {
-	struct pbft_frontend_secret *s = &h->secrets[(reply_key[0] | reply_key[1] << 8) % PBFT_FRONTEND_SECRETS];
+	struct pbft_frontend_secret *s =
+		&h->secrets[(reply_key[0] | reply_key[1] << 8) % PBFT_FRONTEND_SECRETS];
 
 	if (s->key.valid && !memcmp(s->reply_key, reply_key, sizeof(s->reply_key)))
 		return &s->key;
@@ -245,7 +248,8 @@ bool pbft_frontend_is_open(struct pbft_frontend *d)
 	return open;
 }
 
-int pbft_frontend_open(struct pbft_frontend *d, const struct pbft_cluster *c, u32 self, const u8 key[32])
+int pbft_frontend_open(struct pbft_frontend *d, const struct pbft_cluster *c, u32 self,
+		       const u8 key[32])
 {
 	const int doorbell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	struct pbft_frontend_state *h;
@@ -261,7 +265,9 @@ int pbft_frontend_open(struct pbft_frontend *d, const struct pbft_cluster *c, u3
 	h->epoch = c->cfg.epoch;
 	h->self = self;
 	h->encrypt = c->encrypt;
-	h->table = (struct pbft_open_table){ .rule = &pbft_open_rule, .cluster = c->cfg.cluster, .id_at = id_at };
+	h->table = (struct pbft_open_table){ .rule = &pbft_open_rule,
+					     .cluster = c->cfg.cluster,
+					     .id_at = id_at };
 	memcpy(h->key, key, sizeof(h->key));
 	set_state(d, h);
 	return 0;

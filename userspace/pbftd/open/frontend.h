@@ -54,14 +54,16 @@ struct pbft_frontend {
 };
 
 /* Return 0 or -errno. */
-int pbft_frontend_open(struct pbft_frontend *d, const struct pbft_cluster *c, u32 self, const u8 key[32]);
+int pbft_frontend_open(struct pbft_frontend *d, const struct pbft_cluster *c, u32 self,
+		       const u8 key[32]);
 void pbft_frontend_close(struct pbft_frontend *d);
 bool pbft_frontend_is_open(struct pbft_frontend *d);
 /*
  * Answer the query at @in in *@a. Return the bytes consumed, 0 if the query is incomplete, or
  * -errno if the connection must be closed.
  */
-int pbft_frontend_answer(struct pbft_frontend *d, const void *in, size_t len, u64 now, struct pbft_open_answer *a);
+int pbft_frontend_answer(struct pbft_frontend *d, const void *in, size_t len, u64 now,
+			 struct pbft_open_answer *a);
 /*
  * Like pbft_frontend_answer(), for an encrypted query. A frontend answers only encrypted queries if
  * its cluster sets Encrypt, and only plain ones otherwise.

@@ -36,7 +36,9 @@ static void end_client(struct pbft_relay_client *r)
 /* A request that is lost here needs no retry, because its open client sends it again. */
 static bool submit(struct pbft_relay_client *r, const void *op, u32 len, pbft_done_fn done, u64 now)
 {
-	int rc = r->client ? 0 : pbft_client_open(&r->client, r->cluster, r->id, r->frontend->state->key);
+	int rc = r->client ?
+			 0 :
+			 pbft_client_open(&r->client, r->cluster, r->id, r->frontend->state->key);
 
 	r->paced = max(r->paced + WINDOW * GAP, now) - (WINDOW - 1) * GAP;
 	rc = rc ?: pbft_client_submit(r->client, op, len, 0, done, r);
@@ -78,8 +80,8 @@ static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state 
  * for queued requests. Otherwise a Byzantine replica could use up every refill before this relay
  * gets any of it.
  */
-static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state *h, const struct pbft_open_relay_quotas *a,
-			u64 now)
+static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state *h,
+			const struct pbft_open_relay_quotas *a, u64 now)
 {
 	const struct pbft_open_refill_vote c = pbft_open_refill_vote(a->refills);
 	const u64 paid = a->refills ? pbft_time_budget_due(r->share) : 0;
@@ -87,7 +89,8 @@ static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state 
 	if (r->refill_voted > a->refills || !pbft_open_wants_refill_vote(a, h->self) ||
 	    (h->head != h->tail && pbft_open_may_send(a, h->self, r->sent)))
 		return;
-	if (may_submit(r, WINDOW, max(r->paced, paid), now) && submit(r, &c, sizeof(c), answered, now)) {
+	if (may_submit(r, WINDOW, max(r->paced, paid), now) &&
+	    submit(r, &c, sizeof(c), answered, now)) {
 		r->refill_voted = a->refills + 1;
 		r->submitted_at = now;
 	}
@@ -98,7 +101,8 @@ static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state 
  * operation starts a view change. A relay therefore submits nothing until the log shows that the
  * others have the setting, or an open client sends a query.
  */
-static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_frontend_state *h, const struct pbft_store_open_table *b)
+static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_frontend_state *h,
+			  const struct pbft_store_open_table *b)
 {
 	const struct pbft_cluster *members = r->st->members.now;
 
@@ -128,7 +132,9 @@ static int service_frontend(struct pbft_relay_client *r, struct pbft_frontend_st
 	const int tentative = pbft_frontend_copy(h, r->st, now);
 	struct pbft_open_relay_quotas a;
 	struct pbft_store_open_table b;
-	const int err = min(tentative, 0) ?: pbft_store_open_table(r->st, &b) ?: pbft_store_relay_quotas(r->st, &a);
+	const int err = min(tentative, 0)			 ?:
+				pbft_store_open_table(r->st, &b) ?:
+								   pbft_store_relay_quotas(r->st, &a);
 
 	if (err) {
 		snprintf(r->config->err, sizeof(r->config->err), "%s", r->st->err);
@@ -169,8 +175,9 @@ int pbft_relay_tick(struct pbft_relay_client *r, u64 now)
 	return rc;
 }
 
-int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend, struct pbft_node_config *p,
-		     struct pbft_store *st, const struct pbft_time_budget *share)
+int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend,
+		     struct pbft_node_config *p, struct pbft_store *st,
+		     const struct pbft_time_budget *share)
 {
 	int rc = pbft_cluster_copy(&r->cluster, p->cluster, NULL, 0) ?:
 		 pbft_frontend_open(frontend, p->cluster, p->self->id, p->key);

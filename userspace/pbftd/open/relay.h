@@ -31,8 +31,9 @@ struct pbft_relay_client {
 };
 
 /* These two return 0, or -errno with an error message in the node configuration. */
-int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend, struct pbft_node_config *p,
-		     struct pbft_store *st, const struct pbft_time_budget *share);
+int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend,
+		     struct pbft_node_config *p, struct pbft_store *st,
+		     const struct pbft_time_budget *share);
 /*
  * Call in every event-loop iteration, and by the deadline. Set r->due to 0 first if a descriptor is
  * readable.

@@ -41,7 +41,9 @@ struct rule {
 } __packed;
 
 /* What each version of Landlock can forbid. */
-static const u64 file_rights[] = { 0, (1 << 13) - 1, (1 << 14) - 1, (1 << 15) - 1, (1 << 15) - 1, (1 << 16) - 1 };
+static const u64 file_rights[] = {
+	0, (1 << 13) - 1, (1 << 14) - 1, (1 << 15) - 1, (1 << 15) - 1, (1 << 16) - 1
+};
 
 #define NET		3		/* from version 4 on: TCP */
 #define SCOPED		3		/* from version 6 on: abstract sockets, signals */

@@ -117,7 +117,8 @@ static const u8 *find(struct base *b, u32 page, const struct index_entry *e)
 		base_next(b, page);
 	if (!b->have || b->at.vlen != e->vlen ||
 	    pbft_key_cmp(b->at.key, b->at.klen, e->key, e->klen) ||
-	    (!pbft_known_entry(b->st, page, &b->at, &vhash) && pbft_page_entry_digest(page, &b->at, &vhash)) ||
+	    (!pbft_known_entry(b->st, page, &b->at, &vhash) &&
+	     pbft_page_entry_digest(page, &b->at, &vhash)) ||
 	    !pbft_digest_eq(&vhash, &e->vhash))
 		return NULL;
 	return b->at.value;

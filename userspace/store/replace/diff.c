@@ -37,7 +37,8 @@ static void record_difference(struct difference *d, const struct pbft_page_entry
 
 	if (d->keys++)
 		return;
-	while (here && there && at < here->vlen && at < there->vlen && here->value[at] == there->value[at])
+	while (here && there && at < here->vlen && at < there->vlen &&
+	       here->value[at] == there->value[at])
 		at++;
 	at = at > 2 * BEFORE ? at - BEFORE : 0;
 	if (here)
@@ -91,7 +92,8 @@ void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *ta
 		    pbft_tree_node_eq(&s->tree.page[page], want) ||
 		    pbft_page_encode(st, &s->view, page, &ours, &len))
 			continue;
-		if (pbft_tree_node_eq(&st->stage_node[page], want) && !pbft_store_staged(st, page, &theirs))
+		if (pbft_tree_node_eq(&st->stage_node[page], want) &&
+		    !pbft_store_staged(st, page, &theirs))
 			compare(&d, page, ours, len, theirs, want->size);
 		free(ours);
 	}

@@ -9,7 +9,8 @@ int call_cluster(struct tool *t, call_fn call, const void *op, u32 len, u8 *stat
 		 u32 *result_len)
 {
 	const bool shown = waiting(t);
-	const int ret = t->open ? pbft_open_client_call(t->open, op, len, t->timeout, status, result, result_len) :
+	const int ret = t->open ? pbft_open_client_call(t->open, op, len, t->timeout, status,
+							result, result_len) :
 				  call(t->client, op, len, t->timeout, status, result, result_len);
 
 	waited(shown);

@@ -104,7 +104,8 @@ void print_field(struct pbft_slice s)
 	for (size_t at = 0, len; at < s.len; at += len) {
 		len = min_t(size_t, s.len - at, PIECE);
 		/* Do not split a UTF-8 character. */
-		while (at + len < s.len && len < PIECE + CHAR_MAX_LEN - 1 && (p[at + len] & 0xc0) == 0x80)
+		while (at + len < s.len && len < PIECE + CHAR_MAX_LEN - 1 &&
+		       (p[at + len] & 0xc0) == 0x80)
 			len++;
 		fputs(pbft_escape(text, sizeof(text), p + at, len), stdout);
 	}

@@ -287,7 +287,8 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 		 */
 		if (a.needs_mvcc || (good && values && !last_len && runs_mvcc(t, t->timeout))) {
 			free(a.data);
-			good = !mvcc_dump(t, &dump, prefix, (struct pbft_slice){ last, last_len }, values);
+			good = !mvcc_dump(t, &dump, prefix, (struct pbft_slice){ last, last_len },
+					  values);
 			break;
 		}
 		good = good && parse_page(&a, &page) &&

@@ -165,7 +165,8 @@ static void name_operation(struct check *c, u32 i)
 	const struct pbft_store_req *req = &c->batch.reqs[i];
 
 	snprintf(c->what, sizeof(c->what), "operation %u of batch %llu, client %u, %s", i + 1,
-		 (unsigned long long)c->batch.head.seq, req->client, quoted(req->op, req->op_len, 0, 40));
+		 (unsigned long long)c->batch.head.seq, req->client,
+		 quoted(req->op, req->op_len, 0, 40));
 }
 
 static int run_second(struct check *c)

@@ -75,7 +75,8 @@ const char *quoted(const void *data, size_t len, size_t from, size_t max)
 
 static bool same(const struct piece *a, const struct piece *b)
 {
-	return !a->data == !b->data && a->len == b->len && (!a->len || !memcmp(a->data, b->data, a->len));
+	return !a->data == !b->data && a->len == b->len &&
+	       (!a->len || !memcmp(a->data, b->data, a->len));
 }
 
 /* Print both values, starting shortly before the first byte that differs. */
@@ -115,8 +116,9 @@ static bool print_keys(const char *what, const struct outcome *a, const struct o
 	if (!order)
 		return print_values(what, name, &a->changes[i].value, &b->changes[i].value);
 	print_differs("%s: %s is %s in one process, and left as it was in another", what, name,
-		      a->changes[i].value.data ? quoted(a->changes[i].value.data, a->changes[i].value.len, 0, SHOWN) :
-						"deleted");
+		      a->changes[i].value.data ?
+			      quoted(a->changes[i].value.data, a->changes[i].value.len, 0, SHOWN) :
+			      "deleted");
 	return true;
 }
 

@@ -26,7 +26,8 @@ int probe_round(struct probe *v)
 
 		if (is->age > now_ns() - v->began)
 			is->age = U64_MAX;
-		if (is->age == U64_MAX || !is->authentic || REPORTED(&v->s, i, hdr.seq) == v->of[i].question)
+		if (is->age == U64_MAX || !is->authentic ||
+		    REPORTED(&v->s, i, hdr.seq) == v->of[i].question)
 			continue;
 		v->of[i].question = REPORTED(&v->s, i, hdr.seq);
 		if (!v->of[i].answers++ || is->delay < v->of[i].delay)

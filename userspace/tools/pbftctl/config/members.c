@@ -91,7 +91,8 @@ static int call(struct connection *t, u32 len)
 
 	progress_begin("waiting for the cluster");
 	rc = now >= t->deadline ? -ETIMEDOUT :
-	     pbft_client_call(t->client, &t->op, len, t->deadline - now, &status, &result, &t->result_len);
+				  pbft_client_call(t->client, &t->op, len, t->deadline - now,
+						   &status, &result, &t->result_len);
 	progress_end();
 	free(t->result);
 	t->result = result;
@@ -99,7 +100,8 @@ static int call(struct connection *t, u32 len)
 		failed(t->cmd, "timeout: %s", t->waits);
 	else if (rc)
 		failed(t->cmd, "%s", pbft_client_explain(t->client, rc));
-	else if (t->result_len == strlen(PBFT_REVOKED_TEXT) && !memcmp(result, PBFT_REVOKED_TEXT, t->result_len))
+	else if (t->result_len == strlen(PBFT_REVOKED_TEXT) &&
+		 !memcmp(result, PBFT_REVOKED_TEXT, t->result_len))
 		return failed(t->cmd, PBFT_REVOKED_TEXT);
 	return rc == -ETIMEDOUT ? EXIT_TIMEOUT : rc ? EXIT_FAILED : 0;
 }
@@ -125,7 +127,8 @@ static int fetch(struct connection *t)
 /* Describe the change in progress, or return an empty string. */
 static const char *describe_pending(const struct pbft_members *m)
 {
-	const u64 awaited = pbft_members_awaited(m) & ~pbft_members_reported(m, clock_ns(CLOCK_REALTIME));
+	const u64 awaited =
+		pbft_members_awaited(m) & ~pbft_members_reported(m, clock_ns(CLOCK_REALTIME));
 	char names[PBFT_REPLICAS_TEXT_LEN];
 	static char text[400];
 
@@ -186,8 +189,8 @@ static int print_members(const struct pbft_members *m)
 		return 0;
 	}
 	printf("epoch %u, change %u: %u voters, %s; %u clients; %u of %u administrators sign\n",
-	       c->cfg.epoch, c->change, c->cfg.n, SURVIVED(&c->cfg), pbft_cluster_clients(c), c->approvals,
-	       c->n_admins);
+	       c->cfg.epoch, c->change, c->cfg.n, SURVIVED(&c->cfg), pbft_cluster_clients(c),
+	       c->approvals, c->n_admins);
 	for (u32 id = 0; id < pbft_cluster_members(c); id++) {
 		pbft_node_endpoint(where, &c->replicas[id]);
 		printf("%3u  %-8s %s", id, role(m, id), where);
@@ -299,7 +302,8 @@ static int submit_own_key(struct connection *t, const struct pbft_change *ch,
 	return open_client(t) ?: fetch(t);
 }
 
-static int await_epoch(struct connection *t, const struct pbft_change *ch, const struct pbft_members *then)
+static int await_epoch(struct connection *t, const struct pbft_change *ch,
+		       const struct pbft_members *then)
 {
 	const struct pbft_members *m = &t->m;
 	int rc;
@@ -314,7 +318,8 @@ static int await_epoch(struct connection *t, const struct pbft_change *ch, const
 		snprintf(t->waits, sizeof(t->waits), "%s", describe_pending(m));
 		poll(NULL, 0, PAUSE_MS);
 	}
-	if (!rc && then->next && (m->now->change != ch->number || pbft_cluster_only(m->now, then->next)))
+	if (!rc && then->next &&
+	    (m->now->change != ch->number || pbft_cluster_only(m->now, then->next)))
 		return failed(t->cmd, "the members have changed in another way since: see pbftctl members");
 	return rc;
 }

@@ -35,8 +35,8 @@ static u64 query_voters(const struct pbft_cluster *c, u64 voters, u64 *answered)
 	pbft_cluster_resolve(c);
 	while (*answered != voters && (now = now_ns()) < until) {
 		if (now >= next) {
-			pbft_cert_fetch_from(&ask, c, voters & ~*answered, pbft_cert_id(c, PBFT_REQUIREMENTS),
-					     now);
+			pbft_cert_fetch_from(&ask, c, voters & ~*answered,
+					     pbft_cert_id(c, PBFT_REQUIREMENTS), now);
 			next = now + ASK_EVERY;
 		}
 		poll(NULL, 0, POLL_MS);

@@ -17,7 +17,8 @@ void query_stall_reason(const char *name, const struct pbft_nl_status *st, bool 
 	int rc;
 
 	memset(why, 0, sizeof(*why));
-	if (st->state != PBFT_STATE_UP || pbft_nl_connect(&nl, control_path(name), false, err, sizeof(err)))
+	if (st->state != PBFT_STATE_UP ||
+	    pbft_nl_connect(&nl, control_path(name), false, err, sizeof(err)))
 		return;
 	rc = pbft_nl_health_query(nl, name, &s, ask);
 	for (u32 i = 0; ask && !rc && i < ANSWER_POLLS; i++) {

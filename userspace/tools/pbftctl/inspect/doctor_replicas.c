@@ -39,7 +39,8 @@ static void disk(struct doctor *d, u32 id)
 static bool daemon_of(struct doctor *d, u32 id)
 {
 	const struct pbft_health_query *s = d->s;
-	const u64 done = REPORTED(s, id, executed), lag = max_t(u64, REPORTED(s, id, committed), done) - done;
+	const u64 done = REPORTED(s, id, executed),
+		  lag = max_t(u64, REPORTED(s, id, committed), done) - done;
 
 	if (!pbft_reports_flag(s, id, PBFT_RPF_BOUND))
 		finding(d, PROBLEM, "daemon-absent", id,

@@ -38,7 +38,8 @@ static void members(struct doctor *d, u32 id)
 	const struct pbft_health_query *s = d->s;
 	u32 usual = pbft_health_plurality(s, REPORTED_AT(setting[PBFT_SET_REPLICAS]));
 
-	if (REPORTED(s, id, setting[PBFT_SET_REPLICAS]) != REPORTED(s, usual, setting[PBFT_SET_REPLICAS])) {
+	if (REPORTED(s, id, setting[PBFT_SET_REPLICAS]) !=
+	    REPORTED(s, usual, setting[PBFT_SET_REPLICAS])) {
 		finding(d, PROBLEM, "members", id,
 			"Replica %u has other members: %s replicas, where replica %u has %s.\n" SAME_FILE,
 			id, value_of(d, id, PBFT_SET_REPLICAS).s, usual,
@@ -49,12 +50,14 @@ static void members(struct doctor *d, u32 id)
 	if (!REPORTED(s, id, own_key))
 		return;
 	usual = pbft_health_plurality(s, REPORTED_AT(replica_keys));
-	if (REPORTED(s, usual, own_key) && REPORTED(s, id, replica_keys) != REPORTED(s, usual, replica_keys))
+	if (REPORTED(s, usual, own_key) &&
+	    REPORTED(s, id, replica_keys) != REPORTED(s, usual, replica_keys))
 		finding(d, PROBLEM, "members", id,
 			"Replica %u has other members: a replica's %s is not as replica %u has it.\n" SAME_FILE,
 			id, pbft_health_sum_fields(s, id, usual), usual);
 	usual = pbft_health_plurality(s, REPORTED_AT(client_keys));
-	if (REPORTED(s, usual, own_key) && REPORTED(s, id, client_keys) != REPORTED(s, usual, client_keys))
+	if (REPORTED(s, usual, own_key) &&
+	    REPORTED(s, id, client_keys) != REPORTED(s, usual, client_keys))
 		finding(d, WARNING, "clients", id,
 			"Replica %u has other clients or keys of clients than replica %u: it has %s, that one %s.\nGive all replicas the same cluster file, and run pbftctl reload.",
 			id, usual, value_of(d, id, PBFT_SET_CLIENTS).s,
@@ -103,7 +106,8 @@ static void limit(struct doctor *d)
 		if (bytes && REPORTED(d->s, i, state_limit) && REPORTED(d->s, i, state_limit) != bytes)
 			finding(d, WARNING, "map-size", i,
 				"Replica %u limits the database to %s, replica %u to %s.\nStart all with the same pbftd --map-size.",
-				i, size_text(REPORTED(d->s, i, state_limit)).s, usual, size_text(bytes).s);
+				i, size_text(REPORTED(d->s, i, state_limit)).s, usual,
+				size_text(bytes).s);
 }
 
 /* If no replica has a journal, that is taken to be intentional. */
@@ -126,8 +130,9 @@ static void flagged(struct doctor *d, const struct pbft_flag_setting *f)
 	for_each_replica(i, d->answered)
 		if (pbft_health_flag_value(d->s, i, f) != pbft_health_flag_value(d->s, usual, f))
 			finding(d, PROBLEM, "setting", i,
-				"Replica %u has %s = %s, replica %u has %s.\n" SAME_FILE, i, f->name,
-				pbft_health_flag_value(d->s, i, f), usual, pbft_health_flag_value(d->s, usual, f));
+				"Replica %u has %s = %s, replica %u has %s.\n" SAME_FILE, i,
+				f->name, pbft_health_flag_value(d->s, i, f), usual,
+				pbft_health_flag_value(d->s, usual, f));
 }
 
 void doctor_settings(struct doctor *d)

@@ -184,7 +184,8 @@ struct json_object *cluster_json(const struct pbft_cluster *c)
 	return put_nodes(o, &bare);
 }
 
-static struct json_object *instance_json(const struct pbft_nl_instance *in, const struct pbft_diagnosis *why)
+static struct json_object *instance_json(const struct pbft_nl_instance *in,
+					 const struct pbft_diagnosis *why)
 {
 	struct json_object *o = replica_json(in, why);
 	char key[PBFT_KEY_TEXT_LEN + 1];

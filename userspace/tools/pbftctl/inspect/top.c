@@ -84,7 +84,8 @@ static void compare(struct top *t, const struct pbft_nl_instance *in, u64 now)
 	for (u32 p = 0; p < PBFT_PHASES; p++) {
 		f->times[p].sum = counter_delta(t->times[p].sum, t->v.s.times[p].sum);
 		for (u32 i = 0; i < PBFT_TIMES_BUCKETS; i++)
-			f->times[p].count[i] = counter_delta(t->times[p].count[i], t->v.s.times[p].count[i]);
+			f->times[p].count[i] =
+				counter_delta(t->times[p].count[i], t->v.s.times[p].count[i]);
 	}
 	f->n_replicas = in->cluster.n_replicas;
 	for (u32 i = 0; i < f->n_replicas; i++)
