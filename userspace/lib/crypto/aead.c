@@ -2,14 +2,15 @@
 #include "aead.h"
 #include "cipher.h"
 
+static EVP_CIPHER *_Atomic gcm_cipher;
+
 bool pbft_aead_set_key(struct pbft_aead *a, const u8 key[PBFT_KEY_LEN])
 {
-	static EVP_CIPHER *_Atomic gcm;
 	/*
 	 * If @cipher is NULL, EVP_EncryptInit_ex() keeps the cipher of an existing context, and
 	 * fails for a new context.
 	 */
-	const EVP_CIPHER *cipher = a->ctx ? NULL : pbft_cipher(&gcm, "AES-256-GCM");
+	const EVP_CIPHER *cipher = a->ctx ? NULL : pbft_cipher(&gcm_cipher, "AES-256-GCM");
 
 	a->ctx = a->ctx ?: EVP_CIPHER_CTX_new();
 	if (a->ctx && EVP_EncryptInit_ex(a->ctx, cipher, NULL, key, NULL) == 1)
