@@ -267,9 +267,9 @@ void pbft_mvcc_watch_pause(struct pbft_mvcc_watch *watch, bool paused);
  */
 int64_t pbft_mvcc_watch_revision(const struct pbft_mvcc_watch *watch);
 /*
- * Request an update, even one without events, as soon as the watch has reached @revision, which an
- * earlier response must have reported. No update is delivered if pbft_mvcc_watch_revision() has
- * already reached @revision.
+ * Request an update, even one without events, as soon as the watch reaches @revision. The cluster
+ * must already have reported @revision in some response. No update is delivered if
+ * pbft_mvcc_watch_revision() has reached @revision before this call.
  */
 void pbft_mvcc_watch_sync(struct pbft_mvcc_watch *watch, int64_t revision);
 

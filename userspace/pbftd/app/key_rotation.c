@@ -29,7 +29,7 @@ int pbft_generation_rotate(struct pbft_generation *g)
 	read_generation(g->b);
 	next = g->b->generation + 1;
 	if (!next) {
-		pbft_log(LOG_WARNING, "cannot rotate the keys, because the last generation is in use: start a new Epoch");
+		pbft_log(LOG_WARNING, "cannot rotate the keys, because their generation has reached its maximum of 255; the current keys stay in use until you start a new Epoch");
 		return 0;
 	}
 	rc = pbft_store_set_generation(g->st, next);

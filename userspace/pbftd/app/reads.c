@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Executes read-only operations on the committed state, and again when a change wakes them. */
+/*
+ * Executes read-only operations on the committed state. A read that has nothing to return yet may
+ * wait, and is executed again when a change of the state wakes it.
+ */
 #include <stdlib.h>
 
 #include "app_internal.h"

@@ -102,7 +102,7 @@ static bool is_service(const struct doctor *d, const char *name)
 	return !strncmp(d->daemons->of[d->s->self].report.service, name, 16);
 }
 
-/* A daemon may forge only ordered or only unordered results, so try both. */
+/* A faulty daemon might forge just one kind of read, ordered or unordered, so sample both. */
 static int audit(const struct doctor *d, struct pbft_client *c, struct pbft_audit_result *result)
 {
 	const int passes = d->operation || !d->v->in->cluster.cfg.read_only ? 1 : 2;
