@@ -38,9 +38,11 @@ LINTERS = "w1", "style_kernel", "style_programs", "style_tests", "shell", "pytho
 # `quick` omits these tests because they use much processor time.
 DEAR = ("unit-journal-io", "user-released-cluster", "user-rolling-upgrade", "user-members-cuts",
         "user-members-epochs", "user-members-slow")
-# These take half of the time of all kselftests.
+# These take two thirds of the time of all kselftests.
 LONG_KSELFTESTS = ("fail_sites", "blackout", "doctor", "journal_crash", "members", "sizes",
-                   "journal_fault", "recover_schedule", "journal_device", "journal_rot")
+                   "journal_fault", "recover_schedule", "journal_device", "journal_rot", "journal",
+                   "teardown_load", "tentative", "malicious", "partition", "recover",
+                   "journal_away")
 # Only `all` runs these steps. The value names the changes after which a step should be run.
 SLOW = {
     "static-module": "the module",
@@ -107,12 +109,13 @@ def make(name: str, *words: str) -> Test:
 def cpu_tests() -> dict[str, list[Test]]:
     seconds = os.environ.get("FUZZ_TIME", "20")
     return {
+        # The linters come first, because they fail most often.
+        "static": [Test("static", [STATIC, *CHEAP_STATIC], nice=0),
+                   *(Test(f"static-{check}".replace("_", "-"), [STATIC, check], nice=0)
+                     for check in LINTERS)],
         "units": units(),
         "scenarios": [Test("scenarios", [f"{B}/bin/pbft-scenario", "selftests/scenarios"], nice=0)],
         "bench-insn": [make("bench-insn")],
-        "static": [Test("static", [STATIC, *CHEAP_STATIC]),
-                   *(Test(f"static-{check}".replace("_", "-"), [STATIC, check])
-                     for check in LINTERS)],
         "docs": [Test("docs", ["make", "-s", "htmldocs", f"B={B}"], tap=False)],
         "torture": [Test("torture", ["selftests/torture/torture.py", "--start", "1",
                                      "--seeds", "6"], nice=0)],
