@@ -105,6 +105,6 @@ report "us until the event has arrived, over those of the put, idle" <idle
 report "the same beside 16 busy writers" <loaded
 [ "$system" = userspace ] || exit 0
 fresh mvcc
-"$bin/mvcc-bench" churn "$KEYS" 3
+"$bin/mvcc-bench" churn "$KEYS" 4
 "$bin/mvcc-bench" largest
 echo "view changes meanwhile: $(field 0 view)"
