@@ -36,6 +36,7 @@ static void check(int error)
 
 static struct pbft_mvcc *open_client(u32 id)
 {
+	struct epoll_event event = { .events = EPOLLIN };
 	struct pbft_client *client;
 	char path[64], why[512];
 	u8 key[32];
@@ -45,8 +46,8 @@ static struct pbft_mvcc *open_client(u32 id)
 	    pbft_key_load(path, false, key, why, sizeof(why)))
 		errx(1, "%s", why);
 	check(pbft_client_open(&client, cluster, id, key) ?: pbft_mvcc_open(&mvcc[clients], client));
-	if (epoll_ctl(epoll, EPOLL_CTL_ADD, pbft_client_fd(client),
-		      &(struct epoll_event){ EPOLLIN, { .ptr = mvcc[clients] } }))
+	event.data.ptr = mvcc[clients];
+	if (epoll_ctl(epoll, EPOLL_CTL_ADD, pbft_client_fd(client), &event))
 		err(1, "cannot watch a client's socket");
 	return mvcc[clients++];
 }

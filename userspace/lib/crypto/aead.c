@@ -2,7 +2,7 @@
 #include "aead.h"
 #include "cipher.h"
 
-static EVP_CIPHER *_Atomic gcm_cipher;
+static struct pbft_cipher_cache gcm_cipher;
 
 bool pbft_aead_set_key(struct pbft_aead *a, const u8 key[PBFT_KEY_LEN])
 {

@@ -10,15 +10,19 @@
 #include <openssl/evp.h>
 #include <stdatomic.h>
 
-/* Return the cipher @name, which *@cache keeps from then on, or NULL. Any thread may call this. */
-static inline const EVP_CIPHER *pbft_cipher(EVP_CIPHER *_Atomic *cache, const char *name)
+struct pbft_cipher_cache {
+	void *_Atomic cipher;
+};
+
+/* Return the cipher @name, which @cache keeps from then on, or NULL. Any thread may call this. */
+static inline const EVP_CIPHER *pbft_cipher(struct pbft_cipher_cache *cache, const char *name)
 {
-	EVP_CIPHER *cached = atomic_load(cache), *fetched;
+	void *cached = atomic_load(&cache->cipher), *fetched;
 
 	if (cached)
 		return cached;
 	fetched = EVP_CIPHER_fetch(NULL, name, NULL);
-	if (atomic_compare_exchange_strong(cache, &cached, fetched))
+	if (atomic_compare_exchange_strong(&cache->cipher, &cached, fetched))
 		return fetched;
 	EVP_CIPHER_free(fetched);
 	return cached;

@@ -8,7 +8,7 @@
 static bool expand(struct pbft_expander *x, const struct pbft_digest *key, struct pbft_lthash *out)
 {
 	static const u8 zero[sizeof(*out)];
-	static EVP_CIPHER *_Atomic ctr;
+	static struct pbft_cipher_cache ctr;
 	int len;
 
 	if (!x->ctx) {
