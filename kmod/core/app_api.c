@@ -2,7 +2,7 @@
 /* Entry points for the application: binding, unbinding, and reporting results. */
 #include "entry.h"
 
-/* ---- binding -------------------------------------------------------------- */
+/* ---- attaching and detaching the application ------------------------------ */
 
 /* Check whether an application may bind with its state at @head. Return: 0 or -errno. */
 static int check_bind(struct pbft_core *c, const struct pbft_log_head *head)
@@ -32,7 +32,10 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 		return err;
 	c->bound = true;
 	pbft_read_floor_raise(c);
-	/* the application executed more batches, and died before it reported them */
+	/*
+	 * our session positions are outdated if the application executed batches that it never
+	 * reported
+	 */
 	if (head->seq > c->executed.seq)
 		pbft_committed_reset(c);
 	c->delivered = *head;
@@ -40,8 +43,8 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	c->answered = head->seq;
 	pbft_committed_from(c, head->seq);
 	/*
-	 * last_committed has moved back, so the committed-session table would see some batches
-	 * twice.
+	 * If last_committed has moved back, forget the clients' committed session positions,
+	 * because they would be advanced by some batches twice.
 	 */
 	if (c->last_committed < committed)
 		pbft_committed_reset(c);
@@ -88,7 +91,7 @@ void pbft_unbind(struct pbft_core *c)
 	c->fetch_asked = false;
 }
 
-/* ---- results -------------------------------------------------------------- */
+/* ---- results that the application reports --------------------------------- */
 
 static int executed(struct pbft_core *c, u64 seq, const struct pbft_result *results, u32 count)
 {

@@ -77,7 +77,8 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->held_from = U64_MAX;
 	c->cfg.early = cfg->early && cfg->journal;
 	c->early.unsupported = pbft_weight(&c->voters, pbft_others(c));
-	c->status_soon = c->cfg.early;	/* tell peers that we accept PREPARE-EARLY */
+	/* Send a STATUS soon, to tell peers that we accept PREPARE-EARLY. */
+	c->status_soon = c->cfg.early;
 	/* stagger the replicas' STATUS messages over the interval, deterministically */
 	c->status_at = now + cfg->t_status * cfg->self / cfg->n;
 	if (cfg->restore) {
@@ -145,7 +146,7 @@ u64 pbft_config_memory(const struct pbft_config *cfg)
 	return sizeof(struct pbft_core) + slots + batches + clients + vcs;
 }
 
-/* ---- messages -------------------------------------------------------------- */
+/* ---- dispatching messages ------------------------------------------------- */
 
 static void on_relay(struct pbft_core *c, const struct pbft_packet *pkt,
 		     const struct pbft_verdict *verdict)
@@ -329,7 +330,7 @@ void pbft_force_checkpoint(struct pbft_core *c, u64 now)
 	pbft_finish_entry(c);
 }
 
-/* ---- status --------------------------------------------------------------- */
+/* ---- status queries ------------------------------------------------------- */
 
 static u64 memory_held(const struct pbft_core *c)
 {

@@ -19,34 +19,57 @@
 struct pbft_core;
 struct pbft_out;
 
-/* base/config.c defines the defaults and checks the limits. */
+/* The settings of one replica. base/config.c defines their defaults and checks their limits. */
 struct pbft_config {
-	u64 cluster;		/* the same on every replica and client */
+	u64 cluster;		/* cluster id; the same on every replica and client */
 	u32 epoch;
-	u32 n, f, self;		/* n >= 3f + 1, but see crash_only and weight; self < n */
-	u32 k;			/* checkpoint interval, sequence numbers */
-	u32 l;			/* window; a multiple of k, at least 2k */
+	/*
+	 * Number of replicas, faults tolerated, and our own id (below n). n >= 3f + 1 unless
+	 * @crash_only or @weight changes that rule.
+	 */
+	u32 n, f, self;
+	u32 k;			/* checkpoint interval K, in sequence numbers */
+	u32 l;			/* log window L; a multiple of k, at least 2k */
 	u32 pipeline;		/* batches the primary keeps in flight */
-	u32 batch_max;		/* requests in one batch */
-	u32 batch_bytes;	/* bytes of requests inline in one batch */
-	u32 inline_max;		/* bytes; larger operations are sent separately from the batch */
-	u32 clients_max;	/* clients that may be registered */
+	u32 batch_max;		/* maximum number of requests in one batch */
+	u32 batch_bytes;	/* maximum bytes of inline requests in one batch */
+	/*
+	 * An operation of more bytes than this is not copied into the PRE-PREPARE, which carries
+	 * only its digest.
+	 */
+	u32 inline_max;
+	u32 clients_max;	/* maximum number of registered clients */
 	bool genesis;		/* the cluster has never run, so no earlier votes exist */
-	bool restore;		/* journal records follow through pbft_restore() */
+	bool restore;		/* the host will replay its journal by pbft_restore() */
 	bool journal;		/* emit PBFT_OUT_PERSIST records; on by default */
 	bool early;		/* votes may be sent before they are durable: early_vote.c */
-	/* unpredictable, so that replies from before a restart are rejected */
+	/*
+	 * Seed of the nonces in our queries to peers. It must be unpredictable, so that replies to
+	 * queries from before a restart are rejected.
+	 */
 	u64 random;
 	u64 t_base;		/* initial request and view-change timeout, ns */
 	u64 t_max;		/* no timeout grows beyond this */
-	u64 t_status;		/* STATUS interval */
+	u64 t_status;		/* interval at which we broadcast our STATUS */
 	u64 t_heartbeat;	/* an idle primary orders a null batch this often */
 	u64 t_resend;		/* minimum interval between retransmissions to one peer */
-	u64 t_rejoin;		/* minimum interval between view changes for a rejoining peer */
-	u64 clock_skew;		/* accepted |proposed - local| time, ns; 0: any */
-	/* 1: READs are answered, and clients wait for a quorum of replies to every operation */
+	/*
+	 * Minimum interval between the view changes that we start so that a recovering peer can
+	 * vote again.
+	 */
+	u64 t_rejoin;
+	/* A batch's timestamp may differ from our clock by this many ns; 0: no limit. */
+	u64 clock_skew;
+	/*
+	 * 1 enables the read-only optimization: READs are answered without ordering, and so clients
+	 * wait for a quorum of replies to every operation.
+	 */
 	u32 read_only;
-	u32 turn;		/* checkpoint intervals until the proposer rotates; 0: never */
+	/*
+	 * The right to propose passes to the next replica after this many checkpoint intervals; 0:
+	 * the primary always proposes.
+	 */
+	u32 turn;
 	u32 crash_only;		/* 1: no replica is Byzantine, so n >= 2f + 1 is enough */
 	/* voting weight by replica id, where 0 stands for 1; f is measured in weight too */
 	u32 weight[PBFT_N_MAX];
@@ -76,7 +99,7 @@ u64 pbft_config_memory(const struct pbft_config *cfg);
 
 /**
  * pbft_core_create() - create a replica at sequence number 0 and view 0
- * @now: ns, of the clock that all calls use
+ * @now: the time in ns, by the monotonic clock that all later calls use
  * @cfg: checked by pbft_config_check(); copied
  *
  * With cfg->genesis the replica votes at once. With cfg->restore the host must replay the journal
@@ -102,16 +125,15 @@ void pbft_set_wall_offset(struct pbft_core *core, s64 offset);
 /* A position in the log. For an application: the last batch that its state includes. */
 struct pbft_log_head {
 	u64 seq;
-	u64 time;			/* agreed time of that batch, ns since the epoch */
-	struct pbft_digest chain;	/* chain_0 is all zero */
+	u64 time;			/* timestamp of that batch, in ns since 1970 */
+	struct pbft_digest chain;	/* hash chain over batches 1..seq; all zero at seq 0 */
 };
 
-/* ---- restoring from the journal ------------------------------------------- */
 
 /* A journal record, as PBFT_OUT_PERSIST emitted it. */
 struct pbft_record {
 	u8 code;		/* enum pbft_persist */
-	bool again;		/* a copy written by pbft_persist_all() */
+	bool again;		/* a repeat of an earlier record, written by compaction */
 	u64 view;
 	struct pbft_log_head head;
 	struct pbft_digest digest;
@@ -150,7 +172,10 @@ void pbft_restored(struct pbft_core *core, u64 now);
  */
 void pbft_suspect_rollback(struct pbft_core *core, u64 now);
 
-/* Will the journal hold all of this replica's votes once every emitted record is durable? */
+/*
+ * Will the journal hold all of this replica's votes once every emitted record is durable? False
+ * while the replica is recovering from the loss of its state.
+ */
 bool pbft_knows_own_votes(const struct pbft_core *core);
 
 /**
@@ -173,7 +198,11 @@ struct pbft_packet {
 	const void *data;	/* 8-byte aligned */
 	u32 len;		/* authentication included */
 	struct pbft_head head;
-	struct pbft_buf *buf;	/* holds @data from its start; needed if pbft_wire_retained() */
+	/*
+	 * The buffer that begins with @data. Required for the message types that the core keeps:
+	 * see pbft_wire_retained().
+	 */
+	struct pbft_buf *buf;
 };
 
 /**
@@ -189,14 +218,17 @@ struct pbft_packet {
 void pbft_step(struct pbft_core *core, u64 now, const struct pbft_packet *pkt,
 	       const struct pbft_verdict *verdict);
 
-/* The sequence numbers up to which the core needs no more votes, as cached by the host. */
+/*
+ * The sequence numbers up to which the core needs no more votes. The host keeps a copy, so that it
+ * can drop late votes without taking its lock: see pbft_vote_late().
+ */
 struct pbft_vote_marks {
 	u64 view;
 	u64 prepared;		/* all up to here are prepared in @view */
 	u64 committed;		/* all up to here are committed */
 };
 
-/* Context: under the host's lock; other CPUs may read *@at concurrently. */
+/* Update *@at from the core. Context: under the host's lock; other CPUs may read *@at. */
 void pbft_vote_marks_get(const struct pbft_core *core, struct pbft_vote_marks *at);
 
 /**
@@ -251,7 +283,7 @@ void pbft_tick(struct pbft_core *core, u64 now);
  */
 u64 pbft_next_deadline(const struct pbft_core *core);
 
-/* ---- the application side ------------------------------------------- */
+/* ---- calls for the application, which executes the committed batches ------ */
 
 /**
  * pbft_bind() - attach an application whose state is at @head
@@ -289,9 +321,9 @@ void pbft_allow_tentative(struct pbft_core *core);
  *	the batches contain
  *
  * Call this right before pbft_executed(). The guarantee covers the batch reported there, and must
- * hold even if that batch is undone. The core sends LOGGED only for batches that it covers. Each
- * call replaces the previous guarantee, which also ends on unbind and when a fetched state is
- * installed.
+ * hold even if that batch is undone. Only for batches up to @room does the core promise clients,
+ * by LOGGED replies, that their requests will execute. Each call replaces the previous guarantee,
+ * which also ends on unbind and when a fetched state is installed.
  */
 void pbft_allow_logged(struct pbft_core *core, u64 room);
 
@@ -334,11 +366,11 @@ struct pbft_result {
 int pbft_executed(struct pbft_core *core, u64 now, u64 seq,
 		  const struct pbft_result *results, u32 count);
 
-/* Answers PBFT_OUT_SNAPSHOT: the digest of the state after @seq. */
+/* Answer PBFT_OUT_SNAPSHOT: @app is the digest of the application's state after batch @seq. */
 int pbft_checkpointed(struct pbft_core *core, u64 now, u64 seq,
 		      const struct pbft_digest *app);
 
-/* Answers PBFT_OUT_FETCH_STATE: the state certified for @seq is installed. */
+/* Answer PBFT_OUT_FETCH_STATE: the application has installed state @app of checkpoint @seq. */
 int pbft_state_installed(struct pbft_core *core, u64 now, u64 seq,
 			 const struct pbft_digest *app);
 
@@ -413,33 +445,39 @@ u32 pbft_batch_count(const struct pbft_batch *batch);
 void pbft_batch_req(const struct pbft_batch *batch, u32 i,
 		    struct pbft_batch_req *out);
 struct pbft_batch *pbft_batch_get(struct pbft_batch *batch);
-/* Any context, no lock needed: the count is atomic. NULL is allowed. */
+/* Drop a reference. This needs no lock, because the count is atomic. @batch may be NULL. */
 void pbft_batch_put(struct pbft_batch *batch);
 
-/* ---- the outbox ------------------------------------------------------- */
+/* ---- the core's outputs, which the host must carry out -------------------- */
 
 enum pbft_out_type {
-	PBFT_OUT_SEND,		/* buf to the replicas in @to, or to @client */
-	PBFT_OUT_APPLY,		/* execute the batch at head.seq; NULL is the null batch */
+	PBFT_OUT_SEND,		/* send @buf to the replicas in @to, or to @client */
+	PBFT_OUT_APPLY,		/* execute @batch (NULL: a null batch) at head.seq */
 	PBFT_OUT_SNAPSHOT,	/* digest the state after head.seq, and keep a snapshot of it */
 	PBFT_OUT_DISCARD,	/* snapshots before head.seq are no longer needed */
-	PBFT_OUT_FETCH_STATE,	/* get the state @digest at head.seq from the replicas in @to */
-	PBFT_OUT_PERSIST,	/* a journal record; see pbft_out.after */
+	PBFT_OUT_FETCH_STATE,	/* fetch state @digest at head.seq from the peers in @to */
+	PBFT_OUT_PERSIST,	/* append this record to the journal */
 	PBFT_OUT_EVENT,
-	PBFT_OUT_READ,		/* see pbft_out_read(); may be lost */
+	/* Run the read that pbft_out_read() decodes. The host may drop this output. */
+	PBFT_OUT_READ,
 	PBFT_OUT_TENTATIVE,	/* as APPLY, but it may have to be undone */
 	PBFT_OUT_UNDO,		/* roll back the last, tentative batch, at head.seq */
 };
 
 enum pbft_persist {
-	PBFT_REC_PRE_PREPARED,	/* an entry of the set Q: head.seq, view, digest, batch */
-	PBFT_REC_PREPARED,	/* an entry of the set P: head.seq, view, digest */
-	PBFT_REC_VIEW_CHANGE,	/* changing to @view; buf: our VIEW-CHANGE, or NULL */
-	PBFT_REC_NEW_VIEW,	/* view entered; buf: the NEW-VIEW, or a RELAY of it */
-	PBFT_REC_CHECKPOINT,	/* own checkpoint at head, digest of the state */
-	PBFT_REC_BASE,		/* a checkpoint known only from others: head.seq, digest */
+	PBFT_REC_PRE_PREPARED,	/* we pre-prepared a batch (set Q): head.seq, view, digest */
+	PBFT_REC_PREPARED,	/* we prepared a batch (set P): head.seq, view, digest */
+	PBFT_REC_VIEW_CHANGE,	/* we began a change to @view; buf: our VIEW-CHANGE or NULL */
+	PBFT_REC_NEW_VIEW,	/* we entered @view; buf: the NEW-VIEW, or a RELAY of it */
+	PBFT_REC_CHECKPOINT,	/* we took a checkpoint at @head; @digest is its state's */
+	/* A view or epoch starts from checkpoint (head.seq, digest), whose state we do not have. */
+	PBFT_REC_BASE,
 	PBFT_REC_STABLE,	/* the checkpoint at head is stable; digest of its state */
-	PBFT_REC_RAISED,	/* h = head.seq, taken from a NEW-VIEW without proof */
+	/*
+	 * A NEW-VIEW raised our low water mark to head.seq, and we have no proof yet that this
+	 * checkpoint is stable.
+	 */
+	PBFT_REC_RAISED,
 	PBFT_REC_REMEMBERS,	/* the journal holds all votes up to here */
 	PBFT_REC_FORGOT,	/* some earlier votes are missing from the journal */
 	/*
@@ -447,7 +485,10 @@ enum pbft_persist {
 	 * head.seq 0 marks a clean shutdown, at which none of those records was lost.
 	 */
 	PBFT_REC_EARLY,
-	/* a crash may have lost our votes in view, from seq head.time to head.seq */
+	/*
+	 * A crash may have lost our votes in @view, from the sequence number that is stored in
+	 * head.time up to head.seq.
+	 */
 	PBFT_REC_LOST,
 	PBFT_REC_MAX
 };
@@ -456,13 +497,13 @@ enum pbft_event {
 	PBFT_EV_VIEW_CHANGE,	/* a view change to @view has begun */
 	PBFT_EV_NEW_VIEW,	/* the replica has entered @view */
 	PBFT_EV_STABLE,		/* the checkpoint at head.seq is stable */
-	PBFT_EV_QUORUM_LOST,	/* primary: its batches do not commit */
-	PBFT_EV_BEHIND,		/* state transfer needed to head.seq */
-	PBFT_EV_SYNCED,		/* state transfer to head.seq done */
+	PBFT_EV_QUORUM_LOST,	/* we are the primary, and our batches do not commit */
+	PBFT_EV_BEHIND,		/* we lag, and start a state transfer to head.seq */
+	PBFT_EV_SYNCED,		/* the state transfer to head.seq has finished */
 	PBFT_EV_RECOVERED,	/* the replica had lost its state, and now votes again */
 	PBFT_EV_EVIDENCE,	/* replica @client has sent contradictory messages */
 	PBFT_EV_FORGOT,		/* rollback: peers saw votes that the journal lacks */
-	PBFT_EV_STOPPED,	/* pbft_status.reason says why */
+	PBFT_EV_STOPPED,	/* the replica has stopped; pbft_status.reason says why */
 	PBFT_EV_DIFFERS,	/* replica @client has other settings: pbft_differs() */
 	PBFT_EV_MAX
 };
@@ -471,15 +512,19 @@ struct pbft_out {
 	u8 type;		/* enum pbft_out_type */
 	u8 auth;		/* SEND: the enum pbft_auth that the host must append to buf */
 	u8 code;		/* enum pbft_persist or pbft_event */
-	bool again;		/* PERSIST: a compaction copy, from pbft_persist_all() */
+	bool again;		/* PERSIST: repeats an earlier record, for compaction */
 	u32 client;		/* SEND: client id, or 0 for replicas; READ: the client */
-	u64 after;		/* wait until this many of the core's PERSISTs are durable */
+	/*
+	 * The host must hold this output back until the core's first @after PERSIST records are
+	 * durable.
+	 */
+	u64 after;
 	u64 to;			/* SEND, FETCH_STATE: set of replicas, never self */
 	u64 view;
 	struct pbft_log_head head;	/* APPLY, TENTATIVE: the position after this batch */
 	struct pbft_digest digest;
-	struct pbft_buf *buf;	/* reference passes to the host */
-	struct pbft_batch *batch;	/* reference passes to the host */
+	struct pbft_buf *buf;	/* the host takes over this reference */
+	struct pbft_batch *batch;	/* the host takes over this reference */
 };
 
 /* Does @out send a vote? A PRE-PREPARE counts as the proposer's vote. */
@@ -507,27 +552,31 @@ static inline bool pbft_is_vote(const struct pbft_out *out)
 unsigned int pbft_ready(struct pbft_core *core, struct pbft_out *out,
 			unsigned int max);
 
-/* Drop the references an entry holds. */
+/* Drop the references that @out holds on its buffer and its batch. */
 void pbft_out_release(struct pbft_out *out);
 
 /* ---- status and counters -------------------------------------------------- */
 
 struct pbft_counters {
-	u64 requests;		/* new, authentic requests */
+	u64 requests;		/* new, authentic requests received */
 	u64 requests_dup;
-	u64 pre_prepares;	/* accepted */
-	u64 prepares, commits;	/* received and counted */
-	u64 votes_ignored;	/* duplicates, or outside the view or window */
-	u64 batches;		/* committed */
+	u64 pre_prepares;	/* PRE-PREPAREs accepted */
+	u64 prepares, commits;	/* PREPAREs and COMMITs received and counted */
+	u64 votes_ignored;	/* votes that were duplicates, or outside the view or window */
+	u64 batches;		/* batches committed */
 	u64 batches_null;
-	u64 ops;		/* operations in committed batches, packed ones singly */
+	/*
+	 * Operations in committed batches. A request that packs several operations counts once for
+	 * each.
+	 */
+	u64 ops;
 	u64 replies;
 	u64 view_changes;	/* view changes that this replica started */
 	u64 new_views;		/* views entered */
 	u64 new_views_bad;	/* NEW-VIEWs that were provably invalid */
 	u64 checkpoints;	/* checkpoints that this replica took */
 	u64 stable;
-	u64 fetches;		/* batches asked for */
+	u64 fetches;		/* FETCH messages sent for missing batches */
 	u64 proofs;		/* batches committed because f + 1 peers sent COMMITTED */
 	u64 state_fetches;
 	u64 evidence;
@@ -537,11 +586,15 @@ struct pbft_counters {
 	u64 reads;		/* READs answered from the current state, without ordering */
 	u64 reads_refused;	/* READs that the client must resubmit for ordering */
 	u64 reads_dropped;	/* READs over the client's limit, or with a full outbox */
-	u64 owed;		/* replies rebuilt from the application's stored results */
+	/*
+	 * Replies built from a result that the application had stored, because our reply cache
+	 * lacked it.
+	 */
+	u64 owed;
 	u64 tentative;		/* batches executed before they were committed */
 	u64 undone;		/* tentative batches that were rolled back */
 	u64 early;		/* votes sent before they were durable: early_vote.c */
-	u64 logged;		/* LOGGED replies sent */
+	u64 logged;		/* replies sent on commit, before execution (LOGGED) */
 	u64 reads_held;		/* READs that waited for acknowledged writes to execute */
 	u64 turns;		/* times this replica became the proposer within a view */
 	u64 flush_waits;	/* PRE-PREPAREs, PREPAREs and COMMITs that waited for the journal */
@@ -549,44 +602,51 @@ struct pbft_counters {
 
 struct pbft_status {
 	u64 view;
-	bool pending;		/* between VIEW-CHANGE and NEW-VIEW */
+	bool pending;		/* in a view change: waiting for the NEW-VIEW */
 	bool mute;		/* has lost its state, and may not vote yet */
 	bool asking;		/* restarted, and asking peers whether its journal is outdated */
 	bool bound;
 	bool stopped;
 	bool fetching;		/* state transfer under way */
-	const char *reason;	/* when stopped */
+	const char *reason;	/* why the replica has stopped, if it has */
 	u32 primary;
-	u64 h;			/* stable checkpoint */
-	u64 high;		/* H = h + L */
+	u64 h;			/* low water mark: the last stable checkpoint */
+	u64 high;		/* high water mark, h + L */
 	u64 last_committed;	/* all batches up to here are committed */
 	u64 last_exec;		/* last batch that the application has executed */
-	struct pbft_log_head head;	/* at last_exec */
-	u64 checkpoint;		/* our latest checkpoint; its state digest follows */
+	struct pbft_log_head head;	/* log position after batch @last_exec */
+	u64 checkpoint;		/* our latest checkpoint; @checkpoint_app is its digest */
 	struct pbft_digest checkpoint_app;
-	u64 fetch_target;	/* when fetching */
-	u64 recover_point;	/* may not vote until this checkpoint is stable; 0: not known yet */
-	u64 recover_view;	/* non-voting in views below this */
+	u64 fetch_target;	/* checkpoint that the state transfer is fetching */
+	/*
+	 * A replica that has lost its state may not vote until this checkpoint is stable; 0: not
+	 * known yet.
+	 */
+	u64 recover_point;
+	u64 recover_view;	/* such a replica may not vote in views below this one */
 	u32 pending_requests;
 	u64 memory;		/* bytes of requests and batches held now */
 };
 
 void pbft_status_get(const struct pbft_core *core, struct pbft_status *st);
 
-/* cfg.turn is sent in four bits of the STATUS and REPORT flags, at these shifts. */
+/*
+ * The proposer rotation interval, cfg.turn, takes four bits in the flags of a STATUS (from bit
+ * PBFT_STF_TURN) and of a REPORT (from bit PBFT_RPF_TURN).
+ */
 #define PBFT_TURN_MAX	15
 #define PBFT_STF_TURN	4
 #define PBFT_RPF_TURN	12
 
 /* A setting that must be equal on all replicas but differs on a peer. */
 struct pbft_difference {
-	const char *setting;	/* its name in the cluster file */
-	u32 peer;		/* id of that peer */
-	u64 theirs, ours;	/* its value and this replica's */
+	const char *setting;	/* name of the setting in the cluster file */
+	u32 peer;		/* id of the peer that differs */
+	u64 theirs, ours;	/* the peer's value and this replica's */
 };
 
 const struct pbft_config *pbft_config_of(const struct pbft_core *core);
-/* Return: false if no peer is known to have different settings. */
+/* Describe in @out one setting in which a peer differs from us. Return false if none is known. */
 bool pbft_differs(const struct pbft_core *core, struct pbft_difference *out);
 const struct pbft_counters *pbft_counters_get(const struct pbft_core *core);
 /* Name and value of counter @i, from 0; NULL after the last. The names are a stable interface. */

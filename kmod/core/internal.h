@@ -31,7 +31,7 @@
 
 #define PBFT_CLIENT_BUCKETS	256
 
-/* The most recent small result, cached together with its digest. */
+/* The most recent small result and its digest, cached to avoid hashing equal results again. */
 struct pbft_known_result {
 	bool known;
 	u8 status;
@@ -50,47 +50,59 @@ struct pbft_core {
 	s64 wall_offset;
 	bool stopped;
 	const char *reason;
-	u64 nonce;		/* of the last query */
+	u64 nonce;		/* nonce of the last query that we sent to peers */
 
-	/* triggers.c */
+	/* Events that handlers have flagged, and on which triggers.c will run protocol steps. */
 	u32 triggers;		/* bits of enum pbft_trigger */
-	u32 due;		/* bits of enum due: steps that have yet to run */
-	u64 held_from, held_to;	/* sequence numbers whose waiting PRE-PREPAREs must be rechecked */
+	u32 due;		/* bits of enum due: protocol steps that have yet to run */
+	/*
+	 * Range of sequence numbers whose PRE-PREPAREs we could not accept so far, and must check
+	 * again.
+	 */
+	u64 held_from, held_to;
 	u64 wanted_view;		/* the view that we want to change to; 0: none */
 	const struct pbft_ck_claim *claimed;	/* the contents of the CHECKPOINT received last */
 
-	/* views.c */
+	/* The current view and view changes: views.c */
 	u64 view;
-	u32 primary;		/* of that view */
+	u32 primary;		/* the primary of @view */
 	bool pending;		/* we have left the previous view and await the NEW-VIEW */
-	u64 low;		/* base checkpoint of the view */
+	u64 low;		/* the checkpoint from which @view starts */
 	struct pbft_vc_rec *vc;		/* [n], each replica's latest VIEW-CHANGE */
-	struct pbft_vc_rec *vc_kept;	/* [n], the one for our view, if vc[] has a later one */
-	struct pbft_ack_rec *acks;	/* [origin][acker] */
+	/* [n], each replica's VIEW-CHANGE for our view, if vc[] holds a later one from it. */
+	struct pbft_vc_rec *vc_kept;
+	/* VIEW-CHANGE-ACKs, indexed by [sender of the VIEW-CHANGE][sender of the ack]. */
+	struct pbft_ack_rec *acks;
 	struct pbft_nv_rec nv;		/* NEW-VIEW that is being checked */
 	struct pbft_nv_rec nv_in;	/* NEW-VIEW of the view that we entered last */
-	u64 nv_done;		/* entries of nv_in are pre-prepared up to here */
-	u64 nv_max;		/* sequence number of the last entry of nv_in */
-	/* we built nv_in, and will send it once we have pre-prepared the batches that it lists */
+	u64 nv_done;		/* we have pre-prepared the batches that nv_in lists up to here */
+	u64 nv_max;		/* the last sequence number that nv_in decides */
+	/* We built nv_in as the primary, and send it once we have pre-prepared all its batches. */
 	bool nv_unsent;
 	u64 vc_timer;		/* when the view-change timer started; 0: it is stopped */
 	u64 vc_resend;
-	u64 v_progress;		/* last view that reset the timeout back-off: see deliver.c */
+	/* The last view that made progress. The timeout doubles with each view after it. */
+	u64 v_progress;
 	u64 entered;		/* when our view began */
 	u32 view_batches;	/* non-null batches committed in this view */
 	u64 primary_seen_at;	/* when the primary last showed that it is alive */
 
-	/* proposer.c */
+	/* Proposer rotation, in which replicas take turns to send PRE-PREPAREs: proposer.c */
 	u32 proposer;		/* the replica that proposes next_seq */
 	bool has_turns;		/* we may become the proposer in this view */
 	u32 proposers_len;
-	u8 proposers[PBFT_N_MAX];	/* the proposer rotation of this view */
+	u8 proposers[PBFT_N_MAX];	/* the replicas that propose in this view, in order */
 
-	/* log.c */
+	/* The log: log.c */
 	u64 h;
-	bool burst;		/* the host has more input ready */
+	/* The host is passing in several messages: see pbft_burst_begin(). */
+	bool burst;
 	bool burst_waits;	/* requests are not proposed until pbft_burst_end() */
-	u64 next_seq;		/* next to propose; without rotation, valid only on the primary */
+	/*
+	 * Next sequence number to propose. Without proposer rotation it is valid only on the
+	 * primary.
+	 */
+	u64 next_seq;
 	u64 max_seen;		/* highest sequence number pre-prepared or committed */
 	u64 prepared;		/* all up to here are prepared in this view, or stable */
 	u32 ring;		/* number of slots: 2L */
@@ -101,41 +113,47 @@ struct pbft_core {
 	u32 held_count;
 	u32 want_count;
 	u64 last_committed;	/* all up to here are committed, and we have their batches */
-	/* our votes up to last_committed are durable once this many journal records are */
+	/*
+	 * Number of journal records that must be durable to cover our votes up to last_committed.
+	 */
 	u64 committed_after;
 	u64 commit_progress;	/* when last_committed or h last moved */
 
-	/* checkpoint.c */
-	u32 ck_ring;		/* L / K + 1 */
-	struct pbft_ck_claim *claims;	/* [ck_ring][n], within (h, h + L] */
-	/* [2][n], above the window: each replica's highest claim, and its highest stable claim */
+	/* Checkpoints: checkpoint.c */
+	u32 ck_ring;		/* number of checkpoints in the window: L / K + 1 */
+	/* [ck_ring][n], each replica's CHECKPOINT messages within (h, h + L]. */
+	struct pbft_ck_claim *claims;
+	/*
+	 * [2][n], each replica's highest CHECKPOINT above the window, and the highest one there
+	 * that it has flagged as stable.
+	 */
 	struct pbft_ck_claim *claims_high;
 	struct pbft_ck_own *own;	/* our checkpoints, in ascending order */
 	u32 own_count, own_cap;
 	struct pbft_ck_claim stable;	/* the last checkpoint proven stable; may be below h */
 
-	/* app_state.c */
+	/* The application's progress, and state transfer: app_state.c */
 	bool bound;
 	struct pbft_log_head delivered;	/* last batch passed to the application */
-	struct pbft_log_head executed;	/* last batch that it reported as executed */
+	struct pbft_log_head executed;	/* last batch that the application has executed */
 	/*
 	 * The last batch for which the application returned results. It exceeds executed.seq if we
 	 * ignored results, because the log had already dropped their batch or the state is damaged.
 	 */
 	u64 answered;
 	struct pbft_tentative ahead;
-	u64 read_floor;		/* READs are refused until this is executed: read.c */
+	u64 read_floor;		/* READs are refused until this batch is executed: read.c */
 	u64 app_progress;	/* when the application last answered */
 	bool fetching;		/* a state transfer is in progress */
 	bool repairing;		/* the transfer replaces a damaged state */
-	bool fetch_asked;	/* the application has been asked to fetch */
-	/* when the fetch was requested, and the timeout until we try a newer checkpoint */
+	bool fetch_asked;	/* we have emitted PBFT_OUT_FETCH_STATE for this transfer */
+	/* When the state transfer was requested, and how long until we try a newer checkpoint. */
 	u64 fetch_since, fetch_timeout;
 	struct pbft_ck_claim fetch;
-	/* since when peers have had a checkpoint ahead of us; 0: none has */
+	/* Since when peers have had a checkpoint that is ahead of our log; 0: they have none. */
 	u64 behind_since;
 
-	/* clients.c, request_queue.c, reply.c */
+	/* Clients and their requests: clients.c, request_queue.c, reply.c */
 	struct pbft_client *clients[PBFT_CLIENT_BUCKETS];
 	u32 client_count;
 	u32 pending_total;
@@ -144,18 +162,30 @@ struct pbft_core {
 	struct list_head waiting;
 	struct list_head proposable;
 
-	/* logged.c, read.c; all fields are sequence numbers */
+	/*
+	 * LOGGED replies tell a client that its request is committed, before it executes
+	 * (logged.c). All fields are sequence numbers of batches.
+	 */
 	struct {
-		u64 room;	/* the application guarantees space up to here */
+		u64 room;	/* the application has storage space for all batches up to here */
 		u64 asked;	/* last batch with a request that asks for a LOGGED reply */
-		u64 looked;	/* no LOGGED reply remains to be sent up to here */
-		u64 all_replied;	/* no client waits for a result up to here; only a hint */
-		u64 highest_sent;	/* last batch with a LOGGED reply; never decreases */
+		u64 looked;	/* batches up to here need no further LOGGED replies */
+		/*
+		 * All clients of the batches up to here have a reply, so executing them is not
+		 * urgent. This is only a hint.
+		 */
+		u64 all_replied;
+		/* Last batch for which we sent a LOGGED reply; never decreases. */
+		u64 highest_sent;
 	} logged;
-	struct list_head held_reads;	/* struct pbft_pending_read, sorted by floor */
+	/*
+	 * READs that wait for a batch to execute (struct pbft_pending_read), in the order of those
+	 * batches.
+	 */
+	struct list_head held_reads;
 
-	/* propose.c */
-	u64 last_pp;		/* when we last proposed */
+	/* Building batches as the proposer: propose.c */
+	u64 last_pp;		/* when we last sent a new PRE-PREPARE */
 	bool quorum_lost;
 	u64 pad_until;		/* pad the log with null batches up to here */
 	/* the requests picked for the batch that is being built */
@@ -164,33 +194,38 @@ struct pbft_core {
 	struct pbft_pending *pick_req[PBFT_BATCH_MAX];
 	struct pbft_digest pick_digest[PBFT_BATCH_MAX];
 
-	/* peers.h, status.c, vote_expiry.c */
-	struct pbft_known_peer *peers;	/* [n] */
+	/* Peers and retransmission: peers.h, status.c, vote_expiry.c */
+	struct pbft_known_peer *peers;	/* [n], indexed by replica id */
 	u64 expired_at;		/* when old votes were last expired */
-	u64 status_at;		/* when STATUS was sent last */
-	u64 status_nonce;	/* the nonce of that STATUS */
+	u64 status_at;		/* when we last sent our STATUS */
+	u64 status_nonce;	/* the nonce in our last STATUS */
 	u64 dropped_at;		/* when we last dropped a vote ahead of our view or window */
 	bool status_soon;
 
-	/* early_vote.c, estimation.c, rollback_check.c, restore.c */
+	/* Recovery after a restart: early_vote.c, estimation.c, rollback_check.c, restore.c */
 	struct pbft_early early;
 	struct pbft_estimation estimation;
 	struct pbft_rollback_state rollback;
-	u64 records;		/* journal records emitted, without compaction copies */
-	u64 persists;		/* PERSISTs since this core was created, copies included */
-	u64 window_at;		/* value of @persists at the record of our current window */
+	/* Journal records ever emitted, not counting compaction's repeats. */
+	u64 records;
+	u64 persists;		/* PERSIST outputs since this core was created, repeats included */
+	/*
+	 * Value of @persists at the record that last moved our window. Replies to clients wait
+	 * until that record is durable.
+	 */
+	u64 window_at;
 	bool restoring;		/* replaying the journal: outputs are suppressed */
-	bool again;		/* inside pbft_persist_all(): records are copies */
-	bool remembers;		/* during replay: no vote is missing so far */
+	bool again;		/* compaction is repeating the live records: pbft_persist_all() */
+	bool remembers;		/* during replay: the records so far hold all of our votes */
 	bool restored_state;	/* during replay: a record has changed the protocol state */
 	bool skip_copy;		/* during replay: skip the records that compaction repeated */
 
-	/* handover.c */
-	u64 stepped_down;	/* when we last left a view as its proposer, on request */
+	/* Planned hand-over to another proposer: handover.c */
+	u64 stepped_down;	/* when we last gave up proposing because the host asked us to */
 	u64 leaving_at;		/* when we announced that we are stopping */
 
-	/* outbox.c */
-	struct pbft_out *outbox;	/* a ring */
+	/* The queue of outputs for the host: outbox.c */
+	struct pbft_out *outbox;	/* ring buffer of out_cap entries */
 	u32 out_cap, out_head, out_len;
 	u32 out_reserve;	/* entries reserved for outputs that must not be lost */
 
@@ -210,7 +245,7 @@ static inline void pbft_trigger_held(struct pbft_core *c, u64 seq)
 	pbft_trigger(c, PBFT_TRIGGER_HELD);
 }
 
-/* A request or an endorsement has arrived. Any held PRE-PREPARE may have waited for it. */
+/* A request or an ENDORSE has arrived, so recheck all PRE-PREPAREs that we could not accept yet. */
 static inline void pbft_trigger_request(struct pbft_core *c)
 {
 	c->held_from = 0;
@@ -219,8 +254,8 @@ static inline void pbft_trigger_request(struct pbft_core *c)
 }
 
 /*
- * The application has executed a batch. That matters only if LOGGED replies remain to be sent,
- * because they may run only a few batches ahead of execution, or if READs wait for a batch.
+ * The application has executed a batch. Set the trigger only if something waits for that: a READ,
+ * or a LOGGED reply (sent on commit), because those may run only a few batches ahead of execution.
  */
 static inline void pbft_trigger_executed(struct pbft_core *c)
 {
@@ -282,7 +317,7 @@ static inline u64 pbft_clock(const struct pbft_core *c)
 	return c->now + c->wall_offset;
 }
 
-/* A fresh nonce, so that only a replica that received the query can answer it. Never 0. */
+/* Return a new, non-zero nonce for a query to peers, so that old answers cannot be replayed. */
 static inline u64 pbft_nonce(struct pbft_core *c)
 {
 	c->nonce += c->nonce == U64_MAX ? 2 : 1;

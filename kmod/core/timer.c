@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Time. One deadline serves the whole core; every timer is a comparison in
- * tick(). Timeouts and their back-off: Documentation/internals/protocol.rst, "Timers".
+ * The core's timers. The host keeps one deadline for all of them, and pbft_tick() compares each
+ * with the time. For timeouts and their back-off see Documentation/internals/protocol.rst,
+ * "Timers".
  */
 #include "entry.h"
 
@@ -28,8 +29,9 @@ static struct pbft_client *oldest_waiting(const struct pbft_core *c)
 }
 
 /*
- * Is our own application the cause of the delay? Then we do not suspect the primary, but only for a
- * limited time, and not once a client has waited for T_max.
+ * Is our own application behind, and so the likely cause of a timeout? Then we do not suspect the
+ * primary. This excuse ends when the application has been silent, or a client has waited, for
+ * t_max.
  */
 static bool app_is_behind(const struct pbft_core *c)
 {
@@ -58,10 +60,10 @@ static u64 view_deadline(const struct pbft_core *c)
 		return c->vc_timer ? c->vc_timer + t : U64_MAX;
 	}
 	/*
-	 * During a state transfer we cannot tell whether clients are being served, and the primary
-	 * may be waiting only for our next checkpoint. Replicas that have the state may suspect the
-	 * primary, and we follow them. With a full window no primary can order anything, but we
-	 * wait at most T_max for that.
+	 * During a state transfer we set no deadline, because we cannot tell whether clients are
+	 * being served, and the primary may be waiting only for our next checkpoint. Replicas that
+	 * have the state may suspect the primary, and we follow them. With a full window no primary
+	 * can order anything, so we give it the maximum timeout.
 	 */
 	if (c->fetching || window_full(c))
 		return c->fetching || !cl || !c->bound ? U64_MAX : cl->wait_since + c->cfg.t_max;
@@ -153,9 +155,9 @@ static u64 status_interval(const struct pbft_core *c)
 }
 
 /*
- * The time of the next STATUS, which is soon if we know that we lag. After we dropped a vote, one
- * STATUS is not enough: its sender does not retransmit at once, and we may have to drop the vote
- * again. So we repeat the STATUS with intervals that double.
+ * Return when to send our next STATUS, which is soon if we know that we lag. After we dropped a
+ * vote, one STATUS is not enough: its sender does not retransmit at once, and we may have to drop
+ * the vote again. So we repeat the STATUS with intervals that double.
  */
 static u64 status_due(const struct pbft_core *c)
 {
@@ -207,13 +209,13 @@ u64 pbft_next_deadline(const struct pbft_core *c)
 		at = min(at, c->now + c->cfg.t_resend);
 	if (!c->pending && pbft_proposes(c)) {
 		at = min(at, c->last_pp + c->cfg.t_heartbeat);
-		/* pbft_clients_rescan() must run, to propose requests that have waited too long */
+		/* tick soon, so that pbft_clients_rescan() can propose requests that are stuck */
 		if (c->pending_total)
 			at = min(at, c->now + c->cfg.t_resend);
 	}
 	at = min(at, view_deadline(c));
 	if (!c->pending && oldest_waiting(c))
 		at = min(at, oldest_waiting(c)->wait_since + c->cfg.t_base / 2);
-	/* deadlines in the past have been handled, so avoid a busy loop */
+	/* never return a time in the past, because the host would then tick in a busy loop */
 	return max(at, c->now + c->cfg.t_resend / 4);
 }

@@ -18,17 +18,17 @@
 #include "internal.h"
 
 enum due {
-	DUE_STABLE,	/* advance h if a checkpoint has become stable */
+	DUE_STABLE,	/* raise the low water mark if a checkpoint is stable */
 	DUE_LEAVE,	/* leave the view if we or f + 1 others want to */
 	DUE_NEW_VIEW,	/* build a NEW-VIEW, or check and enter one */
-	DUE_ESTIMATION,	/* vote again if lost votes can no longer matter */
-	DUE_ENTRIES,	/* pre-prepare the entries of the NEW-VIEW */
-	DUE_HELD,	/* accept held PRE-PREPAREs */
-	DUE_COMMITTED,	/* advance last_committed and the committed-session table */
+	DUE_ESTIMATION,	/* vote again if our lost votes can no longer matter */
+	DUE_ENTRIES,	/* pre-prepare the batches that the NEW-VIEW lists */
+	DUE_HELD,	/* retry the PRE-PREPAREs that we could not accept yet */
+	DUE_COMMITTED,	/* advance last_committed and the clients' sessions */
 	DUE_BEHIND,	/* start a state transfer if the log cannot catch up */
-	DUE_LOGGED,	/* send LOGGED replies */
-	DUE_READS,	/* pass held READs to the application */
-	DUE_DELIVER,	/* deliver committed batches, or one tentative batch */
+	DUE_LOGGED,	/* tell clients that their requests are committed */
+	DUE_READS,	/* pass on READs whose awaited batch has executed */
+	DUE_DELIVER,	/* pass committed or prepared batches to the application */
 	DUE_FETCH,	/* fetch missing batches */
 };
 
@@ -56,8 +56,8 @@ static const u16 follows[PBFT_TRIGGER_MAX] = {
 };
 
 /*
- * During the rollback check the replica behaves as if it were not up yet. Only the steps that serve
- * its application run; the others stay due.
+ * While a restarted replica asks its peers whether its journal is outdated, it behaves as if it
+ * were not up yet. Only these steps, which serve its application, run; the others stay due.
  */
 #define ROLLBACK_CHECK_STEPS	(DUE(COMMITTED) | DUE(BEHIND) | DUE(DELIVER))
 

@@ -16,21 +16,22 @@ enum pbft_trigger {
 	PBFT_TRIGGER_VIEW_CHANGE,	/* we or another replica want a view change */
 	PBFT_TRIGGER_NEW_VIEW,	/* a NEW-VIEW arrived, or a VIEW-CHANGE-ACK */
 	PBFT_TRIGGER_ENTERED,	/* a view has begun */
-	PBFT_TRIGGER_ESTIMATE,	/* estimation has found the point from which we may vote */
-	PBFT_TRIGGER_REQUEST,	/* a request or an endorsement arrived */
-	PBFT_TRIGGER_HELD,		/* a held PRE-PREPARE may have become acceptable */
-	PBFT_TRIGGER_ENTRY,	/* a PREPARE arrived for an entry of the NEW-VIEW */
+	PBFT_TRIGGER_ESTIMATE,	/* after a state loss, we know from where we may vote */
+	PBFT_TRIGGER_REQUEST,	/* a client request or an ENDORSE arrived */
+	PBFT_TRIGGER_HELD,		/* a waiting PRE-PREPARE may have become acceptable */
+	PBFT_TRIGGER_ENTRY,	/* a PREPARE arrived for a batch that the NEW-VIEW lists */
 	PBFT_TRIGGER_BATCH,	/* a batch that we were fetching has arrived */
-	PBFT_TRIGGER_WANT,		/* a batch is missing */
-	PBFT_TRIGGER_PREPARED,	/* a batch is prepared, and the application can undo one */
+	PBFT_TRIGGER_WANT,		/* a batch is missing and must be fetched */
+	PBFT_TRIGGER_PREPARED,	/* a batch is prepared and may execute tentatively */
 	PBFT_TRIGGER_COMMITTED,	/* a digest is committed, or its batch arrived */
-	PBFT_TRIGGER_LOGGED_OP,	/* an operation that asks for LOGGED is committed */
+	PBFT_TRIGGER_LOGGED_OP,	/* a request that wants a reply on commit is committed */
 	PBFT_TRIGGER_EXECUTED,	/* the application executed a batch */
 	PBFT_TRIGGER_APPLICATION,	/* an application bound, or installed a state */
-	PBFT_TRIGGER_TIME,		/* the clock has moved */
+	PBFT_TRIGGER_TIME,		/* the host has called pbft_tick() */
 	PBFT_TRIGGER_MAX
 };
 
-void pbft_run_triggers(struct pbft_core *c);	/* by pbft_finish_entry() only */
+/* Run the protocol steps that the set triggers enable. Only pbft_finish_entry() calls this. */
+void pbft_run_triggers(struct pbft_core *c);
 
 #endif /* PBFT_CORE_TRIGGERS_H */

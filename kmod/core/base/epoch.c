@@ -79,7 +79,9 @@ bool pbft_epoch_executes(u64 end, u64 seq)
 	return !end || seq <= end;
 }
 
-/* The state at the epoch's last batch, @end, may be stale: the next epoch may have changed it. */
+/*
+ * Refuse reads at the epoch's last batch, @end, because the next epoch may have changed the state.
+ */
 bool pbft_epoch_reads(u64 end, u64 seq)
 {
 	return !end || seq < end;

@@ -15,7 +15,7 @@
 /* The voters of the old or the new epoch. Sets have a bit for each replica id of that epoch. */
 struct pbft_epoch_side {
 	const struct pbft_config *cfg;
-	u64 ready;		/* voters that have reported READY */
+	u64 ready;		/* voters that have reported being ready for the next epoch */
 	u64 only;		/* voters of this epoch that are not in the other */
 };
 
@@ -46,7 +46,7 @@ u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k);
 /* Are the signatures of @signers enough for an epoch certificate? */
 bool pbft_epoch_closed(const struct pbft_config *cfg, u64 signers);
 
-/* ---- rules for the application; @end is 0 until the end is known ---------- */
+/* ---- rules for the application; @end is the epoch's last batch, or 0 if not known yet ---- */
 
 /* May the application execute or answer batch @seq, even tentatively? */
 bool pbft_epoch_executes(u64 end, u64 seq);
@@ -59,7 +59,10 @@ bool pbft_epoch_reads(u64 end, u64 seq);
  * a newer state after a while.
  */
 bool pbft_epoch_fetches(u64 end, u64 at, u64 target);
-/* The value for pbft_allow_logged() if the application has space up to batch @room. */
+/*
+ * Return the argument for pbft_allow_logged(): @room, the last batch for which the application has
+ * space, limited to the epoch's last batch, because later ones never execute.
+ */
 u64 pbft_epoch_logged_limit(u64 end, u64 room);
 
 /* ---- the start of an epoch ------------------------------------------------ */
@@ -74,9 +77,9 @@ struct pbft_epoch_start {
 #define PBFT_EPOCH_RECORDS	3
 
 /*
- * Write a replica's first journal records for epoch @id to @out[PBFT_EPOCH_RECORDS]. Without @start
- * they record that the replica may have voted in that epoch and lost its votes. Return: the number
- * of records.
+ * Write a replica's first journal records for epoch @id to @out[PBFT_EPOCH_RECORDS]. If @start is
+ * NULL, they record that the replica may already have voted in that epoch and lost those votes.
+ * Return: the number of records.
  */
 u32 pbft_epoch_records(const struct pbft_wire_id *id, const struct pbft_epoch_start *start,
 		       struct pbft_out *out);

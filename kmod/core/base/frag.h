@@ -14,7 +14,7 @@
 #include "wire.h"
 
 #define PBFT_REASM_SLOTS	4
-/* Limits on the payload of a datagram. A configuration outside of them is rejected. */
+/* Limits and default of the setting Mtu, the most bytes in the payload of a datagram. */
 #define PBFT_MTU_MIN		1024
 #define PBFT_MTU_MAX		65000
 #define PBFT_MTU_DEFAULT	1400
@@ -35,10 +35,10 @@ struct pbft_reasm {
 	struct pbft_reasm_slot slot[PBFT_REASM_SLOTS];
 };
 
-/* Payload bytes per fragment for this MTU (datagram payload in bytes). */
+/* Bytes of a message that fit into one fragment, if a datagram carries @mtu bytes. */
 u32 pbft_frag_size(u32 mtu);
 
-/* Fragments that a message of @len bytes needs; 1 = send it whole. */
+/* Number of fragments for a message of @len bytes; 1 means that it is sent unfragmented. */
 u32 pbft_frag_count(u32 mtu, u32 len);
 
 /*
@@ -59,13 +59,14 @@ u32 pbft_frag_build(void *out, u32 mtu, const struct pbft_wire_id *id,
 		    u32 sender, const void *msg, u32 len, u64 frag_id, u32 index);
 
 /**
- * pbft_reasm_add() - take one authenticated fragment from the peer owning @r
+ * pbft_reasm_add() - add an authenticated fragment to its sender's reassembly slots, @r
  * @max: largest message this peer may send, in bytes
  *
- * Return: the whole message, a reference the caller owns, when this fragment
- * completed it; else NULL with @drop saying PBFT_OK (stored, or had it) or why
- * it was refused. The result has not been checked in any way. The caller
- * serialises calls on one @r.
+ * The caller serialises calls on one @r.
+ *
+ * Return: the whole message, with a reference for the caller, if this fragment completed it. That
+ * message has not been checked in any way. Otherwise NULL, and *@drop is the reason why the
+ * fragment was refused, or PBFT_OK if it was stored or is a duplicate.
  */
 struct pbft_buf *pbft_reasm_add(struct pbft_reasm *r,
 				const struct pbft_fragment *frag, u32 max,

@@ -7,9 +7,9 @@
  *   MAC     = first 16 bytes of the configured MAC (default HMAC-SHA256)
  *	       under key over header and body
  *
- * The two directions of a pair have different keys, so nothing can be
- * reflected; cluster, epoch and key generation are bound in. An all-zero shared
- * secret (a low order public key) is refused.
+ * The two directions of a pair have different keys, so a message cannot be reflected to its sender.
+ * A key also depends on the cluster, the epoch and the key generation. An all-zero shared secret,
+ * which results from a public key of low order, is refused.
  */
 #ifndef PBFT_CORE_BASE_KDF_H
 #define PBFT_CORE_BASE_KDF_H
@@ -25,7 +25,7 @@ struct pbft_kdf {
 	__le32 from;		/* id of the node that sends under this key */
 	__le32 to;		/* id of the node that receives */
 	u8 key_id;		/* the sender's key generation, as in the header */
-	u8 period[3];		/* 0, except in the keys of shared/crypt.h */
+	u8 period[3];		/* period of an encryption key (shared/crypt.h); 0 for MAC keys */
 	u8 public_from[32];
 	u8 public_to[32];
 } __packed __aligned(8);

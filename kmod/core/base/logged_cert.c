@@ -42,8 +42,8 @@ u64 pbft_accept_logged(const struct pbft_voters *v, bool read_only, const struct
 
 	if (read_only ? pbft_is_quorum(v, all) : pbft_has_survivor(v, all)) {
 		/*
-		 * Return the (f + 1)-th smallest seq, because a correct replica has replied with
-		 * that one or a lower one.
+		 * Return the (f + 1)-th smallest sequence number in the replies. A correct replica
+		 * has named that batch or an earlier one, so the operation executes no later.
 		 */
 		for (i = 0; i < count; i++)
 			if (votes[i].seq < seq &&

@@ -2,9 +2,9 @@
 #include "newview_decide.h"
 #include "quorum.h"
 
-/* ---- one VIEW-CHANGE -------------------------------------------------- */
+/* ---- looking up and validating the entries of one VIEW-CHANGE ------------- */
 
-/* First entry of @pq at or above @seq. */
+/* Return the index of the first entry of the sorted array @pq that is at or above @seq. */
 static u32 lower_bound(const struct pbft_vc_pq *pq, u32 count, u64 seq)
 {
 	u32 lo = 0, hi = count;
@@ -28,7 +28,7 @@ static const struct pbft_vc_pq *find_p(const struct pbft_view_change *vc, u64 se
 	return i < count && le64_to_cpu(p[i].seq) == seq ? &p[i] : NULL;
 }
 
-/* The entries of Q at @seq, latest view first. */
+/* Return the pre-prepared (Q) entries of @vc for @seq, latest view first; *@n is their number. */
 static const struct pbft_vc_pq *find_q(const struct pbft_view_change *vc,
 				       u64 seq, u32 *n)
 {
@@ -42,8 +42,8 @@ static const struct pbft_vc_pq *find_q(const struct pbft_view_change *vc,
 
 /*
  * Return a view v such that this VIEW-CHANGE shows that nothing committed at @seq before v, or -1.
- * It shows that if its sender pre-prepared a second digest at @seq in v, or if it has a LOST entry
- * for v (see struct pbft_vc_lost).
+ * It shows that if its sender pre-prepared two digests at @seq, the older of them in v, or if it
+ * reports that a crash lost its votes in v (see struct pbft_vc_lost).
  */
 static s64 alt_view(const struct pbft_view_change *vc, u64 seq)
 {
@@ -122,8 +122,8 @@ static bool qs_valid(const struct pbft_view_change *vc, u32 l)
 			continue;
 		}
 		/*
-		 * Q has one digest per view, so views must strictly decrease and digests must
-		 * differ.
+		 * A replica pre-prepares one digest per view, so within one sequence number the
+		 * views must strictly decrease and the digests must differ.
 		 */
 		if (seq < le64_to_cpu(q[i - 1].seq) || ++run > PBFT_Q_RING ||
 		    view >= le64_to_cpu(q[i - 1].view))
@@ -154,12 +154,12 @@ bool pbft_vc_valid(const struct pbft_view_change *vc, u32 k, u32 l)
 {
 	u64 view = le64_to_cpu(vc->hdr.view), h = le64_to_cpu(vc->h);
 
-	/* views are compared as s64 with -1 for "none" */
+	/* limit the view to S64_MAX, because views are compared as s64 with -1 for "none" */
 	return view && view <= S64_MAX && h % k == 0 && h <= U64_MAX / 2 &&
 	       cs_valid(vc, k, l) && qs_valid(vc, l) && ps_valid(vc, l) && losts_valid(vc);
 }
 
-/* ---- the base --------------------------------------------------------- */
+/* ---- choosing the checkpoint from which the new view starts --------------- */
 
 static u32 origin(const struct pbft_vcset *s, u32 i)
 {
@@ -194,8 +194,8 @@ static bool base_stable(const struct pbft_vcset *s, u64 seq, u64 hold)
 }
 
 /*
- * May checkpoint (@seq, @d) be the base from which the new view starts? No replica votes below the
- * base again, so its state must survive any f faults. That holds for a stable checkpoint.
+ * May the new view start from checkpoint (@seq, @d)? No replica votes below that checkpoint again,
+ * so its state must survive any f faults: either f + 1 replicas list it, or it is stable.
  */
 static bool base_ok(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d)
@@ -206,9 +206,7 @@ static bool base_ok(const struct pbft_vcset *s, u64 seq,
 	for (i = 0; i < s->count; i++) {
 		const struct pbft_vc_c *cs = pbft_vc_cs(s->vc[i]);
 
-		/*
-		 * count the senders of all VIEW-CHANGEs, not only those that list this checkpoint
-		 */
+		/* this sender's log reaches back to @seq, whether or not it lists the checkpoint */
 		if (le64_to_cpu(s->vc[i]->h) <= seq)
 			reach |= member(s, i);
 		for (j = 0; j < le32_to_cpu(s->vc[i]->c_count); j++)
@@ -242,7 +240,7 @@ bool pbft_decide_base(const struct pbft_vcset *s, u64 *seq,
 	return found;
 }
 
-/* ---- one sequence number ----------------------------------------------- */
+/* ---- deciding the batch at one sequence number ---------------------------- */
 
 /* Is this VIEW-CHANGE in Sn, the set of those that still cover @seq because their h is below it? */
 static bool in_sn(const struct pbft_view_change *vc, u64 seq)
@@ -250,7 +248,9 @@ static bool in_sn(const struct pbft_view_change *vc, u64 seq)
 	return le64_to_cpu(vc->h) < seq;
 }
 
-/* A1: a quorum prepared nothing in a later view, and no other digest in @view. */
+/*
+ * Condition A1 of the paper: a quorum prepared nothing at @seq after @view, and only @d in @view.
+ */
 static bool cond_a1(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d, u64 view)
 {
@@ -273,8 +273,8 @@ static bool cond_a1(const struct pbft_vcset *s, u64 seq,
 }
 
 /*
- * Condition A2: f + 1 different VIEW-CHANGEs each report that @d was pre-prepared in @view or
- * later, or show by their alt_view() that nothing committed below @view.
+ * Condition A2 of the paper: f + 1 different VIEW-CHANGEs each report that @d was pre-prepared in
+ * @view or later, or show by their alt_view() that nothing committed at @seq before @view.
  */
 static bool cond_a2(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d, u64 view)
@@ -298,7 +298,10 @@ static bool cond_a2(const struct pbft_vcset *s, u64 seq,
 	return pbft_has_honest(s->voters, who);
 }
 
-/* The (f + 1)-th largest alt_view(). A batch prepared in a lower view cannot have committed. */
+/*
+ * Return the (f + 1)-th largest alt_view() in @s. A correct replica has reported at least that
+ * view, so a batch prepared at @seq in a lower view cannot have committed.
+ */
 static s64 alt_bound(const struct pbft_vcset *s, u64 seq)
 {
 	u64 above[PBFT_N_MAX], sn = 0;

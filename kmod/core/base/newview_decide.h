@@ -15,15 +15,16 @@ struct pbft_vcset {
 	const struct pbft_voters *voters;
 	u32 k, l;
 	u32 count;
-	const struct pbft_view_change *vc[PBFT_N_MAX];	/* valid, distinct origins */
+	/* All valid, and each from a different replica. */
+	const struct pbft_view_change *vc[PBFT_N_MAX];
 };
 
 /**
  * pbft_vc_valid() - is this VIEW-CHANGE one that a correct replica could send?
  *
- * Counts within bounds; C, P, Q sorted and within (h, h + L]; views below the
- * one wanted; at most one P and PBFT_Q_RING distinct Qs per sequence number;
- * each P with its Q; LOSTs sorted by number and by view.
+ * All its arrays must be sorted and of bounded length, and name only views below the new one. The
+ * prepared (P) and pre-prepared (Q) entries must lie within (h, h + L]. A sequence number has at
+ * most one P entry, which needs a matching Q entry, and PBFT_Q_RING distinct Q entries.
  */
 bool pbft_vc_valid(const struct pbft_view_change *vc, u32 k, u32 l);
 
@@ -41,10 +42,10 @@ enum pbft_decision {
 };
 
 /**
- * pbft_decide() - what to propose at @seq, above the base
- * @body: condition A3, the caller's: may this digest be proposed at @seq?
+ * pbft_decide() - decide what the new view proposes at @seq, above its starting checkpoint
+ * @body: the caller's test of condition A3: may this digest be proposed at @seq?
  *	Called for digests that satisfy A1 and A2, highest view first.
- *	NULL: always.
+ *	NULL accepts every digest.
  *
  * The digest may be the null digest, if that is what was prepared.
  */
@@ -72,7 +73,7 @@ bool pbft_decide_null(const struct pbft_vcset *s, u64 seq);
 /* The (f + 1)-th largest low water mark h in @s. At least one correct replica has reached it. */
 u64 pbft_decide_h(const struct pbft_vcset *s);
 
-/* Accessors of a VIEW-CHANGE's parts. */
+/* The arrays of a VIEW-CHANGE: checkpoints (C), prepared (P), pre-prepared (Q), and lost votes. */
 static inline const struct pbft_vc_c *pbft_vc_cs(const struct pbft_view_change *vc)
 {
 	return (const void *)vc->body;

@@ -9,11 +9,14 @@
 
 #include "wire.h"
 
-/* Operations that begin with these bytes are for pbftd itself, and cannot be packed. */
+/*
+ * Operations that begin with these bytes are handled by pbftd itself, not by the service, and must
+ * not appear inside a packed request.
+ */
 #define PBFT_RESERVED_PREFIX	"\0pbft"
 #define PBFT_PACKED_MAGIC	PBFT_RESERVED_PREFIX "pk\1"
 #define PBFT_DEFERRED_MAGIC	PBFT_RESERVED_PREFIX "pr\1"
-#define PBFT_PACKED_MAX		PBFT_CLIENT_WINDOW	/* operations in one request */
+#define PBFT_PACKED_MAX		PBFT_CLIENT_WINDOW	/* most operations in one packed request */
 
 struct pbft_packed {
 	char magic[8];		/* PBFT_PACKED_MAGIC */
@@ -78,7 +81,7 @@ static inline const struct pbft_packed_op *pbft_packed_next(const struct pbft_pa
 	return (const void *)(o->op + pbft_packed_op_len(o));
 }
 
-/* Return the number of operations that are packed in @op, or 0 if it is not well-formed. */
+/* Return the number of operations in the packed operation @op, or 0 if @op is not a valid one. */
 static inline u32 pbft_packed_check(const void *op, u32 len)
 {
 	const struct pbft_packed *p = op;
@@ -111,7 +114,7 @@ static inline u32 pbft_request_ops(const struct pbft_request *m)
 	return pbft_packed_check(m->op, len) ?: 1;
 }
 
-/* Builds a result in @out, which holds PBFT_OP_MAX bytes. The other fields start as zero. */
+/* Builds a packed result in @out, which holds PBFT_OP_MAX bytes. The other fields start as zero. */
 struct pbft_packed_writer {
 	u8 *out;
 	u32 len;

@@ -19,8 +19,8 @@ const struct pbft_voters *pbft_voters_init(struct pbft_voters *v, const struct p
 }
 
 /*
- * The result is rounded down to a multiple of the weights' greatest common divisor, so that a
- * cluster with equal weights behaves like one without weights.
+ * Round the number of tolerated faults down to a multiple of the weights' greatest common divisor,
+ * so that a cluster with equal weights behaves like one without weights.
  */
 u32 pbft_default_faults(const struct pbft_config *cfg)
 {

@@ -17,12 +17,12 @@ struct pbft_voters {
 	u32 n;
 	u32 total;
 	u32 faults;		/* weight that may fail at a time */
-	u32 byzantine;		/* part of that weight that may be Byzantine */
+	u32 byzantine;		/* the part of @faults that may be Byzantine */
 	u32 quorum;
 	u32 weight[PBFT_N_MAX];
 };
 
-/* @cfg has at most PBFT_N_MAX replicas. Return: @v. */
+/* Fill in @v from @cfg, which must have at most PBFT_N_MAX replicas. Return: @v. */
 const struct pbft_voters *pbft_voters_init(struct pbft_voters *v, const struct pbft_config *cfg);
 /* A temporary struct pbft_voters for infrequent callers, valid until the end of the block. */
 #define PBFT_VOTERS(cfg)	pbft_voters_init(&(struct pbft_voters){ }, cfg)
@@ -60,25 +60,30 @@ static inline u32 pbft_weight(const struct pbft_voters *v, u64 set)
 	return sum;
 }
 
-/* Any two quorums share an honest replica, and the replicas that do not fail form a quorum. */
+/*
+ * Is @set a quorum? Any two quorums share an honest replica, and the replicas that do not fail
+ * always form one.
+ */
 static inline bool pbft_is_quorum(const struct pbft_voters *v, u64 set)
 {
 	return pbft_weight(v, set) >= v->quorum;
 }
 
-/* At least one member is not Byzantine, so a claim that all members make is true. */
+/* Is at least one member of @set not Byzantine, so that what all of them report is true? */
 static inline bool pbft_has_honest(const struct pbft_voters *v, u64 set)
 {
 	return pbft_weight(v, set) > v->byzantine;
 }
 
-/* At least one member does not fail, so data that all members hold stays available. */
+/* Does at least one member of @set survive any f faults, so that their data stays available? */
 static inline bool pbft_has_survivor(const struct pbft_voters *v, u64 set)
 {
 	return pbft_weight(v, set) > v->faults;
 }
 
-/* The set shares an honest replica with every quorum, which takes n - q + f + 1 members. */
+/*
+ * Does @set share an honest replica with every quorum? With quorums of q, that takes n - q + f + 1.
+ */
 static inline bool pbft_meets_quorums(const struct pbft_voters *v, u64 set)
 {
 	return pbft_weight(v, set) > v->total - v->quorum + v->byzantine;

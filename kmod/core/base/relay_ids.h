@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * With OpenClients each voter also runs a client, its relay
- * (Documentation/operate/open-clients.rst). The relay uses the voter's key and an id from this
- * range. The core treats it like any other client.
+ * With OpenClients each voter also runs a client, its relay, which submits the requests of
+ * unregistered clients (Documentation/operate/open-clients.rst). The relay uses the voter's key and
+ * an id from the range below. The core treats it like any other client.
  */
 #ifndef PBFT_CORE_BASE_RELAY_IDS_H
 #define PBFT_CORE_BASE_RELAY_IDS_H
 
 #include "types.h"
 
-#define PBFT_RELAYS	0x7ffe0000u	/* plus the voter's Serial */
+#define PBFT_RELAYS	0x7ffe0000u	/* a relay's client id is this plus its voter's Serial */
 
 static inline bool pbft_is_relay(u32 client)
 {

@@ -10,24 +10,24 @@
 #include "wire.h"
 
 enum pbft_report_kind {
-	PBFT_REPORT_QUERY = 1,	/* like ASK, and the receiver also sends ASK to its peers */
-	PBFT_REPORT_ASK,	/* asks for an ANSWER */
-	PBFT_REPORT_ANSWER,	/* seq echoes that of the query */
+	PBFT_REPORT_QUERY = 1,	/* asks for an ANSWER, and makes the receiver ASK its peers */
+	PBFT_REPORT_ASK,	/* asks only for an ANSWER */
+	PBFT_REPORT_ANSWER,	/* its seq echoes that of the QUERY or ASK */
 	PBFT_REPORT_LARGE,	/* padded to the Mtu to test the path; sent before each query */
 };
 
 #define PBFT_RPF_VOTES		0x001
-#define PBFT_RPF_PENDING	0x002	/* between two views */
+#define PBFT_RPF_PENDING	0x002	/* a view change is in progress */
 #define PBFT_RPF_ASKING		0x004
 #define PBFT_RPF_STOPPED	0x008
 #define PBFT_RPF_BOUND		0x010	/* an application is bound to the replica */
 #define PBFT_RPF_FETCHING	0x020
-#define PBFT_RPF_REPAIRING	0x040	/* fetching because its own state is damaged */
-#define PBFT_RPF_DURABLE	0x080	/* its journal is in mode sync */
+#define PBFT_RPF_REPAIRING	0x040	/* a state transfer replaces the replica's damaged state */
+#define PBFT_RPF_DURABLE	0x080	/* the replica's journal is in mode sync */
 #define PBFT_RPF_KERNEL		0x100
 #define PBFT_RPF_CRASH_ONLY	0x200
 #define PBFT_RPF_WEIGHTED	0x400	/* replica_keys includes pbft_weight_checksum() */
-#define PBFT_RPF_OPEN		0x800	/* OpenClients */
+#define PBFT_RPF_OPEN		0x800	/* the cluster file enables OpenClients */
 
 /* Settings from the cluster file. The first two count its replica and client sections. */
 enum pbft_setting {
@@ -60,19 +60,20 @@ struct pbft_report {
 	u8 kind;		/* enum pbft_report_kind */
 	u8 client_drop;		/* enum pbft_drop: why @client was rejected */
 	__le16 flags;		/* PBFT_RPF_* */
-	__le32 client;		/* a recently rejected client; 0: none */
-	__le64 clock;		/* since 1970 */
-	__le64 since;		/* time since PBFT_RPF_VOTES last changed */
+	__le32 client;		/* id of a client whose message was recently dropped; 0: none */
+	__le64 clock;		/* the sender's wall clock, since 1970 */
+	__le64 since;		/* time since the sender last began or ceased to vote */
 	__le64 since_commit;		/* time since the last commit */
-	__le64 waits;		/* how long the application's answer has been outstanding */
+	__le64 waits;		/* for how long the sender's application has not responded */
 	__le64 flush;		/* typical duration of a journal flush */
 	__le64 flushing;	/* duration of the flush in progress so far */
 	__le64 h, committed, executed;
-	__le64 state_bytes, state_limit, disk_free;	/* all are unknown if state_limit is 0 */
-	/* sets of replicas */
+	/* Storage usage; all three are unknown if state_limit is 0. */
+	__le64 state_bytes, state_limit, disk_free;
+	/* Sets of replicas, with one bit for each id. */
 	__le64 unanswered;	/* peers that do not answer the sender's health queries */
 	__le64 refused;		/* peers whose messages the sender rejects */
-	__le64 small_only;	/* peers whose queries arrive, but not their LARGE reports */
+	__le64 small_only;	/* peers whose small messages arrive, but not those of full Mtu */
 	__le64 older;		/* peers that run a release without REPORT */
 	__le64 faulty;		/* peers that have equivocated recently */
 	/* checksums of public keys, from pbft_key_checksum(); 0 if raw keys are configured */
@@ -80,7 +81,7 @@ struct pbft_report {
 	__le64 setting[PBFT_SETTINGS];
 	char release[16];
 	char mac[32];
-	char reason[160];	/* why it has stopped */
+	char reason[160];	/* why the sender has stopped, if it has */
 	__le32 heard[PBFT_N_MAX];	/* ms since each peer's last message, or since startup */
 } __packed __aligned(8);
 

@@ -14,15 +14,16 @@
 #include "wire.h"
 
 struct pbft_session {
-	u64 session;		/* 0: none yet */
+	u64 session;		/* number of the client's current session; 0: none yet */
 	u64 next;		/* the operation number t that executes next; 1 in a new session */
 };
 
 enum pbft_session_verdict {
 	PBFT_SESSION_EXECUTE,	/* run it, store its result, call pbft_session_advance() */
 	PBFT_SESSION_REPEAT,	/* executed before: answer with the result stored under t */
-	PBFT_SESSION_STALE,	/* answer PBFT_ST_STALE */
-	PBFT_SESSION_OUT_OF_ORDER,	/* answer PBFT_ST_OUT_OF_ORDER */
+	PBFT_SESSION_STALE,	/* too old to have a stored result: answer PBFT_ST_STALE */
+	/* Earlier operations are missing: answer PBFT_ST_OUT_OF_ORDER. */
+	PBFT_SESSION_OUT_OF_ORDER,
 };
 
 /**

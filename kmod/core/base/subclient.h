@@ -13,7 +13,8 @@
 #include "wire.h"
 
 #define PBFT_SUBCLIENTS		0x78000000u
-#define PBFT_KEY_USERS		128u		/* client ids per key; the owner has index 0 */
+/* Client ids per key; index 0 is the registered client itself. */
+#define PBFT_KEY_USERS		128u
 #define PBFT_OWNER_MAX		0x7ffffu
 
 /*

@@ -21,9 +21,9 @@
 #endif
 #include <linux/refcount.h>
 
-#define PBFT_N_MIN		3	/* in the crash model */
+#define PBFT_N_MIN		3	/* fewest replicas, if faults are only crashes */
 #define PBFT_N_MIN_BYZANTINE	4
-#define PBFT_N_MAX		64	/* replica sets are one u64 */
+#define PBFT_N_MAX		64	/* so that a set of replicas fits into one u64 */
 #define PBFT_DIGEST_LEN		32	/* SHA-256 */
 #define PBFT_MAC_LEN		16	/* MACs are truncated to 128 bits */
 #define PBFT_KEY_LEN		32
@@ -35,7 +35,7 @@
 /* The most requests that one client may have outstanding, and the number of replies kept for it. */
 #define PBFT_CLIENT_WINDOW	64
 
-#define PBFT_BATCH_MAX		256	/* requests in one batch */
+#define PBFT_BATCH_MAX		256	/* most requests in one batch */
 /* Maximum bytes of one operation or result, so that it fits into one netlink attribute. */
 #define PBFT_OP_MAX		(60 * 1024)
 /* Largest message before fragmentation, header to trailer, in bytes. */

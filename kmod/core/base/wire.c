@@ -10,9 +10,9 @@ struct type_info {
 	const char *name;
 	u8 auth;		/* enum pbft_auth */
 	bool from_client;
-	bool from_any;		/* a replica or a client */
+	bool from_any;		/* both replicas and clients may send this type */
 	bool retained;
-	u32 min, max;		/* bytes of header and body */
+	u32 min, max;		/* limits on the length of header and body, in bytes */
 };
 
 /* FIXED: the message has the size of its struct. OPEN: a variable-length part follows. */
@@ -213,7 +213,7 @@ static bool check_reply(const struct pbft_reply *m, const struct pbft_head *head
 	       le32_to_cpu(m->full_len) <= PBFT_OP_MAX;
 }
 
-/* One request inside another message: whole, and of this cluster. */
+/* Is @data, which another message carries, a complete message of @type and of this cluster? */
 static bool check_inner(const struct pbft_wire_id *id, const void *data, u32 len,
 			u8 type, struct pbft_head *head)
 {
@@ -229,9 +229,7 @@ static bool check_batch(const struct pbft_wire_id *id,
 	u32 count = le32_to_cpu(m->count), left = head->len - sizeof(*m), i;
 	const u8 *p = m->entries;
 
-	/*
-	 * bound the time, because the agreed time is advanced by adding to it and must not overflow
-	 */
+	/* limit the batch's timestamp, because later code adds to it and must not overflow */
 	if (count > PBFT_BATCH_MAX || m->reserved || le64_to_cpu(m->time) > S64_MAX / 2)
 		return false;
 	for (i = 0; i < count; i++) {

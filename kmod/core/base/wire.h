@@ -21,42 +21,42 @@
 #define PBFT_VERSION_ENCRYPTED	(0x80 | PBFT_VERSION)	/* see shared/crypt.h */
 
 enum pbft_type {
-	PBFT_REQUEST = 1,	/* client -> replica, authenticator */
+	PBFT_REQUEST = 1,	/* client -> replica, with a MAC for each replica */
 	PBFT_REPLY,		/* replica -> client */
 	PBFT_PRE_PREPARE,
 	PBFT_PREPARE,
 	PBFT_COMMIT,
 	PBFT_CHECKPOINT,
-	PBFT_VIEW_CHANGE,	/* authenticator */
+	PBFT_VIEW_CHANGE,	/* carries a MAC for each replica, so it can be relayed */
 	PBFT_VIEW_CHANGE_ACK,
-	PBFT_NEW_VIEW,		/* authenticator */
+	PBFT_NEW_VIEW,		/* likewise carries a MAC for each replica */
 	PBFT_STATUS,
 	PBFT_COMMITTED,		/* digests of batches that the sender has committed */
 	PBFT_FETCH,		/* requests the batch with a given digest */
-	PBFT_BATCH,		/* a whole batch, every request inline */
-	PBFT_RELAY,		/* another node's message, whole */
+	PBFT_BATCH,		/* answers a FETCH: a batch with all its requests inline */
+	PBFT_RELAY,		/* forwards another node's message with its authenticator */
 	PBFT_QUERY_STABLE,
 	PBFT_REPLY_STABLE,
 	PBFT_REJOIN,		/* asks peers to advance the log, so the sender may vote again */
 	PBFT_NACK,		/* names clients whose MACs are invalid at the sender */
-	PBFT_ENDORSE,		/* a request's MAC is valid at the sender */
+	PBFT_ENDORSE,		/* attests that a client's request had a valid MAC at the sender */
 	PBFT_FRAGMENT,		/* a piece of a message above the MTU */
 	PBFT_PEER_DATA,		/* daemon to daemon; the core never sees it */
 	PBFT_HELLO,		/* client -> replica: announces the client's address */
 	PBFT_HELLO_ACK,
 	PBFT_READ,		/* client -> replica: a read that is not ordered */
 	PBFT_READ_REPLY,
-	PBFT_HEARD,		/* how many journal records the receiver has reported earlier */
+	PBFT_HEARD,		/* tells a peer the highest journal record count that it has sent */
 	PBFT_PREPARE_EARLY,	/* a PREPARE sent before its journal record is durable */
 	PBFT_REPORT,		/* replica health, for operators: report.h */
 	PBFT_TYPE_MAX = PBFT_REPORT,
 };
 
-/* What follows the body. */
+/* The kind of authentication that follows a message's body. */
 enum pbft_auth {
-	PBFT_AUTH_NONE,		/* already complete, send as it is */
+	PBFT_AUTH_NONE,		/* the buffer is already complete, so the host appends nothing */
 	PBFT_AUTH_MAC,		/* one MAC per destination */
-	PBFT_AUTH_VECTOR,	/* n MACs, one for each replica, the same to all */
+	PBFT_AUTH_VECTOR,	/* an authenticator: one MAC for each of the n replicas */
 };
 
 struct pbft_hdr {
@@ -81,20 +81,24 @@ struct pbft_hdr {
 struct pbft_request {
 	struct pbft_hdr hdr;
 	__le64 session;
-	u8 flags;		/* PBFT_REQUEST_*, outside the digest; READ: 0 */
-	u8 replier;		/* who sends the result in full; outside the digest */
+	u8 flags;		/* PBFT_REQUEST_*; not in the digest; 0 in a READ */
+	/* Id of the replica that sends the full result; not in the digest. */
+	u8 replier;
 	__le16 reserved;
 	__le32 op_len;
 	u8 op[];
 } __packed __aligned(8);
 
 #define PBFT_REPLIER_ALL	0xff
-/* The client needs no result, only a reply that the order is final. Other flags are ignored. */
+/*
+ * Flag of a REQUEST: the client needs no result, only a LOGGED reply, which says that the request
+ * is committed. Replicas ignore all other flags.
+ */
 #define PBFT_REQUEST_LOGGED	0x02
 
 /*
- * seq = sequence number of the batch, view = replier's view. READ-REPLY: seq = last batch in the
- * replier's state, t = the number of the read.
+ * REPLY. The header holds the replier's view and the sequence number of the request's batch. In a
+ * READ-REPLY, seq is the last batch in the replier's state, and t is the number of the read.
  */
 struct pbft_reply {
 	struct pbft_hdr hdr;
@@ -106,45 +110,52 @@ struct pbft_reply {
 	__le64 session;
 	__le64 t;
 	struct pbft_digest result_digest;	/* pbft_result_digest() */
-	__le32 result_len;	/* bytes that follow: the result, or 0 */
-	__le32 full_len;	/* bytes of the result */
+	__le32 result_len;	/* bytes in @result: full_len, or 0 if only the digest is sent */
+	__le32 full_len;	/* length of the result that result_digest covers */
 	u8 result[];
 } __packed __aligned(8);
 
 #define PBFT_REPLY_TENTATIVE	0x01
 #define PBFT_REPLY_DIGEST_ONLY	0x02
-/* Results up to this many bytes come in full from every replica. */
+/* Every replica sends a result of up to this many bytes in full, not only its digest. */
 #define PBFT_REPLY_INLINE	64
 
 enum pbft_reply_status {
 	PBFT_ST_OK = 0,		/* executed; the result is the application's */
-	PBFT_ST_STALE = 1,	/* older than the replies that are kept, or a closed session */
-	/* earlier operations are missing: not executed, so the client must send it again */
+	/* Not executed: too old for the reply cache, or of an old session. */
+	PBFT_ST_STALE = 1,
+	/* Not executed, because earlier operations are missing. The client must send it again. */
 	PBFT_ST_OUT_OF_ORDER = 2,
 	PBFT_ST_APP_ERROR = 3,	/* executed; the application refused the operation */
 	PBFT_ST_ORDER = 4,	/* READ-REPLY only: resubmit as an ordered request */
 	/*
-	 * REPLY only: the request is committed and will execute; the result is its seq, as __le64
+	 * Only in a REPLY: the request is committed and will execute. The result is the sequence
+	 * number of its batch, as __le64.
 	 */
 	PBFT_ST_LOGGED = 5,
 };
 
-/* PRE-PREPARE (view, seq) and BATCH (seq; view unused) */
+/* PRE-PREPARE, and BATCH, which has the same layout but does not use the header's view. */
 struct pbft_pre_prepare {
 	struct pbft_hdr hdr;
 	struct pbft_digest digest;	/* pbft_batch_digest(), or the null digest */
-	__le64 time;		/* the proposed agreed time, in ns since 1970 */
+	__le64 time;		/* the timestamp that the proposer gives the batch, ns since 1970 */
 	__le32 count;
 	__le32 reserved;
 	u8 entries[];		/* struct pbft_entry, each padded to 8 bytes */
 } __packed __aligned(8);
 
 struct pbft_entry {
-	__le32 len;		/* of the REQUEST inline, authenticator included; 0: by reference */
+	/*
+	 * Length of @request, authenticator included. 0: the request is not inline, and is
+	 * identified by @digest.
+	 */
+	__le32 len;
 	__le32 client;
 	__le64 session;
 	__le64 t;
-	struct pbft_digest digest;	/* D(request); not trusted when the request is inline */
+	/* Digest of the request; recomputed if the request is inline. */
+	struct pbft_digest digest;
 	u8 request[];
 } __packed __aligned(8);
 
@@ -155,14 +166,17 @@ struct pbft_vote {
 } __packed __aligned(8);
 
 /*
- * Identifies one copy of a batch by its requests' authenticators: see pbft_copy_next(). The same
- * requests may also arrive with different MACs, which may be valid at different replicas.
+ * A hash of the client MACs in a batch: see pbft_copy_next(). Two copies of a batch can have the
+ * same digest but different MACs, which may be valid at different replicas.
  */
 struct pbft_copy {
 	u8 b[16];
 };
 
-/* PREPARE-EARLY. The header holds the view and the sequence number. */
+/*
+ * PREPARE-EARLY: a PREPARE that is sent before its journal record is durable. The header holds the
+ * view and the sequence number.
+ */
 struct pbft_early_vote {
 	struct pbft_hdr hdr;
 	struct pbft_digest digest;
@@ -174,7 +188,7 @@ struct pbft_checkpoint {
 	struct pbft_hdr hdr;
 	/* pbft_checkpoint_digest() of seq and the next three fields */
 	struct pbft_digest digest;
-	struct pbft_digest app;		/* the application's state, sessions included */
+	struct pbft_digest app;		/* digest of the application's state, sessions included */
 	struct pbft_digest chain;	/* hash chain over batches 1..seq */
 	__le64 time;		/* agreed time after batch seq */
 	__le32 flags;		/* PBFT_CK_STABLE: the checkpoint is stable at the sender */
@@ -188,7 +202,8 @@ struct pbft_vc_c {		/* an entry of C: a checkpoint that the sender holds */
 	struct pbft_digest digest;
 } __packed __aligned(8);
 
-struct pbft_vc_pq {		/* an entry of P or Q, with the latest view in which it applies */
+/* An entry of P (prepared) or Q (pre-prepared), with the latest view in which that happened. */
+struct pbft_vc_pq {
 	__le64 seq;
 	__le64 view;
 	struct pbft_digest digest;
@@ -222,7 +237,7 @@ struct pbft_view_change {
 /* VIEW-CHANGE-ACK. The header's view is that of the acknowledged VIEW-CHANGE. */
 struct pbft_vc_ack {
 	struct pbft_hdr hdr;
-	__le32 origin;		/* the sender of that VIEW-CHANGE */
+	__le32 origin;		/* the sender of the acknowledged VIEW-CHANGE */
 	__le32 reserved;
 	struct pbft_digest digest;	/* pbft_vc_digest() */
 } __packed __aligned(8);
@@ -233,7 +248,10 @@ struct pbft_nv_v {
 	struct pbft_digest digest;
 } __packed __aligned(8);
 
-/* NEW-VIEW. V is sorted by origin, and X[i] is the digest at sequence number base + 1 + i. */
+/*
+ * NEW-VIEW. The view starts from checkpoint @base. V names the VIEW-CHANGEs that were used, sorted
+ * by sender, and X[i] is the digest of the batch at sequence number base + 1 + i.
+ */
 struct pbft_new_view {
 	struct pbft_hdr hdr;
 	__le64 base;
@@ -243,12 +261,12 @@ struct pbft_new_view {
 	u8 body[];		/* struct pbft_nv_v V[], struct pbft_digest X[] */
 } __packed __aligned(8);
 
-/* STATUS. The header holds the sender's view, and the seq up to which all is committed. */
+/* STATUS. The header holds the sender's view, and the seq up to which it has committed all. */
 struct pbft_status_msg {
 	struct pbft_hdr hdr;
-	__le64 h;		/* stable checkpoint */
+	__le64 h;		/* the sender's low water mark */
 	__le64 nonce;		/* the sender's wall clock, ns since the epoch */
-	__le64 records;		/* number of its durable journal records; 0: not reported */
+	__le64 records;		/* number of the sender's journal records; 0: not reported */
 	__le64 vc_have;		/* in a view change: replicas whose VIEW-CHANGE the sender has */
 	/*
 	 * In a view change: replicas whose VIEW-CHANGE or acks the sender needs to verify the
@@ -256,18 +274,23 @@ struct pbft_status_msg {
 	 */
 	__le64 vc_need;
 	__le32 flags;		/* PBFT_STF_* */
-	__le32 bits;		/* sequence numbers described, from seq + 1 */
-	u8 map[];		/* two bits each, low bits first: PBFT_STB_*; padded to 8 bytes */
+	__le32 bits;		/* how many sequence numbers @map describes, from seq + 1 */
+	/*
+	 * A PBFT_STB_* value of two bits for each sequence number, low bits first, padded to 8
+	 * bytes.
+	 */
+	u8 map[];
 } __packed __aligned(8);
 
-#define PBFT_STATUS_BITS_MAX	8192	/* sequence numbers in one STATUS */
+#define PBFT_STATUS_BITS_MAX	8192	/* most sequence numbers that one STATUS describes */
 
-#define PBFT_STF_PENDING	0x01	/* between VIEW-CHANGE and NEW-VIEW */
+#define PBFT_STF_PENDING	0x01	/* the sender is waiting for a NEW-VIEW */
 #define PBFT_STF_HAVE_NEW_VIEW	0x02
-#define PBFT_STF_MUTE		0x04	/* recovering: does not vote */
-#define PBFT_STF_EARLY		0x08	/* supports PREPARE-EARLY and struct pbft_vc_lost */
-#define PBFT_STF_PROVEN		0x40000000	/* holds the proof that h is stable */
-#define PBFT_STF_LEAVING	0x80000000	/* is about to stop: see handover.c */
+#define PBFT_STF_MUTE		0x04	/* the sender is recovering and does not vote */
+#define PBFT_STF_EARLY		0x08	/* the sender supports PREPARE-EARLY */
+/* The sender has proof that its checkpoint h is stable. */
+#define PBFT_STF_PROVEN		0x40000000
+#define PBFT_STF_LEAVING	0x80000000	/* the sender is about to stop: see handover.c */
 /*
  * Bit positions, in the flags of a STATUS, of the settings that all replicas must share (see
  * config_check.c). Older releases leave these bits 0.
@@ -276,7 +299,7 @@ struct pbft_status_msg {
 #define PBFT_STF_WINDOWS	18
 #define PBFT_STF_FAULTS		24
 #define PBFT_STF_READ_ONLY	29
-#define PBFT_STB_NONE		0	/* no PRE-PREPARE of this view */
+#define PBFT_STB_NONE		0	/* no PRE-PREPARE accepted in this view */
 #define PBFT_STB_PRE_PREPARED	1
 #define PBFT_STB_PREPARED	2
 #define PBFT_STB_COMMITTED	3
@@ -308,23 +331,26 @@ struct pbft_query_stable {
 	__le64 nonce;
 } __packed __aligned(8);
 
-#define PBFT_QUERY_ESTIMATE	0	/* answered by REPLY-STABLE: checkpoint and view */
-#define PBFT_QUERY_HEARD	1	/* answered by HEARD: see rollback_check.c */
+/* The sender has lost its state; answered by REPLY-STABLE. */
+#define PBFT_QUERY_ESTIMATE	0
+/* The sender checks its journal for a rollback; answered by HEARD. */
+#define PBFT_QUERY_HEARD	1
 
 /* REPLY-STABLE. The header holds the replier's view and, as seq, its last checkpoint. */
 struct pbft_reply_stable {
 	struct pbft_hdr hdr;
 	__le64 nonce;
-	__le64 prepared;	/* highest sequence number prepared */
+	__le64 prepared;	/* highest sequence number that the replier has prepared */
 } __packed __aligned(8);
 
 /*
- * HEARD. The header's view and @records are the highest such pair that the sender has seen in the
- * receiver's STATUS messages. Both are 0 if it has seen none.
+ * HEARD tells a replica the highest view (in the header) and journal record count that the sender
+ * has seen in that replica's STATUS messages, so that it can detect a rollback of its journal. Both
+ * are 0 if the sender has seen none.
  */
 struct pbft_heard {
 	struct pbft_hdr hdr;
-	__le64 nonce;		/* of the query; 0: unsolicited */
+	__le64 nonce;		/* echoes the QUERY-STABLE's nonce; 0: not in answer to a query */
 	__le64 records;
 } __packed __aligned(8);
 
@@ -390,10 +416,10 @@ struct pbft_hello {
 /* HELLO-ACK. The header has the replier's view, and the HELLO's seq or PBFT_HELLO_REPLACED. */
 struct pbft_hello_ack {
 	struct pbft_hdr hdr;
-	__le64 session;		/* echoed */
+	__le64 session;		/* echoes the session of the HELLO */
 } __packed __aligned(8);
 
-/* A newer session of this client exists, so replicas no longer reply to this one. */
+/* As the seq of a HELLO-ACK: the client has a newer session, so this one gets no more replies. */
 #define PBFT_HELLO_REPLACED	0
 
 /* The fields of a well-formed header, in host byte order. */
@@ -422,7 +448,7 @@ enum pbft_drop {
 	PBFT_DROP_MALFORMED,	/* the body violates the rules of its type */
 	PBFT_DROP_QUOTA,
 	PBFT_DROP_NOMEM,
-	PBFT_DROP_STOPPED,	/* the instance does not run */
+	PBFT_DROP_STOPPED,	/* the replica is not running */
 	PBFT_DROP_JOURNAL,	/* too many records wait to be written to the journal */
 	PBFT_DROP_LATE,		/* a vote that is no longer needed */
 	PBFT_DROP_PLAINTEXT,	/* not encrypted, and this node has Encrypt = yes */
@@ -455,13 +481,13 @@ struct pbft_wire_id {
 enum pbft_drop pbft_wire_check(const struct pbft_wire_id *id, const void *data,
 			       u32 len, struct pbft_head *head);
 
-/* What follows the body of a message of @type; PBFT_AUTH_MAC for unknown ones. */
+/* The authentication that a message of @type carries; PBFT_AUTH_MAC for unknown types. */
 enum pbft_auth pbft_wire_auth(u8 type);
 
 /* Bytes of authentication after the body of a message of @type. */
 u32 pbft_wire_auth_len(u8 type, u32 n);
 
-/* Does the core keep a reference to the buffer of such a message after the call returns? */
+/* Does the core keep a reference to the buffer of a message of @type after pbft_step()? */
 bool pbft_wire_retained(u8 type);
 
 const char *pbft_type_name(u8 type);
@@ -471,7 +497,9 @@ const char *pbft_drop_name(enum pbft_drop drop);
 void pbft_wire_header(struct pbft_hdr *hdr, const struct pbft_wire_id *id,
 		      u8 type, u32 len, u32 sender, u64 view, u64 seq);
 
-/* D(request). It covers client, session, t and operation, but not replier, flags or MACs. */
+/*
+ * The digest of a request. It covers client, session, t and operation, not replier, flags or MACs.
+ */
 void pbft_request_digest(struct pbft_digest *out, u32 client, u64 session,
 			 u64 t, const void *op, u32 op_len);
 
@@ -502,7 +530,7 @@ void pbft_checkpoint_digest(struct pbft_digest *out,
 /* The digest of a VIEW-CHANGE. It covers origin, view and body, but not the key id or the MACs. */
 void pbft_vc_digest(struct pbft_digest *out, const struct pbft_view_change *vc);
 
-/* chain_n = H(chain_{n-1}, n, d_n) */
+/* Extend the hash chain over all batches by batch @seq with digest @d: chain = H(seq, chain, d). */
 void pbft_chain_next(struct pbft_digest *chain, u64 seq,
 		     const struct pbft_digest *d);
 
@@ -512,7 +540,7 @@ void pbft_chain_next(struct pbft_digest *chain, u64 seq,
  * the valid ones in struct pbft_verdict.
  */
 struct pbft_inner {
-	const u8 *data;		/* header, body, authenticator; NULL: by reference */
+	const u8 *data;		/* the inner message with its authenticator; NULL: not inline */
 	u32 len;
 	struct pbft_head head;
 	u32 off;		/* iteration state: bytes of the outer message consumed */
@@ -523,7 +551,7 @@ struct pbft_inner {
  * pbft_inner_first()/pbft_inner_next() - walk the messages inside @data
  *
  * @data must have passed pbft_wire_check(), which also checked the inner ones.
- * A RELAY has one; types that carry nothing have none. Entries by reference
+ * A RELAY has one; types that carry nothing have none. Requests that are not inline
  * are visited with data == NULL.
  *
  * Return: false when there are no more.

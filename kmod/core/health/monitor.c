@@ -36,7 +36,7 @@ static void record_latency(struct pbft_nl_times *t, u64 ns)
 	t->sum += ns;
 }
 
-/* Start timing the newest batch, if it is uncommitted and has requests. */
+/* Start timing the phases of the newest batch, if it is uncommitted and has requests. */
 static void start_timing(struct pbft_monitor *w, struct pbft_core *c)
 {
 	const struct pbft_slot *s = pbft_slot(c, c->max_seen);
@@ -70,11 +70,13 @@ void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *c)
 		start_timing(w, c);
 	while (phase_over(w, c)) {
 		now = w->clock(w->arg);
-		/* after a view change the slot may hold a different batch */
+		/*
+		 * discard the sample after a view change, because the slot may hold another batch
+		 */
 		if (c->view == w->view)
 			record_latency(&w->times[w->phase], now - w->phase_at);
 		w->phase_at = now;
-		/* skip batches proposed meanwhile, because we missed their start */
+		/* after the last phase, skip batches proposed meanwhile, whose start we missed */
 		if (++w->phase == PBFT_PHASE_FLUSH)
 			w->seq = c->max_seen;
 	}

@@ -19,10 +19,11 @@ struct pbft_host_info {
 	bool kernel;
 	bool open;		/* OpenClients is set: see relay_ids.h */
 	u32 mtu;
-	u32 overhead;		/* bytes that encryption adds to a REPORT */
+	u32 overhead;		/* bytes that encryption adds to a REPORT datagram */
 	u64 recovery;
-	u64 random;		/* differs after each restart */
-	u64 own_key, replica_keys, client_keys;	/* as in a REPORT */
+	u64 random;		/* a random number, chosen anew at each start */
+	/* Checksums of public keys, as in struct pbft_report. */
+	u64 own_key, replica_keys, client_keys;
 };
 
 struct pbft_monitor_peer {
@@ -30,10 +31,14 @@ struct pbft_monitor_peer {
 	u64 refused;		/* time of its last rejected message; 0 after an authentic one */
 	u64 hinted;		/* when we last answered a query from it that failed our checks */
 	u64 faulty;		/* when it last equivocated */
-	u64 answered;		/* when @report arrived; 0: never */
+	u64 answered;		/* when its last REPORT arrived; 0: never */
 	u64 question;		/* send time of the last query that it answered */
-	u32 unanswered;		/* queries that we have sent since then */
-	u32 small;		/* queries received from it since its last LARGE report */
+	u32 unanswered;		/* queries that we have sent it since @question */
+	/*
+	 * Queries received from it since its last REPORT of full Mtu size. Each query follows such
+	 * a REPORT, so a high count means that large datagrams are lost.
+	 */
+	u32 small;
 	struct pbft_nl_seen seen;
 	struct pbft_report report;
 };
@@ -43,37 +48,38 @@ struct pbft_monitor {
 	u64 (*clock)(void *arg);
 	void *arg;
 	u32 n, self;
-	/* when we last queried all peers: [0] on behalf of a peer, [1] on our own behalf */
+	/* When we last queried all peers: [0] because a peer asked us to, [1] for our operator. */
 	u64 asked[2];
 
-	/* values at the last pbft_monitor_sample(), and when each changed */
+	/* The replica's progress at the last pbft_monitor_sample(), and when each value changed. */
 	bool votes;
 	u64 committed, executed;
 	u64 votes_at, committed_at, executed_at;
 
-	u32 client;		/* last rejected client; 0: an authentic message followed */
+	u32 client;		/* last client whose message was dropped; 0 once it succeeds */
 	u8 client_drop;
 	u64 client_at;
 
 	struct pbft_nl_usage usage;
-	u64 usage_at;		/* when @usage was reported; 0: not since the application bound */
+	/* When the application last reported @usage; 0: not since it bound. */
+	u64 usage_at;
 
 	/* The monitor samples one batch at a time and times its phases. */
 	u64 seq, view;
 	u32 phase;		/* enum pbft_nl_phase; PBFT_PHASE_FLUSH: no batch is sampled */
 	u64 phase_at;
-	u64 flush_at;		/* start of the flush in progress; 0: none */
-	u64 flush[3];		/* durations of the last flushes */
+	u64 flush_at;		/* start of the journal flush in progress; 0: none */
+	u64 flush[3];		/* durations of the last three journal flushes */
 	struct pbft_nl_times times[PBFT_PHASES];
 
 	struct pbft_monitor_peer peer[];
 };
 
-/* ---- monitor.c ------------------------------------------------------------ */
+/* ---- monitor.c: timings and samples --------------------------------------- */
 
 /*
- * May sleep. Return NULL if out of memory. The caller fills in host_info, and frees the monitor
- * with kvfree().
+ * Allocate a monitor; may sleep. Return NULL if out of memory. The caller fills in host_info, and
+ * frees the monitor with kvfree().
  */
 struct pbft_monitor *pbft_monitor_new(u32 n, u32 self, u64 now, u64 (*clock)(void *arg), void *arg);
 
@@ -87,7 +93,7 @@ static inline void pbft_monitor_received(struct pbft_monitor *w, u64 now, u32 se
 	}
 }
 
-/* Can a misconfigured node cause this drop? If so, the datagram has a complete header. */
+/* Can a misconfigured sender cause a drop for reason @drop? Such a datagram has a whole header. */
 static inline bool pbft_monitor_tracks(enum pbft_drop drop)
 {
 	return BIT(drop) & (BIT(PBFT_DROP_VERSION) | BIT(PBFT_DROP_CLUSTER) | BIT(PBFT_DROP_EPOCH) |
@@ -95,7 +101,7 @@ static inline bool pbft_monitor_tracks(enum pbft_drop drop)
 			    BIT(PBFT_DROP_PLAINTEXT) | BIT(PBFT_DROP_ENCRYPTED));
 }
 
-/* Call pbft_monitor_step() after each call into the core, and _sample() after each tick. */
+/* Call pbft_monitor_step() after each call into the core, and _sample() after each pbft_tick(). */
 void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *core);
 void pbft_monitor_sample(struct pbft_monitor *w, const struct pbft_core *core, u64 now);
 void pbft_monitor_event(struct pbft_monitor *w, u64 now, const struct pbft_out *event);
@@ -105,16 +111,16 @@ void pbft_monitor_flush_end(struct pbft_monitor *w, u64 now);
 /* Map an enum pbft_event to the netlink event that administrators see. */
 enum pbft_nl_event pbft_event_of_core(u8 code);
 
-/* ---- report.c --------------------------------------------------------------- */
+/* ---- report.c: exchanging REPORTs with peers ------------------------------ */
 
 /*
  * REPORTs that the host must send, with one MAC each, and then release. The caller passes the
  * struct in empty, and it may stay empty.
  */
 struct pbft_reports {
-	/* to the asker; for a client, to the query's source address */
+	/* Goes to the node that sent the query; for a client, to the query's source address. */
 	struct pbft_buf *answer;
-	struct pbft_buf *all[2];	/* to all other replicas, in this order */
+	struct pbft_buf *all[2];	/* go to all other replicas, in this order */
 };
 
 /* Send a health query to all other replicas, at most ten times a second over all callers. */
@@ -128,7 +134,7 @@ void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *core, u
 			 const struct pbft_hdr *h, u32 len, enum pbft_drop drop,
 			 struct pbft_reports *out);
 
-/* The payload of PBFT_A_SEEN. */
+/* One replica's last REPORT and how we received it: the payload of netlink's PBFT_A_SEEN. */
 struct pbft_seen {
 	struct pbft_nl_seen is;
 	struct pbft_report report;

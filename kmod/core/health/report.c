@@ -11,12 +11,17 @@
 #define MS		1000000ULL
 #define ASK_EVERY	(100 * MS)
 #define QUERY_DURATION	(3000 * MS)	/* results of queries are stale after this */
-#define REFUSED_FOR	(15000 * MS)	/* a client without replies sends HELLO every 10 s */
-#define MISSES		4		/* consecutive losses that indicate a fault */
+/*
+ * A rejected sender is reported for this long. A client that gets no replies repeats its HELLO
+ * every 10 s, so it stays in the report.
+ */
+#define REFUSED_FOR	(15000 * MS)
+/* A fault is reported after this many queries in a row fail. */
+#define MISSES		4
 
 _Static_assert(sizeof(struct pbft_report) + PBFT_MAC_LEN <= PBFT_MTU_MIN, "a report must fit into one datagram");
 
-/* @at may be later than @now, because the host may have read its clock again in between. */
+/* Time since @at. @at may be later than @now, because the host may have read its clock again. */
 static u64 age(u64 now, u64 at)
 {
 	return at && now > at ? now - at : 0;
@@ -90,7 +95,7 @@ static void put_peers(struct pbft_report *m, const struct pbft_monitor *w,
 			m->refused |= bit;
 		if (asking && p->small >= MISSES)
 			m->small_only |= bit;
-		/* a release without PREPARE-EARLY also lacks REPORT */
+		/* a peer whose STATUS does not offer PREPARE-EARLY is also too old for REPORT */
 		if (c->peers[i].status_at && !c->peers[i].early)
 			m->older |= bit;
 		if (within(now, p->faulty, c->cfg.t_max))
@@ -175,7 +180,7 @@ static struct pbft_buf *build_report(struct pbft_monitor *w, const struct pbft_c
 	return buf;
 }
 
-/* ---- queries -------------------------------------------------------------- */
+/* ---- sending health queries ----------------------------------------------- */
 
 /* A query's seq is its time plus this salt, so that answers from before a restart do not match. */
 static u64 salt(const struct pbft_monitor *w)

@@ -52,7 +52,10 @@ static bool omit_operations(struct pieces *p, const u8 *at, u32 left)
 	return true;
 }
 
-/* The frame may be damaged, so no length is trusted. What cannot be parsed is hashed. */
+/*
+ * Apply omit_operations() to each batch among the records at @at. The frame may be damaged, so no
+ * length is trusted, and whatever cannot be parsed stays in the digest.
+ */
 static bool omit_in_records(struct pieces *p, const u8 *at, u32 left)
 {
 	while (left >= sizeof(struct pbft_record_disk)) {
@@ -95,7 +98,9 @@ void pbft_frame_seal(struct pbft_journal *j)
 	frame_digest(j, false, &f->digest);
 }
 
-/* Is the frame in j->frame as it was written? Its length must be in range. */
+/*
+ * Does the frame in j->frame match its digest? The caller has checked that its length is in range.
+ */
 bool pbft_frame_intact(struct pbft_journal *j)
 {
 	const struct frame_disk *f = (const void *)j->frame;

@@ -2,7 +2,7 @@
 /* Sizes a journal, appends to it, compacts it and replaces it: see journal.h. */
 #include "layout.h"
 
-/* ---- sizing --------------------------------------------------------------- */
+/* ---- computing the size that a journal needs ------------------------------ */
 
 /*
  * The journal space for the largest batch, in a frame of its own. The extra block covers padding
@@ -34,7 +34,7 @@ u64 pbft_journal_need(const struct pbft_config *cfg)
 		     RING_AT + 2 * (2 * waits + again) + FRAME_MAX);
 }
 
-/* ---- frames --------------------------------------------------------------------- */
+/* ---- appending records and writing frames --------------------------------- */
 
 int pbft_journal_flush(struct pbft_journal *j)
 {
@@ -165,8 +165,8 @@ int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce)
 }
 
 /*
- * Open the journal of an earlier epoch. Return: as pbft_journal_open();
- * -EALREADY: its epoch is not an earlier one.
+ * Open the journal in @io if it belongs to an epoch before @next. Return: as pbft_journal_open(),
+ * or -EALREADY if it is of that epoch or a later one.
  */
 static int open_earlier(struct pbft_journal *j, const struct pbft_wire_id *next,
 			const struct pbft_journal_io *io, u64 bytes, const char **why)
@@ -184,8 +184,8 @@ static int open_earlier(struct pbft_journal *j, const struct pbft_wire_id *next,
 }
 
 /*
- * Write the first frame to the block before the old frames. Compaction keeps that block free, so
- * the old journal stays intact until a superblock changes.
+ * Write the first frame of a new epoch's journal to the block before the old journal's frames.
+ * Compaction keeps that block free, so the old journal stays intact until a superblock changes.
  */
 static int write_first(struct pbft_journal *j, const struct pbft_epoch_start *start, u64 bytes,
 		       const u8 *nonce)

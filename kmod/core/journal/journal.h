@@ -29,15 +29,16 @@
 #define PBFT_JOURNAL_BLOCK	4096
 #define PBFT_JOURNAL_MIN	(16ull << 20)
 #define PBFT_JOURNAL_NONCE	16
-#define PBFT_JOURNAL_EARLY	3	/* first format version with EARLY and LOST records */
-/* first format version in which a frame's digest need not cover operations: see frame.c */
+/* First format version that can record votes sent before they are durable. */
+#define PBFT_JOURNAL_EARLY	3
+/* First format version in which a frame's digest need not cover operations: see frame.c. */
 #define PBFT_JOURNAL_BRIEF	4
 #define PBFT_JOURNAL_LATEST	PBFT_JOURNAL_BRIEF
 
 /* I/O on the journal's file or device. Each call returns 0 if it completed in full, or -errno. */
 struct pbft_journal_io {
 	int (*read)(void *arg, u64 off, void *buf, u32 len);
-	/* NULL: the journal is read-only */
+	/* NULL if the journal is opened read-only. */
 	int (*write)(void *arg, u64 off, const void *buf, u32 len);
 	int (*sync)(void *arg);		/* make all earlier writes durable */
 	void *arg;
@@ -61,12 +62,12 @@ struct pbft_journal {
 	u64 generation;		/* incremented with each superblock write */
 	u64 start;		/* position at which replay begins */
 	struct pbft_digest start_chain;	/* digest of the frame before @start */
-	u64 end;		/* where the next frame goes */
-	u64 synced;		/* everything before is durable */
+	u64 end;		/* position at which the next frame is written */
+	u64 synced;		/* all frames before this position are durable */
 	struct pbft_digest chain;	/* digest of the last frame */
-	u64 mark;		/* start of the compaction in progress; 0: none */
+	u64 mark;		/* position at which the compaction in progress began; 0: none */
 	struct pbft_digest mark_chain;
-	bool repeats;		/* the compaction in progress has appended records */
+	bool repeats;		/* the compaction in progress has begun to append its copies */
 	u8 *frame;		/* the frame that is being filled */
 	u32 used;		/* bytes of @frame in use */
 	struct pbft_iov *pieces;	/* scratch space for the digest of @frame */
@@ -77,8 +78,8 @@ struct pbft_journal {
 };
 
 /*
- * Limit in bytes on the records that wait to be written. Above it the core gets no input
- * (output_commit.h).
+ * Limit in bytes on the records that wait to be written. While more are waiting, the host passes
+ * the core no input (output_commit.h).
  */
 u64 pbft_journal_backlog(const struct pbft_config *cfg);
 
@@ -108,8 +109,8 @@ int pbft_journal_open(struct pbft_journal *j, const struct pbft_wire_id *id, u32
 void pbft_journal_close(struct pbft_journal *j);
 
 /*
- * Read which cluster and replica a journal belongs to, for offline tools. Return: 0, or an error as
- * above with a message in *@why.
+ * Read which cluster and replica a journal belongs to, for offline tools. Return: 0, or an error
+ * like those of pbft_journal_open() with a message in *@why.
  */
 int pbft_journal_peek(const struct pbft_journal_io *io, struct pbft_wire_id *id, u32 *self,
 		      const char **why);
@@ -132,7 +133,10 @@ int pbft_journal_replay(struct pbft_journal *j,
  */
 int pbft_journal_upgrade(struct pbft_journal *j, u32 version);
 
-/* Replace the journal with a new one that holds only a FORGOT record. Return: 0 or -errno. */
+/*
+ * Replace the journal with a new one that records only that earlier votes are lost (FORGOT).
+ * Return: 0 or -errno.
+ */
 int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce);
 
 /**
@@ -162,13 +166,20 @@ int pbft_journal_begin(const struct pbft_config *cfg, const struct pbft_epoch_st
  */
 int pbft_journal_append(struct pbft_journal *j, const struct pbft_out *out);
 int pbft_journal_flush(struct pbft_journal *j);
-int pbft_journal_sync(struct pbft_journal *j);	/* flushes first */
+/* Write the open frame, and make everything durable. */
+int pbft_journal_sync(struct pbft_journal *j);
 
-/* True if half of the ring is used. Then call pbft_journal_mark() and pbft_persist_all(). */
+/*
+ * True if half of the ring is used. The caller then compacts: pbft_journal_mark(),
+ * pbft_persist_all().
+ */
 bool pbft_journal_wants_compaction(const struct pbft_journal *j);
 /* Flush, and mark the start of a compaction: the caller appends all live records next. */
 int pbft_journal_mark(struct pbft_journal *j);
-/* Finish a compaction: sync, then free the records before the mark. Without a mark, only sync. */
+/*
+ * Finish a compaction: sync, then free all records before its start. If none is in progress, only
+ * sync.
+ */
 int pbft_journal_reclaim(struct pbft_journal *j);
 
 #endif /* PBFT_CORE_JOURNAL_JOURNAL_H */

@@ -10,10 +10,12 @@
 #define SUPER_MAGIC	0x4c4e524a54464250ull	/* "PBFTJRNL" */
 #define FRAME_MAGIC	0x4d524650u		/* "PFRM" */
 #define FRAME_MAGIC_BRIEF 0x42524650u		/* "PFRB": the digest omits operations */
-#define FRAME_OMIT_MIN	64			/* bytes; a shorter operation is not omitted */
+/* Operations of fewer bytes are always in a frame's digest. */
+#define FRAME_OMIT_MIN	64
 #define VERSION_FIRST	2
 /*
- * The generation of a new epoch's journal is a multiple of this until the journal is first opened.
+ * Until a new epoch's journal is first opened, the generation in its superblock is a multiple of
+ * this. Replay can then skip the search for lost records.
  */
 #define UNOPENED	BIT_ULL(32)
 #define RING_AT		(2ull * PBFT_JOURNAL_BLOCK)
@@ -37,17 +39,20 @@ struct super_disk {
 
 struct frame_disk {
 	__le32 magic;
-	__le32 len;		/* header and records */
+	__le32 len;		/* bytes of this header and the records */
 	__le64 pos;
 	__le64 synced;		/* the journal was durable up to here when this frame was written */
 	u8 nonce[PBFT_JOURNAL_NONCE];	/* distinguishes our frames from an older journal's */
 	struct pbft_digest prev;
-	struct pbft_digest digest;	/* covers the rest of the frame: see frame.c */
+	struct pbft_digest digest;	/* covers the other fields and the records: see frame.c */
 	u8 records[];
 } __packed __aligned(8);
 
 #define FRAME_MAX	ALIGN(sizeof(struct frame_disk) + PBFT_RECORD_MAX, PBFT_JOURNAL_BLOCK)
-/* The most pieces that a frame's digest covers: its header, and those around omitted operations. */
+/*
+ * The most byte ranges that a frame's digest covers: its header, and those between omitted
+ * operations.
+ */
 #define FRAME_PIECES	(2 + FRAME_MAX / (sizeof(struct pbft_entry) + \
 					  sizeof(struct pbft_request) + FRAME_OMIT_MIN))
 
@@ -61,7 +66,10 @@ static inline u64 ring_size(u64 bytes)
 	return (bytes - RING_AT) & ~(u64)(PBFT_JOURNAL_BLOCK - 1);
 }
 
-/* Where a frame of @len bytes goes: not across the end of the ring. */
+/*
+ * Return the position for a frame of @len bytes: @pos, or the ring's start if it would not fit
+ * there.
+ */
 static inline u64 frame_pos(const struct pbft_journal *j, u64 pos, u32 len)
 {
 	u64 left = j->size - pos % j->size;

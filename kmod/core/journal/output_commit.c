@@ -76,8 +76,8 @@ bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 	bool lossy = out->type == PBFT_OUT_SEND;
 
 	/*
-	 * Reserve space for outputs that must not be lost: one call emits at most an eighth of the
-	 * ring, and pbft_persist_all() a quarter.
+	 * Drop a SEND early, to reserve space for outputs that must not be lost. One call into the
+	 * core emits at most an eighth of the ring of those, and pbft_persist_all() a quarter.
 	 */
 	if (!room || (lossy && room < g->cap / 8 * 3)) {
 		pbft_out_release(out);
@@ -86,7 +86,10 @@ bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 	g->bytes += counted_bytes(g, out);
 	if (out->type == PBFT_OUT_PERSIST)
 		g->put = out->after;
-	/* an output that is released in ring order waits for all records before it */
+	/*
+	 * request a flush for the records that @out waits for: all before it, unless it may
+	 * overtake them
+	 */
 	if (!can_wait(out))
 		g->needed = max(g->needed, is_external(out) ? out->after : g->put);
 	*at(g, g->tail++) = *out;

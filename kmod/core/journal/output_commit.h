@@ -20,21 +20,21 @@ struct pbft_output_queue {
 	struct pbft_out *ring;
 	u32 cap;
 	struct pbft_wire_id id;
-	u64 bytes;		/* of queued records, without compaction copies */
+	u64 bytes;		/* size of the queued journal records, not counting compaction's */
 	u64 bytes_max;
 	/* Free-running ring indices. None of them exceeds @tail. */
 	u64 head;		/* oldest output not yet released */
-	u64 taken;		/* the writer has taken all PERSISTs before this */
+	u64 taken;		/* the journal writer has taken all PERSISTs before this entry */
 	u64 external;		/* no earlier entry is an output for the application or a client */
 	u64 tail;
-	/* Numbers of PERSISTs, counted like pbft_out.after; written <= put. */
-	u64 durable;		/* synced to disk */
-	u64 written;		/* taken by the writer */
+	/* Counts of journal records, in the numbering of pbft_out.after; written <= put. */
+	u64 durable;		/* records synced to disk */
+	u64 written;		/* records taken by the journal writer */
 	u64 needed;		/* the highest count that an output waits for */
-	u64 put;		/* queued so far */
+	u64 put;		/* records queued so far */
 };
 
-/* Allocate space for two full outboxes. Return: 0 or -ENOMEM. May sleep. */
+/* Allocate a queue that holds twice the core's outbox. Return: 0 or -ENOMEM. May sleep. */
 int pbft_output_queue_init(struct pbft_output_queue *g, const struct pbft_core *core);
 /* Free the queue, and drop the outputs that are still in it. */
 void pbft_output_queue_exit(struct pbft_output_queue *g);
@@ -72,7 +72,7 @@ static inline bool pbft_output_queue_empty(const struct pbft_output_queue *g)
 	return g->head == g->tail;
 }
 
-/* Are there records that the writer has not taken yet? */
+/* Are there queued journal records that the journal writer has not taken yet? */
 static inline bool pbft_output_queue_records(const struct pbft_output_queue *g)
 {
 	return g->written < g->put;

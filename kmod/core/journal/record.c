@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Records of a journal: written from the outbox, read for pbft_restore(). */
+/* Encodes the core's PERSIST outputs as journal records, and decodes them for pbft_restore(). */
 #include "core/internal.h"
 #include "record.h"
 

@@ -9,10 +9,10 @@
 #include "core/core.h"
 
 struct pbft_record_disk {
-	__le32 len;		/* of the whole record, padded to 8 bytes */
-	__le32 msg_len;		/* bytes of the message */
+	__le32 len;		/* length of the whole record, padded to 8 bytes */
+	__le32 msg_len;		/* length of @msg, without padding */
 	u8 code;		/* enum pbft_persist */
-	u8 again;		/* a compaction copy */
+	u8 again;		/* 1: compaction wrote this as a repeat of an earlier record */
 	u8 reserved[6];		/* 0 */
 	__le64 seq;
 	__le64 view;
@@ -25,7 +25,7 @@ struct pbft_record_disk {
 #define PBFT_RECORD_MAX	(sizeof(struct pbft_record_disk) + PBFT_MSG_MAX + \
 			 PBFT_N_MAX * PBFT_MAC_LEN)
 
-/* Bytes of the record of @out, which is a PERSIST. No lock needed. */
+/* Return the encoded size in bytes of the PERSIST output @out. No lock is needed. */
 u32 pbft_record_size(const struct pbft_wire_id *id, const struct pbft_out *out);
 
 /* Write the record of @out, pbft_record_size() bytes, to @dst for replica @self. No lock needed. */

@@ -56,7 +56,7 @@ static int frame_next(struct pbft_journal *j)
  * find several such copies after the old records. This tracks where the first and the last begin.
  */
 struct copies {
-	bool open;		/* only copied records have followed the first copy */
+	bool open;		/* no new record has followed the copy that begins at @first */
 	u64 first, last;
 	struct pbft_digest first_chain, last_chain;
 	u64 whole;		/* start of a complete copy, which new records follow; 0: none */
@@ -74,7 +74,10 @@ static void track_copy(const struct pbft_journal *j, struct copies *c,
 		c->open = false;
 		return;
 	}
-	/* the records at the start of replay are not redundant, even if compaction wrote them */
+	/*
+	 * look for the first record of a copy, but not at the journal's start, where it repeats
+	 * nothing
+	 */
 	if (!begins_frame || j->end == j->start ||
 	    (rec->code != PBFT_REC_REMEMBERS && rec->code != PBFT_REC_FORGOT))
 		return;
@@ -129,8 +132,9 @@ static int frame_records(struct pbft_journal *j,
 }
 
 /*
- * After the end of the chain, look for a frame that was written when more was durable than we can
- * read. Frames from earlier passes over the ring lie there too, but have lower positions.
+ * Return -EUCLEAN if the device has lost synced writes. The evidence is a frame beyond the end of
+ * the chain, written when more was durable than we can read. Frames from earlier passes over the
+ * ring lie there too, but have lower positions.
  */
 static int lost_records(struct pbft_journal *j)
 {
@@ -191,8 +195,8 @@ int pbft_journal_replay(struct pbft_journal *j,
 			const char **why)
 {
 	/*
-	 * An unused journal has no later frames. Skip the scan, because clients would wait while
-	 * the whole device is read.
+	 * The journal of a new epoch that was never opened cannot have lost records. Skip the
+	 * search for them, because clients would wait while the whole device is read.
 	 */
 	const bool unopened = !(j->generation % UNOPENED);
 	struct copies copies = { .open = false };

@@ -9,7 +9,7 @@ static void super_digest(const struct super_disk *s, struct pbft_digest *out)
 	pbft_hash(out, &iov, 1);
 }
 
-/* This uses the frame buffer, which must hold no records. */
+/* Write and sync the next superblock. It is built in j->frame, which must hold no records. */
 int pbft_super_write(struct pbft_journal *j)
 {
 	struct super_disk *s = (void *)j->frame;
@@ -60,7 +60,7 @@ int pbft_journal_upgrade(struct pbft_journal *j, u32 version)
 	return pbft_super_write_both(j);
 }
 
-/* Invalidate both superblocks without making the journal look blank: see super_find(). */
+/* Make both superblocks invalid but not blank, because a blank journal would pass for a new one. */
 int pbft_super_invalidate(struct pbft_journal *j)
 {
 	struct super_disk *s = (void *)j->frame;
@@ -169,7 +169,9 @@ int pbft_journal_open(struct pbft_journal *j, const struct pbft_wire_id *id, u32
 	*why = TOO_SMALL;
 	if (bytes < max_t(u64, need, RING_AT + 2 * PBFT_JOURNAL_BLOCK))
 		return -ENOSPC;
-	/* used for a new journal, and for one that is reset because its superblocks are damaged */
+	/*
+	 * a valid superblock overrides this size; it applies to a new journal or one that is reset
+	 */
 	j->size = ring_size(bytes);
 	*why = "no memory for the journal";
 	j->frame = kvzalloc(FRAME_MAX + FRAME_PIECES * sizeof(*j->pieces), GFP_KERNEL_ACCOUNT);

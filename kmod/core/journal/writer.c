@@ -4,7 +4,7 @@
 #include "core/internal.h"
 #include "writer.h"
 
-/* ---- queued outputs ------------------------------------------------------- */
+/* ---- holding outputs back until their records are durable ------------------ */
 
 bool pbft_durable_enqueue(struct pbft_durable *d, struct pbft_core *core, struct pbft_out *out)
 {
@@ -34,7 +34,7 @@ bool pbft_durable_next(struct pbft_durable *d, struct pbft_out *out)
 	return false;
 }
 
-/* ---- writing --------------------------------------------------------------------- */
+/* ---- writing records ------------------------------------------------------ */
 
 static u32 take_records(struct pbft_durable *d)
 {
@@ -50,7 +50,7 @@ static int append(struct pbft_durable *d, struct pbft_out *out)
 {
 	int err = 0;
 
-	/* in async mode outputs do not wait, so the journal can never claim to be complete */
+	/* in async mode a crash may lose votes, so never record that the journal holds them all */
 	if (d->async && out->code == PBFT_REC_REMEMBERS)
 		out->code = PBFT_REC_FORGOT;
 	if (d->again && out->again) {
@@ -137,7 +137,9 @@ static void fail(struct pbft_durable *d, const char *why)
 	struct pbft_core *core = d->host.enter(d->host.arg);
 
 	d->failed = true;
-	/* unblock the queue, so that its outputs are discarded */
+	/*
+	 * pretend that all records are durable, so that the queued outputs are dequeued and dropped
+	 */
 	pbft_output_queue_durable(&d->outq, U64_MAX);
 	if (core)
 		pbft_stop(core, why);
@@ -179,7 +181,7 @@ const char *pbft_durable_flush(struct pbft_durable *d)
 	return NULL;
 }
 
-/* ---- I/O ------------------------------------------------------------------ */
+/* ---- wrappers around the host's I/O that remember errors ------------------- */
 
 /* Keep the first I/O error, because it is more informative than those that follow. */
 static int record_io_error(struct pbft_durable *d, int err, bool sync)
@@ -214,7 +216,7 @@ static int file_io_sync(void *arg)
 
 /* ---- setup and teardown --------------------------------------------------- */
 
-/* Append a record that has only a code, and sync it. */
+/* Append and sync a record that has a type, @code, and no other contents. */
 static int append_marker(struct pbft_durable *d, u8 code)
 {
 	struct pbft_out out = { .type = PBFT_OUT_PERSIST, .code = code };
@@ -318,8 +320,8 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 		return -ENOMEM;
 	d->shown.size = d->journal.size;
 	/*
-	 * Write FORGOT before anything else, so that a crash cannot leave an empty journal, which
-	 * would pass for that of a new cluster.
+	 * If votes are or may become lost, write a FORGOT record before anything else, so that a
+	 * crash cannot leave an empty journal, which would pass for that of a new cluster.
 	 */
 	*why = "the journal cannot be written";
 	if (core->cfg.early)
@@ -341,7 +343,9 @@ int pbft_durable_down(struct pbft_durable *d, bool remembers)
 	if (!err && d->async && remembers)
 		err = append_marker(d, PBFT_REC_REMEMBERS);
 	else if (!err && d->journal.version >= PBFT_JOURNAL_EARLY)
-		/* An EARLY record with seq 0 states that every vote sent is in the journal. */
+		/*
+		 * An EARLY record with seq 0 marks a clean shutdown: all our votes are journaled.
+		 */
 		err = append_marker(d, PBFT_REC_EARLY);
 	return err ? err : pbft_journal_sync(&d->journal);
 }

@@ -4,8 +4,8 @@
  * compacted, and handles I/O failures. The host supplies the file or device and its lock, and calls
  * the writer when records are waiting.
  *
- * One round takes all waiting records and syncs them together, so the cost of each record falls as
- * the load rises.
+ * One flush takes all waiting records and syncs them together (group commit), so the cost of each
+ * record falls as the load rises.
  *
  * Without @async, no output is released before the records that it depends on are durable. With
  * @async, only records are queued, and a crash may lose records that other replicas rely on. So the
@@ -19,14 +19,14 @@
 #include "output_commit.h"
 #include "journal.h"
 
-#define PBFT_TAKE_MAX	32	/* records taken at once */
+#define PBFT_TAKE_MAX	32	/* most records dequeued while the host's lock is held */
 
 struct pbft_durable_host {
 	/* Take the host's lock. Return the core, or NULL if it is no longer running. */
 	struct pbft_core *(*enter)(void *arg);
 	/* Carry out the core's outputs that may be released, and drop the lock. */
 	void (*leave)(void *arg);
-	/* For tests: sees each record before the core does. May be NULL. */
+	/* For tests: called with each replayed record before the core gets it. May be NULL. */
 	void (*replayed)(void *arg, const struct pbft_record *rec);
 	void *arg;
 };
@@ -35,26 +35,34 @@ struct pbft_durable {
 	/* constant while the replica is up */
 	struct pbft_durable_host host;
 	bool async;
-	const char *damage;	/* why the journal was reset; NULL: it was not */
-	struct pbft_config cfg;	/* the journal's records must match this */
+	const char *damage;	/* the damage for which the journal was reset; NULL: none */
+	struct pbft_config cfg;	/* the settings with which the journal must have been written */
 
 	/* The latest format that all programs which open the journal can read; 0: unknown. */
-	u32 readable;		/* the host may write it at any time */
+	u32 readable;		/* the host may change this field at any time */
 
 	/* under the host's lock */
 	struct pbft_output_queue outq;
-	bool failed;		/* only events are released from now on */
+	bool failed;		/* the journal has failed, so all outputs but events are dropped */
 	struct pbft_journal_stats shown;
 
 	/* owned by the writing thread */
 	struct pbft_journal journal;
 	struct pbft_journal_io medium;
 	struct pbft_out outs[PBFT_TAKE_MAX];
-	u64 upto;		/* records before it have been appended */
-	bool again;		/* a compaction was requested, and its first record is still due */
-	u32 notes;		/* records that did not come from the core */
-	int io_err;		/* the first I/O error */
-	bool io_sync;		/* that error came from a sync */
+	u64 upto;		/* number of records that the writer has taken from @outq */
+	/*
+	 * We have asked the core to repeat its live records for a compaction, and have not received
+	 * the first of them yet.
+	 */
+	bool again;
+	/*
+	 * Marker records that the writer appended itself. They are added to the core's record
+	 * count, because replay counts them too.
+	 */
+	u32 notes;
+	int io_err;		/* the first I/O error on the journal; 0: none */
+	bool io_sync;		/* @io_err came from a sync, not from a read or write */
 };
 
 /* ---- setup and teardown; may sleep, need exclusive use of the journal ----- */
@@ -82,23 +90,29 @@ int pbft_durable_replay(struct pbft_durable *d, struct pbft_core *core, u64 now,
 			const char **why);
 /* Prepare to accept the outputs of @core. Return: 0 or -errno with a message in *@why. */
 int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const char **why);
-/* After the last call into the core: sync all records, and record that none is missing. */
+/*
+ * Call this at shutdown, after the last call into the core. It syncs all records and marks the
+ * journal as complete. @remembers is the result of pbft_knows_own_votes().
+ */
 int pbft_durable_down(struct pbft_durable *d, bool remembers);
 void pbft_durable_close(struct pbft_durable *d);
 
 /* ---- under the host's lock ------------------------------------------------ */
 
-/* May the core be called? See pbft_output_queue_open(). */
+/* May the host call the core? False while too many records wait to be written. */
 static inline bool pbft_durable_ready(const struct pbft_durable *d)
 {
 	return pbft_output_queue_open(&d->outq);
 }
 
-/* Return true if @out was queued or dropped; its references are then taken over. */
+/*
+ * Queue the core's output @out if it must wait for the journal. Return true if it was queued or
+ * dropped, which takes over its references, and false if the host must carry it out now.
+ */
 bool pbft_durable_enqueue(struct pbft_durable *d, struct pbft_core *core, struct pbft_out *out);
-/* Dequeue the next output that may be released. */
+/* Dequeue the next output whose journal records are durable. Return false if there is none. */
 bool pbft_durable_next(struct pbft_durable *d, struct pbft_out *out);
-/* Should the host run the writer now? */
+/* Should the host call pbft_durable_flush() now? */
 static inline bool pbft_durable_flush_due(const struct pbft_durable *d)
 {
 	return !d->failed && (d->async ? pbft_output_queue_records(&d->outq) : pbft_output_queue_waits(&d->outq));
@@ -107,21 +121,22 @@ static inline bool pbft_durable_flush_due(const struct pbft_durable *d)
 /* ---- writing; may sleep, one caller at a time ---------------------------------------- */
 
 /*
- * One round: write and sync the waiting records, and release the outputs that waited for them.
- * Return: NULL, or why the journal failed; the core has then been stopped.
+ * Write and sync the waiting records, and release the outputs that waited for them. Return: NULL,
+ * or why the journal failed; the core has then been stopped.
  */
 const char *pbft_durable_flush(struct pbft_durable *d);
 
 /*
- * The steps of a round, for hosts that schedule their own flushes. The first two return 0 or
- * -errno.
+ * The steps of pbft_durable_flush(), for hosts that schedule them separately. The first two return
+ * 0 or -errno.
  */
 int pbft_durable_append(struct pbft_durable *d);	/* write all waiting records */
-int pbft_durable_sync(struct pbft_durable *d);		/* make them durable */
-void pbft_durable_release(struct pbft_durable *d);		/* release the outputs */
-/* Start a compaction to free space in the ring. The next round writes its records. */
+int pbft_durable_sync(struct pbft_durable *d);		/* make the written records durable */
+/* Release the outputs that waited. */
+void pbft_durable_release(struct pbft_durable *d);
+/* Start a compaction to free space in the journal. The next flush writes its records. */
 void pbft_durable_compact(struct pbft_durable *d);
-/* The error message for a failure with @err. */
+/* Return the message for operators that explains a journal failure with error @err. */
 const char *pbft_durable_failure(const struct pbft_durable *d, int err);
 
 #endif /* PBFT_CORE_JOURNAL_WRITER_H */

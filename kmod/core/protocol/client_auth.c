@@ -17,10 +17,10 @@
  */
 #include "core/internal.h"
 
-#define PROBATION_FIRST	8	/* operations */
+#define PROBATION_FIRST	8	/* operations for which a client first stays suspected */
 #define PROBATION_MAX	65536
 #define VIEWS_WAITED_MAX	2
-/* a client's request timeouts are counted together if at most this many T_max lie between them */
+/* A client's count of view changes is reset after this many times t_max without another one. */
 #define EXPIRY_WINDOW	60
 
 static void begin_probation(struct pbft_core *c, struct pbft_client *cl)
@@ -44,9 +44,9 @@ static void begin_probation(struct pbft_core *c, struct pbft_client *cl)
 }
 
 /*
- * Suspect @cl because a user of its key has become suspected. All users share the blame, or a
- * faulty client could repeat its attack under each of its sub-client ids. The other users become
- * suspected with their next request.
+ * Suspect @cl of sending bad MACs, because a client that shares its key has become suspected. All
+ * users of a key share the blame, or a faulty client could repeat its attack under each of its
+ * sub-client ids. Each of them becomes suspected with its next request.
  */
 void pbft_suspect_inherit(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -63,8 +63,9 @@ static void suspect_client(struct pbft_core *c, struct pbft_client *cl)
 }
 
 /*
- * Find the client of an ENDORSE. A sub-client is created only if its key has been suspected, so
- * that a Byzantine replica cannot make us allocate all of them.
+ * Find the client that an ENDORSE names. Allocate an unknown sub-client (subclient.h) only if a
+ * user of its key has been suspected, so that a Byzantine replica cannot make us allocate all of
+ * them.
  */
 static struct pbft_client *endorsed_client(struct pbft_core *c, u32 id)
 {
@@ -79,7 +80,7 @@ static struct pbft_client *endorsed_client(struct pbft_core *c, u32 id)
 	return cl;
 }
 
-/* The request timer of @cl has ended this view. Suspect the client if that keeps happening. */
+/* The request timer of @cl has ended this view. If that keeps happening, suspect it of bad MACs. */
 static void blamed(struct pbft_core *c, struct pbft_client *cl)
 {
 	/*
@@ -124,8 +125,8 @@ static void nacked(struct pbft_core *c, u32 client, u32 by)
 }
 
 /*
- * Send a NACK that names the clients whose requests in the slot's waiting batch we cannot
- * authenticate. We repeat it whenever the primary retransmits the batch. Replicas that can
+ * Send a NACK that names the clients whose MACs are invalid here, in the proposed batch that we
+ * cannot accept yet. We repeat it whenever the primary retransmits the batch. Replicas that can
  * authenticate the requests answer with an ENDORSE.
  */
 void pbft_send_nack(struct pbft_core *c, struct pbft_slot *s)
@@ -215,9 +216,9 @@ void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 }
 
 /*
- * Another replica has relayed a request that is authentic here. We have executed and answered it,
- * so it is not pending here. But other replicas may lack the result, and the primary may need our
- * endorsement to order it again for them.
+ * Send the proposer an ENDORSE for @msg, a request that a peer has relayed and that has a valid MAC
+ * here. We have executed and answered it, so it is not pending here. But other replicas may lack
+ * the result, and the proposer may need our ENDORSE to order it again for them.
  */
 void pbft_endorse_answered(struct pbft_core *c, const struct pbft_request *msg)
 {
@@ -232,9 +233,10 @@ void pbft_endorse_answered(struct pbft_core *c, const struct pbft_request *msg)
 }
 
 /*
- * Endorse an authentic request of a suspected client to all replicas, and ask for their
- * endorsements. With @pass_on also relay it: it came from the client, so the others may not have
- * it. A relayed request is never relayed again, because it would circulate forever.
+ * If @cl is suspected of bad MACs, tell all replicas by an ENDORSE that its request @p is authentic
+ * here, and ask for their ENDORSEs. With @pass_on also relay the request: it came from the client,
+ * so the others may not have it. A relayed request is never relayed again, because it would
+ * circulate forever.
  */
 void pbft_endorse_suspected(struct pbft_core *c, struct pbft_client *cl,
 			    struct pbft_pending *p, bool pass_on)
@@ -294,7 +296,10 @@ void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt)
 		send_endorse(c, cl->id, session, t, &p->digest, BIT_ULL(pkt->head.sender), 0);
 	if (cl->suspected) {
 		pbft_endorse_request(c, cl, session, t, &m->digest, pkt->head.sender);
-		/* start the client's timer if a request has enough endorsements, else stop it */
+		/*
+		 * the client's request timer runs only while one of its requests has enough
+		 * ENDORSEs
+		 */
 		if (list_empty(&cl->wait_node) || !pbft_client_owed(c, cl))
 			pbft_client_wait(c, cl);
 		pbft_client_proposable(c, cl);

@@ -9,11 +9,14 @@
 #include "core/internal.h"
 
 struct setting {
-	const char *name;	/* in the cluster file */
-	u8 shift, bits;		/* in the flags of a STATUS */
+	const char *name;	/* the setting's name in the cluster file */
+	u8 shift, bits;		/* its position and width in the flags of a STATUS */
 };
 
-/* Encoding: K - 1; L / K, which is never 0 and so marks the settings as present; the rest as is */
+/*
+ * CheckpointInterval K is sent as K - 1, and Window L as L / K. The latter is never 0, so it shows
+ * that the STATUS carries settings at all. The other settings are sent unchanged.
+ */
 static const struct setting settings[] = {
 	{ "CheckpointInterval", PBFT_STF_K, 10 },
 	{ "Window", PBFT_STF_WINDOWS, 6 },
@@ -36,7 +39,7 @@ u32 pbft_settings_flags(const struct pbft_core *c)
 	       c->cfg.turn << PBFT_STF_TURN;
 }
 
-/* Decode a setting to its value in the cluster file. */
+/* Extract setting @s from the @flags of a STATUS, as the value that the cluster file gives. */
 static u64 value(u32 flags, const struct setting *s)
 {
 	u64 k = part(flags, &settings[0]) + 1;
@@ -50,7 +53,7 @@ static u64 value(u32 flags, const struct setting *s)
 	return part(flags, s);
 }
 
-/* Is the setting present? With weights, Faults may not fit its bits and is then sent as 0. */
+/* Do @flags carry setting @s? With weights, Faults may not fit its bits and is then sent as 0. */
 static bool is_reported(u32 flags, const struct setting *s)
 {
 	return s->shift != PBFT_STF_FAULTS || part(flags, s);

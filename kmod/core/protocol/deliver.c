@@ -14,7 +14,7 @@ static void count_ops(struct pbft_core *c, const struct pbft_batch *b)
 }
 
 /*
- * Does this batch show that the base timeout is long enough again? The view must have ordered
+ * Does the commit of @s show that the base timeout is long enough again? The view must have ordered
  * requests before, the batch must have committed within half of the base timeout, and no request
  * may have waited longer. So a starved client keeps the timeouts growing, however promptly others
  * are served (protocol.rst, "Timers").
@@ -82,7 +82,7 @@ void pbft_deliver(struct pbft_core *c)
 		    (!s->cbatch && !pbft_digest_eq(&s->cd, &c->null_d)))
 			break;
 		if (c->executed.seq == c->delivered.seq)
-			c->app_progress = c->now;	/* the application was idle until now */
+			c->app_progress = c->now;	/* it was idle, so its timeout starts now */
 		pbft_head_next(&c->delivered, &s->cd, s->cbatch);
 		s->head = c->delivered;
 		s->delivered = true;

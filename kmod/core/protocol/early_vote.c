@@ -15,9 +15,10 @@
  */
 #include "core/internal.h"
 
-#define AHEAD	64		/* an EARLY record covers at least this many sequence numbers */
+/* An EARLY journal record allows early votes for at least this many sequence numbers. */
+#define AHEAD	64
 
-/* ---- voting early --------------------------------------------------------- */
+/* ---- sending votes before they are durable -------------------------------- */
 
 /*
  * May our vote for batch @b be sent before its journal record is durable? Never for sequence
@@ -39,9 +40,9 @@ bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 }
 
 /*
- * Return how many journal records must be durable before we may vote early at @seq. They include an
- * EARLY record whose range covers @seq. The next such record is emitted before the current range
- * runs out, so that it can share another record's flush.
+ * Return how many journal records must be durable before we may send our vote at @seq ahead of its
+ * own record. They include an EARLY record whose range covers @seq. The next such record is emitted
+ * before the current range runs out, so that it can share another record's flush.
  */
 static u64 allowed_after(struct pbft_core *c, u64 seq)
 {
@@ -58,9 +59,9 @@ static u64 allowed_after(struct pbft_core *c, u64 seq)
 }
 
 /*
- * The last checkpoint interval of our window may not be in our peers' windows yet. They may need
- * our CHECKPOINT to advance, which waits for its record, and they would drop a vote that overtakes
- * it.
+ * Like allowed_after(), but a vote in the last checkpoint interval of our window also waits for the
+ * record that moved the window. Our CHECKPOINT message waits for the journal too, and peers may
+ * need it to move their own windows. They would drop a vote that overtakes it.
  */
 u64 pbft_early_after(struct pbft_core *c, u64 seq)
 {
@@ -80,7 +81,7 @@ void pbft_early_set_support(struct pbft_core *c, u32 peer, bool knows)
 	p->early = knows;
 }
 
-/* ---- after a crash ---------------------------------------------------------- */
+/* ---- votes that a crash may have lost ------------------------------------- */
 
 bool pbft_vote_lost(const struct pbft_core *c, u64 seq)
 {
@@ -112,7 +113,7 @@ static void add_lost(struct pbft_core *c, struct pbft_lost lost)
 		i++;
 	for (j = i; j < e->lost_count; j++)
 		lost.to = max(lost.to, e->lost[j].to);
-	/* a replica with PBFT_LOST_MAX entries no longer votes early */
+	/* i stays in range anyway, because we stop voting early once the array is full */
 	i = min_t(u32, i, PBFT_LOST_MAX - 1);
 	e->lost[i] = lost;
 	e->lost_count = i + 1;
@@ -154,7 +155,7 @@ int pbft_early_restore(struct pbft_core *c, const struct pbft_record *rec)
 	if (rec->view > c->view || rec->head.seq > S64_MAX)
 		return -EBADMSG;
 	if (rec->code == PBFT_REC_EARLY) {
-		/* 0 marks a clean shutdown */
+		/* an EARLY record with seq 0 marks a clean shutdown, which lost no votes */
 		if (!lost.to)
 			c->early.to = 0;
 		else if (lost.view == c->view)

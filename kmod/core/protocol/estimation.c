@@ -18,12 +18,13 @@
  */
 #include "core/internal.h"
 
-/* View changes granted to one peer in each interval. One recovery needs at most this many. */
+/* View changes that one recovering peer may cause per interval. One recovery needs no more. */
 #define REJOIN_VIEWS	3
 #define REJOIN_SLOWEST	360
 /*
- * The most views that a REJOIN may be ahead of ours. A recovering replica asks for V_M + 2, and V_M
- * is at most one above the view that q - f correct replicas are in.
+ * A recovering peer's REJOIN may ask for a view at most this far ahead of ours. The peer asks for
+ * its estimate of the current view plus 2, and that estimate is at most one above the view that the
+ * correct replicas of a quorum are in.
  */
 #define REJOIN_AHEAD	3
 
@@ -85,9 +86,9 @@ static void send_rejoin(struct pbft_core *c, u64 point, u64 view)
 }
 
 /*
- * Ask for null batches up to the next checkpoint. This uses REJOIN although the replica is not
- * recovering. Its h lies below the requested point, so peers only pad the log and do not change
- * views for it.
+ * Ask the proposer for null batches up to the next checkpoint. We send a REJOIN for that, although
+ * we are not recovering. Our low water mark in it lies below the requested checkpoint, so peers
+ * only pad the log and do not change views.
  */
 void pbft_request_checkpoint(struct pbft_core *c)
 {
@@ -111,7 +112,9 @@ void pbft_estimation_tick(struct pbft_core *c)
 		send_rejoin(c, c->estimation.point, c->estimation.min_view);
 }
 
-/* Resume voting once no new vote can contradict a lost one. */
+/*
+ * End the recovery from a lost state, and vote again, once no new vote can contradict a lost one.
+ */
 void pbft_estimation_check(struct pbft_core *c)
 {
 	if (!c->estimation.active || !c->estimation.estimated || c->h < c->estimation.point ||
@@ -122,7 +125,7 @@ void pbft_estimation_check(struct pbft_core *c)
 	pbft_event(c, PBFT_EV_RECOVERED, c->h, 0);
 }
 
-/* ---- estimation ------------------------------------------------------------ */
+/* ---- estimating how far we may have voted before we lost our state -------- */
 
 static bool checkpoint_estimate(const struct pbft_core *c, u64 *out)
 {
@@ -215,7 +218,9 @@ static u64 last_prepared(struct pbft_core *c)
 	return max(c->h, c->last_committed);
 }
 
-/* Answer a replica that has lost its state, unless we have lost ours and have nothing to report. */
+/*
+ * Report our checkpoint and view to a peer that has lost its state, unless we have lost ours too.
+ */
 void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	const struct pbft_query_stable *q = pkt->data;
@@ -239,8 +244,9 @@ void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 /* ---- helping a recovering peer -------------------------------------------- */
 
 /*
- * The longest interval after which a peer's quota of view changes is renewed. All other replicas
- * may use their quotas one after another, and the view must be able to settle in between.
+ * The longest interval after which a recovering peer may again ask for view changes. All other
+ * replicas may use their quotas one after another, and a view must be able to make progress in
+ * between.
  */
 static u64 slowest(const struct pbft_core *c)
 {
@@ -271,8 +277,8 @@ static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 
 /*
  * Fill the log with null batches up to @point, if the quota of the recovering peer @p allows it.
- * One recovery needs at most two windows, however long it lasts, and keeps asking for the same
- * point. So a new quota interval begins only when the peer wants more than it was granted.
+ * One recovery needs at most two windows of them, however long it lasts, and keeps asking for the
+ * same point. So a new quota interval begins only when the peer wants more than it was granted.
  */
 static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 {
@@ -282,7 +288,7 @@ static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 		c->pad_until = max(c->pad_until, point);
 }
 
-/* Charge a peer's request for a view change to its quota. */
+/* Count a recovering peer's request for a view change against its limit, REJOIN_VIEWS. */
 static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 {
 	if (renew_quota(c, &p->rejoin)) {
@@ -298,8 +304,8 @@ static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 
 /*
  * Start a view change for the recovering peer @p, if its quota allows it. We leave only a view that
- * we have entered, and only for the next one. So whenever a correct replica is in view w, q - f
- * replicas are in w - 1 or later, which view_estimate() relies on.
+ * we have entered, and only for the next one. So whenever a correct replica is in view w, the
+ * correct replicas of a quorum are in w - 1 or later, which view_estimate() relies on.
  */
 static void grant(struct pbft_core *c, struct pbft_known_peer *p)
 {

@@ -6,7 +6,10 @@
  */
 #include "core/internal.h"
 
-/* The peers that voted for the wanted digest or reported it as committed, and the proposer. */
+/*
+ * The peers likely to have the missing batch: its proposer, and all that voted for its digest or
+ * reported it as committed.
+ */
 static u64 holders(const struct pbft_core *c, const struct pbft_slot *s)
 {
 	u64 who = BIT_ULL(pbft_proposer(c, s->seq));
@@ -32,7 +35,7 @@ static void send_fetch(struct pbft_core *c, struct pbft_slot *s)
 
 	s->want_asked = c->now;
 	c->cnt.fetches++;
-	/* every third time ask all peers, because all claimed holders may be Byzantine */
+	/* every third time ask all peers, because all those that voted for it may be Byzantine */
 	if (!who || s->want_turn % 3 == 0) {
 		who = pbft_others(c);
 	} else {
@@ -84,8 +87,8 @@ void pbft_on_fetch(struct pbft_core *c, const struct pbft_packet *pkt)
 }
 
 /*
- * The slot's waiting batch lacks requests. Replace it by the complete copy @b, and keep what we
- * know about which requests are authentic.
+ * The proposed batch that we could not accept yet lacks requests. Replace it by the complete copy
+ * @b, and keep what we know about which requests are authentic.
  */
 static void complete_held(struct pbft_core *c, struct pbft_slot *s,
 			  struct pbft_batch *b)

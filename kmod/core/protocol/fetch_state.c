@@ -3,9 +3,10 @@
 #include "core/internal.h"
 
 /*
- * The state that we are fetching may no longer exist. Peers drop snapshots a window below their
- * stable checkpoint, which we may not know of, and they may have lost a state that they claimed. So
- * after a while we switch to a newer checkpoint. An idle cluster has none, so we ask for one.
+ * Switch a state transfer that takes too long to the newer checkpoint @best, because the state that
+ * we are fetching may no longer exist. Peers drop snapshots a window below their stable checkpoint,
+ * and they may have lost a state since they sent its CHECKPOINT. An idle cluster has no newer
+ * checkpoint, so we ask for one.
  */
 static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 {

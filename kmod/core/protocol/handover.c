@@ -44,8 +44,8 @@ static u64 remaining_voters(const struct pbft_core *c)
 /*
  * Should we leave the view now, because its proposer is stopping? A view that has not begun yet is
  * skipped only after a quorum has sent VIEW-CHANGEs for it, as with a timeout, because estimation.c
- * relies on that. We also stay if the replicas that keep running form no quorum, because no later
- * view could work either.
+ * relies on no correct replica running ahead of a quorum. We also stay if the replicas that keep
+ * running form no quorum, because no later view could work either.
  */
 bool pbft_proposer_left(const struct pbft_core *c)
 {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* HELLO: a client's address, and whether its session is the newest. */
+/* Handles HELLO, by which a client announces its address and its session. */
 #include "hello.h"
 #include "core/internal.h"
 
@@ -38,7 +38,10 @@ void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt)
 
 	if (!cl)
 		return;
-	/* the host may have lost the newer session's HELLO, or never received it */
+	/*
+	 * refuse an old session here too, because the host may have missed the newer session's
+	 * HELLO
+	 */
 	seq = le64_to_cpu(m->session) < cl->session ? PBFT_HELLO_REPLACED : pkt->head.seq;
 	buf = pbft_msg(c, PBFT_HELLO_ACK, sizeof(struct pbft_hello_ack), c->view, seq);
 	if (buf)

@@ -13,7 +13,7 @@
 /* A client's newest HELLO, to whose source address replies are sent. All zero: none yet. */
 struct pbft_hello_state {
 	u64 session, seq;
-	/* the machine that holds this client id, and when it last sent HELLO */
+	/* The machine that is using this client id, and when it last sent HELLO. */
 	u64 machine, at;
 };
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * LOGGED replies (see Documentation/internals/protocol.rst). A client that needs no result
- * is answered before the application has seen its operation, because the committed-session table
- * shows that the operation will execute.
+ * LOGGED replies (see Documentation/internals/protocol.rst). A client that needs no result is
+ * answered as soon as its request commits, before the application has seen it, because the client's
+ * session position (committed_sessions.c) shows that the operation will execute.
  *
  * A replica may always omit LOGGED. It then sends the result, which the client counts as well.
  */
@@ -11,7 +11,10 @@
 /* Wake the application once this many batches await execution, since a READ may wait for them. */
 #define GATHER_MAX	8u
 
-/* The last batch for which LOGGED may be sent now. This bounds how long a READ has to wait. */
+/*
+ * Return the last batch whose clients may get LOGGED replies now, before it executes. It is only a
+ * few batches ahead of execution, because a READ must wait for all such batches.
+ */
 static u64 logged_limit(const struct pbft_core *c)
 {
 	if (c->fetching || c->answered != c->executed.seq)
@@ -20,8 +23,9 @@ static u64 logged_limit(const struct pbft_core *c)
 }
 
 /*
- * Our own COMMIT may be part of the quorum that committed this batch or an earlier one. The reply
- * waits until that COMMIT is durable, because a crash would otherwise revoke it.
+ * Tell the client that request @it is committed in batch @seq. Our own COMMIT may be part of the
+ * quorum that committed this batch or an earlier one. So the reply waits until that COMMIT is
+ * durable, because a crash would otherwise revoke it.
  */
 static void send_logged(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq)
 {

@@ -9,7 +9,7 @@
  */
 #include "core/internal.h"
 
-/* ---- entering -------------------------------------------------------------- */
+/* ---- entering a view ------------------------------------------------------ */
 
 /* Forget prepared batches (the set P) that the NEW-VIEW contradicts: they can no longer commit. */
 static void prune(struct pbft_core *c, const struct pbft_new_view *m)
@@ -56,13 +56,14 @@ static void enter(struct pbft_core *c, u64 h)
 	c->status_soon = true;
 	c->cnt.new_views++;
 	/*
-	 * The low water mark h moves only to a checkpoint that f + 1 replicas report as stable. The
-	 * checkpoint from which the view starts (its base) has only a weak certificate. If we
-	 * raised h to it, this replica could be the only one to exclude lower bases, while the
-	 * faulty replica that claimed the higher one denies it.
+	 * Raise the low water mark only to @h, which f + 1 replicas report as stable, and not to
+	 * the checkpoint from which the view starts, which has only a weak certificate. With the
+	 * latter, this replica could be the only one that rules out lower starting points for a
+	 * later view, while the faulty replica that listed the higher checkpoint denies it.
 	 *
-	 * In the crash model one VIEW-CHANGE decides which digest is stable at its h. So h moves
-	 * only with the proof, which peers send in response to our STATUS.
+	 * In the crash model a single VIEW-CHANGE decides which digest is stable at its low water
+	 * mark. So there we raise it only with the proof, which peers send in response to our
+	 * STATUS.
 	 */
 	prune(c, m);
 	pbft_event(c, PBFT_EV_NEW_VIEW, 0, 0);
@@ -78,7 +79,7 @@ static void enter(struct pbft_core *c, u64 h)
 	pbft_trigger(c, PBFT_TRIGGER_ENTERED);
 }
 
-/* ---- the new primary ------------------------------------------------------- */
+/* ---- building a NEW-VIEW as the new primary ------------------------------- */
 
 static bool items_authentic(const struct pbft_batch *b)
 {
@@ -93,22 +94,23 @@ static bool items_authentic(const struct pbft_batch *b)
 /* Selects the batch to fetch, among the missing ones that could decide a sequence number. */
 struct missing_batch {
 	struct pbft_core *c;
-	const struct pbft_digest *d;	/* NULL: none is missing */
+	/* Digest of the best candidate so far; NULL: none is missing. */
+	const struct pbft_digest *d;
 	/*
 	 * Priority of @d: 3 if f + 1 VIEW-CHANGEs list it as pre-prepared, 2 if it is being fetched
 	 * and has time left, 1 if it follows the digest that is being fetched, otherwise 0.
 	 */
 	u32 rank;
-	bool next;	/* the digest that was ranked last is the one being fetched */
+	bool next;	/* the previous candidate is the one being fetched */
 };
 
 /*
  * Choose which missing batch to fetch. Conditions A1 and A2 (newview_decide.c) can hold for several
  * digests, including one that a Byzantine replica has invented. If f + 1 VIEW-CHANGEs list a digest
  * as pre-prepared, a correct replica has the batch, so it will arrive and no other digest may
- * displace it. Otherwise we fetch each digest in turn, for a share of the view's timeout. There are
- * at most n - q + 1 digests, because a quorum supports the one with the lowest view, and the
- * replicas that list the others are not in that quorum.
+ * displace it. Otherwise we fetch each digest in turn, for a share of the view's timeout. With
+ * quorums of q there are at most n - q + 1 digests, because a quorum supports the one with the
+ * lowest view, and the replicas that list the others are not in that quorum.
  */
 static void rank_missing(struct missing_batch *l, const struct pbft_slot *s,
 			 const struct pbft_digest *d, bool endorsed)
@@ -132,16 +134,16 @@ static void rank_missing(struct missing_batch *l, const struct pbft_slot *s,
 }
 
 /*
- * Condition A3: may we, the new primary, propose @d at @seq? The NEW-VIEW counts as our pre-prepare
- * of every entry. So we must be able to record each in Q at once: it is in our window, and we have
- * its batch. Otherwise a backup could prepare it with the help of f Byzantine replicas, while fewer
- * than f + 1 correct replicas could list it in the next view change, and no view would ever begin
- * again.
+ * Condition A3 of the paper: may we, the new primary, propose @d at @seq? The NEW-VIEW counts as
+ * our PRE-PREPARE of every batch in it. So we must be able to record each as pre-prepared (in Q) at
+ * once: it is in our window, and we have the batch. If we could not, a backup could prepare it with
+ * the help of f Byzantine replicas, while fewer than f + 1 correct replicas could list it in the
+ * next view change, and no view would ever begin again.
  *
- * @endorsed: f + 1 members have the digest in Q, so a correct one has authenticated the batch and
- * serves it on request. If not, we must have pre-prepared it, or check its requests and its time
- * now. Sequence numbers that are stable here need no record in Q, because the base of the next view
- * covers them.
+ * @endorsed: f + 1 VIEW-CHANGEs list the digest as pre-prepared, so a correct replica has
+ * authenticated the batch and serves it on request. Without that, we must have pre-prepared it, or
+ * check its requests and its timestamp now. Sequence numbers that are stable here need no record in
+ * Q, because the next view will start from a checkpoint that covers them.
  */
 static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool endorsed)
 {
@@ -165,7 +167,9 @@ static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool endo
 		return true;
 	if (pbft_time_ahead(c, b))
 		return false;
-	/* other replicas may have a copy whose MACs are valid here */
+	/*
+	 * fetch the batch again, because another replica's copy may have MACs that are valid here
+	 */
 	if (!items_authentic(b))
 		rank_missing(l, s, d, false);
 	return items_authentic(b) && pbft_batch_fits(c, b);
@@ -182,14 +186,14 @@ static enum pbft_decision decide_one(struct pbft_core *c, const struct pbft_vcse
 	if (what == PBFT_UNDECIDED && l.d)
 		pbft_want(c, s, l.d, !pbft_slot_body(s, l.d));
 	else if (s && !s->committed)
-		pbft_unwant(c, s);	/* decided without the batch that we were fetching */
+		pbft_unwant(c, s);	/* we no longer need the batch that we were fetching */
 	return what;
 }
 
 /*
- * Decide every sequence number above @base. Return: the number of entries in @x, or -1 if some are
- * still undecided. All missing batches are requested at once, because they share the view's
- * timeout.
+ * Decide every sequence number in the window above checkpoint @base, and write the digests to @x.
+ * Return: their number, or -1 if some are still undecided. All missing batches are requested at
+ * once, because they must all arrive within the view's timeout.
  */
 static int decide_all(struct pbft_core *c, const struct pbft_vcset *s, u64 base,
 		      struct pbft_digest *x)
@@ -285,7 +289,7 @@ static void try_build(struct pbft_core *c)
 	enter(c, h);
 }
 
-/* ---- backups --------------------------------------------------------------- */
+/* ---- checking a NEW-VIEW as a backup -------------------------------------- */
 
 /* The replicas whose VIEW-CHANGE the NEW-VIEW names, but which we lack or cannot verify yet. */
 static u64 missing_vcs(struct pbft_core *c)
@@ -415,7 +419,7 @@ void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf,
 {
 	u64 view = le64_to_cpu(m->hdr.view);
 
-	/* ignore our own NEW-VIEW too: if we have lost it, no peer can prove it to us */
+	/* also ignore a NEW-VIEW that we sent ourselves: we cannot verify our own MACs on it */
 	if (le32_to_cpu(m->hdr.sender) != pbft_primary(c, view) ||
 	    pbft_primary(c, view) == c->self || view > S64_MAX || view < c->view ||
 	    (view == c->view && !c->pending))
@@ -440,7 +444,7 @@ void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf,
 
 /* ---- restoring from the journal ------------------------------------------- */
 
-/* Enter the view of a NEW-VIEW record. */
+/* During journal replay, enter the view of the NEW-VIEW in @buf. Return: 0 or -EBADMSG. */
 int pbft_new_view_restore(struct pbft_core *c, struct pbft_buf *buf)
 {
 	const struct pbft_new_view *m = (const void *)buf->data;
@@ -450,7 +454,7 @@ int pbft_new_view_restore(struct pbft_core *c, struct pbft_buf *buf)
 	    !well_formed(c, m))
 		return -EBADMSG;
 	if (view == c->view && !c->pending)
-		return 0;	/* a compaction copy */
+		return 0;	/* compaction repeated this record, and we are in its view */
 	if (view > c->view)
 		pbft_leave_view(c, view);
 	pbft_nv_release(&c->nv);
@@ -458,6 +462,6 @@ int pbft_new_view_restore(struct pbft_core *c, struct pbft_buf *buf)
 	c->nv.nv = m;
 	c->nv.len = buf->len;
 	c->nv.view = view;
-	enter(c, 0);	/* the change of h has its own record */
+	enter(c, 0);	/* leave h alone, because a separate record restores it */
 	return 0;
 }

@@ -65,8 +65,8 @@ static void accept_entries(struct pbft_core *c, const struct pbft_new_view *m)
 			pbft_want(c, s, d, true);
 		} else if (b && !entry_acceptable(c, s, b)) {
 			/*
-			 * when the next copy arrives, its MACs may be valid or our clock may have
-			 * caught up
+			 * we cannot accept this copy, so fetch another: its MACs may be valid here,
+			 * or our clock may reach its timestamp meanwhile
 			 */
 			pbft_want(c, s, d, false);
 		} else {

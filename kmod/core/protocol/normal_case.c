@@ -6,7 +6,7 @@
  */
 #include "core/internal.h"
 
-/* ---- votes ----------------------------------------------------------------- */
+/* ---- sending and counting PREPAREs and COMMITs ---------------------------- */
 
 /*
  * Send a PREPARE before its journal record is durable. It includes a hash of the client MACs in our
@@ -37,7 +37,7 @@ static void send_vote(struct pbft_core *c, u8 type, struct pbft_slot *s)
 	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, buf);
 }
 
-/* Which of the votes seen are for the slot's digest? */
+/* Return those replicas in @seen whose entry in @votes is digest @d. */
 static u64 matching(u64 seen, const struct pbft_digest *votes, const struct pbft_digest *d)
 {
 	u64 ok = 0;
@@ -162,7 +162,10 @@ bool pbft_vote_late(const struct pbft_vote_marks *at, const struct pbft_head *he
 							 READ_ONCE(at->prepared));
 }
 
-/* With proposer rotation, the proposers of a view are unknown until we have entered it. */
+/*
+ * Is the sender the proposer for this view and sequence number? With proposer rotation, the
+ * proposers of a view are unknown until we have entered it.
+ */
 static inline bool from_proposer(const struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	if (likely(!c->cfg.turn) || pkt->head.view != c->view)
@@ -185,8 +188,8 @@ static struct pbft_slot *vote_slot(struct pbft_core *c,
 }
 
 /*
- * A replica's first vote counts until it expires. A second one with a different digest is evidence
- * that the replica is faulty.
+ * Record the vote of replica @from, and return true if it is new. A replica's first vote counts
+ * until it expires. A second one with a different digest is evidence that the replica is faulty.
  */
 static inline bool record_vote(struct pbft_core *c, u32 from, u64 *seen, u64 *old,
 			       struct pbft_digest *votes, const struct pbft_digest *d)
@@ -205,8 +208,8 @@ static inline bool record_vote(struct pbft_core *c, u32 from, u64 *seen, u64 *ol
 }
 
 /*
- * Return true if the PREPARE is new, or if it replaces the sender's PREPARE-EARLY, which counted
- * only for one copy of the batch.
+ * Record a PREPARE. Return true if it is new, or if it replaces the sender's PREPARE-EARLY, which
+ * counted only if our copy of the batch had the same client MACs as the sender's.
  */
 static bool record_prepare(struct pbft_core *c, struct pbft_slot *s, u32 from,
 			   const struct pbft_digest *d)
@@ -237,7 +240,7 @@ void pbft_on_prepare(struct pbft_core *c, const struct pbft_packet *pkt)
 	u32 from = pkt->head.sender;
 	struct pbft_slot *s;
 
-	/* the proposer's PRE-PREPARE is its vote, so its PREPARE would count twice */
+	/* ignore a PREPARE from the proposer, because its PRE-PREPARE already counts as its vote */
 	if (from_proposer(c, pkt))
 		return;
 	s = vote_slot(c, pkt);
@@ -291,7 +294,7 @@ void pbft_on_commit(struct pbft_core *c, const struct pbft_packet *pkt)
 	check_committed(c, s);
 }
 
-/* ---- accepting ------------------------------------------------------------- */
+/* ---- accepting a PRE-PREPARE ---------------------------------------------- */
 
 /*
  * Vote for the batch, and journal the vote. The vote is usually sent without waiting for that
@@ -315,7 +318,7 @@ static void vote(struct pbft_core *c, struct pbft_slot *s, struct pbft_buf *pre_
 		return;
 	}
 	if (c->cfg.crash_only && time_confirmed(c, s))
-		return;		/* our COMMIT makes a PREPARE redundant */
+		return;		/* skip the PREPARE, because we send our COMMIT at once */
 	if (early)
 		prepare_early(c, s, after);
 	else
@@ -355,7 +358,10 @@ static bool time_ok(const struct pbft_core *c, const struct pbft_batch *b)
 	       here - b->time <= c->cfg.clock_skew;
 }
 
-/* Have f other backups sent a PREPARE for @d? Then a correct replica found the batch authentic. */
+/*
+ * Have f other backups prepared @d? Then they and the proposer include a correct replica that found
+ * the batch authentic.
+ */
 static bool others_prepared(const struct pbft_core *c, const struct pbft_slot *s,
 			    const struct pbft_digest *d)
 {
@@ -382,7 +388,7 @@ static void try_held(struct pbft_core *c, struct pbft_slot *s)
 
 	if (!s->held || c->pending || c->stopped)
 		return;
-	/* a different batch has committed at this sequence number meanwhile */
+	/* drop the waiting PRE-PREPARE if a different batch has committed in this slot meanwhile */
 	if (!pbft_slot_agrees(s, &s->held_d)) {
 		pbft_slot_unhold(c, s);
 		return;
@@ -418,7 +424,7 @@ void pbft_try_held(struct pbft_core *c)
 }
 
 /*
- * Hold a PRE-PREPARE that cannot be accepted yet, one for each sequence number. A retransmission
+ * Keep a PRE-PREPARE that cannot be accepted yet, one for each sequence number. A retransmission
  * may carry requests that the first message lacked. A request that is authentic in either message
  * counts as authentic in both.
  */
@@ -441,7 +447,7 @@ static void hold(struct pbft_core *c, struct pbft_slot *s, struct pbft_batch *b)
 		c->held_count++;
 		c->cnt.held++;
 	}
-	/* large requests may still be on their way from their clients */
+	/* fetch the batch only after a delay, because its large requests may still be in transit */
 	if (s->held_batch->missing)
 		pbft_want(c, s, &s->held_d, false);
 }
@@ -478,7 +484,8 @@ void pbft_on_pre_prepare(struct pbft_core *c, const struct pbft_packet *pkt,
 	if (!s)
 		return;
 	/*
-	 * Ignore the batch if we have accepted one already, or if the NEW-VIEW decides this number.
+	 * Ignore the PRE-PREPARE if we have accepted one for this sequence number already, or if
+	 * the NEW-VIEW has decided its batch.
 	 */
 	if (s->pp || seq <= c->nv_max) {
 		if (s->pp)

@@ -3,8 +3,8 @@
 #include "core/internal.h"
 
 /*
- * Update the current proposer. A proposer's turn ends when all of its sequence numbers are
- * pre-prepared or committed here.
+ * With proposer rotation, update c->proposer. The next replica takes over when all sequence numbers
+ * of the current one are pre-prepared or committed here.
  */
 static void rotate_proposer(struct pbft_core *c)
 {
@@ -24,7 +24,9 @@ static void rotate_proposer(struct pbft_core *c)
 		c->last_pp = c->now;
 		pbft_clients_take_over(c);
 	}
-	/* a crash may have lost our own proposal at this number, so leave the view to others */
+	/*
+	 * we may have proposed at next_seq before a crash, so change views rather than equivocate
+	 */
 	if (pbft_vote_lost(c, c->next_seq) && pbft_may_vote(c))
 		pbft_request_view(c, c->view + 1);
 }
@@ -222,8 +224,8 @@ bool pbft_propose_null(struct pbft_core *c)
 
 /*
  * Propose while fewer batches are in flight than the pipeline allows. Requests that arrive
- * meanwhile accumulate, so batches grow with the load and no timer is needed. The requests of a
- * burst share a batch, except that a request is proposed at once if no batch is in flight.
+ * meanwhile accumulate, so batches grow with the load and no timer is needed. While the host has
+ * more input ready (pbft_burst_begin()), we also wait for that, unless no batch is in flight.
  */
 void pbft_propose(struct pbft_core *c)
 {

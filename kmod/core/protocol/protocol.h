@@ -34,13 +34,15 @@ void pbft_try_held(struct pbft_core *c);
 void pbft_propose(struct pbft_core *c);
 bool pbft_propose_null(struct pbft_core *c);
 
-/* deliver.c: what is committed, in order */
+/* deliver.c: passing committed batches to the application, in order */
 void pbft_advance_committed(struct pbft_core *c);
 void pbft_deliver(struct pbft_core *c);
 
 /* tentative.c: one batch is executed before it is committed */
-void pbft_tentative_next(struct pbft_core *c);		/* needs c->ahead.allowed */
-bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s); /* needs c->ahead.seq */
+/* Pass the next prepared batch to the application. Call only if c->ahead.allowed is set. */
+void pbft_tentative_next(struct pbft_core *c);
+/* Did the tentative batch commit in @s? Undo it if not. Call only if c->ahead.seq is set. */
+bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s);
 int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *results, u32 count);
 
 /* handover.c: planned changes of the proposer */
@@ -85,7 +87,7 @@ void pbft_on_committed(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_votes_age(struct pbft_core *c);
 void pbft_votes_expire(struct pbft_core *c, u32 from);
 
-/* estimation.c, rollback_check.c */
+/* estimation.c, rollback_check.c: recovery after a restart */
 void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_reply_stable(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt);
@@ -94,7 +96,7 @@ void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt);
 
 /* request.c, hello.c: messages from clients */
 void pbft_on_request(struct pbft_core *c, const struct pbft_packet *pkt);
-/* Add a request. @authentic: its MAC is valid here; if not, other replicas have endorsed it. */
+/* Queue a request for ordering. @authentic: its MAC is valid here, not only at f + 1 peers. */
 void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf, const struct pbft_request *msg,
 		      u32 msg_len, bool relayed, bool authentic);
 void pbft_clients_relay_overdue(struct pbft_core *c);
@@ -145,12 +147,12 @@ static inline bool pbft_status_executed(u8 status)
 	return status == PBFT_ST_OK || status == PBFT_ST_APP_ERROR;
 }
 
-/* logged.c: answers as soon as the order is final */
+/* logged.c: LOGGED replies, which are sent on commit and before execution */
 void pbft_send_logged(struct pbft_core *c);
 /* Handle a retransmitted request that is committed here but not yet executed. */
 void pbft_logged_resend(struct pbft_core *c, struct pbft_client *cl,
 			const struct pbft_request *msg);
-/* As pbft_reply_to(), for a whole batch for which LOGGED may have been sent. */
+/* Like pbft_reply_to() for a whole batch, but skip the clients that already have a LOGGED reply. */
 void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
 			  const struct pbft_result *res);
 
@@ -160,7 +162,10 @@ void pbft_reads_due(struct pbft_core *c);
 void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl, const struct pbft_pending *p);
 void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 			const struct pbft_read_answer *ans);
-/* Call this before the application's state is replaced, by a new binding or a fetched state. */
+/*
+ * Refuse READs until the application has again executed all that clients may have seen from us.
+ * Call this before its state is replaced, by a new binding or a fetched state.
+ */
 void pbft_read_floor_raise(struct pbft_core *c);
 
 #endif /* PBFT_CORE_PROTOCOL_PROTOCOL_H */

@@ -14,7 +14,7 @@
  */
 #include "core/internal.h"
 
-/* After the base timeout the client no longer waits for an answer. */
+/* Is slot @r free or too old? A client waits for the answer to a read only for the base timeout. */
 static bool read_expired(const struct pbft_core *c, const struct pbft_pending_read *r)
 {
 	return !pbft_within(c, r->since, c->cfg.t_base);
@@ -113,15 +113,15 @@ static bool may_read(const struct pbft_core *c)
 }
 
 /*
- * Refuse reads once clients have results of a tentative batch, because the state without that batch
- * is older than what they have seen.
+ * May we answer a READ from the state after batch @seq? Not while clients have results of a
+ * tentative batch, because the state without that batch is older than what they have seen.
  */
 bool pbft_reads_from(const struct pbft_core *c, u64 seq)
 {
 	return may_read(c) && seq == c->executed.seq && !c->ahead.answered;
 }
 
-/* ---- reads ----------------------------------------------------------------- */
+/* ---- answering READs ------------------------------------------------------ */
 
 static void reply(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 		  u8 replier, const struct pbft_read_answer *ans)
@@ -225,7 +225,7 @@ void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl,
 	struct pbft_pending_read *r;
 
 	if (cl->session == cl->pend_session && !cl->unsure && p->t >= cl->next)
-		return;		/* it has yet to be ordered */
+		return;		/* the request has not executed yet, so it has no stored result */
 	if (!c->bound || c->fetching)
 		return;
 	r = pending_read_add(c, cl, cl->pend_session, p->t, true);
@@ -241,7 +241,7 @@ static void reply_stored(struct pbft_core *c, struct pbft_client *cl, u64 sessio
 	bool unsure = cl->unsure || cl->session != session;
 
 	if (!p)
-		return;		/* answered meanwhile */
+		return;		/* we have replied to the request in the meantime */
 	c->cnt.owed++;
 	it.msg = p->msg;
 	pbft_reply_to(c, &it, c->executed.seq, res);
@@ -261,7 +261,7 @@ void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 		cl ? pending_read_find(cl, read->session, read->t, read->owed) : NULL;
 
 	if (!r || r->held)
-		return;		/* nobody waits for it any more */
+		return;		/* this read has expired or has already been answered */
 	r->since = 0;
 	if (r->owed) {
 		/* ignore results from a tentative batch or from a damaged state */

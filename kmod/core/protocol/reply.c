@@ -2,7 +2,9 @@
 /* REPLYs are built once, cached in the client's record, and resent on request. */
 #include "core/internal.h"
 
-/* Most writes return the same result, so cache the digest of the last small result. */
+/*
+ * Compute the digest of @res. Most writes return the same result, so the last small one is cached.
+ */
 static void result_digest(struct pbft_core *c, struct pbft_digest *out,
 			  const struct pbft_result *res)
 {
@@ -58,7 +60,7 @@ u32 pbft_reply_wanted(const struct pbft_core *c, u8 replier, u32 len)
 	       replier == PBFT_REPLIER_ALL ? len : 0;
 }
 
-/* Copy a cached reply with the current view and @len bytes of the result. */
+/* Copy the cached REPLY @kept, with our current view and only @len bytes of its result. */
 static struct pbft_buf *reply_copy(struct pbft_core *c, const struct pbft_buf *kept,
 				   u32 len)
 {
@@ -89,7 +91,7 @@ void pbft_reply_send(struct pbft_core *c, const struct pbft_batch_item *it,
 		pbft_send_client(c, it->client, reply_copy(c, reply, 0));
 }
 
-/* The resent reply is final, even if the original was tentative. */
+/* Resend the cached REPLY @kept. Its batch has committed, so clear PBFT_REPLY_TENTATIVE. */
 void pbft_reply_resend(struct pbft_core *c, u32 client, const struct pbft_buf *kept,
 		       u8 replier)
 {
@@ -104,7 +106,7 @@ void pbft_reply_resend(struct pbft_core *c, u32 client, const struct pbft_buf *k
 
 /* ---- completing an operation ---------------------------------------------- */
 
-/* Record an execution. Return: true if it is the operation's first, as far as we know. */
+/* Record that operation @t of @session has executed. Return: false if we knew that already. */
 static bool advance(struct pbft_client *cl, u64 session, u64 t)
 {
 	if (session < cl->session || (session == cl->session && t < cl->next))
@@ -131,7 +133,7 @@ void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq
 	pbft_client_renewed(c, cl, it->session);
 	triggers = executed && pbft_committed_behind(cl, it->session, it->t);
 	served = executed && advance(cl, it->session, it->t) && triggers;
-	/* the pending request was usually removed when it committed */
+	/* remove the request from the pending table, unless its commit has done so, as is usual */
 	p = cl->pend_count ? pbft_pending_find(cl, it->session, it->t) : NULL;
 	if (p) {
 		served = served || p == pbft_client_owed(c, cl);

@@ -36,8 +36,9 @@ void pbft_clients_relay_overdue(struct pbft_core *c)
 }
 
 /*
- * After a planned hand-over, clients keep sending to us alone until a reply shows them the new
- * view. We pass such requests on, so that the clients need not wait for their retransmission.
+ * Forward request @p to the new proposer if we have recently stepped down on request. Clients keep
+ * sending to us alone until a reply shows them the new view, and would otherwise have to wait for
+ * their retransmission timeout.
  */
 static void pass_to_successor(struct pbft_core *c, struct pbft_pending *p)
 {
@@ -45,7 +46,7 @@ static void pass_to_successor(struct pbft_core *c, struct pbft_pending *p)
 		relay_to_primary(c, p);
 }
 
-/* A view has begun. Pass on the requests that we did not order before we stepped down. */
+/* A view has begun after we stepped down. Forward the requests that we did not order. */
 void pbft_clients_hand_over(struct pbft_core *c)
 {
 	struct pbft_client *cl;
@@ -62,12 +63,16 @@ void pbft_clients_hand_over(struct pbft_core *c)
 	}
 }
 
-/* The client has broadcast its request: the primary may lack it, or we may lack its result. */
+/*
+ * The client has retransmitted @p to all replicas. Forward it, because the primary may lack it, and
+ * look up its result, in case it has executed without our seeing it.
+ */
 static void on_retransmit(struct pbft_core *c, struct pbft_client *cl,
 			  struct pbft_pending *p)
 {
 	/*
-	 * With ReadOnly or in the crash model, the client may need a reply from every live replica.
+	 * With ReadOnly or in the crash model, the client may need a reply from every live replica,
+	 * so ask the application whether it has stored a result.
 	 */
 	if (c->cfg.read_only || c->cfg.crash_only)
 		pbft_read_owed(c, cl, p);
@@ -88,7 +93,7 @@ static bool may_order_again(struct pbft_core *c, struct pbft_client *cl)
 	return true;
 }
 
-/* ---- admission to the pending table --------------------------------------- */
+/* ---- deciding whether a request is queued for ordering -------------------- */
 
 /* Is the request so old that no replica keeps its result? */
 static bool outdated(const struct pbft_client *cl, u64 session, u64 t)
@@ -127,14 +132,17 @@ static bool needs_no_order(struct pbft_core *c, struct pbft_client *cl,
 	return true;
 }
 
-/* Does number @t fit into one client window with the pending requests? */
+/* Is request number @t less than PBFT_CLIENT_WINDOW away from the client's lowest pending one? */
 static bool fits_window(const struct pbft_client *cl, u64 t)
 {
 	return !cl->pend_count || (t < cl->pend_low + PBFT_CLIENT_WINDOW &&
 				   t + PBFT_CLIENT_WINDOW > cl->pend_low);
 }
 
-/* Is this exact request pending, or does it fit beside the pending ones of its session? */
+/*
+ * Is @msg already pending, or can it be added to the client's pending requests without evicting
+ * any?
+ */
 static bool has_slot(const struct pbft_client *cl, const struct pbft_request *msg)
 {
 	u64 t = le64_to_cpu(msg->hdr.seq);
@@ -159,7 +167,7 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 	u64 done = pbft_committed_next(cl, cl->pend_session);
 	bool known = done;
 
-	/* a suspected client may have sent this request to us alone */
+	/* a client suspected of bad MACs may have sent @msg to us alone, so evict nothing for it */
 	if (!known && cl->suspected && !pbft_endorsed(c, msg))
 		return;
 	if (!known)
@@ -169,16 +177,17 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 	if (!cl->pend_count || cl->prop_next < done)
 		list_del_init(&cl->prop_node);
 	if (!known)
-		list_del_init(&cl->wait_node);	/* restart the request timer */
+		list_del_init(&cl->wait_node);	/* unlink, so that the request timer is restarted */
 }
 
 /*
  * Evict pending requests that @msg supersedes. Return: true if there is a slot for @msg.
  *
- * A client that begins a new session no longer waits for requests of an older one. But a suspected
- * client may have sent the pending requests to us alone: ones of a newer session, or a different
- * request with the same number. So a request that f + 1 replicas endorse supersedes them, unless
- * the client already has a pending request that the primary must order.
+ * A client that begins a new session no longer waits for requests of an older one. But a client
+ * that is suspected of bad MACs may have sent the pending requests to us alone: ones of a newer
+ * session, or a different request with the same number. So a request that f + 1 replicas report as
+ * authentic supersedes them, unless the client already has a pending request that the primary must
+ * order.
  */
 static bool make_slot(struct pbft_core *c, struct pbft_client *cl,
 		      const struct pbft_request *msg)
@@ -222,7 +231,6 @@ static bool admit_request(struct pbft_core *c, struct pbft_client *cl,
 	return !needs_no_order(c, cl, msg, relayed) && make_slot(c, cl, msg);
 }
 
-/* ---- adding a request ----------------------------------------------------- */
 
 void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 		      const struct pbft_request *msg, u32 msg_len, bool relayed, bool authentic)
@@ -245,7 +253,7 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 	if (p->buf) {
 		/* keep the first request with this number, even if the client sends another */
 		c->cnt.requests_dup++;
-		/* the client's timer may have been suspended by pbft_client_may_blame() */
+		/* restart the client's timer if it was stopped for causing too many view changes */
 		if (list_empty(&cl->wait_node))
 			pbft_client_wait(c, cl);
 		if (relayed)

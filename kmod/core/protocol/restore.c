@@ -10,7 +10,7 @@
  */
 #include "core/internal.h"
 
-/* ---- one record ------------------------------------------------------------ */
+/* ---- replaying one record ------------------------------------------------- */
 
 /* Validate the message in a record and describe it in @pkt. Its authenticator may be missing. */
 static int open_message(const struct pbft_core *c, const struct pbft_record *rec,
@@ -163,8 +163,8 @@ static int restore_checkpoint(struct pbft_core *c, const struct pbft_record *rec
  * Must replay skip @rec? Compaction appends a copy of all live records, which begins with a
  * REMEMBERS or FORGOT record. If earlier records have restored the state, the copy adds nothing,
  * and a crash may have cut it off after any record. Applying only a prefix would be unsafe: a LOST
- * record cancels the EARLY range and a CHECKPOINT record cancels a repair, and only later records
- * of the copy restore them.
+ * record clears the range in which we may have voted early, a CHECKPOINT record ends the repair of
+ * a damaged state, and only later records of the copy would restore those two.
  */
 static bool redundant(struct pbft_core *c, const struct pbft_record *rec)
 {
@@ -222,8 +222,8 @@ void pbft_restored(struct pbft_core *c, u64 now)
 		return;
 	}
 	/*
-	 * Start the rollback check first, so that its record count excludes the LOST record that
-	 * pbft_early_ended() may add.
+	 * Start the rollback check first, so that the record count that it compares with peers
+	 * excludes the record of lost votes that pbft_early_ended() may add.
 	 */
 	pbft_rollback_check_start(c);
 	pbft_early_ended(c);

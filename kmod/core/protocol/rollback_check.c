@@ -80,7 +80,7 @@ void pbft_rollback_check_notify(struct pbft_core *c, u32 to, u64 view, u64 recor
 		send_heard(c, to, 0);
 }
 
-/* ---- querying ------------------------------------------------------------- */
+/* ---- querying peers ------------------------------------------------------- */
 
 static void send_query(struct pbft_core *c, u64 to)
 {
@@ -107,7 +107,7 @@ void pbft_on_query_heard(struct pbft_core *c, const struct pbft_packet *pkt)
 	u64 from = BIT_ULL(pkt->head.sender);
 
 	send_heard(c, pkt->head.sender, le64_to_cpu(q->nonce));
-	/* the peer started after us and has missed our query */
+	/* query this peer once in return, because it has just started and has missed our query */
 	if (c->rollback.waits && !((c->rollback.answered | c->rollback.queried) & from)) {
 		c->rollback.queried |= from;
 		send_query(c, from);
@@ -135,7 +135,9 @@ void pbft_suspect_rollback(struct pbft_core *c, u64 now)
 	c->now = max(c->now, now);
 	if (c->stopped)
 		return;
-	/* the same memory image may have been resumed before, so make the nonce differ */
+	/*
+	 * mix the time into the nonce, because the same memory image may have been resumed before
+	 */
 	c->nonce += c->now + c->wall_offset;
 	if (c->estimation.active)
 		pbft_estimation_start(c);
@@ -149,16 +151,16 @@ void pbft_rollback_check_tick(struct pbft_core *c)
 		query_all(c);
 }
 
-/* ---- resuming -------------------------------------------------------------- */
+/* ---- resuming after the check has passed ---------------------------------- */
 
-/* Reinstate the votes that we cast for this slot in the current view. */
+/* Rebuild our votes of the current view in slot @s from its P and Q entries in the journal. */
 static void resume_slot(struct pbft_core *c, struct pbft_slot *s)
 {
 	struct pbft_qent *e = NULL;
 	u32 i;
 
 	if (s->pp)
-		return;		/* the slot is intact: the replica was only suspended */
+		return;		/* nothing to rebuild: the replica was suspended, not restarted */
 	for (i = 0; i < PBFT_Q_RING; i++)
 		if (s->q[i].used && s->q[i].view == c->view)
 			e = &s->q[i];
@@ -184,7 +186,7 @@ static void resume_slot(struct pbft_core *c, struct pbft_slot *s)
 	}
 }
 
-/* Restart the timers, so that the time of inactivity causes no timeout. */
+/* Restart all timers, so that the time in which this replica was inactive causes no timeout. */
 void pbft_timers_restart(struct pbft_core *c)
 {
 	c->primary_seen_at = c->now;
@@ -221,14 +223,14 @@ static void resume(struct pbft_core *c)
 	pbft_trigger(c, PBFT_TRIGGER_ENTERED);
 }
 
-/* ---- answers --------------------------------------------------------------- */
+/* ---- evaluating the peers' answers (HEARD) -------------------------------- */
 
 /* A rollback was detected. Continue as a replica that has lost its state: see estimation.c. */
 static void on_rollback(struct pbft_core *c)
 {
 	u32 i;
 
-	/* end the check, because late answers may arrive even after we vote again */
+	/* end the rollback check, so that a late answer cannot count after we have recovered */
 	memset(&c->rollback, 0, sizeof(c->rollback));
 	pbft_persist(c, PBFT_REC_FORGOT, 0, 0, NULL, NULL, NULL);
 	pbft_event(c, PBFT_EV_FORGOT, c->h, 0);
@@ -283,7 +285,7 @@ void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt)
 		return;
 	}
 	c->rollback.answered |= from;
-	/* only a peer's latest answer counts */
+	/* a peer's answer replaces its earlier one */
 	c->rollback.denied &= ~from;
 	if (peer_saw_more(c, pkt))
 		c->rollback.denied |= from;

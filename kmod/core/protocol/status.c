@@ -24,7 +24,7 @@ static u8 slot_state(struct pbft_core *c, u64 seq)
 
 static u64 status_seq(const struct pbft_core *c)
 {
-	/* do not ask for batches that the state transfer covers */
+	/* during a state transfer report its target, so that peers do not resend earlier batches */
 	return c->fetching ? max(c->last_committed, c->fetch.seq) : c->last_committed;
 }
 
@@ -40,9 +40,10 @@ static u64 vcs_held(const struct pbft_core *c)
 }
 
 /*
- * The nonce is our wall clock, and peers ignore a STATUS whose nonce is not higher than the last.
- * Losing an ordinary STATUS is harmless. But one that announces our shutdown (PBFT_STF_LEAVING) may
- * be our last message, so its nonce rises even if the clock has been set back.
+ * Return the nonce for our next STATUS. It is our wall clock, and peers ignore a STATUS whose nonce
+ * is not higher than the last. Losing an ordinary STATUS is harmless. But one that announces our
+ * shutdown (PBFT_STF_LEAVING) may be our last message, so its nonce rises even if the clock has
+ * been set back.
  */
 static u64 next_nonce(struct pbft_core *c)
 {
@@ -88,7 +89,7 @@ void pbft_send_status(struct pbft_core *c)
 	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, buf);
 }
 
-/* ---- answering ------------------------------------------------------------ */
+/* ---- answering a peer's STATUS -------------------------------------------- */
 
 struct requester {
 	u32 id;
@@ -218,7 +219,7 @@ static void resend_pre_prepare(struct pbft_core *c, u32 to, const struct pbft_sl
 		return;
 	}
 	hdr = (const void *)s->batch->buf->data;
-	/* a batch restored from the journal is stored in a different message */
+	/* rebuild the PRE-PREPARE if the batch is stored in another message, as after a restart */
 	if (hdr->type == PBFT_PRE_PREPARE && le32_to_cpu(hdr->sender) == c->self &&
 	    le64_to_cpu(hdr->view) == c->view)
 		buf = pbft_buf_get(s->batch->buf);
@@ -263,7 +264,8 @@ static void answer_votes(struct pbft_core *c, const struct requester *a)
 }
 
 /*
- * Send the digests of batches that we have committed and the peer has not, if we still have them.
+ * Send the peer a COMMITTED message with the digests of the batches that we have committed and it
+ * has not, if our log still holds them.
  */
 static void answer_committed(struct pbft_core *c, const struct requester *a)
 {
@@ -298,9 +300,9 @@ static void answer_committed(struct pbft_core *c, const struct requester *a)
 }
 
 /*
- * Does the peer need our CHECKPOINT for its own low water mark h? If it took h from a NEW-VIEW, it
- * needs that proof to fetch the state or to detect that its own is damaged. Older releases never
- * set PBFT_STF_PROVEN, so they always get it.
+ * Does the peer need our CHECKPOINT at the peer's low water mark h? If it took h from a NEW-VIEW,
+ * it needs CHECKPOINTs for h to fetch that state or to detect that its own is damaged. Older
+ * releases never set PBFT_STF_PROVEN, so they always get it.
  */
 static bool needs_claim_at_h(const struct pbft_core *c, const struct requester *a)
 {
@@ -373,7 +375,7 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 
 	pbft_rollback_check_update(c, a.id, a.view, le64_to_cpu(m->records));
 	pbft_clock_record(c, a.id, le64_to_cpu(m->nonce));
-	/* a STATUS that announces a shutdown may be the last, so note that before the rate limit */
+	/* note a shutdown announcement before the rate limit, because it may be the last STATUS */
 	if (le64_to_cpu(m->nonce) > c->peers[a.id].status_nonce)
 		c->peers[a.id].leaving = leaving;
 	if (a.seq > U64_MAX / 2 || a.h > U64_MAX / 2 || !due(c, a.id, le64_to_cpu(m->nonce)))
@@ -390,8 +392,8 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	pbft_rollback_check_notify(c, a.id, a.view, le64_to_cpu(m->records));
 	/*
 	 * Drop the sender's earlier CHECKPOINT, VIEW-CHANGE and COMMITTED messages, as far as this
-	 * STATUS does not confirm them. Otherwise the false claims of a replica that has since been
-	 * repaired would add up with those of the next faulty replica.
+	 * STATUS does not confirm them. If we kept them, the false messages of a replica that has
+	 * since been repaired would add up with those of the next faulty replica.
 	 */
 	pbft_claims_limit(c, a.id, max(a.seq, a.h), a.h);
 	pbft_vc_limit(c, a.id, a.view);
@@ -407,12 +409,12 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	answer_committed(c, &a);
 }
 
-/* ---- COMMITTED-PROOF ------------------------------------------------------- */
+/* ---- catching up from peers' COMMITTED messages --------------------------- */
 
 /*
- * If f + 1 replicas report a digest as committed, one of them is correct. This is how a replica
- * left out of the votes catches up without waiting for the next checkpoint (Berger, Reiser and
- * Bessani, SRDS 2021).
+ * Commit digest @d at @seq once f + 1 replicas report it as committed, because one of them is
+ * correct. This is how a replica left out of the votes catches up without waiting for the next
+ * checkpoint (Berger, Reiser and Bessani, SRDS 2021).
  */
 static void committed_proof(struct pbft_core *c, u64 seq, u32 from,
 			    const struct pbft_digest *d)

@@ -42,11 +42,12 @@ void pbft_tentative_next(struct pbft_core *c)
 	pbft_apply(c, PBFT_OUT_TENTATIVE, &a->head, &a->d, a->batch, pbft_slot_after(c, s));
 }
 
-/* ---- answers --------------------------------------------------------------- */
+/* ---- tentative replies ---------------------------------------------------- */
 
 /*
  * Build the reply to a tentatively executed request, and send it. A rejection, such as
- * PBFT_ST_OUT_OF_ORDER, is kept until its batch commits, because it is rare and clients act on it.
+ * PBFT_ST_OUT_OF_ORDER, is not sent until its batch commits, because clients would act on it, and
+ * it is too rare for the delay to matter.
  */
 static struct pbft_buf *answer(struct pbft_core *c, const struct pbft_batch_item *it,
 			       u64 seq, const struct pbft_result *res)
@@ -90,7 +91,10 @@ int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *resul
 
 /* ---- committing the tentative batch ---------------------------------------- */
 
-/* The batch has committed: process its results as usual, except that most are already sent. */
+/*
+ * The tentative batch has committed. Count it as executed, cache its replies, and send the
+ * rejections that answer() held back.
+ */
 static void answer_final(struct pbft_core *c, struct pbft_tentative *a)
 {
 	u32 i;

@@ -40,7 +40,9 @@ static void put_pq(struct pbft_vc_pq *e, u64 seq, u64 view,
 	e->digest = *d;
 }
 
-/* Write the slot's Q entries to @out, latest view first. Return the position after them. */
+/*
+ * Write the slot's pre-prepared (Q) entries to @out, latest view first. Return the next free entry.
+ */
 static struct pbft_vc_pq *put_q(struct pbft_vc_pq *out, const struct pbft_slot *s)
 {
 	const struct pbft_qent *sorted[PBFT_Q_RING];
@@ -126,7 +128,7 @@ static void send_view_change(struct pbft_core *c)
 	struct pbft_vc_body body = { .buf = build_vc(c) };
 
 	if (!body.buf)
-		return;	/* out of memory; the next tick tries again */
+		return;	/* out of memory; the next pbft_tick() tries again */
 	body.vc = (void *)body.buf->data;
 	body.len = body.buf->len;
 	pbft_vc_body_set(&rec->body, &body);
@@ -159,9 +161,9 @@ void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
 }
 
 /*
- * The (f + 1)-th largest view that others want, because a correct replica wants at least that view.
- * The smallest of f + 1 views ahead of ours would not do, because one faulty replica could
- * influence it.
+ * Return the (f + 1)-th largest view in the other replicas' VIEW-CHANGEs, because a correct replica
+ * wants at least that view. The smallest of f + 1 views ahead of ours would not do, because one
+ * faulty replica could influence it.
  */
 static u64 wanted_by_others(const struct pbft_core *c)
 {
@@ -186,7 +188,7 @@ void pbft_try_view_change(struct pbft_core *c)
 	}
 	if (!c->pending)
 		return;
-	/* an earlier attempt may have run out of memory, or we were non-voting until now */
+	/* send our VIEW-CHANGE if we have not yet, also after a failed allocation or a recovery */
 	if (c->vc[c->self].view != c->view && pbft_may_vote_in(c, c->view)) {
 		send_view_change(c);
 		for (i = 0; i < c->n; i++)
@@ -198,8 +200,9 @@ void pbft_try_view_change(struct pbft_core *c)
 /* ---- others' VIEW-CHANGEs -------------------------------------------------- */
 
 /*
- * @origin's VIEW-CHANGE for a view has arrived again. We keep the first one, and a different one is
- * evidence of a fault. Only a copy from @origin itself, not a relayed one, postpones its expiry.
+ * The VIEW-CHANGE of replica @origin for a view has arrived again. We keep the first one, and a
+ * different one is evidence of a fault. Only a copy from @origin itself, not a relayed one,
+ * postpones its expiry.
  */
 static void repeated(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
 		     const struct pbft_digest *dv, bool by_itself)
@@ -211,8 +214,8 @@ static void repeated(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
 }
 
 /*
- * Does a recent STATUS of @origin show an earlier view? Then ignore the relayed VIEW-CHANGE,
- * because the origin may have sent it while it was faulty.
+ * Does a recent STATUS of replica @origin show a view before @view? Then we ignore its VIEW-CHANGE
+ * that another replica has relayed, because @origin may have sent it while it was faulty.
  */
 static bool denied(const struct pbft_core *c, u32 origin, u64 view)
 {
@@ -222,8 +225,9 @@ static bool denied(const struct pbft_core *c, u32 origin, u64 view)
 }
 
 /*
- * @authentic: the origin's MAC is valid here. If not, another replica has relayed the message, and
- * it can still be one that a NEW-VIEW names.
+ * Handle a VIEW-CHANGE that we received from replica @from. @authentic: the MAC of its original
+ * sender is valid here. A relayed message without a valid MAC is still stored if a NEW-VIEW names
+ * it.
  */
 void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body,
 			 bool authentic, u32 from)
@@ -247,7 +251,7 @@ void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body,
 	known = pbft_vc_of(c, origin, view);
 	if (!known)
 		pbft_vc_store(c, origin, body, &dv);
-	/* our previous ack may have been lost */
+	/* acknowledge duplicates too, because our previous ack may have been lost */
 	if (c->pending && view == c->view)
 		pbft_send_ack(c, origin, BIT_ULL(pbft_primary(c, view)));
 	if (known) {

@@ -2,10 +2,11 @@
 /*
  * Expiry of other replicas' votes (see Documentation/internals/protocol.rst).
  *
- * At most f replicas are faulty at a time, but not always the same ones. A vote expires T_max after
- * receipt unless it is retransmitted, so that votes from replicas that were faulty at different
- * times cannot add up to f + 1. It also expires with the keys that authenticated it. Correct
- * replicas retransmit a vote for as long as our STATUS shows that we lack it.
+ * At most f replicas are faulty at a time, but not always the same ones. A vote expires T_max (the
+ * maximum timeout) after receipt unless it is retransmitted, so that votes from replicas that were
+ * faulty at different times cannot add up to f + 1. It also expires with the keys that
+ * authenticated it. Correct replicas retransmit a vote for as long as our STATUS shows that we lack
+ * it.
  *
  * Votes that have their own timestamp are checked when they are counted, by pbft_vote_fresh(). This
  * file scans the others twice in T_max, and drops those that it finds a second time.
@@ -27,8 +28,8 @@ static void end_votes(const struct pbft_core *c, struct pbft_slot *s, u64 prep, 
 }
 
 /*
- * Drop the endorsements by @who from the batch that waits to be accepted in this slot. Our next
- * NACK makes those replicas send them again.
+ * Drop the ENDORSEs of the replicas in @who from the batch that waits to be accepted in this slot.
+ * Our next NACK makes those replicas send them again.
  */
 static void end_endorsed(struct pbft_slot *s, u64 who)
 {
@@ -39,8 +40,8 @@ static void end_endorsed(struct pbft_slot *s, u64 who)
 }
 
 /*
- * The VIEW-CHANGEs of our current NEW-VIEW do not expire. We accepted them while they were fresh,
- * and replicas that enter the view later need our acks for them.
+ * Does the NEW-VIEW of our view name this VIEW-CHANGE? Such a one does not expire: we accepted it
+ * while it was fresh, and replicas that enter the view later need our ack for it.
  */
 static bool backs_new_view(const struct pbft_core *c, u32 origin, const struct pbft_vc_rec *rec)
 {
@@ -55,7 +56,7 @@ static void end_vc(const struct pbft_core *c, u32 origin, struct pbft_vc_rec *re
 	memset(rec, 0, sizeof(*rec));
 }
 
-/* If the latest VIEW-CHANGE has expired, fall back to the one kept for our view. */
+/* If the latest VIEW-CHANGE of @origin has expired, fall back to its VIEW-CHANGE for our view. */
 static void restore_kept(struct pbft_core *c, u32 origin)
 {
 	if (c->vc[origin].body.buf)
@@ -119,7 +120,9 @@ void pbft_votes_age(struct pbft_core *c)
 	age_view_changes(c, all);
 	end_new_view(c, all || c->nv.old);
 	c->nv.old = true;
-	/* estimation and the rollback check repeat their queries until they have enough answers */
+	/*
+	 * the answers to our recovery queries expire too; we repeat the queries until enough arrive
+	 */
 	pbft_estimation_discard(c, ~0ULL);
 	c->rollback.answered = 0;
 	c->rollback.denied = 0;

@@ -3,8 +3,8 @@
 #include "core/internal.h"
 
 /*
- * The agreed time becomes the timestamp of @batch, but advances by at least 1 ns. A null batch
- * leaves it unchanged.
+ * Advance @head by one batch. Its time becomes the timestamp of @batch, but rises by at least 1 ns.
+ * A null batch leaves the time unchanged.
  */
 void pbft_head_next(struct pbft_log_head *head, const struct pbft_digest *d,
 		    const struct pbft_batch *batch)
@@ -43,7 +43,7 @@ bool pbft_results_ok(const struct pbft_batch *batch, const struct pbft_result *r
 	return true;
 }
 
-/* ---- a tentative batch ends ------------------------------------------------ */
+/* ---- ending the tentative execution of a batch ---------------------------- */
 
 void pbft_tentative_clear(struct pbft_tentative *a)
 {
@@ -101,7 +101,8 @@ void pbft_request_state(struct pbft_core *c)
 		return;
 	out->digest = c->fetch.app;
 	/*
-	 * ask all peers: those that claimed the state may have lost it, and others may have it now
+	 * let the application ask all peers, because those that sent a CHECKPOINT for this state
+	 * may have lost it, and others may have it by now
 	 */
 	out->to = pbft_others(c);
 	out->head.seq = c->fetch.seq;

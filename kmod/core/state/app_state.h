@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The application, as the core sees it. */
+/* What the core knows of the application: its tentative batch, and state transfer. */
 #ifndef PBFT_CORE_STATE_APP_STATE_H
 #define PBFT_CORE_STATE_APP_STATE_H
 
@@ -9,21 +9,25 @@
 /* A batch that the application has been given while it is prepared but not yet committed. */
 struct pbft_tentative {
 	bool allowed;		/* the application can undo a batch */
-	u64 seq;		/* 0: there is none */
+	u64 seq;		/* sequence number of the batch; 0: there is none */
 	struct pbft_digest d;
 	struct pbft_batch *batch;
 	struct pbft_log_head head;	/* the log position after the batch */
 	bool answered;
 	struct {
 		u8 status;
-		struct pbft_buf *reply;	/* NULL if out of memory */
+		struct pbft_buf *reply;	/* the REPLY to this request; NULL if out of memory */
 	} answers[PBFT_BATCH_MAX];
-	u64 owed;		/* an undone batch whose results are still due; 0: none */
+	/*
+	 * A batch that we undid before the application reported its results, which we must still
+	 * receive and discard; 0: none.
+	 */
+	u64 owed;
 };
 
 /*
- * Emit APPLY or TENTATIVE for the batch that leads to @head. @after is the number of PERSISTs that
- * it waits for: see pbft_slot_after().
+ * Pass @batch to the application as @type, APPLY or TENTATIVE. @head is the log position after it.
+ * The host holds the output back until @after journal records are durable: see pbft_slot_after().
  */
 void pbft_apply(struct pbft_core *c, u8 type, const struct pbft_log_head *head,
 		const struct pbft_digest *d, struct pbft_batch *batch, u64 after);
@@ -36,7 +40,7 @@ bool pbft_results_ok(const struct pbft_batch *batch, const struct pbft_result *r
 
 void pbft_tentative_clear(struct pbft_tentative *a);
 void pbft_tentative_undo(struct pbft_core *c);
-/* The application has unbound, so its tentative batch is gone. */
+/* Forget the tentative batch without an UNDO, because the application has unbound. */
 void pbft_tentative_discard(struct pbft_core *c);
 
 /* Start a state transfer to the certified checkpoint @target. */

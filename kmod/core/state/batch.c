@@ -36,7 +36,7 @@ void pbft_batch_req(const struct pbft_batch *batch, u32 i,
 	out->client = it->client;
 	out->session = it->session;
 	out->t = it->t;
-	out->flags = 0;		/* the message's flags are not covered by any digest */
+	out->flags = 0;		/* no digest covers the flags, so they may differ between replicas */
 	out->op = it->msg->op;
 	out->op_len = le32_to_cpu(it->msg->op_len);
 	out->digest = batch->digests[i];
@@ -174,15 +174,16 @@ static bool repeats(const struct pbft_batch *b, u32 i)
 #define MARKS	(4 * PBFT_BATCH_MAX)
 
 /*
- * The time must be in range, the requests distinct, and their numbers above 0. A bitmap of hashes
- * finds possible duplicates, so a request with a new hash needs no comparison.
+ * Check that the batch's timestamp is in range, and that its requests are distinct and have
+ * non-zero session and operation numbers. A bitmap of hashes finds possible duplicates, so a
+ * request with a new hash needs no comparison.
  */
 bool pbft_batch_valid(const struct pbft_batch *b)
 {
 	DECLARE_BITMAP(marks, MARKS) = {};
 	u32 i;
 
-	/* the agreed time advances from here, and must not overflow */
+	/* later batches add to this timestamp, which must not overflow */
 	if (b->time > S64_MAX / 2)
 		return false;
 	for (i = 0; i < b->count; i++) {
@@ -191,8 +192,8 @@ bool pbft_batch_valid(const struct pbft_batch *b)
 		if (!it->session || !it->t)
 			return false;
 		/*
-		 * consecutive client ids and request numbers, the usual case, hash to different
-		 * bits
+		 * the factor 97 keeps consecutive client ids and request numbers, the usual case,
+		 * from hashing to the same bit
 		 */
 		if (__test_and_set_bit((it->client + 97 * it->t) % MARKS, marks) &&
 		    repeats(b, i))

@@ -7,28 +7,28 @@
 
 struct pbft_batch_item {
 	const struct pbft_request *msg;	/* NULL: the request has not arrived yet */
-	u32 msg_len;			/* authenticator included */
+	u32 msg_len;			/* length of @msg, authenticator included */
 	u32 client;
 	u64 session;
 	u64 t;
 	struct pbft_buf *buf;		/* holds msg, if the batch's own buffer does not */
-	bool authentic;			/* this replica has authenticated it itself */
-	/* replicas that sent ENDORSE for it while the batch waited */
+	bool authentic;			/* the request had a valid MAC at this replica */
+	/* Replicas that attested this request by an ENDORSE while we could not accept the batch. */
 	u64 endorsers;
 };
 
 struct pbft_batch {
 	refcount_t refs;
 	u64 seq;
-	u64 time;		/* the time that the proposer gave it */
+	u64 time;		/* the timestamp that the proposer gave the batch */
 	u32 count;
-	u32 missing;		/* items whose request is not here */
+	u32 missing;		/* number of items whose request has not arrived */
 	bool sealed;		/* all requests are inline, with MACs that are valid here */
-	bool copied;		/* @copy is known */
+	bool copied;		/* @copy, the hash of the client MACs, has been computed */
 	struct pbft_copy copy;
 	struct pbft_digest digest;
-	struct pbft_buf *buf;	/* the message it came in */
-	struct pbft_digest *digests;	/* D(request) of each item */
+	struct pbft_buf *buf;	/* the PRE-PREPARE or BATCH that carried the batch */
+	struct pbft_digest *digests;	/* the digest of each item's request */
 	struct pbft_batch_item items[];
 };
 
@@ -49,7 +49,7 @@ void pbft_batch_inherit(struct pbft_batch *b, const struct pbft_batch *from);
 const struct pbft_copy *pbft_batch_copy(struct pbft_batch *b);
 /* Are the batch's time and request numbers in range, with no request repeated? */
 bool pbft_batch_valid(const struct pbft_batch *b);
-/* May a primary propose the complete batch @b? It must be sane and within pbft_batch_limit(). */
+/* May a primary propose the complete batch @b? It must be valid and within pbft_batch_limit(). */
 bool pbft_batch_fits(const struct pbft_core *c, const struct pbft_batch *b);
 u32 pbft_batch_wire_size(const struct pbft_batch *b);
 void pbft_batch_write(void *dst, const struct pbft_wire_id *id, u8 type, u32 sender,

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Checkpoints (section 4.3 of the paper): our own, the low water mark h, and those that other
- * replicas claim in their CHECKPOINT messages. A checkpoint (n, D) is stable if q CHECKPOINTs
- * match, or if f + 1 replicas report that they have that proof. f + 1 matching claims are enough to
- * fetch the state, because one of them is from a correct replica.
+ * Checkpoints (section 4.3 of the paper): our own, the low water mark h, and the CHECKPOINT
+ * messages of all replicas, which the code calls claims. A checkpoint is stable if a quorum of
+ * CHECKPOINTs match, or if f + 1 replicas report that they have that proof. f + 1 matching
+ * CHECKPOINTs are enough to fetch the state, because one of them is from a correct replica.
  *
  * Within the window there is one slot for each sender and checkpoint. Above the window each sender
  * has only two slots, which bounds what it can make us store. One holds the highest checkpoint that
- * it reports as stable, which can move our window. The other holds its highest claim, because that
- * checkpoint may be unable to become stable until we have fetched it.
+ * it reports as stable, which can move our window. The other holds its highest CHECKPOINT, because
+ * that checkpoint may be unable to become stable until we have fetched it.
  */
 #include "core/internal.h"
 
@@ -22,7 +22,9 @@ static struct pbft_ck_claim *claim_high(const struct pbft_core *c, u32 from, boo
 	return &c->claims_high[stable ? c->n + from : from];
 }
 
-/* The unexpired claim of @from at @seq, within or above the window, or NULL. */
+/*
+ * Return the CHECKPOINT that replica @from sent for @seq, or NULL if there is none or it expired.
+ */
 static struct pbft_ck_claim *claim_of(const struct pbft_core *c, u64 seq, u32 from)
 {
 	struct pbft_ck_claim *cl;
@@ -39,7 +41,7 @@ static struct pbft_ck_claim *claim_of(const struct pbft_core *c, u64 seq, u32 fr
 	return from == c->self || pbft_vote_fresh(c, cl->heard) ? cl : NULL;
 }
 
-/* Does a NEW-VIEW start from this checkpoint? Then f + 1 of its VIEW-CHANGEs have listed it. */
+/* Have we accepted a NEW-VIEW that starts from checkpoint (@seq, @d), whose state we lack? */
 static bool is_base(const struct pbft_core *c, u64 seq, const struct pbft_digest *d)
 {
 	u32 i;
@@ -73,9 +75,10 @@ static u64 claimers(const struct pbft_core *c, u64 seq, const struct pbft_digest
 }
 
 /*
- * Is this state correct and available? It is if f + 1 replicas claim it, or if it is stable. For
- * the checkpoint from which a view starts, one claim is enough, because the other holders may have
- * lost the state since, and no replica votes below that checkpoint any more.
+ * May we fetch the state of checkpoint @cl, because it is correct and available? We may if f + 1
+ * replicas sent matching CHECKPOINTs, or if it is stable. For the checkpoint from which a view
+ * starts, one CHECKPOINT is enough, because the other holders may have lost the state since, and no
+ * replica votes below that checkpoint any more.
  */
 static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
 {
@@ -131,7 +134,10 @@ struct pbft_ck_own *pbft_own_find(struct pbft_core *c, u64 seq)
 	return NULL;
 }
 
-/* Insert in sequence order. A checkpoint that we hold replaces one known only from others. */
+/*
+ * Insert @e into our sorted list of checkpoints. A checkpoint whose state we have replaces one of
+ * which we know only the digest.
+ */
 static void own_add(struct pbft_core *c, const struct pbft_ck_own *e)
 {
 	u32 i = 0;
@@ -195,7 +201,7 @@ struct pbft_buf *pbft_checkpoint_message(struct pbft_core *c,
 
 /* ---- journal records ------------------------------------------------------ */
 
-/* Persist a checkpoint whose state has the digest @app. This allocates no memory. */
+/* Emit the journal record of a checkpoint with state digest @app. This allocates no memory. */
 static void persist_claim(struct pbft_core *c, u8 code, u64 seq, u64 time,
 			  const struct pbft_digest *chain, const struct pbft_digest *app)
 {
@@ -268,7 +274,7 @@ void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim)
 
 	if (e.seq < c->h)
 		return;
-	/* this record follows that of the damaged state, so the repair had finished */
+	/* a checkpoint that was journaled after our state was found damaged ends the repair */
 	if (c->repairing) {
 		c->repairing = false;
 		c->fetching = false;
@@ -278,9 +284,12 @@ void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim)
 		*claim_at(c, e.seq, c->self) = *claim;
 }
 
-/* ---- stability ------------------------------------------------------------- */
+/* ---- stable checkpoints and the low water mark ---------------------------- */
 
-/* After h has moved, transfer the claims that now lie within the window to their slots. */
+/*
+ * After h has risen, move the CHECKPOINTs that were above the window, and are now in it, to their
+ * slots.
+ */
 static void move_high_claims(struct pbft_core *c)
 {
 	u32 i;
@@ -297,9 +306,9 @@ static void move_high_claims(struct pbft_core *c)
 }
 
 /*
- * Our state differs from a certified one, so stop using it and fetch a replacement. Retract the
- * later checkpoints and the cached replies, because they would count like the claims of a faulty
- * replica, and another replica may be faulty by now.
+ * Our state differs from the stable checkpoint @proof, so stop using it and fetch a replacement.
+ * Retract our later checkpoints and our cached replies, because they would make us act like a
+ * faulty replica, and f others may be faulty by now.
  */
 static void discard_diverged(struct pbft_core *c, const struct pbft_ck_claim *proof)
 {
@@ -339,7 +348,7 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 	if (seq <= old) {
 		if (seq < old || !proof)
 			return;
-		/* h was taken from a NEW-VIEW, and its proof has arrived only now */
+		/* we took h from a NEW-VIEW, and only now have the proof that it is stable */
 		if (c->stable.seq != seq) {
 			c->stable = *proof;
 			persist_h(c);
@@ -364,7 +373,9 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 	c->quorum_lost = false;
 	c->cnt.stable++;
 	persist_h(c);
-	/* snapshots are kept one window longer, for peers that fetch one */
+	/*
+	 * the application keeps snapshots for one window below h, because peers may be fetching one
+	 */
 	if (seq > c->cfg.l)
 		pbft_emit_task(c, PBFT_OUT_DISCARD, seq - c->cfg.l);
 	pbft_event(c, PBFT_EV_STABLE, seq, 0);
@@ -385,13 +396,13 @@ void pbft_claim_count(struct pbft_core *c)
 	}
 }
 
-/* ---- claims ---------------------------------------------------------------- */
+/* ---- storing CHECKPOINT messages ------------------------------------------ */
 
 /*
- * Store a CHECKPOINT of replica @from. Its last claim counts, even if it contradicts an earlier
+ * Store a CHECKPOINT of replica @from. Its latest one counts, even if it contradicts an earlier
  * one, because the replica may have repaired its state. A quorum has f + 1 correct replicas at any
- * time. So a Byzantine replica gains no more by changing its claim than by sending different claims
- * to different replicas.
+ * time. So a Byzantine replica gains no more by changing its CHECKPOINT than by sending different
+ * ones to different replicas.
  */
 static void add_claim(struct pbft_core *c, u32 from, const struct pbft_ck_claim *claim)
 {
@@ -473,7 +484,7 @@ void pbft_own_checkpoint(struct pbft_core *c, u64 seq,
 	own_add(c, &e);
 	persist_own(c, &e);
 	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, pbft_checkpoint_message(c, &e));
-	/* drop our earlier claim for this checkpoint, which may have been for a damaged state */
+	/* drop our earlier CHECKPOINT for @seq, which may have been of a damaged state */
 	mine = claim_of(c, seq, c->self);
 	if (mine)
 		mine->seq = 0;

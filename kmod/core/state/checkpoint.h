@@ -1,24 +1,27 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Checkpoints: the claims of replicas, our own checkpoints, and the low water mark h. */
+/* Checkpoints: the CHECKPOINT messages of all replicas, our own, and the low water mark h. */
 #ifndef PBFT_CORE_STATE_CHECKPOINT_H
 #define PBFT_CORE_STATE_CHECKPOINT_H
 
 #include "core/core.h"
 
 struct pbft_ck_claim {
-	u64 seq;		/* 0: none */
+	u64 seq;		/* sequence number in this CHECKPOINT message; 0: unused entry */
 	bool stable;
 	struct pbft_digest d, app, chain;
 	u64 time;
-	u64 heard;		/* when the peer last sent this claim */
+	u64 heard;		/* when we last received this CHECKPOINT */
 };
 
-/* A checkpoint of our own, or the base of a NEW-VIEW that we accepted (C in the paper). */
+/*
+ * A checkpoint that our VIEW-CHANGEs list (the set C in the paper): one that we took ourselves, or
+ * the one from which an accepted NEW-VIEW starts.
+ */
 struct pbft_ck_own {
 	u64 seq;
 	struct pbft_digest d;
 	bool held;		/* we have the state, not only its digest from others */
-	struct pbft_digest app, chain;	/* if held */
+	struct pbft_digest app, chain;	/* state digest and hash chain; valid if @held */
 	u64 time;
 };
 
@@ -27,26 +30,28 @@ struct pbft_ck_own {
  * @done and that its stable checkpoint is @h.
  */
 void pbft_claims_limit(struct pbft_core *c, u32 from, u64 done, u64 h);
-/* Drop all claims of @from above our stable checkpoint. */
+/* Forget the CHECKPOINT messages that replica @from has sent above our low water mark. */
 void pbft_claims_end(struct pbft_core *c, u32 from);
-/* Check whether the claim received last (c->claimed) makes its checkpoint stable. */
+/* Check whether the CHECKPOINT received last (c->claimed) makes its checkpoint stable. */
 void pbft_claim_count(struct pbft_core *c);
-/* The highest certified checkpoint above the last executed batch. */
+/* Find the highest checkpoint above the last executed batch whose state we may safely fetch. */
 bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best);
 
 void pbft_own_checkpoint(struct pbft_core *c, u64 seq, const struct pbft_digest *app,
 			 const struct pbft_log_head *head);
 struct pbft_ck_own *pbft_own_find(struct pbft_core *c, u64 seq);
 /*
- * Restore one of our own checkpoints from the journal. We still vouch for its digest, although the
- * application's snapshot of it is gone.
+ * Restore one of our own checkpoints from the journal. We keep reporting its digest to peers,
+ * although the application's snapshot of it is gone.
  */
 void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim);
-/* Add the base of an accepted NEW-VIEW to C, the checkpoints that our VIEW-CHANGEs list. */
+/* Add the checkpoint from which an accepted NEW-VIEW starts to those that our VIEW-CHANGEs list. */
 void pbft_add_base(struct pbft_core *c, u64 seq, const struct pbft_digest *d);
 struct pbft_buf *pbft_checkpoint_message(struct pbft_core *c, const struct pbft_ck_own *own);
 
-/* Raise h to @seq. @proof is the stable checkpoint, or NULL if h comes from a NEW-VIEW. */
+/*
+ * Raise the low water mark to @seq. @proof is the stable checkpoint; NULL if a NEW-VIEW gave @seq.
+ */
 void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proof);
 void pbft_persist_checkpoints(struct pbft_core *c);
 

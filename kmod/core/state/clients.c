@@ -35,7 +35,7 @@ static void init_committed(const struct pbft_core *c, struct pbft_client *cl)
 
 static struct pbft_client *create(struct pbft_core *c, u32 id, struct pbft_client *owner)
 {
-	/* also called on a running replica, under the host's lock */
+	/* GFP_ATOMIC, because clients are also added to a running replica, under the host's lock */
 	struct pbft_client *cl = kzalloc(sizeof(*cl), GFP_ATOMIC);
 
 	if (!cl)
@@ -59,7 +59,7 @@ int pbft_client_add(struct pbft_core *c, u32 id)
 	if (c->client_count >= c->cfg.clients_max)
 		return -ENOSPC;
 	if (cl)
-		pbft_client_del(c, id);	/* a registered client replaces a sub-client */
+		pbft_client_del(c, id);	/* the id was in use as another client's sub-client */
 	if (!create(c, id, NULL))
 		return -ENOMEM;
 	c->client_count++;
@@ -87,7 +87,7 @@ void pbft_pending_remove(struct pbft_core *c, struct pbft_client *cl,
 	p->msg = NULL;
 	cl->pend_count--;
 	c->pending_total--;
-	/* a client on the proposable list must have its next request pending */
+	/* if this was the client's next request to propose, the client has nothing to propose */
 	if (cl->prop_session == cl->pend_session && cl->prop_next == p->t)
 		list_del_init(&cl->prop_node);
 	if (!cl->pend_count || p->t != cl->pend_low)
@@ -227,7 +227,7 @@ void pbft_batch_fill(struct pbft_core *c, struct pbft_batch *b)
 	}
 }
 
-/* ---- replies --------------------------------------------------------------- */
+/* ---- the reply cache ------------------------------------------------------ */
 
 void pbft_replies_drop(struct pbft_core *c)
 {

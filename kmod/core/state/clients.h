@@ -19,13 +19,16 @@ struct pbft_pending {
 	u32 msg_len;
 	u64 t;
 	u64 arrived;
-	u64 relayed;		/* when it was last relayed; 0: never */
-	u64 endorsed;		/* when we last endorsed it, if its client is suspected */
-	bool authentic;		/* its MAC is valid here; if not, others endorsed it */
+	u64 relayed;		/* when we last forwarded it to other replicas; 0: never */
+	u64 endorsed;		/* when we last sent an ENDORSE for it: see client_auth.c */
+	bool authentic;		/* its MAC is valid here; if not, f + 1 peers attested it */
 	struct pbft_digest digest;
 };
 
-/* One replica's latest endorsement for one slot of a client's window. */
+/*
+ * The latest ENDORSE (a report that a request's MAC is valid) from one replica, for one slot of a
+ * client's window.
+ */
 struct pbft_endorsement {
 	u64 session, t;
 	u64 heard;
@@ -34,76 +37,96 @@ struct pbft_endorsement {
 
 /* An outstanding query to the application: a READ, or the stored result of an operation. */
 struct pbft_pending_read {
-	u64 since;		/* when it was asked; 0: this slot is free */
+	u64 since;		/* when we received or began this query; 0: this slot is free */
 	u64 session, t;
 	bool owed;		/* looks up the stored result of an operation; not a READ */
 	u8 replier;
-	/* a READ that is held until the application has executed batch @floor */
+	/* The remaining fields are for a READ that waits until batch @floor has been executed. */
 	u32 client;
 	u64 floor;
-	struct pbft_buf *held;	/* the READ; NULL: not held */
+	struct pbft_buf *held;	/* the waiting READ message; NULL: it does not wait */
 	struct list_head node;	/* on core->held_reads */
 };
 
-#define PBFT_READINGS	16	/* slots for each client */
+#define PBFT_READINGS	16	/* most outstanding reads for each client */
 
 struct pbft_client {
 	struct pbft_client *hash_next;
 	u32 id;
-	struct pbft_client *owner;	/* of a sub-client; a registered client points to itself */
 	/*
-	 * The session, and its next operation, as far as this core saw them execute; session 0:
-	 * none.
+	 * The registered client whose key this one uses (subclient.h). A registered client points
+	 * to itself.
+	 */
+	struct pbft_client *owner;
+	/*
+	 * The client's session and its next operation number, according to the results that the
+	 * application has reported to this core. Session 0: none yet.
 	 */
 	u64 session, next;
 	bool unsure;		/* later operations may have executed without this core seeing it */
-	/* the session position after all committed batches: see committed_sessions.c */
+	/* The client's session position after all committed batches: see committed_sessions.c. */
 	bool committed_known;
 	struct pbft_session committed_session;
-	/* earlier operations may have executed before, so they get no LOGGED reply */
+	/*
+	 * Operations before this position may have executed already, perhaps with an error, so we
+	 * send no LOGGED reply for them.
+	 */
 	struct pbft_session fresh;
 	/*
-	 * for the last W = PBFT_CLIENT_WINDOW committed operations; number t has slot and bit t % W
+	 * The LOGGED replies (sent on commit, before execution) of the last W = PBFT_CLIENT_WINDOW
+	 * committed operations. Operation t uses slot and bit t % W.
 	 */
 	u64 logged_at[PBFT_CLIENT_WINDOW];	/* its batch; 0: no LOGGED reply was requested */
-	u64 sent;		/* bit set: LOGGED has been sent */
-	/* pending requests, all of one session; number t has slot t % W */
+	u64 sent;		/* a set bit: the operation's LOGGED reply has been sent */
+	/* Pending requests, all of one session. Request t uses slot t % PBFT_CLIENT_WINDOW. */
 	u64 pend_session;
 	u32 pend_count;
 	u64 pend_low;		/* lowest pending request number */
 	struct pbft_pending pending[PBFT_CLIENT_WINDOW];
-	/* on core->waiting, oldest first, while the client's request timer runs */
+	/* Node on core->waiting (oldest first), linked while the client's request timer runs. */
 	struct list_head wait_node;
 	u64 wait_since;
-	u64 reminded;		/* when we last relayed its request to the primary as a reminder */
-	u64 repeated;		/* when an executed request was last ordered again for a backup */
+	u64 reminded;		/* when we last forwarded an overdue request to the primary */
+	/*
+	 * When we last proposed an executed request of this client again, for a node that missed
+	 * it.
+	 */
+	u64 repeated;
 	struct pbft_budget repeats;	/* rate limit on resent replies: ratelimit.c */
-	/* on core->proposable, in round-robin order, while its next request can be proposed */
+	/* Node on core->proposable (round robin), linked while its next request can be proposed. */
 	struct list_head prop_node;
 	u64 prop_session, prop_next;
 	u64 prop_seq;		/* last batch that was proposed with a request of this client */
-	/* cached replies; number t has slot t % W */
+	/* Cached replies. The reply to request t uses slot t % PBFT_CLIENT_WINDOW. */
 	struct {
 		u64 session, t;
 		struct pbft_buf *buf;	/* REPLY with its whole result */
 	} replies[PBFT_CLIENT_WINDOW];
-	/* suspected: not all replicas can authenticate its requests. See client_auth.c. */
+	/*
+	 * The client is suspected of sending MACs that are valid at some replicas only. The fields
+	 * below belong to that defence: see client_auth.c.
+	 */
 	bool suspected;
-	u64 nacked_by;		/* replicas that sent a NACK that names it */
-	u64 nacked_since;	/* start of the period in which those NACKs count */
-	u32 views_waited;		/* views that ended while its request waited */
-	u64 expired;		/* when the last of those views ended */
-	u64 expired_view;	/* the number of that view */
-	u64 suspect;		/* that view's proposer, as a set; 0 once the client is served */
-	u32 key_offences;	/* owners only: how often a user of this key became suspected */
+	u64 nacked_by;		/* replicas that reported (NACK) invalid MACs of this client */
+	u64 nacked_since;	/* start of the period in which nacked_by is collected */
+	/* View changes that this client's request timer has caused. */
+	u32 views_waited;
+	u64 expired;		/* when that timer last ended a view */
+	u64 expired_view;	/* the view that it ended */
+	u64 suspect;		/* bit of expired_view's proposer; 0 once the client is served */
+	/* In a registered client: how often it or one of its sub-clients has become suspected. */
+	u32 key_offences;
 	u32 offences;		/* owner->key_offences when this client was last suspected */
-	u32 probation;		/* operations for which it stays suspected; doubles each time */
+	u32 probation;		/* length of its suspicion, in operations; doubles each time */
 	u32 probation_left;
-	struct pbft_endorsement **endorsements;	/* endorsements by replica i: [i][t % W], or NULL */
-	struct pbft_pending_read *readings;	/* allocated on first use */
+	/*
+	 * ENDORSEs of its requests: [replica][t % PBFT_CLIENT_WINDOW]. A replica's row may be NULL.
+	 */
+	struct pbft_endorsement **endorsements;
+	struct pbft_pending_read *readings;	/* its outstanding reads; allocated on first use */
 };
 
-/* ---- clients.c: the table ------------------------------------------------- */
+/* ---- clients.c: the client table ------------------------------------------ */
 
 struct pbft_client *pbft_client_find(const struct pbft_core *c, u32 id);
 /* Like pbft_client_find(), but create a sub-client of a registered client on first use. */
@@ -122,25 +145,28 @@ void pbft_endorsements_free(const struct pbft_core *c, struct pbft_client *cl);
  */
 void pbft_batch_fill(struct pbft_core *c, struct pbft_batch *b);
 
-/* Take @r off the list of held READs, if it is on it. */
+/* Take READ @r off core->held_reads, where it waits for a batch to execute, if it is there. */
 void pbft_read_unhold(struct pbft_core *c, struct pbft_pending_read *r);
 
-/* The REPLY to this request, if we still have it. */
+/* Return our cached REPLY to request @t of @session, or NULL if we do not have it. */
 const struct pbft_buf *pbft_reply_kept(const struct pbft_client *cl, u64 session, u64 t);
 void pbft_reply_keep(struct pbft_core *c, struct pbft_client *cl, const struct pbft_batch_item *it,
 		     struct pbft_buf *reply);
-void pbft_replies_drop(struct pbft_core *c);	/* of all clients */
+void pbft_replies_drop(struct pbft_core *c);	/* empty the reply caches of all clients */
 
-/* ---- endorsements.c ------------------------------------------------------- */
+/* ---- endorsements.c: peers' reports that a request's MAC is valid --------- */
 
 /* Record that replica @by could authenticate this request of a suspected client. */
 void pbft_endorse_request(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 			  const struct pbft_digest *d, u32 by);
-/* Expire all endorsements and NACKs of replica @by. */
+/* Discard all ENDORSE and NACK messages that replica @by has sent. */
 void pbft_endorse_end(struct pbft_core *c, u32 by);
-/* Is the client suspected, and have f + 1 replicas endorsed this request? */
+/* Is the client suspected of bad MACs, and do f + 1 replicas report this request as authentic? */
 bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg);
-/* May request @p be proposed, and must the primary order it? Always, unless @cl is suspected. */
+/*
+ * May request @p be proposed, and must the primary order it? Yes, unless @cl is suspected of
+ * sending bad MACs and fewer than 2f + 1 replicas have reported @p as authentic.
+ */
 bool pbft_pending_eligible(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_pending *p);
 /*
@@ -151,7 +177,10 @@ bool pbft_item_endorsed(struct pbft_core *c, const struct pbft_batch_item *it,
 			const struct pbft_digest *d);
 /* May this client's request timer cause a view change? */
 bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl);
-/* Count an operation of a suspected client. It is trusted again after cl->probation of them. */
+/*
+ * Count one operation of a client that is suspected of sending bad MACs. The client is trusted
+ * again after cl->probation operations.
+ */
 void pbft_probation_advance(struct pbft_core *c, struct pbft_client *cl);
 void pbft_request_digest_of(struct pbft_digest *d, const struct pbft_request *msg);
 
@@ -159,7 +188,7 @@ void pbft_request_digest_of(struct pbft_digest *d, const struct pbft_request *ms
 
 struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *cl);
 void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl);
-/* The client has had an operation ordered or executed for the first time. */
+/* Call this when a new operation of the client is ordered or executed. It restarts its timer. */
 void pbft_client_served(struct pbft_core *c, struct pbft_client *cl);
 /* Restart the timers that run only while an application is bound. */
 void pbft_timers_bound(struct pbft_core *c);
@@ -170,12 +199,12 @@ void pbft_clients_take_over(struct pbft_core *c);
 void pbft_clients_reset(struct pbft_core *c);
 void pbft_clients_rescan(struct pbft_core *c);
 
-/* ---- committed_sessions.c: the committed-session table -------------------- */
+/* ---- committed_sessions.c: session positions after all committed batches --- */
 
 void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch);
 void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq);
 void pbft_committed_reset(struct pbft_core *c);
-/* The committed batch that contains this operation, if it asks for a LOGGED reply; else 0. */
+/* Return the committed batch that holds operation @t, if that asked for a LOGGED reply; else 0. */
 u64 pbft_committed_batch_of(const struct pbft_client *cl, u64 session, u64 t);
 
 /* Is operation @t of @session later than all of the client's operations known as committed? */

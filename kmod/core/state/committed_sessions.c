@@ -62,7 +62,7 @@ static void take(struct pbft_core *c, struct pbft_client *cl, const struct pbft_
 	ordered(c, cl, it);
 }
 
-/* Advance the table by @batch. That batch and all earlier ones must be committed. */
+/* Advance the clients' session positions by @batch. It and all earlier ones must be committed. */
 void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch)
 {
 	u32 i;
@@ -76,12 +76,12 @@ void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch)
 }
 
 /*
- * Set the client's position from an operation that the application executed in batch @seq, then
- * rescan the later batches that are already committed.
+ * Set the client's session position from an operation that the application executed in batch @seq,
+ * then rescan the later batches that are already committed.
  *
  * The operation may have been a retransmission. In that case the session is really up to
  * PBFT_CLIENT_WINDOW operations further, and the application may have refused some of those for
- * lack of space, so they get no LOGGED reply.
+ * lack of space. So we must not promise their success by a LOGGED reply.
  */
 void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq)
 {
@@ -103,8 +103,8 @@ void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 sessi
 }
 
 /*
- * Invalidate the committed-session table, because batches were skipped or the application's state
- * was damaged. Each session is at the position that we last saw, or further.
+ * Mark every client's committed session position as unknown, because batches were skipped or the
+ * application's state was damaged. Each session is at the position that we last saw, or further.
  */
 void pbft_committed_reset(struct pbft_core *c)
 {

@@ -5,9 +5,7 @@
  */
 #include "core/internal.h"
 
-/*
- * The slot for the endorsement of request @t by replica @by, or NULL if @by has endorsed nothing.
- */
+/* Return the entry for the ENDORSE of request @t by replica @by, or NULL if @by has sent none. */
 static struct pbft_endorsement *endorsement_of(const struct pbft_client *cl, u64 t, u32 by)
 {
 	return cl->endorsements[by] ? &cl->endorsements[by][t % PBFT_CLIENT_WINDOW] : NULL;
@@ -84,8 +82,8 @@ bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg)
 }
 
 /*
- * A suspected client's request needs 2f + 1 endorsements, so that every replica can still collect
- * f + 1 of them if f endorsers fail.
+ * The request of a client that is suspected of bad MACs is ordered only after 2f + 1 replicas have
+ * sent ENDORSE for it, so that every replica can still collect f + 1 if f of them fail.
  */
 bool pbft_pending_eligible(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_pending *p)

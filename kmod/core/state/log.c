@@ -87,7 +87,7 @@ void pbft_slot_drop_pq(struct pbft_slot *s)
 	}
 }
 
-/* The remaining fields need no reset, because a flag or a vote bit guards each of them. */
+/* Make the slot unused. Fields not reset here are only read while a flag or vote bit is set. */
 void pbft_slot_clear(struct pbft_core *c, struct pbft_slot *s)
 {
 	pbft_slot_leave_view(c, s);
@@ -104,7 +104,7 @@ void pbft_slot_clear(struct pbft_core *c, struct pbft_slot *s)
 	s->active = 0;
 }
 
-/* ---- P and Q --------------------------------------------------------------- */
+/* ---- Q: the digests that we have pre-prepared in a slot ------------------- */
 
 struct pbft_qent *pbft_q_find(struct pbft_slot *s, const struct pbft_digest *d)
 {
@@ -161,7 +161,7 @@ const struct pbft_copy *pbft_slot_copy(struct pbft_slot *s)
 	return pbft_batch_copy(e ? e->batch : s->batch);
 }
 
-/* ---- batches --------------------------------------------------------------- */
+/* ---- finding and fetching a slot's batch ---------------------------------- */
 
 static bool body_is(const struct pbft_batch *b, const struct pbft_digest *d)
 {
@@ -197,7 +197,7 @@ void pbft_want(struct pbft_core *c, struct pbft_slot *s, const struct pbft_diges
 		return;
 	if (!s->want)
 		c->want_count++;
-	/* for the same digest keep want_turn, so that we do not ask the same replica first again */
+	/* restart the rotation through peers only for a new digest, so a retry asks another peer */
 	if (!pbft_digest_eq(&s->want_d, d))
 		s->want_turn = 0;
 	s->want = true;
@@ -215,7 +215,6 @@ void pbft_unwant(struct pbft_core *c, struct pbft_slot *s)
 	c->want_count--;
 }
 
-/* ---- committed ------------------------------------------------------------- */
 
 void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s)
 {
@@ -291,7 +290,7 @@ void pbft_committed_from(struct pbft_core *c, u64 seq)
 
 /*
  * A PRE-PREPARE from another replica expires like any vote (vote_expiry.c). The batches that a
- * NEW-VIEW lists do not expire, because a quorum backs them.
+ * NEW-VIEW lists do not expire, because a quorum of VIEW-CHANGEs justifies them.
  */
 bool pbft_pp_fresh(const struct pbft_core *c, const struct pbft_slot *s)
 {

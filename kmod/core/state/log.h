@@ -9,51 +9,51 @@ struct pbft_qent {
 	bool used;
 	u64 view;		/* latest view in which @d was pre-prepared */
 	struct pbft_digest d;
-	struct pbft_batch *batch;	/* NULL for the null digest */
+	struct pbft_batch *batch;	/* the batch with digest @d; NULL for the null batch */
 };
 
 #define PBFT_VIEW_UNKNOWN	U64_MAX
 
 struct pbft_slot {
-	u64 seq;		/* 0: unused */
+	u64 seq;		/* sequence number; 0: the slot is unused */
 
-	/* in the current view */
-	bool pp;		/* a PRE-PREPARE is accepted: d, batch */
+	/* State in the current view. */
+	bool pp;		/* we have accepted a PRE-PREPARE, for @batch with digest @d */
 	bool voted;		/* we have sent our PREPARE or, as proposer, our PRE-PREPARE */
 	bool prepared;		/* matching PREPAREs and the PRE-PREPARE form a quorum */
-	bool held;		/* a PRE-PREPARE that cannot be accepted yet: held_* */
+	bool held;		/* held_batch is from a PRE-PREPARE that we cannot accept yet */
 	/* Flags of the sections below, grouped here to avoid padding. */
 	bool p_set, committed, delivered, want;
-	u64 nacked;		/* when we last sent a NACK for the held batch */
+	u64 nacked;		/* when we last reported (NACK) invalid MACs in held_batch */
 	struct pbft_digest d;
 	struct pbft_batch *batch;
 	u64 pp_received_at;		/* when the primary last sent its PRE-PREPARE */
 	u64 prep_seen, prep_ok;	/* replicas that sent a PREPARE, and those that match d */
 	u64 commit_seen, commit_ok;
-	u64 prep_old, commit_old;	/* votes that expire next: see vote_expiry.c */
-	u64 prep_early;		/* senders of a PREPARE that is not durable yet */
+	u64 prep_old, commit_old;	/* senders of the votes that the next expiry scan drops */
+	u64 prep_early;		/* senders of a PREPARE-EARLY, whose vote is not durable yet */
 	struct pbft_copy *prep_copy;	/* [n]: the hash of client MACs in each PREPARE-EARLY */
-	struct pbft_digest *prep, *commit;	/* [n] */
+	struct pbft_digest *prep, *commit;	/* [n]: the digest in each replica's vote */
 	struct pbft_digest held_d;
 	struct pbft_batch *held_batch;
 
-	/* state that survives view changes */
+	/* State that survives view changes: the paper's P and Q. */
 	u64 p_view;		/* view in which p_d was prepared; valid if p_set */
-	u64 p_at;		/* number of the journal record of p_d; 0: replayed, so durable */
+	u64 p_at;		/* number of the journal record of P; 0: replayed, so durable */
 	struct pbft_digest p_d;
 	struct pbft_qent q[PBFT_Q_RING];
 
-	u64 active;		/* when we last voted or committed here */
+	u64 active;		/* when we last voted in this slot, or saw it commit */
 
-	/* the outcome; valid if committed is set */
+	/* The committed batch, with digest @cd. Valid if @committed is set. */
 	u64 c_view;		/* view in which we saw it commit, or PBFT_VIEW_UNKNOWN */
 	struct pbft_digest cd;
 	struct pbft_batch *cbatch;	/* NULL for the null batch, or until the batch arrives */
-	u64 proof_seen;		/* who sent a COMMITTED */
-	struct pbft_digest *proof;	/* [n] */
-	struct pbft_log_head head;	/* after this batch, if delivered */
+	u64 proof_seen;		/* replicas that sent a COMMITTED message for this slot */
+	struct pbft_digest *proof;	/* [n]: the digest in each replica's COMMITTED message */
+	struct pbft_log_head head;	/* log position after this batch; valid if @delivered */
 
-	/* the batch that is being fetched; valid if want is set */
+	/* The digest of a batch that we are fetching from peers. Valid if @want is set. */
 	struct pbft_digest want_d;
 	u64 want_asked;		/* when we last sent a FETCH; 0: never */
 	u32 want_turn;
@@ -62,7 +62,7 @@ struct pbft_slot {
 
 /* Return the slot of @seq, or NULL if the log has none. */
 struct pbft_slot *pbft_slot(struct pbft_core *c, u64 seq);
-/* The same, but create the slot if @seq is within the range of the log. */
+/* Like pbft_slot(), but create the slot if @seq is within the range of the log. */
 struct pbft_slot *pbft_slot_get(struct pbft_core *c, u64 seq);
 void pbft_slot_clear(struct pbft_core *c, struct pbft_slot *s);
 void pbft_slot_leave_view(struct pbft_core *c, struct pbft_slot *s);
@@ -78,11 +78,11 @@ void pbft_q_add(struct pbft_slot *s, const struct pbft_digest *d, u64 view,
 		struct pbft_batch *batch);
 
 /*
- * Return pbft_batch_copy() of the accepted batch. If we have voted for the batch, use the copy that
- * we voted for, which is stored in s->q.
+ * Return the hash of the client MACs in the slot's accepted batch. If we have voted for the batch,
+ * hash the copy that we voted for, which is stored in s->q.
  */
 const struct pbft_copy *pbft_slot_copy(struct pbft_slot *s);
-/* The complete batch with digest @d, wherever this slot has it. */
+/* Return the complete batch with digest @d from any field of the slot, or NULL. */
 struct pbft_batch *pbft_slot_body(const struct pbft_slot *s, const struct pbft_digest *d);
 /*
  * Start fetching the batch with digest @d. Without @at_once the first FETCH is delayed, because the
@@ -108,7 +108,7 @@ void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s);
 u64 pbft_slot_after(const struct pbft_core *c, const struct pbft_slot *s);
 /* Is the slot committed, and do we have its batch? @s may be NULL. */
 bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s);
-/* The application is at @seq: recompute last_committed from there. */
+/* Recompute last_committed for an application whose state ends with batch @seq. */
 void pbft_committed_from(struct pbft_core *c, u64 seq);
 
 #endif /* PBFT_CORE_STATE_LOG_H */

@@ -202,7 +202,7 @@ struct pbft_buf *pbft_msg(struct pbft_core *c, u8 type, u32 len, u64 view, u64 s
 	return buf;
 }
 
-/* ---- faults ---------------------------------------------------------------- */
+/* ---- reporting faulty replicas, and stopping ------------------------------- */
 
 void pbft_evidence(struct pbft_core *c, u32 who)
 {

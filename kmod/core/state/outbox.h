@@ -9,19 +9,20 @@ int pbft_outbox_init(struct pbft_core *c);	/* 0 or -ENOMEM */
 void pbft_outbox_exit(struct pbft_core *c);
 
 /*
- * Append a zeroed output of @type. It waits for all records persisted so far, unless the caller
- * lowers its after field. Fill it in before emitting anything else. Return NULL if the outbox is
- * full or the output is suppressed.
+ * Append a zeroed output of @type to the outbox. The host holds it back until all journal records
+ * so far are durable, unless the caller lowers its after field. Fill it in before emitting anything
+ * else. Return NULL if the outbox is full, or during journal replay, which emits nothing.
  */
 struct pbft_out *pbft_emit(struct pbft_core *c, u8 type);
-bool pbft_out_has_space(const struct pbft_core *c);	/* space for a droppable output? */
+/* Does the outbox have space for an output that may be dropped, such as a SEND? */
+bool pbft_out_has_space(const struct pbft_core *c);
 
 /* Allocate a message of @len bytes and fill in its header. Return NULL if out of memory. */
 struct pbft_buf *pbft_msg(struct pbft_core *c, u8 type, u32 len, u64 view, u64 seq);
 /*
- * The send functions take over the reference on @buf. NULL counts as a lost message. A reply to a
- * client waits only for the journal record of our current window (see read.c), because its batch
- * has already waited for the journal.
+ * The send functions take over the reference on @buf. NULL counts as a lost message. pbft_send()
+ * waits for all journal records so far. A reply to a client waits only for the record that last
+ * moved our window (see read.c), because its batch has already waited for the journal.
  */
 void pbft_send(struct pbft_core *c, u64 to, u8 auth, struct pbft_buf *buf);
 /* The next two functions send as soon as the first @after journal records are durable. */
@@ -34,7 +35,8 @@ static inline void pbft_send_client(struct pbft_core *c, u32 client, struct pbft
 }
 
 void pbft_event(struct pbft_core *c, u8 code, u64 seq, u32 who);
-void pbft_emit_task(struct pbft_core *c, u8 type, u64 seq);	/* SNAPSHOT, DISCARD, UNDO */
+/* Emit a SNAPSHOT, DISCARD or UNDO for the application. It waits for no journal record. */
+void pbft_emit_task(struct pbft_core *c, u8 type, u64 seq);
 void pbft_persist(struct pbft_core *c, u8 code, u64 seq, u64 view,
 		  const struct pbft_digest *d, struct pbft_batch *batch,
 		  struct pbft_buf *buf);

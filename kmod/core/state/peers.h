@@ -5,11 +5,11 @@
 
 #include "clients.h"
 
-/* Rate limit on the help that a recovering peer gets. See estimation.c. */
+/* Limits how often a recovering peer can ask for null batches or view changes: estimation.c. */
 struct pbft_quota {
-	u64 interval;		/* doubles while the peer keeps asking */
+	u64 interval;		/* length of an interval; doubles while the peer keeps asking */
 	u64 from;		/* start of the current interval */
-	u64 asked;		/* time of the last request */
+	u64 asked;		/* when the peer last asked */
 };
 
 struct pbft_known_peer {
@@ -18,7 +18,7 @@ struct pbft_known_peer {
 	u64 wall_offset;	/* the peer's wall clock minus our monotonic clock */
 	u64 clock_at;		/* when the STATUS that gave wall_offset arrived */
 	u64 nv_sent;		/* when we last resent the NEW-VIEW to the peer */
-	struct pbft_budget answers;	/* see ratelimit.c */
+	struct pbft_budget answers;	/* rate limit on our responses to the peer: ratelimit.c */
 	u64 heard;		/* when we last received a message from the peer */
 	u8 key_id;		/* generation of its keys */
 	u64 view;		/* the view in its last STATUS */
@@ -26,13 +26,13 @@ struct pbft_known_peer {
 	bool mute;		/* it reports that it has lost its state and does not vote */
 	bool leaving;		/* it has announced that it is stopping */
 	bool early;		/* it supports votes sent before they are durable: early_vote.c */
-	u64 max_view;		/* highest view that it reported with a record count */
-	u64 max_records;	/* highest record count that it reported in that view */
+	u64 max_view;		/* highest view in a STATUS that had a journal record count */
+	u64 max_records;	/* its highest journal record count in max_view */
 	struct pbft_quota padding;
 	u64 pad_limit;		/* in this interval, the peer may ask for null batches up to here */
 	struct pbft_quota rejoin;
 	u64 rejoin_view;	/* our view when the peer last asked for a view change */
-	u32 rejoin_views;	/* number of views in which it asked during this interval */
+	u32 rejoin_views;	/* views in this interval in which it asked for a view change */
 	u64 ahead_view;		/* a view beyond ours that the peer is waiting to enter */
 	u64 ahead_since;	/* when it first reported ahead_view */
 };
@@ -48,7 +48,10 @@ bool pbft_client_budget_take(struct pbft_core *c, struct pbft_client *cl, u32 by
 /* Is the time of @b more than ClockSkew ahead of our clock? */
 bool pbft_time_ahead(const struct pbft_core *c, const struct pbft_batch *b);
 void pbft_clock_record(struct pbft_core *c, u32 from, u64 clock);
-/* The peers whose clocks are known to be at most ClockSkew behind @b, which may be NULL. */
+/*
+ * Return the peers whose clocks are known to be at most ClockSkew behind the timestamp of @b. All
+ * replicas are returned for the null batch (@b is NULL).
+ */
 u64 pbft_clocks_allow(const struct pbft_core *c, const struct pbft_batch *b);
 
 /* ---- config_check.c: settings that all replicas must share ---------------- */

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Proposer rotation (see Documentation/internals/protocol.rst). Without cfg.turn the primary always
- * proposes. With it the primary has the first turn of its view, followed in round-robin order by
- * the replicas whose VIEW-CHANGEs the NEW-VIEW names. So a dead replica costs only one view change.
+ * proposes. With it the primary proposes first in its view, followed in round-robin order by the
+ * replicas whose VIEW-CHANGEs the NEW-VIEW names. A dead replica is not among those, so it costs
+ * only one view change.
  */
 #include "core/internal.h"
 
@@ -28,8 +29,8 @@ void pbft_proposers_enter(struct pbft_core *c, const struct pbft_new_view *m)
 		members |= BIT_ULL(le32_to_cpu(pbft_nv_vs(m)[i].origin));
 	pbft_proposers_set(c, members);
 	/*
-	 * Drop PREPAREs that a slot's proposer sent before we knew the rotation, so that it does
-	 * not vote twice.
+	 * Drop any PREPARE that a slot's proposer sent before we knew the order of proposers. Its
+	 * PRE-PREPARE is its vote, so it would count twice.
 	 */
 	for (i = 0; i < c->ring; i++) {
 		struct pbft_slot *s = &c->slots[i];

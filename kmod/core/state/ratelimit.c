@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Rate limits on responses. A short message can cause a long response: a STATUS a window of
- * batches, and a repeated request its whole result. So all responses to one peer share one budget
- * in each resend interval, and each client has a budget for resent replies. A node that needs more
- * asks again.
+ * Rate limits on responses. A short message can cause a long response: a STATUS can make us resend
+ * a window of batches, and a repeated request its whole result. So all responses to one peer share
+ * one byte budget in each resend interval, and each client has a budget for resent replies. A node
+ * that needs more asks again.
  */
 #include "core/internal.h"
 
-/* Budget per resend interval. It limits the rate at which a lagging peer can fetch batches. */
+/* Bytes of responses to one peer per resend interval. This limits how fast it can catch up. */
 #define PEER_BYTES	(2 * PBFT_MSG_MAX)
-/* Budget per half of the base timeout. A client that needs more replies retransmits again. */
+/* Bytes of replies resent to one client per half of the base timeout. */
 #define CLIENT_BYTES	PBFT_MSG_MAX
 
 static bool spend(struct pbft_core *c, struct pbft_budget *b, u64 interval, u32 most, u32 bytes)

@@ -5,7 +5,7 @@
  */
 #include "core/internal.h"
 
-/* The first pending request from number @t on for which pbft_pending_eligible() holds, or NULL. */
+/* Return the client's first pending request from number @t on that may be proposed, or NULL. */
 static struct pbft_pending *first_eligible(struct pbft_core *c,
 					   struct pbft_client *cl, u64 t)
 {
@@ -19,10 +19,10 @@ static struct pbft_pending *first_eligible(struct pbft_core *c,
 }
 
 /*
- * The first request that the primary must order for this client, or NULL. That excludes requests
- * that are executed and wait only for a reply, and those that only some replicas could
- * authenticate. It includes a request after a gap: the primary orders it after a while, and the
- * application answers that it is out of order.
+ * Return the first request that the primary must order for this client, or NULL. That excludes
+ * requests that are executed and wait only for a reply, and those that only some replicas could
+ * authenticate. It includes a request whose predecessors are missing: the primary orders it after a
+ * while, and the application answers that it is out of order.
  */
 struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -31,8 +31,8 @@ struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *c
 }
 
 /*
- * Restart the client's request timer. Stop it instead if the primary owes the client nothing, or if
- * the client has caused too many view changes.
+ * Restart the client's request timer. Stop it instead if the client has no request that the primary
+ * must order, or if the client has caused too many view changes.
  */
 void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -66,7 +66,10 @@ void pbft_client_served(struct pbft_core *c, struct pbft_client *cl)
 	pbft_client_wait(c, cl);
 }
 
-/* An application has bound or installed a state, so restart the timers that depend on it. */
+/*
+ * An application has bound or installed a state. Restart the request timers and the view-change
+ * timer, so that the time without a working application does not count against the primary.
+ */
 void pbft_timers_bound(struct pbft_core *c)
 {
 	struct pbft_client *cl;
@@ -77,7 +80,7 @@ void pbft_timers_bound(struct pbft_core *c)
 		c->vc_timer = c->now;
 }
 
-/* ---- proposing ------------------------------------------------------------- */
+/* ---- choosing the clients whose requests are proposed next ---------------- */
 
 /* Queue the client for the next batch if its next request is here. */
 void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
@@ -94,7 +97,7 @@ void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
 		cl->prop_next = next ? next : 1;
 		cl->prop_session = cl->pend_session;
 	}
-	/* skip executed requests, unless they are pending again */
+	/* skip requests that have executed, unless they are pending in order to be ordered again */
 	while (cl->session == cl->prop_session && cl->prop_next < cl->next &&
 	       !pbft_pending_find(cl, cl->prop_session, cl->prop_next))
 		cl->prop_next++;
@@ -103,7 +106,9 @@ void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
 		list_add_tail(&cl->prop_node, &c->proposable);
 }
 
-/* These requests are in a batch that is in flight, so do not propose them again. */
+/*
+ * Batch @b is in flight at @seq. Advance its clients, so that we do not propose its requests again.
+ */
 void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 seq)
 {
 	u32 i;
@@ -128,8 +133,8 @@ void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 
 }
 
 /*
- * Propose the client's requests from the last one that we know as committed, not from the last
- * executed one, because our application may lag.
+ * Continue proposing the client's requests after the last one that we know to be committed, not
+ * after the last executed one, because our application may lag.
  */
 static void propose_from_start(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -140,13 +145,15 @@ static void propose_from_start(struct pbft_core *c, struct pbft_client *cl)
 	pbft_client_proposable(c, cl);
 }
 
-/* The first unexecuted sequence number that the ring can still hold. */
+/* Return the first sequence number that is not executed yet and that the log can still hold. */
 static u64 first_unexecuted(const struct pbft_core *c)
 {
 	return max(c->executed.seq, c->h > c->cfg.l ? c->h - c->cfg.l : 0) + 1;
 }
 
-/* Reset the queues for a new view. Request timers run from the start of the view change. */
+/*
+ * Rebuild the client queues for a new view. Request timers count from the start of the view change.
+ */
 void pbft_clients_new_view(struct pbft_core *c)
 {
 	u64 seq, since = c->vc_timer ? c->vc_timer : c->now;
@@ -168,7 +175,7 @@ void pbft_clients_new_view(struct pbft_core *c)
 	}
 }
 
-/* Reset the queues after a state transfer. Call pbft_committed_reset() first. */
+/* Rebuild the client queues after a state transfer. Call pbft_committed_reset() first. */
 void pbft_clients_reset(struct pbft_core *c)
 {
 	struct pbft_client *cl;
@@ -237,7 +244,8 @@ static void proposed_by_another(struct pbft_core *c, const struct pbft_batch *b)
 }
 
 /*
- * We have become the proposer. Continue after the requests in flight, longest-waiting client first.
+ * We have become the proposer. Queue each client's requests that follow those already in flight,
+ * longest-waiting client first.
  */
 void pbft_clients_take_over(struct pbft_core *c)
 {

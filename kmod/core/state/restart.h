@@ -11,41 +11,52 @@
 #include "core/core.h"
 
 struct pbft_estimation {
-	bool active;		/* the replica may not vote yet */
+	bool active;		/* the replica has lost its state and may not vote yet */
 	bool estimated;
 	u64 nonce;
 	u64 point;		/* the replica may vote once this checkpoint is stable */
 	u64 min_view;		/* the lowest view in which it may vote */
-	u64 heard;		/* peers that answered */
-	u64 c[PBFT_N_MAX];	/* least checkpoint reported */
-	u64 p[PBFT_N_MAX];	/* highest number reported as prepared */
-	u64 v[PBFT_N_MAX];	/* least view reported */
-	u64 asked;		/* time of the last query */
+	u64 heard;		/* peers that have answered our QUERY-STABLE */
+	u64 c[PBFT_N_MAX];	/* for each peer: the lowest checkpoint that it reported */
+	u64 p[PBFT_N_MAX];	/* for each peer: its highest prepared sequence number */
+	u64 v[PBFT_N_MAX];	/* for each peer: the lowest view that it reported */
+	u64 asked;		/* when we last sent QUERY-STABLE */
 };
 
 struct pbft_rollback_state {
-	bool waits;		/* the replica is inactive until a quorum has answered */
-	u64 nonce;		/* of the last query */
-	u64 since;		/* when that query was first sent */
-	u64 asked;		/* when it was last sent */
-	u64 records;		/* our record count when it was first sent */
+	bool waits;		/* the replica takes no part until a quorum has answered */
+	u64 nonce;		/* nonce of the current query to peers */
+	u64 since;		/* when the query was first sent */
+	u64 asked;		/* when the query was last sent */
+	u64 records;		/* our journal record count when the query was first sent */
 	u64 answered;		/* peers that answered */
 	u64 queried;		/* peers queried individually since the last broadcast */
-	u64 denied;		/* peers that have seen more records than we have */
+	u64 denied;		/* peers that saw us report more journal records than we have */
 };
 
 /* Votes sent before they are durable, and those that a crash may have lost: early_vote.c. */
 struct pbft_early {
-	u64 to, at;		/* we may vote early up to @to once PERSIST @at is durable */
+	/*
+	 * Once journal record number @at (an EARLY record) is durable, we may send votes up to
+	 * sequence number @to before their own records are.
+	 */
+	u64 to, at;
 	u64 was_to, was_at;	/* the same for the previous EARLY record */
-	/* number of the journal record that every early vote waits for */
+	/*
+	 * The last journal record that decides whether and in which view we may vote. Even an early
+	 * vote waits until it is durable.
+	 */
 	u64 base_persist;
-	u64 silent;		/* we may have voted up to here in our view before a crash */
+	/*
+	 * We do not vote up to this sequence number in our view, because a crash may have lost
+	 * votes that we sent there.
+	 */
+	u64 silent;
 	u32 unsupported;	/* weight of the peers that do not support early votes */
 	u32 lost_count;
 	struct pbft_lost {
 		u64 from, to, view;
-	} lost[PBFT_LOST_MAX];	/* as listed in VIEW-CHANGEs, sorted by from and by view */
+	} lost[PBFT_LOST_MAX];	/* ranges of possibly lost votes, sorted by from and by view */
 };
 
 /* ---- early_vote.c --------------------------------------------------------- */
@@ -55,14 +66,15 @@ bool pbft_vote_lost(const struct pbft_core *c, u64 seq);
 /* May our vote for this batch at @seq be sent before it is durable? */
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b);
 /*
- * Return how many journal records must be durable before an early vote at @seq is sent. This may
- * emit an EARLY record, which extends the range in which we may vote early.
+ * Return how many journal records must be durable before we may send a vote at @seq without waiting
+ * for the vote's own record. This may emit an EARLY record, which extends the range of sequence
+ * numbers in which that is allowed.
  */
 u64 pbft_early_after(struct pbft_core *c, u64 seq);
 void pbft_early_set_support(struct pbft_core *c, u32 peer, bool knows);
 /*
- * Call this after replay. Unless the shutdown was clean, record that our votes may have been lost
- * in the range in which we were allowed to vote early.
+ * Call this after journal replay. Unless the shutdown was clean, record that we may have lost votes
+ * in the range in which we were allowed to send them before they were durable.
  */
 void pbft_early_ended(struct pbft_core *c);
 int pbft_early_restore(struct pbft_core *c, const struct pbft_record *rec);
@@ -70,31 +82,33 @@ void pbft_early_persist(struct pbft_core *c);
 /* Drop the ranges of possibly lost votes that a stable checkpoint covers. */
 void pbft_lost_prune(struct pbft_core *c);
 
-/* ---- estimation.c --------------------------------------------------------- */
+/* ---- estimation.c: recovery of a replica that has lost its state ---------- */
 
-/* During estimation a replica follows the log, executes and replies, but does not vote. */
+/* May we vote in @view? A recovering replica follows the log, executes and replies, but may not. */
 bool pbft_may_vote_in(const struct pbft_core *c, u64 view);
-bool pbft_may_vote(const struct pbft_core *c);		/* in our view */
+bool pbft_may_vote(const struct pbft_core *c);		/* pbft_may_vote_in() for our view */
 void pbft_estimation_start(struct pbft_core *c);
 void pbft_estimation_tick(struct pbft_core *c);
 /* End the estimation protocol if voting is safe again. */
 void pbft_estimation_check(struct pbft_core *c);
-/* Discard the answers of the replicas in @who, so that they are queried again. */
+/* Discard the REPLY-STABLE answers of the replicas in @who, so that they are queried again. */
 void pbft_estimation_discard(struct pbft_core *c, u64 who);
 /* Ask the primary to pad an idle log up to the next checkpoint. */
 void pbft_request_checkpoint(struct pbft_core *c);
-/* If peer @from waits in a @view ahead of ours, follow it after a while. */
+/* If peer @from has waited for a while to enter a @view ahead of ours, start a view change too. */
 void pbft_follow_peer_view(struct pbft_core *c, u32 from, u64 view, bool pending);
 
-/* ---- rollback_check.c ----------------------------------------------------- */
+/* ---- rollback_check.c: asking peers whether our journal is outdated ------- */
 
 void pbft_rollback_check_start(struct pbft_core *c);
 void pbft_rollback_check_tick(struct pbft_core *c);
-/* The record count to report in a STATUS. */
+/* Return the number of journal records to report in our STATUS, or 0 to report none. */
 u64 pbft_rollback_check_records(const struct pbft_core *c);
 /* Note that @from has reported @records journal records in @view. */
 void pbft_rollback_check_update(struct pbft_core *c, u32 from, u64 view, u64 records);
-/* Send HEARD to peer @to if @view and @records are lower than what it reported before. */
+/*
+ * Warn peer @to by a HEARD if its view and journal record count are lower than it reported before.
+ */
 void pbft_rollback_check_notify(struct pbft_core *c, u32 to, u64 view, u64 records);
 /* Restart the timers after a period in which the replica was inactive. */
 void pbft_timers_restart(struct pbft_core *c);

@@ -5,7 +5,7 @@
  */
 #include "core/internal.h"
 
-/* The timeout doubles with each view since the last one that made progress, up to T_max. */
+/* The view-change timeout of @view. It doubles with each view without progress, up to t_max. */
 u64 pbft_timeout(const struct pbft_core *c, u64 view)
 {
 	u64 t = c->cfg.t_base, i;
@@ -47,7 +47,6 @@ void pbft_leave_view(struct pbft_core *c, u64 view)
 		pbft_nv_release(&c->nv);
 }
 
-/* ---- VIEW-CHANGEs ---------------------------------------------------------- */
 
 void pbft_vc_body_set(struct pbft_vc_body *at, const struct pbft_vc_body *body)
 {
@@ -78,9 +77,10 @@ bool pbft_quorum_has_left(const struct pbft_core *c)
 }
 
 /*
- * A replica's latest VIEW-CHANGE counts. The one for our view is kept as well, because the NEW-VIEW
- * may name it, and replicas that cannot authenticate it need our ack. Otherwise one faulty replica
- * could replace it with a later one, and keep every view from beginning.
+ * Store a VIEW-CHANGE of replica @origin, whose latest one counts. Its VIEW-CHANGE for our view is
+ * kept as well, because the NEW-VIEW may name it, and replicas that cannot authenticate it need our
+ * ack. If we did not keep it, one faulty replica could replace it with a later one, and keep every
+ * view from beginning.
  */
 void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *body,
 		   const struct pbft_digest *dv)
@@ -104,8 +104,8 @@ void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *b
 }
 
 /*
- * Drop the VIEW-CHANGE and acks of @from for views after @view, which it has just reported. Those
- * for our view, or for the one we are changing to, are kept: see pbft_vc_store().
+ * Replica @from has just reported that it is in @view, so drop its VIEW-CHANGE and acks for later
+ * views. Those for our view, or for the one we are changing to, are kept: see pbft_vc_store().
  */
 void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view)
 {
@@ -124,7 +124,7 @@ void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view)
 			c->acks[i * c->n + from].view = 0;
 }
 
-/* ---- acks ------------------------------------------------------------------ */
+/* ---- VIEW-CHANGE-ACKs ----------------------------------------------------- */
 
 static const struct pbft_ack_rec *ack(const struct pbft_core *c, u32 origin, u32 by)
 {
@@ -148,8 +148,8 @@ u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pb
 }
 
 /*
- * A VIEW-CHANGE needs 2f + 1 attesting replicas, so that the correct ones among them are enough to
- * prove it to a backup.
+ * The new primary may use the VIEW-CHANGE of @origin only if 2f + 1 replicas attest it, so that the
+ * correct ones among them are enough to prove it to a backup.
  */
 bool pbft_vc_certified(const struct pbft_core *c, u32 origin)
 {
@@ -162,7 +162,7 @@ bool pbft_vc_certified(const struct pbft_core *c, u32 origin)
 	return origin == c->self || pbft_weight(&c->voters, who) > 2 * c->voters.byzantine;
 }
 
-/* ---- NEW-VIEWs ------------------------------------------------------------- */
+/* ---- stored NEW-VIEWs ----------------------------------------------------- */
 
 void pbft_nv_release(struct pbft_nv_rec *nv)
 {

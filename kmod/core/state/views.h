@@ -13,11 +13,11 @@ struct pbft_vc_body {
 	u32 len;
 };
 
-/* A VIEW-CHANGE whose origin we have authenticated. */
+/* A VIEW-CHANGE that we have authenticated as coming from its original sender. */
 struct pbft_vc_rec {
 	struct pbft_vc_body body;
 	u64 view;
-	bool old;		/* expires at the next scan: see vote_expiry.c */
+	bool old;		/* the next expiry scan drops it: see vote_expiry.c */
 	struct pbft_digest dv;
 };
 
@@ -30,35 +30,37 @@ struct pbft_ack_rec {
 struct pbft_nv_rec {
 	struct pbft_buf *buf;	/* holds nv; NULL: none */
 	const struct pbft_new_view *nv;
-	u32 len;		/* authenticator included, if it came from another replica */
+	u32 len;		/* length of nv; includes the authenticator if a peer sent it */
 	u64 view;
-	bool bad;		/* provably invalid */
-	bool old;		/* expires at the next scan: see vote_expiry.c */
-	u64 proven;		/* origins whose VIEW-CHANGE is verified: see newview.c */
+	bool bad;		/* the NEW-VIEW is provably invalid */
+	bool old;		/* the next expiry scan drops it: see vote_expiry.c */
+	u64 proven;		/* replicas whose VIEW-CHANGE in vc[] we have verified */
 	struct pbft_vc_body vc[PBFT_N_MAX];	/* the VIEW-CHANGEs that nv names, by sender */
 };
 
-u64 pbft_timeout(const struct pbft_core *c, u64 view);	/* T(v): the timeout in @view */
+u64 pbft_timeout(const struct pbft_core *c, u64 view);	/* the view-change timeout in @view */
 /* Leave the current view, and wait for @view to begin. */
 void pbft_leave_view(struct pbft_core *c, u64 view);
 /* Request a view change to @view. */
 void pbft_request_view(struct pbft_core *c, u64 view);
 
 void pbft_vc_body_set(struct pbft_vc_body *at, const struct pbft_vc_body *body);
-/* The authenticated VIEW-CHANGE of @origin for @view, or NULL if we hold none. */
+/* Return the authenticated VIEW-CHANGE of replica @origin for @view, or NULL if we hold none. */
 struct pbft_vc_rec *pbft_vc_of(const struct pbft_core *c, u32 origin, u64 view);
-/* Is a quorum known to want our view or a later one? */
+/* Has a quorum sent VIEW-CHANGEs for our view or a later one? */
 bool pbft_quorum_has_left(const struct pbft_core *c);
 void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *body,
 		   const struct pbft_digest *dv);
-/* @from reports @view, so drop its VIEW-CHANGE and its acks for later views. */
+/* Replica @from reports that it is in @view, so drop its VIEW-CHANGE and acks for later views. */
 void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view);
 /*
  * The replicas that attest that @origin's VIEW-CHANGE has digest @dv: the primary of @view, and the
  * senders of matching acks.
  */
 u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pbft_digest *dv);
-/* On the new primary: has this VIEW-CHANGE enough acks to be used for the NEW-VIEW (set S)? */
+/*
+ * On the new primary: does the VIEW-CHANGE of @origin have enough acks to be used in the NEW-VIEW?
+ */
 bool pbft_vc_certified(const struct pbft_core *c, u32 origin);
 
 /* The two arrays of a NEW-VIEW: V names its VIEW-CHANGEs, and X has the digests of its batches. */
@@ -74,12 +76,14 @@ static inline const struct pbft_digest *pbft_nv_xs(const struct pbft_new_view *m
 
 void pbft_nv_release(struct pbft_nv_rec *nv);
 void pbft_vcset_init(const struct pbft_core *c, struct pbft_vcset *s);
-/* Fill @s with those VIEW-CHANGEs of the NEW-VIEW's set V that we have. */
+/* Fill @s with the VIEW-CHANGEs that NEW-VIEW @nv names and that we have received. */
 void pbft_vcset_of(const struct pbft_core *c, const struct pbft_nv_rec *nv, struct pbft_vcset *s);
-/* Store this VIEW-CHANGE, authenticated or not, if the pending NEW-VIEW names it. */
+/* Store this VIEW-CHANGE, authenticated or not, if the NEW-VIEW that we are checking names it. */
 void pbft_nv_offer(struct pbft_core *c, const struct pbft_vc_body *body,
 		   const struct pbft_digest *dv);
-/* Replicas whose VIEW-CHANGE, or its proof, the NEW-VIEW still lacks. */
+/*
+ * The replicas whose VIEW-CHANGE we still need, or need acks for, to verify the received NEW-VIEW.
+ */
 u64 pbft_nv_need(const struct pbft_core *c);
 
 #endif /* PBFT_CORE_STATE_VIEWS_H */
