@@ -41,9 +41,9 @@ struct pbft_event_rec;
 
 struct pbft_net {
 	struct mutex mutex;
-	struct xarray instances;	/* by id; read under RCU too */
+	struct xarray instances;	/* indexed by instance id; may also be read under RCU */
 	u32 next_id;
-	u32 generation;		/* incremented when instances or nodes change, for dumps */
+	u32 generation;		/* changes with instances or nodes, to flag inconsistent dumps */
 	struct pbft_instance *hidden;	/* instances to free at namespace exit: see main.c */
 };
 
@@ -63,56 +63,67 @@ struct pbft_conf {
 	struct pbft_identity self;
 	union pbft_addr listen;
 	u32 mtu;		/* bytes of UDP payload */
-	u32 service;		/* enum pbft_service_kind */
-	u32 null_reply;		/* bytes */
+	u32 service;		/* enum pbft_service_kind: a daemon, or the null service */
+	u32 null_reply;		/* bytes in each result of the null service */
 	u64 recovery;		/* ns between proactive recoveries of a replica; 0: never */
-	u8 key_id;		/* generation at the time of configuration */
+	u8 key_id;		/* generation of our keys, as last configured */
 };
 
 /* The daemon's reported progress in fetching the state after batch @seq. */
 struct pbft_fetch_progress {
-	u64 seq, done, total;	/* bytes */
+	u64 seq, done, total;	/* @done of @total bytes have been fetched */
 };
 
 /* The daemon's report on its last proactive recovery. */
 struct pbft_recovery_report {
 	u32 state;		/* enum pbft_recovery_state */
 	bool scheduled;
-	u64 seq;		/* the checkpoint that it has reached */
-	u32 total, checked, damaged, repaired;	/* pages */
-	u64 ended;		/* ns since the epoch */
+	u64 seq;		/* the checkpoint that the recovery has reached */
+	u32 total, checked, damaged, repaired;	/* counts of the state's pages */
+	u64 ended;		/* when the recovery ended, in ns since 1970 */
 };
 
-/* The binding to the daemon, and the messages that wait for it. */
+/*
+ * The daemon that is bound to an instance, and the messages that wait for it. A task is an output
+ * of the core for the daemon: execute or undo a batch, take or discard a snapshot, or fetch a
+ * state.
+ */
 struct pbft_daemon {
 	/* Under inst->lock. */
 	u32 portid;		/* netlink port of the daemon; 0: none is bound */
 	struct sock *sk;	/* the daemon's socket; holds a reference */
-	u32 generation;		/* of the binding; tasks of an older one are dropped */
-	struct pbft_ring *ring;	/* NULL: all messages use the socket */
-	int ring_err;		/* the error that stopped reading of the answer ring, or 0 */
+	u32 generation;		/* changes at each bind and unbind, to detect stale deliveries */
+	struct pbft_ring *ring;	/* memory shared with the daemon; NULL: only the socket is used */
+	/* The error with which we stopped reading its answers there, or 0. */
+	int ring_err;
 	struct pbft_cache *cache;	/* cached results of READs; NULL without ReadOnly */
-	/* a marker in the ring has told the daemon that the next task comes through the socket */
+	/*
+	 * The first task is too large for the ring, and we have told the daemon to read its socket.
+	 */
 	bool announced;
 	bool urgent;		/* wake the daemon at once: the ring holds more than just APPLYs */
-	struct pbft_task *task;	/* queue; its size is a power of two */
-	u32 mask, head, tail;	/* free-running */
+	struct pbft_task *task;	/* circular queue of tasks; its size is a power of two */
+	u32 mask, head, tail;	/* its size - 1, and its free-running indices */
 	bool answered;		/* the daemon has answered a batch, so its BIND is complete */
 	bool added;		/* a task may have become deliverable since the lock was taken */
-	bool in_place;		/* the first task is being sent directly, not by the work item */
-	u32 unanswered;		/* APPLYs that were sent and not yet answered */
-	u64 sent;		/* seq of the last APPLY sent and not undone */
-	u64 undone;		/* an undone batch whose answer is still due; 0: none */
-	struct pbft_fetch_progress progress;	/* total 0: not reported */
-	bool revalidate;	/* a REVALIDATE is to be sent */
-	bool rekeyed;		/* a REKEYED is to be sent */
+	bool in_place;		/* the first task is being sent from softirq, not by @work */
+	u32 unanswered;		/* batches sent to the daemon and not yet answered */
+	u64 sent;		/* last batch sent to the daemon and not undone */
+	u64 undone;		/* an undone batch whose results we still expect; 0: none */
+	struct pbft_fetch_progress progress;	/* of a state transfer; total 0: not reported */
+	bool revalidate;	/* the daemon must be told to start a proactive recovery */
+	bool rekeyed;		/* the daemon must be told that our keys have changed */
 	struct pbft_recovery_report recovery;
-	struct sk_buff_head peer_recv;	/* datagrams and READs; has its own leaf lock */
+	/*
+	 * READs and other daemons' datagrams that wait for the daemon. The list has its own leaf
+	 * lock.
+	 */
+	struct sk_buff_head peer_recv;
 	atomic_t reads;		/* number of READs in peer_recv */
 	struct delayed_work work;
 };
 
-/* One SEND of the core. */
+/* A message that the core has asked us to send: the fields of its PBFT_OUT_SEND. */
 struct pbft_tx {
 	struct pbft_buf *buf;	/* holds a reference */
 	u64 to;
@@ -124,9 +135,14 @@ struct pbft_tx {
 
 /* Messages that wait to be sent together (tx/gso.c). Protected by inst->lock. */
 struct pbft_gso_queue {
-	u64 until;		/* votes for later batches are sent without queueing */
+	/* Votes up to this sequence number are queued; later ones are not. */
+	u64 until;
 	bool due;		/* @flush_work is queued */
-	/* the READ being processed came from the same port as another client's READ before it */
+	/*
+	 * The READ that is being processed has the same source port as the previous READ, of
+	 * another client. The two probably share a socket, so their replies are queued to leave
+	 * together.
+	 */
 	bool shared_socket;
 	__be16 read_port;	/* source port and client of the last READ */
 	u32 read_client;
@@ -142,7 +158,7 @@ struct pbft_instance {
 	u32 id;
 	struct pbft_stats __percpu *stats;
 
-	/* Under pbft_net.mutex. While up, only nodes and key_id change. */
+	/* Under pbft_net.mutex. While the instance is up, only nodes and key_id change. */
 	struct pbft_conf conf;
 	struct pbft_wire_id wire;
 	struct pbft_nodes __rcu *nodes;
@@ -156,29 +172,33 @@ struct pbft_instance {
 
 	/* These exist only while the instance is up. */
 	struct socket __rcu *sock;
-	struct socket *closing;	/* unpublished socket that awaits a grace period */
+	struct socket *closing;	/* our socket after it was unpublished, until it is released */
 	void * __percpu *scratch;	/* per-CPU buffer for one received datagram */
 	u32 scratch_size;
-	struct pbft_replay *replay;	/* replay filter; only with encryption */
+	struct pbft_replay *replay;	/* filter for replayed datagrams; only with encryption */
 	/*
 	 * Warnings that were already logged. Bit 0: a node has another cluster id or epoch. Bit 1:
 	 * a node has another Encrypt setting.
 	 */
 	unsigned long warned_unknown;
 	unsigned long mismatch_logged;	/* a bit for each peer whose settings mismatch was logged */
-	/* rate limits on drops passed to the monitor; [1] is for REPORTs, [0] for other types */
+	/*
+	 * Limits on how many dropped datagrams we tell the health monitor about: [1] REPORTs, [0]
+	 * others.
+	 */
 	struct ratelimit_state refused[2];
-	struct pbft_monitor *monitor;	/* the health monitor; its contents are under lock */
+	struct pbft_monitor *monitor;	/* the health monitor; @lock protects its contents */
 
 	spinlock_t lock;
-	struct pbft_core *core;	/* NULL: down */
-	bool stopped;		/* the core has stopped; it holds the reason */
-	struct pbft_vote_marks vote_marks;	/* written under lock, read without it */
+	struct pbft_core *core;	/* NULL while the instance is down */
+	bool stopped;		/* the core has stopped itself; its status has the reason */
+	/* Lets receivers drop late votes early. Written under @lock, and read without it. */
+	struct pbft_vote_marks vote_marks;
 	u64 now;		/* when pbft_lock_core() was last called */
 	u64 armed;		/* expiry time of the timer; 0: not armed */
 	struct hrtimer timer;
 	struct pbft_gso_queue gso_queue;
-	struct pbft_disk *disk;	/* its journal, NULL: none */
+	struct pbft_disk *disk;	/* the instance's journal; NULL: none */
 	struct pbft_result *null_results;	/* the null service's constant results */
 	void *null_reply;
 	u64 null_seq;		/* last batch that the null service executed */
@@ -191,29 +211,29 @@ struct pbft_instance {
 	struct pbft_daemon daemon;
 
 	spinlock_t event_lock;	/* no other lock is taken inside it */
-	struct pbft_event_rec *event;	/* ring */
+	struct pbft_event_rec *event;	/* circular queue of events to multicast */
 	u32 event_head, event_tail;
 	bool event_lost;	/* events were lost, and listeners are not notified yet */
 	struct work_struct event_work;
 };
 
-/* ---- lifetime (instance.c); all under pbft_net.mutex, may sleep ----------- */
+/* ---- instance/instance.c; all calls are under pbft_net.mutex, and may sleep ---- */
 
-/* Takes over @nodes on success. Returns an ERR_PTR on failure. */
+/* Create an instance, which takes over @nodes on success. Return an ERR_PTR on failure. */
 struct pbft_instance *pbft_instance_new(struct net *net, const char *name,
 					const struct pbft_conf *conf,
 					struct pbft_nodes *nodes);
 /* Unpublish the instance. After a grace period it can be brought down and freed. */
 void pbft_instance_hide(struct pbft_instance *inst);
 void pbft_instance_free(struct pbft_instance *inst);
-/* May also be called under RCU alone. */
+/* Return the instance with this name, or NULL. This may also be called under RCU alone. */
 struct pbft_instance *pbft_instance_find(struct net *net, const char *name);
 /* Publish @nodes. Return the previous table, after all of its RCU readers are done. */
 struct pbft_nodes *pbft_instance_swap_nodes(struct pbft_instance *inst,
 					    struct pbft_nodes *nodes);
 /*
- * While up: add the clients that are new in @nodes to the core, and remove those that are gone.
- * Return 0, or -errno with nothing changed.
+ * Update a running core to the table @nodes: add the clients that are new, and remove those that
+ * are gone. Return 0, or -errno with nothing changed.
  */
 int pbft_instance_change_clients(struct pbft_instance *inst,
 				 struct pbft_nodes *nodes);
@@ -226,7 +246,7 @@ static inline struct pbft_nodes *pbft_instance_nodes(struct pbft_instance *inst)
 struct pbft_up {
 	bool genesis;
 	u32 mode;		/* enum pbft_journal_mode */
-	struct file *journal;	/* NULL: none; the caller's reference */
+	struct file *journal;	/* the journal's file, or NULL; the caller keeps its reference */
 };
 
 /*
@@ -245,18 +265,21 @@ const char *pbft_instance_down(struct pbft_instance *inst);
 
 /**
  * pbft_lock_core() - take the instance's lock, for calls into its core
- * @now: set to the time to call it with
+ * @now: set to the current time, to be passed to the core
  *
- * Return: the core, or NULL when the instance is down; pbft_unlock_and_act() must
- * follow in both cases. Bottom halves are off in between and until the end
- * of pbft_unlock_and_act(), which carries out what the core asked for.
+ * Return: the core, or NULL if the instance is down. In both cases the caller must then call
+ * pbft_unlock_and_act(), which carries out the core's outputs. Bottom halves stay off until that
+ * function returns.
  */
 struct pbft_core *pbft_lock_core(struct pbft_instance *inst, u64 *now);
 void pbft_unlock_and_act(struct pbft_instance *inst);
-/* Queue an event with the present status. The caller does not hold inst->lock. */
+/* Queue a netlink event with the present status. The caller must not hold inst->lock. */
 void pbft_event_now(struct pbft_instance *inst, enum pbft_nl_event event);
 
-/* step.c calls one of the next three functions for each task or READ, under inst->lock. */
+/*
+ * step.c passes each output for the application to one of the next three functions, under
+ * inst->lock. The first queues it for the daemon; pbft_null_do() runs it in the null service.
+ */
 void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 		   struct pbft_out *out);
 /* Under inst->lock: pass a READ to the daemon, or drop it. */
@@ -276,32 +299,36 @@ void pbft_timer_stop(struct pbft_instance *inst);
 int pbft_null_init(struct pbft_instance *inst);
 void pbft_null_exit(struct pbft_instance *inst);
 
-/* ---- generations of keys (rekey.c) ------------------------------------------ */
+/* ---- key rotation (peer/rekey.c) ------------------------------------------ */
 
 void pbft_rekey_init(struct pbft_instance *inst);
 void pbft_rekey_stop(struct pbft_instance *inst);
 /* Note that a message of @peer was authenticated under its key generation @id. Under RCU. */
 void pbft_key_verified(struct pbft_instance *inst, struct pbft_peer *peer, u8 id);
 /*
- * Should the work item derive the unknown key generation @id of @peer to verify a message? This is
- * allowed only a few times a second for each peer. Under RCU.
+ * A message of @peer names key generation @id, which we have not derived. Should we queue it and
+ * derive that key? This is allowed only a few times a second for each peer. Under RCU.
  */
 bool pbft_key_should_learn(struct pbft_peer *peer, u8 id);
 /* Like pbft_key_should_learn(), but check only the rate limit on deriving keys for @peer. */
 bool pbft_key_may_try(struct pbft_peer *peer);
 /*
- * Does @msg verify under generation @id of @peer's keys? If so, install that key. @msg is NULL if
- * the caller has decrypted a datagram of that generation.
+ * Derive generation @id of @peer's receive key, and install it if @mac is valid for @msg under it.
+ * Pass a NULL @msg if a datagram of that generation has already been decrypted. Return true if the
+ * key was installed.
  */
 bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 		    const void *msg, u32 len, const u8 *mac);
 /* Call @fn, which may sleep, for each peer. */
 void pbft_visit_peers(struct pbft_instance *inst,
 		      void (*fn)(struct pbft_instance *inst, struct pbft_peer *peer));
-/* Send under generation @id from now on. Return 0, or -errno with the failing node in *@peer_id. */
+/*
+ * Send with keys of generation @id from now on. Return 0, or -errno with the node whose key could
+ * not be made in *@peer_id.
+ */
 int pbft_rekey(struct pbft_instance *inst, u8 id, u32 *peer_id);
 
-/* ---- counting ------------------------------------------------------------------ */
+/* ---- statistics ----------------------------------------------------------- */
 
 static inline void pbft_count(struct pbft_instance *inst, enum pbft_stat stat)
 {
@@ -314,7 +341,7 @@ static inline void pbft_count_add(struct pbft_instance *inst,
 	this_cpu_add(inst->stats->stat[stat], n);
 }
 
-/* @peer is NULL if the sender is unknown. */
+/* Count and trace a dropped datagram. @peer is NULL if the sender is unknown. */
 void pbft_drop(struct pbft_instance *inst, struct pbft_peer *peer, u32 sender,
 	       u8 type, enum pbft_drop reason);
 

@@ -46,8 +46,8 @@ static void __net_exit net_pre_exit(struct net *net)
 }
 
 /*
- * These are pernet device operations, so the namespace's devices still exist here. They are removed
- * after our sockets and routes are gone.
+ * Free the instances that net_pre_exit() has unpublished. We registered pernet device operations,
+ * so the namespace's devices are removed only after our sockets and routes are gone.
  */
 static void __net_exit net_exit(struct net *net)
 {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Applies the daemon's results to the cache and the core, and decodes those in the answer ring.
+ * Applies the daemon's results to the read cache and the core, and decodes those that it writes
+ * into shared memory (the answer ring).
  *
  * pbft_unlock_and_act() drains that ring after every call into the core, so on a busy replica the
- * softirq of the next datagram picks up the results. The daemon sends ANSWERS only for results that
- * remain.
+ * softirq of the next datagram picks up the results. The daemon sends PBFT_CMD_ANSWERS only if
+ * results stay in the ring.
  */
 #include <net/genetlink.h>
 #include "answer.h"
@@ -112,7 +113,7 @@ static bool attr_get(struct pbft_answer *a, struct pbft_result *results, const s
 	const bool batch = a->cmd == PBFT_CMD_EXECUTED;
 
 	switch (attr->nla_type) {
-	case PBFT_A_ID:		/* the ring belongs to one instance */
+	case PBFT_A_ID:		/* ignored, because the ring belongs to one instance */
 		return true;
 	case PBFT_A_SEQ:
 		return number_get(attr, &a->seq);
@@ -167,8 +168,8 @@ static bool decode(struct pbft_answer *a, struct pbft_ring_answer *m, u32 len)
 }
 
 /*
- * A rejected answer stays in the ring. The daemon therefore sends PBFT_CMD_ANSWERS to have the ring
- * drained, and receives the error in the reply.
+ * Apply the daemon's next answer from the ring. An invalid one is left there, so that the daemon
+ * sends PBFT_CMD_ANSWERS to have the ring drained, and receives the error in the reply.
  */
 u32 pbft_answer_take(struct pbft_instance *inst)
 {

@@ -6,11 +6,11 @@
 #include "instance.h"
 #include "shared/read_cache.h"
 
-/* An EXECUTED or a READ_DONE. Its data is the module's own copy. */
+/* A decoded EXECUTED or READ_DONE from the daemon. It points only to the module's own memory. */
 struct pbft_answer {
 	u8 cmd;
 	u64 seq;
-	const struct pbft_result *results;	/* READ_DONE: one, or NULL */
+	const struct pbft_result *results;	/* READ_DONE has one result, or NULL */
 	u32 count;
 	u64 room;
 	struct pbft_read read;
@@ -32,7 +32,7 @@ void pbft_read_decode(const struct nlattr *attr, struct pbft_read *read);
 
 /* The caller of the following functions must hold inst->lock. */
 
-/* Give @a to the cache and the core. Return 0, or -errno after stopping the instance. */
+/* Pass @a to the read cache and the core. Return 0, or -errno after stopping the instance. */
 int pbft_answer_apply(struct pbft_instance *inst, const struct pbft_answer *a);
 /* Does the answer @cmd for batch @seq show that an earlier one was lost? */
 bool pbft_answer_follows_lost(const struct pbft_daemon *d, u8 cmd, u64 seq);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Best-effort messages for the daemon: datagrams from other daemons, and READs that the cache
- * cannot answer. Their queue is bounded, and they are dropped when it is full. deliver.c delivers
- * them after the tasks.
+ * cannot answer. Their queue is bounded, and they are dropped when it is full. deliver.c sends them
+ * only when no batch or other output of the core is ready for the daemon.
  */
 #include "deliver.h"
 #include "shared/read_cache.h"
@@ -55,7 +55,10 @@ enum pbft_drop pbft_daemon_peer_recv(struct pbft_instance *inst,
 	return PBFT_OK;
 }
 
-/* The READ may be dropped. The client then resubmits it as an ordered request. */
+/*
+ * Answer a READ from the cache, or pass it to the daemon. If the queue is full it is dropped, and
+ * the client resubmits it as an ordered request.
+ */
 void pbft_daemon_read(struct pbft_instance *inst, struct pbft_core *core,
 		      const struct pbft_out *out)
 {

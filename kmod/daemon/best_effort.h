@@ -5,7 +5,7 @@
 
 #include "message.h"
 
-/* Pass on a datagram from the daemon of @peer. It may be dropped. Any context, under RCU. */
+/* Pass our daemon a datagram from the daemon of @peer, or drop it. Any context, under RCU. */
 enum pbft_drop pbft_daemon_peer_recv(struct pbft_instance *inst,
 				     struct pbft_peer *peer, const void *data,
 				     u32 len);

@@ -28,17 +28,21 @@
 /* Delay in jiffies before delivery to a full socket or ring is retried. */
 #define STALL_DELAY	max(1, HZ / 250)
 /*
- * The largest message built in softirq: a larger one delays other work, and may fail to allocate.
+ * The largest message to the daemon that we build in softirq. A larger one would delay other work,
+ * and may fail to allocate.
  */
 #define IN_PLACE_MAX	(16 * 1024)
-/* The most bytes that are copied into the ring before the lock is released. */
+/* The most bytes that are copied into the daemon's ring while inst->lock is held. */
 #define RING_FILL_MAX	(32 * 1024)
-/* A READ enters the ring only while it holds fewer bytes than this. The rest is for tasks. */
+/*
+ * A READ enters the ring only while the ring holds fewer bytes than this, to leave space for
+ * batches.
+ */
 #define RING_READS_MAX	(32 * 1024)
 /* A datagram from another daemon enters the ring only while it holds fewer bytes than this. */
 #define RING_PEERS_MAX	(128 * 1024)
 
-/* ---- the queue, under inst->lock --------------------------------------------- */
+/* ---- the queue of tasks (the core's outputs for the daemon), under inst->lock ---- */
 
 static struct pbft_task *queue_at(struct pbft_daemon *d, u32 i)
 {
@@ -62,14 +66,17 @@ void pbft_tasks_purge(struct pbft_daemon *d)
 		queue_pop(d);
 }
 
-/* A DISCARD or FETCH_STATE replaces one of the same type at the tail of the queue. */
+/*
+ * Return the last queued task if a new one of @type makes it obsolete, or NULL. Only the newest
+ * DISCARD or FETCH_STATE matters.
+ */
 static struct pbft_task *superseded(struct pbft_daemon *d, u8 type)
 {
 	struct pbft_task *last = queue_at(d, d->tail - 1);
 
 	if (type != PBFT_OUT_DISCARD && type != PBFT_OUT_FETCH_STATE)
 		return NULL;
-	/* Never replace the first task, because it may be in delivery already. */
+	/* Never replace the first task, because it may be on its way to the daemon already. */
 	if (d->tail - d->head < 2 || last->type != type)
 		return NULL;
 	return last;
@@ -81,7 +88,7 @@ void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 	struct pbft_daemon *d = &inst->daemon;
 	struct pbft_task *task;
 
-	if (!d->portid)		/* the daemon has unbound since: drop the task */
+	if (!d->portid)		/* no daemon is bound any more: drop the task */
 		return;
 	task = superseded(d, out->type);
 	if (!task) {
@@ -100,7 +107,10 @@ void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 	d->added = true;
 }
 
-/* Can the first task be delivered now? */
+/*
+ * May the first queued task be sent to the daemon now? At most APPLY_CREDIT batches may be
+ * unanswered.
+ */
 static bool task_due(struct pbft_daemon *d)
 {
 	return !queue_empty(d) && !d->in_place &&
@@ -108,7 +118,10 @@ static bool task_due(struct pbft_daemon *d)
 		d->unanswered < APPLY_CREDIT);
 }
 
-/* Count the task before sending it, because the answer may arrive before the send returns. */
+/*
+ * Count a batch as unanswered before sending it, because the daemon may answer before the send
+ * returns.
+ */
 static void task_count_sent(struct pbft_daemon *d, const struct pbft_task *task)
 {
 	if (pbft_task_executes(task)) {
@@ -117,12 +130,13 @@ static void task_count_sent(struct pbft_daemon *d, const struct pbft_task *task)
 	}
 }
 
-/* The first task has been delivered, so remove it. */
+/* The daemon has received the first queued task, so remove it from the queue. */
 static void task_arrived(struct pbft_daemon *d)
 {
 	if (queue_at(d, d->head)->type == PBFT_OUT_UNDO) {
 		/*
-		 * Answers come in order, so if any is outstanding, that of the undone batch is too.
+		 * The daemon answers in order. So if any batch is unanswered, the undone batch,
+		 * which was sent last, is too.
 		 */
 		d->undone = d->unanswered ? d->sent : 0;
 		d->sent--;
@@ -153,7 +167,9 @@ static bool ring_put(struct pbft_instance *inst, const struct pbft_message *m, s
 	return true;
 }
 
-/* Move the tasks that are due into the ring. The work item handles those that are left. */
+/*
+ * Copy the queued tasks into the daemon's ring. Schedule the work item for those that do not fit.
+ */
 static void ring_fill(struct pbft_instance *inst)
 {
 	struct pbft_daemon *d = &inst->daemon;
@@ -183,7 +199,10 @@ static void ring_fill(struct pbft_instance *inst)
 		stall(inst);
 }
 
-/* The wakeup is delayed for batches that no client waits for, so that they execute together. */
+/*
+ * Fill the ring and wake the daemon. The wakeup is delayed for batches that no client waits for, so
+ * that the daemon executes several of them together.
+ */
 static void ring_deliver(struct pbft_instance *inst, bool at_once)
 {
 	struct pbft_daemon *d = &inst->daemon;
@@ -197,7 +216,10 @@ static void ring_deliver(struct pbft_instance *inst, bool at_once)
 
 /* ---- delivery through the socket --------------------------------------------------- */
 
-/* Check before sending, because a send to a full socket would mark it as having lost messages. */
+/*
+ * Would @bytes overflow the daemon's socket? Check before sending, because a failed send would mark
+ * the socket as having lost messages.
+ */
 static bool sock_full(const struct sock *sk, u32 bytes)
 {
 	u32 used = atomic_read(&sk->sk_rmem_alloc);
@@ -223,7 +245,7 @@ static void task_take(struct pbft_daemon *d, struct pbft_delivery *dv)
 	task_count_sent(d, &dv->task);
 }
 
-/* Take the next pending notification. Return its command, or 0 if there is none. */
+/* Return the pending notification for the daemon (REVALIDATE or REKEYED) and clear it; 0: none. */
 static u8 take_notification(struct pbft_daemon *d)
 {
 	bool *due = d->revalidate ? &d->revalidate : &d->rekeyed;
@@ -236,8 +258,8 @@ static u8 take_notification(struct pbft_daemon *d)
 }
 
 /*
- * Take the work item's next message: a notification, else a task, else a datagram or READ. Return
- * false if nothing can be delivered now.
+ * Choose the next message that the work item sends to the daemon: a notification, else a queued
+ * task, else a datagram or READ. Return false if nothing can be sent now.
  */
 static bool delivery_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 {
@@ -267,7 +289,10 @@ static bool delivery_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 	return taken;
 }
 
-/* Finish a delivery. A task that did not arrive stays at the head of the queue. */
+/*
+ * Finish sending a task to the daemon. If the daemon did not receive it, it stays at the head of
+ * the queue, to be sent again.
+ */
 static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
 			  bool arrived)
 {
@@ -285,8 +310,8 @@ static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
 	if (dv->in_place) {
 		d->in_place = false;
 		/*
-		 * Tasks were queued during the direct send, possibly for a daemon that has bound
-		 * since. While no daemon is bound, the queue stays empty.
+		 * Wake the work item for any tasks that were queued while we sent from softirq.
+		 * They may be for a daemon that has bound since.
 		 */
 		if (!queue_empty(d))
 			queue_delayed_work(pbft_wq, &d->work, 0);
@@ -295,7 +320,7 @@ static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
 	pbft_batch_put(dv->task.batch);
 }
 
-/* Build and send a message. If that fails, the caller can build it again later. */
+/* Build @m and send it to the daemon's socket. After a failure the caller may try again later. */
 static int deliver(struct pbft_instance *inst, const struct pbft_delivery *dv,
 		   const struct pbft_message *m)
 {
@@ -346,7 +371,7 @@ bool pbft_daemon_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 
 void pbft_daemon_deliver(struct pbft_instance *inst, struct pbft_delivery *dv)
 {
-	/* On failure the work item retries, and handles the error. */
+	/* If the send fails, the task stays queued, and the work item tries again. */
 	if (!deliver_task(inst, dv)) {
 		pbft_count(inst, PBFT_STAT_DAEMON_MESSAGES);
 		pbft_count(inst, PBFT_STAT_DAEMON_DIRECT);
@@ -382,7 +407,10 @@ void pbft_daemon_rekeyed(struct pbft_instance *inst)
 	spin_unlock_bh(&inst->lock);
 }
 
-/* Remove the dequeued @skb from its peer's quota, or from that of READs. Return true for a READ. */
+/*
+ * Release the queue quota that the dequeued @skb used: its peer's, or that of READs. Return true if
+ * it is a READ.
+ */
 static bool uncharge(struct pbft_daemon *d, struct sk_buff *skb)
 {
 	struct pbft_peer *peer = PEER_RECV_CB(skb)->peer;
@@ -393,7 +421,7 @@ static bool uncharge(struct pbft_daemon *d, struct sk_buff *skb)
 	} else {
 		atomic_dec(&d->reads);
 	}
-	memset(skb->cb, 0, sizeof(skb->cb));	/* netlink owns cb from here */
+	memset(skb->cb, 0, sizeof(skb->cb));	/* netlink uses cb itself, and expects it clear */
 	return !peer;
 }
 
@@ -451,7 +479,9 @@ static void deliver_work(struct work_struct *work)
 		stall(inst);
 }
 
-/* Put @m into the ring, unless the ring holds @most bytes or @m would overtake a due task. */
+/*
+ * Put @m into the daemon's ring, unless that holds @most bytes or @m would overtake a queued task.
+ */
 static bool ring_put_best_effort(struct pbft_instance *inst, const struct pbft_message *m, u32 most)
 {
 	struct pbft_daemon *d = &inst->daemon;
@@ -488,9 +518,9 @@ void pbft_daemon_answered(struct pbft_instance *inst, u64 seq)
 	struct pbft_daemon *d = &inst->daemon;
 
 	/*
-	 * An answer shows that the daemon has completed BIND. Until then no task is sent directly,
-	 * because in a small socket it could take the space of BIND's acknowledgment, and the
-	 * socket would report ENOBUFS.
+	 * An answer shows that the daemon has completed BIND. Until then nothing is sent from
+	 * softirq, because in a small socket it could take the space of BIND's acknowledgment, and
+	 * the socket would report ENOBUFS.
 	 */
 	d->answered = true;
 	if (d->unanswered)

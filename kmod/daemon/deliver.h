@@ -1,35 +1,36 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Delivery to the daemon. The core's tasks for the application reach the bound daemon in order, and
- * none is lost.
+ * Delivery to the daemon. The core's outputs for the application, called tasks, reach the bound
+ * daemon in order, and none is lost.
  */
 #ifndef PBFT_DAEMON_DELIVER_H
 #define PBFT_DAEMON_DELIVER_H
 
 #include "message.h"
 
-void pbft_daemon_setup(struct pbft_instance *inst);	/* once per instance */
+/* Initialise the delivery state, once, when the instance is created. */
+void pbft_daemon_setup(struct pbft_instance *inst);
 
 /* One message that is being delivered, and the daemon that it goes to. */
 struct pbft_delivery {
 	u32 portid;
-	u32 generation;		/* generation of the binding */
+	u32 generation;		/* daemon.generation when the delivery began */
 	struct sock *sk;	/* holds a reference */
-	bool in_place;		/* sent directly, not by the work item */
-	u8 word;		/* command of a notification to send instead of a task */
+	bool in_place;		/* sent from softirq, not by the work item */
+	u8 word;		/* REVALIDATE or REKEYED, to send instead of @task; or 0 */
 	struct pbft_task task;
-	struct sk_buff *skb;	/* a datagram or READ to send instead of a task */
+	struct sk_buff *skb;	/* a datagram or READ to send instead of @task */
 };
 
 /*
- * Under inst->lock, after the outbox is drained: take a task that can be sent without the work
- * item, if there is one. The caller must then call pbft_daemon_deliver() without the lock, and keep
- * bottom halves disabled in between.
+ * Call this under inst->lock, after the core's outbox is drained. Return true if there is a task
+ * that the caller should send to the daemon itself, without the work item. It must then call
+ * pbft_daemon_deliver() after unlocking, and keep bottom halves disabled in between.
  */
 bool pbft_daemon_take(struct pbft_instance *inst, struct pbft_delivery *dv);
 void pbft_daemon_deliver(struct pbft_instance *inst, struct pbft_delivery *dv);
 
-/* Under inst->lock: the APPLY of batch @seq has been answered. */
+/* Under inst->lock: the daemon has reported the results of batch @seq, so it may be sent more. */
 void pbft_daemon_answered(struct pbft_instance *inst, u64 seq);
 /* Notify the daemon, if one is bound, that our key generation has changed. */
 void pbft_daemon_rekeyed(struct pbft_instance *inst);
@@ -43,20 +44,21 @@ struct peer_recv_cb {
 
 /* Drop the datagrams and READs that are queued for the daemon. */
 void pbft_best_effort_purge(struct pbft_daemon *d);
-/* Under inst->lock: drop all queued tasks. */
+/* Under inst->lock: drop all outputs of the core that are queued for the daemon. */
 void pbft_tasks_purge(struct pbft_daemon *d);
 
 /*
- * Put a best-effort message into the ring. Return false if there is no ring, or no space in it.
- * pbft_datagram_by_ring() takes inst->lock, whereas pbft_read_by_ring() needs it held.
+ * Put a datagram or READ into the daemon's ring. Return false if there is no ring, or no space in
+ * it. pbft_datagram_by_ring() takes inst->lock, whereas pbft_read_by_ring() needs it held.
  */
 bool pbft_datagram_by_ring(struct pbft_instance *inst, const struct pbft_message *m);
 bool pbft_read_by_ring(struct pbft_instance *inst, const struct pbft_message *m);
 
 /* ---- input/binding.c ------------------------------------------------------ */
 
-int pbft_daemon_init(struct pbft_instance *inst);	/* when the instance goes up */
-/* End the binding while the instance goes down. @core still exists, but has no other callers. */
+/* Allocate the daemon's queue and the read cache when the instance goes up. */
+int pbft_daemon_init(struct pbft_instance *inst);
+/* Unbind the daemon while the instance goes down. @core still exists, but has no other callers. */
 void pbft_daemon_down(struct pbft_instance *inst, struct pbft_core *core);
 /* Once the instance is down: wait for the work item, and free the queue and the cache. */
 void pbft_daemon_exit(struct pbft_instance *inst);
@@ -73,7 +75,7 @@ int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
  * Unbind the daemon if its port is @portid; with @closed, only if its socket is closed. Under RCU.
  */
 void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed);
-/* Under inst->lock: is @portid the daemon? */
+/* Under inst->lock: is @portid the netlink port of the bound daemon? */
 static inline bool pbft_daemon_is(const struct pbft_instance *inst, u32 portid)
 {
 	return portid && inst->daemon.portid == portid;
@@ -89,7 +91,7 @@ int pbft_recovery_request(struct pbft_instance *inst);
 /* Under inst->lock: record the progress that the daemon reports for its recovery. */
 void pbft_recovery_report(struct pbft_instance *inst, struct pbft_core *core,
 			  const struct pbft_recovery_report *r);
-/* Under inst->lock: the binding ends, so mark a running recovery as given up. */
+/* Under inst->lock: the daemon is unbinding, so mark a running recovery as given up. */
 void pbft_recovery_lost(struct pbft_instance *inst, struct pbft_core *core);
 
 #endif /* PBFT_DAEMON_DELIVER_H */

@@ -26,7 +26,7 @@ static void *attr_reserve(void **at, u16 type, u32 len)
 	struct nlattr *attr = *at;
 
 	*at += nla_total_size(len);
-	memset(*at - NLA_ALIGNTO, 0, NLA_ALIGNTO);	/* its padding */
+	memset(*at - NLA_ALIGNTO, 0, NLA_ALIGNTO);	/* zero the attribute's padding */
 	attr->nla_len = nla_attr_size(len);
 	attr->nla_type = type;
 	return nla_data(attr);
@@ -73,7 +73,7 @@ static void read_put(void **at, const struct pbft_read *read)
 	request_put(at, &nl, read->op, read->op_len);
 }
 
-/* The attributes are ordered so that 64-bit values are aligned without PBFT_A_PAD. */
+/* Encode @task. The attributes are ordered so that 64-bit values are aligned without PBFT_A_PAD. */
 static void task_put(void **at, const struct pbft_task *task)
 {
 	struct pbft_nl_head head = pbft_genl_head_of(&task->head);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The core's tasks for the application, and their encoding as netlink messages. */
+/* The core's outputs for the daemon, called tasks, and their encoding as netlink messages. */
 #ifndef PBFT_DAEMON_MESSAGE_H
 #define PBFT_DAEMON_MESSAGE_H
 
@@ -33,7 +33,10 @@ struct pbft_message {
 struct pbft_message pbft_task_message(const struct pbft_task *task);
 /* An upper bound on the encoded size of @m, in bytes. */
 size_t pbft_message_size(const struct pbft_message *m);
-/* Write @m for the daemon @portid to @place, which is never read. Return its length. */
+/*
+ * Encode @m for the daemon at @portid into @place, which may be shared memory and so is never read
+ * back. Return the message's length.
+ */
 u32 pbft_message_write(const struct pbft_instance *inst, const struct pbft_message *m,
 		       u32 portid, void *place);
 /* Write @m into a new skb, for delivery through the socket. Return NULL if out of memory. */

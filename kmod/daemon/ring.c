@@ -21,18 +21,18 @@
 #include "lib/genl.h"
 #include "ring.h"
 
-/* Maximum delay of the wakeup for messages that no client waits for. */
+/* The longest that we delay waking the daemon for messages that no client waits for. */
 #define LAZY_WAKE_MS		10
 
 struct pbft_ring {
 	struct pbft_ring_memory *shared;
 	u32 size;		/* bytes in shared->messages */
 	u32 tail;
-	u32 woken;		/* the tail when the daemon was last woken at once */
-	u32 timed;		/* the tail when a wakeup was last deferred */
-	struct pbft_ring_memory *answers;	/* NULL: there is no answer ring */
+	u32 woken;		/* @tail when we last woke the daemon at once */
+	u32 timed;		/* @tail when we last woke it or scheduled a wakeup */
+	struct pbft_ring_memory *answers;	/* the ring for the daemon's answers; NULL: none */
 	u32 answers_head;
-	struct pbft_ring_answer *copy;	/* private copy of the first answer */
+	struct pbft_ring_answer *copy;	/* our private copy of the answer being decoded */
 	struct eventfd_ctx *bell;
 	struct delayed_work bell_work;
 	struct work_struct free_work;
@@ -41,7 +41,7 @@ struct pbft_ring {
 	struct page *page[];
 };
 
-/* ---- writing ------------------------------------------------------------------------ */
+/* ---- writing messages for the daemon -------------------------------------- */
 
 bool pbft_ring_fits(const struct pbft_ring *ring, size_t len)
 {
@@ -51,7 +51,8 @@ bool pbft_ring_fits(const struct pbft_ring *ring, size_t len)
 u32 pbft_ring_used(const struct pbft_ring *ring)
 {
 	/*
-	 * Pairs with the daemon's release: it has read everything before the head that it stores.
+	 * Pairs with the daemon's store-release of head, which follows its last read of the
+	 * messages before it.
 	 */
 	return ring->tail - smp_load_acquire(&ring->shared->head);
 }
@@ -123,7 +124,7 @@ int pbft_ring_answer_get(struct pbft_ring *ring, struct pbft_ring_answer **copy)
 		return 0;
 	nlh = (const void *)(ring->answers->messages + at);
 	if (READ_ONCE(nlh->nlmsg_type) == NLMSG_NOOP) {
-		/* The daemon publishes padding together with the message that follows it. */
+		/* A NOOP pads the end of the ring, and must be followed by a message. */
 		if (used <= ring->size - at)
 			return -EBADMSG;
 		used -= ring->size - at;
@@ -140,7 +141,7 @@ int pbft_ring_answer_get(struct pbft_ring *ring, struct pbft_ring_answer **copy)
 	return len;
 }
 
-/* ---- wakeups -------------------------------------------------------------- */
+/* ---- waking the daemon ---------------------------------------------------- */
 
 static void bell_work(struct work_struct *work)
 {
@@ -192,8 +193,9 @@ void pbft_ring_close(struct pbft_ring *ring)
 }
 
 /*
- * Pin without taking faults, because the sender may control the fault handler and block other
- * commands. Reject file-backed pages, because their file system would not know of our writes.
+ * Pin the daemon's ring without taking faults, because the daemon may control the fault handler and
+ * could block other commands. Reject file-backed pages, because their file system would not know of
+ * our writes.
  */
 static bool pin(struct pbft_ring *ring, u64 address)
 {

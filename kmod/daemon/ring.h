@@ -19,7 +19,10 @@ struct pbft_ring_answer {
 	u8 bytes[PBFT_RING_MESSAGE_MAX];
 };
 
-/* Map the ring that PBFT_A_RING names, in the sender's context. On ERR_PTR the extack is set. */
+/*
+ * Map the ring that PBFT_A_RING names. Call this in the context of the process that sent BIND. On
+ * failure, return an ERR_PTR with the extack set.
+ */
 struct pbft_ring *pbft_ring_open(struct sk_buff *skb, struct genl_info *info);
 /* Free the ring, which may be NULL. Any context, because a work item unpins the pages later. */
 void pbft_ring_close(struct pbft_ring *ring);
@@ -28,21 +31,21 @@ void pbft_ring_close(struct pbft_ring *ring);
 
 /* Is a message of @len bytes small enough for the ring? */
 bool pbft_ring_fits(const struct pbft_ring *ring, size_t len);
-/* Bytes that the daemon has not consumed. This depends on its head, which is untrusted. */
+/* Bytes that the daemon has not consumed. The daemon can falsify this, so do not trust it. */
 u32 pbft_ring_used(const struct pbft_ring *ring);
 /* Reserve @len bytes, which the caller must write but never read. NULL: the ring is full. */
 void *pbft_ring_reserve(struct pbft_ring *ring, u32 len);
 /* Make the first @len bytes of the reservation visible to the daemon. */
 void pbft_ring_publish(struct pbft_ring *ring, u32 len);
-/* Write a marker that the next task comes through the socket. False: the ring is full. */
+/* Tell the daemon to read the next message from its socket. Return false if the ring is full. */
 bool pbft_ring_announce(struct pbft_ring *ring);
 /* Wake the daemon for what was published: at once, or within some milliseconds. */
 void pbft_ring_wake(struct pbft_ring *ring, bool at_once);
 
 bool pbft_ring_has_answers(const struct pbft_ring *ring);
-/* Copy the first answer. Return its length, 0 if there is none, or -EBADMSG. */
+/* Copy the daemon's oldest answer to *@copy. Return its length, 0 if there is none, or -EBADMSG. */
 int pbft_ring_answer_get(struct pbft_ring *ring, struct pbft_ring_answer **copy);
-/* Release the space of the first answer, which has @len bytes. */
+/* Free the ring space of the daemon's oldest answer, which has @len bytes. */
 void pbft_ring_answer_pop(struct pbft_ring *ring, u32 len);
 
 #endif /* PBFT_DAEMON_RING_H */

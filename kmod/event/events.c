@@ -8,7 +8,7 @@
 #include "events.h"
 #include "status.h"
 
-#define EVENTS_MAX	64	/* a power of two */
+#define EVENTS_MAX	64	/* capacity of the event queue; a power of two */
 
 struct pbft_event_rec {
 	enum pbft_nl_event event;
@@ -71,8 +71,8 @@ static void event_work(struct work_struct *work)
 		rec = inst->event_head == inst->event_tail ? NULL :
 			&inst->event[inst->event_head % EVENTS_MAX];
 		/*
-		 * report the loss last, so that the status that listeners fetch is newer than all
-		 * events
+		 * report lost events only after the queue is empty, so that the status that
+		 * listeners then fetch is newer than all events
 		 */
 		lost = !rec && inst->event_lost;
 		if (lost)
@@ -82,7 +82,7 @@ static void event_work(struct work_struct *work)
 			genl_set_err(&pbft_genl_family, inst->net, 0, 0, -ENOBUFS);
 		if (!rec)
 			break;
-		/* The entry cannot be overwritten until event_head advances. */
+		/* Send without the lock: @rec cannot be overwritten until event_head advances. */
 		lost = event_send(inst, rec);
 		if (lost)
 			pbft_count(inst, PBFT_STAT_EVENTS_LOST);

@@ -6,7 +6,7 @@
 #include "instance.h"
 
 int pbft_events_init(struct pbft_instance *inst);
-/* Send what is queued, then free. May sleep. */
+/* Send the events that are still queued, then free the queue. May sleep. */
 void pbft_events_exit(struct pbft_instance *inst);
 
 /*

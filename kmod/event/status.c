@@ -15,7 +15,7 @@ void pbft_state_capture(const struct pbft_instance *inst,
 	pbft_differs(core, &now->differs);
 	now->state = now->st.stopped ? PBFT_STATE_STOPPED : PBFT_STATE_UP;
 	now->genesis = inst->conf.core.genesis;
-	/* the daemon's progress may still refer to an earlier target */
+	/* show the daemon's progress only if it is for the checkpoint that is being fetched now */
 	if (now->st.fetching && inst->daemon.progress.seq == now->st.fetch_target)
 		now->progress = inst->daemon.progress;
 }

@@ -9,9 +9,9 @@ struct pbft_state_now {
 	u32 state;		/* enum pbft_state */
 	u8 key_id;
 	bool genesis;
-	struct pbft_status st;	/* zero when down */
+	struct pbft_status st;	/* the core's status; all zero while the instance is down */
 	struct pbft_difference differs;	/* setting is NULL if no mismatch is known */
-	struct pbft_fetch_progress progress;	/* of st.fetch_target; total 0: not reported */
+	struct pbft_fetch_progress progress;	/* of the state transfer; total 0: not reported */
 	struct pbft_recovery_report recovery;
 };
 

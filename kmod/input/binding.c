@@ -11,7 +11,7 @@
 #include "event/events.h"
 #include "daemon/ring.h"
 
-/* End the binding, under inst->lock. Return the daemon's socket, which the caller must put. */
+/* Unbind the daemon, under inst->lock. Return its socket, which the caller must put. */
 static struct sock *unbind(struct pbft_instance *inst, struct pbft_core *core)
 {
 	struct pbft_daemon *d = &inst->daemon;
@@ -74,9 +74,9 @@ int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 out:
 	pbft_unlock_and_act(inst);
 	/*
-	 * A direct delivery for the previous binding may be in progress, and a new socket may have
-	 * the old one's port id. Such a delivery runs with bottom halves off, so it is over after a
-	 * grace period. No other begins until the daemon has answered a batch.
+	 * Wait for a send from softirq to the previous daemon, because a new socket may have the
+	 * old one's port id and would receive it. Such a send runs with bottom halves off, so it is
+	 * over after a grace period. No other begins until the new daemon has answered a batch.
 	 */
 	if (in_place)
 		synchronize_rcu();
@@ -110,9 +110,9 @@ void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed)
 int pbft_daemon_init(struct pbft_instance *inst)
 {
 	/*
-	 * Size the queue for the worst case. The core emits no batch beyond its window, but a state
-	 * transfer may move the window once while the daemon is slow, and checkpoint tasks lie
-	 * between the batches.
+	 * Size the daemon's queue for the worst case. The core emits no batch beyond its window,
+	 * but a state transfer may move the window once while the daemon is slow, and SNAPSHOT and
+	 * DISCARD messages lie between the batches.
 	 */
 	u32 places = roundup_pow_of_two(4 * inst->conf.core.l + 64);
 	struct pbft_daemon *d = &inst->daemon;

@@ -8,7 +8,10 @@
 #include "tx/replies.h"
 #include "tx/send.h"
 
-/* Move the messages that can share a GSO batch with @tx[0] right behind it. Return the total. */
+/*
+ * Move the messages that can share a GSO packet with @tx[0] right behind it. Return how many share
+ * it, @tx[0] included.
+ */
 static u32 group_for_gso(struct pbft_tx *tx, u32 count)
 {
 	u32 i, j, coupled = 1;
@@ -51,7 +54,8 @@ static void flush_queue(struct pbft_compat_bh_work *work)
 	memcpy(tx, inst->gso_queue.waiting, count * sizeof(*tx));
 	inst->gso_queue.count = 0;
 	inst->gso_queue.due = false;
-	pbft_gso_schedule(inst);	/* another processor may have begun the next burst */
+	/* Requeue this work if more requests arrived on another CPU. */
+	pbft_gso_schedule(inst);
 	spin_unlock(&inst->lock);
 
 	rcu_read_lock();

@@ -6,7 +6,7 @@
 #include "instance.h"
 
 void pbft_burst_init(struct pbft_instance *inst);
-/* The instance is down. When this returns, no message is queued. */
+/* Call this once the instance is down. It waits until the queued messages are sent or dropped. */
 void pbft_burst_stop(struct pbft_instance *inst);
 
 #endif /* PBFT_INPUT_BURST_H */

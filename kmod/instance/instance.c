@@ -88,7 +88,7 @@ out_free:
 	return ERR_PTR(err);
 }
 
-/* ---- nodes ------------------------------------------------------------------------------ */
+/* ---- changing the set of nodes -------------------------------------------- */
 
 struct pbft_nodes *pbft_instance_swap_nodes(struct pbft_instance *inst,
 					    struct pbft_nodes *nodes)
@@ -156,7 +156,7 @@ out_undo:
 	return err;
 }
 
-/* ---- up ------------------------------------------------------------------------------------ */
+/* ---- bringing an instance up and down ------------------------------------- */
 
 static void scratch_free(struct pbft_instance *inst)
 {
@@ -199,7 +199,7 @@ static int scratch_init(struct pbft_instance *inst)
 	return inst->replay ? 0 : -ENOMEM;
 }
 
-/* Create a core and register its clients. It is not published yet. */
+/* Create a core and register its clients. The caller publishes it in inst->core. */
 static struct pbft_core *core_create(struct pbft_instance *inst, bool genesis,
 				     bool restore)
 {
@@ -397,8 +397,8 @@ int pbft_instance_up(struct pbft_instance *inst, const struct pbft_up *up,
 		goto out_stop;
 	}
 	/*
-	 * make the first records durable, so that a restart after a crash finds that the replica
-	 * ran
+	 * make the first journal records durable before we receive, so that a restart after a crash
+	 * finds that the replica has run
 	 */
 	pbft_disk_flush(inst);
 	pbft_nodes_reset_routes(pbft_instance_nodes(inst));

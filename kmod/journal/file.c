@@ -17,7 +17,7 @@
 static DEFINE_MUTEX(media_mutex);
 static LIST_HEAD(media);
 
-/* An inode that is the same for all device nodes of a device, and for all links to a file. */
+/* Identify @file by an inode that all device nodes of a device, and all links to a file, share. */
 static const struct inode *file_io_inode(const struct file *file)
 {
 	return file->f_mapping->host;
@@ -68,7 +68,7 @@ static int file_io_write(void *arg, u64 off, const void *buf, u32 len)
 	loff_t pos = off;
 	ssize_t n;
 
-	/* A process that shares the descriptor can change these flags at any time. */
+	/* Check the flags again, because a process that shares the descriptor can change them. */
 	if (disk->file->f_flags & (O_APPEND | O_DIRECT))
 		return -EINVAL;
 	while (len) {

@@ -42,14 +42,17 @@ void pbft_disk_flush(struct pbft_instance *inst)
 		flush_work(&inst->disk->work);
 }
 
-/* ---- writing --------------------------------------------------------------------- */
+/* ---- writing records, in the journal's work item --------------------------- */
 
 static void log_failure(const struct pbft_disk *disk, const char *why)
 {
 	pr_err("instance %s: %s (error %d)\n", disk->inst->name, why, -disk->durable.io_err);
 }
 
-/* An unlinked file stays writable, so its loss would otherwise show only at the next start. */
+/*
+ * Log once if the journal's file has been deleted. It stays writable, so its loss would otherwise
+ * show only at the next start.
+ */
 static void report_unlinked(struct pbft_disk *disk)
 {
 	const struct file *file = disk->file;
@@ -111,7 +114,10 @@ static void finish_work(struct work_struct *work)
 	f->err = pbft_durable_down(&f->disk->durable, f->remembers);
 }
 
-/* Use a work item, because the calling task may have been killed and then cannot write. */
+/*
+ * Complete the journal at shutdown. Use a work item, because the calling task may have been killed
+ * and then cannot write.
+ */
 static const char *finish(struct pbft_disk *disk, const struct pbft_core *core)
 {
 	struct finish f = { .disk = disk, .remembers = pbft_knows_own_votes(core) };

@@ -18,9 +18,10 @@ struct pbft_disk {
 	u64 replayed;
 	bool torn;
 
-	/* peers have seen votes that the journal lacks; under inst->lock */
+	/* Peers have seen votes that the journal lacks. Protected by inst->lock. */
 	bool old;
-	bool unlinked;			/* its deletion has been logged; for the work item only */
+	/* We have logged that the file was deleted; work item only. */
+	bool unlinked;
 	struct work_struct work;
 	struct pbft_durable durable;
 };
@@ -43,7 +44,7 @@ int pbft_disk_open(struct pbft_instance *inst, struct file *file, u32 mode,
  */
 int pbft_disk_replay(struct pbft_disk *disk, struct pbft_core *core,
 		     const char **why);
-/* Prepare to accept the outputs of @core. Returns as pbft_disk_open(). */
+/* Prepare to journal the outputs of @core. Return 0, or -errno with a message in *@why. */
 int pbft_disk_start(struct pbft_disk *disk, struct pbft_core *core,
 		    const char **why);
 /*
@@ -56,7 +57,7 @@ const char *pbft_disk_close(struct pbft_instance *inst, const struct pbft_core *
 
 /* ---- under inst->lock ---------------------------------------------------------- */
 
-/* The rollback check has found that the replica's state is outdated. */
+/* Log and record that peers have seen votes which this replica's journal lacks. */
 void pbft_disk_outdated(struct pbft_instance *inst);
 
 /* May the core be given a message or a tick? False while too many records wait to be written. */
@@ -65,14 +66,17 @@ static inline bool pbft_disk_ready(const struct pbft_instance *inst)
 	return !inst->disk || pbft_durable_ready(&inst->disk->durable);
 }
 
-/* Return true if @out was queued or dropped; its references are then taken over. */
+/*
+ * Queue the core's output @out if it must wait for the journal. Return true if it was queued or
+ * dropped, which takes over its references, and false if the caller must carry it out now.
+ */
 static inline bool pbft_disk_enqueue(struct pbft_instance *inst, struct pbft_core *core,
 				     struct pbft_out *out)
 {
 	return inst->disk && pbft_durable_enqueue(&inst->disk->durable, core, out);
 }
 
-/* Dequeue the next output that may be released. */
+/* Dequeue the next output whose journal records are durable. Return false if there is none. */
 static inline bool pbft_disk_next(struct pbft_instance *inst, struct pbft_out *out)
 {
 	return inst->disk && pbft_durable_next(&inst->disk->durable, out);
@@ -92,7 +96,7 @@ void pbft_disk_flush(struct pbft_instance *inst);
 
 /* ---- the file (file.c) ---------------------------------------------------- */
 
-/* Validate @file, claim it as disk->file and fill in @io. Returns as pbft_disk_open(). */
+/* Check @file, reserve it for this instance and fill in @io. Return 0, or -errno with *@why set. */
 int pbft_disk_file_open(struct pbft_disk *disk, struct file *file, struct pbft_journal_io *io,
 			const char **why);
 void pbft_disk_file_close(struct pbft_disk *disk);
@@ -107,7 +111,7 @@ struct pbft_disk_now {
 	struct pbft_journal_stats stats;
 };
 
-/* Under inst->lock. */
+/* Copy the journal's status to @now. Under inst->lock. */
 void pbft_disk_show(const struct pbft_instance *inst, struct pbft_disk_now *now);
 int pbft_disk_put(struct sk_buff *skb, const struct pbft_disk_now *now);
 

@@ -26,7 +26,10 @@
 #define CIPHER_SIMD	"__gcm(aes)"
 #define PAGES_MAX	(DIV_ROUND_UP(PBFT_MTU_MAX, PAGE_SIZE) + 1)
 
-/* Set by pbft_aead_check(), because asking for a missing algorithm runs modprobe each time. */
+/*
+ * Does the kernel have CIPHER_SIMD? Cached, because asking for a missing one runs modprobe each
+ * time.
+ */
 static bool have_simd;
 
 static struct crypto_aead *tfm_new(bool simd, const u8 *key)
@@ -56,7 +59,7 @@ int pbft_aead_check(void)
 	crypto_free_aead(tfm);
 	if (!IS_ENABLED(CONFIG_X86) || READ_ONCE(have_simd))
 		return 0;
-	/* The crypto API does not look for a faster module if it has the generic AES built in. */
+	/* Load AES-NI ourselves: the crypto API looks for no module if generic AES is built in. */
 	request_module("crypto-aes");
 	tfm = tfm_new(true, probe);
 	if (tfm == ERR_PTR(-ENOMEM))
@@ -126,8 +129,8 @@ static int run(const struct pbft_traffic *t, struct scatterlist *sg, u32 len, co
 	int err;
 
 	/*
-	 * The generic implementation puts its request context into a scatterlist, so it cannot be
-	 * on the stack.
+	 * The generic GCM puts its request context into a scatterlist, so a request that has one
+	 * cannot be on the stack.
 	 */
 	if (crypto_aead_reqsize(tfm))
 		req = aead_request_alloc(tfm, GFP_ATOMIC);
@@ -144,7 +147,7 @@ static int run(const struct pbft_traffic *t, struct scatterlist *sg, u32 len, co
 	return err;
 }
 
-/* Not inlined, so that the usual case does not pay for this large stack frame. */
+/* Like run(), for vmalloc memory. Not inlined, to keep its large stack frame off the usual path. */
 static noinline int run_vmalloc(const struct pbft_traffic *t, u8 *data, u32 size, u32 len,
 				const u8 *nonce, bool encrypt)
 {

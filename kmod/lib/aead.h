@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A traffic key: AES-256-GCM for one direction, generation and period (shared/crypt.h). */
+/* An AES-256-GCM key for one direction, key generation and period of time: see shared/crypt.h. */
 #ifndef PBFT_LIB_AEAD_H
 #define PBFT_LIB_AEAD_H
 
@@ -11,15 +11,15 @@ struct crypto_aead;
 
 struct pbft_traffic {
 	u32 period;
-	struct crypto_aead *tfm;	/* synchronous in any context */
-	struct crypto_aead *simd;	/* faster, but only where SIMD is usable; or NULL */
-	/* Only for sending. */
+	struct crypto_aead *tfm;	/* usable in any context */
+	struct crypto_aead *simd;	/* faster, but needs may_use_simd(); or NULL */
+	/* The inputs from which nonces are derived. Only keys that encrypt have them. */
 	siphash_key_t nonce_key;
 	atomic_t counter;
 	struct rcu_work free_work;
 };
 
-/* Does this kernel have the cipher? Return 0, -ENOMEM or -EOPNOTSUPP. May sleep. */
+/* Does this kernel provide gcm(aes)? Return 0, -ENOMEM or -EOPNOTSUPP. May sleep. */
 int pbft_aead_check(void);
 
 /*
@@ -39,7 +39,7 @@ void pbft_traffic_free_rcu(struct pbft_traffic *t);
 bool pbft_encrypt(struct pbft_traffic *t, void *msg, u32 len, u32 receiver);
 /*
  * Decrypt in place a datagram that has passed pbft_crypt_check(). Return PBFT_OK, PBFT_DROP_MAC or
- * PBFT_DROP_NOMEM. After a failure only its header is intact. Context as above.
+ * PBFT_DROP_NOMEM. After a failure only its header is intact. Any context.
  */
 enum pbft_drop pbft_decrypt(const struct pbft_traffic *t, void *data,
 			    const struct pbft_crypt_head *h);

@@ -30,7 +30,7 @@ static const char *format(struct netlink_ext_ack *extack, const char *fmt,
 static struct {
 	spinlock_t lock;
 	unsigned int next;
-	unsigned long used[TEXTS];	/* jiffies */
+	unsigned long used[TEXTS];	/* when each text was last handed out, in jiffies */
 	char text[TEXTS][TEXT_LEN];
 } pool = { .lock = __SPIN_LOCK_UNLOCKED(pool.lock) };
 
@@ -45,7 +45,7 @@ static const char *format(struct netlink_ext_ack *extack, const char *fmt,
 	i = pool.next;
 	if (!pool.used[i] || time_after(jiffies, pool.used[i] + TEXT_REUSE_DELAY)) {
 		pool.next = (i + 1) % TEXTS;
-		pool.used[i] = jiffies | 1;	/* 0: never */
+		pool.used[i] = jiffies | 1;	/* never 0, which means unused */
 		vsnprintf(pool.text[i], TEXT_LEN, fmt, args);
 		text = pool.text[i];
 	}

@@ -13,7 +13,7 @@ __printf(4, 5)
 int pbft_refuse(struct netlink_ext_ack *extack, const struct nlattr *attr,
 		int err, const char *fmt, ...);
 
-/* The same with an unformatted message of any length, which must have static lifetime. */
+/* Like pbft_refuse(), but @text is not formatted, may have any length, and must be static. */
 int pbft_refuse_text(struct netlink_ext_ack *extack, const struct nlattr *attr,
 		     int err, const char *text);
 

@@ -115,7 +115,7 @@ void pbft_key_free_rcu(struct pbft_key *key)
 {
 	if (!key)
 		return;
-	/* Crypto transforms are not to be freed in a softirq. */
+	/* Free from a work item, because crypto transforms must not be freed in a softirq. */
 	INIT_RCU_WORK(&key->free_work, free_work_fn);
 	queue_rcu_work(pbft_wq, &key->free_work);
 }

@@ -18,7 +18,8 @@ struct pbft_key {
 	u8 id;			/* key generation, as in the message header */
 	struct crypto_shash *tfm;	/* NULL: use SipHash with the key @sip */
 	struct pbft_siphash_key sip;
-	struct pbft_traffic __rcu *traffic[PBFT_TRAFFIC_SLOTS];	/* see peer/traffic.h */
+	/* The encryption keys of the same direction and generation: see peer/traffic.h. */
+	struct pbft_traffic __rcu *traffic[PBFT_TRAFFIC_SLOTS];
 	struct rcu_work free_work;
 };
 
@@ -40,7 +41,7 @@ void pbft_key_free(struct pbft_key *key);
 /* Free @key, which may be NULL, from a work item after an RCU grace period. */
 void pbft_key_free_rcu(struct pbft_key *key);
 
-/* Any context. Return 0, or -errno when the algorithm failed. */
+/* Compute the MAC of @data. Any context. Return 0, or -errno if the algorithm failed. */
 int pbft_mac(const struct pbft_key *key, const void *data, u32 len,
 	     u8 mac[PBFT_MAC_LEN]);
 bool pbft_mac_ok(const struct pbft_key *key, const void *data, u32 len,

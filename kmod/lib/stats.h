@@ -11,26 +11,26 @@ struct sk_buff;
 
 enum pbft_stat {
 	PBFT_STAT_RX_PACKETS,	/* datagrams received */
-	PBFT_STAT_RX_BYTES,	/* of UDP payload */
+	PBFT_STAT_RX_BYTES,	/* bytes of UDP payload received */
 	PBFT_STAT_TX_PACKETS,
 	PBFT_STAT_TX_BYTES,
 	PBFT_STAT_TX_REPLIES_JOINED,	/* replies that shared a packet with an earlier one */
 	PBFT_STAT_TX_NO_ROUTE,
-	PBFT_STAT_TX_NO_ADDRESS,	/* a client that has not sent HELLO, or is gone */
+	PBFT_STAT_TX_NO_ADDRESS,	/* not sent: the client sent no HELLO, or was removed */
 	PBFT_STAT_TX_NO_KEY,
 	PBFT_STAT_TX_NOMEM,
-	PBFT_STAT_HELLO_STALE,	/* HELLO not newer than the last */
+	PBFT_STAT_HELLO_STALE,	/* HELLOs ignored or refused as not the newest */
 	PBFT_STAT_INNER_BAD,	/* embedded requests whose MAC is invalid for us */
 	PBFT_STAT_KEY_CHANGES,	/* peers seen to use a new key generation */
-	PBFT_STAT_DAEMON_MESSAGES,	/* delivered to the daemon */
-	PBFT_STAT_DAEMON_DIRECT,	/* sent to its socket without the work item */
-	PBFT_STAT_DAEMON_RING,	/* delivered through the ring */
-	PBFT_STAT_DAEMON_RING_ANSWERS,	/* taken from the answer ring */
-	PBFT_STAT_DAEMON_STALLS,	/* its socket or ring was full, or out of memory */
-	PBFT_STAT_READS_CACHED,	/* READs that the daemon did not have to answer */
-	PBFT_STAT_PEER_SENT,	/* datagrams for other daemons */
+	PBFT_STAT_DAEMON_MESSAGES,	/* messages delivered to the daemon */
+	PBFT_STAT_DAEMON_DIRECT,	/* of those, sent to its socket directly from softirq */
+	PBFT_STAT_DAEMON_RING,	/* of those, written to its shared-memory ring */
+	PBFT_STAT_DAEMON_RING_ANSWERS,	/* the daemon's answers read from shared memory */
+	PBFT_STAT_DAEMON_STALLS,	/* retries: daemon's socket or ring full, or no memory */
+	PBFT_STAT_READS_CACHED,	/* READs answered from the cache, without the daemon */
+	PBFT_STAT_PEER_SENT,	/* datagrams sent from our daemon to other daemons */
 	PBFT_STAT_PEER_RECEIVED,
-	PBFT_STAT_PEER_LOST,	/* dropped: queue full or no daemon bound */
+	PBFT_STAT_PEER_LOST,	/* their datagrams dropped: queue full, or no daemon */
 	PBFT_STAT_EVENTS_LOST,
 	PBFT_STAT_MAX
 };
@@ -41,12 +41,12 @@ struct pbft_stats {
 };
 
 struct pbft_peer_stats {
-	atomic_long_t rx;	/* authentic messages */
+	atomic_long_t rx;	/* authentic messages received from the peer */
 	atomic_long_t tx;
 	atomic_long_t drop[PBFT_DROP_MAX];
 };
 
-/* Each counter is a nested attribute @attr that holds PBFT_COUNTER_A_NAME and _VALUE. */
+/* Add counters to @skb, each as a nested attribute @attr with PBFT_COUNTER_A_NAME and _VALUE. */
 int pbft_counter_put(struct sk_buff *skb, int attr, const char *prefix,
 		     const char *name, u64 value);
 int pbft_stats_put(struct sk_buff *skb, int attr,

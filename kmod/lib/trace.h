@@ -126,7 +126,7 @@ PBFT_TRACE_MESSAGE(pbft_view_change);
 PBFT_TRACE_MESSAGE(pbft_new_view);
 PBFT_TRACE_MESSAGE(pbft_other);
 
-/* A REQUEST comes in or a REPLY goes out. @hdr begins a whole message of any type. */
+/* Fires when a REQUEST comes in or a REPLY goes out. @hdr may begin a whole message of any type. */
 TRACE_EVENT_CONDITION(pbft_operation,
 	TP_PROTO(const struct pbft_instance *inst, bool out, const struct pbft_hdr *hdr),
 	TP_ARGS(inst, out, hdr),
@@ -185,7 +185,7 @@ TRACE_EVENT(pbft_drop,
 		  pbft_trace_drop_name(__entry->reason))
 );
 
-/* The core asks the application for something (enum pbft_out_type). */
+/* The core asks the application to do something; @type is an enum pbft_out_type. */
 TRACE_EVENT(pbft_task,
 	TP_PROTO(const struct pbft_instance *inst, u8 type, u64 seq),
 	TP_ARGS(inst, type, seq),

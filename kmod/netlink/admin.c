@@ -183,7 +183,9 @@ static int nl_up(struct sk_buff *skb, struct genl_info *info)
 	static const struct pbft_command up = { .run = do_up, .waits = true };
 	static const struct pbft_command refuse = { .run = refuse_up };
 
-	/* netlink_capable() also checks who opened the socket, in case it was passed on */
+	/*
+	 * use netlink_capable(), which also checks who opened the socket, in case it was passed on
+	 */
 	return pbft_genl_command(skb, info, netlink_capable(skb, CAP_NET_ADMIN) ? &up : &refuse);
 }
 
@@ -222,7 +224,7 @@ static int nl_checkpoint(struct sk_buff *skb, struct genl_info *info)
 	return pbft_genl_command(skb, info, &force);
 }
 
-/* ---- the family -------------------------------------------------------------------- */
+/* ---- the command table of the generic netlink family ---------------------- */
 
 /* policy.c defines the attributes that each command accepts. */
 #define ACCEPTS(_name) \

@@ -22,10 +22,10 @@
 
 struct deferred_cmd {
 	const struct pbft_command *command;
-	/* the message; we hold a reference to its sender's socket */
+	/* The command's message. We hold a reference to its sender's socket. */
 	struct sk_buff *skb;
 	struct sock *kernel;		/* the kernel socket that received it */
-	struct genl_info info;		/* we hold a reference to its namespace */
+	struct genl_info info;		/* we hold a reference to its network namespace */
 	struct netlink_ext_ack extack;
 	struct nlattr *attrs[PBFT_A_MAX + 1];
 };
@@ -48,7 +48,7 @@ struct pbft_instance *pbft_genl_instance(struct genl_info *info, int *err)
 	return inst;
 }
 
-/* Under pbft_net.mutex. */
+/* Look up the instance that the command names, and run the command. Under pbft_net.mutex. */
 static int command_run(struct sk_buff *skb, struct genl_info *info,
 		       const struct pbft_command *command)
 {
@@ -63,7 +63,7 @@ static int command_run(struct sk_buff *skb, struct genl_info *info,
 	return command->run(skb, info, inst);
 }
 
-/* Run the command, and wait as long as that takes. */
+/* Take pbft_net.mutex, however long that takes, and run the command. */
 static int run_blocking(struct sk_buff *skb, struct genl_info *info,
 			const struct pbft_command *command)
 {
@@ -80,7 +80,7 @@ static void answer(struct deferred_cmd *l, int err)
 {
 	if (!err && !(l->info.nlhdr->nlmsg_flags & NLM_F_ACK))
 		return;
-	/* netlink_ack() sends from skb->sk; the message is not charged to that socket */
+	/* netlink_ack() sends from skb->sk, so set it briefly, without charging that socket */
 	l->skb->sk = l->kernel;
 	netlink_ack(l->skb, (struct nlmsghdr *)l->info.nlhdr, err, &l->extack);
 	l->skb->sk = NULL;
@@ -137,13 +137,13 @@ static bool run_deferred(struct sk_buff *skb, struct genl_info *info,
 	struct file *file;
 	struct deferred_cmd *l;
 
-	/* later messages in the same datagram must not overtake this command */
+	/* do not defer if more commands follow in this datagram, because they would overtake it */
 	if (skb->len > NLMSG_ALIGN(info->nlhdr->nlmsg_len))
 		return false;
 	l = deferred_new(skb, info, command);
 	if (!l)
 		return false;
-	/* parse again: generic netlink has validated the attributes, but frees its table */
+	/* parse the attributes again, because generic netlink frees its table when we return */
 	if (nlmsg_parse_deprecated(info->nlhdr, GENL_HDRLEN, l->attrs, PBFT_A_MAX, NULL, NULL))
 		goto out;
 	file = anon_inode_getfile("[pbft]", &deferred_ops, l, O_RDWR);

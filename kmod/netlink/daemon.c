@@ -13,7 +13,7 @@
 #include "daemon/ring.h"
 #include "lib/trace.h"
 
-/* ---- binding ------------------------------------------------------------------- */
+/* ---- BIND: a daemon attaches to an instance ------------------------------- */
 
 static int refuse_bind(struct genl_info *info, int err)
 {
@@ -88,7 +88,7 @@ static int bind(struct sk_buff *skb, struct genl_info *info,
 				   "no memory for the answer");
 	}
 
-	/* Hold deliver_mutex, so that the reply precedes the first task of the new binding. */
+	/* Hold deliver_mutex, so that the daemon gets BIND's reply before its first batch. */
 	mutex_lock(&inst->deliver_mutex);
 	err = pbft_daemon_bind(inst, info->snd_portid, NETLINK_CB(skb).sk, &head,
 			       nla_get_flag(info->attrs[PBFT_A_TENTATIVE]), ring);
@@ -102,7 +102,8 @@ static int bind(struct sk_buff *skb, struct genl_info *info,
 	}
 	mutex_unlock(&inst->deliver_mutex);
 	/*
-	 * Another thread may have closed the socket, and its notifier may have run before we bound.
+	 * Unbind again if another thread has closed the socket, because its release notifier may
+	 * have run before we bound. The barrier orders the binding before the check.
 	 */
 	smp_mb();
 	if (!err && sock_flag(NETLINK_CB(skb).sk, SOCK_DEAD))
@@ -120,7 +121,7 @@ int pbft_genl_bind(struct sk_buff *skb, struct genl_info *info)
 	return pbft_genl_command(skb, info, &command);
 }
 
-/* ---- answers ---------------------------------------------------------------------- */
+/* ---- the daemon's answers ------------------------------------------------- */
 
 /* The instance that PBFT_A_ID names, or NULL. Under RCU. */
 static struct pbft_instance *instance_by_id(struct genl_info *info)
@@ -137,7 +138,7 @@ struct answer {
 	const struct pbft_fetch_progress *progress;
 	const struct pbft_recovery_report *recovery;
 	const struct pbft_nl_usage *usage;
-	struct pbft_answer results;	/* EXECUTED and READ_DONE */
+	struct pbft_answer results;	/* the contents of an EXECUTED or READ_DONE */
 };
 
 static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
@@ -171,7 +172,7 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		pbft_monitor_usage(inst->monitor, now, a->usage);
 		return 0;
 	case PBFT_CMD_RECOVERY:
-		pbft_cache_invalidate(cache);	/* a recovery may have repaired pages */
+		pbft_cache_invalidate(cache);	/* a recovery may have changed the state */
 		pbft_recovery_report(inst, core, a->recovery);
 		err = 0;
 		break;
@@ -183,9 +184,9 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 }
 
 /*
- * Was an earlier answer lost? Before the daemon answers through the socket, it sends
+ * Was an earlier message of the daemon lost? Before the daemon answers through the socket, it sends
  * PBFT_CMD_ANSWERS to make us drain its answer ring. So answers that are still in the ring mean
- * that this message was lost.
+ * that its PBFT_CMD_ANSWERS was lost.
  */
 static bool follows_lost(const struct pbft_daemon *d, const struct answer *a)
 {
@@ -196,7 +197,7 @@ static bool follows_lost(const struct pbft_daemon *d, const struct answer *a)
 /* Apply an answer, which must come from the socket that is bound to the instance. */
 static int answer(struct genl_info *info, const struct answer *a)
 {
-	/* The array of attributes ends with the last one that the command accepts. */
+	/* ANSWERS does not accept PBFT_A_SEQ, so its attrs array is too short to index by it. */
 	const struct nlattr *seq = a->cmd == PBFT_CMD_ANSWERS ? NULL : info->attrs[PBFT_A_SEQ];
 	struct pbft_instance *inst;
 	struct pbft_core *core;
@@ -243,7 +244,7 @@ static int answer(struct genl_info *info, const struct answer *a)
 			   "unexpected answer from the daemon: the instance stops");
 }
 
-/* Every answer names the instance, and all but ANSWERS a sequence number. */
+/* Parse what all answers have: the instance's id and, except in ANSWERS, a sequence number. */
 static int answer_head(struct genl_info *info, u8 cmd, struct answer *a)
 {
 	if (!info->attrs[PBFT_A_ID])
@@ -290,7 +291,7 @@ static int hints_parse(struct genl_info *info, u16 type, struct pbft_answer *a)
 static int result_parse(struct genl_info *info, const struct nlattr *attr,
 			struct pbft_result *res)
 {
-	/* The policy guarantees that the fixed part is present. */
+	/* The netlink policy guarantees that @attr is as long as struct pbft_nl_result. */
 	u32 status = pbft_result_decode(attr, res);
 
 	if (status > PBFT_ST_APP_ERROR)
@@ -405,7 +406,7 @@ int pbft_genl_state_installed(struct sk_buff *skb, struct genl_info *info)
 	return answer_digest(info, PBFT_CMD_STATE_INSTALLED);
 }
 
-/* ---- progress ------------------------------------------------------------------------ */
+/* ---- reports of progress and storage usage -------------------------------- */
 
 /* Progress is only displayed, so an invalid report is rejected without stopping the instance. */
 int pbft_genl_fetch_progress(struct sk_buff *skb, struct genl_info *info)
@@ -453,7 +454,7 @@ static u32 number(const struct nlattr *attr)
 	return attr ? nla_get_u32(attr) : 0;
 }
 
-/* The policy has validated each nested attribute. */
+/* Parse the daemon's report on a recovery. The netlink policy has validated each attribute. */
 static int recovery_parse(struct genl_info *info, struct pbft_recovery_report *r)
 {
 	struct nlattr *nest = info->attrs[PBFT_A_RECOVERY];
@@ -499,7 +500,7 @@ int pbft_genl_recovery(struct sk_buff *skb, struct genl_info *info)
 	return answer(info, &a);
 }
 
-/* ---- reads ------------------------------------------------------------------------- */
+/* ---- the daemon's answers to READs ---------------------------------------- */
 
 int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info)
 {

@@ -20,7 +20,7 @@ struct pbft_command {
 	bool waits;	/* may wait for disk I/O */
 };
 
-/* Run @command from a generic netlink handler, which must return the result. */
+/* Run @command, now or deferred (command.c). The calling netlink handler must return our result. */
 int pbft_genl_command(struct sk_buff *skb, struct genl_info *info,
 		    const struct pbft_command *command);
 
@@ -39,7 +39,7 @@ int pbft_genl_read_done(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_answers(struct sk_buff *skb, struct genl_info *info);
 int pbft_genl_usage(struct sk_buff *skb, struct genl_info *info);
 
-/* health.c */
+/* health.c: SURVEY */
 int pbft_genl_health_query(struct sk_buff *skb, struct genl_info *info);
 
 /* get.c: GET */

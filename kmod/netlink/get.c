@@ -9,7 +9,10 @@
 #include "journal/journal.h"
 #include "family.h"
 
-/* Size estimates: a node with all its counters, a node without them, and everything else. */
+/*
+ * Estimated bytes in a reply for a replica with its counters, for a client without, and for the
+ * rest.
+ */
 #define NODE_SIZE	1024
 #define CLIENT_SIZE	88
 #define REST_SIZE	8192
@@ -61,7 +64,8 @@ static int peer_put(struct sk_buff *skb, struct pbft_peer *peer, bool counters)
 				     peer->public_key))
 		return -EMSGSIZE;
 	/*
-	 * The newest generation that the peer has used. With raw keys, SET determines it instead.
+	 * Report the newest key generation that the peer has used. Omit it with raw keys, whose
+	 * generation the administrator sets.
 	 */
 	if (peer->derived &&
 	    nla_put_u8(skb, PBFT_NODE_A_KEY_ID, READ_ONCE(peer->rx_gen)))
@@ -132,7 +136,7 @@ static int nodes_put(struct sk_buff *skb, struct pbft_instance *inst,
 	return 0;
 }
 
-/* ---- one instance ----------------------------------------------------------------- */
+/* ---- a GET for one instance ----------------------------------------------- */
 
 static int get(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
@@ -170,9 +174,9 @@ int pbft_genl_get(struct sk_buff *skb, struct genl_info *info)
 struct dump_at {
 	unsigned long id;	/* id of the current instance */
 	unsigned long next;	/* id of its next node */
-	bool only;		/* dump only this instance */
-	bool nodes;		/* its status and configuration have been sent */
-	bool begun;		/* the first call is over, so generic netlink's lock is not held */
+	bool only;		/* the request named an instance, so dump no other */
+	bool nodes;		/* the instance's status has been sent, and its nodes come next */
+	bool begun;		/* not the first call, which holds generic netlink's lock */
 };
 
 #define DUMP_AT(cb) ((struct dump_at *)(cb)->ctx)
@@ -268,9 +272,9 @@ static int dump_one(struct sk_buff *skb, struct netlink_callback *cb,
 }
 
 /*
- * The holder of the mutex may be waiting for a disk. The first part of a dump is built under the
- * generic netlink lock (see command.c), and later parts while the receiver reads. So the first part
- * only tries the mutex, and is empty if that fails.
+ * Take pbft_net.mutex for one part of a dump. Its holder may be waiting for a disk. The first part
+ * of a dump is built under the generic netlink lock (see command.c), and later parts while the
+ * receiver reads. So the first part only tries the mutex, and is empty if that fails.
  */
 static bool dump_lock(struct pbft_net *pn, struct dump_at *at)
 {

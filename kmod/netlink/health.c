@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
-/* PBFT_CMD_SURVEY: the last REPORT of each replica. */
+/* PBFT_CMD_SURVEY: returns the last health REPORT of each replica, and asks for new ones. */
 #include "family.h"
 #include "rx/health.h"
 
-/* Under inst->lock. */
+/* Add the replicas' health reports and our latency histograms to @msg. Under inst->lock. */
 static int health_put(struct sk_buff *msg, struct pbft_monitor *w, const struct pbft_core *core,
 		      u64 now)
 {

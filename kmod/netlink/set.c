@@ -15,7 +15,7 @@
 #include "family.h"
 #include "set.h"
 
-/* ---- building ------------------------------------------------------------- */
+/* ---- building and validating the new configuration ------------------------ */
 
 static int private_key_check(struct pbft_setup *s)
 {
@@ -101,7 +101,7 @@ static int setup_parse(struct pbft_setup *s)
 	return err;
 }
 
-/* ---- committing ----------------------------------------------------------- */
+/* ---- replacing the old configuration -------------------------------------- */
 
 static int setup_check_up(struct pbft_setup *s)
 {

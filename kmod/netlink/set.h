@@ -15,9 +15,9 @@ struct pbft_change {
 
 struct pbft_setup {
 	struct genl_info *info;
-	struct pbft_instance *inst;	/* NULL: to be created */
+	struct pbft_instance *inst;	/* the instance to change; NULL: it is to be created */
 	struct pbft_conf conf;
-	struct pbft_nodes *nodes;	/* NULL: the nodes are unchanged */
+	struct pbft_nodes *nodes;	/* the new table of nodes; NULL: they are unchanged */
 	bool same_identity;		/* the keys of the existing nodes remain valid */
 	struct pbft_change *change;
 	u32 n_changes;
@@ -28,7 +28,7 @@ static inline bool pbft_is_node(const struct nlattr *attr)
 	return nla_type(attr) == PBFT_A_REPLICA || nla_type(attr) == PBFT_A_CLIENT;
 }
 
-/* How many nodes of each kind the message has. */
+/* Count the replicas and the clients that the SET message lists. */
 void pbft_setup_count(const struct pbft_setup *s, u32 *replicas, u32 *clients);
 /* Build the node table; s->conf is already validated. Return 0, or -errno with the extack set. */
 int pbft_setup_nodes(struct pbft_setup *s, u32 count);

@@ -181,7 +181,7 @@ int pbft_conf_put(struct sk_buff *skb, const struct pbft_conf *conf)
 	int err;
 
 	for (f = fields; f < fields + ARRAY_SIZE(fields); f++) {
-		if (f->attr == PBFT_A_SELF)	/* reported with the status instead */
+		if (f->attr == PBFT_A_SELF)	/* pbft_state_put() adds this attribute */
 			continue;
 		value = conf_field_get(conf, f);
 		err = f->size == sizeof(u64) ?

@@ -11,7 +11,7 @@ void pbft_conf_default(struct pbft_conf *conf);
 void pbft_conf_parse(struct pbft_conf *conf, struct genl_info *info);
 /* Validate limits and consistency. Return 0, or -errno with the extack set. */
 int pbft_conf_check(const struct pbft_conf *conf, struct genl_info *info);
-/* The name of the first setting that differs and must not change while up, or NULL. */
+/* Name the first setting that differs and cannot change while the instance is up; NULL: none. */
 const char *pbft_conf_differs(const struct pbft_conf *a,
 			      const struct pbft_conf *b);
 /* Do both identities derive the same keys? */

@@ -17,7 +17,7 @@
 struct node_spec {
 	u32 id;
 	bool replica;
-	const struct nlattr *attr;	/* the nest, for extack */
+	const struct nlattr *attr;	/* the node's nested attribute, for error messages */
 	struct nlattr *a[PBFT_NODE_A_MAX + 1];
 	union pbft_addr addr;
 };
@@ -151,7 +151,7 @@ static int keys_check(struct pbft_setup *s, const struct node_spec *node)
 
 /* ---- peers ------------------------------------------------------------------------------- */
 
-/* The existing peer, if its keys are still valid for this node. */
+/* Return the instance's existing peer for @node if its keys stay valid, or NULL. */
 static struct pbft_peer *reusable_peer(struct pbft_setup *s,
 				       const struct node_spec *node)
 {
@@ -354,7 +354,7 @@ static int nodes_complete(struct pbft_setup *s)
 	if (!s->conf.listen.family)
 		return pbft_refuse(s->info->extack, NULL, -EINVAL,
 				   "replica %u, the local one, is missing", self);
-	/* There are n entries, all in range and distinct, so this loop is only a safeguard. */
+	/* The caller has seen n distinct replica ids below n, so this loop is only a safeguard. */
 	for (i = 0; i < s->nodes->n; i++) {
 		if (i != self && !s->nodes->replica[i])
 			return pbft_refuse(s->info->extack, NULL, -EINVAL,

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Pairwise keys from Curve25519 key pairs, as core/base/kdf.h defines them, and the slots that hold
- * them. Only a peer's own messages advance its generation. The slots hold the newest generation
- * that it has used and the next one, so that a key rotation loses no message; rx/receive.c handles
- * longer jumps. An old generation is never accepted again.
+ * them. Each rotation of a node's keys begins a new generation, and only a peer's own messages
+ * advance the one that we expect. The slots hold the newest generation that it has used and the
+ * next one, so that a key rotation loses no message; rx/receive.c handles longer jumps. An old
+ * generation is never accepted again.
  */
 #include <linux/err.h>
 #include <linux/slab.h>
@@ -59,7 +60,7 @@ static bool shared_secret(u8 shared[PBFT_KEY_LEN],
 #endif
 }
 
-/* HMAC-SHA256 with a key no longer than a block; only for derivation. */
+/* HMAC-SHA256 for key derivation. It supports only keys of PBFT_KEY_LEN bytes. */
 static void kdf_hmac(struct pbft_digest *out, const u8 key[PBFT_KEY_LEN],
 		     const void *data, size_t len)
 {

@@ -143,7 +143,10 @@ struct pbft_peer *pbft_peer_of_sender(const struct pbft_nodes *nodes, u32 id)
 	return pbft_peer_find(nodes, pbft_subclient_owner(id));
 }
 
-/* A sub-client gets no route cache, because dst_cache_init() allocates for every CPU. */
+/*
+ * Allocate a sub-client, which shares @owner's keys. It gets no route cache, because
+ * dst_cache_init() allocates for every CPU.
+ */
 static struct pbft_peer *sub_new(struct pbft_peer *owner, u32 id)
 {
 	struct pbft_peer *sub = kzalloc(sizeof(*sub), GFP_ATOMIC | __GFP_NOWARN);

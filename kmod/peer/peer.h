@@ -16,12 +16,12 @@
 #include "lib/stats.h"
 #include "lib/mac.h"
 
-/* Limits on the messages that one peer may have queued for the work item. */
+/* Limits on the messages of one peer that may wait for the receive work item (rx/queue.c). */
 #define PBFT_PEER_QUEUE_MAX	32
 #define PBFT_PEER_QUEUE_BYTES	(2 * PBFT_MSG_MAX)
 
 union pbft_addr {
-	sa_family_t family;	/* AF_UNSPEC: none */
+	sa_family_t family;	/* AF_UNSPEC: no address is known */
 	struct sockaddr_in in;
 	struct sockaddr_in6 in6;
 };
@@ -44,11 +44,12 @@ struct pbft_peer {
 	u32 id;
 	refcount_t refs;
 	/*
-	 * A sub-client (core/base/subclient.h) has only an address and reassembly slots. It uses
-	 * its owner's keys and reference count, and is freed with it.
+	 * A sub-client (core/base/subclient.h) is one of several processes that share a client's
+	 * key. It has only an address and reassembly slots. It uses the keys and reference count of
+	 * that client, its owner, and is freed with it.
 	 */
 	struct pbft_peer *owner;	/* NULL unless this is a sub-client */
-	struct pbft_peer **subs;	/* by index; allocated on first use; under @lock */
+	struct pbft_peer **subs;	/* sub-clients by index, or NULL; under @lock */
 
 	/*
 	 * Two key generations for each direction. Readers use RCU, and writers hold the instance's
@@ -56,24 +57,25 @@ struct pbft_peer {
 	 */
 	struct pbft_key __rcu *rx[2];
 	struct pbft_key __rcu *tx[2];
-	u8 rx_gen;		/* the newest generation seen in an authentic message */
+	u8 rx_gen;		/* newest key generation in an authentic message from it */
 	bool rx_known;		/* at least one authentic message has been seen */
-	bool rx_moved;		/* rx_gen has changed: derive the next key */
-	bool period_ended;	/* its encryption keys are for a past period: see traffic.c */
-	unsigned long learn_after;	/* jiffies: earliest next try of an unknown generation */
+	bool rx_moved;		/* rx_gen has risen, so the next generation must be derived */
+	bool period_ended;	/* its encryption keys have expired: see traffic.c */
+	/* Jiffies before which we derive no unexpected key for it. */
+	unsigned long learn_after;
 
 	bool derived;		/* keys are derived from @shared; otherwise they are raw */
 	u8 public_key[PBFT_KEY_LEN];	/* valid if @derived */
 	u8 shared[PBFT_KEY_LEN];
 
-	spinlock_t lock;	/* protects the fields up to dst */
+	spinlock_t lock;	/* protects the fields from here to @dst */
 	union pbft_addr addr;
 	struct pbft_hello_state last_hello;	/* a client's newest HELLO, which set addr */
 	struct pbft_reasm *reasm;	/* allocated with the first fragment */
-	struct dst_cache dst;	/* per CPU; bottom halves off */
+	struct dst_cache dst;	/* cached route; per CPU, so used with bottom halves off */
 
-	atomic_t queued, queued_bytes;	/* messages queued for the receive work item */
-	atomic_t daemon_queued;	/* datagrams waiting for the daemon */
+	atomic_t queued, queued_bytes;	/* its messages waiting in inst->queue */
+	atomic_t daemon_queued;	/* its datagrams waiting for our daemon */
 	struct pbft_peer_stats stats;
 };
 
@@ -84,7 +86,7 @@ struct pbft_nodes {
 	struct xarray clients;
 };
 
-/* May sleep. NULL: no memory. */
+/* Allocate a peer without keys or address. May sleep. Return NULL if out of memory. */
 struct pbft_peer *pbft_peer_new(u32 id);
 static inline struct pbft_peer *pbft_peer_get(struct pbft_peer *peer)
 {
@@ -103,7 +105,7 @@ void pbft_nodes_free(struct pbft_nodes *nodes);
 void pbft_nodes_reset_routes(struct pbft_nodes *nodes);
 /* Return the node with this id, or NULL. The caller keeps @nodes alive, usually by RCU. */
 struct pbft_peer *pbft_peer_find(const struct pbft_nodes *nodes, u32 id);
-/* Like pbft_peer_find(), but for a sub-client return the owner, whose keys it uses. */
+/* Like pbft_peer_find(), but for a sub-client return the registered client whose keys it uses. */
 struct pbft_peer *pbft_peer_of_sender(const struct pbft_nodes *nodes, u32 id);
 /*
  * Return the struct that has the address and reassembly slots of node @id: @peer itself, or one of
@@ -143,8 +145,8 @@ struct pbft_traffic *pbft_derive_traffic(const struct pbft_peer *peer,
 					 const struct pbft_identity *id, u8 key_id, u32 period,
 					 bool tx);
 /*
- * Make sure that @key has the traffic key of @period, which is near our clock. Return 0 or -errno.
- * Under key_mutex, unless @key is not published yet.
+ * Make sure that @key has the encryption key for time period @period, which is near our clock.
+ * Return 0 or -errno. Under key_mutex, unless @key is not published yet.
  */
 int pbft_derive_slot(const struct pbft_peer *peer, const struct pbft_identity *id,
 		     struct pbft_key *key, u32 period, bool tx);
@@ -162,12 +164,15 @@ struct pbft_key *pbft_key_find(struct pbft_key __rcu * const slots[2], u8 id);
 struct pbft_key *pbft_key_install(struct pbft_key __rcu *slots[2],
 				  struct pbft_key *key, u8 keep);
 
-/* Empty the slot that does not hold generation @keep. Return its key, as above, or NULL. */
+/*
+ * Empty the slot that does not hold generation @keep. Return its key, which may be freed after a
+ * grace period, or NULL. Under key_mutex.
+ */
 struct pbft_key *pbft_key_retire(struct pbft_key __rcu *slots[2], u8 keep);
 
 /*
- * Generations only rise and never wrap, because a replayed old packet would otherwise count as the
- * newest. After 255 a new epoch is needed.
+ * Is key generation @a newer than @b? Generations never wrap, because a replayed old packet would
+ * then count as the newest. After 255 a new epoch is needed.
  */
 static inline bool pbft_key_newer(u8 a, u8 b)
 {

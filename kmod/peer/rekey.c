@@ -12,7 +12,7 @@
 /* Minimum interval between attempts to derive an unexpected key generation of one peer. */
 #define LEARN_INTERVAL	(HZ / 5)
 
-/* May @peer advance to key generation @id? */
+/* May we accept key generation @id from @peer? Only a newer one, except in its first message. */
 static bool may_advance(const struct pbft_peer *peer, u8 id)
 {
 	return (peer->derived && !READ_ONCE(peer->rx_known)) ||
@@ -74,7 +74,10 @@ bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 		pbft_key_free(key);
 		return false;
 	}
-	/* Keep the generation in use, and replace the one that was expected next. */
+	/*
+	 * Put the new key in the slot of the generation that we expected next, not of the one in
+	 * use.
+	 */
 	replace(inst, peer->rx, key, READ_ONCE(peer->rx_gen));
 	return true;
 }
@@ -205,7 +208,7 @@ int pbft_rekey(struct pbft_instance *inst, u8 id, u32 *peer_id)
 			return err;
 		cond_resched();
 	}
-	/* Switch now, since every peer has a key of this generation. */
+	/* Switch only now, when we have a key of this generation for every peer. */
 	WRITE_ONCE(inst->key_id, id);
 	return 0;
 }

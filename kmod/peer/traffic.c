@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Replaces traffic keys as periods pass, and derives those that incoming datagrams need. All
- * derivation happens in work items. A peer that we do not send to keeps its old keys and costs no
- * work.
+ * Replaces encryption keys when their period of time ends, and derives those that incoming
+ * datagrams need. All derivation happens in work items. A peer that we do not send to keeps its old
+ * keys and costs no work.
  */
 #include <linux/err.h>
 #include "traffic.h"
@@ -19,7 +19,7 @@ struct pbft_traffic *pbft_traffic_tx(struct pbft_instance *inst, struct pbft_pee
 	return t;
 }
 
-/* Under key_mutex. */
+/* Return the key of generation @id, or NULL. The caller's key_mutex keeps it alive. */
 static struct pbft_key *key_of(struct pbft_key __rcu *slots[2], u8 id)
 {
 	struct pbft_key *key;
@@ -42,7 +42,7 @@ static void renew(struct pbft_instance *inst, struct pbft_peer *peer)
 	if (!READ_ONCE(peer->period_ended))
 		return;
 	WRITE_ONCE(peer->period_ended, false);
-	/* After a failure the old keys stay, and the next datagram makes us try again. */
+	/* Ignore errors: the old keys then stay, and the next datagram makes us try again. */
 	mutex_lock(&inst->key_mutex);
 	key = key_of(peer->tx, READ_ONCE(inst->key_id));
 	if (key)
@@ -90,7 +90,8 @@ static bool authentic(const struct pbft_traffic *t, const void *data, u32 len,
 }
 
 /*
- * Install the key of a period that is far from our clock. On success, take over @t and return true.
+ * Install the receive key @t of a peer whose clock is far from ours. On success, take over @t and
+ * return true.
  */
 static bool install_far(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 			struct pbft_traffic *t)

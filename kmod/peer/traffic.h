@@ -18,13 +18,13 @@ static inline u32 pbft_period_now(void)
 	return pbft_period(ktime_get_real_seconds());
 }
 
-/* Is @period the previous, the present or the next one? */
+/* Is @period the previous, the present or the next key period by our clock? */
 static inline bool pbft_period_near(u32 period)
 {
 	return period + 1 - pbft_period_now() <= 2;
 }
 
-/* The key that decrypts datagrams of @period, or NULL. RCU. */
+/* Return the key that decrypts datagrams of @period, or NULL. Under RCU. */
 static inline struct pbft_traffic *pbft_traffic_rx(const struct pbft_key *key, u32 period)
 {
 	struct pbft_traffic *t = rcu_dereference(key->traffic[period % PBFT_TRAFFIC_FAR]);
@@ -36,8 +36,8 @@ static inline struct pbft_traffic *pbft_traffic_rx(const struct pbft_key *key, u
 }
 
 /*
- * The key that encrypts datagrams to @peer under generation @id, or NULL. The key of a past period
- * stays in use until a work item has replaced it. RCU.
+ * Return the key that encrypts datagrams to @peer under generation @id, or NULL. The key of a past
+ * period stays in use until a work item has replaced it. Under RCU.
  */
 struct pbft_traffic *pbft_traffic_tx(struct pbft_instance *inst, struct pbft_peer *peer, u8 id);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The first step of the receive path with encryption. It never derives or allocates a key. */
+/* Decrypts a received datagram. This runs in softirq, so it never derives or allocates a key. */
 #include "peer/traffic.h"
 #include "shared/replay.h"
 #include "receive.h"

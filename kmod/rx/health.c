@@ -7,7 +7,10 @@
 #include "shared/release.h"
 #include "health.h"
 
-#define REFUSED_BURST	256	/* drops noted per second, so that a flood cannot hog the lock */
+/*
+ * Most drops per second that we pass to the health monitor, so that a flood cannot hog inst->lock.
+ */
+#define REFUSED_BURST	256
 
 static u64 clock_of(void *arg)
 {

@@ -5,7 +5,7 @@
 
 #include "receive.h"
 
-/* Under pbft_net.mutex. */
+/* Create and free the monitor, and update its key checksums. All three under pbft_net.mutex. */
 int pbft_health_init(struct pbft_instance *inst);
 void pbft_health_exit(struct pbft_instance *inst);
 void pbft_health_nodes_changed(struct pbft_instance *inst);

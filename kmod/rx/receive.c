@@ -72,8 +72,8 @@ enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx)
 	if (!key)
 		return PBFT_DROP_KEY;
 	/*
-	 * With encryption a single MAC is not verified, because the datagram's AEAD tag replaces
-	 * it.
+	 * With encryption, decryption has already authenticated the datagram, so verify only
+	 * authenticators, which other replicas may relay.
 	 */
 	if (!inst->conf.self.encrypt || pbft_wire_auth(rx->head.type) != PBFT_AUTH_MAC) {
 		if (!mac_ok(inst, key, rx->data, &rx->head))
@@ -84,9 +84,9 @@ enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx)
 	return PBFT_OK;
 }
 
-/* ---- to the core ---------------------------------------------------------- */
+/* ---- passing a message to the core ---------------------------------------- */
 
-/* Does an inner message carry a valid MAC for us from its claimed sender? */
+/* Does the message @it, which is embedded in another, have a valid MAC for us from its sender? */
 static bool inner_ok(struct pbft_instance *inst, const struct pbft_inner *it)
 {
 	struct pbft_peer *peer;
@@ -164,7 +164,7 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	core = pbft_lock_core(inst, &now);
 	if (core) {
 		pbft_monitor_received(inst->monitor, now, rx->head.sender);
-		pbft_burst_begin(core);	/* input/burst.c calls pbft_burst_end() */
+		pbft_burst_begin(core);	/* batch requests until input/burst.c ends the burst */
 		if (rx->head.type == PBFT_READ && rx->skb)
 			pbft_gso_read_from(inst, rx->head.sender, udp_hdr(rx->skb)->source);
 	}
@@ -179,7 +179,7 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	return drop;
 }
 
-/* ---- by type ---------------------------------------------------------------- */
+/* ---- dispatching by message type ------------------------------------------ */
 
 static bool source_addr(const struct pbft_rx *rx, union pbft_addr *addr)
 {
@@ -250,7 +250,7 @@ static enum pbft_drop rx_report(struct pbft_instance *inst, const struct pbft_rx
 	return PBFT_OK;
 }
 
-/* Is the message deferred to the work item? Normal-case messages never are. */
+/* Is the message rare or expensive, so that the work item handles it instead of softirq? */
 static bool is_slow_path(const struct pbft_rx *rx)
 {
 	switch (rx->head.type) {
@@ -359,11 +359,11 @@ static enum pbft_drop rx_fragment(struct pbft_instance *inst, struct pbft_rx *rx
 	return drop;
 }
 
-/* ---- entry points --------------------------------------------------------- */
+/* ---- receiving from the socket and from the queue ------------------------- */
 
 /*
- * The buffer to copy a datagram into. That is the CPU's scratch buffer, except under PREEMPT_RT,
- * where another receiver may preempt this one.
+ * Return the buffer to copy a datagram into. That is the CPU's scratch buffer, except under
+ * PREEMPT_RT, where another receiver may preempt this one.
  */
 static u8 *rx_buffer(struct pbft_instance *inst, struct pbft_rx *rx)
 {
@@ -397,8 +397,8 @@ static enum pbft_drop payload(struct pbft_instance *inst, struct pbft_rx *rx)
 }
 
 /*
- * Report a rejected sender, which may be due to a mistake in its configuration or ours. Such
- * datagrams can be forged, so log only one line while the instance is up.
+ * Report a datagram that was dropped, perhaps because the sender's configuration differs from ours.
+ * Such datagrams can be forged, so log each kind of mismatch only once while the instance is up.
  */
 static void log_unknown(struct pbft_instance *inst, const struct pbft_rx *rx,
 			enum pbft_drop drop)

@@ -11,7 +11,7 @@
 int pbft_socket_open(struct pbft_instance *inst, const char **why);
 /* Unpublish the socket. Return true if there was one; close it after a grace period. */
 bool pbft_socket_hide(struct pbft_instance *inst);
-/* When it returns, no receiver and no sender uses the socket. May sleep. */
+/* Close the socket, after waiting until no receiver or sender uses it. May sleep. */
 void pbft_socket_close(struct pbft_instance *inst);
 
 /* ---- receive.c ------------------------------------------------------------------ */
@@ -25,20 +25,20 @@ struct pbft_rx {
 	u32 len;
 	struct pbft_head head;
 	struct pbft_peer *peer;	/* the sender */
-	struct pbft_buf *buf;	/* holds data from its start, or NULL */
+	struct pbft_buf *buf;	/* the buffer that begins with @data, or NULL */
 	struct sk_buff *skb;	/* the datagram, or NULL */
 	const union pbft_addr *from;	/* the source of a queued datagram, or NULL */
 };
 
 /*
- * Is this a well-formed authentic message of our cluster? Fills in head and peer. peer may be set
- * even on failure, so that the drop can be counted for it. RCU.
+ * Check that @rx is a well-formed, authentic message of our cluster, and fill in rx->head and
+ * rx->peer. The peer may be set even on failure, so that the drop can be counted for it. Under RCU.
  */
 enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx);
 /* The location of the MAC for this replica in a well-formed message. */
 const u8 *pbft_rx_mac(const struct pbft_instance *inst, const u8 *data,
 		      const struct pbft_head *head);
-/* Pass an authentic message to the core. RCU. */
+/* Pass an authentic message to the core. Under RCU. */
 enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx);
 
 /* ---- decrypt.c ------------------------------------------------------------------ */
@@ -55,13 +55,13 @@ enum pbft_drop pbft_rx_decrypt(struct pbft_instance *inst, struct pbft_rx *rx, b
 enum pbft_queued {
 	PBFT_QUEUED_CHECKED,	/* already authenticated */
 	PBFT_QUEUED_WHOLE,	/* reassembled from authentic fragments */
-	PBFT_QUEUED_UNKNOWN_KEY,	/* its key generation must be derived first */
-	PBFT_QUEUED_ENCRYPTED,	/* waits for its traffic key */
+	PBFT_QUEUED_UNKNOWN_KEY,	/* the MAC key that it names must be derived first */
+	PBFT_QUEUED_ENCRYPTED,	/* its decryption key must be derived first */
 };
 
 struct pbft_queue_item {
 	struct list_head list;
-	struct pbft_peer *peer;		/* the sender, which is charged; holds a reference */
+	struct pbft_peer *peer;		/* the sender; holds a reference */
 	struct pbft_buf *buf;
 	u32 charge;			/* bytes charged to the sender's quota */
 	struct pbft_head head;		/* valid if the header was parsed before queueing */
@@ -73,7 +73,7 @@ void pbft_queue_init(struct pbft_instance *inst);
 /* Queue a message, charged to rx->peer. It is copied unless rx->buf holds it. Any context. */
 enum pbft_drop pbft_queue_add(struct pbft_instance *inst,
 			      const struct pbft_rx *rx, enum pbft_queued how);
-/* Remove the oldest item, for pbft_queue_item_free(). NULL: the queue is empty. */
+/* Dequeue the oldest item, or return NULL. The caller frees it with pbft_queue_item_free(). */
 struct pbft_queue_item *pbft_queue_take(struct pbft_instance *inst);
 void pbft_queue_item_free(struct pbft_queue_item *item);
 /* Cancel the work item and empty the queue. The socket must be closed already. */

@@ -15,7 +15,7 @@ void pbft_crypt_kdf(struct pbft_kdf *k, const char *label, u32 period)
 u32 pbft_crypt_begin(void *msg, u32 len, u32 period, u32 counter)
 {
 	const __le32 count = cpu_to_le32(counter), field = cpu_to_le32(period);
-	u8 *h = msg;	/* it may be unaligned */
+	u8 *h = msg;	/* access the header by bytes, because it may be unaligned */
 
 	h[offsetof(struct pbft_hdr, version)] = PBFT_VERSION_ENCRYPTED;
 	memcpy(h + offsetof(struct pbft_hdr, reserved), &field, sizeof(field));
@@ -96,7 +96,10 @@ bool pbft_crypt_notice(struct pbft_hdr *out, const struct pbft_wire_id *id, u32 
 	return true;
 }
 
-/* The label distinguishes a summary from a whole message, which begins with PBFT_MAGIC. */
+/*
+ * A long REQUEST is authenticated by a summary with its digest. The summary's label keeps it from
+ * being taken for a whole message, which begins with PBFT_MAGIC.
+ */
 const void *pbft_mac_input(bool encrypt, const void *msg, u32 *len,
 			   struct pbft_request_summary *room)
 {

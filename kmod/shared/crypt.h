@@ -17,18 +17,18 @@
 
 #define PBFT_TAG_LEN		16
 #define PBFT_NONCE_LEN		12
-#define PBFT_NONCE_KEY_LEN	16	/* the first bytes of the derived key */
-#define PBFT_PERIOD_SHIFT	10	/* a period has 1024 seconds */
+#define PBFT_NONCE_KEY_LEN	16	/* bytes of the SipHash key from which nonces are made */
+#define PBFT_PERIOD_SHIFT	10	/* encryption keys change every 1024 seconds: a period */
 #define PBFT_PERIOD_MAX		0xffffffu
 
-/* The labels of struct pbft_kdf for the two keys of a period. */
+/* Key derivation labels (struct pbft_kdf) for a period's encryption key and its nonce key. */
 #define PBFT_KDF_TRAFFIC	"pbft aead key v1"
 #define PBFT_KDF_NONCE		"pbft nonce key 1"
 
 struct pbft_crypt_trailer {
 	u8 tag[PBFT_TAG_LEN];
 	u8 nonce[PBFT_NONCE_LEN];
-	__le32 receiver;	/* the node whose key decrypts it, never a sub-client */
+	__le32 receiver;	/* id of the registered node whose key decrypts the datagram */
 } __packed;
 
 /*
@@ -103,10 +103,9 @@ static inline void pbft_crypt_restore(void *data)
 }
 
 /*
- * Build the notice for a client whose datagram @h was dropped for the reason @drop. It is a bare
- * header with our version, from which the client can see that its Encrypt setting differs. It is
- * not authenticated, so clients use it only to explain a timeout. Return false if no notice should
- * be sent.
+ * Build a notice for a client whose HELLO @h was dropped because its Encrypt setting differs from
+ * ours (@drop). The notice is a bare header, whose version field shows our setting. It is not
+ * authenticated, so clients use it only to explain a timeout. Return false for any other drop.
  */
 bool pbft_crypt_notice(struct pbft_hdr *out, const struct pbft_wire_id *id, u32 self,
 		       const struct pbft_hdr *h, enum pbft_drop drop);

@@ -2,9 +2,10 @@
 /*
  * Cache of read-only results, valid as of the last batch that the daemon reported as executed.
  *
- * Invalidation frees nothing. It stores the current tick of a logical clock for the tag, which
- * makes older entries with that tag stale. They are freed when a lookup finds them, or when their
- * space is needed.
+ * Each result has tags, which stand for the parts of the state that it depends on. Invalidating a
+ * tag frees nothing. It stores the current tick of a logical clock for the tag, which makes older
+ * entries with that tag stale. They are freed when a lookup finds them, or when their space is
+ * needed.
  *
  * The daemon may refuse a client that the core still knows. So the cache serves a client only if it
  * holds a special entry for that client, a permit. A client gets its permit when the daemon gives
@@ -19,30 +20,33 @@
 #include "core/base/packed.h"
 
 #define BUCKETS		32768
-#define TAGS		32768	/* higher tags are folded onto these */
+#define TAGS		32768	/* invalidation tags are taken modulo this */
 
 struct entry {
 	struct entry *next, **link;	/* links in its hash bucket */
 	struct list_head by_use;
-	u64 made;			/* tick at which it was added */
+	u64 made;			/* the cache's logical clock (tick) when this was added */
 	u64 since;
 	struct pbft_result res;
 	struct pbft_digest digest;
-	/* a client that the cache may serve; 0: the entry is a result */
+	/* If not 0, this entry holds no result, but permits the cache to serve this client. */
 	u32 permit;
 	u32 op_len;
 	u8 tags;
-	bool unread;			/* it is on the cache's unread list */
-	bool unpacks;			/* that client may be served packed READs, too */
+	/* The daemon offered this result, and nobody has read it yet. */
+	bool unread;
+	bool unpacks;			/* the permitted client may be served packed READs too */
 	bool digested;			/* @digest is valid; it is computed on the first hit */
 	u16 tag[PBFT_TOPICS_MAX];
-	u8 bytes[];			/* operation and result */
+	u8 bytes[];			/* the operation, followed by its result */
 };
 
 struct pbft_cache {
 	u64 seq;
 	u64 tick;
-	/* tick of the last invalidation: of all, and of each tag */
+	/*
+	 * Value of @tick, a logical clock, at the last invalidation of everything, and of each tag.
+	 */
 	u64 all_changed, changed[TAGS];
 	u32 bytes, unread_bytes;
 	struct list_head by_use;	/* least recently used first */
@@ -93,7 +97,7 @@ static void evict(struct pbft_cache *c)
 	drop(c, list_first_entry(unread ? &c->unread : &c->by_use, struct entry, by_use));
 }
 
-/* Add an entry, with only its lengths and its tick set. Return NULL if out of memory. */
+/* Add an entry, with only its lengths and creation time set. Return NULL if out of memory. */
 static struct entry *add(struct pbft_cache *c, struct entry **bucket, u32 op_len, u32 result_len)
 {
 	const u32 size = size_of(op_len, result_len);
@@ -177,9 +181,9 @@ void pbft_cache_invalidate(struct pbft_cache *c)
 }
 
 /*
- * After the daemon has undone a tentative batch, it reports the same batch number again, without
- * the tags that the undone batch had changed. So invalidate everything unless @seq is the next
- * batch.
+ * Advance the cache to batch @seq, which changed the tags in @changed. Invalidate everything unless
+ * @seq is the next batch, because after the daemon has undone a tentative batch it reports the same
+ * number again, without the tags that the undone batch had changed.
  */
 void pbft_cache_advance(struct pbft_cache *c, u64 seq, const struct pbft_tags *changed)
 {
@@ -216,7 +220,9 @@ static void grant_permit(struct pbft_cache *c, u32 client, bool unpacks)
 	e->unpacks |= unpacks;
 }
 
-/* Return the new entry, or NULL if a valid one exists or memory is short. */
+/*
+ * Cache @res for @read. Return the new entry, or NULL if it is cached already or memory is short.
+ */
 static struct entry *insert_result(struct pbft_cache *c, const struct pbft_read *read,
 				   const struct pbft_result *res, u64 since,
 				   const struct pbft_tags *tags)
@@ -338,8 +344,9 @@ bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 }
 
 /*
- * The core refuses a cached answer while clients have seen a tentative batch. The READ then goes to
- * the daemon, because that batch may be final by the time that the daemon answers.
+ * Answer @read from the cache. The core refuses that while clients have seen the results of a
+ * tentative batch. The READ then goes to the daemon, because that batch may have committed by the
+ * time that the daemon answers.
  */
 bool pbft_cache_answer(struct pbft_cache *c, struct pbft_core *core, u64 now,
 		       const struct pbft_read *read)

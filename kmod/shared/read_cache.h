@@ -12,7 +12,7 @@
 #include "siphash.h"
 
 #define PBFT_CACHE_BYTES	(8u << 20)
-#define PBFT_CACHE_ENTRY_MAX	3900	/* bytes of an operation and its result */
+#define PBFT_CACHE_ENTRY_MAX	3900	/* most bytes of a cached operation plus its result */
 
 /* Invalidation tags: numbers, chosen by the daemon, that stand for parts of the state. */
 struct pbft_tags {
@@ -38,7 +38,10 @@ struct pbft_cache_hints {
 
 struct pbft_cache;
 
-/* @secret keeps clients from choosing operations that collide. NULL: no memory. May sleep. */
+/*
+ * Allocate a cache. @secret keys its hash function, so that clients cannot choose operations that
+ * collide. May sleep. Return NULL if out of memory.
+ */
 struct pbft_cache *pbft_cache_new(const u8 secret[PBFT_SIPHASH_KEY_LEN]);
 void pbft_cache_free(struct pbft_cache *c);
 
@@ -49,11 +52,12 @@ void pbft_cache_advance(struct pbft_cache *c, u64 seq, const struct pbft_tags *c
 /* Invalidate all entries, without changing the batch number. */
 void pbft_cache_invalidate(struct pbft_cache *c);
 /*
- * Cache @ans until one of @tags changes. It serves every client that has had a cacheable answer.
+ * Cache @ans until one of @tags changes. Any client for which the daemon has given a cacheable
+ * answer may be served from it.
  */
 void pbft_cache_insert(struct pbft_cache *c, const struct pbft_read *read,
 		       const struct pbft_read_answer *ans, const struct pbft_tags *tags);
-/* Cache those of @entries that are well-formed, if they belong to the present batch, @seq. */
+/* Cache the well-formed results in @entries, unless the cache is at a batch other than @seq. */
 void pbft_cache_fill(struct pbft_cache *c, u64 seq, const struct pbft_entries *entries);
 /* Look up the cached answer to @read, which may be packed. *@ans is valid until the next call. */
 bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,

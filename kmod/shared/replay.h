@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The replay filter: a hash table of the tags of recently accepted datagrams. Tags are
+ * The replay filter: a hash table of the AEAD tags of recently accepted datagrams. Tags are
  * pseudorandom, so one word of a tag selects the bucket and another is stored. A bucket evicts its
  * oldest entry first. A fresh datagram is mistaken for a replay with probability 2^-30. A node with
  * a key can choose its own tags. It can thus evict entries, or have a datagram dropped that it has
@@ -17,7 +17,7 @@
 #define PBFT_REPLAY_BUCKETS	16384
 #define PBFT_REPLAY_WAYS	4
 
-/* Initially all zero. */
+/* A filter that is all zero is empty and ready for use. */
 struct pbft_replay {
 	u32 bucket[PBFT_REPLAY_BUCKETS][PBFT_REPLAY_WAYS];
 };

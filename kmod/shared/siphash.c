@@ -75,7 +75,7 @@ void pbft_siphash(const struct pbft_siphash_key *key, const void *data,
 		  size_t len, u8 out[PBFT_SIPHASH_LEN])
 {
 	const u8 *p = data, *end = p + (len & ~(size_t)7);
-	/* "somepseudorandomlygeneratedbytes"; 0xee marks the longer output */
+	/* SipHash's constants, "somepseudorandomlygeneratedbytes"; 0xee selects 128-bit output */
 	u64 v[4] = {
 		key->k[0] ^ 0x736f6d6570736575,
 		key->k[1] ^ 0x646f72616e646f6d ^ 0xee,

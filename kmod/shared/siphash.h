@@ -9,7 +9,7 @@
 
 #include <linux/types.h>
 
-#define PBFT_SIPHASH_NAME	"siphash128"	/* its name in the cluster file */
+#define PBFT_SIPHASH_NAME	"siphash128"	/* name of this MAC in the cluster file */
 #define PBFT_SIPHASH_KEY_LEN	16
 #define PBFT_SIPHASH_LEN	16
 
@@ -20,7 +20,7 @@ struct pbft_siphash_key {
 /* The first PBFT_SIPHASH_KEY_LEN bytes of @bytes become the key. */
 void pbft_siphash_key_set(struct pbft_siphash_key *key, const u8 *bytes);
 
-/* Any context, any alignment. */
+/* Compute the SipHash of @data, which may be unaligned. Any context. */
 void pbft_siphash(const struct pbft_siphash_key *key, const void *data,
 		  size_t len, u8 out[PBFT_SIPHASH_LEN]);
 

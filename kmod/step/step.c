@@ -20,7 +20,7 @@
 #define OUTS_PER_PASS	4
 /* Minimum timer delay, so that short deadlines cannot monopolize the CPU. */
 #define TIMER_MIN_NS	20000
-/* The most bytes of answers that are taken from the daemon's ring before the lock is released. */
+/* The most bytes of the daemon's answers that we read from its ring while holding inst->lock. */
 #define ANSWER_BYTES	(32 * 1024)
 
 struct send_chunk {
@@ -28,7 +28,10 @@ struct send_chunk {
 	struct pbft_tx send[SENDS_PER_CHUNK];
 };
 
-/* Messages to send, in order. A few are on the stack; when there are more, all are in chunks. */
+/*
+ * Messages to send after unlocking, in order. Up to SENDS_ON_STACK fit into @first; with more, all
+ * of them move to allocated chunks.
+ */
 struct send_list {
 	unsigned int count;
 	struct pbft_tx first[SENDS_ON_STACK];
@@ -81,8 +84,8 @@ static void queue_send(struct pbft_instance *inst, struct send_list *list,
 }
 
 /*
- * Log a mismatch only once per peer, because a Byzantine peer could flood the log by changing its
- * settings in every STATUS.
+ * Log a peer's different setting only once, because a Byzantine peer could flood the log by
+ * changing its settings in every STATUS.
  */
 static void log_mismatch(struct pbft_instance *inst, const struct pbft_core *core)
 {
@@ -119,7 +122,7 @@ static void handle_output(struct pbft_instance *inst, struct pbft_core *core, u6
 	case PBFT_OUT_EVENT:
 		handle_core_event(inst, core, out);
 		break;
-	case PBFT_OUT_PERSIST:	/* already durable: nothing to do */
+	case PBFT_OUT_PERSIST:	/* a record gets here only after it has been written */
 		break;
 	default:
 		trace_pbft_task(inst, out->type, out->head.seq);
@@ -234,7 +237,7 @@ void pbft_unlock_and_act(struct pbft_instance *inst)
 		deliver = pbft_daemon_take(inst, &delivery);
 	}
 	spin_unlock(&inst->lock);
-	/* Deliver first, so that the daemon executes while we send. */
+	/* Wake the daemon first, so that it executes while we send to the network. */
 	if (deliver)
 		pbft_daemon_deliver(inst, &delivery);
 	send_all(inst, &sends);

@@ -16,12 +16,12 @@
 #include "journal/journal.h"
 #include "gso.h"
 
-/* Keep queueing votes for this many batches after the last one that overlapped with another. */
+/* Keep queueing votes for this many batches after the last time that several were in flight. */
 #define LINGER	4
 
 /*
- * Guess from equal source ports that clients share a socket. A wrong guess only delays a reply
- * briefly.
+ * Note the source port of a READ. If consecutive READs of different clients have the same port,
+ * guess that they share a socket, and queue the reply. A wrong guess only delays it briefly.
  */
 void pbft_gso_read_from(struct pbft_instance *inst, u32 client, __be16 port)
 {

@@ -9,7 +9,9 @@
 struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out);
 /* Under inst->lock: the core is about to get a READ of @client from the source port @port. */
 void pbft_gso_read_from(struct pbft_instance *inst, u32 client, __be16 port);
-/* Under inst->lock: may the core propose the requests that it has collected in a burst? */
+/*
+ * Under inst->lock: should the core now propose the requests that it is holding back to batch them?
+ */
 bool pbft_burst_is_over(struct pbft_instance *inst);
 /* Under inst->lock, with the core's outbox empty: schedule the work that sends queued messages. */
 void pbft_gso_schedule(struct pbft_instance *inst);

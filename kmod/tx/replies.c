@@ -8,7 +8,7 @@
 #include "send.h"
 #include "xmit.h"
 
-/* Return the client's peer if @tx is a reply that may share a packet. */
+/* Return the client that @tx is for, if it is a reply that may share a GSO packet; else NULL. */
 static struct pbft_peer *reply_peer(const struct pbft_nodes *nodes, const struct pbft_tx *tx)
 {
 	struct pbft_peer *peer;

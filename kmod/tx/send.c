@@ -115,9 +115,9 @@ static u32 auth_len(const struct pbft_tx *tx, u32 n)
 	return 0;
 }
 
-/* ---- in one datagram ----------------------------------------------------------- */
+/* ---- sending a message in one datagram ------------------------------------ */
 
-/* Append the message to @skb. Return false if there is no key. */
+/* Append message @tx to @skb, with its MAC or encrypted. Return false if that fails. */
 static bool put_small(const struct route *r, struct pbft_peer *peer, struct sk_buff *skb,
 		      const struct pbft_tx *tx, const void *vector, u32 auth)
 {
@@ -146,7 +146,7 @@ static void send_small(const struct route *r, struct pbft_peer *peer,
 		kfree_skb(skb);
 }
 
-/* ---- in fragments ---------------------------------------------------------------- */
+/* ---- sending a message in fragments --------------------------------------- */
 
 /* The most fragments in one GSO packet. Without memory for that, they are sent singly. */
 #define FRAGMENTS_GSO	8
@@ -211,7 +211,7 @@ static struct pbft_buf *whole_message(const struct route *r,
 	return whole;
 }
 
-/* ---- to each destination -------------------------------------------------- */
+/* ---- sending a message to each of its destinations ------------------------ */
 
 static void trace_tx(const struct route *r, const struct pbft_peer *peer,
 		     const struct pbft_tx *tx, u32 auth)
@@ -234,7 +234,8 @@ static void send_one(const struct route *r, struct pbft_peer *peer,
 		send_small(r, peer, tx, NULL, auth);
 		return;
 	}
-	if (whole->len <= datagram_max(r->inst)) {	/* one authenticator for all */
+	/* Fits; copied only for its authenticator. */
+	if (whole->len <= datagram_max(r->inst)) {
 		send_small(r, peer, tx, whole->data + len, auth);
 		return;
 	}
@@ -287,7 +288,7 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 	pbft_buf_put(whole);
 }
 
-/* ---- in GSO batches ------------------------------------------------------- */
+/* ---- sending several messages as one GSO packet --------------------------- */
 
 static void send_gso(const struct route *r, struct pbft_peer *peer, const struct pbft_tx *tx,
 		     u32 count)
@@ -360,7 +361,7 @@ void pbft_transmit_replies(struct pbft_instance *inst, struct socket *sock,
 		pbft_transmit(inst, sock, nodes, &tx[__ffs64(left)]);
 }
 
-/* ---- daemons' datagrams ---------------------------------------------------------- */
+/* ---- sending our daemon's datagrams to other daemons ---------------------- */
 
 u32 pbft_peer_mtu(const struct pbft_instance *inst)
 {
@@ -427,7 +428,7 @@ int pbft_tx_peer_data(struct pbft_instance *inst, u32 id, const void *data,
 	return err;
 }
 
-/* ---- to the source address of a query ------------------------------------- */
+/* ---- answering to the source address of a datagram ------------------------ */
 
 void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const union pbft_addr *to,
 		const void *data, u32 len)

@@ -8,10 +8,10 @@
 /* Authenticate and send one message. BH must be off. The caller keeps its reference. */
 void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 		   const struct pbft_nodes *nodes, const struct pbft_tx *tx);
-/* The same for @count messages of one length to the same replicas, each with one MAC. */
+/* Like pbft_transmit(), for @count messages of one length to the same replicas, as GSO packets. */
 void pbft_transmit_gso(struct pbft_instance *inst, struct socket *sock,
 		       const struct pbft_nodes *nodes, const struct pbft_tx *tx, u32 count);
-/* An upper bound of the bytes that follow a reply in its datagram. */
+/* An upper bound of the bytes of MAC or encryption trailer that follow a reply in its datagram. */
 #define PBFT_TX_TRAILER_MAX	64
 /*
  * Send the replies @tx[i] to @peer[i], for each i in @set, as one GSO packet. They must have the
@@ -20,7 +20,7 @@ void pbft_transmit_gso(struct pbft_instance *inst, struct socket *sock,
 void pbft_transmit_replies(struct pbft_instance *inst, struct socket *sock,
 			   const struct pbft_nodes *nodes, const struct pbft_tx *tx,
 			   struct pbft_peer * const *peer, u64 set);
-/* The most datagrams of one PEER_SEND. */
+/* The most datagrams that the daemon may send with one PBFT_CMD_PEER_SEND. */
 #define PBFT_PEER_SEND_MAX	16
 /*
  * Send the daemon's @data to replica @peer, split into datagrams of @each bytes. Return 0 or
@@ -32,7 +32,7 @@ u32 pbft_peer_mtu(const struct pbft_instance *inst);
 /* Send one datagram to @to, which need not be the client's known address. Under RCU, BH off. */
 void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const union pbft_addr *to,
 		const void *data, u32 len);
-/* Send a notice from pbft_crypt_notice(), which has no MAC. Under RCU, BH off. */
+/* Tell a client that its Encrypt setting differs: see pbft_crypt_notice(). Under RCU, BH off. */
 void pbft_tx_notice(struct pbft_instance *inst, const union pbft_addr *to,
 		    const struct pbft_hdr *notice);
 

@@ -7,7 +7,7 @@
 #include "lib/compat.h"
 #include "xmit.h"
 
-/* Headers that will be pushed, rounded so that the payload stays aligned. */
+/* Space for the link, IP and UDP headers, rounded up so that the payload is 8-byte aligned. */
 #define HEADROOM	ALIGN(LL_MAX_HEADER + sizeof(struct ipv6hdr) + \
 			      sizeof(struct udphdr), 8)
 
@@ -45,7 +45,7 @@ struct sk_buff *pbft_skb_alloc_gso_unaligned(u32 count, u32 each)
 
 struct sk_buff *pbft_skb_alloc_gso(u32 count, u32 each)
 {
-	/* each header must be aligned */
+	/* the caller builds each message in place, so each one's header must be 8-byte aligned */
 	return IS_ALIGNED(each, 8) ? pbft_skb_alloc_gso_unaligned(count, each) : NULL;
 }
 

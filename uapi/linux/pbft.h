@@ -24,38 +24,38 @@
 #define PBFT_GENL_MCGRP_EVENTS	"events"
 
 #define PBFT_NAME_MAX		31	/* bytes of an instance's name, without NUL */
-#define PBFT_PUBKEY_SIZE	32	/* Curve25519 */
-#define PBFT_PAIR_KEY_SIZE	32	/* raw pairwise MAC key */
+#define PBFT_PUBKEY_SIZE	32	/* bytes of a Curve25519 key */
+#define PBFT_PAIR_KEY_SIZE	32	/* bytes of a raw MAC key for a pair of nodes */
 /* Limits in ns on a PBFT_A_RECOVERY_INTERVAL that is not 0. */
 #define PBFT_RECOVERY_MIN	1000000000ULL
 #define PBFT_RECOVERY_MAX	(366 * 86400 * 1000000000ULL)
 
 enum pbft_cmd {
 	PBFT_CMD_UNSPEC,
-	/* administration */
-	PBFT_CMD_SET,		/* create or reconfigure, atomically */
+	/* Commands of an administrator. */
+	PBFT_CMD_SET,		/* create or reconfigure an instance, atomically */
 	PBFT_CMD_GET,		/* get one instance, or dump all */
 	PBFT_CMD_DEL,
 	/* start the replica: PBFT_A_JOURNAL_FD, and PBFT_A_GENESIS in a new cluster */
 	PBFT_CMD_UP,
 	PBFT_CMD_DOWN,
-	PBFT_CMD_SET_KEY,	/* PBFT_A_KEY_ID: our MACs use this key generation from now */
-	/* daemon to kernel */
+	PBFT_CMD_SET_KEY,	/* send with keys of generation PBFT_A_KEY_ID from now on */
+	/* From the daemon to the kernel. Each comment lists the command's attributes. */
 	PBFT_CMD_BIND,		/* PBFT_A_HEAD: the application's last batch; PBFT_A_TENTATIVE */
 	PBFT_CMD_EXECUTED,	/* PBFT_A_SEQ, PBFT_A_RESULT..., PBFT_A_ROOM */
 	PBFT_CMD_CHECKPOINTED,	/* PBFT_A_SEQ, PBFT_A_DIGEST */
 	PBFT_CMD_STATE_INSTALLED,	/* PBFT_A_SEQ, PBFT_A_DIGEST */
 	PBFT_CMD_PEER_SEND,	/* PBFT_A_PEER_ID, PBFT_A_DATA, split by PBFT_A_PEER_MTU */
-	/* kernel to daemon */
+	/* From the kernel to the daemon. */
 	PBFT_CMD_APPLY,		/* PBFT_A_HEAD (including this batch), PBFT_A_REQUEST... */
 	PBFT_CMD_SNAPSHOT,	/* PBFT_A_SEQ */
 	PBFT_CMD_DISCARD,	/* PBFT_A_SEQ */
 	PBFT_CMD_FETCH_STATE,	/* PBFT_A_HEAD, PBFT_A_DIGEST, PBFT_A_PEERS */
 	PBFT_CMD_PEER_RECV,	/* PBFT_A_PEER_ID, PBFT_A_DATA */
-	/* multicast */
+	/* Multicast to the group "events". */
 	/*
-	 * PBFT_A_EVENT and the instance's status; for EVIDENCE, PBFT_A_PEER_ID is the faulty
-	 * replica
+	 * Has PBFT_A_EVENT and the instance's status. For PBFT_NL_EV_EVIDENCE, PBFT_A_PEER_ID is
+	 * the faulty replica.
 	 */
 	PBFT_CMD_EVENT,
 	/*
@@ -73,13 +73,16 @@ enum pbft_cmd {
 	PBFT_CMD_RECOVERY,
 	/* kernel to daemon: answer PBFT_A_REQUEST from the current state, without ordering it */
 	PBFT_CMD_READ,
-	/* daemon to kernel: PBFT_A_REQUEST, PBFT_A_SEQ, PBFT_A_SINCE, and PBFT_A_RESULT if any */
+	/*
+	 * Daemon to kernel: answers a READ. Has PBFT_A_REQUEST, PBFT_A_SEQ, PBFT_A_SINCE, and
+	 * PBFT_A_RESULT if there is a result.
+	 */
 	PBFT_CMD_READ_DONE,
 	/* kernel to daemon: roll back the last batch, PBFT_A_SEQ, which was tentative */
 	PBFT_CMD_UNDO,
 	/* kernel to daemon: our key generation has changed; GET reports the new one */
 	PBFT_CMD_REKEYED,
-	/* administration: return each replica's last REPORT, and send a new health query */
+	/* administration: return each replica's last health report, and ask them for new ones */
 	PBFT_CMD_SURVEY,
 	/*
 	 * Daemon to kernel: its storage usage, in PBFT_A_SEQ and PBFT_A_USAGE. This is optional,
@@ -90,7 +93,7 @@ enum pbft_cmd {
 	PBFT_CMD_STEP_DOWN,
 	/* administration: ask for null batches up to the next checkpoint */
 	PBFT_CMD_HASTEN,
-	/* daemon to kernel: answers wait in the answer ring of instance PBFT_A_ID */
+	/* daemon to kernel: read the answers that instance PBFT_A_ID has in shared memory */
 	PBFT_CMD_ANSWERS,
 
 	__PBFT_CMD_MAX,
@@ -101,28 +104,28 @@ enum pbft_attr {
 	PBFT_A_UNSPEC,
 	PBFT_A_PAD,
 	PBFT_A_NAME,		/* string: the instance, unique in its namespace */
-	PBFT_A_ID,		/* u32: the instance in daemon messages, from BIND's reply */
+	PBFT_A_ID,		/* u32: the instance's id; the daemon gets it in BIND's reply */
 
 	/* configuration: PBFT_CMD_SET, and reported by GET */
 	PBFT_A_CLUSTER,		/* u64 */
 	PBFT_A_EPOCH,		/* u32 */
-	PBFT_A_FAULTS,		/* u32: f */
+	PBFT_A_FAULTS,		/* u32: f, the number of faults to tolerate */
 	PBFT_A_SELF,		/* u32: our replica id */
 	PBFT_A_PRIVATE_KEY,	/* 32 bytes; write-only */
 	PBFT_A_PUBLIC_KEY,	/* 32 bytes: of PBFT_A_PRIVATE_KEY; GET only */
 	PBFT_A_MAC,		/* string: "siphash128" (default), or a crypto API name */
 	PBFT_A_MTU,		/* u32: bytes of UDP payload */
-	PBFT_A_CHECKPOINT_INTERVAL,	/* u32: K */
-	PBFT_A_WINDOW,		/* u32: L */
-	PBFT_A_PIPELINE,	/* u32: batches in flight */
-	PBFT_A_BATCH_MAX,	/* u32: requests */
-	PBFT_A_BATCH_BYTES,	/* u32 */
-	PBFT_A_INLINE_MAX,	/* u32: bytes */
+	PBFT_A_CHECKPOINT_INTERVAL,	/* u32: K, in batches */
+	PBFT_A_WINDOW,		/* u32: the log window L, in batches */
+	PBFT_A_PIPELINE,	/* u32: most batches in flight */
+	PBFT_A_BATCH_MAX,	/* u32: most requests in a batch */
+	PBFT_A_BATCH_BYTES,	/* u32: most bytes of requests in a batch */
+	PBFT_A_INLINE_MAX,	/* u32: largest operation inline in a PRE-PREPARE, in bytes */
 	PBFT_A_TIMEOUT,		/* u64 ns: first request and view-change timeout */
-	PBFT_A_TIMEOUT_MAX,	/* u64 ns */
-	PBFT_A_STATUS_INTERVAL,	/* u64 ns */
-	PBFT_A_HEARTBEAT,	/* u64 ns */
-	PBFT_A_CLOCK_SKEW,	/* u64 ns; 0: any */
+	PBFT_A_TIMEOUT_MAX,	/* u64 ns: limit of the timeout's back-off */
+	PBFT_A_STATUS_INTERVAL,	/* u64 ns: interval between STATUS messages */
+	PBFT_A_HEARTBEAT,	/* u64 ns: interval of an idle primary's null batches */
+	PBFT_A_CLOCK_SKEW,	/* u64 ns: tolerance for a batch's timestamp; 0: no limit */
 	/* If a SET has either of the next two attributes, it replaces the whole list of nodes. */
 	PBFT_A_REPLICA,		/* nested, repeated: PBFT_NODE_A_*; ids 0..n-1, each once */
 	PBFT_A_CLIENT,		/* nested, repeated: PBFT_NODE_A_* */
@@ -132,32 +135,32 @@ enum pbft_attr {
 
 	/* status: GET, EVENT */
 	PBFT_A_STATE,		/* u32: enum pbft_state */
-	PBFT_A_REASON,		/* string: why stopped */
-	PBFT_A_VIEW,		/* u64 */
-	PBFT_A_PRIMARY,		/* u32 */
+	PBFT_A_REASON,		/* string: why the replica has stopped */
+	PBFT_A_VIEW,		/* u64: the current view */
+	PBFT_A_PRIMARY,		/* u32: id of the view's primary */
 	PBFT_A_FLAGS,		/* u32: PBFT_F_* */
-	PBFT_A_STABLE,		/* u64: h */
+	PBFT_A_STABLE,		/* u64: the last stable checkpoint */
 	PBFT_A_COMMITTED,	/* u64: all batches up to here are committed */
-	PBFT_A_HEAD,		/* struct pbft_nl_head: executed, with time and log chain */
-	PBFT_A_CHECKPOINT,	/* u64: own latest checkpoint */
-	PBFT_A_CHECKPOINT_DIGEST,	/* 32 bytes: its application state digest */
-	PBFT_A_FETCH_TARGET,	/* u64 */
-	PBFT_A_RECOVER_POINT,	/* u64 */
-	PBFT_A_RECOVER_VIEW,	/* u64 */
-	PBFT_A_PENDING,		/* u32: requests waiting */
+	PBFT_A_HEAD,		/* struct pbft_nl_head: the last executed batch */
+	PBFT_A_CHECKPOINT,	/* u64: this replica's latest checkpoint */
+	PBFT_A_CHECKPOINT_DIGEST,	/* 32 bytes: state digest at PBFT_A_CHECKPOINT */
+	PBFT_A_FETCH_TARGET,	/* u64: the checkpoint that a state transfer is fetching */
+	PBFT_A_RECOVER_POINT,	/* u64: a recovering replica votes once this is stable */
+	PBFT_A_RECOVER_VIEW,	/* u64: the lowest view in which it may then vote */
+	PBFT_A_PENDING,		/* u32: number of pending client requests */
 	PBFT_A_MEMORY,		/* u64: bytes of requests and batches held */
 	PBFT_A_COUNTER,		/* nested, repeated: PBFT_COUNTER_A_* */
 	PBFT_A_EVENT,		/* u32: enum pbft_nl_event */
 	PBFT_A_KEY_ID,		/* u8: generation of our own keys; SET, SET_KEY, and status */
 
-	/* daemon */
-	PBFT_A_SEQ,		/* u64 */
-	PBFT_A_DIGEST,		/* 32 bytes */
+	/* messages to and from the daemon */
+	PBFT_A_SEQ,		/* u64: sequence number of a batch */
+	PBFT_A_DIGEST,		/* 32 bytes: digest of the application's state */
 	PBFT_A_REQUEST,		/* struct pbft_nl_request and the operation; repeated */
 	PBFT_A_RESULT,		/* struct pbft_nl_result and the result; repeated */
-	PBFT_A_PEERS,		/* u64: set of replica ids */
-	PBFT_A_PEER_ID,		/* u32 */
-	PBFT_A_DATA,		/* bytes of one daemon datagram */
+	PBFT_A_PEERS,		/* u64: bitmap of the replicas to fetch a state from */
+	PBFT_A_PEER_ID,		/* u32: id of another replica */
+	PBFT_A_DATA,		/* the contents of a datagram between daemons */
 	PBFT_A_PEER_MTU,	/* u32: most bytes of a datagram in PBFT_A_DATA; in BIND's reply */
 
 	/* journal */
@@ -165,17 +168,17 @@ enum pbft_attr {
 	PBFT_A_JOURNAL_MODE,	/* u32, UP: enum pbft_journal_mode; default with an fd: sync */
 	PBFT_A_JOURNAL,		/* nested, GET while up: PBFT_JOURNAL_A_* */
 
-	/* status while fetching, if the daemon reports it: bytes of PBFT_A_FETCH_TARGET's state */
-	PBFT_A_FETCH_DONE,	/* u64: fetched so far */
-	PBFT_A_FETCH_TOTAL,	/* u64 */
+	/* status during a state transfer, if the daemon reports its progress */
+	PBFT_A_FETCH_DONE,	/* u64: bytes of the state fetched so far */
+	PBFT_A_FETCH_TOTAL,	/* u64: bytes to fetch in all */
 
-	/* recovery */
+	/* proactive recovery */
 	PBFT_A_RECOVERY_INTERVAL,	/* u64 ns, configuration: recovery period; 0: never */
 	PBFT_A_RECOVERY,	/* nested, status of the last recovery: PBFT_RECOVERY_A_* */
 
 	/* reads */
 	PBFT_A_READ_ONLY,	/* u32, configuration: 1: answer READs; equal on all nodes */
-	PBFT_A_SINCE,		/* u64: the result is unchanged since that batch */
+	PBFT_A_SINCE,		/* u64: a READ's result has been the same since this batch */
 
 	/* flag; BIND: the daemon can undo a batch; APPLY: this one may have to be undone */
 	PBFT_A_TENTATIVE,
@@ -183,18 +186,18 @@ enum pbft_attr {
 	/* string, status: a setting that all replicas must share and in which a peer differs */
 	PBFT_A_DIFFERS,
 
-	/* health query */
+	/* health reports: SURVEY and USAGE */
 	PBFT_A_SEEN,		/* struct pbft_nl_seen and a REPORT; one for each replica, by id */
 	PBFT_A_TIMES,		/* struct pbft_nl_times; one for each of enum pbft_nl_phase */
 	PBFT_A_USAGE,		/* struct pbft_nl_usage */
 
-	/* LOGGED replies, which are sent before execution */
+	/* for LOGGED replies, which tell a client that its request is committed and will execute */
 	/* u32, BIND's reply: the most bytes in a batch; also shows that PBFT_A_ROOM is supported */
 	PBFT_A_BATCH_LIMIT,
 	/* u64, EXECUTED: the daemon has storage space for all batches up to this one */
 	PBFT_A_ROOM,
 
-	PBFT_A_RING,		/* struct pbft_nl_ring, BIND: tasks come by shared memory */
+	PBFT_A_RING,		/* struct pbft_nl_ring, BIND: send to the daemon by shared memory */
 	PBFT_A_PASSIVE,		/* flag, SURVEY: do not send a new health query */
 
 	PBFT_A_TURN,		/* u32, configuration: checkpoint intervals per proposer; 0: off */
@@ -202,11 +205,19 @@ enum pbft_attr {
 	/* 64 u32, configuration and SURVEY: voting weight by replica id; 0 stands for 1 */
 	PBFT_A_WEIGHTS,
 
-	/* the cache of READs */
-	/* u32, BIND's reply: cache size in bytes; also shows that the next two are supported */
+	/* the kernel's cache of the results of READs */
+	/*
+	 * u32, BIND's reply: cache size in bytes; also shows that the next two attributes are
+	 * supported
+	 */
 	PBFT_A_CACHE,
-	PBFT_A_TOPICS,		/* u16 each, READ_DONE: the result's invalidation tags */
-	PBFT_A_CHANGED,		/* u16 each, EXECUTED: all tags that the batch changed */
+	/* u16 each, READ_DONE: tags for the parts of the state that the result depends on. */
+	PBFT_A_TOPICS,
+	/*
+	 * u16 each, EXECUTED: tags for the parts of the state that the batch changed, which
+	 * invalidate cached results.
+	 */
+	PBFT_A_CHANGED,
 
 	PBFT_A_LEAVING,		/* flag, STEP_DOWN: the replica is about to go down */
 
@@ -214,7 +225,7 @@ enum pbft_attr {
 	PBFT_A_JOURNAL_VERSION,	/* u32, BIND: the latest journal format that the daemon reads */
 	/* flag, BIND: a second ring, for the daemon's answers, follows the PBFT_A_RING in memory */
 	PBFT_A_ANSWER_RING,
-	/* struct pbft_nl_entry each, EXECUTED, READ_DONE: results offered to the read cache */
+	/* struct pbft_nl_entry each, EXECUTED, READ_DONE: results to cache before a client asks */
 	PBFT_A_ENTRIES,
 
 	PBFT_A_ENCRYPT,		/* u32, configuration: 1: datagrams are encrypted */
@@ -252,16 +263,16 @@ enum pbft_counter_attr {
 enum pbft_journal_attr {
 	PBFT_JOURNAL_A_UNSPEC,
 	PBFT_JOURNAL_A_PAD,
-	PBFT_JOURNAL_A_MODE,	/* u32: enum pbft_journal_mode; the only attribute if none */
+	PBFT_JOURNAL_A_MODE,	/* u32: enum pbft_journal_mode; alone if there is no journal */
 	PBFT_JOURNAL_A_FLAGS,	/* u32: PBFT_JF_* */
-	PBFT_JOURNAL_A_SIZE,	/* u64: bytes of the ring */
-	PBFT_JOURNAL_A_USED,	/* u64: bytes of it that are in use */
-	PBFT_JOURNAL_A_RECORDS,	/* u64: written since up */
-	PBFT_JOURNAL_A_FRAMES,	/* u64: frames written */
-	PBFT_JOURNAL_A_SYNCS,	/* u64 */
-	PBFT_JOURNAL_A_BYTES,	/* u64 */
-	PBFT_JOURNAL_A_COMPACTIONS,	/* u64 */
-	PBFT_JOURNAL_A_REPLAYED,	/* u64: records found when it came up */
+	PBFT_JOURNAL_A_SIZE,	/* u64: capacity of the journal in bytes */
+	PBFT_JOURNAL_A_USED,	/* u64: bytes of the journal in use */
+	PBFT_JOURNAL_A_RECORDS,	/* u64: records written since the instance came up */
+	PBFT_JOURNAL_A_FRAMES,	/* u64: frames (groups of records) written */
+	PBFT_JOURNAL_A_SYNCS,	/* u64: flushes to the device */
+	PBFT_JOURNAL_A_BYTES,	/* u64: bytes written */
+	PBFT_JOURNAL_A_COMPACTIONS,	/* u64: compactions completed */
+	PBFT_JOURNAL_A_REPLAYED,	/* u64: records replayed when the instance came up */
 
 	__PBFT_JOURNAL_A_MAX,
 	PBFT_JOURNAL_A_MAX = __PBFT_JOURNAL_A_MAX - 1
@@ -272,19 +283,19 @@ enum pbft_recovery_attr {
 	PBFT_RECOVERY_A_PAD,
 	PBFT_RECOVERY_A_STATE,	/* u32: enum pbft_recovery_state */
 	PBFT_RECOVERY_A_SCHEDULED,	/* flag: started by the schedule, not on request */
-	PBFT_RECOVERY_A_SEQ,	/* u64: the checkpoint it has reached; status only */
+	PBFT_RECOVERY_A_SEQ,	/* u64: the checkpoint that the recovery reached; status only */
 	PBFT_RECOVERY_A_TOTAL,	/* u32: pages of the state */
 	PBFT_RECOVERY_A_CHECKED,	/* u32: pages checked */
 	PBFT_RECOVERY_A_DAMAGED,	/* u32: checked pages that were damaged */
 	PBFT_RECOVERY_A_REPAIRED,	/* u32: damaged pages that were repaired */
-	PBFT_RECOVERY_A_ENDED,	/* u64: ns since the epoch; status only */
+	PBFT_RECOVERY_A_ENDED,	/* u64: when it ended, in ns since 1970; status only */
 
 	__PBFT_RECOVERY_A_MAX,
 	PBFT_RECOVERY_A_MAX = __PBFT_RECOVERY_A_MAX - 1
 };
 
 enum pbft_recovery_state {
-	PBFT_RECOVERY_NONE,	/* none has run since the instance was created */
+	PBFT_RECOVERY_NONE,	/* no recovery has run since the instance was created */
 	PBFT_RECOVERY_RUNNING,
 	PBFT_RECOVERY_DONE,	/* ran to completion, whatever it found */
 	PBFT_RECOVERY_GIVEN_UP,	/* timed out, or the daemon unbound */
@@ -296,14 +307,14 @@ enum pbft_journal_mode {
 	PBFT_JOURNAL_SYNC,	/* the votes survive a crash */
 };
 
-#define PBFT_JF_TORN	(1U << 0)	/* ended in an incomplete write when it came up */
-#define PBFT_JF_DAMAGED	(1U << 1)	/* had lost records when it came up, and was reset */
-#define PBFT_JF_FAILED	(1U << 2)	/* could not be written: the instance has stopped */
-#define PBFT_JF_OLD	(1U << 3)	/* was an old copy: peers had seen more records */
+#define PBFT_JF_TORN	(1U << 0)	/* the journal ended in an incomplete write */
+#define PBFT_JF_DAMAGED	(1U << 1)	/* the journal had lost records, and was reset */
+#define PBFT_JF_FAILED	(1U << 2)	/* journal I/O failed, so the instance has stopped */
+#define PBFT_JF_OLD	(1U << 3)	/* the journal was an old copy: peers had seen more */
 
 enum pbft_service_kind {
 	PBFT_SERVICE_DAEMON,	/* an application binds by netlink */
-	PBFT_SERVICE_NULL,	/* results of a fixed size, in the kernel; for measuring */
+	PBFT_SERVICE_NULL,	/* the kernel returns dummy results; for benchmarks */
 };
 
 /*
@@ -317,18 +328,21 @@ enum pbft_service_kind {
 enum pbft_state {
 	PBFT_STATE_DOWN,
 	PBFT_STATE_UP,
-	PBFT_STATE_STOPPED,	/* stopped itself; PBFT_A_REASON says why */
+	PBFT_STATE_STOPPED,	/* the replica stopped itself; PBFT_A_REASON says why */
 };
 
-#define PBFT_F_PENDING		(1U << 0)	/* between VIEW-CHANGE and NEW-VIEW */
-#define PBFT_F_MUTE		(1U << 1)	/* recovering, does not vote */
+#define PBFT_F_PENDING		(1U << 0)	/* a view change is in progress */
+/* The replica lost its state and may not vote yet. */
+#define PBFT_F_MUTE		(1U << 1)
 #define PBFT_F_BOUND		(1U << 2)	/* a daemon is bound */
 #define PBFT_F_FETCHING		(1U << 3)	/* state transfer under way */
 #define PBFT_F_GENESIS		(1U << 4)
-#define PBFT_F_ASKING		(1U << 5)	/* asks peers whether its journal is outdated */
+/* It is asking peers whether its journal is outdated. */
+#define PBFT_F_ASKING		(1U << 5)
 
 enum pbft_nl_event {
-	PBFT_NL_EV_SNAPSHOT,	/* the current status, which a subscriber itself obtains with GET */
+	/* Not sent by the kernel: marks a status that a listener got by GET. */
+	PBFT_NL_EV_SNAPSHOT,
 	PBFT_NL_EV_VIEW_CHANGE,
 	PBFT_NL_EV_NEW_VIEW,
 	PBFT_NL_EV_STABLE,
@@ -349,10 +363,10 @@ enum pbft_nl_event {
 	PBFT_NL_EV_FORGOT,
 };
 
-/* A position in the log. chain_0 is all zero. */
+/* A position in the log. @chain is the hash chain over batches 1..seq, and is all zero at seq 0. */
 struct pbft_nl_head {
 	__u64 seq;
-	__u64 time;		/* agreed time, ns since the epoch */
+	__u64 time;		/* timestamp of batch @seq, in ns since 1970 */
 	__u8 chain[32];
 };
 
@@ -364,7 +378,9 @@ struct pbft_nl_request {
 	__u8 op[];
 };
 
-/* READ without an operation: return the stored result of operation t of that session */
+/*
+ * In a READ, which then has no operation: return the stored result of operation t of the session.
+ */
 #define PBFT_RF_STORED		(1U << 0)
 
 struct pbft_nl_result {
@@ -374,11 +390,14 @@ struct pbft_nl_result {
 
 #define PBFT_TOPICS_MAX		4	/* most tags in PBFT_A_TOPICS */
 #define PBFT_CHANGED_MAX	1024	/* most tags in PBFT_A_CHANGED */
-#define PBFT_ENTRIES_MAX	49152	/* bytes of PBFT_A_ENTRIES */
+#define PBFT_ENTRIES_MAX	49152	/* most bytes in PBFT_A_ENTRIES */
 
-/* The result that a READ would get. Entries follow each other without padding. */
+/*
+ * A read operation and its result, which the daemon gives the kernel's cache before any client has
+ * asked. Entries follow each other without padding.
+ */
 struct pbft_nl_entry {
-	__u64 since;		/* as PBFT_A_SINCE */
+	__u64 since;		/* the result has been the same since this batch */
 	__u32 client;		/* a client that is allowed to read this result */
 	__u16 op_len;
 	__u16 result_len;
@@ -404,8 +423,8 @@ struct pbft_nl_ring {
 };
 
 /*
- * Positions count bytes, in steps of PBFT_RING_ALIGN, and wrap at 2^32. In the answer ring, kernel
- * and daemon swap roles.
+ * A ring of netlink messages in shared memory. Positions count bytes, in steps of PBFT_RING_ALIGN,
+ * and wrap at 2^32. In the ring for the daemon's answers, kernel and daemon swap roles.
  */
 struct pbft_ring_memory {
 	__u32 tail;		/* written by the kernel: the end of the messages */
@@ -415,22 +434,25 @@ struct pbft_ring_memory {
 	__u8 messages[];
 };
 
-/* What is known of a replica. Its last REPORT follows: Documentation/internals/wire-format.rst. */
+/*
+ * How we have heard from one replica. Its last health REPORT follows this struct: see
+ * Documentation/internals/wire-format.rst.
+ */
 struct pbft_nl_seen {
 	__u64 age;		/* ns since the REPORT arrived; all bits set: none has */
-	__u64 delay;		/* ns from the query to this answer */
-	__s64 clock_ahead;	/* ns by which its clock is ahead of ours */
-	__u32 epoch;		/* of the last rejected datagram with its id */
-	/* why that datagram was rejected; 0: no rejection since the last authentic message */
+	__u64 delay;		/* ns from our query to the arrival of the REPORT */
+	__s64 clock_ahead;	/* ns by which the replica's clock is ahead of ours */
+	__u32 epoch;		/* epoch in the last datagram that we dropped from this replica */
+	/* Why that datagram was dropped; 0: none was since its last authentic message. */
 	__u8 refused;
-	__u8 authentic;		/* 0: the REPORT was rejected too, and may be forged */
+	__u8 authentic;		/* 0: the REPORT failed authentication, and may be forged */
 	__u16 reserved;
 };
 
 enum pbft_nl_phase {
 	PBFT_PHASE_PREPARE,	/* from a batch's PRE-PREPARE until it is prepared */
-	PBFT_PHASE_COMMIT,	/* from there until it is committed */
-	PBFT_PHASE_EXECUTE,	/* from there until the application has answered */
+	PBFT_PHASE_COMMIT,	/* from prepared until committed */
+	PBFT_PHASE_EXECUTE,	/* from committed until the application has answered */
 	PBFT_PHASE_FLUSH,	/* one flush of the journal */
 	PBFT_PHASES
 };
@@ -438,15 +460,15 @@ enum pbft_nl_phase {
 #define PBFT_TIMES_BUCKETS	25
 
 struct pbft_nl_times {
-	__u64 sum;		/* ns */
+	__u64 sum;		/* sum of all samples, in ns */
 	/*
-	 * a sample counts in the first bucket i with at most 2^i microseconds; the last is
-	 * unbounded
+	 * Histogram of the samples. Each counts in the first bucket i for which it is at most 2^i
+	 * microseconds. The last bucket is unbounded.
 	 */
 	__u64 count[PBFT_TIMES_BUCKETS];
 };
 
-#define PBFT_USAGE_INTERVAL	1000000000ULL	/* ns */
+#define PBFT_USAGE_INTERVAL	1000000000ULL	/* ns between two PBFT_CMD_USAGE */
 
 /* The application's storage usage, in bytes. */
 struct pbft_nl_usage {
