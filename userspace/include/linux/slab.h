@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Shim: the kernel's allocators on malloc. */
+/* Shim: the kernel's allocation functions, implemented with malloc(). */
 #ifndef PBFT_SHIM_LINUX_SLAB_H
 #define PBFT_SHIM_LINUX_SLAB_H
 

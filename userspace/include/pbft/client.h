@@ -29,14 +29,14 @@
 extern "C" {
 #endif
 
-#define PBFT_OP_MAX		(60 * 1024)	/* bytes of one operation or result */
+#define PBFT_OP_MAX		(60 * 1024)	/* most bytes of one operation or result */
 #define PBFT_CLIENT_WINDOW	64	/* operations of one client that may be outstanding */
 
 /* The status of an operation that has a result. */
 enum pbft_outcome {
 	PBFT_DONE = 0,		/* executed */
 	PBFT_REFUSED = 3,	/* the service refused it */
-	PBFT_LOGGED = 5,	/* pbft_client_append() only: its order is final */
+	PBFT_LOGGED = 5,	/* only from pbft_client_append(): committed, and will execute */
 };
 
 struct pbft_client;
@@ -83,13 +83,13 @@ struct pbft_transport;
 #define PBFT_TRANSPORT_PLAIN	(1u << 0)
 
 /**
- * pbft_transport_open() - a socket for clients of @cluster
+ * pbft_transport_open() - open a socket that clients of @cluster can share
  * @transport: set when 0 is returned; pbft_transport_close() ends it
  * @cluster: must outlive the transport
  * @flags: PBFT_TRANSPORT_PLAIN or 0
  *
- * Without the privilege to exceed it, net.core.rmem_max bounds what all its
- * clients together have waiting to be received.
+ * All clients share the socket's receive buffer, which net.core.rmem_max limits unless the process
+ * is privileged.
  *
  * Return 0 or -errno; -EDESTADDRREQ: a replica has no endpoint.
  */
@@ -124,8 +124,8 @@ const char *pbft_client_strerror(int err);
  */
 const char *pbft_client_explain(struct pbft_client *client, int err);
 /*
- * Return a bitmap of the replicas that have never answered, or that have not answered a HELLO
- * that was sent at least half of Timeout ago.
+ * Return a bitmap of the replicas that have never answered this client, or that have left one of
+ * its HELLO messages unanswered for half of the cluster's Timeout.
  */
 uint64_t pbft_client_silent(const struct pbft_client *client);
 
@@ -140,16 +140,16 @@ typedef void (*pbft_done_fn)(void *arg, int err, uint8_t status,
 			     const void *result, uint32_t len);
 
 /**
- * pbft_client_submit() - one operation, ordered after all submitted before
- * @client: an open one
- * @op: copied
+ * pbft_client_submit() - submit an operation, to be ordered after all earlier ones of @client
+ * @client: an open client
+ * @op: the operation, which is copied
  * @len: bytes of @op
  * @timeout: ns; 0 waits for ever
  * @done: called from pbft_client_poll(), once. err is 0 and status and result
  *	hold what enough replicas agree on; or -ETIMEDOUT or -ESTALE (another
  *	session of this client has been opened): outcome unknown, the operation
  *	may have executed or still execute; or -ECANCELED by close.
- * @arg: for @done
+ * @arg: passed to @done
  *
  * The cluster executes a client's operations strictly in order. Therefore one
  * that timed out keeps its place in the window and is retransmitted until it
@@ -179,20 +179,20 @@ int pbft_client_long_poll(struct pbft_client *client, const void *op, uint32_t l
 			  uint64_t timeout, pbft_done_fn done, void *arg);
 
 /**
- * pbft_client_append() - one operation whose result is not needed
- * @client: an open one
- * @op: copied
+ * pbft_client_append() - submit an operation whose result is not needed
+ * @client: an open client
+ * @op: the operation, which is copied
  * @len: bytes of @op
  * @timeout: ns; 0 waits for ever
  * @done: as for pbft_client_submit(). With status PBFT_LOGGED the result is a uint64_t: the
- *	operation executes in that batch of the log, or in an earlier one. If its own result
+ *	operation executes in that batch of the log, or in an earlier one. If the real result
  *	is certain first, @done gets that.
- * @arg: for @done
- * @ticket: NULL, or set to what pbft_client_result() takes
+ * @arg: passed to @done
+ * @ticket: NULL, or set to a handle with which pbft_client_result() fetches the result later
  *
- * The replicas answer when the order is final, before their services have executed it. It
- * then executes once, and every later operation or read of any client sees it. The service
- * may still refuse it, but not for lack of room.
+ * The replicas answer when the order is final, before their services have executed the operation.
+ * It then executes once, and every later operation or read of any client sees it. The service
+ * may still refuse it, but not for lack of space.
  *
  * Return as pbft_client_submit().
  */
@@ -200,11 +200,11 @@ int pbft_client_append(struct pbft_client *client, const void *op, uint32_t len,
 		       uint64_t timeout, pbft_done_fn done, void *arg, uint64_t *ticket);
 
 /*
- * Fetch the result of an appended operation, without executing it again. The operation becomes
- * outstanding again and occupies its former slot in the window.
+ * Fetch the result of an operation from pbft_client_append(), without executing it again. The
+ * operation becomes outstanding again and occupies its former slot in the window.
  *
- * Return 0; -ENOENT if @ticket is not one of the last PBFT_CLIENT_WINDOW ordered operations;
- * -EBUSY if the operation is not decided yet; or -ESTALE.
+ * Return 0; -ENOENT if @ticket is not one of the last PBFT_CLIENT_WINDOW ordered operations; -EBUSY
+ * if the operation is not decided yet; or -ESTALE.
  */
 int pbft_client_result(struct pbft_client *client, uint64_t ticket, uint64_t timeout,
 		       pbft_done_fn done, void *arg);
@@ -242,18 +242,18 @@ int pbft_client_call_append(struct pbft_client *client, const void *op, uint32_t
 
 struct pbft_client_stats {
 	uint64_t submitted, completed, retransmits, stale, out_of_order;
-	uint64_t reads;			/* completed without being ordered */
+	uint64_t reads;			/* reads that completed without being ordered */
 	/* A reply is bad if its MAC or format is invalid, or it contradicts the accepted result. */
 	uint64_t replies, replies_bad;
 	uint64_t view;			/* the view that f + 1 replicas report having reached */
-	uint64_t rtt;			/* smoothed, ns; 0: not measured yet */
+	uint64_t rtt;			/* smoothed round-trip time in ns; 0: not measured yet */
 };
 
 struct pbft_transport_stats {
 	bool gso, gro;			/* UDP offloads in use */
 	uint64_t tx_calls, tx_packets, tx_datagrams;
 	uint64_t rx_calls, rx_packets, rx_datagrams;
-	uint64_t strangers;		/* datagrams for none of the clients */
+	uint64_t strangers;		/* datagrams received that were for none of the clients */
 };
 
 /*

@@ -10,7 +10,7 @@
 extern "C" {
 #endif
 
-#define PBFT_CLUSTER_CLIENTS_MAX	4096	/* in one file */
+#define PBFT_CLUSTER_CLIENTS_MAX	4096	/* most clients in one cluster file */
 #define PBFT_FIRST_CLIENT_ID		64
 #define PBFT_LAST_CLIENT_ID		0x7fffffffu
 
@@ -19,11 +19,11 @@ struct pbft_cluster;
 /**
  * pbft_cluster_open() - read a cluster file
  * @cluster: set when 0 is returned; pbft_cluster_close() frees it
- * @path: of the file
- * @err: gets a sentence that names file and line when something is wrong; NULL: nothing
+ * @path: path of the cluster file
+ * @err: on failure, receives an error message that names the file and line; may be NULL
  * @errlen: bytes of @err
  *
- * Nothing changes in it afterwards, so any number of threads may use it.
+ * The cluster object is immutable, so any number of threads may use it.
  *
  * Return 0 or -errno.
  */
@@ -31,7 +31,7 @@ int pbft_cluster_open(struct pbft_cluster **cluster, const char *path, char *err
 /* Like pbft_cluster_open(), from the string @text. @name replaces the file name in @err. */
 int pbft_cluster_open_text(struct pbft_cluster **cluster, const char *name, const char *text,
 			   char *err, size_t errlen);
-/* Close the cluster's clients and transports first. NULL is allowed. */
+/* Free @cluster, which may be NULL. All its clients and transports must be closed already. */
 void pbft_cluster_close(struct pbft_cluster *cluster);
 
 /* The number of replicas, and how many of them, in any combination, may be faulty at a time. */

@@ -16,7 +16,7 @@ enum pbft_member_state {
 	PBFT_MEMBER_STOPPED,	/* it has stopped itself */
 	PBFT_MEMBER_CUT_OFF,	/* it reaches no other replica */
 	PBFT_MEMBER_DIFFERS,	/* its settings conflict with those of its peers */
-	PBFT_MEMBER_MUTE,	/* it does not vote yet */
+	PBFT_MEMBER_MUTE,	/* it has restarted or lost its state, and may not vote yet */
 	PBFT_MEMBER_NO_DAEMON,
 	PBFT_MEMBER_STUCK,	/* its daemon or its disk does not answer */
 	PBFT_MEMBER_FETCHING,	/* state transfer is in progress */
@@ -27,15 +27,16 @@ enum pbft_member_state {
 struct pbft_member {
 	char address[80];
 	uint32_t state;		/* enum pbft_member_state */
-	uint32_t answered;	/* if 0, the fields after @heard are 0 */
+	/* 0: the replica did not answer, so the fields after @heard are 0. */
+	uint32_t answered;
 	/* Time since any node last received a message from this replica; UINT64_MAX: unknown. */
 	uint64_t heard;
-	uint64_t delay;		/* round-trip time */
+	uint64_t delay;		/* round-trip time of our query */
 	uint64_t since;		/* how long it has been voting, or not voting */
 	uint64_t view, committed, executed;
 	uint64_t state_bytes, state_limit, disk_free;	/* all unknown if the limit is 0 */
 	uint64_t flush;		/* journal flush time; 0: no flush yet */
-	uint32_t kernel;	/* 0: a replica in userspace */
+	uint32_t kernel;	/* 1: the replica runs in the kernel; 0: in userspace */
 	char release[20];
 	uint64_t reserved[8];
 };
@@ -51,14 +52,14 @@ struct pbft_health {
 	 */
 	uint32_t weight_total, weight_quorum, weight_taking_part;
 	uint32_t reserved[4];
-	struct pbft_member member[64];	/* by id */
+	struct pbft_member member[64];	/* indexed by replica id */
 };
 
 /**
- * pbft_cluster_health() - ask all replicas how they are
+ * pbft_cluster_health() - query the health of all replicas
  * @cluster: the cluster
- * @id: of the client that asks; its sessions are not disturbed
- * @private_key: its key
+ * @id: id of the client that asks; its open sessions are not affected
+ * @private_key: that client's private key
  * @timeout: ns to wait for replicas that do not answer
  * @health: filled in when 0 is returned, also if nobody has answered
  *

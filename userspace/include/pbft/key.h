@@ -11,7 +11,7 @@
 extern "C" {
 #endif
 
-#define PBFT_KEY_TEXT_LEN	44	/* base64 of a key, without NUL */
+#define PBFT_KEY_TEXT_LEN	44	/* characters of a key in base64, without the NUL */
 
 /* Generate a private key. Return 0 or -errno. */
 int pbft_key_generate(uint8_t private_key[32]);

@@ -30,9 +30,10 @@
 extern "C" {
 #endif
 
-#define PBFT_KV_KEY_MAX		256	/* bytes; at least 1 */
+#define PBFT_KV_KEY_MAX		256	/* a key has 1 to this many bytes */
 #define PBFT_KV_VALUE_MAX	(59 * 1024)
-#define PBFT_KV_ECHO_MAX	(60 * 1024 - 16)	/* payload, and reply_len */
+/* Limit on ECHO's payload and on its reply_len. */
+#define PBFT_KV_ECHO_MAX	(60 * 1024 - 16)
 
 enum pbft_kv_op {
 	PBFT_KV_PUT = 1,
@@ -47,14 +48,14 @@ enum pbft_kv_code {
 	PBFT_KV_OK = 0,
 	PBFT_KV_NOT_FOUND = 1,
 	PBFT_KV_CONFLICT = 2,	/* CAS: the current value differs */
-	PBFT_KV_INVALID = 3,	/* malformed, or the next byte gives the reason */
+	PBFT_KV_INVALID = 3,	/* the operation is malformed, or an enum pbft_kv_why follows */
 };
 
 enum pbft_kv_why {
 	PBFT_KV_FULL = 1,	/* the store has no space for the value */
 	PBFT_KV_TYPE = 2,	/* the key holds a hash or list of Redis clients */
 	PBFT_KV_LONG = 3,	/* the key exceeds this service's limit */
-	PBFT_KV_LARGE = 4,	/* the result exceeds an open client's limit */
+	PBFT_KV_LARGE = 4,	/* the result is larger than unregistered clients may get */
 	PBFT_KV_MVCC = 5,	/* a key or value exceeds these limits: use <pbft/mvcc.h> */
 };
 

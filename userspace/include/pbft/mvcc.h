@@ -24,26 +24,27 @@
 extern "C" {
 #endif
 
-#define PBFT_MVCC_KEY_MAX	500		/* bytes; at least 1 */
+#define PBFT_MVCC_KEY_MAX	500		/* a key has 1 to this many bytes */
 #define PBFT_MVCC_VALUE_MAX	(1536 * 1024)
-#define PBFT_MVCC_REQUEST_MAX	(1552 * 1024)	/* encoded, so that the largest value fits */
-#define PBFT_MVCC_LIST_MAX	128	/* comparisons, or requests in one branch */
-#define PBFT_MVCC_ENTRIES_MAX	1024	/* comparisons and requests in a whole transaction */
-#define PBFT_MVCC_DEPTH_MAX	32	/* of nested transactions */
-/* Keys that one request may delete, or one lease may have. */
+#define PBFT_MVCC_REQUEST_MAX	(1552 * 1024)	/* most bytes of an encoded request */
+#define PBFT_MVCC_LIST_MAX	128	/* most comparisons, or requests in one branch */
+/* Most comparisons and requests in a whole transaction, nested ones included. */
+#define PBFT_MVCC_ENTRIES_MAX	1024
+#define PBFT_MVCC_DEPTH_MAX	32	/* deepest nesting of transactions */
+/* The most keys that one request may delete, or that may be attached to one lease. */
 #define PBFT_MVCC_KEYS_MAX	16384
 #define PBFT_MVCC_TTL_MIN	2	/* seconds; a shorter TTL is raised to this */
 #define PBFT_MVCC_TTL_MAX	9000000000ll
 
-/* The numbers are part of the wire format. */
+/* Reasons for which the service refuses a request. The numbers are part of the wire format. */
 enum pbft_mvcc_error {
 	PBFT_MVCC_MALFORMED = 1,
 	PBFT_MVCC_EMPTY_KEY,
 	PBFT_MVCC_LONG_KEY,
-	PBFT_MVCC_TOO_LARGE,		/* PBFT_MVCC_VALUE_MAX or PBFT_MVCC_REQUEST_MAX */
-	PBFT_MVCC_TOO_MANY_OPS,		/* the limits on lists, entries and depth */
-	PBFT_MVCC_TOO_MANY_KEYS,	/* PBFT_MVCC_KEYS_MAX, or a million keys to examine */
-	/* One path through a transaction changes a key that it puts. */
+	PBFT_MVCC_TOO_LARGE,		/* exceeds PBFT_MVCC_VALUE_MAX or PBFT_MVCC_REQUEST_MAX */
+	PBFT_MVCC_TOO_MANY_OPS,		/* exceeds PBFT_MVCC_LIST_MAX, _ENTRIES_MAX or _DEPTH_MAX */
+	PBFT_MVCC_TOO_MANY_KEYS,	/* exceeds PBFT_MVCC_KEYS_MAX, or examines a million keys */
+	/* One path through a transaction puts a key, and also puts or deletes it elsewhere. */
 	PBFT_MVCC_DUPLICATE_KEY,
 	PBFT_MVCC_KEY_NOT_FOUND,	/* PBFT_MVCC_IGNORE_* needs an existing key */
 	PBFT_MVCC_COMPACTED,
@@ -51,8 +52,8 @@ enum pbft_mvcc_error {
 	PBFT_MVCC_NO_SPACE,
 	PBFT_MVCC_LEASE_NOT_FOUND,
 	PBFT_MVCC_LEASE_EXISTS,
-	PBFT_MVCC_LEASE_TTL,		/* above PBFT_MVCC_TTL_MAX */
-	PBFT_MVCC_LEASE_FULL,		/* PBFT_MVCC_KEYS_MAX */
+	PBFT_MVCC_LEASE_TTL,		/* the TTL is above PBFT_MVCC_TTL_MAX */
+	PBFT_MVCC_LEASE_FULL,		/* the lease already has PBFT_MVCC_KEYS_MAX keys */
 	PBFT_MVCC_OTHER_SERVICE,	/* the cluster does not run mvcc */
 };
 
@@ -80,18 +81,23 @@ static inline struct pbft_slice pbft_slice_of(const char *text)
 void pbft_mvcc_prefix(struct pbft_slice prefix, struct pbft_slice *key, struct pbft_slice *end,
 		      uint8_t buf[PBFT_MVCC_KEY_MAX + 1]);
 
-/* One version of a key. In results, a zero byte that the length omits follows keys and values. */
+/*
+ * One version of a key. In results, keys and values are followed by a NUL that @len does not count.
+ */
 struct pbft_mvcc_kv {
 	struct pbft_slice key, value;
 	int64_t create_revision, mod_revision;
 	int64_t version;	/* 1 at creation; 0: the key is deleted, or there is no version */
-	int64_t lease;		/* 0: none */
+	int64_t lease;		/* id of the lease that the key is attached to; 0: none */
 	uint64_t index;		/* position of this change within its revision */
 };
 
 /* ---- requests ------------------------------------------------------------------- */
 
-/* The first four may be part of a transaction. The numbers are part of the wire format. */
+/*
+ * The types of request, with the fields of struct pbft_mvcc_request that each uses. The first four
+ * may be part of a transaction. The numbers are part of the wire format.
+ */
 enum pbft_mvcc_type {
 	PBFT_MVCC_RANGE = 1,	/* key, end, revision, limit, flags, the sort and filter fields */
 	PBFT_MVCC_PUT,		/* key, value, lease, flags */
@@ -101,13 +107,13 @@ enum pbft_mvcc_type {
 	PBFT_MVCC_GRANT,	/* ttl, lease (0: the service chooses the id) */
 	PBFT_MVCC_RENEW,	/* lease */
 	PBFT_MVCC_REVOKE,	/* lease: end it, and delete its keys */
-	PBFT_MVCC_LEASE,	/* lease, flags: its remaining time */
-	PBFT_MVCC_LEASES,	/* the ids of all leases */
-	PBFT_MVCC_STATUS,	/* the current and the compacted revision, and the size */
+	PBFT_MVCC_LEASE,	/* lease, flags: get the lease's remaining time */
+	PBFT_MVCC_LEASES,	/* list the ids of all leases */
+	PBFT_MVCC_STATUS,	/* get the current and compacted revisions, and the size */
 };
 
 #define PBFT_MVCC_KEYS_ONLY	(1u << 0)	/* RANGE: omit values; LEASE: list its keys */
-#define PBFT_MVCC_COUNT_ONLY	(1u << 1)	/* RANGE */
+#define PBFT_MVCC_COUNT_ONLY	(1u << 1)	/* RANGE: return only the number of keys */
 #define PBFT_MVCC_PREV_KV	(1u << 2)	/* PUT, DELETE, watches: return the replaced versions */
 #define PBFT_MVCC_IGNORE_VALUE	(1u << 3)	/* PUT: keep the current value */
 #define PBFT_MVCC_IGNORE_LEASE	(1u << 4)	/* PUT: keep the current lease */
@@ -116,12 +122,12 @@ enum pbft_mvcc_type {
 
 /* What a range is sorted by, or what a comparison examines. */
 enum pbft_mvcc_field {
-	PBFT_MVCC_KEY,		/* sorting only */
+	PBFT_MVCC_KEY,		/* only for sorting */
 	PBFT_MVCC_VERSION,
 	PBFT_MVCC_CREATE_REVISION,
 	PBFT_MVCC_MOD_REVISION,
 	PBFT_MVCC_VALUE,
-	PBFT_MVCC_LEASE_ID,	/* comparisons only */
+	PBFT_MVCC_LEASE_ID,	/* only in comparisons */
 };
 
 enum pbft_mvcc_relation {
@@ -141,7 +147,7 @@ struct pbft_mvcc_compare {
 	int64_t number;
 };
 
-/* Fields that the type does not use must be zero. */
+/* One request to the service. Fields that its @type does not use must be zero. */
 struct pbft_mvcc_request {
 	uint32_t type, flags;
 	struct pbft_slice key, end, value;
@@ -158,21 +164,25 @@ struct pbft_mvcc_request {
 };
 
 struct pbft_mvcc_response {
-	uint32_t type;		/* of the request */
+	uint32_t type;		/* the request's enum pbft_mvcc_type */
 	bool succeeded;		/* TXN: the comparisons held */
 	bool more;		/* RANGE: the limit has excluded keys */
-	int64_t revision;	/* of the store, after this request */
-	int64_t count;		/* RANGE: keys in the range, before filters and limit; DELETE: deleted */
+	int64_t revision;	/* the store's revision after this request */
+	/*
+	 * RANGE: the number of keys in the range, before filters and limit. DELETE: the number of
+	 * keys deleted.
+	 */
+	int64_t count;
 	/* RANGE: the keys; PUT, DELETE: the replaced versions; LEASE: its keys, without metadata. */
 	struct pbft_mvcc_kv *kvs;
 	size_t n_kvs;
-	struct pbft_mvcc_response *responses;	/* TXN: of the branch that ran */
+	struct pbft_mvcc_response *responses;	/* TXN: responses of the branch that ran */
 	size_t n_responses;
-	int64_t lease;		/* GRANT, RENEW, LEASE */
+	int64_t lease;		/* GRANT, RENEW, LEASE: the lease's id */
 	/* GRANT, RENEW, LEASE: seconds that remain; -1 if the lease does not exist. */
 	int64_t ttl;
 	int64_t granted_ttl;
-	int64_t *leases;	/* LEASES */
+	int64_t *leases;	/* LEASES: the ids of all leases */
 	size_t n_leases;
 	int64_t compacted;	/* STATUS: the oldest revision that can be read, or 0 */
 	int64_t bytes;		/* STATUS: the size that counts against the store's limit */
@@ -186,13 +196,13 @@ void pbft_mvcc_response_free(struct pbft_mvcc_response *response);
 struct pbft_mvcc;
 
 /*
- * @client must outlive *@mvcc, and may have only one struct pbft_mvcc. It can still be used for
- * other operations. Return 0 or -errno.
+ * Create an mvcc client on top of @client, which must outlive it and may have only one. @client can
+ * still be used for other operations. Return 0 or -errno.
  */
 int pbft_mvcc_open(struct pbft_mvcc **mvcc, struct pbft_client *client);
 /*
- * Outstanding requests end with -ECANCELED. Close all watches, keepalives and locks first. NULL is
- * allowed.
+ * Free @mvcc, which may be NULL. Outstanding requests end with -ECANCELED. Close all its watches,
+ * keepalives and locks first.
  */
 void pbft_mvcc_close(struct pbft_mvcc *mvcc);
 /*
@@ -209,8 +219,9 @@ uint64_t pbft_mvcc_deadline(const struct pbft_mvcc *mvcc);
 int pbft_mvcc_poll(struct pbft_mvcc *mvcc, uint64_t wait);
 
 /*
- * @response is NULL unless @err is 0, and the callback must free it. -ENODATA means that a write
- * has executed, but the history was compacted before its large result had been read.
+ * The completion callback of a request. @response is NULL unless @err is 0, and the callback must
+ * free it. -ENODATA means that a write has executed, but the history was compacted before its large
+ * result had been read.
  */
 typedef void (*pbft_mvcc_done_fn)(void *arg, int err, struct pbft_mvcc_response *response);
 
@@ -220,20 +231,23 @@ typedef void (*pbft_mvcc_done_fn)(void *arg, int err, struct pbft_mvcc_response 
  */
 int pbft_mvcc_submit(struct pbft_mvcc *mvcc, const struct pbft_mvcc_request *request,
 		     uint64_t timeout, pbft_mvcc_done_fn done, void *arg);
-/* Submit and wait. @response may be NULL. Other callbacks run meanwhile. */
+/* Submit @request and wait for it. @response may be NULL. Other callbacks run meanwhile. */
 int pbft_mvcc_call(struct pbft_mvcc *mvcc, const struct pbft_mvcc_request *request,
 		   uint64_t timeout, struct pbft_mvcc_response **response);
 
 /* ---- watches ------------------------------------------------------------------------ */
 
 struct pbft_mvcc_event {
-	struct pbft_mvcc_kv kv;		/* version 0: the key was deleted at mod_revision */
-	struct pbft_mvcc_kv prev;	/* with PBFT_MVCC_PREV_KV; version 0: there was none */
+	struct pbft_mvcc_kv kv;		/* the new version; version 0: deleted at mod_revision */
+	/*
+	 * With PBFT_MVCC_PREV_KV, the replaced version. Its version is 0 if the key did not exist.
+	 */
+	struct pbft_mvcc_kv prev;
 };
 
 /* What a watch's callback receives. It is valid only during the callback. */
 struct pbft_mvcc_update {
-	bool created;		/* the first update, which has no events */
+	bool created;		/* this is the watch's first update, which has no events */
 	/*
 	 * If @created is set, the store's current revision. Otherwise the revision up to which all
 	 * events have been delivered.
@@ -244,7 +258,7 @@ struct pbft_mvcc_update {
 	size_t n_events;
 };
 
-/* After an error there is no further call, and the watch must still be closed. */
+/* A watch's callback. An error is its last call, and the watch must still be closed. */
 typedef void (*pbft_mvcc_watch_fn)(void *arg, int err, const struct pbft_mvcc_update *update);
 
 struct pbft_mvcc_watch;
@@ -262,14 +276,15 @@ void pbft_mvcc_watch_close(struct pbft_mvcc_watch *watch);
 /* A paused watch gets no events and buffers none. It catches up when it is resumed. */
 void pbft_mvcc_watch_pause(struct pbft_mvcc_watch *watch, bool paused);
 /*
- * Return the revision up to which all events have been delivered; 0 before the first update. It
- * may lag behind while only other keys change, and is @start - 1 for a start in the future.
+ * Return the revision up to which all events have been delivered; 0 before the first update. It may
+ * lag behind while only other keys change. For a watch that starts at a future revision it is the
+ * revision before that.
  */
 int64_t pbft_mvcc_watch_revision(const struct pbft_mvcc_watch *watch);
 /*
- * Request an update, even one without events, as soon as the watch reaches @revision. The cluster
- * must already have reported @revision in some response. No update is delivered if
- * pbft_mvcc_watch_revision() has reached @revision before this call.
+ * Have the watch's callback called, even without events, as soon as the watch reaches @revision.
+ * The cluster must already have reported @revision in some response. There is no such call if
+ * pbft_mvcc_watch_revision() has reached @revision already.
  */
 void pbft_mvcc_watch_sync(struct pbft_mvcc_watch *watch, int64_t revision);
 
@@ -308,11 +323,13 @@ int pbft_mvcc_lock_open(struct pbft_mvcc_lock **lock, struct pbft_mvcc *mvcc,
 			struct pbft_slice name, struct pbft_slice value, int64_t ttl,
 			pbft_mvcc_lock_fn fn, void *arg);
 /*
- * Give up with -EBUSY if another contender still precedes this one after @wait ns. With 0, take the
- * lock only if it is free.
+ * Make the lock's callback fail with -EBUSY if another contender still precedes this one after
+ * @wait ns. With 0, the lock is taken only if it is free.
  */
 void pbft_mvcc_lock_set_wait(struct pbft_mvcc_lock *lock, uint64_t wait);
-/* Return the lock's lease, or 0 before it is granted. Keys put under it end with the lock. */
+/*
+ * Return the lock's lease, or 0 before it is granted. Keys put under it are deleted with the lock.
+ */
 int64_t pbft_mvcc_lock_lease(const struct pbft_mvcc_lock *lock);
 /*
  * Free @lock, and revoke its lease as pbft_mvcc_submit() would. If that fails, the lock ends with

@@ -13,7 +13,7 @@
 extern "C" {
 #endif
 
-#define PBFT_OPEN_OP_MAX	4096	/* bytes */
+#define PBFT_OPEN_OP_MAX	4096	/* most bytes of an operation */
 #define PBFT_OPEN_RESULT_MAX	8192	/* an operation with a longer result is refused */
 
 struct pbft_open_client;
@@ -25,7 +25,7 @@ struct pbft_open_client;
  */
 int pbft_open_client_new(struct pbft_open_client **client, const struct pbft_cluster *cluster,
 			 const uint8_t *private_key);
-/* NULL is allowed. */
+/* Free @client, which may be NULL. */
 void pbft_open_client_free(struct pbft_open_client *client);
 
 /* The public key by which the service knows this client. Return 0 or -errno. */

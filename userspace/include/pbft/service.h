@@ -24,8 +24,8 @@ extern "C" {
 #endif
 
 /*
- * Bytes that the host passes to the service are valid until the operation ends, and are not
- * aligned. A zero byte, which @len does not count, follows them.
+ * A byte string. Those that pbftd passes to the service are valid until the operation ends, and are
+ * not aligned. A zero byte, which @len does not count, follows them.
  */
 struct pbft_bytes {
 	const void *data;
@@ -39,8 +39,9 @@ struct pbft_op {
 
 /* The symbol pbft_service, which your program defines. */
 struct pbft_service {
-	size_t size;		/* sizeof(struct pbft_service), which grows at its end */
-	/* 1 to 15 letters a to z, digits and hyphens, and optionally a version: "ledger@2". */
+	/* Set to sizeof(struct pbft_service), because the struct may grow. */
+	size_t size;
+	/* The service's name: 1 to 15 of a-z, 0-9 and '-', and optionally a version: "ledger@2". */
 	const char *name;
 	/*
 	 * Return 0 on success, or pbft_refuse() to refuse the operation. Any other value
@@ -63,7 +64,7 @@ __attribute__((visibility("default")))
 #endif
 extern const char pbft_publishes[];
 
-/* The host functions behind the wrappers below. New members are added at the end. */
+/* The functions of pbftd that the inline wrappers below call. New members are added at the end. */
 struct pbft_service_calls {
 	size_t size;
 	int (*get)(struct pbft_op *op, struct pbft_bytes key, struct pbft_bytes *value);
@@ -101,19 +102,22 @@ static inline int pbft_next(struct pbft_op *op, struct pbft_bytes prefix, struct
 	return op->calls->next(op, prefix, key, value);
 }
 
-/* If a key, value or result is too large, the operation is refused whatever execute() returns. */
+/*
+ * Store @value under @key. If either is too large, the operation is refused whatever execute()
+ * returns. The same holds for a result that is too large.
+ */
 static inline void pbft_put(struct pbft_op *op, struct pbft_bytes key, struct pbft_bytes value)
 {
 	op->calls->put(op, key, value);
 }
 
-/* Deleting a key that does not exist is not an error. */
+/* Delete @key. It is not an error if the key does not exist. */
 static inline void pbft_delete(struct pbft_op *op, struct pbft_bytes key)
 {
 	op->calls->remove(op, key);
 }
 
-/* Append to the result, which the client gets. */
+/* Append @data to the result that the client gets. */
 static inline void pbft_reply(struct pbft_op *op, struct pbft_bytes data)
 {
 	op->calls->reply(op, data);
@@ -128,13 +132,13 @@ static inline int pbft_refuse(struct pbft_op *op, const char *why)
 	return op->calls->refuse(op, why);
 }
 
-/* The agreed time in ns since 1970. It is the same on all replicas, and within a batch. */
+/* The timestamp of the operation's batch, in ns since 1970. It is the same on all replicas. */
 static inline uint64_t pbft_time(struct pbft_op *op)
 {
 	return op->calls->time(op);
 }
 
-/* The id of the client that sent the operation; 0 for an open client, which may be anybody. */
+/* The id of the client that sent the operation; 0 for an unregistered (open) client. */
 static inline uint32_t pbft_client(struct pbft_op *op)
 {
 	return op->calls->client(op);
@@ -144,7 +148,7 @@ static inline uint32_t pbft_client(struct pbft_op *op)
 static inline int pbft_open_key(struct pbft_op *op, struct pbft_bytes *key)
 {
 	*key = pbft_text("");
-	/* An older host lacks open_key(), but such a host never passes client 0. */
+	/* An older pbftd lacks open_key(), but never passes client 0, so this call is safe. */
 	return pbft_client(op) ? 0 : op->calls->open_key(op, key);
 }
 
