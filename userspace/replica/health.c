@@ -5,7 +5,7 @@
 #include "shared/release.h"
 #include "replica_priv.h"
 
-/* Read the clock instead of r->now, because an iteration may include a journal flush. */
+/* The monitor's clock. r->now would not do, because it stands still during a journal flush. */
 static u64 clock_of(void *arg)
 {
 	return now_ns();
@@ -46,8 +46,8 @@ int rep_health_init(struct pbft_replica *r, const struct pbft_cluster *c)
 }
 
 /*
- * Consumes the reference to @buf. Each copy is sent in its own packet, without GSO, because a
- * large packet may be dropped on the path.
+ * Send the REPORT @buf to the replicas in @to, and drop its reference. Each copy is sent in its own
+ * packet, without GSO, because a large packet may be dropped on the path.
  */
 static void to_replicas(struct pbft_replica *r, u64 to, struct pbft_buf *buf)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The userspace replica's journal. The core's output-commit queue determines which messages
- * wait for it in each mode. It is written at the end of each iteration of the loop, so that all
- * records of one iteration share a flush.
+ * The userspace replica's journal. core/journal/output_commit.h determines which outputs wait for
+ * it. It is written at the end of each iteration of the event loop, so that all records of one
+ * iteration share a flush.
  */
 #include <errno.h>
 #include <sys/random.h>
@@ -18,7 +18,7 @@ void rep_disk_commit(struct pbft_replica *r)
 {
 	/* Releasing an output may produce further records at once, which must be written too. */
 	while (r->disk.mode && pbft_durable_flush_due(&r->disk.durable)) {
-		rep_flush(r);	/* send what need not wait for the disk */
+		rep_flush(r);	/* first send the datagrams that need not wait for the disk */
 		pbft_durable_flush(&r->disk.durable);
 	}
 }
@@ -110,7 +110,8 @@ int pbft_replica_down(struct pbft_replica *r)
 	if (d->durable.failed)
 		return -EIO;
 	rc = pbft_durable_down(&d->durable, pbft_knows_own_votes(r->core));
-	d->durable.failed = true;	/* nothing is released after this */
+	/* The journal is complete, so no further vote may be sent. */
+	d->durable.failed = true;
 	return rc;
 }
 

@@ -141,7 +141,7 @@ int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c)
 	return 0;
 }
 
-/* Remove from the core the clients that are in @c but not in @but. */
+/* Remove from the core the clients that cluster file @c has and cluster file @but does not. */
 static void clients_del(struct pbft_replica *r, const struct pbft_cluster *c,
 			const struct pbft_cluster *but)
 {
@@ -163,7 +163,7 @@ int pbft_replica_set_nodes(struct pbft_replica *r, const struct pbft_cluster *wa
 	for (u32 i = 0; !rc && i < c->n_clients; i++)
 		if (!pbft_cluster_client(was, c->clients[i].id))
 			rc = pbft_client_add(r->core, c->clients[i].id);
-	rep_flush(r);	/* queued datagrams point at the old addresses */
+	rep_flush(r);	/* send queued datagrams first, because they point into the old table */
 	rc = rc ?: rep_peers_init(r, c);
 	if (rc) {
 		clients_del(r, c, was);
@@ -273,8 +273,9 @@ static bool verify_with_key(struct rep_peer *p, const struct rep_key *k, const s
 }
 
 /*
- * Check whether @p itself uses an old key generation, as a replica does after losing its
- * database. The check runs at most once a second, because anybody can send such a header.
+ * Note for diagnostics whether replica @p really uses the old key generation @key_id, as it does
+ * after losing its database. The check runs at most once a second, because anybody can send such a
+ * header.
  */
 static void check_outdated_key(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
 			       const struct proof *proof)
@@ -292,7 +293,7 @@ static void check_outdated_key(struct pbft_replica *r, struct rep_peer *p, u8 ke
 	p->old_generation = key_id;
 }
 
-/* Derive the key of a new generation, and keep it only if the message is authentic. */
+/* Derive @p's key of the new generation @key_id, and adopt it only if the message is authentic. */
 static enum pbft_drop learn(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
 			    const struct proof *proof)
 {

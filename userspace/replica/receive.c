@@ -16,13 +16,13 @@ struct arrival {
 	struct rep_peer *from;
 	const u8 *data;
 	u32 len;
-	struct pbft_buf *buf;	/* the message's own buffer, or NULL */
+	struct pbft_buf *buf;	/* the buffer that holds only this message, or NULL */
 	struct pbft_head head;
 	const union pbft_udp_addr *addr;
 	socklen_t addr_len;
 };
 
-/* ---- authenticity -------------------------------------------------------- */
+/* ---- decrypting and verifying MACs ---------------------------------------- */
 
 /* Return this replica's MAC in a message: the only MAC, or its entry in the authenticator. */
 static const u8 *our_mac(const struct pbft_replica *r, const u8 *data,
@@ -34,7 +34,7 @@ static const u8 *our_mac(const struct pbft_replica *r, const u8 *data,
 	return data;
 }
 
-/* Verify the message at @m's data and length, and fill in its sender and header. */
+/* Check the format and MAC of the message at m->data, and fill in m->from and m->head. */
 static enum pbft_drop check(struct pbft_replica *r, struct arrival *m)
 {
 	enum pbft_drop drop = pbft_wire_check(&r->wire, m->data, m->len, &m->head);
@@ -47,8 +47,8 @@ static enum pbft_drop check(struct pbft_replica *r, struct arrival *m)
 	if (!m->from)
 		return PBFT_DROP_SENDER;
 	/*
-	 * With encryption a single MAC is not verified, because the datagram's AEAD tag replaces
-	 * it.
+	 * With encryption, decryption has already authenticated the datagram, so verify only
+	 * authenticators, which other replicas may relay.
 	 */
 	if (r->encrypt && pbft_wire_auth(m->head.type) == PBFT_AUTH_MAC)
 		return PBFT_OK;
@@ -104,7 +104,7 @@ static void check_inner(struct pbft_replica *r, const void *data, u32 len,
 	}
 }
 
-/* ---- by type --------------------------------------------------------------- */
+/* ---- dispatching by message type ------------------------------------------ */
 
 static bool has_inner(u8 type)
 {
@@ -213,7 +213,7 @@ static enum pbft_drop fragment(struct pbft_replica *r, const struct arrival *m)
 	whole.data = whole.buf->data;
 	whole.len = whole.buf->len;
 	drop = check(r, &whole);
-	/* A node may send in fragments only what it may send unfragmented. */
+	/* The reassembled message must be from the fragments' sender, and not a fragment itself. */
 	if (drop == PBFT_OK &&
 	    (whole.head.sender != from->id || whole.head.type == PBFT_FRAGMENT))
 		drop = PBFT_DROP_MALFORMED;
@@ -248,7 +248,7 @@ static enum pbft_drop dispatch(struct pbft_replica *r, const struct arrival *m)
 	}
 }
 
-/* ---- datagrams --------------------------------------------------------------- */
+/* ---- receiving datagrams from the socket ---------------------------------- */
 
 static void report_drop(struct pbft_replica *r, const struct arrival *m, enum pbft_drop drop)
 {

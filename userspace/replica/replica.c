@@ -18,7 +18,7 @@
 /* Maximum number of datagrams that one poll receives before it checks the deadline again. */
 #define ROUND_MAX	(16 * RX_BATCH)
 
-/* ---- the outbox -------------------------------------------------------------- */
+/* ---- carrying out the core's outputs -------------------------------------- */
 
 static void handle_read(struct pbft_replica *r, const struct pbft_out *out)
 {
@@ -48,8 +48,8 @@ static void handle_output(struct pbft_replica *r, struct pbft_out *out)
 	case PBFT_OUT_TENTATIVE:
 	case PBFT_OUT_APPLY:
 		/*
-		 * Send queued datagrams before executing, because peers or clients wait for the
-		 * COMMIT or LOGGED among them.
+		 * Send queued datagrams before executing, because they may include our COMMIT for
+		 * this batch, or replies that tell its clients that it is committed.
 		 */
 		if (out->type == PBFT_OUT_TENTATIVE || r->sent_logged)
 			rep_flush(r);
@@ -85,7 +85,7 @@ static void handle_output(struct pbft_replica *r, struct pbft_out *out)
 	case PBFT_OUT_READ:
 		handle_read(r, out);
 		break;
-	case PBFT_OUT_PERSIST:	/* already durable: nothing to do */
+	case PBFT_OUT_PERSIST:	/* a record gets here only after it has been written */
 		break;
 	}
 	pbft_out_release(out);
@@ -97,7 +97,7 @@ void rep_drain(struct pbft_replica *r)
 	unsigned int n, i;
 
 	pbft_monitor_step(r->monitor, r->core);
-	/* When a callback re-enters, the outer loop dispatches the new outputs. */
+	/* If a callback has re-entered us, leave the new outputs to the outer call's loop. */
 	if (r->draining)
 		return;
 	r->draining = true;
@@ -141,7 +141,10 @@ static void flush(struct pbft_replica *r)
 	r->in_poll = false;
 }
 
-/* The core proposes wall-clock time, and the clock may be stepped while the replica runs. */
+/*
+ * Tell the core the wall clock, from which it takes the timestamps of batches. Repeat that every
+ * second, because the clock may be stepped while the replica runs.
+ */
 static void update_wall_offset(struct pbft_replica *r)
 {
 	u64 wall;
@@ -154,7 +157,7 @@ static void update_wall_offset(struct pbft_replica *r)
 	pbft_set_wall_offset(r->core, (s64)(wall - now_ns()));
 }
 
-/* ---- creation ------------------------------------------------------------------ */
+/* ---- creating and destroying a replica ------------------------------------ */
 
 static int open_socket(struct pbft_replica *r, const struct pbft_node *self,
 		       const struct pbft_replica_config *cfg, char *err, size_t errlen)
@@ -230,7 +233,7 @@ static int make_core(struct pbft_replica *r, const struct pbft_replica_config *c
 		snprintf(err, errlen, "out of memory for the replica");
 		return -ENOMEM;
 	}
-	r->wall_at = 0;		/* a new core needs the wall clock */
+	r->wall_at = 0;		/* force the update, because the new core has no wall clock yet */
 	update_wall_offset(r);
 	for (i = 0; i < cfg->cluster->n_clients; i++) {
 		rc = pbft_client_add(r->core, cfg->cluster->clients[i].id);
@@ -365,7 +368,9 @@ int pbft_replica_create(struct pbft_replica **out,
 		return rc;
 	}
 	*out = r;
-	/* Flush, so that the journal shows after a crash that this replica has run. */
+	/*
+	 * Write the first journal records, so that a restart after a crash finds that we have run.
+	 */
 	flush(r);
 	return 0;
 }
@@ -480,7 +485,7 @@ u64 pbft_replica_deadline(const struct pbft_replica *r)
 	return min_t(u64, r->tick_at ?: U64_MAX, pbft_next_deadline(r->core));
 }
 
-/* ---- the application's side ---------------------------------------------------- */
+/* ---- calls from the application into the core ----------------------------- */
 
 static void enter(struct pbft_replica *r)
 {
@@ -591,7 +596,7 @@ int pbft_replica_peer_send(struct pbft_replica *r, u32 peer, const void *data,
 
 int pbft_replica_set_key(struct pbft_replica *r, u8 key_id)
 {
-	/* Queued datagrams are already authenticated under the previous generation. */
+	/* Send the queued datagrams first, because their MACs are under the previous keys. */
 	rep_flush(r);
 	r->key_id = key_id;
 	return 0;

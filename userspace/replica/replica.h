@@ -24,7 +24,10 @@ struct pbft_replica;
  * later. A NULL member is skipped, but an application that binds needs the first four.
  */
 struct pbft_replica_ops {
-	/* @batch is NULL for a null batch; pbft_batch_get() keeps it. For @tentative, see undo. */
+	/*
+	 * Execute @batch, which is NULL for a null batch. Call pbft_batch_get() to keep it after
+	 * the callback. If @tentative is set, the batch may be rolled back by @undo.
+	 */
 	void (*apply)(void *arg, const struct pbft_log_head *head,
 		      struct pbft_batch *batch, bool tentative);
 	void (*snapshot)(void *arg, u64 seq);
@@ -36,11 +39,11 @@ struct pbft_replica_ops {
 	 * NULL, no batch is tentative; see pbft_allow_tentative().
 	 */
 	void (*undo)(void *arg, u64 seq);
-	/* See pbft_out_read(). Answer with pbft_replica_read_done(), or drop the read. */
+	/* Run an unordered read. Answer it with pbft_replica_read_done(), or drop it. */
 	void (*read)(void *arg, const struct pbft_read *read);
 	/* All batches received so far have been applied, so the application should commit now. */
 	void (*flush)(void *arg);
-	/* A datagram of the daemon of replica @peer; @data is 8-byte aligned. */
+	/* The daemon of replica @peer has sent us a datagram; @data is 8-byte aligned. */
 	void (*peer_recv)(void *arg, u32 peer, const void *data, u32 len);
 	void (*event)(void *arg, const struct pbft_out *event);
 	/*
@@ -55,13 +58,13 @@ struct pbft_replica_config {
 	const struct pbft_cluster *cluster;	/* must outlive the replica */
 	u32 self;
 	const u8 *private_key;		/* 32 bytes, copied */
-	const struct sockaddr_storage *listen;	/* NULL: our Endpoint */
+	const struct sockaddr_storage *listen;	/* address to bind; NULL: our Endpoint */
 	bool genesis;			/* the cluster has never run before */
 	u32 journal_mode;		/* enum pbft_journal_mode */
-	/* from pbft_journal_file_open(); must outlive the replica */
+	/* Descriptor from pbft_journal_file_open(). It must stay open while the replica exists. */
 	int journal_fd;
 	u64 busy_poll;			/* ns to spin before sleeping; 0: never */
-	int socket_buffer;		/* bytes; 0: 4 MB */
+	int socket_buffer;		/* size of the socket's buffers in bytes; 0: 4 MB */
 	bool no_offload;		/* disable GSO and GRO; see lib/util/udp.h */
 	const struct pbft_replica_ops *ops;
 	void *arg;
@@ -70,13 +73,13 @@ struct pbft_replica_config {
 struct pbft_replica_stats {
 	u64 rx_packets, rx_bytes, tx_packets, tx_bytes;
 	u64 drops[PBFT_DROP_MAX];	/* by reason; [PBFT_OK]: accepted */
-	u64 inner_bad;		/* requests in others' messages with a bad MAC for us */
+	u64 inner_bad;		/* embedded requests whose MAC for us was invalid */
 	u64 tx_errors;		/* datagrams the socket did not take */
-	u64 tx_no_address;	/* to clients that never sent HELLO */
+	u64 tx_no_address;	/* replies dropped because the client sent no HELLO */
 	u64 hellos, hellos_old;
 	u64 polls, rx_calls, tx_calls;
 	u64 rx_joined, tx_joined;	/* datagrams coalesced by GRO and GSO */
-	u64 tx_apart;		/* GSO batches that were sent one by one */
+	u64 tx_apart;		/* GSO packets that were refused, and sent as single datagrams */
 	bool gso, gro;		/* UDP offloads in use */
 };
 
@@ -93,8 +96,8 @@ struct pbft_replica_stats {
 int pbft_replica_create(struct pbft_replica **out,
 			const struct pbft_replica_config *cfg, char *err,
 			size_t errlen);
-/* Unless pbft_replica_down() was called first, the journal records this as a crash. */
-void pbft_replica_destroy(struct pbft_replica *r);	/* NULL is allowed */
+/* Free @r, which may be NULL. Without pbft_replica_down() first, the next start sees a crash. */
+void pbft_replica_destroy(struct pbft_replica *r);
 /*
  * Stop taking part in agreement and complete the journal, for a clean shutdown. Return 0, or
  * -errno if the journal could not be written.
@@ -126,7 +129,10 @@ int pbft_replica_read_done(struct pbft_replica *r, const struct pbft_read *read,
 
 /* Return the maximum size of a datagram between daemons. */
 u32 pbft_replica_peer_mtu(const struct pbft_replica *r);
-/* Return 0, -EMSGSIZE, or -EINVAL if there is no such peer. The datagram may be lost. */
+/*
+ * Send a datagram, which may be lost, to the daemon of replica @peer. Return 0, -EMSGSIZE, or
+ * -EINVAL if there is no such peer.
+ */
 int pbft_replica_peer_send(struct pbft_replica *r, u32 peer, const void *data,
 			   u32 len);
 
@@ -141,13 +147,13 @@ int pbft_replica_set_nodes(struct pbft_replica *r, const struct pbft_cluster *wa
 void pbft_replica_set_address(struct pbft_replica *r, u32 id, const struct sockaddr_storage *addr);
 
 struct pbft_replica_node {
-	u8 generation;		/* key generation */
-	u64 received;		/* authentic messages */
+	u8 generation;		/* the newest key generation that the node has used */
+	u64 received;		/* authentic messages received from it */
 	const struct sockaddr *addr;
-	socklen_t addr_len;	/* 0: not known */
+	socklen_t addr_len;	/* 0: its address is not known */
 };
 
-/* Return false if no other node has this id. */
+/* Describe node @id in @out. Return false if no other node has this id. */
 bool pbft_replica_node(struct pbft_replica *r, u32 id, struct pbft_replica_node *out);
 /*
  * Get each replica's last health report, and set the application's storage usage for ours. These
@@ -171,7 +177,8 @@ void pbft_replica_stats(const struct pbft_replica *r, struct pbft_replica_stats 
 /* Conditions outside the core that may keep a replica or its cluster from working. */
 struct pbft_replica_warnings {
 	u64 outdated;		/* replicas whose last message used an old generation of their keys */
-	u8 generation[PBFT_N_MAX];	/* the newest that each has used; 0 also if unknown */
+	/* Each replica's newest key generation; 0 also if unknown. */
+	u8 generation[PBFT_N_MAX];
 	u8 old_generation[PBFT_N_MAX];	/* the generation that each outdated replica uses */
 };
 
@@ -180,7 +187,7 @@ void pbft_replica_warnings(const struct pbft_replica *r, struct pbft_replica_war
 struct pbft_replica_journal {
 	u32 mode;		/* enum pbft_journal_mode */
 	u32 flags;		/* PBFT_JF_* */
-	u64 replayed;		/* records found at the start */
+	u64 replayed;		/* records replayed when the replica started */
 	struct pbft_journal_stats stats;
 };
 

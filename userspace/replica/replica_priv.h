@@ -13,9 +13,9 @@
 #include "shared/replay.h"
 #include "replica.h"
 
-#define RX_BATCH	64	/* packets of one recvmmsg() */
-#define TX_BATCH	256	/* datagrams of one sendmmsg() */
-#define TX_ARENA	(256 * 1024)	/* bytes of MACs and fragments in one batch */
+#define RX_BATCH	64	/* most packets in one recvmmsg() */
+#define TX_BATCH	256	/* most datagrams in one sendmmsg() */
+#define TX_ARENA	(256 * 1024)	/* buffer for the MACs and fragments of one sendmmsg() */
 
 struct rep_key {
 	struct pbft_mac_key key;
@@ -26,32 +26,35 @@ struct rep_key {
 struct rep_peer {
 	u32 id;
 	const u8 *public_key;
-	bool have_shared;	/* derived on first use: it costs an X25519 */
-	bool bad_key;		/* the derivation failed: the public key is invalid */
+	bool have_shared;	/* @shared is set; done lazily, because X25519 is slow */
+	bool bad_key;		/* @shared cannot be derived: the public key is invalid */
 	u8 shared[32];
 	struct rep_key tx;
-	struct rep_key rx[2];	/* the current and the previous generation */
+	struct rep_key rx[2];	/* receive keys: the current and the previous generation */
 	u64 rx_old_until;
-	struct pbft_link *link;	/* with encryption; allocated together with @shared */
-	u64 received;		/* authentic messages */
-	u64 outdated;		/* when a message of an old generation was dropped */
-	u64 old_checked_at;		/* when we last checked for an old generation */
+	struct pbft_link *link;	/* encryption state, if enabled; set up with @shared */
+	u64 received;		/* authentic messages received from it */
+	u64 outdated;		/* when we last dropped a message of it for an old key */
+	u64 old_checked_at;		/* when we last verified a message under an old key */
 	u8 old_generation;
-	union pbft_udp_addr addr;	/* a replica's comes from the cluster file */
-	socklen_t addr_len;	/* 0: unknown */
-	struct pbft_hello_state last_hello;	/* client: its HELLO, which set the address */
+	union pbft_udp_addr addr;	/* from the cluster file, or from a client's HELLO */
+	socklen_t addr_len;	/* 0: its address is unknown */
+	struct pbft_hello_state last_hello;	/* a client's newest HELLO, which set @addr */
 	struct pbft_reasm *reasm;	/* allocated with the first fragment */
-	/* A sub-client uses only the four fields above, and its owner's keys. */
+	/*
+	 * This is one of several processes that share a client's key (core/base/subclient.h). It
+	 * uses only the four fields above, and that client's keys.
+	 */
 	bool is_sub;
-	struct rep_peer **subs;	/* by index; allocated on first use */
+	struct rep_peer **subs;	/* a client's sub-clients by index; allocated on first use */
 };
 
 struct rep_tx {
 	struct pbft_udp_tx udp;
 	u32 arena_used;
-	struct pbft_buf *held[TX_BATCH];	/* references until sent */
+	struct pbft_buf *held[TX_BATCH];	/* buffers that queued datagrams point into */
 	u8 *arena;
-	u8 *whole;		/* one complete message above the MTU */
+	u8 *whole;		/* buffer for a message that is being fragmented */
 };
 
 struct rep_disk {
@@ -68,7 +71,7 @@ struct pbft_replica {
 	u32 room;		/* bytes of the longest message that needs no fragments */
 	bool encrypt;
 	struct pbft_replay *replay;	/* replay filter; only with encryption */
-	u64 noticed_at;		/* when a client was last sent pbft_crypt_notice() */
+	u64 noticed_at;		/* when we last told a client that its Encrypt setting differs */
 	enum pbft_mac_kind mac;
 	u8 private_key[32], public_key[32];
 	u8 key_id;		/* key generation for the messages that we send */
@@ -85,13 +88,16 @@ struct pbft_replica {
 	u64 live_timeout;		/* ns within which every live replica sends a message */
 	bool in_poll;		/* sends are queued until the end of the iteration */
 	bool draining;
-	bool sent_logged;	/* a LOGGED reply was queued since the last batch was applied */
+	/*
+	 * A reply that a request is committed (LOGGED) was queued since the last batch was applied.
+	 */
+	bool sent_logged;
 	bool applied;		/* a batch was applied since the last ops->flush() */
 	struct rep_peer replicas[PBFT_N_MAX];
 	u32 n_clients;
 	struct rep_peer *clients;
 	u32 map_mask;
-	u32 *map;		/* client id to index + 1, open addressing */
+	u32 *map;		/* hash table: client id to 1 + its index in @clients */
 	struct pbft_replica_stats stats;
 	struct rep_disk disk;
 	struct pbft_udp_rx rx;
@@ -101,8 +107,9 @@ struct pbft_replica {
 /* peers.c */
 int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c);
 void rep_peers_free(struct pbft_replica *r);
-struct rep_peer *rep_peer(struct pbft_replica *r, u32 id);	/* NULL: unknown, or self */
-/* Return the node whose keys @id uses: itself, or the owner of a sub-client. */
+/* Return the node with this id, or NULL if it is unknown or is this replica. */
+struct rep_peer *rep_peer(struct pbft_replica *r, u32 id);
+/* Return the node whose keys @id uses: itself or, for a sub-client, its registered client. */
 struct rep_peer *rep_peer_of_sender(struct pbft_replica *r, u32 id);
 /*
  * Return the struct that has the address and reassembly slots of node @id: @p itself, or one of the
@@ -124,7 +131,7 @@ enum pbft_drop rep_decrypt(struct pbft_replica *r, struct rep_peer *p, void *dat
 /* send.c */
 int rep_tx_init(struct pbft_replica *r);
 void rep_tx_free(struct pbft_replica *r);
-/* Send an entry of the outbox. The caller keeps its references. */
+/* Queue the datagrams for the core's SEND output @out. The caller keeps its references. */
 void rep_send(struct pbft_replica *r, const struct pbft_out *out);
 /* Send a message with a single MAC to one node. */
 void rep_send_to(struct pbft_replica *r, struct rep_peer *p, struct pbft_buf *msg);
@@ -155,7 +162,7 @@ int rep_receive(struct pbft_replica *r, bool *more);
 /* journal.c; on failure these functions set *@why to an error message */
 int rep_disk_open(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 		  const char **why);
-/* Return 1 if the core has resumed, 0 if the journal is unusable, or -errno. */
+/* Return 1 if the core has resumed from the journal, 0 if that is empty or was reset, or -errno. */
 int rep_disk_replay(struct pbft_replica *r, const char **why);
 /* Prepare the journal for the core's outputs. */
 int rep_disk_start(struct pbft_replica *r, const char **why);
@@ -166,26 +173,30 @@ void rep_disk_commit(struct pbft_replica *r);
 void rep_disk_unbind(struct pbft_replica *r);
 
 /*
- * Return true if the core may be given a message or a tick. Otherwise call rep_disk_commit() first.
+ * May we pass the core a message or run its timers? False while too many journal records wait; the
+ * caller must then call rep_disk_commit() first.
  */
 static inline bool rep_disk_ready(const struct pbft_replica *r)
 {
 	return !r->disk.mode || pbft_durable_ready(&r->disk.durable);
 }
 
-/* Return true, and take over its references, if @out has to wait or is discarded. */
+/*
+ * Queue the core's output @out if it must wait for the journal. Return true if it was queued or
+ * dropped, which takes over its references, and false if the caller must carry it out now.
+ */
 static inline bool rep_disk_enqueue(struct pbft_replica *r, struct pbft_out *out)
 {
 	return r->disk.mode && pbft_durable_enqueue(&r->disk.durable, r->core, out);
 }
 
-/* Dequeue the next output that may be released. */
+/* Dequeue the next output whose journal records are durable. Return false if there is none. */
 static inline bool rep_disk_next(struct pbft_replica *r, struct pbft_out *out)
 {
 	return r->disk.mode && pbft_durable_next(&r->disk.durable, out);
 }
 
-/* replica.c: act on the outbox until it is empty. */
+/* replica.c: carry out the core's outputs until there are none. */
 void rep_drain(struct pbft_replica *r);
 
 #endif /* PBFT_REPLICA_REPLICA_PRIV_H */

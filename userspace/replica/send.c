@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The send path. A datagram is gathered from a message and its authenticator without a copy,
- * and datagrams are sent in batches; see lib/util/udp.h.
+ * The send path. A datagram is gathered from a message and its authenticator without a copy, and
+ * datagrams are sent in batches; see lib/util/udp.h.
  *
- * With encryption each datagram is a copy in the arena instead.
+ * With encryption each datagram is copied instead, into the arena, a buffer that is reused for each
+ * batch.
  *
- * A message that exceeds the MTU is copied once and split into fragments, each with its own
- * MAC. Datagrams that the socket does not accept are dropped, because the protocol retransmits
- * every message until it is answered.
+ * A message that exceeds the MTU is copied once and split into fragments, each with its own MAC.
+ * Datagrams that the socket does not accept are dropped, because the protocol retransmits every
+ * message until it is answered.
  */
 #include <errno.h>
 #include "replica_priv.h"
@@ -50,7 +51,7 @@ void rep_flush(struct pbft_replica *r)
 	release(&r->tx, count);
 }
 
-/* Reserve a slot for one more datagram, and @bytes in the arena. */
+/* Make room for one more queued datagram, and return @bytes of space that last until it is sent. */
 static void *reserve(struct pbft_replica *r, u32 bytes)
 {
 	struct rep_tx *tx = &r->tx;
@@ -64,7 +65,7 @@ static void *reserve(struct pbft_replica *r, u32 bytes)
 	return p;
 }
 
-/* Queue a datagram to @p that consists of @head and the bytes that were reserved last. */
+/* Queue a datagram to @p that consists of @head and @tail. @held is put after it has been sent. */
 static void queue(struct pbft_replica *r, struct rep_peer *p, const void *head,
 		  u32 head_len, const void *tail, u32 tail_len,
 		  struct pbft_buf *held)
@@ -79,7 +80,8 @@ static void queue(struct pbft_replica *r, struct rep_peer *p, const void *head,
 }
 
 /*
- * Encrypt and queue the @len bytes at @msg, which were reserved last, with space for the trailer.
+ * Encrypt and queue the @len bytes at @msg. They must come from the last reserve(), with space for
+ * the encryption trailer.
  */
 static void queue_encrypted(struct pbft_replica *r, struct rep_peer *p, void *msg, u32 len)
 {
@@ -91,7 +93,9 @@ static void queue_encrypted(struct pbft_replica *r, struct rep_peer *p, void *ms
 		r->stats.tx_errors++;
 }
 
-/* Queue a message that fits into one datagram, followed by @auth_len bytes at @auth. */
+/*
+ * Encrypt and queue a copy of @msg, which fits into one datagram, followed by authenticator @auth.
+ */
 static void queue_copy(struct pbft_replica *r, struct rep_peer *p, const struct pbft_buf *msg,
 		       const u8 *auth, u32 auth_len)
 {
@@ -103,7 +107,7 @@ static void queue_copy(struct pbft_replica *r, struct rep_peer *p, const struct 
 	queue_encrypted(r, p, copy, msg->len + auth_len);
 }
 
-/* ---- above the MTU --------------------------------------------------------- */
+/* ---- sending a message in fragments --------------------------------------- */
 
 static void fragments_to(struct pbft_replica *r, struct rep_peer *p, u32 len,
 			 u64 frag_id)
@@ -128,13 +132,13 @@ static void fragments_to(struct pbft_replica *r, struct rep_peer *p, u32 len,
 	}
 }
 
-/* ---- by authentication ---------------------------------------------------- */
+/* ---- sending with one MAC or with an authenticator ------------------------ */
 
 static void set_key_id(struct pbft_replica *r, struct pbft_buf *msg)
 {
 	struct pbft_hdr *h = (void *)msg->data;
 
-	/* The buffer is not shared yet, and the core does not read this byte. */
+	/* Writing to the core's buffer is safe, because the core never reads this byte. */
 	if (unlikely(h->key_id != r->key_id))
 		h->key_id = r->key_id;
 }
@@ -238,7 +242,10 @@ static void send_same(struct pbft_replica *r, u64 to, struct pbft_buf *msg,
 			queue_copy(r, &r->replicas[i], msg, auth, auth_len);
 			continue;
 		}
-		/* Copy the authenticator for each datagram, because a flush resets the arena. */
+		/*
+		 * Copy the authenticator for each datagram, because reserve() may reuse earlier
+		 * space.
+		 */
 		own = reserve(r, auth_len);
 		if (auth_len)
 			memcpy(own, auth, auth_len);
