@@ -11,7 +11,7 @@
 #include "packed.h"
 #include "version.h"
 
-/* ---- results ------------------------------------------------------------------ */
+/* ---- the buffer for a batch's results ------------------------------------- */
 
 /*
  * Reserve space at buf + len for two results of the maximum size: that of the request, and a
@@ -50,7 +50,9 @@ static void results_add(struct pbft_store_results *res, u8 status, u32 len)
 	res->len += len;
 }
 
-/* Append a stored reply to @res. Return 1, 0 if it is missing, or -errno. */
+/*
+ * Append the stored result of the client's operation @t to @res. Return 1, 0 if missing, or -errno.
+ */
 static int repeat_reply(struct pbft_store *st, u32 client, u64 t,
 			struct pbft_store_results *res)
 {
@@ -76,7 +78,7 @@ static int repeat_reply(struct pbft_store *st, u32 client, u64 t,
 	return 1;
 }
 
-/* ---- batches -------------------------------------------------------------------- */
+/* ---- planning and executing a batch --------------------------------------- */
 
 /*
  * How each request of a batch is handled. This depends only on the sessions, the membership and the
@@ -91,10 +93,10 @@ struct plan {
 		struct pbft_relayed relayed;
 	} request[PBFT_BATCH_MAX];
 	u32 n_ops;
-	u32 n_alone;			/* requests that are not packed */
-	struct pbft_planned *packed;	/* the operations of all other requests */
+	u32 n_alone;			/* number of requests that carry a single operation */
+	struct pbft_planned *packed;	/* the operations of the packed requests */
 	u32 n_packed;
-	const struct pbft_store_req **due;	/* for the service to execute */
+	const struct pbft_store_req **due;	/* the operations that the service will execute */
 	u32 n_due;
 };
 
@@ -195,7 +197,10 @@ static bool exceeds_window(const struct plan *p, const struct planned_request *r
 	return count > PBFT_CLIENT_WINDOW;
 }
 
-/* Each packed operation has its own number, so that --skip can name it. */
+/*
+ * Plan each operation of the packed request @r. Each gets its own number, so that --skip can name
+ * it.
+ */
 static int plan_packed(struct pbft_store *st, const struct pbft_log_head *head, struct plan *p,
 		       struct planned_request *r)
 {
@@ -268,7 +273,8 @@ static int execute_req(struct pbft_execution *x, const struct pbft_store_req *re
 		return err;
 	if (r->relayed.entry != PBFT_OPEN_IGNORED) {
 		err = pbft_store_open_save_result(st, r->relayed.slot, &op);
-		op.result.len = 0;	/* the relay does not need the result */
+		/* The open client reads its result from the request table. */
+		op.result.len = 0;
 	}
 	if (!err)
 		err = pbft_store_save_reply(st, req->client, req->t, op.status, op.result.out,
@@ -462,7 +468,8 @@ int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 	*since = op.immutable ? 0 : op.since;
 	/*
 	 * Do not cache long polls, because the module's read cache would answer them at once and
-	 * their clients would spin. A packed READ is cached per operation instead (offer.c).
+	 * their clients would spin. A READ that packs several operations is cached as separate
+	 * entries instead (offer.c).
 	 */
 	if (op.immutable || follows || packed)
 		pbft_recent_uncached(st);

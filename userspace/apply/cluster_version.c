@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Each voter offers a cluster version by an ordered operation, and a quorum of offers activates it.
+ * Raises the cluster version (see cluster_version.h). Each voter offers a version by an ordered
+ * operation, and a quorum of offers activates it.
  */
 #include "cluster_version.h"
 #include "core/base/quorum.h"
@@ -19,8 +20,8 @@ int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_versio
 
 	*v = r.is;
 	/*
-	 * A service with a lease clock, or state format 2, implies version 1, because releases of
-	 * version 0 support neither.
+	 * Report at least version 1 if the service has leases or the state is in format 2, because
+	 * releases of version 0 support neither, so no voter can be running one.
 	 */
 	if (pbft_service_of(st)->tick || st->summed)
 		v->active = max_t(u64, v->active, 1);

@@ -12,11 +12,11 @@
 
 #include "service.h"
 
-#define PBFT_CLUSTER_VERSION		1	/* the highest that daemons offer by themselves */
-#define PBFT_CLUSTER_VERSION_MAX	2	/* the highest that this release knows */
+#define PBFT_CLUSTER_VERSION		1	/* the highest version that daemons offer unasked */
+#define PBFT_CLUSTER_VERSION_MAX	2	/* the highest version that this release knows */
 #define PBFT_CLUSTER_VERSION_MAGIC	"\0pbftcv\1"
 
-/* A voter submits this once every voter has announced that it supports @version. */
+/* The operation by which a voter votes for @version, once all voters have said they support it. */
 struct pbft_cluster_version_offer {
 	char magic[8];
 	__le64 version;
@@ -24,11 +24,13 @@ struct pbft_cluster_version_offer {
 
 struct pbft_cluster_version {
 	u64 active;
-	u64 epoch;		/* of the offers */
-	u64 offer[PBFT_N_MAX];	/* by replica id */
+	u64 epoch;		/* the epoch in which the offers were made */
+	u64 offer[PBFT_N_MAX];	/* the version that each voter has offered */
 };
 
-/* These return 0, or -errno with st->err. */
+/*
+ * Read the cluster version, or execute a voter's offer. Both return 0, or -errno and set st->err.
+ */
 int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_version *v);
 int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_voters *voters,
 				     u32 epoch, u32 voter);

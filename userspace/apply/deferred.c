@@ -21,7 +21,10 @@ int pbft_deferred_put(const struct pbft_op *op, u32 index)
 	bool known;
 	int err = pbft_store_load_session(op->st, session, &s, &known);
 
-	/* Results are stored as replies of a session, which allows no gaps: fill lower indexes. */
+	/*
+	 * The result is stored as reply @index of a session, whose replies must have no gaps. So
+	 * fill any missing lower indexes with empty errors first.
+	 */
 	for (u64 i = s.next ? s.next - 1 : 0; !err && i < index; i++)
 		err = pbft_state_put(op->st, session, i, PBFT_ST_APP_ERROR, "", 0);
 	return err ?: pbft_state_put(op->st, session, index, op->status, op->result.out,

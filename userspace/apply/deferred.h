@@ -8,12 +8,15 @@
 
 #include "service.h"
 
-/* A few client ids map to no reserved session for deferred results, so they cannot pack. */
+/*
+ * Can we store deferred results for @client? They go into a reserved session whose id is derived
+ * from the client's. A few client ids have no such session, and may not send packed requests.
+ */
 bool pbft_can_defer(u32 client);
 
-/* These return 0, or -errno with st->err. */
+/* Store the result of @op under @index. Return 0, or -errno with a message in st->err. */
 int pbft_deferred_put(const struct pbft_op *op, u32 index);
-/* Execute a struct pbft_deferred_op. */
+/* Execute a client's request for a stored result. Return 0, or -errno with a message in st->err. */
 int pbft_deferred_get(struct pbft_op *op);
 
 #endif /* PBFT_APPLY_DEFERRED_H */

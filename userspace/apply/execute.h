@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Executes one operation. The functions return 0, or -errno with st->err. */
+/* Executes one operation. The functions return 0, or -errno with a message in st->err. */
 #ifndef PBFT_APPLY_EXECUTE_H
 #define PBFT_APPLY_EXECUTE_H
 
@@ -23,7 +23,7 @@ enum pbft_handler {
 /* An operation of a batch, and how it is handled. */
 struct pbft_planned {
 	struct pbft_store_req req;
-	const u8 *open_key;	/* as in struct pbft_op */
+	const u8 *open_key;	/* the public key of an unregistered client; else NULL */
 	enum pbft_handler handler;
 	u32 number;		/* position among the batch's operations, counted from 1 */
 };
@@ -32,7 +32,7 @@ struct pbft_planned {
 struct pbft_execution {
 	struct pbft_store *st;
 	const struct pbft_log_head *head;
-	/* Call the service's begin() for each operation separately. */
+	/* Pass the service one operation at a time, to find out at which one it fails. */
 	bool single_step;
 	u32 number;		/* number of the operation that was started last */
 	u64 packed_quota;	/* bytes by which packed operations may still grow the state */

@@ -10,7 +10,7 @@ static int compare(const struct pbft_leaf_key *bound, const void *key, u32 klen)
 	return pbft_key_cmp(bound->b, bound->len, key, klen);
 }
 
-/* Addresses break ties, because many nodes may have the same lower bound. */
+/* Does @a sort after @b? Addresses break ties, because many nodes may have the same lower bound. */
 static bool is_after(const struct pbft_interval *a, const struct pbft_interval *b)
 {
 	const int order = compare(&a->low, b->low.b, b->low.len);

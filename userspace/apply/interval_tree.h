@@ -11,7 +11,7 @@
 struct pbft_interval {
 	struct pbft_interval *child[2];
 	const struct pbft_leaf_key *subtree_high;	/* the largest @high in this subtree */
-	struct pbft_leaf_key low, high;			/* @high is excluded */
+	struct pbft_leaf_key low, high;			/* the range is [low, high) */
 };
 
 /* The bounds of @node must not change while it is in the tree. */

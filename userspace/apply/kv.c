@@ -10,8 +10,8 @@ static void put_code(struct pbft_op *op, enum pbft_kv_code code)
 }
 
 /*
- * Offer to the read cache the result that a GET would return for the key that @op has just stored
- * or deleted. Do so only if kv is the cluster's service, because a service that delegates
+ * Give the kernel's read cache the result that a GET would return for the key that @op has just
+ * stored or deleted. Do so only if kv is the cluster's service, because a service that delegates
  * operations to kv may answer a GET differently.
  */
 static void offer_get(const struct pbft_op *op, const struct pbft_kv_parsed *p, bool stored)
@@ -41,7 +41,8 @@ static int put_value(struct pbft_op *op, const struct pbft_kv_parsed *p)
 		offer_get(op, p, true);
 	} else {
 		/*
-		 * Earlier clients know only PBFT_KV_INVALID, and ignore the reason that follows it.
+		 * The store is full. The reason goes in a second byte, because earlier clients know
+		 * only PBFT_KV_INVALID and ignore what follows it.
 		 */
 		pbft_kv_write_u8(&op->result, PBFT_KV_FULL);
 		op->status = PBFT_ST_APP_ERROR;
@@ -114,7 +115,7 @@ static int list(struct pbft_op *op, const struct pbft_kv_parsed *p)
 	pbft_kv_write_u8(&op->result, 0);
 	while ((ret = pbft_pairs_next(&pairs, &k, &v)) > 0) {
 		if (count == p->limit || !put_pair(&op->result, &k, &v)) {
-			op->result.out[1] = 1;	/* more pairs follow */
+			op->result.out[1] = 1;	/* set the flag that more pairs remain */
 			break;
 		}
 		count++;

@@ -75,8 +75,9 @@ u64 pbft_limit_allowed(const struct pbft_voters *v, const u64 *vote, u64 absent)
 }
 
 /*
- * The limit rises to what all but f voters have voted for, and falls when more than f have voted
- * for less. Both bounds lie between the votes of correct voters, so Byzantine ones cannot move it.
+ * Recompute the size limit from the votes. It rises to what all but f voters have voted for, and
+ * falls when more than f have voted for less. Both bounds lie between the votes of correct voters,
+ * so Byzantine ones cannot move it.
  */
 static void tally(struct pbft_limit *l, const struct pbft_voters *v, u64 seq)
 {

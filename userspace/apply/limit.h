@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The store's limit as a part of the replicated state (Documentation/internals/store-limit.rst).
- * Each voter submits its --map-size as an operation, and the limit follows from the votes in the
- * log.
+ * The store's size limit as a part of the replicated state
+ * (Documentation/internals/store-limit.rst). Each voter submits its --map-size as an operation, and
+ * the limit follows from the votes in the log.
  */
 #ifndef PBFT_APPLY_LIMIT_H
 #define PBFT_APPLY_LIMIT_H
@@ -27,21 +27,21 @@ struct pbft_limit_vote {
 #define PBFT_TICK_MAGIC		"\0pbfttk\1"
 
 /*
- * A tick, which advances a service's lease clock (see struct pbft_tick). A voter submits it under
- * the same client id as its votes on the limit.
+ * The operation by which a voter advances the clock against which a service's leases expire (see
+ * struct pbft_tick). It is submitted under the same client id as the voter's votes on the limit.
  */
 struct pbft_tick_op {
 	char magic[8];
 	__le64 time;
 } __packed;
 
-/* Stored in this order, little endian. All zero: nobody has voted. */
+/* The size limit and the votes on it, stored in this order, little endian. All zero: no votes. */
 struct pbft_limit {
-	u64 bytes;		/* 0: too few have voted, and the limit is not replicated yet */
-	/* The limit is @lower from batch @lower_at on; 0: none is pending. */
+	u64 bytes;		/* the limit; 0: too few have voted, so each replica uses its own */
+	/* The limit will fall to @lower at batch @lower_at; 0: no decrease is pending. */
 	u64 lower, lower_at;
-	u64 epoch;		/* of the votes */
-	u64 vote[PBFT_N_MAX];	/* by replica id; 0: none */
+	u64 epoch;		/* the epoch in which the votes were cast */
+	u64 vote[PBFT_N_MAX];	/* each voter's vote in bytes; 0: it has not voted */
 };
 
 /*
@@ -50,13 +50,16 @@ struct pbft_limit {
  */
 u64 pbft_limit_allowed(const struct pbft_voters *v, const u64 *vote, u64 absent);
 
-/* These return 0, or -errno with st->err. */
+/* The next three functions return 0, or -errno with a message in st->err. */
 
 /* Get the size limit and the votes on it, as they apply to the next batch. */
 int pbft_store_limit(struct pbft_store *st, struct pbft_limit *l);
 /* Set st->limit for the next batch, if the state has a limit. */
 int pbft_store_limit_load(struct pbft_store *st);
-/* Execute an operation of a client for which pbft_store_is_limit_client() is true. */
+/*
+ * Execute what a voter has submitted under its reserved client id: a vote on the size limit, an
+ * offer of a version, or an advance of the lease clock.
+ */
 int pbft_store_limit_execute(struct pbft_op *op);
 
 bool pbft_store_is_limit_client(const struct pbft_store *st, u32 client);

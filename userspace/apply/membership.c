@@ -22,7 +22,7 @@ static int damaged(struct pbft_store *st)
 	return pbft_store_damaged(st, "the list of members cannot be read");
 }
 
-/* Get piece @t of the encoding, counted from 1. */
+/* Get piece @t, counted from 1, of the encoded membership, which is split over stored replies. */
 static int get_chunk(struct pbft_store *st, u64 t, MDB_val *v)
 {
 	const size_t head = sizeof(struct pbft_reply_rec);
@@ -102,8 +102,9 @@ u64 pbft_store_epoch_end(const struct pbft_store *st)
 }
 
 /*
- * LOGGED replies must also stop at the batch that revokes a client, because the core sends them to
- * any client whose key it still has.
+ * Return the last batch for which we may promise clients, by LOGGED replies, that their operations
+ * will execute. That is @safe_seq, but no later than the epoch's end or a batch that revokes a
+ * client, because the core sends such replies to any client whose key it still has.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
 {
@@ -118,8 +119,9 @@ int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *
 }
 
 /*
- * Until the cluster file has been bootstrapped into the log, the key-value store treats only the
- * bootstrap itself as a membership operation, and rejects the others as its older releases do.
+ * Is @op a membership operation? Return 1, 0 or -errno. Until the cluster file has been
+ * bootstrapped into the log, a key-value store treats only the bootstrap itself as one, and rejects
+ * the others as its older releases do.
  */
 int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len)
 {

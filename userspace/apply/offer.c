@@ -38,11 +38,11 @@ static void add(struct pbft_offers *o, const struct pbft_nl_entry *e)
 	o->len += HEADER + e->op_len + e->result_len;
 }
 
-/* ---- writes ---------------------------------------------------------------- */
+/* ---- cache entries for keys that a batch writes --------------------------- */
 
 /*
- * An open client's write gets no cache entry, because such a client cannot send unordered reads and
- * its operation may still be rolled back.
+ * An unregistered (open) client's write gets no cache entry, because such a client cannot send
+ * unordered reads and its operation may still be rolled back.
  */
 bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w)
 {
@@ -69,7 +69,7 @@ void pbft_offer_write_end(const struct pbft_op *op, const struct pbft_kv_writer 
 	add(&r->of_writes, &e);
 }
 
-/* Remove the entries that a later write has withdrawn, and return the length of the others. */
+/* Remove the cache entries that a later write has made stale. Return the bytes that remain. */
 static u32 compact_entries(struct pbft_recent *r)
 {
 	u8 *bytes = r->of_writes.bytes;
@@ -106,11 +106,11 @@ struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 	return entries;
 }
 
-/* ---- packed READs ---------------------------------------------------------- */
+/* ---- cache entries for the operations of a packed READ -------------------- */
 
 /*
- * A read that may wait must not be cached, because the cache would answer it at once and its client
- * would spin.
+ * Is @op a long poll? Those must not be cached, because the cache would answer them at once and
+ * their clients would spin.
  */
 static bool may_wait(const struct pbft_op *op)
 {
@@ -126,7 +126,7 @@ void pbft_offer_read(const struct pbft_op *op)
 		.result_len = op->result.len, .topics = r->read_tags.count, .status = op->status,
 	};
 
-	r->read_tags.count = 0;		/* the next operation has tags of its own */
+	r->read_tags.count = 0;		/* reset the invalidation tags for the next operation */
 	if (!r->offering || !e.topics || !op->len || op->order || may_wait(op) ||
 	    op->len + op->result.len > entry_space(o))
 		return;

@@ -35,7 +35,7 @@ int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value
 
 	if (ret <= 0)
 		return ret;
-	/* Count the new entry and the old one, whose size follows from the change of st->used. */
+	/* Add the sizes of the new entry and of the one replaced, which st->used no longer has. */
 	op->written += 2 * size + used - st->used;
 	if (wrote_too_much(op))
 		return 0;

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include "service.h"
 
-#define TRACED	(1u << 14)	/* operations; usually more than a checkpoint interval has */
+#define TRACED	(1u << 14)	/* operations kept; usually more than in a checkpoint interval */
 
 struct pbft_traces {
-	u32 first, n;		/* in @ring */
+	u32 first, n;		/* index of the oldest entry in @ring, and number of entries */
 	struct pbft_traced ring[TRACED];
 };
 
@@ -40,7 +40,7 @@ void pbft_trace_write(struct pbft_op *op, const void *key, u32 klen, const MDB_v
 	op->sum = value ? mix(op->sum, d.b, sizeof(d.b)) : ~op->sum;
 }
 
-/* Drop the entries from batch @seq on, because those batches are executed again. */
+/* Drop the checksums from batch @seq on, because those batches are about to be executed again. */
 void pbft_trace_batch(struct pbft_store *st, u64 seq)
 {
 	struct pbft_traces *t = st->traces;
@@ -59,7 +59,8 @@ void pbft_trace_operation(struct pbft_store *st, u64 seq, const struct pbft_op *
 	if (!st->traces)
 		st->traces = calloc(1, sizeof(*st->traces));
 	if (!st->traces)
-		return;		/* the trace is only a diagnostic aid */
+		/* Ignore the failure, because the checksums are only for diagnosis. */
+		return;
 	if (st->traces->n == TRACED) {
 		st->traces->first++;
 		st->traces->n--;

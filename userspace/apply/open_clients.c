@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The request table has the ids and results of open clients' recent requests. Like the membership,
- * it is stored in the replies of reserved sessions, so that it is digested, undone and transferred
- * like the rest. Its slots are grouped in rows.
+ * The request table has the ids and results of the recent requests of open (unregistered) clients.
+ * Like the membership, it is stored in the replies of reserved sessions, so that it is digested,
+ * undone and transferred with the rest of the state. Its slots are grouped in rows.
  */
 #include "open_clients.h"
 #include "store/state_record.h"
 
 #define ROW	PBFT_CLIENT_WINDOW		/* slots per row */
 /*
- * Record 0 of this session is union table_meta. Record 1 is union relay_quotas, and exists once the
- * relays' quotas have been refilled for the first time.
+ * The reserved session for the table's metadata. Its record 0 is union table_meta. Record 1 is
+ * union relay_quotas, and exists once those quotas have been refilled for the first time.
  */
 #define TABLE_META	PBFT_SESSION_OPEN
 /* Session with one record of request ids for each row. */
@@ -21,7 +21,7 @@
 _Static_assert(ROW * ROW == PBFT_OPEN_KEPT, "the ids must fit into one session");
 _Static_assert(2 * PBFT_BATCH_MAX <= PBFT_OPEN_KEPT, "a batch must not use a slot twice");
 
-/* Stored in this layout, little endian. */
+/* The request table's header. It is stored in this layout, little endian. */
 union table_meta {
 	struct {
 		struct pbft_open_state is;
@@ -33,7 +33,7 @@ union table_meta {
 _Static_assert(sizeof(union table_meta) == 10 * sizeof(u64),
 	       "this layout is part of the stored state");
 
-/* Stored in this layout, little endian, but without trailing zeros. */
+/* How many more requests each voter may relay. Stored little endian, without trailing zeros. */
 union relay_quotas {
 	struct pbft_open_relay_quotas are;
 	u64 number[PBFT_STATE_NUMBERS_MAX];
@@ -41,7 +41,7 @@ union relay_quotas {
 
 _Static_assert(sizeof(union relay_quotas) == (3 + 2 * PBFT_N_MAX) * sizeof(u64), "this layout is part of the stored state");
 
-/* ---- records --------------------------------------------------------------------------- */
+/* ---- reading and writing the request table -------------------------------- */
 
 /* Return the request id in @slot. The ids of a row that was never written are all zero. */
 static const void *id_at(struct pbft_open_table *table, u32 slot)
@@ -132,12 +132,12 @@ int pbft_store_open_save_result(struct pbft_store *st, u32 slot, const struct pb
 			       op->result.len);
 }
 
-/* ---- executing ------------------------------------------------------------------------- */
+/* ---- executing the requests of open clients ------------------------------- */
 
 /*
- * Is @req an open client's request that a relay has submitted? For a correct relay the answer does
- * not depend on the setting OpenClients, so that replicas can enable it one by one. Without that
- * setting, an id in the relays' range may belong to a registered client.
+ * Is @req an open client's request that a voter has relayed into the log? For a correct voter the
+ * answer does not depend on the setting OpenClients, so that replicas can enable it one by one.
+ * Without that setting, an id in the relays' range may belong to a registered client.
  */
 bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req)
 {
@@ -147,8 +147,9 @@ bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_
 }
 
 /*
- * Check the relay's quota, regardless of OpenClients. The voters come from the log or, before the
- * bootstrap, from the cluster file. A client that is no voter's relay maps to an invalid voter id.
+ * May the voter that relayed @req submit another request of an open client? This quota applies
+ * regardless of OpenClients. The voters come from the log or, before the bootstrap, from the
+ * cluster file. A client that is no voter's relay maps to an invalid voter id.
  */
 static bool check_relay_quota(const struct pbft_store *st, struct pbft_open_relay_quotas *a,
 			      const struct pbft_store_req *req)
@@ -195,7 +196,7 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 	return err ?: put_table_meta(&b, head, before) ?: put_relay_quotas(st, &a);
 }
 
-/* The upper half of the store's limit is reserved for registered clients. */
+/* Open clients may fill only half of the store, so that the rest stays free for registered ones. */
 int pbft_store_open_execute(struct pbft_op *op)
 {
 	struct pbft_store *st = op->st;

@@ -6,11 +6,11 @@
 #include "lib/open/open.h"
 #include "service.h"
 
-/* A view of the table, valid until the next write. */
+/* A handle on the request table of open clients. It is valid until the next write to the state. */
 struct pbft_store_open_table {
 	struct pbft_open_table table;
-	u64 seq, time;		/* of the last batch with an operation of a relay */
-	u64 before;		/* table.is.next before that batch */
+	u64 seq, time;		/* the last batch with a relayed request, and its timestamp */
+	u64 before;		/* value of table.is.next before batch @seq */
 	struct pbft_store *st;
 	const u8 *ids;		/* the request ids in row @row; NULL: no row was read yet */
 	u32 row;
@@ -18,7 +18,7 @@ struct pbft_store_open_table {
 };
 
 int pbft_store_open_table(struct pbft_store *st, struct pbft_store_open_table *b);
-/* Return the quotas as stored, which may be those of an earlier epoch. */
+/* Read how many requests each voter may still relay. The quotas may be of an earlier epoch. */
 int pbft_store_relay_quotas(struct pbft_store *st, struct pbft_open_relay_quotas *a);
 int pbft_store_open_result(struct pbft_store *st, u32 slot, struct pbft_result *res);
 
@@ -26,7 +26,7 @@ int pbft_store_open_result(struct pbft_store *st, u32 slot, struct pbft_result *
 struct pbft_relayed {
 	enum pbft_open_entry entry;
 	u32 slot;
-	struct pbft_store_req req;	/* the open client's, if it is admitted */
+	struct pbft_store_req req;	/* the open client's own request, if it is admitted */
 	const u8 *key;
 };
 
@@ -35,7 +35,7 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 			  const struct pbft_store_req *req, struct pbft_relayed *r);
 /* Execute @op within the limits for open clients. The caller rolls back a refused operation. */
 int pbft_store_open_execute(struct pbft_op *op);
-/* Store the result of each request that has taken a slot, in execution order. */
+/* Store the result of @op in its @slot of the request table. Call this in execution order. */
 int pbft_store_open_save_result(struct pbft_store *st, u32 slot, const struct pbft_op *op);
 
 /* open_namespace.c: execute a key-value operation within its open client's namespace. */

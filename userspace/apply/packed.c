@@ -37,9 +37,9 @@ int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req)
 }
 
 /*
- * Limit how much packed operations can grow the state. Replicas may have promised space to later
- * batches by LOGGED replies, assuming that no batch grows the state by more than unpacked requests
- * can.
+ * Execute one packed operation within the batch's allowance for growing the state. Replicas may
+ * have promised space to later batches by LOGGED replies, assuming that no batch grows the state by
+ * more than unpacked requests can.
  */
 static int execute_within_quota(struct pbft_execution *x, const struct pbft_planned *p,
 				struct pbft_op *op, u8 *out)
@@ -115,8 +115,8 @@ int pbft_packed_read(struct pbft_store *st, struct pbft_op *whole, u8 *out)
 		full = full || records > READ_RECORDS_MAX;
 	}
 	/*
-	 * A packed READ never waits, so that one operation without a result does not delay the
-	 * others.
+	 * Cancel any long poll that an operation has asked for, so that one operation without a
+	 * result does not delay the others.
 	 */
 	if (st->waiters)
 		st->waiters->wanted.kind = PBFT_WAIT_NONE;

@@ -9,11 +9,11 @@
 /* The most operations that a batch can have, which it reaches if all requests are packed. */
 #define PBFT_BATCH_OPS_MAX	(PBFT_BATCH_MAX * PBFT_PACKED_MAX)
 
-/* The operations of one request. */
+/* The operations of one packed request, and how far they have been executed. */
 struct pbft_packed_plan {
 	struct pbft_planned *op;
 	u32 count;
-	u32 first;		/* as in struct pbft_packed */
+	u32 first;		/* the first operation's index in the client's window */
 	u32 done;		/* number of operations executed so far */
 };
 
@@ -24,8 +24,8 @@ struct pbft_packed_plan {
 int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req);
 
 /*
- * These set the result of @whole in @out, which holds 2 * PBFT_OP_MAX bytes. They return 0, or
- * -errno with st->err.
+ * The next two functions execute a packed request or READ, and write the result of @whole to @out,
+ * which holds 2 * PBFT_OP_MAX bytes. They return 0, or -errno with a message in st->err.
  */
 int pbft_packed_execute(struct pbft_execution *x, struct pbft_packed_plan *plan,
 			struct pbft_op *whole, u8 *out);

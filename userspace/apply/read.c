@@ -68,7 +68,7 @@ static void mark_written(struct pbft_recent *r, u16 tag, u64 seq)
 	r->written[r->writes++] = tag;
 }
 
-/* Record that the current batch changes @key. */
+/* Record that the current batch changes @key, which invalidates cached reads of it. */
 void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen)
 {
 	struct pbft_recent *r = st->recent;
@@ -115,8 +115,9 @@ void pbft_recent_batch(struct pbft_store *st)
 }
 
 /*
- * Record that the current read depends on @tag, and return the last batch that changed the tag. If
- * the read has too many tags, its last one becomes ANY, which every write changes.
+ * Record that the current read depends on invalidation tag @tag, and return the last batch that
+ * changed the tag. If the read has too many tags, its last one becomes ANY, which every write
+ * changes.
  */
 static u64 mark_read(struct pbft_recent *r, u16 tag)
 {

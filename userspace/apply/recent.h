@@ -8,27 +8,27 @@
 /* The invalidation tag that every write changes. Keys hash to the tags below it. */
 #define PBFT_RECENT_ANY	32767
 
-/* Entries for the module's cache. */
+/* Results to give the module's read cache: a sequence of struct pbft_nl_entry. */
 struct pbft_offers {
 	u32 len;
 	u8 bytes[PBFT_ENTRIES_MAX];
 };
 
 struct pbft_recent {
-	u64 seq;		/* the table is valid for the state after this batch */
+	u64 seq;		/* @changed is up to date as of this batch */
 	u64 changed[PBFT_RECENT_ANY + 1];
-	struct pbft_tags read_tags;	/* tags that the last read depends on */
+	struct pbft_tags read_tags;	/* invalidation tags that the last read depends on */
 	u16 read_tag_buf[PBFT_TOPICS_MAX];
 
-	/* The tags that were written since the last pbft_recent_changes(). */
+	/* The invalidation tags that writes have changed since the last pbft_recent_changes(). */
 	bool all_changed;
 	u32 writes;
 	u16 written[PBFT_CHANGED_MAX];
 	DECLARE_BITMAP(listed, PBFT_RECENT_ANY + 1);	/* the tags in @written */
 	struct pbft_tags changes;
 
-	bool offering;		/* the backend accepts cache entries */
-	bool offers_void;	/* the members have changed since pbft_offered_writes() */
+	bool offering;		/* we collect entries for the module's read cache */
+	bool offers_void;	/* discard @of_writes, because the membership has changed */
 	u16 last_tag;		/* the tag of the key that was written last */
 	/* For each tag: 1 + the offset of its valid entry in @of_writes, or 0. */
 	u16 offer_of[PBFT_RECENT_ANY];
@@ -38,7 +38,7 @@ struct pbft_recent {
 /* Create st->recent if it does not exist. Return 0 or -ENOMEM. */
 int pbft_recent_start(struct pbft_store *st);
 
-/* ---- offer.c --------------------------------------------------------------- */
+/* ---- offer.c: filling the module's read cache ----------------------------- */
 
 /* Start or stop collecting read cache entries. Call it between batches. Return 0 or -ENOMEM. */
 int pbft_offers_enable(struct pbft_store *st, bool enable);

@@ -24,15 +24,15 @@ struct pbft_op {
 	u32 number;		/* position in its batch, counted from 1; 0: a read */
 	u64 time;		/* ns since 1970, the same on all replicas */
 	bool read;		/* a read-only request, which must not change anything */
-	bool order;		/* set if the read must be ordered; it then gets no answer */
-	bool immutable;		/* set if the read's result stays true in all later states */
+	bool order;		/* the service sets this to have a read resubmitted for ordering */
+	bool immutable;		/* the service sets this if a read's result can never change */
 	u8 status;		/* PBFT_ST_OK or PBFT_ST_APP_ERROR */
-	struct pbft_kv_writer result;	/* holds PBFT_OP_MAX bytes */
+	struct pbft_kv_writer result;	/* buffer of PBFT_OP_MAX bytes for the result */
 	u64 since;		/* for a read: the last batch that changed what it accessed */
-	u32 records;		/* number of records that it has examined */
+	u32 records;		/* number of records that the operation has examined */
 	/* Bytes that the operation has written, including the entries that it replaced. */
 	u64 written;
-	u64 sum;		/* checksum of its writes (op_digest.c) */
+	u64 sum;		/* checksum of the operation's writes: see op_digest.c */
 };
 
 /* Refuse @op. The text @why enters the replicated state, so it must be equal in all releases. */
@@ -67,7 +67,9 @@ void pbft_trace_operation(struct pbft_store *st, u64 seq, const struct pbft_op *
 
 /* ---- access to the state, for services (op.c) --------------------------------- */
 
-/* 0, -ENOENT or an error; *@value is valid until the next write. */
+/*
+ * Get the value of @key, which is valid until the next write. Return 0, -ENOENT or another -errno.
+ */
 int pbft_op_get(struct pbft_op *op, const void *key, u32 klen, MDB_val *value);
 /*
  * Return 1 if the value is stored, or -errno. Return 0 if the store is full or the operation has
@@ -86,7 +88,7 @@ struct pbft_pairs {
 	struct pbft_scan scan;
 	const void *prefix, *from;
 	u32 plen, flen;
-	bool inclusive;		/* may be set after the start: @from itself is included */
+	bool inclusive;		/* set after pbft_pairs_start() to include @from itself */
 };
 
 int pbft_pairs_start(struct pbft_op *op, struct pbft_pairs *p, const void *prefix, u32 plen,
@@ -100,9 +102,10 @@ int pbft_op_key_before(struct pbft_op *op, const void *key, u32 klen, MDB_val *f
 /* ---- reads that wait (waiters.c) ------------------------------------------------ */
 
 /*
- * A read that has found nothing yet calls one of these, and still produces its result or sets
- * op->order. The daemon then holds the answer back, and executes the read again when a key from
- * @low up to but excluding @high changes, or after the next batch. An ordered operation never waits.
+ * Turn a read into a long poll. A read that has found nothing yet calls one of these, and still
+ * produces its result or sets op->order. The daemon then holds the answer back, and executes the
+ * read again when a key from @low up to but excluding @high changes, or after the next batch. An
+ * ordered operation never waits.
  */
 void pbft_op_wait(struct pbft_op *op, const void *low, u32 llen, const void *high, u32 hlen);
 void pbft_op_wait_for_batch(struct pbft_op *op);

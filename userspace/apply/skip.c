@@ -12,8 +12,9 @@
 #include "lib/log/log.h"
 #include "store/store.h"
 
-#define NAME	"skip"		/* key in the meta table */
-#define SKIPPED_MAX	1024		/* entries; far more than one log window needs */
+#define NAME	"skip"		/* the list's key in the database's meta table */
+/* Most operations listed; far more than a log window needs. */
+#define SKIPPED_MAX	1024
 
 struct pbft_skipped {
 	__le64 seq;
@@ -66,7 +67,7 @@ int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number)
 		pbft_log(LOG_WARNING,
 			 "batch %llu has been executed here already: if its operation %u was not skipped then, skipping it on the other replicas makes the states diverge",
 			 (unsigned long long)seq, number);
-	if (st->n_skipped == SKIPPED_MAX)	/* drop the oldest */
+	if (st->n_skipped == SKIPPED_MAX)	/* the list is full: drop its oldest entry */
 		memmove(st->skipped, st->skipped + 1, --st->n_skipped * sizeof(*st->skipped));
 	st->skipped[st->n_skipped++] = (struct pbft_skipped){ cpu_to_le64(seq), cpu_to_le32(number) };
 	return pbft_store_begin(st) ?:

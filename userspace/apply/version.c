@@ -6,7 +6,8 @@
 #include "store/state_record.h"
 #include "version.h"
 
-#define RECORD	1	/* index in PBFT_SESSION_SERVICE; record 0 is the name */
+/* The version is record 1 of PBFT_SESSION_SERVICE, whose record 0 is the service's name. */
+#define RECORD	1
 
 union record {
 	struct pbft_version is;
@@ -72,7 +73,7 @@ int pbft_store_version_batch(struct pbft_store *st)
 		return 0;
 	if (st->head.seq || !st->opts.service->version)
 		return pbft_store_version_select(st);
-	/* A state that was restored from a snapshot may have a version already. */
+	/* Record our version at the first batch, unless a state from a snapshot has one already. */
 	err = pbft_store_version(st, &v);
 	if (!err && !v.active) {
 		v.active = st->opts.service->version;

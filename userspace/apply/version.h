@@ -12,26 +12,29 @@
 
 #define PBFT_VERSION_MAGIC	"\0pbftvr\1"
 
-/* An offer is 0 for none, or the version with these flags. */
+/* Set in an offer, whose low 32 bits are the offered version. An offer of 0 withdraws it. */
 #define PBFT_OFFER		BIT_ULL(32)
-/* The sender considers all voters without this offer down. */
+/* Set in an offer whose sender considers all voters down that have not made the same offer. */
 #define PBFT_OFFER_QUORUM	BIT_ULL(33)
 
-/* The operation by which a voter makes or withdraws an offer. */
+/* The operation by which a voter offers to switch to a new service version, or withdraws. */
 struct pbft_version_offer {
 	char magic[8];
 	__le64 offer;
 } __packed;
 
-/* Stored in this order, little endian. All zero: the service declares no version. */
+/*
+ * The service's version and the offers to change it, stored in this order, little endian. All zero:
+ * the service declares no version.
+ */
 struct pbft_version {
 	u64 active;
-	u64 since;		/* the batch after which it became active; 0: at the start */
-	u64 epoch;		/* of the offers */
-	u64 offer[PBFT_N_MAX];	/* by replica id */
+	u64 since;		/* the batch after which @active took effect; 0: at the start */
+	u64 epoch;		/* the epoch in which the offers were made */
+	u64 offer[PBFT_N_MAX];	/* each voter's offer; 0: none */
 };
 
-/* These return 0, or -errno with st->err. */
+/* The functions below that return an int return 0, or -errno with a message in st->err. */
 
 int pbft_store_version(struct pbft_store *st, struct pbft_version *v);
 /* Set st->service for the next batch. -EINVAL: this daemon does not have that version. */

@@ -6,7 +6,7 @@
 #include "service.h"
 #include "waiters.h"
 
-/* Reads beyond this number are answered at once, which bounds their memory. */
+/* The most reads that may wait, which bounds their memory. Further ones are answered at once. */
 #define WAITERS_MAX	4096
 
 void pbft_waiters_init(struct pbft_waiters *ws, struct pbft_store *st)
@@ -34,7 +34,7 @@ void pbft_waiters_destroy(struct pbft_waiters *ws)
 		ws->st->waiters = NULL;
 }
 
-/* ---- beginning to wait --------------------------------------------------------------- */
+/* ---- adding a read that waits --------------------------------------------- */
 
 static void set_bound(struct pbft_leaf_key *bound, const void *key, u32 len)
 {
@@ -141,7 +141,7 @@ bool pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
 	return true;
 }
 
-/* ---- waking -------------------------------------------------------------------------- */
+/* ---- waking reads after a change or a timeout ----------------------------- */
 
 void pbft_waiters_changed(struct pbft_waiters *ws, const void *key, u32 klen)
 {

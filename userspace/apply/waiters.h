@@ -23,22 +23,26 @@ struct pbft_waiter {
 	struct pbft_read_answer answer;
 	struct pbft_result result;
 	u64 until;
-	bool woken;		/* the read has to be executed again */
+	bool woken;		/* the state has changed, so the read must be executed again */
 	struct pbft_wait_range range;
-	u8 bytes[];		/* of the operation, then of the result */
+	u8 bytes[];		/* the read's operation, followed by its result */
 };
 
 struct pbft_waiters {
 	struct pbft_store *st;
-	struct list_head keys, batch;	/* by what they wait for, in the order of their deadlines */
-	struct pbft_interval *ranges;	/* of the waiters in @keys */
+	/*
+	 * Reads that wait for a key range, and reads that wait for any batch, each sorted by
+	 * deadline.
+	 */
+	struct list_head keys, batch;
+	struct pbft_interval *ranges;	/* the key ranges of the reads in @keys */
 	struct list_head woken;
 	u32 count;
-	u64 seq;		/* the last batch when @batch was examined */
+	u64 seq;		/* the state's last batch when we last woke the list @batch */
 	struct pbft_wait_range wanted;	/* what the read that is being executed wants to wait for */
 };
 
-/* @st may be NULL, and must otherwise outlive @ws. */
+/* Initialize @ws for the store @st, which may be NULL and must otherwise outlive @ws. */
 void pbft_waiters_init(struct pbft_waiters *ws, struct pbft_store *st);
 void pbft_waiters_destroy(struct pbft_waiters *ws);
 void pbft_waiters_clear(struct pbft_waiters *ws);
