@@ -36,7 +36,7 @@ void pbft_batch_req(const struct pbft_batch *batch, u32 i,
 	out->client = it->client;
 	out->session = it->session;
 	out->t = it->t;
-	out->flags = 0;		/* no digest covers the flags, so they may differ between replicas */
+	out->flags = 0;		/* no digest covers the flags, so replicas may disagree on them */
 	out->op = it->msg->op;
 	out->op_len = le32_to_cpu(it->msg->op_len);
 	out->digest = batch->digests[i];
