@@ -142,8 +142,8 @@ int pbft_cert_verify(const struct pbft_cert *s, const struct pbft_cluster *c)
 	u64 signers;
 
 	/*
-	 * A single signature is never a quorum, so do not verify it. Such answers are frequent
-	 * while an epoch ends.
+	 * A single signature is never a quorum, so save the cost of verifying it. While an epoch
+	 * ends, daemons often send certificates that have only their own signature so far.
 	 */
 	if ((le32_to_cpu(s->len) - unsigned_len(s)) / sizeof(struct pbft_signature) < 2)
 		return 0;

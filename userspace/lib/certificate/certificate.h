@@ -13,8 +13,11 @@
 #define PBFT_CERT_MAX	(1u << 20)	/* bytes */
 
 enum pbft_cert_kind {
-	PBFT_CERT_BOOTSTRAP,		/* the digest is that of the cluster file */
-	/* The digest is that of the state; the text is the next cluster file. */
+	/* Starts the cluster's membership. The digest is that of the cluster file. */
+	PBFT_CERT_BOOTSTRAP,
+	/*
+	 * Ends an epoch. The digest is that of its last state; the text is the next cluster file.
+	 */
 	PBFT_CERT_EPOCH,
 	/*
 	 * The next four kinds report that the service has failed while executing one operation
@@ -24,8 +27,16 @@ enum pbft_cert_kind {
 	PBFT_FAILURE_UNANIMOUS,	/* a vote to refuse the operation; needs all voters */
 	PBFT_CRASH_REPORT,	/* the service exits on its own at the operation */
 	PBFT_RESOURCE_REPORT,	/* the service runs out of time or memory at the operation */
-	PBFT_REQUIREMENTS,	/* the text is the service's name, and seq the size of the state */
-	PBFT_CERT_JOIN,		/* the text has a nonce for each voter (pbftd/first_start.h) */
+	/*
+	 * What a daemon needs and supports (requirements.h). The text is the name of its service,
+	 * and seq is the size of its state.
+	 */
+	PBFT_REQUIREMENTS,
+	/*
+	 * The text lists, for each voter, the nonce that pbftctl join drew when it installed that
+	 * voter (pbftd/first_start.h).
+	 */
+	PBFT_CERT_JOIN,
 	PBFT_STANDBY_REPORT,	/* the text is a struct pbft_daemon_report in hexadecimal */
 	PBFT_CERT_KINDS,
 };
@@ -42,7 +53,8 @@ struct pbft_cert_id {
 	__le64 cluster;
 	__le32 epoch;
 	__le16 kind;
-	__le16 operation;	/* this and @batch identify a failure; otherwise 0 */
+	/* In a failure report, @operation and @batch identify the failed operation. Otherwise 0. */
+	__le16 operation;
 	__le64 batch;
 } __packed;
 
@@ -52,7 +64,8 @@ struct pbft_cert {
 	/* The signatures cover everything from this field to the end of the text. */
 	__le32 text_len;
 	struct pbft_cert_id cert_id;
-	__le64 seq, time;	/* with @chain, an epoch certificate's log head; otherwise 0 */
+	/* In an epoch certificate, @seq, @time and @chain give the end of the log. Otherwise 0. */
+	__le64 seq, time;
 	u8 chain[PBFT_DIGEST_LEN];
 	u8 digest[PBFT_DIGEST_LEN];
 	char text[];
@@ -71,7 +84,10 @@ struct pbft_cert_id pbft_cert_id(const struct pbft_cluster *c, enum pbft_cert_ki
  */
 struct pbft_cert *pbft_cert_new(struct pbft_cert_id cert_id, const struct pbft_log_head *head,
 				const struct pbft_digest *digest, const char *text);
-/* Here and in pbft_cert_merge(), @s must come from pbft_cert_new(). Return 0 or -errno. */
+/*
+ * Append the signature of voter @signer to @s. Here and in pbft_cert_merge(), @s must come from
+ * pbft_cert_new(), which leaves space for signatures. Return 0 or -errno.
+ */
 int pbft_cert_sign(struct pbft_cert *s, u32 signer, const u8 private_key[32]);
 /* Copy the signatures of @other that are valid for the content of @s. Return the signers of @s. */
 u64 pbft_cert_merge(struct pbft_cert *s, const struct pbft_cert *other,
@@ -85,7 +101,10 @@ int pbft_cert_signers(const struct pbft_cert *s, const struct pbft_cluster *c,
 /* Return 1 if a quorum of the voters in @c has signed @s, 0 if not, or -ENOMEM. */
 int pbft_cert_verify(const struct pbft_cert *s, const struct pbft_cluster *c);
 
-/* Get the epoch after @c from its epoch certificate. Return 0, -EBADMSG or -ENOMEM. */
+/*
+ * Verify @s, the certificate that ends the epoch of @c, and set *@next to the configuration of the
+ * next epoch. Return 0, -EBADMSG or -ENOMEM.
+ */
 int pbft_cert_next_epoch(const struct pbft_cert *s, const struct pbft_cluster *c,
 			 struct pbft_cluster **next);
 

@@ -5,11 +5,14 @@
 
 #include "certificate.h"
 
-/* All zero: no request is pending. */
+/* The requests for one certificate, at most one per member. A zeroed struct has none pending. */
 struct pbft_cert_fetch {
 	struct pbft_cert_id cert_id;
-	u64 open;		/* members that have yet to answer */
-	u64 reached;		/* members that answered the last request, even with "none" */
+	u64 open;		/* bitmap of the members that have yet to answer */
+	/*
+	 * Bitmap of the members that answered the last request, even if they lack the certificate.
+	 */
+	u64 reached;
 	u64 active_at;		/* when a request was last started, or data last arrived */
 	struct pbft_cert_request {
 		int fd;
@@ -22,14 +25,14 @@ struct pbft_cert_fetch {
 };
 
 /*
- * Start a non-blocking connection to the daemon of @node. Return the socket, or -1, which includes
- * a name that has not been resolved yet: see pbft_cluster_resolve().
+ * Start a non-blocking connection to the daemon of @node. Return the socket, or -1 on failure. It
+ * also fails if the host name of @node has not been resolved yet: see pbft_cluster_resolve().
  */
 int pbft_dial(const struct pbft_node *node);
 
 /*
- * Send a request to those members in @who that have none pending. Requests for another
- * certificate are cancelled.
+ * Request the certificate @cert_id from each member in the bitmap @who, unless a request to it is
+ * pending. Pending requests for another certificate are cancelled.
  */
 void pbft_cert_fetch_from(struct pbft_cert_fetch *a, const struct pbft_cluster *c, u64 who,
 			  struct pbft_cert_id cert_id, u64 now);
@@ -49,7 +52,7 @@ struct pbft_cert *pbft_cert_fetch_next(struct pbft_cert_fetch *a, u64 now);
  */
 struct pbft_cluster *pbft_cert_fetch_epoch(struct pbft_cert_fetch *a, const struct pbft_cluster *c,
 					   u64 now);
-/* Return when to poll again, or U64_MAX if no request is pending. */
+/* Return when the caller should next check for answers, or U64_MAX if no request is pending. */
 u64 pbft_cert_fetch_deadline(const struct pbft_cert_fetch *a, u64 now);
 void pbft_cert_fetch_end(struct pbft_cert_fetch *a);
 

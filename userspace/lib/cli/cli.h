@@ -11,7 +11,7 @@
 
 /* ---- format.c ------------------------------------------------------------------ */
 
-/* Returned by value: printf("%s", duration_text(ns).s). */
+/* A short string that is returned by value, as in printf("%s", duration_text(ns).s). */
 struct word {
 	char s[32];
 };
@@ -34,7 +34,7 @@ void print_coloured(enum colour colour, int width, const char *text);
 
 /* ---- json.c: these exit if memory runs out --------------------------------------- */
 
-extern bool wants_json;		/* --json */
+extern bool wants_json;		/* the option --json was given */
 
 void put_json(struct json_object *o, const char *key, struct json_object *v);
 void put_u64(struct json_object *o, const char *key, u64 v);
@@ -42,11 +42,11 @@ void put_bool(struct json_object *o, const char *key, bool v);
 void put_string(struct json_object *o, const char *key, const char *v);
 /* Store the bytes under @key if they are UTF-8, or else in hexadecimal under KEY_hex. */
 void put_bytes(struct json_object *o, const char *key, const void *bytes, size_t len);
-void hex_text(char *out, const u8 *bytes, size_t len);	/* 2 * len + 1 chars */
+void hex_text(char *out, const u8 *bytes, size_t len);	/* @out must hold 2 * len + 1 chars */
 /* Print @o to standard output, in one line or in several, and free it. */
 void print_json_line(struct json_object *o);
 void print_json(struct json_object *o);
-/* Print a record in one line. If @value is NULL, print only the key. */
+/* Print a key and its value as one line of JSON. If @value is NULL, print only the key. */
 void print_record_json(const void *key, size_t klen, const void *value, size_t vlen);
 /* Print "WHO: message" or {"program": WHO, "error": message} to standard error. */
 void print_error(const char *who, const char *fmt, va_list ap) __attribute__((format(printf, 2, 0)));
@@ -58,21 +58,24 @@ struct option;
 extern const char *program_name;	/* the prefix of error messages */
 
 void report_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-/* Call before getopt_long(), so that option @json also applies to errors in earlier options. */
+/*
+ * Set wants_json if the command line has the option whose getopt value is @json. Call this before
+ * the real getopt_long() loop, so that errors in earlier options are also reported in JSON.
+ */
 void find_json(int argc, char **argv, const char *letters, const struct option *options, int json);
-void wrong_option(char **argv);		/* getopt_long() has returned '?' */
+void wrong_option(char **argv);		/* report the error for which getopt_long() returned '?' */
 /* Flush standard output. Return false if output was lost; that is reported, except for EPIPE. */
 bool output_complete(void);
 
 /* ---- progress.c ----------------------------------------------------------------- */
 
 /*
- * After two seconds, show "WHAT: 2 s" on the terminal. Return false if there is no terminal, or
- * progress is being shown already.
+ * Start a progress line, "WHAT: 2 s", which appears on the terminal after two seconds. Return false
+ * if there is no terminal, or progress is being shown already.
  */
 bool progress_begin(const char *what);
-void progress_record(void);		/* count one more record */
-void progress_end(void);		/* erase the line; print_error() does this too */
+void progress_record(void);		/* add one to the record count in the progress line */
+void progress_end(void);		/* erase the progress line; print_error() does this too */
 
 /* ---- health_table.c ------------------------------------------------------------- */
 
@@ -81,7 +84,7 @@ const char *member_state_name(u32 state);
 void print_verdict(const struct pbft_health *h);
 struct json_object *verdict_json(const struct pbft_health *h);
 struct json_object *member_json(const struct pbft_health *h, u32 id);
-/* A row for each replica, and the verdict; or both in JSON. */
+/* Print a table with a row for each replica and then print_verdict()'s line, or both in JSON. */
 void print_health(const struct pbft_health *h);
 
 #endif /* PBFT_LIB_CLI_CLI_H */

@@ -46,7 +46,7 @@ static bool begins_with_bom(const u8 *key, u32 klen)
 	       (klen >= 3 && !memcmp(key, "\xef\xbb\xbf", 3));
 }
 
-/* Return why load would not read this record back unchanged, or NULL. */
+/* Return why pbft-kv load would not read this record back unchanged, or NULL if it would. */
 static const char *record_problem(const struct dump *d, const u8 *key, u32 klen, const u8 *value,
 				  u32 vlen)
 {

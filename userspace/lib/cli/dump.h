@@ -16,8 +16,8 @@ enum dump_format {
 };
 
 /*
- * The checksum covers the records and not their text, so that a backup stays valid if its line ends
- * are converted.
+ * The record count and checksum in a backup's trailer. The checksum covers the keys and values, not
+ * their JSON text, so that a backup stays valid if its line ends are converted.
  */
 struct backup_sum {
 	u64 records;
@@ -34,7 +34,10 @@ struct dump {
 };
 
 void dump_begin(struct dump *d, enum dump_format format);
-/* A record that the format cannot hold is reported and left out. @value NULL: the key alone. */
+/*
+ * Write one record, or only its key if @value is NULL. A record that the format cannot represent is
+ * reported and left out.
+ */
 void dump_record(struct dump *d, const u8 *key, u32 klen, const u8 *value, u32 vlen);
 /* Report that @key is not written completely. @why completes the message "key K ...". */
 void dump_incomplete(struct dump *d, const void *key, u32 klen, const char *why);

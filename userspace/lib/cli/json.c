@@ -45,7 +45,10 @@ void hex_text(char *out, const u8 *bytes, size_t len)
 	out[2 * len] = 0;
 }
 
-/* Return the length of the valid UTF-8 prefix, or of the ASCII one without a UTF-8 locale. */
+/*
+ * Return how many leading bytes are valid UTF-8. If the system has no UTF-8 locale, count only
+ * ASCII as valid.
+ */
 static size_t text_length(const char *bytes, size_t len)
 {
 	static locale_t utf8;
@@ -123,7 +126,7 @@ void print_error(const char *who, const char *fmt, va_list ap)
 	line = len < 0 ? NULL : malloc(PBFT_ESCAPED_SIZE(len));
 	if (!line)
 		no_memory();
-	/* File names, keys and the results of a service may contain any bytes. */
+	/* Escape the message, because file names, keys and results in it may contain any bytes. */
 	pbft_escape(line, PBFT_ESCAPED_SIZE(len), text, len);
 	if (wants_json) {
 		o = json_object_new_object();

@@ -6,7 +6,7 @@
 
 #include "output.h"
 
-/* The errno of the first failed write, because stdio keeps only an error flag. */
+/* The errno of the first failed write. It is saved here because stdio keeps only an error flag. */
 static int lost;
 
 void pbft_output_begin(void)
@@ -41,7 +41,7 @@ int pbft_output_end(void)
 
 	if (pbft_output_ok() && fflush(stdout))
 		lost = errno;
-	/* NFS reports a failed write only when a descriptor is closed. */
+	/* Close a duplicate of stdout, because NFS reports a failed write only at close(). */
 	copy = lost ? -1 : dup(STDOUT_FILENO);
 	if (copy >= 0 && close(copy) && errno != EINTR)
 		lost = errno;

@@ -6,8 +6,8 @@
 #include <stdbool.h>
 
 /*
- * Call this first. It occupies closed standard descriptors, so that no file that is opened later
- * gets one of their numbers.
+ * Call this first in main(). If stdin, stdout or stderr is closed, it opens /dev/null there, so
+ * that no file that is opened later gets that descriptor number.
  */
 void pbft_output_begin(void);
 /* Has all output succeeded so far? Call soon after printing, while errno still has the reason. */

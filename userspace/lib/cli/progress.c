@@ -15,7 +15,7 @@
 
 static pthread_t thread;
 static sem_t over;
-static atomic_bool running;	/* any thread that reports an error ends the display */
+static atomic_bool running;	/* atomic, because any thread that reports an error clears it */
 static atomic_ullong count;
 
 static void *show(void *what)

@@ -57,13 +57,16 @@
 #include "shared/crypt.h"
 
 #define PBFT_ADMINS_MAX	16
-/* A member's daemon submits operations as the client with this id plus the member's serial. */
+/*
+ * A member's daemon submits operations as a client, called its member client. That client's id is
+ * this base plus the member's serial number.
+ */
 #define PBFT_MEMBER_IDS	0x7fff0000u
 
 /*
- * Each voter votes on the store's size limit through a dedicated client. The client's id changes
- * with the epoch, so that a Byzantine voter cannot corrupt the session of the machine that replaces
- * it.
+ * Each voter votes on the store's size limit through a dedicated client, whose id is in the range
+ * that starts here. The id changes with the epoch, so that a Byzantine voter cannot corrupt the
+ * session of the machine that replaces it.
  */
 #define PBFT_LIMIT_IDS	0x7ffd0000u
 
@@ -84,63 +87,80 @@ struct pbft_node {
 	u8 public_key[32];
 	/* If @host is set, @endpoint has only the family and the port: see resolve.h. */
 	char host[PBFT_HOST_MAX + 1];
-	struct sockaddr_storage endpoint;	/* replicas; family 0: none */
+	struct sockaddr_storage endpoint;	/* only for replicas; family 0 means no endpoint */
 	socklen_t endpoint_len;
-	u8 sign_key[32];	/* members and administrators */
-	u32 serial;		/* members: unique forever, and unchanged when the id changes */
+	u8 sign_key[32];	/* Ed25519 public key; only for members and administrators */
+	/*
+	 * A member's permanent number. It is never reused, and stays when the member's id changes.
+	 */
+	u32 serial;
 	/*
 	 * For a client, the batch that revoked it, or 0. The key of a revoked client is kept for
 	 * another 2 * Window batches, in case its requests must be verified again.
 	 */
 	u64 removed;
 	/*
-	 * This client is a voter's relay for open clients. It uses the voter's key, and the cluster
-	 * file does not list it.
+	 * This is the client through which a voter submits the requests of unregistered (open)
+	 * clients. It uses the voter's key, and the cluster file does not list it.
 	 */
 	bool relay;
 };
 
 struct pbft_cluster {
-	struct pbft_config cfg;	/* self and genesis unset; defaults filled in; clients_max set */
+	/*
+	 * The protocol's settings, with defaults filled in and clients_max set. The fields self and
+	 * genesis are not set, because they differ between replicas.
+	 */
+	struct pbft_config cfg;
 	char mac[64];
 	u32 encrypt;
 	u32 mtu;
 	u64 recovery;		/* interval of proactive recovery, in ns; 0: never */
 	u32 open_clients;
-	u32 state_format;	/* of a new database; 0: not given, which means 1 */
+	u32 state_format;	/* format of a new database; 0: not given, which means 1 */
 	u32 n_replicas;
 	struct pbft_node replicas[PBFT_N_MAX];	/* by id; standbys follow the voters */
 	u32 n_clients;
-	struct pbft_node *clients;	/* by id, ascending; includes member clients and relays */
-	/* @clients includes those through which the voters vote on the store's size limit. */
+	/*
+	 * Sorted by id. It includes the implicit clients through which the daemons submit their own
+	 * operations and those of open clients.
+	 */
+	struct pbft_node *clients;
+	/* True if @clients includes the clients through which voters vote on the store's limit. */
 	bool limit_clients;
 
-	u32 n_admins;		/* 0: the membership is static, and the next six are 0 */
+	/* If this is 0, the membership is static and the next six fields are 0. */
+	u32 n_admins;
 	struct pbft_node admins[PBFT_ADMINS_MAX];
 	u32 approvals;
 	u32 n_standbys;
-	u32 change, serials;	/* the last change number and serial that were assigned */
-	u64 replace_after;	/* ns; 0: never */
+	/* The number of the last membership change, and the last serial given to a member. */
+	u32 change, serials;
+	/* A standby replaces a voter that has been missing for this long, in ns; 0: never. */
+	u64 replace_after;
 
-	char path[PATH_MAX];	/* of the file; empty: there is none */
+	char path[PATH_MAX];	/* the file to update; empty without [Admin] or a file */
 };
 
-/* The longest message, with its authentication, that needs no fragments. */
+/* Return the size of the longest message, with its MACs, that fits in one datagram. */
 static inline u32 pbft_cluster_msg_max(const struct pbft_cluster *c)
 {
 	return pbft_datagram_capacity(c->mtu, c->encrypt);
 }
 
-/* Voters and standbys. */
+/* Return the number of members, which are the voters and the standbys. */
 static inline u32 pbft_cluster_members(const struct pbft_cluster *c)
 {
 	return c->n_replicas + c->n_standbys;
 }
 
-/* Return 0, or -errno with an error message in @err that names the file and line. */
+/*
+ * Read the cluster file @path into @c. Return 0, or -errno with an error message in @err that names
+ * the file and line.
+ */
 int pbft_cluster_load(struct pbft_cluster *c, const char *path, char *err,
 		      size_t errlen);
-/* The same for text in memory. Error messages use @name as the file name. This is fuzzed. */
+/* Like pbft_cluster_load(), but parse @text. Error messages use @name as the file name. */
 int pbft_cluster_parse(struct pbft_cluster *c, const char *name,
 		       const char *text, char *err, size_t errlen);
 void pbft_cluster_free(struct pbft_cluster *c);
@@ -150,8 +170,8 @@ void pbft_cluster_free(struct pbft_cluster *c);
 int pbft_cluster_set(struct pbft_cluster *c, const char *key, const char *value, char *err,
 		     size_t errlen);
 /*
- * For the parser: check the rules for [Admin], and add the member clients and relays. Returns as
- * pbft_cluster_load().
+ * The last step of parsing: check the settings that depend on [Admin] sections, and add the
+ * implicit clients through which the daemons submit operations. Returns as pbft_cluster_load().
  */
 int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen);
 /*
@@ -160,7 +180,10 @@ int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen);
  */
 int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, char *err,
 		      size_t errlen);
-/* Overwrite @path with @c if it is an older file of this cluster. Return 1 if so, 0 or -errno. */
+/*
+ * Overwrite @path with @c if it holds an older version of this cluster's file. Return 1 if it was
+ * overwritten, 0 if not, or -errno.
+ */
 int pbft_cluster_update(const struct pbft_cluster *c, const char *path);
 
 const struct pbft_node *pbft_cluster_client(const struct pbft_cluster *c, u32 id);
@@ -168,46 +191,59 @@ const struct pbft_node *pbft_cluster_client(const struct pbft_cluster *c, u32 id
 const struct pbft_node *pbft_cluster_by_key(const struct pbft_cluster *c,
 					    const u8 public_key[32]);
 
-/* Lookups by SignKey and by serial, in a file with [Admin]. */
+/* Find an administrator or member by its SignKey, or a member by its serial. NULL if none. */
 const struct pbft_node *pbft_cluster_admin(const struct pbft_cluster *c, const u8 sign_key[32]);
 const struct pbft_node *pbft_cluster_member(const struct pbft_cluster *c, const u8 sign_key[32]);
 const struct pbft_node *pbft_cluster_serial(const struct pbft_cluster *c, u32 serial);
 /* Return the member that submits operations as @client, or NULL. */
 const struct pbft_node *pbft_cluster_member_of_client(const struct pbft_cluster *c, u32 client);
-/* Count the clients that are served, excluding member clients and relays. */
+/* Count the registered clients, excluding revoked ones and those that the daemons use. */
 u32 pbft_cluster_clients(const struct pbft_cluster *c);
 /*
- * A replica reports its configuration without [Admin]. Return true if @c has member clients, which
- * shows that its cluster file has an [Admin].
+ * Return true if @c has the clients through which the members' daemons submit operations. They
+ * exist only if the cluster file has an [Admin], so this reveals that fact for a configuration that
+ * was read from a replica, which does not report [Admin] sections.
  */
 bool pbft_cluster_has_member_clients(const struct pbft_cluster *c);
 /* Return the client id under which voter @id relays for open clients. */
 u32 pbft_cluster_relay(const struct pbft_cluster *c, u32 id);
-/* Netlink does not carry OpenClients, so infer it from the relays in the client list. */
+/*
+ * For a configuration that was read by netlink, which does not carry OpenClients: mark the clients
+ * through which voters relay for open clients, and set c->open_clients if there are any.
+ */
 void pbft_cluster_find_relays(struct pbft_cluster *c);
-/* Is a client registered with an id for which pbft_is_limit_id() is true? */
+/* Has a registered client taken an id that is reserved for votes on the store's size limit? */
 bool pbft_cluster_uses_limit_ids(const struct pbft_cluster *c);
 /*
- * Return true if a registered client has an id from the range of sub-client ids. In such a cluster,
- * several processes cannot share a client key.
+ * Return true if a registered client has an id from the range that is reserved for sub-clients, the
+ * processes that share one client key. Keys cannot be shared in such a cluster.
  */
 bool pbft_cluster_uses_subclient_ids(const struct pbft_cluster *c);
-/* Return the registered client whose key @id uses: itself, or the owner of a sub-client. */
+/*
+ * Return the registered client whose key client @id uses. That is @id itself or, if @id is one of
+ * several processes that share a key (a sub-client), the owner of that key.
+ */
 const struct pbft_node *pbft_cluster_key_owner(const struct pbft_cluster *c, u32 id);
 /* Can the clients that vote on the store's limit be added to a running replica of @c? */
 bool pbft_cluster_allows_limit_clients(const struct pbft_cluster *c);
-/* Add the limit-voting clients to @c. Return 0, -EOPNOTSUPP if that is not possible, or -ENOMEM. */
+/*
+ * Add to @c a client for each voter, through which it votes on the store's size limit. Return 0,
+ * -EOPNOTSUPP if that is not possible, or -ENOMEM.
+ */
 int pbft_cluster_add_limit_clients(struct pbft_cluster *c);
-/* Remove the limit-voting clients from the configuration that a replica has reported. */
+/*
+ * Remove the clients of pbft_cluster_add_limit_clients() from a configuration that was read from a
+ * replica, so that it can be compared with a cluster file.
+ */
 void pbft_cluster_hide_limit_clients(struct pbft_cluster *c);
-/* For qsort(). */
+/* Compare two struct pbft_node by id, for qsort(). */
 int pbft_node_by_id(const void *a, const void *b);
 
 #define PBFT_LIVE_TEXT	"a file with an [Admin] is read when pbftd starts, and changed by pbftctl change"
 
 /*
- * Like pbft_cluster_hides(), but for a caller that lacks the private key of replica @self: check
- * that no PublicKey that @new adds to @old is that private key.
+ * Check that none of the PublicKeys that @new adds to @old is by mistake the private key of replica
+ * @self. Unlike pbft_cluster_hides(), this does not need that private key.
  */
 int pbft_cluster_still_hides(const struct pbft_cluster *old, const struct pbft_cluster *new,
 			     u32 self, char *err, size_t errlen);
@@ -222,7 +258,7 @@ int pbft_cluster_check_reload(const struct pbft_cluster *old, const struct pbft_
  * it has its default value.
  */
 void pbft_cluster_print(FILE *f, const struct pbft_cluster *c);
-/* The same as a string, which the caller frees. Return NULL if memory runs out. */
+/* Return the text of pbft_cluster_print(), which the caller frees, or NULL if memory runs out. */
 char *pbft_cluster_text(const struct pbft_cluster *c);
 
 /* Enough for any endpoint with its brackets, port and NUL. */
@@ -249,7 +285,7 @@ bool pbft_listen_from_text(struct sockaddr_storage *addr, const char *text);
 /* Parse "10.0.0.1:7000" or "[fd00::1]:7000", numeric only. Return NULL, or an error message. */
 const char *pbft_endpoint_from_text(struct sockaddr_storage *addr,
 				    socklen_t *len, const char *text);
-/* An address that the kernel reports may also have a scope: "[fe80::1%eth0]:7000". */
+/* Format @addr. An address that the kernel reports may have a scope: "[fe80::1%eth0]:7000". */
 void pbft_endpoint_to_text(char text[PBFT_ENDPOINT_TEXT_LEN],
 			   const struct sockaddr_storage *addr);
 

@@ -12,7 +12,7 @@
 
 /* ---- addresses -------------------------------------------------------------------------- */
 
-/* Both families have the port at the same offset. */
+/* The cast also works for IPv6, because both families have the port at the same offset. */
 u16 pbft_address_port(const struct sockaddr_storage *addr)
 {
 	return ntohs(((const struct sockaddr_in *)addr)->sin_port);
@@ -49,7 +49,10 @@ bool pbft_address_covers(const struct sockaddr_storage *a, const struct sockaddr
 
 /* ---- parsing ---------------------------------------------------------------------------- */
 
-/* Set the family, the port and node->host, which has no brackets and may be a numeric address. */
+/*
+ * Split @text, "HOST:PORT" or "[HOST]:PORT", into node->host and the family and port of
+ * node->endpoint. HOST may be a numeric address. Return NULL, or an error message.
+ */
 static const char *split(struct pbft_node *node, const char *text)
 {
 	const bool bracketed = *text == '[';
@@ -107,7 +110,7 @@ static const char *parse_unicast(struct sockaddr_storage *addr, const char *host
 	       pbft_address_is_unicast(addr) ? NULL : "not the address of one host";
 }
 
-/* The resolver would read 10.1 or 0x7f000001 as an address, so these are not names. */
+/* Is @host meant as an address? This includes 10.1 and 0x7f000001, as it does for the resolver. */
 static bool looks_numeric(const char *host)
 {
 	struct in_addr ignored;
@@ -115,7 +118,10 @@ static bool looks_numeric(const char *host)
 	return !strpbrk(host, LETTERS) || strpbrk(host, ":%") || inet_aton(host, &ignored);
 }
 
-/* As RFC 1123, but with underscores, which container runtimes use. Names are kept in lower case. */
+/*
+ * Validate a host name as in RFC 1123, and convert it to lower case. Underscores are allowed too,
+ * because container runtimes use them.
+ */
 static const char *parse_name(char *host)
 {
 	for (const char *label = host; *label;) {

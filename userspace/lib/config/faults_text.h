@@ -7,14 +7,14 @@
 
 #define PBFT_FAULTS_TEXT_LEN	80
 
-/* Values of FaultModel, by cfg.crash_only. */
+/* The names of the FaultModel settings, indexed by cfg.crash_only. */
 extern const char *const pbft_fault_models[2];
 
-/* Each returns @text. */
+/* Write into @text how many voters may fail, or how many form a quorum. Return @text. */
 const char *pbft_survived_text(char *text, const struct pbft_voters *v);
 const char *pbft_needed_text(char *text, const struct pbft_voters *v);
 
-/* "1 may be faulty" and "3 of 4 are needed"; valid until the end of the enclosing block. */
+/* Texts such as "1 may be faulty" and "3 of 4 are needed", valid in the enclosing block. */
 #define SURVIVED(cfg)	pbft_survived_text((char [PBFT_FAULTS_TEXT_LEN]) { 0 }, PBFT_VOTERS(cfg))
 #define NEEDED(v)	pbft_needed_text((char [PBFT_FAULTS_TEXT_LEN]) { 0 }, v)
 

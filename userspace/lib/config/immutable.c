@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * The settings that cannot change while a replica is up. The module has the same rules and texts.
- */
+/* Checks that a reloaded cluster file changes no setting that is fixed while a replica is up. */
 #include <errno.h>
 
 #include "cluster.h"
@@ -38,7 +36,10 @@ static const struct {
 	FIXED(n_replicas, "the number of replicas"),
 };
 
-/* Return the first replica whose keys would change. Id, Epoch, Encrypt and Mac affect all. */
+/*
+ * Return the first replica whose pairwise keys differ between @old and @new, or n_replicas if there
+ * is none. A change of Id, Epoch, Encrypt or Mac affects the keys of all replicas.
+ */
 static u32 new_keys(const struct pbft_cluster *old, const struct pbft_cluster *new)
 {
 	u32 i;

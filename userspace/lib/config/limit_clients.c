@@ -18,7 +18,10 @@ bool pbft_cluster_uses_limit_ids(const struct pbft_cluster *c)
 
 bool pbft_cluster_allows_limit_clients(const struct pbft_cluster *c)
 {
-	/* Netlink does not report clients_max. If it is unknown here, the module enforces it. */
+	/*
+	 * clients_max is 0 if @c was read by netlink, which does not report it. The module then
+	 * enforces that limit itself.
+	 */
 	const u32 most = min_t(u32, c->cfg.clients_max ?: U32_MAX, PBFT_CLUSTER_CLIENTS_MAX);
 	enum pbft_mac_kind mac;
 

@@ -41,9 +41,10 @@ static const char *const node_names[] = {
 	[SEC_ADMIN] = "admin",
 };
 
-struct entry {			/* one [Replica], [Client] or [Admin], and where it began */
+/* One [Replica], [Client] or [Admin] section, and the line at which it begins. */
+struct entry {
 	struct pbft_node node;
-	u32 weight;		/* 0: not given */
+	u32 weight;		/* 0 if the section has no Weight */
 	enum section is;
 	u32 line;
 };
@@ -55,13 +56,13 @@ struct parser {
 	size_t errlen;
 	int rc;			/* the first error, -errno */
 
-	const char *text;	/* the unparsed rest */
+	const char *text;	/* the text that is still to be parsed */
 	u32 line;
 
 	enum section section;
 	u32 section_line;
-	u32 cluster_line;	/* of [Cluster]; 0: none yet */
-	u32 seen;		/* keys of this section, by index in its table */
+	u32 cluster_line;	/* line number of [Cluster]; 0: not seen yet */
+	u32 seen;		/* bitmap of the keys seen in this section, by index in its table */
 	bool faults_set;
 
 	struct entry *entries;
@@ -176,7 +177,8 @@ static const struct {
 };
 
 /*
- * Accept the same MAC families as the module. Only the kernel knows whether it has the algorithm.
+ * Accept the same families of MAC names as the module. Whether the algorithm exists is not checked,
+ * because only the kernel knows that.
  */
 static bool mac_known(const char *value)
 {
@@ -283,7 +285,7 @@ static int set_value(struct parser *p, const struct key *k, void *base,
 	return 0;
 }
 
-/* libinih's handler: one key. Return 0 to stop. */
+/* The callback that libinih calls for each key. Return 0 on error, which stops the parsing. */
 static int on_key(void *user, const char *section, const char *name,
 		  const char *value)
 {
@@ -297,8 +299,8 @@ static int on_key(void *user, const char *section, const char *name,
 		return 0;
 	if (p->section == SEC_NONE) {
 		/*
-		 * Do not quote the name, because a private key ends with '=' and so parses as a
-		 * name.
+		 * Do not quote @name in the message, because the file may be a private key that was
+		 * given by mistake. Its base64 ends with '=', so it parses as a name.
 		 */
 		fail(p, p->line, -EINVAL, "there is text before the first section");
 		return 0;
@@ -396,7 +398,7 @@ static int add_entry(struct parser *p)
 	return 0;
 }
 
-/* @line begins with '['. */
+/* Finish the previous section and start the one whose header, "[Name]", is in @line. */
 static int section_begin(struct parser *p, const char *line, size_t len)
 {
 	const char *end = memchr(line, ']', len), *rest;
@@ -442,7 +444,7 @@ static void cut_comment(char *line)
 		}
 }
 
-/* libinih's reader: the next line into @buf, as fgets() would. */
+/* The callback through which libinih reads: copy the next line into @buf, as fgets() would. */
 static char *next_line(char *buf, int size, void *stream)
 {
 	struct parser *p = stream;
@@ -462,7 +464,7 @@ static char *next_line(char *buf, int size, void *stream)
 		len--;
 	}
 	if (strspn(start, BLANKS) >= len || *start == '#' || *start == ';') {
-		/* a comment may be of any length */
+		/* Pass a blank or comment line as empty, so that it may be of any length. */
 		strcpy(buf, "\n");
 		return buf;
 	}
@@ -582,7 +584,7 @@ static int check_endpoints(struct parser *p)
 	return 0;
 }
 
-/* Move the administrators, which are sorted last, out of the entries. */
+/* Move the [Admin] entries, which are sorted last, from p->entries to the cluster. */
 static int take_admins(struct parser *p)
 {
 	struct pbft_cluster *c = p->c;
@@ -598,7 +600,10 @@ static int take_admins(struct parser *p)
 	return 0;
 }
 
-/* Weight 1 is stored as 0, so that equivalent configurations compare equal. */
+/*
+ * Copy the replicas' weights into the configuration. The default weight 1 is stored as 0, so that
+ * equivalent configurations compare equal.
+ */
 static int take_weights(struct parser *p)
 {
 	for (u32 i = 0; i < pbft_cluster_members(p->c); i++) {
@@ -623,7 +628,10 @@ static int take_nodes(struct parser *p)
 		return fail(p, p->entries[p->n_entries - 1].line, -E2BIG,
 			    "%u clients, more than %u", c->n_clients,
 			    PBFT_CLUSTER_CLIENTS_MAX);
-	/* Each replica may add a member client and a relay. */
+	/*
+	 * Leave space for two implicit clients per replica: one for its daemon's own operations,
+	 * and one for those of open clients.
+	 */
 	c->clients = calloc(p->n_entries + c->n_replicas, sizeof(*c->clients));
 	if (!c->clients)
 		return fail(p, 0, -ENOMEM, "out of memory");

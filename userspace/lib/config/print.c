@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * The values of the cluster file as text, in both directions, and the printing
- * of a whole file.
- */
+/* Prints a cluster file, and formats sets of replicas for messages. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>

@@ -14,15 +14,15 @@
 #define WAIT_AFTER_QUORUM	(200 * NSEC_PER_MSEC)
 #define PORT_DISCARD	9
 
-/* Entries are never freed, so a lookup thread needs no reference. */
+/* A cached host name. Entries are never freed, so a lookup thread needs no reference count. */
 struct name {
 	struct name *next;
 	char host[PBFT_HOST_MAX + 1];
 	int family;
-	struct sockaddr_storage addr;	/* of the last successful lookup, without a port */
-	int error;			/* of the last lookup, by getaddrinfo() */
+	struct sockaddr_storage addr;	/* result of the last successful lookup, without a port */
+	int error;			/* what getaddrinfo() returned for the last lookup */
 	bool busy;
-	u64 done_at;			/* 0: no lookup has finished */
+	u64 done_at;			/* when the last lookup finished; 0: none has */
 };
 
 /* The only mutable global state of libpbft. All clusters and threads of a process share it. */
@@ -45,7 +45,7 @@ static void unlock_cache(void)
 	pthread_mutex_unlock(&resolver.lock);
 }
 
-/* The child of a fork() has none of the lookup threads. */
+/* Runs in the child after fork(). The lookup threads do not exist there, so no name is busy. */
 static void forked(void)
 {
 	for (struct name *n = resolver.names; n; n = n->next)
@@ -58,7 +58,10 @@ static void handle_forks(void)
 	pthread_atfork(lock_cache, unlock_cache, forked);
 }
 
-/* Of several addresses, keep the one in use, because name servers rotate them. */
+/*
+ * Choose one of the addresses in @list. Prefer the one that is already in use, because name servers
+ * rotate the order of their answers.
+ */
 static const struct addrinfo *choose(const struct name *n, const struct addrinfo *list)
 {
 	for (const struct addrinfo *a = list; a; a = a->ai_next)
@@ -90,7 +93,10 @@ static void *look_up(void *arg)
 	return NULL;
 }
 
-/* The thread blocks all signals, so that they are delivered to the program's own threads. */
+/*
+ * Look up @n in a new thread. That thread blocks all signals, so that they are delivered to the
+ * program's own threads.
+ */
 static void start_lookup(struct name *n)
 {
 	pthread_t thread;
@@ -226,8 +232,8 @@ static bool is_taken(const struct sockaddr_storage *addr, u64 known, u32 id)
 }
 
 /*
- * If two voters have the same address, the lower rank keeps it. Numeric addresses come first, then
- * names, and last the cached addresses of names that no longer resolve.
+ * Rank how reliable the address of @node is: 0 if it is numeric, 1 for a name that resolves, and 2
+ * for a name that no longer does. If two voters have the same address, the lower rank keeps it.
  */
 static u32 rank_of(const struct pbft_node *node)
 {
@@ -292,8 +298,9 @@ static bool shares_port(const struct pbft_cluster *c, const struct pbft_node *no
 }
 
 /*
- * A member with a name listens on all addresses, because the name may resolve to a NAT gateway, to
- * a loopback address on the machine itself, or to another address tomorrow.
+ * By default a member whose Endpoint is a host name listens on all addresses, because the name may
+ * resolve to a NAT gateway, to a loopback address on the machine itself, or later to another
+ * address.
  */
 const char *pbft_listen_address(const struct pbft_cluster *c, const struct pbft_node *node,
 				const struct sockaddr_storage *given,

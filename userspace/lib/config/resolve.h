@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Resolves the host names of endpoints. The parser never does, because the cluster file is part of
- * the replicated state. Results are cached for the whole process, and each lookup runs in a
- * short-lived thread, so that a slow name server never blocks an event loop.
+ * Resolves the host names of endpoints. The cluster file's parser does not, because its result is
+ * part of the replicated state and must be the same everywhere. Addresses are cached for the whole
+ * process, and each lookup runs in a short-lived thread, so that a slow name server never blocks an
+ * event loop.
  */
 #ifndef PBFT_LIB_CONFIG_RESOLVE_H
 #define PBFT_LIB_CONFIG_RESOLVE_H
@@ -11,7 +12,7 @@
 #include "cluster.h"
 
 /* How old a cached address may be before it is looked up again. */
-#define PBFT_RESOLVE_SILENT	NSEC_PER_SEC		/* the node does not answer */
+#define PBFT_RESOLVE_SILENT	NSEC_PER_SEC		/* for a node that does not answer */
 #define PBFT_RESOLVE_NORMAL	(10 * NSEC_PER_SEC)
 
 /*
@@ -27,15 +28,15 @@ void pbft_cluster_resolve(const struct pbft_cluster *c);
 u64 pbft_resolver_changes(void);
 
 /*
- * Set @addr[id] for each voter. The module needs distinct unicast addresses, so a name that has no
- * address, or has the address of another voter, gets a discard address. Return the set of the
- * voters that got a real address.
+ * Set @addr[id] to the address of each voter. The module needs distinct unicast addresses, so a
+ * voter whose name is unresolved, or resolves to another voter's address, gets a placeholder at
+ * which nothing listens. Return the bitmap of the voters that got a real address.
  */
 u64 pbft_cluster_addresses(const struct pbft_cluster *c, struct sockaddr_storage addr[PBFT_N_MAX]);
 
 /*
- * Choose the local address on which the member @node of @c listens. @given is the operator's
- * choice, or has no family. Return NULL, or an error message.
+ * Set @addr to the local address on which the member @node of @c listens. @given is the address
+ * from --listen, or has family 0 without that option. Return NULL, or an error message.
  */
 const char *pbft_listen_address(const struct pbft_cluster *c, const struct pbft_node *node,
 				const struct sockaddr_storage *given,

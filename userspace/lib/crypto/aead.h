@@ -5,7 +5,7 @@
 
 #include "shared/crypt.h"
 
-/* All zero: there is no key yet. */
+/* A cipher context with its key. A zeroed struct is valid and has no key yet. */
 struct pbft_aead {
 	void *ctx;
 };
@@ -14,7 +14,7 @@ struct pbft_aead {
 bool pbft_aead_set_key(struct pbft_aead *a, const u8 key[PBFT_KEY_LEN]);
 void pbft_aead_free(struct pbft_aead *a);
 
-/* Both work in place. After a failure the @len bytes at @text are undefined. */
+/* Encrypt or decrypt the @len bytes at @text in place. After a failure they are undefined. */
 bool pbft_aead_encrypt(struct pbft_aead *a, const u8 nonce[PBFT_NONCE_LEN], const void *ad,
 		       u32 ad_len, void *text, u32 len, u8 tag[PBFT_TAG_LEN]);
 bool pbft_aead_decrypt(struct pbft_aead *a, const u8 nonce[PBFT_NONCE_LEN], const void *ad,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Fetches a cipher from libcrypto once for the process. Passing EVP_aes_256_gcm() or the like
- * fetches it for each new context, which takes a global lock, and OpenSSL 3.0 can crash there if an
- * allocation fails.
+ * Fetches a cipher from libcrypto once for the process. With EVP_aes_256_gcm() and the like,
+ * libcrypto fetches the cipher again for each new context. That takes a global lock, and OpenSSL
+ * 3.0 can crash there if an allocation fails.
  */
 #ifndef PBFT_LIB_CRYPTO_CIPHER_H
 #define PBFT_LIB_CRYPTO_CIPHER_H

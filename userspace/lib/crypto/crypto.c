@@ -148,7 +148,7 @@ static EVP_PKEY *load_private(const u8 private_key[32])
 					    PBFT_CURVE_KEY_LEN);
 }
 
-/* Derive the reason why a key could not be loaded from libcrypto's error queue. */
+/* Return why libcrypto could not load a key: -ENOPKG if it lacks X25519, and otherwise -ENOMEM. */
 static int load_error(void)
 {
 	return ERR_GET_REASON(ERR_peek_error()) == ERR_R_UNSUPPORTED ? -ENOPKG : -ENOMEM;

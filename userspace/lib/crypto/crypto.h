@@ -43,7 +43,7 @@ struct pbft_mac_key {
 	bool valid;
 };
 
-/* For SipHash, @len must be at least PBFT_SIPHASH_KEY_LEN, and only that many bytes are used. */
+/* Initialize @k from @key. SipHash needs and uses only the first PBFT_SIPHASH_KEY_LEN bytes. */
 void pbft_mac_key_set(struct pbft_mac_key *k, enum pbft_mac_kind kind,
 		      const u8 *key, size_t len);
 void pbft_mac(const struct pbft_mac_key *k, const void *data, size_t len,
@@ -52,7 +52,7 @@ void pbft_mac(const struct pbft_mac_key *k, const void *data, size_t len,
 bool pbft_mac_ok(const struct pbft_mac_key *k, const void *data, size_t len,
 		 const u8 mac[PBFT_MAC_LEN]);
 
-/* The whole HMAC-SHA256, for deriving keys. */
+/* Compute an HMAC-SHA256 without truncating it, for deriving keys. */
 void pbft_hmac(u8 out[32], const u8 key[32], const void *data, size_t len);
 
 struct pbft_pair_id {
@@ -62,11 +62,11 @@ struct pbft_pair_id {
 	enum pbft_mac_kind mac;
 };
 
-/* The text for -ENOPKG, which the functions that use X25519 return. */
+/* The error message for -ENOPKG, which functions return if libcrypto lacks X25519. */
 #define PBFT_NO_X25519_TEXT \
 	"libcrypto lacks X25519, which kpbft needs: does OpenSSL's configuration allow only FIPS algorithms?"
 
-/* X25519. -EKEYREJECTED for a public key of low order. */
+/* Compute the X25519 shared secret. Return -EKEYREJECTED for a public key of low order. */
 int pbft_shared_secret(u8 shared[32], const u8 own_private[32],
 		       const u8 peer_public[32]);
 
@@ -84,7 +84,10 @@ int pbft_pair_key(const struct pbft_pair_id *id, const u8 own_private[32],
 		  const u8 own_public[32], const u8 peer_public[32],
 		  u8 key_id, bool tx, struct pbft_mac_key *out);
 
-/* As pbft_key_load(), for the key of a replica or administrator, which no group may read. */
+/*
+ * Like pbft_key_load(), but also refuse a file that its group can read. This is for the keys of
+ * replicas and administrators.
+ */
 int pbft_key_load_unshared(const char *path, bool lax, u8 private_key[32], char *err,
 			   size_t errlen);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The core's hash service on libcrypto. */
-#define OPENSSL_SUPPRESS_DEPRECATED	/* no EVP object, no allocation per hash */
+/* Implements pbft_hash(), the SHA-256 that the protocol core needs, with libcrypto. */
+/* The deprecated SHA256_*() functions are used because, unlike EVP, they allocate nothing. */
+#define OPENSSL_SUPPRESS_DEPRECATED
 #include <openssl/sha.h>
 
 #include "core/base/hash.h"

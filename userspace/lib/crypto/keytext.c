@@ -15,9 +15,9 @@
 #include "crypto.h"
 #include "lib/util/text.h"
 
-#define KEY_FILE_MAX	4096	/* a key and some comment */
+#define KEY_FILE_MAX	4096	/* bytes; enough for a key and comments */
 
-/* All ones if lo <= v <= hi, else 0; for values below 2^15. */
+/* Without branching, return all ones if lo <= v <= hi, else 0. The values must be below 2^15. */
 static int in_range(int v, int lo, int hi)
 {
 	return ((lo - 1 - v) & (v - hi - 1)) >> 31;
@@ -105,7 +105,10 @@ static char *strip(char *line)
 	return line + strspn(line, " \t");
 }
 
-/* A key file has exactly one non-blank line, which is the key. */
+/*
+ * Parse the text of a key file, in which the key must be the only line besides comments and blank
+ * lines. Return NULL, or an error message.
+ */
 static const char *parse_file(char *text, u8 key[32])
 {
 	char *line, *rest = text;
@@ -142,7 +145,10 @@ static ssize_t read_all(int fd, u8 *buf, size_t cap)
 	return len;
 }
 
-/* @text must be malloc'd. It is erased and freed. */
+/*
+ * Decode @key from the contents of a key file, and erase and free @text, which must come from
+ * malloc(). Return NULL, or an error message.
+ */
 static const char *decode(u8 *text, size_t len, u8 key[32])
 {
 	const char *wrong = pbft_text_utf8(&text, &len);
@@ -195,7 +201,7 @@ static int load_fd(int fd, const char *path, bool lax, u8 key[32],
 	return -EINVAL;
 }
 
-/* If @fd is negative, errno has the reason. */
+/* Read a private key from @fd. If @fd is negative, report the reason that errno holds. */
 static int load(int fd, const char *name, bool lax, u8 private_key[32],
 		char *errbuf, size_t errlen)
 {

@@ -8,8 +8,8 @@
 
 /*
  * Indexes into a link's cache of receive keys, rx[]. The first two slots hold keys that have
- * decrypted a datagram. Three slots follow for the key periods nearest to our clock, and one for
- * any other key.
+ * decrypted a datagram. Keys change with each period of time, and the next three slots are for the
+ * previous, current and next period by our clock. The last slot is for any other key.
  */
 enum { RX_NEAR = 2, RX_OTHER = RX_NEAR + 3 };
 
@@ -134,8 +134,9 @@ bool pbft_link_mark(struct pbft_link *l, u32 period, void *msg, u32 len)
 }
 
 /*
- * Return the slot in which a key may be derived for an unverified datagram, or NULL. The keys that
- * the peer is expected to use have a slot each, so they are derived once and are never delayed.
+ * Return the cache slot into which to derive the key for a datagram that is not verified yet. The
+ * keys that the peer is expected to use have a slot each, so they are derived only once. All other
+ * keys share one slot and a rate limit, and NULL is returned if that limit is reached.
  */
 static struct pbft_traffic_key *trial_slot(struct pbft_link *l, u8 key_id, u32 period)
 {

@@ -13,7 +13,8 @@
 #include "crypto.h"
 
 #define PBFT_LINK_RX_KEYS	6
-#define PBFT_LINK_TRIALS	256	/* limit on derivations of unexpected keys per second */
+/* Most keys derived per second for an unexpected key generation or period. */
+#define PBFT_LINK_TRIALS	256
 
 struct pbft_traffic_key {
 	struct pbft_aead aead;
@@ -29,11 +30,12 @@ struct pbft_link {
 	void *siphash;
 	u32 counter;
 	/*
-	 * The cache of receive keys. The first two entries have each decrypted a datagram, and
-	 * forged datagrams cannot evict them.
+	 * The cache of keys for decrypting. The first two entries have each decrypted an authentic
+	 * datagram, and forged datagrams cannot evict them.
 	 */
 	struct pbft_traffic_key rx[PBFT_LINK_RX_KEYS];
-	u32 trials;		/* derivations of unexpected keys during the second @trials_at */
+	/* How many such unexpected keys were derived during the second @trials_at. */
+	u32 trials;
 	time_t trials_at;
 };
 
@@ -44,25 +46,26 @@ static inline u32 pbft_period_now(void)
 
 void pbft_link_init(struct pbft_link *l, const struct pbft_pair_id *id, const u8 shared[32],
 		    const u8 own_public[32], const u8 peer_public[32]);
-/* This is also safe for a zeroed link. */
+/* Free and erase the link's keys. This is also safe for a zeroed link. */
 void pbft_link_free(struct pbft_link *l);
 /* Advance the nonce counter by a random amount. Call this in a new process after fork(). */
 void pbft_link_reseed(struct pbft_link *l);
 
 /*
- * Encrypt the message at @msg in place, under the generation in its header. @len counts its header,
- * its body and an authenticator, but no single MAC. The datagram is PBFT_CRYPT_OVERHEAD bytes
- * longer. Return false if libcrypto fails, in which case nothing may be sent.
+ * Encrypt the message at @msg in place, with the key generation that its header names. @len counts
+ * the header, the body and any authenticator (the MACs for all replicas), but not a single trailing
+ * MAC. The datagram is PBFT_CRYPT_OVERHEAD bytes longer than @len. Return false if libcrypto fails,
+ * in which case nothing may be sent.
  */
 bool pbft_link_encrypt(struct pbft_link *l, u32 period, void *msg, u32 len);
 /*
- * Write a keyed hash of a message that will be sent in fragments into its MAC field, with
- * pbft_crypt_mark(). The header names the key generation. Return false if libcrypto fails.
+ * Write a keyed hash of @msg into its MAC field. A message that is sent in fragments needs this,
+ * because the id of its fragments is taken from that field. Return false if libcrypto fails.
  */
 bool pbft_link_mark(struct pbft_link *l, u32 period, void *msg, u32 len);
 /*
- * Decrypt a datagram in place that has passed pbft_crypt_check(). Return true if it is authentic.
- * Otherwise only its header is intact.
+ * Decrypt in place a datagram that has passed pbft_crypt_check(). Return true if it is authentic.
+ * If it is not, all but its header is overwritten.
  */
 bool pbft_link_decrypt(struct pbft_link *l, void *data, const struct pbft_crypt_head *h);
 

@@ -7,13 +7,16 @@
 
 #define PBFT_SIGNATURE_LEN	64
 
-/* The SignKey is derived from the node's existing private key. These two return 0 or -EIO. */
+/*
+ * Get the public SignKey of a node, or sign a digest. The Ed25519 key pair is derived from the
+ * node's X25519 @private_key. Both return 0 or -EIO.
+ */
 int pbft_sign_key(u8 sign_key[32], const u8 private_key[32]);
 int pbft_sign(u8 signature[PBFT_SIGNATURE_LEN], const u8 private_key[32],
 	      const struct pbft_digest *what);
 /*
  * Return 1 if @signature is valid, 0 if it is invalid, or -ENOMEM if libcrypto could not verify it.
- * The last is a local failure, which must never become the result of an operation.
+ * -ENOMEM affects only this replica, so it must never become the result of an operation.
  */
 int pbft_signature_verify(const u8 signature[PBFT_SIGNATURE_LEN], const u8 sign_key[32],
 			  const struct pbft_digest *what);

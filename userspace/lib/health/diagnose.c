@@ -26,7 +26,7 @@ static bool recent(const struct pbft_health_query *s, u32 id)
 	return s->seen[id].is.age < 3 * PBFT_HEALTH_IDLE_FACTOR * pbft_health_interval(s->n);
 }
 
-/* The other replicas whose messages arrive and whose REPORTs are recent. */
+/* Return the bitmap of the other replicas whose messages arrive and whose REPORTs are recent. */
 static u64 reporting(const struct pbft_health_query *s)
 {
 	u64 set = 0;
@@ -36,11 +36,9 @@ static u64 reporting(const struct pbft_health_query *s)
 	return set & ~silent(s);
 }
 
-/* ---- another replica --------------------------------------------------------------- */
-
 /*
- * Explain in @text why the messages of replica @id fail authentication. Its REPORT fails too, but
- * the unverified contents may hint at the cause.
+ * Explain in @text why the messages of replica @id fail authentication. Its REPORT cannot be
+ * authenticated either, but the unverified contents may hint at the cause.
  */
 static void not_authentic(const struct pbft_health_query *s, u32 id, char *text)
 {
@@ -89,7 +87,8 @@ static void refused(const struct pbft_health_query *s, u32 id, char *text)
 }
 
 /*
- * A replica that was given raw pairwise keys reports no public key, so its keys cannot be compared.
+ * Do replicas @a and @b both report public keys, so that these can be compared? A replica that was
+ * configured with raw pairwise keys has none.
  */
 static bool keys_known(const struct pbft_health_query *s, u32 a, u32 b)
 {
@@ -143,9 +142,10 @@ bool pbft_diagnose_mismatch(const struct pbft_health_query *s, u32 id, char text
 	return compare(s, id, s->self, "this one", text);
 }
 
-/* ---- clocks -------------------------------------------------------------------------- */
-
-/* Do the clocks of @a and @b differ by more than @a allows? If so, describe it in @text. */
+/*
+ * Do the clocks of replicas @a and @b differ by more than the ClockSkew of @a? If so, describe the
+ * difference in @text.
+ */
 static bool clocks_apart(const struct pbft_health_query *s, u32 a, u32 b, char *text)
 {
 	const struct pbft_nl_seen *x = &s->seen[a].is, *y = &s->seen[b].is;
@@ -170,8 +170,6 @@ static bool clock_wrong(const struct pbft_health_query *s, u32 id, u64 others, c
 			weight += s->weight[i] ?: 1;
 	return weight > REPORTED(s, id, setting[PBFT_SET_FAULTS]);
 }
-
-/* ---- this replica ------------------------------------------------------------------- */
 
 static bool is_new(const struct pbft_health_query *s, u32 id)
 {
@@ -245,7 +243,7 @@ void pbft_diagnosis(const struct pbft_health_query *s, const struct pbft_start *
 {
 	memset(why, 0, sizeof(*why));
 	if (pbft_reports_flag(s, s->self, PBFT_RPF_STOPPED))
-		return;		/* a stopped replica reports its own reason */
+		return;		/* a stopped replica gives the reason in its status */
 	why->kind = diagnose_stall(s, start, why->text, sizeof(why->text));
 	if (!why->kind)
 		why->text[0] = 0;
@@ -253,7 +251,7 @@ void pbft_diagnosis(const struct pbft_health_query *s, const struct pbft_start *
 		pbft_diagnose_mismatch(s, i, why->differs);
 }
 
-/* ---- for a client ------------------------------------------------------------------- */
+/* ---- diagnoses for a client's error message ------------------------------------------ */
 
 static void print_cause(FILE *f, const char *what, u64 set, const char *advice)
 {

@@ -8,46 +8,51 @@
 
 #define PBFT_DIAG_LEN	256
 
-/* If several reasons apply, the first is reported. */
+/* Why a replica makes no progress. If several reasons apply, the first is reported. */
 enum pbft_diagnosis_kind {
 	PBFT_DIAG_NONE,
 	PBFT_DIAG_UNREACHABLE,	/* too few replicas are reachable */
-	PBFT_DIAG_REJECTED,	/* it receives its peers' messages, but they drop its messages */
+	PBFT_DIAG_REJECTED,	/* its peers' messages arrive, but they drop its messages */
 	PBFT_DIAG_ROLLBACK_CHECK,
-	PBFT_DIAG_NEW,		/* it has no history, and the whole cluster may be new */
-	PBFT_DIAG_NON_VOTING,		/* it has lost the record of its votes */
+	PBFT_DIAG_NEW,		/* it does not vote and has no history; the cluster may be new */
+	/* It does not vote, because it lost the record of its votes. */
+	PBFT_DIAG_NON_VOTING,
 	PBFT_DIAG_CLOCK,
 };
 
-/* The diagnosis of the replica that made the health query. Either text may be empty. */
+/* Why the local replica makes no progress, for operators. Either string may be empty. */
 struct pbft_diagnosis {
 	enum pbft_diagnosis_kind kind;
 	char text[2 * PBFT_DIAG_LEN];
-	char differs[PBFT_DIAG_LEN];	/* describes the first incompatible replica */
+	char differs[PBFT_DIAG_LEN];	/* describes the first peer with incompatible settings */
 };
 
-/* How the replica was started. */
+/* The options with which the replica was started, so that a diagnosis can give fitting advice. */
 struct pbft_start {
 	bool genesis;
-	const char *journal;	/* NULL: there is none, or it is not known */
+	const char *journal;	/* its path; NULL if there is none, or it is not known */
 };
 
 /*
- * Interval of a daemon's health queries while something is wrong. Each takes 3n(n - 1) datagrams.
+ * Return the time between a daemon's health queries while something is wrong. It grows with n * n,
+ * because a query takes 3n(n - 1) datagrams in a cluster of @n replicas.
  */
 static inline u64 pbft_health_interval(u32 n)
 {
 	return n * n * NSEC_PER_SEC / 16;
 }
 
-/* While nothing is wrong, the interval is this many times longer. */
+/* While nothing is wrong, the time between health queries is this many times longer. */
 #define PBFT_HEALTH_IDLE_FACTOR	10
 
 void pbft_diagnosis(const struct pbft_health_query *s, const struct pbft_start *start,
 		    struct pbft_diagnosis *why);
 /* Describe how replica @id is incompatible with this one. Return false if it is not. */
 bool pbft_diagnose_mismatch(const struct pbft_health_query *s, u32 id, char text[PBFT_DIAG_LEN]);
-/* For a client: print each reason that the replicas' reports give, prefixed with "; ". */
+/*
+ * For a client's error message: print each cause of a stall that the replicas' REPORTs show,
+ * prefixed with "; ".
+ */
 void pbft_diagnose_cluster(const struct pbft_health_query *s, FILE *f);
 /*
  * Like pbft_diagnose_cluster(), print the first setting in which the client's cluster file @c

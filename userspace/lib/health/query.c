@@ -22,7 +22,10 @@ u64 pbft_health_rx_age(const struct pbft_health_query *s, u32 by, u32 id)
 	return le32_to_cpu(s->seen[by].report.heard[id]) * NSEC_PER_MSEC;
 }
 
-/* Allow 20 status intervals, because an idle replica sends a STATUS only in every eighth. */
+/*
+ * Allow 20 status intervals of silence, because an idle replica sends a STATUS message only once in
+ * eight intervals.
+ */
 bool pbft_health_receives(const struct pbft_health_query *s, u32 by, u32 id)
 {
 	const u64 idle = 20 * REPORTED(s, by, setting[PBFT_SET_STATUS_INTERVAL]);
@@ -165,7 +168,7 @@ const char *pbft_health_sum_fields(const struct pbft_health_query *s, u32 a, u32
 		       "PublicKey";
 }
 
-/* ---- health -------------------------------------------------------------------- */
+/* ---- the state of each replica, and of the whole cluster -------------------------- */
 
 static bool differs(const struct pbft_health_query *s, u32 id)
 {
@@ -180,7 +183,7 @@ static bool differs(const struct pbft_health_query *s, u32 id)
 	return false;
 }
 
-/* Do messages get from @by to @id and back, as far as @by can tell? */
+/* Do messages get from replica @by to replica @id and back, according to the REPORT of @by? */
 static bool reaches(const struct pbft_health_query *s, u32 by, u32 id)
 {
 	return by != id && pbft_health_receives(s, by, id) &&

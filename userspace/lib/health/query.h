@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The result of a health query: each replica's last REPORT as one node has it, and its analysis. */
+/*
+ * A health query asks every replica for a REPORT message about its state. This file defines the
+ * collected REPORTs, as the asking node has them, and functions that analyze them.
+ */
 #ifndef PBFT_LIB_HEALTH_QUERY_H
 #define PBFT_LIB_HEALTH_QUERY_H
 
@@ -13,18 +16,19 @@
 #define PBFT_OVERDUE	(3 * NSEC_PER_SEC)
 
 struct pbft_health_query {
-	u32 n, self;		/* self may be a client */
-	u32 weight[PBFT_N_MAX];	/* as in the configuration of self */
+	/* The number of replicas, and the id of the asking replica or client. */
+	u32 n, self;
+	u32 weight[PBFT_N_MAX];	/* the replicas' weights, as the asking node has them */
 	struct pbft_seen seen[PBFT_N_MAX];
 	struct pbft_nl_times times[PBFT_PHASES];
 };
 
 /* A 64-bit field in the REPORT of replica @id. */
 #define REPORTED(s, id, field)	le64_to_cpu((s)->seen[id].report.field)
-/* The offset of such a field. */
+/* The offset of a field in a REPORT, for the functions that take @at. */
 #define REPORTED_AT(field)		offsetof(struct pbft_report, field)
 
-/* "replicas 1 and 2"; valid until the end of the enclosing block. */
+/* Format a bitmap as "replicas 1 and 2". The string is valid in the enclosing block. */
 #define REPLICAS(set)	pbft_replicas_to_text((char [PBFT_REPLICAS_TEXT_LEN]) { 0 }, set)
 #define REPORTED_TEXT(s, id, field) \
 	pbft_health_text((char [sizeof((s)->seen[0].report.field) + 1]) { 0 }, \
@@ -45,28 +49,34 @@ static inline bool pbft_reports_flag(const struct pbft_health_query *s, u32 id, 
 
 /* A setting that must be equal on all replicas, and is sent in the flags of a REPORT. */
 struct pbft_flag_setting {
-	const char *name;	/* in the cluster file; NULL ends the list */
+	const char *name;	/* its key in the cluster file; NULL ends the list */
 	u16 mask;
-	const char *const *words;	/* by value */
+	const char *const *words;	/* the name of each value */
 };
 
 extern const struct pbft_flag_setting pbft_flag_setting[];
 
-/* Return the value of setting @f at replica @id, as text. Equal values are equal pointers. */
+/* Return the value of setting @f at replica @id, as text. Results can be compared with ==. */
 const char *pbft_health_flag_value(const struct pbft_health_query *s, u32 id,
 				   const struct pbft_flag_setting *f);
-/* Return a replica that has the most common value. */
+/* Return a replica that has the most common value of setting @f. */
 u32 pbft_health_flag_plurality(const struct pbft_health_query *s,
 			       const struct pbft_flag_setting *f);
-/* Name the settings that can make the membership checksums of two replicas differ. */
+/*
+ * For a message: name the settings that may be the cause if replicas @a and @b report different
+ * checksums of their member lists.
+ */
 const char *pbft_health_sum_fields(const struct pbft_health_query *s, u32 a, u32 b);
 
-/* Replicas whose REPORTs are fresh and authentic. The functions below ignore all others. */
+/*
+ * Return the bitmap of the replicas whose REPORTs are fresh and authentic. The functions below
+ * ignore all other REPORTs.
+ */
 u64 pbft_health_answered(const struct pbft_health_query *s);
-/* How long ago did @by last receive a message from @id, and is that recent? */
+/* How long ago did replica @by last receive a message from replica @id, and is that recent? */
 u64 pbft_health_rx_age(const struct pbft_health_query *s, u32 by, u32 id);
 bool pbft_health_receives(const struct pbft_health_query *s, u32 by, u32 id);
-/* The other replicas that have recently received a message from @id. */
+/* Return the bitmap of the other replicas that have recently received a message from @id. */
 u64 pbft_health_receivers(const struct pbft_health_query *s, u32 id);
 /* Return the other replicas whose REPORTs list @id in the bitmap field at offset @at. */
 u64 pbft_health_reporters(const struct pbft_health_query *s, size_t at, u32 id);
@@ -75,13 +85,16 @@ u64 pbft_health_reporters(const struct pbft_health_query *s, size_t at, u32 id);
  * replica must have answered.
  */
 u32 pbft_health_plurality(const struct pbft_health_query *s, size_t at);
-/* Has @id committed a batch at least as recently as an idle cluster would? */
+/* Has replica @id committed a batch recently? Even an idle cluster commits one per Heartbeat. */
 bool pbft_health_progressing(const struct pbft_health_query *s, u32 id);
 /* Return true if replicas can work together although their values of setting @which differ. */
 bool pbft_setting_may_differ(enum pbft_setting which);
 /* Return the setting's key in the cluster file, or NULL for the numbers of replicas and clients. */
 const char *pbft_setting_name(enum pbft_setting which);
-/* Copy a REPORT's text in a form that is safe to print. @out holds @size + 1 bytes. Return @out. */
+/*
+ * Copy a string from a REPORT to @out, with '?' for each unprintable byte. @out must hold @size + 1
+ * bytes. Return @out.
+ */
 const char *pbft_health_text(char *out, const char *text, size_t size);
 const char *pbft_phase_name(enum pbft_nl_phase phase);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Moves a journal file or device to the next epoch. See epoch.h. */
+/* Reinitializes a journal file or device for the next epoch. See epoch.h. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Moves a journal file or device to the next epoch. Errors are described in @why. */
+/* Reinitializes a journal file or device for the next epoch. Error messages go to @why. */
 #ifndef PBFT_LIB_JOURNAL_EPOCH_H
 #define PBFT_LIB_JOURNAL_EPOCH_H
 
@@ -8,10 +8,10 @@
 /**
  * pbft_journal_file_begin() - reinitialize a journal for the epoch of @cfg
  * @path: an existing file or device that no replica uses
- * @cfg: of the new epoch; cfg->self is this replica's id in it
+ * @cfg: the configuration of the new epoch; cfg->self is this replica's id in it
  * @head: where the epoch begins; NULL: the replica may have voted in it and lost that record
  * @app: digest of the state at @head
- * @has_state: the application has that state durably
+ * @has_state: the application has stored that state durably
  * @why: receives the error message
  * @why_len: bytes at @why
  *
@@ -27,7 +27,7 @@ int pbft_journal_file_begin(const char *path, const struct pbft_config *cfg,
  */
 bool pbft_journal_file_has_votes(const char *path, u32 epoch);
 
-/* These two only read, and work while a replica uses the journal. */
+/* The next two functions only read the journal, so they work while a replica uses it. */
 
 /*
  * Get the journal's epoch. Return: 0; -ENODATA if the journal is blank; -EBADMSG if it is damaged

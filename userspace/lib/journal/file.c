@@ -22,8 +22,6 @@ int pbft_journal_file_size(int fd, u64 *bytes)
 	return 0;
 }
 
-/* ---- input and output --------------------------------------------------------- */
-
 static int file_read(void *arg, u64 off, void *buf, u32 len)
 {
 	int fd = *(const int *)arg;
@@ -77,8 +75,6 @@ struct pbft_journal_io pbft_journal_file_io_ro(const int *fd)
 {
 	return (struct pbft_journal_io) { .read = file_read, .arg = (void *)fd };
 }
-
-/* ---- modes ------------------------------------------------------------------------- */
 
 static const char *const modes[] = {
 	[PBFT_JOURNAL_NONE] = "none",

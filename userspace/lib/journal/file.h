@@ -18,7 +18,7 @@ enum pbft_journal_prior {
  * pbft_journal_file_open() - open a replica's journal, or create it
  * @path: a file, which is created if it does not exist, or a block device
  * @size: bytes to allocate for a new file; an existing one keeps its size
- * @was: for pbft_journal_file_undo()
+ * @was: receives whether the file existed, for pbft_journal_file_undo()
  * @err: receives the error message
  * @errlen: bytes at @err
  *
@@ -31,19 +31,19 @@ int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_prior *
 			   char *err, size_t errlen);
 
 /*
- * Undo the creation of a journal that no replica has started with. The journal must be closed. This
- * is needed because the next attempt may want another size, and would mistake the records of the
- * failed start for its own history. Return: 0 or -errno.
+ * Undo the creation of a journal after the replica has failed to start. Otherwise the next attempt
+ * could not choose another size, and would mistake the records of the failed start for its own
+ * history. The journal must be closed. Return: 0 or -errno.
  */
 int pbft_journal_file_undo(const char *path, enum pbft_journal_prior was);
 
 /*
- * Open a journal read-only. This fails while a replica uses it, because records that are being
- * replaced would look lost. Returns as above.
+ * Open a journal read-only. This is refused while a replica uses it, because records that the
+ * replica is replacing would look lost. Returns as pbft_journal_file_open().
  */
 int pbft_journal_file_open_ro(const char *path, char *err, size_t errlen);
 
-/* Bytes of the file or device. Return: 0 or -errno. */
+/* Set *@bytes to the size of the file or block device. Return: 0 or -errno. */
 int pbft_journal_file_size(int fd, u64 *bytes);
 
 /*

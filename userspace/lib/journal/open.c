@@ -39,8 +39,9 @@ static int sync_dir(const char *path)
 }
 
 /*
- * The file system marks allocated blocks as unwritten in its metadata. The first write to each
- * block clears that mark, so every flush during the first pass would also flush metadata.
+ * Fill a new journal with zeroes. The file system marks blocks from fallocate() as unwritten, and
+ * the first write to each clears that mark. Without this step, every journal flush would also have
+ * to flush metadata until the whole file had been written once.
  */
 static int write_zeroes(int fd, u64 size)
 {
@@ -64,14 +65,17 @@ static int allocate(int fd, const char *path, u64 size, char *err, size_t errlen
 		return failed(err, errlen, path, "cannot allocate the journal");
 	if (fsync(fd) || sync_dir(path))
 		return failed(err, errlen, path, "cannot make the new journal durable");
-	/* Large writes leave large folios, and a small write would later flush a whole one. */
+	/*
+	 * Drop the zeroes from the page cache, because the large writes have left large folios
+	 * there, and a small write to the journal would later flush a whole folio.
+	 */
 	posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 	return 0;
 }
 
 /*
- * The journal code checks only the area of its superblocks for foreign data. Some file systems and
- * volumes leave that area blank, so probe for them with libblkid.
+ * Refuse a file or device that holds other data. The journal code checks only the first two blocks,
+ * which some file systems and volumes leave blank, so probe for those with libblkid.
  */
 static int use_check(int fd, const char *path, char *err, size_t errlen)
 {
@@ -127,7 +131,10 @@ static int prepare(int fd, const char *path, u64 size, bool made,
 	return allocate(fd, path, size, err, errlen);
 }
 
-/* A missing device must not be created as a regular file in /dev, which is in memory. */
+/*
+ * Is @path in /dev? If a device is missing, the journal must not be created there as a regular
+ * file, because /dev is in memory.
+ */
 static bool among_devices(const char *path)
 {
 	char *copy = strdup(path), *dir = copy ? realpath(dirname(copy), NULL) : NULL;
@@ -167,7 +174,8 @@ static int try_open(const char *path, u64 size, enum pbft_journal_prior *was, ch
 	if (rc)
 		return rc;
 	if (!made && S_ISBLK(st.st_mode))
-		flags = O_EXCL;		/* fails if it is mounted or opened exclusively */
+		/* open() then fails if the device is mounted or in exclusive use. */
+		flags = O_EXCL;
 	fd = open(path, O_RDWR | O_CLOEXEC | O_NONBLOCK | flags, 0600);
 	if (fd < 0 && errno == EBUSY) {
 		snprintf(err, errlen,
@@ -196,7 +204,11 @@ int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_prior *
 			 PBFT_JOURNAL_MIN >> 20);
 		return -EINVAL;
 	}
-	do	/* another process may remove it after a failed start */
+	/*
+	 * Retry if another process removed the journal, after its own failed start, as we opened
+	 * it.
+	 */
+	do
 		rc = try_open(path, size, was, err, errlen);
 	while (rc == -ESTALE);
 	return rc;
@@ -212,8 +224,8 @@ int pbft_journal_file_undo(const char *path, enum pbft_journal_prior was)
 	if (fd < 0)
 		return -errno;
 	/*
-	 * The journal may be in use after all, if only the kernel's reply was lost, or if another
-	 * process has started a replica with it.
+	 * Do not remove a journal that is locked. It may be in use after all, if only the kernel's
+	 * reply was lost, or if another process has started a replica with it.
 	 */
 	rc = flock(fd, LOCK_EX | LOCK_NB);
 	if (!rc)

@@ -36,7 +36,10 @@ void pbft_log_verbose(bool on)
 	verbose = on;
 }
 
-/* Is standard error the systemd journal? The variable may be inherited, so compare the inode. */
+/*
+ * Is standard error the systemd journal? JOURNAL_STREAM may be inherited from a parent with another
+ * stderr, so compare the device and inode that it names.
+ */
 static bool to_journal(void)
 {
 	const char *stream = getenv("JOURNAL_STREAM");

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The text of a change, and its signatures. */
+/* Parses and prints a membership change, and verifies the administrators' signatures on it. */
 #include <inttypes.h>
 #include <pbft/key.h>
 

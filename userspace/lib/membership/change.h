@@ -26,8 +26,9 @@
 struct pbft_step_kind {
 	const char *name;
 	u32 n_args;
-	const char *args;	/* for messages */
-	const char *means;	/* for messages; $1 stands for the first argument */
+	const char *args;	/* the names of its arguments, for error messages */
+	/* Its effect in words, for people; $1 stands for the first argument. */
+	const char *means;
 };
 
 struct pbft_step {
@@ -43,16 +44,16 @@ struct pbft_change {
 		u64 admin;
 		u8 b[PBFT_SIGNATURE_LEN];
 	} signature[PBFT_ADMINS_MAX];
-	struct pbft_digest digest;	/* what is signed */
+	struct pbft_digest digest;	/* the digest that the administrators sign */
 	char *words;
 };
 
-/* ---- change.c: the text ------------------------------------------------------------ */
+/* ---- change.c: parsing, printing and verifying a change ---------------------------- */
 
-/* The caller must free @ch even on failure. */
+/* Parse @text into @ch. The caller must call pbft_change_free() even on failure. */
 int pbft_change_parse(struct pbft_change *ch, const char *text, size_t len, char *why);
 void pbft_change_free(struct pbft_change *ch);
-/* Return the text, which the caller frees, or NULL if memory runs out. */
+/* Return @ch as text, which the caller frees, or NULL if memory runs out. */
 char *pbft_change_text(const struct pbft_change *ch);
 /*
  * Check that @ch is the next change of @c and that its signatures are valid. This does not check
@@ -60,7 +61,7 @@ char *pbft_change_text(const struct pbft_change *ch);
  */
 int pbft_change_verify(const struct pbft_change *ch, const struct pbft_cluster *c, char *why);
 
-/* ---- steps.c: the effect ------------------------------------------------------------- */
+/* ---- steps.c: applying a change ------------------------------------------------------ */
 
 const struct pbft_step_kind *pbft_step_kind(const char *name);
 /*
@@ -71,7 +72,7 @@ int pbft_change_apply(const struct pbft_change *ch, const struct pbft_cluster *c
 		      struct pbft_cluster **now, struct pbft_cluster **next, char *why);
 /* Swap the ids of members @a and @b. */
 void pbft_cluster_swap(struct pbft_cluster *c, u32 a, u32 b);
-/* The voters of @c that do not vote in @other, by their ids in @c. */
+/* Return the bitmap of the voters of @c that are not voters in @other, by their ids in @c. */
 u64 pbft_cluster_only(const struct pbft_cluster *c, const struct pbft_cluster *other);
 /* Does X25519 yield a secret with this key? The module rejects a cluster if any key does not. */
 bool pbft_key_usable(const u8 public_key[32]);

@@ -10,8 +10,9 @@
 
 #define GRACE	5	/* the grace period for READY, as a multiple of Timeout */
 /*
- * The minimum time between two votes of a member. Each vote changes the membership, so without this
- * limit a Byzantine member could keep clients from ever finishing a SHOW.
+ * The minimum time between two votes of a member. Each vote changes the membership, which restarts
+ * clients' downloads of it (SHOW). Without this limit a Byzantine member could keep them from ever
+ * finishing.
  */
 #define VOTE_GAP	NSEC_PER_SEC
 
@@ -77,7 +78,7 @@ static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time
 	m->changed = true;
 }
 
-/* ---- a change becomes final ----------------------------------------------------------- */
+/* ---- deciding when a pending change takes effect ------------------------------------- */
 
 /*
  * Return the voters of @next that must report READY: those that are new or have a new endpoint. If
@@ -110,8 +111,9 @@ static bool enough_ready(const struct pbft_members *m, u64 ready)
 }
 
 /*
- * A member that has not reported READY keeps its old key. So once enough members are ready, the
- * remaining ones get a grace period before the change becomes final.
+ * Can the pending change be made final? A member that has not reported READY has not announced a
+ * new key, and keeps its old one. So once enough members are ready, the remaining ones get a grace
+ * period.
  */
 static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 {
@@ -126,7 +128,10 @@ static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 		       min_t(u64, GRACE * m->now->cfg.t_base, PBFT_MEMBER_VOTE_TTL);
 }
 
-/* Of the standbys that are ready, the one with the lowest id replaces the missing voter. */
+/*
+ * Let the ready standby with the lowest id replace the missing voter in the next epoch. Return true
+ * if the change is then final; if it is not, undo the replacement.
+ */
 static bool is_replaced(struct pbft_members *m, u64 ready, u64 time)
 {
 	const u64 standbys = ready & ~first(m->now->n_replicas);
@@ -152,7 +157,7 @@ static int begin_replacing(struct pbft_members *m, u64 time)
 	if (!c->replace_after || !c->n_standbys || time - m->is.replaced_at < c->replace_after)
 		return 0;
 	missed = pbft_members_missed(m, time);
-	/* Skip a voter whose weight is so large that the state might be lost with it. */
+	/* Do not replace a voter with so much weight that its leaving could lose the state. */
 	while (missed && !pbft_epoch_tolerates(&c->cfg, missed & -missed))
 		missed &= missed - 1;
 	if (!missed || c->cfg.epoch == U32_MAX)
@@ -185,11 +190,9 @@ static int advance(struct pbft_members *m, const struct pbft_log_head *head)
 	return 0;
 }
 
-/* ---- batches -------------------------------------------------------------------------- */
-
 /*
- * A revoked client's key is kept for 2 * Window batches, in case its requests must be verified
- * again.
+ * May the client that was revoked at batch @removed be dropped at batch @seq? Its key is kept for 2
+ * * Window batches, in case its requests must be verified again.
  */
 static bool has_lingered(const struct pbft_cluster *c, u64 removed, u64 seq)
 {
@@ -221,8 +224,6 @@ int pbft_members_batch(struct pbft_members *m, const struct pbft_log_head *head)
 	return advance(m, head);
 }
 
-/* ---- operations ----------------------------------------------------------------------- */
-
 static int may_begin(const struct pbft_members *m, const struct pbft_change *ch, char *why)
 {
 	bool drops = false;
@@ -237,7 +238,10 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 				    m->now->cfg.epoch, m->is.next.end);
 	if (drops && !m->next)
 		return pbft_refusal(why, "no change is pending, so there is none to drop");
-	/* A signed change overrides the replacement of a missing voter, which restarts later. */
+	/*
+	 * Only one signed change may be pending. It does override the automatic replacement of a
+	 * missing voter, which starts again afterwards.
+	 */
 	if (!drops && m->next && !m->is.next.replaces)
 		return pbft_refusal(why, "change %u is still pending: the step drop cancels it", m->now->change);
 	return 0;
@@ -261,9 +265,10 @@ int pbft_members_change(struct pbft_members *m, const struct pbft_change *ch,
 }
 
 /*
- * Adopt the new keys from a READY. A faulty member may copy another member's new PublicKey before
- * that member's READY is ordered. Duplicate PublicKeys are allowed, so that this cannot lock the
- * correct member out. The signature in @r->proof keeps their SignKeys distinct.
+ * Store the keys that a member announces in its READY in the next epoch's configuration. A faulty
+ * member may copy another member's new PublicKey before that member's READY is ordered. Duplicate
+ * PublicKeys are allowed, so that this cannot lock the correct member out. A SignKey cannot be
+ * copied, because @r->proof must be signed with it.
  */
 static int take_keys(struct pbft_members *m, const struct pbft_members_ready *r)
 {

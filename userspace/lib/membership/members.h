@@ -10,40 +10,47 @@
 #include "lib/certificate/certificate.h"
 #include "change.h"
 
-/* Lifetime of a READY or MISSING vote. */
+/* How long a member's vote counts: that it is READY for a change, or that voters are MISSING. */
 #define PBFT_MEMBER_VOTE_TTL		(60 * NSEC_PER_SEC)
 #define PBFT_CHANGE_TTL	(600 * NSEC_PER_SEC)	/* lifetime of a pending change */
-#define PBFT_MEMBERS_MAX	(2u << 20)		/* bytes, encoded */
+#define PBFT_MEMBERS_MAX	(2u << 20)		/* most bytes of the encoded membership */
 
-/* Stored in this layout, with 8 bytes per number. Times are agreed times, and 0 means never. */
+/*
+ * The votes and the progress of a pending change. They are stored in this layout, with 8 bytes per
+ * number. Times are the timestamps of batches, and 0 means never.
+ */
 struct pbft_members_state {
 	u64 replaced_at;		/* when a missing voter was last replaced */
 	u64 misses[PBFT_N_MAX];		/* for each voter, the voters that it reports as missing */
 	u64 missed_at[PBFT_N_MAX];	/* for each voter, when it made that report */
-	struct {			/* all 0 without a next epoch */
+	struct {			/* the pending change; all 0 if there is none */
 		u64 since;
 		/*
-		 * 1 + the id of the missing voter that is being replaced; 0: administrators have
-		 * signed the change.
+		 * If the change replaces a missing voter automatically, that voter's id plus 1. It
+		 * is 0 for a change that administrators have signed.
 		 */
 		u64 replaces;
 		/* When each member reported READY, indexed by its id in this epoch. */
 		u64 ready_at[PBFT_N_MAX];
 		/* When enough members had reported READY; the others then get a grace period. */
 		u64 enough_at;
-		/* The last batch of this epoch; 0: the change is not final. */
+		/* The last batch of this epoch, or 0 while the change can still be cancelled. */
 		u64 end;
 	} next;
 };
 
-/* All zero: the membership has not been bootstrapped. */
+/*
+ * The configuration of this epoch and, while a change is pending, of the next. The struct is all
+ * zero until the cluster file has been put into the log (the bootstrap).
+ */
 struct pbft_members {
 	struct pbft_cluster *now, *next;
 	struct pbft_members_state is;
-	/* The earliest batch that revoked a client that @now still lists, or 0. */
+	/* Of the revoked clients that @now still lists, the earliest batch of revocation, or 0. */
 	u64 first_removed;
-	bool changed;			/* since it was encoded */
-	u8 *bytes;			/* the encoding; it begins with the digest of the rest */
+	bool changed;			/* modified since @bytes was encoded */
+	/* The encoded membership; it begins with the digest of the rest. */
+	u8 *bytes;
 	u32 len;
 };
 
@@ -53,7 +60,10 @@ struct pbft_members {
 /* The result of all operations of a revoked client. */
 #define PBFT_REVOKED_TEXT	"this client was revoked"
 
-/* An operation, whose code is enum pbft_members_type, or a result: 0 is done, 1 is refused. */
+/*
+ * A membership operation or its result. In an operation @code is an enum pbft_members_type. In a
+ * result it is 0 for success and 1 for a refusal.
+ */
 struct pbft_members_op {
 	char magic[8];
 	u8 code;
@@ -72,7 +82,7 @@ enum pbft_members_type {
 };
 
 struct pbft_members_ready {
-	__le64 since;		/* identifies the pending change */
+	__le64 since;		/* when the pending change began, which identifies it */
 	__le32 serial;
 	u8 public_key[32], sign_key[32];
 	u8 proof[PBFT_SIGNATURE_LEN];	/* signs the preceding fields with @sign_key */
@@ -84,8 +94,9 @@ struct pbft_members_missing {
 } __packed;
 
 /*
- * In a request: the digest that the client has, and the offset to read from. In a reply: the
- * current digest, the total length, and the bytes from that offset.
+ * The body of SHOW, which downloads the encoded membership in pieces. A request has the digest of
+ * the client's copy, and in @at the offset to read from. A reply has the current digest, in @at the
+ * total length, and the bytes from the requested offset.
  */
 struct pbft_members_show {
 	u8 digest[PBFT_DIGEST_LEN];
@@ -106,8 +117,9 @@ int pbft_members_ready(struct pbft_members *m, u32 client, const struct pbft_mem
 int pbft_members_missing(struct pbft_members *m, u32 client, const struct pbft_members_missing *w,
 			 const struct pbft_log_head *head);
 /*
- * Bitmaps by this epoch's ids: the members whose READY is wanted, those whose READY is valid at
- * @time, and the voters that a quorum reports as missing.
+ * These return bitmaps, by this epoch's ids: the members that should report READY for the pending
+ * change, the members whose READY has not expired at @time, and the voters that a quorum reports as
+ * missing.
  */
 u64 pbft_members_awaited(const struct pbft_members *m);
 u64 pbft_members_reported(const struct pbft_members *m, u64 time);
@@ -128,15 +140,21 @@ void pbft_members_free(struct pbft_members *m);
 u32 pbft_members_op(struct pbft_members_op *op, u8 code, const void *body, u32 len);
 bool pbft_is_members_op(const void *op, u32 len);
 struct pbft_digest pbft_ready_digest(const struct pbft_members_ready *r);
-/* Return the unsigned certificate that bootstraps the cluster from @file, as pbft_cert_new(). */
+/*
+ * Return a new, unsigned certificate by which the voters put the cluster file @file into the log.
+ * The caller frees it. Return NULL if memory runs out.
+ */
 struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file);
-/* Does @op bootstrap the cluster from @file, which may be NULL? Return 1, 0 or -ENOMEM. */
+/*
+ * Does @op carry a valid bootstrap certificate for the cluster file @file, which may be NULL?
+ * Return 1 if so, 0 if not, or -ENOMEM.
+ */
 int pbft_members_bootstraps(const struct pbft_cluster *file, const struct pbft_members_op *op,
 			    u32 len);
 /*
- * Return the length of @result, or -ENOMEM. Results are part of the state and must be the same in
- * all releases, so they carry no error message. A client gets one by running pbft_members_change()
- * on the membership that SHOW returns.
+ * Execute the membership operation @op, and return the length of @result, or -ENOMEM. Results are
+ * part of the state and must be the same in all releases, so they carry no error message. A client
+ * gets the message by running pbft_members_change() on the membership that SHOW returns.
  */
 int pbft_members_execute(struct pbft_members *m, const struct pbft_cluster *file, u32 client,
 			 const struct pbft_log_head *head, const struct pbft_members_op *op, u32 len,
@@ -148,12 +166,12 @@ struct pbft_members_fetch {
 	u32 got;
 };
 
-/* Build the next SHOW operation of a client that has @m. Return its length. */
+/* Build the SHOW that requests the next piece. @m is the client's copy. Return the op's length. */
 u32 pbft_members_fetch_op(const struct pbft_members_fetch *f, const struct pbft_members *m,
 			  struct pbft_members_op *op);
 /*
- * Process its result. Return 0 if @m is up to date, -EAGAIN if another SHOW is needed, -ENODATA
- * before the bootstrap, or an error of pbft_members_decode().
+ * Process the result of a SHOW. Return 0 if @m is up to date, -EAGAIN if another SHOW is needed,
+ * -ENODATA if the log has no membership yet, or an error of pbft_members_decode().
  */
 int pbft_members_fetch_result(struct pbft_members_fetch *f, struct pbft_members *m,
 			      const struct pbft_members_op *result, u32 len);

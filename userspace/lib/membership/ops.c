@@ -23,8 +23,6 @@ struct pbft_digest pbft_ready_digest(const struct pbft_members_ready *r)
 	return pbft_labelled("pbft ready v1", r, offsetof(struct pbft_members_ready, proof));
 }
 
-/* ---- bootstrap ------------------------------------------------------------------------ */
-
 struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file)
 {
 	char *text = pbft_cluster_text(file);
@@ -72,8 +70,6 @@ static int bootstrap(struct pbft_members *m, const struct pbft_cluster *file,
 	return rc;
 }
 
-/* ---- executing ------------------------------------------------------------------------ */
-
 static int change(struct pbft_members *m, const void *text, u32 len, const struct pbft_log_head *head)
 {
 	char why[PBFT_REFUSAL_MAX];
@@ -84,7 +80,10 @@ static int change(struct pbft_members *m, const void *text, u32 len, const struc
 	return rc;
 }
 
-/* Return the length of @out. It has no data if the client's copy is already current. */
+/*
+ * Answer a SHOW with the requested piece of the encoded membership, or with no data if the client's
+ * copy is current. Return the length of @out.
+ */
 static int show(const struct pbft_members *m, const struct pbft_members_show *asked,
 		struct pbft_members_show *out)
 {

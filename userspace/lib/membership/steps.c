@@ -10,8 +10,8 @@
 #include "change.h"
 
 /*
- * An epoch ends at a common multiple of the old and the new checkpoint interval. This limits the
- * least common multiple, and so the number of batches until the epoch can end.
+ * An epoch ends at a common multiple of the old and the new checkpoint interval. This is the limit
+ * for their least common multiple, and so for the number of batches until the epoch can end.
  */
 #define PADDING_MAX	4096
 
@@ -46,8 +46,9 @@ u64 pbft_cluster_only(const struct pbft_cluster *c, const struct pbft_cluster *o
 }
 
 /*
- * X25519 yields no shared secret exactly for the points of small order. The key is compared with
- * their encodings, because a trial in libcrypto could also fail for lack of memory.
+ * X25519 fails to yield a shared secret only for points of small order. Compare the key with the
+ * encodings of those points, because trying it in libcrypto could also fail for lack of memory, and
+ * all replicas must get the same result.
  */
 bool pbft_key_usable(const u8 public_key[32])
 {
@@ -72,7 +73,7 @@ bool pbft_key_usable(const u8 public_key[32])
 	return true;
 }
 
-/* ---- arguments ------------------------------------------------------------------------ */
+/* ---- parsing the arguments of steps --------------------------------------------------- */
 
 static int number(struct draft *d, const char *word, u32 *id)
 {
@@ -112,7 +113,10 @@ static int endpoint(struct draft *d, const char *word, struct pbft_node *node)
 
 enum role { ANY, VOTER, STANDBY };
 
-/* Resolve an id in the change, and set *@place to that member's current id. */
+/*
+ * Parse @word as a member's id from before the change, check that the member has @role, and set
+ * *@place to the id that it has after the steps applied so far.
+ */
 static int member(struct draft *d, const char *word, enum role role, u32 *place)
 {
 	const struct pbft_node *node;
@@ -178,7 +182,10 @@ static int step_revoke(struct draft *d, const char *const *arg)
 	return 0;
 }
 
-/* The client keeps its id and sessions. Requests that are already ordered still execute. */
+/*
+ * Replace a client's key. The client keeps its id and sessions, and requests that are already
+ * ordered still execute.
+ */
 static int step_rotate(struct draft *d, const char *const *arg)
 {
 	struct pbft_node *node;
@@ -213,8 +220,8 @@ static int step_standby(struct draft *d, const char *const *arg)
 }
 
 /*
- * Remove a standby, and with it the client as which its daemon submits operations. That client gets
- * no grace period, because a faulty member may have another member's key.
+ * Remove a standby, and the client through which its daemon submits operations. Unlike a revoked
+ * client, that one is dropped at once, because a faulty member may have another member's key.
  */
 static int step_forget(struct draft *d, const char *const *arg)
 {
@@ -343,8 +350,6 @@ static int step_move(struct draft *d, const char *const *arg)
 	return member(d, arg[0], ANY, &place) ?: endpoint(d, arg[1], &d->c->replicas[place]);
 }
 
-/* ---- the table of steps --------------------------------------------------------------- */
-
 static const struct rule {
 	struct pbft_step_kind kind;
 	int (*take)(struct draft *d, const char *const *arg);
@@ -391,8 +396,8 @@ static bool needs_epoch(const struct pbft_step *step)
 }
 
 /*
- * Return f for the new configuration @is. If @was tolerated as many faults as its size allowed, so
- * does @is. Otherwise f is kept, as far as the new size allows.
+ * Return f for the new configuration @is. If the old configuration @was had the largest f that its
+ * size allowed, use the largest f again. Otherwise keep f, as far as the new size allows.
  */
 static u32 faults(const struct pbft_config *was, const struct pbft_config *is)
 {

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Netlink: the results of batches and reads. They are the daemon's most frequent messages, so they
- * are encoded in place, without libnl: in the answer ring if the binding has one, and otherwise in
- * a datagram that they share.
+ * Netlink: sends the results of batches and reads to the kernel. They are the daemon's most
+ * frequent messages, so they are encoded in place, without libnl: in the shared-memory answer ring
+ * if there is one, and otherwise in a buffer that is sent as one datagram.
  */
 #include <errno.h>
 
 #include "priv.h"
 #include "ring.h"
 
-/* Space for the headers, and for every attribute of either answer without its variable part. */
+/* Enough bytes for the headers and the fixed-size attributes of an EXECUTED or a READ_DONE. */
 #define FIXED_MAX	128
 
 struct writer {
@@ -17,8 +17,6 @@ struct writer {
 	u8 *at;
 	enum { IN_RING, GATHERED, ALONE } where;
 };
-
-/* ---- sending --------------------------------------------------------------- */
 
 static void header_put(struct pbft_nl *nl, struct nlmsghdr *nlh, u8 cmd)
 {
@@ -33,8 +31,8 @@ static void header_put(struct pbft_nl *nl, struct nlmsghdr *nlh, u8 cmd)
 
 /*
  * Tell the kernel to consume the answer ring. It consumes a limited number of bytes for each
- * PBFT_CMD_ANSWERS. If it consumes nothing, it has found an error, which it returns for the next
- * such command.
+ * PBFT_CMD_ANSWERS, so repeat the command. If it consumes nothing, it has found an error, which it
+ * returns for the next such command, so stop after two attempts without progress.
  */
 static int announce_answers(struct pbft_nl *nl)
 {
@@ -84,7 +82,10 @@ int pbft_nl_flush(struct pbft_nl *nl)
 	return pbft_nl_sent(nl, rc);
 }
 
-/* Find space for a message of at most @size bytes: in the ring, the shared datagram or the heap. */
+/*
+ * Find space for a message of at most @size bytes: in the answer ring, in the buffer of answers
+ * that are sent together, or else on the heap.
+ */
 static void *reserve_message(struct pbft_nl *nl, struct writer *w, size_t size)
 {
 	const bool ring = nl->ring && nl->ring->answers;
@@ -110,9 +111,7 @@ static void *reserve_message(struct pbft_nl *nl, struct writer *w, size_t size)
 	return malloc(size);
 }
 
-/* ---- encoding -------------------------------------------------------------- */
-
-/* Append an attribute that consists of two parts. The first has a multiple of four bytes. */
+/* Append an attribute whose value is @head followed by @data. @head_len is a multiple of four. */
 static void put2(struct writer *w, u16 type, const void *head, u32 head_len, const void *data,
 		 u32 len)
 {
@@ -153,7 +152,7 @@ static void hints_put(struct writer *w, u16 tags_type, const struct pbft_cache_h
 		put(w, PBFT_A_ENTRIES, h->entries.data, h->entries.len);
 }
 
-/* Begin a message with @count results and @more further bytes. */
+/* Begin a message, write @count results into it, and reserve @more bytes for other attributes. */
 static int begin(struct pbft_nl *nl, struct writer *w, u8 cmd, u32 id, u64 seq,
 		 const struct pbft_result *results, u32 count, size_t more)
 {

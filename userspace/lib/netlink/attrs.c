@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Netlink: configuration and status as attributes, and back. One table serves both directions. */
+/* Netlink: converts configuration and status to attributes and back, with the same tables. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -11,7 +11,7 @@ enum field_kind {
 	F_U32,
 	F_U64,
 	F_BYTES,		/* exactly size bytes */
-	F_STRING,		/* size bytes with NUL */
+	F_STRING,		/* a string of at most size bytes, including its NUL */
 };
 
 struct field {
@@ -165,7 +165,7 @@ static int get_recovery(struct pbft_nl_recovery *r, const struct nlattr *nest)
 	return 1;
 }
 
-/* Returns as field_get(). */
+/* Store @a in @st if it is a status attribute. Return 1 if so, 0 if not, or -EBADMSG. */
 static int status_attr(struct pbft_nl_status *st, const struct nlattr *a)
 {
 	if (nla_type(a) == PBFT_A_RECOVERY)
@@ -184,7 +184,7 @@ bool pbft_nl_status_parse(struct pbft_nl_status *st, const struct nlmsghdr *nlh)
 	return st->name[0];
 }
 
-/* ---- into attributes ------------------------------------------------------ */
+/* ---- encoding attributes -------------------------------------------------- */
 
 static int put_fields(struct nl_msg *msg, const struct field *f, size_t count, const void *base)
 {
@@ -208,7 +208,7 @@ static int put_counters(struct nl_msg *msg, int attr, const struct pbft_nl_count
 	return 0;
 }
 
-/* @p is the replica's runtime data about the node, or NULL to put only its configuration. */
+/* Add node @n to @msg, with its key generation and counters from @p unless @p is NULL. */
 static int put_node(struct nl_msg *msg, int attr, const struct pbft_node *n,
 		    const struct pbft_nl_peer *p)
 {
@@ -228,8 +228,8 @@ static int put_node(struct nl_msg *msg, int attr, const struct pbft_node *n,
 }
 
 /*
- * The module does not resolve host names, and it listens on the endpoint that it is given for this
- * replica.
+ * Add the replicas to @msg with numeric addresses, because the module does not resolve host names.
+ * For this replica give the local address to listen on, because the module binds to that endpoint.
  */
 static int put_replicas(struct nl_msg *msg, const struct pbft_nl_setup *s)
 {
@@ -289,7 +289,7 @@ int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st)
 	return put_fields(msg, status_fields, ARRAY_SIZE(status_fields), st);
 }
 
-/* in->peers must be in the same order as the nodes. */
+/* in->peers must have the order in which the nodes are encoded: replicas first, then clients. */
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in)
 {
 	struct nlattr *nest = nla_nest_start(msg, PBFT_A_JOURNAL | NLA_F_NESTED);
@@ -314,7 +314,7 @@ int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in)
 	return rc;
 }
 
-/* ---- out of attributes ---------------------------------------------------- */
+/* ---- decoding attributes -------------------------------------------------- */
 
 struct pbft_nl_counter *pbft_nl_counter_add(struct pbft_nl_counters *cs)
 {

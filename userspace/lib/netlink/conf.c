@@ -5,8 +5,6 @@
 
 #include "priv.h"
 
-/* ---- SET ----------------------------------------------------------------- */
-
 static int set(struct pbft_nl *nl, const char *name,
 	       const struct pbft_nl_setup *setup, size_t without)
 {
@@ -48,7 +46,7 @@ int pbft_nl_set(struct pbft_nl *nl, const char *name,
 	return rc;
 }
 
-/* ---- commands with nothing but a name ---------------------------------------- */
+/* ---- commands that take an instance's name and few other attributes ---------- */
 
 struct nl_msg *pbft_nl_named(struct pbft_nl *nl, u8 cmd, const char *name)
 {
@@ -128,16 +126,14 @@ int pbft_nl_set_key(struct pbft_nl *nl, const char *name, u8 key_id)
 	return pbft_nl_transact(nl, msg, NULL, NULL);
 }
 
-/* ---- GET ----------------------------------------------------------------- */
-
 struct get_arg {
 	struct pbft_nl *nl;
 	struct pbft_nl_instance **list;
 };
 
 /*
- * An instance with many clients is sent in several messages. Each starts with its name, and
- * repeated attributes have the same values.
+ * Return the list entry for the instance that @nlh describes, and add one if there is none. An
+ * instance with many clients is sent in several messages, each of which has its name.
  */
 static struct pbft_nl_instance *instance_of(struct get_arg *ga,
 					    const struct nlmsghdr *nlh)

@@ -6,7 +6,7 @@
 #include "control_socket.h"
 #include "priv.h"
 
-/* @n is the return value of send() or recv(). */
+/* Store and return the error for a failed send() or recv(), which has returned @n. */
 static int broken(struct pbft_nl *nl, ssize_t n)
 {
 	if (n < 0 && errno == EAGAIN)

@@ -20,7 +20,7 @@ static int attach(const struct sockaddr_un *addr, bool listens)
 
 	if (fd < 0)
 		return -errno;
-	/* The socket file inherits the socket's mode. */
+	/* Call fchmod() before bind(), because the socket file inherits the socket's mode. */
 	if (listens)
 		rc = fchmod(fd, 0600) ?: bind(fd, (const void *)addr, sizeof(*addr)) ?:
 		     listen(fd, SOMAXCONN);

@@ -6,11 +6,11 @@
 #include <stdbool.h>
 
 #define PBFT_CONTROL_FILE	"control"	/* in the directory of the database */
-/* In the same directory. See pbftd/config/node_config.h. */
+/* A file in the database's directory that exists while the cluster does not need this machine. */
 #define PBFT_RELEASED_FILE	"members/released"
 #define PBFT_CONTROL_FAMILY	0x10		/* nlmsg_type of messages on the control socket */
 
-/* Seconds that a replica may take to answer this program. It may be waiting for its disk. */
+/* Seconds to wait for a replica's answer. This is long, because it may be waiting for its disk. */
 extern int pbft_control_timeout;
 
 /* Return a socket that listens at or is connected to @path, which may be long, or -errno. */

@@ -16,7 +16,7 @@
 struct bind_arg {
 	struct pbft_nl *nl;
 	struct pbft_nl_bound *out;
-	struct nl_ring *ring;	/* until the binding takes it over */
+	struct nl_ring *ring;	/* a new ring, which moves to nl->ring if BIND succeeds */
 	bool id, mtu;
 };
 
@@ -26,7 +26,7 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 	const struct nlattr *a;
 	int rem;
 
-	/* Earlier messages belong to a binding that has ended. */
+	/* Messages that arrived before this reply belong to an earlier binding, so drop them. */
 	pbft_nl_drop_stash(ba->nl);
 	pbft_nl_ring_free(ba->nl->ring);
 	ba->nl->ring = ba->ring;
@@ -284,7 +284,8 @@ static bool get_attrs(struct daemon_attrs *d, const struct nlmsghdr *nlh)
 	nl_for_each(a, nlh, rem) {
 		if (!get_attr(d, a))
 			return false;
-		if (nla_type(a) < 64)	/* all attributes tested below are lower */
+		/* @have has 64 bits, which covers all attributes that this file tests for. */
+		if (nla_type(a) < 64)
 			d->have |= HAS(nla_type(a));
 	}
 	return true;
@@ -372,7 +373,7 @@ static void call(struct dispatch *dp, u8 cmd, const struct daemon_attrs *d)
 	}
 }
 
-/* An answer of ours that the kernel refused. */
+/* Report to the daemon that the kernel has rejected one of its answers with the error @nlh. */
 static void refused(struct dispatch *dp, const struct nlmsghdr *nlh)
 {
 	char text[256];
@@ -397,7 +398,7 @@ static int on_message(void *arg, struct nlmsghdr *nlh)
 	}
 	need = required(nl_cmd(nlh));
 	if (!need)
-		return 0;	/* not for a daemon */
+		return 0;	/* this command is not meant for a daemon */
 	if (!get_attrs(&d, nlh) || (d.have & need) != need)
 		return pbft_nl_fail(dp->nl, -EBADMSG,
 				    "the kernel sent a malformed message (command %u)",

@@ -102,7 +102,10 @@ static const char *name_at(const struct nlmsghdr *sent, u32 offset)
 	return NULL;
 }
 
-/* NLMSG_ERROR echoes the request's header, and its rest unless capped. */
+/*
+ * Return the offset of the extack attributes in the payload of @nlh. In an NLMSG_ERROR they follow
+ * a copy of the request, or only of its header if NLM_F_CAPPED is set.
+ */
 static int attrs_at(const struct nlmsghdr *nlh)
 {
 	const struct nlmsgerr *e = nlmsg_data(nlh);

@@ -9,7 +9,7 @@ struct health_arg {
 	struct pbft_health_query *s;
 };
 
-/* A later release may append fields. */
+/* Copy @size bytes from @a. It may be longer, because a later release may append fields. */
 static bool copy_attr(void *to, size_t size, const struct nlattr *a)
 {
 	return (size_t)nla_memcpy(to, a, size) == size;

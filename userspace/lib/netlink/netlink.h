@@ -17,14 +17,20 @@
 
 struct pbft_nl;
 
-/* Return 0, or -errno with an error message in @err; -ENOENT if the module is not loaded. */
+/*
+ * Open a socket to the module. Return 0, or -errno with an error message in @err. The error is
+ * -ENOENT if the module is not loaded.
+ */
 int pbft_nl_open(struct pbft_nl **nl, char *err, size_t errlen);
-/* The same for the control socket at @path, or the kernel if NULL. @events subscribes to events. */
+/*
+ * Like pbft_nl_open(), but connect to a userspace replica's control socket if @path is not NULL. If
+ * @events is set, also subscribe to events.
+ */
 int pbft_nl_connect(struct pbft_nl **nl, const char *path, bool events, char *err, size_t errlen);
-void pbft_nl_close(struct pbft_nl *nl);	/* ends a binding; NULL is allowed */
-/* Return the descriptor to poll. It changes after a pbft_nl_bind() with a ring. */
+void pbft_nl_close(struct pbft_nl *nl);	/* also unbinds a daemon; @nl may be NULL */
+/* Return the descriptor to poll. It changes when pbft_nl_bind() sets up a shared-memory ring. */
 int pbft_nl_fd(const struct pbft_nl *nl);
-/* What went wrong in the last call that failed on @nl. */
+/* Return the error message of the last call that failed on @nl. */
 const char *pbft_nl_error(const struct pbft_nl *nl);
 
 /* ---- administration -------------------------------------------------- */
@@ -34,8 +40,8 @@ struct pbft_nl_setup {
 	u32 self;
 	const u8 *private_key;		/* 32 bytes; NULL: keep the current key */
 	u32 service;			/* enum pbft_service */
-	u32 null_reply;			/* bytes; PBFT_SERVICE_NULL */
-	const struct sockaddr_storage *listen;	/* NULL: our Endpoint */
+	u32 null_reply;			/* reply size in bytes, for PBFT_SERVICE_NULL */
+	const struct sockaddr_storage *listen;	/* NULL: listen at this replica's Endpoint */
 };
 
 int pbft_nl_set(struct pbft_nl *nl, const char *name,
@@ -45,7 +51,7 @@ int pbft_nl_del(struct pbft_nl *nl, const char *name);
 struct pbft_nl_up {
 	bool genesis;
 	u32 journal_mode;		/* enum pbft_journal_mode */
-	int journal_fd;			/* unless the mode is none */
+	int journal_fd;			/* ignored if @journal_mode is none */
 };
 
 int pbft_nl_up(struct pbft_nl *nl, const char *name, const struct pbft_nl_up *up);
@@ -54,9 +60,9 @@ int pbft_nl_down(struct pbft_nl *nl, const char *name);
 int pbft_nl_set_key(struct pbft_nl *nl, const char *name, u8 key_id);
 /* Start a proactive recovery. The status shows its progress. */
 int pbft_nl_recover(struct pbft_nl *nl, const char *name);
-/* Returns as pbft_step_down() in core.h. */
+/* Make the replica hand over the role of primary. See pbft_step_down() in core.h for details. */
 int pbft_nl_step_down(struct pbft_nl *nl, const char *name, bool leaving);
-/* Ask for the next checkpoint, without waiting for it. */
+/* Make the cluster advance to its next checkpoint soon. This does not wait for the checkpoint. */
 int pbft_nl_force_checkpoint(struct pbft_nl *nl, const char *name);
 /* Have a userspace replica read its cluster file again. */
 int pbft_nl_reload(struct pbft_nl *nl, const char *name);
@@ -70,14 +76,14 @@ struct pbft_nl_recovery {
 	bool scheduled;
 	u64 seq;			/* the checkpoint being verified */
 	u32 total, checked, damaged, repaired;
-	u64 ended;			/* ns since the epoch */
+	u64 ended;			/* when the recovery ended, in ns since 1970 */
 };
 
 struct pbft_nl_status {
 	char name[PBFT_NAME_MAX + 1];
 	u32 self;
 	u32 state;			/* enum pbft_state */
-	char reason[160];		/* PBFT_STATE_STOPPED: why */
+	char reason[160];		/* why it stopped, if @state is PBFT_STATE_STOPPED */
 	u64 view;
 	u32 primary;
 	u32 flags;			/* PBFT_F_* */
@@ -89,11 +95,11 @@ struct pbft_nl_status {
 	u64 fetch_target;
 	u64 fetch_done, fetch_total;	/* bytes of the state being fetched; total 0: unknown */
 	u64 recover_point, recover_view;
-	u32 pending;			/* requests waiting */
+	u32 pending;			/* number of pending requests */
 	u64 memory;			/* bytes */
 	u8 key_id;
 	struct pbft_nl_recovery recovery;
-	u32 suspect;			/* PBFT_NL_EV_EVIDENCE: the replica proved faulty */
+	u32 suspect;			/* in a PBFT_NL_EV_EVIDENCE, the replica proved faulty */
 	char differs[96];		/* describes a peer's differing setting, or is empty */
 };
 
@@ -112,7 +118,11 @@ struct pbft_nl_counter *pbft_nl_counter_add(struct pbft_nl_counters *cs);
 
 struct pbft_nl_peer {
 	u32 id;
-	u8 key_id;			/* its last authenticated generation, if keys are derived */
+	/*
+	 * The key generation of its last authentic message. Only set if keys are derived from key
+	 * pairs.
+	 */
+	u8 key_id;
 	struct pbft_nl_counters counters;
 };
 
@@ -120,24 +130,28 @@ struct pbft_nl_journal {
 	u32 mode;			/* enum pbft_journal_mode */
 	u32 flags;			/* PBFT_JF_* */
 	u64 size, used;			/* bytes */
-	u64 records, frames, syncs, bytes, compactions;	/* since up */
-	u64 replayed;			/* records */
+	u64 records, frames, syncs, bytes, compactions;	/* totals since the replica came up */
+	u64 replayed;			/* records replayed when the replica came up */
 };
 
 /* The reply to PBFT_CMD_GET for one instance. */
 struct pbft_nl_instance {
 	struct pbft_nl_instance *next;
 	struct pbft_nl_status st;
-	struct pbft_cluster cluster;	/* cfg.self and cfg.genesis set too */
+	struct pbft_cluster cluster;	/* includes cfg.self and cfg.genesis */
 	u8 public_key[PBFT_PUBKEY_SIZE];
 	u32 service, null_reply;
 	struct pbft_nl_counters counters;
-	struct pbft_nl_journal journal;	/* of one that is up */
+	struct pbft_nl_journal journal;	/* valid only while the instance is up */
 	u32 n_peers;
-	struct pbft_nl_peer *peers;	/* nodes that have a generation or counters */
+	/* The nodes for which the replica has a key generation or counters. */
+	struct pbft_nl_peer *peers;
 };
 
-/* If @name is NULL, list all instances of this network namespace. The list may be empty. */
+/*
+ * Get the configuration and status of instance @name or, if @name is NULL, of all instances in this
+ * network namespace. The list in *@out may be empty.
+ */
 int pbft_nl_get(struct pbft_nl *nl, const char *name,
 		struct pbft_nl_instance **out);
 void pbft_nl_instance_free(struct pbft_nl_instance *list);
@@ -146,25 +160,33 @@ const char *pbft_nl_state_name(u32 state);	/* "down", "up", "stopped" */
 const char *pbft_nl_recovery_name(u32 state);	/* "none", "running", "done", "given-up" */
 const char *pbft_nl_event_name(u32 event);	/* "new-view", ... */
 
-/* ---- a daemon ---------------------------------------------------------- */
+/* ---- functions for the daemon ------------------------------------------- */
 
 struct pbft_nl_bound {
 	u32 id;				/* the instance's id, for the functions below */
-	u32 batch_limit;		/* bytes; 0: the module does not know PBFT_A_ROOM */
-	/* Size of the module's read cache in bytes; 0: do not send invalidation tags. */
+	/* Most bytes in a batch; 0 from an older module, which does not know PBFT_A_ROOM. */
+	u32 batch_limit;
+	/*
+	 * Size of the module's cache of read results, in bytes. If it is 0, the daemon must not
+	 * send invalidation tags, the hashes of the keys that a write has changed.
+	 */
 	u32 cache;
 	bool entries;			/* the daemon may send entries to the module's read cache */
 	u32 peer_mtu;			/* most bytes of one pbft_nl_peer_send() */
 };
 
-/* Make later calls of pbft_nl_bind() require a ring of @size bytes, or use none if @size is 0. */
+/*
+ * Make later calls of pbft_nl_bind() set up a shared-memory ring of @size bytes for the kernel's
+ * messages. If @size is 0, they use only the socket.
+ */
 void pbft_nl_use_ring(struct pbft_nl *nl, u32 size);
 /*
- * Make later calls of pbft_nl_bind() announce our journal format, add an answer ring, and enable
- * sending entries to the read cache. An older module refuses such a binding with -EINVAL.
+ * Make later calls of pbft_nl_bind() announce our journal format, add a shared-memory ring for the
+ * daemon's answers, and let the daemon send entries to the module's read cache. An older module
+ * refuses such a binding with -EINVAL.
  */
 void pbft_nl_use_extensions(struct pbft_nl *nl, bool use);
-/* Does something wait in the ring? This makes no system call. */
+/* Is a message from the kernel waiting in the shared ring? This makes no system call. */
 bool pbft_nl_pending(const struct pbft_nl *nl);
 /*
  * Sleep up to @ms for a message; the caller must then call pbft_nl_dispatch(). Return false,
@@ -173,11 +195,11 @@ bool pbft_nl_pending(const struct pbft_nl *nl);
 bool pbft_nl_wait_ring(struct pbft_nl *nl, int ms);
 
 /**
- * pbft_nl_bind() - become the application of instance @name
+ * pbft_nl_bind() - register as the daemon that executes the batches of instance @name
  * @nl: from pbft_nl_open(); closing it ends the binding
- * @name: of the instance
+ * @name: the instance's name
  * @head: the log position of the application's state
- * @tentative: it can roll back a batch; pbft_nl_daemon_ops.undo must then be set
+ * @tentative: the daemon can roll back a batch; pbft_nl_daemon_ops.undo must then be set
  * @out: filled in when 0 is returned
  *
  * This waits for the kernel's reply. Messages that the kernel has already sent after it are kept
@@ -187,9 +209,10 @@ int pbft_nl_bind(struct pbft_nl *nl, const char *name,
 		 const struct pbft_nl_head *head, bool tentative, struct pbft_nl_bound *out);
 
 /*
- * The daemon's answers. They do not wait for a reply; a rejection arrives through
- * pbft_nl_daemon_ops.refused. They return -EMSGSIZE if the message is too large for the socket.
- * @room_until is PBFT_A_ROOM and is omitted if 0. @hints may be NULL.
+ * These functions send the daemon's answers to the kernel. They do not wait for a reply; a
+ * rejection arrives through pbft_nl_daemon_ops.refused. They return -EMSGSIZE if the message is too
+ * large for the socket. @room_until is the last batch for which the store is sure to have space,
+ * and is omitted if 0. @hints, which update the module's read cache, may be NULL.
  */
 int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
 		     const struct pbft_result *results, u32 count, u64 room_until,
@@ -201,28 +224,28 @@ int pbft_nl_state_installed(struct pbft_nl *nl, u32 id, u64 seq,
 /* Publish the progress, in bytes, of the transfer of the state after batch @seq. */
 int pbft_nl_fetch_progress(struct pbft_nl *nl, u32 id, u64 seq, u64 done, u64 total);
 int pbft_nl_usage(struct pbft_nl *nl, u32 id, u64 seq, const struct pbft_nl_usage *usage);
-/* Publish the progress of our recovery. The kernel sets the end time itself. */
+/* Publish the progress of a proactive recovery. The kernel sets r->ended itself. */
 int pbft_nl_recovery(struct pbft_nl *nl, u32 id, const struct pbft_nl_recovery *r);
 int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
 		      const struct pbft_read_answer *ans, const struct pbft_cache_hints *hints);
 int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
 		      const void *data, u32 len);
 /*
- * Send up to 16 datagrams, all but the last of @each bytes. An older module refuses more than one
- * with -EINVAL.
+ * Send @data to @peer as up to 16 datagrams, of @each bytes except for the last. An older module
+ * refuses more than one datagram with -EINVAL.
  */
 int pbft_nl_peer_send_gso(struct pbft_nl *nl, u32 id, u32 peer, const void *data, u32 len,
 			  u32 each);
 
 /*
- * Between pbft_nl_gather() and pbft_nl_flush(), the results of batches and reads are coalesced, so
- * that they need fewer system calls. They keep their order relative to other answers, and are
- * delayed only while READs are processed. pbft_nl_flush() returns an error if any could not be
+ * Between pbft_nl_gather() and pbft_nl_flush(), the results of batches and reads are buffered, so
+ * that they need fewer system calls. The buffer is sent before any other message, and before
+ * anything but a READ is dispatched. pbft_nl_flush() returns an error if any result could not be
  * sent.
  */
 void pbft_nl_gather(struct pbft_nl *nl);
 int pbft_nl_flush(struct pbft_nl *nl);
-/* Send the coalesced results, and continue coalescing. */
+/* Send the results that pbft_nl_gather() has buffered so far, and keep buffering later ones. */
 void pbft_nl_send_gathered(struct pbft_nl *nl);
 
 struct pbft_nl_op {			/* one request of a batch */
@@ -235,16 +258,20 @@ struct pbft_nl_op {			/* one request of a batch */
 };
 
 /*
- * Data is valid only during the call. Messages whose callback is NULL are ignored. A callback may
- * send only the daemon's answers on the same socket.
+ * Callbacks for the kernel's messages to the daemon. Their data is valid only during the call.
+ * Messages whose callback is NULL are ignored. On the same socket a callback may send only the
+ * daemon's answers, such as pbft_nl_executed().
  */
 struct pbft_nl_daemon_ops {
-	/* @head includes this batch; @count 0: a null batch; @tentative: see undo */
+	/*
+	 * Execute a batch of @count requests, which may be 0. @head is the log position after it. A
+	 * @tentative batch has not committed yet, and may be rolled back by undo().
+	 */
 	void (*apply)(void *arg, u32 id, const struct pbft_nl_head *head,
 		      const struct pbft_nl_op *ops, u32 count, bool tentative);
 	/*
-	 * Roll back the tentative batch @seq. An apply, snapshot or fetch_state instead of this
-	 * call makes the batch final.
+	 * Roll back the tentative batch @seq. If apply(), snapshot() or fetch_state() is called
+	 * next instead, that batch is final.
 	 */
 	void (*undo)(void *arg, u32 id, u64 seq);
 	void (*read)(void *arg, u32 id, const struct pbft_read *read);
@@ -276,7 +303,7 @@ int pbft_nl_dispatch(struct pbft_nl *nl, const struct pbft_nl_daemon_ops *ops,
 
 /* ---- events ------------------------------------------------------------ */
 
-/* A socket that receives the multicast group "events" and nothing else. */
+/* Open a socket that receives the multicast group "events" and nothing else. */
 int pbft_nl_events_open(struct pbft_nl **nl, char *err, size_t errlen);
 
 typedef void (*pbft_nl_event_fn)(void *arg, enum pbft_nl_event event,

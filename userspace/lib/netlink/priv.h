@@ -14,33 +14,36 @@ struct nl_ring;
 struct nl_stash;
 
 #define NL_POSTED	256
-#define NL_RECV_BATCH	4	/* datagrams of one recvmmsg() */
-#define NL_GATHER	3584	/* bytes; the kernel uses vmalloc() for longer datagrams */
+#define NL_RECV_BATCH	4	/* most datagrams per recvmmsg() */
+/* Bytes of buffered answers per datagram. The kernel would use vmalloc() for a longer datagram. */
+#define NL_GATHER	3584
 
 struct pbft_nl {
 	struct nl_sock *sk;
 	int fd;
 	int family;
-	bool control;			/* fd is a control socket, and not that of sk */
+	/* @fd is a userspace replica's control socket, and not @sk's. */
+	bool control;
 	/* Space for NL_RECV_BATCH datagrams. Only the pages that are used are ever touched. */
 	u8 *buf;
 	size_t cap;			/* bytes per datagram */
 	struct nl_stash *stash;		/* messages that arrived while a reply was awaited */
 	struct nl_stash **stash_tail;
-	/* The commands sent, by sequence number, because an error names only that number. */
+	/* The commands sent, by sequence number, so that we can tell which one an error rejects. */
 	u8 posted[NL_POSTED];
-	struct nl_ring *ring;		/* of the binding; NULL: everything uses the socket */
-	u32 ring_size;			/* for the next binding */
-	bool extensions;		/* use extensions in the next binding */
-	u32 id;				/* of the bound instance */
+	/* Memory shared with the kernel; NULL: only the socket is used. */
+	struct nl_ring *ring;
+	u32 ring_size;			/* the ring size that the next pbft_nl_bind() asks for */
+	bool extensions;		/* see pbft_nl_use_extensions() */
+	u32 id;				/* id of the instance that the daemon is bound to */
 	bool gathers;			/* answers are held back until pbft_nl_flush() */
 	int gather_rc;			/* the first send error, which pbft_nl_flush() returns */
-	u32 gathered;			/* bytes */
+	u32 gathered;			/* bytes used in @gather */
 	u8 gather[NL_GATHER] __aligned(NLMSG_ALIGNTO);
 	char error[320];
 };
 
-/* Called for one message; negative ends the exchange with that error. */
+/* Called for each received message. A negative return value ends the receiving with that error. */
 typedef int (*nl_message_fn)(void *arg, struct nlmsghdr *nlh);
 
 /* Store an error message and return @rc. */
@@ -52,11 +55,17 @@ struct nl_msg *pbft_nl_msg(struct pbft_nl *nl, u8 cmd, int flags, size_t room);
 /* Allocate a command that names an instance and requests an acknowledgment. */
 struct nl_msg *pbft_nl_named(struct pbft_nl *nl, u8 cmd, const char *name);
 
-/* Both consume @msg. The first waits for the answer, the second does not. */
+/*
+ * Send @msg and free it. pbft_nl_transact() waits for the reply, and passes its messages to @fn.
+ * pbft_nl_post() does not wait.
+ */
 int pbft_nl_transact(struct pbft_nl *nl, struct nl_msg *msg, nl_message_fn fn,
 		     void *arg);
 int pbft_nl_post(struct pbft_nl *nl, struct nl_msg *msg);
-/* Send complete messages. Return 0 or -errno, for which pbft_nl_sent() stores the error message. */
+/*
+ * Send a datagram of complete netlink messages. Return 0 or -errno. Pass that to pbft_nl_sent(),
+ * which stores the error message and returns it unchanged.
+ */
 int pbft_nl_send_datagram(struct pbft_nl *nl, const void *data, size_t len);
 int pbft_nl_sent(struct pbft_nl *nl, int rc);
 
@@ -67,7 +76,10 @@ int pbft_nl_sent(struct pbft_nl *nl, int rc);
 int pbft_nl_receive(struct pbft_nl *nl, unsigned int max, nl_message_fn fn,
 		    void *arg);
 
-/* control.c: the same messages over a control socket. All return -errno with a message. */
+/*
+ * control.c: netlink messages over the control socket of a userspace replica. On failure these
+ * functions store an error message and return -errno.
+ */
 #define NL_CONTROL_SILENT	"the replica does not answer: its process is stopped, or waits for its disk or service"
 int pbft_nl_control_connect(struct pbft_nl *nl, const char *path);
 int pbft_nl_control_send(struct pbft_nl *nl, const struct nlmsghdr *nlh);
@@ -85,22 +97,25 @@ int pbft_nl_error_of(const struct nlmsghdr *nlh, const struct nlmsghdr *sent,
 		     char *text, size_t len);
 const char *pbft_nl_plain_error(int err);
 
-/* Fill @st from the attributes of a GET or EVENT. false: malformed. */
+/* Fill @st from the attributes of a GET or EVENT. Return false if they are malformed. */
 bool pbft_nl_status_parse(struct pbft_nl_status *st, const struct nlmsghdr *nlh);
 /* Add the attributes of a GET or SET to @in. Return 0 or -errno. */
 int pbft_nl_instance_parse(struct pbft_nl_instance *in, const struct nlmsghdr *nlh);
 
-/* Put the attributes of SET, omitting the last @without fields. These four return 0 if all fit. */
+/*
+ * Add the attributes of SET to @msg, omitting the @without newest cluster settings, which an older
+ * module does not know. This and the next three functions return 0 if everything fits.
+ */
 int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl_setup *s,
 		      size_t without);
-/* Put the attributes of EVENT, GET and SURVEY, for replies on a control socket. */
+/* Add the attributes of EVENT, GET or SURVEY to @msg, for a userspace replica's replies. */
 int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
 int pbft_nl_health_put(struct nl_msg *msg, const struct pbft_health_query *s);
 /* May SET omit the last @without cluster fields, for a module that lacks them? */
 bool pbft_nl_may_omit(const struct pbft_cluster *c, size_t without);
 
-/* The value of an attribute, if its length is right. */
+/* Copy the value of attribute @a. Return false if it has the wrong length. */
 bool pbft_nl_u32(const struct nlattr *a, u32 *v);
 bool pbft_nl_u64(const struct nlattr *a, u64 *v);
 bool pbft_nl_bytes(const struct nlattr *a, void *out, size_t len);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The daemon's end of the ring. The kernel signals the eventfd after it has written, and we consume
- * the signal before we read, so no wakeup is lost.
+ * The daemon's end of the shared-memory rings. The kernel signals the eventfd after it has written
+ * a message, and we consume the signal before we read, so no wakeup is lost.
  */
 #include <errno.h>
 #include <sys/epoll.h>

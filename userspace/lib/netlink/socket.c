@@ -20,7 +20,10 @@
 
 /* Large enough for the largest batch and the attributes around it. */
 #define RECV_CAP	(PBFT_MSG_MAX + 64 * 1024)
-/* Large enough for the results of the largest batch. Only privileged processes get this size. */
+/*
+ * Socket buffer size that holds the results of the largest batch. An unprivileged process gets
+ * less, because it cannot exceed the system's limit.
+ */
 #define SOCKET_BUFFER	(18 * 1024 * 1024)
 #define ANSWER_MS	30000
 
@@ -66,8 +69,6 @@ bool pbft_nl_bytes(const struct nlattr *a, void *out, size_t len)
 	memcpy(out, nla_data(a), len);
 	return true;
 }
-
-/* ---- opening ---------------------------------------------------------- */
 
 static void set_buffer(int fd, int force, int plain)
 {
@@ -120,7 +121,7 @@ static int subscribe(struct pbft_nl *nl)
 	return 0;
 }
 
-/* @path: of a control socket; NULL: the kernel. */
+/* Connect @nl to the control socket at @path, or to the kernel if @path is NULL. */
 static int prepare(struct pbft_nl *nl, const char *path)
 {
 	int one = 1, rc;
@@ -139,7 +140,9 @@ static int prepare(struct pbft_nl *nl, const char *path)
 	nl->fd = nl_socket_get_fd(nl->sk);
 	set_buffer(nl->fd, SO_SNDBUFFORCE, SO_SNDBUF);
 	set_buffer(nl->fd, SO_RCVBUFFORCE, SO_RCVBUF);
-	/* Failures are harmless: errors then lack their message, or echo our whole request. */
+	/*
+	 * If these fail, errors merely lack their text, or echo our whole request, so ignore that.
+	 */
 	setsockopt(nl->fd, SOL_NETLINK, NETLINK_EXT_ACK, &one, sizeof(one));
 	setsockopt(nl->fd, SOL_NETLINK, NETLINK_CAP_ACK, &one, sizeof(one));
 	return 0;
@@ -164,7 +167,8 @@ int pbft_nl_connect(struct pbft_nl **out, const char *path, bool events, char *e
 		return rc;
 	}
 	/*
-	 * Request acknowledgments explicitly, because unwanted ones may overrun a daemon's socket.
+	 * Keep libnl from requesting an acknowledgment for every message, because unwanted ones may
+	 * overrun a daemon's socket.
 	 */
 	nl_socket_disable_auto_ack(nl->sk);
 	*out = nl;
@@ -206,7 +210,7 @@ void pbft_nl_close(struct pbft_nl *nl)
 	free(nl);
 }
 
-/* ---- exchanges ------------------------------------------------------------ */
+/* ---- requests and replies -------------------------------------------------- */
 
 struct nl_msg *pbft_nl_msg(struct pbft_nl *nl, u8 cmd, int flags, size_t room)
 {
@@ -247,7 +251,7 @@ int pbft_nl_sent(struct pbft_nl *nl, int rc)
 	return rc ? pbft_nl_fail(nl, rc, "%s", pbft_nl_plain_error(rc)) : 0;
 }
 
-/* Return the message's sequence number, or 0 with *@rc set. */
+/* Send @msg. Return its sequence number, or 0 with the error in *@rc. */
 static u32 send_msg(struct pbft_nl *nl, struct nl_msg *msg, int *rc)
 {
 	struct nlmsghdr *nlh = complete(nl, msg);
@@ -267,7 +271,7 @@ int pbft_nl_post(struct pbft_nl *nl, struct nl_msg *msg)
 	return rc;
 }
 
-/* Translate the return value @n and the errno of a receive call. */
+/* Return @n, the result of a receive call, or -errno with an error message if the call failed. */
 static int received(struct pbft_nl *nl, ssize_t n)
 {
 	if (n < 0 && errno == ENOBUFS)
@@ -336,7 +340,7 @@ static int stash(struct pbft_nl *nl, const struct nlmsghdr *nlh)
 	return 0;
 }
 
-#define ANSWER_MORE	1	/* the exchange goes on */
+#define ANSWER_MORE	1	/* returned by answer(): the reply is not complete yet */
 
 static int answer(struct pbft_nl *nl, const struct nlmsghdr *sent,
 		  struct nlmsghdr *nlh, nl_message_fn fn, void *arg)
@@ -359,7 +363,10 @@ static int answer(struct pbft_nl *nl, const struct nlmsghdr *sent,
 	return ANSWER_MORE;
 }
 
-/* After an early error, discard the rest of the exchange so that it is not received later. */
+/*
+ * After an error, discard the remaining replies to request @seq, so that they are not received
+ * later. Other messages are kept.
+ */
 static void drain(struct pbft_nl *nl, u32 seq)
 {
 	struct nlmsghdr *nlh;
@@ -486,7 +493,7 @@ static int receive_some(struct pbft_nl *nl, unsigned int max, nl_message_fn fn,
 	for (i = 0; !rc && i < n; i++) {
 		if (msg[i].msg_len > nl->cap)
 			rc = too_long(nl, msg[i].msg_len);
-		else if (!from[i].nl_pid)	/* only the kernel is port 0 */
+		else if (!from[i].nl_pid)	/* accept only the kernel, which has port 0 */
 			rc = dispatch_datagram(nl, iov[i].iov_base, msg[i].msg_len,
 					       fn, arg);
 	}

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The salt is a MAC of the message and of random bytes, and the key is a MAC of the salt. So no key
- * encrypts two different messages, even if the random bytes repeat, and the nonce can be zero. The
- * inputs of these MACs differ in length from each other and from that of an answer's MAC.
+ * Encrypts the queries and answers of open clients. The salt is a MAC of the message and of random
+ * bytes, and the key is a MAC of the salt. So no key encrypts two different messages, even if the
+ * random bytes repeat, and the nonce can be zero. For domain separation, the inputs of these two
+ * MACs and of an answer's own MAC all have different lengths.
  */
 #include <errno.h>
 #include <sys/random.h>
@@ -30,7 +31,7 @@ static bool set_key(struct pbft_aead *aead, const struct pbft_mac_key *k, u8 dir
 	return ok;
 }
 
-/* The message has @size bytes with its trailer, of which the first @head are visible. */
+/* Encrypt @msg in place, except for its first @head bytes. @size includes the trailer. */
 static int encrypt_message(void *msg, u32 head, u32 size, const struct pbft_mac_key *k,
 			   u8 direction)
 {

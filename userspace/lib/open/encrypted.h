@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The queries and answers of wire.h in a cluster with Encrypt = yes. Each consists of a visible
- * head, the ciphertext and a trailer. It has a key of its own, which is derived from a salt.
+ * The queries and answers of open clients (wire.h) in a cluster with Encrypt = yes. Each message
+ * consists of a plaintext head, the ciphertext and a trailer. Each is encrypted with a key of its
+ * own, which is derived from the salt in its trailer.
  */
 #ifndef PBFT_LIB_OPEN_ENCRYPTED_H
 #define PBFT_LIB_OPEN_ENCRYPTED_H
@@ -16,13 +17,16 @@ struct pbft_open_trailer {
 	u8 tag[PBFT_TAG_LEN];
 };
 
-/* The head ends with the reply key. The trailer follows the last byte of the request. */
+/*
+ * The fields of @q up to and including reply_key are plaintext. The rest of @q and the request are
+ * encrypted, and the trailer follows the last byte of the request.
+ */
 struct pbft_open_encrypted_question {
 	struct pbft_open_question q;
 	u8 rest[sizeof(struct pbft_open_request) + sizeof(struct pbft_open_trailer)];
 } __packed;
 
-/* The head is the length of the ciphertext, which is a whole answer. */
+/* Only @len is plaintext. @rest holds @len bytes of encrypted answer, and then the trailer. */
 struct pbft_open_encrypted_answer {
 	__le16 len;
 	u8 rest[sizeof(struct pbft_open_answer) + sizeof(struct pbft_open_trailer)];
@@ -44,7 +48,7 @@ int pbft_open_encrypt_question(struct pbft_open_encrypted_question *e,
 int pbft_open_decrypt_question(struct pbft_open_encrypted_question *e,
 			       const struct pbft_mac_key *k);
 
-/* Return 0 or -errno. */
+/* Encrypt the answer @a into @e. Return 0 or -errno. */
 int pbft_open_encrypt_answer(struct pbft_open_encrypted_answer *e, const struct pbft_open_answer *a,
 			     const struct pbft_mac_key *k);
 /*

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Open clients (Documentation/operate/open-clients.rst): their requests, the rules for executing
- * them, and when a client accepts a reply. This code uses no clock, socket or database.
+ * Open clients, which nobody has registered (Documentation/operate/open-clients.rst): their
+ * requests, the rules for executing them, and when a client accepts a reply. A voter's relay is the
+ * client through which its daemon has their requests ordered. This code uses no clock, socket or
+ * database.
  */
 #ifndef PBFT_LIB_OPEN_OPEN_H
 #define PBFT_LIB_OPEN_OPEN_H
@@ -14,7 +16,8 @@
 
 /* ---- request.c ------------------------------------------------------------------------- */
 
-#define PBFT_OPEN_MAGIC	"\0pbftoc\1"	/* by itself, a relay's empty operation */
+/* Begins every operation that a voter submits for open clients. The magic alone is a no-op. */
+#define PBFT_OPEN_MAGIC	"\0pbftoc\1"
 #define PBFT_OPEN_EMPTY	8
 
 struct pbft_open_request {
@@ -34,16 +37,19 @@ struct pbft_open_request {
 /* The proof-of-work challenge that a request must currently meet. */
 struct pbft_open_challenge {
 	__le64 since;
-	__le64 stamp;		/* 0: there is no challenge yet */
+	__le64 stamp;		/* identifies the challenge; 0: there is none yet */
 	u8 bits;
 } __packed;
 
 bool pbft_is_open_op(const void *op, u32 len);
-/* @len, here and below, counts head and operation. */
+/*
+ * Return the digest that the client signs, or the request's id. Here and below, @len is the length
+ * of the request's header and operation together.
+ */
 struct pbft_digest pbft_open_to_sign(const struct pbft_open_request *r, u32 len);
 struct pbft_digest pbft_open_id(const struct pbft_open_request *r, u32 len);
 bool pbft_open_has_work(const struct pbft_open_request *r, const struct pbft_digest *id, u32 bits);
-/* Try at most @tries nonces. Return true if @r meets @challenge. */
+/* Search at most @tries nonces for a proof of work. Return true if @r then meets @challenge. */
 bool pbft_open_solve(struct pbft_open_request *r, const struct pbft_digest *id,
 		     const struct pbft_open_challenge *challenge, u32 tries);
 
@@ -53,27 +59,37 @@ bool pbft_open_solve(struct pbft_open_request *r, const struct pbft_digest *id,
 
 struct pbft_open_rule {
 	u32 kept;		/* capacity of the table in requests; a multiple of 8 */
-	/* This many requests within one @step double the required proof of work. */
+	/* If this many requests arrive within one @step, the required proof of work doubles. */
 	u32 load;
 	u32 least;		/* the lowest difficulty in bits, if any work is required */
 	/*
-	 * In ns. The difficulty is adjusted once per @step. The challenge gets a new stamp in each
-	 * @round, and a stamp is valid for two rounds.
+	 * Durations in ns. The difficulty is adjusted once per @step. The challenge gets a new
+	 * stamp once per @round, and a stamp is valid for two rounds.
 	 */
 	u64 step, round;
 };
 
-/* The parameters of all clusters. The simulator uses smaller ones. */
+/* The parameters that all real clusters use. Only the simulator uses smaller ones. */
 extern const struct pbft_open_rule pbft_open_rule;
 
-/* Times are agreed times. All zero: the table is not initialized yet. */
+/*
+ * The replicated counters of the table that remembers open clients' requests. Times are the
+ * timestamps of batches. The struct is all zero until the table is initialized.
+ */
 struct pbft_open_state {
-	u64 first, next;	/* numbers of the table's first request and of its next one */
-	u64 stamp[2];		/* when this round began, and when the previous one began */
+	/*
+	 * Requests are numbered as they are admitted. These are the first number and the next one.
+	 */
+	u64 first, next;
+	/* The two valid stamps: when this round and the previous one began. */
+	u64 stamp[2];
 	u64 step_at, load, bits;
 };
 
-/* The table's owner stores each request's id and result in slot (number % rule->kept). */
+/*
+ * The table of recent requests, which keeps one from executing twice. The caller stores each
+ * request's id and result in slot (number % rule->kept), and @id_at returns the id in a slot.
+ */
 struct pbft_open_table {
 	const struct pbft_open_rule *rule;
 	u64 cluster;
@@ -85,44 +101,53 @@ enum pbft_open_status {
 	PBFT_OPEN_PENDING,	/* not executed yet, but it still may be */
 	PBFT_OPEN_DONE,
 	PBFT_OPEN_EXPIRED,	/* not executed, and it never will be */
-	PBFT_OPEN_FORGOTTEN,	/* possibly executed, but it will not be from now on */
+	PBFT_OPEN_FORGOTTEN,	/* too old to tell if it was executed; it cannot execute any more */
 };
 
 enum pbft_open_entry {
 	PBFT_OPEN_IGNORED,
-	PBFT_OPEN_FORGED,	/* valid work but a bad signature: takes a slot, is not executed */
+	/*
+	 * Its proof of work is valid but its signature is not. It takes a slot, but is not
+	 * executed.
+	 */
+	PBFT_OPEN_FORGED,
 	PBFT_OPEN_ADMITTED,
 };
 
 struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, u64 time);
-/* *@place is set to the request's slot if it is done. */
+/* Look up the request @id. If the result is PBFT_OPEN_DONE, *@place is its slot in the table. */
 enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id,
 				       u64 since, u32 *place);
 /* Would the table accept the untrusted request @r at @time? Its signature is not verified. */
 bool pbft_open_admissible(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len,
 			  u64 time, struct pbft_digest *id);
 /*
- * Execute an operation of a relay. Unless it is ignored, the caller stores *@id in slot *@place.
- * Return enum pbft_open_entry, or -ENOMEM, after which the caller must discard @b.
+ * Decide whether the request @r, which a voter has submitted for an open client, executes. Unless
+ * it is ignored, the caller stores *@id in slot *@place. Return enum pbft_open_entry, or -ENOMEM,
+ * after which the caller must discard @b.
  */
 int pbft_open_admit(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id, u32 *place);
 
-/* ---- relay_quota.c: also replicated ---------------------------------------------------- */
+/* ---- relay_quota.c: limits the requests that each voter submits for open clients ------- */
 
-#define PBFT_OPEN_QUOTA	16	/* requests of a relay from one refill to the next */
+/* Requests that each voter's relay may submit until the voters agree to refill the quotas. */
+#define PBFT_OPEN_QUOTA	16
 
-/* The operation by which a relay votes for a refill. */
+/* The operation by which a voter votes to refill the quotas of all relays. */
 struct pbft_open_refill_vote {
 	char magic[PBFT_OPEN_EMPTY];
-	__le64 refill;		/* its number, counted from 0 */
+	__le64 refill;		/* the number of that refill, counted from 0 */
 } __packed;
 
-/* All zero: there has been no refill vote, and nothing is counted or limited. */
+/*
+ * Part of the replicated state. It is all zero until the first vote for a refill, and until then
+ * requests are neither counted nor limited.
+ */
 struct pbft_open_relay_quotas {
-	u64 refills;		/* so far */
+	u64 refills;		/* number of refills so far */
 	u64 epoch;		/* the epoch whose voters the fields below refer to */
-	u64 refill_votes;		/* bitmap of the voters for the next refill */
+	u64 refill_votes;		/* bitmap of those who have voted for the next refill */
 	struct {
 		u64 taken;	/* the relay's requests in this epoch, whatever their outcome */
 		u64 base;	/* the value of @taken at the last refill */
@@ -130,17 +155,23 @@ struct pbft_open_relay_quotas {
 };
 
 struct pbft_open_refill_vote pbft_open_refill_vote(u64 refill);
-/* Call before any other use. A new epoch counts as a refill. */
+/* Call this before any other use of @a. If @epoch is a new one, it refills the quotas. */
 void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch);
-/* Count an operation of @voter's relay; @voter may be invalid. Return false to ignore it. */
+/*
+ * Count an operation against the quota of @voter's relay, or as its vote for a refill. @voter need
+ * not be a valid id. Return false if the operation must be ignored.
+ */
 bool pbft_open_allows(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter,
 		      const void *op, u32 len);
-/* May we send another request? @sent is relay[@self].taken including the requests in flight. */
+/*
+ * Does the quota of voter @self allow it to submit another request? @sent is relay[@self].taken
+ * plus its requests that are still in flight.
+ */
 bool pbft_open_may_send(const struct pbft_open_relay_quotas *a, u32 self, u64 sent);
-/* Is a refill due for which @self has not voted? */
+/* Should voter @self vote for a refill now, because one is due and it has not voted yet? */
 bool pbft_open_wants_refill_vote(const struct pbft_open_relay_quotas *a, u32 self);
 
-/* ---- reply_quorum.c: the client -------------------------------------------------------- */
+/* ---- reply_quorum.c: when an open client accepts the voters' replies ------------------- */
 
 /* Each voter's latest reply about one request. */
 struct pbft_open_responses {
@@ -148,17 +179,18 @@ struct pbft_open_responses {
 	struct pbft_open_response {
 		struct pbft_open_challenge challenge;
 		u8 request_status;
-		struct pbft_digest outcome;	/* of status and result */
+		struct pbft_digest outcome;	/* digest of the operation's status and result */
 		/*
 		 * When the reply arrived. It expires after TimeoutMax, so that replies of voters
-		 * that were faulty at different times cannot add up.
+		 * that were faulty at different times cannot add up to a quorum.
 		 */
 		u64 at;
 	} word[PBFT_N_MAX];
 };
 
 /*
- * Both return a voter whose reply has enough support, or -1. PBFT_OPEN_PENDING is never accepted.
+ * Return a voter whose challenge, or whose request status and result, enough voters agree on, or -1
+ * if there is none. The status PBFT_OPEN_PENDING is never accepted.
  */
 int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_responses *h,
 			       u64 now);

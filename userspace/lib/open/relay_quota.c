@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Limits how many requests a relay may submit. Replicas cannot agree on the cost of an operation,
- * so they count requests, and each voter's own clock decides when it votes for a refill.
+ * Limits how many requests each voter's relay may submit for open clients. Replicas cannot agree on
+ * how long an operation takes, so they count requests against a quota. Each voter decides by its
+ * own clock when to vote for refilling the quotas.
  */
 #include "open.h"
 
@@ -15,7 +16,7 @@ struct pbft_open_refill_vote pbft_open_refill_vote(u64 refill)
 
 /* ---- executed identically by all replicas ---------------------------------------------- */
 
-/* Reset the counts in a new epoch, because its voters have other ids. */
+/* Reset the counts in a new epoch, because they are indexed by voter ids, which may change. */
 void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch)
 {
 	if (a->refills && a->epoch != epoch)
@@ -24,10 +25,10 @@ void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch)
 }
 
 /*
- * Count the vote of @voter to refill the relays' quotas. A refill needs a quorum, because that
- * shares a correct voter with each checkpoint's quorum, and such a voter has executed the requests.
- * A voter that has fetched the state instead does not know how long they took. The first refill
- * only turns the limit on, so a single vote is enough for it.
+ * Count the vote of @voter to refill the relays' quotas. A refill needs a quorum, so that it
+ * includes a correct voter from each checkpoint's quorum. Such a voter has executed the requests
+ * and knows how long they took, unlike one that has only fetched the state. The first refill only
+ * turns the limit on, so a single vote is enough for it.
  */
 static void refill_vote(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter,
 			u64 refill)
@@ -55,7 +56,7 @@ bool pbft_open_allows(struct pbft_open_relay_quotas *a, const struct pbft_voters
 	return voter < v->n && a->relay[voter].taken++ - a->relay[voter].base < PBFT_OPEN_QUOTA;
 }
 
-/* ---- a correct relay ------------------------------------------------------------------- */
+/* ---- local decisions of a correct voter's relay ---------------------------------------- */
 
 bool pbft_open_may_send(const struct pbft_open_relay_quotas *a, u32 self, u64 sent)
 {

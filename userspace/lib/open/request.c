@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The digests of a request: for its signature, its id and its proof of work. */
+/* The digests of an open client's request: for its signature, its id and its proof of work. */
 #include "open.h"
 
 bool pbft_is_open_op(const void *op, u32 len)
@@ -14,7 +14,10 @@ struct pbft_digest pbft_open_to_sign(const struct pbft_open_request *r, u32 len)
 	return pbft_labelled("pbft open request v1", (const u8 *)r + from, len - from);
 }
 
-/* The id covers the signature, so that a copy with a forged one cannot take the request's slot. */
+/*
+ * The id covers the signature, so that a copy of a request with a forged signature gets another id,
+ * and cannot make the real request look like a duplicate.
+ */
 struct pbft_digest pbft_open_id(const struct pbft_open_request *r, u32 len)
 {
 	const size_t from = offsetof(struct pbft_open_request, signature);

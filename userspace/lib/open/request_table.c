@@ -18,8 +18,8 @@ static u64 steps_until(const struct pbft_open_table *b, u64 time)
 }
 
 /*
- * Return the difficulty at @time. Each step with less than a quarter of rule->load requests halves
- * the required work.
+ * Return the difficulty of the proof of work at @time, in bits. It falls by one bit for each
+ * interval of rule->step that had less than a quarter of rule->load requests.
  */
 static u32 bits_at(const struct pbft_open_table *b, u64 time)
 {
@@ -51,8 +51,9 @@ static void count(struct pbft_open_table *b, u64 time)
 }
 
 /*
- * Return the proof-of-work challenge for a new request. Its field since is the table's next request
- * number, rounded down so that voters at different batches issue the same challenge.
+ * Return the proof-of-work challenge for a new request. Its @since is the number that the table
+ * gives to the next request, rounded down so that voters at different batches issue the same
+ * challenge.
  */
 struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, u64 time)
 {
@@ -106,7 +107,10 @@ bool pbft_open_admissible(struct pbft_open_table *b, const struct pbft_open_requ
 	       pbft_open_status(b, id, since, &place) == PBFT_OPEN_PENDING;
 }
 
-/* Numbering starts from the time, so that a recreated cluster rejects requests to the old one. */
+/*
+ * Initialize the table. The first request number is derived from @time, so that a cluster that is
+ * created again rejects requests that were made for the old one.
+ */
 static void begin(struct pbft_open_table *b, u64 time)
 {
 	const u64 first = (time / 1000 / b->rule->kept + 1) * b->rule->kept;

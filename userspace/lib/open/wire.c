@@ -17,8 +17,9 @@ int pbft_open_secret(struct pbft_mac_key *k, const u8 own_private[32], const u8 
 }
 
 /*
- * The MAC also covers the query, which names the voter, because a faulty voter may have copied
- * another voter's PublicKey.
+ * Return the digest that an answer's MAC covers. It includes the query, which names the voter,
+ * because the key alone does not identify the voter: a faulty one may have copied another's
+ * PublicKey.
  */
 static struct pbft_digest exchange_digest(const struct pbft_open_answer *a,
 					  const struct pbft_open_question *q)

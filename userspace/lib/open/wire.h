@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The TCP protocol between an open client and a voter's frontend. Each query has one answer. */
+/*
+ * The TCP protocol between an unregistered (open) client and a voter's daemon. The client sends
+ * queries, and each has one answer.
+ */
 #ifndef PBFT_LIB_OPEN_WIRE_H
 #define PBFT_LIB_OPEN_WIRE_H
 
@@ -8,14 +11,14 @@
 
 #define PBFT_OPEN_ASK_MAGIC	"pbftopn1"
 
-/* A request may follow the query. */
+/* A client's query about one request. If @request_len is not 0, the request itself follows. */
 struct pbft_open_question {
 	char magic[8];
 	__le64 cluster;
 	__le32 epoch;
 	__le16 voter;
 	__le16 request_len;
-	u8 reply_key[32];	/* X25519 */
+	u8 reply_key[32];	/* the client's X25519 public key, to authenticate the answer */
 	__le64 since;		/* with @id, identifies the request being queried */
 	u8 id[PBFT_DIGEST_LEN];
 } __packed;
@@ -41,7 +44,10 @@ static inline u32 pbft_open_answer_len(const struct pbft_open_answer *a)
 int pbft_open_secret(struct pbft_mac_key *k, const u8 own_private[32], const u8 peer_public[32]);
 void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question *q,
 		    const struct pbft_mac_key *k);
-/* Verify an untrusted answer. Return 0 with *@word, -EAGAIN if it is incomplete, or -EBADMSG. */
+/*
+ * Verify the untrusted answer @a to the query @q, of which @len bytes have arrived. Return 0 and
+ * fill in *@word, -EAGAIN if the answer is incomplete, or -EBADMSG.
+ */
 int pbft_open_receive(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
 		      const struct pbft_mac_key *k, struct pbft_open_response *word);
 

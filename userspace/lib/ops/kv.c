@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The key-value service's bytes: encoding and bounds-checked decoding.
+ * Encodes the operations of the key-value service, and decodes them with bounds checks.
  *
- * Replicas feed operations from Byzantine clients to pbft_kv_parse(), and every
- * correct replica must reach the same verdict on them: decoding accepts exactly
- * what the encoders produce and nothing else.
+ * Replicas feed operations from Byzantine clients to pbft_kv_parse(), and all correct replicas must
+ * agree on whether they are valid. Decoding therefore accepts exactly what the encoders produce.
  */
 #include <errno.h>
 #include "kv.h"
@@ -42,7 +41,7 @@ int pbft_kv_write_string(struct pbft_kv_writer *w, const void *s, u32 len)
 	return write_bytes(w, s, len);
 }
 
-/* An operation is never longer than what the cluster accepts. */
+/* Return a writer for @out that is limited to PBFT_OP_MAX, the longest acceptable operation. */
 static struct pbft_kv_writer op_writer(void *out, size_t cap)
 {
 	struct pbft_kv_writer w = { out, cap < PBFT_OP_MAX ? cap : PBFT_OP_MAX, 0 };
@@ -50,7 +49,7 @@ static struct pbft_kv_writer op_writer(void *out, size_t cap)
 	return w;
 }
 
-/* NULL is allowed only for an empty field. */
+/* Check that a field has at most @most bytes. @data may be NULL only if the field is empty. */
 static bool field_ok(const void *data, u32 len, u32 most)
 {
 	return (data || !len) && len <= most;

@@ -7,19 +7,20 @@
 
 #include "core/base/types.h"
 
-#define PBFT_FOLLOW_MAGIC	"\0pbftfo\1"	/* 8 bytes, followed by the name of an entry */
+/* Begins the operation of pbft_kv_follow(). These 8 bytes are followed by an entry's name. */
+#define PBFT_FOLLOW_MAGIC	"\0pbftfo\1"
 
-/* A bounds-checked decoded operation; pointers into the operation's bytes. */
+/* A decoded operation whose lengths have been checked. Its pointers point into the encoded one. */
 struct pbft_kv_parsed {
 	u8 op;
-	/* LIST: key is the prefix; ECHO: value is the payload */
+	/* For LIST, @key is the prefix. For ECHO, @value is the payload. */
 	const u8 *key, *old, *value, *from;
 	u32 klen, olen, vlen, flen;
 	bool have_old;
-	u32 limit;		/* LIST; ECHO: reply_len */
+	u32 limit;		/* for LIST, the most entries; for ECHO, the reply's length */
 };
 
-/* Return 0 or -EBADMSG: unknown opcode, field out of range, bytes left over. */
+/* Decode @op. Return 0, or -EBADMSG for an unknown opcode, an invalid field or trailing bytes. */
 int pbft_kv_parse(struct pbft_kv_parsed *p, const void *op, u32 len);
 
 /* Writes the service's results. The functions return 0 or -EMSGSIZE. */

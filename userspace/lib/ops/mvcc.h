@@ -12,35 +12,41 @@
 
 #define MVCC_MAGIC	8	/* the first byte of every operation and result */
 
-/* The second byte. PBFT_MVCC_COMPACT to PBFT_MVCC_STATUS are opcodes too. */
+/*
+ * The second byte of an operation. The values PBFT_MVCC_COMPACT to PBFT_MVCC_STATUS of the public
+ * API are valid there too.
+ */
 enum mvcc_opcode {
 	MVCC_OP_REQUESTS = 16,	/* one or more of RANGE, PUT, DELETE and TXN */
-	MVCC_OP_UPLOAD,		/* a piece of a large request */
+	/* Upload a piece of a request that is too large for one operation. */
+	MVCC_OP_UPLOAD,
 	MVCC_OP_COMMIT,		/* execute the uploaded request */
-	MVCC_OP_PAGE,		/* continue a range at its position */
-	MVCC_OP_VALUE,		/* a piece of a large value */
+	MVCC_OP_PAGE,		/* read the next page of a range's results */
+	MVCC_OP_VALUE,		/* read a piece of a large value */
 	MVCC_OP_EVENTS,
 };
 
-/* Result codes beside enum pbft_mvcc_error. The client library repeats the request after them. */
+/* Result codes in addition to enum pbft_mvcc_error. On these the client library retries. */
 #define MVCC_BUSY	64	/* the batch has used up its budget of work */
 #define MVCC_NO_UPLOAD	65	/* the upload has expired */
 
 #define MVCC_PIECE	(56 * 1024)	/* bytes of a piece of a value or an upload */
 #define MVCC_UPLOADS	4		/* concurrent uploads per client */
 #define MVCC_PACK_MAX	64		/* requests in one MVCC_OP_REQUESTS */
-/* A longer bound of a range is equivalent to its first MVCC_BOUND_MAX bytes. */
+/* Range bounds are cut to this length. No key is as long, so the cut does not change the range. */
 #define MVCC_BOUND_MAX	(PBFT_MVCC_KEY_MAX + 1)
 
-/* The flags of a range that the service gets. The client sorts. */
+/* The flags of a range request that are sent to the service. Sorting is left to the client. */
 #define MVCC_RANGE_FLAGS	(PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY | PBFT_MVCC_NO_COUNT)
-#define MVCC_NO_WAIT	(1u << 7)	/* a flag of MVCC_OP_EVENTS, beside PBFT_MVCC_PREV_KV */
+/* A flag of MVCC_OP_EVENTS, like PBFT_MVCC_PREV_KV: answer at once even if there is no event. */
+#define MVCC_NO_WAIT	(1u << 7)
 
-/* How a page of a range ends. */
+/* The results of a range request come in pages. This tells whether another page follows. */
 enum mvcc_page_end {
 	MVCC_PAGE_LAST,
 	MVCC_PAGE_MORE,		/* the page ends with the key at which the range continues */
-	MVCC_PAGE_UNREAD,	/* the result had no space, so the page has no further field */
+	/* The result had no space left for this range, so it was not read. */
+	MVCC_PAGE_UNREAD,
 };
 
 /* An event's position in the history. The state "at" a position includes all earlier events. */
@@ -61,7 +67,7 @@ static inline int mvcc_cmp(struct pbft_slice a, struct pbft_slice b)
 	return (len ? memcmp(a.data, b.data, len) : 0) ?: (a.len > b.len) - (a.len < b.len);
 }
 
-/* See pbft_mvcc_prefix() for the meaning of @end. */
+/* A range of keys. See pbft_mvcc_prefix() for the meaning of @end. */
 struct mvcc_range {
 	struct pbft_slice key, end;
 };
@@ -104,7 +110,7 @@ static inline struct pbft_slice mvcc_get_bytes(struct mvcc_reader *r, size_t len
 	return s;
 }
 
-/* Numbers are little endian, and have @size bytes. */
+/* Read a little-endian number of @size bytes. */
 static inline u64 mvcc_get(struct mvcc_reader *r, size_t size)
 {
 	const struct pbft_slice s = mvcc_get_bytes(r, size);

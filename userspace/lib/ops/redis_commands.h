@@ -19,8 +19,8 @@
 
 #define PBFT_REDIS_OP		7
 #define PBFT_REDIS_RESP3	1
-#define PBFT_REDIS_ATOMIC	2	/* all commands or, with status PBFT_REFUSED, none */
-#define PBFT_REDIS_MARK		16	/* bytes */
+#define PBFT_REDIS_ATOMIC	2	/* execute all commands, or none and return PBFT_REFUSED */
+#define PBFT_REDIS_MARK		16	/* bytes of the checksum that WATCH returns for a key */
 #define PBFT_REDIS_KEY_MAX	240	/* bytes of a key, or of a field of a hash */
 #define PBFT_REDIS_RESULT_HEAD	5
 

@@ -53,7 +53,7 @@ struct json_object *status_json(const struct pbft_nl_status *st)
 {
 	struct json_object *o = json_object_new_object();
 
-	/* the keys are the fields of the core's struct pbft_status */
+	/* The JSON keys are named after the fields of the core's struct pbft_status. */
 	put_string(o, "name", st->name);
 	put_u64(o, "self", st->self);
 	put_string(o, "state", pbft_nl_state_name(st->state));

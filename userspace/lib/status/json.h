@@ -8,7 +8,7 @@
 #include "lib/cli/cli.h"
 
 struct flag_name {
-	u32 flag;		/* 0: the end */
+	u32 flag;		/* 0 ends the list */
 	const char *name;	/* in text output */
 	const char *key;	/* in JSON */
 };
@@ -17,7 +17,7 @@ extern const struct flag_name status_flags[], journal_flags[];
 
 struct json_object *status_json(const struct pbft_nl_status *st);
 struct json_object *counters_json(const struct pbft_nl_counters *cs);
-/* The status, the reason for a stall, the journal and the counters. */
+/* Return a replica's status, the reason for any stall, its journal and its counters as JSON. */
 struct json_object *replica_json(const struct pbft_nl_instance *in,
 				 const struct pbft_diagnosis *why);
 

@@ -10,7 +10,7 @@ struct pbft_bytes {
 	u64 len, cap;
 };
 
-/* All return 0 or -ENOMEM. */
+/* Append bytes or a little-endian number to @b. Return 0 or -ENOMEM. */
 int pbft_bytes_add(struct pbft_bytes *b, const void *data, u64 len);
 int pbft_bytes_le32(struct pbft_bytes *b, u32 v);
 int pbft_bytes_le64(struct pbft_bytes *b, u64 v);

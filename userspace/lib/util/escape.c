@@ -5,7 +5,7 @@
 #include "escape.h"
 #include "text.h"
 
-/* @len is the length of the UTF-8 encoding of @c. */
+/* Is the code point @c, whose UTF-8 encoding has @len bytes, safe to print? */
 static bool is_printable(u32 c, size_t len)
 {
 	if (len == 1)

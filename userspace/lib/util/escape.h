@@ -15,7 +15,10 @@
  */
 char *pbft_escape(char *out, size_t size, const void *bytes, size_t len);
 
-/* The start of a key or a value, for "%s" in a message; valid in the enclosing block. */
+/*
+ * Escape up to about 1 KB of a key or value for a message. The string is valid in the enclosing
+ * block.
+ */
 #define pbft_escaped(bytes, len)	pbft_escape((char[1028]) { 0 }, 1028, bytes, len)
 
 #endif /* PBFT_LIB_UTIL_ESCAPE_H */

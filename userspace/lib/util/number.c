@@ -62,7 +62,10 @@ static const struct {
 	{ "ns", 1ull },
 };
 
-/* Convert a decimal fraction of @unit to ns. Fail without digits, or below a nanosecond. */
+/*
+ * Convert @text, the digits after a decimal point, to ns as a fraction of @unit. Fail if there is
+ * no digit, or if the value is not a whole number of nanoseconds.
+ */
 static bool fraction(u64 *ns, const char *text, u64 unit)
 {
 	*ns = 0;

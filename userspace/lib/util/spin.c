@@ -7,7 +7,7 @@
 
 #define SPAN_FIRST	10000ull
 #define SPAN_LEAST	5000
-/* A longer gap between two polls means that another program had the CPU. */
+/* If more ns than this pass between two polls, another program must have had the CPU. */
 #define GAP_MOST	200000
 #define PAUSE		1000000000
 

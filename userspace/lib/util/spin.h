@@ -10,7 +10,7 @@
 struct pbft_spin {
 	u64 limit;		/* the longest spin; 0: never spin */
 	u64 span;		/* duration of the next spin */
-	u64 idle_since;		/* 0: the daemon is working */
+	u64 idle_since;		/* when the daemon ran out of work; 0: it is working */
 	u64 polled_at;		/* time of the last poll */
 	u64 not_before;		/* no spinning before then, because the CPU was contended */
 };

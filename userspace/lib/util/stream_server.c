@@ -22,7 +22,10 @@ static void end(struct pbft_server *s, struct pbft_connection *c)
 {
 	if (c->fd < 0)
 		return;
-	/* Remove it from epoll explicitly, because a child may have a copy of the descriptor. */
+	/*
+	 * Remove the socket from epoll explicitly. close() does not do that while a child process
+	 * has a copy of the descriptor.
+	 */
 	watch(s, EPOLL_CTL_DEL, c->fd, 0, c);
 	close(c->fd);
 	free(c->in);
@@ -30,7 +33,7 @@ static void end(struct pbft_server *s, struct pbft_connection *c)
 	*c = (struct pbft_connection){ .fd = -1 };
 }
 
-/* Leave the closing to the next poll, because the caller may still use the request. */
+/* Shut @c down, but let the next poll free it, because the caller may still use its request. */
 static void abort_connection(struct pbft_connection *c)
 {
 	shutdown(c->fd, SHUT_RDWR);

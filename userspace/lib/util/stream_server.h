@@ -6,7 +6,7 @@
 #include <linux/types.h>
 #include <sys/socket.h>
 
-/* A further connection evicts the one that has been idle longest. */
+/* Most open connections. One more evicts the connection that has been idle longest. */
 #define PBFT_CONNECTIONS	32
 
 struct pbft_connection {
@@ -14,12 +14,12 @@ struct pbft_connection {
 	u8 *in, *out;
 	size_t in_len, out_len;
 	u64 active;
-	bool listens;		/* it subscribes to events, and is evicted last */
-	bool ends;		/* close it once all output is sent */
+	bool listens;		/* the peer has subscribed to events, so evict it last */
+	bool ends;		/* close the connection once all output is sent */
 };
 
 struct pbft_server {
-	/* Return how many bytes at the start of c->in were consumed, or 0 if more are needed. */
+	/* Handle a request at the start of c->in. Return its length, or 0 if it is incomplete. */
 	size_t (*request)(struct pbft_server *s, struct pbft_connection *c);
 	size_t request_max;
 	int listener;
@@ -27,13 +27,16 @@ struct pbft_server {
 	struct pbft_connection connection[PBFT_CONNECTIONS];
 };
 
-/* The caller sets the first three members. Return 0, or -errno after closing the listener. */
+/*
+ * Start serving. The caller has set @request, @request_max and @listener. Return 0, or -errno after
+ * closing the listener.
+ */
 int pbft_server_open(struct pbft_server *s);
 /* Like pbft_server_open(), but first create a TCP listener at @at. */
 int pbft_server_listen(struct pbft_server *s, const struct sockaddr_storage *at);
 void pbft_server_close(struct pbft_server *s);
 void pbft_server_poll(struct pbft_server *s);
-/* A connection whose peer does not read its output is closed. */
+/* Queue @data for @c. The connection is closed if its peer leaves too much output unread. */
 void pbft_server_send(struct pbft_server *s, struct pbft_connection *c, const void *data,
 		      size_t len);
 

@@ -5,8 +5,6 @@
 
 #include "text.h"
 
-/* ---- encodings ------------------------------------------------------------ */
-
 static u8 *put_utf8(u8 *out, u32 c)
 {
 	if (c < 0x80) {
@@ -57,7 +55,9 @@ static u8 *from_utf16(u8 *out, const u8 *p, size_t len, bool big)
 	return out;
 }
 
-/* Guess whether a file without a byte-order mark is UTF-16: every other byte is mostly 0. */
+/*
+ * Guess whether a file without a byte-order mark is UTF-16, in which every other byte is mostly 0.
+ */
 static bool like_utf16(const u8 *p, size_t len)
 {
 	size_t i, zeros[2] = { 0 };
@@ -71,8 +71,8 @@ static bool like_utf16(const u8 *p, size_t len)
 	if (zeros[!big] <= len / 4 || zeros[big] > len / 32)
 		return false;
 	/*
-	 * Values of records may be 16-bit numbers and look like UTF-16. In that case the tabs and
-	 * newlines between them are not 16-bit characters.
+	 * A file of records whose values are 16-bit binary numbers also has that pattern. Tell it
+	 * apart by its tabs and newlines, which are single bytes and not 16-bit characters.
 	 */
 	for (i = 0; i < len; i++)
 		if ((p[i] == '\t' || p[i] == '\n') && (i % 2 != big || p[i ^ 1]))
@@ -103,14 +103,12 @@ const char *pbft_text_utf8(u8 **data, size_t *len)
 	if (!out)
 		return "is UTF-16, and there is no memory to read it";
 	end = from_utf16(out, p + 2, *len - 2, big);
-	explicit_bzero(p, *len);	/* it may be a key */
+	explicit_bzero(p, *len);	/* the text may be a private key */
 	free(p);
 	*data = out;
 	*len = end ? end - out : 0;
 	return end ? NULL : "begins as UTF-16, but is damaged: save it as UTF-8";
 }
-
-/* ---- lines ------------------------------------------------------------------- */
 
 enum pbft_line_ends pbft_text_line_ends(const u8 *data, size_t len)
 {
@@ -143,8 +141,6 @@ void pbft_text_unify_lines(u8 *data, size_t *len, enum pbft_line_ends ends)
 	*len = n;
 }
 
-/* ---- characters ---------------------------------------------------------------- */
-
 u32 pbft_text_char(const u8 *p, size_t left, size_t *len)
 {
 	static const u32 least[] = { 0, 0, 0x80, 0x800, 0x10000 };
@@ -171,7 +167,7 @@ static bool is_blank(u32 c)
 	       c == 0x205f || c == 0x3000;
 }
 
-/* Soft hyphen, zero-width blanks and joiners, marks of direction, byte-order mark. */
+/* Is @c a soft hyphen, a zero-width space or joiner, a direction mark or a byte-order mark? */
 static bool is_zero_width(u32 c)
 {
 	return c == 0xad || (c >= 0x200b && c <= 0x200f) || (c >= 0x202a && c <= 0x202e) ||
@@ -199,7 +195,7 @@ void pbft_text_normalize(char *text)
 			out += len;
 		}
 	}
-	/* Erase the tail, which may hold part of a key. */
+	/* The text has shrunk, so erase what is left behind its end, which may be part of a key. */
 	explicit_bzero(out, text + (end - (const u8 *)text) - out);
 }
 

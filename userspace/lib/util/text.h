@@ -24,7 +24,7 @@ enum pbft_line_ends {
 };
 
 enum pbft_line_ends pbft_text_line_ends(const u8 *data, size_t len);
-/* Make every CRLF, or every CR, an LF. */
+/* Convert the line ends in @data to LF, if @ends says that they are CRLF or CR. */
 void pbft_text_unify_lines(u8 *data, size_t *len, enum pbft_line_ends ends);
 
 /*
@@ -37,7 +37,7 @@ bool pbft_text_trim(const u8 **text, u32 *len);
 /* Decode the character at @p and set *@len to its length. An invalid byte counts as a character. */
 u32 pbft_text_char(const u8 *p, size_t left, size_t *len);
 bool pbft_text_is_utf8(const u8 *data, size_t len);
-/* The first character of @len bytes that is not ASCII, or 0. */
+/* Return the code point of the first non-ASCII character in the @len bytes of @text, or 0. */
 u32 pbft_text_non_ascii(const char *text, size_t len);
 
 #endif /* PBFT_LIB_UTIL_TEXT_H */

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A time budget that limits open clients to a share of a thread's time. */
+/* A time budget that limits work for unregistered clients to a share of a thread's time. */
 #ifndef PBFT_LIB_UTIL_TIME_BUDGET_H
 #define PBFT_LIB_UTIL_TIME_BUDGET_H
 
 #include "clock.h"
 
-#define PBFT_BUDGET_RATIO	8		/* the budget is one part in this many */
+#define PBFT_BUDGET_RATIO	8		/* the work may take 1/8 of the time */
 #define PBFT_BUDGET_SPAN	NSEC_PER_SEC	/* the span over which usage is averaged */
 /*
- * Limit on how far the budget can be overdrawn, because a daemon that was suspended was not working
- * all that time.
+ * The longest time for which the budget can hold work back. Without this limit, a daemon that was
+ * suspended in the middle of such work would be charged for the whole suspension.
  */
 #define PBFT_BUDGET_DEBT_MAX	(600 * NSEC_PER_SEC)
 

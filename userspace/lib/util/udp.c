@@ -24,8 +24,8 @@
 
 #define SEGMENTS_MAX	64	/* datagrams per packet: the kernel's UDP_MAX_SEGMENTS */
 #define PACKET_MAX	65000	/* bytes per packet, so that it stays below 64 KiB with headers */
-#define LOOK_BACK	8	/* recent packets that a datagram may be added to */
-#define HOLD		65536	/* datagrams after which GSO is tried again */
+#define LOOK_BACK	8	/* how many recent packets are searched for one to append to */
+#define HOLD		65536	/* after a refusal, GSO is tried again after this many datagrams */
 
 #define RX_GRO		16	/* GRO packets per recvmmsg() */
 #define GRO_SIZE	65536	/* the largest GRO packet, in bytes */
@@ -167,7 +167,10 @@ static void build_msghdrs(struct pbft_udp_tx *tx)
 	}
 }
 
-/* Return how many were sent. If not all were, errno has the error of the next one. */
+/*
+ * Send @count messages, and return how many were sent. If not all were, errno has the error of the
+ * first unsent one.
+ */
 static u32 push(struct pbft_udp_tx *tx, struct mmsghdr *msg, u32 count)
 {
 	struct pollfd pfd = { .fd = tx->fd, .events = POLLOUT };
@@ -255,7 +258,7 @@ void pbft_udp_tx_send(struct pbft_udp_tx *tx)
 			tx->stats.errors += tx->packet[done].count;
 		done++;
 		if (err == EAGAIN && tx->wait_ms)
-			break;	/* waited long enough already */
+			break;	/* the socket has stayed full for wait_ms, so drop the rest */
 	}
 	for (; done < tx->packets; done++)
 		tx->stats.errors += tx->packet[done].count;

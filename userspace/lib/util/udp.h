@@ -18,7 +18,8 @@
 
 struct pbft_udp_stats {
 	u64 calls;		/* system calls */
-	u64 packets;		/* passed to or from the kernel */
+	/* Packets passed to or from the kernel; each has one or more datagrams. */
+	u64 packets;
 	u64 datagrams, bytes;
 	u64 errors;		/* datagrams the socket did not take */
 	u64 refused;		/* GSO packets that had to be sent as single datagrams */
@@ -34,7 +35,7 @@ union pbft_udp_addr {
 
 struct pbft_udp_datagram {
 	struct iovec part[2];
-	u32 next;		/* the next one of its packet */
+	u32 next;		/* index of the next datagram in the same packet */
 };
 
 /* One or more datagrams to one address. All have @size bytes, but the last may be shorter. */
@@ -50,9 +51,12 @@ struct pbft_udp_tx {
 	int fd;
 	int wait_ms;		/* how long to wait if the socket is full */
 	bool gso;		/* the kernel supports segmentation */
-	u32 hold;		/* datagrams to send without GSO after a refusal */
+	/*
+	 * After the kernel has refused a GSO packet: how many more datagrams to send without GSO.
+	 */
+	u32 hold;
 	u32 room;		/* most datagrams in a batch */
-	u32 count, packets;	/* in the current batch */
+	u32 count, packets;	/* datagrams and packets in the current batch */
 	struct pbft_udp_datagram *datagram;
 	struct pbft_udp_packet *packet;
 	struct mmsghdr *msg;
@@ -95,7 +99,7 @@ void pbft_udp_tx_send(struct pbft_udp_tx *tx);
 
 struct pbft_udp_rx {
 	int fd;
-	bool gro;		/* packets of several datagrams may come */
+	bool gro;		/* UDP_GRO is on, so a packet may hold several datagrams */
 	u32 room;		/* most packets per call */
 	u32 used;		/* packets received by the last call */
 	u32 mtu, size;
@@ -123,8 +127,8 @@ int pbft_udp_rx_init(struct pbft_udp_rx *rx, int fd, u32 room, u32 mtu,
 void pbft_udp_rx_free(struct pbft_udp_rx *rx);
 
 /*
- * One datagram: 8-byte aligned, valid and writable during the call. @data is NULL for one
- * longer than the MTU.
+ * Called for each received datagram. @data is 8-byte aligned, and is valid and writable during the
+ * call. It is NULL if the datagram was longer than the MTU.
  */
 typedef void (*pbft_udp_fn)(void *arg, void *data, u32 len,
 			    const union pbft_udp_addr *from, socklen_t from_len);
