@@ -5,7 +5,7 @@
 #include "client_priv.h"
 #include "lib/health/query.h"
 
-#define OPERATIONS	128	/* operations that are audited; later ones are ignored */
+#define OPERATIONS	128	/* most operations in an audit; later ones are ignored */
 #define LATE_NS		(200 * NSEC_PER_MSEC)
 
 struct audit {
@@ -51,7 +51,10 @@ void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
 	struct audited *op;
 	struct vote *v;
 
-	/* A Byzantine replica must not fill the table with operations that were never sent. */
+	/*
+	 * Ignore replies to operations that we never sent, with which a Byzantine replica could
+	 * fill the table.
+	 */
 	if ((m->status != PBFT_ST_OK && m->status != PBFT_ST_APP_ERROR) ||
 	    le64_to_cpu(m->session) != c->session ||
 	    le64_to_cpu(m->t) > (read ? c->last_read : c->last_sent_t - c->t_offset))
@@ -72,7 +75,10 @@ void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
 	c->audit->malformed |= (u64)!pbft_digest_eq(&real, &v->digest) << head->sender;
 }
 
-/* Do both @v and @w claim to be the result in the state after batch @seq? */
+/*
+ * Must the replies @v and @w have the same result if both replicas are correct? For a read, they
+ * must if both are valid in the state after batch @seq.
+ */
 static bool comparable(const struct audited *op, const struct vote *v, const struct vote *w,
 		       u64 seq)
 {
@@ -80,7 +86,9 @@ static bool comparable(const struct audited *op, const struct vote *v, const str
 		return false;
 	if (op->type == PBFT_READ_REPLY)
 		return w->since <= seq && seq <= w->seq;
-	/* In one view, a sequence number has one batch, even if it is not committed yet. */
+	/*
+	 * Tentative replies are comparable too if they are for the same view and sequence number.
+	 */
 	return (!v->tentative && !w->tentative) || (v->view == w->view && v->seq == w->seq);
 }
 
@@ -125,7 +133,10 @@ void pbft_audit_end(struct pbft_client *c, struct pbft_audit_result *result)
 
 			result->compared[id] += wrong >= 0;
 			result->wrong[id] += wrong > 0;
-			/* One read may have seen a tentative batch that was then rolled back. */
+			/*
+			 * Excuse one wrong read, which may have seen a tentative batch that was
+			 * rolled back.
+			 */
 			if (wrong > 0 && (op->type == PBFT_REPLY || ++wrong_reads[id] > 1))
 				result->proven |= BIT_ULL(id);
 		}

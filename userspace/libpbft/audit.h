@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * For pbftctl doctor: a client normally drops the replies that come after an operation is decided.
- * An audited client compares them all, and finds the replicas that contradict a proven result.
+ * Finds replicas that send wrong results, for pbftctl doctor. A client normally drops the replies
+ * that arrive after it has accepted a result. During an audit it compares all replies with the
+ * result that enough replicas agree on.
  */
 #ifndef PBFT_LIBPBFT_AUDIT_H
 #define PBFT_LIBPBFT_AUDIT_H
@@ -10,13 +11,14 @@
 #include "core/base/types.h"
 
 struct pbft_audit_result {
-	u32 compared[PBFT_N_MAX];	/* replies that were compared with a proven result */
-	/* Those of the compared replies that contradict the result. */
+	/* Per replica: how many of its replies could be compared with an agreed result. */
+	u32 compared[PBFT_N_MAX];
+	/* Per replica: how many of those replies contradict the agreed result. */
 	u32 wrong[PBFT_N_MAX];
-	u64 proven;			/* replicas that are proven to have answered wrongly */
+	u64 proven;			/* bitmap of the replicas that certainly answered wrongly */
 };
 
-/* Return 0 or -ENOMEM. With @ordered, the client orders all its reads. */
+/* Start an audit. If @ordered is set, reads are ordered like writes. Return 0 or -ENOMEM. */
 int pbft_audit_begin(struct pbft_client *c, bool ordered);
 /* Wait briefly for late replies, and add the findings to @result. */
 void pbft_audit_end(struct pbft_client *c, struct pbft_audit_result *result);

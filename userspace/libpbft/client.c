@@ -12,8 +12,6 @@ _Static_assert((int)PBFT_LOGGED == PBFT_ST_LOGGED, "LOGGED is passed to the call
 _Static_assert(PBFT_FIRST_CLIENT_ID == PBFT_CLIENT_ID_MIN && PBFT_LAST_CLIENT_ID == PBFT_CLIENT_ID_MAX,
 	       "the public range of client ids must match the core's");
 
-/* ---- opening -------------------------------------------------------- */
-
 static int open_peer(struct pbft_client *c, u32 i, const u8 private_key[32])
 {
 	const struct pbft_node *node = &c->cluster->replicas[i];
@@ -170,7 +168,7 @@ void pbft_client_end(struct pbft_client *c, int err)
 {
 	u64 t;
 
-	c->stale = true;	/* no more submissions from the callbacks */
+	c->stale = true;	/* keeps the callbacks below from submitting more */
 	pbft_client_read_end(c, err);
 	for (t = c->oldest; t < c->next_t; t++) {
 		struct slot *s = slot_of(c, t);
@@ -209,7 +207,7 @@ void pbft_client_free(struct pbft_client *c)
 
 /*
  * A callback may close a client that the transport's event loop still uses. In that case the client
- * is only put on a list here, and the loop frees it afterwards.
+ * is only put on the list t->closed here, and the event loop frees it afterwards.
  */
 void pbft_client_close(struct pbft_client *c)
 {
@@ -224,8 +222,6 @@ void pbft_client_close(struct pbft_client *c)
 	if (!t->calling)
 		pbft_transport_sweep(t);
 }
-
-/* ---- operations ----------------------------------------------------- */
 
 static void queue(struct pbft_client *c, struct slot *s)
 {
@@ -247,7 +243,7 @@ struct slot *pbft_client_new_request(struct pbft_client *c, enum slot_kind kind,
 {
 	struct slot *s = slot_of(c, c->next_t);
 
-	/* When called from a callback, the send batch may still point into this slot. */
+	/* If we are called from a callback, queued datagrams may still point into this slot. */
 	pbft_client_flush_slot(c, s);
 	if (!bytes_reserve(&s->msg, sizeof(struct pbft_request) + len + c->n * PBFT_MAC_LEN))
 		return NULL;
@@ -264,7 +260,10 @@ static void take_index(struct pbft_client *c)
 	c->undecided |= BIT_ULL(c->next_op++ % PBFT_CLIENT_WINDOW);
 }
 
-/* Give an operation a slot of its own. The packer must not hold an earlier queued operation. */
+/*
+ * Put an operation into a request of its own. No earlier operation may still be queued in the
+ * packer, because this one would overtake it.
+ */
 static struct slot *enqueue_alone(struct pbft_client *c, const void *op, u32 len,
 				  const struct callback *callback)
 {
@@ -328,7 +327,10 @@ int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
 	return err;
 }
 
-/* An append is not packed, because LOGGED and the ticket apply to a whole request. */
+/*
+ * An append completes when the replicas reply LOGGED, which means that its order is final. It
+ * always gets a request of its own, because that reply and the ticket apply to a whole request.
+ */
 int pbft_client_append(struct pbft_client *c, const void *op, u32 len, u64 timeout,
 		       pbft_done_fn done, void *arg, u64 *ticket)
 {
@@ -401,8 +403,9 @@ void pbft_client_call_back(struct pbft_client *c, struct callback *callback, int
 }
 
 /*
- * Complete a decided operation. Its slot is freed before the callback runs, so that the
- * callback can submit the next operation. An operation that has timed out is not decided.
+ * Complete the request in slot @s. The slot is freed before the callback runs, so that the callback
+ * can submit the next operation. After -ETIMEDOUT the slot stays in use, because the request is
+ * retransmitted until it has a result.
  */
 void pbft_slot_finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 		      const void *result, u32 len)
@@ -427,8 +430,6 @@ void pbft_slot_finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 		c->stats.completed++;
 	pbft_client_call_back(c, &s->callback, err, status, result, len);
 }
-
-/* ---- the event loop ------------------------------------------------- */
 
 int pbft_client_fd(const struct pbft_client *c)
 {

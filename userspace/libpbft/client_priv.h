@@ -2,10 +2,10 @@
 /*
  * Internal structures of a client and its transport.
  *
- * Request t of the session occupies slot t % PBFT_CLIENT_WINDOW from its submission until it
- * is decided. The slot holds the REQUEST and the replies. Its buffers are kept and only grow,
- * so that nothing is allocated in steady state. pbft_client_result() reopens a slot, and moves
- * oldest and first_unsent back to it.
+ * Request t of the session occupies slot t % PBFT_CLIENT_WINDOW from its submission until it is
+ * decided, which means that enough replicas agree on its result. The slot holds the REQUEST and the
+ * replies. Its buffers are kept and only grow, so that nothing is allocated in steady state.
+ * pbft_client_result() reopens a slot, and moves oldest and first_unsent back to it.
  *
  *	oldest <= first_unsent <= next_t <= oldest + PBFT_CLIENT_WINDOW
  *
@@ -29,14 +29,15 @@
 #include "lib/crypto/link.h"
 #include "lib/util/udp.h"
 
-#define TX_FRAGS	16	/* different fragments in one batch of datagrams */
-/* How long a replica that failed to send a full result is not chosen to send one again. */
+#define TX_FRAGS	16	/* most distinct fragments in one batch of outgoing datagrams */
+/* After a replica has failed to send a full result, it is not asked for one for this long. */
 #define AVOID_NS	(5 * NSEC_PER_SEC)
-#define PBFT_TRANSPORT_ALONE	(1u << 31)	/* for one client, without GRO */
-#define PBFT_CLIENT_READS	16	/* outstanding unordered reads */
-/* Outstanding ordered operations and reads together. */
+/* A flag of pbft_transport_create(): the transport serves only one client, and does not use GRO. */
+#define PBFT_TRANSPORT_ALONE	(1u << 31)
+#define PBFT_CLIENT_READS	16	/* most outstanding unordered reads */
+/* The most outstanding operations, counting both ordered ones and unordered reads. */
 #define PBFT_CLIENT_OWED	(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS)
-#define BODIES		2	/* contradicting results kept for one operation */
+#define BODIES		2	/* most different full results that are kept for one operation */
 
 struct bytes {
 	u8 *data;
@@ -47,15 +48,18 @@ struct bytes {
 struct vote {
 	bool given;
 	bool tentative;
-	u64 received_at;		/* when it was last received */
+	u64 received_at;		/* when this reply last arrived */
 	u8 status;
 	u64 view;
 	u64 seq;
-	u64 since;		/* READ-REPLY: the result was the same from this batch to @seq */
+	/* In a READ-REPLY, the result was unchanged from this batch to batch @seq. */
+	u64 since;
 	struct pbft_digest digest;
 };
 
-/* A result in full, checked against its digest. */
+/*
+ * A full result from a reply, as opposed to only its digest. It has been checked against @digest.
+ */
 struct body {
 	bool used;
 	u8 sender;
@@ -73,13 +77,16 @@ enum slot_state {
 enum slot_kind {
 	SLOT_OPERATION,	/* one of the program's operations, with its callback */
 	SLOT_PACKED,
-	SLOT_DEFERRED,	/* fetches a result that did not fit into that of a packed request */
+	/*
+	 * Fetches a result that was too large for the reply to the packed request that produced it.
+	 */
+	SLOT_DEFERRED,
 	SLOT_QUERY,	/* asks whether the cluster supports packed operations */
 };
 
 struct callback {
 	bool owed;		/* the callback has not run yet */
-	u64 expires;		/* 0: never */
+	u64 expires;		/* when the operation times out; 0: never */
 	pbft_done_fn done;
 	void *arg;
 };
@@ -88,24 +95,32 @@ struct slot {
 	u64 t;
 	u8 state;		/* enum slot_state */
 	u8 kind;		/* enum slot_kind */
-	bool to_all;		/* retransmitted: every replica gets it and answers in full */
-	bool waits;		/* a read that the replicas may hold back */
-	bool measures;		/* a read that was sent to all replicas, and does not wait */
+	/*
+	 * Set on retransmission: send the request to all replicas, and ask each for the full
+	 * result.
+	 */
+	bool to_all;
+	bool waits;		/* a long poll: replicas may delay the reply until it changes */
+	bool measures;		/* this read is used to measure the round-trip time */
 	bool sealed;		/* its authenticator is up to date */
-	u64 batch;		/* the send batch that may refer to this message */
+	/* The transport's batch of outgoing datagrams that may still point into @msg. */
+	u64 batch;
 	/* The replica that is to send the full result, or PBFT_REPLIER_ALL. */
 	u8 replier;
 	struct bytes msg;	/* the REQUEST; len counts header and body */
 	u64 first_sent, last_sent;
 	u64 resend_at;
-	/* The last batch known to have skipped this request as out of order. */
+	/*
+	 * The sequence number of the last batch that skipped this request because an earlier
+	 * request of the session was missing.
+	 */
 	u64 out_of_order;
-	u64 asked;		/* a read: the replicas that it was sent to */
-	u64 op;			/* the number of its first ordered operation */
-	u64 parts;		/* SLOT_PACKED: a bitmap of its operations in the packer */
+	u64 asked;		/* for a read, the bitmap of the replicas it was sent to */
+	u64 op;			/* the number of the first of the program's operations in it */
+	u64 parts;		/* for SLOT_PACKED, the bitmap of its operations (pack.h) */
 	struct callback callback;
 	struct body body[BODIES];
-	struct vote *votes;	/* by replica */
+	struct vote *votes;	/* each replica's reply, indexed by replica id */
 };
 
 struct rx_key {
@@ -115,17 +130,21 @@ struct rx_key {
 
 struct peer {
 	struct pbft_mac_key tx;
-	struct rx_key rx[2];	/* [0]: of the latest generation, [1]: of the one before */
+	/*
+	 * Keys for verifying its messages: [0] of its latest key generation, [1] of the one before.
+	 */
+	struct rx_key rx[2];
 	u64 rx_old_until;
-	struct pbft_link link;	/* with encryption */
+	struct pbft_link link;	/* used only if the cluster encrypts */
 	u8 shared[32];
 	u8 public_key[32];
 	u64 view;		/* the view that it last reported */
 	u64 view_at;		/* when it reported that view; 0: never */
 	u64 seen_at;		/* when its last message arrived, whether verified or not */
-	u64 avoid_until;	/* do not choose it as replier until then; 0: it has not failed */
+	/* Do not ask it for full results until this time; 0: it has not failed to send one. */
+	u64 avoid_until;
 	bool heard;
-	u64 asked;		/* time of the first unanswered HELLO; 0: none */
+	u64 asked;		/* when we sent the first HELLO that it has not answered, or 0 */
 	struct pbft_reasm reasm;
 };
 
@@ -142,11 +161,14 @@ struct fragment_owner {
 
 /* State with which a transport follows membership changes from epoch to epoch. */
 struct follow {
-	/* The file of a later epoch than the program's; NULL: none yet. */
+	/*
+	 * The configuration of the latest epoch, or NULL while that is the one that the program
+	 * opened.
+	 */
 	struct pbft_cluster *cluster;
-	u64 since;		/* since when replies are overdue; 0: they are not */
+	u64 since;		/* since when the clients have waited without a result, or 0 */
 	u64 ask_at, check_at;
-	u32 turn;		/* rotates through the voters that are queried */
+	u32 turn;		/* selects the voters that are asked next whether the epoch ended */
 	struct pbft_cert_fetch ask;
 };
 
@@ -156,14 +178,17 @@ struct fork_guard {
 	bool lost;		/* another process has used the transport */
 };
 
-/* The id under which a client shares its key with other processes. See subclient.c. */
+/*
+ * Processes that share a client key each use an id of their own, a sub-client, which they lease
+ * from the replicas. This is the state of that id. See subclient.c.
+ */
 struct subclient {
 	bool enabled;		/* if false, the client uses its registered id without a lease */
-	bool locked;		/* it has this machine's lock on @index */
-	bool unconfirmed;	/* no quorum has accepted this sub-client yet */
+	bool locked;		/* we hold this machine's lock on sub-client number @index */
+	bool unconfirmed;	/* no quorum of replicas has accepted this id yet */
 	bool must_share;	/* fail instead of replacing another process's session */
 	u32 index, tried;
-	u64 renewed_at;		/* when the last HELLO was sent to all replicas */
+	u64 renewed_at;		/* when the lease was last renewed, by a HELLO to all replicas */
 };
 
 /* A socket, and the clients that share it. */
@@ -171,48 +196,64 @@ struct pbft_transport {
 	const struct pbft_cluster *cluster;
 	struct pbft_wire_id wire;
 	int fd;
-	bool ipv6;		/* the family of the socket */
+	bool ipv6;		/* the socket is AF_INET6 */
 	struct fork_guard guard;
-	int locks;		/* the file for sub-client locks, or -1 */
-	pid_t opener;		/* the process that opened it */
-	u64 machine;		/* identifies this machine as lease holder; 0: not chosen yet */
-	/* Replicas whose release lacks sub-clients, as found by pbft_client_probe(). */
+	int locks;		/* the file whose locks reserve sub-client ids, or -1 */
+	pid_t opener;		/* the process that opened the transport */
+	/*
+	 * Identifies this machine to the replicas, which lease client ids to it; 0: not chosen yet.
+	 */
+	u64 machine;
+	/* Bitmap of the replicas whose release is too old to let processes share a client key. */
 	u64 old_replicas;
-	u32 prober;		/* the client that sent the last probe */
-	bool shared;		/* made for several clients */
-	bool closing;		/* freed with the last client */
+	u32 prober;		/* the client that last called pbft_client_probe() */
+	bool shared;		/* the transport was opened for several clients */
+	bool closing;		/* free the transport with its last client */
 	bool calling;		/* a callback is running */
-	struct list_head closed;	/* clients to free at the end of this iteration */
+	/* Closed clients, which are freed at the end of the event loop's current iteration. */
+	struct list_head closed;
 	struct address *replicas;
-	struct follow *follow;	/* NULL: the membership is fixed */
+	struct follow *follow;	/* NULL if the cluster's membership cannot change */
 
-	u32 count;		/* clients */
+	u32 count;		/* number of clients */
 	struct list_head clients;
 	struct list_head active;	/* clients with pending work */
-	bool rx_drained;		/* this iteration has drained the socket */
-	u64 check_at;		/* earliest deadline of the inactive clients */
+	/* The event loop's current iteration has emptied the socket. */
+	bool rx_drained;
+	u64 check_at;		/* earliest deadline of the clients that are not in @active */
 	u64 last_session;
 	u32 hash_mask;
 	struct pbft_client **by_id, **by_hello;
-	struct fragment_owner *owners;	/* OWNERS per replica; allocated on first use */
-	int called;		/* callbacks made during pbft_transport_poll() */
+	/*
+	 * Which client each fragmented reply is for. It has OWNERS entries per replica, and is
+	 * allocated on first use.
+	 */
+	struct fragment_owner *owners;
+	int called;		/* callbacks run during pbft_transport_poll() */
 
-	u64 batch;		/* number of the batch of datagrams */
+	u64 batch;		/* number of the current batch of outgoing datagrams */
 	struct pbft_udp_tx tx;
-	u8 (*mac)[PBFT_MAC_LEN];	/* for each datagram of the batch */
-	u8 *encrypted;		/* the batch's datagrams, with encryption; allocated on first use */
+	u8 (*mac)[PBFT_MAC_LEN];	/* space for the MAC of each datagram in that batch */
+	/* Encrypted copies of the batch's datagrams. It is allocated on first use. */
+	u8 *encrypted;
 	size_t encrypted_len;
-	/* Replicas that seem to have a different Encrypt setting; not authenticated. */
+	/*
+	 * Bitmap of the replicas whose datagrams suggest another Encrypt setting. Not
+	 * authenticated.
+	 */
 	u64 other_encrypt;
 	struct pbft_hello hello;
-	u8 *frag;		/* TX_FRAGS of mtu bytes; allocated when first needed */
+	/* Space for TX_FRAGS outgoing fragments of one MTU each. It is allocated on first use. */
+	u8 *frag;
 	u32 frags;
 	u64 fragmented;		/* requests sent in fragments; counted only if !@shared */
 	struct pbft_udp_rx rx;
-	u64 strangers;		/* datagrams for none of the clients */
-	/* The health query; NULL: no operation has been overdue yet. */
+	u64 strangers;		/* count of received datagrams that were for none of the clients */
+	/*
+	 * The replicas' health reports, which explain timeouts. NULL until an operation is overdue.
+	 */
 	struct health_query *health_query;
-	u32 query_client;		/* the client that sent the last query */
+	u32 query_client;		/* the client that sent the last health query */
 };
 
 struct pbft_client {
@@ -225,87 +266,108 @@ struct pbft_client {
 	const struct pbft_cluster *cluster;
 	struct pbft_wire_id wire;
 	u32 id, n;
-	u32 sender;		/* the id on the wire: @id, or one of its sub-clients */
+	/* The id used in messages: @id, or a sub-client id if other processes share the key. */
+	u32 sender;
 	struct subclient sub;
 	struct pbft_voters voters;
 	enum pbft_mac_kind mac;
 	u32 room;		/* number of replicas for which @peers and @votes are allocated */
 	u8 public_key[32];
-	u8 private_key[32];	/* kept only to follow membership changes */
-	int left_behind;	/* -errno: the next epoch does not have this client */
+	u8 private_key[32];	/* kept only to derive the keys of later epochs */
+	/*
+	 * If not 0, the -errno for which this client cannot continue, for example because the new
+	 * epoch does not list it.
+	 */
+	int left_behind;
 	u64 session;
 	u32 attempt;		/* number of session numbers tried before this one */
 	bool begun;		/* the cluster may have executed part of this session */
 	/* A request was retransmitted, so its first copy may have executed. */
 	bool resent;
-	/* Waiting for HELLO-ACKs to show whether another program uses this id. */
+	/* The client is waiting for HELLO-ACKs that show whether another program uses its id. */
 	bool confirming;
-	bool stale;		/* the session has been replaced */
+	bool stale;		/* the session has ended, so new operations are refused */
 	bool closing;		/* set by pbft_client_close() */
 
-	u64 oldest;		/* lowest undecided t */
+	u64 oldest;		/* the lowest request number t that has no result yet */
 	u64 first_unsent;
 	u64 next_t;
 	u64 last_sent_t;	/* highest t that was ever sent */
-	u64 t_offset;		/* subtracted from t on the wire, where each session starts at 1 */
+	/* Subtracted from t in messages, because there the requests of each session start at 1. */
+	u64 t_offset;
 	u64 next_op;		/* the number of the next ordered operation */
-	u64 undecided;		/* bitmap of the window indexes that undecided operations occupy */
-	struct packer *packer;	/* NULL: the client does not pack */
+	/*
+	 * Bitmap of the operations that have no result yet, by operation number modulo the window.
+	 */
+	u64 undecided;
+	struct packer *packer;	/* combines operations into one request; NULL: not in use */
 	/* Number of operations that were submitted while another was queued. */
 	u32 backlog;
-	u32 parts;		/* operations that the packer holds */
+	u32 parts;		/* number of operations that @packer holds */
 	u32 result_len;		/* moving average of the length of results */
-	u32 owed;		/* callbacks that have not run yet */
-	int called;		/* callbacks made by this poll */
+	u32 owed;		/* number of callbacks that have not run yet */
+	int called;		/* callbacks run during the current pbft_client_poll() */
 	struct slot slots[PBFT_CLIENT_WINDOW];
-	struct slot reads[PBFT_CLIENT_READS];	/* t: the number of the read */
+	/* Unordered reads. Their t counts reads, separately from requests. */
+	struct slot reads[PBFT_CLIENT_READS];
 	u32 reading;		/* number of @reads that are in use */
 	u64 last_read;
-	u64 read_quorum;	/* the replicas that answered the last read first; 0: ask all */
-	u64 read_all_at;	/* when a read was last sent to all */
-	u64 read_all_until;	/* reads go to all replicas until then, as a quorum was slow */
+	/*
+	 * Bitmap of the quorum that answered fastest, to which reads are sent first; 0: send to
+	 * all.
+	 */
+	u64 read_quorum;
+	u64 read_all_at;	/* when a read was last sent to all replicas */
+	/* Send reads to all replicas until this time, because @read_quorum was slow. */
+	u64 read_all_until;
 	u64 read_rtt;		/* smoothed round-trip time of reads that were sent to all */
-	/* Last committed batch, according to the replies to the last long poll. */
+	/* The last committed batch, according to the replies to the last long poll. */
 	u64 batch;
-	u64 order_until;	/* order reads until then, as recent ones failed */
+	/*
+	 * Until this time, reads are ordered like writes, because recent unordered reads have
+	 * failed.
+	 */
+	u64 order_until;
 	struct peer *peers;
 	struct vote *votes;
 
-	u64 view;		/* reported by f + 1 replicas */
+	u64 view;		/* the highest view that f + 1 replicas have reported */
 
 	/* Round-trip time estimation and congestion control. */
 	u64 srtt, rttvar;
-	u32 backoff;		/* number of times that the timeout is doubled */
-	u64 backoff_at;		/* earliest time of the next back-off step */
-	u64 resent_at;		/* last retransmission of any operation */
+	u32 backoff;		/* how many times the retransmission timeout is doubled */
+	u64 backoff_at;		/* @backoff does not grow again before this time */
+	u64 resent_at;		/* when any request was last retransmitted */
 	/* Bytes in flight, congestion window, and slow-start threshold. */
 	u32 flight, window, threshold;
 	u64 rng;
 
 	u64 hello_seq;
-	u64 hello_session;		/* unique session number in the last HELLO */
+	/* The session number in the last HELLO. It identifies that HELLO in the HELLO-ACKs. */
+	u64 hello_session;
 	u64 hello_first_sent;		/* when that HELLO was first sent */
-	u64 replaced;		/* replicas that answered with a newer session */
-	u64 busy;		/* the subset of @replaced that reported another machine's lease */
+	u64 replaced;		/* bitmap of the replicas that know a newer session */
+	/* The subset of @replaced that reported that another machine has leased this client id. */
+	u64 busy;
 	/*
-	 * The @hello_session for which f + 1 replicas confirmed that this session is the newest; 0:
-	 * they have not yet.
+	 * The value of @hello_session when f + 1 replicas confirmed that they know no newer session
+	 * of this client, or 0 if they have not yet.
 	 */
 	u64 newest;
-	u64 newest_at;		/* when they confirmed it */
-	u64 hello_wait;		/* replicas that have not answered */
+	u64 newest_at;		/* when the replicas confirmed @newest */
+	u64 hello_wait;		/* bitmap of the replicas that have not answered the HELLO */
 	u64 remind_at;		/* when to look for replicas that have stopped answering */
 	u64 hello_sent;		/* when the last HELLO was sent */
-	u64 hello_at;		/* time of the next HELLO, unless requests are held back */
+	u64 hello_at;		/* when the next HELLO is due, unless @held is set */
 	u64 hello_interval;
-	bool listened;		/* the socket has been drained at least once */
-	/* Requests are held back, for a bounded time, until the view is known. */
+	bool listened;		/* the event loop has read the socket at least once */
+	/* Requests are held back, for a bounded time, until HELLO-ACKs tell who the primary is. */
 	bool held;
 	u64 held_since;
 
 	struct audit *audit;	/* see audit.h; usually NULL */
 	struct pbft_client_stats stats;
-	char explained[1024];	/* by pbft_client_explain() */
+	char explained[1024];	/* the text that pbft_client_explain() returns */
 };
 
 static inline struct slot *slot_of(struct pbft_client *c, u64 t)
@@ -313,7 +375,7 @@ static inline struct slot *slot_of(struct pbft_client *c, u64 t)
 	return &c->slots[t % PBFT_CLIENT_WINDOW];
 }
 
-/* The number of the slot's request or read in its messages. */
+/* Return the number that the request or read in slot @s has in messages. */
 static inline u64 pbft_wire_number(const struct pbft_client *c, const struct slot *s)
 {
 	return s >= c->slots && s < c->slots + PBFT_CLIENT_WINDOW ? s->t - c->t_offset : s->t;
@@ -346,13 +408,13 @@ static inline u64 all_replicas(const struct pbft_client *c)
 	return c->n == 64 ? U64_MAX : (1ull << c->n) - 1;
 }
 
-/* The number of bytes that this request sends to each replica. */
+/* Return the size of the request in slot @s with its MACs, as it is sent to each replica. */
 static inline u32 slot_bytes(const struct pbft_client *c, const struct slot *s)
 {
 	return s->msg.len + c->n * PBFT_MAC_LEN;
 }
 
-/* Return when an operation expires, or 0 for never, which includes an overflow of the clock. */
+/* Return when an operation with @timeout expires, or 0 (never) if @timeout is 0 or overflows. */
 static inline u64 expires_at(u64 now, u64 timeout)
 {
 	return timeout && timeout < U64_MAX - now ? now + timeout : 0;
@@ -388,7 +450,7 @@ static inline bool has_free_index(const struct pbft_client *c)
 	return !(c->undecided & BIT_ULL(c->next_op % PBFT_CLIENT_WINDOW));
 }
 
-/* The longest operation that a READ can carry, because a READ is never fragmented. */
+/* Return the size of the longest operation in a READ, which must fit in one datagram. */
 static inline u32 pbft_read_op_max(const struct pbft_client *c)
 {
 	const u32 room = pbft_cluster_msg_max(c->cluster);
@@ -396,7 +458,7 @@ static inline u32 pbft_read_op_max(const struct pbft_client *c)
 	return min_t(u32, room - sizeof(struct pbft_request) - PBFT_MAC_LEN, PBFT_OP_MAX);
 }
 
-/* Schedule the client for this iteration of the transport's loop, or for the next one. */
+/* Put the client on the list of those that the transport's event loop will process. */
 static inline void client_activate(struct pbft_client *c)
 {
 	if (list_empty(&c->active))
@@ -413,10 +475,13 @@ void pbft_slot_finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 /* Run the operation's callback, unless it has run already. */
 void pbft_client_call_back(struct pbft_client *c, struct callback *callback, int err, u8 status,
 			   const void *result, u32 len);
-/* Put @op into the next slot, which must be free. Return NULL if memory is short. */
+/* Build a REQUEST for @op in the next slot, which must be free. Return NULL if memory runs out. */
 struct slot *pbft_client_new_request(struct pbft_client *c, enum slot_kind kind, const void *op,
 				     u32 len);
-/* Give an operation the next index in the window, which must be free. Return 0 or -ENOMEM. */
+/*
+ * Queue an ordered operation. The window of outstanding operations must have space for it. Return 0
+ * or -ENOMEM.
+ */
 int pbft_client_enqueue(struct pbft_client *c, const void *op, u32 len,
 			const struct callback *callback);
 /* Count an operation that the program has submitted. */
@@ -425,32 +490,44 @@ void pbft_client_submitted(struct pbft_client *c);
 void pbft_client_end(struct pbft_client *c, int err);
 void pbft_client_free(struct pbft_client *c);
 
-/* epoch.c: called at the end of each iteration */
+/* epoch.c: switch to the next epoch if this one has ended; the event loop calls this regularly */
 void pbft_transport_track_epoch(struct pbft_transport *t, u64 now);
 
 /* session.c */
-/* Choose the first session number, or the next one to try if the previous one was too low. */
+/*
+ * Choose the first session number, or a higher one if the replicas know a newer session. Return
+ * false if there is none left to try.
+ */
 bool pbft_client_next_session(struct pbft_client *c);
 /* Send HELLO to all replicas, and send all outstanding requests as if for the first time. */
 void pbft_client_restart(struct pbft_client *c, u64 now);
-/* The cluster knows a newer session. Start another one, or fail everything with -ESTALE. */
+/*
+ * Handle the replicas' report that they know a newer session of this client: start another session
+ * if that is safe, or else fail all operations with -ESTALE.
+ */
 void pbft_client_replaced(struct pbft_client *c, u64 now);
-/* Enough replicas have confirmed that no other program has opened a session as this client. */
+/*
+ * Retry with a higher session number. Call this once it is known that the newer session that the
+ * replicas reported does not belong to another running program.
+ */
 void pbft_client_id_confirmed(struct pbft_client *c, u64 now);
 
-/* Continue in a new session. The caller must ensure that no undecided operation has been sent. */
+/* Continue in a new session. No operation that still lacks a result may have been sent. */
 void pbft_client_new_session(struct pbft_client *c, u64 now);
 
 /* subclient.c */
-/* Choose c->sender. Return 0, or -EUSERS if this machine has taken all ids of the key. */
+/*
+ * Choose c->sender, an id that no other process with this key uses on this machine. Return 0, or
+ * -EUSERS if all are taken.
+ */
 int pbft_subclient_begin(struct pbft_client *c);
 void pbft_subclient_release(struct pbft_client *c);
 /*
- * Switch to the next sub-client id, because another process has the current one. Return false if
- * sub-clients are disabled, or if an undecided operation has already been sent.
+ * Switch to the next sub-client id, because another process with the same key has the current one.
+ * Return false if sub-clients are disabled, or if an operation has been sent and has no result yet.
  */
 bool pbft_subclient_move(struct pbft_client *c, u64 now);
-/* Called whenever the HELLO of an unconfirmed sub-client is retransmitted. */
+/* Find out why no quorum has accepted our sub-client id. Called on each repeat of the HELLO. */
 void pbft_subclient_unanswered(struct pbft_client *c, u64 now);
 void pbft_subclient_probe_answered(struct pbft_client *c, u32 replica, u64 now);
 void pbft_subclient_renew(struct pbft_client *c, u64 now);
@@ -466,48 +543,57 @@ void pbft_fork_guard_free(struct fork_guard *g);
 bool pbft_transport_claim(struct pbft_transport *t);
 
 /* transport.c */
-/* As pbft_transport_open(), also with PBFT_TRANSPORT_ALONE. */
+/* Like pbft_transport_open(), but @flags may also contain PBFT_TRANSPORT_ALONE. */
 int pbft_transport_create(struct pbft_transport **transport, const struct pbft_cluster *cluster,
 			  u32 flags);
 /* Replace the socket by a new one under the same descriptor. Return 0 or -errno. */
 int pbft_transport_new_socket(struct pbft_transport *t);
 /* Switch the transport to the cluster @next. On -ENOMEM nothing has changed. */
 int pbft_transport_set_cluster(struct pbft_transport *t, const struct pbft_cluster *next);
-/* Update the replicas' addresses. The names of @silent are looked up again sooner. */
+/*
+ * Update the replicas' addresses. The host names of the replicas in the bitmap @silent, which do
+ * not answer, are looked up again sooner.
+ */
 void pbft_transport_resolve(struct pbft_transport *t, u64 silent);
-/* Return -EEXIST if the transport already has a client with this id. */
+/* Add client @c to the transport. Return 0, or -EEXIST if it already has a client with this id. */
 int pbft_transport_attach(struct pbft_transport *t, struct pbft_client *c);
 /*
- * Choose the session number of the next HELLO: at least the session's, and unique in the
- * transport.
+ * Choose the session number for the client's next HELLO. It is at least c->session, and unique
+ * among the transport's clients, so that a HELLO-ACK can be matched to its client.
  */
 void pbft_transport_next_hello(struct pbft_client *c);
-/* This may free the transport. */
+/* Remove client @c from its transport. This frees a closed transport if @c was its last client. */
 void pbft_transport_detach(struct pbft_client *c);
-/* Free the closed clients. If this returns true there were some, and the transport may be freed. */
+/*
+ * Free the closed clients, and return true if there were any. In that case the transport may have
+ * been freed too.
+ */
 bool pbft_transport_sweep(struct pbft_transport *t);
-/* Run the loop until a callback increments *@called, or until @wait ns have passed. */
+/* Run the event loop until a callback increments *@called, or until @wait ns have passed. */
 int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called);
-/* Record that the fragmented message @frag_id, whose fragment was verified, is for @c. */
+/* Record that the fragments of message @frag_id are for @c, after one has been authenticated. */
 void pbft_transport_owner(struct pbft_client *c, u32 sender, u64 frag_id);
 
-/* Initialize a slot that has been given its number: clear its votes and build its message. */
+/* Initialize slot @s, whose t is already set: forget old replies, and build the message for @op. */
 void pbft_client_begin(struct pbft_client *c, struct slot *s, const void *op, u32 len);
 
 /* send.c */
 void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u32 len);
 void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now);
-/* Send the read to the replicas @to. The first call chooses the replier among them. */
+/*
+ * Send the read in @s to the replicas in the bitmap @to. The first call chooses which of them is to
+ * send the full result.
+ */
 void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 to, u64 now);
 /*
- * Send to all replicas, with a MAC for each. @data must not change before
+ * Queue a message for all replicas, with a MAC for each. @data must not change before
  * pbft_transport_flush().
  */
 void pbft_client_to_all(struct pbft_client *c, const void *data, u32 len);
 void pbft_client_hello(struct pbft_client *c, u64 to);
 /* Retransmit the last HELLO unchanged, so that answers to either copy count. */
 void pbft_client_resend_hello(struct pbft_client *c, u64 to);
-/* Ask the replicas @to whether their release lacks sub-clients. */
+/* Ask the replicas in @to whether their release is too old to let processes share a key. */
 void pbft_client_probe(struct pbft_client *c, u64 to);
 /*
  * Return true if the replica has never answered, or has left a HELLO unanswered for at least half
@@ -515,7 +601,7 @@ void pbft_client_probe(struct pbft_client *c, u64 to);
  */
 bool pbft_client_is_silent(const struct pbft_client *c, u32 replica, u64 now);
 void pbft_transport_flush(struct pbft_transport *t);
-/* Call this before changing a slot's message, because the send batch may still refer to it. */
+/* Call this before changing a slot's message, because queued datagrams may still point to it. */
 void pbft_client_flush_slot(struct pbft_client *c, const struct slot *s);
 
 /* reply.c */
@@ -526,7 +612,7 @@ bool pbft_client_handle(struct pbft_client *c, const void *data,
 bool pbft_client_decrypt(struct pbft_client *c, void *data, const struct pbft_crypt_head *h,
 			 u64 now);
 bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s);
-/* Discard the votes that have expired. */
+/* Discard the replies in slot @s that are too old to count; see still_counts(). */
 void pbft_client_expire_votes(const struct pbft_client *c, struct slot *s, u64 now);
 struct body *pbft_client_find_body(struct slot *s, const struct pbft_digest *digest);
 
@@ -541,13 +627,16 @@ void pbft_client_read_expire(struct pbft_client *c, u64 now);
 u64 pbft_client_read_deadline(const struct pbft_client *c);
 void pbft_client_read_end(struct pbft_client *c, int err);
 
-/* audit.c: record an authentic reply */
+/* audit.c: record an authentic reply, to compare it with those of the other replicas later */
 void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
 		      const struct pbft_head *head);
 
 /* diagnose.c */
 struct pbft_report;
-/* Called when @s is retransmitted. If it is long overdue, send a health query to find out why. */
+/*
+ * Called when the request in @s is retransmitted. If it is long overdue, ask the replicas for
+ * health reports, so that a timeout can be explained.
+ */
 void pbft_client_query_health(struct pbft_client *c, const struct slot *s, u64 now);
 /* Record a replica's verified REPORT. */
 void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,

@@ -10,7 +10,7 @@
 
 #define ASK_EVERY	(500 * NSEC_PER_MSEC)
 
-/* All clients of a transport share one query. */
+/* The latest health query and the replicas' answers. All clients of a transport share it. */
 struct health_query {
 	u64 asked, seq;		/* time and number of the last query */
 	u64 until;		/* when the reports expire */
@@ -18,7 +18,7 @@ struct health_query {
 	struct pbft_health_query reports;
 };
 
-/* Return when an operation that waits for @s times out, or 0 if none has a timeout. */
+/* Return when the first operation that depends on the request in @s times out, or 0 for never. */
 static u64 first_expiry(const struct pbft_client *c, const struct slot *s)
 {
 	if (s->kind == SLOT_OPERATION)

@@ -46,7 +46,7 @@ static void move_client(struct pbft_client *c, u64 now)
 	c->view = 0;
 	c->read_quorum = 0;
 	c->backoff = 0;
-	/* A client that has no keys for the new epoch cannot send, and move() ends it. */
+	/* If the client has no keys for the new epoch, move() fails its operations later. */
 	if (!rc)
 		pbft_client_restart(c, now);
 	c->resent = resent;
@@ -54,7 +54,10 @@ static void move_client(struct pbft_client *c, u64 now)
 	client_activate(c);
 }
 
-/* Switch to the next epoch. The steps that can fail come first, and callbacks run last. */
+/*
+ * Switch the transport and its clients to the epoch @next. Return false if memory runs out. The
+ * steps that can fail come first, and callbacks run last.
+ */
 static bool move(struct pbft_transport *t, struct pbft_cluster *next, u64 now)
 {
 	struct pbft_client *c;
@@ -96,9 +99,9 @@ static bool any_client_waits(const struct pbft_transport *t)
 }
 
 /*
- * One voter's certificate suffices, and queries add load to a cluster that is merely slow. So
- * the transport first asks a quarter of the voters at a time, in rotation. Each client starts
- * at a different voter.
+ * Choose the voters to ask whether the epoch has ended. One answer suffices, and queries add load
+ * to a cluster that is merely slow. So until Timeout has passed, ask only a quarter of the voters
+ * at a time, in rotation. Each client starts at a different voter.
  */
 static u64 voters_to_query(struct pbft_transport *t, u64 now)
 {
@@ -125,7 +128,8 @@ void pbft_transport_track_epoch(struct pbft_transport *t, u64 now)
 		f->ask_at = waits ? now + least : U64_MAX;
 	} else if (receive_cert(t, now)) {
 		f->since = now;
-		f->ask_at = now;	/* the new epoch may have ended as well */
+		/* Ask again at once, because the new epoch may have ended too. */
+		f->ask_at = now;
 	}
 	if (now >= f->ask_at) {
 		pbft_cert_fetch_from(&f->ask, t->cluster, voters_to_query(t, now),

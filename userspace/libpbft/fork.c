@@ -56,7 +56,7 @@ static bool may_reopen(const struct pbft_transport *t)
 
 static void reopen_client(struct pbft_client *c)
 {
-	/* Operations that have timed out are retransmitted by the other process. */
+	/* Forget the requests that timed out before fork(). The other process retransmits them. */
 	for (u32 i = 0; i < PBFT_CLIENT_WINDOW; i++)
 		c->slots[i].state = SLOT_FREE;
 	for (u32 i = 0; c->cluster->encrypt && i < c->n; i++)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A client's health query. It uses its own socket and sends no HELLO, so it does not replace
- * the client's session.
+ * Implements pbft_cluster_health(), which asks all replicas for a health report. It uses its own
+ * socket and sends no HELLO, so it does not replace the session of a client with the same id.
  */
 #include <errno.h>
 #include <poll.h>
@@ -22,9 +22,10 @@ struct querier {
 	struct pbft_wire_id wire;
 	struct pbft_pair_id pair;
 	u8 public_key[32], shared[PBFT_N_MAX][32];
-	struct pbft_link link[PBFT_N_MAX];	/* with encryption */
+	struct pbft_link link[PBFT_N_MAX];	/* used only if the cluster encrypts */
 	int fd;
-	u64 began, salt;	/* a query's seq is its time plus the salt */
+	/* A query's sequence number is the time at which it was sent plus the random @salt. */
+	u64 began, salt;
 	struct pbft_health_query health_query;
 	struct pbft_cert_fetch epoch_cert;
 	struct pbft_cluster *next;	/* the next epoch, if the current one has ended */
@@ -104,8 +105,9 @@ static void receive(struct querier *a)
 }
 
 /*
- * While any report is missing, query all replicas again, because the others then report how
- * long they have not heard from the missing one.
+ * Collect the replicas' reports until all have answered or @timeout has passed. While any is
+ * missing, query all replicas again, so that the others report how long they have not heard from
+ * it.
  */
 static void health_query(struct querier *a, u64 timeout)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * An open client polls all voters at growing intervals: first for the challenge, and then for
- * the status of its request. A voter's frontend keeps no state for the client, and may close
- * the connection at any time.
+ * A client that nobody has registered. It polls all voters by TCP at growing intervals: first for a
+ * proof-of-work challenge, and then for the status of its request. A voter keeps no state for the
+ * client, and may close the connection at any time.
  */
 #include <errno.h>
 #include <poll.h>
@@ -13,17 +13,19 @@
 #include "lib/config/resolve.h"
 #include "lib/open/encrypted.h"
 
-#define PAUSE_MIN	NSEC_PER_MSEC		/* between an answer and the next query */
+#define PAUSE_MIN	NSEC_PER_MSEC		/* least delay from an answer to the next query */
 #define PAUSE_MAX	(250 * NSEC_PER_MSEC)
 #define REDIAL		(10 * NSEC_PER_MSEC)	/* extra delay after a failure */
 #define ANSWER_TIME	(5 * NSEC_PER_SEC)
-#define TRIES		16384			/* nonces tried between two polls of the sockets */
+/* Proof-of-work attempts between two socket polls. */
+#define TRIES		16384
 
 /* The connection to one voter. */
 struct conn {
 	int fd;
 	enum { IDLE, SENDING, RECEIVING } state;
-	u64 at;			/* time of the next query, or its timeout */
+	/* If IDLE, when to send the next query; else when this one times out. */
+	u64 at;
 	struct pbft_mac_key secret;
 	struct pbft_open_question question;
 	struct pbft_open_answer answer;
@@ -33,7 +35,7 @@ struct conn {
 
 struct pbft_open_client {
 	const struct pbft_cluster *cluster;
-	struct pbft_cluster *later;	/* owns @cluster after an epoch change */
+	struct pbft_cluster *later;	/* after an epoch change, the @cluster that we must free */
 	struct pbft_cert_fetch epoch_cert;
 	u64 cert_at;
 	u8 private_key[32], reply_key[32];
@@ -54,8 +56,6 @@ struct pbft_open_client {
 	char explained[320];
 };
 
-/* ---- connections ----------------------------------------------------------------------- */
-
 static void close_conn(struct conn *l)
 {
 	if (l->fd >= 0)
@@ -73,7 +73,10 @@ static void free_conns(struct conn *conns, u32 n)
 	free(conns);
 }
 
-/* After fork() two processes would otherwise read parts of each other's answers. */
+/*
+ * Close connections inherited through fork(), so that two processes do not read parts of each
+ * other's answers.
+ */
 static void close_inherited(struct pbft_open_client *c)
 {
 	if (c->pid == getpid())
@@ -112,8 +115,8 @@ static int set_cluster(struct pbft_open_client *c, const struct pbft_cluster *cl
 }
 
 /*
- * Decide whether to send the request itself to @voter. One voter gets it first. All voters get
- * it if that one does not answer or does not get it executed.
+ * Should the next query to @voter carry the request itself? At first only one voter gets the
+ * request. All voters get it if that one is unreachable, or does not get it executed soon.
  */
 static bool should_submit(const struct pbft_open_client *c, u32 voter, u64 now)
 {
@@ -176,7 +179,10 @@ static int receive_answer(struct conn *l, bool encrypt, struct pbft_open_respons
 	return rc == -EAGAIN ? -EBADMSG : rc;
 }
 
-/* Return true if @voter has just answered about our request. Its connection holds the answer. */
+/*
+ * Do the next step of I/O with @voter. Return true if it has just answered about our current
+ * request; the answer is then in c->conns[@voter].answer.
+ */
 static bool advance_conn(struct pbft_open_client *c, u32 voter, u64 now)
 {
 	const u64 longest = min_t(u64, PAUSE_MAX, c->cluster->cfg.t_max / 2);
@@ -238,7 +244,7 @@ static void rest(const struct pbft_open_client *c, u64 until)
 		ppoll(p, i, &(struct timespec){ 0, min_t(u64, until - now, PAUSE_MAX) }, NULL);
 }
 
-/* Switch to a later epoch. A signed request stays valid in every epoch. */
+/* If the epoch has ended, switch to the next one. A request that is already signed stays valid. */
 static int track_epoch(struct pbft_open_client *c, u64 now)
 {
 	struct pbft_cluster *next = pbft_cert_fetch_epoch(&c->epoch_cert, c->cluster, now);
@@ -246,7 +252,8 @@ static int track_epoch(struct pbft_open_client *c, u64 now)
 
 	if (next && !rc) {
 		swap(c->later, next);
-		c->cert_at = now;	/* the new epoch may have ended as well */
+		/* Ask again at once, because the new epoch may have ended too. */
+		c->cert_at = now;
 	}
 	pbft_cluster_close(next);
 	if (c->cluster->n_admins && now >= c->cert_at) {
@@ -257,7 +264,7 @@ static int track_epoch(struct pbft_open_client *c, u64 now)
 	return rc;
 }
 
-/* ---- one operation --------------------------------------------------------------------- */
+/* ---- executing an operation ----------------------------------------------------------- */
 
 static int begin(struct pbft_open_client *c, u64 now)
 {
@@ -287,7 +294,10 @@ static int sign(struct pbft_open_client *c)
 	return 0;
 }
 
-/* A new challenge needs a new proof of work, but not a new signature. */
+/*
+ * Work on the proof of work for the voters' current challenge, and sign the request first if
+ * needed. If the challenge changes, the request needs a new proof of work, but not a new signature.
+ */
 static int solve_challenge(struct pbft_open_client *c, u64 now)
 {
 	const int voter = pbft_open_accept_challenge(&c->cluster->cfg, &c->heard, now);
@@ -309,8 +319,8 @@ static int solve_challenge(struct pbft_open_client *c, u64 now)
 }
 
 /*
- * Poll the voters, and return the answer that enough of them agree on, or NULL. The answer that has
- * just arrived can be returned, because it is what completed the matching set.
+ * Poll the voters, and return the answer that enough of them agree on, or NULL. That is always the
+ * answer that has just arrived, because before it there were not enough matching ones.
  */
 static const struct pbft_open_answer *decided(struct pbft_open_client *c, u64 now)
 {
@@ -369,8 +379,6 @@ int pbft_open_client_call(struct pbft_open_client *c, const void *op, u32 len, u
 	memcpy(*result, a->result, *result_len);
 	return 0;
 }
-
-/* ---- the client ------------------------------------------------------------------------ */
 
 int pbft_open_client_new(struct pbft_open_client **client, const struct pbft_cluster *cluster,
 			 const u8 *private_key)

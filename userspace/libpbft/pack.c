@@ -34,7 +34,7 @@ static u64 pack_queued(struct pbft_client *c)
 	return parts;
 }
 
-/* Give a slot to the first queued operations. Return 0 or -ENOMEM. */
+/* Put the oldest queued operations, as many as fit, into a new request. Return 0 or -ENOMEM. */
 static int assign_slot(struct pbft_client *c)
 {
 	struct packer *k = c->packer;
@@ -114,8 +114,6 @@ bool pbft_pack_is_due(const struct pbft_client *c)
 	return (c->packer->first_queued < c->next_op || c->packer->to_fetch) && has_free_slot(c);
 }
 
-/* ---- results ------------------------------------------------------------------------------ */
-
 static void query_answered(struct packer *k, u8 status, const void *result, u32 len)
 {
 	k->asking = false;
@@ -144,8 +142,9 @@ static void unpacked(struct pbft_client *c, u32 index, u8 status, const void *re
 }
 
 /*
- * Verify a deferred result against its digest. It differs if the session has ended or the key was
- * revoked in the meantime, and the operation then fails with -ESTALE.
+ * Complete an operation whose result had to be fetched separately, after checking that result
+ * against its digest. They differ if the session has ended or the key was revoked in the meantime,
+ * and the operation then fails with -ESTALE.
  */
 static void fetched(struct pbft_client *c, u32 index, u8 status, const void *result, u32 len)
 {
@@ -160,7 +159,8 @@ static void fetched(struct pbft_client *c, u32 index, u8 status, const void *res
 }
 
 /*
- * If the whole request is refused, as for a revoked client, each of its operations is refused too.
+ * Pass the results of a packed request to its operations. If the whole request was refused, as for
+ * a revoked client, each operation gets that refusal.
  */
 static void packed_answered(struct pbft_client *c, u64 parts, u32 first, u8 status,
 			    const void *result, u32 len)
@@ -174,7 +174,7 @@ static void packed_answered(struct pbft_client *c, u64 parts, u32 first, u8 stat
 				 len);
 }
 
-/* An error needs no handling here, because pbft_packer_end() then fails the parts. */
+/* An error in @err needs no handling here, because pbft_packer_end() then fails the operations. */
 void pbft_pack_finished(struct pbft_client *c, const struct slot *s, int err, u8 status,
 			const void *result, u32 len)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Packs reads into one READ. This needs no agreement on a version, because a replica of an earlier
- * release only refuses such a READ.
+ * Packs several reads into one READ message. Unlike packed writes, this does not have to be enabled
+ * for the whole cluster, because a replica of an earlier release merely refuses such a READ.
  */
 #include <errno.h>
 
@@ -81,7 +81,7 @@ static void order_reads(struct pbft_client *c)
 	}
 }
 
-/* Queued reads may wait for a slot unless all slots hold long polls, which can take a long time. */
+/* Will a slot for a READ be free soon? It will not if all of them hold long polls. */
 static bool slot_will_be_free(const struct pbft_client *c)
 {
 	for (u32 i = 0; i < PBFT_CLIENT_READS; i++)
@@ -111,8 +111,6 @@ bool pbft_pack_read_is_due(const struct pbft_client *c)
 	return (k->queued && (c->reading < PBFT_CLIENT_READS || !slot_will_be_free(c))) ||
 	       (k->to_order && has_free_index(c));
 }
-
-/* ---- results ------------------------------------------------------------------------------ */
 
 static void send_alone(struct packer *k, u64 parts)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Code that packed ordered operations and packed reads share: the operations that a packer holds,
- * and their encoding.
+ * Code that is common to packing ordered operations and packing reads: it stores the operations
+ * (parts) that share a request, encodes them, and splits their results.
  */
 #include <errno.h>
 
@@ -13,8 +13,9 @@
 #define RESULT_BYTES	(16 * 1024)
 
 /*
- * A relay never packs, because the replicated state counts each of its operations. An audited
- * client never packs, because the audit compares replies one by one.
+ * Two kinds of client never pack. A voter's relay for open clients does not, because each of its
+ * operations counts against a quota. A client under audit does not, because the audit compares
+ * replies one by one.
  */
 struct packer *pbft_packer_needed(struct pbft_client *c)
 {
@@ -39,8 +40,6 @@ void pbft_packer_free(struct packer *k)
 	free(k->scratch.data);
 	free(k);
 }
-
-/* ---- parts ------------------------------------------------------------------------------ */
 
 int pbft_part_add(struct pbft_client *c, struct parts *set, u32 index, const void *op, u32 len,
 		  const struct callback *callback)
@@ -69,7 +68,9 @@ void pbft_part_remove(struct pbft_client *c, struct parts *set, u32 index)
 void pbft_part_finish(struct pbft_client *c, struct parts *set, u32 index, int err, u8 status,
 		      const void *result, u32 len)
 {
-	/* An earlier callback may have closed the client, which ends all parts. */
+	/*
+	 * An earlier callback may have closed the client, which has already failed this operation.
+	 */
 	if (!(set->used & BIT_ULL(index)))
 		return;
 	pbft_part_remove(c, set, index);
@@ -82,7 +83,10 @@ void pbft_part_finish(struct pbft_client *c, struct parts *set, u32 index, int e
 	pbft_client_call_back(c, &set->part[index].callback, err, status, result, len);
 }
 
-/* A part that has timed out keeps its index until its request is decided, just as a slot does. */
+/*
+ * Report -ETIMEDOUT for the operations in @set that have expired. They keep their indexes until the
+ * replicas have answered their request.
+ */
 static void expire(struct pbft_client *c, struct parts *set, u64 now)
 {
 	for (u64 left = set->used; left; left &= left - 1) {
@@ -135,8 +139,6 @@ void pbft_packer_reset(struct pbft_client *c)
 	c->packer->asking = false;
 	c->parts = 0;
 }
-
-/* ---- encoding ------------------------------------------------------------------------------ */
 
 bool pbft_pack_begin(struct packer *k, u32 first, u32 size)
 {
@@ -195,7 +197,10 @@ bool pbft_unpack(struct pbft_client *c, u64 mask, u32 first, void *result, u32 l
 		const u32 size = le16_to_cpu(r.len);
 		u8 *bytes = at + sizeof(r);
 
-		/* Callbacks get aligned results, so move each back over what has been consumed. */
+		/*
+		 * Callbacks expect a result that is 8-byte aligned, so move it back over bytes that
+		 * have been decoded already.
+		 */
 		at = bytes + size;
 		bytes = memmove(bytes - (uintptr_t)bytes % 8, bytes, size);
 		for (u32 left = r.count; left; index = (index + 1) % PBFT_PACKED_MAX) {

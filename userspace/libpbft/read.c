@@ -1,29 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Read-only operations (protocol.rst, "Reads"). Every replica answers from its own state, and
- * the client accepts the result on which a quorum agrees. If no quorum can agree, or none does
- * in time, the client submits the read as an ordered operation.
+ * Read-only operations (protocol.rst, "Reads"). Every replica answers from its own state, and the
+ * client accepts the result on which a quorum agrees. If no quorum can agree, or none does in time,
+ * the client submits the read as an ordered operation.
  *
  * A client that reads often asks only the quorum that answered first the last time. It asks the
- * others as soon as that quorum disagrees or is slow, and with some reads in any case, so that it
- * finds faster replicas and keeps measuring.
+ * other replicas as soon as that quorum disagrees or is slow. It also sends an occasional read to
+ * all, so that it finds faster replicas and keeps measuring the round-trip time.
  */
 #include <errno.h>
 #include <stdlib.h>
 
 #include "pack.h"
 
-/* How long reads are ordered after a replica has not answered one, or has refused one. */
+/* After an unordered read has timed out, or has been refused, reads are ordered for this long. */
 #define SILENT_NS	(5 * NSEC_PER_SEC)
 #define REFUSED_NS	NSEC_PER_SEC
 /* A client sends its first READS_TO_ALL reads to all replicas. */
 #define READS_TO_ALL	256
 /*
- * The client waits at least this long before it asks the other replicas. A shorter timer would make
- * the kernel reprogram the hardware timer at each sleep, which costs more than a datagram.
+ * The least time that the client waits for its chosen quorum before it sends a read to the other
+ * replicas. A shorter timer would make the kernel reprogram the hardware timer at each sleep, which
+ * costs more than a datagram.
  */
 #define QUORUM_WAIT	(10 * NSEC_PER_MSEC)
-/* A quorum is slow if it takes this much longer than twice the time of a read from all. */
+/* The chosen quorum is slow if it takes twice the usual round-trip time of a read, plus this. */
 #define QUORUM_SLACK	NSEC_PER_MSEC
 
 struct slot *pbft_client_free_read(struct pbft_client *c)
@@ -51,7 +52,7 @@ bool pbft_client_new_read(struct pbft_client *c, struct slot *s, enum slot_kind 
 	return true;
 }
 
-/* Return 0, -ENOMEM, or -ENOSPC if there is no free slot for the read. */
+/* Queue an unordered read. Return 0, -ENOMEM, or -ENOSPC if there is no free slot for it. */
 static int enqueue(struct pbft_client *c, const void *op, u32 len, bool waits,
 		   const struct callback *callback, u64 now)
 {
@@ -107,7 +108,7 @@ static void release(struct pbft_client *c, struct slot *s)
 	c->reading--;
 }
 
-/* The slot is freed before the callback runs, so that the callback can submit another read. */
+/* Complete a read. Its slot is freed first, so that the callback can submit another read. */
 static void finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 		   const struct body *body)
 {
@@ -126,7 +127,10 @@ static void finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 			      body ? body->bytes.len : 0);
 }
 
-/* Submit the read for ordering unless the window is full. It still counts as one operation. */
+/*
+ * Resubmit the read in @s as an ordered operation. If the client's window is full, do nothing, and
+ * a later poll tries again.
+ */
 static void order(struct pbft_client *c, struct slot *s)
 {
 	const struct pbft_request *m = (const void *)s->msg.data;
@@ -165,7 +169,7 @@ static void send_read(struct pbft_client *c, struct slot *s, u64 now)
 		s->resend_at = min(s->resend_at, now + max_t(u64, 2 * c->read_rtt, QUORUM_WAIT));
 }
 
-/* Return false if all replicas have been asked already. */
+/* Send the read to the replicas that have not been asked yet. Return false if there are none. */
 static bool send_to_others(struct pbft_client *c, struct slot *s, u64 now)
 {
 	if (s->asked == all_replicas(c))
@@ -175,7 +179,10 @@ static bool send_to_others(struct pbft_client *c, struct slot *s, u64 now)
 	return true;
 }
 
-/* Only reads that were sent to all are measured, so that a slow quorum cannot raise the estimate. */
+/*
+ * Record which @quorum answered a read first, and how long it took. Only reads that were sent to
+ * all replicas update the estimate, so that a slow quorum cannot raise it.
+ */
 static void record_quorum(struct pbft_client *c, const struct slot *s, u64 quorum, u64 now)
 {
 	if (!s->measures) {
@@ -190,9 +197,9 @@ static void record_quorum(struct pbft_client *c, const struct slot *s, u64 quoru
 /* ---- accepting a result --------------------------------------------------- */
 
 /*
- * Return the replicas that gave the same result as @v, and for which that result
- * was valid in the state of @at. Equal results are not enough, because a value may have changed
- * and changed back between them, and another client may have seen the value in between.
+ * Return the replicas that gave the same result as @v, and for which that result was valid after
+ * batch at->seq. Equal results are not enough, because a value may have changed and changed back
+ * between two replies, and another client may have seen the value in between.
  */
 static u64 agreeing(const struct pbft_client *c, const struct slot *s,
 		    const struct vote *v, const struct vote *at)
@@ -209,7 +216,10 @@ static u64 agreeing(const struct pbft_client *c, const struct slot *s,
 	return who;
 }
 
-/* Return the largest weight that agrees on a result, and set *@which to one of its votes. */
+/*
+ * Return the largest weight of replicas that agree on a result, and set *@which to one of their
+ * replies. *@silent is the weight of those yet to answer, and *@refused the number that refused.
+ */
 static u32 best_agreement(const struct pbft_client *c, const struct slot *s,
 			  const struct vote **which, u32 *silent, u32 *refused)
 {
@@ -226,8 +236,9 @@ static u32 best_agreement(const struct pbft_client *c, const struct slot *s,
 		if (!v->given || v->status == PBFT_ST_ORDER)
 			continue;
 		/*
-		 * If the votes' ranges intersect, the intersection contains the seq of one of
-		 * them.
+		 * Each reply is valid for a range of batches. If some ranges intersect, the
+		 * intersection contains the last batch of one of them, so it is enough to try each
+		 * reply's last batch.
 		 */
 		count = pbft_weight(&c->voters, agreeing(c, s, v, v));
 		if (count > best) {
@@ -240,8 +251,8 @@ static u32 best_agreement(const struct pbft_client *c, const struct slot *s,
 
 /*
  * Give up on an unordered read, and have it ordered instead. If a quorum agrees on the digest and
- * only the full result is missing, avoid the designated replier for a while. Otherwise order all
- * reads for a while, unless this one is a long poll.
+ * only the full result is missing, avoid for a while the replica that was to send it. If no quorum
+ * agrees, order all reads for a while, unless this one is a long poll.
  */
 static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -257,9 +268,9 @@ static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 }
 
 /*
- * Replicas hold a waiting read for up to half of Timeout. Once a correct replica has answered, the
- * others should follow, so the client shortens its timeout. Byzantine replicas alone can neither
- * shorten the timeout nor falsify c->batch.
+ * Handle a reply to a long poll, which replicas hold for up to half of Timeout. Once a correct
+ * replica has answered, the others should follow, so shorten the read's timeout. Byzantine replicas
+ * alone can neither shorten the timeout nor falsify c->batch.
  */
 static void waiting_read_voted(struct pbft_client *c, struct slot *s, bool agreed, u64 now)
 {
@@ -289,8 +300,8 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 	if (best >= c->voters.quorum) {
 		body = pbft_client_find_body(s, &v->digest);
 		/*
-		 * The designated replier has answered, but not with the quorum's result, and it
-		 * will not answer again.
+		 * Have the read ordered if the replica that was to send the full result has
+		 * answered with something else, because it will not answer again.
 		 */
 		if (!body && s->votes[s->replier].given)
 			fall_back_to_order(c, s, now);

@@ -8,7 +8,8 @@
  * 2002, section 4.1). Only one replica has to send the result itself, because any result that
  * matches the digest will do.
  *
- * An operation that asks for LOGGED is also decided by the rule of pbft_accept_logged().
+ * An operation may ask only for the reply LOGGED, which says that its order is final. It is then
+ * also decided by the rule of pbft_accept_logged().
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -16,16 +17,18 @@
 #include "core/base/logged_cert.h"
 #include "client_priv.h"
 
-#define KEY_GRACE	(5 * NSEC_PER_SEC)	/* the same as between replicas */
+/* How long a replica's previous key generation stays valid. Replicas use the same grace period. */
+#define KEY_GRACE	(5 * NSEC_PER_SEC)
 #define REPLY_MAX	(sizeof(struct pbft_reply) + PBFT_OP_MAX + PBFT_MAC_LEN)
 
 /* ---- authentication ------------------------------------------------- */
 
 /*
- * A replica may change its key generation at any time, and names the generation in the header.
- * The client derives the key of a later generation and keeps it only if the MAC verifies. It
- * also keeps the previous key, for packets in flight. Messages under older keys are rejected,
- * because they come from before the replica's recovery or from someone who stole its keys.
+ * Is generation @key_id of this replica's key acceptable? A replica may change its generation at
+ * any time, and names it in the header. The client derives the key of a later generation and keeps
+ * it only if the MAC verifies. It also keeps the previous key, for packets in flight. Older keys
+ * are rejected, because their messages come from before the replica's recovery or from someone who
+ * stole its keys.
  */
 static bool follows(struct peer *p, u8 key_id, u64 now)
 {
@@ -88,7 +91,10 @@ bool pbft_client_decrypt(struct pbft_client *c, void *data, const struct pbft_cr
 	return true;
 }
 
-/* With encryption, pbft_client_decrypt() has verified every datagram that gets here. */
+/*
+ * Verify the MAC of a message, and record that its sender is alive. With encryption there is no MAC
+ * to check, because pbft_client_decrypt() has already authenticated the datagram.
+ */
 static bool authentic(struct pbft_client *c, const void *data,
 		      const struct pbft_head *head, u64 now)
 {
@@ -100,9 +106,9 @@ static bool authentic(struct pbft_client *c, const void *data,
 }
 
 /*
- * Adopt the highest view that f + 1 replicas report having reached, because then a correct
- * replica has reached it. Unlike the median of the f + 1 views in a reply certificate, f
- * Byzantine replicas can neither raise nor lower it.
+ * Record the view that @sender reports, and adopt the highest view that f + 1 replicas have
+ * reached, because a correct replica is among them. So f Byzantine replicas can neither raise nor
+ * lower our view, as they could if we took the median of the f + 1 replies to one request.
  */
 static void update_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
 {
@@ -125,7 +131,7 @@ static void update_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
 		c->view = pbft_honest_bound(&c->voters, known, views);
 }
 
-/* ---- results -------------------------------------------------------- */
+/* ---- storing full results ------------------------------------------- */
 
 struct body *pbft_client_find_body(struct slot *s, const struct pbft_digest *digest)
 {
@@ -157,7 +163,10 @@ static bool body_ok(struct slot *s, const struct pbft_reply *m)
 
 	memcpy(&claimed, &m->result_digest, sizeof(claimed));
 	known = pbft_client_find_body(s, &claimed);
-	/* Comparing is cheaper than hashing, and the results are usually equal. */
+	/*
+	 * Most replies repeat a result that is already verified, and comparing is cheaper than
+	 * hashing.
+	 */
 	if (known && known->bytes.len == len &&
 	    (!len || !memcmp(known->bytes.data, m->result, len)))
 		return true;
@@ -166,8 +175,8 @@ static bool body_ok(struct slot *s, const struct pbft_reply *m)
 }
 
 /*
- * Keep a result until its digest is decided. Byzantine replicas may send wrong results, so when
- * all entries are in use, the result with the least weight is evicted.
+ * Keep a full result until enough replicas agree on a digest. Byzantine replicas may send wrong
+ * results, so if there is no space, evict the result that has the least support.
  */
 static void keep_body(struct pbft_client *c, struct slot *s,
 		      const struct pbft_reply *m, u32 sender)
@@ -199,7 +208,7 @@ static void keep_body(struct pbft_client *c, struct slot *s,
 	to->used = true;
 }
 
-/* ---- deciding ------------------------------------------------------- */
+/* ---- accepting a result --------------------------------------------- */
 
 void pbft_client_expire_votes(const struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -224,8 +233,8 @@ static bool enough_votes(const struct pbft_client *c, u64 who, u8 status)
 	if (!executed)
 		return pbft_has_honest(&c->voters, who);
 	/*
-	 * One reply does not suffice in the crash model either, because one replica's
-	 * application may have more free space than the others, or be damaged.
+	 * Even if replicas can only crash, one reply is not enough, because results may still
+	 * differ: one replica may have more free space than the others, or a damaged database.
 	 */
 	return c->cluster->cfg.read_only ? pbft_is_quorum(&c->voters, who) :
 					   pbft_has_survivor(&c->voters, who);
@@ -248,7 +257,7 @@ static bool certified(const struct pbft_client *c, const struct slot *s,
 	return enough_votes(c, committed, v->status) || pbft_is_quorum(&c->voters, same_view);
 }
 
-/* Return true if the digest is decided and only the result itself is missing. */
+/* Return true if enough replicas agree on the result's digest, but the full result is missing. */
 bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s)
 {
 	u32 i;
@@ -264,9 +273,9 @@ bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s)
 }
 
 /*
- * f + 1 replicas skipped this request because an earlier one was missing. Retransmit, in order,
- * the requests that were sent no later than this one. Those sent later have already been
- * retransmitted for the same reason.
+ * Handle the report of f + 1 replicas that they skipped the request in @s because an earlier one
+ * was missing. Retransmit, in order, the requests that were last sent no later than this one. Those
+ * sent later have already been retransmitted for the same reason.
  */
 static void out_of_order(struct pbft_client *c, struct slot *s, u64 seq, u64 now)
 {
@@ -304,7 +313,10 @@ static void decided(struct pbft_client *c, struct slot *s, const struct vote *v,
 			 body->bytes.len ? body->bytes.data : NULL, body->bytes.len);
 }
 
-/* Return true if the request asks only for LOGGED and the LOGGED replies decide it. */
+/*
+ * If the request waits only for its order to be final (LOGGED), and enough replicas have confirmed
+ * that, complete it and return true.
+ */
 static bool try_logged(struct pbft_client *c, struct slot *s, u64 now)
 {
 	struct pbft_timed_vote timed[PBFT_N_MAX];
@@ -351,13 +363,14 @@ static void try_decide(struct pbft_client *c, struct slot *s,
 		if (body)
 			decided(c, s, v, body, now);
 		else if (!try_logged(c, s, now) && !s->to_all && s->resend_at > soon)
-			s->resend_at = soon;	/* the full result is due by then */
+			/* Retransmit if the full result has not come by then. */
+			s->resend_at = soon;
 	}
 }
 
-/* ---- messages ------------------------------------------------------- */
+/* ---- message handlers ----------------------------------------------- */
 
-/* The slot this reply is about, if it is still undecided. */
+/* Return the slot of the request that reply @m answers, or NULL if it no longer awaits replies. */
 static struct slot *reply_slot(struct pbft_client *c, const struct pbft_reply *m)
 {
 	u64 t = le64_to_cpu(m->t) + c->t_offset;
@@ -389,10 +402,10 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 	struct vote *v = &s->votes[head->sender];
 
 	pbft_client_expire_votes(c, s, now);
-	/* A committed reply is final, so this tentative one was merely delayed. */
+	/* Ignore a tentative reply that arrives after the same replica's committed reply. */
 	if (v->given && !v->tentative && m->flags & PBFT_REPLY_TENTATIVE)
 		return;
-	/* Ignore a LOGGED that was not requested, or that the result has overtaken. */
+	/* Ignore a LOGGED reply that was not requested, or that arrives after the result itself. */
 	if (m->status == PBFT_ST_LOGGED &&
 	    (!(request_of(s)->flags & PBFT_REQUEST_LOGGED) ||
 	     (v->given && !v->tentative &&
@@ -416,7 +429,10 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 		pbft_client_await_body(c, s, now);
 }
 
-/* Most replies arrive after the operation is decided. They are dropped without a MAC check. */
+/*
+ * Most replies arrive after the client has accepted a result. To save time, those are dropped
+ * without a MAC check.
+ */
 static bool handle_reply(struct pbft_client *c, const struct pbft_reply *m,
 			 const struct pbft_head *head, u64 now)
 {
@@ -468,8 +484,9 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
 }
 
 /*
- * A replica reports a newer session of this client, and will send no more replies in the current
- * session. If f + 1 replicas report that in answer to one HELLO, at least one of them is correct.
+ * Handle a HELLO-ACK in which a replica reports a newer session of this client, so that it will
+ * send no more replies in ours. Act only when f + 1 replicas report that in answer to the same
+ * HELLO, because then at least one of them is correct.
  */
 static void on_replaced(struct pbft_client *c, u32 sender, bool busy, u64 now)
 {
@@ -480,8 +497,10 @@ static void on_replaced(struct pbft_client *c, u32 sender, bool busy, u64 now)
 	if (!pbft_has_honest(&c->voters, c->replaced))
 		return;
 	/*
-	 * Requests already sent may have executed before the other session began. And if this
-	 * session was once the newest, another program has since taken over the client id.
+	 * Decide whether it is unsafe to retry with a higher session number. It is if requests have
+	 * been sent, because they may have executed before the other session began. It also is if
+	 * our session was once the newest, because then another program has taken over the client
+	 * id.
 	 */
 	c->begun |=
 		c->first_unsent > c->t_offset + 1 || (c->newest && c->newest < c->hello_session);
@@ -555,7 +574,7 @@ bool pbft_client_handle(struct pbft_client *c, const void *data,
 		pbft_client_reported(c, data, head, now);
 		return true;
 	case PBFT_FRAGMENT:
-		/* Clients may send fragments too, but only to replicas. */
+		/* Accept fragments only from replicas. Those of clients are meant for replicas. */
 		return head->sender < c->n && handle_fragment(c, data, head, now);
 	default:
 		return false;

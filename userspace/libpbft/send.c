@@ -11,7 +11,8 @@
 
 #include "client_priv.h"
 
-#define GSO_AFTER	16	/* fragmented requests */
+/* A client with its own socket uses GSO after this many fragmented requests. */
+#define GSO_AFTER	16
 
 /*
  * Send the collected datagrams. Those that a full socket does not accept in time are dropped,
@@ -106,8 +107,9 @@ void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u3
 }
 
 /*
- * The designated replier rotates, so that large results load all replicas equally. A replier
- * that has failed is skipped, except for an occasional request that tests whether it is back.
+ * Choose the replica in @among that is to send the full result. The choice rotates, so that large
+ * results load all replicas equally. A replica that has failed to send one is skipped, except for
+ * an occasional request that tests whether it is back.
  */
 static u8 choose_replier(struct pbft_client *c, const struct slot *s, u64 among, u64 now)
 {
@@ -127,7 +129,7 @@ static u8 choose_replier(struct pbft_client *c, const struct slot *s, u64 among,
 	return among & BIT_ULL(first) ? first : __ffs64(among);
 }
 
-/* Set the designated replier and compute the authenticator. */
+/* Choose the replica that sends the full result, and compute the request's MAC for each replica. */
 static void seal(struct pbft_client *c, struct slot *s, u64 now)
 {
 	struct pbft_request *m = (void *)s->msg.data;
@@ -151,15 +153,15 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 	/* Large operations are not inlined in the batch, so every replica needs the request. */
 	if (s->to_all || op_len > c->cluster->cfg.inline_max)
 		return all_replicas(c);
-	/* With Turn, any replica may be the next to propose. */
+	/* If the cluster rotates its proposer (Turn), any replica may be the next to propose. */
 	if (c->cluster->cfg.turn)
 		return all_replicas(c);
-	/* The backups forward the request to a silent primary, or replace the primary. */
+	/* If the primary does not answer us, the backups must forward the request or replace it. */
 	if (pbft_client_is_silent(c, primary, now))
 		return all_replicas(c);
 	/*
-	 * The first timeout is long, because there is no measurement yet. So do not rely on a view
-	 * that was reported a while ago: that primary may have handed over and stopped since.
+	 * Until a round trip has been measured, the retransmission timeout is long. So do not rely
+	 * on a view that was reported a while ago, because that primary may have stopped since.
 	 */
 	if (!c->srtt && !c->resent_at && now > c->hello_first_sent + c->cluster->cfg.t_base / 2)
 		return all_replicas(c);
@@ -233,8 +235,8 @@ void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 to, u6
 /* ---- HELLO ---------------------------------------------------------- */
 
 /*
- * Replicas learn the client's address only from HELLO. Its number increases, so that a replayed
- * HELLO cannot redirect replies to an old address.
+ * Send a HELLO, from which replicas learn the client's address. Its sequence number increases, so
+ * that a replayed HELLO cannot redirect replies to an old address.
  */
 static void send_hello(struct pbft_client *c, u64 to)
 {
@@ -256,8 +258,8 @@ static void send_hello(struct pbft_client *c, u64 to)
 }
 
 /*
- * The session number in a HELLO also increases, starting at that of the requests. The HELLO-ACK
- * repeats the number, which identifies the HELLO that it answers.
+ * Send a new HELLO. Each carries a higher session number than the last, starting at that of the
+ * requests. The HELLO-ACK repeats the number, which identifies the HELLO that it answers.
  */
 void pbft_client_hello(struct pbft_client *c, u64 to)
 {
@@ -280,8 +282,8 @@ void pbft_client_resend_hello(struct pbft_client *c, u64 to)
 }
 
 /*
- * The probe is numbered by the wall clock, so that its number increases across all processes,
- * because an older replica ignores a HELLO whose number is not new.
+ * The probe is a special HELLO. Its sequence number comes from the wall clock, so that it increases
+ * across all processes, because an older replica ignores a HELLO whose number is not new.
  */
 void pbft_client_probe(struct pbft_client *c, u64 to)
 {

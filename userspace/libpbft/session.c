@@ -31,7 +31,9 @@ bool pbft_client_next_session(struct pbft_client *c)
 	if (c->attempt == ARRAY_SIZE(ahead))
 		return false;
 	if (!ahead[c->attempt]) {
-		/* Clients may be opened faster than the clock ticks. */
+		/*
+		 * Keep the numbers distinct even if clients are opened faster than the clock ticks.
+		 */
 		clock = max(clock, t->last_session + 1);
 		t->last_session = clock;
 	}
@@ -57,7 +59,9 @@ void pbft_client_restart(struct pbft_client *c, u64 now)
 {
 	u32 i;
 
-	/* Flush first, because the send batch points into the slots. */
+	/*
+	 * Send the queued datagrams first, because they point into the slots that are reset below.
+	 */
 	pbft_transport_flush(c->transport);
 	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
 		reset_slot(c, &c->slots[i]);
@@ -97,9 +101,10 @@ void pbft_client_id_confirmed(struct pbft_client *c, u64 now)
 }
 
 /*
- * A request that was sent once and is reported stale was never executed. A retransmitted request
- * may have executed the first time, before another program took over the client id. In that case
- * the replicas have received that program's HELLO, so the client asks them before it retries.
+ * Retry in a higher session only if no request can have executed. A request that was sent once and
+ * is reported stale has not. A retransmitted one may have executed the first time, before another
+ * program took over the client id. The replicas would then have received that program's HELLO, so
+ * the client asks them before it retries.
  */
 void pbft_client_replaced(struct pbft_client *c, u64 now)
 {

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Finds a client id that no other user of the key has: the registered one, or one of its
- * sub-clients (core/base/subclient.h).
+ * Lets several processes share one client key. Each finds an id that no other user of the key has:
+ * the registered one, or one of the sub-client ids derived from it (core/base/subclient.h).
  *
  * The processes of one machine exclude each other by locks, which the kernel releases when a
  * process dies. The locks are byte ranges of /dev/null, because every process can open that file,
  * whatever its user, and nothing has to be created or cleaned up. Processes that see the same
- * /dev/null form one machine. Between machines, the replicas' leases decide.
+ * /dev/null form one machine. Between machines the replicas arbitrate, by leasing each id to one
+ * machine at a time.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -24,8 +25,6 @@
  * until the replicas have confirmed a renewal.
  */
 #define CONFIRM_NS	(PBFT_LEASE_NS / 2)
-
-/* ---- locks ------------------------------------------------------------------------------ */
 
 static u64 hash_of(const void *data, size_t len)
 {
@@ -64,7 +63,7 @@ static void compute_machine_id(struct pbft_transport *t)
 	t->machine = hash_of(&id, sizeof(id)) >> 1 | 1;
 }
 
-/* Return false if another transport has the lock. */
+/* Lock or unlock sub-client number @index on this machine. Return false if it is taken. */
 static bool set_lock(struct pbft_client *c, u32 index, short type)
 {
 	struct pbft_transport *t = c->transport;
@@ -87,11 +86,12 @@ void pbft_subclient_release(struct pbft_client *c)
 	c->sub.locked = false;
 }
 
-/* ---- choosing --------------------------------------------------------------------------- */
+/* ---- choosing an id --------------------------------------------------------------------- */
 
 /*
- * The registered id comes first, because every release serves it. Each machine then starts at its
- * own index, so that machines rarely compete, and each reuses the sessions that it left behind.
+ * Lock the next id that is free on this machine, or return false. Try the registered id first,
+ * because replicas of every release accept it. Then start at an index that depends on the machine,
+ * so that machines rarely compete, and each reuses the sessions that it left behind.
  */
 static bool lock_next_index(struct pbft_client *c)
 {
@@ -130,7 +130,7 @@ int pbft_subclient_begin(struct pbft_client *c)
 
 bool pbft_subclient_move(struct pbft_client *c, u64 now)
 {
-	/* An operation that was sent and is not decided may have executed. */
+	/* Keep the id while a request is in flight, because that request may have executed. */
 	if (!c->sub.enabled || c->oldest <= c->last_sent_t)
 		return false;
 	if (c->begun) {
@@ -146,11 +146,11 @@ bool pbft_subclient_move(struct pbft_client *c, u64 now)
 	return true;
 }
 
-/* ---- replicas without sub-clients ------------------------------------------------------- */
+/* ---- falling back for replicas whose release lacks sub-clients -------------------------- */
 
 /*
- * Use the registered id without a lease, as clients of earlier releases do, so that the newest
- * session wins.
+ * Fall back to the registered id without a lease, as clients of earlier releases use it. Of several
+ * processes with this key, the one with the newest session then displaces the others.
  */
 static void stop_sharing(struct pbft_client *c, u64 now)
 {
@@ -197,12 +197,10 @@ void pbft_subclient_unanswered(struct pbft_client *c, u64 now)
 	}
 }
 
-/* ---- the lease -------------------------------------------------------------------------- */
-
 /*
- * The lease of an idle client expires, and another machine may then take its id. The client
- * therefore holds its next request back until the replicas have answered the renewal, because it
- * can switch to another id only while nothing is in flight.
+ * Renew the lease on the client's id if that is due. An idle client's lease expires, and another
+ * machine may then take its id. After a long pause the client therefore holds its next request back
+ * until the replicas have answered, because it can switch ids only while nothing is in flight.
  */
 void pbft_subclient_renew(struct pbft_client *c, u64 now)
 {

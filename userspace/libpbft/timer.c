@@ -23,7 +23,7 @@ void pbft_client_timer_init(struct pbft_client *c, u64 now)
 	pbft_client_hold(c, now);
 }
 
-/* ---- the timeout ---------------------------------------------------- */
+/* ---- the retransmission timeout ------------------------------------- */
 
 static u64 random_below(struct pbft_client *c, u64 limit)
 {
@@ -36,8 +36,8 @@ static u64 random_below(struct pbft_client *c, u64 limit)
 }
 
 /*
- * Bound the timeout, so that the replies to one transmission are still valid when the request is
- * retransmitted.
+ * Return the upper limit of the retransmission timeout. It is below TimeoutMax, so that the replies
+ * to one transmission have not expired when the request is retransmitted.
  */
 static u64 timeout_max(const struct pbft_client *c)
 {
@@ -59,7 +59,9 @@ static u64 timeout_now(const struct pbft_client *c)
 	return t << c->backoff;
 }
 
-/* Add up to an eighth of jitter, so that clients do not synchronize. */
+/*
+ * Return the retransmission timeout, plus up to 1/8 of jitter so that clients do not synchronize.
+ */
 u64 pbft_client_timeout(struct pbft_client *c)
 {
 	u64 t = timeout_now(c);
@@ -68,8 +70,8 @@ u64 pbft_client_timeout(struct pbft_client *c)
 }
 
 /*
- * Enough replicas have answered, but the designated replier has not sent the full result. That
- * replica may be down, so a client without a latency measurement shortens its long initial timeout.
+ * Called when enough replicas have answered, but the one that was to send the full result has not.
+ * It may be down, so if the client still has its long initial timeout, retransmit sooner.
  */
 void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -93,16 +95,14 @@ static void measured(struct pbft_client *c, u64 rtt)
 	c->srtt += rtt / 8 - c->srtt / 8;
 }
 
-/* ---- success and failure -------------------------------------------- */
-
 void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now)
 {
 	u32 bytes = slot_bytes(c, s);
 
 	/*
-	 * Karn's rule: the reply to a retransmitted request may be for either copy. And a
-	 * request that waited for the retransmission of another one would only measure the
-	 * timeout.
+	 * Do not measure a retransmitted request, because the reply may be for either copy (Karn's
+	 * rule). Nor measure one that waited for another's retransmission, because its time
+	 * includes the timeout.
 	 */
 	if (!s->to_all && s->first_sent > c->resent_at)
 		measured(c, now - s->first_sent);
@@ -113,7 +113,7 @@ void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now)
 	c->window = min(c->window + bytes, (u32)WINDOW_MAX);
 }
 
-/* Back off once per timeout, however many operations have timed out. */
+/* Double the timeout and halve the congestion window, at most once per timeout period. */
 static void back_off(struct pbft_client *c, u64 now)
 {
 	if (now < c->backoff_at)
@@ -123,13 +123,13 @@ static void back_off(struct pbft_client *c, u64 now)
 		c->backoff++;
 	c->threshold = max(c->window / 2, (u32)WINDOW_MIN);
 	c->window = c->threshold;
-	/* The replicas may have lost this client's address. */
+	/* Send a HELLO, because the replicas may have lost this client's address. */
 	pbft_client_hello(c, all_replicas(c));
 }
 
 /*
- * Retransmit to all replicas and ask each for the full result. If only the result body is
- * missing, only the replier has failed, so the client does not back off.
+ * Retransmit a request to all replicas, and ask each for the full result. Do not back off if only
+ * the full result is missing, because then only the replica that was to send it has failed.
  */
 static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -192,8 +192,9 @@ void pbft_client_hello_acked(struct pbft_client *c, u32 replica, u64 now)
 }
 
 /*
- * A replica that has just started drops messages for a moment. So while requests wait for the
- * answers, the first HELLO is repeated soon, and then after a third of the time elapsed so far.
+ * Return when the next HELLO is due. A replica that has just started drops messages for a moment,
+ * so while requests wait for HELLO-ACKs, the HELLO is repeated soon, and then after a third of the
+ * time elapsed so far.
  */
 u64 pbft_client_hello_due(const struct pbft_client *c)
 {
@@ -212,7 +213,7 @@ static void repeat_hello(struct pbft_client *c, u64 now)
 	if (!client_waits(c) || now < pbft_client_hello_due(c))
 		return;
 	if (c->held && still_counts(c, c->hello_first_sent, now)) {
-		/* Repeat the same HELLO, so that answers slower than the timeout still count. */
+		/* Repeat the same HELLO, so that late answers to the earlier copy still count. */
 		if (!c->transport->rx_drained)
 			return;
 		pbft_client_resend_hello(c, c->hello_wait);
@@ -247,7 +248,7 @@ static void hello_to_silent(struct pbft_client *c, u64 now)
 	for (u32 i = 0; i < c->n; i++) {
 		const u64 at = c->peers[i].seen_at;
 
-		/* repeat_hello() repeats the HELLO to those that have never answered. */
+		/* Skip replicas that have never answered, because repeat_hello() handles them. */
 		if (!at || latest - at < silence)
 			continue;
 		silent |= BIT_ULL(i);
@@ -273,9 +274,9 @@ bool pbft_client_may_send(const struct pbft_client *c, const struct slot *s)
 }
 
 /*
- * The answers to HELLO tell the client which replica is the primary, and whether there is a
- * newer session. Without them the first request would go to the primary of view 0, and would be
- * delayed by a timeout if that replica is down.
+ * Hold back requests until the replicas have answered a HELLO. Their answers tell the client which
+ * replica is the primary, and whether there is a newer session. Without them the first request
+ * would go to the primary of view 0, and would be delayed by a timeout if that replica is down.
  */
 void pbft_client_hold(struct pbft_client *c, u64 now)
 {
@@ -288,15 +289,18 @@ void pbft_client_hold(struct pbft_client *c, u64 now)
 }
 
 /*
- * Once f + 1 replicas have answered, the client waits only briefly, because the others may be
- * down. With fewer it could not get a result anyway, and a replica may still report a newer
- * session.
+ * Return until when requests are held back for missing HELLO-ACKs. Once f + 1 replicas have
+ * answered, wait only briefly, because the others may be down. With fewer, wait longer, because no
+ * request could get a result anyway, and a replica may still report a newer session.
  */
 u64 pbft_client_held_until(const struct pbft_client *c)
 {
 	u64 t_base = c->cluster->cfg.t_base;
 
-	/* Replicas of earlier releases would drop the requests of an unconfirmed sub-client. */
+	/*
+	 * Wait until a quorum has accepted our sub-client id, because replicas of earlier releases
+	 * would drop requests from such an id.
+	 */
 	if (c->sub.unconfirmed)
 		return U64_MAX;
 	/*
@@ -324,8 +328,8 @@ void pbft_client_pump(struct pbft_client *c, u64 now)
 	bool held;
 
 	/*
-	 * Drain the socket first, because the program may not have polled since it opened the
-	 * client.
+	 * Send nothing before the socket has been read once, because HELLO-ACKs may be waiting
+	 * there if the program has not polled since it opened the client.
 	 */
 	if (!c->listened)
 		return;

@@ -19,10 +19,10 @@
 
 #include "client_priv.h"
 
-#define RX_ROUNDS	16	/* receive batches before yielding to timers and other sockets */
+#define RX_ROUNDS	16	/* most receive calls before the timers get a turn */
 #define WAIT_MS		10	/* how long to wait for space in a full socket buffer */
 
-/* Sizes of the socket buffer and of a receive batch. */
+/* Socket buffer bytes, and datagrams per receive and send call, for one client and for several. */
 #define ALONE_BYTES	(1024 * 1024)
 #define ALONE_RX	16
 #define ALONE_TX	64
@@ -34,7 +34,7 @@
 
 /* ---- opening and closing --------------------------------------------- */
 
-/* One socket for both families: IPv4 addresses in their IPv6 form. */
+/* Convert an IPv4 address to its IPv4-mapped form, so that an IPv6 socket can send to it. */
 static void map_to_ipv6(struct address *a)
 {
 	struct sockaddr_in in;
@@ -62,7 +62,7 @@ void pbft_transport_resolve(struct pbft_transport *t, u64 silent)
 	}
 }
 
-/* The system may grant a smaller buffer, which only causes more loss and retransmission. */
+/* Enlarge a socket buffer. Errors are ignored, because a small buffer only causes more loss. */
 static void set_buffer(const struct pbft_transport *t, int force, int option)
 {
 	int size = t->shared ? SHARED_BYTES : ALONE_BYTES;
@@ -203,8 +203,8 @@ int pbft_transport_create(struct pbft_transport **transport,
 }
 
 /*
- * The socket is kept, because programs poll its descriptor. A membership change never changes
- * the cluster's address family.
+ * Keep the socket, because programs poll its descriptor. That is possible because a membership
+ * change never changes the cluster's address family.
  */
 int pbft_transport_set_cluster(struct pbft_transport *t, const struct pbft_cluster *next)
 {
@@ -250,7 +250,7 @@ void pbft_transport_close(struct pbft_transport *t)
 		free_transport(t);
 }
 
-/* ---- clients ---------------------------------------------------------- */
+/* ---- the table of clients --------------------------------------------- */
 
 static u32 hash(const struct pbft_transport *t, u64 key)
 {
@@ -326,7 +326,7 @@ void pbft_transport_detach(struct pbft_client *c)
 	struct pbft_transport *t = c->transport;
 	struct pbft_client **at;
 
-	/* Flush first, because the send batch points into the client's memory. */
+	/* Send the queued datagrams first, because they point into the client's memory. */
 	pbft_transport_flush(t);
 	for (at = &t->by_id[hash(t, c->id)]; *at != c; at = &(*at)->next_id)
 		;
@@ -360,7 +360,7 @@ bool pbft_transport_sweep(struct pbft_transport *t)
 	return true;
 }
 
-/* ---- ownership -------------------------------------------------------- */
+/* ---- finding the client that a datagram is for ------------------------ */
 
 static struct fragment_owner *owner_of(struct pbft_transport *t, u32 sender, u64 id)
 {
@@ -427,8 +427,8 @@ struct arrival {
 };
 
 /*
- * Record a replica whose datagram shows a different Encrypt setting (pbft_crypt_notice()). Return
- * true if the datagram is well-formed.
+ * Return true if a datagram is well-formed, according to the result @drop of checking it. If it
+ * shows that a replica has another Encrypt setting, record that for error messages.
  */
 static bool well_formed(struct pbft_transport *t, const struct pbft_hdr *h, enum pbft_drop drop)
 {
@@ -469,12 +469,12 @@ static void arrived(void *arg, void *data, u32 len,
 		return;
 	}
 	good = data && well_formed(t, data, pbft_wire_check(&t->wire, data, len, &head));
-	/* A single client filters the messages itself. */
+	/* If there is only one client, give it every message. It drops those not meant for it. */
 	if (t->count == 1)
 		c = list_first_entry(&t->clients, struct pbft_client, entry);
 	else if (good)
 		c = destination_client(t, data, &head);
-	/* An answer to an earlier HELLO matches no client. It is not counted as stray. */
+	/* Do not count a late HELLO-ACK as stray, although it matches no client. */
 	if (!c)
 		t->strangers += !good || head.type != PBFT_HELLO_ACK;
 	else if (!good || !pbft_client_handle(c, data, &head, a->now))
@@ -513,7 +513,10 @@ static void deactivate_clients(struct pbft_transport *t)
 	}
 }
 
-/* One iteration: send, receive, retransmit, run callbacks, and send what they submitted. */
+/*
+ * One iteration of the event loop: send, receive, retransmit, and run callbacks. Then send what the
+ * callbacks have submitted.
+ */
 static void run_iteration(struct pbft_transport *t, u64 now)
 {
 	struct pbft_client *c;
@@ -558,7 +561,10 @@ u64 pbft_transport_deadline(const struct pbft_transport *t)
 	return list_empty(&t->active) ? t->check_at : 0;
 }
 
-/* The socket and the sessions belong to another process now, so neither may be touched. */
+/*
+ * Fail all operations without sending anything, because after fork() another process has taken over
+ * the socket and the sessions.
+ */
 static int fail_after_fork(struct pbft_transport *t, const int *called)
 {
 	struct pbft_client *c;
@@ -588,7 +594,9 @@ int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called)
 			return fail_after_fork(t, called);
 		run_iteration(t, now);
 		count = *called;
-		/* After a sweep, the client that owns *called may be freed. */
+		/*
+		 * Return if clients were freed, because *@called may have belonged to one of them.
+		 */
 		if (pbft_transport_sweep(t) || count || now >= end)
 			return count;
 		wait_for(t, end, now);

@@ -12,8 +12,8 @@ struct mvcc_block {
 };
 
 /*
- * A large allocation gets a block of its own. That block is linked behind the current one, so that
- * small allocations keep using the current block.
+ * Add a block of at least @least bytes. A large allocation gets a block of its own, which is linked
+ * behind the current one, so that small allocations keep using the current block.
  */
 static struct mvcc_block *add_block(struct mvcc_arena *a, size_t least)
 {
@@ -61,7 +61,7 @@ struct pbft_slice mvcc_copy(struct mvcc_arena *a, struct pbft_slice s)
 	return (struct pbft_slice){ memcpy(copy, s.data, s.len), s.len };
 }
 
-/* The capacity is the next power of two, so it need not be stored. */
+/* The array's capacity is @count rounded up to a power of two, so it need not be stored. */
 void *mvcc_grow(struct mvcc_arena *a, void *array, size_t count, size_t size)
 {
 	void *larger;

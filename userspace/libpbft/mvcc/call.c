@@ -5,12 +5,10 @@
  */
 #include "priv.h"
 
-#define DIRECT_MAX	(PBFT_OP_MAX - 2)	/* a longer request is uploaded */
-#define UPLOAD_WINDOW	3			/* pieces in flight */
+#define DIRECT_MAX	(PBFT_OP_MAX - 2)	/* a longer request is uploaded in pieces */
+#define UPLOAD_WINDOW	3			/* most pieces of an upload in flight */
 
 static void upload(struct mvcc_call *c);
-
-/* ---- ending ---------------------------------------------------------------------------- */
 
 void pbft_mvcc_response_free(struct pbft_mvcc_response *response)
 {
@@ -22,8 +20,9 @@ void pbft_mvcc_response_free(struct pbft_mvcc_response *response)
 }
 
 /*
- * Pass the upload slot to the next waiting call. That call starts its upload from its timer, so
- * that none of its callbacks runs inside this function.
+ * Release the call's upload slot, of which a client has MVCC_UPLOADS, and give it to the next
+ * waiting call. That call starts its upload from its timer, so that none of its callbacks runs
+ * inside this function.
  */
 static void release_slot(struct mvcc_call *c)
 {
@@ -75,8 +74,6 @@ void mvcc_call_finish(struct mvcc_call *c, int err)
 	done(arg, err, err ? NULL : &c->response);
 }
 
-/* ---- sending ----------------------------------------------------------------------------- */
-
 static void executed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
 {
 	struct mvcc_call *c = to_call(t);
@@ -114,8 +111,9 @@ static void committed(struct mvcc_task *t, void *arg, int err, struct mvcc_reade
 static void piece_stored(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r);
 
 /*
- * Operations execute in their order, so the commit follows the last piece without waiting for it.
- * If a piece is refused, the commit finds the upload incomplete and does nothing.
+ * Send the next piece of a large request, and after the last piece the commit that executes it. The
+ * commit need not wait for the pieces' replies, because operations execute in order. If a piece is
+ * refused, the commit finds the upload incomplete and does nothing.
  */
 static int send_piece(struct mvcc_call *c)
 {
@@ -186,7 +184,7 @@ void mvcc_call_restart(struct mvcc_call *c)
 		mvcc_call_finish(c, -ENOMEM);
 }
 
-/* The timer either ends the call, on a timeout or on close, or starts its upload. */
+/* Fail the call if it has timed out or the client is closing. Otherwise start its upload. */
 static void call_timer(struct mvcc_task *t, u64 now)
 {
 	struct mvcc_call *c = to_call(t);
@@ -249,7 +247,7 @@ int pbft_mvcc_submit(struct pbft_mvcc *m, const struct pbft_mvcc_request *rq, u6
 	return mvcc_call_start(&c, m, rq, timeout, done, arg);
 }
 
-/* ---- waiting for one request ----------------------------------------------------------------- */
+/* ---- synchronous calls ---------------------------------------------------------------------- */
 
 struct outcome {
 	bool done;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Checks and encodes requests. A request that the service would refuse as a whole must not be sent,
- * because the requests that are packed with it would fail too.
+ * Checks and encodes mvcc requests. Invalid requests must be caught here, because several requests
+ * may share one operation, and the service would refuse all of them.
  */
 #include "priv.h"
 
@@ -129,7 +129,7 @@ static int encode_request(struct encoder *e, const struct pbft_mvcc_request *rq,
 	return 0;
 }
 
-/* The first pass has no buffer, and only measures. */
+/* Encode twice: first without a buffer, to find the size, and then into a buffer of that size. */
 int mvcc_encode(struct pbft_kv_writer *w, const struct pbft_mvcc_request *rq, bool *writes)
 {
 	struct encoder e = { 0 };

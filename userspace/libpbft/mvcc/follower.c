@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A follower gets one page of events: it polls, reads on if the page ends inside a revision, and
- * fetches large values. Each answer is one result that a quorum agrees on, so Byzantine replicas
- * can neither forge, drop nor reorder events.
+ * Fetches one page of events for the watches: it sends a long poll, reads on if the result ends
+ * inside a revision, and fetches large values. A quorum agrees on each result, so Byzantine
+ * replicas can neither forge, drop nor reorder events.
  */
 #include "priv.h"
 
@@ -61,8 +61,8 @@ static void decode_event(struct mvcc_follower *f, struct mvcc_reader *r)
 }
 
 /*
- * A value that could not be fetched has been compacted. The exact compaction revision is unknown,
- * so report the revision after this page as the one at which to resume.
+ * Deliver the events once their large values have been fetched. If a value was compacted meanwhile,
+ * the compaction's revision is unknown, so tell the watches to resume after these events.
  */
 static void values_fetched(struct mvcc_task *t, int err)
 {
@@ -78,7 +78,7 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	if (err) {
 		const u64 resume = mvcc_get(r, 8);
 
-		/* Record the revision, so that a watch that starts after it polls from there. */
+		/* Remember the revision, so that a watch that starts later polls from there. */
 		if (err == PBFT_MVCC_COMPACTED)
 			t->m->revision = max(t->m->revision, resume);
 		mvcc_watches_deliver(f, err, resume);

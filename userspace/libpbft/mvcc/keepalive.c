@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Renews a lease until it is closed. */
+/* A keepalive renews a lease periodically, until the program closes the keepalive. */
 #include "priv.h"
 
 struct pbft_mvcc_keepalive {
@@ -10,7 +10,10 @@ struct pbft_mvcc_keepalive {
 	void *arg;
 };
 
-/* The TTL counts from the time at which the renewal was sent, not from its reply. */
+/*
+ * Handle the reply to a renewal. Count the TTL from when the renewal was sent, because the cluster
+ * cannot have renewed the lease earlier than that.
+ */
 static void renewed(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
 {
 	struct pbft_mvcc_keepalive *k = arg;

@@ -12,15 +12,16 @@
 #define NAME_MAX_LEN	(PBFT_MVCC_KEY_MAX - 1 - 16)
 
 struct pbft_mvcc_lock {
-	struct mvcc_task task;		/* its timer ends a lock that is not renewed or free in time */
+	/* Its timer fails the lock if the lease is not renewed in time, or at @give_up. */
+	struct mvcc_task task;
 	struct mvcc_call *call;
 	struct pbft_mvcc_keepalive *keepalive;
 	struct pbft_mvcc_watch *watch;
 	s64 lease, token;
-	u64 until;			/* the lease lasts at least until then */
-	/* Fail with -EBUSY if another key still precedes ours at this time. */
+	u64 until;			/* the lease is valid at least until this time */
+	/* Stop waiting, and fail with -EBUSY, if the lock is still not ours at this time. */
 	u64 give_up;
-	bool first;			/* no key precedes ours */
+	bool first;			/* no other contender's key is older than ours */
 	bool held, ended;
 	pbft_mvcc_lock_fn fn;
 	void *arg;
@@ -42,8 +43,8 @@ static void stop(struct pbft_mvcc_lock *l)
 }
 
 /*
- * As with acquire(), the caller must not use @l afterwards, because the user's callback may close
- * it.
+ * Report @err to the user, unless it is 0. The caller must not use @l afterwards, because the
+ * user's callback may close it. The same holds for acquire().
  */
 static void fail(struct pbft_mvcc_lock *l, int err)
 {
@@ -97,7 +98,10 @@ static void renewed(void *arg, int err, u64 until)
 
 /* ---- waiting in line ---------------------------------------------------------------------- */
 
-/* Other keys with the lock's prefix, such as those of a lock "NAME/other", must not block it. */
+/*
+ * Is @kv the key of a contender, which is the lock's prefix followed by the key's lease id? Other
+ * keys with that prefix, such as those of a lock "NAME/other", must not block the lock.
+ */
 static bool is_contender(const struct pbft_mvcc_request *rq, const struct pbft_mvcc_kv *kv)
 {
 	char id[17];
@@ -154,7 +158,10 @@ static void key_changed(void *arg, int err, const struct pbft_mvcc_update *u)
 	fail(arg, deleted ? check(arg) : err);
 }
 
-/* The holder watches its own key, so that it learns when somebody revokes its lease. */
+/*
+ * Watch our predecessor's key until it is deleted. If there is none, we hold the lock, and watch
+ * our own key instead, so that we learn when somebody revokes our lease.
+ */
 static void checked(void *arg, int err, struct pbft_mvcc_response *res)
 {
 	struct pbft_mvcc_lock *l = arg;
@@ -201,7 +208,7 @@ static void granted(void *arg, int err, struct pbft_mvcc_response *res)
 		mvcc_call_start(&l->call, l->task.m, &put, 0, key_created, l));
 }
 
-/* ---- the interface -------------------------------------------------------------------------- */
+/* ---- public functions ----------------------------------------------------------------------- */
 
 static int make_prefix(struct pbft_slice *prefix, char *buf, struct pbft_slice name)
 {

@@ -20,22 +20,28 @@ enum mvcc_mode {
 	MVCC_RENEWAL,		/* ordered, ahead of the others, so that leases survive a backlog */
 	MVCC_ORDERED,
 	MVCC_READ,
-	MVCC_POLL,		/* a read that waits */
+	MVCC_POLL,		/* a long poll: a read that waits for a change */
 	MVCC_MODES,
 };
 
-#define MVCC_POLLS	4	/* long polls in flight at a time */
+#define MVCC_POLLS	4	/* most long polls in flight at a time */
 
 struct mvcc_task {
 	struct pbft_mvcc *m;
 	struct list_head node;	/* in m->tasks */
 	struct list_head ops;
 	u64 at;			/* when to call @timer; U64_MAX: never */
-	/* Also called when the client is closed, with m->closing set. It must then end the task. */
+	/*
+	 * Called at the time @at. It is also called when the client is closed, with m->closing set,
+	 * and must then end the task.
+	 */
 	void (*timer)(struct mvcc_task *t, u64 now);
 };
 
-/* @err is -errno or the result's code, and @r has the fields that follow the code. */
+/*
+ * Receives the result of an operation. @err is -errno or the result's code, and @r reads the fields
+ * that follow the code.
+ */
 typedef void mvcc_reply_fn(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r);
 
 struct pbft_mvcc {
@@ -44,7 +50,7 @@ struct pbft_mvcc {
 	struct list_head queue[MVCC_MODES];
 	struct list_head sent;
 	u32 in_flight[MVCC_MODES];
-	bool blocked;		/* the client's window is full */
+	bool blocked;		/* @client cannot take another operation for now */
 	struct list_head tasks;
 	u64 timer_at;		/* no task's timer is earlier */
 	int called;		/* number of user callbacks that have run during this poll */
@@ -68,8 +74,9 @@ void mvcc_task_cancel(struct mvcc_task *t);
 void mvcc_task_end(struct mvcc_task *t);
 
 /*
- * Queue @opcode with a copy of its @fields. Operations with MVCC_OP_REQUESTS have one request, and
- * may be packed. Return 0 or -ENOMEM.
+ * Queue an operation of @opcode with a copy of its @fields. @fn gets its result. With
+ * MVCC_OP_REQUESTS, @fields holds one request, which may be sent together with others. Return 0 or
+ * -ENOMEM.
  */
 int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct pbft_kv_writer *fields,
 	      mvcc_reply_fn *fn, void *arg);
@@ -98,41 +105,52 @@ void mvcc_arena_free(struct mvcc_arena *a);
 
 /* ---- versions and their values (value.c) ------------------------------------------------ */
 
-/* Decode a version. If the result has left out the value, its data is NULL. */
+/*
+ * Decode one version of a key. If the result omits the value as too large, kv->value.data is NULL.
+ */
 void mvcc_get_version(struct mvcc_reader *r, struct pbft_mvcc_kv *kv);
-/* Copy the key and the value, if it is there, from the result to @a. */
+/* Copy the key of @kv, and its value if present, from the reply's buffer into the arena @a. */
 void mvcc_keep_version(struct mvcc_arena *a, struct pbft_mvcc_kv *kv);
 
-/* Fetches the values that results have left out. All zero is the initial state. */
+/* The state of fetching the values that were too large to be in a result. It starts zeroed. */
 struct mvcc_fetch {
 	struct pbft_mvcc_kv **missing;
 	size_t count;
-	size_t next, offset;	/* the next piece to ask for */
+	size_t next, offset;	/* index in @missing and offset of the next piece to request */
 	u32 in_flight;
 	struct mvcc_arena *arena;
 	void (*done)(struct mvcc_task *t, int err);
 };
 
-/* Add @kv if its value is missing. A failure is left in a->err. */
+/* Add @kv to the values to fetch, if its value is missing. A failure is stored in a->err. */
 void mvcc_fetch_add(struct mvcc_fetch *f, struct mvcc_arena *a, struct pbft_mvcc_kv *kv);
-/* @done may be called before this returns. The task must have no other operation meanwhile. */
+/*
+ * Fetch the missing values and then call @done, possibly before this function returns. Task @t must
+ * have no other operation meanwhile.
+ */
 void mvcc_fetch_start(struct mvcc_fetch *f, struct mvcc_task *t, struct mvcc_arena *a,
 		      void (*done)(struct mvcc_task *t, int err));
 
 /* ---- requests (encode.c, call.c, range.c) ------------------------------------------------ */
 
-/* Check a RANGE, PUT, DELETE or TXN, and encode it. The caller frees w->out. */
+/* Check a RANGE, PUT, DELETE or TXN request, and encode it. The caller frees w->out. */
 int mvcc_encode(struct pbft_kv_writer *w, const struct pbft_mvcc_request *rq, bool *writes);
 /*
  * Copy to @a the parts of @rq that are needed to complete its response. Values and comparisons are
  * not copied.
  */
 void mvcc_copy_request(struct mvcc_arena *a, struct pbft_mvcc_request *rq);
-/* The flags and the limit that the service gets for a range. The client sorts and filters. */
+/*
+ * Return the flags and the limit to send for a range request. They can differ from those in @rq,
+ * because sorting and filtering are done by the client.
+ */
 u32 mvcc_range_flags(const struct pbft_mvcc_request *rq);
 u32 mvcc_range_limit(const struct pbft_mvcc_request *rq);
 
-/* A range whose keys go into a response. PUT and DELETE have one with PBFT_MVCC_PREV_KV. */
+/*
+ * The progress of reading a range of keys, page by page, into a response. A PUT or DELETE with
+ * PBFT_MVCC_PREV_KV also has one, for the previous values.
+ */
 struct mvcc_pages {
 	const struct pbft_mvcc_request *rq;
 	struct pbft_mvcc_response *response;
@@ -145,20 +163,20 @@ struct mvcc_call {
 	/* Must be first, because pbft_mvcc_response_free() casts it to the call. */
 	struct pbft_mvcc_response response;
 	struct mvcc_task task;
-	struct mvcc_arena arena;	/* of the response */
+	struct mvcc_arena arena;	/* holds the response's data */
 	struct mvcc_arena request_arena;
 	struct pbft_mvcc_request rq;
 	struct pbft_kv_writer encoded;
 	bool writes;
-	u64 expires;			/* 0: never */
+	u64 expires;			/* when the call times out; 0: never */
 	pbft_mvcc_done_fn done;
 	void *arg;
 
-	struct list_head waiting;	/* for an upload slot */
-	int slot;			/* -1: none */
-	size_t uploaded;		/* bytes that are queued or sent */
+	struct list_head waiting;	/* in m->wait_to_upload */
+	int slot;			/* its index in m->uploading, or -1 */
+	size_t uploaded;		/* bytes of @encoded that are queued or sent */
 
-	/* Optional: a further filter on the keys of a range that the client sorts. */
+	/* If set, only the keys for which this returns true go into the response. */
 	bool (*keeps)(const struct pbft_mvcc_request *rq, const struct pbft_mvcc_kv *kv);
 	struct mvcc_pages *pages;
 	size_t n_pages, pages_done;
@@ -170,12 +188,18 @@ static inline struct mvcc_call *to_call(struct mvcc_task *t)
 	return container_of(t, struct mvcc_call, task);
 }
 
-/* Send the request from its beginning. Like the next two, this may free the call. */
+/* Send the request again from its start. This and the next two functions may free @c. */
 void mvcc_call_restart(struct mvcc_call *c);
 void mvcc_call_finish(struct mvcc_call *c, int err);
-/* Decode the result of a RANGE, PUT, DELETE or TXN, read the rest of it, and finish the call. */
+/*
+ * Decode the result of a RANGE, PUT, DELETE or TXN, fetch any remaining pages and large values, and
+ * finish the call.
+ */
 void mvcc_call_decode(struct mvcc_call *c, struct mvcc_reader *r);
-/* Like pbft_mvcc_submit(), and return the call, so that mvcc_call_abandon() can end it silently. */
+/*
+ * Like pbft_mvcc_submit(), but also set *@call, which mvcc_call_abandon() can end without running
+ * its callback.
+ */
 int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct pbft_mvcc_request *rq,
 		    u64 timeout, pbft_mvcc_done_fn done, void *arg);
 void mvcc_call_abandon(struct mvcc_call *c);
@@ -191,16 +215,25 @@ struct mvcc_bound {
 };
 
 struct pbft_mvcc_watch {
-	struct mvcc_task task;	/* for its creation */
-	struct list_head node;	/* in watches->list, once it is created */
+	struct mvcc_task task;	/* sends the read that creates the watch */
+	struct list_head node;	/* in watches->list, once the watch is created */
 	struct mvcc_bound key, end;
-	/* Points into @key and @end, and always has an explicit end. */
+	/*
+	 * The watched keys. It points into @key and @end, and has an explicit end even for one key.
+	 */
 	struct mvcc_range range;
 	u32 flags;
-	u64 number;		/* counts the watches in the order of their creation */
+	u64 number;		/* watches are numbered in the order of their creation */
 	u64 start;
-	u64 next;		/* the first revision that it has not received; 0: not created yet */
-	/* Deliver an update, even an empty one, on reaching this revision. */
+	/*
+	 * The first revision that has not been delivered to @fn yet, or 0 until the watch is
+	 * created.
+	 */
+	u64 next;
+	/*
+	 * When the watch reaches this revision, call @fn even if there are no events, so that the
+	 * program learns of the progress. Set by pbft_mvcc_watch_sync().
+	 */
 	u64 sync;
 	bool paused, ended, closed;
 	pbft_mvcc_watch_fn fn;
@@ -208,8 +241,8 @@ struct pbft_mvcc_watch {
 };
 
 /*
- * A follower fetches one page of events on behalf of the watches. It sends one long poll, and then
- * the reads that complete the page.
+ * A follower fetches one page of events from the cluster, on behalf of any number of watches. It
+ * sends one long poll, and then the reads that complete the page.
  */
 struct mvcc_follower {
 	struct mvcc_task task;
@@ -217,13 +250,16 @@ struct mvcc_follower {
 	struct mvcc_bound key, end;
 	struct mvcc_range range;
 	u32 flags;
-	u64 after;		/* the page begins after this revision */
+	u64 after;		/* the page has the events after this revision */
 	u64 through;		/* the page extends at least to this revision */
-	struct mvcc_pos at;	/* where it ends so far */
+	struct mvcc_pos at;	/* where the part of the page that has arrived ends */
 	u64 sent_at;
-	/* Watches with a higher number cannot use the page, because it omits events. */
+	/*
+	 * Watches with a higher number cannot use the page, because it omits events on keys that no
+	 * watch covered when they arrived.
+	 */
 	u64 newest_watch;
-	bool idle;		/* the page is empty, and came back without waiting */
+	bool idle;		/* the long poll returned at once, and without events */
 	struct mvcc_arena arena;
 	struct pbft_mvcc_event *events;
 	size_t n_events;
@@ -231,23 +267,27 @@ struct mvcc_follower {
 };
 
 struct mvcc_watches {
-	struct mvcc_task task;	/* its timer starts followers for the watches that have none */
+	/* Its timer starts polls for the watches that no current poll serves. */
+	struct mvcc_task task;
 	struct list_head list;
 	struct mvcc_follower follower[MVCC_POLLS];
 	u64 created;		/* the number of the newest watch */
-	/* Delay before the next poll, while polls return empty without waiting. */
+	/* Delay before the next long poll. It grows while polls return at once without events. */
 	u64 pause;
 	bool delivering;	/* callbacks are running, so closed watches are freed later */
 };
 
-/* Poll for the page that @f describes. */
+/*
+ * Start polling for the events that @f describes, at the time @not_before, or at once if it is 0.
+ */
 void mvcc_follower_start(struct mvcc_follower *f, struct pbft_mvcc *m, u64 not_before);
 /*
- * Deliver the page of @f, which is complete up to revision f->at.rev - 1, or the error @err. With
- * PBFT_MVCC_COMPACTED, @resume is the oldest revision that can be watched.
+ * Pass the events that @f has fetched, which are complete up to revision f->at.rev - 1, or else the
+ * error @err, to the watches. With PBFT_MVCC_COMPACTED, @resume is the oldest revision that can be
+ * watched.
  */
 void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume);
-/* Return true if no watch covers @key, so that the page may omit the event and skip its value. */
+/* Return true if no watch covers @key, so that @f may drop its event and not fetch its value. */
 bool mvcc_watches_skip(struct mvcc_follower *f, struct pbft_slice key);
 void mvcc_follower_stop(struct mvcc_follower *f);
 

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The event loop of a struct pbft_mvcc: queues of operations, and the timers of tasks.
+ * The event loop of a struct pbft_mvcc: it sends queued operations, and runs the timers of
+ * requests, watches and locks.
  *
- * Operations leave only in pbft_mvcc_poll(), and only a few are in flight at a time. Requests that
- * have queued up meanwhile travel as one operation, and a lone request is never delayed.
+ * Operations are sent only in pbft_mvcc_poll(), and only a few are in flight at a time. Requests
+ * that have queued up meanwhile are combined into one operation, and a lone request is never
+ * delayed.
  */
 #include "priv.h"
 
-#define HEAD		2	/* MVCC_MAGIC and the opcode */
+#define HEAD		2	/* bytes of MVCC_MAGIC and the opcode */
 #define PACKED_MAX	(16 * 1024)
 /*
- * A lower bound on the encoded size of one entry of a transaction. It lets the packing code enforce
- * PBFT_MVCC_ENTRIES_MAX by counting bytes, without decoding the requests.
+ * A lower bound on the encoded size of one comparison or request in a transaction. It lets pack()
+ * enforce PBFT_MVCC_ENTRIES_MAX by counting bytes, without decoding the requests.
  */
 #define ENTRY_MIN	5
 
@@ -23,7 +25,7 @@ static const u32 in_flight_max[MVCC_MODES] = {
 struct op {
 	struct list_head node;		/* in a queue, or in a struct flight */
 	struct list_head of_task;
-	struct mvcc_task *task;		/* NULL: the task has ended */
+	struct mvcc_task *task;		/* who gets the result; NULL: it was cancelled */
 	bool sent;
 	u8 opcode;
 	mvcc_reply_fn *fn;
@@ -39,8 +41,6 @@ struct flight {
 	enum mvcc_mode way;
 	struct list_head ops;
 };
-
-/* ---- tasks -------------------------------------------------------------------------- */
 
 void mvcc_task_start(struct mvcc_task *t, struct pbft_mvcc *m,
 		     void (*timer)(struct mvcc_task *t, u64 now))
@@ -76,7 +76,10 @@ void mvcc_task_end(struct mvcc_task *t)
 	list_del(&t->node);
 }
 
-/* A timer may end any task, so the due ones are moved to a list of their own first. */
+/*
+ * Run the timers that are due. A timer function may free any task, which would break the iteration
+ * over m->tasks, so the due tasks are first moved to a list of their own.
+ */
 static void run_timers(struct pbft_mvcc *m, u64 now)
 {
 	struct mvcc_task *t, *next;
@@ -99,8 +102,6 @@ static void run_timers(struct pbft_mvcc *m, u64 now)
 		t->timer(t, now);
 	}
 }
-
-/* ---- replies -------------------------------------------------------------------------- */
 
 int mvcc_unpack(struct mvcc_reader *packed, struct mvcc_reader *one)
 {
@@ -150,8 +151,6 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	free(f);
 }
 
-/* ---- sending --------------------------------------------------------------------------- */
-
 int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct pbft_kv_writer *fields,
 	      mvcc_reply_fn *fn, void *arg)
 {
@@ -167,8 +166,8 @@ int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct p
 }
 
 /*
- * Packed reads must fit in one datagram, and packed writes should be small enough to be inlined in
- * a batch.
+ * Return how many bytes of requests may be combined into one operation. Reads must fit in one
+ * datagram, and writes should be small enough to be inlined in a PRE-PREPARE.
  */
 static size_t pack_limit(const struct pbft_client *c, enum mvcc_mode way)
 {
@@ -178,7 +177,7 @@ static size_t pack_limit(const struct pbft_client *c, enum mvcc_mode way)
 	return max_t(size_t, min_t(size_t, c->cluster->cfg.inline_max, PACKED_MAX), 1024);
 }
 
-/* A bound on the number of comparisons and requests that @op consists of. */
+/* Return an upper bound on the number of comparisons and requests in @op. */
 static u32 entries_of(const struct op *op)
 {
 	return op->fields[0] == PBFT_MVCC_TXN ? op->len / ENTRY_MIN : 1;
@@ -221,7 +220,9 @@ static void send_next(struct pbft_mvcc *m, enum mvcc_mode way)
 	struct pbft_kv_writer w = { buf, sizeof(buf), 0 };
 	struct flight *f = malloc(sizeof(*f));
 	u32 count = pack(m, way, &w);
-	/* Submit without a timeout. Each task has its own, and those in one flight may differ. */
+	/*
+	 * Submit without a timeout, because the combined requests each have a timer of their own.
+	 */
 	const int err = f ? submit(m->client, buf, w.len, 0, answered, f) : -EAGAIN;
 
 	if (err == -EAGAIN) {
@@ -243,7 +244,7 @@ static void send_next(struct pbft_mvcc *m, enum mvcc_mode way)
 		answered(f, err, 0, NULL, 0);
 }
 
-/* ---- the loop ---------------------------------------------------------------------------- */
+/* ---- the event loop ----------------------------------------------------------------------- */
 
 static u64 own_deadline(const struct pbft_mvcc *m)
 {
@@ -251,8 +252,8 @@ static u64 own_deadline(const struct pbft_mvcc *m)
 		if (can_send(m, way))
 			return 0;
 	/*
-	 * Retry a full window periodically, because this code does not notice when other users of
-	 * the client free it.
+	 * If the client's window is full, try again in 10 ms, because we are not told when
+	 * operations that others have submitted to the same client complete.
 	 */
 	return m->blocked ? min(m->timer_at, now_ns() + 10 * NSEC_PER_MSEC) : m->timer_at;
 }

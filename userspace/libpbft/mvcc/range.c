@@ -92,7 +92,7 @@ static int compare_numbers(s64 a, s64 b)
 	return (a > b) - (a < b);
 }
 
-/* Keys that are equal in the field keep their ascending order. */
+/* Compare two keys by the field that the request sorts by. Ties are in ascending order of key. */
 static int compare(const void *left, const void *right, void *arg)
 {
 	const struct pbft_mvcc_kv *a = left, *b = right;
@@ -134,7 +134,7 @@ static void sort_and_limit(const struct mvcc_pages *p)
 		res->kvs[i].value = (struct pbft_slice){ "", 0 };
 }
 
-/* ---- reading the rest --------------------------------------------------------------------- */
+/* ---- fetching the remaining pages and large values ------------------------------------------- */
 
 /*
  * Handle a failure to read the rest of a response. If its revision has been compacted meanwhile, a

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Any number of watches share a few followers. One rule makes delivery exact: a page that has all
- * events of a range in the revisions (after, upto] goes to a watch only if the watch lies in that
- * range and after < next <= upto. The watch gets the events from next on, and next becomes upto + 1.
- * Catching up and following therefore need no hand-over, and which follower serves a watch is only
- * a matter of efficiency.
+ * Watches. A follower (follower.c) is a long poll that fetches one page of events, and any number
+ * of watches share a few followers. One rule ensures that each event is delivered exactly once. A
+ * page that has all events of a key range in the revisions (after, upto] goes to a watch only if
+ * the watch's keys lie in that range and after < next <= upto. The watch gets the events from
+ * revision next on, and next becomes upto + 1. So it affects only efficiency which follower serves
+ * a watch, whether the watch is catching up or up to date.
  */
 #include "priv.h"
 
-/* A watch gets a new follower if the existing ones are more than this many revisions behind it. */
+/*
+ * A watch gets a new poll for events if the running ones are more than this many revisions behind.
+ */
 #define NEAR		1024
 #define PAUSE_MIN	(20 * NSEC_PER_MSEC)
 #define PAUSE_MAX	(250 * NSEC_PER_MSEC)
@@ -34,7 +37,7 @@ static bool is_live(const struct pbft_mvcc_watch *w)
 	return !w->paused && !w->ended && !w->closed;
 }
 
-/* Does the page of @f contain everything that watch @w needs? */
+/* Can the events that @f fetches be delivered to watch @w, without any that it needs missing? */
 static bool fits(const struct mvcc_follower *f, const struct pbft_mvcc_watch *w)
 {
 	return is_live(w) && f->after < w->next && !(w->flags & ~f->flags) &&
@@ -42,9 +45,12 @@ static bool fits(const struct mvcc_follower *f, const struct pbft_mvcc_watch *w)
 	       mvcc_cmp(w->range.key, f->range.key) >= 0 && !ends_later(&w->range, &f->range);
 }
 
-/* ---- starting followers ---------------------------------------------------------------- */
+/* ---- starting the long polls that fetch events ------------------------------------------ */
 
-/* A watch that starts in the future follows from the last revision that is known to exist. */
+/*
+ * Return the revision after which events must be fetched for @w. If the watch starts at a future
+ * revision, that is the last revision that is known to exist.
+ */
 static u64 position_of(const struct pbft_mvcc *m, const struct pbft_mvcc_watch *w)
 {
 	return min(w->next - 1, m->revision);
@@ -64,8 +70,9 @@ static bool lacks_follower(const struct pbft_mvcc *m, const struct pbft_mvcc_wat
 }
 
 /*
- * Describe a page for the most advanced watches that lack a follower, or return false if there are
- * none. Its range spans all watches, so that those that catch up merge with the others.
+ * Set up @f to fetch events for the most advanced watches that no running poll serves, or return
+ * false if there are none. Its key range spans all watches, so that a watch that catches up can
+ * then share one poll with the others.
  */
 static bool plan(struct pbft_mvcc *m, struct mvcc_follower *f, bool widen)
 {
@@ -136,7 +143,7 @@ static void reschedule(struct pbft_mvcc *m)
 	mvcc_task_set_timer(&m->watches->task, 0);
 }
 
-/* ---- delivering -------------------------------------------------------------------------- */
+/* ---- delivering events to the watches ----------------------------------------------------- */
 
 bool mvcc_watches_skip(struct mvcc_follower *f, struct pbft_slice key)
 {
@@ -218,7 +225,10 @@ void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume)
 		m->revision = resume;
 	else if (!err)
 		m->revision = max(m->revision, f->at.rev - 1);
-	/* A poll that has to be ordered returns at once, so back off to avoid filling the log. */
+	/*
+	 * Back off if the long poll returned at once without events, as it does when it has to be
+	 * ordered. Repeating it without a pause would fill the log.
+	 */
 	ws->pause = f->idle ? min(max(2 * ws->pause, PAUSE_MIN), PAUSE_MAX) : 0;
 	ws->delivering = true;
 	list_for_each_entry(w, &ws->list, node) {
@@ -236,7 +246,7 @@ void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume)
 	reschedule(m);
 }
 
-/* ---- watches ------------------------------------------------------------------------------ */
+/* ---- opening and closing watches ----------------------------------------------------------- */
 
 static void created(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
 {
@@ -284,8 +294,9 @@ static int prepare_watches(struct pbft_mvcc *m)
 }
 
 /*
- * A single key becomes the range up to its successor. An empty key is replaced by the least key,
- * and bounds are truncated to MVCC_BOUND_MAX, because no stored key is empty or that long.
+ * Set the key range of @w. A single key becomes the range up to its successor. An empty key is
+ * replaced by the least key, and bounds are truncated to MVCC_BOUND_MAX, because no stored key is
+ * empty or that long.
  */
 static void set_range(struct pbft_mvcc_watch *w, struct pbft_slice key, struct pbft_slice end)
 {
