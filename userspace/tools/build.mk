@@ -6,7 +6,7 @@ pbftctl-src = $(wildcard userspace/tools/pbftctl/*.c userspace/tools/pbftctl/*/*
 	$(sort $(libpbft-src) $(core-src) $(call lib-src,log) userspace/lib/util/bytes.c)
 pbftctl-lib = -ljson-c -llmdb $(libpbft-lib)
 
-# These two use only what libpbft exports, like the programs of its users.
+# pbft-kv and pbft-bench use only what libpbft exports, as programs outside this tree do.
 progs += pbft-kv
 pbft-kv-src = $(wildcard userspace/tools/kv/*.c) $(cli-src) $(base-src)
 pbft-kv-lib = -ljson-c $(libpbft-client-lib)
@@ -22,7 +22,7 @@ installed-progs += pbft-service pbft-service-check
 pbft-service-src = $(addprefix userspace/tools/service/,main.c frames.c) \
 	$(addprefix userspace/lib/cli/,output.c version.c)
 pbft-service-lib = -ldl
-# It has a pbft_log() of its own.
+# Leave out log.c, because pbft-service-check defines its own pbft_log().
 pbft-service-check-src = $(wildcard userspace/tools/service/check*.c) \
 	$(filter-out %/log.c,$(pbftd-store-src)) $(cli-src) $(libpbft-client-src)
 pbft-service-check-lib = -ljson-c $(pbftd-store-lib) $(libpbft-client-lib)

@@ -25,7 +25,7 @@ struct config {
 	const char *keys;	/* directory of keys; NULL: a single client, with @key and @id */
 	const char *key;	/* key file of the single client */
 	u32 id;			/* id of the single client; 0: look it up by its key */
-	u32 first, last;	/* client ids */
+	u32 first, last;	/* the range of client ids */
 	u32 depth;		/* operations outstanding for each client */
 	enum workload workload;
 	const char *workload_name;
@@ -34,10 +34,14 @@ struct config {
 	u64 ops;		/* operations to measure; 0: measure for @seconds */
 	u64 seconds, warmup;	/* ns */
 	u64 interval;		/* ns; 0: no periodic output */
-	double rate;		/* arrivals a second, open loop; 0: closed loop */
+	/*
+	 * Operations started per second (open loop). If 0, each starts when another ends (closed
+	 * loop).
+	 */
+	double rate;
 	u64 timeout;		/* ns, for one operation */
 	bool sequential;	/* keys are used in order */
-	bool logged;		/* writes ask for LOGGED */
+	bool logged;		/* a write is done when its order is final, before it executes */
 	bool one_socket;	/* all clients share one socket */
 	bool no_offload;	/* disable GSO and GRO */
 };
@@ -50,10 +54,10 @@ struct bench_op {
 	bool busy;
 	bool measured;
 	bool read;
-	u64 due;		/* when it should have started, in an open loop */
+	u64 due;		/* when it should have started; latency counts from here */
 	u64 invoked;
 	u32 key;
-	u64 number;		/* PUT: makes the value unique for this client */
+	u64 number;		/* for a PUT, makes the value unique for this client */
 };
 
 struct bench_client {
@@ -76,23 +80,27 @@ struct bench {
 	struct config cfg;
 	struct pbft_cluster *cluster;
 	u8 key[32];		/* private key of the single client, without cfg.keys */
-	struct pbft_transport *transport;	/* NULL: each client has its own */
+	/* The shared socket; NULL: each client has its own. */
+	struct pbft_transport *transport;
 	struct bench_client *clients;
 	u32 count;
 	enum phase phase;
-	u64 run;		/* makes values unique over runs */
+	/* Identifies this run, so that its values differ from earlier ones. */
+	u64 run;
 	u64 measure_start, measure_end;
-	u64 issued, completed;	/* measured operations */
-	u64 logged;		/* operations that completed by LOGGED instead of a result */
+	u64 issued, completed;	/* operations that count for the measurement */
+	/* Operations that were done when their order was final (--logged). */
+	u64 logged;
 	u64 errors, errors_warmup;
-	bool explained;		/* the first failure has been explained */
+	bool explained;		/* the cause of the first failure has been printed */
 	u64 result_bytes;
-	u64 arrivals_start, arrivals;	/* open loop */
+	/* With --rate: when the first operation was due, and how many have been started since. */
+	u64 arrivals_start, arrivals;
 	u32 next_client;
 	u64 at_interval, since_interval;
 	u64 cpu_start;
 	double cpu_seconds;
-	u64 *timeline;		/* completed in each interval */
+	u64 *timeline;		/* the number of operations completed in each interval */
 	u32 intervals;
 	FILE *history;
 	int history_lost;	/* errno of the first failed write to @history, or 0 */
@@ -117,7 +125,7 @@ u64 cpu_ns(void);
 
 /* report.c */
 void report_table(const struct bench *b, FILE *out);
-/* Return false after reporting an error. */
+/* Write the results to @path, or to stdout for "-". Return false after reporting an error. */
 bool report_json(struct bench *b, const char *path);
 
 #endif /* PBFT_TOOLS_BENCH_BENCH_H */

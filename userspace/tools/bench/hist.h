@@ -19,9 +19,9 @@ struct hist {
 };
 
 void hist_add(struct hist *h, u64 value);
-/* The value that a fraction @q (0..1) of all values do not exceed. */
+/* Return the value that a fraction @q (0..1) of all values do not exceed. */
 u64 hist_quantile(const struct hist *h, double q);
-/* The highest value that falls into a bucket. */
+/* Return the highest value that falls into @bucket. */
 u64 hist_upper(u32 bucket);
 
 static inline double hist_mean(const struct hist *h)

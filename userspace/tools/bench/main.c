@@ -15,7 +15,7 @@ enum exit_code {
 	EXIT_ERRORS = 1,	/* some operations failed */
 	EXIT_USAGE = 2,
 	EXIT_NOTHING = 3,	/* nothing could be measured */
-	EXIT_OUTPUT = 4,	/* what was measured cannot be written */
+	EXIT_OUTPUT = 4,	/* the results cannot be written */
 };
 
 /* Raise the descriptor limit, because every client has a socket. */

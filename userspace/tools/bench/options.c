@@ -61,7 +61,7 @@ enum {
 	OPT_SEQUENTIAL,
 };
 
-/* -i has no long name: --i is --interval. */
+/* -i has no long form, because --id would make the abbreviation --i of --interval ambiguous. */
 static const struct option options[] = {
 	{ "cluster", required_argument, NULL, 'c' },
 	{ "key", required_argument, NULL, 'k' },

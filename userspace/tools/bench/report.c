@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The result: a table for people, JSON for programs. */
+/* Prints the results of pbft-bench as a table or as JSON. */
 #include <errno.h>
 #include <json-c/json.h>
 
@@ -43,8 +43,6 @@ static struct pbft_client_stats total_stats(const struct bench *b)
 	}
 	return sum;
 }
-
-/* ---- table ---------------------------------------------------------- */
 
 static void print_ns(FILE *out, const char *name, double ns)
 {
@@ -103,8 +101,6 @@ void report_table(const struct bench *b, FILE *out)
 		(unsigned long long)st.out_of_order,
 		(unsigned long long)st.view);
 }
-
-/* ---- JSON ----------------------------------------------------------- */
 
 static void add_u64(json_object *o, const char *name, u64 v)
 {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The run: many clients in one epoll loop, through warm-up, measurement and the
- * wait for what is still outstanding.
+ * Runs the benchmark. All clients share one epoll loop, which goes through the warm-up, the
+ * measurement, and the wait for outstanding results.
  *
- * Closed loop: every client keeps its depth of operations outstanding. Open
- * loop: operations fall due at a fixed rate whatever the cluster does; one that
- * finds no free client waits, and its latency counts from when it was due.
+ * In a closed loop, every client keeps --depth operations outstanding. In an open loop (--rate),
+ * operations fall due at a fixed rate whatever the cluster does. One that finds no free client
+ * waits, and its latency counts from when it was due.
  */
 #include <errno.h>
 #include <signal.h>
@@ -30,8 +30,6 @@ u64 cpu_ns(void)
 {
 	return clock_ns(CLOCK_PROCESS_CPUTIME_ID);
 }
-
-/* ---- operations ----------------------------------------------------- */
 
 static void op_done(void *arg, int err, u8 status, const void *data, u32 len);
 
@@ -94,7 +92,10 @@ static void count_result(struct bench *b, const struct bench_op *op, u64 now,
 			b->errors_warmup++;
 		return;
 	}
-	/* Throughput counts what completes during the measurement, whenever it began. */
+	/*
+	 * With --seconds, count what completes during the measurement, whenever it began. With
+	 * --ops, count the operations that were started for the measurement.
+	 */
 	if (b->cfg.ops ? !op->measured : b->phase != PHASE_MEASURE)
 		return;
 	b->completed++;
@@ -159,8 +160,6 @@ static void issue_arrivals(struct bench *b, u64 now)
 	}
 }
 
-/* ---- phases --------------------------------------------------------- */
-
 static void end_interval(struct bench *b, u64 now)
 {
 	u64 *more;
@@ -220,7 +219,7 @@ static bool advance(struct bench *b, u64 now)
 	return b->phase != PHASE_DRAIN || !(drained(b) || stop > 1);
 }
 
-/* ---- the loop ------------------------------------------------------- */
+/* ---- the event loop ------------------------------------------------- */
 
 static int watch(int ep, int fd, u32 i)
 {
@@ -274,7 +273,7 @@ static void submit_all(struct bench *b, u64 now)
 		poll_client(b, 0);
 }
 
-/* Return the time until the next timer scan or the next arrival. */
+/* Return the time until the clients' timers are next checked, or the next operation is due. */
 static struct timespec poll_timeout(const struct bench *b, u64 now, u64 scan_at)
 {
 	u64 until = scan_at, due;
@@ -282,7 +281,7 @@ static struct timespec poll_timeout(const struct bench *b, u64 now, u64 scan_at)
 	if (b->cfg.rate && b->phase != PHASE_DRAIN) {
 		due = b->arrivals_start +
 		      (u64)(b->arrivals * (NSEC_PER_SEC / b->cfg.rate));
-		/* An overdue arrival waits for a free client, not for a timer. */
+		/* Ignore an operation that is overdue, because it waits for a free client. */
 		if (due > now && due < until)
 			until = due;
 	}

@@ -47,7 +47,10 @@ static int encode_put(struct bench *b, struct bench_op *op, void *out, size_t ca
 	return pbft_kv_put(out, cap, key, klen, value, max(vlen, (u32)tlen));
 }
 
-/* A sequential warm-up uses only the last key, so that the measurement finds the others unused. */
+/*
+ * Choose the next key. With --sequential the warm-up uses only the last key, so that the
+ * measurement finds the others unused.
+ */
 static u32 next_key(const struct bench *b, struct bench_client *c)
 {
 	if (!b->cfg.sequential)
@@ -70,7 +73,7 @@ int workload_encode(struct bench *b, struct bench_op *op, void *out, size_t cap)
 	return pbft_kv_get(out, cap, key, key_text(op->key, key));
 }
 
-/* ---- answers -------------------------------------------------------- */
+/* ---- checking results ----------------------------------------------- */
 
 /* Return the value that a GET found, without its padding, or NULL if the result is malformed. */
 static const char *read_tag(const void *data, u32 len, char tag[TAG_MAX])
@@ -103,7 +106,7 @@ static const char *answer(struct bench *b, const struct bench_op *op, int err,
 	if (status != PBFT_DONE)
 		return NULL;
 	if (b->cfg.workload == LOAD_ECHO)
-		return "ok";	/* the null service's result is arbitrary */
+		return "ok";	/* accept any result, because the null service's is arbitrary */
 	if (op->read)
 		return read_tag(data, len, tag);
 	return len == 1 && *(const u8 *)data == PBFT_KV_OK ? "ok" : NULL;
@@ -135,8 +138,6 @@ bool workload_result(struct bench *b, const struct bench_op *op, u64 now, int er
 		history_line(b, op, now, err, result ?: "malformed");
 	return result && !err;
 }
-
-/* ---- history -------------------------------------------------------- */
 
 bool history_open(struct bench *b)
 {

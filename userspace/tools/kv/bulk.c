@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * load: stores the records of a file in the cluster. A key is appended to the --acked file once f +
- * 1 replicas have acknowledged it, so verify --acked must find it whatever happens to the replicas
- * afterwards.
+ * The command load, which stores the records of a file in the cluster. A key is appended to the
+ * --acked file once enough replicas have acknowledged it, so verify --acked must find it whatever
+ * happens to the replicas afterwards.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +14,7 @@
 
 struct load {
 	struct records records;
-	int acked_fd;		/* -1: none */
+	int acked_fd;		/* the --acked file, or -1 */
 };
 
 static int load_encode(struct pipeline *p, struct pending *item, void *out, size_t cap)
@@ -28,7 +28,10 @@ static int load_encode(struct pipeline *p, struct pending *item, void *out, size
 	return pbft_kv_put(out, cap, r.key, r.klen, r.value, r.vlen);
 }
 
-/* Use one write() per key, so that the list is complete even if the process is killed. */
+/*
+ * Append a key to the --acked file. This is unbuffered, so that the file is complete even if the
+ * process is killed.
+ */
 static bool note_acked(struct pipeline *p, const struct pending *r)
 {
 	struct load *l = p->arg;
@@ -37,7 +40,7 @@ static bool note_acked(struct pipeline *p, const struct pending *r)
 
 	if (l->acked_fd < 0)
 		return true;
-	errno = ENOSPC;		/* for a short write */
+	errno = ENOSPC;		/* the error to report after a short write, which sets none */
 	if (writev(l->acked_fd, iov, 2) == (ssize_t)r->klen + 1)
 		return true;
 	if (!p->tool->lost)
@@ -65,7 +68,7 @@ static bool open_acked(struct tool *t, struct load *l)
 	if (!records_may_append(t->acked, t->nul, &cut))
 		return false;
 	l->acked_fd = open(t->acked, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
-	/* An editor may have left the last line unterminated. */
+	/* Terminate the file's last line first, if an editor has left it unterminated. */
 	if (l->acked_fd >= 0 && (!cut || write(l->acked_fd, t->nul ? "" : "\n", 1) == 1))
 		return true;
 	report_error("%s: %s", t->acked, strerror(errno));

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * With the service redis, LIST shows a hash or a list as a placeholder string, and shows neither
- * expiry times nor the empty key. Its results are part of the state and cannot change, so dump
- * asks for the rest with Redis commands, and reports what it cannot save.
+ * Makes pbft-kv dump report the Redis data that it cannot save. With the service redis, the LIST
+ * operation shows a hash or a list as a placeholder string, and shows neither expiry times nor the
+ * empty key. LIST cannot be extended, because its results are part of the replicated state, so this
+ * file asks for the rest with Redis commands.
  */
 #include <endian.h>
 #include <stdlib.h>
@@ -24,7 +25,7 @@ static u8 *begin_op(void)
 {
 	op[0] = PBFT_REDIS_OP;
 	op[1] = 0;
-	return put_u32(op + 2, 0);	/* no key is watched */
+	return put_u32(op + 2, 0);	/* the list of WATCHed keys is empty */
 }
 
 static u8 *put_command(u8 *at, const char *name, const void *key, u32 klen)
@@ -33,7 +34,7 @@ static u8 *put_command(u8 *at, const char *name, const void *key, u32 klen)
 	return mempcpy(put_u32(at, klen), key, klen);
 }
 
-/* Replies of one line each. */
+/* The Redis replies in one result that have not been read yet. Each is a single line. */
 struct replies {
 	void *result;
 	const char *at, *end;	/* equal if there are no replies, or the service is not redis */
@@ -72,7 +73,7 @@ bool dump_redis_begin(struct dump_redis *r, struct tool *t, struct dump *dump, c
 	char reply[32];
 
 	*r = (struct dump_redis){ .tool = t, .dump = dump };
-	/* An open client has only the key-value operations, and so can store only strings. */
+	/* Skip the check for an unregistered client (--open), which cannot send Redis commands. */
 	if (t->open)
 		return true;
 	if (!send_op(t, put_command(begin_op(), "exists", "", 0), &replies))
@@ -88,7 +89,7 @@ static void write_record(struct dump *dump, const struct record *r, const char *
 			 const char *expiry)
 {
 	if (!strcmp(type, "+none"))
-		return;		/* it has expired or was deleted since it was listed */
+		return;		/* the key has expired or was deleted since it was listed */
 	if (strcmp(type, "+string")) {
 		dump_incomplete(dump, r->key, r->klen,
 				strcmp(type, "+hash") ? DUMP_REDIS_LIST : DUMP_REDIS_HASH);
@@ -99,7 +100,10 @@ static void write_record(struct dump *dump, const struct record *r, const char *
 	dump_record(dump, r->key, r->klen, r->value, r->vlen);
 }
 
-/* Return how many of the records are done; 0 after reporting a failure. */
+/*
+ * Dump the first of @count records, as many as one operation can check. Return how many, or 0 after
+ * reporting a failure.
+ */
 static u32 write_some(struct dump_redis *r, const struct record *records, u32 count)
 {
 	char type[32], expiry[32];
@@ -113,7 +117,7 @@ static u32 write_some(struct dump_redis *r, const struct record *records, u32 co
 	}
 	if (!send_op(r->tool, end, &replies))
 		return 0;
-	/* The replicas may stop before the last command. */
+	/* There may be fewer replies than commands, if the operation has reached a limit. */
 	for (i = 0; i < count && next_reply(&replies, type) && next_reply(&replies, expiry) &&
 		    type[0] == '+' && expiry[0] == ':'; i++)
 		write_record(r->dump, &records[i], type, expiry);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * load checks its whole input before it sends the first record, so it reads it twice. A pipe,
- * and text in another encoding or with other line ends, is first copied to a temporary file.
+ * Makes input files rereadable, because pbft-kv load checks its whole input before it sends the
+ * first record. A pipe, and text in another encoding or with other line ends, is first copied to a
+ * temporary file.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -46,12 +47,12 @@ int temporary_file(void)
 	return fd;
 }
 
-/* Write a chunk of the input to @to, converted. A failed write shows in ferror(@to). */
+/* Convert a chunk of the input, and write it to @to. A failed write shows in ferror(@to). */
 typedef bool (*convert_fn)(struct input *in, u8 *chunk, size_t len, FILE *to, const void *arg);
 
 /*
- * @chunk must hold CHUNK + 2 bytes. With @whole_line_ends, the chunk never ends between a CR and
- * its LF.
+ * Read the next chunk into @chunk, which must hold CHUNK + 2 bytes, and return its length. With
+ * @whole_line_ends, the chunk never ends between a CR and its LF.
  */
 static size_t read_chunk(struct input *in, u8 *chunk, bool whole_line_ends)
 {
@@ -160,9 +161,9 @@ int input_peek(struct input *in)
 	return ungetc(getc_unlocked(in->file), in->file);
 }
 
-/* ---- text ------------------------------------------------------------ */
+/* ---- converting encodings and line ends ------------------------------ */
 
-/* Convert @mark and @chunk together, and write the result to @to unless that is NULL. */
+/* Convert @chunk to UTF-8 according to the byte-order mark @mark. Write it to @to unless NULL. */
 static bool decode(struct input *in, const u8 *mark, size_t mark_len, const u8 *chunk, size_t len,
 		   FILE *to)
 {
@@ -188,7 +189,7 @@ static bool from_utf16(struct input *in, u8 *chunk, size_t len, FILE *to, const 
 	const u8 *mark = arg;
 	const size_t high_byte = len - (mark[0] == 0xfe ? 2 : 1);
 
-	/* Keep a surrogate pair in one chunk. */
+	/* If the chunk ends in the middle of a surrogate pair, read the second half too. */
 	if (len == CHUNK && (chunk[high_byte] & 0xfc) == 0xd8)
 		len += fread(chunk + len, 1, 2, in->file);
 	return decode(in, mark, 2, chunk, len, to);

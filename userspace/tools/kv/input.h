@@ -17,15 +17,15 @@ struct input {
 
 /* Functions that return bool report the cause before they return false. */
 
-/* "-" is standard input. Call input_close() whatever the result. */
+/* Open @path, where "-" is standard input. Call input_close() even if this fails. */
 bool input_open(struct input *in, const char *path);
 void input_close(struct input *in);
 bool input_rewind(struct input *in);
 /* Return false if a read has failed. Call this to tell an error from the end of the file. */
 bool input_good(const struct input *in);
-/* Copy at most @size of the first bytes to @out. Return their number, or -1. */
+/* Copy at most @size bytes from the start of the file to @out. Return their number, or -1. */
 ssize_t input_head(struct input *in, u8 *out, size_t size);
-/* Remove a byte-order mark, and convert UTF-16 to UTF-8. @advice follows an error message. */
+/* Remove a byte-order mark, and convert UTF-16 to UTF-8. @advice is appended to any error. */
 bool input_decode(struct input *in, const char *advice);
 bool input_line_ends(struct input *in, enum pbft_line_ends *ends);
 /* Convert line ends of the kind @ends to LF. */
@@ -37,11 +37,11 @@ bool input_unify_lines(struct input *in, enum pbft_line_ends ends);
  * file.
  */
 size_t input_field(struct input *in, char end, u8 *out, size_t size, bool *terminated);
-/* The next byte, which stays unread, or EOF. */
+/* Return the next byte without consuming it, or EOF. */
 int input_peek(struct input *in);
 
-/* An unnamed file in $TMPDIR or /var/tmp. Return its descriptor, or -1 after reporting why. */
+/* Create an unnamed file in $TMPDIR or /var/tmp. Return its fd, or -1 after reporting why. */
 int temporary_file(void);
-void report_temporary_file(void);	/* reports errno */
+void report_temporary_file(void);	/* report errno as a failure of a temporary file */
 
 #endif /* PBFT_TOOLS_KV_INPUT_H */

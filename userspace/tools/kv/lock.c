@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* lock, elect: hold a lock while a command runs, or until a signal. leader: show who holds it. */
+/*
+ * The commands lock and elect hold a lock while a program runs, or until a signal arrives. The
+ * command leader shows who holds a lock.
+ */
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -21,7 +24,7 @@ struct holder {
 	s64 token;
 	int lost;		/* the error that has ended the lock */
 	int signal;		/* the signal that asks us to stop, or 0 */
-	pid_t child;		/* the command's supervisor; 0: none is running */
+	pid_t child;		/* the process that supervises the command; 0: none is running */
 	int status;
 };
 
@@ -42,7 +45,10 @@ static void handle_signal(struct holder *h)
 		return;
 	if (info.ssi_signo != SIGCHLD) {
 		h->signal = info.ssi_signo;
-		/* Do not forward a signal from the terminal, because the command has got it too. */
+		/*
+		 * Forward the signal, unless it came from the terminal, which sent it to the
+		 * command too.
+		 */
 		if (h->child && info.ssi_code != SI_KERNEL)
 			kill(h->child, info.ssi_signo);
 	} else if (h->child && waitpid(h->child, &status, WNOHANG) > 0) {
@@ -51,7 +57,7 @@ static void handle_signal(struct holder *h)
 	}
 }
 
-/* Serve the client and the signals once, and wait until @until at the latest. */
+/* Wait for a reply, a timer or a signal, until @until at the latest, and handle what has come. */
 static void poll_once(struct holder *h, u64 until)
 {
 	struct pollfd p[] = { { pbft_client_fd(h->t->client), POLLIN, 0 }, { h->signals, POLLIN, 0 } };
@@ -63,7 +69,10 @@ static void poll_once(struct holder *h, u64 until)
 	h->lost = min(pbft_mvcc_poll(h->t->mvcc, 0), 0) ?: h->lost;
 }
 
-/* --timeout limits the wait for the cluster, and --wait the wait for the other contenders. */
+/*
+ * Wait for the lock. --timeout limits the wait for the cluster's answer, and --wait the wait for
+ * other holders.
+ */
 static int acquire(struct holder *h)
 {
 	const u64 wait = h->t->wait, answered_by = h->t->timeout ? now_ns() + h->t->timeout : U64_MAX;
@@ -80,7 +89,10 @@ static int acquire(struct holder *h)
 	return h->signal ? 128 + h->signal : mvcc_exit_status(h->t, h->lost);
 }
 
-/* The command must not outlive us, because nobody would renew the lease for it. */
+/*
+ * Start the command under a supervisor that kills it if we die, because nobody would then renew the
+ * lock's lease.
+ */
 static pid_t start_command(const struct holder *h, char **command)
 {
 	char token[24], lease[24];
@@ -174,7 +186,7 @@ int cmd_elect(struct tool *t, int argc, char **argv)
 
 struct finding {
 	struct tool *t;
-	int status;		/* -1: not known yet */
+	int status;		/* the exit status; -1: not known yet */
 };
 
 static void holder_found(void *arg, int err, struct pbft_mvcc_response *res)

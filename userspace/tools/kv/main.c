@@ -15,11 +15,11 @@
 
 struct command {
 	const char *name;
-	int min, max;		/* arguments */
+	int min, max;		/* the least and the most arguments */
 	int (*run)(struct tool *t, int argc, char **argv);
 	const char *args, *help;
 	const char *options;	/* letters of the command-specific options that it accepts */
-	bool registered;	/* an open client cannot run it */
+	bool registered;	/* only for registered clients, not with --open */
 };
 
 #define ANY	INT_MAX
@@ -134,7 +134,7 @@ static const struct option long_options[] = {
 	{ "count", required_argument, NULL, 'N' },
 	{ "ttl", required_argument, NULL, 'T' },
 	{ "wait", required_argument, NULL, 'W' },
-	/* These abbreviations were unambiguous in earlier releases. */
+	/* Keep these abbreviations working, which were unambiguous in earlier releases. */
 	{ "c", required_argument, NULL, 'c' },
 	{ "l", no_argument, NULL, 'L' },
 	{ "t", required_argument, NULL, 't' },
@@ -170,7 +170,7 @@ static bool parse_command_option(int opt, struct tool *t)
 	}
 }
 
-/* Return 0 to go on, else the exit status + 1. */
+/* Handle one option. Return 0 to continue, or else the exit status + 1. */
 static int parse_option(int opt, char **argv, struct tool *t, struct options *o)
 {
 	double number;
@@ -348,7 +348,10 @@ static int parse_options(int argc, char **argv, bool anywhere, struct tool *t, s
 	return 0;
 }
 
-/* Options may also follow the arguments, where they cannot be mistaken for a value. */
+/*
+ * Should options also be looked for after the arguments? A key or value may begin with "--", so the
+ * commands that --open can run allow that only if there would otherwise be too many arguments.
+ */
 static bool has_late_options(const struct command *cmd, int argc, char **argv)
 {
 	for (int i = 1; argc > cmd->max && i < argc; i++)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The commands on keys and ranges of the service mvcc, and what its other commands share. */
+/* The commands on keys and ranges of the service mvcc, and helpers for its other commands. */
 #include <stdlib.h>
 
 #include "lib/cli/output.h"
@@ -103,7 +103,7 @@ void print_field(struct pbft_slice s)
 	putchar('\t');
 	for (size_t at = 0, len; at < s.len; at += len) {
 		len = min_t(size_t, s.len - at, PIECE);
-		/* Do not split a UTF-8 character. */
+		/* Extend the piece so that it does not end inside a UTF-8 character. */
 		while (at + len < s.len && len < PIECE + CHAR_MAX_LEN - 1 &&
 		       (p[at + len] & 0xc0) == 0x80)
 			len++;
@@ -223,7 +223,7 @@ int mvcc_del(struct tool *t, char *key)
 
 /* ---- ranges ------------------------------------------------------------------------------- */
 
-/* Call @fn for each key of the range of @rq, in pages of one revision. */
+/* Call @fn for each key in the range of @rq. The keys are read in pages, all at one revision. */
 static int visit_range(struct tool *t, struct pbft_mvcc_request rq,
 		       void (*fn)(void *arg, const struct pbft_mvcc_kv *kv), void *arg)
 {
@@ -295,7 +295,7 @@ int mvcc_dump(struct tool *t, struct dump *dump, const char *prefix, struct pbft
 	return visit_range(t, rq, values ? dump_pair : dump_key, dump);
 }
 
-/* ---- the history ---------------------------------------------------------------------------- */
+/* ---- the commands revision and compact ----------------------------------------------------- */
 
 int cmd_revision(struct tool *t, int argc, char **argv)
 {

@@ -7,11 +7,11 @@
 
 #include "tool.h"
 
-/* Report @err, if there is one. */
+/* Report @err unless it is 0, and return the matching exit status. */
 int mvcc_exit_status(struct tool *t, int err);
 /* Run one request, and report its failure. The caller frees *@res; @res may be NULL. */
 int mvcc_request(struct tool *t, const struct pbft_mvcc_request *rq, struct pbft_mvcc_response **res);
-/* Is the cluster known to run the service mvcc? This waits for at most @timeout, unless it is 0. */
+/* Ask whether the cluster runs the service mvcc. Wait at most @timeout; 0 means no limit. */
 bool runs_mvcc(struct tool *t, u64 timeout);
 
 /* Set the range of @rq from KEY [END] and --prefix. @buf must live as long as @rq. */
@@ -26,7 +26,7 @@ void print_field(struct pbft_slice s);
 struct json_object *kv_json(const struct pbft_mvcc_kv *kv);
 void print_kv(const struct pbft_mvcc_kv *kv);
 
-/* Report the value that cas found instead of the expected one. NULL: the key does not exist. */
+/* Report the value that cas found instead of the expected one. @value is NULL for a missing key. */
 int report_conflict(const struct pbft_slice *value);
 
 /* Put, get, cas and del for requests that the operations of <pbft/kv.h> cannot express. */
@@ -34,7 +34,7 @@ int mvcc_put(struct tool *t, struct pbft_slice key, struct pbft_slice value);
 int mvcc_get(struct tool *t, const char *key);
 int mvcc_cas(struct tool *t, const char *key, const char *old, const char *value);
 int mvcc_del(struct tool *t, char *key);
-/* Write the keys with @prefix that come after @after, all of one revision. */
+/* Dump the keys that begin with @prefix and sort after @after, all as of the same revision. */
 int mvcc_dump(struct tool *t, struct dump *dump, const char *prefix, struct pbft_slice after,
 	      bool values);
 

@@ -58,7 +58,7 @@ static struct pending *free_item(void)
 	return NULL;
 }
 
-/* An open client cannot pipeline, so run the operation synchronously. */
+/* An unregistered client (--open) cannot pipeline, so run the operation synchronously. */
 static void call_open(struct pending *item, const void *op, u32 len)
 {
 	const struct tool *t = item->p->tool;

@@ -43,8 +43,8 @@ enum next records_found(struct records *r, struct record *out, const u8 *key, si
 /* ---- formats -------------------------------------------------------- */
 
 /*
- * A line of only blanks, as a spreadsheet leaves, counts as empty. However, spaces before a tab are
- * a key.
+ * Is this line empty? One that has only blanks, as a spreadsheet may leave, counts as empty. The
+ * exception is spaces followed by a tab, which are a key.
  */
 static bool empty(const u8 *p, size_t len)
 {
@@ -219,8 +219,6 @@ static bool check_all(struct records *r)
 	return records_rewind(r);
 }
 
-/* ---- opening -------------------------------------------------------- */
-
 /* Return true if every CR-terminated line contains a tab. */
 static bool all_have_tabs(struct input *in)
 {
@@ -242,7 +240,10 @@ static bool unify_lines(struct input *in, bool tabs)
 
 	if (!input_line_ends(in, &ends))
 		return false;
-	/* If not every CR-terminated line has a tab, this is one record with CRs in its value. */
+	/*
+	 * Bare CRs are line ends only if each line then has a tab. If not, they are part of one
+	 * value.
+	 */
 	if (ends == PBFT_LINES_CR && tabs && !all_have_tabs(in))
 		ends = PBFT_LINES_LF;
 	if (ends == PBFT_LINES_MIXED)
@@ -255,8 +256,8 @@ static bool unify_lines(struct input *in, bool tabs)
 }
 
 /*
- * Distinguish JSON from the other formats by the separator that those have near the start: a NUL
- * with -0, or else a tab in the first non-empty line.
+ * Is the file JSON? A key may begin with '{' too, so also check that the separator of the other
+ * formats is missing near the start: a NUL, or a tab in the first non-empty line.
  */
 static bool is_json(struct records *r)
 {

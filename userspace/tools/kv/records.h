@@ -8,15 +8,15 @@
 #include "input.h"
 #include "lib/cli/dump.h"
 
-/* Valid until the next record is read from any file. */
+/* A key and its value. The pointers are valid until the next record is read from any file. */
 struct record {
 	const u8 *key, *value;
 	u32 klen, vlen;
 };
 
 enum records_kind {
-	RECORDS_TABLE,		/* any format of dump */
-	RECORDS_BACKUP,		/* only that of dump --backup */
+	RECORDS_TABLE,		/* any format that pbft-kv dump writes */
+	RECORDS_BACKUP,		/* only the format of dump --backup */
 	RECORDS_DPKG,		/* a dpkg status file */
 	RECORDS_KEYS,		/* keys alone */
 };
@@ -27,7 +27,7 @@ struct records {
 	struct input in;
 	enum next (*parse)(struct records *r, struct record *out);
 	bool nul, only_backup;
-	u64 count;		/* of records in the file */
+	u64 count;		/* number of records in the file */
 	bool ascending;		/* the keys are sorted, so none occurs twice */
 
 	struct records_pass {
@@ -46,24 +46,27 @@ struct records {
  */
 bool records_open(struct records *r, const char *path, enum records_kind kind, bool nul);
 bool records_rewind(struct records *r);
-/* NEXT_FAILED: the cause has been reported. */
+/* Read the next record into @out. If NEXT_FAILED is returned, the cause has been reported. */
 enum next records_next(struct records *r, struct record *out);
 void records_close(struct records *r);
 
 /*
- * Return true if keys may be appended to the list @path, which need not exist. *@cut is set if its
- * last key is unterminated.
+ * Return true if keys may be appended to the --acked file @path, which need not exist. *@cut is set
+ * if its last key lacks a terminator.
  */
 bool records_may_append(const char *path, bool nul, bool *cut);
 
-/* ---- for the parsers ---- */
+/* ---- helpers for the parsers of the file formats ---- */
 
-/* JSON may need six characters for a byte. */
+/* The longest line of a record. JSON may need six characters to escape one byte. */
 #define RECORDS_LINE_MAX	(6 * (PBFT_KV_KEY_MAX + PBFT_KV_VALUE_MAX) + 1024)
 
-/* The next line, or NULL at the end of the file. Only RECORDS_LINE_MAX of *@len bytes are kept. */
+/*
+ * Return the next line, or NULL at the end of the file. *@len is its full length, but only the
+ * first RECORDS_LINE_MAX bytes are stored.
+ */
 u8 *records_line(struct records *r, size_t *len);
-/* Fill in @out if the lengths are within the limits. */
+/* Fill in @out with a parsed record, or report that its key or value has an invalid length. */
 enum next records_found(struct records *r, struct record *out, const u8 *key, size_t klen,
 			const u8 *value, size_t vlen);
 

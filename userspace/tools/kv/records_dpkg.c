@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The packages of a dpkg status file, as records with the key "package:architecture". */
+/* Reads the packages of a dpkg status file as records with the key "package:architecture". */
 #include "tool.h"
 
 /* Return the value of the field @name in the record, without its continuation lines. */

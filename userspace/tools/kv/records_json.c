@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Records as dump --json writes them, and backups, which add a header and a trailer. */
+/* Reads the records that dump --json writes, and backups, which add a header and a trailer. */
 #include <ctype.h>
 #include <stdlib.h>
 
@@ -26,7 +26,10 @@ static u8 hex_digit(char c)
 	return isdigit((u8)c) ? c - '0' : tolower(c) - 'a' + 10;
 }
 
-/* Copy at most @size bytes of the field @name, or of @hex_name. *@len is its whole length. */
+/*
+ * Copy to @out at most @size bytes of the string field @name, or of the hexadecimal field
+ * @hex_name. *@len is set to the full length.
+ */
 static bool bytes_field(struct json_object *o, const char *name, const char *hex_name, u8 *out,
 			size_t size, size_t *len)
 {
@@ -45,7 +48,10 @@ static bool bytes_field(struct json_object *o, const char *name, const char *hex
 	return true;
 }
 
-/* These return NEXT_END for a valid line that is not a record. */
+/*
+ * The next three functions each parse one line. They return NEXT_END for a valid line that is not a
+ * record.
+ */
 
 static enum next parse_record(struct records *r, struct json_object *o, struct record *out)
 {

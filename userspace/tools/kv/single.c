@@ -8,7 +8,7 @@
 #include "input.h"
 #include "mvcc.h"
 
-#define PAGE_RECORDS	512	/* a result holds fewer if they are large */
+#define PAGE_RECORDS	512	/* most records per LIST; fewer are returned if they are large */
 /*
  * Only the service mvcc accepts keys and values beyond the limits of <pbft/kv.h>. Wait this long
  * for the cluster to confirm that it runs mvcc, before reporting a usage error.
@@ -33,7 +33,7 @@ static bool encoded(const struct tool *t, int len)
 
 struct answer {
 	void *data;
-	/* The result exceeds the limits of <pbft/kv.h>. No error has been printed. */
+	/* Set if only an mvcc request can return this large result. No error was printed. */
 	bool needs_mvcc;
 	u8 code;		/* enum pbft_kv_code */
 	struct pbft_kv_reader rest;
@@ -106,8 +106,8 @@ static bool require_mvcc(struct tool *t, int len, const char *key)
 }
 
 /*
- * The file's bytes are the value, so nothing is converted. One byte more than the limit is read, to
- * detect a file that is too large.
+ * Read the value for put from a file, without any conversion. One byte more than the limit is read,
+ * to detect a file that is too large.
  */
 static bool read_value(const char *path, struct pbft_slice *value)
 {
@@ -275,7 +275,7 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 		progress_begin("reading");
 	dump_begin(&dump, t->backup ? DUMP_BACKUP : wants_json ? DUMP_JSON :
 			  t->nul ? DUMP_PAIRS : DUMP_LINES);
-	/* main() reports an output error. */
+	/* Stop if the output fails. main() reports that error. */
 	while (good && page.more && pbft_output_ok()) {
 		len = pbft_kv_list(op, sizeof(op), prefix, strlen(prefix), last, last_len,
 				   PAGE_RECORDS);
@@ -283,7 +283,8 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 			return EXIT_USAGE;
 		good = ask(t, len, &a);
 		/*
-		 * Switch to mvcc requests, because LIST omits leases and a dump must report them.
+		 * Continue with mvcc requests if a record is too large for LIST, or if this is a
+		 * dump of the service mvcc, which must report the leases that LIST omits.
 		 */
 		if (a.needs_mvcc || (good && values && !last_len && runs_mvcc(t, t->timeout))) {
 			free(a.data);

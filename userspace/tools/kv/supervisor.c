@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Supervises the command of a lock: see supervisor.h. */
+/* Supervises the command that pbft-kv lock or elect runs. See supervisor.h. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -16,7 +16,10 @@
 #define KILL_AFTER	(2 * NSEC_PER_SEC)
 #define RETRY_US	10000
 
-/* Return 0 if the process is gone. Its name may contain anything, so parse from the last ')'. */
+/*
+ * Return the parent of @pid, or 0 if the process is gone. Its name in /proc/PID/stat may contain
+ * anything, so parse from the last ')'.
+ */
 static pid_t parent_of(pid_t pid)
 {
 	char path[32], text[256];
@@ -45,7 +48,10 @@ static bool is_descendant(pid_t pid)
 	return pid == self;
 }
 
-/* Return false if no process took the signal. Without /proc, only @command can be found. */
+/*
+ * Send @signal to all our descendants, or only to @command if /proc cannot be used. Return false if
+ * no process received it.
+ */
 static bool signal_descendants(pid_t command, int signal)
 {
 	DIR *proc = opendir("/proc");
@@ -75,7 +81,10 @@ static bool has_children(void)
 	return !pid;
 }
 
-/* SIGKILL is repeated, because a process may fork while /proc is being read. */
+/*
+ * Send SIGTERM to all descendants, and SIGKILL after @grace ns. SIGKILL is repeated, because a
+ * process may fork while /proc is being read.
+ */
 static void end_descendants(pid_t command, u64 grace)
 {
 	const u64 kill_at = now_ns() + grace;
@@ -97,7 +106,10 @@ static void exec_command(char **command, const sigset_t *mask, pid_t parent)
 	_exit(access(command[0], F_OK) ? 127 : 126);
 }
 
-/* As the subreaper, this process adopts the orphans among its descendants. */
+/*
+ * The supervisor process: run @command, and return its exit status. It is a subreaper, so that
+ * orphans of the command remain its descendants and can be found.
+ */
 static int supervise(char **command, const sigset_t *mask, const sigset_t *all, pid_t parent)
 {
 	const pid_t self = getpid();

@@ -15,7 +15,10 @@
  * dies, the supervisor kills the command and its descendants.
  */
 pid_t supervisor_start(char **command, const sigset_t *mask);
-/* Send SIGTERM to all those processes, and SIGKILL two seconds later. Return when they are gone. */
+/*
+ * Send SIGTERM to the command and its descendants, and SIGKILL two seconds later. Return when they
+ * are gone.
+ */
 void supervisor_stop(pid_t supervisor);
 
 #endif /* PBFT_TOOLS_KV_SUPERVISOR_H */

@@ -29,21 +29,21 @@ struct tool {
 	struct pbft_cluster *cluster;
 	u32 id;
 	u8 key[32];		/* wiped once the client has been opened */
-	struct pbft_client *client;	/* NULL for status, which begins no session */
+	struct pbft_client *client;	/* NULL for the command status, which needs no session */
 	struct pbft_open_client *open;	/* used instead of @client with --open */
-	struct pbft_mvcc *mvcc;		/* on top of @client */
+	struct pbft_mvcc *mvcc;		/* the client of the service mvcc, which uses @client */
 	u64 timeout;		/* ns for one operation; 0: wait for ever */
 	bool nul;		/* records end with NUL, not newline */
 	bool backup;		/* --backup: the format with a record count and a checksum */
 	bool quiet;
-	bool logged;		/* put is done when its order is final */
+	bool logged;		/* --logged: a put is done when its order is final */
 	const char *acked;	/* file of acknowledged keys, or NULL */
 	bool lost;		/* writing to @acked has failed */
 	const char *file;	/* file that holds the value for put, or NULL */
 	bool prefix;		/* the key stands for all keys that begin with it */
-	/* The options of the same names; 0: not given. */
+	/* The values of --rev, --lease, --ttl and --count, or 0 if they are not given. */
 	s64 revision, lease, ttl, count;
-	u64 wait;		/* ns for a lock to become free; U64_MAX: no limit */
+	u64 wait;		/* how long to wait for a lock, in ns; U64_MAX: no limit */
 };
 
 /* Call waiting() before and waited() after a call that blocks on the cluster, to show progress. */
@@ -61,11 +61,14 @@ static inline void waited(bool shown)
 typedef int (*call_fn)(struct pbft_client *client, const void *op, u32 len, u64 timeout,
 		       u8 *status, void **result, u32 *result_len);
 
-/* Run one operation through @call or the open client. Report errors, and return an exit status. */
+/*
+ * Run one operation through @call or, with --open, as an unregistered client. Report errors, and
+ * return an exit status.
+ */
 int call_cluster(struct tool *t, call_fn call, const void *op, u32 len, u8 *status, void **result,
 		 u32 *result_len);
 
-/* A value or a result on standard output; @name is for JSON. */
+/* Print a value or a result to standard output. With --json it becomes the field @name. */
 void print_value(const struct tool *t, const char *name, const void *data, u32 len);
 
 /* ---- pipeline.c: many operations at a time ---------------------------- */
@@ -89,10 +92,10 @@ static inline void pending_set_key(struct pending *item, const struct record *r)
 
 struct pipeline {
 	struct tool *tool;
-	const char *verb;	/* "loaded", for the progress line */
+	const char *verb;	/* for the progress line, such as "verified" */
 	u64 total;
 	void *arg;
-	/* Write the next operation. Return its length, or -1 after reporting what is wrong. */
+	/* Encode the next operation in @out. Return its length, or -1 after reporting an error. */
 	int (*encode)(struct pipeline *p, struct pending *item, void *out, size_t cap);
 	/* Handle an operation's result; results arrive in any order. Return false to stop. */
 	bool (*result)(struct pipeline *p, const struct pending *item, u8 code,
@@ -107,7 +110,7 @@ struct pipeline {
 /* Run all operations. Return an exit status, after reporting a failure. */
 int pipeline_run(struct pipeline *p);
 
-/* ---- dump_redis.c: what the key-value operations do not show ----------- */
+/* ---- dump_redis.c: finds Redis data that a dump cannot hold ----------- */
 
 struct dump_redis {
 	struct tool *tool;
@@ -115,9 +118,9 @@ struct dump_redis {
 	bool active;		/* the cluster runs the service redis */
 };
 
-/* These return false after reporting that the cluster gave no usable answer. */
+/* The next two functions return false after reporting that the cluster gave no usable answer. */
 bool dump_redis_begin(struct dump_redis *r, struct tool *t, struct dump *dump, const char *prefix);
-/* Write @count records, and report those that are hashes or lists, or expire. */
+/* Dump @count records. Report those that are hashes or lists, or have an expiry time. */
 bool dump_redis_records(struct dump_redis *r, const struct record *records, u32 count);
 
 /* ---- commands --------------------------------------------------------- */

@@ -10,14 +10,14 @@
 #include "input.h"
 #include "mvcc.h"
 
-#define TEXT_MAX	(5 * PBFT_MVCC_REQUEST_MAX)	/* an escaped byte takes four */
+#define TEXT_MAX	(5 * PBFT_MVCC_REQUEST_MAX)	/* escaping a byte takes four characters */
 #define BLANKS		" \t"
 
 enum section { IF, THEN, ELSE };
 
 static const char *const keywords[] = { "if", "then", "else" };
 
-/* Words are unescaped in place, so keys and values point into the text. */
+/* The state of parsing. Words are unescaped in place, so keys and values point into the text. */
 struct parser {
 	const char *path;
 	u32 line;
@@ -35,8 +35,6 @@ static bool refuse(const struct parser *p, const char *why)
 	report_error("%s, line %u: %s", p->path, p->line, why);
 	return false;
 }
-
-/* ---- words ------------------------------------------------------------------------------ */
 
 static void skip_blanks(struct parser *p)
 {
@@ -78,7 +76,10 @@ static int parse_escape(struct parser *p)
 	return strtol(hex, NULL, 16);
 }
 
-/* A word is in double quotes, or ends at one of @stops. */
+/*
+ * Parse one word into @s. It is either in double quotes, or ends at one of the characters in
+ * @stops. @missing is the error message if there is no word.
+ */
 static bool parse_token(struct parser *p, const char *stops, const char *missing, struct pbft_slice *s)
 {
 	char *out;
@@ -119,8 +120,6 @@ static bool parse_integer(struct parser *p, int base, s64 *number)
 	return (s.len && end == text + s.len && !errno) ||
 	       refuse(p, base == 16 ? "a lease is a hexadecimal id" : "this field is compared with a number");
 }
-
-/* ---- lines -------------------------------------------------------------------------------- */
 
 static bool parse_compare(struct parser *p, struct pbft_mvcc_compare *c)
 {
@@ -229,8 +228,6 @@ static bool parse(struct parser *p, char *text, size_t len)
 		report_error("%s has no comparison and no request", p->path);
 	return p->count[IF] || p->count[THEN] || p->count[ELSE];
 }
-
-/* ---- the command ----------------------------------------------------------------------------- */
 
 static ssize_t read_text(const char *path, char *text)
 {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * verify: read the records of a file back from the cluster, and compare.
+ * The command verify: reads the records of a file back from the cluster, and compares them.
  *
- * Where a key comes several times, the value found must be that of the last record acknowledged,
- * or of a later one whose acknowledgement was not seen. Each of those records is a candidate and
- * gets a GET. A file in key order without --acked, such as a dump, has one candidate for each
- * key; any other needs the counters of a key table.
+ * If a key occurs several times, its value must be that of the last acknowledged record, or of a
+ * later one whose acknowledgement was not seen. Each of those records is a "candidate", and gets a
+ * GET. A file in key order without --acked, such as a dump, has one candidate for each key. Any
+ * other file needs per-key counters (key_table.h).
  */
 #include "lib/util/escape.h"
 #include "key_table.h"
@@ -17,13 +17,16 @@
 struct verify {
 	struct tool *tool;
 	struct records records, acked;
-	struct key_table table;	/* fd -1: not needed */
+	struct key_table table;	/* its fd is -1 if no counters are needed */
 	u64 candidates;
 	u64 unknown;		/* acknowledged keys that no record has */
 	u64 keys, missing, wrong;
 };
 
-/* Return how many records of a key are candidates. They are the last ones in the file. */
+/*
+ * Return how many of a key's records may hold its current value. They are its last ones in the
+ * file.
+ */
 static u64 candidates(const struct verify *v, const struct key_entry *e)
 {
 	const u64 acked = v->tool->acked ? min(e->acked, e->records) : e->records;
@@ -31,11 +34,9 @@ static u64 candidates(const struct verify *v, const struct key_entry *e)
 	return acked ? e->records - acked + 1 : 0;
 }
 
-/* ---- counting -------------------------------------------------------- */
-
 /*
- * An editor may have left blanks or a CR around an acknowledged key. They are ignored, unless a
- * record's key has them too.
+ * Look up the counters of a key from the --acked file. An editor may have left blanks or a CR
+ * around the key. They are ignored, unless a record's key has them too.
  */
 static bool get_acked(struct verify *v, struct record key, struct key_entry *e)
 {
@@ -88,16 +89,14 @@ static bool count_candidates(struct verify *v)
 	    !count(v, &v->records) || (list && !count(v, &v->acked)))
 		return false;
 	/*
-	 * The list may cover several files, so unknown keys are only reported. But fail if none of
-	 * its keys is in this file, because nothing would be verified.
+	 * The --acked file may cover several input files, so its unknown keys are only reported.
+	 * But fail if none of its keys is in this input, because nothing would be verified.
 	 */
 	if (v->unknown)
 		report_error("%s: %llu of its keys are in no record of this file, and are not verified",
 			     list, (unsigned long long)v->unknown);
 	return v->candidates || !v->unknown;
 }
-
-/* ---- comparing ------------------------------------------------------- */
 
 static bool next_candidate(struct verify *v, struct record *r)
 {

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* watch: prints the changes of keys. follow: prints the entries that another service publishes. */
+/*
+ * The command watch prints the changes of keys in the service mvcc. The command follow prints the
+ * entries that a user's own service publishes.
+ */
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -7,7 +10,7 @@
 #include "lib/util/escape.h"
 #include "mvcc.h"
 
-#define FOLLOW_PAUSE_US	100000	/* after a poll that has returned nothing */
+#define FOLLOW_PAUSE_US	100000	/* pause after a poll that has returned nothing */
 
 struct watching {
 	struct tool *t;
@@ -62,7 +65,7 @@ static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 			     (long long)u->revision + 1, (long long)u->compacted);
 }
 
-/* --timeout limits the creation of the watch. After that it waits through outages. */
+/* --timeout applies only until the watch is created. After that the command waits out outages. */
 int cmd_watch(struct tool *t, int argc, char **argv)
 {
 	struct pbft_mvcc_request rq = { 0 };

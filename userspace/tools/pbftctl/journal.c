@@ -16,10 +16,14 @@ struct inspection {
 	int fd;
 	bool dump;
 	struct pbft_journal j;
-	u64 first, last;	/* positions of frames */
+	u64 first, last;	/* journal positions of the first and the last frame */
 	u64 records, frames;
 	bool any;
-	u8 memory;		/* the last of PBFT_REC_REMEMBERS and PBFT_REC_FORGOT */
+	/*
+	 * The last record of the two that say whether the journal has all of the replica's votes:
+	 * PBFT_REC_REMEMBERS or PBFT_REC_FORGOT.
+	 */
+	u8 memory;
 };
 
 static bool has_view(u8 code)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl up, down, del and rotate-key: one message each. */
+/* pbftctl up, down, del and rotate-key, which start, stop, delete or rekey a replica. */
 #include <unistd.h>
 
 #include "lib/journal/file.h"
@@ -11,7 +11,7 @@ struct journal_args {
 	enum pbft_journal_prior was;
 };
 
-/* Return 0 with up->journal_mode set, or an exit status. */
+/* Validate the journal options, and set up->journal_mode. Return 0 or an exit status. */
 static int check_journal(const struct command *cmd, struct journal_args *a,
 			 struct pbft_nl_up *up)
 {
@@ -66,7 +66,7 @@ static int run_up(const struct command *cmd, int argc, char **argv)
 	rc = open_journal(cmd, &journal, &up);
 	if (!rc && pbft_nl_up(nl, name, &up))
 		rc = set_failed(cmd, nl, name);
-	/* The kernel holds its own reference to the file, and so keeps the lock. */
+	/* The journal stays locked after close(), because the kernel holds its own reference. */
 	if (up.journal_fd >= 0) {
 		close(up.journal_fd);
 		if (rc)

@@ -79,7 +79,10 @@ static const struct command *find_or_exit(const char *name)
 int finish(const struct command *cmd, int rc)
 {
 	set_error_command(cmd);
-	/* Lost output is a failure, because a truncated cluster file is unusable. */
+	/*
+	 * Fail if output was lost, because it may have been a cluster file, which is then
+	 * truncated.
+	 */
 	return output_complete() ? rc : rc ?: EXIT_FAILED;
 }
 

@@ -8,7 +8,7 @@
 #include "tools/pbftctl/common/pbftctl.h"
 
 struct setconf_args {
-	const char *pos[2];	/* NAME CLUSTERFILE */
+	const char *pos[2];	/* the positional arguments NAME and CLUSTERFILE */
 	const char *key, *self, *service, *null_reply, *listen;
 };
 
@@ -69,7 +69,7 @@ static int get_listen(const struct command *cmd, const struct setconf_args *a,
 	if (a->listen && !pbft_listen_from_text(&given, a->listen))
 		return misused(cmd, "--listen %s: not a numeric ADDRESS[:PORT]", a->listen);
 	resolve_cluster(cmd, c);
-	/* The module refuses an id that is out of range. */
+	/* If @self is out of range, leave it to the module to report that. */
 	wrong = self < c->n_replicas ? pbft_listen_address(c, &c->replicas[self], &given, addr) :
 				       NULL;
 	return wrong ? failed(cmd, "%s", wrong) : 0;

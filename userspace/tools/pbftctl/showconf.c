@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl showconf: the cluster file of a running instance. */
+/* pbftctl showconf: prints the configuration of a running replica as a cluster file. */
 #include <stdio.h>
 
 #include "tools/pbftctl/common/pbftctl.h"

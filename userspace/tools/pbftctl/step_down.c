@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl step-down, and the hand-over that precedes pbftctl down. */
+/* pbftctl step-down, which passes on the role of primary. pbftctl down does that first, too. */
 #include <errno.h>
 #include <unistd.h>
 
@@ -35,7 +35,9 @@ void hand_over(struct pbft_nl *nl, const char *name)
 	struct pbft_nl_instance *in;
 	u64 timeout;
 
-	/* The daemon of a userspace replica hands over by itself, however it is told to stop. */
+	/*
+	 * Skip a userspace replica, because its daemon hands over by itself whenever it is stopped.
+	 */
 	if (control_path(name) || pbft_nl_get(nl, name, &in))
 		return;
 	timeout = in->cluster.cfg.t_base;

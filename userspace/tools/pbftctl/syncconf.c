@@ -14,7 +14,7 @@ static bool same_node(const struct pbft_node *a, const struct pbft_node *b)
 {
 	if (memcmp(a->public_key, b->public_key, sizeof(a->public_key)))
 		return false;
-	/* A client's endpoint is not configured, but learned from its HELLO. */
+	/* Ignore a client's endpoint, which is not configured but learned from its HELLO. */
 	return a->id >= PBFT_CLIENT_ID_MIN ||
 	       (a->endpoint_len == b->endpoint_len &&
 		!memcmp(&a->endpoint, &b->endpoint, a->endpoint_len));
@@ -29,7 +29,7 @@ static void print_change(char sign, const char *what, u32 id)
 		printf("%c %s %u\n", sign, what, id);
 }
 
-/* Both lists ascend by id. */
+/* Print the differences between two lists of nodes, both sorted by id. Return their number. */
 static u32 diff_nodes(const char *what, const struct pbft_node *old, u32 n_old,
 		      const struct pbft_node *new, u32 n_new)
 {
@@ -90,8 +90,8 @@ static u32 diff(const struct pbft_cluster *old, const struct pbft_cluster *new)
 }
 
 /*
- * An instance knows only addresses, so replace the host names in @c. An instance that listens on
- * another address than its Endpoint keeps that address.
+ * Replace the host names in @c by addresses, because the module knows only those. If the replica
+ * listens on another address than its Endpoint, keep that address.
  */
 static void to_addresses(const struct command *cmd, struct pbft_cluster *c,
 			 const struct pbft_nl_instance *in, bool keep_listen)
@@ -153,7 +153,7 @@ static int sync_to(const struct command *cmd, const char *name, struct pbft_clus
 	return rc;
 }
 
-/* With a NULL @path, use the instance's default cluster file. */
+/* Apply the cluster file @path to instance @name. If @path is NULL, use its default file. */
 static int sync_file(const struct command *cmd, const char *name, const char *path, bool dry_run,
 		     bool keep_listen)
 {

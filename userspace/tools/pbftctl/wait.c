@@ -19,11 +19,11 @@
 #include "lib/cli/default_paths.h"
 
 #define POLL_MS		50
-#define POLL_EVENTS_MS	1000	/* if every awaited condition has an event */
+#define POLL_EVENTS_MS	1000	/* used instead if events announce all awaited conditions */
 #define PROGRESS_DELAY	NSEC_PER_SEC	/* after this long, a terminal shows the progress */
-/* Wait for a userspace replica to start, without --timeout. */
+/* How long to wait for a userspace replica to start, if there is no --timeout. */
 #define START_TIME	(30 * NSEC_PER_SEC)
-/* Seconds; small enough that the deadline cannot overflow. */
+/* The largest --timeout in seconds. It is small enough that the deadline cannot overflow. */
 #define TIMEOUT_MAX	1000000000
 
 struct wanted {
@@ -32,7 +32,8 @@ struct wanted {
 	bool active, voting, synced, recovered, has_view, has_seq, has_stable;
 	bool released;
 	bool or_down;		/* also stop waiting if the instance goes down */
-	bool progress, drawn;	/* show a progress bar; one is on the last line of stderr */
+	/* @progress: show a progress bar. @drawn: one is on the last line of stderr now. */
+	bool progress, drawn;
 	u64 view, seq, stable;
 	u64 began, ask_at;
 	u64 deadline;		/* CLOCK_MONOTONIC ns; 0: none */
@@ -46,7 +47,10 @@ static bool condition_met(const struct wanted *w, const struct pbft_nl_status *s
 		return false;
 	if (w->voting && st->flags & (PBFT_F_MUTE | PBFT_F_ASKING))
 		return false;
-	/* A replica whose settings differ from the others' stays in sync only temporarily. */
+	/*
+	 * A replica whose settings differ from its peers' does not count as synced, because it will
+	 * diverge.
+	 */
 	if (w->synced && (st->flags & PBFT_F_FETCHING || st->differs[0] ||
 			  st->head.seq < st->stable))
 		return false;
@@ -105,7 +109,10 @@ static void print_timeout(const struct wanted *w, const struct pbft_nl_status *s
 	failed(w->cmd, "%s: timeout; it is %s", w->name, line);
 }
 
-/* The status covers only some settings. A health query compares the rest, and the members. */
+/*
+ * Does this replica have the same configuration as its peers? Its status compares only some
+ * settings, so use a health query, which also compares the rest and the members.
+ */
 static bool configs_match(struct wanted *w, const struct pbft_nl_instance *in)
 {
 	const bool ask = now_ns() >= w->ask_at;
@@ -117,7 +124,7 @@ static bool configs_match(struct wanted *w, const struct pbft_nl_instance *in)
 	return !why.differs[0];
 }
 
-/* Return -1 to keep waiting, or else the exit status. */
+/* Check the awaited conditions once. Return -1 to keep waiting, or else the exit status. */
 static int poll_status(struct wanted *w, struct pbft_nl *nl)
 {
 	struct pbft_nl_instance *in;
@@ -155,7 +162,7 @@ static int pause_ms(const struct wanted *w)
 	return left < (u64)ms ? (int)left : ms;
 }
 
-/* The event is only a wake-up, because poll_status() reads the state. */
+/* Ignore the event's content. It only wakes us up, and poll_status() then reads the state. */
 static void on_event(void *arg, enum pbft_nl_event event,
 		     const struct pbft_nl_status *st)
 {
@@ -265,7 +272,7 @@ static int wait_now(struct wanted *w)
 
 	w->began = now_ns();
 	w->progress |= isatty(STDERR_FILENO) && !wants_json;
-	/* a userspace replica may have been started a moment ago */
+	/* Wait for a userspace replica's socket, because its process may still be starting. */
 	while (strchr(w->name, '/') && !runs_at(control_path(w->name))) {
 		if (w->or_down || (!w->deadline && now_ns() - w->began > START_TIME))
 			break;

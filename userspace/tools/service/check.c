@@ -26,7 +26,7 @@ enum { SAME, DIFFERS, FAILED };
 struct check {
 	struct pbft_recorded file;
 	struct side first, second;
-	struct outcome *outcomes;	/* of all operations in the first run */
+	struct outcome *outcomes;	/* the outcomes of all operations in the first run */
 	u32 n, capacity;
 	u32 batches;
 	char what[512];
@@ -66,7 +66,7 @@ static int open_file(struct check *c, const char *path)
 	return fail(c->what);
 }
 
-/* Load the initial state, and the clients of the recorded operations. */
+/* Load the recorded initial state into both runs' databases, and count the batches. */
 static int load_state(struct check *c, const char *path)
 {
 	struct pbft_kv_reader r;
@@ -234,7 +234,7 @@ static int bad_usage(const char *what, const char *value)
 	return FAILED;
 }
 
-/* Return -1 to go on, or the exit status. */
+/* Parse the command line. Return -1 to continue, or else the exit status. */
 static int parse(struct pbft_run_opts *o, int argc, char **argv)
 {
 	static const struct option options[] = {

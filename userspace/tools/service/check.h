@@ -9,7 +9,7 @@
 #include "lib/cli/cli.h"
 
 struct piece {
-	u8 *data;		/* NULL: there is none */
+	u8 *data;		/* NULL if absent, as for the value of a deleted key */
 	size_t len;
 };
 
@@ -19,7 +19,7 @@ struct outcome {
 	struct piece result;
 	struct change {
 		struct piece key, value;
-	} *changes;		/* in the order of keys */
+	} *changes;		/* sorted by key */
 	u32 n;
 };
 
@@ -35,7 +35,10 @@ struct batch {
 	u32 count;
 };
 
-/* Return false if @f is not a valid batch. @rest is the part of the file after @f. */
+/*
+ * Decode the recorded frame @f into @b. Return false if it is not a valid batch. @rest is the part
+ * of the file after @f, which has the keys of the batch's unregistered clients.
+ */
 bool batch_parse(struct batch *b, const struct pbft_frame *f, struct pbft_recorded rest);
 
 /* One of the two runs: a service with its own state. */
@@ -48,12 +51,15 @@ struct side {
 	char err[PBFT_ERR_MAX + 256];
 };
 
-/* These return 0, or -errno with s->err. */
+/* The side_*() functions that return int return 0, or -errno with a message in s->err. */
 int side_open(struct side *s);
 /* Replace the service's process by a new one. */
 int side_restart(struct side *s);
 int side_put(struct side *s, const void *key, u32 klen, const void *value, u32 vlen);
-/* Pass @count operations of @b, starting at @first, to the service, and then run each. */
+/*
+ * Announce @count operations of @b, starting at @first, to the service. Then run each of them with
+ * side_execute().
+ */
 int side_begin(struct side *s, const struct batch *b, u32 first, u32 count);
 int side_execute(struct side *s, const struct batch *b, u32 i, struct outcome *out);
 void side_close(struct side *s);

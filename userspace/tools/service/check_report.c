@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Prints the verdict, and how two outcomes of one operation differ. */
+/* Prints the verdict of pbft-service-check, and how two outcomes of one operation differ. */
 #include <ctype.h>
 #include <stdio.h>
 #include "check.h"
@@ -8,7 +8,7 @@
 #define SHOWN	60	/* bytes of a value that are shown */
 #define BEFORE	20	/* shown bytes that precede the difference */
 
-/* The store and the sandbox log through this function, under this program's name. */
+/* Replaces the daemon's pbft_log(), so that the store and the sandbox log under our name. */
 void pbft_log(int level, const char *fmt, ...)
 {
 	va_list ap;

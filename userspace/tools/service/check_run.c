@@ -6,11 +6,13 @@
 #include <unistd.h>
 #include "check.h"
 
-#define COMMIT_EVERY	4096	/* batches; uncommitted writes use memory */
+/* Batches per commit, which frees the memory of uncommitted writes. */
+#define COMMIT_EVERY	4096
 
-/* ---- batches ---------------------------------------------------------------------------- */
-
-/* Return the next open client's key. The file has none for an operation that never started. */
+/*
+ * Return the key of the unregistered client that sent the batch's next such operation. The file has
+ * no key for an operation that never started, so return zeroes then.
+ */
 static const u8 *next_open_key(struct pbft_recorded *rest)
 {
 	static const u8 unknown[32];
@@ -165,7 +167,7 @@ int by_key(const void *a, const void *b)
 	return pbft_key_cmp(x->key.data, x->key.len, y->key.data, y->key.len);
 }
 
-/* Add the key of a change, with its final value. */
+/* Add the key that the undo record @rec names to the writes in @out, with its final value. */
 static int add_change(struct side *s, struct outcome *out, const struct pbft_undo_rec *rec)
 {
 	const u32 klen = le16_to_cpu(rec->klen);

@@ -50,7 +50,7 @@ static void put_all(const uint8_t *p, size_t len)
 	}
 }
 
-/* Return false at the end. */
+/* Read exactly @len bytes from pbftd. Return false if it has closed the pipe. */
 static bool take_all(uint8_t *p, size_t len)
 {
 	while (len) {
@@ -108,8 +108,8 @@ static void add_le32(uint32_t v)
 void frame_begin(char letter, size_t len)
 {
 	/*
-	 * Fail here, because pbftd would refuse this length and misread the rest as another
-	 * frame.
+	 * Refuse an oversized frame here, because pbftd would reject its length and misread the
+	 * rest as another frame.
 	 */
 	if (len >= 1u << 27)
 		errx(1, "%zu bytes are too many for a key, a value or a result", len);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The protocol of Documentation/develop/services.rst, as a service sees it. */
+/* The service's end of its protocol with pbftd. See Documentation/develop/services.rst. */
 #ifndef PBFT_TOOLS_SERVICE_FRAMES_H
 #define PBFT_TOOLS_SERVICE_FRAMES_H
 
@@ -9,8 +9,8 @@
 #define PROTOCOL	1
 
 /*
- * Move the pipes to pbftd away from standard input and output, so that the service's own output
- * goes to the log. Every failure in this file exits with an error message.
+ * pbftd's pipes arrive as standard input and output. Move them to other descriptors, so that what
+ * the service prints goes to the log. All functions here exit with an error message on failure.
  */
 void frames_begin(void);
 

@@ -10,11 +10,11 @@
 #include "lib/cli/output.h"
 #include "lib/cli/version.h"
 
-#define BATCH_HEAD	17	/* letter, number, time */
-#define REQUEST_HEAD	8	/* client, length */
+#define BATCH_HEAD	17	/* bytes of the type letter, the sequence number and the time */
+#define REQUEST_HEAD	8	/* bytes of the client id and the operation's length */
 #define STACK_FILLED	(1u << 16)
 
-/* Memory that was passed to the operation, and is freed when it ends. */
+/* A buffer that was handed to the service during an operation, and is freed when that ends. */
 struct given {
 	struct given *next;
 	uint8_t data[];
@@ -26,18 +26,19 @@ struct running {
 	uint32_t client;
 	bool refused;
 	struct given *given;
-	uint8_t *result;	/* its allocation is reused */
+	uint8_t *result;	/* the buffer is reused for all operations */
 	size_t len, room;
 };
 
 static const struct pbft_service *service;
-static const char *published;	/* the prefix of the records that clients may follow; NULL: none */
+/* The key prefix of the records that clients may read with pbft-kv follow, or NULL. */
+static const char *published;
 
-/* ---- what an operation may call --------------------------------------------------- */
+/* ---- the functions that a service calls during an operation ----------------------- */
 
 static struct running *to_running(struct pbft_op *op)
 {
-	return (struct running *)op;	/* its first member */
+	return (struct running *)op;	/* @op is the first member of struct running */
 }
 
 static struct pbft_bytes copy_for_service(struct running *r, const void *data, size_t len)
@@ -167,8 +168,6 @@ static const struct pbft_service_calls calls = {
 	.client = op_client,
 	.open_key = op_open_key,
 };
-
-/* ---- batches ------------------------------------------------------------------------- */
 
 /*
  * To help pbft-service-check find reads of uninitialized memory, the C library fills the heap with

@@ -12,9 +12,9 @@
 
 #define POLL_MS		50
 /*
- * The number of checkpoints to wait for before compacting. Deleted values stay in the two
- * checkpoints that a daemon keeps, and then in its undo log, whose own pages become free two
- * checkpoints later.
+ * The number of checkpoints to wait for before compacting, so that the space of deleted values is
+ * free. They stay in the two checkpoints that a daemon keeps, and then in its undo log, whose own
+ * pages become free two checkpoints later.
  */
 #define CHECKPOINTS	6
 #define CHECKPOINTS_NS	(20 * NSEC_PER_SEC)
@@ -78,8 +78,9 @@ static int ask_daemon(struct database *db, int dir, u64 deadline)
 	if (fd < 0)
 		return failed(db->cmd, "%s: %s", db->dir, strerror(errno));
 	/*
-	 * Give the request file to the directory's owner, because the daemon may run as that user
-	 * and must be able to write an error message into the file.
+	 * The file that we have created asks the daemon to compact. Give it to the directory's
+	 * owner, because the daemon may run as that user and must be able to write an error message
+	 * into it.
 	 */
 	if (!geteuid() && !fstat(dir, &sb) && fchown(fd, sb.st_uid, sb.st_gid))
 		rc = failed(db->cmd, "%s: %s", db->dir, strerror(errno));

@@ -40,8 +40,8 @@ int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
 }
 
 /*
- * Ask the replica for an early checkpoint. If that fails, as with an older release, the cluster's
- * heartbeats reach the next checkpoint anyway.
+ * Ask the replica for an early checkpoint. Errors, as from an older release, are ignored, because
+ * even an idle cluster reaches its next checkpoint with empty heartbeat batches.
  */
 static void force_checkpoint(const struct database *db)
 {
@@ -54,7 +54,7 @@ static void force_checkpoint(const struct database *db)
 	pbft_nl_close(nl);
 }
 
-/* *@last is the batch of the newest checkpoint, or 0. */
+/* Set *@last to the sequence number of the database's newest checkpoint, or to 0. */
 static int read_last_checkpoint(struct database *db, u64 *last)
 {
 	struct pbft_store *st;
@@ -78,8 +78,8 @@ static u64 modified_at(const struct database *db)
 }
 
 /*
- * Reading the last checkpoint sorts the whole undo log, so do it only after a write. The file's time
- * is coarse and may hide one, so also do it with each request to the replica.
+ * Finding the last checkpoint is expensive, because it sorts the whole undo log. So check again
+ * only when the file's mtime has changed, and, because that is coarse, once per ASK_INTERVAL.
  */
 int await_checkpoint(struct database *db, u64 deadline)
 {
@@ -104,7 +104,10 @@ int await_checkpoint(struct database *db, u64 deadline)
 	return rc;
 }
 
-/* Has the daemon stored a certificate of pbftctl join, or of a bootstrap? */
+/*
+ * Does this cluster keep its membership in the replicated state? It does if the daemon has stored a
+ * certificate from pbftctl join or from the bootstrap of the membership.
+ */
 static bool expects_members(const struct database *db)
 {
 	char path[PATH_MAX + sizeof(PBFT_MEMBERS_DIR)];

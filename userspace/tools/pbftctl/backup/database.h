@@ -12,10 +12,10 @@ struct database {
 	char dir[PATH_MAX];
 };
 
-/* @dir is the value of --db, or NULL. */
+/* Find the database of replica @name. @dir is the value of --db, or NULL. */
 int find_database(struct database *db, const struct command *cmd, const char *name,
 		  const char *dir);
-/* Open it read-only, and with @checkpoints restore the views of its last checkpoints. */
+/* Open the database read-only. With @checkpoints, also make its last checkpoints readable. */
 int open_database(struct database *db, bool checkpoints, struct pbft_store **st);
 /*
  * Wait until the daemon has taken another checkpoint, or has exited. Return EXIT_TIMEOUT, without a
@@ -23,8 +23,8 @@ int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
  */
 int await_checkpoint(struct database *db, u64 deadline);
 /*
- * Set *@lacks if the state should hold the membership but does not yet. A new cluster with
- * administrators stores it only after some seconds.
+ * Set *@lacks if the database should contain the cluster's membership but does not yet. A new
+ * cluster with administrators stores it only after some seconds.
  */
 int lacks_members(struct database *db, bool *lacks);
 

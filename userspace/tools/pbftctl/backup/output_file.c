@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Where the file system allows it, the file has no name until it is complete. */
+/* Writes a file atomically. If O_TMPFILE works, the file has no name until it is complete. */
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -53,7 +53,7 @@ int output_commit(struct output_file *f)
 {
 	char self[32];
 
-	/* Pipes and some devices cannot be synced. */
+	/* Ignore the errors of pipes and of devices that cannot be synced. */
 	if (fsync(f->fd) && errno != EINVAL && errno != EROFS)
 		return -errno;
 	if (!f->temp[0])

@@ -9,12 +9,13 @@
 struct output_file {
 	int fd;
 	const char *path;
-	char target[PATH_MAX];	/* @path, unless that is a symbolic link */
-	char temp[PATH_MAX];	/* empty for the standard output, a pipe or a device */
-	bool named;		/* @temp exists */
+	char target[PATH_MAX];	/* @path, with a symbolic link resolved */
+	/* The temporary name. It is empty for the standard output, a pipe or a device. */
+	char temp[PATH_MAX];
+	bool named;		/* a file named @temp exists */
 };
 
-/* "-" is the standard output. The file is readable only by its owner. */
+/* Start writing @path, where "-" is the standard output. Only its owner can read the new file. */
 int output_open(struct output_file *f, const char *path);
 /* Make the file durable under its name, replacing an earlier one. */
 int output_commit(struct output_file *f);

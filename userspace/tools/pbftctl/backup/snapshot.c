@@ -14,7 +14,7 @@
 #include "store/offline.h"
 
 #define TIMEOUT	"60"
-#define NICE	10	/* so that a running replica has priority */
+#define NICE	10	/* added to our nice value, so that a running replica has priority */
 
 int open_snapshot(const struct command *cmd, const char *path, struct pbft_snap_file *f)
 {
@@ -305,8 +305,6 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 	pbft_cluster_free(&c);
 	return rc;
 }
-
-/* ---- the command ----------------------------------------------------------------------- */
 
 static const struct command actions[] = {
 	{

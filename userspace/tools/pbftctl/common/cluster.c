@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl cluster: all replicas, as one of them sees them. */
+/* pbftctl cluster: prints the state of all replicas, as one of them sees it. */
 #include "probe.h"
 
 static int run(const struct command *cmd, int argc, char **argv)

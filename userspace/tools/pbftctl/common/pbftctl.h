@@ -19,9 +19,9 @@ enum exit_status {
 
 struct command {
 	const char *name;
-	const char *args;		/* as in a usage line */
-	const char *summary;		/* one line */
-	const char *help;		/* the rest; may be NULL */
+	const char *args;		/* the arguments, for the usage line */
+	const char *summary;		/* a description in one line */
+	const char *help;		/* the rest of --help; may be NULL */
 	int (*run)(const struct command *cmd, int argc, char **argv);
 };
 
@@ -32,7 +32,7 @@ extern const struct command cmd_change, cmd_found, cmd_members, cmd_sign, cmd_su
 extern const struct command cmd_init, cmd_invite, cmd_join;
 extern const struct command cmd_compact, cmd_snapshot, cmd_step_down;
 
-/* Return the exit status: @rc, or a failure, which is reported, if output was lost. */
+/* Flush the output, and return the exit status: @rc, or EXIT_FAILED if output was lost. */
 int finish(const struct command *cmd, int rc);
 /* Attribute error messages to @cmd, which may be NULL. */
 void set_error_command(const struct command *cmd);
@@ -46,13 +46,13 @@ int failed(const struct command *cmd, const char *fmt, ...)
 int misused(const struct command *cmd, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
 
-/* One --name, with a value unless it is a flag. */
+/* A command-line option --name. It takes a value unless @flag is set. */
 struct opt {
 	const char *name;
-	char letter;			/* -o besides --output; 0: none */
+	char letter;			/* its short form, such as 'o'; 0: none */
 	const char **value;
 	bool *flag;
-	struct values *values;		/* may be given several times */
+	struct values *values;		/* set for an option that may be repeated */
 };
 
 #define VALUES_MAX	32
@@ -65,21 +65,21 @@ struct values {
 #define OPTS_MAX	12
 
 /*
- * Parse options at any position, and @min to @max positional arguments into @pos, whose rest
- * stays NULL. Return 0 or EXIT_USAGE. --help prints and exits, and --json sets wants_json.
+ * Parse the options, which may be at any position, and store @min to @max positional arguments in
+ * @pos. Return 0 or EXIT_USAGE. --help prints the help and exits, and --json sets wants_json.
  */
 int parse_args(const struct command *cmd, int argc, char **argv,
 	       const struct opt *opts, int n_opts, const char **pos, int min,
 	       int max);
 
-/* Load a cluster file or a key, and report errors. */
+/* Load the cluster file @path. Return 0, or an exit status after reporting the error. */
 int load_cluster(const struct command *cmd, struct pbft_cluster *c,
 		 const char *path);
 /* Load the cluster file of -c, or search the default locations if @path is NULL. */
 int find_cluster(const struct command *cmd, struct pbft_cluster *c, const char *path);
 /*
- * Return the default path of a file of instance @name: NAME.conf or NAME.key, by @ending, in
- * PBFT_CONF_DIR. Return NULL after reporting that there is no @what.
+ * Return the default path of a file of instance @name: PBFT_CONF_DIR/NAME.ENDING, where @ending is
+ * "conf" or "key". If it does not exist, report that @what is missing, and return NULL.
  */
 const char *instance_file(const struct command *cmd, const char *name, const char *ending,
 			  const char *what);
@@ -87,7 +87,10 @@ const char *instance_file(const struct command *cmd, const char *name, const cha
 void warn_unknown_mac(const struct command *cmd, const struct pbft_cluster *c);
 /* Resolve the members' host names, and warn of those that fail. */
 void resolve_cluster(const struct command *cmd, const struct pbft_cluster *c);
-/* A group may share a client's key file, but not that of a replica or administrator. */
+/*
+ * Load a private key, and derive its public key. A client's key file may be readable by its group.
+ * load_key() is for replicas and administrators, and refuses such a file.
+ */
 int load_client_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
 		    const char *path);
 int load_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
@@ -97,7 +100,9 @@ int get_instance(const struct command *cmd, struct pbft_nl *nl,
 		 const char *name, struct pbft_nl_instance **in);
 int set_failed(const struct command *cmd, struct pbft_nl *nl, const char *name);
 
-/* Print @text and free it; in JSON it is the field @name. NULL means that allocation failed. */
+/*
+ * Print @text, with --json as the field @name, and free it. If it is NULL, report lack of memory.
+ */
 int print_file(const struct command *cmd, const char *name, char *text);
 /* Write @key as text to a new file that only we can read. */
 int write_key_file(const struct command *cmd, const char *path,
@@ -105,11 +110,11 @@ int write_key_file(const struct command *cmd, const char *path,
 /* Make the files in the directory of @path durable. */
 int sync_keys(const struct command *cmd, const char *path);
 
-/* ---- find.c: kernel or userspace; these return 0, or report an error and return a status */
+/* ---- find.c: finding replicas. An int result is 0, or an exit status after an error ---- */
 
 int open_replica(const struct command *cmd, const char *name, struct pbft_nl **nl);
 int open_events(const struct command *cmd, const char *name, struct pbft_nl **nl);
-/* The kernel's instances, and the services that run in userspace. */
+/* List all replicas on this machine: those in the kernel, and userspace replicas' services. */
 int get_all(const struct command *cmd, struct pbft_nl_instance **list);
 /* If *@name is NULL, set it to the only replica on this machine. */
 int the_only_one(const struct command *cmd, const char **name);
@@ -117,27 +122,33 @@ int the_only_one(const struct command *cmd, const char **name);
 const char *control_path(const char *name);
 bool runs_at(const char *path);
 
-/* ---- change.c: these return as those of find.c ---------------------------- */
+/* ---- change.c: an int result is 0, or an exit status after an error ------ */
 
 struct pbft_change;
 
 struct key_proofs;
 
-/* As find_cluster(), for a file with administrators. */
+/* Like find_cluster(), but fail if the cluster file has no administrators. */
 int find_founded(const struct command *cmd, struct pbft_cluster *c, const char *path);
 int load_change(const struct command *cmd, struct pbft_change *ch, struct key_proofs *proofs,
 		const char *path);
 
 /* ---- wait.c --------------------------------------------------------------- */
 
-/* Convert --timeout, which may be NULL, to CLOCK_MONOTONIC ns or 0. Return 0 or EXIT_USAGE. */
+/*
+ * Convert the value of --timeout to a CLOCK_MONOTONIC *@deadline, which is 0 if @timeout is NULL.
+ * Return 0 or EXIT_USAGE.
+ */
 int get_deadline(const struct command *cmd, const char *timeout, u64 *deadline);
-/* Wait until no recovery is in progress, which includes that the instance has gone down. */
+/* Wait until the instance has finished its proactive recovery, or has gone down. */
 int wait_recovered(const struct command *cmd, const char *name, u64 deadline);
 
 /* ---- step_down.c ---------------------------------------------------------- */
 
-/* Before a kernel instance goes down, notify its peers, and hand over if it is the primary. */
+/*
+ * Before a replica in the kernel goes down, notify its peers, and let the next replica take over if
+ * this one is the primary.
+ */
 void hand_over(struct pbft_nl *nl, const char *name);
 
 /* ---- show.c --------------------------------------------------------------- */
@@ -147,20 +158,23 @@ struct json_object *cluster_json(const struct pbft_cluster *c);
 /* ---- status.c: printing an instance's status ----------------------------- */
 
 void print_status_line(FILE *f, const struct pbft_nl_status *st);
-/* The progress of the state transfer. st->fetch_total must not be 0. */
+/* Return the progress of the state transfer in percent. st->fetch_total must not be 0. */
 unsigned int fetch_percent(const struct pbft_nl_status *st);
-/* Print the recovery phase. A recovery must be in progress. */
+/* Print the progress or the outcome of the current or last proactive recovery. */
 void print_recovery(FILE *f, const struct pbft_nl_status *st);
 void print_flags(FILE *f, const struct flag_name *names, u32 flags);
-/* Return NULL for the replica itself and for an unknown peer. */
+/* Return the counters that replica @in has for node @id, or NULL if it has none. */
 const struct pbft_nl_peer *peer_of(const struct pbft_nl_instance *in, u32 id);
 
 /* ---- diagnose.c ----------------------------------------------------------- */
 
-/* Diagnose a stall. With @ask, query the peers and wait briefly. Unknown causes stay empty. */
+/*
+ * Find out from the replicas' health reports why replica @name makes no progress. With @ask,
+ * request new reports and wait briefly for them. @why stays empty if no cause is found.
+ */
 void query_stall_reason(const char *name, const struct pbft_nl_status *st, bool ask,
 			struct pbft_diagnosis *why);
-/* Print each diagnosis that the status line lacks, prefixed with @before. */
+/* Print each diagnosis in @why that print_status_line() does not show, prefixed with @before. */
 void print_stall_reason(FILE *f, const char *before, const struct pbft_nl_status *st,
 			const struct pbft_diagnosis *why);
 

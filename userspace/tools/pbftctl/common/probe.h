@@ -11,26 +11,30 @@ struct probe {
 	const struct command *cmd;
 	const char *name;
 	struct pbft_nl *nl;
-	struct pbft_nl_instance *in;	/* at the start of the probe */
+	struct pbft_nl_instance *in;	/* the local replica's status at the start of the probe */
 	u64 began;
-	struct pbft_health_query s;	/* the latest, without reports older than the probe */
+	/* The replicas' latest health reports. Those from before the probe began are ignored. */
+	struct pbft_health_query s;
 	struct pbft_health health;	/* the health derived from @s */
 	u32 rounds;
-	void (*each_round)(const struct probe *v);	/* optional */
+	void (*each_round)(const struct probe *v);	/* if set, called in each round */
 	struct {
-		u32 answers;		/* rounds that brought a new report */
-		u64 question;		/* number of the last query answered */
+		u32 answers;		/* rounds in which this replica sent a new report */
+		u64 question;		/* sequence number of the last query that it answered */
 		u64 delay;		/* the lowest round-trip time */
 	} of[PBFT_N_MAX];
 };
 
-/* A NULL @name means the only local replica. Both return 0, or report and return an exit status. */
+/*
+ * Start probing through replica @name, or through the only local replica if @name is NULL. This and
+ * probe_round() return 0, or an exit status after reporting the error.
+ */
 int probe_begin(struct probe *v, const struct command *cmd, const char *name);
 /* Collect the reports that have arrived, and query again. */
 int probe_round(struct probe *v);
 /*
- * Run rounds for @ns or, with @until_all, until all have answered. A terminal shows the
- * progress.
+ * Run rounds of queries for @ns. With @until_all, stop as soon as all replicas have answered. Show
+ * the progress if stderr is a terminal.
  */
 int probe_for(struct probe *v, u64 ns, bool until_all);
 void probe_end(struct probe *v);

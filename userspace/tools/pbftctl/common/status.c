@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl: an instance's status as one line, for show and monitor. */
+/* pbftctl: prints an instance's status as one line, for show and monitor. */
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -44,8 +44,6 @@ int misused(const struct command *cmd, const char *fmt, ...)
 	return EXIT_USAGE;
 }
 
-/* ---- arguments ----------------------------------------------------------- */
-
 #define OPT_JSON	(256 + OPTS_MAX)
 
 static void print_help(const struct command *cmd)
@@ -126,8 +124,6 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 		pos[i] = argv[optind + i];
 	return 0;
 }
-
-/* ---- files and sockets ----------------------------------------------------- */
 
 int load_cluster(const struct command *cmd, struct pbft_cluster *c,
 		 const char *path)

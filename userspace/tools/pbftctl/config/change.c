@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl change and sign: a change is written and signed without the cluster. */
+/* pbftctl change and sign: write and sign a membership change, without contacting the cluster. */
 #include <inttypes.h>
 
 #include "lib/util/text.h"
@@ -8,7 +8,7 @@
 #include "lib/membership/members.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
-/* The space that an operation has for steps, after the signatures of all administrators. */
+/* The most bytes of steps in a change, so that it fits in one operation with all signatures. */
 #define STEPS_BYTES	(PBFT_OP_MAX - 128 * PBFT_ADMINS_MAX)
 
 int find_founded(const struct command *cmd, struct pbft_cluster *c, const char *path)
@@ -33,8 +33,8 @@ int load_change(const struct command *cmd, struct pbft_change *ch, struct key_pr
 }
 
 /*
- * Apply the change locally. *@after is the cluster after the steps that take effect at once. The
- * caller frees it with pbft_cluster_close().
+ * Check the change by applying it to a local copy of @c. *@after is the cluster after the steps
+ * that need no new epoch. The caller frees it with pbft_cluster_close().
  */
 static int validate_change(const struct command *cmd, const struct pbft_change *ch,
 			   const struct pbft_cluster *c, struct pbft_cluster **after)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl check: is this a cluster file? Needs no kernel module. */
+/* pbftctl check: validates a cluster file. It needs no kernel module. */
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -20,7 +20,7 @@
 struct node_key {
 	bool replica;
 	u32 id;
-	u64 weight;		/* 0: not given */
+	u64 weight;		/* 0 if there is no --weights */
 	char endpoint[PBFT_ENDPOINT_TEXT_LEN + 16];
 	u8 private_key[32];
 	bool written;
@@ -29,11 +29,11 @@ struct node_key {
 struct genconf {
 	const struct command *cmd;
 	const char *replicas, *weights, *clients, *dir, *id, *output;
-	struct values set;	/* Key=Value of [Cluster] */
+	struct values set;	/* the values of --set, which are lines for [Cluster] */
 	struct node_key *nodes;
 	u32 n_nodes;
 	bool made_dir, force;
-	char *text;		/* of the cluster file */
+	char *text;		/* the text of the cluster file */
 	size_t len;
 };
 
@@ -227,10 +227,12 @@ static void remove_keys(const struct genconf *g)
 		rmdir(g->dir);
 }
 
-/* Return 0 or errno. */
+/*
+ * Write the cluster file to @fd, the temporary file @path, and give it its name. Return 0 or errno.
+ */
 static int fill_and_name(const struct genconf *g, int fd, const char *path)
 {
-	errno = ENOSPC;		/* for a short write */
+	errno = ENOSPC;		/* the error to report after a short write, which sets none */
 	if (write(fd, g->text, g->len) != (ssize_t)g->len || fchmod(fd, 0644) || fsync(fd))
 		return errno;
 	if (g->force)
@@ -239,7 +241,7 @@ static int fill_and_name(const struct genconf *g, int fd, const char *path)
 		return 0;
 	if (errno != EPERM && errno != EOPNOTSUPP)
 		return errno;
-	/* The file system does not support hard links. */
+	/* link() has failed because the file system has no hard links, so rename instead. */
 	return renameat2(AT_FDCWD, path, AT_FDCWD, g->output, RENAME_NOREPLACE) ? errno : 0;
 }
 
@@ -265,7 +267,9 @@ static int write_text(const struct genconf *g)
 	progress_end();
 	if (g->output)
 		return write_file(g);
-	/* A closed pipe must not kill the process before it has removed the keys. */
+	/*
+	 * Ignore SIGPIPE, so that we can still remove the new keys if the output is a closed pipe.
+	 */
 	signal(SIGPIPE, SIG_IGN);
 	if (wants_json) {
 		struct json_object *o = json_object_new_object();
@@ -275,7 +279,7 @@ static int write_text(const struct genconf *g)
 	} else {
 		fwrite(g->text, 1, g->len, stdout);
 	}
-	/* finish() reports the error. */
+	/* Do not report a write error here, because finish() does. */
 	return pbft_output_end() ? EXIT_FAILED : 0;
 }
 
@@ -289,8 +293,8 @@ static int generate(struct genconf *g)
 	if (make_keys(g) || make_text(g))
 		return EXIT_FAILED;
 	/*
-	 * All or nothing, because keys without their cluster file would obstruct the next
-	 * attempt.
+	 * If anything fails, remove the keys again. Key files are never overwritten, so they would
+	 * make the next attempt fail.
 	 */
 	if (!write_keys(g) && !write_text(g))
 		return EXIT_OK;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl genkey: a new private key. */
+/* pbftctl genkey: generates a private key. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Proofs of possession in a change: see lockout.h. */
+/* Proofs in a membership change that new administrators hold their keys. See lockout.h. */
 #include <pbft/key.h>
 
 #include "lockout.h"

@@ -33,7 +33,10 @@ int key_proofs_add(struct key_proofs *proofs, const struct pbft_change *ch, u32 
  */
 int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs,
 		  const struct pbft_cluster *before, const struct pbft_cluster *after, char *why);
-/* How many administrators of @after have signed @ch, or proved their key in it. */
+/*
+ * Count the administrators of @after who have signed @ch, or have proved in it that they hold their
+ * key.
+ */
 u32 lockout_proven(const struct pbft_change *ch, const struct key_proofs *proofs,
 		   const struct pbft_cluster *after);
 

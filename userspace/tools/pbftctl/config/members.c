@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl members and submit act as clients, because the membership is replicated state. */
+/*
+ * pbftctl members and submit, which read and change the membership. They connect to the cluster as
+ * clients, because the membership is part of the replicated state.
+ */
 #include <inttypes.h>
 #include <pbft/client.h>
 #include <poll.h>
@@ -21,8 +24,8 @@ struct connection {
 	u64 deadline;
 	struct pbft_cluster file;
 	struct pbft_client *client;
-	u32 id;				/* of @client */
-	/* Path of that client's new key, if the change rotates it. */
+	u32 id;				/* the client id of @client */
+	/* The path of that client's new private key, if the change replaces its key. */
 	const char *new_key;
 	struct pbft_members m;
 	struct pbft_members_fetch fetch;
@@ -81,7 +84,10 @@ static int end(struct connection *t, int rc)
 	return rc;
 }
 
-/* After a timeout, report t->waits as the reason if it is set. */
+/*
+ * Run the operation in t->op, and store its result in t->result. After a timeout, report t->waits
+ * as the reason if it is set.
+ */
 static int call(struct connection *t, u32 len)
 {
 	const u64 now = now_ns();
@@ -121,8 +127,6 @@ static int fetch(struct connection *t)
 	} while (rc == -EAGAIN || rc == -ENODATA);
 	return rc < 0 ? failed(t->cmd, "the members cannot be read: %s", strerror(-rc)) : rc;
 }
-
-/* ---- output ---------------------------------------------------------------------------- */
 
 /* Describe the change in progress, or return an empty string. */
 static const char *describe_pending(const struct pbft_members *m)
@@ -273,8 +277,8 @@ static int check_new_key(const struct connection *t, const struct pbft_members *
 }
 
 /*
- * Replicas may drop the old key before they reply, so confirm the change by reconnecting with the
- * new key.
+ * Submit a change that replaces the submitting client's own key. Replicas may drop the old key
+ * before they reply, so ignore the result, and confirm the change by reconnecting with the new key.
  */
 static int submit_own_key(struct connection *t, const struct pbft_change *ch,
 			  const struct pbft_members *then)
@@ -346,7 +350,7 @@ static int run_submit(const struct command *cmd, int argc, char **argv)
 	return end(&t, rc);
 }
 
-/* ---- changes that other commands make -------------------------------------------------- */
+/* ---- submitting changes for other commands: see session.h ------------------------------ */
 
 struct admin_session {
 	struct connection t;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl pubkey: the public key of a private key. */
+/* pbftctl pubkey: prints the public key of a private key. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

@@ -10,10 +10,10 @@
 
 struct admin_session;
 
-/* The caller closes *@s even on failure. @timeout may be NULL. */
+/* Connect to the cluster. The caller closes *@s even on failure. @timeout may be NULL. */
 int admin_open(struct admin_session **s, const struct command *cmd, const char *cluster_path,
 	       const char *client_key, const char *timeout);
-/* The current cluster file, which is valid until the next change. */
+/* Return the cluster's current configuration. It is valid until the next admin_submit(). */
 const struct pbft_cluster *admin_cluster(const struct admin_session *s);
 /* Sign a change with one step, and submit it. This does not wait for a new epoch. */
 int admin_submit(struct admin_session *s, const char *admin_key, const char *step);

@@ -13,7 +13,10 @@
 #define ASK_EVERY	(200 * NSEC_PER_MSEC)
 #define POLL_MS		5
 
-/* Encrypt=no counts too, because an earlier release refuses the key whatever its value. */
+/*
+ * Does @ch set Encrypt? The value does not matter, because an earlier release refuses the key
+ * itself.
+ */
 static bool sets_encrypt(const struct pbft_change *ch)
 {
 	for (const struct pbft_step *s = ch->steps; s < ch->steps + ch->n_steps; s++)

@@ -9,7 +9,10 @@
 
 #include "lib/membership/change.h"
 
-/* Return 0, or -EINVAL with the reason in @why, which has PBFT_REFUSAL_MAX bytes. */
+/*
+ * Check that all voters support the settings in @ch. Return 0, or -EINVAL with the reason in @why,
+ * which has PBFT_REFUSAL_MAX bytes.
+ */
 int supported_check(const struct pbft_change *ch, const struct pbft_cluster *now, char *why);
 
 #endif /* PBFT_TOOLS_PBFTCTL_CONFIG_SUPPORTED_H */

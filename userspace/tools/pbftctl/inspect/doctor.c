@@ -8,10 +8,11 @@
 #include "lib/netlink/control_socket.h"
 #include "lib/util/file.h"
 
-#define TIME_DEFAULT	(5 * NSEC_PER_SEC)	/* long enough for a stall to become overdue */
-/* Seconds to wait for the replica; a hang is reported too. */
+/* Default --time; longer than PBFT_OVERDUE, so that a stall shows. */
+#define TIME_DEFAULT	(5 * NSEC_PER_SEC)
+/* Seconds to wait for the local replica's answer, before reporting that it hangs. */
 #define CONTROL_TIMEOUT	8
-#define TIME_MAX	3600			/* s */
+#define TIME_MAX	3600			/* the longest --time, in seconds */
 
 static const char *const severities[] = { "problem", "warning", "note" };
 
@@ -107,7 +108,7 @@ static void print_unchecked(const struct doctor *d)
 	}
 }
 
-/* Later checks use what earlier ones have found. */
+/* The order matters, because later checks use what earlier ones have found. */
 static void run_checks(struct doctor *d)
 {
 	doctor_fetch_daemons(d);
@@ -162,7 +163,8 @@ static int examine(const struct probe *v, const char *key_path, const char *oper
 }
 
 /*
- * A userspace replica that has exited cannot be queried, but its daemon leaves the error in a file.
+ * Print the error with which the daemon of @name has exited. It leaves that in a file, because a
+ * userspace replica that has exited cannot be queried.
  */
 static void print_last_error(const struct command *cmd, const char *name)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* pbftctl doctor derives findings from a probe. Documentation/operate/monitoring.rst lists them. */
+/*
+ * pbftctl doctor collects health reports from all replicas (probe.h), and derives findings from
+ * them. Documentation/operate/monitoring.rst lists the findings.
+ */
 #ifndef PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H
 #define PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H
 
@@ -13,27 +16,32 @@ enum severity {
 	SEVERITIES
 };
 
-#define WHOLE_CLUSTER	PBFT_N_MAX	/* in place of a replica */
+/* The replica id of a finding that is about no single replica. */
+#define WHOLE_CLUSTER	PBFT_N_MAX
 
 struct doctor {
 	const struct probe *v;
 	const struct pbft_health_query *s;
-	u64 answered, others;		/* sets of replicas */
-	u64 elapsed;			/* since the probe began */
-	const char *key_path, *operation;	/* of -k and --operation, or NULL */
+	/* Bitmaps: the voters that have answered, and all but the local one. */
+	u64 answered, others;
+	u64 elapsed;			/* ns since the health queries began */
+	const char *key_path, *operation;	/* the values of -k and --operation, or NULL */
 
-	struct pbft_daemon_health *daemons;	/* NULL: the local daemon has not answered */
-	u64 reported;			/* members whose daemons' reports are fresh */
-	u64 diverged;			/* voters whose state differs, or lately did */
+	/* All daemons' reports, or NULL if the local daemon has not answered. */
+	struct pbft_daemon_health *daemons;
+	u64 reported;			/* bitmap of the members whose daemons' reports are fresh */
+	/* Bitmap of the voters whose state differs from the others', or recently did. */
+	u64 diverged;
 	bool split;			/* no quorum agrees on a state */
-	u64 lossy;			/* voters at either end of a path that loses datagrams */
+	u64 lossy;			/* bitmap of the voters on a path that loses datagrams */
 
-	u64 troubled;			/* members that a problem or warning concerns */
-	struct json_object *found[SEVERITIES], *unchecked;	/* arrays */
+	u64 troubled;			/* bitmap of the members that have a problem or warning */
+	/* JSON arrays of the findings, and of the checks that could not be made. */
+	struct json_object *found[SEVERITIES], *unchecked;
 };
 
 #define DAEMON(d, id)	(&(d)->daemons->of[id].report)
-/* A reported line that is safe to print; valid until the end of the enclosing block. */
+/* Return a line from a daemon's report in printable form, valid in the enclosing block. */
 #define LINE_TEXT(line) \
 	pbft_health_text((char [sizeof((line)->text) + 1]) { 0 }, (line)->text, \
 			 sizeof((line)->text))
@@ -48,7 +56,10 @@ static inline u64 voters_of(const struct doctor *d)
 	return d->others | BIT_ULL(d->s->self);
 }
 
-/* @code is a stable identifier for programs. The text is the problem, a newline and the remedy. */
+/*
+ * Record a finding. @code is a stable identifier for programs. The text consists of the problem, a
+ * newline and the remedy.
+ */
 void finding(struct doctor *d, enum severity level, const char *code, u32 replica,
 	     const char *fmt, ...) __attribute__((format(printf, 5, 6)));
 
@@ -67,8 +78,12 @@ void doctor_wake_daemons(const struct probe *v);
 void doctor_fetch_daemons(struct doctor *d);
 void doctor_daemons(struct doctor *d);		/* what each daemon finds wrong with itself */
 void doctor_services(struct doctor *d);		/* services and states that must agree */
-void doctor_members(struct doctor *d);		/* loss, TCP, standbys and changes */
+/* Packet loss, TCP, standbys and membership changes. */
+void doctor_members(struct doctor *d);
 void doctor_results(struct doctor *d);		/* what a client gets from each replica */
-void doctor_logs(struct doctor *d, bool wrong);	/* @wrong: there are findings already */
+/*
+ * Report the daemons' last logged warnings and errors. @wrong is set if there are other findings.
+ */
+void doctor_logs(struct doctor *d, bool wrong);
 
 #endif /* PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H */

@@ -6,10 +6,8 @@
 #include "doctor.h"
 
 #define RECENT		(600 * NSEC_PER_SEC)	/* older errors are not shown */
-/* For this long, a logged error is a finding by itself. */
+/* An error that a daemon has logged within this time is reported even without another finding. */
 #define ERROR_LASTS	(60 * NSEC_PER_SEC)
-
-/* ---- fetching --------------------------------------------------------------------------- */
 
 static int connect_daemon(const struct probe *v)
 {
@@ -53,7 +51,7 @@ void doctor_fetch_daemons(struct doctor *d)
 	}
 }
 
-/* ---- each daemon ------------------------------------------------------------------------ */
+/* ---- what each daemon reports about itself ---------------------------------------------- */
 
 static const struct {
 	u32 flag;
@@ -116,8 +114,8 @@ void doctor_daemons(struct doctor *d)
 }
 
 /*
- * Logged warnings are common and usually no longer apply, so they are shown only for a member that
- * has another finding.
+ * Report the last line that each daemon has logged. Warnings are common and usually no longer
+ * apply, so they are shown only for a member that has another finding.
  */
 void doctor_logs(struct doctor *d, bool wrong)
 {

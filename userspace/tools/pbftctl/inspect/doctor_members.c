@@ -9,7 +9,7 @@
  */
 #define CLOCK_SLACK	(5 * NSEC_PER_SEC)
 
-/* The members among @who that report @id in the bitmap at offset @at. */
+/* Return the members in @who whose daemons' reports list @id in the bitmap field at offset @at. */
 static u64 reporters_of(const struct doctor *d, u64 who, size_t at, u32 id)
 {
 	u64 set = 0;
@@ -76,7 +76,7 @@ static void check_tcp(struct doctor *d)
 	const u64 checked = daemons_with(d, PBFT_DF_TCP_CHECKED);
 	const u64 pending = daemons_with(d, PBFT_DF_ADMINS) & voters_of(d) & ~checked;
 
-	/* A voter without a daemon is reported separately. */
+	/* Check only members whose daemons have reported. A missing daemon is another finding. */
 	for_each_replica(id, d->reported) {
 		const u64 from = REPORTERS_OF(d, checked, no_tcp, id);
 
@@ -139,7 +139,7 @@ static void check_standbys(struct doctor *d)
 			"The cluster has ReplaceAfter, but no standby.\nAdd one, or no failed voter can be replaced.");
 }
 
-/* ---- changes ---------------------------------------------------------------------------- */
+/* ---- membership changes ----------------------------------------------------------------- */
 
 static void check_membership(struct doctor *d)
 {

@@ -5,14 +5,18 @@
 #include "core/base/subclient.h"
 #include "doctor.h"
 
-#define ROUNDS_FOR_LOSS	20	/* fewer rounds cannot measure loss */
+/* The fewest rounds of health queries from which loss is estimated. */
+#define ROUNDS_FOR_LOSS	20
 
 static const char *address(const struct doctor *d, u32 id)
 {
 	return d->v->health.member[id].address;
 }
 
-/* The MACs of @id fail verification here. Its rejected REPORT may still show the cause. */
+/*
+ * Explain why the MACs of replica @id fail verification here. Its REPORT fails too, but the
+ * unverified contents may show the cause.
+ */
 static void not_authentic(struct doctor *d, u32 id)
 {
 	const struct pbft_health_query *s = d->s;
@@ -105,7 +109,9 @@ static bool check_outbound(struct doctor *d, u32 id)
 	return !deaf;
 }
 
-/* All replicas receive messages from @id, but it does not answer this replica. */
+/*
+ * Explain why replica @id does not answer this replica, although all replicas receive its messages.
+ */
 static void check_inbound(struct doctor *d, u32 id)
 {
 	const u64 in_vain = pbft_health_reporters(d->s, REPORTED_AT(unanswered), id);
@@ -126,7 +132,7 @@ static void check_large_datagrams(struct doctor *d, u32 id)
 	const u64 mtu = REPORTED(d->s, id, setting[PBFT_SET_MTU]);
 	u64 from = 0;
 
-	/* A different Mtu is reported separately. */
+	/* Skip senders whose Mtu differs from that of @id, because that is another finding. */
 	for_each_replica(i, REPORTED(d->s, id, small_only) & d->answered)
 		from |= (u64)(REPORTED(d->s, i, setting[PBFT_SET_MTU]) == mtu) << i;
 	if (from)
@@ -172,7 +178,7 @@ static void refused_client(struct doctor *d, u32 client, u64 by, const char *why
 			"Give it and the replicas the same cluster file; pbftctl reload makes a replica read it.");
 }
 
-/* Report each client whose messages are rejected, once. */
+/* Report each client whose messages are rejected, in one finding for all replicas that do so. */
 static void clients(struct doctor *d)
 {
 	u64 left = d->answered;
@@ -203,8 +209,8 @@ static void clients(struct doctor *d)
 }
 
 /*
- * If no replica answers and none is rejected, report one finding, because the fault may be
- * local.
+ * If no other replica answers and none is rejected, report one finding instead of one for each,
+ * because the fault may be local. Return true if that was done.
  */
 static bool check_isolated(struct doctor *d)
 {

@@ -4,9 +4,9 @@
 
 #include "doctor.h"
 
-#define FLUSH_SLOW	(100 * NSEC_PER_MSEC)	/* ten times that of a spinning disk */
-#define DISK_SCARCE	(64ull << 20)		/* free bytes that are too few for any database */
-#define DISK_AMPLE	(1ull << 30)		/* free bytes that are enough for any database */
+#define FLUSH_SLOW	(100 * NSEC_PER_MSEC)	/* ten times the flush time of a spinning disk */
+#define DISK_SCARCE	(64ull << 20)		/* less free space than this is always too little */
+#define DISK_AMPLE	(1ull << 30)		/* this much free space is always enough */
 #define GENERATION_LATE	240
 
 static void disk(struct doctor *d, u32 id)
@@ -28,7 +28,7 @@ static void disk(struct doctor *d, u32 id)
 		finding(d, WARNING, "disk-full", id,
 			"The disk of replica %u is nearly full: %s are left.\nFree some space there: its daemon exits when the disk is full.",
 			id, size_text(left).s);
-	/* All replicas have the same state, so report this once. */
+	/* All replicas have the same database, so report for only one of them that it is full. */
 	if (id == pbft_health_plurality(d->s, REPORTED_AT(state_limit)) && used >= limit / 5 * 4)
 		finding(d, WARNING, "database-full", WHOLE_CLUSTER,
 			"The database is nearly full: %s of %s are used.\nDelete records, or restart one replica after the other with a larger pbftd --map-size.",
@@ -47,7 +47,8 @@ static bool daemon_of(struct doctor *d, u32 id)
 			"Replica %u has no daemon, and executes nothing.\nStart pbftd there; its log says why it has ended.",
 			id);
 	else if (REPORTED(s, id, flushing) > NSEC_PER_SEC)
-		return false;		/* batches wait for the disk, not for the daemon */
+		/* The journal's disk is the cause, so do not blame the daemon. */
+		return false;
 	else if (REPORTED(s, id, waits) > PBFT_OVERDUE)
 		finding(d, PROBLEM, "daemon-stuck", id,
 			"The daemon of replica %u is stuck: it has not answered for %s.\nSee whether pbftd is stopped, or waits for its service or its disk; restart it.",

@@ -11,7 +11,7 @@
 #include "lib/cli/default_paths.h"
 #include "libpbft/audit.h"
 
-#define TIMEOUT		(3 * NSEC_PER_SEC)	/* of one operation */
+#define TIMEOUT		(3 * NSEC_PER_SEC)	/* the timeout of one operation */
 #define PAGES		16
 #define PAGE_KEYS	64
 
@@ -102,7 +102,10 @@ static bool is_service(const struct doctor *d, const char *name)
 	return !strncmp(d->daemons->of[d->s->self].report.service, name, 16);
 }
 
-/* A faulty daemon might forge just one kind of read, ordered or unordered, so sample both. */
+/*
+ * Read a sample, and compare the replicas' replies. A faulty daemon might forge only ordered reads
+ * or only unordered ones, so try both.
+ */
 static int audit(const struct doctor *d, struct pbft_client *c, struct pbft_audit_result *result)
 {
 	const int passes = d->operation || !d->v->in->cluster.cfg.read_only ? 1 : 2;
@@ -117,8 +120,8 @@ static int audit(const struct doctor *d, struct pbft_client *c, struct pbft_audi
 }
 
 /*
- * Return NULL, or why no client could be opened. That is no finding, because a default key may
- * belong to another cluster.
+ * Open a client. Return NULL, or the reason for a failure. A failure is not a finding, because the
+ * default key may belong to another cluster.
  */
 static const char *open_client(struct doctor *d, struct pbft_client **client)
 {
@@ -145,7 +148,11 @@ static const char *skip_reason(const struct doctor *d)
 {
 	if (!d->v->health.works)
 		return "the cluster is stalled";
-	/* Replicas of earlier releases would end the session of an application with this key. */
+	/*
+	 * Use the default key only if all daemons have reported, which shows that they are recent.
+	 * With earlier releases, our session would end that of an application that uses the same
+	 * key.
+	 */
 	if (!d->key_path && (!d->daemons || d->answered & ~d->reported))
 		return "they need -k FILE, with a client key that no application uses";
 	if (!d->operation && !(d->daemons && (is_service(d, "kv") || is_service(d, "redis") ||

@@ -127,7 +127,10 @@ static void states(struct doctor *d)
 				id);
 }
 
-/* Volatile storage is not reported if all members use it, because that is probably intentional. */
+/*
+ * Check for storage in memory, and for differing --map-size. If all members keep their data in
+ * memory, that is probably intentional and is not reported.
+ */
 static void check_storage(struct doctor *d)
 {
 	const u64 most = largest_agreeing(d, d->reported, FIELD(map_size));

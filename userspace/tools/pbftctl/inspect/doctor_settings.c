@@ -46,7 +46,10 @@ static void members(struct doctor *d, u32 id)
 			value_of(d, usual, PBFT_SET_REPLICAS).s);
 		return;
 	}
-	/* A replica with raw pairwise keys reports no public key to compare. */
+	/*
+	 * Skip a replica that was configured with raw pairwise keys, because it reports no public
+	 * keys.
+	 */
 	if (!REPORTED(s, id, own_key))
 		return;
 	usual = pbft_health_plurality(s, REPORTED_AT(replica_keys));
@@ -110,7 +113,9 @@ static void limit(struct doctor *d)
 				size_text(bytes).s);
 }
 
-/* If no replica has a journal, that is taken to be intentional. */
+/*
+ * Warn of replicas without a synchronous journal, unless none has one, which is taken as intended.
+ */
 static void check_journals(struct doctor *d)
 {
 	u64 durable = 0;

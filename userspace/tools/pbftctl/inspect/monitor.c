@@ -16,7 +16,7 @@
 
 struct monitor {
 	const struct command *cmd;
-	const char *name;	/* NULL: all */
+	const char *name;	/* the instance to show; NULL: all */
 	bool down;		/* the last event was PBFT_NL_EV_DOWN */
 };
 
@@ -57,7 +57,10 @@ static int snapshot(const struct monitor *m, struct pbft_nl *nl)
 {
 	struct pbft_nl_instance *list, *in;
 
-	/* List all instances, because one that does not exist yet is not an error. */
+	/*
+	 * List all instances instead of getting one by name, which would fail if it does not exist
+	 * yet.
+	 */
 	if (pbft_nl_get(nl, NULL, &list))
 		return set_failed(m->cmd, nl, "snapshot");
 	for (in = list; in; in = in->next)
@@ -80,7 +83,10 @@ static int watch(struct monitor *m, struct pbft_nl *nl, struct pbft_nl *events)
 		if (fflush(stdout))
 			return errno == EPIPE ? EXIT_OK :
 			       failed(m->cmd, "standard output: %s", strerror(errno));
-		/* Drain the older events before printing the status again. */
+		/*
+		 * After events were lost, read the remaining ones without waiting. Then print the
+		 * status.
+		 */
 		ready = poll(p, 2, lost ? 0 : -1);
 		if (ready < 0 && errno != EINTR)
 			return failed(m->cmd, "poll: %s", strerror(errno));

@@ -177,7 +177,7 @@ struct json_object *cluster_json(const struct pbft_cluster *c)
 	const struct pbft_nl_instance bare = { .cluster = *c };
 	struct json_object *o = config_json(&bare);
 
-	/* A cluster file does not have these settings. */
+	/* Remove the settings of an instance that a cluster file does not have. */
 	json_object_object_del(o, "service");
 	json_object_object_del(o, "null_reply");
 	put_u64(o, "quorum", PBFT_VOTERS(&c->cfg)->quorum);
@@ -196,14 +196,17 @@ static struct json_object *instance_json(const struct pbft_nl_instance *in,
 	return put_nodes(o, in);
 }
 
-/* With a NULL @name, each instance is printed under its own name. */
+/* Print the instances in the list @in. @name is the command's argument, or NULL if it had none. */
 static void print_list(const struct pbft_nl_instance *in, const char *name)
 {
 	struct json_object *all = wants_json ? json_object_new_array() : NULL;
 	struct pbft_diagnosis why;
 
 	for (; in; in = in->next) {
-		/* A bound daemon already queries the peers. */
+		/*
+		 * Request new health reports only if no daemon is attached, because a daemon does
+		 * so itself.
+		 */
 		query_stall_reason(name ?: in->st.name, &in->st, !(in->st.flags & PBFT_F_BOUND),
 				   &why);
 		if (wants_json)

@@ -9,8 +9,8 @@
 
 #include "top.h"
 
-#define INTERVAL_MAX	3600	/* s */
-#define ROWS_PLAIN	40	/* of a frame that is not on a terminal */
+#define INTERVAL_MAX	3600	/* the longest --interval, in seconds */
+#define ROWS_PLAIN	40	/* rows of output, besides replicas, if stdout is not a terminal */
 
 /* The sort orders. The first letter of each is its key on the keyboard. */
 static const char *const orders[] = { "rate", "total", "id", "delay" };
@@ -45,7 +45,7 @@ static u64 received(const struct pbft_nl_instance *in, u32 id)
 	return p ? counter(&p->counters, "rx") : 0;
 }
 
-/* Counters restart from zero when the replica restarts. */
+/* Return how much a counter has grown. If it has shrunk, the replica has restarted it from zero. */
 static u64 counter_delta(u64 from, u64 to)
 {
 	return to < from ? to : to - from;
@@ -137,7 +137,10 @@ static void draw(struct top *t)
 
 	if (!f->st)
 		return;
-	/* Replicas send at similar rates, so sorting them by rate would reorder them constantly. */
+	/*
+	 * Sort replicas by id unless the order is by delay. They send at similar rates, so sorting
+	 * by rate would reorder them constantly.
+	 */
 	qsort_r(f->replicas, f->n_replicas, sizeof(f->replicas[0]), by_order,
 		(void *)(*t->order == 'd' ? t->order : "id"));
 	qsort_r(f->clients, f->n_clients, sizeof(f->clients[0]), by_order, (void *)t->order);

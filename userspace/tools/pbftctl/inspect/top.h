@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* pbftctl top: what has happened in one interval. top.c measures it, top_print.c shows it. */
+/*
+ * The measurements of one interval of pbftctl top. top.c takes them, and top_print.c prints them.
+ */
 #ifndef PBFT_TOOLS_PBFTCTL_INSPECT_TOP_H
 #define PBFT_TOOLS_PBFTCTL_INSPECT_TOP_H
 
@@ -10,9 +12,9 @@
 struct top_node {
 	u32 id;
 	char address[PBFT_ENDPOINT_TEXT_LEN];
-	double rate;		/* messages per second from it */
+	double rate;		/* messages per second from this node */
 	u64 total;
-	u64 delay;		/* of a replica */
+	u64 delay;		/* round-trip time; only for replicas */
 };
 
 struct top_frame {
@@ -24,7 +26,7 @@ struct top_frame {
 		double rate;
 	} rates[TOP_RATES];
 	struct pbft_nl_times times[PBFT_PHASES];
-	u32 n_replicas, n_clients;	/* only nodes that have ever sent a message */
+	u32 n_replicas, n_clients;	/* clients are listed only once they have sent a message */
 	struct top_node replicas[PBFT_N_MAX], clients[PBFT_CLUSTER_CLIENTS_MAX];
 };
 

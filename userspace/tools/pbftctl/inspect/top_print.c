@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl top: a frame as tables, and in JSON. */
+/* pbftctl top: prints the measurements of one interval as tables or as JSON. */
 #include <inttypes.h>
 
 #include "top.h"

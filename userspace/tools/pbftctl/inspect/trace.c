@@ -19,8 +19,9 @@
 #include "tools/pbftctl/common/pbftctl.h"
 #include "tracefs.h"
 
-#define STEPS_MAX	32768	/* steps */
-#define POLL_MS	20	/* waking on every event would distort the times */
+#define STEPS_MAX	32768	/* most trace events that are kept */
+/* Poll at this interval, because waking on each event would distort the times. */
+#define POLL_MS	20
 
 enum phase { REQUEST, PRE_PREPARE, PREPARE, COMMIT, TENTATIVE, UNDO, APPLY, EXECUTED, REPLY };
 
@@ -43,26 +44,28 @@ static const struct {
 struct step {
 	enum phase phase;
 	u32 peer;
-	const char *way;	/* "to" or "from" the peer; NULL: no message */
+	const char *way;	/* "to" or "from" @peer; NULL if the step is not a message */
 	u64 ns, view, seq;
-	u64 session, t;		/* of REQUEST and REPLY */
+	u64 session, t;		/* identify the operation; only in REQUEST and REPLY */
 };
 
 struct trace {
 	const struct command *cmd;
 	const char *name;
-	u64 client, count, deadline;	/* 0: any, no end, none */
+	/* The values of --client, --count and --timeout; 0: no restriction. */
+	u64 client, count, deadline;
 	u32 self;
 	u64 began, shown;
-	struct step steps[STEPS_MAX];	/* a ring */
+	struct step steps[STEPS_MAX];	/* a ring buffer of the latest steps */
 	u64 n_steps;
-	const struct step *path[STEPS_MAX];	/* of one operation; the REPLY is the last */
+	/* The steps of one operation, ending with its REPLY. */
+	const struct step *path[STEPS_MAX];
 	u32 n_path;
 };
 
 static volatile sig_atomic_t interrupted;
 
-/* ---- from lines to operations ---------------------------------------------------- */
+/* ---- parsing the trace, and finding an operation's steps ------------------------ */
 
 static u64 number_after(const char *text, const char *key)
 {
@@ -71,7 +74,10 @@ static u64 number_after(const char *text, const char *key)
 	return at ? strtoull(at + strlen(key), NULL, 10) : 0;
 }
 
-/* "TASK-PID [CPU] FLAGS SECONDS: EVENT: NAME[SELF] WORD ...", where TASK has 16 columns */
+/*
+ * Parse a trace line into @s. Its format is "TASK-PID [CPU] FLAGS SECONDS: EVENT: NAME[SELF] WORD
+ * ...", where TASK has 16 columns.
+ */
 static bool parse_step(struct step *s, const char *line)
 {
 	const char *at = strstr(line + strnlen(line, 16), ": pbft_");
@@ -107,7 +113,10 @@ static bool belongs(const struct step *s, const struct step *reply)
 	return s->peer == reply->peer && s->session == reply->session && s->t == reply->t;
 }
 
-/* Return false if the operation was already answered, or if its first step was not traced. */
+/*
+ * Collect in tr->path the steps of the operation that @reply answers. Return false if the operation
+ * was already answered, or if its first step was not traced.
+ */
 static bool find_path(struct trace *tr, const struct step *reply)
 {
 	const struct step *first;
@@ -127,15 +136,13 @@ static bool find_path(struct trace *tr, const struct step *reply)
 	/*
 	 * If the first step is our own PRE-PREPARE, no REQUEST was traced. In the first second of
 	 * the trace the REQUEST may have been missed, so skip the operation. Later it means that
-	 * the request arrived in a RELAY.
+	 * another replica forwarded the request in a RELAY message.
 	 */
 	first = tr->path[0];
 	if (first->phase == PRE_PREPARE && first->way && !strcmp(first->way, "to"))
 		return first->ns > tr->began + NSEC_PER_SEC;
 	return proposed;
 }
-
-/* ---- output ------------------------------------------------------------------------ */
 
 static void print_text(const struct trace *tr, const struct step *reply)
 {
@@ -189,8 +196,6 @@ static void print_steps_json(const struct trace *tr, const struct step *reply)
 	print_json_line(o);
 }
 
-/* ---- the command ------------------------------------------------------------------- */
-
 static void handle_line(struct trace *tr, const char *line)
 {
 	struct step *s = &tr->steps[tr->n_steps % STEPS_MAX];
@@ -216,7 +221,7 @@ static void handle_line(struct trace *tr, const char *line)
 
 static int follow(struct trace *tr, struct tracefs *fs)
 {
-	/* Detects that a pipe has lost its reader. */
+	/* Poll standard output to notice when a pipe has lost its reader. */
 	struct pollfd reader = { .fd = STDOUT_FILENO };
 	char *line;
 

@@ -65,7 +65,10 @@ static void sweep(void)
 
 static int set_up(struct tracefs *t)
 {
-	/* A new buffer inherits the machine's options. Not every kernel has all of these. */
+	/*
+	 * Set the output format, because a new buffer inherits the machine's global options. Errors
+	 * are ignored, because not every kernel has all of these options.
+	 */
 	static const char *const options[] = {
 		"context-info", "nolatency-format", "noraw", "nohex", "nobin", "nofields",
 		"disable_on_free", NULL,

@@ -10,14 +10,14 @@
 struct tracefs {
 	char dir[64];
 	int pipe;
-	int guard;		/* tracing stops when this is closed, also by SIGKILL */
+	int guard;		/* tracing stops when this fd is closed, even if we are killed */
 	char text[8192];
-	size_t at, len;		/* offsets in text: consumed, and read */
+	size_t at, len;		/* bytes of @text that are consumed, and that are filled */
 };
 
-/* Make the buffer. Its clock is CLOCK_MONOTONIC. These three return 0 or -errno. */
+/* Create the trace buffer, with CLOCK_MONOTONIC times. This and the next two return 0 or -errno. */
 int tracefs_open(struct tracefs *t);
-/* Choose a tracepoint, for the instance @name of this network namespace. */
+/* Enable the tracepoint @event, only for the instance @name of this network namespace. */
 int tracefs_add(struct tracefs *t, const char *event, const char *name);
 int tracefs_start(struct tracefs *t);
 /* Return 1 and the next line, 0 if there is none yet, or -errno. */

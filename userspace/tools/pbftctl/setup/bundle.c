@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Writes and reads bundles. This file also has the code that init and invite share. */
+/*
+ * Writes and reads bundles, the files with which machines join a cluster (bundle.h). This file also
+ * has the code that pbftctl init and invite share.
+ */
 #include <ctype.h>
 #include <errno.h>
 #include <unistd.h>

@@ -14,8 +14,8 @@
 #define ENDPOINT_MAX	160
 
 enum bundle_role {
-	BUNDLE_VOTER,		/* of a new cluster */
-	BUNDLE_STANDBY,		/* of a running one */
+	BUNDLE_VOTER,		/* a voter of a new cluster */
+	BUNDLE_STANDBY,		/* a standby of a running cluster */
 	BUNDLE_CLIENT,
 };
 
@@ -25,21 +25,21 @@ struct bundle {
 	char service[SERVICE_MAX];		/* the argument of pbftd --service */
 	char snapshot[2 * PBFT_DIGEST_LEN + 1];	/* id of the snapshot to restore, or empty */
 	const char *cluster_text;
-	/* Only in a bundle that was read. */
+	/* The last two fields are set only by bundle_read(). */
 	struct pbft_cluster cluster;
 	char *text;
 };
 
-/* @path must not exist. */
+/* Write @b to the new file @path. This fails if the file exists. */
 int bundle_write(const struct command *cmd, const struct bundle *b, const char *path);
 int bundle_read(const struct command *cmd, struct bundle *b, const char *path);
 void bundle_free(struct bundle *b);
 
 /* Return NULL if @service may be written to a bundle and a systemd unit, or else the reason. */
 const char *check_service(const char *service);
-/* Add the default port to HOST[:PORT] if it has none. */
+/* Copy @machine, which is HOST[:PORT], to @endpoint, and add the default port if it has none. */
 int complete_endpoint(const struct command *cmd, char endpoint[ENDPOINT_MAX], const char *machine);
-/* The file name of a machine's bundle, without a directory. */
+/* Set @name to the file name of the bundle for the machine at @endpoint, without a directory. */
 void bundle_name(char name[NAME_MAX], const char *endpoint);
 
 /* A new key pair, with its public keys as text. */

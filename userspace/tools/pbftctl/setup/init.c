@@ -24,7 +24,7 @@ struct init {
 	} machine[PBFT_N_MAX];
 	struct new_key admin, client;
 	struct pbft_snap_info snapshot;
-	char *text;		/* of the cluster file */
+	char *text;		/* the text of the cluster file */
 };
 
 static int read_snapshot(struct init *in)
@@ -62,7 +62,10 @@ static bool is_set(const struct init *in, const char *key)
 	return false;
 }
 
-/* Keep the clients of the snapshot, under their ids. The new client gets a higher one. */
+/*
+ * Print the [Client] sections: the clients from the snapshot of --from, if any, with their old ids,
+ * and one new client with a higher id.
+ */
 static void print_clients(const struct init *in, FILE *f)
 {
 	const struct pbft_cluster *old = in->snapshot.members.now;
@@ -107,7 +110,10 @@ static void print_cluster(const struct init *in, FILE *f, u64 id)
 	print_clients(in, f);
 }
 
-/* Let the parser validate the file, and keep the text as the daemons will print it. */
+/*
+ * Generate the keys and the cluster file. The file is parsed and printed again, which validates it
+ * and gives it the same text that the daemons will print.
+ */
 static int make_cluster(struct init *in)
 {
 	struct pbft_cluster c;
@@ -186,7 +192,7 @@ static int write_files(const struct init *in)
 	return sync_keys(in->cmd, in->dir);
 }
 
-/* We have created the directory, so all that is in it is ours. */
+/* Remove the output directory after a failure. We created it, so all files in it are ours. */
 static void remove_files(const struct init *in)
 {
 	DIR *d = opendir(in->dir);

@@ -19,7 +19,9 @@ struct invite {
 	struct bundle b;
 };
 
-/* Sign the step @format as the administrator, and submit it. */
+/*
+ * Sign a membership change of one step, given in printf style, as the administrator, and submit it.
+ */
 __attribute__((format(printf, 3, 4)))
 static int submit_step(struct invite *v, struct admin_session *s, const char *format, ...)
 {
@@ -32,7 +34,7 @@ static int submit_step(struct invite *v, struct admin_session *s, const char *fo
 	return admin_submit(s, v->admin_key, step);
 }
 
-/* The clients' bundle, which init has left in the directory, names the service. */
+/* Find the cluster's service: from --service, or else from the clients.bundle of pbftctl init. */
 static int find_service(struct invite *v)
 {
 	const char *wrong = v->service ? check_service(v->service) : NULL;
@@ -84,8 +86,9 @@ static int find_voter(struct invite *v, const struct pbft_cluster *c, u64 *id)
 }
 
 /*
- * If writing the bundle fails, the standby's key is lost. The operator can then remove the standby
- * with the step "forget", and invite it again.
+ * Register the new machine as a standby, and write its bundle. If the writing fails, the standby's
+ * key is lost. The operator can then remove the standby with the step "forget", and invite it
+ * again.
  */
 static int register_standby(struct invite *v, struct admin_session *s)
 {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * pbftctl join: installs a bundle, and starts the replica as a systemd service. It never decides
- * that the replica is new: the daemon asks the other voters (pbftd/first_start.h). Every
- * step keeps what an earlier join has left, so the command can be repeated after an error.
+ * that the replica has not voted before, because the bundle may have been used already. The daemon
+ * asks the other voters that (pbftd/first_start.h). Every step keeps what an earlier join has left,
+ * so the command can be repeated after an error.
  */
 #include <pwd.h>
 #include <signal.h>
@@ -29,7 +30,7 @@ struct join {
 	bool userspace;
 	struct bundle b;
 	bool later_epoch;	/* the installed cluster file is newer than the bundle's */
-	uid_t uid;		/* of the daemon; -1: ours */
+	uid_t uid;		/* the user that the daemon runs as; -1: the same as we */
 	gid_t gid;
 	char conf[DIR_MAX + 64], key[DIR_MAX + 64], state[DIR_MAX + 64];
 };
@@ -116,8 +117,8 @@ static int check_options(const struct join *j)
 }
 
 /*
- * Existing files of this cluster are kept, because the key changes with each epoch. Files of
- * another cluster are an error.
+ * Check the files that an earlier join has installed. Those of this cluster will be kept, because
+ * the daemon changes the key with each epoch. Files of another cluster are an error.
  */
 static int check_files(struct join *j)
 {
@@ -165,7 +166,7 @@ static int check_key(const struct join *j)
 				 j->key, j->b.role == BUNDLE_CLIENT ? "--dir" : "--name");
 }
 
-/* A database that an earlier join has left stays, provided that it descends from the snapshot. */
+/* With --restore, accept an existing database only if it was restored from the same snapshot. */
 static int check_database(const struct join *j)
 {
 	char id[2 * PBFT_DIGEST_LEN + 1];
@@ -216,8 +217,6 @@ static int check_machine(struct join *j)
 	return 0;
 }
 
-/* ---- installing ------------------------------------------------------------------------ */
-
 static int install_files(const struct join *j)
 {
 	char key[PBFT_KEY_TEXT_LEN + 2];
@@ -265,8 +264,9 @@ static int restore(const struct join *j, const char *db)
 }
 
 /*
- * Write the nonce that marks a voter's first start, unless the directory is not empty. In that case
- * a daemon has started before, or an earlier join has written the nonce.
+ * Write the nonce by which the other voters can confirm that this is the voter's first start. Skip
+ * that if the directory "members" is not empty, because then a daemon has started before, or an
+ * earlier join has written the nonce.
  */
 static int mark_first_start(const struct join *j)
 {
@@ -297,8 +297,6 @@ static int install_state(const struct join *j)
 		rc = restore(j, db.s);
 	return rc ?: mark_first_start(j) ?: chown_to_daemon(j, j->key);
 }
-
-/* ---- starting -------------------------------------------------------------------------- */
 
 static int systemctl(const struct join *j, const char *verb, const char *unit)
 {
