@@ -38,7 +38,7 @@ const char *pbft_command_lacks(const char *service)
 	return is_exec(service) ? "" : ": " LOADER;
 }
 
-/* Return the path of pbft-service if it is next to this program, or else its name for PATH. */
+/* Return the path of pbft-service if it is next to this program, or else its bare name. */
 static char *loader(void)
 {
 	static char path[4096];

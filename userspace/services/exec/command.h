@@ -9,25 +9,26 @@
 #define PBFT_COMMAND_ARGS	64
 
 struct pbft_command {
-	char text[4096 + 16];	/* what argv points into */
+	char text[4096 + 16];	/* the strings that @argv points to */
 	char *argv[PBFT_COMMAND_ARGS + 1];
 };
 
 /* Does the service run in its own process, as exec:COMMAND or a C library like ./counter.so? */
 bool pbft_is_command(const char *service);
-/* Return the name of such a service for messages. */
+/* Return the name by which messages call a service that runs in its own process. */
 const char *pbft_command_name(const char *service);
 /*
- * Return a suffix for the error of a failed exec that names the missing program, or "" if @service
- * itself names that program.
+ * Return a suffix for the error message of a failed exec. For a C library it names the loader
+ * pbft-service, which is the program that failed to start. For exec:COMMAND it is "".
  */
 const char *pbft_command_lacks(const char *service);
 /*
- * Resolve @name in our PATH, or return @name. The service gets another PATH, in which an
- * interpreter might find another installation of itself and load that one's libraries.
+ * Return the path of the program @name in the daemon's PATH, or @name if it is not found. The
+ * lookup is done here because the service gets a different PATH, in which an interpreter might find
+ * another installation of itself and load the wrong libraries.
  */
 char *pbft_command_find(char *name);
-/* Return 0; -EINVAL: there is no program; -E2BIG: it is too long. */
+/* Fill @c from @service. Return 0, -EINVAL if it names no program, or -E2BIG if it is too long. */
 int pbft_command_parse(struct pbft_command *c, const char *service);
 
 #endif /* PBFT_SERVICES_EXEC_COMMAND_H */

@@ -22,10 +22,10 @@ struct exec {
 	char name[PBFT_SERVICE_NAME_MAX + 1];
 	char publishes[PREFIX_MAX + 1];
 	struct pbft_run run;
-	u64 seq;		/* of the batch */
-	struct pbft_bytes batch;	/* in wire format */
+	u64 seq;		/* sequence number of the current batch */
+	struct pbft_bytes batch;	/* the current batch, encoded as a frame */
 	const char *refused;	/* why the current operation is refused, or NULL */
-	bool restart;		/* the service was restarted to locate a failure */
+	bool restart;		/* the service was restarted to find the operation that fails */
 	struct pbft_recording *record;
 };
 
@@ -37,8 +37,9 @@ static struct exec *to_exec(const struct pbft_service_ops *ops)
 /* ---- error messages ----------------------------------------------------------------- */
 
 /*
- * Report which operation was not answered. On the first attempt a service that buffers its answers
- * may really have failed at a later one.
+ * Write to st->err that the service failed before it answered @op. Until the service has been
+ * restarted to locate the failure, the real cause may be a later operation, because a service may
+ * buffer its answers.
  */
 static int failed(const struct exec *x, const struct pbft_op *op)
 {
@@ -200,7 +201,7 @@ static int delete(struct exec *x, struct pbft_op *op, const struct pbft_frame *f
 	return ret == -ENOENT ? 0 : written(x, op, ret);
 }
 
-/* The service has sent the operation's result. */
+/* Copy the result in the frame @f to @op, or the reason if the operation was refused. */
 static int done(struct exec *x, struct pbft_op *op, const struct pbft_frame *f)
 {
 	if (!f->len || f->data[0] > 1)
@@ -280,7 +281,9 @@ static int begin(const struct pbft_service_ops *ops, struct pbft_store *st,
 	memcpy(b->buf, &len, sizeof(len));
 	pbft_recording_batch(x->record, b->buf, b->len);
 	pbft_run_wait(&x->run);
-	/* A failed write is reported later, when the first answer is missing. */
+	/*
+	 * Ignore a write error here, because execute() reports it when the first answer is missing.
+	 */
 	pbft_run_write(&x->run, b->buf, b->len);
 	return 0;
 }
@@ -299,7 +302,7 @@ static bool name_fits(const u8 *name, u32 len)
 	       !(len == 2 && !memcmp(name, "kv", 2));
 }
 
-/* Parse what follows the name, which is nothing or "@VERSION". */
+/* Parse what follows the service's name in its hello frame: nothing, or "@VERSION". */
 static bool parse_version(u32 *version, const u8 *text, u32 len)
 {
 	u64 value = 0;
@@ -336,7 +339,10 @@ static int parse_name(struct exec *x, const u8 *text, u32 size)
 	return -EPROTO;
 }
 
-/* A zero byte and the prefix of the published entries may follow the name. */
+/*
+ * Parse the service's name in its hello frame. It may be followed by a zero byte and the key prefix
+ * of the entries that the service publishes for clients to follow.
+ */
 static int parse_name_and_prefix(struct exec *x, const u8 *text, u32 size)
 {
 	const u32 len = strnlen((const char *)text, min_t(u32, size, PBFT_FRAME_MAX - 5));
@@ -383,15 +389,16 @@ static int restart(const struct pbft_service_ops *ops)
 	struct exec *x = to_exec(ops);
 
 	pbft_run_stop(&x->run);
-	pbft_recording_close(x->record);	/* the recording already has the batch */
+	/* So that the repeated batch is not recorded twice. */
+	pbft_recording_close(x->record);
 	x->record = NULL;
 	x->restart = true;
 	return pbft_run_start(&x->run, x->run.opts) ?: hello(x);
 }
 
 /*
- * Running out of memory looks like any other exit, so with a memory limit below the default no exit
- * counts as a crash.
+ * Did the service crash by itself? Running out of memory looks like any other exit, so with a
+ * memory limit below the default no exit counts as a crash.
  */
 static bool crashed(const struct pbft_service_ops *ops)
 {

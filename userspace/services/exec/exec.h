@@ -9,8 +9,8 @@
 #define PBFT_SERVICE_PROTOCOL	1
 
 /*
- * Start the service that @opts names. @opts must stay valid until it is stopped. Return 0, or
- * -errno with an error message in @err.
+ * Start the service that @opts names. @opts must stay valid until the service is stopped. Return 0,
+ * or -errno with an error message in @err.
  */
 int pbft_service_exec(const struct pbft_service_ops **out, const struct pbft_run_opts *opts,
 		      char *err, size_t errlen);

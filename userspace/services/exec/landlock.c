@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Limits a service's file access by Landlock. The ABI is defined here, as headers may be old. */
+/*
+ * Limits a service's file access with Landlock. The Landlock ABI is defined in this file, because
+ * the installed kernel headers may be too old to have it.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -40,13 +43,13 @@ struct rule {
 	s32 fd;
 } __packed;
 
-/* What each version of Landlock can forbid. */
+/* The file access rights that Landlock can forbid, indexed by its ABI version. */
 static const u64 file_rights[] = {
 	0, (1 << 13) - 1, (1 << 14) - 1, (1 << 15) - 1, (1 << 15) - 1, (1 << 16) - 1
 };
 
-#define NET		3		/* from version 4 on: TCP */
-#define SCOPED		3		/* from version 6 on: abstract sockets, signals */
+#define NET		3		/* forbid TCP bind and connect (ABI version 4) */
+#define SCOPED		3		/* isolate abstract sockets and signals (ABI version 6) */
 
 struct files {
 	int fd;
@@ -63,7 +66,7 @@ static void allow_fd(const struct files *f, int fd, u64 access)
 	syscall(SYS_landlock_add_rule, f->fd, PATH_BENEATH, &rule, 0);
 }
 
-/* A path that does not exist needs no rule. */
+/* Grant the service @access beneath @path. Do nothing if @path cannot be opened. */
 static void allow(const struct files *f, const char *path, u64 access)
 {
 	const int fd = open(path, O_PATH | O_CLOEXEC);
@@ -98,8 +101,8 @@ static void allow_system(const struct files *f)
 }
 
 /*
- * Allow a file and its directory. An interpreter that is installed under an unusual prefix also
- * needs the library directories next to its bin directory.
+ * Let the service read the file @path and its directory. If that is a bin or shims directory, also
+ * allow the library directories next to it, which an interpreter under an unusual prefix needs.
  */
 static void allow_around(const struct files *f, const char *path)
 {
@@ -124,7 +127,7 @@ static void allow_around(const struct files *f, const char *path)
 	}
 }
 
-/* The program after "#!", if @path is a script. */
+/* If @path is a script, copy the absolute path after its "#!" to @out and return true. */
 static bool interpreter(const char *path, char *out, size_t size)
 {
 	const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -154,7 +157,7 @@ static bool absolute(const char *path, char out[PATH_MAX])
 	return true;
 }
 
-/* Allow @path, the target of its symbolic links, and the interpreters that run it. */
+/* Let the service read @path, the file that it links to, and the interpreters that run it. */
 static void allow_program(const struct files *f, const char *path)
 {
 	char real[PATH_MAX], script[PATH_MAX], whole[PATH_MAX];
@@ -171,7 +174,7 @@ static void allow_program(const struct files *f, const char *path)
 	}
 }
 
-/* Probe the system calls with arguments that make each fail without effect. */
+/* Make each Landlock system call with invalid arguments, to test whether seccomp permits it. */
 static void try_landlock(void)
 {
 	syscall(SYS_landlock_create_ruleset, NULL, 0, 0);

@@ -6,7 +6,8 @@
 
 /*
  * Forbid this process to write files, and limit its reads as pbft_sandbox() describes. *@signals is
- * set if it can no longer signal other processes. Return 0, or -errno without Landlock.
+ * set if Landlock also stops it from signalling other processes. Return 0, or -errno if Landlock is
+ * unavailable.
  */
 int pbft_limit_files(char *const *argv, const char *readable, const char *modules, bool *signals);
 

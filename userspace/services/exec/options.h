@@ -21,7 +21,7 @@ enum { PBFT_OPT_SERVICE_TIME = 512, PBFT_OPT_SERVICE_MEMORY, PBFT_OPT_SERVICE_RE
 
 /* Parse a number up to @max. If @suffix is set, it may end with K, M or G. */
 bool pbft_size_from_text(const char *text, bool suffix, u64 max, u64 *out);
-/* Return NULL, or what is wrong with @text. */
+/* Store the argument @text of option @opt in @o. Return NULL, or an error message. */
 const char *pbft_service_option(struct pbft_run_opts *o, int opt, const char *text);
 
 #endif /* PBFT_SERVICES_EXEC_OPTIONS_H */

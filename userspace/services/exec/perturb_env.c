@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Gives a service another directory, host name and environment than it has on a cluster. */
+/*
+ * Runs a service with an unusual working directory, host name and environment, to expose results
+ * that depend on them.
+ */
 #include <limits.h>
 #include <sched.h>
 #include <stdio.h>
@@ -40,7 +43,7 @@ char *const *pbft_perturb_env(char **argv)
 	make_paths_absolute(argv);
 	if (chdir("/"))
 		return env;
-	/* Without the permission to do this, the host name stays unchanged. */
+	/* Change the host name in a new UTS namespace, if we are permitted to create one. */
 	if (!unshare(CLONE_NEWUTS) || !unshare(CLONE_NEWUSER | CLONE_NEWUTS))
 		if (sethostname(host, strlen(host)))
 			return env;

@@ -3,8 +3,9 @@
 #define PBFT_SERVICES_EXEC_PERTURB_ENV_H
 
 /*
- * Call in the process that will run @argv, to perturb everything that must not affect its results.
- * File arguments still name the same files. Return the environment to use.
+ * Change the working directory, host name and environment, so that a test can detect a service
+ * whose results depend on them. Call this in the process that will exec @argv; relative file names
+ * in @argv are made absolute. Return the environment to pass to exec.
  */
 char *const *pbft_perturb_env(char **argv);
 

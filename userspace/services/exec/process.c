@@ -24,9 +24,9 @@
 #include "sandbox.h"
 #include "perturb_env.h"
 
-/* A length this large is stray text on stdout, not a frame. */
+/* A frame length of this size or more means that the service has printed text to stdout. */
 #define NO_FRAME	(256u << 20)
-#define EXIT_POLLS	100		/* times 10 ms, to wait for an exiting process */
+#define EXIT_POLLS	100		/* how many times to wait 10 ms for the service to exit */
 
 static int failed(struct pbft_run *r, int err, const char *what)
 {
@@ -175,7 +175,7 @@ int pbft_run_start(struct pbft_run *r, const struct pbft_run_opts *opts)
 			return failed(r, err, "cannot be started");
 		}
 	}
-	/* If an ignored SIGCHLD was inherited, waitpid() could not get the child's status. */
+	/* Reset SIGCHLD, because waitpid() cannot get a child's status if SIGCHLD is ignored. */
 	signal(SIGCHLD, SIG_DFL);
 	r->at = 0;
 	r->len = 0;
@@ -187,7 +187,7 @@ static int stop(struct pbft_run *r)
 {
 	int status = 0;
 
-	/* Its pid and process group id cannot be reused until we have waited for it. */
+	/* Kill the process group too. Its id cannot have been reused before the waitpid() below. */
 	kill(-r->pid, SIGKILL);
 	kill(r->pid, SIGKILL);
 	while (waitpid(r->pid, &status, 0) < 0 && errno == EINTR)
@@ -220,7 +220,10 @@ static void log_if_jit_denied(void)
 			 "writable executable memory is denied here: if the service uses a JIT compiler (Java, Node.js, .NET), set MemoryDenyWriteExecute=no in the systemd unit");
 }
 
-/* A pipe to the service was closed, so it has probably exited or is about to. */
+/*
+ * Handle a pipe that the service has closed: wait briefly for the service to exit, stop it, and
+ * describe its end in r->why.
+ */
 static int ended(struct pbft_run *r)
 {
 	siginfo_t info = { 0 };

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A child process that exchanges frames with us on its standard input and output. */
+/*
+ * Runs a service as a child process, and exchanges length-prefixed frames over its stdin and
+ * stdout.
+ */
 #ifndef PBFT_SERVICES_EXEC_PROCESS_H
 #define PBFT_SERVICES_EXEC_PROCESS_H
 
@@ -7,18 +10,18 @@
 #include "core/base/types.h"
 #include "stderr_log.h"
 
-/* A longer frame is read completely, but truncated to this size. */
+/* Size of the frame buffer. The rest of a longer frame is read and discarded. */
 #define PBFT_FRAME_MAX	(64u << 10)
 #define PBFT_WHY_MAX	160
 
-/* Set from the options of pbftd. */
+/* How to run the service's process, as given by the options of pbftd. */
 struct pbft_run_opts {
-	const char *service;	/* must satisfy pbft_is_command() */
-	u64 timeout;		/* ns for an operation */
-	u64 memory;		/* bytes of data */
-	const char *readable;	/* for pbft_sandbox() */
+	const char *service;	/* the argument of --service; must satisfy pbft_is_command() */
+	u64 timeout;		/* time limit for one operation, in ns */
+	u64 memory;		/* memory limit (RLIMIT_DATA), in bytes */
+	const char *readable;	/* further paths that it may read, separated by ':' */
 	const char *record;	/* file that records the service's input, or NULL */
-	bool perturb;		/* perturb its environment (perturb_env.h) */
+	bool perturb;		/* test mode: run it in an unusual environment (perturb_env.h) */
 };
 
 #define PBFT_RUN_DEFAULTS \
@@ -26,26 +29,27 @@ struct pbft_run_opts {
 
 struct pbft_run {
 	const struct pbft_run_opts *opts;
-	pid_t pid;		/* 0: not running */
-	int in, out;		/* our ends of the pipes */
+	pid_t pid;		/* 0 if the service is not running */
+	int in, out;		/* pipes from the service's stdout and to its stdin */
 	struct pbft_service_log log;
-	u64 deadline;		/* for the pending answer */
+	u64 deadline;		/* when the service is killed if it has not answered */
 	u8 buf[2 * PBFT_FRAME_MAX];	/* input buffer; [at, len) is not consumed yet */
 	size_t at, len;
 	u8 frame[PBFT_FRAME_MAX];
-	bool crashed;		/* it failed on its own, and was neither killed nor too slow */
+	bool crashed;		/* the service failed by itself, not by SIGKILL or a timeout */
 	char why[PBFT_WHY_MAX];	/* describes a failure: "has ended with status 1" */
 };
 
 struct pbft_frame {
 	char kind;
 	const u8 *data;		/* valid until the next frame */
-	u32 len;		/* as sent; @data has at most PBFT_FRAME_MAX - 1 bytes */
+	/* Length that the service sent. @data is truncated to PBFT_FRAME_MAX - 1 bytes. */
+	u32 len;
 };
 
-/* The functions below return 0, or -errno with r->why. */
+/* The int functions below return 0, or -errno with a description of the failure in r->why. */
 
-/* @opts must stay valid while it runs. The program is searched for in PATH. */
+/* Start the service, searching PATH for its program. @opts must stay valid while it runs. */
 int pbft_run_start(struct pbft_run *r, const struct pbft_run_opts *opts);
 /* Restart the timeout for the service's answer. */
 void pbft_run_wait(struct pbft_run *r);

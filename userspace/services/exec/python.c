@@ -24,7 +24,7 @@ static bool imports_package(const char *path)
 
 static const char *find_package(void)
 {
-	/* Relative to this program's directory: below a prefix, and in the source tree. */
+	/* Where the package may be, relative to this program: installed, or in the source tree. */
 	static const char *const candidates[] = {
 		"../lib/python3/dist-packages", "../../userspace/python",
 	};
@@ -35,8 +35,8 @@ static const char *find_package(void)
 		return NULL;
 	*strrchr(self, '/') = 0;
 	/*
-	 * Python already searches the packages under /usr. In PYTHONPATH they would shadow those of
-	 * a virtual environment.
+	 * If we are installed in /usr, Python finds the package by itself. Putting the system's
+	 * packages in PYTHONPATH would shadow those of a virtual environment.
 	 */
 	if (!strcmp(self, "/usr/bin"))
 		return NULL;

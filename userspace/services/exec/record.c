@@ -103,7 +103,7 @@ static void add(struct pbft_recording *r, const void *frame, size_t len)
 	r->fd = -1;
 }
 
-/* Write a frame with the string @key, or VERSION if it is NULL, followed by @more. */
+/* Write a frame that holds the length-prefixed @key, or VERSION if @key is NULL, and then @more. */
 static void add_frame(struct pbft_recording *r, char kind, const void *key, u32 klen,
 		      const void *more, u32 len)
 {
@@ -113,7 +113,7 @@ static void add_frame(struct pbft_recording *r, char kind, const void *key, u32 
 	if (pbft_bytes_le32(b, 1 + 4 + klen + len) || pbft_bytes_add(b, &kind, 1) ||
 	    pbft_bytes_le32(b, key ? klen : VERSION) || pbft_bytes_add(b, key, klen) ||
 	    pbft_bytes_add(b, more, len))
-		return;		/* the frame is omitted from the file */
+		return;		/* out of memory: the frame is not recorded */
 	add(r, b->buf, b->len);
 }
 
@@ -199,7 +199,9 @@ void pbft_recording_open_key(struct pbft_recording *r, const u8 *key)
 		add_frame(r, 'K', key, 32, "", 0);
 }
 
-/* Mark the key as known. Return true if it already was. */
+/*
+ * Mark @key as one whose initial value needs no further recording. Return true if it already was.
+ */
 static bool test_and_set_known(struct pbft_recording *r, const u8 *key, u32 klen)
 {
 	u32 hash = 2166136261u, i;	/* FNV-1a */

@@ -6,9 +6,9 @@
 #include <stdbool.h>
 
 /*
- * Call in the process that will run @argv. @readable is a ':'-separated list of further files and
- * directories that it may read, or NULL. @modules is one more such directory, or NULL. Missing
- * kernel features are logged.
+ * Confine the calling process, which is about to exec the service @argv. It may then read only the
+ * system's files, the directories of the files in @argv, the ':'-separated paths in @readable and
+ * the directory @modules. The last two may be NULL. Missing kernel features are logged.
  */
 void pbft_sandbox(char *const *argv, const char *readable, const char *modules);
 

@@ -25,7 +25,10 @@
 #define IOPRIO_PROCESS	1
 
 #define BITS(n, mask, value)	{ n, SCMP_CMP_MASKED_EQ, mask, value }
-/* The kernel ignores the upper half of an int argument, so a rule that refuses must do so too. */
+/*
+ * Compare only the low 32 bits of argument @n. The kernel ignores the upper half of an int
+ * argument, so a service could otherwise evade a rule by setting it.
+ */
 #define IS(n, value)		BITS(n, 0xffffffff, value)
 #define IS_NOT(n, value)	{ n, SCMP_CMP_NE, value, 0 }
 #define IOCTL_TYPE(type)	BITS(1, 0xff00, (type) << 8)
@@ -55,11 +58,16 @@ static const char *const refused_calls[] = {
 };
 
 static const struct rule rules[] = {
-	/* Event loops need socket pairs, but a datagram socket can send to any path. */
+	/*
+	 * Allow stream socket pairs for event loops, but no datagram ones, which can send to any
+	 * path.
+	 */
 	{ "socketpair", { BITS(1, 0xf, SOCK_RDM) } },
 	{ "socketpair", { BITS(1, 0xf, SOCK_DGRAM) } },
 	{ "socketpair", { BITS(1, 0xf, SOCK_RAW) } },
-	/* socketcall() passes the type in memory, which a filter cannot read. */
+	/*
+	 * Refuse socketpair via socketcall(), because a filter cannot read the socket type there.
+	 */
 	{ "socketcall", { IS(0, SYS_SOCKETPAIR), IS_NOT(1, 0) } },
 	/*
 	 * Landlock treats neither of these open modes as a write, yet both can truncate the file.
@@ -70,13 +78,16 @@ static const struct rule rules[] = {
 	{ "openat", { BITS(2, O_ACCMODE, O_ACCMODE) } },
 	{ "ioctl", { IS(1, TIOCSTI) } },
 	{ "ioctl", { IS(1, TIOCLINUX) } },
-	/* File systems accept these ioctls on read-only descriptors: generic, XFS, Btrfs, F2FS. */
+	/*
+	 * Refuse file system ioctls (generic, XFS, Btrfs, F2FS), because they can change a file
+	 * through a read-only descriptor.
+	 */
 	{ "ioctl", { IOCTL_TYPE('f') } },
 	{ "ioctl", { IOCTL_TYPE('v') } },
 	{ "ioctl", { IOCTL_TYPE('X') } },
 	{ "ioctl", { IOCTL_TYPE(0x94) } },
 	{ "ioctl", { IOCTL_TYPE(0xf5) } },
-	/* Scheduling may be changed for the caller only. */
+	/* The service may change the scheduling of its own process only. */
 	{ "setpriority", { IS_NOT(0, PRIO_PROCESS) } },
 	{ "setpriority", { IS_NOT(1, 0) } },
 	{ "ioprio_set", { IS_NOT(0, IOPRIO_PROCESS) } },
@@ -135,7 +146,10 @@ static int filter_load(struct filter *f)
 	return err;
 }
 
-/* A name that this libseccomp lacks needs no rule: limit_to_known() covers the call. */
+/*
+ * Add the rule @r to the filter. Skip a system call whose name this libseccomp does not know,
+ * because limit_to_known() blocks all such calls.
+ */
 static void add(struct filter *f, u32 action, const struct rule *r)
 {
 	const int number = seccomp_syscall_resolve_name(r->name);
@@ -148,9 +162,9 @@ static void add(struct filter *f, u32 action, const struct rule *r)
 #define refuse(f, ...)	add(f, REFUSE, &(struct rule){ __VA_ARGS__ })
 
 /*
- * Refuse a first argument that is neither 0 nor @pid. A rule can test an argument only once, so
- * this goes by bits: such a value has a bit that @pid lacks, or has one bit of @pid and lacks the
- * next, counted cyclically.
+ * Refuse the system call @name if its first argument is neither 0 nor @pid. A libseccomp rule can
+ * test an argument only once, so add one rule per bit. Any other value either has a bit that @pid
+ * lacks, or has one set bit of @pid but not the next one, counted cyclically.
  */
 static void refuse_other_pids(struct filter *f, const char *name, u32 pid)
 {
@@ -202,7 +216,10 @@ static int limit_to_known(void)
 {
 	struct filter f;
 
-	/* 32-bit ARM and MIPS have calls beyond SYSCALL_MAX that every program needs. */
+	/*
+	 * Skip this filter on 32-bit ARM and MIPS, where every program needs system calls with
+	 * numbers above SYSCALL_MAX, which the filter would block.
+	 */
 	if (seccomp_arch_native() == SCMP_ARCH_ARM || SYS_read >= SYSCALL_MAX)
 		return 0;
 	f = filter_new(ABSENT);
@@ -214,6 +231,9 @@ static int limit_to_known(void)
 
 int pbft_limit_syscalls(bool signals)
 {
-	/* Level 1 loads filters with prctl(). A service manager may kill a caller of seccomp(). */
+	/*
+	 * Select API level 1, at which libseccomp loads filters with prctl(), because a service
+	 * manager's own filter may kill a process that calls seccomp().
+	 */
 	return seccomp_api_set(1) ?: limit_to_known() ?: refuse_listed(signals);
 }

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The lease clock. The agreed time is unfit for leases, because a Byzantine primary can move it by
- * twice ClockSkew and because it jumps after an outage. Instead each voter submits its own estimate
- * of this clock (pbftd/app/ticker.c), and the clock is the latest time that a correct voter has
- * reached. These operations, called ticks, also drive everything else that happens without a
- * client.
+ * The lease clock is the replicated time against which leases expire. The timestamps of batches are
+ * unfit for that, because a Byzantine primary can move them by twice ClockSkew and because they
+ * jump after an outage. Instead each voter submits its own estimate of the clock in an operation
+ * called a tick (pbftd/app/ticker.c), and the clock is the latest time that a correct voter has
+ * reached. Ticks also drive the expiry of leases and uploads, and compaction.
  */
 #include "core/base/quorum.h"
 #include "mvcc.h"
 
-#define PURGE_EVENTS	512	/* most events to purge in one tick */
+#define PURGE_EVENTS	512	/* most compacted events to purge per update of the lease clock */
 
 struct ticks {
 	u64 epoch;
-	u64 time[PBFT_N_MAX];	/* by voter */
+	u64 time[PBFT_N_MAX];	/* each voter's latest estimate of the lease clock */
 };
 
 static int advance(struct mvcc *m, const struct pbft_tick *tick)
@@ -53,8 +53,8 @@ int mvcc_tick(struct pbft_op *op, const struct pbft_tick *tick)
 		return err;
 	mvcc_put(m.out, m.meta.clock, 8);
 	/*
-	 * The first tick of a batch does its work even if the batch has used up its work budget, so
-	 * that heavy requests cannot starve expiry.
+	 * Expire leases and purge history. The first clock update (tick) of a batch does so even if
+	 * the batch has used up its work budget, so that heavy requests cannot starve expiry.
 	 */
 	if (!op->st->batch_ticked || !mvcc_batch_is_full(&m)) {
 		op->st->batch_ticked = true;

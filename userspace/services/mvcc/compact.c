@@ -3,12 +3,13 @@
  * Compaction has three stages, so that it neither stalls a batch nor breaks readers in progress.
  * The COMPACT operation only makes the service refuse new reads below its revision. RELEASE_DELAY
  * later that revision is released: watches and paged reads that are in progress below it are
- * refused too. Ticks and writes then purge the old versions, a bounded number at a time.
+ * refused too. Updates of the lease clock and writes then purge the old versions, a bounded number
+ * at a time.
  */
 #include "mvcc.h"
 
-#define RELEASE_DELAY	10000		/* ms of the lease clock */
-#define PURGE_EVERY	16		/* revisions */
+#define RELEASE_DELAY	10000		/* grace period for readers, in ms of the lease clock */
+#define PURGE_EVERY	16		/* writes trigger a purge once in this many revisions */
 #define PURGE_BYTES	(4u << 20)	/* most bytes of values to purge at a time */
 
 void mvcc_release(struct mvcc *m)
@@ -84,8 +85,9 @@ static int purge_event(struct mvcc *m, const struct mvcc_event *e, u64 *bytes)
 }
 
 /*
- * Events at the released revision are kept, along with the versions that they replaced, so that a
- * watch can start at that revision.
+ * Purge old versions for up to @events events below meta->released, the oldest revision that is
+ * still readable. Events at that revision are kept, along with the versions that they replaced, so
+ * that a watch can start there.
  */
 int mvcc_purge(struct mvcc *m, u32 events)
 {

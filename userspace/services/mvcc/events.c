@@ -1,38 +1,38 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Answers the polls of watches. Each answer is a page: all events of a key range between two
- * positions in the history.
+ * A client implements a watch as a series of polls, which this file answers. Each answer is a page:
+ * all events of a key range between two positions in the history.
  *
- * Under load the replicas are at different batches, yet a quorum must return the same page, or the
- * poll has to be ordered. Where a page ends therefore depends on the request and the history, and
- * not on how far this replica is. The request names a revision and a batch that the client knows to
- * be committed, and the events up to either are *due*. A page covers the due events. If none of
- * them is in the range, the poll waits, and the page extends to the end of the batch that has the
- * first event in the range.
+ * Under load the replicas have executed different numbers of batches, yet a quorum must return the
+ * same page, or the poll has to be ordered. Where a page ends therefore depends only on the request
+ * and the history. The request names a revision and a batch that the client knows to be committed,
+ * and the events up to either are called due. A page covers the due events. If none of them is in
+ * the range, the poll waits, and the page extends to the end of the batch that has the first event
+ * in the range.
  */
 #include "mvcc.h"
 
 /*
- * If a poll is at least this many revisions behind, first check whether its range has changed at
- * all, which is cheaper than scanning the events.
+ * If a watcher is at least this many revisions behind, first check whether any key in its range has
+ * changed at all, which is cheaper than scanning the events.
  */
 #define SHORTCUT_MIN	64
 /*
- * A page ends when the values that did not fit into it total this many bytes, because the client
- * fetches them separately and holds all of them in memory.
+ * A reply to a watcher ends when the values that were left out of it for their size total this many
+ * bytes, because the client fetches them separately and holds all of them in memory.
  */
 #define OMITTED_MAX	(16 * 1024 * 1024)
 
 struct poll {
 	u32 flags;
 	struct mvcc_pos from;
-	u64 revision, batch;	/* events up to either of these are due */
+	u64 revision, batch;	/* the reply must cover the events up to this revision or batch */
 	struct mvcc_range range;
 
-	struct mvcc_pos end;	/* of the page */
-	bool found;		/* the page has events */
-	size_t omitted;		/* bytes of values that the client has to fetch */
-	/* The page was cut short, so the client should poll again at once. */
+	struct mvcc_pos end;	/* history position at which the reply ends */
+	bool found;		/* the reply has at least one event */
+	size_t omitted;		/* bytes of values left out, which the client fetches separately */
+	/* The reply was cut short by a limit, so the client should poll again at once. */
 	bool more;
 };
 
@@ -41,7 +41,7 @@ static bool is_due(const struct poll *p, const struct mvcc_event *e)
 	return e->v.pos.rev <= p->revision || e->batch <= p->batch;
 }
 
-/* Return 1 if the event was added, 0 if it belongs to the next page, or -errno. */
+/* Append @e to the watcher's reply. Return 1, 0 if it must wait for the next reply, or -errno. */
 static int add_event(struct mvcc *m, struct poll *p, const struct mvcc_event *e)
 {
 	const bool with_prev = p->flags & PBFT_MVCC_PREV_KV && e->v.version != 1;
@@ -67,7 +67,7 @@ static int add_event(struct mvcc *m, struct poll *p, const struct mvcc_event *e)
 
 static int scan_events(struct mvcc *m, struct poll *p)
 {
-	struct mvcc_pos due_end = { 0 };	/* the first event that is not due */
+	struct mvcc_pos due_end = { 0 };	/* first event after p->revision and p->batch */
 	struct pbft_pairs pairs;
 	struct mvcc_event e;
 	struct mvcc_key k;
@@ -129,7 +129,10 @@ static int is_quiet(struct mvcc *m, const struct poll *p)
 	return ret < 0 ? ret : !ret;
 }
 
-/* End the empty page at the first event that is not due, as scan_events() would, by bisection. */
+/*
+ * Set p->end for a reply without events: find by binary search the first event after p->revision
+ * and p->batch, where scan_events() would have stopped.
+ */
 static int skip_due_events(struct mvcc *m, struct poll *p)
 {
 	u64 low = p->from.rev, high = m->revision + 1;
@@ -161,8 +164,8 @@ static int fill_page(struct mvcc *m, struct poll *p)
 }
 
 /*
- * Make the poll wait for a change in @range. Every event rewrites the head record (the newest
- * version) of its key, so it suffices to wait for the head records of the range.
+ * Make the watcher's request wait until a key in @range changes. Every event rewrites its key's
+ * MVCC_HEAD record, so it suffices to wait for a change of those records.
  */
 static void wait_for_range(struct mvcc *m, const struct mvcc_range *range)
 {
@@ -185,8 +188,8 @@ static int check_start(struct mvcc *m, const struct poll *p, u64 *resume)
 	if (p->from.rev < m->meta.released)
 		return PBFT_MVCC_COMPACTED;
 	/*
-	 * A client polls only from revisions that it has seen, so a position beyond ours is from
-	 * the history before a restore.
+	 * A client watches only from revisions that it has seen, so a position beyond our newest
+	 * revision must date from before the cluster was restored from a snapshot.
 	 */
 	*resume = m->revision;
 	if (mvcc_before((struct mvcc_pos){ m->revision + 1, 0 }, p->from))
@@ -235,8 +238,8 @@ int mvcc_op_events(struct mvcc *m, struct mvcc_reader *r)
 }
 
 /*
- * If the request names a watch's start revision, the result also shows whether the watch can start
- * there.
+ * Return the current revision, the compacted revision and the store's size. If the request names a
+ * watch's start revision that is unavailable, also return the revision to resume from.
  */
 int mvcc_op_status(struct mvcc *m, struct mvcc_reader *r)
 {

@@ -182,7 +182,10 @@ int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft
 
 /* ---- new events ---------------------------------------------------------------------- */
 
-/* Find the jump link for the event that follows @old. It is zero if its target was purged. */
+/*
+ * Find the target of the jump link (the skip pointer to an older event of the same key) for the
+ * event that follows @old. *@jump is zero if there is no target or it was purged.
+ */
 static int find_jump(struct mvcc *m, const struct mvcc_version *old, struct mvcc_pos *jump)
 {
 	const u64 target = (old->depth + 1) & old->depth;
@@ -273,8 +276,9 @@ int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume)
 	if (err)
 		return err == -ENOENT ? mvcc_damaged(m) : err;
 	/*
-	 * Accept the last of the revisions that a restore has skipped, because that is what callers
-	 * pass for a watch that starts right after them.
+	 * If the next event is later than @revision, a restore has skipped @revision. Accept the
+	 * last skipped revision, because callers check start - 1 for a watch that starts at the
+	 * first revision after the gap.
 	 */
 	*resume = e.v.pos.rev;
 	return e.v.pos.rev > revision + 1 ? PBFT_MVCC_COMPACTED : 0;

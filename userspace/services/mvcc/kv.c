@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The operations of the plain key-value store on the keys of the service mvcc. A write takes a
- * revision, can be watched, and detaches the key from its lease. A read that meets a key or value
- * beyond the plain store's limits is refused, so that no data is silently omitted.
+ * Executes the operations of the plain key-value store (GET, PUT, ...) on the keys of the service
+ * mvcc. A write creates a revision, can be watched, and detaches the key from its lease. A read
+ * that meets a key or value beyond the plain store's size limits is refused, so that no data is
+ * silently omitted.
  */
 #include "mvcc.h"
 
@@ -60,8 +61,8 @@ static int cas(struct mvcc *m, struct pbft_slice key, const struct mvcc_version 
 }
 
 /*
- * A page cannot end at a deleted key, because the client continues after the last key that it got.
- * A LIST that meets too many deleted keys in a row is therefore refused.
+ * Execute a LIST. Its result cannot end at a deleted key, because the client continues after the
+ * last key that it received. A LIST that meets too many deleted keys in a row is therefore refused.
  */
 static int list(struct mvcc *m, const struct pbft_kv_parsed *p)
 {
@@ -132,7 +133,10 @@ int mvcc_kv_execute(struct pbft_op *op)
 	if (err)
 		return err;
 	before = m.revision;
-	/* No work limit: the operation's size bounds its work, and old clients cannot retry. */
+	/*
+	 * Lift the work limit, because the operation's size already bounds its work, and clients of
+	 * the plain key-value store cannot retry after MVCC_BUSY.
+	 */
 	m.work_max = U32_MAX;
 	err = p.op == PBFT_KV_PUT ? put(&m, key, &v, &p) :
 	      p.op == PBFT_KV_CAS ? cas(&m, key, &v, &p) : delete(&m, key, &v);

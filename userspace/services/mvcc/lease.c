@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Leases. Deadlines are in ms of the lease clock (clock.c). A lease exists until a tick or a client
- * revokes it, so the log decides a race between a renewal and the expiry.
+ * Leases. Deadlines are in ms of the replicated lease clock (clock.c). A lease exists until an
+ * update of that clock expires it or a client revokes it, so the order of operations in the log
+ * decides a race between a renewal and the expiry.
  */
 #include "mvcc.h"
 
-/* A tick expires whole leases until it has deleted this many keys. */
+/* mvcc_expire_leases() ends no further lease once it has deleted this many keys. */
 #define EXPIRE_KEYS	1024
 
 struct lease {
@@ -87,8 +88,8 @@ static void write_lease(struct mvcc *m, u64 id, s64 remaining, u64 ttl)
 }
 
 /*
- * Add PBFT_TICK_LEAD to the deadline, because correct voters may already be that far ahead of the
- * clock, and the lease must not expire early.
+ * Set and store the deadline of a granted or renewed lease. Add PBFT_TICK_LEAD, because correct
+ * voters may already be that far ahead of the lease clock, and the lease must not expire early.
  */
 static int start_ttl(struct mvcc *m, u64 id, struct lease *l)
 {
@@ -148,9 +149,9 @@ int mvcc_op_renew(struct mvcc *m, struct mvcc_reader *r)
 	return load(m, id, &l) ?: mvcc_erase(m, deadline_key(&k, id, &l)) ?: start_ttl(m, id, &l);
 }
 
-/* ---- ending ------------------------------------------------------------------------------ */
+/* ---- revocation and expiry ----------------------------------------------------------------- */
 
-/* Delete the lease, and its keys in their order in one revision. */
+/* Delete the lease @id, and then all its keys in key order, as a single revision. */
 static int end_lease(struct mvcc *m, u64 id, const struct lease *l)
 {
 	u8 buf[PBFT_MVCC_KEY_MAX];

@@ -32,7 +32,7 @@ static int dispatch(struct mvcc *m, struct mvcc_reader *r)
 	return operations[opcode].run(m, r);
 }
 
-/* A result is MVCC_MAGIC, a code, and the fields that the handler has appended. */
+/* Execute @op. Its result is MVCC_MAGIC, a result code, and the fields that its handler appends. */
 static int execute(const struct pbft_service_ops *s, struct pbft_op *op)
 {
 	struct mvcc_reader r = { op->data, op->len, false };

@@ -17,30 +17,37 @@ extern const struct pbft_service_ops pbft_service_mvcc;
 
 #define MVCC_ORDER	66	/* internal: the read must be ordered; never sent to a client */
 
-/* The first byte of a record's key. The numbers in keys are big endian. */
+/*
+ * The type of a record, which is the first byte of its key. The comments list the rest of the key,
+ * in which numbers are big endian.
+ */
 enum mvcc_record {
-	MVCC_ATTACHED = 'A',	/* lease, key */
-	MVCC_DEADLINE = 'D',	/* deadline, lease */
-	MVCC_EVENT = 'E',	/* position */
-	MVCC_HEAD = 'K',	/* key */
-	MVCC_LEASE = 'L',	/* lease */
+	MVCC_ATTACHED = 'A',	/* lease id, key that is attached to the lease */
+	MVCC_DEADLINE = 'D',	/* deadline, id of the lease that expires then */
+	MVCC_EVENT = 'E',	/* position of the event in the history */
+	MVCC_HEAD = 'K',	/* key whose newest version the record describes */
+	MVCC_LEASE = 'L',	/* lease id */
 	MVCC_META = 'M',
-	MVCC_UPLOAD_PIECE = 'P',	/* client, slot, piece */
+	MVCC_UPLOAD_PIECE = 'P',	/* client id, upload slot, piece number */
 	MVCC_TICKS = 'T',
-	MVCC_UPLOAD = 'U',	/* client, slot */
-	MVCC_VALUE_PIECE = 'V',	/* position, piece */
+	MVCC_UPLOAD = 'U',	/* client id, upload slot */
+	MVCC_VALUE_PIECE = 'V',	/* position of the event, piece number of its value */
 };
 
-/* Stored in this order, little endian. Times are of the lease clock, in ms. */
+/*
+ * The service's metadata record. The fields are stored in this order, little endian. Times are in
+ * ms of the lease clock, the replicated time that @clock holds.
+ */
 struct mvcc_meta {
 	u64 compacted;		/* new reads and watches below this revision are refused */
-	/* Reads and watches in progress below this revision are refused too. */
+	/* Reads and watches that are already in progress are refused below this revision. */
 	u64 released;
-	u64 releasing, release_at;	/* the next value of @released, and when; 0: none */
-	u64 purged_rev, purged_index;	/* the position of the next event to purge */
+	/* When @clock reaches @release_at, @released becomes @releasing, unless that is 0. */
+	u64 releasing, release_at;
+	u64 purged_rev, purged_index;	/* history position of the next event to purge */
 	u64 clock;
-	u64 last_lease;		/* the last id that the service has chosen */
-	u64 restored;		/* the restore count (struct pbft_origin) at the last event */
+	u64 last_lease;		/* the last lease id that the service has generated */
+	u64 restored;		/* number of snapshot restores before the last event was written */
 };
 
 /* One operation that is being executed. */
@@ -51,10 +58,14 @@ struct mvcc {
 	bool meta_changed;
 	u64 restored;		/* how often the state has been restored from a snapshot */
 	u64 revision;		/* the last complete revision */
-	struct mvcc_pos next;	/* position of the next event */
+	struct mvcc_pos next;	/* history position that the next write will get */
 	/* Work done by the current request, and its limit: see mvcc_charge_work(). */
 	u32 work, work_max;
-	u32 budget;		/* work that this operation may still spend on result pages */
+	/*
+	 * Units of work that this operation may still spend on scanning keys and events for its
+	 * result.
+	 */
+	u32 budget;
 	u32 deleted;		/* keys deleted by the current request */
 };
 
@@ -62,7 +73,7 @@ struct mvcc {
 #define MVCC_STEP	1	/* step to the next record */
 #define MVCC_SEEK	8	/* look up a record */
 #define MVCC_WRITE	32	/* write an event */
-#define MVCC_PAGE_WORK	16384	/* work budget for the pages of one operation */
+#define MVCC_PAGE_WORK	16384	/* work that one operation may spend on scanning for results */
 
 /* ---- records (record.c) ------------------------------------------------------------ */
 
@@ -71,7 +82,7 @@ struct mvcc_key {
 	u32 len;
 };
 
-/* Start the key of a record, and append to it. These return @k. */
+/* mvcc_key() starts a record's key in @k, and the other three append to it. All return @k. */
 struct mvcc_key *mvcc_key(struct mvcc_key *k, enum mvcc_record type);
 struct mvcc_key *mvcc_key_number(struct mvcc_key *k, u64 number, u32 size);
 struct mvcc_key *mvcc_key_bytes(struct mvcc_key *k, struct pbft_slice bytes);
@@ -79,10 +90,10 @@ struct mvcc_key *mvcc_key_pos(struct mvcc_key *k, enum mvcc_record type, struct 
 /* Decode the big-endian number of @size bytes at @offset in a record's key. */
 u64 mvcc_number_at(const MDB_val *key, u32 offset, u32 size);
 
-/* Return 0, -ENOENT or a fatal -errno. */
+/* Read the record with the key @k. Return 0, -ENOENT or a fatal -errno. */
 int mvcc_load(struct mvcc *m, const struct mvcc_key *k, MDB_val *value);
 int mvcc_store(struct mvcc *m, const struct mvcc_key *k, const void *value, u32 len);
-/* A missing record is not an error. */
+/* Delete the record with the key @k. A missing record is not an error. */
 int mvcc_erase(struct mvcc *m, const struct mvcc_key *k);
 /* Like mvcc_load() and mvcc_store(), for a record of @count numbers. */
 int mvcc_load_numbers(struct mvcc *m, const struct mvcc_key *k, u64 *number, u32 count);
@@ -99,11 +110,13 @@ int mvcc_damaged(struct mvcc *m);
  */
 int mvcc_begin(struct mvcc *m, struct pbft_op *op);
 int mvcc_end(struct mvcc *m);
-/* Has the current batch done so much work that only small requests may follow? */
+/* Has the current batch used up its work budget, so that only small requests may still run? */
 bool mvcc_batch_is_full(const struct mvcc *m);
-/* Start the accounting of a request's work. */
+/* Reset the work counter and set the work limit for a new request. */
 void mvcc_begin_request(struct mvcc *m);
-/* Account for work, and refuse the request if it has done too much. */
+/*
+ * Add @work units to the current request's cost, and refuse the request if that exceeds its limit.
+ */
 int mvcc_charge_work(struct mvcc *m, u32 work);
 /* Refuse a request that would add @bytes to a full store. Deletions are never refused. */
 int mvcc_check_space(struct mvcc *m, u64 bytes);
@@ -111,18 +124,23 @@ int mvcc_check_space(struct mvcc *m, u64 bytes);
 /* ---- versions of keys (history.c) ------------------------------------------------------ */
 
 struct mvcc_version {
-	struct mvcc_pos pos;	/* of its event */
-	u64 create, version;	/* both are 0 if the key is deleted or does not exist */
+	struct mvcc_pos pos;	/* history position of the event that wrote this version */
+	/* The key's create revision and version number; both are 0 if the key does not exist. */
+	u64 create, version;
 	u64 lease;
-	u64 depth;		/* counts the events of the key; 0: it has none */
+	u64 depth;		/* number of events of this key up to this version; 0 if none */
 	u32 vlen;
 };
 
 struct mvcc_event {
 	struct mvcc_version v;
 	u64 batch;
-	struct mvcc_pos prev, jump;	/* earlier events of the key; revision 0: none */
-	struct pbft_slice key, piece;	/* @piece is the first piece of the value */
+	/*
+	 * Positions of the key's previous event, and of an older one that lets a search skip ahead.
+	 * Revision 0 means that there is none.
+	 */
+	struct mvcc_pos prev, jump;
+	struct pbft_slice key, piece;	/* @piece holds the first MVCC_PIECE bytes of the value */
 };
 
 int mvcc_decode_head(struct mvcc *m, const MDB_val *value, struct mvcc_version *v);
@@ -130,11 +148,14 @@ int mvcc_decode_event(struct mvcc *m, const MDB_val *key, const MDB_val *value,
 		      struct mvcc_event *e);
 /* Get the newest version of @key. */
 int mvcc_head(struct mvcc *m, struct pbft_slice key, struct mvcc_version *v);
-/* Return 0, -ENOENT or a fatal -errno. */
+/*
+ * Read the event at @pos, the first event at or after @pos, or one piece of an event's value. Each
+ * returns 0, -ENOENT or a fatal -errno.
+ */
 int mvcc_event(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e);
 int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e);
 int mvcc_piece(struct mvcc *m, struct mvcc_pos pos, u32 piece, struct pbft_slice *out);
-/* Replace the newest version of a key with the one that was current at @at. */
+/* Given the newest version of a key in *@v, set *@v to the version at history position @at. */
 int mvcc_rewind(struct mvcc *m, struct mvcc_version *v, struct mvcc_pos at);
 int mvcc_write_value(struct mvcc *m, const struct mvcc_version *v, struct pbft_kv_writer *w);
 int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft_slice value,
@@ -145,14 +166,14 @@ int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft
  */
 int mvcc_append(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
 		const struct pbft_slice *value, u64 lease);
-/* Complete the revision of the events that were appended, if there are any. */
+/* Make the events appended since the last call, if there are any, a complete revision. */
 void mvcc_commit(struct mvcc *m);
-/* The revision of the store, counting the events that are not committed yet. */
+/* Return the current revision, including the one being written before mvcc_commit(). */
 u64 mvcc_revision(const struct mvcc *m);
 /*
- * A restored cluster skips the revisions that the old one may have used after its snapshot. If
- * @revision is one of them, return PBFT_MVCC_COMPACTED and set *@resume to where the history
- * continues.
+ * A cluster that is restored from a snapshot skips the revisions that the original cluster may have
+ * used after that snapshot. If @revision is one of them, return PBFT_MVCC_COMPACTED and set
+ * *@resume to the revision at which the history continues.
  */
 int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume);
 
@@ -174,7 +195,10 @@ void mvcc_walk_end(struct mvcc_walk *w);
 
 #define MVCC_VERSION_SIZE	48	/* bytes of an encoded version, without its key and value */
 
-/* Append a version to the result. The client fetches a value that is left out. */
+/*
+ * Append a version of @key to the result. Without @with_value, the client has to fetch the value
+ * with a separate request.
+ */
 int mvcc_write_version(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *v,
 		       bool with_value);
 
@@ -182,24 +206,28 @@ struct mvcc_query {
 	struct mvcc_range range;
 	struct mvcc_pos at;
 	u32 flags;
-	u32 limit;		/* 0: none */
+	u32 limit;		/* maximum number of keys to list; 0: no limit */
 };
 
-/* Append the first page of @q to the result, and leave @reserve bytes of the result free. */
+/* Append as many keys of the query @q as fit to the result, leaving @reserve bytes free. */
 int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve);
 
 /* ---- transactions (parse.c, txn.c) ------------------------------------------------------- */
 
-#define MVCC_COMPARE	0	/* the type of an entry that is a comparison */
+#define MVCC_COMPARE	0	/* mvcc_entry.type of a comparison in a transaction */
 
-/* A request or a comparison. A TXN precedes its comparisons and its two branches in the array. */
+/*
+ * One parsed request or comparison in struct mvcc_requests. The entry of a transaction (TXN) is
+ * followed there by its comparisons, its success branch and its failure branch.
+ */
 struct mvcc_entry {
 	u8 type, flags, field, relation;
 	bool succeeded;
-	u16 success, failure;	/* TXN: the indexes at which its branches begin */
-	u16 end;		/* the index after this entry and all that it contains */
+	u16 success, failure;	/* for a TXN, the indexes at which its two branches begin */
+	u16 end;		/* index of the entry after this one and those nested in it */
 	u32 limit;
-	u64 number;		/* the revision, the lease, or the operand of a comparison */
+	/* Revision of a RANGE, lease of a PUT, or operand of a comparison. */
+	u64 number;
 	struct mvcc_range range;
 	struct pbft_slice value;
 };
@@ -210,24 +238,30 @@ struct mvcc_requests {
 };
 
 int mvcc_parse(struct mvcc_requests *rq, struct mvcc_reader *r);
-/* Refuse the request at @index if one of its paths puts a key that it also puts or deletes. */
+/*
+ * Refuse the transaction at @index if one execution of it could put a key twice, or both put and
+ * delete it.
+ */
 int mvcc_check_duplicates(struct mvcc *m, const struct mvcc_requests *rq, u32 index);
-/* Like a PUT request. @old is the newest version of @key. */
+/* Check the lease and the limits, then store @value under @key, whose newest version is @old. */
 int mvcc_put_key(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
 		 struct pbft_slice value, u64 lease);
 
-/* ---- leases (lease.c) and the history's end (compact.c) ------------------------------------ */
+/* ---- leases (lease.c) and compaction (compact.c) ------------------------------------------- */
 
 /* Check that @lease exists and has room for one more key. */
 int mvcc_lease_check(struct mvcc *m, u64 lease);
-/* Move @key from one lease to another. 0 stands for none. */
+/* Move @key from lease @from to lease @to. A lease id of 0 means no lease. */
 int mvcc_lease_move(struct mvcc *m, struct pbft_slice key, u64 from, u64 to);
 /* Background work for expiry and compaction. Each call does a bounded part of what is due. */
 int mvcc_expire_leases(struct mvcc *m);
 int mvcc_expire_uploads(struct mvcc *m);
 void mvcc_release(struct mvcc *m);
 int mvcc_purge(struct mvcc *m, u32 events);
-/* Purge in proportion to the writes since revision @before, so that purging keeps pace. */
+/*
+ * Purge compacted events in proportion to the revisions written since revision @before, so that
+ * purging keeps pace with writing.
+ */
 int mvcc_purge_after(struct mvcc *m, u64 before);
 bool mvcc_has_history_to_purge(const struct mvcc *m);
 
@@ -242,7 +276,7 @@ mvcc_handler mvcc_op_requests, mvcc_op_upload, mvcc_op_commit, mvcc_op_page, mvc
 
 /* Execute an operation of the plain key-value store (kv.c). Return 0 or -errno. */
 int mvcc_kv_execute(struct pbft_op *op);
-/* The functions of the same names in struct pbft_service_ops (clock.c). */
+/* The callbacks needs_ticks() and tick() of struct pbft_service_ops (clock.c). */
 int mvcc_needs_ticks(struct pbft_store *st);
 int mvcc_tick(struct pbft_op *op, const struct pbft_tick *tick);
 

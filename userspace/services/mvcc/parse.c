@@ -124,7 +124,7 @@ static bool puts_into(const struct mvcc_entry *put, const struct mvcc_entry *wri
 	return put->type == PBFT_MVCC_PUT && mvcc_contains(&write->range, put->range.key);
 }
 
-/* Compare the writes among the entries from @a to @b with those from @b to @end. */
+/* Refuse the request if a write in entries [@a, @b) conflicts with one in [@b, @end). */
 static int check_pairs(struct mvcc *m, const struct mvcc_entry *a, const struct mvcc_entry *b,
 		       const struct mvcc_entry *end)
 {
@@ -140,7 +140,10 @@ static int check_pairs(struct mvcc *m, const struct mvcc_entry *a, const struct 
 	return 0;
 }
 
-/* Two writes can be on one path unless they are in different branches of a transaction. */
+/*
+ * Check the transaction branch in entries [@from, @to) for conflicting writes to a key. Two writes
+ * do not conflict if they are in opposite branches of a nested transaction.
+ */
 static int check_branch(struct mvcc *m, const struct mvcc_requests *rq, u32 from, u32 to)
 {
 	int ret = 0;

@@ -1,15 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reads ranges of keys, page by page. A result that does not fit in one reply is not stored,
- * because the history does not change: the client requests the remaining pages as of the same
- * position in the history.
+ * Reads ranges of keys, one page (as much as fits in a reply) at a time. The service keeps no
+ * cursor between pages, because the history does not change: the client requests the remaining
+ * pages as of the same position in the history.
  */
 #include "mvcc.h"
 
-/* Bytes of a page's header: how it ends (MVCC_PAGE_*), and the keys counted and listed. */
+/*
+ * Size of the header of a page of results: an MVCC_PAGE_* code, and the numbers of keys counted and
+ * listed.
+ */
 #define PAGE_HEAD	9
-#define PAGE_TAIL	(4 + PBFT_MVCC_KEY_MAX)	/* the next key */
-/* A larger value that does not fit is left for the client to fetch, and does not end the page. */
+#define PAGE_TAIL	(4 + PBFT_MVCC_KEY_MAX)	/* room for the key at which the next page starts */
+/*
+ * If a value above this size does not fit in the reply, its key is listed without it and the client
+ * fetches the value separately. A smaller value that does not fit starts the next page.
+ */
 #define SMALL_VALUE	(16 * 1024)
 
 int mvcc_walk_start(struct mvcc *m, struct mvcc_walk *w, const struct mvcc_range *range)
@@ -70,7 +76,7 @@ struct page {
 	struct mvcc_walk walk;
 };
 
-/* Return 1 if @key has been handled, 0 if it belongs to the next page, or -errno. */
+/* Add @key to the page of results. Return 1, 0 if it belongs to the next page, or -errno. */
 static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct mvcc_version *v)
 {
 	const size_t size = MVCC_VERSION_SIZE + key.len, space = p->end - m->out->len;
@@ -92,7 +98,7 @@ static int add_key(struct mvcc *m, struct page *p, struct pbft_slice key, struct
 		p->listed++;
 	}
 	p->counted++;
-	/* One key beyond the limit shows that there are more. */
+	/* If no count is wanted, stop one key past the limit, which shows that more keys exist. */
 	p->walk.ended |= p->q->flags & PBFT_MVCC_NO_COUNT && p->counted > p->listed;
 	return err ?: 1;
 }

@@ -7,8 +7,9 @@
 #define NUMBERS_MAX	(1 + PBFT_N_MAX)
 
 /*
- * A batch must execute well within Timeout. Once it has done BATCH_WORK, its remaining requests may
- * do only SMALL_WORK each, and the clients of larger ones try again.
+ * Limits in units of work, so that a batch executes well within the cluster's Timeout. Once a batch
+ * has done BATCH_WORK, its remaining requests may do only SMALL_WORK each instead of REQUEST_WORK,
+ * and the clients of larger ones have to retry.
  */
 #define REQUEST_WORK	(1u << 20)
 #define BATCH_WORK	(1u << 18)
@@ -120,8 +121,8 @@ int mvcc_first(struct mvcc *m, const struct mvcc_key *k, u32 prefix, MDB_val *ke
 }
 
 /*
- * The current revision is that of the last event, which is never purged. A put therefore writes
- * only its event and head records, and no revision counter.
+ * Derive the current revision from the last event, which is never purged, so that a put need not
+ * write a revision counter.
  */
 int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 {
@@ -143,9 +144,9 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 	m->next.rev = m->revision + 1;
 	m->restored = origin.restores;
 	/*
-	 * After a restore, skip all revisions that the old cluster can have reached. The time in
-	 * microseconds also exceeds the revisions of an earlier cluster restored from the same
-	 * snapshot.
+	 * After a restore from a snapshot, skip all revisions that the original cluster can have
+	 * reached. Use at least the time in microseconds, so that the new revisions also exceed
+	 * those of an earlier cluster restored from the same snapshot.
 	 */
 	if (m->restored != m->meta.restored)
 		m->next.rev = max(m->revision + (1ull << 32), op->time / 1000);

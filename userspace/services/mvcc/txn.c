@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Executes requests. Each top-level request is atomic, and takes one revision if it changes
- * anything. A transaction evaluates all comparisons on its path, nested ones included, before it
- * runs any request.
+ * Executes RANGE, PUT, DELETE and TXN requests. Each top-level request is atomic, and creates one
+ * revision if it changes anything. A transaction first evaluates its comparisons and those of the
+ * nested transactions in the chosen branches, and only then runs any request.
  */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "mvcc.h"
 
-/* The most bytes that an entry adds to the result beside the contents of its page. */
+/* The most bytes that one request adds to the result, apart from the keys that it lists. */
 #define ENTRY_RESULT	32
-#define RECORD_OVERHEAD	192	/* an upper bound on what a put stores beside keys and the value */
+/* Upper bound on the bytes that a put stores beside key and value. */
+#define RECORD_OVERHEAD	192
 
 struct run {
 	struct mvcc *m;
 	struct mvcc_requests *rq;
-	int range_error;	/* reported only if no put fails, as etcd does */
+	int range_error;	/* error of a RANGE; as in etcd, reported only if no put fails */
 };
 
 /* ---- comparisons ----------------------------------------------------------------- */
@@ -108,7 +109,7 @@ static struct mvcc_pos current_position(const struct mvcc *m)
 static int write_page(struct run *run, const struct mvcc_entry *e, struct mvcc_pos at)
 {
 	const struct mvcc_query q = { e->range, at, e->flags & MVCC_RANGE_FLAGS, e->limit };
-	/* This entry, the later ones and the enclosing transactions have yet to add their fields. */
+	/* Reserve result space for this entry, the later ones and the enclosing transactions. */
 	const u32 entries = 1 + run->rq->count - e->end + PBFT_MVCC_DEPTH_MAX;
 
 	mvcc_put_pos(run->m->out, at);
@@ -145,7 +146,10 @@ int mvcc_put_key(struct mvcc *m, struct pbft_slice key, const struct mvcc_versio
 	       mvcc_append(m, key, old, &value, lease);
 }
 
-/* The old value is copied, because writing moves the records that hold it. */
+/*
+ * Put @key again with its current value. Copy the value first, because a write invalidates pointers
+ * into the database.
+ */
 static int put_same_value(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
 			  u64 lease)
 {
@@ -245,7 +249,10 @@ static int run_entry(struct run *run, u32 index)
 	return ret;
 }
 
-/* Outside a transaction, etcd reports a put's missing lease before its missing key. */
+/*
+ * Return the error to report for the request @e. If a PUT outside a transaction lacks both its key
+ * and its lease, report the missing lease, as etcd does.
+ */
 static int put_error(struct mvcc *m, const struct mvcc_entry *e, int error)
 {
 	int ret;
@@ -280,7 +287,10 @@ static int run_atomically(struct mvcc *m, struct mvcc_requests *rq, u32 index)
 	return ret;
 }
 
-/* The result has a string for each request, which holds its code and, if that is 0, its fields. */
+/*
+ * Execute a list of independent requests. For each, the result has a length-prefixed string with
+ * its result code and, if that is 0, its fields.
+ */
 int mvcc_op_requests(struct mvcc *m, struct mvcc_reader *r)
 {
 	struct mvcc_requests rq;

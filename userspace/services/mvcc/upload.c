@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A request that exceeds one operation is uploaded in pieces, and then committed. It has no effect
- * before that, so it is atomic like any other. A client has MVCC_UPLOADS slots for uploads.
+ * A client uploads a request that is too large for one operation in pieces, and then commits it.
+ * The request has no effect before the commit, so it is atomic like any other. Each client has
+ * MVCC_UPLOADS slots for concurrent uploads.
  */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "mvcc.h"
 
-#define UPLOAD_TTL	60000	/* ms of the lease clock since the last piece */
-#define EXPIRE_MAX	2	/* uploads in one tick */
+#define UPLOAD_TTL	60000	/* an upload expires this many ms after its last piece */
+#define EXPIRE_MAX	2	/* most uploads to expire in one call */
 
 struct upload {
 	u32 client, slot;
@@ -28,7 +29,7 @@ static struct mvcc_key *piece_key(struct mvcc_key *k, const struct upload *u, u3
 	return mvcc_key_number(key_of(k, MVCC_UPLOAD_PIECE, u), offset / MVCC_PIECE, 1);
 }
 
-/* An upload that does not exist has the length 0. */
+/* Read the deadline and length of the upload @u. Both are 0 if it does not exist. */
 static int load(struct mvcc *m, struct upload *u)
 {
 	struct mvcc_key k;
@@ -105,8 +106,8 @@ int mvcc_op_commit(struct mvcc *m, struct mvcc_reader *r)
 	if (ret || len != u.stored.len)
 		return ret ?: MVCC_NO_UPLOAD;
 	/*
-	 * Keep the uploaded pieces when we are busy, so that the client need only repeat the
-	 * commit.
+	 * If the batch has used up its work budget, refuse before erasing the uploaded pieces, so
+	 * that the client need only repeat the commit.
 	 */
 	if (mvcc_batch_is_full(m))
 		return MVCC_BUSY;

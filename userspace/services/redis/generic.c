@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include "redis.h"
 
-/* ---- commands without a key, which reach the service inside MULTI ---------------- */
+/* ---- commands without a key, which the gateway forwards only inside MULTI -------- */
 
 int redis_cmd_ping(struct redis *r)
 {
@@ -170,7 +170,10 @@ static int conditions(struct redis *r, struct condition *c)
 	return 0;
 }
 
-/* A key without an expiry counts as expiring later than any other. */
+/*
+ * Do the options NX, XX, GT and LT allow changing the expiry time from @old to @new? A key without
+ * an expiry (@old is 0) counts as expiring later than any other.
+ */
 static bool allowed(const struct condition *c, u64 old, s64 new)
 {
 	return !((c->nx && old) || (c->xx && !old) || (c->gt && (!old || new <= (s64)old)) ||
@@ -226,7 +229,9 @@ int redis_cmd_persist(struct redis *r)
 	return ret ?: k.exists ? redis_set_expire(r, &k, 0) : 0;
 }
 
-/* -2: there is no such key; -1: it does not expire. */
+/*
+ * Reply to TTL and its variants: the expiry time, -2 if there is no such key, or -1 if it has none.
+ */
 static int reply_expire(struct redis *r, u64 unit, bool from_now)
 {
 	struct redis_key k;

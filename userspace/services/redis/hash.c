@@ -40,7 +40,7 @@ static int reply_field(struct redis *r, const struct field *f)
 			   redis_reply_nil(r);
 }
 
-/* @k must have been prepared by redis_begin(). */
+/* Write the field @f of the hash @k. The caller must have called redis_begin() on @k. */
 static int store_field(struct redis *r, struct redis_key *k, const struct field *f,
 		       const void *value, u32 len)
 {
@@ -264,7 +264,10 @@ int redis_cmd_hvals(struct redis *r)
 
 /* ---- HSCAN ----------------------------------------------------------------------- */
 
-/* A cursor is 'f' and the last field's name, which may be empty. An empty cursor is the start. */
+/*
+ * Add matching fields to the reply of HSCAN. Its cursor is 'f' followed by the last field's name,
+ * so that an empty name differs from the empty cursor that starts a scan.
+ */
 static int scan_fields(struct redis *r, struct redis_scan *s, struct pbft_pairs *pairs)
 {
 	u8 pos[1 + PBFT_REDIS_KEY_MAX] = "f";

@@ -188,7 +188,7 @@ static int load_record(struct redis *r, struct redis_key *k)
 	if (err || v.mv_size != sizeof(rec))
 		return err == -ENOENT ? 0 : err;
 	memcpy(&rec, v.mv_data, sizeof(rec));
-	if (rec.type > REDIS_LIST)	/* the database is damaged, and will be repaired */
+	if (rec.type > REDIS_LIST)	/* damaged record: ignore it until the store is repaired */
 		return 0;
 	k->more = true;
 	k->type = rec.type;
@@ -329,7 +329,7 @@ int redis_begin(struct redis *r, struct redis_key *k, enum redis_type type)
 		return 0;
 	k->type = type;
 	k->size = 0;
-	k->first = 1ull << 63;	/* a list grows at both ends */
+	k->first = 1ull << 63;	/* start in the middle, so that a list can grow at both ends */
 	return redis_new_id(r, &k->id);
 }
 
@@ -363,7 +363,8 @@ int redis_move(struct redis *r, struct redis_key *from, struct redis_key *to)
 	memcpy(as.name, to->name, to->len);
 	as.len = to->len;
 	as.exists = false;
-	from->size = 0;		/* the elements stay */
+	/* So that redis_remove() keeps the elements, which @to takes over. */
+	from->size = 0;
 	return redis_remove(r, from) ?: redis_save(r, &as) ?: write_expire(r, &as, true);
 }
 

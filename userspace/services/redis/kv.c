@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The redis service: key-value operations on the same records. They write strings without an
- * expiry.
+ * The redis service: executes operations of the plain key-value store (GET, PUT, ...) on the Redis
+ * keys. A PUT writes a string without an expiry.
  */
 #include "redis.h"
 
@@ -78,7 +78,7 @@ static u32 record_name(const u8 *s, u32 len, u8 out[PBFT_KV_KEY_MAX + 1])
 	return len + more;
 }
 
-/* Append a pair to the result. Return 1, or 0 if it does not fit. */
+/* Append a key and its value to the result of a LIST. Return 1, or 0 if they do not fit. */
 static int put_pair(struct redis *r, const MDB_val *name, const MDB_val *value)
 {
 	struct redis_key k = { .len = name->mv_size };
@@ -88,7 +88,7 @@ static int put_pair(struct redis *r, const MDB_val *name, const MDB_val *value)
 	memcpy(k.name, name->mv_data, name->mv_size);
 	key = redis_key_name(&k);
 	if (!key.len)
-		return 1;	/* the key-value store has no empty key */
+		return 1;	/* skip it: the key-value store has no empty key */
 	if (w->cap - w->len < 8 + key.len + value->mv_size)
 		return 0;
 	pbft_kv_write_string(w, key.s, key.len);
@@ -97,8 +97,9 @@ static int put_pair(struct redis *r, const MDB_val *name, const MDB_val *value)
 }
 
 /*
- * Expired keys are omitted. Once the lookup budget is used up they are listed anyway, because an
- * operation must do bounded work, and clients rely on getting at least one key.
+ * Set *@stale if the key has expired, so that LIST omits it. Once the work budget is used up, no
+ * key counts as expired, because an operation must do bounded work and clients rely on getting at
+ * least one key.
  */
 static int is_stale(struct redis *r, const MDB_val *name, bool *stale)
 {
@@ -136,7 +137,7 @@ static int list(struct redis *r, const struct pbft_kv_parsed *p)
 		if (stale)
 			continue;
 		if (count == p->limit || !put_pair(r, &k, &v)) {
-			r->op->result.out[1] = 1;	/* more pairs follow */
+			r->op->result.out[1] = 1;	/* tell the client that more keys follow */
 			break;
 		}
 		count++;

@@ -37,7 +37,7 @@ static int put(struct redis *r, const struct redis_key *k, u64 i, struct redis_s
 	return redis_put(r, key, sizeof(key), v.s, v.len);
 }
 
-/* Element @i of @from becomes element @j of @to. */
+/* Copy element @i of the list @from to element @j of the list @to. */
 static int copy(struct redis *r, const struct redis_key *from, u64 i, const struct redis_key *to,
 		u64 j)
 {
@@ -58,7 +58,7 @@ static int reply_element(struct redis *r, const struct redis_key *k, u64 i)
 	return get(r, k, i, &v) ?: redis_reply_bulk(r, v.s, v.len);
 }
 
-/* Remove @count elements from one end. The caller saves @k. */
+/* Remove @count elements from one end of the list @k. The caller must then call redis_save(). */
 static int remove_from_end(struct redis *r, struct redis_key *k, bool left, u64 count)
 {
 	u8 key[REDIS_ITEM_KEY];
@@ -341,7 +341,10 @@ int redis_cmd_linsert(struct redis *r)
 	return ret ?: put(r, &k, at, r->argv[4]) ?: redis_save(r, &k) ?: redis_reply_int(r, k.size);
 }
 
-/* Close the gaps of removed elements. The scan starts from the right if @count is negative. */
+/*
+ * Remove matching elements, and shift the others to close the gaps. A negative count argument makes
+ * the scan start from the right.
+ */
 int redis_cmd_lrem(struct redis *r)
 {
 	struct redis_key k;

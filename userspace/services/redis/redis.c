@@ -99,7 +99,11 @@ static const char *limit_error(enum redis_stop_reason why)
 	}
 }
 
-/* Return 0 if the command has a reply, even an error, or STOP if this operation cannot run it. */
+/*
+ * Execute the command in r->argv. Return 0 if it has a reply, even an error, or STOP if it must be
+ * sent again in another operation. With @alone it had all of the operation's limits to itself, so
+ * exceeding one is answered with an error.
+ */
 static int execute_command(struct redis *r, bool alone)
 {
 	const size_t len = r->op->result.len;
@@ -115,7 +119,7 @@ static int execute_command(struct redis *r, bool alone)
 
 /* ---- an operation ---------------------------------------------------------------- */
 
-/* Refuse the whole operation, so that all its writes are rolled back. */
+/* Refuse the whole operation with the error @why; run_or_undo() then rolls back its writes. */
 static int refuse(struct redis *r, const char *why)
 {
 	r->op->result.len = 0;

@@ -19,16 +19,19 @@ extern const struct pbft_service_ops pbft_service_redis;
 
 enum redis_stop_reason {
 	REDIS_ERROR,	/* r->error has the message */
-	REDIS_ORDER,	/* it was sent as a read, but must be ordered */
-	/* A limit of this operation was reached, so the command may succeed in the next one. */
+	REDIS_ORDER,	/* the command was sent as a read-only request, but must be ordered */
+	/*
+	 * The operation has reached its limit on reply size, bytes written or work. The command may
+	 * succeed if the client sends it again in a new operation.
+	 */
 	REDIS_REPLY,
 	REDIS_WRITES,
 	REDIS_WORK,
 };
 
 /*
- * The budget of records that an operation may visit in scans of unknown length. Each KiB that it
- * processes counts as another record.
+ * An operation may visit at most this many records, which bounds scans of unknown length. Each KiB
+ * that it processes counts as another record.
  */
 #define REDIS_WORK_MAX	16384
 
@@ -39,13 +42,14 @@ struct redis_str {
 
 struct redis {
 	struct pbft_op *op;
-	u64 now;		/* ms since 1970; not valid for reads */
+	/* The batch's time in ms since 1970; invalid in a read-only request. */
+	u64 now;
 	bool resp3;
 	u64 budget;		/* what remains of REDIS_WORK_MAX */
 	enum redis_stop_reason why;
 	char error[160];
-	const char *name;	/* of the command */
-	u32 argc;		/* includes the command name, as the client wrote it */
+	const char *name;	/* name of the current command, in lower case */
+	u32 argc;		/* number of arguments, including the command name in argv[0] */
 	struct redis_str *argv;
 };
 
@@ -76,10 +80,11 @@ redis_command redis_cmd_dbsize, redis_cmd_del, redis_cmd_echo, redis_cmd_exists,
 /* ---- reply.c --------------------------------------------------------------------- */
 
 int redis_stop(struct redis *r, enum redis_stop_reason why);
-/* Stop with this error as the reply. The text has no leading '-'. */
+/* Return STOP, with this error message as the command's reply. The text has no leading '-'. */
 int redis_error(struct redis *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 int redis_syntax(struct redis *r);
-int redis_charge(struct redis *r, u64 bytes);	/* charge for one record and @bytes */
+/* Deduct one record of @bytes from the work budget; return STOP if the budget is used up. */
+int redis_charge(struct redis *r, u64 bytes);
 
 int redis_reply(struct redis *r, const void *data, u32 len);	/* append raw bytes */
 int redis_reply_ok(struct redis *r);
@@ -90,26 +95,28 @@ int redis_reply_bulk(struct redis *r, const void *data, u32 len);
 int redis_reply_array(struct redis *r, u32 count);
 int redis_reply_map(struct redis *r, u32 pairs);
 
-/* ---- text.c: deterministic on every machine -------------------------------------- */
+/* ---- text.c: parsing and formatting, with the same result on every machine -------- */
 
-bool redis_is(struct redis_str s, const char *word);	/* ignores case */
+bool redis_is(struct redis_str s, const char *word);	/* Does @s equal @word, ignoring case? */
 /* Parse an integer as Redis does: no blanks, no '+', no leading zeros. */
 bool redis_integer(struct redis_str s, s64 *v);
-int redis_integer_arg(struct redis *r, u32 arg, s64 *v);	/* or stop with an error */
-#define REDIS_DECIMAL_MAX	48	/* bytes of text */
+/* Parse argument @arg as an integer, or return STOP with an error reply. */
+int redis_integer_arg(struct redis *r, u32 arg, s64 *v);
+#define REDIS_DECIMAL_MAX	48	/* buffer size for a decimal number as text */
 /* Format @a + @b, exact to 17 decimal places. Return false if either is invalid or too large. */
 bool redis_decimal_add(struct redis_str a, struct redis_str b, char out[REDIS_DECIMAL_MAX]);
-/* Add argument @arg to @old, or stop with an error. */
+/* Format the sum of @old and argument @arg into @out, or return STOP with an error reply. */
 int redis_decimal_arg(struct redis *r, struct redis_str old, u32 arg, char out[REDIS_DECIMAL_MAX]);
-#define REDIS_PATTERN_MAX	256	/* bytes */
-/* *, ?, [a-z], [^a-z] and \x; at most len(pattern) * len(s) steps. */
+#define REDIS_PATTERN_MAX	256	/* maximum length of a glob pattern */
+/* Match @s against a glob with *, ?, [a-z], [^a-z] and \x, in at most pattern.len * s.len steps. */
 bool redis_match(struct redis_str pattern, struct redis_str s);
 /* Like redis_match(), but charge the steps to the operation's work budget. */
 int redis_match_charged(struct redis *r, struct redis_str pattern, struct redis_str s, bool *same);
 
 /* ---- records (key.c describes their layout) -------------------------------------- */
 
-enum redis_record {	/* the byte after a leading zero byte */
+/* The type of an internal record, whose name begins with a zero byte and then this byte. */
+enum redis_record {
 	REDIS_RECORD = 0x80,
 	REDIS_EXPIRE,
 	REDIS_GARBAGE,
@@ -151,23 +158,27 @@ enum redis_type {
 	REDIS_LIST,
 };
 
-/* The longest record name, which may be one byte longer than its key. */
+/*
+ * Maximum length of a record's name. It is one byte more than a Redis key may have, because a
+ * leading zero byte in a key is doubled.
+ */
 #define REDIS_NAME_MAX	PBFT_KV_KEY_MAX
 
 struct redis_key {
 	u8 name[REDIS_NAME_MAX];	/* name of the key's main record */
 	u32 len;
 	bool exists;
-	bool stale;		/* it has expired, but its records still exist */
-	bool more;		/* it has a metadata record */
+	bool stale;		/* the key has expired, but its records still exist */
+	bool more;		/* the key has a metadata record (expiry, hash or list) */
 	enum redis_type type;
-	u64 expire;		/* ms since 1970; 0: never */
-	u64 id, changes;	/* of a hash or list */
+	u64 expire;		/* expiry time in ms since 1970; 0: never */
+	u64 id, changes;	/* id of a hash or list, and how often it was modified */
 	u64 first, size;	/* position of a list's first element, and the number of elements */
-	MDB_val value;		/* of a string, valid until the next write */
+	MDB_val value;		/* value of a string; valid until the next write */
 };
 
-struct redis_str redis_key_name(const struct redis_key *k);	/* as clients know it */
+/* Return the key's name as clients know it, without the escaping of a leading zero byte. */
+struct redis_str redis_key_name(const struct redis_key *k);
 const char *redis_type_name(enum redis_type type);
 
 /* Look up a key by its record name, or by its Redis name. Neither writes anything. */
@@ -198,7 +209,7 @@ int redis_save(struct redis *r, struct redis_key *k);
  * too many for one.
  */
 int redis_unlink_elements(struct redis *r, const struct redis_key *k);
-/* If @k does not exist, prepare it as a new key of @type. */
+/* If the key @k does not exist, initialize it as an empty hash or list of @type with a new id. */
 int redis_begin(struct redis *r, struct redis_key *k, enum redis_type type);
 /* Write or delete one record. Deleting a missing record is not an error. */
 int redis_put(struct redis *r, const void *key, u32 klen, const void *value, u32 vlen);
@@ -216,7 +227,7 @@ struct redis_walk {
 /* Iterate over the record names of keys that begin with @prefix and come after @from. */
 int redis_walk_start(struct redis *r, struct redis_walk *w, const void *prefix, u32 plen,
 		     const void *from, u32 flen);
-/* *@more is set if a key was returned. Nothing may be written during the iteration. */
+/* Get the next key, and set *@more if there was one. The caller must not write while iterating. */
 int redis_walk_next(struct redis_walk *w, MDB_val *name, MDB_val *value, bool *more);
 void redis_walk_end(struct redis_walk *w);
 /* The state of one SCAN or HSCAN (scan.c). */
@@ -224,17 +235,22 @@ struct redis_scan {
 	struct redis_str pattern;
 	u64 left;		/* entries that may still be visited */
 	u32 found, found_before;	/* strings in the reply, now and before the last entry */
-	size_t at, len;		/* reply offsets of the first string and of the last entry */
-	bool full;		/* stopped early at the count or the reply size */
-	u8 pos[REDIS_NAME_MAX];	/* the cursor of the last entry */
+	/* Offsets in the reply of the first match and of the current entry. */
+	size_t at, len;
+	/* The scan stopped early, at COUNT or at a limit of the operation. */
+	bool full;
+	u8 pos[REDIS_NAME_MAX];	/* cursor that continues after the last visited entry */
 	u32 cursor_len;
 };
 
-/* Argument @arg is the number of entries to visit, and the next argument is the pattern. */
+/* Start a scan. Argument @arg is the number of entries to visit, and the next is the pattern. */
 int redis_scan_begin(struct redis *r, struct redis_scan *s, u32 arg);
 /* Call for each entry that the scan finds. Return false if the scan must stop before it. */
 bool redis_scan_more(struct redis *r, struct redis_scan *s);
-/* Finish an entry whose visit returned @ret. @pos is the cursor that continues after it. */
+/*
+ * Call after processing an entry, with the return code @ret and the cursor @pos that continues
+ * after it. If a limit was reached, the entry is left for the next call of the command.
+ */
 int redis_scan_next(struct redis *r, struct redis_scan *s, int ret, const void *pos, u32 len);
 int redis_scan_end(struct redis *r, struct redis_scan *s);
 /* Remove some expired keys, and some elements of deleted hashes and lists. */
@@ -242,7 +258,7 @@ int redis_clean(struct redis *r);
 
 /* ---- kv.c ------------------------------------------------------------------------ */
 
-/* An operation of the key-value store. */
+/* Execute an operation of the plain key-value store (GET, PUT, ...) on the Redis keys. */
 int redis_kv(struct redis *r);
 
 #endif /* PBFT_SERVICES_REDIS_REDIS_H */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The redis service: incremental scans. The reply of redis_cmd_scan() and similar commands is the
- * cursor to continue from, or nil, followed by the matches.
+ * The redis service: SCAN, FLUSHALL and the code shared with HSCAN, all of which work in bounded
+ * steps. The reply to a scan is the cursor to continue from, or nil, followed by the matches.
  */
 #include "redis.h"
 
@@ -39,7 +39,7 @@ int redis_scan_next(struct redis *r, struct redis_scan *s, int ret, const void *
 	if (!ret && r->op->result.len + HEAD > r->op->result.cap)
 		ret = redis_stop(r, REDIS_REPLY);
 	if (ret == STOP && r->why != REDIS_ORDER && s->cursor_len) {
-		/* Leave this entry for the next operation. */
+		/* A limit was reached: undo this entry, so that the next scan starts with it. */
 		r->op->result.len = s->len;
 		s->found = s->found_before;
 		s->full = true;

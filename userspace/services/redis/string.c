@@ -78,7 +78,7 @@ struct set {
 	bool timed, keep, nx, xx, get, persist;
 };
 
-/* Parse an option that takes a time, and advance *@i to that time. */
+/* If argument *@i is EX, PX, EXAT or PXAT, set *@found, advance *@i and parse the time there. */
 static int time_option(struct redis *r, u32 *i, struct set *o, bool *found)
 {
 	static const char *const names[] = { "ex", "px", "exat", "pxat" };
@@ -239,7 +239,10 @@ int redis_cmd_msetnx(struct redis *r)
 
 /* ---- substrings ------------------------------------------------------------------ */
 
-/* Negative offsets count from the end. The resulting range is empty if *@from > *@to. */
+/*
+ * Clamp the offsets of GETRANGE to a string of @len bytes. Negative offsets count from the end. The
+ * resulting range is empty if *@from > *@to.
+ */
 static void range(s64 *from, s64 *to, s64 len)
 {
 	const bool none = *from < 0 && *to < 0 && *from > *to;
@@ -271,7 +274,7 @@ int redis_cmd_substr(struct redis *r)
 	return redis_cmd_getrange(r);
 }
 
-/* Write argument @arg at offset @at, and pad any gap after the old value with zeros. */
+/* Write argument @arg into the string @k at offset @at, padding with zeros up to that offset. */
 static int splice(struct redis *r, struct redis_key *k, u32 arg, u64 at)
 {
 	const struct redis_str old = value_of(k), new = r->argv[arg];

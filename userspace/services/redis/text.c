@@ -48,9 +48,9 @@ int redis_integer_arg(struct redis *r, u32 arg, s64 *v)
 
 /* ---- decimal numbers ------------------------------------------------------------- */
 
-#define DIGITS	17	/* after the point */
+#define DIGITS	17	/* digits after the decimal point */
 
-/* In units of 10^-17. Its 38 digits hold the sum of any two valid values. */
+/* A fixed-point number in units of 10^-17. Its 38 digits hold the sum of any two valid values. */
 typedef __int128 decimal;
 
 static decimal power(u32 digits)
@@ -81,7 +81,10 @@ static bool read_exponent(const u8 *s, const u8 *end, s32 *exponent)
 	return true;
 }
 
-/* Scale *@v, whose last digit has the value 10^@place, to our units. Finer digits are truncated. */
+/*
+ * Convert *@v from units of 10^@place to units of 10^-DIGITS, truncating any finer digits. Return
+ * false if the number is too large.
+ */
 static bool scale(decimal *v, s32 place)
 {
 	place += DIGITS;
@@ -113,7 +116,9 @@ static bool read_decimal(struct redis_str t, decimal *v)
 			return false;
 		digits = true;
 		if (*v >= DECIMAL_MAX / 10) {
-			/* The digit exceeds the precision. */
+			/*
+			 * Too many digits: fail in the integer part, ignore them in the fraction.
+			 */
 			if (!point)
 				return false;
 			continue;
@@ -131,7 +136,7 @@ static bool read_decimal(struct redis_str t, decimal *v)
 static void write_decimal(decimal v, char out[REDIS_DECIMAL_MAX])
 {
 	const decimal one = power(DIGITS), size = v < 0 ? -v : v;
-	/* Split the integer part, of up to 20 digits and a carry, at its last 10 digits. */
+	/* Split the integer part at its last 10 digits, because it may not fit in a u64. */
 	const u64 high = size / one / 10000000000ull, low = size / one % 10000000000ull;
 	int len = snprintf(out, REDIS_DECIMAL_MAX, "%s", v < 0 ? "-" : "");
 
@@ -169,7 +174,8 @@ int redis_decimal_arg(struct redis *r, struct redis_str old, u32 arg, char out[R
 /* ---- patterns -------------------------------------------------------------------- */
 
 /*
- * Match the set [...] at *@p, and move *@p to its last byte. Without a ']' it extends to the end.
+ * Return whether @c is in the pattern's set [...] at *@p, and move *@p to the set's last byte. A
+ * set without a ']' extends to the end of the pattern.
  */
 static bool match_set(const u8 **p, const u8 *end, u8 c)
 {
@@ -212,7 +218,8 @@ static bool match_one(const u8 **p, const u8 *end, u8 c)
 bool redis_match(struct redis_str pattern, struct redis_str str)
 {
 	const u8 *p = pattern.s, *pend = p + pattern.len, *s = str.s, *end = s + str.len;
-	const u8 *star = NULL, *mark = NULL;	/* backtracking point of the last '*' */
+	/* Where to retry in pattern and string after a '*'. */
+	const u8 *star = NULL, *mark = NULL;
 
 	while (s < end) {
 		if (p < pend && *p == '*') {
@@ -234,7 +241,7 @@ bool redis_match(struct redis_str pattern, struct redis_str str)
 
 int redis_match_charged(struct redis *r, struct redis_str pattern, struct redis_str s, bool *same)
 {
-	/* A matching step is cheaper than processing a byte elsewhere. */
+	/* Charge a quarter of a byte per matching step, because such a step is cheap. */
 	const int ret = redis_charge(r, (u64)pattern.len * s.len / 4);
 
 	*same = !ret && redis_match(pattern, s);

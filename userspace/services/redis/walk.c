@@ -4,7 +4,10 @@
 
 /* ---- keys ------------------------------------------------------------------------ */
 
-/* Internal records sort between the keys that begin with a zero byte and all other keys. */
+/*
+ * A name that sorts after all internal records (00 80 to 00 85), so that an iteration over the keys
+ * can skip them by continuing from here.
+ */
 static const u8 behind[] = { 0, 0xff };
 
 static int start(struct redis_walk *w, const void *from, u32 flen)
@@ -41,15 +44,18 @@ void redis_walk_end(struct redis_walk *w)
 
 /* ---- expired and deleted data ---------------------------------------------------- */
 
-#define REMOVE_MAX		16	/* keys, or elements, that one operation removes */
+#define REMOVE_MAX		16	/* most keys or elements that one cleanup removes */
 
-/* Record names are collected first, because records cannot be removed during an iteration. */
+/* Names of records to remove, collected first because nothing may be removed while iterating. */
 struct names {
 	u8 name[REMOVE_MAX][PBFT_KV_KEY_MAX];
 	u32 len[REMOVE_MAX], count;
 };
 
-/* Collect the names with @prefix. If @before is set, take only those with an earlier time. */
+/*
+ * Collect up to REMOVE_MAX record names with @prefix. If @before is set, they are entries of the
+ * expiry index, and only those that expire before that time are taken.
+ */
 static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, struct names *n)
 {
 	struct pbft_pairs pairs;
@@ -82,7 +88,7 @@ static int remove_stale(struct redis *r, struct names *n)
 		if (!ret)
 			ret = k.stale ? redis_remove(r, &k) :
 					redis_delete(r, n->name[i], n->len[i]);
-		r->op->written = 0;	/* cleanup does not count against the client's limit */
+		r->op->written = 0;	/* cleanup does not count against the write limit */
 	}
 	return ret;
 }
