@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-# A gateway uses only what libpbft exports, like the programs of its users.
+# The gateways use only the public API of libpbft, as any application would.
 
 progs += pbft-redis
 installed-progs += pbft-redis

@@ -10,17 +10,18 @@
 struct buf {
 	uint8_t *b;
 	size_t len, cap;
-	bool lost;	/* an allocation has failed */
+	bool lost;	/* an allocation has failed, so appended data was lost */
 };
 
 /* Append @len bytes for the caller to fill in. Return NULL if memory is exhausted. */
 uint8_t *buf_extend(struct buf *b, size_t len);
 void buf_add(struct buf *b, const void *data, size_t len);
-void buf_add_u32(struct buf *b, uint32_t v);	/* little endian */
+void buf_add_u32(struct buf *b, uint32_t v);	/* append @v as le32 */
 void buf_set_u32(struct buf *b, size_t at, uint32_t v);
-void buf_add_string(struct buf *b, const void *s, uint32_t len);	/* as in pbft/kv.h */
+/* Append @len as le32 and then @s, which is the string format of pbft/kv.h. */
+void buf_add_string(struct buf *b, const void *s, uint32_t len);
 void buf_printf(struct buf *b, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-void buf_cut(struct buf *b, size_t len);	/* from the front */
+void buf_cut(struct buf *b, size_t len);	/* remove the first @len bytes */
 /* Empty the buffer, and free its memory if it is large. */
 void buf_reset(struct buf *b);
 void buf_free(struct buf *b);

@@ -6,9 +6,9 @@
 #include <stddef.h>
 
 /*
- * @where is PORT, ADDRESS:PORT, or the path of a Unix socket, which contains a '/'. Unless
- * @remote_refusal is NULL, an address other than loopback is refused with that reason.
- * Return a descriptor, or -1 with an error message in @err.
+ * Open a listening socket. @where is PORT, ADDRESS:PORT, or the path of a Unix socket, which
+ * contains a '/'. Unless @remote_refusal is NULL, an address other than loopback is refused with
+ * that reason. Return the descriptor, or -1 with an error message in @err.
  */
 int listen_on(const char *where, const char *remote_refusal, char *err, size_t errlen);
 /* If @where is the path of a Unix socket, remove that file. */

@@ -25,7 +25,7 @@ static void stop(int signum)
 	stopped = 1;
 }
 
-/* Block signals except while waiting for events. */
+/* Block SIGTERM and SIGINT, so that they are delivered only inside runtime_wait(). */
 static void setup_signals(void)
 {
 	struct sigaction sa = { .sa_handler = stop };
@@ -40,7 +40,7 @@ static void setup_signals(void)
 	signal(SIGPIPE, SIG_IGN);
 }
 
-/* The connection limit is the descriptor limit minus a reserve for other uses. */
+/* Raise the descriptor limit, and return how many connections fit in it with 32 to spare. */
 static uint32_t conns_max(void)
 {
 	struct rlimit lim;
@@ -56,7 +56,7 @@ static uint32_t conns_max(void)
 
 /* ---- options --------------------------------------------------------------------- */
 
-/* Return -1 to continue, or the exit status. */
+/* Handle one command-line option. Return -1 to continue, or the status to exit with. */
 static int take_option(struct runtime *rt, const struct program *p, int opt, char **argv)
 {
 	u64 id;
@@ -250,7 +250,7 @@ void runtime_close(struct runtime *rt)
 		pbft_cluster_close(rt->cluster);
 }
 
-/* ---- the loop -------------------------------------------------------------------- */
+/* ---- waiting for events ---------------------------------------------------------- */
 
 bool runtime_stopped(void)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What every gateway does around its protocol: options, the cluster client, listeners, signals. */
+/* Code shared by all gateways: options, signals, the cluster client and the listening sockets. */
 #ifndef PBFT_GATEWAY_COMMON_STARTUP_H
 #define PBFT_GATEWAY_COMMON_STARTUP_H
 
@@ -18,7 +18,7 @@ enum exit_code {
 	EXIT_CLUSTER = 3,	/* a fatal error of the cluster client */
 };
 
-/* The end of a gateway's help text and of its table of options. */
+/* The options that all gateways share, for the end of a help text and of a getopt table. */
 #define COMMON_USAGE \
 "  -c, --cluster FILE   the cluster file; default: $PBFT_CLUSTER, else\n" \
 "                       " PBFT_CONF_DIR "/cluster.conf\n" \
@@ -41,7 +41,7 @@ enum exit_code {
 	{ "version", no_argument, NULL, 'V' }, \
 	{ 0 }
 
-#define OWN_OPTION	256	/* the first value for a gateway's own options */
+#define OWN_OPTION	256	/* first getopt value for a gateway's own options */
 
 struct program {
 	const char *name, *usage, *default_listen;
@@ -53,7 +53,7 @@ struct program {
 struct runtime {
 	const char *cluster_file, *key_file;
 	u32 id;
-	u64 timeout;		/* ns, for one operation */
+	u64 timeout;		/* time limit for one operation, in ns */
 	const char *where[LISTEN_MAX];
 	int n_where;
 
@@ -71,14 +71,14 @@ int runtime_init(struct runtime *rt, const struct program *p, int argc, char **a
  * after reporting an error.
  */
 bool runtime_open(struct runtime *rt, const char *remote_refusal);
-/* Close what is open. The client's outstanding operations fail. */
+/* Close the listeners and the cluster client, whose outstanding operations then fail. */
 void runtime_close(struct runtime *rt);
 
 /* Return true after SIGTERM or SIGINT. */
 bool runtime_stopped(void);
 /*
- * Wait for events until @deadline, in CLOCK_MONOTONIC ns. Return their number, or -1 after
- * reporting an error. The pointer of the cluster client's event is NULL.
+ * Wait for epoll events until @deadline, in CLOCK_MONOTONIC ns. Return their number, or -1 after
+ * reporting an error. An event whose data.ptr is NULL belongs to the cluster client's descriptor.
  */
 int runtime_wait(struct runtime *rt, struct epoll_event *events, int size, u64 deadline);
 /* Return the index of the listener that @ev belongs to, or -1. */

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The input of a call: headers, the framing of messages, and the decision when a request executes.
+ * The input side of a call (one gRPC or JSON exchange): parses its headers, splits its body into
+ * messages, and decides when each request executes.
  *
- * A client cannot make the gateway buffer much. A call may buffer SMALL_INPUT bytes, and only
- * CONN_LARGE_MAX calls of a connection may buffer more at a time. Requests wait while their
- * connection has too many unread responses, or while too many requests that may have large
- * responses are executing.
+ * The memory that a client can make the gateway use is bounded. A call may buffer SMALL_INPUT
+ * bytes, and only CONN_LARGE_MAX calls of a connection may buffer more at a time. Requests wait
+ * while their connection has too many unread responses, or while too many requests that may have
+ * large responses are executing.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -13,7 +14,7 @@
 
 #include "gateway.h"
 
-#define GRPC_PREFIX		5	/* a compression flag and a length */
+#define GRPC_PREFIX		5	/* bytes before a gRPC message: compression flag, length */
 #define CONN_LARGE_MAX		4
 #define CONN_WEIGHT_MAX		(4 * WEIGHT_RANGE)
 #define GATEWAY_WEIGHT_MAX	(16 * WEIGHT_RANGE)
@@ -50,7 +51,7 @@ void call_detach(struct call *call)
 
 /* ---- headers --------------------------------------------------------------------- */
 
-/* The value has up to eight digits and a unit. Return 0 if it is malformed or very long. */
+/* Convert a grpc-timeout header (digits and a unit) to ns. Return 0 if malformed or too large. */
 static u64 parse_timeout(const char *text)
 {
 	static const char units[] = "numSMH";
@@ -69,7 +70,7 @@ void call_header(struct call *call, const char *name, const char *value, size_t 
 	char text[sizeof(call->path)];
 	u64 timeout;
 
-	/* Error messages quote the path, so only printable characters are kept. */
+	/* Replace unprintable characters, because error messages quote the path. */
 	len = min(len, sizeof(text) - 1);
 	for (size_t i = 0; i < len; i++)
 		text[i] = value[i] >= ' ' && value[i] <= '~' ? value[i] : '_';
@@ -232,7 +233,7 @@ static size_t frame_json(struct call *call)
 {
 	ssize_t len;
 
-	/* An empty body is an empty request. */
+	/* Treat an empty HTTP body as the request "{}". */
 	if (call->in_ended && !call->in.len && !call->received)
 		buf_add(&call->in, "{}", 2);
 	len = json_scan(&call->scan, call->in.b, call->in.len);
@@ -392,7 +393,10 @@ static bool run(struct call *call)
 	return true;
 }
 
-/* Wake the first call that no longer has to wait. Return false if there is none. */
+/*
+ * Let one call proceed that was waiting for a large input buffer or for its turn to execute. Return
+ * false if none can.
+ */
 static bool admit(struct conn *c)
 {
 	struct call *call;

@@ -10,7 +10,7 @@
 #include "gateway.h"
 #include "lib/cli/cli.h"
 
-#define IO_BUDGET		4	/* reads and writes of one connection per iteration */
+#define IO_BUDGET		4	/* most reads and writes per connection and loop pass */
 #define HANDSHAKE_TIME	(10 * NSEC_PER_SEC)
 /*
  * While all connections together buffer more than this, those that have neither sent nor received a
@@ -113,7 +113,7 @@ void conn_accept(struct gateway *g, int listener)
 
 void conn_event(struct conn *c, u32 events)
 {
-	/* TLS may have to write in order to read. */
+	/* With TLS, retry reading on any event, because SSL_read() may have waited to write. */
 	c->readable |= c->ssl || events & ~EPOLLOUT;
 	c->hung_up |= !!(events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR));
 	conn_schedule(c);
@@ -130,7 +130,7 @@ static bool choose_protocol(struct conn *c)
 	return c->protocol->open(c);
 }
 
-/* Pass on the input that the protocol has not taken yet. */
+/* Pass the buffered input to the HTTP parser, and keep what it does not consume. */
 static bool feed(struct conn *c)
 {
 	ssize_t used;
@@ -205,8 +205,8 @@ static bool serve(struct conn *c)
 			return false;
 		if (!more && !wants_input(c) && list_empty(&c->runnable)) {
 			/*
-			 * With input left over, do not unschedule the connection, because the
-			 * protocol may have scheduled it in order to accept that input.
+			 * If input is left over, keep the connection on the ready list, because the
+			 * HTTP layer may have queued it there in order to consume that input.
 			 */
 			if (!c->in.len)
 				list_del_init(&c->ready);
@@ -234,7 +234,10 @@ static void run(struct conn *c)
 
 /* ---- limits ---------------------------------------------------------------------- */
 
-/* Close the connection that holds the most memory and has been inactive since @since. */
+/*
+ * Of the connections that have been inactive since @since, close the one that holds the most
+ * memory. Return false if none is worth closing.
+ */
 static bool evict(struct gateway *g, u64 since)
 {
 	struct conn *c, *worst = NULL;
@@ -285,7 +288,9 @@ void conn_tick(struct gateway *g, u64 now)
 		;
 }
 
-/* A connection whose requests are still executing is freed by a later conn_run_ready(). */
+/*
+ * Close all connections. Those with requests still executing are freed by a later conn_run_ready().
+ */
 void conn_close_all(struct gateway *g)
 {
 	struct conn *c;

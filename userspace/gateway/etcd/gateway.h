@@ -21,10 +21,10 @@
 #define JSON_MESSAGE_MAX	(3 * MIB)
 #define RESPONSE_MAX		(256 * MIB)
 #define SMALL_INPUT		(16 * 1024)	/* bytes of input that any call may buffer */
-#define STREAMS_MAX		1024		/* calls of one connection */
-/* Above this many unread bytes, a connection's requests wait. */
+#define STREAMS_MAX		1024		/* most concurrent HTTP/2 streams per connection */
+/* A connection's requests wait while its client has this many response bytes left to read. */
 #define CONN_UNREAD_MAX		(8 * MIB)
-#define BUFFERED_MAX		(512 * MIB)	/* bytes buffered by all connections together */
+#define BUFFERED_MAX		(512 * MIB)	/* most bytes that all connections may buffer */
 
 #define ETCD_VERSION		"3.5.21"
 
@@ -59,8 +59,8 @@ struct call;
 struct conn;
 
 struct method {
-	const char *service, *name;	/* NULL: a plain HTTP page, such as /health */
-	const char *path, *old_path;	/* for JSON, after the version prefix */
+	const char *service, *name;	/* gRPC names; NULL for a plain HTTP page like /health */
+	const char *path, *old_path;	/* URL paths of the JSON API, after "/v3/" */
 	const ProtobufCMessageDescriptor *request;
 	void (*handle)(struct call *call, const void *request);
 	/*
@@ -68,12 +68,12 @@ struct method {
 	 * response may hold. If this is NULL, the weight is 0.
 	 */
 	u32 (*weigh)(const void *request);
-	/* For a stream, how many messages may execute at a time. 0: a unary call. */
+	/* For a streaming method, how many messages may execute at a time. 0 for a unary method. */
 	u32 stream;
 };
 
 #define METHODS_MAX	24
-/* The estimated number of values in the response to a request for a range of keys. */
+/* The weight of a request for a key range: how many values its response is assumed to hold. */
 #define WEIGHT_RANGE	16
 #define LATENCY_BUCKETS	14
 #define SAMPLES		10
@@ -82,47 +82,50 @@ struct gateway {
 	struct pbft_client *client;
 	struct pbft_mvcc *mvcc;
 	u32 id;
-	u64 timeout, progress_interval, retention;	/* ns */
+	u64 timeout, progress_interval, retention;	/* all three in ns */
 	const char *advertise;
 	SSL_CTX *tls;
 	int epoll;
-	const char *failed;		/* a fatal error, or NULL */
+	const char *failed;		/* message of a fatal error, or NULL */
 
 	struct list_head conns;
-	struct list_head ready;		/* connections that have work */
-	struct list_head starved;	/* connections that wait for @weight to fall */
+	struct list_head ready;		/* connections that conn_run_ready() must serve */
+	struct list_head starved;	/* connections whose requests wait for @weight to fall */
 	u32 n_conns, conns_max;
-	/* Total weight of the executing requests: see method.weigh. */
+	/* Estimated number of values in the responses to all executing requests (method.weigh). */
 	u32 weight;
 	size_t buffered;
 
-	/* watch.c */
+	/* The state of watches (watch.c). */
 	struct list_head streams;
-	bool progress_due;		/* a stream waits to report progress */
+	bool progress_due;		/* some watch stream has a progress notification pending */
 	u32 watchers;
 
-	/* monitor.c */
-	s64 revision;			/* the latest that the cluster has reported */
+	/* The state of outage detection and automatic compaction (monitor.c). */
+	s64 revision;			/* latest revision that the cluster has reported */
 	u64 answered_at, probed_at;
 	bool probing, no_leader, no_space, wrong_service;
 	s64 samples[SAMPLES];		/* past revisions, for automatic compaction */
 	s64 compacted;
 	u64 n_samples, sampled_at;
 
-	/* metrics.c */
+	/* Counters for /metrics (metrics.c). */
 	u64 handled[METHODS_MAX][GRPC_CODES];
 	u64 latency[LATENCY_BUCKETS + 1], latency_sum;
 	u64 events, evicted, refused, handshakes_failed;
 };
 
-/* HTTP/1.1 or HTTP/2. The functions that return a bool return false to close the connection. */
+/*
+ * The operations of HTTP/1.1 or HTTP/2. Those that return bool return false to close the
+ * connection.
+ */
 struct protocol {
 	bool (*open)(struct conn *c);
-	/* Consume input. Return the number of bytes that were used, or -1. */
+	/* Parse received bytes. Return how many were consumed, or -1 to close the connection. */
 	ssize_t (*receive)(struct conn *c, const u8 *data, size_t len);
 	/* Called when the call has new output, has finished, or accepts more input. */
 	bool (*update)(struct call *call);
-	/* Append pending output to @c->out, until that has CONN_WRITE bytes. */
+	/* Append pending output to @c->out, until that buffer holds CONN_WRITE bytes. */
 	bool (*produce)(struct conn *c);
 	void (*close)(struct conn *c);
 };
@@ -134,43 +137,47 @@ extern const struct protocol http1_protocol, http2_protocol;
 struct conn {
 	struct gateway *g;
 	struct list_head node, ready, starved;
-	int fd;				/* -1: closed, and freed with its last call */
+	int fd;				/* -1: closed; the struct is freed with its last call */
 	SSL *ssl;
 	const struct protocol *protocol;	/* NULL until the first bytes have arrived */
-	void *session;			/* the protocol's state */
+	void *session;			/* private state of @protocol */
 	bool readable, hung_up;
-	bool has_called;	/* it has sent the complete header of a request */
-	bool closing;			/* close it when the output is written */
+	bool has_called;	/* the client has sent the complete headers of a request */
+	bool closing;			/* close the connection once @out is written */
 	struct buf in, out;
 	size_t out_at;
-	u64 active_at;			/* when a message last moved in either direction */
+	u64 active_at;			/* when a message was last received or sent */
 
 	struct list_head calls;
-	struct list_head runnable;	/* calls that have been woken */
-	struct list_head waiting;	/* calls whose request may not execute yet */
+	struct list_head runnable;	/* calls that call_run_all() must process */
+	struct list_head waiting;	/* calls whose request is held back by a resource limit */
 	struct list_head wait_large;	/* calls that wait to buffer more than SMALL_INPUT */
 	u32 executing, weight, large, watchers;
-	size_t buffered, unread;	/* sums over the calls */
-	bool throttled;			/* a call waits for @unread to fall */
+	/*
+	 * Bytes that the calls buffer in total, and the response bytes among them that are not sent
+	 * yet.
+	 */
+	size_t buffered, unread;
+	bool throttled;			/* a call is paused until @unread falls */
 };
 
 struct call {
 	struct conn *conn;
 	struct list_head node, runnable, waiting;
 	const struct method *method;
-	s32 stream_id;			/* HTTP/2 */
+	s32 stream_id;			/* HTTP/2 stream id; 0 for HTTP/1.1 */
 	bool detached;			/* the client has gone, or has the whole response */
 
-	/* From the request's headers */
+	/* Taken from the request's HTTP headers. */
 	char path[80];
 	bool post, grpc, has_origin, needs_leader;
-	u64 began_at, deadline;		/* 0: none */
+	u64 began_at, deadline;		/* @deadline is from grpc-timeout; 0: none */
 
 	struct buf in;
 	struct json_scan scan;
 	bool in_ended, large;
-	u32 received;			/* messages */
-	ProtobufCMessage *request;	/* decoded, but not yet executed */
+	u32 received;			/* number of request messages received */
+	ProtobufCMessage *request;	/* the request that is decoded but not yet executed */
 	size_t request_len;
 	u32 weight, executing;
 	void (*reply)(struct call *call, const struct pbft_mvcc_response *res);
@@ -180,12 +187,12 @@ struct call {
 	size_t out_at;
 	bool responding;		/* the protocol has sent the response's headers */
 	bool finished;			/* there will be no more output */
-	u32 sent;			/* messages */
+	u32 sent;			/* number of response messages sent */
 	int http_status;
 	const char *content_type;
 	enum grpc_code code;
 	char *error;
-	size_t buffered, unread;	/* its share of the connection's sums */
+	size_t buffered, unread;	/* this call's share of the same fields in struct conn */
 };
 
 /* ---- conn.c, tls.c --------------------------------------------------------------- */
@@ -201,16 +208,19 @@ void conn_run_ready(struct gateway *g);
 void conn_tick(struct gateway *g, u64 now);
 void conn_close_all(struct gateway *g);
 
-/* Return NULL after reporting an error. */
+/* Create the server's TLS context from these files. Return NULL after reporting an error. */
 SSL_CTX *tls_open(const char *cert, const char *key, const char *client_ca);
-/* Like recv() and send(). */
+/* Read from or write to a TLS connection, with the return values of recv() and send(). */
 ssize_t tls_read(struct conn *c, void *data, size_t len);
 ssize_t tls_write(struct conn *c, const void *data, size_t len);
 
-/* ---- call.c: for the protocols --------------------------------------------------- */
+/* ---- call.c: called by http1.c and http2.c --------------------------------------- */
 
 struct call *call_new(struct conn *c);
-/* @name is in lower case. The request line arrives as :method and :path. */
+/*
+ * Pass one HTTP header to the call. @name is in lower case. The request line of HTTP/1.1 is passed
+ * as the headers :method and :path.
+ */
 void call_header(struct call *call, const char *name, const char *value, size_t len);
 /* Called when all headers have arrived. */
 void call_begin(struct call *call);
@@ -218,12 +228,12 @@ void call_input(struct call *call, const u8 *data, size_t len);
 void call_input_end(struct call *call);
 /* Return how many more bytes of input the call can take now. */
 size_t call_input_space(const struct call *call);
-/* Called when the protocol has consumed @len bytes of the call's output. */
+/* Called when the HTTP layer has consumed @len bytes of the call's output. */
 void call_output_taken(struct call *call, size_t len);
-/* Called when the protocol no longer refers to the call. */
+/* Called when the HTTP layer no longer refers to the call, so that it may be freed. */
 void call_detach(struct call *call);
 void call_wake(struct call *call);
-/* Handle the input of the connection's woken calls. Return false to close the connection. */
+/* Process the connection's calls that call_wake() has queued. Return false to close it. */
 bool call_run_all(struct conn *c);
 
 static inline size_t call_unread(const struct call *call)
@@ -231,16 +241,16 @@ static inline size_t call_unread(const struct call *call)
 	return call->out.len - call->out_at;
 }
 
-/* ---- reply.c: for the handlers --------------------------------------------------- */
+/* ---- reply.c: called by the handlers of methods ---------------------------------- */
 
 /* Update the sums of buffered bytes after a change of the call's buffers. */
 void call_account(struct call *call);
-/* Execute @rq, and pass the response to @reply. An error ends the call. */
+/* Submit @rq to the cluster, and later pass the response to @reply. An error ends the call. */
 void call_submit(struct call *call, const struct pbft_mvcc_request *rq,
 		 void (*reply)(struct call *call, const struct pbft_mvcc_response *res));
-/* Send the reply @message with a header for @revision. That ends a call that is not a stream. */
+/* Send @message, with @revision in its header. This also ends the call, unless it is a stream. */
 void call_send(struct call *call, void *message, s64 revision);
-/* End the call with the text in its output as the body. */
+/* End the call for a plain HTTP page, whose body the caller has written to call->out. */
 void call_send_page(struct call *call, int http_status, const char *content_type);
 void call_finish(struct call *call, enum grpc_code code, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));
@@ -269,10 +279,13 @@ void lease_list(struct call *call, const void *request);
 void watch_handle(struct call *call, const void *request);
 /* Return true while the stream's next message has to wait for the creation of a watch. */
 bool watch_is_busy(const struct call *call);
-/* Resume the stream's watches if the client has read enough. */
+/* Resume the stream's paused watches if the client has read enough of their output. */
 void watch_resume(struct call *call);
 void watch_close(struct call *call);
-/* Send the progress notifications whose revision has been reached. Call after pbft_mvcc_poll(). */
+/*
+ * Send the pending progress notifications of watches that have delivered all events up to the
+ * notification's revision. Call after pbft_mvcc_poll().
+ */
 void watch_report_progress(struct gateway *g);
 void watch_tick(struct gateway *g, u64 now);
 

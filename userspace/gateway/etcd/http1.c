@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* HTTP/1.1 through http-parser. A connection has one call at a time. */
+/* HTTP/1.1, using the library http-parser. A connection carries one request at a time. */
 #include <ctype.h>
 #include <http_parser.h>
 #include <stdlib.h>
@@ -16,7 +16,7 @@ struct http1 {
 	struct call *call;
 	struct text name, value;
 	bool in_value;
-	bool complete;		/* the request has been received */
+	bool complete;		/* the whole request has been received */
 	bool keep_alive, chunked, head, send_continue, malformed;
 	size_t chunk_left;
 };
@@ -137,7 +137,7 @@ static ssize_t http1_receive(struct conn *c, const u8 *data, size_t len)
 	return used;
 }
 
-/* Input that was left unused is offered again when the connection runs. */
+/* Schedule the connection if it has unparsed input, because the call may now accept more. */
 static bool http1_update(struct call *call)
 {
 	if (call->conn->in.len)
@@ -167,7 +167,10 @@ static void add_head(struct conn *c, struct http1 *h)
 	}
 }
 
-/* Clients of a stream expect exactly one message, which is one line, in each chunk. */
+/*
+ * Move the call's output to the connection. For a stream, put exactly one message (one line of
+ * JSON) in each HTTP chunk, because clients expect that.
+ */
 static void add_body(struct conn *c, struct http1 *h)
 {
 	struct call *call = h->call;
@@ -212,7 +215,10 @@ static bool http1_produce(struct conn *c)
 	if (h->chunked)
 		buf_add(&c->out, "0\r\n\r\n", 5);
 	h->chunked = false;
-	/* Closing before the rest of the request is read could destroy the response. */
+	/*
+	 * Wait for the whole request, because closing with unread input would reset the connection
+	 * and could destroy the response.
+	 */
 	if (h->complete) {
 		c->closing = !h->keep_alive;
 		call_detach(call);

@@ -9,7 +9,7 @@
 #include "gateway.h"
 
 #define CONN_WINDOW	(4 * MIB)
-/* A client is disconnected if more than this many frames are queued for it unread. */
+/* Disconnect a client that lets more than this many outgoing frames queue up by not reading. */
 #define QUEUED_MAX	(8 * STREAMS_MAX)
 
 static struct call *call_of(nghttp2_session *s, s32 stream_id)

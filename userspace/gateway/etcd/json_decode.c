@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Converts a JSON request to a protocol buffer, so that both kinds of request take the same path
- * afterwards. It follows the JSON mapping of proto3 and ignores unknown fields.
+ * Converts a JSON request to a protocol buffer, so that JSON and gRPC requests are handled by the
+ * same code. It follows the JSON mapping of proto3 and ignores unknown fields.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -151,7 +151,7 @@ static bool decode_field(struct buf *wire, const ProtobufCFieldDescriptor *f, st
 	return true;
 }
 
-/* A field may be spelled as in api.proto, or in lower camel case. */
+/* Look up the field @name in @o, spelled either as in api.proto or in lower camel case. */
 static struct json_object *find_field(struct json_object *o, const char *name)
 {
 	char camel[32];

@@ -162,7 +162,7 @@ u32 kv_weigh(const void *request)
 					    weigh_ops(txn->failure, txn->n_failure)));
 }
 
-/* ---- replies: incomplete if an allocation has failed ----------------------------- */
+/* ---- replies: the caller must check scratch.failed before it uses one ------------ */
 
 static void *new_message(struct scratch *s, const ProtobufCMessageDescriptor *type)
 {
@@ -183,8 +183,8 @@ static Pb__Kv **to_kvs(const struct pbft_mvcc_response *res, struct scratch *s)
 static void *to_reply(const struct pbft_mvcc_response *res, struct scratch *s);
 
 /*
- * Inside a transaction, a reply's header has only the revision, and that of a nested transaction is
- * empty.
+ * Build the reply to one operation of a transaction. Its header holds only the revision, or nothing
+ * if the operation is a nested transaction.
  */
 static void to_op(Pb__OpReply *op, const struct pbft_mvcc_response *res, struct scratch *s)
 {

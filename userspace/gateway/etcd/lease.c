@@ -6,7 +6,7 @@
 
 #include "gateway.h"
 
-/* The renewal of a lease that does not exist is answered with a TTL of 0. */
+/* Reply to a grant or renewal. If the lease to renew does not exist, the reply has a TTL of 0. */
 static void reply_ttl(struct call *call, const struct pbft_mvcc_response *res)
 {
 	Pb__LeaseReply m = PB__LEASE_REPLY__INIT;

@@ -174,7 +174,9 @@ int main(int argc, char **argv)
 	if (ret >= 0)
 		return ret;
 #ifdef M_MMAP_THRESHOLD
-	/* With a fixed threshold, glibc returns the memory of large messages to the system. */
+	/*
+	 * Fix the mmap threshold, so that glibc returns the memory of large messages to the system.
+	 */
 	mallopt(M_MMAP_THRESHOLD, MIB / 4);
 #endif
 	gateway_init(g);

@@ -16,7 +16,7 @@ static bool get_varint(const u8 **p, const u8 *end, u64 *v)
 	return false;
 }
 
-/* Read a field up to its payload, and set *@len to the payload's length. */
+/* Parse a protobuf field's tag and length, leaving *@p at its payload of *@len bytes. */
 static bool get_field(const u8 **p, const u8 *end, u64 *tag, u64 *len)
 {
 	u64 ignored;
@@ -61,7 +61,7 @@ static int check(const ProtobufCMessageDescriptor *type, const u8 *p, const u8 *
 			if (err)
 				return err;
 		}
-		/* protobuf-c would read a field of any wire type as a bool. */
+		/* Check a bool's wire type here, because protobuf-c would accept any. */
 		if (f && f->type == PROTOBUF_C_TYPE_BOOL &&
 		    (tag & 7) != PROTOBUF_C_WIRE_TYPE_VARINT)
 			return -EBADMSG;
@@ -82,7 +82,7 @@ int message_unpack(ProtobufCMessage **m, const ProtobufCMessageDescriptor *type,
 	return *m ? 0 : -EBADMSG;
 }
 
-/* Each allocation begins with a pointer to the previous one. */
+/* Each allocation begins with a pointer to the previous one, so that scratch_free() finds all. */
 void *scratch_alloc(struct scratch *s, size_t count, size_t size)
 {
 	void **block = calloc(1, sizeof(u64) + count * size);

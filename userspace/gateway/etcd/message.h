@@ -11,19 +11,20 @@
 #include "gateway/common/buf.h"
 
 /*
- * The decoders recurse, and allocate much more for a field than it takes on the wire. These limits
- * admit every transaction that the store accepts.
+ * Limits on a request's nesting and number of fields, needed because the decoders recurse and
+ * allocate much more for a field than it takes on the wire. They admit every transaction that the
+ * store accepts.
  */
 #define MESSAGE_DEPTH_MAX	(2 * PBFT_MVCC_DEPTH_MAX + 2)
 #define MESSAGE_FIELDS_MAX	(16 * PBFT_MVCC_ENTRIES_MAX)
 
 /* ---- message.c ------------------------------------------------------------------- */
 
-/* Return 0, -E2BIG beyond the limits above, or -EBADMSG. */
+/* Decode a protocol buffer. Return 0, -E2BIG if it exceeds the limits above, or -EBADMSG. */
 int message_unpack(ProtobufCMessage **m, const ProtobufCMessageDescriptor *type, const u8 *data,
 		   size_t len);
 
-/* Memory that is freed all at once. */
+/* An arena for temporary allocations, which scratch_free() frees all at once. */
 struct scratch {
 	void *last;
 	bool failed;
@@ -35,7 +36,7 @@ void *scratch_alloc(struct scratch *s, size_t count, size_t size);
 void *scratch_messages(struct scratch *s, const ProtobufCMessageDescriptor *type, size_t count);
 void scratch_free(struct scratch *s);
 
-/* @out refers to the key and the value of @kv. */
+/* Fill @out from @kv. The key and the value are not copied, so @kv must outlive @out. */
 void message_set_kv(Pb__Kv *out, const struct pbft_mvcc_kv *kv);
 
 static inline struct pbft_slice slice_of(ProtobufCBinaryData b)
@@ -50,7 +51,7 @@ static inline ProtobufCBinaryData bytes_of(struct pbft_slice s)
 
 /* ---- json_decode.c, json_encode.c ------------------------------------------------ */
 
-/* The state of the search for the end of a JSON object. It starts as all zeroes. */
+/* The state of json_scan(), which finds the end of a JSON object. Initialize it to zero. */
 struct json_scan {
 	size_t at;
 	u32 depth, values;
@@ -58,14 +59,17 @@ struct json_scan {
 };
 
 /*
- * Continue the search in @data, which may have grown since the last call. Return the length of the
- * first object, 0 if it is incomplete, -E2BIG or -EBADMSG.
+ * Search @data, which may have grown since the last call, for the end of its first JSON object.
+ * Return that object's length, 0 if it is incomplete, -E2BIG or -EBADMSG.
  */
 ssize_t json_scan(struct json_scan *s, const u8 *data, size_t len);
 
 #define JSON_ERROR_MAX	160
 
-/* Convert an object that json_scan() has found to a protocol buffer, or describe the error. */
+/*
+ * Convert a JSON object that json_scan() has found to a protocol buffer in @wire. On failure,
+ * return false with a message in @err.
+ */
 bool json_decode(struct buf *wire, const ProtobufCMessageDescriptor *type, const u8 *data,
 		 size_t len, char err[JSON_ERROR_MAX]);
 void json_encode(struct buf *out, const ProtobufCMessage *m);

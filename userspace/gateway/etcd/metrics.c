@@ -2,7 +2,8 @@
 /* The page /metrics, in the text format of Prometheus. */
 #include "gateway.h"
 
-#define FIRST_BUCKET	(NSEC_PER_MSEC / 2)	/* each further bucket doubles the bound */
+/* Upper bound of the first latency bucket. Each further bucket doubles it. */
+#define FIRST_BUCKET	(NSEC_PER_MSEC / 2)
 
 static const char *const code_names[GRPC_CODES] = {
 	[GRPC_OK] = "OK",

@@ -44,13 +44,16 @@ static void probed(void *arg, int err, struct pbft_mvcc_response *res)
 	pbft_mvcc_response_free(res);
 }
 
-/* Another gateway may have compacted further already, so an error needs no report. */
+/* Ignore the result of an automatic compaction, because another gateway may have done it first. */
 static void compacted(void *arg, int err, struct pbft_mvcc_response *res)
 {
 	pbft_mvcc_response_free(res);
 }
 
-/* Compact to the revision that was current SAMPLES intervals ago. */
+/*
+ * Automatic compaction: sample the revision SAMPLES times per retention period, and compact to the
+ * oldest sample.
+ */
 static void compact(struct gateway *g, u64 now)
 {
 	s64 *oldest = &g->samples[g->n_samples % SAMPLES];

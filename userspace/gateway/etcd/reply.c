@@ -7,11 +7,14 @@
 
 #include "gateway.h"
 
-/* Clients only compare the cluster's id and term with earlier ones, so both are constant. */
+/*
+ * Response headers carry a constant cluster id and Raft term, because etcd's clients only compare
+ * them with earlier values.
+ */
 #define CLUSTER_ID	0x6b70626674ull		/* "kpbft" */
 #define HEALTH_TIMEOUT	(5 * NSEC_PER_SEC)
 
-/* Clients recognise an error by its code and its exact text. */
+/* etcd's errors. The codes and texts must be exact, because clients recognise errors by them. */
 static const struct {
 	int err;
 	enum grpc_code code;
@@ -231,13 +234,16 @@ static void answer(const struct submitted *s, int err, const struct pbft_mvcc_re
 		.revision = call->conn->g->revision, .lease = s->lease, .ttl = -1,
 	};
 
-	/* One stream renews many leases, so a lease that has ended must not end the stream. */
+	/*
+	 * Answer the renewal of an expired lease normally, because an error would end the stream,
+	 * which renews other leases too.
+	 */
 	if (err == PBFT_MVCC_LEASE_NOT_FOUND && s->type == PBFT_MVCC_RENEW)
 		call->reply(call, &expired);
 	else if (err && call->method->service)
 		call_fail(call, err);
 	else if (!call->finished)
-		/* A plain HTTP page, such as /health, formats its own errors. */
+		/* @res is NULL after an error only for a page like /health, which reports it. */
 		call->reply(call, res);
 }
 

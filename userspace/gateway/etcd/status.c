@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The methods and pages that describe the cluster. The gateway presents itself as the only member
- * and as the leader, because clients connect to the members that are listed.
+ * The methods and HTTP pages that describe the cluster. The gateway presents itself as the only
+ * member and as the leader, because etcd's clients would try to connect to any other listed member.
  */
 #include <netdb.h>
 #include <stdio.h>
@@ -30,7 +30,7 @@ void status_status(struct call *call, const void *request)
 	call_submit(call, &read_status, reply_status);
 }
 
-/* The address at which this client has reached the gateway. */
+/* Format the URL at which the client of connection @c has reached the gateway. */
 static void local_url(const struct conn *c, char *url, size_t size)
 {
 	union {

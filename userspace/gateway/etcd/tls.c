@@ -18,7 +18,7 @@ static int select_protocol(SSL *ssl, const u8 **out, u8 *out_len, const u8 *offe
 	return SSL_TLSEXT_ERR_NOACK;
 }
 
-/* Without this callback, OpenSSL would ask for the passphrase on the terminal. */
+/* Fail on an encrypted key, for which OpenSSL would otherwise prompt on the terminal. */
 static int no_passphrase(char *buf, int size, int writing, void *arg)
 {
 	return -1;

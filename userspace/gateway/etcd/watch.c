@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The service Watch. Each watcher of a stream is a watch of libpbft.
+ * etcd's gRPC service Watch. Each watcher in a client's stream is backed by one watch of libpbft.
  *
  * Clients resume after the revision of a progress notification, and Kubernetes relies on that
  * revision to serve lists from its cache. So a notification names a revision only if the stream's
@@ -13,18 +13,22 @@
 
 #define CONN_WATCHERS_MAX	16384
 #define WATCHERS_MAX		(4 * CONN_WATCHERS_MAX)
-/* Above this many unread bytes, a stream's watches are paused. */
+/* Pause a stream's watches while its client has this many bytes left to read. */
 #define UNREAD_MAX		MIB
-/* Upper bound on the bytes that the encoding adds to an event. */
+/* Upper bound on the bytes that an encoded event takes beside its keys and values. */
 #define EVENT_OVERHEAD		128
-#define NO_WATCH		(-1)	/* the id in replies that concern the whole stream */
+#define NO_WATCH		(-1)	/* watch id of replies that concern the whole stream */
 
 struct watch_stream {
 	struct call *call;
 	struct list_head node, watchers;
 	s64 next_id, highest_id;
-	s64 sent;		/* the latest revision of an event or a notification */
-	s64 progress;		/* a progress request waits for this revision; 0: none */
+	s64 sent;		/* highest revision sent in an event or a progress notification */
+	/*
+	 * Revision that all watchers must reach before the client's progress request is answered,
+	 * or 0.
+	 */
+	s64 progress;
 	bool creating, paused, progress_due;
 	u64 notified_at;
 };
@@ -34,7 +38,11 @@ struct watcher {
 	struct list_head node;
 	struct pbft_mvcc_watch *watch;
 	s64 id, start;
-	s64 notify;		/* a periodic notification waits for this revision; 0: none */
+	/*
+	 * Revision that the watch must reach before its periodic progress notification is sent, or
+	 * 0.
+	 */
+	s64 notify;
 	bool created, no_put, no_delete, fragment, wants_progress, had_events;
 };
 
@@ -69,7 +77,10 @@ static struct watcher *find(struct watch_stream *s, s64 id)
 
 /* ---- back-pressure --------------------------------------------------------------- */
 
-/* A paused watch buffers nothing. It later reads what it has missed from the cluster's history. */
+/*
+ * Pause or resume the stream's watches. A paused watch buffers nothing, and later reads the events
+ * that it has missed from the cluster's history.
+ */
 static void set_paused(struct watch_stream *s, bool paused)
 {
 	struct watcher *w;
@@ -100,7 +111,10 @@ static bool is_selected(const struct watcher *w, const struct pbft_mvcc_event *e
 	return e->kv.version ? !w->no_put : !w->no_delete;
 }
 
-/* A large update is split for a watcher that accepts fragments, and its client joins them. */
+/*
+ * Send the events of @u that pass the watcher's filters. If the watcher accepts fragments, split a
+ * large update into several messages, which the client joins.
+ */
 static void send_events(struct watcher *w, const struct pbft_mvcc_update *u, Pb__Event **events,
 			Pb__Kv *kvs)
 {
@@ -218,7 +232,10 @@ static void send_progress(struct watch_stream *s, s64 id, s64 revision)
 	s->sent = max(s->sent, revision);
 }
 
-/* As in etcd, a progress request is dropped while any watcher starts at a future revision. */
+/*
+ * Answer the client's progress request once all watchers of the stream have reached its revision.
+ * As in etcd, drop the request if any watcher starts at a future revision.
+ */
 static void answer_progress_request(struct watch_stream *s)
 {
 	const s64 revision = max(s->progress, s->sent);
@@ -288,8 +305,8 @@ void watch_tick(struct gateway *g, u64 now)
 }
 
 /*
- * A progress request reads the revision from the cluster, because the client may have seen a newer
- * one through another gateway.
+ * Continue a client's progress request with the cluster's current revision. The gateway's cached
+ * revision would not do, because the client may have seen a newer one through another gateway.
  */
 static void progress_read(struct call *call, const struct pbft_mvcc_response *res)
 {

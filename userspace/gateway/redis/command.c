@@ -28,7 +28,7 @@ bool command_is(struct conn *c, uint32_t i, const char *word)
 
 struct command {
 	const char *name;
-	int arity;		/* including the name; negative: a minimum */
+	int arity;		/* number of arguments with the name; -N means at least N */
 	void (*run)(struct conn *c);
 	enum within_multi {
 		REFUSED,
@@ -107,8 +107,8 @@ static bool arity_ok(const struct conn *c, int arity)
 }
 
 /*
- * Return true if an error may be sent now, because no earlier reply is pending. The error also
- * aborts the open transaction.
+ * Return true if an error reply may be sent now, because no earlier command awaits its reply. In
+ * that case also mark an open MULTI as failed.
  */
 static bool may_refuse(struct conn *c)
 {
@@ -148,8 +148,8 @@ static bool too_large(struct conn *c)
 }
 
 /*
- * Detect cross-protocol requests: a web page can make a browser send lines here, but only with
- * an HTTP header.
+ * Does the command look like part of an HTTP request? A malicious web page can make a browser send
+ * commands to this port, but only after an HTTP header.
  */
 static bool is_browser(struct conn *c)
 {

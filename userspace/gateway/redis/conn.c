@@ -12,9 +12,9 @@
 #include "lib/util/escape.h"
 #include "gateway.h"
 
-#define READ_BUDGET		16		/* reads of one connection per iteration */
-#define OUT_MAX		(256 * 1024)	/* unread reply bytes before commands are paused */
-#define BACKLOG_MIB	512		/* limit on the commands that are buffered while paused */
+#define READ_BUDGET		16		/* most reads per connection and loop pass */
+#define OUT_MAX		(256 * 1024)	/* pause commands at this many unsent reply bytes */
+#define BACKLOG_MIB	512		/* most MiB of commands to buffer while paused */
 
 /* ---- replies --------------------------------------------------------------------- */
 
@@ -102,7 +102,7 @@ void conn_accept(struct gateway *f, int listener)
 			continue;
 		}
 		if (send(fd, full, sizeof(full) - 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
-			errno = 0;	/* the client sees the close anyway */
+			errno = 0;	/* ignore the error: the client sees the close anyway */
 		close(fd);
 	}
 }
@@ -247,7 +247,7 @@ static size_t read_backlog(struct conn *c, void *to, size_t space)
 	return n;
 }
 
-/* Return true if input was added to c->in. */
+/* Read more input into c->in, from the backlog or the socket. Return true if there was any. */
 static bool read_in(struct conn *c)
 {
 	const size_t space = sizeof(c->in) - c->in_len;

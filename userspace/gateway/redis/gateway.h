@@ -2,8 +2,8 @@
 /*
  * pbft-redis multiplexes the connections of Redis clients over one client of the cluster.
  *
- * A connection has one outstanding operation. The commands that arrive meanwhile are batched
- * into its next operation, so its commands are executed and answered in order.
+ * A connection has at most one operation (a PBFT request) outstanding. The commands that arrive
+ * meanwhile are batched into its next operation, so they are executed and answered in order.
  */
 #ifndef PBFT_GATEWAY_REDIS_GATEWAY_H
 #define PBFT_GATEWAY_REDIS_GATEWAY_H
@@ -23,7 +23,7 @@ struct gateway;
 /* The replicas' result for a connection's operation. */
 struct answer {
 	uint32_t done;		/* number of commands executed */
-	const uint8_t *data;	/* their replies */
+	const uint8_t *data;	/* the RESP replies to those commands */
 	uint32_t len;
 };
 
@@ -32,41 +32,41 @@ typedef void (*answer_fn)(struct conn *c, const struct answer *a);
 struct conn {
 	struct gateway *gateway;
 	struct conn *next, *prev;
-	struct conn *waiting;	/* next in the queue for a slot in the window */
+	struct conn *waiting;	/* next connection that waits for room in the request window */
 	int fd;			/* -1: closed */
 	uint64_t id;
 	char name[64];
 	int proto;		/* RESP version: 2 or 3 */
-	bool readable, ended;	/* input may be available; input has ended */
-	bool quit;		/* close it when the output is written */
-	uint32_t turns;		/* reads left in this iteration */
-	bool again;		/* continue it in the next iteration */
+	bool readable, ended;	/* the socket may have input; the client has sent EOF */
+	bool quit;		/* close the connection once @out is written */
+	uint32_t turns;		/* reads left in this pass of the event loop */
+	bool again;		/* out of reads: run the connection again in the next pass */
 
 	uint8_t in[RESP_LINE_MAX];
 	size_t in_len;
-	struct buf backlog;	/* input that was received while the client did not read */
-	size_t backlog_at;	/* how much of it has been moved to @in */
+	struct buf backlog;	/* commands held back because the client is not reading */
+	size_t backlog_at;	/* bytes of @backlog already moved to @in */
 	bool overflow;		/* the backlog was too large, and has been discarded */
 	struct resp resp;
-	bool have;		/* a complete command waits for dispatch */
+	bool have;		/* @resp holds a complete command that is not dispatched yet */
 	struct buf out;
 
 	/* The operation being built: commands for the replicas, and the handler of their result. */
 	struct buf op;
-	uint32_t n;		/* commands in it */
+	uint32_t n;		/* number of commands in @op */
 	bool writes, atomic;
-	bool busy;		/* the operation is outstanding, or waits for a slot */
+	bool busy;		/* @op is outstanding, or waits for room in the request window */
 	uint64_t since;
 	answer_fn answer;
 
-	/* MULTI and WATCH (multi.c) */
-	bool multi, broken;	/* broken: a command could not be queued */
+	/* The state of MULTI and WATCH (multi.c). */
+	bool multi, broken;	/* @broken: a command could not be queued, so EXEC fails */
 	struct buf queue;
 	uint32_t queued;
 	struct buf marks;
 	bool changed;		/* a watched key has changed */
 
-	/* Keys collected over several operations (scan.c) */
+	/* The state of a KEYS command, which collects its keys over several operations (scan.c). */
 	struct buf found;
 	uint32_t count;
 	uint8_t pattern[256];
@@ -75,15 +75,15 @@ struct conn {
 
 struct gateway {
 	struct pbft_client *client;
-	uint64_t timeout;	/* ns, for an operation */
+	uint64_t timeout;	/* time limit for one operation, in ns */
 	int epoll;
 	uint64_t next_id;
 	uint32_t conns, conns_max;
 	struct conn *first;
 	struct conn *waiting, **waiting_end;
-	struct cursors *cursors;	/* scan.c */
-	bool sweep;		/* conn_sweep() has something to do */
-	const char *failed;	/* a fatal error, or NULL */
+	struct cursors *cursors;	/* SCAN cursors given to clients (scan.c) */
+	bool sweep;		/* a connection is closed or must run again: call conn_sweep() */
+	const char *failed;	/* message of a fatal error, or NULL */
 };
 
 /* ---- conn.c ---------------------------------------------------------------------- */
@@ -105,9 +105,12 @@ void reply_nil(struct conn *c);
 
 /* ---- op.c ------------------------------------------------------------------------ */
 
-/* Add a command in the format of resp.h. Return false if it does not fit in this operation. */
+/*
+ * Append a command, encoded as in struct resp, to the connection's next operation. Return false if
+ * it does not fit.
+ */
 bool op_add(struct conn *c, const struct buf *command, bool writes);
-/* Like op_add(), from a NULL-terminated list of tokens, for the gateway's own commands. */
+/* One argument of a command that the gateway builds itself and passes to op_add_tokens(). */
 struct token {
 	const void *s;
 	uint32_t len;
@@ -115,11 +118,14 @@ struct token {
 
 void op_add_tokens(struct conn *c, const struct token *tokens, uint32_t count, bool writes);
 void op_send(struct conn *c, answer_fn answer);
-/* Submit the operations that wait for a slot, and fail those that have waited too long. */
+/*
+ * Submit the operations that wait for room in the cluster client's request window, and fail those
+ * that have waited too long.
+ */
 void op_send_waiting(struct gateway *f);
-/* The time in ns, on the clock of libpbft's deadlines. */
+/* Return CLOCK_MONOTONIC in ns, the clock that libpbft uses for deadlines. */
 uint64_t op_now(void);
-/* Handle the result of commands that were forwarded unchanged. */
+/* The answer_fn for commands that were forwarded unchanged: pass their replies to the client. */
 void op_answered(struct conn *c, const struct answer *a);
 
 /* ---- command.c ------------------------------------------------------------------- */

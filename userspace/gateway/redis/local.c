@@ -85,7 +85,7 @@ static bool set_name(struct conn *c, uint32_t i)
 	return true;
 }
 
-/* Return false after replying with an error. */
+/* Parse the options of HELLO. If one is refused, reply with an error and return false. */
 static bool hello_options(struct conn *c)
 {
 	uint32_t i;
@@ -215,7 +215,7 @@ void local_command(struct conn *c)
 	} else if (command_is(c, 1, "info")) {
 		command_info(c);
 	} else if (command_is(c, 1, "docs")) {
-		reply_map(c, 0);	/* redis-cli then uses its built-in command list */
+		reply_map(c, 0);	/* empty, so that redis-cli uses its built-in help */
 	} else {
 		reply_error(c, "ERR COMMAND supports only COUNT, INFO and DOCS");
 	}

@@ -66,7 +66,7 @@ int main(int argc, char **argv)
 		f.conns_max = rt.conns_max;
 		ret = loop(&f, &rt);
 	}
-	runtime_close(&rt);	/* fails the connections' outstanding operations */
+	runtime_close(&rt);	/* first, because it fails operations that refer to connections */
 	conn_close_all(&f);
 	free(f.cursors);
 	return ret;

@@ -95,8 +95,8 @@ void multi_exec(struct conn *c)
 /* ---- WATCH ----------------------------------------------------------------------- */
 
 /*
- * Parse the next mark from the reply to WATCH, where it is a RESP bulk string. A mark is a checksum
- * by which the replicas detect at EXEC that a watched key has changed.
+ * Parse the next checksum (mark) from the replicas' reply to WATCH, where it is a RESP bulk string.
+ * By these checksums the replicas detect at EXEC that a watched key has changed.
  */
 static bool next_mark(const uint8_t **p, const uint8_t *end, const uint8_t **mark)
 {
@@ -122,9 +122,9 @@ static void watched(struct conn *c, const struct answer *a)
 		buf_add(&c->out, a->data, a->len);
 		return;
 	}
-	/* The WATCH command is still in c->op, after the header. */
+	/* Take the key names from the WATCH command that is still in c->op: skip the header. */
 	at = 2 + 4 + c->marks.len;
-	at += 4 + 4 + 5;	/* number of arguments, "watch" */
+	at += 4 + 4 + 5;	/* skip the argument count and the string "watch" */
 	for (p = p ? p + 1 : end; next_mark(&p, end, &mark); ) {
 		if (!resp_arg(&c->op, &at, &key, &len))
 			break;

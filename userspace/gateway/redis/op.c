@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Builds and submits operations. lib/ops/redis_commands.h defines their format. */
+/*
+ * Packs Redis commands into operations for the cluster, and submits them. lib/ops/redis_commands.h
+ * defines the format.
+ */
 #include <errno.h>
 #include <pbft/kv.h>
 #include <stdio.h>
@@ -65,7 +68,7 @@ void op_add_tokens(struct conn *c, const struct token *tokens, uint32_t count, b
 
 /* ---- answers --------------------------------------------------------------------- */
 
-/* Send one error for each command, whether or not it was executed. */
+/* Reply with the error @why to each client command in the connection's failed operation. */
 static void failed(struct conn *c, const char *why)
 {
 	uint32_t n = c->n;
@@ -102,7 +105,7 @@ void op_answered(struct conn *c, const struct answer *a)
 {
 	buf_add(&c->out, a->data, a->len);
 	if (a->done < c->n && a->done && drop_commands(c, a->done))
-		/* Send the remaining commands again, because the replicas stopped before them. */
+		/* The replicas stopped at a limit, so send the remaining commands again. */
 		op_send(c, op_answered);
 	else
 		c->n = 0;
@@ -113,7 +116,10 @@ static void not_redis(struct conn *c)
 	failed(c, "ERR the cluster's answer is not from the service redis: does it run another service?");
 }
 
-/* The whole operation was refused, because it was atomic or malformed. */
+/*
+ * Report that the replicas refused the whole operation, because it was malformed or was a
+ * transaction that exceeded a limit.
+ */
 static void refused(struct conn *c, const char *why, int len)
 {
 	char text[256];
@@ -223,8 +229,8 @@ void op_send(struct conn *c, answer_fn answer)
 }
 
 /*
- * An operation that has timed out keeps its slot until it is decided, and no callback reports when
- * that slot becomes free. The event loop therefore calls this function repeatedly.
+ * The event loop calls this on every pass, because an operation that has timed out occupies the
+ * request window until the cluster decides it, and no callback reports when that happens.
  */
 void op_send_waiting(struct gateway *f)
 {

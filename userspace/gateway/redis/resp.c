@@ -8,7 +8,7 @@
 #include "resp.h"
 
 #define ARGS_MAX	(1024 * 1024)
-#define BULK_MAX	(512 * 1024 * 1024)	/* the limit of Redis itself */
+#define BULK_MAX	(512 * 1024 * 1024)	/* longest argument that Redis accepts */
 
 static enum resp_state fail(struct resp *r, const char *error)
 {
@@ -165,8 +165,6 @@ static enum resp_state parse_bulk(struct resp *r, const uint8_t *data, size_t le
 	r->bulk_left = -1;
 	return --r->args_left ? RESP_MORE : complete(r);
 }
-
-/* ---- the interface --------------------------------------------------------------- */
 
 static enum resp_state parse_line(struct resp *r, const uint8_t *data, size_t len, size_t *used)
 {

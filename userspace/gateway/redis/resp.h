@@ -8,7 +8,8 @@
 
 #include "gateway/common/buf.h"
 
-#define RESP_COMMAND_MAX	(60 * 1024 - 16)	/* bytes, with 4 for each argument */
+/* Maximum size of a parsed command in bytes, counting a 4-byte length for each argument. */
+#define RESP_COMMAND_MAX	(60 * 1024 - 16)
 #define RESP_LINE_MAX		(16 * 1024)
 
 enum resp_state {
@@ -18,19 +19,20 @@ enum resp_state {
 };
 
 struct resp {
-	struct buf command;	/* le32 number of arguments, and these as strings */
+	struct buf command;	/* le32 argument count, then length-prefixed arguments */
 	uint32_t argc;
-	bool too_large;		/* the command was discarded */
+	bool too_large;		/* the command exceeded RESP_COMMAND_MAX and was discarded */
 	char error[48];		/* once set, no more commands are parsed */
 	/* Private to the parser. */
 	uint32_t args_left;
-	int64_t bulk_left;	/* including the line end; -1: not started */
+	/* Bytes left of the current argument and its CRLF; -1: none begun. */
+	int64_t bulk_left;
 };
 
 /*
- * Consume *@used bytes of @data. After RESP_MORE the caller passes the unconsumed bytes of an
- * incomplete line again, followed by new input. After RESP_COMMAND the next call starts a new
- * command.
+ * Parse @data, and set *@used to the number of bytes consumed. After RESP_MORE the caller passes
+ * the unconsumed bytes of an incomplete line again, followed by new input. After RESP_COMMAND the
+ * next call starts a new command.
  */
 enum resp_state resp_take(struct resp *r, const uint8_t *data, size_t len, size_t *used);
 void resp_free(struct resp *r);

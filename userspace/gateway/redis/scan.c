@@ -11,8 +11,8 @@
 
 #include "gateway.h"
 
-#define FOUND_MAX	(16 * 1024 * 1024)	/* bytes of the reply to one KEYS */
-#define CURSORS		1024			/* cursors that are remembered */
+#define FOUND_MAX	(16 * 1024 * 1024)	/* maximum size of the reply to KEYS */
+#define CURSORS		1024			/* how many recent SCAN cursors stay valid */
 
 struct cursor {
 	uint64_t number;
@@ -27,7 +27,10 @@ struct cursors {
 
 /* ---- cursors --------------------------------------------------------------------- */
 
-/* Cursor numbers differ from run to run, so that a stale cursor is not accepted. */
+/*
+ * Return the table of SCAN cursors, allocating it on first use. Cursor numbers start from the
+ * current time, so that a cursor from before a restart of the gateway is not accepted.
+ */
 static struct cursors *cursors_of(struct gateway *f)
 {
 	if (!f->cursors) {
@@ -38,7 +41,7 @@ static struct cursors *cursors_of(struct gateway *f)
 	return f->cursors;
 }
 
-/* Return the new cursor, or 0 if there is no memory for it. */
+/* Remember the key @name under a new cursor number. Return that number, or 0 if out of memory. */
 static uint64_t cursor_save(struct gateway *f, struct token name)
 {
 	struct cursors *all = cursors_of(f);
@@ -133,7 +136,9 @@ static void scanned(struct conn *c, const struct answer *a)
 		return;
 	}
 	cursor = last ? 0 : cursor_save(c->gateway, next);
-	/* Cursor 0 would tell the client that it has seen all keys. */
+	/*
+	 * Fail if no cursor could be saved, because 0 would tell the client that the scan is over.
+	 */
 	if (!last && !cursor) {
 		reply_error(c, "ERR out of memory");
 		return;
