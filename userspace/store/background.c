@@ -18,10 +18,10 @@
 #include "cache.h"
 
 #define STACK_BYTES	(512u << 10)
-#define CHANGES_KEPT	(4u << 20)	/* a larger buffer is freed after use */
+#define CHANGES_KEPT	(4u << 20)	/* free the buffer of changes after use if it is larger */
 
 struct pbft_background {
-	struct pbft_store writer;	/* the thread's copy */
+	struct pbft_store writer;	/* the commit thread's own copy of the store */
 	struct pbft_changes changes;	/* the new contents of the changed records */
 	u64 oldest;			/* oldest snapshot that the undo log must still cover */
 	pthread_t thread;
@@ -81,8 +81,8 @@ static void copy_to_writer(struct pbft_store *st, struct pbft_store *w)
 }
 
 /*
- * Copy the thread's results back. st->dirty is left alone, because execution may meanwhile have
- * marked the page of a damaged session as dirty.
+ * Copy the commit thread's results back to @st. Do not overwrite st->dirty, because the executing
+ * thread may meanwhile have marked the page of a damaged session as dirty.
  */
 static void copy_from_writer(struct pbft_store *st, const struct pbft_store *w)
 {

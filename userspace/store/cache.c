@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The cache is a hash table with chaining: see cache.h. */
+/* The write-back cache (cache.h), implemented as a hash table with chaining. */
 #include <errno.h>
 #include <unistd.h>
 #include "cache.h"
 
 #define BUCKETS_MIN	4096
-#define BYTES_KEPT	(2u << 20)	/* above this, a commit drops the unchanged records */
-#define BYTES_MAX	(32u << 20)	/* above this, records go to LMDB before the commit */
+#define BYTES_KEPT	(2u << 20)	/* a commit drops the clean records of a larger cache */
+#define BYTES_MAX	(32u << 20)	/* a larger cache is written to LMDB before the commit */
 
 static bool is_cached(enum pbft_table table)
 {
@@ -144,7 +144,7 @@ static void drop(struct pbft_wcache *c, bool all)
 	}
 }
 
-/* ---- execution ---------------------------------------------------------------------- */
+/* ---- access by operations ---------------------------------------------------------- */
 
 /* Log the record's present contents if a savepoint may have to restore them. */
 static int savepoint_log(struct pbft_store *st, enum pbft_table table, const MDB_val *key)
@@ -223,7 +223,7 @@ int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val 
 
 /* ---- committing --------------------------------------------------------------------- */
 
-/* Pass the changed records to @out, or to LMDB if it is NULL. */
+/* Append the changed records to @out, or write them to LMDB if @out is NULL. Mark them clean. */
 static int write_dirty(struct pbft_store *st, struct pbft_changes *out)
 {
 	struct pbft_wcache *c = &st->cache;

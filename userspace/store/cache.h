@@ -13,10 +13,10 @@
 
 struct pbft_cached {
 	struct pbft_cached *next;
-	struct pbft_cached *child[2];	/* in the treap of keys (scan.c) */
+	struct pbft_cached *child[2];	/* children in the treap that orders the keys for scans */
 	u32 hash;
 	u32 vlen, cap;		/* length of the value, and the bytes allocated for it */
-	u32 dirty;		/* position in the list of changed records, from 1; else 0 */
+	u32 dirty;		/* 1 + its index in pbft_wcache.dirty, or 0 if unchanged */
 	u16 klen;
 	u8 table;
 	bool absent;
@@ -28,31 +28,33 @@ static inline MDB_val pbft_cached_key(struct pbft_cached *e)
 	return (MDB_val){ e->klen, e->data + e->cap };
 }
 
-/* scan.c: insert the key @e into the treap, replacing @old unless that is NULL. */
+/* Insert @e into the treap that orders the cached keys, in place of @old unless that is NULL. */
 void pbft_wcache_order(struct pbft_wcache *c, struct pbft_cached *e, struct pbft_cached *old);
 
 /* ---- cache.c ---------------------------------------------------------------------- */
 
 int pbft_wcache_put(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
 		   const void *value, u32 vlen);
-/* Put a record of val->mv_size bytes, which the caller fills in at once. */
+/* Make room for a value of val->mv_size bytes, which the caller must then write to val->mv_data. */
 int pbft_wcache_reserve(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen,
 		       MDB_val *val);
-/* A missing record is not an error. */
+/* Delete a record. It is not an error if the record does not exist. */
 int pbft_wcache_del(struct pbft_store *st, enum pbft_table table, const void *key, u32 klen);
-/* For pbft_store_get(): return 0, -ENOENT if the record is deleted, or -EAGAIN if not cached. */
+/*
+ * Look up a record. Return 0, -ENOENT if it is cached as deleted, or -EAGAIN if it is not cached.
+ */
 int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val *key, MDB_val *val);
 /*
- * Empty the cache into LMDB if it is too large or slows scans down. Like any write, this
- * invalidates pointers to values.
+ * Move the cached records into LMDB if the cache is too large, or has so many deleted keys that it
+ * slows scans down. Like any write, this invalidates pointers to values.
  */
 int pbft_wcache_enforce_limit(struct pbft_store *st);
 
 /* Open the write transaction, and write the changed records to it. The records stay cached. */
 int pbft_wcache_drain(struct pbft_store *st);
 /*
- * Append the changed records to @out, for a background commit. They must stay cached until LMDB has
- * them.
+ * Append the changed records to @out for the background commit thread, and mark them clean. The
+ * caller must keep them in the cache until that thread has committed them.
  */
 int pbft_wcache_export(struct pbft_store *st, struct pbft_changes *out);
 /* If the cache is large, drop the records that have already been written to LMDB. */
@@ -64,9 +66,9 @@ void pbft_wcache_free(struct pbft_store *st);
 /* ---- write_back.c ----------------------------------------------------------------- */
 
 /*
- * Write a record to the open transaction, or delete it if @val is NULL. This also updates the
- * record's leaf in the page index, the homomorphic hash of its page and the undo log, and marks the
- * page dirty.
+ * Write a record to the open LMDB transaction, or delete it if @val is NULL. Also update what is
+ * derived from it: the undo log, and the index entry, homomorphic hash and dirty bit of the Merkle
+ * tree page that its key belongs to.
  */
 int pbft_write_back(struct pbft_store *st, enum pbft_table table, MDB_val *key, MDB_val *val);
 

@@ -45,7 +45,7 @@ static int check_values(struct pbft_store *st, u64 *count)
 		}
 		(*count)++;
 		if (st->summed)
-			continue;	/* check_pages() hashes the values */
+			continue;	/* in state format 2, check_pages() hashes the values */
 		leaf = l.mv_data;
 		pbft_value_digest(&vhash, v.mv_data, v.mv_size);
 		if (l.mv_size != sizeof(*leaf) ||
@@ -157,8 +157,8 @@ int pbft_store_verify(struct pbft_store *st)
 }
 
 /*
- * Verify the pages that have changed since the second-to-last checkpoint. Older data has been
- * flushed by several commits since.
+ * After a machine crash, verify the pages that have changed since the second-to-last checkpoint.
+ * Older data is assumed to be intact, because several commits have flushed it since.
  */
 static int verify_recent(struct pbft_store *st)
 {
@@ -239,7 +239,10 @@ struct child_report {
 	char err[PBFT_ERR_MAX + 160];
 };
 
-/* The child closes the parent's descriptors and is killed when the parent exits. */
+/*
+ * Run in the child: verify the database and write the result to @fd. Close the parent's other
+ * descriptors first, and die if the parent exits.
+ */
 static void child(const struct pbft_store_opts *opts, int fd, pid_t parent)
 {
 	struct child_report w = { 0 };
@@ -349,7 +352,7 @@ int pbft_store_precheck(const struct pbft_store_opts *opts, char *err,
 		snprintf(err, errlen, "cannot make a pipe: %s", strerror(-rc));
 		return rc;
 	}
-	/* If an ignored SIGCHLD was inherited, waitpid() could not get the child's status. */
+	/* Reset SIGCHLD, because waitpid() cannot get a child's status if SIGCHLD is ignored. */
 	sigaction(SIGCHLD, &wait, &before);
 	rc = run(opts, fds, err, errlen);
 	sigaction(SIGCHLD, &before, NULL);

@@ -32,7 +32,9 @@ static void mark_damaged(struct pbft_store *st, u32 page, struct pbft_tree_node 
 	node->summed = st->summed && pbft_tree_page_space(page) == PBFT_SPACE_KV;
 }
 
-/* Rehash the dirty pages under the level 2 node @mid. *@changed is set if there were any. */
+/*
+ * Rehash the dirty pages under node @mid on level 2 of the Merkle tree. Set *@changed if any were.
+ */
 static int update_pages(struct pbft_store *st, struct pbft_tree *tree, u32 mid, bool *changed)
 {
 	int err;
@@ -96,7 +98,7 @@ static int prepare_mid(struct pbft_store *st, u32 mid)
 	return pbft_store_write_tree(st, mid);
 }
 
-/* Session pages are not hashed in advance, because their clients would change them again. */
+/* Only pages of keys are hashed ahead of a checkpoint, because sessions would change again. */
 int pbft_store_prehash(struct pbft_store *st)
 {
 	/* If no write transaction is open, leave the hashing to the background thread. */

@@ -82,7 +82,7 @@ int pbft_store_prealloc_lock(struct pbft_store *st)
 	return rc ? refuse(st, rc) : 0;
 }
 
-/* A new directory entry is durable only after the directory is synced. */
+/* Sync the directory @name, relative to the database's, so that its new entries are durable. */
 static int sync_dir(struct pbft_store *st, const char *name)
 {
 	char path[4096];
@@ -91,7 +91,7 @@ static int sync_dir(struct pbft_store *st, const char *name)
 	if (snprintf(path, sizeof(path), "%s%s", st->opts.dir, name) >= (int)sizeof(path))
 		return refuse(st, ENAMETOOLONG);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	/* An unreadable directory cannot be synced, which is not treated as an error. */
+	/* Skip a directory that we may not read, because it cannot be opened for fsync(). */
 	if (fd < 0)
 		return errno == EACCES ? 0 : refuse(st, errno);
 	rc = fsync(fd) && errno != EINVAL && errno != EROFS ? errno : 0;

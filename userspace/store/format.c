@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What the cluster version changes in a database: see format.h. */
+/* Updates the database's format when the cluster version rises: see format.h. */
 #include <errno.h>
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
@@ -8,7 +8,10 @@
 #include "state_record.h"
 #include "sums.h"
 
-/* An earlier release would execute packed operations wrongly, so it must refuse the database. */
+/*
+ * At cluster version 1, make earlier releases refuse the database, because they would wrongly
+ * execute requests that carry several operations.
+ */
 static int mark_versioned(struct pbft_store *st)
 {
 	const int ret = pbft_store_mark_versioned(st);
@@ -21,7 +24,7 @@ static int mark_versioned(struct pbft_store *st)
 
 int pbft_format_update(struct pbft_store *st)
 {
-	u64 record[PBFT_STATE_NUMBERS_MAX] = { 0 };	/* the first number is the active version */
+	u64 record[PBFT_STATE_NUMBERS_MAX] = { 0 };	/* record[0] is the cluster version */
 	const int err = st->summed ? 0 :
 			pbft_state_get_numbers(st, PBFT_SESSION_CLUSTER_VERSION, 0, sizeof(u64),
 					       record, ARRAY_SIZE(record));

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The migration from state format 1 to 2. It takes place when the log raises the cluster version
- * (apply/cluster_version.h) to 2. Every digest that is computed from then on has format 2, so the
- * format of a checkpoint does not depend on when a replica commits. No record is rewritten.
+ * The migration from state format 1 to 2, which changes how the state digest is computed. It takes
+ * place at the batch that raises the cluster version (apply/cluster_version.h) to 2. Every later
+ * digest has format 2, so the format of a checkpoint does not depend on when a replica commits. No
+ * record is rewritten.
  *
- * The functions return -errno with st->err if they fail.
+ * On failure, the functions return -errno with a message in st->err.
  */
 #ifndef PBFT_STORE_FORMAT_H
 #define PBFT_STORE_FORMAT_H
@@ -14,8 +15,8 @@
 #define PBFT_VERSION_SUMMED	2	/* the cluster version from which the state has format 2 */
 
 /*
- * Switch to format 2 in the open transaction if the cluster version requires it. No batch may be
- * tentative.
+ * Switch to state format 2 in the open transaction if the cluster version requires it. The state
+ * must not include a tentatively executed batch.
  */
 int pbft_format_update(struct pbft_store *st);
 /*

@@ -5,33 +5,35 @@
 
 #include "store.h"
 
-/* An installation in progress. */
+/* The progress of replacing the local state with @target, which was fetched from peers. */
 struct pbft_install {
 	struct pbft_store *st;
 	const struct pbft_tree *target;
 	DECLARE_BITMAP(pages, PBFT_TREE_PAGES);	/* the pages to replace */
-	/* A read-only view of the old state and of the staged pages. */
+	/* A read-only view of the old state and of the fetched pages that wait to be installed. */
 	struct pbft_view before;
-	u64 old_bytes;		/* size of the old state's B-tree leaves */
-	u64 records, bytes;	/* changed in the open transaction */
+	u64 old_bytes;		/* bytes of LMDB leaf pages that the old state occupies */
+	u64 records, bytes;	/* how much the open transaction has written */
 	bool was_summed;	/* the old state has format 2 */
 	bool partial;		/* a part is committed, so the old state is gone */
 };
 
-/* stage.c: as pbft_store_staged(). If @txn is read-only, *@data is valid until it ends. */
+/* As pbft_store_staged(), but in @txn. If @txn is read-only, *@data is valid until it ends. */
 int pbft_store_staged_in(struct pbft_store *st, MDB_txn *txn, u32 page, const u8 **data);
 
-/* merge.c: replace the pages of the key-value space. */
+/* Replace the pages of keys that are set in in->pages with the fetched ones (merge.c). */
 int pbft_install_merge(struct pbft_install *in);
 
-/* partial.c. These return 0, or -errno with st->err. */
-/* Add @records and @bytes to the open transaction's size, and commit it if it has become large. */
+/*
+ * Count @records and @bytes as written, and commit the open transaction if it has become large.
+ * Return 0, or -errno with a message in st->err.
+ */
 int pbft_install_changed(struct pbft_install *in, u64 records, u64 bytes);
-/* Delete the record that marks the state as partly installed, in the last transaction. */
+/* Call in the last transaction, to delete the record that marks the state as partly installed. */
 int pbft_install_complete(struct pbft_install *in);
 /* Return -ENODATA if the open transaction sees a partly installed state. */
 int pbft_store_check_complete(struct pbft_store *st);
-/* At startup, empty a partly installed state. Return 1 if there was one, 0 or -errno. */
+/* At startup, erase a state whose installation was interrupted. Return 1 if so, 0 or -errno. */
 int pbft_store_discard_partial(struct pbft_store *st);
 int pbft_store_empty_tables(struct pbft_store *st);
 

@@ -5,9 +5,9 @@
 
 #include "service_ops.h"
 
-/* Files in the directory. */
+/* Names of files in the database directory. */
 #define PBFT_STORE_LOCK		"pbftd.lock"
-#define PBFT_CHECKPOINTS_FILE	"checkpoints"	/* see snapshot/attest.h */
+#define PBFT_CHECKPOINTS_FILE	"checkpoints"	/* ids of recent checkpoints (snapshot/attest.h) */
 
 /* Value of pbft_store_opts.self: the database belongs to the first replica that opens it. */
 #define PBFT_SELF_ANY		0xffffffffu
@@ -15,25 +15,29 @@
 /* Does a daemon hold the lock of the database in @dir? */
 bool pbft_store_in_use(const char *dir);
 
-/* These need a transaction, and return 0 or -errno with st->err. */
+/*
+ * Read the cluster id and epoch, or the service's name, that the database belongs to. Both need an
+ * open transaction, and return 0, or -errno with a message in st->err.
+ */
 int pbft_store_identity(struct pbft_store *st, u64 *cluster, u32 *epoch);
 int pbft_store_stored_name(struct pbft_store *st, char name[PBFT_SERVICE_NAME_MAX + 1]);
 
 /*
- * Iterate, in the order of their keys, over the records of @table that have changed since the
- * snapshot @v, and return each with its value in that snapshot. *@at is 0 at first.
+ * Return the next record of @table, in key order, that has changed since the snapshot @v, with its
+ * value in that snapshot, or NULL at the end. Set the iterator *@at to 0 before the first call.
  */
 const struct pbft_undo_rec *pbft_view_next_change(const struct pbft_view *v, enum pbft_table table,
 						  u32 *at);
 
-/* LMDB's mapping of the file. It is all zero until it is first needed. */
+/* The address range of LMDB's file mapping. Zero it; pbft_store_unmap_pages() fills it in. */
 struct pbft_mapping {
 	unsigned long from, to;
 };
 
 /*
- * Take the pages that were read out of this process's resident set. Pointers to them stay valid.
- * Return 0, or -errno with st->err, after which the store must not be read.
+ * Remove the database's memory pages from this process's resident set. Pointers into the database
+ * stay valid. Return 0, or -errno with a message in st->err, after which the store must not be
+ * read.
  */
 int pbft_store_unmap_pages(struct pbft_store *st, struct pbft_mapping *map);
 

@@ -14,12 +14,12 @@
 #include "sums.h"
 
 #define FORMAT_MAGIC	"PBFTKVDB"
-#define FORMAT_KV	1	/* the only format that earlier releases know */
-#define FORMAT_SERVICE	2	/* also records the name of its service */
-#define FORMAT_SUMMED	3	/* state format 2; records its service's name unless that is kv */
-/* State format 1 with cluster version 1; records the name like FORMAT_SUMMED. */
+#define FORMAT_KV	1	/* key-value store; the only format of the first releases */
+#define FORMAT_SERVICE	2	/* another service, whose name the database records */
+#define FORMAT_SUMMED	3	/* state format 2; records the service's name unless it is kv */
+/* State format 1 with cluster version 1; records the service's name unless it is kv. */
 #define FORMAT_VERSIONED 4
-/* Bytes of address space in addition to a multiple of --map-size. */
+/* Bytes of address space that open_env() maps in addition to eight times --map-size. */
 #define SPACE_MORE	((size_t)64 << 30)
 #define SPACE_MAX	((size_t)1 << 46)
 
@@ -255,7 +255,7 @@ int pbft_store_load_tree(struct pbft_store *st, const struct pbft_view *v,
 	return 0;
 }
 
-/* Load the pages that an interrupted state transfer has staged. */
+/* Find the pages that an interrupted state transfer has fetched but not installed. */
 static int load_stage(struct pbft_store *st)
 {
 	MDB_cursor *cur;
@@ -320,8 +320,9 @@ static int open_dbis(struct pbft_store *st, bool create)
 }
 
 /*
- * The key generation, which every key rotation advances, is made durable before it is used, because
- * peers would drop all messages of a replica that restarted with an older generation.
+ * Key of the record with the generation of our session keys, which every key rotation advances. A
+ * generation is made durable before it is used, because peers would drop all messages of a replica
+ * that restarted with an older one.
  */
 #define GENERATION "generation"
 
@@ -383,8 +384,8 @@ static int write_run(struct pbft_store *st, bool clean)
 }
 
 /*
- * A database without tables is new, or its creator stopped before the first commit, which creates
- * all tables.
+ * Is the database uninitialized? It has no tables if it is new or its creator stopped before the
+ * first commit, which creates all of them.
  */
 static bool is_fresh(struct pbft_store *st)
 {
@@ -410,7 +411,9 @@ static int load(struct pbft_store *st)
 		      pbft_store_load_tree(st, NULL, &st->tree) ?:
 		      load_stage(st);
 	st->committed = st->head.seq;
-	/* Tools do not need the state's size, and computing it may read the whole index. */
+	/*
+	 * Skip the state's size in read-only tools, because computing it may read the whole index.
+	 */
 	if (!err && !fresh && (st->opts.cluster || !st->opts.read_only))
 		err = pbft_store_compute_usage(st);
 	if (err)
@@ -444,7 +447,10 @@ static int try_env(struct pbft_store *st)
 	return rc ? rc : mdb_env_open(st->env, st->opts.dir, flags, 0600);
 }
 
-/* Map more than --map-size, because the file also has snapshots, staged pages and free pages. */
+/*
+ * Open LMDB with a mapping larger than --map-size, because the file also holds snapshots, fetched
+ * pages and free pages. If address space is short, retry with half the size.
+ */
 static int open_env(struct pbft_store *st)
 {
 	int rc;
@@ -461,7 +467,7 @@ static int open_env(struct pbft_store *st)
 	return rc ? pbft_store_fail(st, "open the database", rc) : 0;
 }
 
-/* Only one daemon may use a database, because it also keeps the tree and log head in memory. */
+/* Lock the database against other daemons, because each caches the Merkle tree and log head. */
 static int take_lock(struct pbft_store *st)
 {
 	char path[4096];
@@ -495,7 +501,7 @@ static int probe_dir(struct pbft_store *st)
 		return refuse(st, -errno, strerror(errno));
 	while ((e = readdir(d))) {
 		if (!strcmp(e->d_name, "data.mdb"))
-			/* A power cut may leave a new database as an empty file. */
+			/* Treat an empty file as no database, because a power cut can leave one. */
 			data = fstatat(dirfd(d), e->d_name, &sb, 0) || sb.st_size;
 		else if (strcmp(e->d_name, ".") && strcmp(e->d_name, "..") &&
 			 strcmp(e->d_name, "lock.mdb") && strcmp(e->d_name, PBFT_MEMBERS_DIR) &&

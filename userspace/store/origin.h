@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The origin of a state that was restored from a snapshot file. It is a replicated record, which
- * pbftctl snapshot restore writes and nothing else changes, so a service's results may depend on
- * it. A service that hands out positions in its own history, such as revisions, can use it to
- * reject those that a client obtained before the restore.
+ * A state that was restored from a snapshot file has an origin record, which says from which one.
+ * The record is replicated, and only pbftctl snapshot restore writes it, so a service's results may
+ * depend on it. A service that hands out positions in its own history, such as revisions, can use
+ * it to reject those that a client obtained before the restore.
  */
 #ifndef PBFT_STORE_ORIGIN_H
 #define PBFT_STORE_ORIGIN_H
 
 #include "store.h"
 
-/* All zero in a state that was never restored. */
+/* Describes the last restore from a snapshot file. All zero if the state was never restored. */
 struct pbft_origin {
 	u64 restores;		/* number of restores in this state's history */
-	struct pbft_digest snapshot;	/* the id of the snapshot */
+	struct pbft_digest snapshot;	/* id of the snapshot that was restored */
 	/*
 	 * Identifies this restore, and is the same on all replicas of the restored cluster. It
 	 * differs from the saved state's origin id, and between two restores of one snapshot into
@@ -24,7 +24,7 @@ struct pbft_origin {
 
 #define PBFT_ORIGIN_BYTES	(8 + 2 * PBFT_DIGEST_LEN)
 
-/* These return 0, or -errno with st->err. */
+/* Read or write the record of the last restore. Return 0, or -errno with a message in st->err. */
 int pbft_store_origin(struct pbft_store *st, struct pbft_origin *origin);
 int pbft_store_set_origin(struct pbft_store *st, const struct pbft_origin *origin);
 

@@ -48,7 +48,7 @@ struct session_sum {
 	struct pbft_session_rec rec;
 	struct reply_sum replies[PBFT_CLIENT_WINDOW];
 	u32 count;
-	u64 vlen;		/* bytes of the session's value */
+	u64 vlen;		/* encoded size of the session with its replies */
 };
 
 static void session_sum_start(struct session_sum *s,
@@ -80,7 +80,7 @@ static void session_sum_done(const struct session_sum *s, struct pbft_digest *ou
 	pbft_hash(out, iov, ARRAY_SIZE(iov));
 }
 
-/* ---- from the database ---------------------------------------------------------- */
+/* ---- computing digests from the database ------------------------------------------- */
 
 /*
  * Move @cur to the reply with @key, and return true if it exists. A client's replies are adjacent,
@@ -211,7 +211,7 @@ static int sum_entry(struct pbft_store *st, const struct pbft_view *v,
 	return 0;
 }
 
-/* Compute @page's tree node, in state format 2 if @summed, regardless of the format of @v. */
+/* Compute @page's Merkle tree node: in state format 2 if @summed, whatever the format of @v. */
 static int compute(struct pbft_store *st, const struct pbft_view *v, u32 page, bool summed,
 		   struct pbft_tree_node *out)
 {
@@ -477,7 +477,7 @@ int pbft_page_verify_known(struct pbft_store *st, u32 page, const struct pbft_tr
 
 	if (mine)
 		pbft_store_abort(st);
-	/* A reused local digest may be corrupt, so hash everything before blaming the peer. */
+	/* A reused local digest may be corrupt, so hash every value before blaming the peer. */
 	if (ret == -EBADMSG && test_bit(page, st->sound)) {
 		__clear_bit(page, st->sound);
 		ret = verify(NULL, &st->sum, page, want, data, len);
@@ -511,7 +511,9 @@ static int remove_entry(struct pbft_store *st, u32 page, const u8 *key, u32 klen
 	return err;
 }
 
-/* Remove the first leaf of @page and copy its key. Return 1, 0 if there is none, or -errno. */
+/*
+ * Delete the first index entry of @page, and copy its key. Return 1, 0 if none is left, or -errno.
+ */
 static int remove_leaf(struct pbft_store *st, u32 page, u8 key[MAX_KEY], u32 *klen)
 {
 	u8 prefix[2];
@@ -625,7 +627,7 @@ int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len
 	return ret;
 }
 
-/* ---- for repairs -------------------------------------------------------------------- */
+/* ---- iterating over a session's replies -------------------------------------------- */
 
 struct each {
 	int (*fn)(void *arg, u64 t, u32 status, const void *data, u32 len);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Reuses the values of a fetched page that the local state already has. They are neither hashed nor
- * written again, so that a replica can catch up with a busy cluster. Only pages that this process
- * has verified are reused. These functions need an open transaction, and treat a failed lookup as a
- * missing value.
+ * During a state transfer, values of a fetched page that the local state already has are neither
+ * hashed nor written again, so that a replica can catch up with a busy cluster. Only local pages
+ * that this process has verified are trusted for this. These functions need an open transaction,
+ * and treat a failed lookup as a missing value.
  */
 #ifndef PBFT_STORE_PAGE_REUSE_H
 #define PBFT_STORE_PAGE_REUSE_H
@@ -14,10 +14,13 @@
 bool pbft_known_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e,
 		      struct pbft_digest *vhash);
 
-/* page.c: as pbft_page_verify(). Afterwards st->sum has the page's index. */
+/*
+ * As pbft_page_verify(), but reuse the digests of values that the local state has. Afterwards
+ * st->sum holds the page's index, the list of its keys and value digests.
+ */
 int pbft_page_verify_known(struct pbft_store *st, u32 page, const struct pbft_tree_node *want,
 			   const void *data, u64 len);
-/* page.c: write one entry. @digest is its value's digest, or NULL to compute it. */
+/* Write one entry of a fetched page. @digest is its value's digest, or NULL to compute it. */
 int pbft_page_install_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e,
 			    const u8 *digest);
 

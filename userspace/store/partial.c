@@ -14,12 +14,13 @@
 #include "sums.h"
 
 #define MARK		"installing"
-#define DIRTY_MAX	(32ull << 20)	/* estimated bytes of one transaction */
-/* Estimated extra bytes per record, including its leaf in the index. */
+/* Commit when a transaction is estimated to be this large. */
+#define DIRTY_MAX	(32ull << 20)
+/* Estimated bytes that a record takes beside its key and value, including its index entry. */
 #define RECORD_OVERHEAD	96
 #define DB_PAGE		4096
 
-/* Detect corrupted staged pages before the first commit, while the old state still exists. */
+/* Verify the fetched pages again, so that corruption is found while the old state still exists. */
 static int verify_staged(struct pbft_install *in)
 {
 	struct pbft_store *st = in->st;
@@ -49,7 +50,9 @@ static int commit_part(struct pbft_install *in)
 		if (rc)
 			return rc;
 	}
-	/* A commit that fails may still have reached the disk. */
+	/*
+	 * Set this before committing, because a commit that fails may still have reached the disk.
+	 */
 	in->partial = true;
 	in->records = 0;
 	in->bytes = 0;

@@ -9,14 +9,17 @@
 
 /* An undo record has the contents of a record before one change. */
 struct pbft_undo_rec {
-	u8 table;		/* enum pbft_table */
-	u8 absent;		/* the record did not exist */
+	u8 table;		/* an enum pbft_table */
+	u8 absent;		/* 1 if the record did not exist before the change */
 	__le16 klen;
 	__le32 vlen;
-	u8 key[];		/* followed by the value */
+	u8 key[];		/* @klen bytes of key, then @vlen bytes of value */
 } __packed;
 
-/* Undo records in chronological order. @head is the last executed batch when they were written. */
+/*
+ * A chunk of the undo log: undo records in chronological order. @head is the sequence number of the
+ * last executed batch when they were written.
+ */
 struct pbft_undo_chunk {
 	__le64 head;
 	u8 recs[];
@@ -30,14 +33,17 @@ struct pbft_undo_chunk {
 
 /* Return the open transaction's cursor for @table. */
 int pbft_undo_cursor(struct pbft_store *st, enum pbft_table table, MDB_cursor **cur);
-/* Collect an undo record, if a snapshot needs it. @old is NULL if the record did not exist. */
+/*
+ * Queue an undo record with the previous value @old of the key @k, unless no snapshot exists. @old
+ * is NULL if the record did not exist.
+ */
 int pbft_undo_add(struct pbft_store *st, enum pbft_table table, const MDB_val *k,
 		  const MDB_val *old);
-/* Write or delete a record of the state, and collect its undo record. */
+/* Write or delete a record of the state, and queue an undo record with its previous value. */
 int pbft_undo_put(struct pbft_store *st, enum pbft_table table, MDB_val *k, MDB_val *v,
 		  unsigned int flags);
 int pbft_undo_del(struct pbft_store *st, enum pbft_table table, MDB_val *k);
-/* Write the collected undo records to the database. */
+/* Write the queued undo records to the database. */
 int pbft_undo_flush(struct pbft_store *st);
 static inline size_t pbft_undo_rec_len(const u8 *rec)
 {
@@ -46,10 +52,13 @@ static inline size_t pbft_undo_rec_len(const u8 *rec)
 	return sizeof(*r) + le16_to_cpu(r->klen) + (size_t)le32_to_cpu(r->vlen);
 }
 
-/* Append a record to @c. @val is NULL if it is absent. Return 0, or -ENOMEM with st->err. */
+/* Append a record to @c; a NULL @val means that the key does not exist. Return 0 or -ENOMEM. */
 int pbft_changes_add(struct pbft_store *st, struct pbft_changes *c, enum pbft_table table,
 		     const MDB_val *key, const MDB_val *val);
-/* Record a snapshot of the state that is about to be committed, and prune those before @oldest. */
+/*
+ * Start a new snapshot in the undo log, of the state that is about to be committed, and delete the
+ * snapshots before batch @oldest.
+ */
 int pbft_undo_checkpoint(struct pbft_store *st, u64 oldest);
 /* Stop writing undo records, because the state is being replaced and older snapshots are lost. */
 void pbft_undo_stop(struct pbft_store *st);
@@ -57,28 +66,28 @@ void pbft_undo_stop(struct pbft_store *st);
 void pbft_undo_ended(struct pbft_store *st, bool committed);
 
 /*
- * Restore the snapshots from the undo log. Losing some is not an error; st->lost then has the
- * reason.
+ * At startup, rebuild the previous process's snapshots from the undo log. It is not an error if
+ * some cannot be rebuilt; st->lost then has the reason.
  */
 int pbft_snapshots_restore(struct pbft_store *st);
 void pbft_view_close(struct pbft_view *v);
 int pbft_view_get(struct pbft_store *st, const struct pbft_view *v, MDB_dbi dbi,
 		  const void *key, size_t klen, MDB_val *val);
 
-/* An iterator over the leaves of a page, which are its entries in the index table st->leaf. */
+/* An iterator over the entries (leaves) that the index table st->leaf has for one page. */
 struct pbft_leaf_walk {
-	MDB_val key, val;	/* as stored: the key is prefixed with the page number */
+	MDB_val key, val;	/* the current entry; its key begins with the page number */
 	MDB_cursor *cur;
 	struct pbft_view view;
-	u32 page, at;		/* @at: the next change in view.past */
+	u32 page, at;		/* @at: index of the next undo record in view.past */
 	u8 prefix[2];
 	enum { PBFT_WALK_FIRST, PBFT_WALK_NEXT, PBFT_WALK_AT, PBFT_WALK_END } state;
-	MDB_val ckey, cval;	/* where @cur is */
+	MDB_val ckey, cval;	/* the record at the cursor @cur */
 };
 
 int pbft_walk_start(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		    struct pbft_leaf_walk *w);
-/* Return 1 with an entry, 0 at the end, or -errno. */
+/* Advance to the next entry, in w->key and w->val. Return 1, 0 at the end, or -errno. */
 int pbft_walk_next(struct pbft_store *st, struct pbft_leaf_walk *w);
 void pbft_walk_end(struct pbft_leaf_walk *w);
 
@@ -92,8 +101,8 @@ struct pbft_leaf_key {
 };
 
 /*
- * A leaf of the key-value space in state format 1. Format 2 ignores the values of leaves and writes
- * empty ones, as both formats do for sessions.
+ * The value of a key's entry in the page index (st->leaf) in state format 1. Format 2 ignores these
+ * values and writes empty ones, as both formats do for sessions.
  */
 struct pbft_leaf {
 	u8 vhash[PBFT_DIGEST_LEN];
@@ -110,11 +119,11 @@ struct pbft_session_rec {
 	__le64 next;
 } __packed;
 
-/* A stored reply. */
+/* A reply that is stored in a client's session, so that it can be sent again. */
 struct pbft_reply_rec {
 	__le64 t;
 	__le32 status;
-	u8 digest[PBFT_DIGEST_LEN];	/* of @data */
+	u8 digest[PBFT_DIGEST_LEN];	/* digest of @data */
 	u8 data[];
 } __packed;
 
@@ -135,7 +144,9 @@ static inline u32 pbft_be32_get(const u8 *p)
 	return (u32)p[0] << 24 | (u32)p[1] << 16 | (u32)p[2] << 8 | p[3];
 }
 
-/* A reply's key is the client id and the slot in its window. */
+/*
+ * Build the key of the stored reply to request @t: the client id, then @t modulo the window size.
+ */
 static inline void pbft_reply_key(u8 key[5], u32 client, u64 t)
 {
 	pbft_be32(key, client);
@@ -152,14 +163,20 @@ struct pbft_page_entry {
 };
 
 struct pbft_kv_reader;
-/* Return 1 with an entry, 0 at the end, or -EBADMSG. @prev must be zeroed initially. */
+/*
+ * Parse the next entry of an encoded page into @e. @prev keeps the previous entry to check their
+ * order, and must be zeroed initially. Return 1, 0 at the end, or -EBADMSG.
+ */
 int pbft_page_next(struct pbft_kv_reader *r, u32 page,
 		   struct pbft_page_entry *prev, struct pbft_page_entry *e);
 /* Compute the value digest that enters the page's digest. Return 0 or -EBADMSG. */
 int pbft_page_entry_digest(u32 page, const struct pbft_page_entry *e,
 			   struct pbft_digest *vhash);
 
-/* Call @fn for each reply of a verified session, in order. Stop at and return a nonzero result. */
+/*
+ * Call @fn for each stored reply in the session entry @e, which the caller has verified. Stop at
+ * the first nonzero result of @fn, and return it.
+ */
 int pbft_page_each_reply(const struct pbft_page_entry *e,
 			 int (*fn)(void *arg, u64 t, u32 status, const void *data,
 				   u32 len), void *arg);
@@ -181,8 +198,8 @@ static inline u64 pbft_session_low(u64 next)
 /* service_name.c: record the service's name in a new database. Return 0 or -errno. */
 int pbft_store_write_name(struct pbft_store *st);
 /*
- * Check that the database belongs to our service. @named is false if its format records no name,
- * which means the key-value store.
+ * Check that the database belongs to the service that this daemon runs. @named is false if the
+ * database's format records no service name, which implies the key-value store.
  */
 int pbft_store_check_name(struct pbft_store *st, bool named);
 /* Check that a fetched state belongs to the service that this daemon runs. */
@@ -200,10 +217,13 @@ int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *
 int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len);
 int pbft_store_members_execute(struct pbft_op *op);
 
-/* diff.c: log how the staged pages of @target differ from our snapshot at @seq. */
+/* Log the keys in which the fetched state @target differs from our snapshot at @seq (diff.c). */
 void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq);
 
-/* Return the id by which services know @client: for a sub-client, its owner's registered id. */
+/*
+ * Return the id under which services see @client. For a sub-client, which is one of several
+ * processes that share a key, that is the id under which the key is registered.
+ */
 u32 pbft_store_key_owner(const struct pbft_store *st, u32 client);
 /* session.c: load the session of @client, and set *@known if it has one. Return 0 or -errno. */
 int pbft_store_load_session(struct pbft_store *st, u32 client, struct pbft_session *s, bool *known);
@@ -214,16 +234,17 @@ int pbft_store_save_reply(struct pbft_store *st, u32 client, u64 t, u8 status, c
 			  u32 len);
 int pbft_store_drop_replies(struct pbft_store *st, u32 client);
 /*
- * apply/batch.c: execute a read-only request. Return 1 with a result that has not changed since
- * batch *@since, 0 if the request gets no answer, or -errno.
+ * Execute a read-only request (apply/batch.c). Return 1 with the result, which has been the same
+ * since batch *@since, 0 if the request gets no answer, or -errno.
  */
 int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 			    struct pbft_store_results *res, u64 *since);
-/* apply/read.c: the result of the current read must not be cached. */
+/* Mark the result of the current read-only request as not cacheable (apply/read.c). */
 void pbft_recent_uncached(struct pbft_store *st);
 /*
- * apply/read.c: track changes for read-only requests. These record that the current batch changes
- * @key, that it invalidates all cached results, and that it has been applied.
+ * Track changes so that cached results of reads can be invalidated (apply/read.c). The three
+ * functions record that the current batch changes @key, that it invalidates all cached results, and
+ * that it has been applied.
  */
 void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen);
 void pbft_recent_all_changed(struct pbft_store *st);
@@ -234,8 +255,9 @@ u64 pbft_recent_any(const struct pbft_store *st);
 
 /* Set st->err for the LMDB error @rc. Return -ENOSPC for a full map, -ENOMEM, or else -EIO. */
 int pbft_store_fail(struct pbft_store *st, const char *what, int rc);
-int pbft_store_damaged(struct pbft_store *st, const char *what);	/* -EIO */
-int pbft_store_no_memory(struct pbft_store *st, const char *what);	/* -ENOMEM */
+/* Write a message about @what to st->err, and return -EIO or -ENOMEM respectively. */
+int pbft_store_damaged(struct pbft_store *st, const char *what);
+int pbft_store_no_memory(struct pbft_store *st, const char *what);
 /* Open the write transaction unless it is open. This waits for a background checkpoint. */
 int pbft_store_open_txn(struct pbft_store *st);
 /*
@@ -244,13 +266,13 @@ int pbft_store_open_txn(struct pbft_store *st);
 int pbft_store_begin(struct pbft_store *st);
 /* Discard everything that is not committed. */
 void pbft_store_abort(struct pbft_store *st);
-/* Commit the open transaction as it is. */
+/* Commit the open LMDB transaction, without first writing the cache or the log head to it. */
 int pbft_store_end_txn(struct pbft_store *st);
 /* Get a transaction for reading the current contents of records that are not cached. */
 int pbft_store_read_txn(struct pbft_store *st, MDB_txn **txn);
 void pbft_store_close_reader(struct pbft_store *st);
 
-/* Is there nothing that pbft_store_abort() would discard? */
+/* Return true if the store has no open transaction and no uncommitted changes. */
 static inline bool pbft_store_idle(const struct pbft_store *st)
 {
 	return !st->txn && !st->cache.n_dirty && st->head.seq == st->committed;
@@ -259,31 +281,35 @@ static inline bool pbft_store_idle(const struct pbft_store *st)
 /* Record the database's identity and format in the open transaction. */
 int pbft_store_write_identity(struct pbft_store *st);
 /*
- * Raise the database format so that earlier releases refuse it. Return 1 if the format changed, 0
- * if it was raised already, or -errno.
+ * Raise the database's format number, so that releases without cluster version 1 refuse to open it.
+ * Return 1 if the number changed, 0 if it was raised already, or -errno.
  */
 int pbft_store_mark_versioned(struct pbft_store *st);
 /*
- * This function and pbft_store_reserve() bypass the cache, and need pbft_store_begin() first.
- * Execution uses cache.h instead.
+ * Write a record directly to LMDB. This and pbft_store_reserve() bypass the write-back cache, and
+ * need pbft_store_begin() first. Operations are executed through cache.h instead.
  */
 int pbft_store_put(struct pbft_store *st, MDB_dbi dbi, const void *key,
 		   size_t klen, const void *val, size_t vlen);
-/* Put a record of val->mv_size bytes, which the caller fills in at once. */
+/* Make room for a value of val->mv_size bytes, which the caller must then write to val->mv_data. */
 int pbft_store_reserve(struct pbft_store *st, MDB_dbi dbi, const void *key,
 		       size_t klen, MDB_val *val);
 /*
- * Return 0, -ENOENT or an error; *@val is valid until the next write. If @txn is st->txn, which may
- * be NULL, this sees the current state including the cache.
+ * Look up a record. Return 0, -ENOENT or another -errno; *@val is valid until the next write. If
+ * @txn equals st->txn, even if both are NULL, the lookup sees the current state including the
+ * write-back cache.
  */
 int pbft_store_get(struct pbft_store *st, MDB_txn *txn, MDB_dbi dbi,
 		   const void *key, size_t klen, MDB_val *val);
 int pbft_store_del(struct pbft_store *st, MDB_dbi dbi, const void *key,
 		   size_t klen);	/* a missing record is not an error */
-void pbft_store_drop_snapshot(struct pbft_store *st, u32 i);	/* drops snapshots[i] */
+void pbft_store_drop_snapshot(struct pbft_store *st, u32 i);	/* closes st->snapshots[i] */
 int pbft_store_write_head(struct pbft_store *st);
 int pbft_store_write_tree(struct pbft_store *st, u32 mid);
-/* Unless @dirty is NULL, it receives the pages whose stored digests are out of date. */
+/*
+ * Read the log position of the view @v into @head. Unless @dirty is NULL, set in it the pages whose
+ * stored digests are out of date.
+ */
 int pbft_store_load_head(struct pbft_store *st, const struct pbft_view *v,
 			 struct pbft_log_head *head, unsigned long *dirty);
 int pbft_store_load_tree(struct pbft_store *st, const struct pbft_view *v,

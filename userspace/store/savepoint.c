@@ -88,7 +88,7 @@ static int rollback_batch(struct pbft_store *st, struct pbft_changes *redo)
 	return err;
 }
 
-/* ---- the batch ------------------------------------------------------------------- */
+/* ---- the tentative batch ----------------------------------------------------------- */
 
 int pbft_tentative_suspend(struct pbft_store *st)
 {
@@ -130,7 +130,7 @@ int pbft_tentative_rollback(struct pbft_store *st)
 
 /* ---- one operation ----------------------------------------------------------------- */
 
-/* Savepoints nest: the operation may belong to a tentative batch. */
+/* Start a savepoint for one operation. Save the enclosing one, of a tentative batch, in @start. */
 void pbft_store_op_begin(struct pbft_store *st, struct pbft_op_savepoint *start)
 {
 	*start = (struct pbft_op_savepoint){ st->savepoint.held, st->savepoint.mark, st->used };

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Range scans: see scan.h. The first scan arranges the cached keys in a treap, so a service that
- * does not scan does not pay for their order. The priorities are the keyed hashes of the cache,
- * which no client can predict.
+ * Range scans: see scan.h. The cached keys are sorted into a treap only at the first scan, so that
+ * a service that never scans does not pay for sorting. The treap's priorities are the cache's keyed
+ * hashes, so that no client can unbalance it.
  */
 #include "cache.h"
 #include "scan.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Iterates over the current keys in their order, by merging the cache with LMDB's table. Nothing
- * may be written during a scan. Keys and values are valid until the next write.
+ * Iterates over the current keys in key order, by merging the write-back cache with LMDB's table.
+ * The caller must not write during a scan. Keys and values are valid until the next write.
  */
 #ifndef PBFT_STORE_SCAN_H
 #define PBFT_STORE_SCAN_H
@@ -12,7 +12,7 @@ struct pbft_scan {
 	struct pbft_store *st;
 	MDB_cursor *cur;
 	int rc;			/* result of the cursor's last move */
-	MDB_val key, val;	/* where the cursor is */
+	MDB_val key, val;	/* the LMDB record at the cursor */
 	struct pbft_cached *cached;	/* the next cached key, or NULL */
 	bool backwards;
 };

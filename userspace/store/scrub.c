@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Checks the pages of a snapshot. Three things can be corrupted independently, so a page is intact
- * only if its bytes hash to the tree's digest, its stored value digests do too, and its stored node
- * equals the one in memory. Of the digests that were computed earlier, only the snapshot's tree is
- * trusted, after it has been recomputed up to its certified root.
+ * Checks the pages of a snapshot for corruption. Three things can be corrupted independently, and
+ * all are compared with the snapshot's Merkle tree in memory: the entries themselves, the value
+ * digests stored with them, and the stored digest of the page. That tree is trusted because it has
+ * been recomputed up to its certified root.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -128,7 +128,7 @@ static MDB_dbi table_of(const struct pbft_store *st, enum pbft_scrub_table table
 	       table == PBFT_SCRUB_SESSIONS ? st->session : st->reply;
 }
 
-/* The page that an entry would be in; a reply belongs to its client's session. */
+/* Return the page that the record @key of @table belongs to. A reply is in its session's page. */
 static u32 entry_page(enum pbft_scrub_table table, const u8 *key, u32 klen)
 {
 	return pbft_tree_page_of(table == PBFT_SCRUB_KEYS ? PBFT_SPACE_KV :
@@ -158,15 +158,16 @@ static int is_indexed(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table
 	return err == -ENOENT ? 0 : err ? err : 1;
 }
 
-/* Use a separate transaction, so that a failed repair does not abort executed batches. */
+/* Commit and begin a new transaction, so that a failed repair does not abort executed batches. */
 static int own_txn(struct pbft_store *st)
 {
 	return pbft_store_commit(st) ?: pbft_store_begin(st);
 }
 
 /*
- * Delete a stray from the current state, after own_txn(). Return 1 if the state no longer has the
- * stray, 0 if it could not be deleted, or -errno.
+ * Delete a record that the page index does not list (a stray) from the current state. Call
+ * own_txn() first. Return 1 if the state no longer has the stray, 0 if it could not be deleted, or
+ * -errno.
  */
 static int drop_stray(struct pbft_store *st, enum pbft_scrub_table table,
 		      const u8 *key, u32 klen)
@@ -176,7 +177,7 @@ static int drop_stray(struct pbft_store *st, enum pbft_scrub_table table,
 	int ret = is_indexed(st, st->txn, table, key, klen);
 
 	if (ret)
-		return ret;	/* it has become a valid entry since */
+		return ret;	/* a later write has made it a valid entry */
 	ret = pbft_scrub_del(st, dbi, key, klen) ?:
 	      pbft_store_get(st, st->txn, dbi, key, klen, &v);
 	if (ret == -ENOENT)
@@ -191,7 +192,10 @@ static void next_table(struct pbft_scrub_walk *w)
 	w->klen = 0;
 }
 
-/* Damaged keys may be out of order, and a step backwards would make the scan loop forever. */
+/*
+ * Is @k a valid key after the scan's position? Damaged keys may be out of order, and a step
+ * backwards would make the scan loop forever.
+ */
 static bool ascends(const struct pbft_scrub_walk *w, const MDB_val *k)
 {
 	return k->mv_size && k->mv_size <= sizeof(w->key) &&
@@ -224,7 +228,7 @@ static int walk_entry(struct pbft_store *st, const struct pbft_snapshot *s,
 	if (ret)
 		return ret;
 	ret = drop_stray(st, w->table, w->key, w->klen);
-	/* -EIO is expected here, because LMDB's own structures may be damaged. */
+	/* Do not treat -EIO as fatal, because the damage may include LMDB's own structures. */
 	if (ret < 0 && ret != -EIO)
 		return ret;
 	bad(arg, entry_page(w->table, w->key, w->klen), ret > 0);
@@ -247,8 +251,8 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 	for (i = 0; !rc && !err && i < max; i++) {
 		if (!ascends(w, &k)) {
 			/*
-			 * The damaged page cannot be identified for certain, and nothing is
-			 * repaired.
+			 * The keys are out of order. Report the page of the last good key as not
+			 * repaired, because the damaged page cannot be identified.
 			 */
 			bad(arg, entry_page(w->table, w->key, w->klen), false);
 			rc = MDB_NOTFOUND;
@@ -269,9 +273,11 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 	return w->table < PBFT_SCRUB_TABLES;
 }
 
-/* ---- the disk --------------------------------------------------------------------------- */
+/* ---- the kernel's page cache ------------------------------------------------------- */
 
-/* Find the file's mappings by its inode, because LMDB does not expose their addresses. */
+/*
+ * Drop our memory pages of the file @ino. Search /proc, because LMDB hides its mapping's address.
+ */
 static void unmap_pages(ino_t ino)
 {
 	unsigned long from, to, inode;

@@ -37,14 +37,14 @@ int pbft_scrub_del(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t k
 bool pbft_scrub_tree(const struct pbft_snapshot *s);
 
 /*
- * Check the entries of @page in view @v (NULL: the open transaction) against @want. This is
- * pbft_scrub_page() without the check of the stored node.
+ * Check the entries of @page in the view @v (NULL: the open transaction) against the digest @want.
+ * This is pbft_scrub_page() without the check of the page digest that the database stores.
  */
 int pbft_scrub_entries(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		       const struct pbft_tree_node *want, u64 *bytes);
 /*
- * Check @page of @s. Return 0, a mask of enum pbft_scrub_damage, or -ENOMEM with st->err. *@bytes
- * is set to the number of bytes checked.
+ * Check @page of the snapshot @s for damage. Return 0, a mask of enum pbft_scrub_damage, or -ENOMEM
+ * with a message in st->err. *@bytes is set to the number of bytes checked.
  */
 int pbft_scrub_page(struct pbft_store *st, const struct pbft_snapshot *s, u32 page,
 		    u64 *bytes);
@@ -64,8 +64,8 @@ struct pbft_scrub_walk {
 };
 
 /**
- * pbft_scrub_strays() - scan the next @max entries for strays
- * @bad: called with the page of each stray
+ * pbft_scrub_strays() - check the next @max entries for any that the page index lacks
+ * @bad: called with the page of each such entry (a stray) in the snapshot @s
  *
  * A stray is also removed from the current state if it is a stray there too. Return 1 if entries
  * remain, 0 at the end, or a fatal -errno with st->err.
@@ -86,7 +86,7 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
  */
 int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 page,
 		      const void *data, u64 len);
-/* Rewrite the stored nodes of @page and its siblings. Return 0 or -errno. */
+/* Rewrite the stored digests of @page and its siblings from the Merkle tree in memory. */
 int pbft_scrub_repair_node(struct pbft_store *st, u32 page);
 
 /* Evict the database from the page cache where possible, so that later reads hit the disk. */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Records which service a state belongs to. The key-value store was once the only service, so its
- * databases have no name. Those of all other services have a name, and a format number that earlier
- * releases reject.
+ * Records which service a state belongs to. For compatibility with releases that have only the
+ * key-value store, its databases record no name. Those of all other services have a name, and a
+ * format number that those releases reject.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -12,8 +12,9 @@
 #define NAME	"service"	/* key in the meta table */
 
 /*
- * The name is also part of the state, in a reserved session. States of different services therefore
- * have different digests, and a replica notices when it fetches the wrong one.
+ * The reserved session that holds the service's name as part of the replicated state. States of
+ * different services therefore have different digests, and a replica notices when it fetches the
+ * wrong one.
  */
 #define MARK	PBFT_SESSION_SERVICE
 

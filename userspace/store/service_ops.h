@@ -29,7 +29,9 @@ struct pbft_service_ops {
 	const char *name;	/* 1 to 15 of a-z, 0-9 and '-' */
 	bool has_versions;	/* the service is upgraded separately from pbftd: apply/version.h */
 	u32 version;		/* 0: the service declares no version */
-	/* The service may return APP_ERROR after writing; the writes are then undone. */
+	/*
+	 * The service may refuse an operation (APP_ERROR) after writing, so undo its writes then.
+	 */
 	bool refuses;
 	/* The service answers read-only requests, identically for all clients. */
 	bool reads;

@@ -68,7 +68,7 @@ int pbft_store_save_session(struct pbft_store *st, u32 client, const struct pbft
 	return pbft_wcache_put(st, PBFT_TABLE_SESSION, key, sizeof(key), &rec, sizeof(rec));
 }
 
-/* A new session discards the stored replies of the old one. */
+/* Delete all stored replies of @client, because it has started a new session. */
 int pbft_store_drop_replies(struct pbft_store *st, u32 client)
 {
 	u8 key[5];

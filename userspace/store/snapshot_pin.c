@@ -11,7 +11,7 @@
 
 #define PIN_IDLE	(3 * NSEC_PER_SEC)
 #define PIN_TIME	(60 * NSEC_PER_SEC)
-#define PIN_BYTES	(64ull << 20)	/* the file may grow to this plus three times the state */
+#define PIN_BYTES	(64ull << 20)	/* a pin lets the file grow to this plus 3 * st->used */
 
 static u64 file_bytes(const struct pbft_store *st)
 {

@@ -14,14 +14,14 @@
 
 struct undo_entry {
 	const struct pbft_undo_rec *rec;
-	u32 order;		/* chronological position */
+	u32 order;		/* chronological position in the undo log */
 };
 
 struct pbft_undo_index {
 	MDB_txn *txn;
-	u32 users;		/* snapshots that share it */
+	u32 users;		/* number of snapshots that share this index */
 	u32 n, cap;
-	struct undo_entry *c;	/* by table, key, order */
+	struct undo_entry *c;	/* sorted by table, then key, then order */
 };
 
 /* ---- looking up ----------------------------------------------------------------- */
@@ -133,7 +133,7 @@ void pbft_walk_end(struct pbft_leaf_walk *w)
 	mdb_cursor_close(w->cur);
 }
 
-/* Move the cursor to the next unvisited leaf, or to the end of the page. */
+/* Move the cursor to the page's next unvisited index entry, or mark the end of the page. */
 static int fetch(struct pbft_store *st, struct pbft_leaf_walk *w)
 {
 	const bool first = w->state == PBFT_WALK_FIRST;
@@ -155,7 +155,9 @@ static int fetch(struct pbft_store *st, struct pbft_leaf_walk *w)
 	return 0;
 }
 
-/* Return the page's next leaf that has changed since the snapshot, or NULL. */
+/*
+ * Return the undo record of the page's next index entry that changed since the snapshot, or NULL.
+ */
 static const struct pbft_undo_rec *changed_leaf(struct pbft_leaf_walk *w)
 {
 	const struct pbft_undo_index *p = w->view.past;
@@ -235,13 +237,13 @@ int pbft_walk_next(struct pbft_store *st, struct pbft_leaf_walk *w)
 struct restore {
 	struct pbft_store *st;
 	struct pbft_undo_index *past;
-	u32 n;			/* snapshots found, in ascending order */
+	u32 n;			/* number of snapshots in @found, which is sorted by seq */
 	struct found {
 		u64 seq;
 		u32 since;
 		struct pbft_digest root;
 	} found[PBFT_SNAPSHOTS_MAX];
-	u32 part;		/* last chunk read for the last snapshot */
+	u32 part;		/* number of the last chunk read for the newest snapshot */
 	u64 head;		/* the last batch whose changes the undo log covers */
 };
 
@@ -383,7 +385,7 @@ void pbft_view_close(struct pbft_view *v)
 	free(p);
 }
 
-/* Return 0 if the restored snapshot matches its checkpoint, or -EBADMSG. */
+/* Return 0 if the rebuilt snapshot @s has the sequence number and digest in @f, or -EBADMSG. */
 static int verify_snapshot(struct pbft_store *st, struct pbft_snapshot *s,
 			   const struct found *f)
 {
@@ -426,7 +428,7 @@ static int restore_snapshot(struct restore *re, const struct found *f)
 	return 0;
 }
 
-/* Restore the newest first, because each older snapshot needs more of the undo log. */
+/* Rebuild the snapshots newest first, so that damage to the undo log loses only older ones. */
 static int restore_snapshots(struct restore *re)
 {
 	struct pbft_store *st = re->st;
@@ -466,7 +468,7 @@ int pbft_snapshots_restore(struct pbft_store *st)
 	int err, rc;
 
 	if (!st->undo.dbi)
-		return 0;	/* a database of an earlier version, opened read-only */
+		return 0;	/* an earlier release's database, which has no undo log */
 	past = calloc(1, sizeof(*past));
 	if (!past) {
 		snprintf(st->err, sizeof(st->err), "out of memory for the undo log");
@@ -482,7 +484,9 @@ int pbft_snapshots_restore(struct pbft_store *st)
 	now.txn = past->txn;
 	v.past = past;
 	re.past = past;
-	/* A daemon may have committed since a read-only store loaded its head. */
+	/*
+	 * Reload the log head in a read-only tool, because a running daemon may have advanced it.
+	 */
 	err = st->opts.read_only ? pbft_store_load_head(st, &now, &st->head, NULL) : 0;
 	st->committed = st->head.seq;
 	err = err ?: read_log(&re) ?: restore_snapshots(&re);

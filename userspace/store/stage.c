@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Stages verified pages until their whole state has arrived. Up to HELD_MAX bytes are held in
- * memory, so that they are hashed and written only once. The others are kept in a database table.
+ * Keeps (stages) the fetched and verified pages of a state transfer until all have arrived. Up to
+ * HELD_MAX bytes are held in memory, so that they are hashed and written only once. The others are
+ * kept in a database table.
  */
 #include <errno.h>
 #include <malloc.h>

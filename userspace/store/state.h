@@ -20,35 +20,39 @@ struct pbft_store_opts {
 	const char *dir;
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */
 	const struct pbft_service_ops *next_service;	/* another version of @service, or NULL */
-	bool any_version;	/* use @service even if the state requires another version */
-	u64 cluster;		/* 0: any, for reading only */
+	bool any_version;	/* use @service even if the state needs another version */
+	u64 cluster;		/* cluster id; 0 accepts any, and requires @read_only */
 	u32 epoch, self;	/* @self is PBFT_N_MAX on a non-voting member */
-	bool follows;	/* the database may be of an earlier epoch: see pbft_store_set_epoch() */
-	/* Cluster file that may bootstrap the membership, or NULL. */
+	/* Accept a database of an earlier epoch, which pbft_store_set_epoch() updates later. */
+	bool follows;
+	/* Cluster file from which the replicated membership may be initialized, or NULL. */
 	const struct pbft_cluster *file;
-	/* The next four come from the configuration, and apply until the state has a membership. */
+	/*
+	 * These four are from the cluster file, and apply until the state records the membership.
+	 */
 	bool open_clients;
-	const struct pbft_voters *voters;	/* NULL: there are none */
-	bool uses_limit_ids;	/* as pbft_cluster_uses_limit_ids() */
-	bool uses_subclient_ids;	/* as pbft_cluster_uses_subclient_ids() */
+	const struct pbft_voters *voters;	/* may be NULL */
+	bool uses_limit_ids;	/* result of pbft_cluster_uses_limit_ids() */
+	bool uses_subclient_ids;	/* result of pbft_cluster_uses_subclient_ids() */
 	enum pbft_sync sync;
-	size_t map_size;	/* the size limit that we vote for, in bytes of keys and values */
-	size_t space;		/* address space for the whole file; 0: choose an ample size */
-	bool check;		/* verify everything before use */
+	/* Limit on the bytes of keys and values that this replica votes for. */
+	size_t map_size;
+	size_t space;		/* bytes of address space to map; 0: derive from @map_size */
+	bool check;		/* verify the whole database before using it */
 	bool read_only;
 	bool summed;		/* a new database gets state format 2 */
 	bool migrate;		/* vote for state format 2 */
 	bool background;	/* a thread may commit the checkpoints */
-	bool no_snapshots;		/* do not restore snapshots */
-	int stop_fd;		/* when readable, the check is aborted with -EINTR; 0: none */
+	bool no_snapshots;		/* do not rebuild snapshots from the undo log */
+	int stop_fd;		/* when it is readable, @check is aborted with -EINTR; 0: none */
 };
 
 /* The subdirectory of the database with the membership files: see pbftd/config/node_config.h. */
 #define PBFT_MEMBERS_DIR	"members"
 #define PBFT_STORE_MAP_DEFAULT	(16ull << 30)
-#define PBFT_SNAPSHOTS_MAX	40	/* more than the checkpoints of any log window, L / K */
+#define PBFT_SNAPSHOTS_MAX	40	/* more than the checkpoints in a log window (L / K) */
 #define PBFT_ERR_MAX		448
-#define PBFT_STATE_KEY_MAX	509	/* LMDB's limit, less the page number in the index */
+#define PBFT_STATE_KEY_MAX	509	/* LMDB's 511, less the index's 2-byte page number prefix */
 
 struct pbft_background;
 struct pbft_cached;
@@ -62,17 +66,17 @@ struct pbft_voters;
 struct pbft_waiters;
 
 /*
- * A readable version of the state: the one that @txn sees or, if @past is set, an earlier one that
- * results from applying the undo records in @past whose numbers are at least @since.
+ * A read-only view of the state. It shows what @txn sees or, if @past is set, an earlier state,
+ * which is obtained by applying the undo records in @past from number @since on.
  */
 struct pbft_view {
 	MDB_txn *txn;
 	struct pbft_undo_index *past;
 	u32 since;
-	bool summed;		/* it has state format 2 */
+	bool summed;		/* the viewed state has state format 2 */
 };
 
-/* A snapshot of the state after batch @seq. A read transaction pins its pages. */
+/* A snapshot of the state after batch @seq, kept alive by an LMDB read transaction. */
 struct pbft_snapshot {
 	u64 seq;
 	struct pbft_view view;
@@ -82,7 +86,10 @@ struct pbft_snapshot {
 
 #define PBFT_PINS	8
 
-/* A snapshot that is kept only for peers, with the time and the file size when it was pinned. */
+/*
+ * A snapshot that is kept only because peers are fetching it. @since and @file_bytes are the time
+ * and the size of the database file when it was pinned.
+ */
 struct pbft_pin {
 	struct pbft_snapshot *copy;	/* NULL: the slot is free */
 	u64 since, file_bytes;
@@ -106,30 +113,30 @@ struct pbft_changes {
 	size_t len, cap;
 };
 
-/* The writer of the undo log, which records the changes after a checkpoint (undo.c). */
+/* The state for writing the undo log, from which snapshots are rebuilt after a restart (undo.c). */
 struct pbft_undo {
 	MDB_dbi dbi;
 	struct pbft_undo_pos {
 		bool on;	/* a snapshot exists, so changes are logged */
-		u64 seq;	/* of the newest snapshot */
-		u32 part;	/* the next chunk's number */
+		u64 seq;	/* sequence number of the newest snapshot */
+		u32 part;	/* number of the next chunk of undo records */
 	} pos, committed;
-	struct MDB_cursor *cursor[PBFT_TABLES];	/* of the open transaction */
+	struct MDB_cursor *cursor[PBFT_TABLES];	/* per-table cursors of the open transaction */
 	struct pbft_changes pending;	/* undo records that are not written yet */
 	bool damaged;		/* the undo log was damaged at startup */
 };
 
-/* The records that execution has written recently (cache.c). */
+/* The write-back cache of the records that operations have written recently (cache.c). */
 struct pbft_wcache {
 	struct pbft_cached **bucket;	/* NULL until the first write */
 	u32 buckets, count;
-	struct pbft_cached **dirty;	/* records not written to LMDB yet; @buckets entries */
+	struct pbft_cached **dirty;	/* records not yet written to LMDB; has room for @buckets */
 	u32 n_dirty;
 	size_t bytes;
-	struct pbft_cached *root;	/* of the treap of keys, if @ordered */
+	struct pbft_cached *root;	/* root of the treap that sorts the keys, if @ordered */
 	bool ordered;
 	bool many_tombstones;			/* a scan has had to skip many deleted keys */
-	struct pbft_siphash_key key;	/* random, so that clients cannot cause collisions */
+	struct pbft_siphash_key key;	/* random hash key, so clients cannot cause collisions */
 };
 
 /* While a savepoint is active, @log collects the previous contents of each changed record. */
@@ -139,20 +146,20 @@ struct pbft_savepoint {
 	size_t mark;		/* offset of the innermost savepoint in @log */
 };
 
-/* A tentative batch, which may have to be rolled back (savepoint.c). */
+/* A batch that was executed before it committed, and may have to be rolled back (savepoint.c). */
 struct pbft_tentative_batch {
 	enum {
 		PBFT_TENTATIVE_NONE,
 		PBFT_TENTATIVE_APPLIED,		/* the state includes the batch */
-		/* The batch is rolled back, and @redo has its redo records. */
+		/* The batch is temporarily rolled back, and @redo can restore its writes. */
 		PBFT_TENTATIVE_SUSPENDED,
 	} where;
 	/*
-	 * @head and @used are those of the state before the batch while it is applied, and of the
-	 * state after it while it is set aside.
+	 * The values of st->head and st->used to switch to: those before the batch while it is
+	 * APPLIED, and those after it while it is SUSPENDED.
 	 */
 	struct pbft_log_head head;
-	u64 used;		/* see @head */
+	u64 used;
 	struct pbft_changes redo;
 };
 
@@ -161,9 +168,9 @@ struct pbft_store_results {
 	u8 *buf;
 	size_t len, cap;
 	struct pbft_store_result {
-		u8 status;	/* enum pbft_reply_status */
+		u8 status;	/* an enum pbft_reply_status */
 		u32 len;
-		size_t off;	/* in buf */
+		size_t off;	/* offset of the result in @buf */
 	} *r;
 	u32 count, capacity;
 };
@@ -176,68 +183,80 @@ struct pbft_store {
 	struct pbft_undo undo;
 	struct pbft_tentative_batch tentative;
 	MDB_txn *txn;			/* the open write transaction, or NULL */
-	MDB_txn *reader;		/* serves lookups while there is no @txn, or NULL */
+	MDB_txn *reader;		/* read transaction for use without @txn, or NULL */
 	struct pbft_background *background;	/* the commit thread; NULL until first used */
 	u64 committed;			/* the last batch whose commit has begun */
 	int lock_fd;
 	struct pbft_store_opts opts;
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */
-	struct pbft_log_head head;	/* includes what is not committed yet */
-	struct pbft_tree tree;		/* valid for pages that are not dirty */
+	struct pbft_log_head head;	/* the last executed batch, even if not yet on disk */
+	struct pbft_tree tree;		/* Merkle tree; stale for the pages in @dirty */
 	bool summed;			/* the state has format 2 */
-	struct pbft_sums *sums;		/* NULL: not loaded */
+	struct pbft_sums *sums;		/* homomorphic page hashes; NULL: not loaded */
 	DECLARE_BITMAP(dirty, PBFT_TREE_PAGES);
 	/*
-	 * Number of level 2 nodes of @tree that were hashed in advance of the next checkpoint.
-	 * Their parents may be out of date.
+	 * Number of level 2 nodes of @tree whose pages pbft_store_prehash() has hashed ahead of the
+	 * next checkpoint. The digests of their parents may be out of date.
 	 */
 	u32 prepared;
-	DECLARE_BITMAP(sound, PBFT_TREE_PAGES);	/* verified by this process */
-	DECLARE_BITMAP(damaged, PBFT_TREE_PAGES);	/* found damaged by this process */
+	DECLARE_BITMAP(sound, PBFT_TREE_PAGES);	/* pages that this process has verified */
+	DECLARE_BITMAP(damaged, PBFT_TREE_PAGES);	/* pages that were found damaged */
 	bool btree_corrupt;	/* LMDB's B-tree is corrupt, so all pages must be replaced */
 	struct pbft_page_sum sum;
 	u32 n_snapshots;
-	struct pbft_snapshot *snapshots[PBFT_SNAPSHOTS_MAX];	/* by seq, ascending */
-	struct pbft_recent *recent;	/* when keys last changed; NULL before the first read */
-	struct pbft_store_results read_result;	/* of the last read */
-	struct pbft_waiters *waiters;	/* reads that wait for a change; NULL: none may */
+	struct pbft_snapshot *snapshots[PBFT_SNAPSHOTS_MAX];	/* in ascending order of seq */
+	/*
+	 * Tracks which batch last changed each key, for read-only requests. NULL before the first.
+	 */
+	struct pbft_recent *recent;
+	struct pbft_store_results read_result;	/* buffer for the result of the last read */
+	/*
+	 * Read-only requests that wait for the state to change. NULL if waiting is not supported.
+	 */
+	struct pbft_waiters *waiters;
 	/* Units of work that the service has done in the current batch. */
 	u64 batch_work;
-	bool batch_ticked;		/* the service has executed a tick in the current batch */
-	struct pbft_skipped *skipped;	/* operations to refuse; NULL: not loaded yet */
+	bool batch_ticked;		/* this batch has already updated the lease clock */
+	struct pbft_skipped *skipped;	/* operations given to --skip; NULL: not loaded yet */
 	u32 n_skipped;
-	struct pbft_members members;	/* as of the last pbft_store_members() or batch */
-	struct pbft_failed {		/* set if the service fails again after a restart */
+	/* The membership, as of the last batch or pbft_store_members(). */
+	struct pbft_members members;
+	/* The operation at which the service has failed again after it was restarted. */
+	struct pbft_failed {
 		struct pbft_log_head head;
-		u32 number;		/* the failing operation; 0: no failure */
-		bool crashed;		/* it failed on its own, not for lack of time or memory */
+		u32 number;		/* number of the operation in its batch; 0: no failure */
+		bool crashed;		/* the service crashed, and did not lack time or memory */
 	} failed;
-	/* We have voted to refuse this operation, and must not execute it. */
+	/* An operation that this replica has voted to skip, and therefore must not execute. */
 	struct pbft_withheld {
 		u64 seq;
 		u32 number;
 	} withheld;
-	struct pbft_traces *traces;	/* NULL: no operation has been traced */
+	struct pbft_traces *traces;	/* checksums of recent operations, or NULL */
 	bool staged[PBFT_TREE_PAGES];
 	struct pbft_tree_node stage_node[PBFT_TREE_PAGES];
-	u8 *held[PBFT_TREE_PAGES];	/* staged in memory: the page, then its index */
+	/*
+	 * Fetched pages that are held in memory until they are installed, each followed by its
+	 * index.
+	 */
+	u8 *held[PBFT_TREE_PAGES];
 	u64 held_bytes;
 	struct pbft_pin pins[PBFT_PINS];
 	u64 used, limit;	/* bytes of keys and values, and their limit */
 	/*
-	 * A client has tried to pack operations, which needs cluster version 1. This flag is local,
-	 * and not part of the replicated state.
+	 * A client has tried to send several operations in one request, which needs cluster version
+	 * 1. This flag is local, and not part of the replicated state.
 	 */
 	bool wants_cluster_version;
 	bool limit_replicated;	/* @limit was decided by votes in the log (apply/limit.c) */
-	u64 limit_falls_at;	/* the first batch with a lower limit; 0: none is pending */
+	u64 limit_falls_at;	/* batch at which a lower @limit takes effect; 0: none */
 	u32 installs;		/* number of fetched states installed */
 	/*
-	 * Number of open clients' requests that this process has examined, not counting those that
-	 * exceeded their relay's quota.
+	 * Number of requests of open (unregistered) clients that this process has examined, except
+	 * those that exceeded the quota of the voter that relayed them.
 	 */
 	u32 open_requests;
-	bool refused;		/* a write was refused because of the limit */
+	bool refused;		/* a write was refused because it would exceed @limit */
 	char err[PBFT_ERR_MAX];
 	char lost[PBFT_ERR_MAX];	/* why snapshots could not be restored, or "" */
 };

@@ -67,7 +67,7 @@ int pbft_state_put_numbers(struct pbft_store *st, u32 session, u32 index, const 
 	return pbft_state_put(st, session, index, PBFT_ST_OK, stored, count * sizeof(*stored));
 }
 
-/* ---- the origin of a restored state: see origin.h ------------------------------------- */
+/* ---- the record of the last restore from a snapshot file (origin.h) ---------------- */
 
 struct origin_rec {
 	__le64 restores;

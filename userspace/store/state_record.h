@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Replicated records that belong to pbftd and not to the service. They are stored as the replies of
- * sessions that no client can have, so that they are digested, undone and transferred like the rest
- * of the state. All functions return 0, or -errno with st->err.
+ * sessions whose ids no client can have, so that they are digested, undone and transferred like the
+ * rest of the state. All functions return 0, or -errno with a message in st->err.
  */
 #ifndef PBFT_STORE_STATE_RECORD_H
 #define PBFT_STORE_STATE_RECORD_H
@@ -12,8 +12,12 @@
 #define PBFT_SESSION_MEMBERS	(PBFT_CLIENT_ID_MAX + 1u)
 #define PBFT_SESSION_LIMIT	(PBFT_CLIENT_ID_MAX + 2u)
 #define PBFT_SESSION_SERVICE	(PBFT_CLIENT_ID_MAX + 3u)
-#define PBFT_SESSION_OPEN	(PBFT_CLIENT_ID_MAX + 4u)	/* this id and those above it */
-/* A client's deferred results are in the session whose id is the client's id XOR this. */
+/* First of the ids for open clients. */
+#define PBFT_SESSION_OPEN	(PBFT_CLIENT_ID_MAX + 4u)
+/*
+ * Results that did not fit in the reply to a packed request (one with several operations) are kept
+ * in the reserved session whose id is the client's id XOR this.
+ */
 #define PBFT_SESSION_DEFERRED_XOR	0xc0000000u
 #define PBFT_SESSION_DEFERRED_FIRST	0x80010000u
 #define PBFT_SESSION_DEFERRED_LAST	0xfffeffffu
@@ -23,15 +27,15 @@
 #define PBFT_STATE_NUMBERS_MAX	(3 + 2 * PBFT_N_MAX)
 
 /*
- * Get record @index of @session, counted from 0, which has @least to @most bytes. A record of
- * another size is marked for repair and reported as -ENOENT.
+ * Get record number @index, counted from 0, of the reserved @session. If it does not have @least to
+ * @most bytes, mark it for repair and return -ENOENT.
  */
 int pbft_state_get(struct pbft_store *st, u32 session, u32 index, u32 least, u32 most,
 		   struct pbft_result *res);
-/* A session has no gaps, so its records must be created in ascending order. */
+/* Write record number @index of @session. Create records in ascending order, without gaps. */
 int pbft_state_put(struct pbft_store *st, u32 session, u32 index, u8 status, const void *data,
 		   u32 len);
-/* Get or put a record of @count little-endian numbers. Numbers that it lacks are read as zero. */
+/* Get or put a record of @count le64 numbers. Numbers beyond the record's end are read as zero. */
 int pbft_state_get_numbers(struct pbft_store *st, u32 session, u32 index, u32 least, u64 *number,
 			   u32 count);
 int pbft_state_put_numbers(struct pbft_store *st, u32 session, u32 index, const u64 *number,

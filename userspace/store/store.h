@@ -25,7 +25,7 @@
  */
 int pbft_store_open(struct pbft_store **out, const struct pbft_store_opts *opts,
 		    char *err, size_t errlen);
-/* Uncommitted batches are discarded. @st may be NULL. */
+/* Close the store and discard the batches that are not on disk yet. @st may be NULL. */
 void pbft_store_close(struct pbft_store *st);
 /* Durably assign the database to replica @self in @epoch. Return 0 or -errno. */
 int pbft_store_set_epoch(struct pbft_store *st, u32 epoch, u32 self);
@@ -37,8 +37,8 @@ int pbft_store_members(struct pbft_store *st);
 /* Return the last batch of our epoch according to st->members, or 0 if it is not known. */
 u64 pbft_store_epoch_end(const struct pbft_store *st);
 /*
- * Return the last batch whose requests may get a LOGGED reply, which is sent before execution,
- * given that the store is sure to have space up to batch @safe_seq.
+ * Return the last batch for which clients may be promised in advance that their requests will
+ * execute (a LOGGED reply), given that the store is sure to have space up to batch @safe_seq.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq);
 
@@ -67,15 +67,15 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 /**
  * pbft_store_apply_tentative() - like pbft_store_apply(), but execute the batch tentatively
  *
- * Until the batch is final it is not made durable and enters no digest. Everything except execution
- * and reads sees the state before it.
+ * Until the batch is final it is not made durable and enters no digest. Only execution and reads
+ * see its effects; all other functions see the state before it.
  */
 int pbft_store_apply_tentative(struct pbft_store *st, const struct pbft_log_head *head,
 			       const struct pbft_store_req *reqs, u32 count,
 			       struct pbft_store_results *res);
 /*
- * Make the tentative batch final. These three return like pbft_store_apply(), and do nothing if
- * there is no tentative batch.
+ * Make the tentatively executed batch final. This and the next two functions return like
+ * pbft_store_apply(), and do nothing if there is no tentative batch.
  */
 int pbft_tentative_confirm(struct pbft_store *st);
 /* Roll back the tentative batch and discard it. */
@@ -95,11 +95,14 @@ int pbft_tentative_suspend(struct pbft_store *st);
  */
 int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 		    struct pbft_result *res, u64 *since);
-/* Return the invalidation tags of the last read, or NULL if its result must not be cached. */
+/*
+ * Return the hashes of the keys (invalidation tags) that the last read depended on, for the read
+ * cache, or NULL if its result must not be cached.
+ */
 const struct pbft_tags *pbft_recent_read_tags(const struct pbft_store *st);
 /*
- * Return the invalidation tags of the keys that were written since the last call, or NULL if all
- * cached results are stale. The list is valid until the next batch.
+ * Return the hashes of the keys (invalidation tags) that were written since the last call, or NULL
+ * if all results in the read cache are stale. The list is valid until the next batch.
  */
 const struct pbft_tags *pbft_recent_changes(struct pbft_store *st);
 /* Make all applied batches durable, except a tentative one. */
@@ -120,10 +123,10 @@ int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number);
 /* ---- checksums of recent operations (apply/op_digest.c) ------------------------- */
 
 struct pbft_traced {
-	u64 seq, sum;		/* @sum covers the result and the writes */
+	u64 seq, sum;		/* @sum: checksum of the operation's result and writes */
 	u32 number, client;
-	u32 len;		/* of the operation */
-	u8 text[44];		/* its first bytes */
+	u32 len;		/* length of the operation */
+	u8 text[44];		/* first bytes of the operation */
 };
 
 /*
@@ -155,9 +158,12 @@ void pbft_store_op_end(struct pbft_store *st, const struct pbft_op_savepoint *st
 
 /* ---- space accounting (quota.c) --------------------------------------------- */
 
-/* Account for a value of @vlen bytes. Return 1, 0 if it exceeds the limit, or -errno. */
+/*
+ * Add to st->used the growth from giving @key a value of @vlen bytes. Return 1, 0 if that would
+ * exceed the store's size limit, or -errno.
+ */
 int pbft_quota_charge(struct pbft_store *st, const u8 *key, u32 klen, u32 vlen);
-/* Release the space of @key, which is about to be deleted. */
+/* Subtract the size of @key's entry from st->used. Call this before deleting the key. */
 int pbft_quota_uncharge(struct pbft_store *st, const u8 *key, u32 klen);
 /* Recompute st->used after the state was loaded or replaced. */
 int pbft_store_compute_usage(struct pbft_store *st);
@@ -176,16 +182,16 @@ u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit);
  */
 int pbft_store_checkpoint(struct pbft_store *st, struct pbft_digest *root);
 /*
- * Like pbft_store_checkpoint(), but stop after the commit. The undo log keeps the snapshots from
- * batch @oldest on.
+ * Like pbft_store_checkpoint(), but take no snapshot in memory. The undo log keeps the snapshots
+ * from batch @oldest on.
  */
 int pbft_store_write_checkpoint(struct pbft_store *st, u64 oldest);
 /*
- * Drop the snapshots that a new one at st->head replaces. Return the batch of the oldest remaining
- * snapshot, or st->head.seq if none remains.
+ * Make room for a new snapshot at st->head: drop those at or after it, and the oldest if the array
+ * is full. Return the batch of the oldest remaining snapshot, or st->head.seq if none remains.
  */
 u64 pbft_store_evict_snapshots(struct pbft_store *st);
-/* Keep a snapshot of the committed state, which is that after batch @seq. */
+/* Add a snapshot of the state on disk to st->snapshots. @seq is the last batch in that state. */
 int pbft_store_take_snapshot(struct pbft_store *st, u64 seq);
 /*
  * Call between batches. When a checkpoint is near, this hashes some of the changed pages in
@@ -194,7 +200,7 @@ int pbft_store_take_snapshot(struct pbft_store *st, u64 seq);
 int pbft_store_prehash(struct pbft_store *st);
 /* Drop the snapshots before @seq, but always keep the last two. */
 void pbft_store_discard(struct pbft_store *st, u64 seq);
-/* Like pbft_store_discard(), but pin for a while the snapshots that peers are fetching. */
+/* Like pbft_store_discard(), but keep for a limited time the snapshots that peers are fetching. */
 void pbft_store_discard_idle(struct pbft_store *st, u64 seq, u64 now);
 void pbft_snapshot_close(struct pbft_snapshot *s);
 /* Return the snapshot at @seq with digest @root, or NULL. */
@@ -202,7 +208,7 @@ struct pbft_snapshot *pbft_store_snapshot(struct pbft_store *st, u64 seq,
 					  const struct pbft_digest *root);
 /* Is there a snapshot at @seq whose digest is not @root? */
 bool pbft_store_differs(const struct pbft_store *st, u64 seq, const struct pbft_digest *root);
-/* The digest of the state at st->head, without changing anything. */
+/* Compute the digest of the state at st->head, without taking a checkpoint. */
 int pbft_store_root(struct pbft_store *st, struct pbft_digest *root);
 
 /* ---- background checkpoints (background.c) ------------------------------------ */
@@ -222,8 +228,8 @@ int pbft_store_checkpoint_collect(struct pbft_store *st, bool wait, struct pbft_
 /* Has a checkpoint been started whose result has not been collected yet? */
 bool pbft_store_checkpoint_pending(const struct pbft_store *st);
 /*
- * Is the checkpoint thread yet to be joined? Until then it owns the write transaction, the Merkle
- * tree and the page hashes in st->sums.
+ * Return true from the start of the checkpoint thread until it is joined. During that time it owns
+ * the write transaction, the Merkle tree and the page hashes in st->sums.
  */
 bool pbft_store_busy(const struct pbft_store *st);
 /* Wait for the checkpoint thread. Return 0, or its -errno with st->err. */
@@ -232,19 +238,22 @@ void pbft_background_free(struct pbft_store *st);
 
 /* ---- snapshots that peers are fetching (snapshot_pin.c) ----------------------- */
 
-/* As pbft_store_snapshot(), but include pinned snapshots and record the peer's request. */
+/*
+ * As pbft_store_snapshot(), but also search the snapshots that are kept only for peers, and record
+ * that a peer has asked for the snapshot at @now.
+ */
 struct pbft_snapshot *pbft_store_peer_snapshot(struct pbft_store *st, u64 now, u64 seq,
 					       const struct pbft_digest *root);
 /* Keep @s open if a peer is fetching it. Return true if so, in which case the store owns it. */
 bool pbft_store_pin(struct pbft_store *st, struct pbft_snapshot *s, u64 now);
-/* Close the pinned snapshots that have expired, or all of them if @now is U64_MAX. */
+/* Close the snapshots that pbft_store_pin() has kept for too long, or all if @now is U64_MAX. */
 void pbft_store_unpin(struct pbft_store *st, u64 now);
 
 /* ---- pages (page.c) ------------------------------------------------------ */
 
 /*
- * Encode a page for a peer. The caller frees *@out. Here and below, a NULL @v means the state in
- * the open transaction.
+ * Encode the entries of a Merkle tree page for a peer. The caller frees *@out. Here and below, a
+ * NULL @v means the state in the open transaction.
  */
 int pbft_page_encode(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		     u8 **out, u64 *len);
@@ -271,7 +280,7 @@ int pbft_page_prefill(struct pbft_store *st, u32 page,
 		      const struct pbft_tree_node *want, const void *index,
 		      u8 *buf, void (*missing)(void *arg, u64 off, u64 len),
 		      void *arg);
-/* Compute @page's node from its entries. */
+/* Compute the digest and sizes of @page by reading all its entries. */
 int pbft_page_compute(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		      struct pbft_tree_node *out);
 /* Compute the Merkle tree node of a changed page. In state format 2 this takes constant time. */
@@ -283,26 +292,32 @@ int pbft_page_current(struct pbft_store *st, u32 page, struct pbft_tree_node *ou
 int pbft_store_update_tree(struct pbft_store *st);
 /* Bring st->tree up to date and commit, unless there is nothing to write. */
 int pbft_store_commit_tree(struct pbft_store *st);
-/* Stage a verified page for pbft_store_install() in the database, where it survives a restart. */
+/*
+ * Store a fetched and verified page in the database until pbft_store_install() needs it. A page
+ * that is staged like this survives a restart.
+ */
 int pbft_store_stage(struct pbft_store *st, u32 page,
 		     const struct pbft_tree_node *node, const void *data);
 /*
- * Stage in memory a page that @sum has just verified. Return true if the store has taken ownership
- * of the malloc'd *@data, or false if the memory budget is used up.
+ * Keep a fetched page, which @sum has just verified, in memory until pbft_store_install(). Return
+ * true if the store has taken over the malloc'd *@data, or false if its memory budget is used up.
  */
 bool pbft_store_stage_in_memory(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
 				u8 **data, const struct pbft_page_sum *sum);
-/* Write the pages that are staged in memory into the open transaction. */
+/* Move the fetched pages that are kept in memory into the open transaction. */
 int pbft_store_spill(struct pbft_store *st);
-/* Get a staged page. Return 0, -EAGAIN if it is gone and now counts as missing, or an error. */
+/*
+ * Get a page that was fetched but is not installed yet. Return 0, -EAGAIN if it has been lost and
+ * must be fetched again, or another -errno.
+ */
 int pbft_store_staged(struct pbft_store *st, u32 page, const u8 **data);
-/* Mark all pages as not staged, without touching the database. */
+/* Forget all fetched pages that wait to be installed, without touching the database. */
 void pbft_store_reset_staged(struct pbft_store *st);
 /* Delete the staged pages, because the state transfer that fetched them was abandoned. */
 int pbft_store_unstage(struct pbft_store *st);
 /*
- * Does @page match @want, either in the local state or as a staged page? A dirty local page never
- * matches, so call pbft_store_update_tree() first.
+ * Does the local state, or a fetched copy that is not installed yet, have @page as @want describes
+ * it? A dirty local page never matches, so call pbft_store_update_tree() first.
  */
 bool pbft_store_has_page(const struct pbft_store *st, u32 page,
 			 const struct pbft_tree_node *want);
@@ -318,18 +333,18 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 /* ---- cleanup after damage (replace/sweep.c) --------------------------------- */
 
 /*
- * Remove, in the open transaction, the records that no page lists. Return 0, -EIO if the remaining
- * keys are out of order, or another -errno with st->err.
+ * Remove, in the open transaction, the records that the page index does not list. Return 0, -EIO if
+ * the remaining keys are out of order, or another -errno with a message in st->err.
  */
 int pbft_store_sweep(struct pbft_store *st);
-/* Are there as many entries in the index as keys and sessions? */
+/* Does the page index have exactly as many entries as there are keys and sessions? */
 bool pbft_store_counts_match(struct pbft_store *st);
 
 /* ---- the disk (disk.c) ---------------------------------------------------------- */
 
 /*
- * LMDB reports a short write as EIO. Return the real cause if it can be found, or else the LMDB
- * error @rc.
+ * Return the real cause of the LMDB error @rc, such as ENOSPC, or else @rc. This is needed because
+ * LMDB reports any short write as EIO.
  */
 int pbft_store_error_cause(const struct pbft_store *st, int rc);
 /* Preallocate LMDB's lock file, because writing to its mapping on a full disk raises SIGBUS. */
@@ -337,11 +352,11 @@ int pbft_store_prealloc_lock(struct pbft_store *st);
 /* Sync the database directory and its parent, so that new entries are durable. */
 int pbft_store_sync_dirs(struct pbft_store *st);
 
-/* ---- keys (open.c) ------------------------------------------------------------ */
+/* ---- key rotation (open.c) --------------------------------------------------------- */
 
-/* Get the key generation that this replica used last. Return -ENOENT if none is recorded. */
+/* Get the generation of the session keys that this replica used last, or return -ENOENT. */
 int pbft_store_generation(struct pbft_store *st, u8 *generation);
-/* Record the key generation. It is durable on return. */
+/* Record the generation of this replica's session keys. It is durable on return. */
 int pbft_store_set_generation(struct pbft_store *st, u8 generation);
 
 /* ---- verification (check.c) ------------------------------------------------ */
@@ -349,8 +364,8 @@ int pbft_store_set_generation(struct pbft_store *st, u8 generation);
 /* Verify all values, digests, indexes and snapshots. Return 0, or -errno with st->err. */
 int pbft_store_verify(struct pbft_store *st);
 /*
- * Check an existing database in a child process, which damage may crash. Return 0, or -errno with
- * an error message in @err.
+ * Check an existing database in a child process, because a damaged one may crash its reader. Return
+ * 0, or -errno with an error message in @err.
  */
 int pbft_store_precheck(const struct pbft_store_opts *opts, char *err,
 			size_t errlen);

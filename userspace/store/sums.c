@@ -12,11 +12,12 @@
 #include "sums.h"
 
 #define PAGES		PBFT_TREE_SPACE_PAGES
-#define LOG_MAX		(128u << 10)	/* deltas in the log before the table is rewritten */
-#define CHUNK		102		/* deltas in one record of the log: one of LMDB's pages */
+#define LOG_MAX		(128u << 10)	/* rewrite the table when its log has more changes */
+#define CHUNK		102		/* changes per log record, so that it fills one LMDB page */
 /*
- * Page sizes in bytes. A rewrite of the table stores the sums of pages above STORE_MAY. A page
- * above STORE_MUST without a stored sum triggers a rewrite.
+ * Thresholds on a page's size in bytes. When the table "sums" is rewritten, it gets the homomorphic
+ * hashes of the pages above STORE_MAY. A page above STORE_MUST without a stored hash triggers a
+ * rewrite.
  */
 #define STORE_MAY	2048
 #define STORE_MUST	8192
@@ -24,18 +25,18 @@
 struct pbft_sums {
 	struct pbft_summed page[PAGES];
 	DECLARE_BITMAP(valid, PAGES);
-	DECLARE_BITMAP(stored, PAGES);	/* the table has the sum, so its deltas are logged */
+	DECLARE_BITMAP(stored, PAGES);	/* pages whose hash is stored and changes are logged */
 	struct pbft_expander expander;
 	struct pbft_delta pending[CHUNK];
 	u32 n_pending;
-	u32 logged;		/* deltas in the table */
-	bool rewrite;		/* the table is out of date, or has a wrong sum */
-	bool changed;		/* a sum has changed in the open transaction */
+	u32 logged;		/* number of changes in the table's log */
+	bool rewrite;		/* the table is out of date, or has a wrong hash */
+	bool changed;		/* a page's hash has changed in the open transaction */
 };
 
 /*
- * In the table "sums", the key of a page's sum is the page number as be32. The key of a log record
- * is PAGES plus the number of deltas that were logged before it.
+ * A page's homomorphic hash in the table "sums", whose key is the page number as be32. The table's
+ * other records log changes; their key is PAGES plus the number of changes logged before them.
  */
 struct sum_rec {
 	__le64 size, index;
@@ -49,7 +50,7 @@ static int no_memory(struct pbft_store *st)
 
 /* ---- loading ------------------------------------------------------------------------ */
 
-/* Return 0, -EBADMSG or -ENOMEM. */
+/* Load one record of the table: a page's hash, or logged changes. Return 0, -EBADMSG or -ENOMEM. */
 static int load_record(struct pbft_sums *s, const MDB_val *k, const MDB_val *v)
 {
 	const u32 at = k->mv_size == sizeof(u32) ? pbft_be32_get(k->mv_data) : U32_MAX;
@@ -95,8 +96,9 @@ static int load_table(struct pbft_store *st, struct pbft_sums *s)
 }
 
 /*
- * Check a loaded sum against the tree. A dirty page's sum cannot be checked here; if it is wrong,
- * our state digest will differ from the peers'.
+ * Check the loaded homomorphic hash of @page against the Merkle tree, and discard it if it differs.
+ * A dirty page cannot be checked here; if its hash is wrong, our state digest will differ from the
+ * peers'.
  */
 static void verify(struct pbft_store *st, struct pbft_sums *s, u32 page)
 {

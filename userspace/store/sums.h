@@ -12,37 +12,39 @@
 #include "store.h"
 
 /*
- * Load the sums. Call this before a page of keys changes, and before any of the functions from
- * pbft_sums_has() to pbft_sums_invalidate().
+ * Load the pages' homomorphic hashes (sums) from the database. Call this before a page of keys
+ * changes, and before any of the functions from pbft_sums_has() to pbft_sums_invalidate().
  */
 int pbft_sums_load(struct pbft_store *st);
 bool pbft_sums_has(const struct pbft_store *st, u32 page);
-/* Compute the Merkle tree node of @page from its sum. Return false if it has no sum. */
+/* Compute the digest of @page from its homomorphic hash. Return false if it has no such hash. */
 bool pbft_sums_node(const struct pbft_store *st, u32 page, struct pbft_tree_node *out);
-/* Set the sum of a page that has none. */
+/* Set the homomorphic hash of a page that has none yet. */
 void pbft_sums_set(struct pbft_store *st, u32 page, const struct pbft_summed *sum);
-/* Add an entry to a page that has a sum, or remove one. */
+/*
+ * Add an entry to the homomorphic hash of @page, which must have one, or remove an entry from it.
+ */
 int pbft_sums_update(struct pbft_store *st, u32 page, const void *key, u32 klen, u32 vlen,
 		     const struct pbft_digest *vhash, bool remove);
-/* Invalidate the sum of @page, because its entries change without pbft_sums_update(). */
+/* Discard the homomorphic hash of @page. Call if its entries change without pbft_sums_update(). */
 void pbft_sums_invalidate(struct pbft_store *st, u32 page);
 /*
- * Call before @page is replaced. In state format 2 the page gets the sum of an empty page, to which
- * the caller then adds the new entries.
+ * Call before @page is replaced. In state format 2 this resets its homomorphic hash to that of an
+ * empty page, to which the caller then adds the new entries.
  */
 int pbft_sums_restart(struct pbft_store *st, u32 page);
 
-/* Write the changes of the sums to the database. Call this just before a commit. */
+/* Write the changes of the homomorphic hashes to the database. Call this just before a commit. */
 int pbft_sums_save(struct pbft_store *st);
-/* Delete the stored sums. */
+/* Delete the homomorphic hashes that the database stores. */
 int pbft_sums_erase(struct pbft_store *st);
-/* Call when the write transaction has ended. An abort discards the sums if it changed any. */
+/* Call when the write transaction ends. After an abort, changed hashes are dropped from memory. */
 void pbft_sums_ended(struct pbft_store *st, bool committed);
 void pbft_sums_free(struct pbft_store *st);
 
 /*
- * page.c: compute the Merkle tree node that @page has in state format 2. This also computes and
- * keeps the page's sum if it has none.
+ * Compute the Merkle tree node that @page has in state format 2 (page.c). If the page has no
+ * homomorphic hash yet, compute and keep one.
  */
 int pbft_page_summed(struct pbft_store *st, u32 page, struct pbft_tree_node *out);
 

@@ -81,7 +81,7 @@ void pbft_store_abort(struct pbft_store *st)
 {
 	if (pbft_store_idle(st))
 		return;
-	pbft_store_join(st);	/* an error is kept, and the next join returns it */
+	pbft_store_join(st);	/* its error is remembered, and the next join returns it */
 	pbft_wcache_clear(st);
 	st->savepoint.held = false;
 	st->savepoint.log.len = 0;
@@ -123,7 +123,7 @@ MDB_dbi pbft_store_dbi(const struct pbft_store *st, enum pbft_table table)
 	}
 }
 
-/* Map a record to the state table that it belongs to. Every write passes through here. */
+/* Return the state table that a record belongs to, or PBFT_TABLE_NONE if it is not in the state. */
 enum pbft_table pbft_store_table(const struct pbft_store *st, MDB_dbi dbi,
 				 const void *key, size_t klen)
 {

@@ -12,9 +12,9 @@
 #include "store.h"
 
 /*
- * A chunk fits into one LMDB page, unless a single record is larger. A larger chunk would need
- * adjacent free pages. Random writes leave the free pages scattered, so LMDB would search for a
- * long time and then extend the file.
+ * Maximum size of a chunk of undo records, chosen to fit one LMDB page; only a single larger record
+ * exceeds it. Larger chunks would need adjacent free pages. Random writes leave the free pages
+ * scattered, so LMDB would search for a long time and then extend the file.
  */
 #define CHUNK		4072
 #define PENDING_MAX	(64u << 10)
@@ -226,7 +226,7 @@ int pbft_undo_checkpoint(struct pbft_store *st, u64 oldest)
 		return prune(st, oldest);
 	if (pos->seq >= st->head.seq)
 		pbft_undo_stop(st);
-	/* The head is part of the snapshot, so write it as the last change before the snapshot. */
+	/* Write the log head first, because it must be part of the snapshot that starts below. */
 	err = pbft_store_write_head(st);
 	if (!err)
 		err = pos->on ? pbft_undo_flush(st) ?: prune(st, oldest) :
@@ -251,7 +251,7 @@ void pbft_undo_ended(struct pbft_store *st, bool committed)
 {
 	struct pbft_undo *u = &st->undo;
 
-	memset(u->cursor, 0, sizeof(u->cursor));	/* LMDB has closed them */
+	memset(u->cursor, 0, sizeof(u->cursor));	/* LMDB has closed the cursors */
 	if (committed) {
 		u->committed = u->pos;
 	} else {

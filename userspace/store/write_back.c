@@ -8,9 +8,9 @@ struct write {
 	struct pbft_store *st;
 	enum pbft_table table;
 	MDB_val *key;
-	MDB_val *old, *new;	/* NULL: absent */
+	MDB_val *old, *new;	/* NULL if the record does not exist */
 	u32 page;
-	struct pbft_digest vhash;	/* of the new value of a key */
+	struct pbft_digest vhash;	/* digest of the new value, for PBFT_TABLE_KV */
 };
 
 /* Remove the old entry from the page's homomorphic hash (sums.h), and add the new one. */
@@ -36,8 +36,8 @@ static int update_sum(struct write *w)
 }
 
 /*
- * Update the record's leaf in the index. Overwriting a value changes the leaf only for a key in
- * state format 1, whose leaf holds the value's digest.
+ * Update the record's entry (leaf) in the page index. Overwriting a value changes the leaf only in
+ * state format 1, where a key's leaf holds the digest of its value.
  */
 static int update_leaf(const struct write *w)
 {
@@ -78,7 +78,7 @@ int pbft_write_back(struct pbft_store *st, enum pbft_table table, MDB_val *key, 
 	w.old = rc ? NULL : &old;
 	if (is_same(w.old, val))
 		return 0;
-	/* The key of a reply begins with that of its session. */
+	/* A reply belongs to its session's page, and both keys begin with the client id. */
 	w.page = table == PBFT_TABLE_KV ?
 			 pbft_tree_page_of(PBFT_SPACE_KV, key->mv_data, key->mv_size) :
 			 pbft_tree_page_of(PBFT_SPACE_SESSION, key->mv_data, sizeof(u32));

@@ -12,7 +12,10 @@
 #define STEP_PAGES	65536
 #define RUN_PAGES	2048	/* most pages to deallocate in one system call */
 
-/* A line of mdb_reader_list() has a pid, a thread and a transaction, or else is a heading. */
+/*
+ * Callback of mdb_reader_list(): lower *@oldest to the transaction id of the reader in @line. A
+ * line has a pid, a thread and a transaction id, or else is a heading.
+ */
 static int note_reader(const char *line, void *oldest)
 {
 	size_t txn;

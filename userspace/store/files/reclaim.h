@@ -10,18 +10,22 @@
 #include "store/store.h"
 
 /*
- * While this file exists in the database's directory, the daemon is asked to reclaim. It removes
- * the file at the end, after writing an error message into it if it has failed.
+ * Creating this file in the database's directory asks the daemon to release free space. The daemon
+ * removes the file when it is done, after writing an error message into it if it has failed.
  */
 #define PBFT_RECLAIM_FILE	"compact"
 
 /*
- * Commit, and deallocate free pages from page *@next on for about @ns, advancing *@next. Return 1
- * if more remain, 0 at the end, or -errno with st->err. After -EOPNOTSUPP the store is intact.
+ * Commit, then spend about @ns nanoseconds punching holes for free LMDB pages from number *@next
+ * on, and advance *@next. Return 1 if more remain, 0 at the end, or -errno with a message in
+ * st->err. After -EOPNOTSUPP the store is intact.
  */
 int pbft_store_reclaim(struct pbft_store *st, u64 *next, u64 ns);
 
-/* Replace the file of @st, which is open for writing, by a compact copy. Then close @st. */
+/*
+ * Replace the file of @st, which is open for writing, by a compact copy. The caller then closes
+ * @st.
+ */
 int pbft_store_rewrite(struct pbft_store *st);
 
 #endif /* PBFT_STORE_FILES_RECLAIM_H */

@@ -29,7 +29,7 @@ int pbft_page_index(struct pbft_store *st, const struct pbft_view *v, u32 page,
 	return 0;
 }
 
-/* One entry of an index. */
+/* One entry of a page's index: a key, with the length and digest of its value. */
 struct index_entry {
 	const u8 *key;
 	u32 klen, vlen;
@@ -107,7 +107,7 @@ static int open_bases(struct pbft_store *st, u32 page, struct base b[2])
 	return 0;
 }
 
-/* Return the value of @e if @b has it, else NULL. */
+/* Return the value of @e if the page @b has the same key and value, or else NULL. */
 static const u8 *find(struct base *b, u32 page, const struct index_entry *e)
 {
 	struct pbft_digest vhash;

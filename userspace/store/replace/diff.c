@@ -17,7 +17,9 @@ struct difference {
 	char text[400];		/* describes the first differing key */
 };
 
-/* Return our snapshot at @seq. It must differ, or the peers' state would not be needed. */
+/*
+ * Return our snapshot at @seq, or NULL. If we have one and fetched @seq anyway, ours has diverged.
+ */
 static const struct pbft_snapshot *snapshot_at(const struct pbft_store *st, u64 seq)
 {
 	u32 i;
@@ -49,7 +51,7 @@ static void record_difference(struct difference *d, const struct pbft_page_entry
 		 pbft_show_bytes(key, any->key, any->klen, 0), mine, theirs);
 }
 
-/* Both pages are sorted by key. */
+/* Record in @d the keys that differ between two encodings of @page, which are sorted by key. */
 static void compare(struct difference *d, u32 page, const void *ours, u64 our_len,
 		    const void *theirs, u64 their_len)
 {

@@ -25,7 +25,10 @@ bool pbft_store_has_page(const struct pbft_store *st, u32 page,
 	return st->staged[page] && pbft_tree_node_eq(&st->stage_node[page], want);
 }
 
-/* After a failed installation, unstage corrupted pages. Return true if there were any. */
+/*
+ * After a failed installation, forget the fetched pages that were corrupted on disk, so that they
+ * are fetched again. Return true if there were any.
+ */
 static bool unstage_corrupt(struct pbft_store *st)
 {
 	bool found = false;
@@ -71,7 +74,7 @@ static int replace_pages(struct pbft_install *in)
 
 	if (err)
 		return pbft_store_fail(st, "read the staged pages", err);
-	/* Ignore the value digests in the old leaves, unless both states have format 1. */
+	/* Ignore the value digests in the old page index, unless both states have format 1. */
 	in->before.summed = in->was_summed || st->summed;
 	in->old_bytes = leaf_bytes(st->txn, st->kv) + leaf_bytes(st->txn, st->leaf);
 	err = pbft_install_merge(in);
@@ -135,7 +138,7 @@ static int install_pages(struct pbft_install *in, u64 seq)
 	return err;
 }
 
-/* All pages are installed. Check that no other records remain. */
+/* After all pages are installed, check that the index has one entry per key and session. */
 static int check_counts(struct pbft_store *st)
 {
 	return pbft_store_counts_match(st) ? 0 :
@@ -214,13 +217,15 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	}
 	free(before);
 	malloc_trim(0);
-	/* The old state is gone, so the replica stops. It will restart with an empty state. */
+	/*
+	 * The old state is partly overwritten, so fail: the replica restarts with an empty state.
+	 */
 	if (err && in.partial)
 		return err == -EAGAIN ? pbft_store_damaged(st, "a staged page is missing") : err;
 	if (err == -EIO && unstage_corrupt(st))
 		err = -EAGAIN;
 	if (err == -EIO && !st->btree_corrupt) {
-		/* LMDB's keys may be out of order. Retry without reusing any local data. */
+		/* LMDB's B-tree may be corrupt, so fetch every page and reuse no local data. */
 		st->btree_corrupt = true;
 		memset(st->damaged, 0xff, sizeof(st->damaged));
 		err = -EAGAIN;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Installs staged pages of the key-value space in the order of their keys.
+ * Installs the fetched pages of the key-value space in the order of their keys.
  *
- * Keys are assigned to pages by hash, but LMDB stores them in order. Installed one page after
- * the other, every transaction would rewrite B-tree pages all over the table. Each page is sorted,
- * so a merge of all pages passes through the table once.
+ * Keys are assigned to pages by hash, but LMDB stores them in key order. If the pages were
+ * installed one after the other, every transaction would rewrite B-tree nodes all over the table.
+ * Each page is sorted by key, so a merge of all pages passes through the table only once.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -13,13 +13,18 @@
 #include "store/page_reuse.h"
 #include "store/sums.h"
 
-/* The old and the new entries of one page. An entry without a key marks the end. */
+/*
+ * Iterates over the old and the fetched entries of one page. An entry with a NULL key is the end.
+ */
 struct stream {
 	u32 page;
-	struct pbft_leaf_walk walk;	/* walk.cur is NULL if the page has been cleared */
+	/* Over the old keys; walk.cur is NULL if they were deleted. */
+	struct pbft_leaf_walk walk;
 	struct pbft_page_entry old, new, prev;
 	struct pbft_kv_reader reader;
-	/* Index entry of @new, if the page is staged in memory; else NULL. */
+	/*
+	 * The index entry, with the value digest, of @new if the page is held in memory, or NULL.
+	 */
 	const u8 *index;
 };
 
@@ -133,8 +138,8 @@ static int write_summed(struct pbft_install *in, struct stream *s, const u8 *dig
 }
 
 /*
- * The disk may have corrupted a staged page since it was verified. Values from the disk are
- * therefore hashed again as they are written, so that the root digest reveals any change.
+ * Write the stream's next fetched entry. If its page was kept on disk, which may have corrupted it
+ * since it was verified, hash the value again, so that the root digest reveals any change.
  */
 static int write_new(struct pbft_install *in, struct stream *s)
 {
@@ -159,7 +164,7 @@ static int step(struct pbft_install *in, struct stream *s)
 	return err ?: order <= 0 ? next_old(in->st, s) : 0;
 }
 
-/* @heap has the stream with the lowest key on top. */
+/* Restore the order of the min-heap @heap, in which streams are compared by their next key. */
 static void sift_down(struct stream **heap, u32 count, u32 at)
 {
 	for (u32 child; (child = 2 * at + 1) < count; at = child) {

@@ -25,11 +25,11 @@ static bool val_eq(const MDB_val *v, const void *data, size_t len)
 	return v->mv_size == len && !memcmp(v->mv_data, data, len);
 }
 
-/* Compares one record in the snapshot and in the current state (the head). */
+/* How one record in the current state (the head) compares with the snapshot and the peer's copy. */
 struct record {
 	bool in_snapshot, at_head;
-	bool right;		/* the head has the correct contents */
-	bool same;		/* the head has the same contents as the snapshot */
+	bool right;		/* the current state has the peer's value */
+	bool same;		/* the current state has the snapshot's value */
 };
 
 static int compare_record(const struct repair *r, MDB_dbi dbi, const void *key, size_t klen,
@@ -164,7 +164,7 @@ static int repair_session(const struct repair *r, const struct pbft_page_entry *
 		return err;
 	if (r->whole || session.same)
 		err = put_if_wrong(r, &session, r->st->session, e->key, 4, e->value, len);
-	/* Sessions are never deleted, so the leaf must exist in any case. */
+	/* Sessions are never deleted, so the session must have an entry in the page index. */
 	return err ?: put_if_wrong(r, &index, r->st->leaf, lk.b, lk.len, "", 0) ?:
 	       pbft_page_each_reply(e, each_reply, &arg);
 }
@@ -183,7 +183,9 @@ static bool in_page(u32 page, const void *data, u64 len, const u8 *key, u32 klen
 	return false;
 }
 
-/* Advance @k to the next leaf of @page, or to the first if k->len is 0. Return 1, 0 or -errno. */
+/*
+ * Advance @k to the next index entry of @page, or the first if k->len is 0. Return 1, 0 or -errno.
+ */
 static int next_leaf(struct pbft_store *st, u32 page, struct pbft_leaf_key *k)
 {
 	MDB_val key = { k->len, k->b }, val;
@@ -213,8 +215,9 @@ static int next_leaf(struct pbft_store *st, u32 page, struct pbft_leaf_key *k)
 }
 
 /*
- * Remove leaves that the certified page lacks. A leaf whose key hashes to another page is always
- * wrong, but the record that it names is kept, because it may belong to that page.
+ * Remove the index entries, and their records, that the certified page @data lacks. An entry whose
+ * key hashes to another page is always wrong, but its record is kept, because that may belong to
+ * the other page.
  */
 static int drop_extra(const struct repair *r, const void *data, u64 len)
 {
@@ -242,7 +245,7 @@ static int drop_extra(const struct repair *r, const void *data, u64 len)
 	return ret;
 }
 
-/* ---- the page ------------------------------------------------------------------------------ */
+/* ---- a whole page ------------------------------------------------------------------ */
 
 static int repair_entries(const struct repair *r, const void *data, u64 len)
 {
@@ -273,7 +276,7 @@ static int verify_head(struct pbft_store *st, const struct pbft_snapshot *s, u32
 	return bad < 0 ? bad : !bad;
 }
 
-/* Rewrite the stored nodes of the page and its siblings from the tree in memory. */
+/* Rewrite the stored digests of @page and its siblings from the Merkle tree in memory. */
 static int write_node(struct pbft_store *st, u32 page)
 {
 	u8 key[2], node[PBFT_TREE_NODE_MAX] __aligned(8);
@@ -295,7 +298,9 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 	if (ret)
 		return ret;
 	r.whole = unchanged(st, s, page);
-	/* A page hash that was precomputed for the switch to format 2 may include the damage. */
+	/*
+	 * Drop a page hash that was precomputed for state format 2, as it may include the damage.
+	 */
 	if (!st->summed)
 		pbft_sums_invalidate(st, page);
 	ret = drop_extra(&r, data, len) ?: repair_entries(&r, data, len) ?:
@@ -304,12 +309,12 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 		ret = r.whole ? verify_head(st, s, page) : 1;
 	if (ret <= 0) {
 		pbft_store_abort(st);
-		/* -EIO is expected here, because LMDB's own structures may be damaged. */
+		/* -EIO is not fatal, because the damage may include LMDB's own structures. */
 		return ret == -EIO ? 0 : ret;
 	}
 	if (r.whole)
 		return pbft_store_commit(st) ?: 1;
-	/* Recompute the page from the repaired digests. The caller checks it again later. */
+	/* Have the page's digest recomputed at the next checkpoint. The caller checks it again. */
 	__set_bit(page, st->dirty);
 	return pbft_store_commit(st);
 }

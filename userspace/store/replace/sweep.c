@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Removes records with corrupted keys before the pages of a damaged database are replaced. No page
- * lists such records, so replacing pages would not remove them, and they can make LMDB's ordered
- * search miss other records. The sweep therefore only moves its cursors sequentially.
+ * Removes records with corrupted keys before the pages of a damaged database are replaced. The page
+ * index does not list such records, so replacing pages would not remove them. They can make LMDB's
+ * ordered search miss other records, so the sweep only moves its cursors sequentially.
  */
 #include <errno.h>
 #include "store/store.h"
@@ -10,10 +10,10 @@
 struct table {
 	MDB_dbi dbi;
 	u32 space;
-	u32 klen;		/* length of the key prefix that identifies the entry; 0: all */
+	u32 klen;		/* leading bytes of a key that the page index lists; 0: all */
 };
 
-/* Does the index have the entry that @k belongs to? 1, 0 or -errno. */
+/* Does the page index list the entry that the record @k belongs to? Return 1, 0 or -errno. */
 static int has_leaf(struct pbft_store *st, const struct table *t, const MDB_val *k)
 {
 	const u32 klen = t->klen ? t->klen : k->mv_size;
@@ -28,7 +28,9 @@ static int has_leaf(struct pbft_store *st, const struct table *t, const MDB_val 
 	return err == -ENOENT ? 0 : err ? err : 1;
 }
 
-/* Is a leaf in the page that its key hashes to? If not, mark the leaf's page dirty. */
+/*
+ * Is the index entry @k filed under the page that its key hashes to? If not, mark its page dirty.
+ */
 static bool leaf_in_right_page(struct pbft_store *st, const MDB_val *k)
 {
 	const u8 *b = k->mv_data;
@@ -43,7 +45,7 @@ static bool leaf_in_right_page(struct pbft_store *st, const MDB_val *k)
 	return false;
 }
 
-/* Check that the remaining keys ascend. @last is the previous key, and is set to @k. */
+/* Return true if @k sorts after the previous key @last, and then copy @k to @last. */
 static bool ascends(struct pbft_leaf_key *last, const MDB_val *k)
 {
 	if (last->len && pbft_key_cmp(last->b, last->len, k->mv_data, k->mv_size) >= 0)
@@ -53,7 +55,10 @@ static bool ascends(struct pbft_leaf_key *last, const MDB_val *k)
 	return true;
 }
 
-/* @t is NULL when the index itself is swept. */
+/*
+ * Delete the records of table @dbi that the page index does not list. If @t is NULL, @dbi is the
+ * index itself, and the entries that are filed under the wrong page are deleted.
+ */
 static int sweep(struct pbft_store *st, MDB_dbi dbi, const struct table *t)
 {
 	struct pbft_leaf_key last = { .len = 0 };

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* An element's vector is the key stream of AES-256 in counter mode, with its digest as the key. */
+/*
+ * LtHash16 (lthash.h). An element's vector is the AES-256-CTR key stream with its digest as the
+ * key.
+ */
 #include <errno.h>
 
 #include "lib/crypto/cipher.h"

@@ -14,12 +14,14 @@
 
 #define PBFT_LTHASH_LANES	1024
 
-/* All zero: the empty set. */
+/* The hash of a set. The empty set's hash is all zero. */
 struct pbft_lthash {
 	__le16 lane[PBFT_LTHASH_LANES];
 };
 
-/* The cipher that expands elements. It is all zero before its first use, and not thread-safe. */
+/*
+ * The cipher context that expands an element to its vector. Zero it first; it is not thread-safe.
+ */
 struct pbft_expander {
 	struct evp_cipher_ctx_st *ctx;
 };

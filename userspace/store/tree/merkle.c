@@ -13,7 +13,7 @@
 #define LABEL_ENTRY	"pbft state entry v2"
 #define LABEL_SUMMED	"pbft state page v2"
 #define SUMMED		BIT_ULL(63)
-#define PAGE_PREFIX	(sizeof(LABEL_PAGE) - 1 + 4)	/* the label and the page number */
+#define PAGE_PREFIX	(sizeof(LABEL_PAGE) - 1 + 4)	/* bytes of the label and page number */
 
 u32 pbft_tree_count(u32 level)
 {

@@ -31,11 +31,11 @@
 #define PBFT_TREE_MIDS		(PBFT_TREE_PAGES / PBFT_TREE_FANOUT)
 #define PBFT_TREE_LEVELS	4
 #define PBFT_TREE_PAGE_LEVEL	3
-/* A pseudo-level for state transfer: the index of a page, with its keys and value digests. */
+/* State transfer requests this pseudo-level to get a page's index: its keys and value digests. */
 #define PBFT_TREE_INDEX_LEVEL	4
 /*
- * A pseudo-level for state transfer: the sketch of a page, from which a replica finds the entries
- * that differ from its own (pbftd/transfer/sketch.h).
+ * State transfer requests this pseudo-level to get a page's sketch, a short summary from which a
+ * replica finds the entries that differ from its own (pbftd/transfer/sketch.h).
  */
 #define PBFT_TREE_SKETCH_LEVEL	5
 
@@ -47,7 +47,7 @@ enum pbft_tree_space {
 struct pbft_tree_node {
 	struct pbft_digest digest;
 	u64 size;		/* bytes of the node's encoding */
-	u64 index;		/* pages: bytes of its index */
+	u64 index;		/* for a page, the size of its list of keys and value digests */
 	bool summed;
 };
 
@@ -62,11 +62,11 @@ static inline bool pbft_tree_node_eq(const struct pbft_tree_node *a,
 struct pbft_tree_child {
 	struct pbft_digest digest;
 	__le64 size;
-	__le64 index;		/* the highest bit is set for a summed page */
+	__le64 index;		/* the top bit is set if the page has a format 2 digest */
 } __packed __aligned(8);
 
 struct pbft_tree_child pbft_tree_child_of(const struct pbft_tree_node *node);
-/* @child need not be aligned. */
+/* Decode the struct pbft_tree_child at @child, which need not be aligned. */
 struct pbft_tree_node pbft_tree_node_of(const void *child);
 
 struct pbft_tree {
@@ -83,7 +83,7 @@ struct pbft_tree {
 u32 pbft_tree_count(u32 level);
 struct pbft_tree_node *pbft_tree_node(struct pbft_tree *t, u32 level, u32 index);
 
-/* Return how many children node (@level, @index) has. *@first is the first's index on level + 1. */
+/* Return the number of children of a node, and set *@first to the index of the first one. */
 u32 pbft_tree_children(u32 level, u32 index, u32 *first);
 
 /* Encode the children of an interior node into @out, and return the length in bytes. */
@@ -104,7 +104,7 @@ void pbft_tree_build(struct pbft_tree *t, const bool changed[PBFT_TREE_MIDS]);
 /* Recompute a single interior node. */
 void pbft_tree_build_node(struct pbft_tree *t, u32 level, u32 index);
 
-/* A tree of empty pages, in state format 2 if @summed. */
+/* Initialize @t as the tree of an empty state, in state format 2 if @summed. */
 void pbft_tree_init(struct pbft_tree *t, bool summed);
 
 static inline bool pbft_tree_summed(const struct pbft_tree *t)
@@ -112,7 +112,7 @@ static inline bool pbft_tree_summed(const struct pbft_tree *t)
 	return t->page[0].summed;
 }
 
-/* The page an entry belongs to, 0..PBFT_TREE_PAGES - 1. */
+/* Return the page, from 0 to PBFT_TREE_PAGES - 1, that the entry with @key belongs to. */
 u32 pbft_tree_page_of(enum pbft_tree_space space, const void *key, u32 klen);
 
 static inline enum pbft_tree_space pbft_tree_page_space(u32 page)
@@ -120,13 +120,13 @@ static inline enum pbft_tree_space pbft_tree_page_space(u32 page)
 	return page / PBFT_TREE_SPACE_PAGES;
 }
 
-/* What the digest of a summed page is computed from. All zero: an empty page. */
+/* The homomorphic hash and sizes of a page in state format 2. All zero for an empty page. */
 struct pbft_summed {
 	struct pbft_lthash hash;
 	u64 size, index;	/* as in struct pbft_tree_node */
 };
 
-/* An entry that is added to a summed page or removed from it. sums.c also stores this. */
+/* The addition or removal of one entry in a page's homomorphic hash. sums.c stores it on disk. */
 struct pbft_delta {
 	u8 element[PBFT_DIGEST_LEN];
 	__le32 vlen;
@@ -138,11 +138,11 @@ struct pbft_delta {
 
 struct pbft_delta pbft_delta_of(u32 page, const void *key, u32 klen, u32 vlen,
 				const struct pbft_digest *vhash, bool remove);
-/* Return 0 or -ENOMEM. */
+/* Apply the addition or removal @d to the page hash @s. Return 0 or -ENOMEM. */
 int pbft_summed_update(struct pbft_summed *s, struct pbft_expander *x, const struct pbft_delta *d);
 void pbft_summed_node(const struct pbft_summed *s, u32 page, struct pbft_tree_node *out);
 
-/* Collects the leaves of one page, in order of their keys, for its digest. */
+/* Computes the digest of one page from its entries, which must be added in key order. */
 struct pbft_page_sum {
 	u8 *buf;
 	size_t len, cap;
@@ -153,17 +153,20 @@ struct pbft_page_sum {
 	struct pbft_expander expander;
 };
 
-/* Start a page, reusing the buffer of the previous one. Pages of sessions ignore @summed. */
+/*
+ * Start the digest of @page, reusing the buffer in @s. @summed selects state format 2, and is
+ * ignored for pages of sessions.
+ */
 void pbft_page_sum_start(struct pbft_page_sum *s, u32 page, bool summed);
 void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,
 		       u32 vlen, const struct pbft_digest *vhash);
-/* Return 0 or -ENOMEM. */
+/* Store the page's digest and sizes in @out. Return 0 or -ENOMEM. */
 int pbft_page_sum_done(struct pbft_page_sum *s, struct pbft_tree_node *out);
 void pbft_page_sum_free(struct pbft_page_sum *s);
 
-/* Return the page's index, which is the encoding of the leaves added so far. */
+/* Return the page's index: the keys, lengths and value digests of the entries added so far. */
 const u8 *pbft_page_sum_index(const struct pbft_page_sum *s, u64 *len);
-/* Is @index the index of @page that @want describes? The page must not be summed. */
+/* Does the untrusted @index of @page match the digest in @want? For state format 1 only. */
 bool pbft_page_index_ok(u32 page, const struct pbft_tree_node *want,
 			const void *index, u64 len);
 
