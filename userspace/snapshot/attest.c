@@ -35,7 +35,7 @@ struct pbft_attest_op pbft_attest_op(u64 seq, const struct pbft_digest *id)
 	return op;
 }
 
-/* Read or write the slot of checkpoint @seq. */
+/* Read or, if @store, write the id of checkpoint @seq in the file of checkpoint ids. */
 static bool access_slot(const struct pbft_store *st, u64 seq, struct pbft_digest *id, bool store)
 {
 	const off_t at = seq % SLOTS * sizeof(*id);

@@ -16,25 +16,33 @@
 
 #define PBFT_MEMBERS_ATTEST	0x80
 
-/* The query. A replica attests the snapshot by returning the same bytes. */
+/*
+ * A client's query whether snapshot @id is the checkpoint at @seq. A replica confirms that by
+ * returning the same bytes.
+ */
 struct pbft_attest_op {
-	char magic[8];		/* PBFT_MEMBERS_MAGIC */
-	u8 code;		/* PBFT_MEMBERS_ATTEST */
+	char magic[8];		/* always PBFT_MEMBERS_MAGIC */
+	u8 code;		/* always PBFT_MEMBERS_ATTEST */
 	__le64 seq;
 	u8 id[PBFT_DIGEST_LEN];
 } __packed;
 
-/* The id of a state and its log position. It is the same whichever replica has saved it. */
+/*
+ * Compute the id of a snapshot from its state digest and log position. All replicas get the same.
+ */
 struct pbft_digest pbft_state_id(u64 cluster, const struct pbft_log_head *head,
 				 const struct pbft_digest *root);
 struct pbft_attest_op pbft_attest_op(u64 seq, const struct pbft_digest *id);
 
-/* Record the id of the checkpoint at @head. On failure, this replica cannot attest it. */
+/*
+ * Record the id of the checkpoint at @head, so that this replica can later confirm a snapshot of it
+ * to a client. Errors are ignored, and only prevent that confirmation.
+ */
 void pbft_attest_record(const struct pbft_store *st, const struct pbft_log_head *head,
 			const struct pbft_digest *root);
 /*
- * The last @count results in @res are those of @reqs. For each query about a checkpoint that this
- * replica has recorded, replace the refusal with the attestation.
+ * The last @count results in @res are those of @reqs. Where a request asks about a checkpoint that
+ * this replica has recorded, replace its result, a refusal, with the confirmation.
  */
 void pbft_attest_answer(const struct pbft_store *st, const struct pbft_store_req *reqs, u32 count,
 			struct pbft_store_results *res);

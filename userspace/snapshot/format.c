@@ -11,8 +11,8 @@
 struct pbft_snap_sum {
 	struct pbft_tree tree;
 	SHA256_CTX page[PBFT_TREE_PAGES];
-	struct pbft_page_sum leaf;	/* encodes one leaf at a time */
-	struct pbft_summed *summed;	/* of each page of keys, in state format 2; else NULL */
+	struct pbft_page_sum leaf;	/* scratch space to encode one entry for hashing */
+	struct pbft_summed *summed;	/* homomorphic page hashes in state format 2, or NULL */
 	u64 pairs;
 	struct {
 		u32 rank, klen;
@@ -47,7 +47,7 @@ void pbft_snap_sum_free(struct pbft_snap_sum *s)
 	free(s);
 }
 
-/* Sessions come first, by page and key, and then the pairs by key. */
+/* Is @r in order after the previous record? Sessions come first, by page and key, then keys. */
 static bool in_order(struct pbft_snap_sum *s, const struct pbft_snap_entry *r)
 {
 	const u32 rank = r->type == PBFT_SNAP_PAIR ? PBFT_TREE_PAGES : r->page;

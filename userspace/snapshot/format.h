@@ -11,9 +11,9 @@
 #define PBFT_SNAP_MAGIC		"PBFTSNAP"
 #define PBFT_SNAP_VERSION	1
 #define PBFT_SNAP_ALGORITHM	"sha256-tree-1"
-#define PBFT_SNAP_ALGORITHM_2	"lthash16-tree-2"	/* of state format 2 */
+#define PBFT_SNAP_ALGORITHM_2	"lthash16-tree-2"	/* used with state format 2 */
 #define PBFT_SNAP_KEY_MAX	509
-#define PBFT_SNAP_VALUE_MAX	(4u << 20)	/* a session with all its replies fits */
+#define PBFT_SNAP_VALUE_MAX	(4u << 20)	/* enough for a session with all its replies */
 
 struct pbft_snap_header {
 	char magic[8];
@@ -23,17 +23,17 @@ struct pbft_snap_header {
 	__le64 seq, time;
 	__le64 saved;
 	u8 chain[PBFT_DIGEST_LEN];
-	char service[16];	/* this and the next are padded with NUL */
+	char service[16];	/* @service and @algorithm are padded with NULs */
 	char algorithm[32];
 } __packed;
 
 enum pbft_snap_type {
-	PBFT_SNAP_END,		/* without key and value; the trailer follows */
+	PBFT_SNAP_END,		/* has no key or value, and precedes the trailer */
 	PBFT_SNAP_SESSION,
 	PBFT_SNAP_PAIR,
 };
 
-/* The key and the value follow. */
+/* The header of one record in the file. @klen bytes of key and @vlen bytes of value follow it. */
 struct pbft_snap_record {
 	__le16 type;
 	__le16 klen;
@@ -54,16 +54,18 @@ struct pbft_snap_entry {
 };
 
 /*
- * Computes the Merkle tree in one pass and in constant memory. Records in the order of their keys
- * are also in order within each page, so it keeps one running hash or sum for each page.
+ * Computes the Merkle tree of a snapshot file in one pass and in constant memory. Records that are
+ * sorted by key are also sorted within each page, so one running hash per page suffices.
  */
 struct pbft_snap_sum;
 
 struct pbft_snap_sum *pbft_snap_sum_new(bool summed);
 void pbft_snap_sum_free(struct pbft_snap_sum *s);
-/* Return 0, -ENOMEM, or -EBADMSG if the record is malformed or out of order. */
+/* Hash the next record. Return 0, -ENOMEM, or -EBADMSG if it is malformed or out of order. */
 int pbft_snap_sum_add(struct pbft_snap_sum *s, struct pbft_snap_entry *r);
-/* Set the totals, the root and the id in @info. The tree is valid until @s is freed. */
+/*
+ * Finish the Merkle tree, which is valid until @s is freed. Set the totals, root and id in @info.
+ */
 const struct pbft_tree *pbft_snap_sum_done(struct pbft_snap_sum *s, struct pbft_snap_info *info);
 
 struct pbft_snap_trailer pbft_snap_trailer(const struct pbft_snap_header *h,
@@ -71,16 +73,19 @@ struct pbft_snap_trailer pbft_snap_trailer(const struct pbft_snap_header *h,
 
 /* ---- read.c ---------------------------------------------------------------------------- */
 
-/* Each function is optional, and returns 0 or -errno with a message in the reader's @err. */
+/*
+ * Callbacks that receive the contents of a snapshot file. Each is optional, and returns 0, or
+ * -errno after writing a message to the @err that was passed to pbft_snap_read().
+ */
 struct pbft_snap_consumer {
-	/* The header has been read. Neither it nor the records are verified before done(). */
+	/* Called after the header is read. The header and records are unverified until done(). */
 	int (*begin)(struct pbft_snap_consumer *c, const struct pbft_snap_info *info);
 	int (*record)(struct pbft_snap_consumer *c, const struct pbft_snap_entry *r);
 	int (*done)(struct pbft_snap_consumer *c, const struct pbft_snap_info *info,
 		    const struct pbft_tree *tree);
 };
 
-/* As pbft_snap_verify(), and pass the contents to @c. */
+/* As pbft_snap_verify(), but also pass the file's contents to the callbacks in @c. */
 int pbft_snap_read(const struct pbft_snap_file *f, struct pbft_snap_consumer *c,
 		   struct pbft_snap_info *info, char *err);
 

@@ -49,8 +49,9 @@ static void warn(const struct pbft_restore_opts *o, const char *what, u32 id, co
 }
 
 /*
- * Also drop clients that the file marks as revoked, because the batch number of the revocation
- * refers to the old log.
+ * Remove from @c the clients that the snapshot's membership @old does not serve. Also remove those
+ * that the cluster file marks as revoked, because the batch number of such a revocation refers to
+ * the old cluster's log.
  */
 static int drop_clients(struct pbft_cluster *c, const struct pbft_cluster *old,
 			const struct pbft_restore_opts *o, char *err)

@@ -18,10 +18,11 @@ struct reader {
 	struct pbft_snap_header header;
 	struct pbft_snap_sum *sum;
 	struct pbft_bytes members;
-	char service[PBFT_SERVICE_NAME_MAX + 1];	/* the name found in the records */
+	/* The service's name according to the records. */
+	char service[PBFT_SERVICE_NAME_MAX + 1];
 	u8 *buf;
 	size_t at, len;		/* the unread part of @buf */
-	u64 offset;		/* of @at in the file */
+	u64 offset;		/* offset in the file of buf[at] */
 	char *err;
 };
 
@@ -119,7 +120,7 @@ static int read_header(struct reader *r)
 	return r->consumer->begin ? r->consumer->begin(r->consumer, info) : 0;
 }
 
-/* ---- the records that belong to pbftd ------------------------------------------------ */
+/* ---- reserved sessions, which hold pbftd's own records ----------------------------- */
 
 static int parse_members(void *arg, u64 t, u32 status, const void *data, u32 len)
 {
@@ -171,7 +172,7 @@ static int bad_record(struct reader *r, u64 offset)
 	return damaged(r, why);
 }
 
-/* Return 1 after a record, 0 at the end of the records, or -errno. */
+/* Read one record and pass it to the consumer. Return 1, 0 after the last record, or -errno. */
 static int read_record(struct reader *r)
 {
 	const u64 offset = r->offset;

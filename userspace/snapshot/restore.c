@@ -23,7 +23,7 @@
 
 #define WORK_DIR	"restoring"
 #define COMMIT_BYTES	(32u << 20)
-#define PAIR_OVERHEAD	128	/* estimated bytes of dirty pages for a pair and its leaf */
+#define PAIR_OVERHEAD	128	/* estimated bytes dirtied per key, beside the key and value */
 
 struct restore {
 	struct pbft_snap_consumer consumer;
@@ -52,7 +52,7 @@ static int store_failed(struct restore *r, int rc)
 	return rc;
 }
 
-/* ---- the directory --------------------------------------------------------------------- */
+/* ---- the database directory -------------------------------------------------------- */
 
 static void remove_work(struct restore *r)
 {
@@ -96,7 +96,7 @@ static int open_dir(struct restore *r)
 	rc = check_empty(r);
 	if (rc)
 		return rc;
-	remove_work(r);		/* left behind by an interrupted restore */
+	remove_work(r);		/* in case an interrupted restore has left it behind */
 	r->made_work = true;
 	return 0;
 }
@@ -131,7 +131,7 @@ static int sync_names(struct restore *r)
 	return rc;
 }
 
-/* ---- the contents ---------------------------------------------------------------------- */
+/* ---- writing the restored state ---------------------------------------------------- */
 
 /*
  * Require another cluster id or a later epoch, because otherwise the old cluster's messages and
@@ -235,8 +235,9 @@ static int put_members(struct pbft_store *st, const struct pbft_members *m)
 }
 
 /*
- * Record the origin of the restored state (store/origin.h). Its id is a hash of everything that
- * this state depends on: the snapshot, the new cluster id and epoch, and the new membership.
+ * Record which snapshot this state was restored from (store/origin.h). The record's id is a hash of
+ * everything that the state depends on: the snapshot, the new cluster id and epoch, and the new
+ * membership.
  */
 static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 		      const struct pbft_members *m)
@@ -254,9 +255,8 @@ static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 }
 
 /*
- * Keep only the service's active version, which is the first number of record 1 of the service's
- * session (apply/version.h). Clear the other numbers, because they refer to the old cluster's log
- * and voters.
+ * In the record of the service's versions (apply/version.h), keep only the first number, the active
+ * version. Clear the others, because they refer to the old cluster's log and voters.
  */
 static int drop_offers(struct pbft_store *st)
 {
@@ -271,7 +271,10 @@ static int drop_offers(struct pbft_store *st)
 	return pbft_state_put(st, PBFT_SESSION_SERVICE, 1, PBFT_ST_OK, number, res.len);
 }
 
-/* The new cluster's file decides the state format, which need not be the snapshot's. */
+/*
+ * Store the Merkle tree of the restored state. Reuse the page digests in the snapshot's @tree,
+ * unless the new cluster's file selects another state format.
+ */
 static int put_tree(struct pbft_store *st, const struct pbft_tree *tree)
 {
 	int rc = 0;

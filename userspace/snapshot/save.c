@@ -38,9 +38,9 @@ static int store_failed(struct writer *w, int rc)
 }
 
 /*
- * Keep little dirty data in the page cache, because one large fsync at the end would stall the
- * journal on the same disk. Drop what has been written, so that the file does not evict the
- * database. On a pipe the calls fail harmlessly.
+ * Write the snapshot file out as it grows, because one large fsync at the end would stall the
+ * replica's journal on the same disk. Drop written data from the page cache, so that it does not
+ * evict the database. On a pipe the calls fail harmlessly.
  */
 static void write_back(struct writer *w)
 {

@@ -12,7 +12,7 @@
 /* A snapshot file is read or written once, sequentially, so it may be a pipe. */
 struct pbft_snap_file {
 	int fd;
-	const char *name;		/* for messages */
+	const char *name;		/* file name for error messages */
 	void (*progress)(void);		/* optional; called for each record */
 };
 
@@ -20,14 +20,14 @@ struct pbft_snap_info {
 	u64 cluster;
 	u32 epoch;
 	struct pbft_log_head head;
-	u64 saved;			/* ns since 1970, by the clock of the machine that saved it */
+	u64 saved;			/* when it was saved, in ns since 1970 (local clock) */
 	char service[PBFT_SERVICE_NAME_MAX + 1];
-	/* Number and accounted size of the service's keys and values. */
+	/* Number of the service's keys, and their size as counted against the store's limit. */
 	u64 pairs, bytes;
-	bool summed;			/* the digest is that of state format 2 */
+	bool summed;			/* @root is computed in state format 2 */
 	struct pbft_digest root;	/* the state digest */
 	struct pbft_digest id;		/* see pbft_state_id() */
-	/* The next two are set only when a file is read. */
+	/* @origin and @members are set only when a file is read, not when it is saved. */
 	struct pbft_origin origin;
 	struct pbft_members members;
 };
@@ -48,18 +48,24 @@ struct pbft_restore_opts {
 	const char *dir;
 	const struct pbft_cluster *cluster;
 	const char *id;		/* optional: the id that the snapshot must have, in hexadecimal */
-	/* Ids of clients that are served although the snapshot does not know them. */
+	/* Ids of clients to admit although they were revoked or unknown in the snapshot. */
 	const u32 *new_clients;
 	u32 n_new_clients;
-	/* Optional: it is called for each client or administrator that the operator should check. */
+	/* Optional: called with a warning about a client or administrator whose rights change. */
 	void (*warn)(const char *text);
 };
 
-/* Create the database of a replica of a new cluster. After an error nothing has changed. */
+/*
+ * Create from a snapshot file the database of one replica of a new cluster. On failure the
+ * directory is left as it was.
+ */
 int pbft_snap_restore(const struct pbft_snap_file *f, const struct pbft_restore_opts *o,
 		      struct pbft_snap_info *info, char *err);
 
-/* members.c: the membership with which the restored cluster starts; it may remain empty. */
+/*
+ * Set @m to the membership with which the restored cluster starts (members.c). @m stays empty if
+ * the cluster file has no administrators.
+ */
 int pbft_restored_members(struct pbft_members *m, const struct pbft_snap_info *info,
 			  const struct pbft_restore_opts *o, char *err);
 
