@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 
-# The state machine and its state transfer, without a backend: tests link this too.
+# The store, the services and state transfer, without a backend. Tests link these too.
 pbftd-store-src = $(members-src) $(call lib-src,log) userspace/lib/util/bytes.c \
 	$(wildcard $(addprefix userspace/,store/*.c store/*/*.c snapshot/attest.c apply/*.c services/*.c services/*/*.c)) \
 	$(wildcard userspace/pbftd/transfer/*.c) $(addprefix userspace/pbftd/app/, \

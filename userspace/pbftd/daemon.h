@@ -22,20 +22,20 @@ struct daemon {
 	struct pbft_relay_client relay;
 	struct pbft_limit_voter limit_voter;
 	struct pbft_store *store;
-	struct pbft_backend *backend;	/* NULL on a standby, as are the next three */
+	struct pbft_backend *backend;	/* NULL on a standby, as are @app, @control and @metrics */
 	struct pbft_app *app;
-	struct pbft_control *control;	/* @control and @metrics may be NULL */
+	struct pbft_control *control;	/* optional, like @metrics */
 	struct pbft_metrics *metrics;
-	int sigfd;		/* for the signals that stop the daemon */
+	int sigfd;		/* signalfd for the signals that stop the daemon */
 	int hupfd;
 	u64 usage_at;		/* time of the next usage report to the backend */
-	int pidfd;		/* the locked file with our pid; -1: there is none */
+	int pidfd;		/* the locked pidfile, or -1 */
 	u64 status_at;		/* when the status file was last written */
 	int status_rc;		/* result of that write */
-	/* Batches up to here may have been executed before the store was opened. */
+	/* A previous run may have executed and answered the batches up to this one. */
 	u64 executed;
 	bool no_tentative;	/* tentative execution is off, because the service has failed */
-	bool ready;		/* "ready" has been logged */
+	bool ready;		/* the daemon has logged that its replica votes */
 	struct pbft_watchdog watchdog;
 	struct pbft_file_watch files;
 	struct pbft_reclaim reclaim;
@@ -44,20 +44,23 @@ struct daemon {
 };
 
 /*
- * Switch to the latest epoch that the node configuration can reach, and open the components that
- * are not open yet. Return 0, or -errno with d->err.
+ * Advance to the latest epoch for which a certificate is stored, and open the components that are
+ * not open yet. Return 0, or -errno with a message in d->err.
  */
 int pbft_daemon_open(struct daemon *d);
-/* Can a voter that could not listen on its endpoint do so now? */
+/* Return true if this voter had failed to listen on its endpoint, and can do so now. */
 bool pbft_daemon_endpoint_is_back(struct daemon *d);
 /*
  * Call each time that the daemon has bound to its backend. This starts voting on the store's size
  * limit and serving open clients. Return 0, or -errno with d->err.
  */
 int pbft_daemon_bound(struct daemon *d);
-/* Close the clients by which this daemon submits operations, because nobody will poll them. */
+/*
+ * Close the clients through which this daemon submits its own operations to the cluster. Call this
+ * before a wait during which the event loop does not poll them.
+ */
 void pbft_daemon_close_clients(struct daemon *d);
-/* The daemon was told to stop. If its replica is the primary, let the next one take over. */
+/* Call before a requested shutdown. If our replica is the primary, let the next one take over. */
 void pbft_daemon_hand_over(struct daemon *d);
 /* Close the replica for a restart. If the service has failed, close the store as well. */
 void pbft_daemon_stop_replica(struct daemon *d);

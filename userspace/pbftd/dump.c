@@ -71,7 +71,7 @@ static bool has_service(struct pbft_store *st, const struct pbft_service_ops *s)
 	       name.mv_size == strlen(s->name) && !memcmp(name.mv_data, s->name, name.mv_size);
 }
 
-/* Write the key as clients see it. The records that the service keeps for itself are not keys. */
+/* Dump a key of the service redis as clients see it. Skip the service's internal records. */
 static int print_redis_record(struct pbft_store *st, struct dump *dump, const MDB_val *name,
 			      const MDB_val *value)
 {
@@ -101,7 +101,7 @@ static int print_redis_record(struct pbft_store *st, struct dump *dump, const MD
 	return 0;
 }
 
-/* Write the newest version of a key. The history and the leases are not keys. */
+/* Dump the newest version of a key of the service mvcc. Skip records of history and leases. */
 static int print_mvcc_record(struct pbft_store *st, struct dump *dump, const MDB_val *name,
 			     const MDB_val *head)
 {
@@ -127,7 +127,7 @@ static int print_mvcc_record(struct pbft_store *st, struct dump *dump, const MDB
 	return rc;
 }
 
-/* Records that the output format cannot represent are reported and skipped, to save the rest. */
+/* Dump all keys. Report and skip those that the output format cannot represent. */
 static int print_records(struct pbft_store *st, struct dump *dump)
 {
 	int err = pbft_store_begin(st) ?: pbft_store_check_complete(st), rc;

@@ -6,8 +6,8 @@
 #include "pbftd/config/options.h"
 
 /*
- * --dump-head and --dump-records write to standard output. They report errors themselves and return
- * the exit status.
+ * Implement --dump-head and --dump-records, which write to standard output. Both report their own
+ * errors and return the exit status.
  */
 int pbft_dump_head(const struct options *o);
 int pbft_dump_records(const struct options *o);

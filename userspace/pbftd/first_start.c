@@ -12,15 +12,15 @@
 #define POLL_MS		10
 #define ASK_INTERVAL	(250 * NSEC_PER_MSEC)
 #define LOG_INTERVAL	(2 * NSEC_PER_SEC)
-#define UNKNOWN		'-'	/* fills the list entry of a voter whose nonce has not been seen */
+#define UNKNOWN		'-'	/* placeholder in the list for a voter's unknown nonce */
 
 struct first_start {
 	struct pbft_node_config *p;
 	u32 n, self;
 	char nonce[PBFT_JOIN_NONCE_LEN];
 	char list[PBFT_N_MAX * PBFT_JOIN_NONCE_LEN + 1];
-	bool changed;		/* @list is not published yet */
-	u64 confirmed;		/* the voters that list our nonce */
+	bool changed;		/* @list has changed since it was last published */
+	u64 confirmed;		/* bitmap of the voters whose lists have our nonce */
 	struct pbft_cert_fetch ask;
 };
 
@@ -45,8 +45,9 @@ static bool is_ours(const struct first_start *f, const char *list)
 }
 
 /*
- * Merge a peer's list of nonces into ours. If it shows that this replica has joined before, copy
- * all its entries, so that we can detect a second join of other replicas too.
+ * Merge a peer's list of the voters' join nonces into ours. If it has another nonce for us, this
+ * replica has joined before; then copy all its entries, so that we can detect a second join of
+ * other replicas too.
  */
 static void receive_list(struct first_start *f, const struct pbft_cert *s)
 {
@@ -97,8 +98,9 @@ static int load_list(struct first_start *f)
 }
 
 /*
- * Return the voters that we still wait for: those whose nonce we lack, which the other voters need
- * us to list, and, unless we have joined before, those that have not listed our nonce.
+ * Return the voters that we still wait for. These are the ones whose join nonce we lack, because
+ * the other voters need us to confirm it, and, unless we have joined before, the ones that have not
+ * confirmed our nonce.
  */
 static u64 awaited(const struct first_start *f)
 {
@@ -127,7 +129,8 @@ static int decide(struct first_start *f, int stop_fd, struct pbft_watchdog *watc
 		if (awaited(f) != logged && now >= log_at) {
 			logged = awaited(f);
 			log_at = now + LOG_INTERVAL;
-			pbft_log(LOG_NOTICE, "the first start waits for %s to join, and to answer by TCP",
+			pbft_log(LOG_NOTICE,
+				 "the new cluster waits for %s to join and to answer by TCP",
 				 REPLICAS(logged));
 		}
 		if (now >= ask_at) {
@@ -144,7 +147,7 @@ static int decide(struct first_start *f, int stop_fd, struct pbft_watchdog *watc
 	}
 }
 
-/* Return 1 with the nonce, 0 if the replica has not just joined, or -errno. */
+/* Read the nonce that pbftctl join has left. Return 1, 0 if there is none, or -errno. */
 static int load_nonce(struct first_start *f)
 {
 	char path[PATH_MAX];

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Decides whether a replica that pbftctl join has installed may start as one that has never voted.
- * Its own disk cannot tell, because the bundle of files that pbftctl join installs may be used a
- * second time after the first disk was lost.
+ * Its own disk cannot tell, because the files that pbftctl join installs may be used a second time
+ * after the first disk was lost.
  *
- * Each join draws a nonce. Each daemon durably records the first nonce that it sees of every voter,
- * never replaces one, and publishes the list with its signature. A replica starts as new only if
- * every other voter lists its nonce. So a second join of the same replica is recognized as long as
- * one correct voter has kept its disk. That replica starts as one that has lost its votes.
+ * Each join generates a random nonce. Each daemon durably records the first nonce that it sees from
+ * every voter, never replaces one, and publishes the signed list. A replica starts as new only if
+ * every other voter lists its nonce. A second join of the same replica is therefore recognized as
+ * long as one correct voter has kept its disk, and that replica starts as one that has lost its
+ * votes.
  */
 #ifndef PBFT_PBFTD_FIRST_START_H
 #define PBFT_PBFTD_FIRST_START_H
@@ -16,8 +17,9 @@
 #include "pbftd/monitor/sd_notify.h"
 
 /*
- * If the replica has just joined, wait for the decision and set *@genesis by it. The listener must
- * be running. Return 0, -EINTR when @stop_fd becomes readable, or -errno with p->err.
+ * If pbftctl join has just installed this replica, ask the other voters whether it has joined
+ * before, and set *@genesis if it has not. Our TCP listener must be running. Return 0, -EINTR when
+ * @stop_fd becomes readable, or -errno with a message in p->err.
  */
 int pbft_first_start(struct pbft_node_config *p, int stop_fd, struct pbft_watchdog *watchdog,
 		     bool *genesis);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Before a userspace replica stops, it lets another one take over as the primary. */
+/* Lets a userspace replica that is the primary hand that role to the next one before it stops. */
 #include <poll.h>
 
 #include "daemon.h"

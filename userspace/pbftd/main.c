@@ -22,11 +22,11 @@
 #include "pbftd/monitor/status_file.h"
 
 #define STATUS_INTERVAL	(250 * NSEC_PER_MSEC)
-#define BIND_INTERVAL	(200 * NSEC_PER_MSEC)	/* between two attempts */
+#define BIND_INTERVAL	(200 * NSEC_PER_MSEC)	/* between attempts to bind to the backend */
 #define SIGNAL_INTERVAL	(10 * NSEC_PER_MSEC)
-#define BUSY		16	/* after this many datagrams, poll again without sleeping */
-#define FAILURE_TIMEOUTS 30	/* Timeouts to wait for the peers to reach the failing batch */
-#define STATUS_MIN	(50 * NSEC_PER_MSEC)	/* between event-driven status updates */
+#define BUSY		16	/* after this many messages in one poll, do not sleep */
+#define FAILURE_TIMEOUTS 30	/* how many Timeouts peers get to reach a failing batch */
+#define STATUS_MIN	(50 * NSEC_PER_MSEC)	/* least time between status file writes */
 
 /* ---- signals ---------------------------------------------------------------------- */
 
@@ -47,7 +47,7 @@ static int open_signals(struct daemon *d)
 	static const int ends[] = { SIGTERM, SIGINT, SIGQUIT, SIGXCPU, SIGPWR }, hangup = SIGHUP;
 	static const int nothing[] = {
 		SIGPIPE, SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGIO, SIGSTKFLT,
-		SIGXFSZ,	/* the write then fails with an error that is logged */
+		SIGXFSZ,	/* so that the write fails and its error is logged */
 	};
 	u32 i;
 	int sig;
@@ -154,8 +154,9 @@ static u64 next_deadline(struct daemon *d, u64 now)
 }
 
 /*
- * Wait for @fd and the daemon's own clients. Unless @busy, also serve signals and administrators,
- * whose descriptors make each wait more expensive. Return true when told to stop.
+ * Sleep for up to @ns on @fd and on the sockets of the daemon's own clients. Unless @busy, also
+ * serve signals, pbftctl and metrics, whose descriptors make each wait more expensive. Return true
+ * if the daemon was told to stop.
  */
 static bool wait_on(struct daemon *d, int fd, u64 ns, bool busy)
 {
@@ -216,7 +217,7 @@ static bool votes(const struct daemon *d)
 	return !d->backend->ops->votes || d->backend->ops->votes(d->backend);
 }
 
-/* The log reports "ready" only once the replica votes. The service manager is notified earlier. */
+/* Log whether the replica votes yet. Tell systemd that we are ready even if it does not. */
 static void report_ready(struct daemon *d)
 {
 	pbft_log(LOG_INFO, "replica %u of cluster 0x%llx: %s at batch %llu%s",
@@ -285,8 +286,8 @@ static int run_event_loop(struct daemon *d)
 			if (n)
 				return min(n, 0);
 			/*
-			 * Tasks may have arrived with the reply to BIND. They do not make the
-			 * descriptor readable, so poll before sleeping.
+			 * The kernel may have delivered batches along with its reply to BIND. They
+			 * do not make the descriptor readable, so poll once more before sleeping.
 			 */
 			now = now_ns();
 			busy_until = now + 1;
@@ -313,7 +314,10 @@ static int run_event_loop(struct daemon *d)
 		pbft_watchdog_tick(&d->watchdog, now);
 		if (n > 0)
 			busy_until = now + d->o.user.busy_poll;
-		/* More work is probably pending, but check for signals every SIGNAL_INTERVAL. */
+		/*
+		 * Poll again without sleeping while busy, but check for signals every
+		 * SIGNAL_INTERVAL.
+		 */
 		if ((n >= BUSY || now < busy_until) && now - waited < SIGNAL_INTERVAL)
 			continue;
 		t = next_deadline(d, now);
@@ -372,7 +376,8 @@ static int run_failure_vote(struct daemon *d)
 
 	pbft_log(LOG_WARNING, "the service has failed at an operation; this replica will exit unless a quorum reports the same failure (all voters, if the service ran out of time or memory): %s",
 		 d->err);
-	d->no_tentative = d->backend->tentative;	/* the batch may never commit */
+	/* If batches run tentatively, retry without that: the failing one may never commit. */
+	d->no_tentative = d->backend->tentative;
 	d->executed = max(d->executed, at->head.seq - 1);
 	if (d->no_tentative)
 		return PBFT_RESTART_REPLICA;
@@ -389,7 +394,7 @@ static int run_failure_vote(struct daemon *d)
 	if (rc == PBFT_FAILURE_REFUSE) {
 		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas: the operation is refused");
 		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
-		d->o.n_skip = 1;	/* the database has recorded the earlier skips */
+		d->o.n_skip = 1;	/* earlier entries are already stored in the database */
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
 		pbft_log(LOG_NOTICE, "the other replicas have executed the operation: this one withdraws its vote and tries again");
 	}

@@ -34,7 +34,7 @@ again:
 	if (rc)
 		close(fd);
 	if (rc == -ESTALE)
-		goto again;	/* an exiting daemon has removed it */
+		goto again;	/* an exiting daemon has just unlinked the file */
 	if (rc) {
 		snprintf(d->err, sizeof(d->err), "%s: %s", d->o.pidfile,
 			 rc == -EWOULDBLOCK ? "another running daemon has this pidfile" :
@@ -58,7 +58,10 @@ static void remove_pidfile(struct daemon *d)
 
 /* ---- opening ---------------------------------------------------------------------- */
 
-/* Some file systems do not support sockets, so failing to create the default one is not fatal. */
+/*
+ * Open the control socket for pbftctl. Failing to create it at the default path is not fatal,
+ * because some file systems do not support sockets.
+ */
 static int open_control(struct daemon *d)
 {
 	char path[PATH_MAX];
@@ -109,9 +112,9 @@ static int start_services(struct daemon *d)
 }
 
 /*
- * A daemon that lacks the service version that the state requires would exit at its first batch.
- * Fail now, before it appears to have started, unless its state is so old that it may fetch a later
- * one instead.
+ * Fail at startup if this daemon lacks the service version that its state requires, because it
+ * would otherwise appear to start and then exit at its first batch. Do not fail if the state is
+ * old, because a state transfer may replace it with one for our version.
  */
 static int check_version(struct daemon *d)
 {
@@ -146,7 +149,10 @@ static int open_state(struct daemon *d, u64 cluster, u32 epoch, u32 self)
 	return rc ?: check_version(d) ?: skip_operations(d);
 }
 
-/* Open the database first, because its lock also protects the node configuration. */
+/*
+ * Enter the latest known epoch. Open the database first, because its lock also protects the files
+ * of the node configuration.
+ */
 static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 {
 	const u32 epoch = p->cluster->cfg.epoch;
@@ -159,7 +165,7 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 	if (!rc)
 		rc = pbft_config_error(d, pbft_failure_votes_load(p, d->store));
 	if (!rc && !d->executed && !(u->genesis && !d->store->head.seq))
-		/* Checkpoints are durable, so the last run executed at most k further batches. */
+		/* Checkpoints are durable, so the last run executed at most k more batches. */
 		d->executed = d->store->head.seq + p->cluster->cfg.k;
 	if (!rc && p->self)
 		rc = pbft_config_error(d, pbft_listener_open(&d->manager.listeners, p, p->cluster));
@@ -167,7 +173,7 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 		rc = pbft_config_error(d, pbft_first_start(p, d->sigfd, &d->watchdog, &u->genesis));
 	if (!rc && u->genesis && !p->own && !d->store->head.seq)
 		d->executed = 0;
-	/* These command-line options apply only to the first start. */
+	/* --self, --genesis and --generation apply only to the first start. */
 	u->self = -1;
 	u->genesis &= !p->own;
 	if (epoch != p->cluster->cfg.epoch)
@@ -182,7 +188,7 @@ static int open_backend(struct daemon *d, struct pbft_node_config *p)
 
 	if (p->cluster && o->user.self < 0)
 		o->user.self = p->self->id;
-	/* The backend reports an id that is out of range. */
+	/* Skip an out-of-range replica id here, because the backend reports that error. */
 	if (p->cluster && (u32)o->user.self < p->cluster->n_replicas) {
 		rc = pbft_node_listen(p, p->cluster, &p->cluster->replicas[o->user.self],
 				      &p->listen);
@@ -223,9 +229,10 @@ static int open_replica(struct daemon *d)
 }
 
 /*
- * A voter that cannot listen on its address runs like a standby, because a membership change that
- * gives it a new address needs its READY. It learns of that change as a client, which needs no
- * particular address.
+ * Open a member of a cluster with administrators. A voter that cannot listen on its address runs
+ * like a standby instead of failing, because the membership change that gives it a new address
+ * needs its READY operation. It learns of that change as a client, which needs no particular
+ * address.
  */
 static int open_member(struct daemon *d, struct pbft_node_config *p)
 {
@@ -346,7 +353,7 @@ static void close_state(struct daemon *d)
 	pbft_service_exec_stop(d->o.store.next_service);
 	d->o.store.service = NULL;
 	d->o.store.next_service = NULL;
-	d->o.exec.record = NULL;	/* keep the recording of what led to the failure */
+	d->o.exec.record = NULL;	/* so that the recording ends with the failure */
 }
 
 void pbft_daemon_stop_replica(struct daemon *d)

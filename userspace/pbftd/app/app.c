@@ -177,7 +177,7 @@ static int reset_for_bind(struct pbft_app *app)
 	return 0;
 }
 
-/* Set up state transfer and recovery, or update their @mtu, which may change with each binding. */
+/* Set up state transfer and recovery, or pass on the @mtu, which may change with each binding. */
 static int prepare_transfer(struct pbft_app *app, u32 mtu)
 {
 	if (app->xfer)

@@ -28,13 +28,16 @@ void pbft_app_destroy(struct pbft_app *app);
  */
 int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b);
 
-/* The backend calls the functions below. */
+/* The backend calls the functions below to pass on the replica's requests. */
 void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 		    const struct pbft_store_req *reqs, u32 count, bool tentative);
-/* Roll back the tentative batch @seq. An apply, snapshot or fetch_state makes a batch final. */
+/*
+ * Roll back the tentatively executed batch @seq. This is possible only until the next call of
+ * pbft_app_apply(), pbft_app_snapshot() or pbft_app_fetch_state().
+ */
 void pbft_app_undo(struct pbft_app *app, u64 seq);
 void pbft_app_flush(struct pbft_app *app);
-/* Flush before the replica stops, and also report a checkpoint that is still being committed. */
+/* Send all results before the replica stops, and wait for a checkpoint that is being committed. */
 void pbft_app_finish(struct pbft_app *app);
 void pbft_app_read(struct pbft_app *app, const struct pbft_read *read);
 void pbft_app_snapshot(struct pbft_app *app, u64 seq);
@@ -43,7 +46,7 @@ void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head
 			  const struct pbft_digest *root, u64 peers);
 void pbft_app_revalidate(struct pbft_app *app);
 void pbft_app_rekeyed(struct pbft_app *app);
-/* Messages from @peer are dropped because it uses a key generation older than @generation. */
+/* Tell @peer that we drop its messages because its keys are older than @generation. */
 void pbft_app_outdated(struct pbft_app *app, u32 peer, u8 generation);
 void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 			u32 len);
@@ -54,9 +57,9 @@ u64 pbft_app_deadline(const struct pbft_app *app);
 
 /* Return the message of the fatal error that stopped the application, or NULL. */
 const char *pbft_app_error(const struct pbft_app *app);
-/* As pbft_xfer_progress(). */
+/* Get the progress of the running state transfer. Return false if there is none to report. */
 bool pbft_app_progress(const struct pbft_app *app, struct pbft_xfer_progress *p);
-/* Return NULL for the null service, which has no state to recover. */
+/* Return the status of proactive recovery, or NULL for the stateless null service. */
 const struct pbft_recovery_report *pbft_app_recovery(const struct pbft_app *app);
 /* Return the store, for reading its usage and limit, or NULL for the null service. */
 const struct pbft_store *pbft_app_store(const struct pbft_app *app);
@@ -65,7 +68,7 @@ const struct pbft_store *pbft_app_store(const struct pbft_app *app);
  * application must be bound and have a store.
  */
 struct pbft_announce *pbft_app_limit(struct pbft_app *app);
-/* Return the time budget that is charged for executing the operations of open clients. */
+/* Return the budget that limits the time spent on operations of open (unregistered) clients. */
 const struct pbft_time_budget *pbft_app_open_share(const struct pbft_app *app);
 const struct pbft_xfer_stats *pbft_app_xfer_stats(const struct pbft_app *app);
 

@@ -19,22 +19,22 @@
 #include "limit_announce.h"
 #include "origin_check.h"
 
-/* Commit at the latest when a group has this many answers, or this many bytes of results. */
+/* Commit a group of batches and send its results once it has this many batches or bytes. */
 #define GROUP_MAX	512
 #define GROUP_BYTES	(8u << 20)
 #define COLLECT_EVERY	(NSEC_PER_MSEC / 2)	/* ns between polls of a background checkpoint */
 #define PROGRESS_EVERY	(100 * NSEC_PER_MSEC)	/* ns between two progress reports */
 
-/* The results of a batch or a checkpoint digest, queued in order for the backend. */
+/* A batch's results, or a checkpoint's digest, that wait to be sent to the backend in order. */
 struct app_answer {
 	u64 seq;
 	u32 count;		/* number of results */
-	u64 safe_seq;	/* no batch from this one up to @safe_seq can hit the store's limit */
+	u64 safe_seq;	/* no batch up to this one can exceed the store's size limit */
 	bool checkpoint;
 	struct pbft_digest root;
 };
 
-/* The answers to the batches of one group commit. They are sent after that commit. */
+/* The results of a group of batches that are committed together, and then sent to the backend. */
 struct app_group {
 	struct app_answer answers[GROUP_MAX];
 	u32 count;
@@ -53,8 +53,8 @@ struct pbft_app {
 	struct pbft_store *st;
 	struct pbft_xfer *xfer;
 	struct app_group groups[2], *open;
-	bool answering;		/* the other group's answers are being sent */
-	struct app_fetch fetch;	/* starts once all answers are sent */
+	bool answering;		/* the results of the group that is not @open are being sent */
+	struct app_fetch fetch;	/* state transfer to start once all results are sent */
 	u64 progress_at;	/* time of the last transfer progress report */
 	struct pbft_announce announce;
 	struct pbft_time_budget open_share;
@@ -64,13 +64,13 @@ struct pbft_app {
 	struct pbft_origin_check origin;
 	struct pbft_generation generation;
 	struct pbft_recovery *recovery;
-	bool recover;		/* a recovery was requested */
-	bool rekeyed;		/* the key generation was changed externally */
+	bool recover;		/* an administrator has requested a proactive recovery */
+	bool rekeyed;		/* an administrator has changed the key generation */
 	u64 recovery_at;	/* time and state of the last recovery report */
 	u32 recovery_state;
 	u8 *null_reply;
 	u64 null_seq;		/* last batch executed by the null service */
-	struct pbft_result *results;	/* PBFT_BATCH_MAX entries, in the backend's format */
+	struct pbft_result *results;	/* PBFT_BATCH_MAX results to pass to the backend */
 	char err[PBFT_ERR_MAX];
 };
 
@@ -108,9 +108,9 @@ static inline bool delay_expired(const struct pbft_app *app)
 }
 
 /*
- * Must batches and reads be dropped? They are while a restored replica checks that its peers were
- * restored from the same snapshot (origin_check.h). After the check the daemon binds again, and the
- * backend redelivers the batches.
+ * Return true if batches and reads must be dropped, because a restored replica is still checking
+ * that its peers were restored from the same snapshot (origin_check.h). After the check the daemon
+ * binds again, and the backend redelivers the batches.
  */
 static inline bool is_held(const struct pbft_app *app)
 {
@@ -123,12 +123,14 @@ static inline bool may_cache(const struct pbft_app *app)
 	return app->recovery_state != PBFT_RECOVERY_RUNNING;
 }
 
-/* batches.c */
-/* Queue the digest of the last checkpoint for the backend. Return false if there is none yet. */
+/*
+ * Queue the digest of a finished background checkpoint for the backend (batches.c). Return false if
+ * there is none, or if it is still running and @wait is false.
+ */
 bool pbft_app_collect(struct pbft_app *app, bool wait);
 void pbft_app_report_progress(struct pbft_app *app, u64 now);
 
-/* reads.c */
+/* Answer the read-only requests that were waiting for a change or a timeout (reads.c). */
 void pbft_app_serve_waiters(struct pbft_app *app, u64 now);
 
 #endif

@@ -17,7 +17,7 @@ struct pbft_backend;
 
 /* Operations return 0, or -errno with an error message in pbft_backend.err. */
 struct pbft_backend_ops {
-	/* Returns -ENETDOWN if the caller should retry later. */
+	/* Attach to the replica with our state at @head. -ENETDOWN means: retry later. */
 	int (*bind)(struct pbft_backend *b, const struct pbft_log_head *head);
 	int (*executed)(struct pbft_backend *b, u64 seq,
 			const struct pbft_result *results, u32 count);
@@ -40,29 +40,32 @@ struct pbft_backend_ops {
 	 * or -EAGAIN if it cannot be read now.
 	 */
 	int (*refresh_generation)(struct pbft_backend *b);
-	/* Authenticate under this generation of keys from now on. */
+	/* Switch the replica's session keys to @generation. */
 	int (*set_key)(struct pbft_backend *b, u8 generation);
 	/* Send a datagram to a peer's daemon. Delivery is not guaranteed. */
 	void (*peer_send)(struct pbft_backend *b, u32 peer, const void *data,
 			  u32 len);
-	u32 (*peer_mtu)(struct pbft_backend *b);	/* bytes; after bind() */
+	/* Return the largest @len that peer_send() accepts. Call after bind(). */
+	u32 (*peer_mtu)(struct pbft_backend *b);
 
-	/* Optional: does the replica vote? */
+	/* Optional: return true if the replica is taking part in votes. */
 	bool (*votes)(struct pbft_backend *b);
 
-	int (*fd)(struct pbft_backend *b);		/* call poll() when it is readable */
-	u64 (*deadline)(struct pbft_backend *b);	/* U64_MAX: none */
-	int (*poll)(struct pbft_backend *b);		/* does not block */
+	/* Return the descriptor to wait on. Call poll() when it is readable. */
+	int (*fd)(struct pbft_backend *b);
+	u64 (*deadline)(struct pbft_backend *b);	/* next timer, or U64_MAX */
+	int (*poll)(struct pbft_backend *b);		/* process input without blocking */
 	/*
 	 * Optional: sleep for up to @ms on fd() alone, which is cheaper than ppoll() on all
 	 * descriptors. The caller then calls poll(). Return false if this is not possible.
 	 */
 	bool (*idle_wait)(struct pbft_backend *b, int ms);
-	void (*tick)(struct pbft_backend *b, u64 now);	/* after a successful poll() */
+	void (*tick)(struct pbft_backend *b, u64 now);	/* run timers, after poll() succeeded */
 
 	/*
-	 * The equivalents of PBFT_CMD_GET, whose result the caller frees, and PBFT_CMD_SURVEY. They
-	 * return NULL or false if the information is unavailable.
+	 * instance() returns the replica's status and configuration, which the caller frees.
+	 * query_health() gets the replicas' latest health reports, and requests new ones if @ask.
+	 * They return NULL or false if the information is unavailable.
 	 */
 	struct pbft_nl_instance *(*instance)(struct pbft_backend *b);
 	bool (*query_health)(struct pbft_backend *b, struct pbft_health_query *s, bool ask);
@@ -71,19 +74,22 @@ struct pbft_backend_ops {
 	/* Optional: apply the client list of @c, which was agreed in the log. */
 	int (*set)(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen);
 
-	/* Send to each peer in the set @peers at @addr[id] from now on. Failure is not fatal. */
+	/*
+	 * Change the address of each peer in the bitmap @peers to @addr[id]. Failure is not fatal.
+	 */
 	int (*set_addresses)(struct pbft_backend *b, u64 peers,
 			     const struct sockaddr_storage *addr);
 
 	/*
-	 * Give the replica the keys of the client ids under which voters vote on the store's size
-	 * limit. It may have them already.
+	 * Give the replica the keys of the reserved client ids under which the voters' daemons vote
+	 * on the store's size limit. This does nothing if it has them already.
 	 */
 	int (*add_limit_clients)(struct pbft_backend *b);
 
 	/*
-	 * Optional: announce that the replica stops. If that starts a hand-over, return 0; then
-	 * has_successor() reports when the next view has begun.
+	 * Optional: announce that the replica is about to stop. Return 0 if that starts a view
+	 * change to hand over the primary's role; has_successor() then reports when the next view
+	 * has begun.
 	 */
 	int (*leave)(struct pbft_backend *b);
 	bool (*has_successor)(struct pbft_backend *b);
@@ -95,36 +101,41 @@ struct pbft_backend_ops {
 /* Options for the channel between a kernel instance and this daemon. */
 struct pbft_link_opts {
 	bool no_ring, no_cache, no_offload;
-	u64 spin;		/* most ns to busy-poll before sleeping */
+	u64 spin;		/* longest busy-poll before sleeping, in ns */
 };
 
 struct pbft_backend {
 	const struct pbft_backend_ops *ops;
 	struct pbft_app *app;
-	u64 cluster;		/* known when the backend is open */
+	u64 cluster;		/* cluster id; set when the backend is opened */
 	u32 epoch, self;
-	u64 timeout;		/* Timeout of the cluster file */
-	struct pbft_schedule schedule;	/* valid after bind() */
+	u64 timeout;		/* the cluster's Timeout setting, in ns */
+	struct pbft_schedule schedule;	/* proactive recovery times; valid after bind() */
 	u8 generation;		/* our key generation; valid after bind() */
-	bool open_clients;	/* valid after bind() */
+	bool open_clients;	/* the cluster has OpenClients; valid after bind() */
 	struct pbft_voters voters;	/* valid after bind() */
-	bool uses_limit_ids;	/* pbft_cluster_uses_limit_ids(), after bind() */
-	bool uses_subclient_ids;	/* pbft_cluster_uses_subclient_ids(), after bind() */
-	bool can_vote;		/* the daemon can vote on the store's limit: set before bind() */
-	u32 batch_limit;	/* most bytes in a batch, after bind(); 0: @safe_seq is unused */
-	u64 safe_seq;		/* for pbft_allow_logged(): set before executed() */
-	/* The backend caches reads and needs their invalidation tags; valid after bind(). */
+	bool uses_limit_ids;	/* from pbft_cluster_uses_limit_ids(); set by bind() */
+	bool uses_subclient_ids;	/* from pbft_cluster_uses_subclient_ids(); set by bind() */
+	bool can_vote;		/* set before bind() if we can vote on the store's size limit */
+	u32 batch_limit;	/* most bytes in a batch, set by bind(); 0: @safe_seq is unused */
+	/* Set before executed(): the last batch for which the store is sure to have space. */
+	u64 safe_seq;
+	/*
+	 * Set by bind() if the kernel caches read results, and so must be told which keys change.
+	 */
 	bool caches;
-	/* The read cache also accepts the results for written keys and of packed READs. */
+	/* The kernel's cache also accepts the new values of written keys, and multi-key results. */
 	bool takes_entries;
-	struct pbft_cache_hints hints;	/* with @caches: set before executed(), read_done() */
-	bool tentative;		/* the application can roll back a batch: set before bind() */
+	struct pbft_cache_hints hints;	/* for the read cache; set before each result is sent */
+	bool tentative;		/* set before bind() to allow tentative execution */
 	struct pbft_link_opts link;	/* set before bind() */
 	bool changed;		/* an event occurred, so the status file should be updated */
 	bool mute;		/* kernel backend: the replica does not vote yet */
 	struct pbft_stall_log stall_log;
-	u64 diverged_at;	/* when our state was last found to differ; 0: never */
-	/* Optional: sees each peer's datagram first, and returns true to consume it. */
+	u64 diverged_at;	/* when our state last differed from the peers'; 0: never */
+	/*
+	 * Optional: called first for each datagram from a peer's daemon. Return true to consume it.
+	 */
 	bool (*peer_recv)(void *arg, u32 peer, const void *data, u32 len);
 	void *peer_recv_arg;
 	bool lost;		/* the binding was lost: call bind() again */
@@ -149,19 +160,22 @@ bool pbft_backend_any_alive(struct pbft_backend *b, u64 voters);
 
 struct pbft_user_opts {
 	const char *cluster_path, *key_path;
-	struct sockaddr_storage listen;	/* of --listen; family 0: not given */
+	struct sockaddr_storage listen;	/* address of --listen; family 0: not given */
 	int self;		/* -1: derive the replica id from the key */
 	bool genesis;
-	const char *journal;	/* NULL: none */
+	const char *journal;	/* path of the journal, or NULL */
 	u32 journal_mode;	/* enum pbft_journal_mode */
 	u64 journal_size;	/* used when the journal is created */
 	bool lax_key;		/* accept a key file that others can read */
-	u64 busy_poll;		/* ns */
-	bool no_offload;	/* one packet for each datagram */
+	u64 busy_poll;		/* ns to busy-poll before sleeping */
+	bool no_offload;	/* disable UDP segmentation and receive offload */
 	u8 generation;		/* our key generation, unless the database has a later one */
 };
 
-/* Return 0, or -errno with an error message in @err. */
+/*
+ * Create a backend that runs the replica in this process, or attach to the kernel instance @name.
+ * Return 0, or -errno with an error message in @err.
+ */
 int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *opts,
 		      const struct pbft_cluster *cluster, const u8 key[32],
 		      const struct sockaddr_storage *listen, char *err, size_t errlen);

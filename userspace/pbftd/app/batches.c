@@ -72,7 +72,7 @@ void pbft_app_report_progress(struct pbft_app *app, u64 now)
 	check_backend(app, b->ops->progress(b, &p));
 }
 
-/* Start the pending state transfer. All executed batches have been answered. */
+/* Start a requested state transfer. Call only when all results have been sent to the backend. */
 static void begin_fetch(struct pbft_app *app)
 {
 	struct app_fetch f = app->fetch;
@@ -87,8 +87,8 @@ static void begin_fetch(struct pbft_app *app)
 }
 
 /*
- * Commit the executed batches and send their answers. The backend may deliver more batches while it
- * takes the answers; those form the next group.
+ * Commit the executed batches and send their results. The backend may deliver more batches while it
+ * receives the results; those are committed as the next group.
  */
 void pbft_app_flush(struct pbft_app *app)
 {
@@ -127,7 +127,7 @@ static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
 	return a;
 }
 
-/* Batches past the end of the epoch are dropped, so that no client ever gets a result of them. */
+/* Must batch @seq be dropped? Batches past the epoch's end are, so no client gets their results. */
 static bool must_drop_batch(struct pbft_app *app, u64 seq)
 {
 	if (failed(app) || !app->st)
@@ -155,10 +155,10 @@ static bool has_relayed(const struct pbft_store_req *reqs, u32 count)
 }
 
 /*
- * Execute a batch. If it has an open client's operation, charge all of its time to the open
- * clients' time budget, because a service may execute the operations together. Operations that do
- * not count against a relay's quota cause no charge, because a Byzantine replica could send any
- * number of them to keep the budget exhausted.
+ * Execute a batch. If it has an operation of an open (unregistered) client, charge the whole
+ * batch's time to the open clients' time budget, because a service may execute the operations
+ * together. Operations that exceeded the quota of the voter that relayed them cause no charge,
+ * because a Byzantine replica could send any number of them to keep the budget exhausted.
  */
 static int execute(struct pbft_app *app, const struct pbft_log_head *head,
 		   const struct pbft_store_req *reqs, u32 count, bool tentative)
@@ -213,7 +213,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	app->open->count++;
 }
 
-/* The backend still receives the batch's results, even though the batch is rolled back. */
+/* Roll back the tentative batch @seq. Its queued results are still sent to the backend. */
 void pbft_app_undo(struct pbft_app *app, u64 seq)
 {
 	if (must_drop_batch(app, seq))

@@ -14,11 +14,13 @@ bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, cons
 		return false;
 	if (now < w->ignore_until || w->until)
 		return true;
-	/* Stay well below Timeout, so that no backup suspects the primary. */
+	/* Keep the delay well below Timeout, so that no backup starts a view change. */
 	ns = min_t(u64, b->timeout / 3, WAIT_MAX);
 	ns = min_t(u64, ns, le64_to_cpu(h->seq));
 	w->until = now + ns;
-	/* Scale by n - 1, because a Byzantine replica could ask each replica in turn. */
+	/*
+	 * Scale the wait for the next delay by n - 1, as a Byzantine peer could ask each replica.
+	 */
 	w->ignore_until = now + ns * WAIT_SHARE * (b->schedule.n - 1);
 	return true;
 }

@@ -8,10 +8,10 @@
 
 #include "backend.h"
 
-/* All zero: no checkpoint is being delayed. */
+/* The checkpoints that we hold back so that a peer can catch up. Initially all zero. */
 struct pbft_delay {
 	u64 until;
-	u64 ignore_until;		/* WAIT requests are ignored until then */
+	u64 ignore_until;		/* further requests to delay are ignored until then */
 	u32 count;
 	struct pbft_delayed_checkpoint {
 		u64 seq;
@@ -22,8 +22,8 @@ struct pbft_delay {
 /* Handle a peer's request to delay checkpoints. Return false if the datagram is something else. */
 bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, const void *data, u32 len);
 /*
- * Report the checkpoint to the backend, now or after the delay. This function and pbft_delay_end()
- * return the backend's result.
+ * Report a checkpoint to the backend, or hold it back while a peer's delay lasts. pbft_delay_end()
+ * reports those that were held back. Both return the backend's result.
  */
 int pbft_delay_checkpointed(struct pbft_delay *w, struct pbft_backend *b, u64 seq,
 			    const struct pbft_digest *root);

@@ -4,7 +4,7 @@
 #include "lib/log/log.h"
 
 #define REPEAT_AFTER	(600 * NSEC_PER_SEC)
-#define IGNORED_MAX	4	/* this many unanswered queries in a row are not random loss */
+#define IGNORED_MAX	4	/* unanswered health queries in a row before we log a warning */
 
 /* ---- clients ----------------------------------------------------------------------- */
 
@@ -68,8 +68,8 @@ static const char *value_text(char text[PBFT_TIME_TEXT_LEN], const struct pbft_h
 }
 
 /*
- * Log each setting only once per replica, because a Byzantine replica could flood the log by
- * changing its values.
+ * Log the settings in which replica @id differs from us. Log each only once per replica, because a
+ * Byzantine replica could flood the log by changing its values.
  */
 static void log_settings(struct pbft_mismatch *m, const struct pbft_health_query *s, u32 id)
 {
@@ -127,7 +127,7 @@ bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
 
 		if (answered && m->ignored[i] == IGNORED_MAX)
 			pbft_log(LOG_NOTICE, "replica %u answers again", i);
-		/* A peer that runs an older release does not support the query. */
+		/* Do not count a peer of an older release, which cannot answer health queries. */
 		if (answered || i == s->self || !pbft_health_receives(s, s->self, i) ||
 		    REPORTED(s, s->self, older) & BIT_ULL(i)) {
 			m->ignored[i] = 0;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Log the effects of cluster files that differ between nodes, where this replica itself keeps
- * working: refused clients, unreachable endpoints, and settings that are allowed to differ. All
- * data comes from health queries, so kernel and userspace replicas are treated alike.
+ * Logs symptoms of cluster files that differ between nodes while this replica still works: refused
+ * clients, unreachable endpoints, and settings that are allowed to differ. All data comes from
+ * health queries, so kernel and userspace replicas are treated alike.
  */
 #ifndef PBFT_PBFTD_APP_CONFIG_MISMATCH_H
 #define PBFT_PBFTD_APP_CONFIG_MISMATCH_H
@@ -13,22 +13,23 @@
 
 struct pbft_backend;
 
-/* Begins as all zeros. */
+/* What has been logged already, so that it is not repeated. Initially all zero. */
 struct pbft_mismatch {
 	struct {
 		u32 id;
 		u8 drop;
 		u64 at;
-	} clients[PBFT_CLIENTS_LOGGED];	/* refusals that were logged recently */
-	u8 ignored[PBFT_N_MAX];		/* queries in a row that a live replica has not answered */
-	u32 settings[PBFT_N_MAX];	/* logged as differing, by enum pbft_setting */
+	} clients[PBFT_CLIENTS_LOGGED];	/* clients whose rejection was logged recently */
+	u8 ignored[PBFT_N_MAX];		/* per peer: consecutive unanswered health queries */
+	u32 settings[PBFT_N_MAX];	/* per peer: bitmap of the settings logged as different */
 };
 
-/* Call with the result of each health query. */
+/* Log rejected clients and differing settings that the health query @s shows. */
 void pbft_mismatch_check(struct pbft_mismatch *m, const struct pbft_health_query *s, u64 now);
 /*
- * Call once for each query of the other replicas, @age ns after it was sent.
- * Return: true if a live replica has not answered, so that the next query should follow soon.
+ * Count the peers that are alive but have not answered our last health query, which was sent @age
+ * ns ago. Call once per query. Return true if there are any, so that the next query should follow
+ * soon.
  */
 bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
 			   const struct pbft_health_query *s, u64 age);

@@ -14,7 +14,7 @@
 #define RETRY_INTERVAL	(200 * NSEC_PER_MSEC)
 #define TRIES		20
 #define ANSWER		1	/* value of the header's rid field that marks an answer */
-#define ENTRIES		64	/* per datagram, if the MTU allows */
+#define ENTRIES		64	/* most checksums per datagram, if the MTU allows */
 
 struct answer_entry {
 	__le64 seq, sum;
@@ -51,14 +51,14 @@ void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq)
 	const struct pbft_traced *e;
 	u32 i;
 
-	/* The replica may ask for a state while it binds, before pbft_trace_bind() has run. */
+	/* Do nothing before pbft_trace_bind(): a transfer may be requested while we bind. */
 	if (!t->st || t->until == seq)
 		return;
 	e = pbft_traced_from(t->st, t->installed + 1, 0, 0);
 	if (!e)
 		/*
-		 * No trace was kept: an earlier process or the key-value store executed these
-		 * batches.
+		 * We have no checksums to compare, because an earlier process executed these
+		 * batches, or the key-value store, which keeps none.
 		 */
 		return;
 	for (i = 0; i < PBFT_N_MAX; i++)
@@ -170,14 +170,14 @@ bool pbft_trace_recv(struct pbft_trace *t, u32 peer, const void *data, u32 len)
 	return true;
 }
 
-/* ---- time -------------------------------------------------------------------------------- */
+/* ---- retries --------------------------------------------------------------------------- */
 
 void pbft_trace_tick(struct pbft_trace *t, u64 now)
 {
 	if (!t->until || now < t->next)
 		return;
 	if (++t->tries == TRIES)
-		t->until = 0;	/* the peers have no such trace, or run an older release */
+		t->until = 0;	/* give up: the peers lack the checksums, or are too old */
 	else
 		ask_all(t, now);
 }

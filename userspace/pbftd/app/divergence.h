@@ -12,21 +12,21 @@
 struct pbft_trace {
 	struct pbft_store *st;
 	struct pbft_backend *backend;
-	u64 installed;		/* last state installed by transfer, which cannot differ */
-	u64 until;		/* the states differ after this batch; 0: no search is running */
-	u64 next;		/* when to ask again */
+	u64 installed;		/* batch of the last fetched state; the search starts after it */
+	u64 until;		/* batch at which the digests differ; 0: no search is running */
+	u64 next;		/* when to ask the peers again */
 	u32 tries;
 	struct pbft_trace_peer {
-		u64 seq;	/* the first operation not yet compared */
+		u64 seq;	/* @seq and @number: the next operation to compare */
 		u32 number;
-		bool found;	/* that operation differs */
+		bool found;	/* this peer's checksum of that operation differs from ours */
 	} peers[PBFT_N_MAX];
 };
 
 void pbft_trace_bind(struct pbft_trace *t, struct pbft_store *st, struct pbft_backend *b);
-/* Start the search, because the states after batch @seq differ. */
+/* Start searching for the operation that made our state after batch @seq differ from the peers'. */
 void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq);
-/* Return true if the message was a PBFT_XFER_TRACE. */
+/* Handle a peer's request for, or reply with, checksums. Return false for any other message. */
 bool pbft_trace_recv(struct pbft_trace *t, u32 peer, const void *data, u32 len);
 void pbft_trace_tick(struct pbft_trace *t, u64 now);
 u64 pbft_trace_deadline(const struct pbft_trace *t);	/* U64_MAX: none */

@@ -85,7 +85,7 @@ void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation)
 	g->b->ops->peer_send(g->b, peer, &h, sizeof(h));
 }
 
-/* The latest generation that f + 1 peers report, so that a correct one is among them. */
+/* Return the highest generation of our keys that f + 1 peers, and so a correct one, report. */
 static u8 peers_generation(const struct pbft_generation *g)
 {
 	const struct pbft_voters *v = &g->b->voters;

@@ -13,21 +13,24 @@
 struct pbft_generation {
 	struct pbft_store *st;
 	struct pbft_backend *b;
-	u8 reported[PBFT_N_MAX];	/* our generation, as each peer reports it */
+	u8 reported[PBFT_N_MAX];	/* our key generation according to each peer */
 };
 
-/* The functions below return 0, or the store's error. */
+/* The int functions below return 0, or -errno with a message in st->err. */
 
-/* After a new binding, use the later of the stored generation and the one in use. */
+/* After binding to a backend, use the later of the stored key generation and the replica's. */
 int pbft_generation_bind(struct pbft_generation *g, struct pbft_store *st,
 			 struct pbft_backend *b);
 /* Advance our session keys to the next generation. */
 int pbft_generation_rotate(struct pbft_generation *g);
-/* Store the key generation after an administrator has changed it. *@done is set once stored. */
+/* Store the key generation that an administrator has set. Retry unless *@done is set. */
 int pbft_generation_record(struct pbft_generation *g, bool *done);
-/* Notify @peer that its messages are dropped because it has used the later @generation before. */
+/* Tell @peer that we drop its messages, because it has used the later key @generation before. */
 void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation);
-/* Handle a peer's pbft_generation_notify(). *@ours is set if the message is a PBFT_XFER_KEYS. */
+/*
+ * Handle a peer's report of the key generation that we should use. *@ours is set if the message was
+ * such a report.
+ */
 int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, u32 len,
 			 bool *ours);
 

@@ -11,9 +11,9 @@
 
 #define SLOT		NSEC_PER_SEC
 #define ANNOUNCE_EVERY	(10 * NSEC_PER_SEC)
-#define DISK_AMPLE	(1ull << 30)	/* bytes that are enough for any database */
+#define DISK_AMPLE	(1ull << 30)	/* never warn while this much disk space is free */
 #define ASK_EVERY	NSEC_PER_SEC
-/* Flag in the header's rid field: the sender requests our announcement. */
+/* Flag in the header's rid field: the sender asks for our --map-size in return. */
 #define ANSWER		1
 /* Flags in the header's level field, which earlier releases leave zero and ignore. */
 #define CAN_VOTE	1
@@ -43,9 +43,9 @@ static void announce_all(struct pbft_announce *r, bool ask)
 }
 
 /*
- * Return the limit to use until the state has one: the largest size that all but f voters allow. A
- * silent voter counts as allowing the smallest announced size, so that daemons with different
- * --map-size all assume the same value for that voter.
+ * Return the store's size limit for as long as votes in the log have not decided one: the largest
+ * size that all but f voters allow. A silent voter counts as allowing the smallest announced size,
+ * so that daemons with different --map-size all assume the same value for that voter.
  */
 static u64 announced_limit(const struct pbft_announce *r)
 {
@@ -176,7 +176,7 @@ static void check_usage(struct pbft_announce *r)
 	r->st->refused = false;
 }
 
-/* Check the disk's free space as well, because other programs can fill it unnoticed. */
+/* Warn if the database's disk is nearly full, which other programs can cause unnoticed. */
 static void check_disk(struct pbft_announce *r)
 {
 	struct statvfs fs;
@@ -184,7 +184,7 @@ static void check_disk(struct pbft_announce *r)
 	u64 left;
 	int fd;
 
-	/* A file system that reports no size, such as ramfs, imposes no limit. */
+	/* Skip a file system that reports no size, such as ramfs. */
 	if (mdb_env_get_fd(r->st->env, &fd) || fstat(fd, &sb) || fstatvfs(fd, &fs) || !fs.f_blocks)
 		return;
 	left = (u64)fs.f_bavail * fs.f_frsize;

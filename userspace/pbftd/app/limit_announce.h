@@ -15,39 +15,43 @@
 struct pbft_announce {
 	struct pbft_store *st;
 	struct pbft_backend *backend;
-	u64 allowed[PBFT_N_MAX];	/* bytes; 0: not announced. Ours is --map-size */
-	u64 announced;		/* the limit computed from @allowed */
+	u64 allowed[PBFT_N_MAX];	/* each voter's --map-size in bytes; 0: not announced */
+	u64 announced;		/* the store's size limit according to @allowed */
 	/* Current second of agreed time; @announced is updated when it changes. */
 	u64 slot;
-	u64 can_vote;		/* voters whose daemons can vote on the limit */
+	u64 can_vote;		/* voters whose daemons can vote on the size limit */
 	u64 has_keys;		/* voters whose replicas can authenticate those votes */
 	/*
-	 * Voters that offer a new service or cluster version. Offers use the same client ids as
-	 * votes on the limit, so all replicas then need the keys of those ids.
+	 * Voters that propose a new service version or cluster version. Such proposals are sent
+	 * under the same client ids as votes on the size limit, so all replicas then need the keys
+	 * of those ids.
 	 */
 	u64 offering;
-	u64 logged;		/* the replicated limit that was logged last */
+	u64 logged;		/* the agreed size limit that was last written to the log file */
 	u64 ask_at;		/* earliest time to query the peers again */
 	u64 next;		/* when to repeat our announcement */
-	u32 warned;		/* usage, in percent of the limit, that was logged last */
+	u32 warned;		/* usage, in percent of the limit, of the last warning */
 	bool disk_warned;		/* a nearly full disk has been logged */
 };
 
-/* These three set st->limit. They return 0, or -errno with st->err. */
+/*
+ * This and the next two functions update the store's size limit st->limit. They return 0, or -errno
+ * with a message in st->err.
+ */
 int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pbft_backend *b);
 /* Call before executing a batch whose agreed time is @time. */
 int pbft_announce_batch(struct pbft_announce *r, u64 time);
 /* Call after a state transfer has replaced the state. */
 int pbft_announce_installed(struct pbft_announce *r);
 
-/* Return false if the message is not an announcement. */
+/* Handle a peer's announcement of its --map-size. Return false for any other message. */
 bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32 len);
-/* Ask the other daemons to repeat their announcements, at most once a second. */
+/* Ask the other daemons to announce their --map-size again, at most once a second. */
 void pbft_announce_ask(struct pbft_announce *r, u64 now);
 /* Announce whether our replica has the keys to authenticate votes on the size limit. */
 void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys);
 void pbft_announce_set_offering(struct pbft_announce *r, bool offering);
-/* Repeat our announcement periodically, and log a warning when space runs low. */
+/* Announce our --map-size periodically, and log a warning when space runs low. */
 void pbft_announce_tick(struct pbft_announce *r, u64 now);
 
 #endif /* PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H */

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A voter votes on the store's limit as a client that has the replica's key. Replicas of earlier
- * releases would execute such a vote as an operation of the service. A daemon therefore gives the
- * keys of these clients to its replica only when every running voter has announced that it can
- * vote. Until then no request under their ids is authentic, not even one of a Byzantine replica.
+ * A voter's daemon votes on the store's size limit as a client with a reserved id and the replica's
+ * key. Replicas of earlier releases would execute such a vote as an operation of the service. A
+ * daemon therefore gives the keys of these clients to its replica only when every running voter has
+ * announced that it can vote. Until then no request under their ids is authentic, not even one from
+ * a Byzantine replica.
  */
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
@@ -15,8 +16,8 @@
 #define IDLE		NSEC_PER_SEC
 #define BUSY		(100 * NSEC_PER_MSEC)
 /*
- * Interval at which the replica is given the voters' client keys again, because pbftctl syncconf
- * removes them from the module.
+ * Interval at which we give our replica the keys of the voters' reserved client ids again, because
+ * pbftctl syncconf removes them from the module.
  */
 #define REINSTALL	(10 * NSEC_PER_SEC)
 /* After this much silence, a voter is considered down and is no longer waited for. */
@@ -27,8 +28,8 @@
  */
 #define PREPARE_STEP	(2 * NSEC_PER_MSEC)
 /*
- * A tick of the lease clock that gets no reply within this many Timeouts is sent again from a new
- * session.
+ * If an update of the lease clock (a tick) gets no reply within this many Timeouts, the next one is
+ * sent from a new client session.
  */
 #define TICK_TIMEOUTS	20
 
@@ -55,7 +56,7 @@ void pbft_limit_voter_end(struct pbft_limit_voter *v)
 	memset(v, 0, sizeof(*v));
 }
 
-/* No vote is needed while all voters use the default --map-size and the store is far from full. */
+/* Must the size limit be voted on? Not while all use the default and the store is far from full. */
 static bool needs_votes(const struct pbft_announce *r, const struct pbft_limit *l)
 {
 	for (u32 id = 0; id < r->backend->voters.n; id++)
@@ -94,8 +95,8 @@ static void install_keys(struct pbft_limit_voter *v, u64 now)
 }
 
 /*
- * Do enough replicas have the keys to authenticate our vote? Once a quorum has them, still wait
- * briefly for the others, because a primary without the keys would not order the vote.
+ * Do enough replicas have the client keys that authenticate our vote? Once a quorum has them, still
+ * wait briefly for the others, because a primary without the keys would not order the vote.
  */
 static bool peers_have_keys(struct pbft_limit_voter *v, u64 now)
 {
@@ -128,7 +129,7 @@ static int open_client(struct pbft_limit_voter *v)
 	if (!v->instance)
 		return -ENOMEM;
 	c = &v->instance->cluster;
-	c->n_admins = 0;	/* the client must not follow the cluster into the next epoch */
+	c->n_admins = 0;	/* keeps the client from moving on to the next epoch */
 	return pbft_cluster_add_limit_clients(c) ?:
 	       pbft_client_open(&v->client, c, pbft_limit_id(b->epoch, b->self), v->key);
 }
@@ -165,7 +166,7 @@ static bool has_to_vote(const struct pbft_limit_voter *v, const struct pbft_limi
 					     l->vote[b->self] != v->announce->st->opts.map_size));
 }
 
-/* ---- offers of the service's next version ------------------------------------------------ */
+/* ---- proposing the service's next version ---------------------------------------------- */
 
 static void offer_answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
@@ -194,7 +195,7 @@ static int update_offer(struct pbft_limit_voter *v, u64 now)
 	return err;
 }
 
-/* ---- offers of the cluster version ------------------------------------------------------- */
+/* ---- proposing the next cluster version ------------------------------------------------ */
 
 static void offer_cluster_version(struct pbft_limit_voter *v)
 {
@@ -206,8 +207,8 @@ static void offer_cluster_version(struct pbft_limit_voter *v)
 }
 
 /*
- * Prepare for state format 2 as soon as any voter offers it, because a quorum may switch without
- * us. Return 1 if we offer it too, 0 if not or not yet, or -errno.
+ * Precompute the page hashes for state format 2 as soon as any voter proposes it, because a quorum
+ * may switch without us. Return 1 if we propose it too, 0 if not or not yet, or -errno.
  */
 static int offers_migration(struct pbft_limit_voter *v, const struct pbft_cluster_version *is,
 			    u64 now)
@@ -241,9 +242,9 @@ static void log_migration(struct pbft_limit_voter *v, u64 lacking)
 }
 
 /*
- * Decide which cluster version to offer. Every daemon that can vote supports version 1. We wait
- * even for a silent voter, because if it runs an earlier release, it would compute a wrong state
- * from the switch on.
+ * Decide which cluster version to propose. Propose version 1 only when every voter has announced
+ * that it can vote, which implies that it supports that version. Wait even for a silent voter,
+ * because if it runs an earlier release, it would compute a wrong state from the switch on.
  */
 static int update_cluster_version(struct pbft_limit_voter *v, u64 now)
 {
@@ -270,9 +271,9 @@ static int update_cluster_version(struct pbft_limit_voter *v, u64 now)
 	return min(ret, 0);
 }
 
-/* ---- ticks of the lease clock ------------------------------------------------------------ */
+/* ---- advancing the lease clock --------------------------------------------------------- */
 
-/* A missing result is treated as a clock value of 0, which does not raise the estimate. */
+/* Pass the lease clock in the reply to our estimator. On an error pass 0, which has no effect. */
 static void tick_answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
 	struct pbft_limit_voter *v = arg;
@@ -293,7 +294,7 @@ static void send_tick(struct pbft_limit_voter *v, u64 now)
 	submit(v, &op, sizeof(op), TICK_TIMEOUTS * v->ticker.timeout, tick_answered);
 }
 
-/* Return 1 if a tick is due, 0 if not, or -errno. */
+/* Return 1 if we must now submit our estimate of the lease clock, 0 if not, or -errno. */
 static int has_to_tick(struct pbft_limit_voter *v, u64 now)
 {
 	struct pbft_store *st = v->announce->st;
@@ -309,7 +310,7 @@ static int has_to_tick(struct pbft_limit_voter *v, u64 now)
 	return needed;
 }
 
-/* ---- the loop ------------------------------------------------------------------------------ */
+/* ---- deciding what to submit ----------------------------------------------------------- */
 
 int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 {
@@ -320,15 +321,15 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 
 	if (!r || (now < v->due && v->wanted == r->st->wants_cluster_version))
 		return 0;
-	/* Poll faster just after the start, when the peers' announcements arrive, to vote early. */
+	/* Poll faster just after startup, so that we vote as soon as the peers have announced. */
 	v->began = v->began ?: now;
 	v->due = now + (now - v->began < IDLE ? BUSY : IDLE);
 	pbft_client_poll(v->client, 0);
 	if (v->failed)
 		close_client(v);
 	/*
-	 * A service with a lease clock does not exist in earlier releases, so with such a service
-	 * there is no need to check that all voters can vote.
+	 * Earlier releases have no service with a lease clock, so with such a service we skip the
+	 * check that all voters understand votes.
 	 */
 	has_clock = pbft_service_of(r->st)->tick;
 	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?:

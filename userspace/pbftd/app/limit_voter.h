@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What a voter submits to the log as a client: its --map-size, as its vote on the store's limit, its
- * offers of a version, and the ticks of the service's lease clock.
+ * A voter's daemon submits three kinds of operation as a client of its own cluster: its --map-size,
+ * as a vote on the store's size limit; offers to switch to a new service or cluster version; and
+ * ticks, which advance the service's lease clock.
  */
 #ifndef PBFT_PBFTD_APP_LIMIT_VOTER_H
 #define PBFT_PBFTD_APP_LIMIT_VOTER_H
@@ -12,26 +13,29 @@
 #include "ticker.h"
 #include "upgrade.h"
 
-/* All zero: this daemon does not vote. */
+/* The state of the client that submits this daemon's votes. All zero if it cannot vote. */
 struct pbft_limit_voter {
 	struct pbft_announce *announce;
 	const u8 *key;			/* the replica's private key */
-	struct pbft_nl_instance *instance;	/* holds the cluster of @client */
+	struct pbft_nl_instance *instance;	/* owns the cluster config that @client uses */
 	struct pbft_client *client;
 	bool voting, voted, failed;
 	bool wanted;			/* the last value seen of st->wants_cluster_version */
-	u64 raising;			/* the cluster version that we offer, or 0 */
-	bool offered;			/* the state has recorded our offer of @raising */
-	u64 logged_lacking;		/* voters for which the migration waits, as last logged */
+	u64 raising;			/* the cluster version that we propose, or 0 */
+	bool offered;			/* the replicated state has recorded that proposal */
+	u64 logged_lacking;		/* voters last logged as holding up the migration */
 	struct pbft_ticker ticker;
-	struct pbft_upgrade upgrade;	/* offers of a service version also go through @client */
-	/* When the replica was last given the voters' client keys. */
+	struct pbft_upgrade upgrade;	/* our proposal of a new service version */
+	/*
+	 * When our replica was last given the keys of the client ids under which the voters vote.
+	 */
 	u64 installed_at;
 	/*
-	 * When the last voter that cannot vote on the limit fell silent; 0: such a voter is alive.
+	 * Since when no replica has heard from the voters that cannot vote on the size limit, such
+	 * as those of an older release. 0 while one of them is alive.
 	 */
 	u64 silent_since;
-	u64 quorum_since;		/* since when a quorum has the voters' client keys, or 0 */
+	u64 quorum_since;		/* since when a quorum can authenticate our votes, or 0 */
 	u64 began, due;
 };
 
@@ -39,8 +43,9 @@ void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *an
 			    const u8 key[32]);
 void pbft_limit_voter_end(struct pbft_limit_voter *v);
 /*
- * Call in every iteration of the event loop, and by the deadline. Set v->due to 0 first if the
- * descriptor is readable. Return 0, or -errno with the store's message.
+ * Submit the votes and lease clock updates that are due. Call in every iteration of the event loop
+ * and by the deadline, and set v->due to 0 first if the descriptor is readable. Return 0, or -errno
+ * with a message in the store's err.
  */
 int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Compares the origin of a restored state with the peers': see origin_check.h. */
+/* Checks that the peers were restored from the same snapshot as we were: see origin_check.h. */
 #include <errno.h>
 
 #include "lib/health/query.h"
@@ -13,7 +13,7 @@
 /* Value of the header's rid field that marks an answer. */
 #define ANSWER		1
 
-/* The payload that follows the header. */
+/* Payload after the header: the ids of the restored snapshot and of the restore (pbft_origin). */
 struct message {
 	struct pbft_digest snapshot, id;
 };
@@ -36,7 +36,9 @@ static void send_origin(struct pbft_origin_check *c, u32 peer, const struct pbft
 	c->backend->ops->peer_send(c->backend, peer, packet, sizeof(packet));
 }
 
-/* The first batch is executed only after the check, so a state past batch 0 needs no check. */
+/*
+ * Start the check if the state was restored and is still at batch 0. A later state has passed it.
+ */
 int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 			   struct pbft_backend *b)
 {

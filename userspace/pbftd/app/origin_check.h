@@ -14,21 +14,22 @@
 struct pbft_origin_check {
 	struct pbft_store *st;
 	struct pbft_backend *backend;
-	bool waits;		/* nothing may be executed */
+	bool waits;		/* the check is running, so no batch may be executed */
 	bool passed;
-	u64 same, other;	/* sets of replicas, by their answers */
-	u64 reported;		/* peers whose different origin has been logged */
+	u64 same, other;	/* peers restored from the same or from another snapshot */
+	u64 reported;		/* peers already logged as restored differently */
 	u64 ask_at;
-	u64 fail_at;		/* no quorum is possible, so the daemon exits at this time */
+	u64 fail_at;		/* if a matching quorum is impossible: when the daemon exits */
 };
 
 /*
- * These return 0, or -errno with st->err. When the check passes it sets backend->lost, so that the
+ * These functions check that a quorum was restored from the same snapshot as we were. They return
+ * 0, or -errno with a message in st->err. When the check passes it sets backend->lost, so that the
  * daemon binds again and receives the batches that it dropped meanwhile.
  */
 int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 			   struct pbft_backend *b);
-/* *@done is set if the datagram was for this check. */
+/* Handle a peer's report of its snapshot. *@done is set if the datagram was such a report. */
 int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const void *data, u32 len,
 			   bool *done);
 int pbft_origin_check_tick(struct pbft_origin_check *c, u64 now);

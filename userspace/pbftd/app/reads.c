@@ -8,7 +8,7 @@
 #include "app_internal.h"
 #include "apply/recent.h"
 
-/* A read may use the state only after all batches that it includes have been answered. */
+/* Send pending results first, because a read must not see batches whose results are unsent. */
 static bool can_read(struct pbft_app *app)
 {
 	pbft_app_flush(app);
@@ -53,7 +53,7 @@ void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
 		check_backend(app, b->ops->read_done(b, read, &null));
 		return;
 	}
-	/* Drop the read while answers are still being sent; the client can use other replicas. */
+	/* Drop the read if results are still being sent; other replicas can answer the client. */
 	if (!can_read(app))
 		return;
 	if (app->xfer)

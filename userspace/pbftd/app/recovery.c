@@ -2,10 +2,10 @@
 /*
  * The steps of proactive recovery.
  *
- * Pages are compared with a certified snapshot, that is, one of a stable checkpoint. If our digest
- * differed at that checkpoint, the core would have started a state transfer (FETCH_STATE), which
- * discards all findings. The snapshot may change from page to page: each page is checked against
- * the newest one, or against an older one that is still retained.
+ * Pages are checked against a certified snapshot, that is, one of a stable checkpoint. If our
+ * digest differed at that checkpoint, the core would have started a state transfer, which restarts
+ * the recovery. The snapshot may change from page to page: each page is checked against the newest
+ * one, or against an older one that is still retained.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -15,12 +15,13 @@
 #include "recovery.h"
 #include "store/scrub.h"
 
-#define PAUSE		(2 * NSEC_PER_MSEC)	/* between steps, so that execution has priority */
+/* Pause between steps, so that batches come first. */
+#define PAUSE		(2 * NSEC_PER_MSEC)
 #define STEP_PAGES	16
 #define STEP_BYTES	(256u << 10)
 #define STEP_STRAYS	256
-#define POLL_INTERVAL	(100 * NSEC_PER_MSEC)	/* polling interval while waiting */
-#define FETCH_MAX	(10000 * NSEC_PER_MSEC)	/* per page; then use a newer snapshot */
+#define POLL_INTERVAL	(100 * NSEC_PER_MSEC)	/* while waiting for a snapshot or a page */
+#define FETCH_MAX	(10000 * NSEC_PER_MSEC)	/* longest wait for one page from the peers */
 /* A recovery gives up after this long without progress. */
 #define STALL_TIMEOUT	(300000 * NSEC_PER_MSEC)
 
@@ -38,7 +39,7 @@ struct pbft_recovery {
 	void *arg;
 	struct pbft_schedule schedule;
 	u64 slot;		/* schedule slot at the last check */
-	u64 time, time_at;	/* agreed time, and when we saw it change */
+	u64 time, time_at;	/* the agreed time, and when we last saw it change */
 	u64 clock_at;		/* next check of the schedule; 0: there is no schedule */
 
 	enum phase phase;
@@ -46,15 +47,15 @@ struct pbft_recovery {
 	u64 next;		/* time of the next step */
 	u64 progress;		/* time of the last progress */
 	u64 stable, asked;	/* last stable checkpoint, and when we queried it */
-	u64 seq;		/* the reference snapshot, with @root; 0: none */
+	u64 seq;		/* @seq and @root identify the snapshot to check against; 0: none */
 	struct pbft_digest root;
 	u32 page;		/* the next page to check, or the one being fetched */
-	u64 fetch_since;	/* 0: nothing is being fetched */
+	u64 fetch_since;	/* when @page was requested from the peers, or 0 */
 	struct pbft_scrub_walk walk;
 	DECLARE_BITMAP(bad, PBFT_TREE_PAGES);	/* pages found damaged */
 	DECLARE_BITMAP(todo, PBFT_TREE_PAGES);	/* damaged pages that await repair */
 	DECLARE_BITMAP(lost, PBFT_TREE_PAGES);	/* damaged pages that cannot be repaired */
-	u64 after[PBFT_TREE_PAGES];	/* retry the page only with a later snapshot */
+	u64 after[PBFT_TREE_PAGES];	/* per page: retry only with a snapshot after this batch */
 };
 
 struct pbft_recovery *pbft_recovery_create(struct pbft_store *st,
@@ -103,7 +104,7 @@ static void stop_fetching(struct pbft_recovery *r)
 	r->fetch_since = 0;
 }
 
-/* Start at the first page, with no findings. */
+/* Start checking at the first page, and forget all damage found so far. */
 static void begin(struct pbft_recovery *r, u64 now)
 {
 	const bool scheduled = r->report.scheduled;
@@ -204,11 +205,11 @@ int pbft_recovery_clock(struct pbft_recovery *r, u64 now, u64 wall)
 
 	if (!r->schedule.interval)
 		return 0;
-	/* In an idle cluster no other event would wake us in time. */
+	/* Check again in a quarter slot, because nothing else wakes us in an idle cluster. */
 	r->clock_at = now + pbft_schedule_slot_length(&r->schedule) / 4;
 	r->slot = pbft_schedule_slot(&r->schedule, schedule_time(r, now, wall));
 	if (r->slot <= slot)
-		return 0;	/* the same slot, or an earlier one because a clock was wrong */
+		return 0;	/* no new slot has begun, or a clock went backwards */
 	if (r->report.scheduled)
 		pbft_recovery_abort(r);
 	return pbft_schedule_owns_slot(&r->schedule, r->slot) ?
@@ -218,8 +219,8 @@ int pbft_recovery_clock(struct pbft_recovery *r, u64 now, u64 wall)
 /* ---- snapshots ---------------------------------------------------------------------------- */
 
 /*
- * Ask the backend for its last stable checkpoint, if our newest snapshot is not yet known to be of
- * a stable one.
+ * Ask the backend for its last stable checkpoint, unless our newest snapshot is already known to be
+ * stable.
  */
 static void ask_stable(struct pbft_recovery *r, u64 now)
 {
@@ -314,7 +315,8 @@ static void found_stray(void *arg, u32 page, bool repaired)
 	mark_damaged(r, page);
 	if (repaired) {
 		/*
-		 * A page that also has other damage counts as repaired only when that is fixed too.
+		 * The unindexed record is gone. If the page has other damage too, it counts as
+		 * repaired only when that is fixed.
 		 */
 		r->report.repaired += !known;
 	} else if (!test_bit(page, r->lost)) {
@@ -335,7 +337,7 @@ static int step_strays(struct pbft_recovery *r, const struct pbft_snapshot *s)
 
 /* ---- repairing ----------------------------------------------------------------------------- */
 
-/* Repair @page from its correct contents. */
+/* Repair @page from @data, its verified contents in the snapshot @s. */
 static int repair_with(struct pbft_recovery *r, u64 now, const struct pbft_snapshot *s,
 		       u32 page, const void *data, u64 len)
 {
@@ -373,7 +375,7 @@ static int repair_page(struct pbft_recovery *r, u64 now, const struct pbft_snaps
 
 	if (bad < 0)
 		return bad;
-	if (!bad) {		/* execution or a repair has rewritten it since */
+	if (!bad) {		/* a write or a repair has fixed the page meanwhile */
 		mark_repaired(r, page, now);
 		return 0;
 	}
@@ -402,7 +404,7 @@ static int step_repair(struct pbft_recovery *r, u64 now, const struct pbft_snaps
 			r->next = now + POLL_INTERVAL;
 			return 0;
 		}
-	end(r, PBFT_RECOVERY_DONE);	/* what is left cannot be repaired */
+	end(r, PBFT_RECOVERY_DONE);	/* the remaining damage cannot be repaired */
 	return 0;
 }
 
@@ -419,9 +421,9 @@ int pbft_recovery_page(struct pbft_recovery *r, u64 now, u32 page, const void *d
 	return s ? repair_with(r, now, s, page, data, len) : 0;
 }
 
-/* ---- time ----------------------------------------------------------------------------------- */
+/* ---- running the steps ----------------------------------------------------------------- */
 
-/* Return true while a page fetch is pending whose snapshot the peers probably still have. */
+/* Return true while a requested page may still arrive. Cancel the request once it is too old. */
 static bool wait_for_page(struct pbft_recovery *r, u64 now)
 {
 	if (r->fetch_since && now - r->fetch_since < FETCH_MAX &&

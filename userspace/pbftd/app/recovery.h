@@ -17,7 +17,7 @@ struct pbft_recovery_report {
 	u32 state;		/* enum pbft_recovery_state */
 	bool scheduled;
 	u64 seq;		/* the checkpoint being verified; 0: none yet */
-	u32 total, checked, damaged, repaired;	/* pages */
+	u32 total, checked, damaged, repaired;	/* numbers of pages of the state */
 };
 
 struct pbft_recovery_ops {
@@ -25,13 +25,13 @@ struct pbft_recovery_ops {
 	u64 (*stable)(void *arg);
 	/* Advance to the next key generation. Return 0, or the store's error. */
 	int (*rotate)(void *arg);
-	/* Publish the progress, which has changed. */
+	/* Called whenever the recovery's progress has changed. */
 	void (*report)(void *arg, const struct pbft_recovery_report *r);
 };
 
 struct pbft_recovery;
 
-/* NULL when memory is short. */
+/* Create the state of proactive recovery for @st. Return NULL if memory runs out. */
 struct pbft_recovery *pbft_recovery_create(struct pbft_store *st,
 					   const struct pbft_recovery_ops *ops,
 					   void *arg);
@@ -49,14 +49,14 @@ int pbft_recovery_start(struct pbft_recovery *r, u64 now, bool scheduled);
  * @wall is the local wall clock in ns since the Unix epoch.
  */
 int pbft_recovery_clock(struct pbft_recovery *r, u64 now, u64 wall);
-/* Run the next step, if it is due. */
+/* Run the next step of a running recovery, if that step is due. */
 int pbft_recovery_tick(struct pbft_recovery *r, u64 now);
-/* Deliver a requested page, which has been verified. */
+/* Repair a damaged page with the copy that was fetched from a peer and verified. */
 int pbft_recovery_page(struct pbft_recovery *r, u64 now, u32 page, const void *data,
 		       u64 len);
 u64 pbft_recovery_deadline(const struct pbft_recovery *r);	/* U64_MAX: none */
 
-/* A state transfer is replacing the state, so discard the findings and start over. */
+/* Restart a running recovery from the first page, because a state transfer replaces the state. */
 void pbft_recovery_restart(struct pbft_recovery *r, u64 now);
 /*
  * Call when the state has jumped to another log position, as after a state transfer. The jump in

@@ -16,8 +16,8 @@ struct pbft_schedule {
 };
 
 /*
- * With weighted voters, the group size is the largest k such that any k replicas may fail together,
- * but at least 1.
+ * Build the recovery schedule of replica @self. With weighted voters, the number of replicas that
+ * recover together is the largest k such that any k may fail together, but at least 1.
  */
 static inline struct pbft_schedule pbft_schedule_of(const struct pbft_voters *v, u32 self, u64 interval)
 {
@@ -32,12 +32,12 @@ static inline u32 pbft_schedule_groups(const struct pbft_schedule *s)
 	return DIV_ROUND_UP(s->n, s->f);
 }
 
-static inline u64 pbft_schedule_slot_length(const struct pbft_schedule *s)	/* ns */
+static inline u64 pbft_schedule_slot_length(const struct pbft_schedule *s)	/* in ns */
 {
 	return s->interval / pbft_schedule_groups(s);
 }
 
-/* The slot that @time, ns since the epoch, is in. */
+/* Return the number of the schedule's time slot that contains @time, in ns since 1970. */
 static inline u64 pbft_schedule_slot(const struct pbft_schedule *s, u64 time)
 {
 	return time / pbft_schedule_slot_length(s);

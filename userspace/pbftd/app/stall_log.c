@@ -2,10 +2,10 @@
 #include "backend.h"
 #include "lib/log/log.h"
 
-/* Slightly less than the interval at which an idle daemon wakes up. */
+/* Slightly less than an idle daemon's wakeup interval, so that each wakeup finds a check due. */
 #define CHECK_INTERVAL	(PBFT_USAGE_INTERVAL * 9 / 10)
 #define FIRST_QUERIES	3
-/* Time without falling behind that counts as caught up. */
+/* A replica is logged as caught up once it has not fallen behind again for this long. */
 #define STEADY		(5 * NSEC_PER_SEC)
 
 /* A slow replica falls behind again right after each transfer, so log only the first time. */
@@ -29,7 +29,8 @@ void pbft_stall_log_synced(struct pbft_stall_log *t, u64 seq)
 static void log_caught_up(struct pbft_stall_log *t, u64 now)
 {
 	if (t->behind && t->synced_at && now - t->synced_at > STEADY) {
-		pbft_log(LOG_NOTICE, "caught up: the state at %llu is installed",
+		pbft_log(LOG_NOTICE,
+			 "caught up: the state at batch %llu was fetched from peers and is installed",
 			 (unsigned long long)t->target);
 		t->behind = false;
 		t->synced_at = 0;

@@ -11,22 +11,22 @@
 struct pbft_backend;
 
 struct pbft_stall_log {
-	struct pbft_start start;	/* set by the backend; the rest starts as zero */
+	struct pbft_start start;	/* how the replica was started; set by the backend */
 	u64 began, checked_at, asked_at;
 	bool query_often;	/* something is wrong or still unknown: query often */
-	bool votes;			/* at the last check */
-	enum pbft_diagnosis_kind last_reason;	/* the reason found at the last check */
-	struct pbft_diagnosis why;		/* the reason that was logged */
+	bool votes;			/* the replica was voting at the last check */
+	enum pbft_diagnosis_kind last_reason;	/* why it was stalled at the last check */
+	struct pbft_diagnosis why;		/* the reason for a stall that was last logged */
 	char differs[PBFT_N_MAX][PBFT_DIAG_LEN];
 	struct pbft_mismatch mismatch;
-	bool ignored;		/* a live replica has not answered the last query */
+	bool ignored;		/* a live peer has not answered the last health query */
 	bool judged;		/* the answers to the last health query have been counted */
-	bool behind;		/* "behind" was logged, and "caught up" not yet */
-	u64 synced_at;		/* when the last transfer finished; 0: not yet, or already logged */
+	bool behind;		/* we have logged "fallen behind" but not yet "caught up" */
+	u64 synced_at;		/* when the last state transfer ended, until that is logged; or 0 */
 	u64 target;
 };
 
-/* The transfer of the state after batch @seq has started, or has finished. */
+/* Call when a transfer of the state after batch @seq starts, and when it has finished. */
 void pbft_stall_log_behind(struct pbft_stall_log *t, u64 seq);
 void pbft_stall_log_synced(struct pbft_stall_log *t, u64 seq);
 /* Check the replica's health if a check is due. Return true if it was checked. */

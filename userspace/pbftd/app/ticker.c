@@ -10,9 +10,9 @@
 #include "ticker.h"
 
 /*
- * If a tick takes OUTAGE times the cluster's Timeout to be answered, the cluster was unavailable.
- * Our estimate of the lease clock then pauses for GRACE Timeouts. Clients retransmit within eight
- * Timeouts, so their renewals arrive before their leases expire.
+ * If our estimate of the lease clock takes OUTAGE times the cluster's Timeout to be answered, the
+ * cluster was unavailable. The estimate then pauses for GRACE Timeouts. Clients retransmit within
+ * eight Timeouts, so their renewals arrive before their leases expire.
  */
 #define OUTAGE	3
 #define GRACE	10
@@ -41,8 +41,8 @@ u64 pbft_ticker_send(struct pbft_ticker *t, u64 now)
 }
 
 /*
- * Advance the estimate before updating @seen, so that the previous clock value still limits how
- * much of the elapsed time is added.
+ * Advance the estimate before updating t->seen, so that the previous value of the lease clock still
+ * limits how much of the elapsed time is added.
  */
 void pbft_ticker_answered(struct pbft_ticker *t, u64 now, u64 clock)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A voter's estimate of the lease clock, which limit_voter.c submits to the log as ticks. */
+/*
+ * A voter's estimate of the lease clock, the replicated time against which leases expire.
+ * limit_voter.c submits the estimate periodically, in an operation called a tick.
+ */
 #ifndef PBFT_PBFTD_APP_TICKER_H
 #define PBFT_PBFTD_APP_TICKER_H
 
@@ -7,24 +10,24 @@
 
 #define PBFT_TICK_PERIOD	(250 * NSEC_PER_MSEC)
 
-/* Times are CLOCK_MONOTONIC ns, and values of the lease clock are in ns too. */
+/* Local times are CLOCK_MONOTONIC in ns. @estimate and @seen are lease clock values in ns. */
 struct pbft_ticker {
-	u64 timeout;		/* Timeout of the cluster file */
-	u64 estimate, at;	/* the estimate, and the time up to which it has been advanced */
-	u64 seen;		/* the lease clock, as returned by the last tick */
+	u64 timeout;		/* the cluster's Timeout setting */
+	u64 estimate, at;	/* our estimate of the lease clock, and when it was updated */
+	u64 seen;		/* the lease clock according to the last reply */
 	u64 hold_until;		/* the estimate does not advance before this time */
-	u64 sent_at;		/* when the outstanding tick was sent; 0: there is none */
+	u64 sent_at;		/* when the unanswered estimate was submitted, or 0 */
 	u64 due;
 };
 
 /*
- * Start the estimate. If the state has @leases, pause it at first, because their holders may have
- * been unable to renew them.
+ * Start estimating the lease clock. If the state has @leases, hold the estimate back at first,
+ * because their holders may have been unable to renew them while we were down.
  */
 void pbft_ticker_begin(struct pbft_ticker *t, u64 now, u64 timeout, bool leases);
-/* Return the time, in ms, for a tick that is sent now. */
+/* Return the estimate of the lease clock to submit now, in ms, and record that it was sent. */
 u64 pbft_ticker_send(struct pbft_ticker *t, u64 now);
-/* Call when the tick has been executed. @clock is the resulting lease clock in ms. */
+/* Call when the submitted estimate has been executed. @clock is the resulting lease clock in ms. */
 void pbft_ticker_answered(struct pbft_ticker *t, u64 now, u64 clock);
 
 #endif /* PBFT_PBFTD_APP_TICKER_H */

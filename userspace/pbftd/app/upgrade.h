@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Decides what this voter offers as the service's next version (apply/version.h), and logs it. */
+/*
+ * Decides which version of the service this voter proposes to switch to (its offer, see
+ * apply/version.h), and logs the progress of the switch.
+ */
 #ifndef PBFT_PBFTD_APP_UPGRADE_H
 #define PBFT_PBFTD_APP_UPGRADE_H
 
 #include "apply/version.h"
 #include "backend.h"
 
-/* All zero at the start. */
+/* This voter's part in switching to a new version of the service. Initially all zero. */
 struct pbft_upgrade {
-	u64 offer;		/* the offer that we want the state to record for us */
-	bool differs;		/* the state records a different offer for us */
-	bool pending;		/* some voter has an offer, or we are about to make one */
-	u64 silent_since;	/* since when all voters that lack our offer are down, or 0 */
+	u64 offer;		/* the version that we want to propose, with flags; 0: none */
+	bool differs;		/* the state has another proposal for us, so we must submit ours */
+	bool pending;		/* some voter proposes a version, or we are about to */
+	u64 silent_since;	/* since when all voters that lack our version are down, or 0 */
 	u64 logged_since, logged_lacking;
 	bool has_logged;
 };

@@ -17,8 +17,8 @@
 #include "lib/cli/default_paths.h"
 #include "lib/util/stream_server.h"
 
-#define MESSAGE_MAX	PBFT_MSG_MAX	/* an instance with the most clients fits */
-#define SHORT_MAX	4096		/* for an event or an error */
+#define MESSAGE_MAX	PBFT_MSG_MAX	/* fits a configuration with the most clients */
+#define SHORT_MAX	4096		/* buffer size for an event or an error */
 
 struct pbft_control {
 	struct pbft_server server;
@@ -27,7 +27,7 @@ struct pbft_control {
 	char name[PBFT_NAME_MAX + 1];
 	struct pbft_connection *from;	/* sender of the current command */
 	struct nlmsghdr request;
-	bool down;			/* DOWN was received; it is answered after the shutdown */
+	bool down;			/* a DOWN command waits to be answered after the shutdown */
 	char err[PBFT_ERR_MAX];
 };
 
@@ -116,7 +116,7 @@ static int do_query_health(struct pbft_control *c, struct nlmsghdr *nlh)
 	return notify(c, c->from, msg, msg && !pbft_nl_health_put(msg, &s));
 }
 
-/* Print the configuration and parse it again, so that it is validated like a cluster file. */
+/* Apply the configuration @wanted. Print and parse it first, to validate it like a cluster file. */
 static int set_cluster(struct pbft_control *c, struct pbft_cluster *wanted)
 {
 	const struct pbft_node *self = &c->u->cluster->replicas[c->u->b.self];
@@ -276,7 +276,7 @@ static void find_name(struct pbft_control *c)
 	pbft_health_text(c->name, name, min_t(size_t, strcspn(name, "/"), PBFT_NAME_MAX));
 }
 
-/* Remove the stale socket of a killed daemon, but never any other file. */
+/* Listen at @path. First remove a socket that a killed daemon has left there, but no other file. */
 static int listen_at(const char *path)
 {
 	struct stat sb;

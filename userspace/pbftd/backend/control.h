@@ -9,7 +9,10 @@
 
 struct pbft_control;
 
-/* @b must come from pbft_backend_user(). Return 0, or -errno with an error message in @err. */
+/*
+ * Listen at @path for commands to the backend @b, which must come from pbft_backend_user(). Return
+ * 0, or -errno with an error message in @err.
+ */
 int pbft_control_open(struct pbft_control **out, const char *path, struct pbft_backend *b,
 		      char *err, size_t errlen);
 /* Answer pending commands. Return true if the replica was told to shut down. */
@@ -23,7 +26,10 @@ void pbft_control_event(struct pbft_control *c, enum pbft_nl_event event, u32 su
  * another daemon may own the path.
  */
 void pbft_control_unlink(struct pbft_control *c);
-/* Call once the replica has released everything. @errmsg is the shutdown error, or "". */
+/*
+ * Close the socket, and answer a pending DOWN command with the shutdown error @errmsg, or "". Call
+ * this once the replica has released everything.
+ */
 void pbft_control_close(struct pbft_control *c, const char *errmsg);
 
 #endif /* PBFT_PBFTD_BACKEND_CONTROL_H */

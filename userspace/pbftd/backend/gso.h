@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * GSO batches: datagrams for one peer that pass through the network stack as one packet. All but
- * the last have the same size.
+ * Collects datagrams for one peer into a batch that passes through the network stack as one packet
+ * (UDP GSO). All datagrams of a batch but the last have the same size.
  */
 #ifndef PBFT_PBFTD_BACKEND_GSO_H
 #define PBFT_PBFTD_BACKEND_GSO_H

@@ -11,16 +11,16 @@
 #include "lib/util/spin.h"
 #include "gso.h"
 
-/* Most datagrams received in one event-loop iteration before their batches are committed. */
+/* Most kernel messages to handle in one pass of the event loop before their results are sent. */
 #define DISPATCH_MAX	64
-/* Large enough for several batches of the default size, and small enough for a CPU cache. */
+/* Size of the ring shared with the kernel: several default batches, yet it fits a CPU cache. */
 #define RING_SIZE	(256 * 1024)
 
 struct kernel {
 	struct pbft_backend b;
 	char name[PBFT_NAME_MAX + 1];
 	struct pbft_nl *nl;
-	struct pbft_nl *admin;	/* for commands with a reply; opened on demand */
+	struct pbft_nl *admin;	/* second socket, for commands with a reply; opened on demand */
 	struct pbft_nl_bound bound;
 	struct pbft_spin spin;
 	bool no_ring_logged;
@@ -43,8 +43,9 @@ static int nl_failed(struct kernel *k, const char *what, int rc)
 }
 
 /*
- * Handle an answer that could not be sent. Only -EMSGSIZE is fatal. After any other error the
- * daemon binds again, and the kernel replays the log from the state's sequence number.
+ * Handle the result @rc of sending a message to the kernel. Only -EMSGSIZE is fatal. After any
+ * other error the daemon binds again, and the kernel replays the log from our state's sequence
+ * number.
  */
 static int post_failed(struct kernel *k, const char *what, int rc)
 {
@@ -145,7 +146,7 @@ static void on_refused(void *arg, u32 cmd, int err, const char *text)
 	struct kernel *k = arg;
 
 	k->no_gso |= cmd == PBFT_CMD_PEER_SEND && err == -EINVAL;
-	/* Peer datagrams and purely informational reports may be lost. */
+	/* Ignore the failure of a datagram to a peer or of a status report, as both may be lost. */
 	if (cmd == PBFT_CMD_PEER_SEND || cmd == PBFT_CMD_USAGE ||
 	    (cmd == PBFT_CMD_FETCH_PROGRESS && err == -ENOMEM))
 		return;
@@ -205,7 +206,7 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 	return 0;
 }
 
-/* Closing the old socket ends its binding and discards all messages in flight on it. */
+/* Reopen the netlink socket, which ends the old binding and discards its messages in flight. */
 static int new_socket(struct kernel *k)
 {
 	struct pbft_backend now;
@@ -242,7 +243,7 @@ static bool kernel_votes(struct pbft_backend *b)
 	return !b->mute;
 }
 
-/* On a single processor no work can arrive while we spin. */
+/* Busy-poll only with more than one CPU, because on a single one no work arrives while we spin. */
 static bool may_spin(void)
 {
 	cpu_set_t cpus;
@@ -277,7 +278,7 @@ static int bind_best(struct kernel *k, const struct pbft_nl_head *head)
 	int rc = bind_with(k, head, RING_SIZE);
 	char why[PBFT_ERR_MAX];
 
-	/* These errors are transient, so a second attempt would prove nothing. */
+	/* Do not retry after a transient error, which has nothing to do with the ring. */
 	if (!rc || rc == -ENETDOWN || rc == -EBUSY)
 		return rc;
 	snprintf(why, sizeof(why), "%s",
@@ -305,7 +306,7 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	b->caches = k->bound.cache && !b->link.no_cache;
 	b->takes_entries = b->caches && k->bound.entries;
 	b->hints = (struct pbft_cache_hints){ 0 };
-	/* A module without batch_limit is of the first release, which has no GSO batches either. */
+	/* A module that reports no batch_limit is of the first release, which lacks GSO too. */
 	k->no_gso = b->link.no_offload || !b->batch_limit;
 	return nl_failed(k, "cannot bind", rc);
 }
@@ -349,7 +350,7 @@ static int kernel_read_done(struct pbft_backend *b, const struct pbft_read *read
 			   pbft_nl_read_done(k->nl, k->bound.id, read, ans, &b->hints));
 }
 
-/* Errors are ignored, because the report is informational and is repeated soon. */
+/* Report a state transfer's progress. Ignore errors, because the report is repeated soon. */
 static int kernel_progress(struct pbft_backend *b, const struct pbft_xfer_progress *p)
 {
 	struct kernel *k = to_kernel(b);

@@ -71,7 +71,7 @@ static void on_event(void *arg, const struct pbft_out *event)
 	struct user *u = arg;
 
 	u->b.changed = true;
-	/* The first flush of the journal may fail before pbft_replica_create() has returned. */
+	/* Set this here too, because an event may occur before pbft_replica_create() returns. */
 	u->notify.replica = u->replica;
 	pbft_notify_event(&u->notify, event);
 	if (event->code == PBFT_EV_BEHIND)
@@ -105,8 +105,8 @@ static int refused(struct user *u, const char *what, u64 seq, int rc)
 }
 
 /*
- * Has --genesis marked a pre-existing journal as that of a new replica? Unlike a journal that we
- * created, it is not removed on failure, so the operator must remove it.
+ * Has --genesis marked a pre-existing journal as that of a new replica? We remove only a journal
+ * that we created if the start fails, so the operator must remove this one.
  */
 static bool genesis_marked_old_journal(const struct user *u)
 {

@@ -21,7 +21,7 @@ struct user {
 	enum pbft_journal_prior journal_was;
 	bool began;		/* the replica has been bound, so it may have sent messages */
 	struct pbft_nl_recovery recovery;
-	struct pbft_control *control;	/* NULL: there is none */
+	struct pbft_control *control;	/* the control socket for pbftctl, or NULL */
 	struct pbft_store_req reqs[PBFT_BATCH_MAX];
 };
 

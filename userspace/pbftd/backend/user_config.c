@@ -27,7 +27,7 @@ void pbft_user_status(struct user *u, struct pbft_nl_status *out)
 	snprintf(out->reason, sizeof(out->reason), "%s", st.reason ?: "");
 	memcpy(out->head.chain, st.head.chain.b, PBFT_DIGEST_LEN);
 	memcpy(out->checkpoint_digest, st.checkpoint_app.b, PBFT_DIGEST_LEN);
-	/* Replaying the journal may start a transfer before the application is bound. */
+	/* Check u->b.app, because journal replay may start a transfer before it is bound. */
 	if (st.fetching && u->b.app && pbft_app_progress(u->b.app, &p)) {
 		out->fetch_done = p.done;
 		out->fetch_total = p.total;
@@ -142,7 +142,7 @@ struct pbft_nl_instance *pbft_user_instance(struct pbft_backend *b)
 	return in;
 }
 
-/* @c is consumed even on failure. */
+/* Give the replica the peers and clients of @c, which is consumed even on failure. */
 static int set_nodes(struct user *u, struct pbft_cluster *c)
 {
 	const int rc = pbft_replica_set_nodes(u->replica, u->cluster, c);
@@ -178,8 +178,8 @@ static int replace_cluster(struct user *u, struct pbft_cluster *c, char *err, si
 		return rc;
 	}
 	/*
-	 * Keep the client ids under which voters vote on the size limit. If this fails, the daemon
-	 * adds them later by pbft_user_add_limit_clients().
+	 * Keep the reserved client ids under which voters vote on the store's size limit. If this
+	 * fails, the daemon adds them later by pbft_user_add_limit_clients().
 	 */
 	if (u->cluster->limit_clients)
 		pbft_cluster_add_limit_clients(c);

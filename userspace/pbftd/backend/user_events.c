@@ -35,7 +35,7 @@ void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *ev)
 			 "quorum lost: this replica is the primary, and its batches do not commit");
 		break;
 	case PBFT_EV_RECOVERED:
-		pbft_log(LOG_NOTICE, "recovered: taking part in votes again");
+		pbft_log(LOG_NOTICE, "recovered: this replica is taking part in votes again");
 		break;
 	case PBFT_EV_FORGOT:
 		pbft_log(LOG_WARNING, "rollback detected: peers have seen votes that this replica has no record of, as after restoring an old copy of its journal or memory; not voting until it has recovered");
@@ -45,7 +45,7 @@ void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *ev)
 		break;
 	case PBFT_EV_BEHIND:
 	case PBFT_EV_SYNCED:
-	case PBFT_EV_DIFFERS:	/* logged by app/stall_log.c */
+	case PBFT_EV_DIFFERS:	/* these three are logged by app/stall_log.c */
 		break;
 	case PBFT_EV_STOPPED:
 		pbft_replica_status(t->replica, &st);

@@ -11,13 +11,13 @@ struct pbft_notify {
 	const struct pbft_replica *replica;
 	u64 checked_at;
 	u64 logged_at;		/* when peers with outdated keys were last notified */
-	u64 evidence, outdated;	/* replicas that have been logged */
+	u64 evidence, outdated;	/* peers already logged as contradictory, or as using old keys */
 };
 
 void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *event);
 /* Check for peers with outdated keys if a check is due, and notify them through @app. */
 void pbft_notify_tick(struct pbft_notify *t, u64 now, struct pbft_app *app);
-/* Does the replica vote? */
+/* Return true if the replica is taking part in votes. */
 bool pbft_notify_votes(const struct pbft_notify *t);
 
 #endif /* PBFT_PBFTD_BACKEND_USER_EVENTS_H */

@@ -43,8 +43,8 @@ static int put(struct pbft_node_config *p, const char *path, const void *data, s
 }
 
 /*
- * The signing key is derived only once, so that a later libcrypto failure cannot make a member's
- * key look like a non-member's.
+ * Derive the signing key from @key. Callers keep the result, so that a later libcrypto failure
+ * cannot make a member's key look like a non-member's.
  */
 static int derive_sign_key(struct pbft_node_config *p, u8 sign_key[32], const u8 key[32])
 {
@@ -83,8 +83,8 @@ static int is_member_key(struct pbft_node_config *p, const u8 key[32])
 }
 
 /*
- * Fall back to running.key, which an earlier run saved when the key file lost its key. The key file
- * takes precedence if it holds a member's key.
+ * Load our private key. If an earlier run has saved running.key because the key file was
+ * overwritten, use that instead, unless the key file holds a member's key.
  */
 static int load_key(struct pbft_node_config *p)
 {
@@ -160,8 +160,8 @@ static int load_own(struct pbft_node_config *p)
 	pbft_cluster_close(own);
 	pbft_given_file_check(p);
 	/*
-	 * This member has missed several epochs, and the new cluster file lists the next key that
-	 * it generated before then.
+	 * If the new cluster file lists our prepared next key, this member has missed several
+	 * epochs since it generated that key, so switch to it now.
 	 */
 	if (!p->own && p->has_next && pbft_cluster_member(p->cluster, p->next_sign_key))
 		return pbft_node_rotate_key(p);
@@ -269,7 +269,7 @@ static bool is_failure(u32 kind)
 	return kind - PBFT_FAILURE < PBFT_FAILURE_KINDS;
 }
 
-/* @t is untrusted input. An unknown kind maps to a name that no file has. */
+/* Return the file name of the certificate @t, which is untrusted. An unknown kind has no file. */
 static struct path path_of(const char *dir, struct pbft_cert_id t)
 {
 	const u32 kind = le16_to_cpu(t.kind);
@@ -431,8 +431,8 @@ int pbft_node_rotate_key(struct pbft_node_config *p)
 }
 
 /*
- * Overwrite with a random key, so that a crash before the unlink leaves a valid key that has never
- * been used.
+ * Erase and remove a key file. Overwrite it with a random key, so that a crash before the unlink
+ * leaves a valid key that has never been used.
  */
 int pbft_node_shred_key(struct pbft_node_config *p, const char *name)
 {

@@ -21,28 +21,31 @@ struct pbft_node_config {
 	const struct options *o;
 	char dir[PATH_MAX - 64];
 	struct pbft_cluster *cluster;
-	/* @founded: @dir has a cluster file. @own: @cluster is that file. */
+	/*
+	 * @founded: @dir has a stored cluster file. @own: @cluster is that file, not the one of -c.
+	 */
 	bool founded, own;
-	const struct pbft_node *self;	/* NULL: this node is not a member */
+	const struct pbft_node *self;	/* our entry in @cluster; NULL if we are not a member */
 	u8 key[32], next_key[32];
-	/* Derived from @key and @next_key, if the cluster has administrators. */
+	/* Signing keys derived from @key and @next_key, if the cluster has administrators. */
 	u8 sign_key[32], next_sign_key[32];
 	bool has_next;
 	struct sockaddr_storage listen;	/* our local address in this epoch; family 0: not chosen */
 	bool no_endpoint;		/* we are a voter that cannot listen on its endpoint */
 	struct pbft_key_file {
-		/* The file's attributes when it was last compared with @key. */
+		/* The key file's attributes when it was last compared with the key in use. */
 		struct stat seen;
 		/* The file is not a pipe or a device, so it can be read again. */
 		bool watched;
 		bool differs;
 		u64 check_at;
 	} key_file;
-	struct pbft_cert_id held;	/* last stored certificate, whose signatures are verified */
+	/* The last stored certificate; it need not be verified again. */
+	struct pbft_cert_id held;
 	char err[PBFT_ERR_MAX];
 };
 
-/* Is the membership managed through the log? */
+/* Does the cluster have administrators, whose changes to the membership go through the log? */
 static inline bool pbft_has_admins(const struct pbft_node_config *p)
 {
 	return p->cluster->n_admins && p->o->db;
@@ -62,15 +65,18 @@ int pbft_node_adopt(struct pbft_node_config *p, const struct pbft_cluster *c);
 int pbft_node_listen(struct pbft_node_config *p, const struct pbft_cluster *c,
 		     const struct pbft_node *node, struct sockaddr_storage *addr);
 int pbft_node_release(struct pbft_node_config *p, bool released);
-/* Let peers fetch @s, which we have signed. It is not synced: after a power cut we sign again. */
+/* Store our signed @s where peers can fetch it. No fsync, as we sign again after a power cut. */
 int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s);
-/* Store @s durably. It is a complete certificate, or a vote that binds this replica. */
+/* Store @s durably. It is a complete certificate, or a vote that we must not forget. */
 int pbft_node_store_cert(struct pbft_node_config *p, const struct pbft_cert *s);
 void pbft_node_withdraw(struct pbft_node_config *p, struct pbft_cert_id cert_id);
 /* Set *@s to the stored certificate, which the caller frees, or to NULL if there is none. */
 int pbft_node_load_cert(struct pbft_node_config *p, struct pbft_cert_id cert_id,
 			struct pbft_cert **s);
-/* If @name is the file of a failure vote or report, set its id in this epoch and return true. */
+/*
+ * If the file @name holds a vote or report about a failing operation, set *@cert_id to its id in
+ * this epoch and return true.
+ */
 bool pbft_node_cert_id_of(const struct pbft_node_config *p, const char *name,
 			  struct pbft_cert_id *cert_id);
 /* Return the stored certificate, which the caller frees, or NULL. This is thread-safe. */
@@ -96,9 +102,9 @@ void pbft_key_file_check(struct pbft_node_config *p, u64 now);
 
 /* ---- given_file.c -------------------------------------------------------------------- */
 
-/* Was @given, the file of -c, edited by hand? It then has no effect. */
+/* Was @given, the cluster file of -c, edited by hand? Such edits have no effect. */
 bool pbft_given_file_is_edited(const struct pbft_node_config *p, const struct pbft_cluster *given);
-/* Warn if the file of -c differs from the one in the database, which has taken precedence. */
+/* Warn if the cluster file of -c differs from the one stored with the database, which is used. */
 void pbft_given_file_check(const struct pbft_node_config *p);
 
 /* ---- membership/epoch_switch.c ------------------------------------------------------- */

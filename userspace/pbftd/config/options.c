@@ -322,7 +322,7 @@ static bool *flag_option(struct options *o, int opt)
 	}
 }
 
-/* Return -1 to go on, or an exit status. */
+/* Apply one command-line option. Return -1 to continue, or the status to exit with. */
 static int set_option(struct options *o, int opt, const char *arg)
 {
 	const char **string = string_option(o, opt);

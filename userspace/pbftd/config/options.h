@@ -17,13 +17,13 @@ enum {
 
 struct options {
 	const char *instance, *db, *status, *pidfile, *control;
-	struct sockaddr_storage metrics;	/* family 0: none */
-	const char *journal_option;	/* a given option that requires --journal */
+	struct sockaddr_storage metrics;	/* address of --metrics; family 0: not given */
+	const char *journal_option;	/* name of a given option that needs --journal, or NULL */
 	struct pbft_user_opts user;
 	struct pbft_link_opts link;
 	struct pbft_store_opts store;
 	bool userspace, dump_head, dump_records, null_service, tentative, verbose;
-	bool backup;		/* the format of --dump-records */
+	bool backup;		/* --dump-records writes the backup format */
 	bool exit_final;
 	bool foreground;	/* accepted, but has no effect */
 	u32 null_reply;
@@ -32,7 +32,7 @@ struct options {
 		u32 number;
 	} skip[SKIP_MAX];	/* operations that --skip names */
 	u32 n_skip;
-	struct pbft_run_opts next_exec;	/* of --next-service */
+	struct pbft_run_opts next_exec;	/* how to run the service of --next-service */
 	struct pbft_run_opts exec;	/* a service in its own process, if --service names one */
 };
 

@@ -39,8 +39,8 @@ static u64 named_peers(const struct pbft_cluster *c, u32 self)
 }
 
 /*
- * Return the peers whose address may be stale. A peer that has moved can still send to us, so one
- * that leaves our queries unanswered also counts as silent.
+ * Return the peers whose address may be stale: those that we do not hear from, and those that leave
+ * our health queries unanswered, because a peer that has moved can still send to us.
  */
 static u64 silent_peers(struct pbft_backend *b)
 {

@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Keeps the replica's peer addresses up to date while their host names change. */
+/* Updates the replica's peer addresses when their host names resolve to new ones. */
 #ifndef PBFT_PBFTD_MEMBERSHIP_ADDRESSES_H
 #define PBFT_PBFTD_MEMBERSHIP_ADDRESSES_H
 
 #include "pbftd/config/node_config.h"
 
-/* All zero at the start. */
+/* The state of resolving the peers' host names. Initially all zero. */
 struct pbft_addresses {
 	u64 due;
-	u64 changes;			/* pbft_resolver_changes() that the replica knows of */
+	u64 changes;			/* pbft_resolver_changes() at the replica's last update */
 	u64 unresolved;			/* voters whose failed lookup has been logged */
-	/* A static cluster's file, read again after it was modified. */
+	/* The cluster file as last read, in a cluster without administrators; or NULL. */
 	struct pbft_cluster *reread;
 	struct timespec modified;
 	struct sockaddr_storage logged[PBFT_N_MAX];
 };
 
-/* Call in every event-loop iteration, and no later than a->due. */
+/* Resolve the peers' names if due. Call in every event-loop iteration, and no later than a->due. */
 void pbft_addresses_tick(struct pbft_addresses *a, const struct pbft_node_config *p,
 			 struct pbft_backend *b, u64 now);
 void pbft_addresses_end(struct pbft_addresses *a);

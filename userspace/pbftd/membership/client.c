@@ -17,8 +17,9 @@
 /* ---- operations: each builds @op and returns its length, or 0 if none is needed --------- */
 
 /*
- * Wait for every running voter to sign the bootstrap certificate, because a voter that runs without
- * this cluster file would execute the bootstrap operation differently.
+ * Build the operation that puts the first cluster file into the log. Wait until every running voter
+ * has signed that file, because a voter that runs without it would execute the operation
+ * differently.
  */
 static u32 make_found(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
@@ -42,8 +43,9 @@ static u32 not_ready(struct pbft_manager *s, const char *why)
 }
 
 /*
- * A readiness check has not passed yet. The checks wait for replies from peers, so log the reason
- * only if it persists. If the round-trip time must be measured, submit a PAD operation for that.
+ * Handle a check of the next epoch that has not passed yet. The checks wait for replies from peers,
+ * so log the reason only if it persists. If the latency of an operation must be measured, build a
+ * no-op (PAD) for that.
  */
 static u32 not_ready_yet(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
@@ -124,7 +126,7 @@ static u32 (*const op_builders[])(struct pbft_manager *s, struct pbft_members_op
 	[PBFT_MEMBERS_SHOW] = make_show,
 };
 
-/* ---- the client ------------------------------------------------------------------------ */
+/* ---- submitting the operations --------------------------------------------------------- */
 
 static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
@@ -139,8 +141,8 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	if (!err && pbft_is_members_op(result, len) && ((const struct pbft_members_op *)result)->code)
 		sp->due[sp->type] = now_ns() + RETRY_INTERVAL;
 	/*
-	 * Earlier releases refuse a READY that includes our highest cluster version, so we add that
-	 * only after a refusal has asked for it.
+	 * Earlier releases refuse a READY operation that includes our highest cluster version, so
+	 * we add the version only after a refusal has asked for it.
 	 */
 	if (!err && sp->type == PBFT_MEMBERS_READY && len > PBFT_MEMBERS_HEAD && !sp->names_version) {
 		sp->names_version = true;
@@ -170,8 +172,8 @@ static int open_client(struct pbft_member_client *sp, const struct pbft_node_con
 }
 
 /*
- * When the missing voters or the pending change differ from before, submit at once instead of
- * waiting for the next periodic repetition.
+ * When the set of stalled voters or the pending membership change has changed, submit our
+ * operations at once instead of waiting for their next periodic repetition.
  */
 static void reschedule_on_change(struct pbft_manager *s, u64 now)
 {

@@ -11,7 +11,7 @@
 #include "lib/log/log.h"
 #include "pbftd/config/node_config.h"
 
-/* ---- before READY ---------------------------------------------------------------------- */
+/* ---- preparing for the next epoch ------------------------------------------------------ */
 
 static int have_journal(struct pbft_node_config *p)
 {
@@ -51,7 +51,7 @@ int pbft_node_check_listen(struct pbft_node_config *p, const struct pbft_cluster
 
 	if (rc)
 		return rc;
-	/* The port may be in use by our own replica, so test only the address. */
+	/* Our own replica may hold the port, so bind to port 0 and test only the address. */
 	if (pbft_is_voter(p) && !p->no_endpoint &&
 	    (pbft_address_covers(&at, &p->listen) || pbft_address_covers(&p->listen, &at)))
 		pbft_address_set_port(&at, 0);
@@ -74,7 +74,7 @@ int pbft_epoch_switch_prepare(struct pbft_node_config *p, const struct pbft_clus
 	       pbft_node_make_key(p);
 }
 
-/* ---- with the epoch certificate -------------------------------------------------------- */
+/* ---- entering the next epoch ----------------------------------------------------------- */
 
 static int begin_journal(struct pbft_node_config *p, struct pbft_store *st, const struct pbft_cert *s,
 			 const struct pbft_cluster *next, u32 self)

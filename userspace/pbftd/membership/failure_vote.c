@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A replica first publishes a non-binding report that its service fails. It votes only when it
- * has seen enough reports for a certificate. A vote is durable, and the replica does not execute
- * the operation as long as that vote can still count.
+ * Agreement to skip an operation at which the service fails. A replica first publishes a
+ * non-binding report that its service fails. It votes only when it has seen enough reports for a
+ * certificate. A vote is durable, and the replica does not execute the operation as long as that
+ * vote can still count.
  */
 #include <dirent.h>
 
@@ -113,7 +114,7 @@ static int begin_tally(struct pbft_failure_vote *v, enum pbft_cert_kind kind,
 	if (!t->cert)
 		return no_memory(v->p);
 	if (!is_vote(kind)) {
-		pbft_node_withdraw(v->p, cert_id);	/* left behind by a run that was killed */
+		pbft_node_withdraw(v->p, cert_id);	/* a killed run may have left a report */
 		return 0;
 	}
 	rc = pbft_node_load_cert(v->p, cert_id, &earlier);
@@ -137,8 +138,8 @@ int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config
 	if (rc)
 		return rc;
 	/*
-	 * A service that times out now may have executed the batch before our restart, and a client
-	 * may have the result. In that case we must not report the failure.
+	 * If the service merely timed out, it may have executed this batch before our restart, and
+	 * a client may have the result. In that case we must not report the failure.
 	 */
 	v->reported = v->crashed || v->bound || at->head.seq > executed;
 	if (v->reported)
@@ -198,9 +199,9 @@ static bool peers_have_passed(struct pbft_failure_vote *v)
 }
 
 /*
- * Have the other replicas executed the operation? If the quorum that made the later checkpoint
- * stable had refused it, more than f correct peers would hold the failure certificate, and at least
- * one of them would have sent it in answer to our queries since.
+ * Have the other replicas executed the operation that failed here? They have if a later checkpoint
+ * is stable and a quorum has since answered without a certificate to skip it. If they had skipped
+ * it, more than f correct peers would hold that certificate, and one would have sent it.
  */
 static bool others_have_executed(struct pbft_failure_vote *v)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Agreement that an operation is refused because the service fails at it. It runs outside the log,
- * whose window may be full behind that batch. Documentation/internals/epochs.rst has the argument.
+ * Lets the replicas agree to skip an operation at which the service fails. The agreement runs
+ * outside the log, because the log window may be full behind the failing batch.
+ * Documentation/internals/epochs.rst argues why this is safe.
  */
 #ifndef PBFT_PBFTD_MEMBERSHIP_FAILURE_VOTE_H
 #define PBFT_PBFTD_MEMBERSHIP_FAILURE_VOTE_H
@@ -11,8 +12,8 @@
 
 enum pbft_failure_outcome {
 	PBFT_FAILURE_UNDECIDED,
-	PBFT_FAILURE_REFUSE,	/* a certificate is durable: the operation must be skipped */
-	PBFT_FAILURE_EXECUTE,	/* the others have executed it, and our vote is withdrawn */
+	PBFT_FAILURE_REFUSE,	/* the replicas have agreed to skip the operation */
+	PBFT_FAILURE_EXECUTE,	/* the others have executed it, so our vote is withdrawn */
 };
 
 struct pbft_failure_vote {
@@ -23,9 +24,9 @@ struct pbft_failure_vote {
 		struct pbft_cert *cert;
 		u64 signers;
 	} tally[PBFT_FAILURE_KINDS];
-	bool crashed;		/* our service exited on its own, not for lack of memory */
-	bool reported;		/* peers can fetch our report */
-	bool bound;		/* our vote is durable */
+	bool crashed;		/* our service crashed, and did not lack time or memory */
+	bool reported;		/* we have published that our service fails */
+	bool bound;		/* we have durably voted to skip the operation */
 	/*
 	 * Before the current round of queries, a correct peer already had a stable checkpoint at or
 	 * after the failing batch.
@@ -34,16 +35,19 @@ struct pbft_failure_vote {
 	u64 round_at;
 };
 
-/* These return -errno with p->err. */
+/* On failure, the functions below return -errno with a message in p->err. */
 
-/* Pass to @st the operation, if any, that this replica voted to refuse in an earlier run. */
+/* Set st->withheld to the operation, if any, that we voted to skip in an earlier run. */
 int pbft_failure_votes_load(struct pbft_node_config *p, struct pbft_store *st);
-/* The replica may already have executed and answered the batches up to @executed. */
+/*
+ * Start the agreement on skipping the operation @at. This replica may already have executed and
+ * answered the batches up to @executed.
+ */
 int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config *p,
 			    struct pbft_backend *b, const struct pbft_failed *at, u64 executed);
-/* Call every few milliseconds. Return enum pbft_failure_outcome. */
+/* Exchange votes with the peers. Call every few ms. Return an enum pbft_failure_outcome. */
 int pbft_failure_vote_tick(struct pbft_failure_vote *v, u64 now);
-/* Withdraw our report, which is not binding. Our vote remains. */
+/* Free @v and withdraw our non-binding failure report. A vote that we have cast stays on disk. */
 void pbft_failure_vote_end(struct pbft_failure_vote *v);
 
 #endif /* PBFT_PBFTD_MEMBERSHIP_FAILURE_VOTE_H */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* With -c and -k, pbftd -i manages its instance as pbftctl setconf, up and down would. */
+/* Configures, starts and stops the kernel instance for pbftd -i -c -k, as pbftctl would. */
 #include <unistd.h>
 
 #include "lib/journal/file.h"

@@ -10,7 +10,7 @@
 #include "listener.h"
 #include "lib/util/stream_server.h"
 
-#define NICE	10	/* when serving open clients, so that the replica has priority */
+#define NICE	10	/* added nice value while we serve open clients */
 
 struct pbft_listener {
 	struct pbft_listener *next;
@@ -69,7 +69,10 @@ static size_t request(struct pbft_server *server, struct pbft_connection *c)
 	return c->in_len;
 }
 
-/* On Linux the nice value is per thread, so this affects only the listener. */
+/*
+ * Lower this thread's priority once it serves open clients, so that they cannot slow the replica.
+ * On Linux the nice value is per thread.
+ */
 static void lower_priority(struct pbft_listener *d)
 {
 	if (d->niced || !pbft_frontend_is_open(d->frontend))
@@ -146,7 +149,7 @@ static void remove_at(struct pbft_listener **link)
 	free(d);
 }
 
-/* A listener on the wildcard address replaces those on the same port, which would block it. */
+/* Listen at @at. For a wildcard address, first close our listeners that would block its port. */
 static int listen_at(struct pbft_listeners *listeners, const char *dir,
 		     const struct sockaddr_storage *at)
 {

@@ -7,7 +7,7 @@
 #define ASK_WAITING	(200 * NSEC_PER_MSEC)
 #define ASK_AGAIN	NSEC_PER_SEC
 #define ASK_MOVING	(600 * NSEC_PER_SEC)
-/* Granularity in bytes at which a change of the state's size is published. */
+/* Publish the state's size again for new voters whenever it changes by about this many bytes. */
 #define SIZE_STEP	(1u << 20)
 
 void pbft_manager_begin(struct pbft_manager *s, struct pbft_store *st, struct pbft_backend *b)
@@ -40,7 +40,7 @@ static int store_failed(struct pbft_manager *s, int rc)
 	return rc;
 }
 
-/* Ignore the membership in a state of an earlier epoch. */
+/* Has the membership in the store changed since we copied it? Ignore that of an earlier epoch. */
 static bool state_changed(const struct pbft_manager *s)
 {
 	const struct pbft_members *m = &s->st->members;
@@ -54,9 +54,7 @@ static int read_state(struct pbft_manager *s)
 	struct pbft_store *st = s->st;
 	int rc = pbft_store_members(st);
 
-	/*
-	 * Only committed batches may change the membership, so roll a tentative one back for now.
-	 */
+	/* Only committed batches may change the membership, so set a tentative one aside first. */
 	if (!rc && state_changed(s))
 		rc = pbft_tentative_suspend(st) ?: pbft_store_members(st);
 	if (!rc && state_changed(s)) {
@@ -94,8 +92,9 @@ static int update_replica(struct pbft_manager *s)
 }
 
 /*
- * Adopt the agreed cluster file. Commit the state first, because after a crash the bootstrap
- * operation could not be replayed with a later cluster file.
+ * Adopt the cluster file that was agreed in the log. Commit the state first, because after a crash
+ * the operation that put the first cluster file into the log could not be replayed with a later
+ * file.
  */
 static int apply_changes(struct pbft_manager *s)
 {
@@ -157,8 +156,8 @@ static int publish_requirements(struct pbft_manager *s, u64 now)
 }
 
 /*
- * Return the digest of the epoch's last state if we have not signed it yet. Its snapshot is final
- * and durable, but a state transfer may replace it if it turns out to be wrong.
+ * Return the digest of the epoch's last state if we have yet to sign it, or else NULL. We may have
+ * to sign twice, because a state transfer replaces that state if it turns out to be wrong.
  */
 static const struct pbft_digest *root_to_sign(const struct pbft_manager *s)
 {

@@ -13,21 +13,24 @@
 #include "signatures.h"
 #include "readiness.h"
 
-/* The client that submits this member's operations, one at a time. */
+/* The client through which this member submits its membership operations, one at a time. */
 struct pbft_member_client {
-	/* Our READY includes the highest cluster version that we support. */
+	/*
+	 * Our READY operation for the next epoch includes the highest cluster version we support.
+	 */
 	bool names_version;
 	struct pbft_cluster *cluster;
 	struct pbft_client *client;
 	bool busy, ended;
-	u8 type;			/* of the operation in flight */
-	u64 due[PBFT_MEMBERS_SHOW + 1];	/* earliest next operation of each type */
+	u8 type;			/* type of the operation in flight */
+	u64 due[PBFT_MEMBERS_SHOW + 1];	/* per type, when it may be submitted next */
 	struct pbft_members_fetch fetch;
-	u64 change, asked_at;		/* the pending change, and when we first saw it */
-	char not_ready[PBFT_ERR_MAX];	/* the reason that was logged last */
+	/* The pending membership change, and when we first saw it. */
+	u64 change, asked_at;
+	char not_ready[PBFT_ERR_MAX];	/* why we are not ready for it, as last logged */
 	struct pbft_readiness readiness;
 	u64 sent_at;			/* when the operation in flight was sent */
-	u64 missing;			/* the voters that we last reported as missing */
+	u64 missing;			/* the voters that we last reported as making no progress */
 };
 
 /* Tracks which voters make no progress while we do. */
@@ -40,10 +43,10 @@ struct pbft_failure_detector {
 };
 
 struct pbft_manager {
-	struct pbft_node_config config;	/* also holds the error message */
+	struct pbft_node_config config;	/* its err field also holds the manager's errors */
 	struct pbft_listeners listeners;
 
-	/* the rest lasts from pbft_manager_begin() to pbft_manager_end() */
+	/* The fields below are valid from pbft_manager_begin() to pbft_manager_end(). */
 	struct pbft_store *st;
 	struct pbft_backend *backend;	/* NULL on a standby */
 	struct pbft_members members;	/* the committed membership */
@@ -52,26 +55,28 @@ struct pbft_manager {
 	struct pbft_member_client member_client;
 	struct pbft_failure_detector detector;
 	u64 seq, moved_at;		/* the state's last batch, and when it last changed */
-	/* When we last published our requirements, and the state's size then. */
+	/*
+	 * When we last published what a new voter needs (readiness.h), and the state's size then.
+	 */
 	u64 published_at, published_size;
 	u64 due;
 };
 
-/* Restart the replica with the current node configuration. */
+/* A return code that tells the main loop to restart the replica with the current configuration. */
 #define PBFT_RESTART_REPLICA	1
 
 void pbft_manager_begin(struct pbft_manager *s, struct pbft_store *st, struct pbft_backend *b);
 void pbft_manager_end(struct pbft_manager *s);
 /*
- * Call in every event-loop iteration, and no later than s->due. Return 0, PBFT_RESTART_REPLICA, or
- * -errno with s->config.err.
+ * Follow membership changes and collect certificates. Call in every event-loop iteration, and no
+ * later than s->due. Return 0, PBFT_RESTART_REPLICA, or -errno with a message in s->config.err.
  */
 int pbft_manager_tick(struct pbft_manager *s, u64 now);
 
 /* ---- client.c ------------------------------------------------------------------------- */
 
 /*
- * Process replies and submit the operation that is due. Return the time of the next call; call
+ * Process replies and submit the membership operation that is due. Return when to call again; call
  * earlier if the descriptor is readable.
  */
 u64 pbft_member_client_tick(struct pbft_manager *s, u64 now);

@@ -11,12 +11,12 @@
 #include "apply/service.h"
 
 #define ASK_EVERY	(200 * NSEC_PER_MSEC)
-/* Timers must be this many times the fastest round trip. */
+/* A new Timeout must be at least this many times the latency of our fastest operation. */
 #define MARGIN		4
 /* Lowest TimeoutMax allowed, because a process may wait this long for a CPU. */
 #define TIMEOUT_MAX_MIN	(100 * NSEC_PER_MSEC)
 #define TIMEOUT_LONG	(60 * NSEC_PER_SEC)
-/* Allowance for the age of the clock reading in published requirements. */
+/* Tolerance in comparing clocks, because a voter's published clock reading may be this old. */
 #define CLOCK_AGE	(2 * NSEC_PER_SEC)
 
 #define not_ready(p, ...)	(snprintf((p)->err, sizeof((p)->err), __VA_ARGS__), -EAGAIN)
@@ -62,7 +62,7 @@ void pbft_readiness_batch(struct pbft_readiness *r, const struct pbft_log_head *
 			      distance(head->time, clock_ns(CLOCK_REALTIME)) + 1);
 }
 
-/* Does @next lower ClockSkew? Only stricter values are checked, so one can always be relaxed. */
+/* Does @next lower ClockSkew? Only a lower value is checked, so that raising it always works. */
 static bool skew_tightens(const struct pbft_config *now, const struct pbft_config *next)
 {
 	return next->clock_skew && next->clock_skew < (now->clock_skew ?: U64_MAX);
@@ -79,7 +79,7 @@ static int check_timers(const struct pbft_readiness *r, struct pbft_node_config 
 {
 	const struct pbft_config *was = &p->cluster->cfg, *cfg = &next->cfg;
 	const u64 delay = MARGIN * r->round_trip;
-	/* Two backups may differ from the primary in opposite directions. */
+	/* Double our clock offset, because two backups may be off in opposite directions. */
 	const u64 skew = delay + 2 * r->clock_offset;
 	const u64 t_max = max_t(u64, MARGIN * delay, TIMEOUT_MAX_MIN);
 
@@ -197,7 +197,10 @@ static bool clock_is_off(const struct pbft_readiness *r, const struct pbft_voter
 	return skew && pbft_has_survivor(v, differ);
 }
 
-/* Daemons of earlier releases publish no requirements, in which case the checks pass. */
+/*
+ * Check that this machine can run the voters' service and state. Voters of earlier releases publish
+ * nothing to check against, in which case the checks pass.
+ */
 static int check_requirements(const struct pbft_readiness *r, struct pbft_node_config *p,
 			      const struct pbft_store *st, const struct pbft_cluster *next)
 {
@@ -241,7 +244,7 @@ static int check_module(struct pbft_readiness *r, struct pbft_node_config *p,
 	return rc;
 }
 
-/* ---- all of them ------------------------------------------------------------------------ */
+/* ---- running all checks ---------------------------------------------------------------- */
 
 static void ask_peers(struct pbft_readiness *r, const struct pbft_node_config *p,
 		      const struct pbft_store *st, const struct pbft_cluster *next, u64 now)

@@ -17,7 +17,7 @@ int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, 
 	return -ENOMEM;
 }
 
-/* Merge and consume @s. Return true if we now have a complete certificate. */
+/* Add the signatures in a peer's @s to ours, and free @s. Return true if we have a quorum's. */
 static bool receive_cert(struct pbft_signatures *g, const struct pbft_cluster *c,
 			 struct pbft_cert *s)
 {
@@ -58,7 +58,7 @@ int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p,
 		if (receive_cert(g, p->cluster, s) && !g->complete) {
 			rc = pbft_node_store_cert(p, g->have);
 			g->complete = !rc;
-			break;	/* more signatures can wait */
+			break;	/* the certificate is complete */
 		}
 	g->poll_at = min(g->asked_at + pause, pbft_cert_fetch_deadline(&g->ask, now));
 	return rc;

@@ -6,19 +6,23 @@
 #include "lib/certificate/fetch.h"
 #include "pbftd/config/node_config.h"
 
-/* Initially all zero. */
+/* The progress of obtaining one certificate. Initially all zero. */
 struct pbft_signatures {
 	struct pbft_cert_fetch ask;
 	struct pbft_cert *have;	/* a complete certificate, else the one we signed, else NULL */
 	bool complete;			/* @have is complete and durable */
-	u64 signers;			/* of the certificate that we signed */
+	u64 signers;			/* replicas that have signed the same content as we have */
 	u64 signed_at, asked_at, poll_at;
 };
 
-/* These return 0, or -errno with p->err. @s is consumed; NULL means that its allocation failed. */
+/*
+ * Sign @s, publish it and start collecting the peers' signatures. @s is consumed, and NULL means
+ * that its allocation failed. This and the next function return 0, or -errno with a message in
+ * p->err.
+ */
 int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_cert *s,
 			 u64 now);
-/* Query the peers every @pause, and more often just after signing. Call again by g->poll_at. */
+/* Ask the peers for signatures every @pause ns, or sooner after signing. Call by g->poll_at. */
 int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p,
 			 struct pbft_cert_id cert_id, u64 pause, u64 now);
 void pbft_signatures_end(struct pbft_signatures *g);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * An open file stays usable after its name is gone, so the loss would show only at the next start.
- * The replica reports it and keeps running: if a cleanup job has deleted the files of all
- * replicas, their open descriptors hold the only copy of the state.
+ * Detects that the database or journal file was deleted or replaced. An open file stays usable
+ * after its name is gone, so the loss would otherwise show only at the next start. The replica logs
+ * it and keeps running: if a cleanup job has deleted the files of all replicas, their open
+ * descriptors hold the only copy of the state.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -26,7 +27,7 @@ void pbft_file_watch_begin(struct pbft_file_watch *w, struct pbft_store *st, con
 	int fd;
 
 	memset(w, 0, sizeof(*w));
-	/* A journal that is missing already matches no file, and is reported at the first check. */
+	/* Also watch a journal that is already missing, so that the first check reports it. */
 	if (journal && (stat(journal, &sb) || S_ISREG(sb.st_mode))) {
 		snprintf(w->journal.path, sizeof(w->journal.path), "%s", journal);
 		watch(&w->journal, "journal", &sb);

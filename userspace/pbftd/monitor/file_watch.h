@@ -8,11 +8,11 @@
 #include "store/store.h"
 
 struct pbft_watched_file {
-	const char *role;	/* NULL: there is no such file */
+	const char *role;	/* "database" or "journal"; NULL if not watched */
 	char path[PATH_MAX];
 	dev_t dev;
 	ino_t ino;
-	u64 reported_at;	/* 0: the file is at its path */
+	u64 reported_at;	/* when its loss was last logged; 0: it is in place */
 };
 
 struct pbft_file_watch {
@@ -20,7 +20,7 @@ struct pbft_file_watch {
 	u64 due;
 };
 
-/* Call when the files have been opened. @st and @journal may be NULL. */
+/* Start watching the database and journal, which are already open. Either may be NULL. */
 void pbft_file_watch_begin(struct pbft_file_watch *w, struct pbft_store *st, const char *journal);
 void pbft_file_watch_tick(struct pbft_file_watch *w, u64 now);
 

@@ -10,7 +10,9 @@ struct page {
 	bool open_metrics;
 };
 
-/* OpenMetrics names a counter family without the "_total" suffix of its samples. */
+/*
+ * Print a metric's HELP and TYPE. Only Prometheus's format has "_total" in a counter's name here.
+ */
 static void family(const struct page *p, const char *name, const char *type, const char *help)
 {
 	const char *ending = !p->open_metrics && !strcmp(type, "counter") ? "_total" : "";

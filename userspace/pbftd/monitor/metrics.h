@@ -11,11 +11,11 @@ struct pbft_metrics;
 
 /* ---- metrics_http.c --------------------------------------------------------------- */
 
-/* Return 0, or -errno with an error message in @err. */
+/* Serve the metrics of @b by HTTP at @at. Return 0, or -errno with an error message in @err. */
 int pbft_metrics_open(struct pbft_metrics **out, const struct sockaddr_storage *at,
 		      struct pbft_backend *b, char *err, size_t errlen);
 void pbft_metrics_poll(struct pbft_metrics *m);
-/* These accept a NULL @m. */
+/* The next two functions accept a NULL @m. */
 int pbft_metrics_fd(const struct pbft_metrics *m);
 void pbft_metrics_close(struct pbft_metrics *m);
 

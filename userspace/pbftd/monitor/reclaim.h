@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Serves pbftctl compact: see store/files/reclaim.h. */
+/* Returns the database's free pages to the file system, for pbftctl compact. */
 #ifndef PBFT_PBFTD_MONITOR_RECLAIM_H
 #define PBFT_PBFTD_MONITOR_RECLAIM_H
 
@@ -7,7 +7,7 @@
 
 struct pbft_reclaim {
 	u64 due;
-	u64 next;	/* the page at which the next step begins */
+	u64 next;	/* the LMDB page number at which the next step begins */
 };
 
 /*

@@ -13,7 +13,7 @@
 /* Interval between loss probes with four voters. It grows with the square of their number. */
 #define PROBE_EVERY	(20 * NSEC_PER_MSEC)
 #define PROBES_MIN	20			/* fewer probes are too few to measure loss */
-/* Loss is reported only if this many probes are missing; fewer may be chance or reordering. */
+/* Report packet loss only if this many probes are missing; fewer may be chance or reordering. */
 #define LOST_MIN	3
 #define CONNECT_TIME	(700 * NSEC_PER_MSEC)	/* a slower connection counts as failed */
 #define PUBLISH_EVERY	NSEC_PER_SEC
@@ -40,7 +40,7 @@ static u64 peers_of(const struct pbft_reporter *r)
 	return pbft_all_voters(&r->backend->voters) & ~BIT_ULL(r->backend->self);
 }
 
-/* ---- loss ------------------------------------------------------------------------------- */
+/* ---- measuring packet loss ------------------------------------------------------------- */
 
 static void send_all(struct pbft_reporter *r, enum kind kind, u32 number)
 {
@@ -104,7 +104,7 @@ static void receive_standby_report(struct pbft_reporter *r, const struct pbft_ce
 	struct pbft_cluster *all = malloc(sizeof(*all));
 	u64 signers = 0;
 
-	/* Only voters count as signers, so verify against a copy in which all members vote. */
+	/* pbft_cert_signers() accepts only voters, so pass it a copy in which standbys vote too. */
 	if (all) {
 		*all = *c;
 		all->n_replicas = pbft_cluster_members(c);
@@ -189,8 +189,8 @@ static void check_tcp(struct pbft_reporter *r, u64 now, u64 interval)
 }
 
 /*
- * Publish a standby's report. Anybody can fetch it, so it omits log lines from the time when this
- * member was a voter, which may quote the state.
+ * Publish a standby's health report. Anybody can fetch it, so it omits log lines from the time when
+ * this member was a voter, which may quote the state.
  */
 static void publish(struct pbft_reporter *r, u64 now)
 {
@@ -207,8 +207,8 @@ static void publish(struct pbft_reporter *r, u64 now)
 	memset(report.state, 0, sizeof(report.state));
 	memset(report.loss, PBFT_LOSS_UNKNOWN, sizeof(report.loss));
 	/*
-	 * Reuse the results of the membership manager, which queries all members by TCP for the
-	 * epoch certificate every second.
+	 * To report which voters we reach by TCP, reuse the results of the membership manager,
+	 * which asks all members for the epoch certificate every second.
 	 */
 	if (now - r->began > PBFT_OVERDUE) {
 		report.flags |= cpu_to_le32(PBFT_DF_TCP_CHECKED);
@@ -358,7 +358,9 @@ static void send_reports(struct pbft_reporter *r, int fd, u64 now)
 	send(fd, s, sizeof(*s), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-/* Only root and the daemon's own user get a report, because its log lines may quote the state. */
+/*
+ * Answer only root and the daemon's own user, because the reports' log lines may quote the state.
+ */
 void pbft_reporter_serve(struct pbft_reporter *r)
 {
 	const int fd = accept4(r->fd, NULL, NULL, SOCK_CLOEXEC);

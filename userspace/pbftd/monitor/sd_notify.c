@@ -15,7 +15,7 @@
 
 static bool begun;	/* READY=1 has been sent */
 
-/* Return 0 or errno; 0 also if there is no manager. */
+/* Send @what to the service manager, if there is one. Return 0 or a positive errno. */
 static int send_state(const char *what, int flags)
 {
 	const char *path = getenv("NOTIFY_SOCKET");
@@ -43,8 +43,8 @@ void pbft_notify_ready(void)
 	int rc = begun ? 0 : send_state("READY=1", 0);
 
 	if (rc)
-		pbft_log(LOG_WARNING, "cannot notify %s: %s", getenv("NOTIFY_SOCKET"),
-			 strerror(rc));
+		pbft_log(LOG_WARNING, "cannot send READY=1 to the service manager at %s: %s",
+			 getenv("NOTIFY_SOCKET"), strerror(rc));
 	begun = true;
 }
 
@@ -61,7 +61,7 @@ void pbft_watchdog_begin(struct pbft_watchdog *w)
 	const char *time = getenv("WATCHDOG_USEC"), *pid = getenv("WATCHDOG_PID");
 	u64 v;
 
-	/* The variables may have been inherited from a parent. */
+	/* Ignore a watchdog that is meant for another process, such as our parent. */
 	if (pid && (!pbft_number_from_text(&v, pid, U32_MAX) || v != (u64)getpid()))
 		return;
 	if (time && pbft_number_from_text(&v, time, U64_MAX / 1000))

@@ -5,9 +5,9 @@
 
 #include "core/base/types.h"
 
-/* Send READY=1. It is the first notification, is sent once, and blocks rather than being lost. */
+/* Send READY=1 to the service manager, once. This blocks rather than losing the message. */
 void pbft_notify_ready(void);
-/* "STOPPING=1", "STATUS=...": only after pbft_notify_ready(), and may be lost. */
+/* Send @what, such as "STATUS=...", without blocking. Does nothing before pbft_notify_ready(). */
 void pbft_notify(const char *what);
 
 /* The service manager kills a daemon that sends no keep-alive within its timeout. */
@@ -17,7 +17,7 @@ struct pbft_watchdog {
 };
 
 void pbft_watchdog_begin(struct pbft_watchdog *w);
-/* Call in every event-loop iteration. */
+/* Send the service manager a keep-alive if one is due. Call in every event-loop iteration. */
 void pbft_watchdog_tick(struct pbft_watchdog *w, u64 now);
 
 #endif /* PBFT_PBFTD_MONITOR_SD_NOTIFY_H */

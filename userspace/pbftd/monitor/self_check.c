@@ -16,7 +16,9 @@
 
 /* ---- the service's program -------------------------------------------------------------- */
 
-/* The program is the last word of the command that names a file, such as a script. */
+/*
+ * Return the service's program: the last word of its command that names a file, such as a script.
+ */
 static const char *program_of(struct pbft_command *command, const char *service, struct stat *sb)
 {
 	const char *path = NULL;
@@ -111,7 +113,7 @@ void pbft_self_check_begin(struct pbft_self_check *c, const struct options *o,
 	free(text);
 }
 
-/* ---- what the next start would find ----------------------------------------------------- */
+/* ---- checks that a restart would succeed ----------------------------------------------- */
 
 static bool same_clients(const struct pbft_cluster *a, const struct pbft_cluster *b)
 {
@@ -241,7 +243,7 @@ static void put_store(struct pbft_daemon_report *r, const struct pbft_store *st)
 	r->state_bytes = cpu_to_le64(st->used);
 	r->disk_free = cpu_to_le64(statvfs(st->opts.dir, &fs) || !fs.f_blocks ? U64_MAX :
 				   (u64)fs.f_bavail * fs.f_frsize);
-	/* The oldest checkpoint is the stable one, and the two latest show a divergence first. */
+	/* Report the oldest checkpoint, which is stable, and the newest, which diverge first. */
 	for (u32 i = 0; i < min_t(u32, st->n_snapshots, PBFT_REPORTED_STATES); i++) {
 		const struct pbft_snapshot *s = st->snapshots[i ? st->n_snapshots - i : 0];
 

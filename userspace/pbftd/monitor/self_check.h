@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Builds this daemon's report, which includes checks of what its next start would find. */
+/* Builds this daemon's health report, which includes checks that a restart would succeed. */
 #ifndef PBFT_PBFTD_MONITOR_SELF_CHECK_H
 #define PBFT_PBFTD_MONITOR_SELF_CHECK_H
 
@@ -7,7 +7,7 @@
 #include "pbftd/membership/manager.h"
 #include "file_watch.h"
 
-/* The file of an external service, as it was at the start. */
+/* The program file of an external service, as it was when the daemon started. */
 struct pbft_program {
 	__le64 checksum;	/* 0: there is no such file */
 	struct stat seen;
@@ -20,19 +20,20 @@ struct pbft_self_check {
 	const struct pbft_file_watch *files;
 	struct pbft_store *store;	/* set by the caller; NULL: the null service */
 	u64 started;
-	struct pbft_program program[2];	/* of --service and --next-service */
+	struct pbft_program program[2];	/* programs of --service and --next-service */
 	char last_exit[PBFT_ERR_MAX];
-	u64 last_exit_at;	/* wall clock */
-	u32 file_flags;		/* the result of the checks that read files */
+	u64 last_exit_at;	/* when the previous run failed, by the wall clock */
+	u32 file_flags;		/* PBFT_DF_* flags from the checks that read files */
 	u64 files_at;		/* when those checks last ran */
-	u64 pending, pending_at;	/* the pending change, and when we first saw it */
+	/* The pending membership change, and when we first saw it. */
+	u64 pending, pending_at;
 };
 
 void pbft_self_check_begin(struct pbft_self_check *c, const struct options *o,
 			   struct pbft_manager *manager, const struct pbft_file_watch *files);
-/* Fill in all but the measurements of the network. Log lines before @since are left out. */
+/* Fill in our health report @r, except for network measurements. Omit log lines before @since. */
 void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u64 since, u64 now);
-/* Record why this run ends, for the next one and for pbftctl doctor. NULL: it was told to stop. */
+/* Save the @error that ends this run, for the next run and pbftctl doctor. NULL: a clean stop. */
 void pbft_self_check_exit(const struct pbft_self_check *c, const char *error);
 
 #endif /* PBFT_PBFTD_MONITOR_SELF_CHECK_H */

@@ -5,7 +5,7 @@
 
 #include "pbftd/app/app.h"
 
-/* Replace @path atomically. Return 0 or -errno. */
+/* Atomically replace the file @path with the replica's status in JSON. Return 0 or -errno. */
 int pbft_status_write(const char *path, struct pbft_backend *b,
 		      const struct pbft_app *app);
 

@@ -6,7 +6,7 @@
 
 /* The last RECENT dequeued requests count as in flight, so that their duplicates are dropped. */
 #define RECENT		16
-/* How long after the last dequeue they are in flight. */
+/* Dequeued requests count as in flight until this long after the last one was dequeued. */
 #define RECENT_TIME	(NSEC_PER_SEC / 4)
 
 /* ---- the copy of the request table ----------------------------------------------------- */
@@ -16,7 +16,7 @@ static const void *id_at(struct pbft_open_table *b, u32 slot)
 	return &container_of(b, struct pbft_frontend_state, table)->slots[slot].id;
 }
 
-/* Estimate the time of the next batch, because the agreed time stops in an idle cluster. */
+/* Estimate the timestamp of the next batch, because the last one is stale in an idle cluster. */
 static u64 time_at(const struct pbft_frontend_state *h, u64 now)
 {
 	return h->time + max(now, h->time_at) - h->time_at;
@@ -78,7 +78,7 @@ int pbft_frontend_copy(struct pbft_frontend_state *h, struct pbft_store *st, u64
 
 /* ---- the queue ------------------------------------------------------------------------- */
 
-/* Detect duplicates, because a client repeats its request with each query. */
+/* Is the request @id queued or in flight already? A client repeats its request with each query. */
 static bool is_queued(const struct pbft_frontend_state *h, const struct pbft_digest *id, u64 now)
 {
 	const u32 recent = now < h->taken_at + RECENT_TIME ? RECENT : 0;
@@ -176,8 +176,8 @@ static int answer_encrypted(struct pbft_frontend_state *h, const struct pbft_ope
 }
 
 /*
- * When the time budget is exhausted, close the connection. Sleeping instead would delay the
- * certificates that the same listener serves.
+ * Answer a query within the listener's CPU time budget. Once that is used up, fail, so that the
+ * connection is closed. Sleeping instead would delay the certificates that the same thread serves.
  */
 static int answer_in_share(struct pbft_frontend_state *h, const struct pbft_open_question *q, u64 now,
 			   struct pbft_open_answer *a, struct pbft_open_encrypted_answer *out)
@@ -196,7 +196,7 @@ static int answer_in_share(struct pbft_frontend_state *h, const struct pbft_open
 	return rc;
 }
 
-/* Answer the query at @in. @out receives the answer to an encrypted query, and is else NULL. */
+/* Answer the query at @in: into @out if it is encrypted, or into @a if @out is NULL. */
 static int serve(struct pbft_frontend *d, const void *in, size_t len, u64 now,
 		 struct pbft_open_answer *a, struct pbft_open_encrypted_answer *out)
 {

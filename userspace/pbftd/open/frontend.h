@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The frontend for open clients. The listener thread answers their queries from a copy of the
- * request table and queues new requests. The daemon's main thread updates the copy and drains the
- * queue (relay.c). While the replica runs, the main thread never blocks on the lock.
+ * The frontend serves open clients, which nobody has registered. The TCP listener thread answers
+ * their queries from a copy of the replicated table of their requests, and queues new requests. The
+ * daemon's main thread updates the copy and submits the queued requests (relay.c). While the
+ * replica runs, the main thread never blocks on the lock.
  */
 #ifndef PBFT_PBFTD_OPEN_FRONTEND_H
 #define PBFT_PBFTD_OPEN_FRONTEND_H
@@ -13,7 +14,7 @@
 #include "lib/util/time_budget.h"
 #include "apply/open_clients.h"
 
-#define PBFT_FRONTEND_QUEUE		128	/* requests */
+#define PBFT_FRONTEND_QUEUE		128	/* most requests waiting to be submitted */
 #define PBFT_FRONTEND_SECRETS	1024
 
 struct pbft_frontend_state {
@@ -21,12 +22,12 @@ struct pbft_frontend_state {
 	bool encrypt;
 	u8 key[32];
 	int doorbell;		/* eventfd, signalled when a request is queued */
-	bool asked;	/* a query has been received; the first one also signals @doorbell */
-	struct pbft_time_budget share;	/* the listener thread's time budget */
+	bool asked;	/* a client has sent a query; the first also signals @doorbell */
+	struct pbft_time_budget share;	/* limits the listener thread's CPU time */
 
-	struct pbft_open_table table;	/* committed requests only */
+	struct pbft_open_table table;	/* copy of the request table, without tentative batches */
 	u64 time, time_at;	/* the last agreed time, and when we saw it */
-	u32 installs;		/* the store's @installs at the last copy */
+	u32 installs;		/* st->installs at the last copy, to detect a state transfer */
 	struct pbft_frontend_slot {
 		struct pbft_digest id;
 		u8 status, *result;
@@ -47,20 +48,20 @@ struct pbft_frontend_state {
 	} secrets[PBFT_FRONTEND_SECRETS];
 };
 
-/* Must outlive the listeners. */
+/* Shared by the main thread and the listener threads, so it must outlive the listeners. */
 struct pbft_frontend {
 	pthread_mutex_t lock;
-	struct pbft_frontend_state *state;	/* NULL: the frontend is closed */
+	struct pbft_frontend_state *state;	/* NULL while open clients are not served */
 };
 
-/* Return 0 or -errno. */
+/* Start serving open clients as voter @self of cluster @c. Return 0 or -errno. */
 int pbft_frontend_open(struct pbft_frontend *d, const struct pbft_cluster *c, u32 self,
 		       const u8 key[32]);
 void pbft_frontend_close(struct pbft_frontend *d);
 bool pbft_frontend_is_open(struct pbft_frontend *d);
 /*
- * Answer the query at @in in *@a. Return the bytes consumed, 0 if the query is incomplete, or
- * -errno if the connection must be closed.
+ * Answer an open client's query at @in into *@a. Return the bytes consumed, 0 if the query is
+ * incomplete, or -errno if the connection must be closed.
  */
 int pbft_frontend_answer(struct pbft_frontend *d, const void *in, size_t len, u64 now,
 			 struct pbft_open_answer *a);
@@ -72,11 +73,12 @@ int pbft_frontend_answer_encrypted(struct pbft_frontend *d, const void *in, size
 				   struct pbft_open_encrypted_answer *out);
 
 /*
- * Update the copy of the request table; the caller holds the lock. Return 0, 1 if a tentative batch
- * has further requests, or -errno with st->err.
+ * Update the listener's copy of the open clients' request table from @st; the caller holds the
+ * lock. Return 0, 1 if a tentative batch has requests that were not copied, or -errno with a
+ * message in st->err.
  */
 int pbft_frontend_copy(struct pbft_frontend_state *h, struct pbft_store *st, u64 now);
-/* Dequeue the next request that is still admissible, or return NULL. The caller holds the lock. */
+/* Return the next queued request that the cluster would still accept, or NULL. Hold the lock. */
 const struct pbft_queued *pbft_frontend_next(struct pbft_frontend_state *h, u64 now);
 
 #endif /* PBFT_PBFTD_OPEN_FRONTEND_H */

@@ -5,10 +5,10 @@
 
 #define WINDOW	16			/* most operations in flight */
 #define GAP	(4 * NSEC_PER_MSEC)	/* average time between operations */
-#define LOCKED	NSEC_PER_MSEC		/* retry interval for the frontend's lock */
+#define LOCKED	NSEC_PER_MSEC		/* retry after this if the listener holds the lock */
 #define TICK	NSEC_PER_SEC
 
-/* The result is ignored, because open clients get theirs from each voter's own state. */
+/* Ignore the result, because open clients fetch their results from each voter themselves. */
 static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
 	struct pbft_relay_client *r = arg;
@@ -33,7 +33,7 @@ static void end_client(struct pbft_relay_client *r)
 	r->refill_voted = 0;
 }
 
-/* A request that is lost here needs no retry, because its open client sends it again. */
+/* Submit an operation. A lost request needs no retry here, because its client sends it again. */
 static bool submit(struct pbft_relay_client *r, const void *op, u32 len, pbft_done_fn done, u64 now)
 {
 	int rc = r->client ?
@@ -56,9 +56,9 @@ static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 }
 
 /*
- * Submit queued requests as far as our quota and window allow. An operation's cost is known only
- * after its execution, so the window restarts at one whenever the open clients have exceeded their
- * time budget.
+ * Submit the open clients' queued requests as far as this voter's quota and window allow. An
+ * operation's cost is known only after its execution, so the window shrinks to one whenever the
+ * open clients have exceeded their time budget.
  */
 static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
@@ -76,9 +76,9 @@ static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state 
 }
 
 /*
- * Vote to refill the quotas that limit each relay's requests, but first use what is left of ours
- * for queued requests. Otherwise a Byzantine replica could use up every refill before this relay
- * gets any of it.
+ * Vote to refill the quotas that limit how many open clients' requests each voter may submit. First
+ * use what is left of our quota for queued requests, because otherwise a Byzantine replica could
+ * use up every refill before we get any of it.
  */
 static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
@@ -97,9 +97,9 @@ static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state 
 }
 
 /*
- * Replicas without OpenClients reject a relay's operations, and a replica that waits for such an
- * operation starts a view change. A relay therefore submits nothing until the log shows that the
- * others have the setting, or an open client sends a query.
+ * May we submit open clients' requests yet? Replicas without OpenClients reject them, and a replica
+ * that waits for such a request starts a view change. So submit nothing until the log shows that
+ * the others have the setting, or an open client sends a query.
  */
 static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_frontend_state *h,
 			  const struct pbft_store_open_table *b)
@@ -110,8 +110,9 @@ static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_f
 }
 
 /*
- * Update r->sent from @taken, our quota usage according to the state. An idle relay also forgets
- * its own counts, because its last refill vote may have been based on a batch that was rolled back.
+ * Update r->sent from @taken, our quota usage according to the state. When we have been idle, first
+ * forget our own counts, because our last vote to refill the quotas may have been based on a batch
+ * that was rolled back.
  */
 static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 {
@@ -123,9 +124,9 @@ static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 }
 
 /*
- * Update the frontend's copy of the request table, and submit queued requests. If a tentative batch
- * holds open clients' requests, also submit an empty operation, because the next batch makes their
- * results final.
+ * Update the listener's copy of the open clients' request table, and submit queued requests. If a
+ * tentative batch holds such requests, also submit an empty operation, because the next batch makes
+ * their results final.
  */
 static int service_frontend(struct pbft_relay_client *r, struct pbft_frontend_state *h, u64 now)
 {
@@ -187,7 +188,7 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend
 		return rc;
 	}
 	r->id = pbft_cluster_relay(r->cluster, p->self->id);
-	r->cluster->n_admins = 0;	/* stay in this epoch, like the member client */
+	r->cluster->n_admins = 0;	/* keeps the client from moving on to the next epoch */
 	r->config = p;
 	r->st = st;
 	r->first_seq = st->head.seq;

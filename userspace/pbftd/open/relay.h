@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A voter's relay is the client that submits the requests queued at its frontend to the log. It is
- * separate from the member client, so that membership operations never wait behind open clients.
+ * A voter's relay is the client that submits the requests of open (unregistered) clients, which its
+ * listener has queued, to the log. It is separate from the client for membership operations, so
+ * that those never wait behind open clients.
  */
 #ifndef PBFT_PBFTD_OPEN_RELAY_H
 #define PBFT_PBFTD_OPEN_RELAY_H
@@ -9,34 +10,37 @@
 #include "frontend.h"
 #include "pbftd/config/node_config.h"
 
-/* All zero: the relay is not running. */
+/* Submits open clients' requests to the cluster on their behalf. All zero while it is stopped. */
 struct pbft_relay_client {
 	struct pbft_node_config *config;
 	struct pbft_store *st;
-	/* Time budget for executing the operations of all relays. */
+	/* Limits the time that this daemon spends on executing open clients' operations. */
 	const struct pbft_time_budget *share;
 	struct pbft_frontend *frontend;
 	struct pbft_cluster *cluster;
-	struct pbft_client *client;	/* opened for the first operation */
+	struct pbft_client *client;	/* NULL until the first operation is submitted */
 	u32 id;
-	u32 window;		/* most operations in flight */
+	u32 window;		/* current limit on operations in flight */
 	bool ended;
-	u64 seq;		/* last batch copied to the frontend */
-	u64 first_seq;		/* the state's last batch when the relay started */
-	u64 sent;		/* our quota usage once the requests in flight are executed */
-	u64 refill_voted;		/* we have voted for all refills below this one */
-	u64 submitted_at;		/* time of the last request or refill vote */
-	u64 paced;		/* earliest time of the next operation */
+	u64 seq;		/* last batch whose results the listener has been given */
+	u64 first_seq;		/* the last executed batch at pbft_relay_begin() */
+	u64 sent;		/* requests charged to our quota, counting those in flight */
+	u64 refill_voted;		/* we have voted for all quota refills below this number */
+	u64 submitted_at;		/* when we last submitted a request or a quota vote */
+	u64 paced;		/* earliest time at which the rate limit lets us submit */
 	u64 due;
 };
 
-/* These two return 0, or -errno with an error message in the node configuration. */
+/*
+ * Start serving open clients. This and pbft_relay_tick() return 0, or -errno with a message in the
+ * node configuration's err.
+ */
 int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend,
 		     struct pbft_node_config *p, struct pbft_store *st,
 		     const struct pbft_time_budget *share);
 /*
- * Call in every event-loop iteration, and by the deadline. Set r->due to 0 first if a descriptor is
- * readable.
+ * Submit the queued requests of open clients. Call in every event-loop iteration and by the
+ * deadline, and set r->due to 0 first if a descriptor is readable.
  */
 int pbft_relay_tick(struct pbft_relay_client *r, u64 now);
 void pbft_relay_end(struct pbft_relay_client *r);

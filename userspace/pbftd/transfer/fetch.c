@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The fetching side of state transfer descends from a certified root to the pages that differ. The
- * pages that fetch_node.c fetches are staged in the store, and installed together when none is
- * missing.
+ * The fetching side of state transfer descends the Merkle tree from a certified root to the pages
+ * that differ from ours. The pages that fetch_node.c fetches are set aside (staged) in the store,
+ * and installed together when none is missing.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -54,7 +54,7 @@ int pbft_xfer_set_mtu(struct pbft_xfer *x, u32 mtu)
 		return -ENOMEM;
 	free(x->packet);
 	x->packet = packet;
-	/* Running jobs use the old chunk size, so restart them at once. */
+	/* Restart the fetches in progress, because they use the old chunk size. */
 	stop_jobs(x);
 	x->retry = 0;
 	x->mtu = mtu;
@@ -84,7 +84,7 @@ static bool busy(const struct pbft_xfer *x, u32 level, u32 index)
 	return false;
 }
 
-/* If a subtree of the target equals ours, copy its nodes instead of fetching them. */
+/* If this subtree of the state being fetched equals ours, copy its nodes instead of fetching. */
 void pbft_xfer_adopt(struct pbft_xfer *x, u32 level, u32 index)
 {
 	struct pbft_tree_node *want = pbft_tree_node(&x->target, level, index);
@@ -104,7 +104,7 @@ void pbft_xfer_adopt(struct pbft_xfer *x, u32 level, u32 index)
 	}
 }
 
-/* Stage an empty page, which needs no peer. Return 0 or -errno. */
+/* Set an empty page aside for installation without fetching it. Return 0 or -errno. */
 static int stage_empty(struct pbft_xfer *x, u32 page)
 {
 	const struct pbft_tree_node *want = &x->target.page[page];
@@ -119,8 +119,8 @@ static int stage_empty(struct pbft_xfer *x, u32 page)
 }
 
 /*
- * Clear the record of which pages plan() found locally, because they may be damaged or belong to
- * another target.
+ * Forget which pages plan() has found locally, because they may turn out to be damaged, or we may
+ * be fetching another checkpoint by then.
  */
 static void reset_local_pages(struct pbft_xfer *x)
 {
@@ -134,7 +134,7 @@ static bool can_start(struct pbft_xfer *x, u64 now)
 
 struct plan {
 	u64 now;
-	bool has_capacity;		/* another job can be started */
+	bool has_capacity;		/* another node can be requested now */
 	u32 missing;
 };
 
@@ -196,7 +196,7 @@ static int plan_pages(struct pbft_xfer *x, struct plan *p)
 	return err;
 }
 
-/* Start jobs for missing nodes. *@missing is 0 only if none is missing or still being fetched. */
+/* Start fetching missing tree nodes. *@missing is 0 only if none is missing or in flight. */
 static int plan(struct pbft_xfer *x, u64 now, u32 *missing)
 {
 	struct plan p = { .now = now, .has_capacity = can_start(x, now) };
@@ -237,8 +237,8 @@ static int finish(struct pbft_xfer *x)
 }
 
 /*
- * End the backoff of peers that lacked the previous target state, because they may have the new
- * one. A peer that does not answer at all keeps its backoff.
+ * End the backoff of peers that lacked the previous checkpoint, because they may have the one that
+ * we fetch next. A peer that does not answer at all keeps its backoff.
  */
 static void reset_peer_backoff(struct pbft_xfer *x)
 {
@@ -264,7 +264,7 @@ static void ask_to_wait(struct pbft_xfer *x, u64 now)
 
 	x->begun_at = now;
 	if (x->active)
-		return;		/* the previous target was abandoned, not installed */
+		return;		/* the previous transfer was abandoned, not completed */
 	x->late = took < XFER_STALL ? x->late + 1 : 0;
 	for (u32 i = 0; x->late >= XFER_LATE && i < PBFT_N_MAX; i++)
 		if (x->peers & BIT_ULL(i))
@@ -290,7 +290,9 @@ static int switch_target(struct pbft_xfer *x, u64 now)
 	reset_peer_backoff(x);
 	x->target.root.digest = x->newer.root;
 	x->stats.fetches++;
-	/* The target is not ahead of us, so our state is wrong: verify all local pages again. */
+	/*
+	 * If the checkpoint is not ahead of us, our state is wrong: verify all local pages again.
+	 */
 	if (x->head.seq <= x->st->head.seq)
 		memset(x->st->sound, 0, sizeof(x->st->sound));
 	err = pbft_store_commit_tree(x->st);
@@ -313,7 +315,7 @@ static bool should_switch_target(const struct pbft_xfer *x, u64 now)
 				pbft_weight(&x->voters, x->peers));
 }
 
-/* Request what is missing, and install the state when nothing is. */
+/* Request the missing parts of the state being fetched, and install it once it is complete. */
 int pbft_xfer_advance(struct pbft_xfer *x, u64 now)
 {
 	u32 missing;
@@ -343,7 +345,7 @@ int pbft_xfer_advance(struct pbft_xfer *x, u64 now)
 		return pbft_xfer_advance(x, now);
 	if (err != -EAGAIN)
 		return err;
-	/* A staged page was corrupted on the disk, or the damage is not limited to pages. */
+	/* The installation has found corrupted pages, fetched or local, so fetch those again. */
 	err = plan(x, now, &missing);
 	if (!err && !missing)
 		x->retry = now + XFER_TIMEOUT;
@@ -362,7 +364,9 @@ int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 	}
 	x->newer = (struct xfer_target){ *head, *root, peers };
 	x->overtaken = true;
-	/* Keep the current target only if it lies between our state and the new target. */
+	/*
+	 * Finish the running transfer first only if its checkpoint is between ours and the new one.
+	 */
 	if (x->head.seq >= head->seq || x->head.seq <= x->st->head.seq)
 		x->active = false;
 	return pbft_xfer_advance(x, now);
@@ -435,7 +439,7 @@ int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
 	return 0;
 }
 
-/* ---- time ------------------------------------------------------------------------ */
+/* ---- timers ----------------------------------------------------------------------- */
 
 static bool fetching(const struct pbft_xfer *x)
 {
@@ -491,7 +495,7 @@ bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p)
 		for (i = 0; i < pbft_tree_count(level); i++)
 			if (!x->known[level][i])
 				return false;
-	/* Report the newest target, because an older one is only an intermediate step. */
+	/* Report the newest requested checkpoint, because an older one is only an interim step. */
 	*p = (struct pbft_xfer_progress){ .seq = x->overtaken ? x->newer.head.seq : x->head.seq };
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
 		p->total += x->target.page[i].size;

@@ -20,12 +20,12 @@
 enum pbft_xfer_type {
 	PBFT_XFER_GET = 1,	/* requests part of a tree node's encoding */
 	PBFT_XFER_DATA,
-	PBFT_XFER_NONE,		/* the sender does not have that state */
+	PBFT_XFER_NONE,		/* the sender does not have the requested state */
 	PBFT_XFER_LIMIT,		/* seq: the sender's --map-size (app/limit_announce.c) */
 	PBFT_XFER_KEYS,		/* index: the receiver's key generation (app/key_rotation.c) */
-	PBFT_XFER_TRACE,	/* checksums of operations from batch seq on (app/divergence.c) */
+	PBFT_XFER_TRACE,	/* operation checksums from batch seq on (app/divergence.c) */
 	PBFT_XFER_WAIT,		/* seq: ns to delay checkpoints (app/checkpoint_delay.c) */
-	PBFT_XFER_ORIGIN = 16,	/* the snapshot that a state is from (app/origin_check.c) */
+	PBFT_XFER_ORIGIN = 16,	/* the snapshot we were restored from (app/origin_check.c) */
 	PBFT_XFER_REPORT,	/* daemon reports and loss probes (monitor/reporter.c) */
 };
 
@@ -37,11 +37,11 @@ struct pbft_xfer_hdr {
 	u8 more;		/* GET: number of following chunks that are also wanted */
 	__le32 rid;		/* request id; DATA and NONE echo the header */
 	__le32 index;
-	__le64 seq;		/* the state after this batch */
+	__le64 seq;		/* the requested state is the one after this batch */
 	__le64 offset;
-	__le32 len;		/* bytes wanted, or that follow */
+	__le32 len;		/* GET: bytes wanted; DATA: bytes in @data */
 	__le16 more_max;	/* DATA: the largest @more that the sender honours */
-	__le16 rest;		/* DATA: ms that the receiver should pause before a new node */
+	__le16 rest;		/* DATA: ms to pause before requesting another tree node */
 	u8 data[];		/* GET: root digest; DATA: bytes */
 } __packed __aligned(8);
 
@@ -59,34 +59,34 @@ struct pbft_xfer_stats {
 	u64 fetches;		/* transfers started */
 	u64 installed;
 	u64 nodes;		/* interior nodes fetched */
-	u64 pages;		/* fetched, wholly or in part */
+	u64 pages;		/* pages fetched, wholly or in part */
 	u64 indexes;		/* page indexes fetched, to reuse local entries */
-	u64 pages_kept;		/* already present at installation */
-	u64 pages_damaged;	/* present but damaged, and replaced */
-	u64 bytes;		/* received */
-	u64 bytes_kept;		/* of fetched pages, reused from local data */
+	u64 pages_kept;		/* pages that were already identical locally */
+	u64 pages_damaged;	/* local pages that were damaged, and replaced */
+	u64 bytes;		/* bytes of tree nodes and pages received */
+	u64 bytes_kept;		/* bytes of fetched pages taken from local data */
 	u64 timeouts;
 	u64 bad;		/* answers that failed verification */
 	u64 unexpected;		/* malformed or unsolicited datagrams */
-	u64 served;		/* chunks */
+	u64 served;		/* chunks sent to peers */
 	u64 served_none;
-	u64 throttled;		/* requests above a peer's budget */
+	u64 throttled;		/* peers' requests dropped by the rate limits */
 };
 
 struct pbft_xfer_ops {
 	void (*send)(void *arg, u32 peer, const void *data, u32 len);
-	/* The state asked for by pbft_xfer_fetch() is installed. */
+	/* Called when the state requested by pbft_xfer_fetch() has been installed. */
 	void (*installed)(void *arg, u64 seq, const struct pbft_digest *root);
-	/* The page asked for by pbft_xfer_page(), verified. Return 0 or the store's error. */
+	/* Called with the verified page that pbft_xfer_page() requested. Return 0 or -errno. */
 	int (*page)(void *arg, u32 page, const void *data, u64 len);
 };
 
 struct pbft_xfer;
 
-/* @mtu is the largest datagram in bytes, at least 512. Return NULL if memory runs out. */
+/* Set up state transfer with datagrams of up to @mtu >= 512 bytes. Return NULL without memory. */
 struct pbft_xfer *pbft_xfer_create(struct pbft_store *st, u32 mtu,
 				   const struct pbft_xfer_ops *ops, void *arg);
-/* Set the weights by which peers are counted. */
+/* Set the voters' weights, which are used to decide whether most peers lack a state. */
 void pbft_xfer_set_voters(struct pbft_xfer *x, const struct pbft_voters *v);
 /* Change the largest datagram size. Return 0 or -ENOMEM. */
 int pbft_xfer_set_mtu(struct pbft_xfer *x, u32 mtu);
@@ -101,9 +101,9 @@ void pbft_xfer_destroy(struct pbft_xfer *x);
  * pbft_xfer_fetch() - fetch the state with digest @root at @head
  * @peers: replicas that are known to have it
  *
- * The target may be older than the local state, which means that the local state is wrong. An
- * earlier target is completed first, as long as peers serve it. Data that was fetched for it and is
- * unchanged in the new target is not fetched again. All results must be committed.
+ * That state may be older than ours, which means that ours is wrong. A transfer that is already
+ * running is completed first, as long as peers serve it, and its unchanged data is not fetched
+ * again. The caller must have committed all executed batches.
  */
 int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 		    const struct pbft_log_head *head,
@@ -120,25 +120,25 @@ int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 int pbft_xfer_page(struct pbft_xfer *x, u64 now, u64 seq, const struct pbft_digest *root,
 		   u32 page, const struct pbft_tree_node *want, u64 peers);
 void pbft_xfer_page_stop(struct pbft_xfer *x);
-/* Abandon the target, because execution continues from the local state. */
+/* Abandon the transfer and delete the fetched pages, because we execute from our own state. */
 int pbft_xfer_cancel(struct pbft_xfer *x);
-/* Fetch nothing until asked again; keep what has been fetched. */
+/* Stop fetching, but keep the fetched pages for a later transfer. */
 void pbft_xfer_stop(struct pbft_xfer *x);
 int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
 		   u32 len);
 int pbft_xfer_tick(struct pbft_xfer *x, u64 now);
 u64 pbft_xfer_deadline(const struct pbft_xfer *x);	/* U64_MAX: none */
 bool pbft_xfer_active(const struct pbft_xfer *x);
-/* Record work done for a client, because clients have priority over fetching peers. */
+/* Count one batch or read for clients. While there are many, serving peers is throttled. */
 void pbft_xfer_account_work(struct pbft_xfer *x);
-/* The core no longer needs snapshots before @seq. */
+/* Drop the snapshots before @seq, except those that a peer is still fetching. */
 void pbft_xfer_discard(struct pbft_xfer *x, u64 now, u64 seq);
 /* The verified and total bytes of the state after batch @seq, which is being fetched. */
 struct pbft_xfer_progress {
 	u64 seq, done, total;
 };
 
-/* Return false if no transfer is running or the sizes are not known yet. */
+/* Get the transfer's progress. Return false if none is running or its size is not known yet. */
 bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p);
 const struct pbft_xfer_stats *pbft_xfer_stats(const struct pbft_xfer *x);
 

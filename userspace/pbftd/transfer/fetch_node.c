@@ -13,12 +13,13 @@
 #define PEER_PAUSE	(500 * NSEC_PER_MSEC)	/* initial backoff for a peer that gives no data */
 #define PROBE_MIN	(5 * NSEC_PER_MSEC)
 /*
- * Requests for nodes with more missing chunks than this are repeated only after the timeout,
- * because repeating them is costly.
+ * Retransmit before the timeout only for tree nodes that lack at most this many chunks, because
+ * repeating larger requests is costly.
  */
 #define PROBE_CHUNKS	4
 #define PROBES		4
-#define LOSSY		(10 * NSEC_PER_SEC)	/* how long the network counts as lossy */
+/* The network counts as lossy this long after a loss. */
+#define LOSSY		(10 * NSEC_PER_SEC)
 
 enum xfer_chunk {
 	CHUNK_TODO,
@@ -87,7 +88,7 @@ static bool is_unrequested(const struct xfer_job *j, u32 chunk)
 	return chunk < j->chunks && j->state[chunk] == CHUNK_TODO && !j->part[chunk];
 }
 
-/* Return how many chunks after the next one can be added to the same request. */
+/* Return how many chunks after j->next can be requested in the same datagram. */
 static u8 count_extra_chunks(const struct pbft_xfer *x, const struct xfer_job *j)
 {
 	u8 more = 0;
@@ -99,7 +100,7 @@ static u8 count_extra_chunks(const struct pbft_xfer *x, const struct xfer_job *j
 	return more;
 }
 
-/* Each job may have one chunk in flight even when the window is full. */
+/* Request as many further chunks of @j as the window allows, but keep at least one in flight. */
 static void request_more(struct pbft_xfer *x, struct xfer_job *j)
 {
 	u8 more;
@@ -151,17 +152,17 @@ void pbft_xfer_job_probe(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	request_again(x, j);
 }
 
-/* A peer is eligible unless it has sent bad data, is in backoff, or was granted a pause. */
+/* May we ask @peer? Not if it has sent bad data, is in backoff, or has asked us to pause. */
 static bool peer_is_eligible(const struct pbft_xfer *x, u32 peer, u64 now)
 {
 	if (!(x->peers & ~x->blamed & BIT_ULL(peer)) || x->absent_until[peer] > now ||
 	    x->pace.pause_until[peer] > now)
 		return false;
-	/* Probe a silent peer with only one request at a time. */
+	/* Send only one request at a time to a peer that has stopped answering. */
 	return !(x->silent & BIT_ULL(peer)) || !x->asked[peer];
 }
 
-/* Return the eligible peer with the fewest jobs, round-robin among equals, or -1. */
+/* Return the usable peer with the fewest fetches in flight, round-robin among equals, or -1. */
 static int next_peer(struct pbft_xfer *x, u64 now)
 {
 	u32 load[PBFT_N_MAX] = { 0 }, i, p;
@@ -204,7 +205,7 @@ static void peer_pause(struct pbft_xfer *x, u32 peer, u64 now)
 		x->strikes[peer]++;
 }
 
-/* Request from @peer all chunks that are not available locally. None may be in flight. */
+/* Request from @peer all chunks of @j that we lack locally. No chunk of @j may be in flight. */
 static void assign(struct pbft_xfer *x, struct xfer_job *j, u32 peer, u64 now)
 {
 	u32 i;
@@ -276,8 +277,8 @@ static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 
 /*
  * Decide what to fetch first for @page. If it is large and may share entries with local data, begin
- * with its sketch (sketch.h) or its index, which show the parts that we lack. An index is of no use
- * for a repair, because the local value digests may be wrong.
+ * with its sketch (sketch.h) or its index of value digests, which show the parts that we lack. An
+ * index is of no use for repairing a damaged page, because our value digests may be wrong.
  */
 static u8 first_level(const struct pbft_xfer *x, u32 page)
 {
@@ -328,7 +329,7 @@ int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
 	j->index = index;
 	if (level == PBFT_TREE_PAGE_LEVEL)
 		j->level = first_level(x, index);
-	/* Trust the local page without verification only if it has just been installed. */
+	/* Trust the local copy's stored digests only if a transfer has just installed it. */
 	if (level == PBFT_TREE_PAGE_LEVEL && (x->single || x->installed != x->st->head.seq))
 		__clear_bit(index, x->st->sound);
 	err = job_memory(x, j);
@@ -344,8 +345,9 @@ static bool same_node(const struct xfer_job *a, const struct xfer_job *b)
 }
 
 /*
- * Return how long a node may take before one more peer is asked for it. The time doubles with each
- * peer, because our own link may be the bottleneck and every duplicate adds load to it.
+ * Return how long a tree node may take to arrive before we ask one more peer for it. The time
+ * doubles with each peer, because our own link may be the bottleneck and every duplicate adds load
+ * to it.
  */
 static u64 hedge_delay(const struct pbft_xfer *x, const struct xfer_job *j)
 {
@@ -358,7 +360,7 @@ static u64 hedge_delay(const struct pbft_xfer *x, const struct xfer_job *j)
 	return wait;
 }
 
-/* Return the overdue job that has waited longest, or NULL. */
+/* Return the fetch that has waited longest among those due to be sent to another peer, or NULL. */
 static struct xfer_job *most_overdue(struct pbft_xfer *x, u64 now)
 {
 	struct xfer_job *late = NULL, *j;
@@ -371,8 +373,8 @@ static struct xfer_job *most_overdue(struct pbft_xfer *x, u64 now)
 }
 
 /*
- * Ask idle peers for nodes that another peer is slow to deliver. The slow job continues, because
- * all peers may be equally slow. The first complete answer wins.
+ * Ask idle peers for tree nodes that another peer is slow to deliver. The slow fetch continues,
+ * because all peers may be equally slow. The first complete answer wins.
  */
 int pbft_xfer_job_hedge(struct pbft_xfer *x, u64 now)
 {
@@ -392,7 +394,7 @@ int pbft_xfer_job_hedge(struct pbft_xfer *x, u64 now)
 	return err;
 }
 
-/* @j has completed. Cancel its duplicates, and mark peers that were asked earlier as slow. */
+/* @j has its node: cancel other fetches of it, and back off from peers that were slower. */
 static void stop_others(struct pbft_xfer *x, const struct xfer_job *j, u64 now)
 {
 	struct xfer_job *k;
@@ -442,7 +444,10 @@ static int receive_interior(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	return 0;
 }
 
-/* Free the job first, because the callback may request another page. */
+/*
+ * Pass a page requested by pbft_xfer_page() to the callback. Free @j first, because the callback
+ * may request another page.
+ */
 static int deliver_page(struct pbft_xfer *x, struct xfer_job *j)
 {
 	u8 *data = j->buf;
@@ -494,7 +499,7 @@ static void mark_missing(void *arg, u64 off, u64 len)
 		m->job->state[i] = CHUNK_TODO;
 }
 
-/* With an index or a sketch, fetch those chunks of the page that are not available locally. */
+/* After receiving a page's index or sketch, fill in the parts that we have and fetch the rest. */
 static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	const struct pbft_tree_node *want = &x->target.page[j->index];
@@ -527,9 +532,11 @@ static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	for (i = 0; i < j->chunks; i++)
 		if (j->state[i] == CHUNK_LOCAL)
 			x->stats.bytes_kept += chunk_len(x, j, i);
-	/* Ignore a pause that the peer has requested, because stopping now would lose the index. */
+	/* Ignore a pause that the peer has asked for, because stopping would discard the index. */
 	x->pace.pause_until[j->peer] = 0;
-	/* The same peer sends the rest, so that it alone is to blame if the page is wrong. */
+	/*
+	 * After a sketch, ask the same peer for the rest, so it alone is to blame for a bad page.
+	 */
 	if (sketch)
 		assign(x, j, j->peer, now);
 	else
@@ -538,8 +545,8 @@ static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 }
 
 /*
- * Fetch a node again after it failed verification. Chunks that were filled in locally according to
- * a sketch are fetched as well, because the sketch may be wrong.
+ * Fetch a node again after it failed verification. Also fetch the chunks that we filled in from
+ * local data as a peer's sketch (sketch.h) directed, because the sketch may be wrong.
  */
 static void reject(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
@@ -562,7 +569,7 @@ static int receive_node(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	if (j->level == PBFT_TREE_PAGE_LEVEL)
 		return receive_page(x, j, now);
 	ret = receive_index(x, j, now);
-	/* The whole page may be available locally, if entries were only deleted. */
+	/* If entries were only deleted from the page, we already have all of it locally. */
 	if (!ret && j->used && j->got == j->chunks)
 		ret = receive_page(x, j, now);
 	return ret;
@@ -604,12 +611,12 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	if (!receive_chunk(x, j, h, len))
 		return 0;
 	add_inflight(x, j, -1);
-	/* Shrink the window for a busy peer, so that each burst delays few of its operations. */
+	/* Shrink the window if the peer is busy, so that our bursts delay its clients less. */
 	if (pbft_pace_grant(&x->pace, now, j->peer, le16_to_cpu(h->rest)))
 		x->window -= x->window > XFER_WINDOW_MIN;
 	else if (x->window < XFER_WINDOW_MAX && j->got % 4 == 0)
 		x->window++;
-	/* Karn's rule: the answer to a repeated request may belong to either copy. */
+	/* Measure the RTT only if no request was repeated (Karn's rule). */
 	if (!j->got && !j->timeouts && !j->probes)
 		x->rtt = x->rtt ? x->rtt - x->rtt / 8 + (now - j->begun) / 8 : now - j->begun + 1;
 	j->got++;
@@ -635,7 +642,7 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		return 0;
 	}
 	x->moved_at = now;
-	/* If only the index has arrived, the job continues with the page. */
+	/* Keep @j if only the page's index has arrived, because it now fetches the page itself. */
 	if (j->used && j->got == j->chunks)
 		pbft_xfer_job_free(x, j);
 	return pbft_xfer_advance(x, now);

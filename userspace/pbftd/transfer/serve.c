@@ -11,14 +11,14 @@
 #include "fetch_priv.h"
 #include "sketch.h"
 
-/* Time charged to a peer per datagram. This limits it to 80 MB/s, a quarter of our time. */
+/* Time charged to a peer per datagram sent, which limits each peer to about 80 MB/s. */
 #define REQUEST_COST	(NSEC_PER_SEC / 60000)
 #define REQUEST_CREDIT	(100 * NSEC_PER_MSEC)
-#define ENCODE_COST	4	/* charge 4 times the real cost: a quarter of our time */
+#define ENCODE_COST	4	/* so that encoding for a peer takes at most 1/4 of our time */
 #define ENCODE_CREDIT	(1000 * NSEC_PER_MSEC)
-#define ENCODE_BYTE	10	/* ns of credit per byte, so that a whole state fits */
+#define ENCODE_BYTE	10	/* ns allowed per byte for encoding a whole state once */
 
-/* Is the peer's virtual time @used less than @credit ahead of the clock? */
+/* Is a peer within its rate limit, that is, is its virtual time @used less than @credit ahead? */
 static bool has_credit(u64 used, u64 now, u64 credit)
 {
 	return used < now + credit;
@@ -48,9 +48,9 @@ void pbft_xfer_cache_free(struct pbft_xfer *x)
 }
 
 /*
- * Should @a be evicted before @b? Pages that were sent completely go first. Otherwise a new page
- * would evict one that is still being fetched, whose next chunk would evict another, and every page
- * would be encoded repeatedly.
+ * Should the cached page @a be evicted before @b? Pages that were sent completely go first. If they
+ * did not, a new page could evict one that is still being fetched, whose next chunk would evict
+ * another, and every page would be encoded repeatedly.
  */
 static bool evicts_before(const struct xfer_cached *a, const struct xfer_cached *b)
 {
@@ -121,7 +121,7 @@ static struct xfer_cached *add_cached(struct pbft_xfer *x, const struct pbft_sna
 	return c;
 }
 
-/* A fetching peer may need the whole state from us alone, so the credit covers all of it. */
+/* Return a peer's burst allowance for encoding: enough for all of @s, which it may need from us. */
 static u64 encode_credit(const struct pbft_snapshot *s)
 {
 	u64 bytes = 0;

@@ -5,7 +5,7 @@
 #include "sketch.h"
 
 #define GROUP_BYTES	2048
-/* Bytes of the page per slot; below GROUP_BYTES, so that slots rarely run out. */
+/* A sketch has one slot per this many page bytes; below GROUP_BYTES, so slots rarely run out. */
 #define SLOT_BYTES	1536
 #define SLOTS_MORE	8
 
@@ -24,7 +24,7 @@ u64 pbft_sketch_size(u64 page_size)
 	return slots_for(page_size) * sizeof(struct pbft_sketch_slot);
 }
 
-/* Advance @r to the end of a group. A malformed entry ends the page. */
+/* Advance @r past one group of entries. After a malformed entry, skip the rest of the page. */
 static void skip_group(struct pbft_kv_reader *r, const struct pbft_digest *salt)
 {
 	struct pbft_siphash_key key;
@@ -42,7 +42,7 @@ static void skip_group(struct pbft_kv_reader *r, const struct pbft_digest *salt)
 	} while (pbft_be32_get(h) % GROUP_BYTES >= 8 + (u64)e.klen + e.vlen);
 }
 
-/* Cut a page into at most slots_for(@len) groups, and return their number. */
+/* Cut a page into at most slots_for(@len) groups of entries, and return their number. */
 static u64 split_page(const struct pbft_digest *salt, const u8 *page, u64 len, struct group *out)
 {
 	struct pbft_kv_reader r;
@@ -79,7 +79,7 @@ u8 *pbft_sketch_make(const struct pbft_digest *salt, const u8 *page, u64 len)
 
 /* ---- using a sketch ------------------------------------------------------------------ */
 
-/* The groups that this replica has, sorted by their slots. */
+/* The groups of entries that this replica already has, sorted by length and checksum. */
 struct known {
 	struct group *groups;
 	u64 count;
@@ -92,8 +92,9 @@ static int group_cmp(const void *a, const void *b)
 }
 
 /*
- * Collect in @k the groups of entries that the local and the staged copy of @page have. Their
- * checksums are computed from the actual bytes, so the intact groups of a damaged page are usable.
+ * Collect in @k the groups of entries in the local copy of @page and in an earlier fetched one.
+ * Their checksums are computed from the actual bytes, so the intact groups of a damaged page are
+ * usable.
  */
 static int collect(struct pbft_store *st, u32 page, const struct pbft_digest *salt, struct known *k)
 {

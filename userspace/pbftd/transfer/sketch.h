@@ -14,19 +14,19 @@
 #include "store/store.h"
 
 struct pbft_sketch_slot {
-	__le32 len;		/* 0: unused */
+	__le32 len;		/* length of a group of entries; 0: unused slot */
 	u8 checksum[12];
 } __packed;
 
-/* The size of a sketch depends only on that of its page, which the fetching replica trusts. */
+/* Return the size of a page's sketch. It follows from the page's size, which is certified. */
 u64 pbft_sketch_size(u64 page_size);
 /* Return the sketch of an encoded page, which the caller frees, or NULL if memory runs out. */
 u8 *pbft_sketch_make(const struct pbft_digest *salt, const u8 *page, u64 len);
 
 /**
- * pbft_sketch_prefill() - fill in the parts of a page that the local or staged page has
- * @sketch: untrusted
- * @buf: @size bytes
+ * pbft_sketch_prefill() - fill in the parts of a page that we have from a local or earlier copy
+ * @sketch: a peer's sketch of the page, which is untrusted
+ * @buf: receives the page, and has @size bytes
  * @missing: called for each byte range that is not filled in
  *
  * Return 0, -EBADMSG if the groups do not add up to @size, or another -errno with st->err.

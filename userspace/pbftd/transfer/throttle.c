@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Throttles state transfer so that clients have priority. A daemon that is busy with clients spends
- * a fixed share of its time on fetching peers, and beyond that asks them to pause. It neither drops
- * nor queues their requests for this purpose.
+ * a fixed share of its time on serving peers that fetch its state, and beyond that asks them to
+ * pause. It neither drops nor queues their requests for this purpose.
  *
- * The fetching replica grants pauses only for the bulk of a state. It fetches later changes at full
- * speed, because it must outpace the writes. A Byzantine peer can pause only the requests to
- * itself.
+ * The fetching replica honours pauses only while it fetches the bulk of a state. It fetches later
+ * changes at full speed, because it must outpace the writes. A Byzantine peer can pause only the
+ * requests to itself.
  */
 #include "fetch_priv.h"
 
-#define SHARE		16	/* serving takes at most 1/SHARE of the time */
+#define SHARE		16	/* serving peers takes at most 1/SHARE of a busy daemon's time */
 #define CREDIT		(20 * NSEC_PER_MSEC)	/* allowed burst beyond that share */
-/* Least ns charged per chunk, because it may be sent after the measurement. */
+/* Least ns charged per chunk, because the actual send may happen after we measure the CPU time. */
 #define CHUNK_COST_MIN	2000ull
 #define CHECK_INTERVAL	(100 * NSEC_PER_MSEC)
 /* Throttle only if client requests arrive at least this often; rarer ones are hardly delayed. */
 #define BUSY_GAP	(50 * NSEC_PER_MSEC)
 #define PAUSE_MAX	(XFER_STALL / 4)
 /*
- * Number of target states for which we grant pauses. It is two, because peers may discard the first
- * before we request it.
+ * We honour peers' requests to pause for the first this many checkpoints that we fetch. It is two,
+ * because peers may discard the first checkpoint before we request it.
  */
 #define PAUSE_TARGETS	2
 #define PAUSE_RESET_TIME	(30 * NSEC_PER_SEC)
@@ -32,7 +32,7 @@ void pbft_xfer_account_work(struct pbft_xfer *x)
 	x->pace.worked++;
 }
 
-/* Update @busy. After a long interval the counted work may be old, so it is ignored. */
+/* Decide whether clients keep us busy. After a long interval, ignore the count as outdated. */
 static void update_busy(struct xfer_pace *p, u64 now)
 {
 	const u64 span = now - p->checked_at;

@@ -11,7 +11,7 @@
 #define STEP_PAGES	256
 #define STEP_BYTES	(1u << 20)
 
-/* Return 0, or the store's error if the page could not be checked. */
+/* Verify a local page, and mark it as sound or damaged. Return 0, or the store's fatal error. */
 static int verify_page(struct pbft_xfer *x, u32 page, u64 *bytes)
 {
 	const struct pbft_tree_node *want = &x->target.page[page];
@@ -25,7 +25,8 @@ static int verify_page(struct pbft_xfer *x, u32 page, u64 *bytes)
 		return 0;
 	}
 	if (!x->damaged++)
-		pbft_log(LOG_WARNING, "%s: the database is damaged: every page that is wrong is fetched from other replicas",
+		pbft_log(LOG_WARNING,
+			 "%s: the database is damaged: fetching the corrupted pages from peers",
 			 st->opts.dir);
 	__set_bit(page, st->damaged);
 	return 0;
