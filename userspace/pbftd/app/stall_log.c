@@ -30,7 +30,7 @@ static void log_caught_up(struct pbft_stall_log *t, u64 now)
 {
 	if (t->behind && t->synced_at && now - t->synced_at > STEADY) {
 		pbft_log(LOG_NOTICE,
-			 "caught up: the state at batch %llu was fetched from peers and is installed",
+			 "caught up: the fetched state at batch %llu is installed",
 			 (unsigned long long)t->target);
 		t->behind = false;
 		t->synced_at = 0;
