@@ -8,7 +8,7 @@
 #include "internal.h"
 #include "sim.h"
 
-static const u32 odds[] = {		/* ppm per event, while no link is cut */
+static const u32 odds[] = {		/* chance in ppm of a network cut at each such event */
 	[SIM_AT_PREPARED] = 8000,
 	[SIM_AT_COMMITTED] = 8000,
 	[SIM_AT_STABLE] = 20000,
@@ -78,7 +78,7 @@ void aim_at(struct sim_node *node, enum sim_moment what)
 		mute(sim, primary);
 		deafen(sim, primary);
 		break;
-	case 5:			/* also a second replica, so that the rest must do without both */
+	case 5:			/* cut two replicas, so that the rest must do without both */
 		mute(sim, node->id);
 		deafen(sim, prng_below(r, sim->id.n));
 		break;
@@ -92,7 +92,10 @@ bool aim_flush(struct sim_node *node, const char *when)
 {
 	struct sim *sim = node->sim;
 
-	/* A real host opens its socket only after its first record is durable. */
+	/*
+	 * Spare a replica whose first record is not durable, because a real host would not have
+	 * sent anything yet.
+	 */
 	if (node->byz || !node->disk.durable.journal.synced || !chaos_may_cut(sim) ||
 	    !prng_chance(&sim->rng_flush, sim->plan.flush_cut_ppm))
 		return false;

@@ -14,7 +14,7 @@ struct chunk {
 		u64 size;
 		struct chunk *next;	/* on a free list */
 	};
-	u32 owner;	/* replica + 1; 0: the simulator */
+	u32 owner;	/* id + 1 of the allocating replica; 0: the simulator */
 	u32 magic;
 };
 

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The module's read cache (kmod/shared/read_cache.c) between a replica and its daemon. A register
- * is its own tag. As pbftd does, the daemon offers the values that it has written.
+ * The module's read cache (kmod/shared/read_cache.c) between a replica and its daemon. A register's
+ * number serves as its invalidation tag. Like pbftd, the daemon fills the cache with the values
+ * that it has just written.
  */
 #include "members.h"
 
-/* Of a replica whose bit is set in plan.caches. The others have none, like userspace replicas. */
+/*
+ * Create the cache, or invalidate it, when the daemon binds. Only the replicas in plan.caches have
+ * one; the others behave like userspace replicas.
+ */
 void app_cache_bind(struct sim_node *node)
 {
 	static const u8 secret[PBFT_SIPHASH_KEY_LEN];
@@ -17,7 +21,7 @@ void app_cache_bind(struct sim_node *node)
 	pbft_cache_advance(app->cache, app->state.head.seq, NULL);
 }
 
-/* Offer what a read of the register with @mask returns in the present state. */
+/* Put into the cache what a read of register @key with @mask returns in the present state. */
 static void offer(struct sim_node *node, u32 client, u8 key, u64 mask)
 {
 	const struct kv_state *s = &node->app.state;
@@ -36,7 +40,10 @@ static void offer(struct sim_node *node, u32 client, u8 key, u64 mask)
 			&(struct pbft_entries){ bytes, sizeof(bytes) });
 }
 
-/* The daemon has just executed @batch. Nothing is cached once the end of the epoch is known. */
+/*
+ * Invalidate and refill the cache after the daemon has executed @batch. Once the epoch's last batch
+ * is known, nothing is cached any more.
+ */
 void app_cache_executed(struct sim_node *node, const struct pbft_batch *batch)
 {
 	const struct kv_state *s = &node->app.state;
@@ -71,7 +78,10 @@ void app_cache_keep(struct sim_node *node, const struct app_item *it,
 		pbft_cache_insert(node->app.cache, &read, ans, &(struct pbft_tags){ &key, 1 });
 }
 
-/* As in the module, this calls into the core while its outputs are being taken. */
+/*
+ * Try to answer a READ from the cache. As in the module, this calls into the core while the host is
+ * still processing the core's outputs.
+ */
 bool app_cache_answers(struct sim_node *node, const struct pbft_out *out)
 {
 	struct pbft_read read;

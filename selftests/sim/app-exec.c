@@ -83,7 +83,10 @@ static void one_request(struct sim_node *node, struct kv_state *s, u64 seq, u32 
 		checker_request(node, seq, i, req, a, run);
 }
 
-/* Mark the state as corrupt if it differs from the expected one, so that its errors are excused. */
+/*
+ * Tell the simulator and the checker whether this daemon's state is corrupt, so that its wrong
+ * results are not reported as violations.
+ */
 void app_judge_corrupt(struct sim_node *node)
 {
 	if (node->app.state.corrupt) {
@@ -115,8 +118,8 @@ void app_corrupt(struct sim_node *node)
 }
 
 /*
- * Only a @final execution is reported to the checker. Return: results, valid until the next
- * call.
+ * Execute a batch, and report it to the checker if it is @final, not tentative. Return: the
+ * results, which are valid until the next call.
  */
 static const struct kv_answer *execute_batch(struct sim_node *node, const struct app_item *it,
 					     bool final)
@@ -149,7 +152,10 @@ static void write_through(struct sim_node *node)
 		node->app.durable = node->app.state;
 }
 
-/* Report the free capacity along with the results of batch @seq. */
+/*
+ * Return the last batch for which the daemon, after executing @seq, promises to have space in its
+ * store. The core sends LOGGED replies only up to that batch.
+ */
 static u64 promise_room(struct sim_node *node, u64 seq)
 {
 	struct sim *sim = node->sim;
@@ -200,7 +206,7 @@ void app_apply(struct sim_node *node, const struct app_item *it)
 	answer_batch(node, it, answers);
 }
 
-/* ---- tentatively --------------------------------------------------------- */
+/* ---- tentative execution: before the batch has committed ---- */
 
 static void end_tentative(struct sim_app *app)
 {
@@ -231,7 +237,10 @@ void app_settled(struct sim_node *node)
 	execute_batch(node, &app->tentative, true);
 }
 
-/* Any work item that follows a tentative batch makes it final. */
+/*
+ * Keep the tentative batch, because the daemon is about to build on it. The core must have made
+ * that batch final by now.
+ */
 void app_keep(struct sim_node *node)
 {
 	struct sim_app *app = &node->app;

@@ -64,8 +64,8 @@ static void snapshot_keep(struct sim_node *node)
 
 	if (!copy) {
 		/*
-		 * Like pbftd, bound the snapshots. Only repeated state transfers reach the
-		 * limit.
+		 * Limit the number of snapshots, as pbftd does. Only repeated state transfers reach
+		 * the limit.
 		 */
 		if (app->snapshot_count == APP_SNAPSHOTS)
 			snapshot_drop(app, snapshot_oldest(app));
@@ -83,8 +83,8 @@ void app_snapshot(struct sim_node *node, const struct app_item *it)
 	int err;
 
 	/*
-	 * Make it durable before reporting it, because the core may then discard the log below
-	 * it.
+	 * Make the state durable before reporting the checkpoint, because the core may then discard
+	 * the log below it.
 	 */
 	if (node->disk.on || sim->ends || sim->plan.dead)
 		node->app.durable = node->app.state;
@@ -94,7 +94,7 @@ void app_snapshot(struct sim_node *node, const struct app_item *it)
 			      (unsigned long long)node->app.state.head.seq);
 	snapshot_keep(node);
 	app_digest(&node->app.state, &d);
-	/* The corrupted value may have been overwritten since. */
+	/* A corrupt state is correct again if the corrupted value has since been overwritten. */
 	if (node->app.state.corrupt && checker_same_state(node->sim, &node->app.state.head, &d)) {
 		node->app.state.corrupt = false;
 		node->app.durable = node->app.state;
@@ -183,7 +183,7 @@ void app_state_resp(struct sim_node *node, struct kv_state *state)
 	if (!node->up || !app->bound || !app->fetching ||
 	    state->head.seq != app->fetch.head.seq)
 		return;
-	/* Recompute the hashes of the parts instead of trusting the sender's. */
+	/* Recompute the digests of the client records instead of trusting the sender's. */
 	for (i = 0; i < SIM_CLIENTS_MAX; i++)
 		state->clients[i].hashed = false;
 	app_digest(state, &d);

@@ -32,7 +32,10 @@ void app_schedule(struct sim_node *node)
 	ev->gen = app->gen;
 }
 
-/* A paused daemon has a backlog, in which only the last item of this type matters. */
+/*
+ * A new FETCH_STATE or DISCARD supersedes earlier ones. Drop those when the queue is half full, so
+ * that it does not overflow while the daemon is paused.
+ */
 static void supersede(struct sim_app *app, u8 type)
 {
 	u32 i, to = app->q_head;
@@ -98,7 +101,6 @@ void app_reads_first(struct sim_node *node)
 	}
 }
 
-/* ---- the daemon's life ----------------------------------------------------- */
 
 void app_work(struct sim_node *node)
 {

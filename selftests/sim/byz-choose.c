@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A Byzantine primary that follows the decision procedure, but picks a subset of VIEW-CHANGEs
- * that decides differently from the full set. If necessary it forges one in a correct replica's
- * name. It uses the core's own procedure, so a backup that accepts those VIEW-CHANGEs must enter
- * the view.
+ * A Byzantine primary that builds a valid NEW-VIEW, but from a subset of the VIEW-CHANGEs that
+ * decides differently from the full set. If necessary it forges a VIEW-CHANGE in a correct
+ * replica's name. It runs the core's own decision procedure, so a backup that accepts those
+ * VIEW-CHANGEs must enter the view.
  */
 #include "byz.h"
 #include "checker.h"

@@ -93,7 +93,7 @@ void falsify_pre_prepare(struct byz_behavior *l)
 		m->count = cpu_to_le32(count - 1);
 		set_len(l, len - cut);
 		break;
-	case 2:			/* another time */
+	case 2:			/* a different timestamp */
 		m->time = cpu_to_le64(le64_to_cpu(m->time) + 1 - pick(l, 3) * SEC);
 		break;
 	case 3:			/* the first request twice */
@@ -103,7 +103,7 @@ void falsify_pre_prepare(struct byz_behavior *l)
 		m->count = cpu_to_le32(count + 1);
 		set_len(l, len + entry_len(first));
 		break;
-	case 4:			/* the digest of no request */
+	case 4:			/* a digest that does not match the requests */
 		m->digest.b[0] ^= 1;
 		return;
 	case 5:
@@ -119,7 +119,10 @@ void falsify_pre_prepare(struct byz_behavior *l)
 		remember_variant(l, &was);
 }
 
-/* Make the requests' MACs valid at @to and few others, so that the batch cannot be forwarded. */
+/*
+ * Invalidate most MACs in the batch's requests, except those for @to, so that other replicas cannot
+ * verify the batch if @to forwards it.
+ */
 void falsify_copy(struct byz_behavior *l, u32 to)
 {
 	struct pbft_pre_prepare *m = (void *)l->msg;
@@ -266,7 +269,10 @@ static void forge_c(struct byz_behavior *l, u64 h)
 	vc.cs++;
 }
 
-/* Forge a LOST entry, which claims either that any vote is possible or that none is. */
+/*
+ * Forge the LOST entry, by which a VIEW-CHANGE says that its sender may have lost votes in a crash:
+ * either invent one, or remove the true ones.
+ */
 static void forge_lost(struct byz_behavior *l, u64 h, u64 view)
 {
 	vc.losts = flip(l, 700000);
@@ -274,7 +280,7 @@ static void forge_lost(struct byz_behavior *l, u64 h, u64 view)
 	vc.lost[0].view = cpu_to_le64(view - 1 - pick(l, min_t(u64, view, 3)));
 }
 
-/* Deny all votes, and possibly claim a lower base. */
+/* Remove all P and Q entries, and sometimes claim an older stable checkpoint. Return: the new h. */
 static u64 deny_all(struct byz_behavior *l, u64 h)
 {
 	u64 k = l->sim->plan.cfg.k;
@@ -342,7 +348,10 @@ void falsify_view_change(struct byz_behavior *l)
 	vc_build(l);
 }
 
-/* Prepared in view 0, so that a LOST or a second digest of any view supports the claim. */
+/*
+ * Add the never-proposed batch of byz_invent() to P and Q. It is claimed for view 0, because then
+ * any correct replica's LOST entry or second Q digest supports it under condition A2.
+ */
 void falsify_invented(struct byz_behavior *l)
 {
 	const struct pbft_pre_prepare *b = byz_invent(l->node, le64_to_cpu(byz_hdr(l)->view));
@@ -409,7 +418,7 @@ void falsify_new_view(struct byz_behavior *l)
 	}
 }
 
-/* ---- the rest --------------------------------------------------------------------- */
+/* ---- other message types ---- */
 
 void falsify_checkpoint(struct byz_behavior *l)
 {
@@ -465,7 +474,7 @@ void falsify_reply(struct byz_behavior *l)
 	case 3:
 		m->t = cpu_to_le64(le64_to_cpu(m->t) + 1);
 		break;
-	default:	/* premature, for another operation, or with too low a number */
+	default:	/* a false LOGGED: premature, for another operation, or too low a batch */
 		m->status = PBFT_ST_LOGGED;
 		m->flags = 0;
 		m->t = cpu_to_le64(le64_to_cpu(m->t) + pick(l, 2));
@@ -474,7 +483,10 @@ void falsify_reply(struct byz_behavior *l)
 	}
 }
 
-/* Flip the result's bit and claim that it is valid in all states, to complete a wrong quorum. */
+/*
+ * Flip the result's lowest bit, and mostly claim that the result holds for a long range of batches,
+ * so that it may complete a quorum for a stale value.
+ */
 void falsify_read_reply(struct byz_behavior *l)
 {
 	struct pbft_reply *m = (void *)l->msg;
@@ -563,7 +575,7 @@ void falsify_heard(struct byz_behavior *l)
 	m->records = cpu_to_le64(more ? 1ull << pick(l, 40) : 0);
 }
 
-/* Endorse a different request that the faulty client has sent to another replica. */
+/* Change an ENDORSE to the other request that a faulty client has sent with the same number. */
 void falsify_endorse(struct byz_behavior *l)
 {
 	struct pbft_endorse *m = (void *)l->msg;

@@ -132,7 +132,7 @@ static void inject_recovery(struct sim_node *node, const struct pbft_status *st)
 	byz_emit(node, scratch, someone(node));
 }
 
-/* Replay an old message: its own with a fresh MAC, or another replica's in a relay. */
+/* Replay an old message: this replica's own with a fresh MAC, or another's inside a RELAY. */
 static void inject_replay(struct sim_node *node)
 {
 	struct sim *sim = node->sim;

@@ -27,7 +27,7 @@ void byz_init(struct sim *sim)
 	memset(&sim->byz, 0, sizeof(sim->byz));
 	if (!prng_chance(r, 250000))
 		sim->byz.traits = prng_u64(r) & prng_u64(r) & ((1u << BYZ_TRAITS) - 1);
-	else	/* all traits but silence, which would mask the others */
+	else	/* all traits, but mostly not the silent ones, which would mask the rest */
 		sim->byz.traits = ((1u << BYZ_TRAITS) - 1) &
 				  ~(prng_chance(r, 800000) ? BYZ_TERSE : 0);
 	if (!sim->byz.traits)
@@ -65,19 +65,19 @@ void byz_learn(struct sim *sim, u64 seq, const struct pbft_digest *d)
 
 static void learn(struct sim *sim, const struct pbft_hdr *h)
 {
-	/* Both message types begin with the digest. */
+	/* In all three message types the digest directly follows the header. */
 	if (h->type == PBFT_PRE_PREPARE || h->type == PBFT_PREPARE ||
 	    h->type == PBFT_PREPARE_EARLY)
 		byz_learn(sim, le64_to_cpu(h->seq), &((const struct pbft_vote *)h)->digest);
 }
 
-/* Return the version of the messages (the face) that this receiver gets in this view. */
+/* Return which of the two versions of Byzantine messages (0 or 1) @to gets in @view. */
 static u32 face(struct sim *sim, u64 view, u32 to)
 {
 	return prng_mix(sim->seed ^ prng_mix(view << 8 | to)) & 1;
 }
 
-/* Vote for the variant that the receiver was shown, regardless of the core's state. */
+/* Vote for whichever version of an equivocating PRE-PREPARE the receiver was sent. */
 static void falsify_vote(struct byz_behavior *l)
 {
 	struct pbft_vote *m = (void *)l->msg;
@@ -90,7 +90,7 @@ static void falsify_vote(struct byz_behavior *l)
 		((struct pbft_early_vote *)m)->copy.b[0] ^= 1;
 }
 
-/* Without ClockSkew nothing bounds the time. */
+/* Invent future-dated batches only with ClockSkew, because without it any timestamp is legal. */
 static bool invents(const struct byz_behavior *l)
 {
 	return byz_has(l->sim, BYZ_INVENT) && l->sim->plan.cfg.clock_skew;
@@ -192,8 +192,9 @@ void byz_emit(struct sim_node *node, const void *msg, u32 to)
 }
 
 /*
- * Follow up a message immediately. The primary votes for the batch that it has shown. A
- * VIEW-CHANGE reaches the next primary ahead of the others, or is superseded by a second one.
+ * Send premature follow-ups to the message just sent. After a PRE-PREPARE, send a PREPARE and a
+ * COMMIT for it. After a VIEW-CHANGE, send one for the next view, either to that view's primary
+ * alone or, with BYZ_MOVE_ON, to every receiver.
  */
 static void go_ahead(struct byz_behavior *l, u32 to)
 {
@@ -279,7 +280,10 @@ bool byz_ignores(const struct sim_node *node, u32 from, const struct pbft_head *
 
 	if (from < PBFT_N_MAX && node->silent >> from & 1)
 		return true;
-	/* The answers to its own false claims would keep it in recovery for ever. */
+	/*
+	 * Ignore HEARD (the answer in the rollback check), because peers would report this
+	 * replica's own false messages, and its core would then stay in recovery for ever.
+	 */
 	if (head->type == PBFT_HEARD)
 		return true;
 	if (!byz_has(sim, BYZ_STARVE))

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Shared by the Byzantine replicas' files: byz.c decides when and to whom, byz-falsify.c how. */
+/*
+ * Declarations for Byzantine replicas. byz.c decides when to lie and to whom, and byz-falsify.c
+ * alters the messages.
+ */
 #ifndef SIM_BYZ_H
 #define SIM_BYZ_H
 
@@ -14,7 +17,7 @@ enum byz_trait {
 	BYZ_NEW_VIEW,
 	BYZ_MAC,		/* MACs that only some receivers can verify */
 	BYZ_CHECKPOINT,
-	BYZ_PROOF,		/* COMMITTED, BATCH, acks */
+	BYZ_PROOF,		/* false COMMITTED messages and VIEW-CHANGE-ACKs */
 	BYZ_REPLY,
 	BYZ_STATUS,
 	BYZ_RECOVERY,		/* false answers to replicas that have lost their state */
@@ -22,16 +25,17 @@ enum byz_trait {
 	BYZ_FORGE,		/* requests that no client made */
 	BYZ_EAGER,		/* sends its votes and VIEW-CHANGEs prematurely */
 	BYZ_CHOOSE,		/* picks VIEW-CHANGEs that change the NEW-VIEW's decision */
-	BYZ_FORGE_VC,		/* ... and forges one of them */
+	BYZ_FORGE_VC,		/* forges one of the VIEW-CHANGEs that it picks */
 	BYZ_REOPEN,		/* PRE-PREPAREs that contradict its own NEW-VIEW */
 	BYZ_DENY,		/* VIEW-CHANGEs that deny all votes */
 	BYZ_VANISH,		/* votes, but is silent during view changes */
 	BYZ_STARVE,		/* ignores one of the clients */
-	BYZ_MOVE_ON,		/* a VIEW-CHANGE for the next view follows each */
+	BYZ_MOVE_ON,		/* follows each VIEW-CHANGE with one for the next view */
 	BYZ_BODY,		/* corrupts the batches and messages that it relays */
-	BYZ_ENDORSE,		/* endorses what a faulty client sent to others */
+	BYZ_ENDORSE,		/* endorses a request that a faulty client sent only to others */
 	BYZ_DEAD,		/* falls silent for good when the faults end */
-	BYZ_INVENT,		/* claims a batch with a time far ahead that nobody proposed */
+	/* Claims to have prepared a future-dated batch that nobody proposed. */
+	BYZ_INVENT,
 	BYZ_TRAITS
 };
 
@@ -39,14 +43,15 @@ enum byz_trait {
 
 #define BYZ_BEHAVIOR_MAX (256 * 1024)
 
-/* The names of the traits, for --without. */
+/* The name of each Byzantine behaviour, as the option --without takes it. */
 extern const char * const byz_trait_names[BYZ_TRAITS];
 
 struct byz_behavior {
 	struct sim *sim;
 	struct sim_node *node;
-	struct prng rng;	/* seeded by the message and the face */
-	u32 face;		/* 0: the plausible version, 1: the other one */
+	struct prng rng;	/* seeded by the message and @face, so a resend is altered alike */
+	/* Which of two versions the receiver gets: 0 plausible, 1 falsified. */
+	u32 face;
 	u8 *msg;		/* header and body, BYZ_BEHAVIOR_MAX bytes */
 };
 
@@ -74,11 +79,17 @@ void byz_emit(struct sim_node *node, const void *msg, u32 to);
 void falsify_pre_prepare(struct byz_behavior *l);
 void falsify_copy(struct byz_behavior *l, u32 to);
 void falsify_view_change(struct byz_behavior *l);
-/* byz-invent.c: the same batch for all VIEW-CHANGEs of @view, or NULL. */
+/*
+ * Return the never-proposed batch that all Byzantine VIEW-CHANGEs for @view claim as prepared, or
+ * NULL if none can be built (byz-invent.c).
+ */
 const struct pbft_pre_prepare *byz_invent(struct sim_node *node, u64 view);
 void falsify_invented(struct byz_behavior *l);
 void falsify_new_view(struct byz_behavior *l);
-/* byz-choose.c. Return: false if there was no other choice. */
+/*
+ * Rebuild a NEW-VIEW from other VIEW-CHANGEs, so that it decides differently (byz-choose.c).
+ * Return: false if no such set was found.
+ */
 bool falsify_choose_new_view(struct byz_behavior *l, u32 to);
 void falsify_checkpoint(struct byz_behavior *l);
 void falsify_committed(struct byz_behavior *l);

@@ -74,7 +74,7 @@ static void links(struct sim *sim, u64 *set, const char *what)
 	trace(sim, "chaos: %s links", what);
 }
 
-/* ---- machines -------------------------------------------------------------- */
+/* ---- faults of machines and daemons ---- */
 
 static struct sim_node *some_correct(struct sim *sim)
 {
@@ -194,7 +194,10 @@ static void daemon_fault(struct sim *sim, u32 fault)
 	repair_later(sim, node->id, fault, 8 * sim->plan.cfg.t_base);
 }
 
-/* A corrupt replica counts against f until it is repaired, because it certifies wrong results. */
+/*
+ * Silently corrupt a daemon's state. The replica counts against f until its state is repaired,
+ * because it replies with wrong results.
+ */
 void chaos_corrupt(struct sim *sim)
 {
 	u32 who = prng_below(&sim->rng_corrupt, sim->id.n);
@@ -210,7 +213,7 @@ void chaos_corrupt(struct sim *sim)
 		app_corrupt(node);
 }
 
-/* Disk faults apply only to replicas that have a disk. */
+/* Draw a random kind of fault. Disk faults are included only if the replicas have journals. */
 static u32 draw(struct sim *sim)
 {
 	u32 disk = sim->plan.journal ? SIM_F_MAX - SIM_F_BLACKOUT : 0;

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Invariant 24: the core sets a trigger for every step that an input enables (--twice). */
+/*
+ * Checks invariant 24 (option --twice): whenever an input enables a protocol step, the core sets
+ * the trigger bit that makes the step run.
+ */
 #include "core/entry.h"
 #include "members.h"
 
 /*
- * Outputs that may recur: those driven by the clock, and those sent with a NACK for a held
- * batch.
+ * Is it legal for the core to repeat this output when all triggers are set again? That holds for
+ * outputs that depend on the clock, and for the messages that it sends about a batch whose requests
+ * it still lacks or cannot verify.
  */
 static bool may_come_again(const struct pbft_out *out)
 {
@@ -47,8 +51,8 @@ void rerun_triggers(struct sim_node *node)
 		char text[200] = "";
 
 		/*
-		 * In an idle cluster, a replica that waits long for a state requests a
-		 * checkpoint.
+		 * A REJOIN is legal here: in an idle cluster, a replica that has waited long for a
+		 * state sends one to request a checkpoint.
 		 */
 		if (is_rejoin(out))
 			return;

@@ -12,7 +12,7 @@ static struct checker_node *checker_of(struct sim_node *node)
 	return &node->sim->checker->nodes[node->id];
 }
 
-/* ---- what it committed ------------------------------------------------------ */
+/* ---- checks of committed batches ---- */
 
 /* Check the batch that the core holds as committed at @seq, if any. */
 void check_committed(struct sim_node *node, u64 seq)
@@ -53,8 +53,10 @@ static void touched(struct checker_node *gn, u64 seq)
 }
 
 /*
- * A slot can commit through a received COMMIT, the replica's own vote, or a proof, which has a
- * counter. A non-voting replica records no votes.
+ * Check the batches that the replica may have committed in this event. Usually those are the
+ * sequence numbers in gn->touched. Scan the whole window if the replica has committed by a proof
+ * from its peers (cnt.proofs has changed), or if it is non-voting, because neither shows in
+ * gn->touched.
  */
 static void learn_committed(struct sim_node *node)
 {
@@ -85,20 +87,23 @@ void checker_receives(struct sim_node *node, const struct pbft_head *head)
 		touched(checker_of(node), head->seq);
 }
 
-/* ---- what it sends -------------------------------------------------------- */
+/* ---- checks of sent messages ---- */
 
 static void check_window(struct sim_node *node, u64 seq, const char *what)
 {
 	const struct pbft_core *c = node->core;
 	struct checker_node *gn = checker_of(node);
 
-	/* h may have risen in the same step, after the message was built. */
+	/* Use h from before this event, because it may have risen after the message was built. */
 	if (seq <= gn->h || seq > pbft_high(c))
 		sim_violation(node->sim, "10 window: replica %u sends %s for %llu, window (%llu, %llu]",
 			      node->id, what, llu(seq), llu(gn->h), llu(pbft_high(c)));
 }
 
-/* An early vote may be lost in a crash, so a durable record must cover it. */
+/*
+ * Check a vote that is sent before its journal record is durable. A crash may lose it, so a durable
+ * EARLY record must cover its view and sequence number.
+ */
 static void sent_early(struct sim_node *node, const struct pbft_hdr *h,
 		       const struct pbft_digest *d)
 {
@@ -172,8 +177,9 @@ static void sent_checkpoint(struct sim_node *node, const struct pbft_checkpoint 
 }
 
 /*
- * After a crash a replica must know the highest batch that it has replied for, because no
- * earlier state may answer a READ.
+ * Check that a reply is for a batch within the window that the journal has made durable. After a
+ * crash the replica must know how far it may have replied, so that it answers no READ from an
+ * earlier state.
  */
 static void check_told(struct sim_node *node, const struct pbft_reply *m)
 {
@@ -244,8 +250,8 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 	enum pbft_drop drop;
 
 	/*
-	 * The message must be well-formed once authenticated, so check it with space for the
-	 * MACs.
+	 * Check the wire format with the length that the message will have once the host has
+	 * appended the MACs.
 	 */
 	if (out->auth != PBFT_AUTH_NONE &&
 	    (out->buf->len != len || pbft_wire_auth(h->type) != out->auth))
@@ -297,9 +303,12 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 	}
 }
 
-/* ---- what it hands to its application ----------------------------------------- */
+/* ---- checks of batches that go to the daemon ---- */
 
-/* A bad time takes more than f replicas that are Byzantine, or whose clocks allowed it. */
+/*
+ * Check that a batch's time is not too far ahead. More than f replicas must be Byzantine or have
+ * had a clock within ClockSkew of that time, and at least one must have had such a clock.
+ */
 static void check_time(struct sim *sim, const struct pbft_log_head *head)
 {
 	s64 ahead = head->time - (SIM_EPOCH + sim->now);
@@ -354,7 +363,7 @@ void check_apply(struct sim_node *node, const struct checker_apply *a)
 	gn->apply_time = a->head.time;
 }
 
-/* The application's tentative batch becomes final. */
+/* The daemon's tentative batch has become final, so check it like a committed one. */
 static void ahead_final(struct sim_node *node)
 {
 	struct checker_apply *a = &checker_of(node)->ahead;
@@ -398,9 +407,9 @@ static void handed_out(struct sim_node *node, const struct pbft_out *out)
 	}
 }
 
-/* ---- the outbox ----------------------------------------------------------------- */
+/* ---- dispatch of the core's outputs ---- */
 
-/* A NEW-VIEW may have come inside a RELAY, and is kept in its buffer. */
+/* Return the message inside @msg if that is a RELAY, in which a NEW-VIEW may have arrived. */
 static const void *unwrap(const u8 *msg)
 {
 	const struct pbft_hdr *h = (const void *)msg;
@@ -408,7 +417,10 @@ static const void *unwrap(const u8 *msg)
 	return h->type == PBFT_RELAY ? ((const struct pbft_relay *)msg)->inner : msg;
 }
 
-/* In the crash model the proposer's vote is enough. The proposer is known while the view lasts. */
+/*
+ * Do the votes of @who suffice to prepare a batch? In the crash model the proposer's vote is
+ * enough; accept any if the view has changed, because the proposer is then unknown.
+ */
 static bool prepares(const struct sim_node *node, const struct pbft_out *out, u64 who)
 {
 	if (!node->sim->plan.cfg.crash_only)
@@ -448,7 +460,7 @@ static void check_certificate(struct sim_node *node, const struct pbft_out *out)
 			      llu(counted), llu(highest_sent));
 }
 
-/* Where the NEW-VIEW has decided, nothing else is pre-prepared in its view. */
+/* Check that a replica pre-prepares only what the view's NEW-VIEW has decided for that number. */
 static void check_decided(struct sim_node *node, const struct pbft_out *out)
 {
 	const struct pbft_core *c = node->core;
@@ -486,7 +498,9 @@ static void recorded(struct sim_node *node, const struct pbft_out *out)
 		touched(gn, out->head.seq);
 		break;
 	case PBFT_REC_PREPARED:
-		/* From now on its COMMIT counts, even if there was no memory to send it. */
+		/*
+		 * Count the COMMIT as sent from here on, even if the core had no memory to send it.
+		 */
 		checker_prepared(node, out->view, out->head.seq, &out->digest);
 		checker_commit(node, out->view, out->head.seq, &out->digest);
 		check_certificate(node, out);
@@ -538,8 +552,8 @@ static void happened(struct sim_node *node, const struct pbft_out *out)
 		break;
 	case PBFT_EV_EVIDENCE:
 		/*
-		 * A replica that reports a different state after its repair has contradicted
-		 * itself.
+		 * Evidence may accuse only a replica that was Byzantine, or whose state was
+		 * corrupt: after its repair, that one contradicts its own earlier CHECKPOINT.
 		 */
 		if (out->client >= sim->id.n ||
 		    (!((sim->byz_ever | sim->plan.byz) >> out->client & 1) &&
@@ -592,8 +606,9 @@ void checker_out(struct sim_node *node, const struct pbft_out *out)
 /* ---- state after an event ---------------------------------------------------------- */
 
 /*
- * A checkpoint is stable if q replicas, Byzantine ones included, can prove it or a later one. A
- * replica may learn h from a VIEW-CHANGE without the proof.
+ * Check that @h may be stable: a quorum, Byzantine replicas included, must have taken that
+ * checkpoint or a later one. The replica itself need not hold the proof, because it may have
+ * learned @h in a view change.
  */
 static void check_stable(struct sim_node *node, u64 h)
 {

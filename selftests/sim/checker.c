@@ -124,7 +124,10 @@ struct checker_pq *checker_pq(struct checker *g, struct sim_node *node, u64 seq)
 
 /* ---- votes ------------------------------------------------------------- */
 
-/* After a commit in lock_view no correct replica may pre-prepare anything else. */
+/*
+ * Check that once a batch could commit in lock_view, no correct replica has pre-prepared another
+ * one at @seq in a later view.
+ */
 static void check_lock(struct checker *g, const struct checker_slot *s, u64 seq)
 {
 	u32 i;
@@ -271,8 +274,9 @@ static void lock(struct checker *g, const struct checker_vote *v)
 }
 
 /*
- * q COMMITs, including those of Byzantine replicas, make a certificate. A repaired replica sends
- * no more false ones, but its earlier votes may still count: see checker_certificate().
+ * Lock the sequence number to this digest if its COMMITs, with those that the currently Byzantine
+ * replicas could add, form a quorum. If the quorum needs a repaired replica's old votes, only set
+ * v->could: checker_certificate() locks it if a replica really commits.
  */
 static void consider(struct checker *g, struct checker_vote *v)
 {
@@ -312,7 +316,7 @@ void checker_commit(struct sim_node *node, u64 view, u64 seq,
 	consider(g, v);
 }
 
-/* A replica's votes in @view still count for a while after it has left that view. */
+/* Has the replica left @view so long ago that its votes in that view have expired everywhere? */
 static bool left_long_ago(const struct checker *g, const struct checker_node *gn, u64 view)
 {
 	const struct pbft_config *cfg = &g->sim->plan.cfg;
@@ -490,7 +494,10 @@ void checker_born(struct sim_node *node, bool remembers)
 	gn->checkpoint = 0;
 	gn->pending = false;
 	gn->proofs = 0;
-	/* A replica still retransmits the votes in its journal, even if that is incomplete. */
+	/*
+	 * Keep the persisted values if there is a journal, even an incomplete one, because the
+	 * replica still retransmits what is in it.
+	 */
 	if (remembers || node->disk.on)
 		return;
 	gn->vc_persisted = 0;
@@ -507,5 +514,5 @@ void checker_bound(struct sim_node *node, const struct pbft_log_head *head)
 	gn->apply_chain = head->chain;
 	gn->apply_time = head->time;
 	gn->exec = head->seq;
-	gn->committed = 0;	/* lost batches are committed again */
+	gn->committed = 0;	/* the core may commit again what the daemon has lost */
 }

@@ -9,7 +9,7 @@
 
 #include "sim.h"
 
-#define CHECKER_DIGESTS	24	/* digests pre-prepared at one sequence number */
+#define CHECKER_DIGESTS	24	/* most digests remembered per sequence number */
 #define CHECKER_TOUCHED	16
 #define CHECKER_RING	512	/* sequence numbers of P and Q remembered per replica */
 
@@ -18,19 +18,22 @@ struct checker_pp {
 	u64 view;		/* highest view in which a correct replica pre-prepared d */
 };
 
-struct checker_slot {		/* one sequence number */
+struct checker_slot {		/* what is known about one sequence number */
 	bool committed, applied, executed, checkpointed, locked;
-	u32 first;		/* who committed it first */
+	u32 first;		/* the replica that committed it first */
 	struct pbft_digest d;
 	struct pbft_digest chain;
 	u64 time;
 	u32 count;
-	u64 results;		/* hash of its results */
-	/* q - byz correct replicas sent COMMIT for lock_d in lock_view */
+	u64 results;		/* hash of the batch's results */
+	/*
+	 * In lock_view, so many correct replicas sent COMMIT for lock_d that they form a quorum
+	 * with the Byzantine ones. No other batch may commit here.
+	 */
 	u64 lock_view;
 	struct pbft_digest lock_d;
-	struct pbft_digest ck;		/* D_ck */
-	u64 ck_by;			/* correct replicas that sent it */
+	struct pbft_digest ck;		/* digest of the checkpoint at this number */
+	u64 ck_by;			/* correct replicas that took that checkpoint */
 	struct checker_pp pp[CHECKER_DIGESTS];
 	u32 pp_count;
 };
@@ -39,25 +42,25 @@ enum checker_kind { CHECKER_Q, CHECKER_P, CHECKER_COMMITS, CHECKER_PREPARED };
 
 struct checker_vote {
 	u64 view, seq;
-	u32 node;		/* + 1; 0: free */
+	u32 node;		/* id of the voter + 1; 0: the entry is free */
 	u8 kind;
-	u64 by;			/* CHECKER_COMMITS: correct senders */
+	u64 by;			/* for CHECKER_COMMITS: correct replicas that sent it */
 	struct pbft_digest d;
-	bool could;		/* ... who form a quorum with the recently Byzantine */
+	bool could;		/* @by and the currently or recently Byzantine form a quorum */
 };
 
-struct checker_pq {		/* one replica's P and Q at one number, as far as it remembers */
+struct checker_pq {		/* the P and Q entries that one replica should have at @seq */
 	u64 seq;
 	u32 memory;
 	bool has_p, p_pruned;
 	struct checker_pp p;
 	struct checker_pp q[CHECKER_DIGESTS];
 	u32 q_count;
-	bool voted;		/* ... last sent in this view, durable or not */
+	bool voted;		/* it has sent a vote, durable or not; the last in voted_view */
 	u64 voted_view;
 };
 
-struct checker_apply {		/* a batch that is handed to an application */
+struct checker_apply {		/* a batch that the core has handed to the daemon */
 	struct pbft_log_head head;
 	u32 count;
 };
@@ -67,23 +70,30 @@ struct checker_apply {		/* a batch that is handed to an application */
 struct checker_node {
 	u64 vc_sent;		/* highest VIEW-CHANGE sent, over all restarts */
 	u64 voted_max;		/* highest slot voted on, over all restarts */
-	u64 life_view, life_voted;	/* ... at the last restart */
-	bool remembers;		/* this incarnation began with genesis */
+	u64 life_view, life_voted;	/* vc_sent and voted_max at the last restart */
+	bool remembers;		/* it knows all its earlier votes: genesis, or intact journal */
 	u64 vc_persisted, nv_persisted, h_persisted, ck_persisted, nv_entered;
-	u64 early_view, early_to;	/* from its last durable EARLY record */
-	u64 left[CHECKER_VIEWS];	/* when it first left each of the last views below left_to */
+	/*
+	 * Its last durable EARLY record allows early votes in this view, up to this sequence
+	 * number.
+	 */
+	u64 early_view, early_to;
+	/* Time at which it first left each recent view below left_to. */
+	u64 left[CHECKER_VIEWS];
 	u64 left_to;
-	/* Values of this incarnation, which must never decrease. */
+	/* The core's values at the last check. They must not decrease until it restarts. */
 	u64 view, h, exec, committed, checkpoint;
 	bool pending;
-	u64 proofs;		/* COMMITTED-PROOFs at the last check */
-	u64 touched[CHECKER_TOUCHED];	/* numbers that may have committed since */
+	u64 proofs;		/* the core's counter cnt.proofs at the last check */
+	/* Sequence numbers that may have committed since the last check. */
+	u64 touched[CHECKER_TOUCHED];
 	u32 touched_count;
-	u64 apply_next;		/* the next APPLY, since bind or install */
+	u64 apply_next;		/* the batch that the daemon must get next */
 	struct pbft_digest apply_chain;
 	u64 apply_time;
-	struct checker_apply ahead;	/* TENTATIVE, and not final yet; head.seq 0: none */
-	u64 corrupt_seq;	/* its results and digests up to here may be wrong */
+	/* Batch executed tentatively and not final yet; head.seq is 0 if there is none. */
+	struct checker_apply ahead;
+	u64 corrupt_seq;	/* its daemon's state was corrupt up to this batch */
 	struct checker_pq *pq[CHECKER_RING];	/* allocated on demand */
 };
 
@@ -102,7 +112,7 @@ struct checker {
 	struct checker_node *nodes;
 	struct checker_vc *vcs;
 	u32 vc_count, vc_cap;
-	bool corrupt_ever;	/* any of them */
+	bool corrupt_ever;	/* some daemon's state has been corrupted in this run */
 };
 
 struct checker_slot *checker_slot(struct checker *g, u64 seq);
@@ -112,13 +122,16 @@ struct checker_pq *checker_pq(struct checker *g, struct sim_node *node, u64 seq)
 /* checker.c, for check.c */
 void checker_preprepared(struct sim_node *node, u64 view, u64 seq,
 			 const struct pbft_digest *d);
-/* Record that a vote is sent, whether it is durable or not. */
+/* Record that @node has sent a PRE-PREPARE or PREPARE, whether that is durable or not. */
 void checker_voted(struct sim_node *node, u64 view, u64 seq, const struct pbft_digest *d);
-/* Is this vote durable? */
+/* Has @node made its PRE-PREPARE or PREPARE for @d durable? */
 bool checker_durable(struct sim_node *node, u64 view, u64 seq, const struct pbft_digest *d);
 void checker_prepared(struct sim_node *node, u64 view, u64 seq,
 		      const struct pbft_digest *d);
-/* A replica has a certificate for @d at @seq. */
+/*
+ * A replica has committed @d at @seq, perhaps with votes of a formerly Byzantine replica. Lock @seq
+ * to @d if such a quorum was possible.
+ */
 void checker_certificate(struct checker *g, u64 seq, const struct pbft_digest *d);
 void checker_commit(struct sim_node *node, u64 view, u64 seq,
 		    const struct pbft_digest *d);

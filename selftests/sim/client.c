@@ -57,7 +57,7 @@ struct sim_op *client_op(struct sim *sim, u32 client, u64 session, u64 t)
 
 /* ---- requests ----------------------------------------------------------- */
 
-/* Spoil the whole MAC, because a Byzantine replica that flips bits could repair a single one. */
+/* Invert the whole MAC, because a Byzantine replica's random bit flip could undo a single bit. */
 static void spoil_mac(u8 *mac)
 {
 	u32 i;
@@ -121,7 +121,9 @@ static void transmit(struct sim_client *c, struct client_slot *s, bool to_all)
 	pbft_buf_put(buf);
 }
 
-/* No value is written twice, which keeps the linearizability check cheap. */
+/*
+ * Pick a random operation. No value is written twice, which keeps the linearizability check cheap.
+ */
 static void choose_op(struct sim_client *c, struct sim_op *op)
 {
 	struct sim *sim = c->sim;
@@ -264,7 +266,10 @@ void client_busy(struct sim_client *c)
 	c->reads_extra += 4;
 }
 
-/* Replica ids and views restart, so replies of different epochs must not be counted together. */
+/*
+ * Move the client to the next epoch. Discard the replies so far, because replica ids and views
+ * start anew, so that replies of different epochs must not be counted together.
+ */
 void client_follow(struct sim_client *c)
 {
 	u32 i;
@@ -283,7 +288,7 @@ void client_follow(struct sim_client *c)
 	client_wake_at(c, c->sim->now + 1);
 }
 
-/* A rebooted client has lost its session and opens the next. */
+/* Reboot the client: it abandons its outstanding operations and opens a new session. */
 void client_reboot(struct sim_client *c)
 {
 	if (c->byz)
@@ -344,7 +349,10 @@ static int cmp_u64(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
-/* Enough replies that every read quorum contains a correct replica that knows the operation. */
+/*
+ * Do matching replies from @who suffice? With the read-only path they must be a quorum, so that
+ * every read quorum contains a correct replica that knows the operation.
+ */
 static bool enough(const struct sim *sim, u64 who, u8 status)
 {
 	const struct pbft_config *cfg = &sim->plan.cfg;
@@ -387,7 +395,10 @@ static void count_votes(struct sim_client *c, struct client_slot *s,
 		complete(c, s, v->status);
 }
 
-/* Count LOGGED replies by libpbft's rule. Sometimes fetch the result too, even an old one. */
+/*
+ * Complete the operation if enough LOGGED replies have arrived, by libpbft's rule. Then sometimes
+ * fetch the result of this operation or of an earlier one.
+ */
 static void count_logged(struct sim_client *c, struct client_slot *s)
 {
 	struct pbft_timed_vote words[PBFT_N_MAX];
@@ -477,7 +488,7 @@ static void take_reply(struct sim_client *c, const struct pbft_head *head,
 		count_logged(c, s);
 }
 
-/* Takes the reference. */
+/* Handle a packet for a client. This consumes the caller's reference to @buf. */
 void client_receive(struct sim_client *c, struct pbft_buf *buf)
 {
 	struct pbft_head head;

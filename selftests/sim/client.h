@@ -7,20 +7,21 @@
 
 /* ---- client.c ---------------------------------------------------------- */
 
-struct sim_op {			/* history: one operation of a correct client */
+struct sim_op {			/* one operation of a correct client, as the history records it */
 	u32 client;
 	u8 kind, key;
 	u64 session, t, a, b;
-	u64 invoke, done;	/* virtual time; done 0: never answered */
+	u64 invoke, done;	/* virtual times of call and return; done is 0 if unanswered */
 	u64 value;		/* result */
 	u8 status, cas_done;
 	u16 want;
 	u32 len;		/* of the operation */
 	struct pbft_digest digest;
 	u8 flags;		/* of its first REQUEST */
-	bool blind;		/* completed by LOGGED, without a result */
-	u64 logged_at;		/* lowest batch that a correct node certified; 0: none */
-	/* Recorded by the checker at execution. */
+	bool blind;		/* completed by LOGGED replies, so the client saw no result */
+	/* Earliest batch by which LOGGED promised execution; 0: no promise. */
+	u64 logged_at;
+	/* Where the operation executed and with which result, as recorded by the checker. */
 	u64 exec_seq;
 	u32 exec_index;
 	struct kv_answer exec;
@@ -37,7 +38,7 @@ struct client_vote {
 struct client_slot {
 	bool busy;
 	u64 t;
-	u32 op;			/* in sim->ops */
+	u32 op;			/* index in sim->history->ops */
 	u8 flags;		/* of the REQUEST */
 	u64 resend_at, resend_after;
 	u64 full_mask;		/* replicas that sent the full result */
@@ -46,12 +47,12 @@ struct client_slot {
 	struct client_vote votes[PBFT_N_MAX];
 };
 
-struct sim_read {		/* history: one READ */
+struct sim_read {		/* one READ, as the history records it */
 	u32 client;
 	u8 key;
 	u64 mask, value;
 	u64 invoke, done;	/* done == 0: no accepted answer */
-	u64 at;			/* last batch of the state that explains it */
+	u64 at;			/* reads_check() places the READ after this batch */
 };
 
 struct read_vote {
@@ -59,12 +60,12 @@ struct read_vote {
 	u64 value, from, to;
 };
 
-#define SIM_READS	3	/* outstanding per client */
+#define SIM_READS	3	/* most READs outstanding per client */
 
 struct client_read {
 	bool busy;
 	u64 number, until;
-	u32 index;		/* in sim->reads */
+	u32 index;		/* index in sim->history->reads */
 	struct read_vote votes[PBFT_N_MAX];
 };
 
@@ -79,9 +80,9 @@ struct sim_client {
 	u64 view;
 	u64 next_issue;
 	u64 timer_at;
-	u64 outstanding;	/* the slots that are busy */
+	u64 outstanding;	/* bit mask of the busy entries of slots[] */
 	struct client_slot slots[PBFT_CLIENT_WINDOW];
-	u32 *ops;		/* every operation, in order of (session, t) */
+	u32 *ops;		/* history indices of its operations, sorted by (session, t) */
 	u32 op_count;
 	struct kv_op *told;	/* next operation, if dictated by a scenario */
 	u64 next_read;
@@ -89,7 +90,7 @@ struct sim_client {
 	struct client_read reads[SIM_READS];
 };
 
-#define SIM_OPS_HEALED	5	/* per client after the last fault, plus one later */
+#define SIM_OPS_HEALED	5	/* operations that each client must complete after the faults end */
 
 void client_init(struct sim_client *c, u32 id, bool byz);
 void client_wake_at(struct sim_client *c, u64 at);
@@ -102,7 +103,7 @@ void client_busy(struct sim_client *c);		/* issue some more operations and READs
 void client_follow(struct sim_client *c);	/* move to the next epoch */
 void client_reboot(struct sim_client *c);
 bool client_done(const struct sim_client *c);
-/* The REQUEST with its authenticator. @bad: replicas whose entry is wrong */
+/* Build a REQUEST with its authenticator. The MACs for the replicas in @bad are invalid. */
 struct pbft_buf *client_request(struct sim *sim, u32 client, u64 session, u64 t,
 				const void *op, u32 len, u8 flags, u8 replier, u64 bad);
 struct sim_op *client_op(struct sim *sim, u32 client, u64 session, u64 t);
@@ -114,7 +115,7 @@ void client_byz_act(struct sim_client *c);
 /* ---- reads.c ----------------------------------------------------------- */
 
 void client_read(struct sim_client *c, u8 key, u64 mask);
-/* Return the time of the next timer call, or U64_MAX. */
+/* Start new READs and give up old ones. Return: when to call again, or U64_MAX. */
 u64 client_read_timer(struct sim_client *c);
 void client_read_reply(struct sim_client *c, const struct pbft_head *head,
 		       const struct pbft_reply *m);
@@ -122,11 +123,11 @@ void reads_check(struct sim *sim);
 
 /* ---- logged.c: the guarantee of LOGGED ----------------------------------- */
 
-/* A correct replica has sent LOGGED. */
+/* Check a LOGGED reply (the order is final, the result is not known yet) of a correct replica. */
 void logged_sent(struct sim_node *node, const struct pbft_reply *m);
-/* A correct node has concluded that @op executes in batch @seq or earlier. */
+/* A correct replica or client has concluded that @op executes in batch @seq or earlier. */
 void logged_certified(struct sim *sim, struct sim_op *op, u64 seq);
-/* Batch @seq has been executed for the first time. */
+/* Batch @seq has executed: check the operations that LOGGED replies promised for it. */
 void logged_executed(struct sim *sim, u64 seq);
 /* At the end, fill in the actual results of operations that completed by LOGGED. */
 void logged_results(struct sim *sim);

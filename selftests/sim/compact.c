@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Power cuts during the compaction of a journal. A frame may end after any record of the copy,
- * so a restart may read the old records and then any prefix of the copy.
+ * Power cuts during the compaction of a journal. A compaction appends a copy of the live state as
+ * new records. A power cut may end that copy after any record, so a restart may read the old
+ * records and then any prefix of the copy.
  *
- * Invariant 31: no such prefix changes the state that the old records have restored. It is
- * checked at each record that is read, so one cut tests all earlier cuts as well.
+ * Invariant 31: no such prefix changes the state that the old records have restored. It is checked
+ * at each record that is read, so one cut tests all earlier cuts as well.
  */
 #include "checker.h"
 #include "internal.h"
 
-/* Some records of the copy depend on later ones only in these states, which are rare. */
+/*
+ * Is the core in one of the rare states in which a record of a compaction depends on a later one?
+ * Power cuts are made more likely there.
+ */
 static bool delicate(const struct pbft_core *c)
 {
 	return c->repairing || c->early.lost_count + !!c->early.to > 1;
@@ -44,7 +48,7 @@ bool compact_cut(struct sim_node *node)
 	d->busy = true;		/* disk_kick() must not write the whole copy */
 	pbft_durable_compact(&d->durable);
 	records = node->core->persists - records;
-	/* half of the cuts follow the last record, so that the check sees every prefix */
+	/* Half of the cuts follow the last record, so that the replay checks every prefix. */
 	if (prng_chance(&sim->rng_compact, 500000))
 		records = prng_range(&sim->rng_compact, 1, records);
 	trace(sim, "chaos: the power of %s fails after %llu records of a compaction",

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The daemon behind a replica, and the state of its service. */
+/* The simulated daemon of a replica, and the state of the register service that it runs. */
 #ifndef SIM_DAEMON_H
 #define SIM_DAEMON_H
 
@@ -13,19 +13,19 @@
 
 enum kv_kind { KV_GET, KV_PUT, KV_CAS, KV_KINDS, KV_PEEK = KV_KINDS };	/* PEEK: READs only */
 
-struct kv_op {			/* filler follows */
+struct kv_op {			/* an operation; padding bytes may follow it */
 	u8 kind, key;
 	__le16 want;		/* bytes of result asked for */
 	__le32 reserved;
 	__le64 a, b;
 } __packed __aligned(8);
 
-struct kv_result {		/* filler follows, up to want */
+struct kv_result {		/* a result; padded to the length kv_op.want */
 	__le64 value;		/* before the operation */
 	__le64 done;		/* CAS: 1 = replaced */
 } __packed __aligned(8);
 
-struct kv_answer {		/* A compact result, without its filler. */
+struct kv_answer {		/* a result as the session stores it, without padding */
 	u64 value;
 	u8 status, done;
 	u16 len;
@@ -35,26 +35,27 @@ struct kv_answer {		/* A compact result, without its filler. */
 struct kv_client {
 	struct pbft_session s;
 	struct kv_answer answers[PBFT_CLIENT_WINDOW];
-	bool hashed;		/* not in the digest: the hashes below are current */
+	/* @digest is up to date; neither field is part of the state's digest. */
+	bool hashed;
 	struct pbft_digest digest;
 };
 
 struct kv_state {
 	struct pbft_log_head head;	/* not part of the digest: the core adds it */
 	bool corrupt;		/* not in the digest: undetected corruption */
-	u64 changed[KV_KEYS];	/* not in the digest: batch of the last change, or later */
+	u64 changed[KV_KEYS];	/* batch at or after each key's last change; not in the digest */
 	u64 values[KV_KEYS];
 	struct kv_change {
 		u64 epoch, end;
-		u64 sum;	/* represents the votes in the digest */
+		u64 sum;	/* hash of @words, which stands for them in the digest */
 		struct kv_votes {
-			u64 time;	/* of the last one */
-			u64 ready_at[PBFT_N_MAX];	/* by party */
+			u64 time;	/* agreed time of the latest vote */
+			u64 ready_at[PBFT_N_MAX];	/* each machine's last READY vote */
 			u64 misses[PBFT_N_MAX], missed_at[PBFT_N_MAX];
 		} words;
-	} change;		/* members-app.c */
-	void *rider;		/* see struct sim_rider ... */
-	u64 rider_sum;		/* ... and its contribution to the digest */
+	} change;		/* state of a membership change: members-app.c */
+	void *rider;		/* state of the second service, see struct sim_rider */
+	u64 rider_sum;		/* hash of *rider, which goes into the digest */
 	struct kv_client clients[SIM_CLIENTS_MAX];
 };
 
@@ -65,7 +66,7 @@ struct app_item {
 	u64 to;
 	struct pbft_batch *batch;
 	struct pbft_read read;
-	struct kv_op op;	/* ... its operation */
+	struct kv_op op;	/* for a READ: a copy of its operation */
 };
 
 #define APP_QUEUE	512
@@ -73,11 +74,11 @@ struct app_item {
 
 struct sim_app {
 	bool bound;
-	u32 gen;		/* generation of pending events */
+	u32 gen;		/* incremented at unbind, which cancels its pending events */
 	u64 slow_until;
 	bool stands;		/* the daemon is stalled */
-	bool full;		/* it reports no free capacity */
-	u64 room;		/* highest capacity that it has reported */
+	bool full;		/* the daemon reports that its store is full */
+	u64 room;		/* highest batch for which it has promised space in its store */
 	u64 furthest;		/* highest batch that it has executed */
 	struct kv_state state, durable;
 	struct kv_state before;	/* state before the tentative batch */
@@ -85,11 +86,11 @@ struct sim_app {
 	bool settled;		/* the tentative batch has become final */
 	struct kv_state *snapshots[APP_SNAPSHOTS];	/* by seq */
 	u32 snapshot_count;
-	u64 installed;		/* the state that was fetched last */
+	u64 installed;		/* sequence number of the last state that it fetched */
 	struct app_item queue[APP_QUEUE];
 	u32 q_head, q_tail;
-	bool working;		/* an SIM_EV_APP is scheduled */
-	bool fetching;		/* queue's head is a FETCH_STATE under way */
+	bool working;		/* a SIM_EV_APP is scheduled */
+	bool fetching;		/* the state transfer in @fetch is under way */
 	struct app_item fetch;
 	u32 fetch_try;
 	struct pbft_cache *cache;	/* the module's read cache, or NULL */

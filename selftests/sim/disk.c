@@ -10,12 +10,12 @@
 
 #define SECTOR		512
 
-/* ---- the medium ------------------------------------------------------------- */
+/* ---- sectors, the write cache and power cuts ---- */
 
 struct disk_sector {
 	u64 off;
 	bool blank;
-	u8 durable[SECTOR];	/* content that a power cut may restore, unless blank */
+	u8 durable[SECTOR];	/* old content, which a power cut may restore; unused if @blank */
 };
 
 static int disk_read(void *arg, u64 off, void *buf, u32 len)
@@ -99,7 +99,7 @@ static void power_cut(struct sim_disk *d, struct prng *r)
 	d->dirty_count = 0;
 }
 
-/* ---- disks ------------------------------------------------------------------- */
+/* ---- creating, wiping and damaging a disk ---- */
 
 void disk_init(struct sim_node *node)
 {
@@ -148,7 +148,7 @@ void disk_rot(struct sim_node *node)
 	trace(node->sim, "%s bit rot at %llu", trace_end(node->id), llu(at));
 }
 
-/* ---- writing -------------------------------------------------------------------- */
+/* ---- flushing the journal ---- */
 
 static void journal_failed(struct sim_node *node, const char *what, int err)
 {
@@ -188,7 +188,7 @@ static void leave(void *arg)
 {
 	struct sim_node *node = arg;
 
-	/* An append has not called the core, so there are no outputs. */
+	/* During an append the core was not called, so it has no outputs to execute. */
 	if (!node->disk.appending)
 		replica_leave(node);
 }
@@ -211,7 +211,10 @@ void disk_synced(struct sim_node *node)
 	if (d->early)
 		sim_violation(node->sim, "7 journal: replica %u writes a superblock before the frames it leads to are durable",
 			      node->id);
-	/* The checker learns of these records at replay, and so not of reclaimed ones. */
+	/*
+	 * Do not cut the power here if this sync ended a compaction: the checker would learn of the
+	 * synced records only at replay, and the compaction may have reclaimed them.
+	 */
 	if (!reclaim && aim_flush(node, "before what waited is sent")) {
 		d->synced = was;
 		return;
@@ -242,7 +245,7 @@ void disk_synced(struct sim_node *node)
 	disk_kick(node);
 }
 
-/* ---- a life ------------------------------------------------------------------------ */
+/* ---- start and stop of a replica ---- */
 
 static void told(void *arg, const struct pbft_record *rec)
 {
@@ -250,12 +253,15 @@ static void told(void *arg, const struct pbft_record *rec)
 	struct sim_disk *d = &node->disk;
 
 	compact_check(node, rec);
-	/* Unsynced records that survived had not released any output yet. */
+	/*
+	 * Tell the checker of records that survived without a completed sync, because it has not
+	 * seen them as outputs.
+	 */
 	if (d->durable.journal.end >= d->synced)
 		checker_survived(node, rec);
 }
 
-/* The disk may be smaller than the minimum journal size, so that it fills up often. */
+/* Open the journal. The disk may be below the real minimum size, so that it fills up often. */
 static void open_journal(struct sim_node *node, const struct pbft_config *cfg, const u8 *nonce)
 {
 	struct sim_disk *d = &node->disk;
@@ -277,7 +283,7 @@ static void open_journal(struct sim_node *node, const struct pbft_config *cfg, c
 		sim_violation(node->sim, "journal: replica %u: %s (%d)", node->id, why, err);
 }
 
-/* Return: as pbft_durable_replay(). */
+/* Replay the journal into the core. Return: the result of pbft_durable_replay(). */
 static int replay(struct sim_node *node, const u8 *nonce)
 {
 	const char *why;
@@ -338,7 +344,7 @@ void disk_stop(struct sim_node *node)
 	power_cut(d, &node->sim->rng_disk);
 }
 
-/* ---- another epoch ------------------------------------------------------------------- */
+/* ---- moving a disk to the next epoch ---- */
 
 void disk_move(struct sim_node *to, struct sim_node *from)
 {

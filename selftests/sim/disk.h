@@ -12,10 +12,11 @@
 
 enum { COMPACT_CHECKPOINTS, COMPACT_VOTES, COMPACT_EARLY, COMPACT_PARTS };
 
-struct compact_reading {	/* State of compact.c during a journal replay. */
-	bool old;		/* original records have been read */
-	bool in_copy;		/* the last record was part of a compaction's copy */
-	u64 before[COMPACT_PARTS];	/* hashes of the state before that copy */
+struct compact_reading {	/* what compact_check() remembers during a journal replay */
+	bool old;		/* records from before a compaction have been read */
+	bool in_copy;		/* the last record read was rewritten by a compaction */
+	/* Hashes of the core's state before the first rewritten record. */
+	u64 before[COMPACT_PARTS];
 };
 
 struct sim_disk {
@@ -29,13 +30,13 @@ struct sim_disk {
 	bool busy;		/* a sync is under way */
 	bool appending;
 	u32 cut_in;		/* syncs until the power fails; 0: never */
-	bool stands;		/* none begins */
+	bool stands;		/* the disk is stalled: no write begins */
 	u64 synced;		/* end of the durable journal at the power cut */
-	u64 top;		/* nothing was ever written from here on */
+	u64 top;		/* no byte at or above this offset was ever written */
 	u64 group;		/* start of the last group of synced frames */
 	struct compact_reading reading;
 	u8 *image;		/* a saved image of the disk, for rollbacks */
-	u64 image_size;		/* its size; the journal's position then follows */
+	u64 image_size;		/* its size; the next fields are the core's values at that time */
 	u64 image_view, image_records;
 };
 
@@ -49,14 +50,20 @@ void disk_born(struct sim_node *node);
 bool disk_start(struct sim_node *node, struct pbft_config *cfg);
 void disk_stop(struct sim_node *node);
 void disk_move(struct sim_node *to, struct sim_node *from);
-/* Run pbft_journal_begin(). Return: false if the power failed, at sync number @cut_in. */
+/*
+ * Start the journal of a new epoch by pbft_journal_begin(), and cut the power at sync number
+ * @cut_in, unless that is 0. Return: false if the power failed.
+ */
 bool disk_begin(struct sim_node *node, const struct pbft_epoch_start *start, u32 cut_in);
 
 /* ---- compact.c: power cuts during a compaction -------------------------- */
 
-/* Now and then, begin a compaction and cut it short. Return: the power has failed. */
+/* At random, begin a compaction and cut the power in it. Return: true if the power was cut. */
 bool compact_cut(struct sim_node *node);
-/* Call before the core restores @rec. */
+/*
+ * Check that records rewritten by a compaction leave the restored state unchanged. Call this before
+ * the core restores @rec.
+ */
 void compact_check(struct sim_node *node, const struct pbft_record *rec);
 
 /* ---- rollback.c: old images of disks ----------------------------------- */

@@ -2,14 +2,14 @@
 /*
  * pbft-sim-drag: measures in simulated time what one faulty replica costs, with and without
  * proposer rotation. Four replicas have the default settings, eight clients have one operation
- * outstanding each, and a message takes 1 to 1.2 ms. The delay used is the longest, in steps of
- * 50 ms, that causes no view change.
+ * outstanding each, and a message takes 1 to 1.2 ms. A replica that delays messages uses the
+ * longest delay, in steps of 50 ms, that causes no view change.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include "checker.h"
 
-#define BATCHES	4096		/* whole proposer rotations */
+#define BATCHES	4096		/* length of a run; a whole number of proposer rotations */
 #define STEP	(50 * MS)
 #define VICTIM	PBFT_CLIENT_ID_MIN
 
@@ -60,7 +60,7 @@ static void print(const struct sim *sim)
 	       llu(sim->checker->nodes[1].view));
 }
 
-/* Return: false if the delay was too long. */
+/* Measure one fault and print its line. Return: false if the delay caused a view change. */
 static bool run(u32 turn)
 {
 	struct sim_plan plan = {

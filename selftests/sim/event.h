@@ -8,7 +8,7 @@
 enum sim_event_type {
 	SIM_EV_PACKET,		/* buf arrives at @end from @from */
 	SIM_EV_TIMER,		/* a replica's timer expires */
-	SIM_EV_BURST,		/* a replica's burst ends */
+	SIM_EV_BURST,		/* a burst of packets ends: see pbft_burst_end() */
 	SIM_EV_APP,		/* a replica's daemon continues */
 	SIM_EV_STATE_REQ,	/* daemon @from asks daemon @end for state @arg */
 	SIM_EV_STATE_RESP,	/* the answer to that request, in @ptr */
@@ -18,16 +18,17 @@ enum sim_event_type {
 	SIM_EV_CHAOS,		/* a fault begins */
 	SIM_EV_CORRUPT,		/* a daemon's state is silently corrupted */
 	SIM_EV_REPAIR,		/* fault @arg of @end ends */
-	SIM_EV_BYZ,		/* a faulty replica or client acts unprovoked */
-	SIM_EV_TURN,		/* a Byzantine replica is repaired, or another turns */
+	SIM_EV_BYZ,		/* a Byzantine replica or client acts unprovoked */
+	/* A Byzantine replica is repaired, or a correct one turns Byzantine. */
+	SIM_EV_TURN,
 	SIM_EV_MEMBERS,		/* next step of a membership change */
 	SIM_EV_HANDOVER,	/* a replica steps down, or announces that it will stop */
-	SIM_EV_HANDOVER_STOP,	/* ... and stops */
+	SIM_EV_HANDOVER_STOP,	/* a replica that announced its stop does stop */
 	SIM_EV_PHASE,		/* check whether the run's phase is over */
 };
 
 struct sim_event {
-	struct sim *sim;	/* in which epoch */
+	struct sim *sim;	/* the epoch to which the event belongs */
 	u64 at;
 	u32 end, from;
 	u32 gen;
@@ -61,7 +62,7 @@ struct sim_events {
 
 void sim_events_init(struct sim_events *e);
 void sim_events_free(struct sim_events *e);
-/* The caller fills the event in; valid until the next call. */
+/* Schedule an event. The caller fills in the rest; the pointer is valid until the next call. */
 struct sim_event *sim_event_add(struct sim *sim, u64 at, u8 type, u32 end);
 bool sim_event_next(struct sim *sim, struct sim_event *out);
 void sim_event_release(struct sim_event *ev);

@@ -58,7 +58,7 @@ const char *feature_name(u32 i)
 	return i < TRAIT_FIRST ? names[i] : byz_trait_names[i - TRAIT_FIRST];
 }
 
-/* Return: the first unknown name, or NULL. */
+/* Add the comma-separated features of @list to @set. Return: the first unknown name, or NULL. */
 const char *feature_parse(const char *list, feature_set *set)
 {
 	static char word[32];

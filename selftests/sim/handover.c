@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Planned hand-overs at random times. Any replica may step down or announce that it will stop, also
- * a Byzantine one, and it need not stop afterwards. Or it asks for a checkpoint, as for a backup.
+ * Planned hand-overs of the primary's role, at random times. Any replica, even a Byzantine one, may
+ * step down or announce that it will stop, and it need not stop afterwards. Sometimes a replica
+ * instead requests a checkpoint, as it does when an operator saves a snapshot.
  */
 #include "sim.h"
 

@@ -16,12 +16,12 @@
 
 struct group {			/* a value's write, and all operations that saw it */
 	u64 value;
-	const struct sim_op *by;	/* NULL: the initial value */
+	const struct sim_op *by;	/* the write; NULL for the initial value */
 	struct group *next;
 	bool follows;		/* it is the successor of some group */
-	bool needed;		/* the write happened */
-	u64 asked;		/* latest call in it */
-	u64 answered;		/* earliest return in it */
+	bool needed;		/* the write is known to have executed */
+	u64 asked;		/* latest invocation time of its operations */
+	u64 answered;		/* earliest return time of its operations */
 };
 
 struct chain {
@@ -32,7 +32,7 @@ struct chain {
 struct history {
 	struct sim *sim;
 	u8 key;
-	struct group *groups;	/* by value */
+	struct group *groups;	/* sorted by value */
 	u32 count;
 	struct chain *chains;	/* the initial value's chain comes first */
 	u32 chain_count;
@@ -257,7 +257,10 @@ static int cmp_exec(const void *a, const void *b)
 	return x->exec_index < y->exec_index ? -1 : x->exec_index > y->exec_index;
 }
 
-/* The actual execution order must agree with real time, and the results with that order. */
+/*
+ * Check that the order of execution agrees with real time, and that each client accepted the result
+ * that was really executed.
+ */
 static void check_witness(struct sim *sim)
 {
 	const struct sim_op **order = calloc(sim->history->op_count + 1, sizeof(*order));

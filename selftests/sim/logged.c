@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Invariant 26: the guarantee of LOGGED holds (protocol.rst, "LOGGED replies"). */
+/*
+ * Checks invariant 26: an operation that got a LOGGED reply executes no later than the batch that
+ * the reply names (protocol.rst, "LOGGED replies").
+ */
 #include "checker.h"
 
 static void judge(struct sim *sim, const struct sim_op *op)
@@ -14,7 +17,10 @@ void logged_certified(struct sim *sim, struct sim_op *op, u64 seq)
 	if (op->logged_at && op->logged_at <= seq)
 		return;
 	op->logged_at = seq;
-	/* A Byzantine reply can make a client accept a sequence number that is far too high. */
+	/*
+	 * Check now only if @seq has executed. Compare it first, because a Byzantine reply can make
+	 * a client accept a sequence number that is far too high to look up.
+	 */
 	if (seq <= checker_committed(sim) && checker_slot(sim->checker, seq)->executed)
 		judge(sim, op);
 }
@@ -28,7 +34,7 @@ void logged_executed(struct sim *sim, u64 seq)
 			judge(sim, &sim->history->ops[i]);
 }
 
-/* The batch, and each unexecuted batch before it, must be durable at a quorum. */
+/* Before a LOGGED reply for @seq, that batch and all unexecuted ones below it must be committed. */
 static void check_final(struct sim_node *node, u64 seq)
 {
 	struct checker *g = node->sim->checker;
@@ -64,7 +70,10 @@ void logged_sent(struct sim_node *node, const struct pbft_reply *m)
 			      node->id, client);
 }
 
-/* The history is then judged as if each result had come at the time of LOGGED. */
+/*
+ * Give each operation that completed by LOGGED its real result, so that the linearizability check
+ * treats the result as having arrived with the LOGGED replies.
+ */
 void logged_results(struct sim *sim)
 {
 	u32 i;

@@ -207,7 +207,7 @@ static void show_small(const struct args *a, const struct result *r)
 	printf("---- VIOLATION, shrunk: %s\n", again.violation);
 }
 
-/* A violation is replayed here, so that its transcript can be shown. */
+/* Report a violation, and run its seed again with tracing to show the transcript. */
 static void show(const struct args *a, const struct result *r)
 {
 	struct sim_plan plan;
@@ -306,7 +306,10 @@ static void progress(const struct args *a, const struct totals *t, double begin,
 		(now - begin) / (double)t->seeds * (double)(a->seeds - t->seeds));
 }
 
-/* A result is smaller than PIPE_BUF, so writes to the pipe are atomic. */
+/*
+ * Run the seeds in worker processes. They share one pipe, which is safe because a struct result is
+ * smaller than PIPE_BUF.
+ */
 static int run_many(const struct args *a)
 {
 	struct totals t = { .seeds = 0 };

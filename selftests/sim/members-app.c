@@ -13,7 +13,10 @@ struct kv_op members_op(const struct sim *sim, enum members_vote word, u64 parti
 	};
 }
 
-/* Byzantine voters never report the dead one. Correct voters err only until the faults end. */
+/*
+ * Does machine @p cast the vote @word now? Byzantine voters never report the dead voter as missing.
+ * Correct voters send false reports only until the faults end.
+ */
 static bool says(const struct change *ch, const struct party *p, enum members_vote word)
 {
 	if (word == VOTE_READY)

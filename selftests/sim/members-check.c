@@ -47,7 +47,10 @@ static void check_missed(const struct change *ch, const struct kv_votes *w)
 			      hweight64(by));
 }
 
-/* The change is now irreversible, so the machines that it depends on must have been ready. */
+/*
+ * The change has just become final. Check that all joining machines, and a quorum of each epoch,
+ * have an unexpired READY vote.
+ */
 static void check_ready(struct change *ch, const struct kv_votes *w)
 {
 	u64 old = 0, next = 0;
@@ -102,7 +105,7 @@ static void check_signers(const struct change *ch, u64 signers)
 		sim_violation(ch->old, "27 state: no remaining correct signer has the state durably");
 }
 
-/* The next epoch's checker starts from this checkpoint alone. */
+/* Initialize the next epoch's checker with the old epoch's last checkpoint. */
 static void hand_over(const struct change *ch)
 {
 	const struct pbft_log_head *head = &ch->epoch_cert.head;

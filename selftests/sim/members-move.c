@@ -19,7 +19,7 @@ bool party_runs(const struct change *ch, const struct party *p)
 	return old->app.bound && ch->old->now >= old->paused_until;
 }
 
-/* A machine that is not in the old epoch shares the network link of one that is. */
+/* Return the old replica whose network link @p uses. A joining machine shares an old one's link. */
 static u32 address(const struct change *ch, const struct party *p)
 {
 	return (p - ch->parties) % ch->old->id.n;
@@ -35,7 +35,10 @@ static bool answers(struct change *ch, const struct party *p, u32 asker)
 
 enum face { FACE_TRUE, FACE_FALSE, FACE_NONE, FACES };
 
-/* All Byzantine replicas always give one requester the same answer. */
+/*
+ * Decide whether @p gives @asker a true answer, a false one or none. All Byzantine machines treat
+ * one requester alike.
+ */
 static enum face face(const struct change *ch, const struct party *p, u32 asker)
 {
 	return p->byz && !ch->desert ? prng_mix(ch->next->seed + asker) % FACES : FACE_TRUE;
@@ -79,12 +82,18 @@ static void ask(struct change *ch, struct party *p, u32 i)
 	members_closed(ch, &p->epoch_cert, signers);
 }
 
-/* Return: true if the machine has the epoch certificate. */
+/*
+ * Sign the epoch's last state if possible, and ask peers for their signatures. Return: true once
+ * the machine has the epoch certificate.
+ */
 static bool collect(struct change *ch, struct party *p)
 {
 	u32 i;
 
-	/* A new Byzantine machine that is not ready would merely prevent the change. */
+	/*
+	 * Become ready at random. A joining Byzantine machine always does so in the end, because it
+	 * would otherwise just block the change.
+	 */
 	if (!p->old || face(ch, p, PBFT_N_MAX) == FACE_TRUE)
 		p->ready |= prng_chance(&ch->rng, 200000);
 	if (p->old)
@@ -95,7 +104,7 @@ static bool collect(struct change *ch, struct party *p)
 	return p->epoch_cert.head.seq;
 }
 
-/* ---- the power fails -------------------------------------------------------------- */
+/* ---- power cuts during a change ---- */
 
 static void lose_memory(struct party *p)
 {
@@ -149,7 +158,7 @@ static struct pbft_epoch_start start_of(struct sim_node *node, struct pbft_epoch
 	return epoch_cert;
 }
 
-/* Return: false if the power has failed. */
+/* Start the machine's journal for the next epoch. Return: false if the power has failed. */
 static bool begin_journal(struct change *ch, struct party *p)
 {
 	struct pbft_epoch_start start = start_of(p->next, p->epoch_cert);
@@ -166,7 +175,10 @@ static bool begin_journal(struct change *ch, struct party *p)
 			  power_fails(ch, p) ? prng_range(&ch->rng, 1, 3) : ch->cut_in);
 }
 
-/* A daemon does not remember its progress, and so begins the epoch again at each start. */
+/*
+ * Begin the epoch's journal again at each start, as pbftd does, because it does not record whether
+ * it has done so already.
+ */
 void members_restart(struct sim_node *node)
 {
 	struct pbft_epoch_start start = start_of(node, node->sim->began->epoch_cert);
@@ -174,7 +186,10 @@ void members_restart(struct sim_node *node)
 	disk_begin(node, node->disk.top ? &start : NULL, 0);
 }
 
-/* Behave like a journal in mode async, which has its first records but loses them in a crash. */
+/*
+ * Restore the core from an epoch's first records only, like a journal in mode async that has lost
+ * all later ones in a crash.
+ */
 bool members_make(struct sim_node *node, struct pbft_config *cfg)
 {
 	const struct pbft_epoch_start start = start_of(node, node->sim->began->epoch_cert);
@@ -239,7 +254,10 @@ static void step(struct change *ch, struct party *p)
 	p->step++;
 }
 
-/* Until the next checkpoint is stable, this may be the only machine with the state. */
+/*
+ * Sometimes cut the power of a machine that has just moved, because until the next checkpoint is
+ * stable it may hold the only copy of the state.
+ */
 static void shake(struct change *ch, struct party *p)
 {
 	if (!p->byz && p->next->core->h == ch->end && chaos_may_cut(ch->next) &&

@@ -27,7 +27,10 @@ static u64 byzantine(const struct sim *sim)
 	return set;
 }
 
-/* A frail voter dies, and a standby replaces it. Return: false if no voter can be spared. */
+/*
+ * Plan a change in which one voter of @frail (those that may lose their disks) dies and a standby
+ * replaces it. Return: false if the cluster cannot spare one.
+ */
 static bool draw_death(struct members_draft *d, const struct sim *old, u64 frail)
 {
 	u32 i;
@@ -40,7 +43,10 @@ static bool draw_death(struct members_draft *d, const struct sim *old, u64 frail
 	return frail && pbft_epoch_tolerates(&old->plan.cfg, d->dead);
 }
 
-/* Byzantine and frail machines keep their role. Return: true if they are at most f. */
+/*
+ * Draw a random change. Machines that stay remain Byzantine or frail (liable to lose their disks)
+ * if they were. Return: true if the next epoch tolerates that many of them.
+ */
 static bool draw(struct members_draft *d, struct prng *r, const struct sim *old, u64 frail)
 {
 	const struct pbft_config *was = &old->plan.cfg;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Drives a membership change: machines take their steps, clients follow, and old keys are
- * stolen.
+ * Drives a membership change: machines move to the next epoch step by step, clients follow them,
+ * and an attacker forges replies with stolen keys of the old epoch.
  */
 #include "internal.h"
 #include "members.h"
@@ -18,7 +18,7 @@ static bool released(const struct change *ch)
 	return next->ends && next->ends->epoch_cert.head.seq;
 }
 
-/* Forge replies to all of the client's operations with the stolen old key of @place. */
+/* Forge a reply to the client's latest operation with the stolen key of old replica @place. */
 static void forge(struct sim_client *c, u32 place)
 {
 	struct pbft_reply m = { .client = cpu_to_le32(c->id), .session = cpu_to_le64(c->session) };
@@ -29,7 +29,10 @@ static void forge(struct sim_client *c, u32 place)
 	net_send(c->sim, place, c->id, auth_seal(c->sim, &m, place, c->id));
 }
 
-/* All old machines may be compromised. The keys of frail ones were stolen before their erasure. */
+/*
+ * Forge replies from each machine that has finished the change, if its old key still exists or, on
+ * a frail machine, was stolen before it was erased.
+ */
 void members_steal(struct change *ch, struct sim_client *c)
 {
 	u32 i;
@@ -42,7 +45,10 @@ void members_steal(struct change *ch, struct sim_client *c)
 	}
 }
 
-/* Return: true if the client has not reached the new epoch yet. */
+/*
+ * Keep a client busy, and let it look for the epoch certificate. Return: true if it has not reached
+ * the new epoch yet.
+ */
 static bool client_act(struct change *ch, struct sim_client *c)
 {
 	bool sleeps = ch->old->phase == SIM_CHAOS && ch->sleepy >> (c->id - PBFT_CLIENT_ID_MIN) & 1;
@@ -86,7 +92,7 @@ static void finish(struct change *ch)
 		replica_stop(&ch->old->nodes[i]);
 		ch->old->nodes[i].absent = true;
 	}
-	/* From now on any f replicas may fail, and different ones at different times. */
+	/* After the last change, any f replicas may fail, and different ones at different times. */
 	if (!ch->next->next) {
 		ch->next->sturdy = 0;
 		turn_begin(ch->next);

@@ -11,12 +11,12 @@
 
 #define MEMBERS_MAX	10		/* no cluster grows beyond this */
 
-/* The votes that machines submit to the log. */
+/* The votes on a membership change, which machines submit to the log as operations. */
 enum members_vote {
 	VOTE_READY,
-	VOTE_MISSING,		/* reports the dead voter */
-	VOTE_BOTH,		/* both in one batch, so that they expire together */
-	VOTE_SLANDER,		/* falsely reports all but the dead voter */
+	VOTE_MISSING,		/* reports that the dead voter is missing */
+	VOTE_BOTH,		/* READY and MISSING in one batch, so that they expire together */
+	VOTE_SLANDER,		/* falsely reports all voters but the dead one as missing */
 	VOTE_KINDS
 };
 
@@ -25,19 +25,23 @@ enum party_step {
 	STEP_COLLECT, STEP_RECORD, STEP_DOWN, STEP_JOURNAL, STEP_KEY, STEP_UP, STEP_DONE
 };
 
-/* A machine that votes before a change, after it, or both. A certificate with seq 0 is absent. */
+/*
+ * A machine that is a voter before a membership change, after it, or both. In its struct
+ * pbft_epoch_start fields, head.seq == 0 means that it has no such signature or certificate.
+ */
 struct party {
-	struct sim_node *old, *next;	/* NULL: it does not vote there */
+	/* Its replica in each epoch; NULL if it is no voter there. */
+	struct sim_node *old, *next;
 	bool byz;
 	bool frail;		/* it may lose its disks, and so counts against f */
 	bool dies;		/* it dies for good before the change */
-	bool off;		/* for good */
+	bool off;		/* it is switched off for good */
 	u64 away_until;
-	/* Durable state. */
+	/* State that survives a power cut. */
 	bool ready;		/* it has made its new key */
 	bool old_key;
 	struct pbft_epoch_start recorded;
-	/* in memory */
+	/* State that a power cut loses. */
 	u32 life;
 	enum party_step step;
 	struct pbft_epoch_start signature, heard[PBFT_N_MAX], epoch_cert;
@@ -47,32 +51,40 @@ struct party {
 struct change {
 	struct sim *old, *next;
 	struct prng rng;
-	u64 dead;		/* voter that a standby replaces; 0: an administrators' change */
-	u64 slanderers;		/* Byzantine and mistaken voters, just short of a quorum */
-	u64 vote_life;		/* ns of agreed time */
+	/* Bit of the voter that a standby replaces; 0 if administrators ask for the change. */
+	u64 dead;
+	u64 slanderers;		/* voters that send VOTE_SLANDER; just short of a quorum */
+	u64 vote_life;		/* ns of agreed time after which a vote expires */
 	u32 vote_ppm;		/* share of operations in which a machine repeats its vote */
-	u64 due;		/* when the administrators ask for it */
+	u64 due;		/* when the change begins */
 	u64 pace;		/* ns between two steps of a machine, at most */
-	u32 cut_ppm;		/* steps at which the power fails */
+	u32 cut_ppm;		/* chance that the power fails at a machine's step */
 	u32 cut_in;		/* for scenarios: cut the power at this sync of the new journal */
-	u64 sleepy;		/* clients that fetch no certificate until the faults end */
-	bool desert;		/* Byzantine replicas end the epoch, then skip the next */
-	bool large;		/* the final state's transfer lasts until the faults end */
+	u64 sleepy;		/* clients that stay in the old epoch until the faults end */
+	/* Byzantine replicas help to end the epoch, then stay out of the next. */
+	bool desert;
+	bool large;		/* the epoch's last state cannot be fetched until the faults end */
 	bool over;
-	/* Known only to the checker. */
+	/*
+	 * The remaining fields are the checker's view. @end is the epoch's last batch, once known.
+	 */
 	u64 end;
-	u64 ready;		/* parties whose READY is in the log: they have new keys */
-	u64 told, read;		/* highest batch that a correct replica replied for, or read */
+	u64 ready;		/* machines whose READY is in the log, so they have new keys */
+	/*
+	 * Highest batch named in any reply, and in a successful READ reply, of a correct replica.
+	 */
+	u64 told, read;
 	struct pbft_epoch_start epoch_cert;
 	u32 count;
 	struct party parties[];	/* the old voters come first, by id */
 };
 
-/* The next epoch. */
+/* The plan for the next epoch, from which members_add() creates it. */
 struct members_draft {
 	struct sim_plan plan;
-	u32 party[PBFT_N_MAX];	/* by new place */
-	u64 frail, dead;	/* by new id and by old id, respectively */
+	u32 party[PBFT_N_MAX];	/* index in change.parties of each new replica */
+	/* Machines that may lose their disks, by new id; the voter that dies, by old id. */
+	u64 frail, dead;
 };
 
 static inline bool epoch_cert_eq(const struct pbft_epoch_start *a, const struct pbft_epoch_start *b)
@@ -80,7 +92,7 @@ static inline bool epoch_cert_eq(const struct pbft_epoch_start *a, const struct 
 	return !memcmp(&a->head, &b->head, sizeof(a->head)) && pbft_digest_eq(&a->app, &b->app);
 }
 
-/* members-plan.c: the worlds that follow @first */
+/* members-plan.c: plan and create the epochs that follow @first */
 void members_plan(struct sim *first);
 struct change *members_add(struct sim *old, const struct members_draft *d, u64 seed);
 
@@ -97,17 +109,17 @@ bool party_runs(const struct change *ch, const struct party *p);
 void party_cut(struct change *ch, struct party *p);	/* its power fails */
 void party_act(struct change *ch, struct party *p);
 bool party_shows_cert(struct change *ch, const struct party *p, u32 asker);
-/* Before a replica starts in an epoch that is not the first. */
+/* Prepare the journal of a replica that starts in any epoch but the first. */
 void members_restart(struct sim_node *node);
 /*
- * Create a core without a journal. Return: true if it is correct and knows that it has not
- * voted.
+ * Create the core of a replica that has no journal, in any epoch but the first. Return: true if the
+ * replica is correct, and so knows that it has not voted in this epoch.
  */
 bool members_make(struct sim_node *node, struct pbft_config *cfg);
 
 /* members.c: a change as a whole */
 void members_act(struct change *ch);
-/* switch off the machines that have left, if allowed */
+/* Switch off the machines that have left the cluster, once the next epoch does not need them. */
 void members_switch_off(struct change *ch);
 void members_steal(struct change *ch, struct sim_client *c);
 void members_aim(struct change *ch);	/* called once the epoch's end is known */

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Clusters with weights or the crash model. The quorum arithmetic is independent of the core's. */
+/*
+ * Clusters with weights or the crash model. The quorum arithmetic here does not use the core's, so
+ * that it can check it.
+ */
 #include <stdio.h>
 #include "checker.h"
 
@@ -59,7 +62,7 @@ void mode_weigh(struct pbft_config *cfg, struct prng *r)
 	} while (alone);
 }
 
-/* In the crash model replicas die for good, as silent Byzantine replicas do in other runs. */
+/* In half of the crash-model runs, let replicas of a total weight up to f die for good. */
 static void plan_crashes(struct sim_plan *p, struct prng *r)
 {
 	p->byz = 0;

@@ -7,7 +7,7 @@
 
 /* ---- auth.c: the model of MACs ---------------------------------------- */
 
-/* Never NULL; the length is the capacity. */
+/* Allocate a buffer of @len bytes. Abort if there is no memory. */
 struct pbft_buf *sim_buf(u32 len);
 /* Return a copy with the authentication for @to that the message type requires. */
 struct pbft_buf *auth_seal(struct sim *sim, const void *msg, u32 from, u32 to);
@@ -31,11 +31,11 @@ struct sim_net {
 	u64 sent, delivered, lost;
 };
 
-/* Takes the reference. */
+/* Send @buf over the simulated network. This consumes the caller's reference to @buf. */
 void net_send(struct sim *sim, u32 from, u32 to, struct pbft_buf *buf);
 bool net_pass(struct sim *sim, u32 from, u32 to, u32 len, u64 *delay);
 void net_heal(struct sim *sim);
-/* Remove the packets of @from from the archive, so that they are not replayed. */
+/* Remove the packets of @from from net.archive, so that the network cannot replay them. */
 void net_forget(struct sim *sim, u32 from);
 void net_free(struct sim *sim);
 u32 net_index(u32 end);

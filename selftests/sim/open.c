@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbft-sim-open: the clusters and faults of pbft-sim, with open clients. The rules are those of
- * userspace/lib/open, with smaller limits. Correct clients act as the relays: a GET identifies a
- * relay's operation. The service is a counter, and each operation returns its count.
+ * pbft-sim-open: the clusters and faults of pbft-sim, with open (unregistered) clients. The rules
+ * are those of userspace/lib/open, with smaller limits. The simulator's correct clients play the
+ * voters' relays, which have open requests ordered: a GET carries the index of a relayed request.
+ * The service is a counter, and each operation returns its count.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,35 +12,40 @@
 
 #define KEPT		32
 #define OPEN_CLIENTS	3
-#define OPS		256	/* those from OPS_CHAOS on run after the faults end */
-#define OPS_CHAOS	(OPS - 2 * OPEN_CLIENTS)	/* which can happen twice */
-#define FORGERY		OPS	/* an operation without a valid signature */
+#define OPS		256	/* most operations of open clients in one run */
+/* The rest are kept for the phases without faults. */
+#define OPS_CHAOS	(OPS - 2 * OPEN_CLIENTS)
+#define FORGERY		OPS	/* number of an operation that has no valid signature */
 #define QUEUE		16
-#define RELAYED		U64_MAX	/* second argument of the GET */
+#define RELAYED		U64_MAX	/* in argument b, marks a GET that carries a relayed request */
 #define LEN		(PBFT_OPEN_HEAD + sizeof(u32))
 
 static const struct pbft_open_rule rule = {
 	.kept = KEPT, .load = 8, .least = 2, .step = 300 * MS, .round = SEC,
 };
 
-/* Immutable once created, so that snapshots of a daemon's state can share it. */
+/*
+ * The replicated state for open clients. Each execution makes a new copy and none is modified
+ * later, so that snapshots of a daemon's state can share it.
+ */
 struct ledger {
 	struct pbft_open_table table;
 	struct pbft_open_relay_quotas relay_quotas;
 	struct pbft_digest ids[KEPT];
 	u16 results[KEPT], count;
-	u16 result_of[OPS];	/* this and the next are only for the checks */
+	u16 result_of[OPS];	/* @result_of and @tally serve only the invariant checks */
 	struct tally {
 		bool bounded;
 		u32 epoch;
-		u64 willing;		/* voters that have voted for the next refill */
-		u8 places[PBFT_N_MAX];	/* slots that each relay has used since the last refill */
+		/* Voters that have voted for the next refill of the relay quotas. */
+		u64 willing;
+		u8 places[PBFT_N_MAX];	/* requests of each relay since the last refill */
 	} tally;
 	u64 time, made_at;
 	struct ledger *older;
 };
 
-/* An operation of a relay. It is valid only in its epoch. */
+/* An operation that voter @voter's relay has submitted. It is valid only in @epoch. */
 struct relayed {
 	u32 epoch, voter, len;
 	u8 bytes[LEN];
@@ -123,7 +129,7 @@ static struct pbft_open_relay_quotas relay_quotas_of(const struct sim *sim, cons
 	return a;
 }
 
-/* Return false if the relay's queue is full. */
+/* Queue @op for ordering in the name of @voter's relay. Return: false if the queue is full. */
 static bool relay(const struct sim *sim, u32 voter, const void *op, u32 len)
 {
 	struct relayed *m;
@@ -171,7 +177,11 @@ static u16 serve(struct sim *sim, struct ledger *l, const struct pbft_open_reque
 	return l->count;
 }
 
-/* Check the relay quotas. @refills is the number of refills before @m. */
+/*
+ * Check invariant 29 after executing @m: no relay exceeds its quota of requests, and the quotas are
+ * refilled exactly when enough voters have voted for it. @refills is the number of refills before
+ * @m.
+ */
 static void check_relay_quotas(struct sim *sim, struct ledger *l, const struct relayed *m, u64 refills, bool placed)
 {
 	const struct pbft_open_refill_vote due = pbft_open_refill_vote(refills);
@@ -238,7 +248,7 @@ static void execute(struct sim *sim, struct kv_state *s, const struct kv_op *op)
 		       sim_hash64(&l->relay_quotas, sizeof(l->relay_quotas));
 }
 
-/* ---- frontends ------------------------------------------------------------------------- */
+/* ---- frontends: the part of a daemon that answers open clients ---- */
 
 static const struct kv_state *final_state(const struct sim_node *node)
 {
@@ -250,7 +260,10 @@ static u64 time_of(const struct sim *sim, const struct ledger *l)
 	return l->time + sim->now - l->made_at;
 }
 
-/* A restart must not move a replica's READs to an earlier state: see check_told(). */
+/*
+ * Check that a frontend answers only from a state within the journal's durable window, so that no
+ * READ after a restart sees an earlier state. check_told() does the same for replies.
+ */
 static void check_frontend(struct sim_node *node)
 {
 	const struct checker_node *gn = &node->sim->checker->nodes[node->id];
@@ -314,8 +327,9 @@ static bool runs(const struct sim_node *node)
 }
 
 /*
- * A correct relay's refill vote. It also sees tentative batches. Until the faults end, its time
- * budget is sometimes exhausted.
+ * Let a correct voter vote for a refill of the relay quotas when one is due, judging by a state
+ * that includes tentative batches. Until the faults end, it sometimes abstains, as a daemon does
+ * that has used up its time budget for open clients.
  */
 static void refill_vote(struct sim_node *node)
 {
@@ -370,7 +384,10 @@ static void accept_value(struct open_client *s)
 		pbft_open_solve(&s->request, &s->id, &s->challenge, 1024);
 }
 
-/* The later open clients are slow, and lose most of their queries. */
+/*
+ * Take one step of an open client. During the faults, clients with a higher index lose more of
+ * their queries, which makes them slow.
+ */
 static void act(struct open_client *s, struct sim *sim)
 {
 	const bool chaos = sim->phase == SIM_CHAOS;
@@ -394,7 +411,7 @@ static void act(struct open_client *s, struct sim *sim)
 	accept_value(s);
 }
 
-/* Usually pick a Byzantine relay, if there is one. It ignores its quota. */
+/* Pick the voter whose relay sends an attack, regardless of its quota: usually a Byzantine one. */
 static u32 attacker(const struct sim *sim)
 {
 	u32 voter = prng_below(&run.rng, sim->id.n);
@@ -450,7 +467,10 @@ static void attack(struct sim *sim)
 	relay(sim, attacker(sim), &r, LEN);
 }
 
-/* Heartbeats follow a tentative batch, so nothing else is needed to make it final. */
+/*
+ * Step the relays, the attacker and the open clients. Return: true when all open clients are done.
+ * No extra operations are needed to finalize a tentative batch, because heartbeats do that.
+ */
 static bool tick(struct sim *first)
 {
 	struct sim *sim = first->clients[0].sim;
@@ -487,7 +507,7 @@ static void check_beliefs(struct sim *sim)
 	}
 }
 
-/* Return true for a violation; with --too-many only for one of invariant 28. */
+/* Run one seed. Return: true for a violation; with --too-many only for one of invariant 28. */
 static bool run_seed(u64 seed, bool tracing)
 {
 	static const struct sim_rider rider = { speak, execute, tick };

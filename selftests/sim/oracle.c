@@ -7,7 +7,7 @@
 #include "members.h"
 
 struct said {			/* a parsed VIEW-CHANGE */
-	u64 who, h;		/* who is the bit of its origin */
+	u64 who, h;		/* @who is the sender's bit in a replica mask */
 	u32 cs, ps, qs, losts;
 	const struct pbft_vc_c *c;
 	const struct pbft_vc_pq *p, *q;
@@ -49,7 +49,9 @@ static s64 claims_q(const struct said *s, u64 n, const struct pbft_digest *d)
 	return view;
 }
 
-/* Second highest view among the digests at @n; @top: the highest. */
+/*
+ * Return the second highest view among the Q entries for @n, and in *@top the highest; -1 if none.
+ */
 static s64 claims_alt(const struct said *s, u64 n, s64 *top)
 {
 	s64 first = -1, second = -1, v;
@@ -70,7 +72,7 @@ static s64 claims_alt(const struct said *s, u64 n, s64 *top)
 	return second;
 }
 
-/* Latest view in which votes at @n may be lost, or -1. */
+/* Return the latest view in which the sender says that it may have lost votes at @n, or -1. */
 static s64 claims_lost(const struct said *s, u64 n)
 {
 	s64 view = -1;
@@ -82,7 +84,7 @@ static s64 claims_lost(const struct said *s, u64 n)
 	return view;
 }
 
-/* This VIEW-CHANGE claims that nothing committed at @n below the returned view. */
+/* Return the view below which, according to this VIEW-CHANGE, nothing has committed at @n. */
 static s64 claims_free(const struct said *s, u64 n)
 {
 	s64 top;
@@ -189,7 +191,10 @@ void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 		true_q(node, &s, pq);
 		true_votes(node, &s, pq);
 	}
-	/* At the start of an epoch, a new view can have no other base. */
+	/*
+	 * Until an epoch has a later stable checkpoint, C must contain the epoch's first one,
+	 * because a NEW-VIEW has no other checkpoint to start from.
+	 */
 	if (g->sim->began && s.h == g->sim->began->end && (!s.cs || le64_to_cpu(s.c[0].seq) != s.h))
 		sim_violation(g->sim, "14 C: VIEW-CHANGE of replica %u does not name the beginning of its epoch",
 			      node->id);
@@ -207,7 +212,7 @@ void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 	}
 }
 
-/* ---- does the NEW-VIEW follow? ------------------------------------------------ */
+/* ---- does a NEW-VIEW follow from its VIEW-CHANGEs? ---- */
 
 struct opinion {
 	struct sim *sim;
@@ -272,7 +277,7 @@ static bool may_be_null(const struct opinion *o, u64 n)
 	s64 u = -1;
 	u32 i, j;
 
-	/* u: the highest view that f + 1 members' alt reach */
+	/* u: the highest view below which f + 1 VIEW-CHANGEs say that nothing committed at @n. */
 	for (i = 0; i < o->count; i++) {
 		s64 a = claims_free(&o->s[i], n);
 
@@ -343,7 +348,10 @@ static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct 
 	return true;
 }
 
-/* Invariant 11: whatever may have committed earlier is in the new view, or below its base. */
+/*
+ * Check invariant 11: each batch that may have committed in an earlier view is in the NEW-VIEW, or
+ * at or below the checkpoint @base from which that starts.
+ */
 static void keeps_committed(struct sim_node *node, u64 view, u64 base,
 			    const struct pbft_digest *x, u32 count)
 {

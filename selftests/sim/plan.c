@@ -140,7 +140,7 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 		p->tentative = prng_chance(&r, 700000) ? ~0ull : prng_u64(&r);
 	prng_seed(&r, seed, 14);
 	p->turns = p->byz;
-	if (p->turns)	/* long enough for at least one replica to turn */
+	if (p->turns)	/* leave time for the Byzantine role to move once */
 		p->chaos += prng_range(&r, 1, 3) * c->t_max;
 	prng_seed(&r, seed, 15);
 	c->early = p->journal && prng_chance(&r, 800000);
@@ -170,7 +170,7 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	feature_apply(p, opt);
 	if (p->slow_network)
 		p->delay_max = c->t_base / prng_range(&r, 2, 4);
-	/* A Byzantine replica can end a view whenever it is the proposer. */
+	/* Views never stabilize if proposers rotate and one is Byzantine, so do not wait for it. */
 	if (c->turn && p->byz)
 		p->rest = false;
 	if (opt->short_run || c->n > 13) {
@@ -178,7 +178,7 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 		p->chaos /= 3;
 	}
 	mode_plan(p, seed, opt);
-	/* Too many Byzantine replicas can end one view after another. */
+	/* With --too-many, give up early, because the Byzantine replicas can end every view. */
 	p->settle = opt->too_many ? c->t_max : 60 * c->t_max + 100 * c->t_base;
 	c->self = 0;
 	wrong = pbft_config_check(c);

@@ -11,10 +11,11 @@ enum sim_fault {
 	SIM_F_LOSSY, SIM_F_SLOW_LINK, SIM_F_LARGE_LOSS,
 	SIM_F_CRASH, SIM_F_WIPE, SIM_F_PAUSE, SIM_F_CLOCK,
 	SIM_F_DAEMON_DIES, SIM_F_DAEMON_SLOW, SIM_F_NOMEM, SIM_F_CLIENT_REBOOT,
-	SIM_F_DRAWN,		/* those above are periodic, those below event-timed */
+	/* Faults above occur at random times, SIM_F_AT_* at protocol events. */
+	SIM_F_DRAWN,
 	SIM_F_AT_PREPARED = SIM_F_DRAWN, SIM_F_AT_COMMITTED, SIM_F_AT_STABLE,
 	SIM_F_AT_NEW_VIEW,
-	/* Periodic faults of replicas with journals. */
+	/* Faults at random times that need replicas with journals. */
 	SIM_F_BLACKOUT, SIM_F_ROT, SIM_F_OLD_IMAGE,
 	SIM_F_MAX
 };
@@ -26,26 +27,26 @@ enum sim_fault {
 typedef unsigned __int128 feature_set;
 
 struct sim_options {		/* from the command line */
-	u32 n;			/* 0: by seed */
-	u32 faults;		/* kinds allowed */
+	u32 n;			/* number of replicas; 0: the seed chooses */
+	u32 faults;		/* bit mask of the enum sim_fault kinds allowed */
 	bool byzantine;
 	bool byz_clients;
 	bool short_run;
 	bool crash_only, weights;
 	bool too_many;		/* more Byzantine replicas than the cluster tolerates */
-	bool twice;		/* see rerun_triggers() */
+	bool twice;		/* check that the core sets all triggers: see rerun_triggers() */
 	feature_set without;	/* features left out: feature.c */
 	u64 until;		/* ms after which the faults end; 0: by seed */
-	u32 ops, clients;	/* at most; 0: by seed */
+	u32 ops, clients;	/* upper limits; 0: the seed chooses */
 };
 
 struct sim_plan {
 	struct pbft_config cfg;
 	u64 byz;		/* replicas that are or lately were Byzantine; at most f */
-	bool turns;		/* that set changes over time */
-	u32 changes;		/* of members */
-	bool late;		/* one replica turns after all other faults */
-	u64 dead, dead_at;	/* replicas that are silent from that time on */
+	bool turns;		/* the set of Byzantine replicas changes over time: turn.c */
+	u32 changes;		/* number of membership changes */
+	bool late;		/* the membership change begins after all other phases */
+	u64 dead, dead_at;	/* replicas that die for good, and when */
 	u32 no_traits;		/* Byzantine traits that are disabled */
 	u32 clients, byz_clients;
 	u32 window;		/* operations a client keeps outstanding */
@@ -54,8 +55,8 @@ struct sim_plan {
 	u64 read_every;		/* ns between READs at most */
 	u64 tentative;		/* replicas whose daemons can undo a batch */
 	u32 logged_ppm;		/* operations that ask for LOGGED */
-	u32 result_ppm;		/* ... and for their result after that */
-	u32 full_ppm;		/* answers that report little or no free capacity */
+	u32 result_ppm;		/* of those, the ones that then fetch their result too */
+	u32 full_ppm;		/* batches after which a daemon reports little or no free space */
 	u64 old;		/* replicas that never send LOGGED, like an older release */
 	u64 caches;		/* replicas that have the module's read cache */
 	bool reads_first;	/* daemons answer READs before the batches that wait */
@@ -66,21 +67,26 @@ struct sim_plan {
 	u32 loss, dup, reorder, replay, corrupt, large_loss;	/* ppm */
 	u32 large;		/* bytes from which a message is large */
 	u64 app_delay;
-	u64 burst;		/* ns for which a burst holds requests back at most; 0: no bursts */
+	/*
+	 * Longest burst of packets, during which the core holds proposals back, in ns; 0: no
+	 * bursts.
+	 */
+	u64 burst;
 	u32 journal;		/* journal size of each replica; 0: no journals */
 	u64 sync_delay;		/* ns a sync takes at most */
 	u32 flush_cut_ppm;	/* ppm of flush steps at which the power fails */
 	bool compaction_cuts;	/* the power fails after any record of a compaction */
 	bool slow_network;	/* an operation takes about the base timeout, even without faults */
 	u32 durable_ppm;	/* ppm of executions after which the database is synced */
-	u32 faults;		/* kinds that occur */
+	u32 faults;		/* bit mask of the enum sim_fault kinds that occur */
 	u64 corrupt_every;	/* ns between corruptions of a daemon's state; 0: none */
 	u64 handover_every;	/* ns between planned hand-overs; 0: none */
-	u64 chaos, chaos_every;	/* ns */
+	u64 chaos, chaos_every;	/* end of the faults, and mean time between them, in ns */
 	u64 settle;		/* ns allowed for each phase after the faults end */
-	bool rest;		/* wait until the views are stable, then serve again */
+	bool rest;		/* at the end, wait for a stable view and run more operations */
 	bool twice;
-	bool scripted;		/* a scenario, whose deliveries may postpone a tick */
+	/* The run is a scenario file, in which packets are delivered by command. */
+	bool scripted;
 };
 
 void sim_plan(struct sim_plan *plan, u64 seed, const struct sim_options *opt);
@@ -88,7 +94,7 @@ void sim_plan(struct sim_plan *plan, u64 seed, const struct sim_options *opt);
 void sim_plan_parameters(struct sim_plan *plan, struct prng *r);
 void sim_plan_print(const struct sim_plan *plan, u64 seed);
 
-/* feature.c: what can be left out, by name */
+/* feature.c: the faults and behaviours that --without can disable by name */
 u32 feature_count(void);
 const char *feature_name(u32 i);
 const char *feature_parse(const char *list, feature_set *set);

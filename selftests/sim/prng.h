@@ -49,7 +49,7 @@ static inline u64 prng_u64(struct prng *r)
 	return out;
 }
 
-/* 0 .. n - 1; n > 0 */
+/* Return a number from 0 to @n - 1. @n must be positive. */
 static inline u64 prng_below(struct prng *r, u64 n)
 {
 	return (u64)(((__uint128_t)prng_u64(r) * n) >> 64);
@@ -60,7 +60,7 @@ static inline u64 prng_range(struct prng *r, u64 lo, u64 hi)
 	return lo + prng_below(r, hi - lo + 1);
 }
 
-/* @ppm parts per million */
+/* Return true with a probability of @ppm parts per million. */
 static inline bool prng_chance(struct prng *r, u32 ppm)
 {
 	return ppm && prng_below(r, 1000000) < ppm;

@@ -3,15 +3,15 @@
  * Clients of the read-only path (protocol.rst, "Reads"), and the check that their results are
  * consistent with the order of all writes.
  *
- * Half of the reads return only a register's lowest bit, because its values recur, whereas those
- * of whole registers never do here.
+ * Half of the reads return only a register's lowest bit. That tests results that change and later
+ * change back, which whole registers never do, because no value is written twice.
  */
 #include <stdlib.h>
 #include "checker.h"
 
 #define GIVE_UP (500 * MS)
 
-/* ---- asking ------------------------------------------------------------------- */
+/* ---- sending READs ---- */
 
 static void transmit(struct sim_client *c, const struct sim_read *read, u64 number)
 {
@@ -91,9 +91,9 @@ u64 client_read_timer(struct sim_client *c)
 	return next;
 }
 
-/* ---- believing ---------------------------------------------------------------------- */
+/* ---- accepting replies ---- */
 
-/* Accept q equal results whose validity intervals share a state. */
+/* Has a quorum returned @v's value, with ranges of batches that have one batch in common? */
 static bool agreed(const struct sim *sim, const struct client_read *r,
 		   const struct read_vote *v)
 {
@@ -149,7 +149,7 @@ void client_read_reply(struct sim_client *c, const struct pbft_head *head,
 	trace(sim, "%s has read key %u: %llx", trace_end(c->id), read->key, llu(v->value));
 }
 
-/* ---- judging -------------------------------------------------------------------------- */
+/* ---- checking the READs against the writes ---- */
 
 static bool writes(const struct sim_op *op)
 {
@@ -212,7 +212,7 @@ static void place(struct sim *sim, struct sim_read *read, u64 least)
 	read->at = least;
 }
 
-/* The reads are sorted by their invocation time. */
+/* Check all answered READs. The history holds them in the order of their invocation. */
 void reads_check(struct sim *sim)
 {
 	u32 i, j;

@@ -36,7 +36,10 @@ static void set_timer(struct sim_node *node)
 	sim_event_add(sim, at, SIM_EV_TIMER, node->id)->gen = node->life;
 }
 
-/* As in the module, the end of a burst is scheduled only if it has held something back. */
+/*
+ * As in the module, schedule the end of a burst of packets only if the core has deferred work until
+ * then.
+ */
 static void set_burst_end(struct sim_node *node)
 {
 	struct sim *sim = node->sim;
@@ -49,7 +52,7 @@ static void set_burst_end(struct sim_node *node)
 	sim_event_add(sim, at, SIM_EV_BURST, node->id)->gen = node->life;
 }
 
-/* No input enters the core while too much output waits for the journal. */
+/* Is the queue of outputs that wait for the journal full? Then no input may enter the core. */
 static bool journal_behind(struct sim_node *node)
 {
 	return node->disk.on && !pbft_output_queue_open(&node->disk.durable.outq);
@@ -71,7 +74,7 @@ static void send_fragments(struct sim_node *node, u32 to, const struct pbft_buf 
 	}
 }
 
-/* Takes the reference. */
+/* Send an authenticated message, in fragments if needed. This consumes the reference to @sealed. */
 void replica_send(struct sim_node *node, u32 to, struct pbft_buf *sealed)
 {
 	struct sim *sim = node->sim;
@@ -172,7 +175,7 @@ void replica_pass(struct sim_node *node)
 
 	while (pbft_durable_next(&node->disk.durable, &out))
 		do_out(node, &out);
-	/* An answer from the cache has left its reply in the outbox. */
+	/* A cache hit has put a reply into the core's outbox, so execute the outputs again. */
 	if (node->sim->stats->reads_cached != cached) {
 		replica_enter(node);
 		replica_leave(node);
@@ -213,7 +216,7 @@ void replica_leave(struct sim_node *node)
 		checker_check(node);
 }
 
-/* Which of the requests inside are authentic for us? */
+/* Verify this replica's MAC in each message nested in @buf, and record the results in @verdict. */
 static void check_inner(struct sim_node *node, const struct pbft_buf *buf,
 			struct pbft_verdict *verdict)
 {
@@ -276,7 +279,7 @@ static void step(struct sim_node *node, const struct pbft_head *head, struct pbf
 	replica_leave(node);
 }
 
-/* Takes the reference. */
+/* Verify a packet and pass it to the core. This consumes the caller's reference to @buf. */
 void replica_receive(struct sim_node *node, u32 from, struct pbft_buf *buf)
 {
 	struct sim *sim = node->sim;

@@ -16,14 +16,14 @@ struct sim_node {
 	struct pbft_core *core;
 	u64 mono;		/* local clock minus virtual time */
 	s64 wall_skew;
-	s64 most_ahead;		/* the largest wall_skew that a core of it has seen */
+	s64 most_ahead;		/* the largest wall_skew that its core was ever given */
 	u64 paused_until;
 	u64 nomem_until;
 	u64 timer_at;
 	bool burst_due;		/* the end of its burst is scheduled */
 	u64 storm_at;
-	u32 storm;		/* timer ticks at the current instant */
-	struct pbft_reasm *reasm;	/* by sender */
+	u32 storm;		/* timer ticks within one millisecond of storm_at */
+	struct pbft_reasm *reasm;	/* reassembly of fragments, one for each sender */
 	struct sim_app app;
 	struct sim_disk disk;
 	u32 memory;		/* number of starts without its state */
@@ -33,7 +33,7 @@ struct sim_node {
 
 void replica_start(struct sim_node *node, bool genesis);
 void replica_stop(struct sim_node *node);
-/* Both take the reference. */
+/* Both functions consume the caller's reference to the buffer. */
 void replica_receive(struct sim_node *node, u32 from, struct pbft_buf *buf);
 void replica_send(struct sim_node *node, u32 to, struct pbft_buf *sealed);
 void replica_timer(struct sim_node *node);

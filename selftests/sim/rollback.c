@@ -9,7 +9,7 @@
 #include "checker.h"
 #include "internal.h"
 
-/* Save an image occasionally. One that is already out of date is kept until it is used. */
+/* Save an image of the disk. An existing one is kept until a rollback has used it. */
 void rollback_copy(struct sim_node *node)
 {
 	struct sim_disk *d = &node->disk;
@@ -67,7 +67,7 @@ void rollback_put_back(struct sim_node *node)
 	disk_wipe(node);
 	memcpy(d->bytes, d->image, d->image_size);
 	d->top = d->image_size;
-	/* the checker already knows all records on it */
+	/* The checker has seen all records of the image, so the replay must not report them. */
 	d->synced = U64_MAX;
 	free(d->image);
 	d->image = NULL;

@@ -296,9 +296,9 @@ static bool must_work(const struct sim *sim, u32 id)
 }
 
 /*
- * Check that enough correct replicas are active in one view, and that all have executed what was
- * committed a while ago. A replica that left a view alone may stay pending as long as it keeps
- * up.
+ * Return why the cluster has not converged, or NULL. A quorum must be active in one view, and all
+ * correct replicas must have executed up to sim->quiet_view. A replica that alone has left the view
+ * may stay in its view change, as long as it keeps up.
  */
 static const char *not_converged(struct sim *sim, u64 *who)
 {
@@ -327,7 +327,7 @@ static const char *not_converged(struct sim *sim, u64 *who)
 	*who = view;
 	if (!mode_quorum(&sim->plan.cfg, active))
 		return "misses a quorum in its view";
-	/* The last replies may have been tentative. */
+	/* Wait for operations that were answered tentatively and have not been executed finally. */
 	for (*who = 0; *who < sim->history->op_count; ++*who)
 		if (sim->history->ops[*who].done && !sim->history->ops[*who].exec_seq)
 			return "has not executed what a client has an answer to";
@@ -392,7 +392,7 @@ static void stuck(struct sim *sim, const char *what, u64 who)
 	struct sim *each;
 
 	if (sim->plan.twice) {
-		/* this mode sends more than a real replica would */
+		/* Report no liveness violation: --twice makes replicas send more than real ones. */
 		enter(sim, SIM_DONE, 0);
 		return;
 	}
@@ -401,7 +401,7 @@ static void stuck(struct sim *sim, const char *what, u64 who)
 	sim_violation(sim, "20 liveness: %s (%llu)", what, llu(who));
 }
 
-/* From now on each operation must complete. */
+/* Give each client @ops more operations, and enter the phase in which all must complete. */
 static void demand(struct sim *sim, u32 ops)
 {
 	u32 i;
@@ -499,7 +499,7 @@ static void converge(struct sim *sim)
 	}
 }
 
-/* The longest time for which a replica's timer can run. */
+/* Has the highest view stayed the same for longer than any view-change timer can run? */
 static bool rests(const struct sim *sim)
 {
 	const struct pbft_config *c = &sim->plan.cfg;

@@ -22,7 +22,7 @@
 struct byz_variant {		/* an equivocating PRE-PREPARE, known to all Byzantine replicas */
 	u64 view, seq;
 	struct pbft_digest d, d2;
-	u64 group;		/* who is shown d2 */
+	u64 group;		/* replicas that get the PRE-PREPARE with d2 */
 };
 
 #define BYZ_VARIANTS	64
@@ -41,8 +41,9 @@ struct sim_byz {
 	u32 traits;
 	u32 rate;		/* ppm of messages that are altered at random */
 	struct byz_variant variants[BYZ_VARIANTS];
-	struct pbft_digest digests[BYZ_DIGESTS];	/* seen in this run ... */
-	u64 digest_seqs[BYZ_DIGESTS];			/* ... at these numbers */
+	/* Digests seen in this run, for reuse in lies. */
+	struct pbft_digest digests[BYZ_DIGESTS];
+	u64 digest_seqs[BYZ_DIGESTS];			/* the sequence number of each */
 	u32 digest_count;
 	struct byz_told told[BYZ_TOLD];
 	u32 told_count;
@@ -63,26 +64,26 @@ struct checker_view;
 
 struct checker *checker_new(struct sim *sim);
 void checker_free(struct checker *g);
-/* A correct replica's outbox entry, in order, before it is acted on. */
+/* Check an output of a correct replica's core. Call this in order, before executing it. */
 void checker_out(struct sim_node *node, const struct pbft_out *out);
-/* A message as it really leaves any replica, Byzantine ones included. */
+/* Record a message as it leaves a replica, after any Byzantine falsification. */
 void checker_sent(struct sim *sim, u32 from, u32 to, const void *msg, u32 len);
-/* A different replica has become Byzantine. */
+/* Tell the checker that another replica has turned Byzantine. */
 void checker_turned(struct sim *sim);
-/* A message goes into a correct replica's core. */
+/* Tell the checker that a correct replica's core is about to receive this message. */
 void checker_receives(struct sim_node *node, const struct pbft_head *head);
-/* After every event on a correct replica. */
+/* Check a correct replica's state. Call this after every call into its core. */
 void checker_check(struct sim_node *node);
 void rerun_triggers(struct sim_node *node);
 void checker_born(struct sim_node *node, bool remembers);
-/* A record survived a crash although its sync had not completed. */
+/* Tell the checker of a journal record that survived a crash although its sync had not ended. */
 void checker_survived(struct sim_node *node, const struct pbft_record *rec);
 void checker_bound(struct sim_node *node, const struct pbft_log_head *head);
 void checker_executed(struct sim_node *node, const struct pbft_log_head *head,
 		      u32 count, const struct kv_answer *answers);
-/* The daemon's state at @seq and before is corrupt. */
+/* Tell the checker that the daemon's results and digests up to @seq may be wrong. */
 void checker_corrupted(struct sim_node *node, u64 seq);
-/* Does this match the state of correct replicas, as far as that is known? */
+/* Is @app the state digest that correct replicas checkpointed at @head? False if none has yet. */
 bool checker_same_state(struct sim *sim, const struct pbft_log_head *head,
 			const struct pbft_digest *app);
 void checker_request(struct sim_node *node, u64 seq, u32 index,
@@ -117,20 +118,26 @@ struct sim_history {
 	u32 read_count, read_cap;
 };
 
-/* Another service, whose operations travel in those of correct clients: open.c. */
+/*
+ * Hooks for a second service, whose operations are embedded in those of correct clients (open.c).
+ */
 struct sim_rider {
 	void (*speak)(struct sim_op *op);
 	void (*execute)(struct sim *sim, struct kv_state *s, const struct kv_op *op);
 	bool (*tick)(struct sim *first);	/* returns true once its clients are served */
 };
 
-/* One epoch: see members.h. The first epoch holds the events, transcript and result of all. */
+/*
+ * The simulated cluster of one epoch (see members.h). The first epoch also holds the event queue,
+ * the transcript and the result of the whole run.
+ */
 struct sim {
 	struct sim *first, *next;
-	struct change *began, *ends;	/* NULL in the first and the last epoch, respectively */
+	/* The membership changes that began and will end this epoch, or NULL. */
+	struct change *began, *ends;
 	const struct sim_rider *rider;	/* only in the first epoch; may be NULL */
 	bool rider_waits;
-	u64 sturdy;		/* replicas that lose neither memory nor state */
+	u64 sturdy;		/* replicas that no fault may wipe or corrupt */
 	u64 seed;
 	struct sim_plan plan;
 	struct pbft_wire_id id;
@@ -147,7 +154,11 @@ struct sim {
 	struct sim_history *history, first_history;
 	enum sim_phase phase;
 	u64 phase_end;
-	u64 quiet_view, quiet_since;	/* CONVERGE: the number all must reach */
+	/*
+	 * In SIM_CONVERGE, the batch that all must execute; in SIM_QUIET, the highest view and when
+	 * it was reached.
+	 */
+	u64 quiet_view, quiet_since;
 	u64 forgetful;		/* replicas down, or up and not safe to vote yet */
 	u64 rolled_back;	/* replicas with a rollback that is not detected yet */
 	u64 corrupt;		/* replicas whose daemon's state is corrupt */
@@ -156,14 +167,14 @@ struct sim {
 	u32 turn_from;		/* id + 1 of a repaired replica whose votes may still count */
 	u64 turn_at;		/* time of that repair */
 	bool turn_wanted;	/* another replica is due to turn Byzantine */
-	/* newest key generation seen from each sender */
+	/* For each receiver, the newest key generation that it has seen from each replica. */
 	u8 heard_keys[SIM_ENDS_MAX][PBFT_N_MAX];
 	bool healed;
 	bool rested;		/* the views are stable, and clients run once more */
 	u64 hash;		/* hash of all events */
 	struct sim_stats *stats, first_stats;
 	bool tracing;
-	bool trace_now;		/* print as it goes */
+	bool trace_now;		/* print the transcript live, not just its tail */
 	char (*ring)[256];
 	u32 ring_pos;
 	char violation[512];
@@ -199,11 +210,11 @@ void chaos_heal(struct sim *sim);
 void turn_begin(struct sim *sim);
 void turn_act(struct sim *sim);
 
-/* aim.c: in the order of SIM_F_AT_* */
+/* aim.c: protocol events at which a fault may strike, in the order of SIM_F_AT_* */
 enum sim_moment { SIM_AT_PREPARED, SIM_AT_COMMITTED, SIM_AT_STABLE, SIM_AT_NEW_VIEW };
 
 void aim_at(struct sim_node *node, enum sim_moment what);
-/* Return: the power of @node has failed. */
+/* At random, cut @node's power at this step of a journal flush. Return: true if it was cut. */
 bool aim_flush(struct sim_node *node, const char *when);
 
 static inline struct sim_node *sim_correct(struct sim *sim, u32 i)

@@ -16,7 +16,7 @@ struct sim_full {
 };
 
 const char *table_name(enum sim_table t);
-/* Sample the tables before a correct replica's outbox is emptied. */
+/* Record how full a correct replica's tables are. Call this before its outbox is emptied. */
 void tables_look(struct sim_node *node);
 void tables_audit(struct sim_node *node);
 

@@ -94,7 +94,7 @@ static void look_at_clients(struct sim_node *node)
 			      node->id, pending, c->pending_total);
 }
 
-/* Check the tables that are slow to measure. This is called only occasionally. */
+/* Check the tables that are slow to measure. The checker calls this only every 1024 events. */
 void tables_audit(struct sim_node *node)
 {
 	const struct pbft_core *c = node->core;

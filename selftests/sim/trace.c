@@ -43,7 +43,10 @@ void trace_ring_each(struct sim *sim, u32 lines, void (*fn)(const char *line))
 		fn(sim->ring[i % RING]);
 }
 
-/* Rotates through a few buffers, so that one line can use several results. */
+/*
+ * Return an endpoint's name, such as "r0" or "c1". Four buffers are used in turn, so that one line
+ * can hold several names.
+ */
 const char *trace_end(u32 end)
 {
 	static char names[4][16];

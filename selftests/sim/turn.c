@@ -48,12 +48,15 @@ static void repair(struct sim *sim, struct sim_node *node)
 	else
 		net_forget(sim, node->id);
 	replica_start(node, false);
-	/* it still counts as one of the f, see turn_act() */
+	/* The replica stays in plan.byz, and so counts against f, until turn_act() removes it. */
 	sim->turn_from = node->id + 1;
 	sim->turn_at = sim->now;
 }
 
-/* A paused machine receives the old votes only when it resumes. */
+/*
+ * May the repaired replica's old votes still count? They expire later on a paused machine, which
+ * receives them only when it resumes.
+ */
 static bool votes_count(const struct sim *sim)
 {
 	u64 last = sim->turn_at;
@@ -64,7 +67,10 @@ static bool votes_count(const struct sim *sim)
 	return sim->now < last + grace(sim);
 }
 
-/* Candidates have their journal and a correct state, so that no other replica is missing. */
+/*
+ * Return the replicas that may turn Byzantine: they are up and have an intact journal and state,
+ * and the faulty replicas would still be at most f.
+ */
 static u64 candidates(const struct sim *sim)
 {
 	u64 bad = sim->plan.byz | sim->forgetful | sim->corrupt | sim->rolled_back, set = 0;
