@@ -41,7 +41,7 @@ bool arg_flag(char **args, u32 count, const char *name)
 	return false;
 }
 
-/* "r0,r2", "*" */
+/* Parse a list such as "r0,r2" (for @letter 'r'), or "*" for all @n, into a bit mask. */
 bool parse_set(const char *s, char letter, u32 n, u64 *set)
 {
 	*set = 0;
@@ -80,7 +80,7 @@ bool parse_client(const char *s, u32 *index)
 	return !*end && *index < scene.sim->client_count;
 }
 
-/* "200ms", "3s" */
+/* Parse a duration such as "200ms" or "3s" into nanoseconds. */
 bool parse_time(const char *s, u64 *ns)
 {
 	char *end;
@@ -90,8 +90,8 @@ bool parse_time(const char *s, u64 *ns)
 }
 
 /*
- * Parse a name from the transcript, "null", "forged" (scene.forged), or "x.WORD" for an unknown
- * digest.
+ * Parse a digest: its letter in the transcript, "null" for the null batch, "forged" for the last
+ * forged VIEW-CHANGE, or "x.WORD" for a digest that matches nothing.
  */
 bool parse_digest(const char *s, struct pbft_digest *d)
 {
@@ -180,7 +180,9 @@ static const char *cmd_cluster(char **args, u32 count)
 	plan.sync_delay = 50000;
 	scene_start(&plan);
 	scene.show_status = arg_flag(args, count, "show-status");
-	/* Their cores stay correct. False messages come only from the command send. */
+	/*
+	 * Replicas named in byz= still run a correct core. They lie only through the command send.
+	 */
 	if (byz && !parse_replicas(byz, &scene.sim->plan.byz))
 		return "byz= must name replicas, as in r0,r3";
 	return NULL;
@@ -214,7 +216,7 @@ static const char *cmd_status(char **args, u32 count)
 	return NULL;
 }
 
-/* What each replica holds as committed, in its window. */
+/* log: print the batches that each replica holds as committed. */
 static const char *cmd_log(char **args, u32 count)
 {
 	struct sim *sim = scene.sim;
@@ -234,7 +236,7 @@ static const char *cmd_log(char **args, u32 count)
 	return NULL;
 }
 
-/* What the daemons' registers hold: equal letters are equal values. */
+/* states: print each daemon's last batch, and a letter for the hash of its registers. */
 static const char *cmd_states(char **args, u32 count)
 {
 	struct sim *sim = scene.sim;
@@ -252,7 +254,7 @@ static const char *cmd_states(char **args, u32 count)
 	return NULL;
 }
 
-/* Print each replica's current view timeout, as a multiple of timeout=. */
+/* patience [rN,rM]: print each replica's view timeout, as a multiple of the base timeout. */
 static const char *cmd_patience(char **args, u32 count)
 {
 	u64 set = 0;
@@ -270,7 +272,7 @@ static const char *cmd_patience(char **args, u32 count)
 	return NULL;
 }
 
-/* ---- clients, time ---------------------------------------------------------------- */
+/* ---- commands for clients, time and forged messages ---- */
 
 void scene_issue(struct sim_client *c, struct kv_op *told, u32 times)
 {
@@ -284,7 +286,7 @@ void scene_issue(struct sim_client *c, struct kv_op *told, u32 times)
 	c->told = NULL;
 }
 
-/* put=KEY:VALUE */
+/* Parse the KEY:VALUE of an argument put=. */
 static const char *parse_put(const char *s, struct kv_op *op)
 {
 	char *end;
@@ -299,7 +301,7 @@ static const char *parse_put(const char *s, struct kv_op *op)
 }
 
 /*
- * cN [times=] [put=] [logged]: issue the next operations, as many at once as the client may.
+ * op cN [times=] [put=] [logged]: issue the client's next operations, as many at once as it may.
  * With "unsent" they are only created, for a Byzantine PRE-PREPARE to refer to.
  */
 static const char *cmd_op(char **args, u32 count)
@@ -325,7 +327,7 @@ static const char *cmd_op(char **args, u32 count)
 	return NULL;
 }
 
-/* cN T: the result of an operation that is done. */
+/* result cN T: make the client request the result of its completed operation number T. */
 static const char *cmd_result(char **args, u32 count)
 {
 	u32 i;
@@ -336,7 +338,7 @@ static const char *cmd_result(char **args, u32 count)
 	return NULL;
 }
 
-/* cN KEY [bit]: a READ, of the whole register or its lowest bit. */
+/* read cN KEY [bit]: make the client send a READ for a whole register, or for its lowest bit. */
 static const char *cmd_read(char **args, u32 count)
 {
 	u32 i;
@@ -358,7 +360,7 @@ static const char *cmd_tick(char **args, u32 count)
 	return NULL;
 }
 
-/* rN->rM,rK TYPE FIELD=VALUE...: send an authenticated message from a Byzantine replica */
+/* send rN->rM,rK TYPE FIELD=VALUE...: send an authenticated message from a Byzantine replica. */
 static const char *cmd_send(char **args, u32 count)
 {
 	char *arrow = count > 1 ? strstr(args[0], "->") : NULL;
@@ -379,7 +381,6 @@ static const char *cmd_send(char **args, u32 count)
 	return wrong;
 }
 
-/* ---- the table ---------------------------------------------------------------------- */
 
 static const struct {
 	const char *name;

@@ -13,7 +13,10 @@ static void crash_client(struct sim_client *c)
 	c->byz = true;	/* from here on it counts as faulty */
 }
 
-/* First make all records durable, including the one that marks the shutdown as orderly. */
+/*
+ * Stop a replica in an orderly way: first make all its journal records durable, including the one
+ * that marks a clean shutdown.
+ */
 static void go_down(struct sim_node *node)
 {
 	struct sim_disk *d = &node->disk;
@@ -27,7 +30,7 @@ static void go_down(struct sim_node *node)
 	d->synced = synced;	/* the checker learns of these records at replay */
 }
 
-/* Write only the first @count queued records, because a frame may end after any of them. */
+/* Write only the first @count queued journal records, as if the power failed after them. */
 static void tear(struct sim_node *node, u32 count)
 {
 	struct pbft_durable *d = &node->disk.durable;
@@ -134,7 +137,9 @@ const char *cmd_reboot(char **args, u32 count)
 	return NULL;
 }
 
-/* daemons|disks [rN,rM]: stall these, and resume all others. */
+/*
+ * stand daemons|disks [rN,rM]: stall the daemons or disks of these replicas, and resume all others.
+ */
 const char *cmd_stand(char **args, u32 count)
 {
 	bool disks = count && !strcmp(args[0], "disks");
@@ -160,7 +165,7 @@ const char *cmd_stand(char **args, u32 count)
 	return NULL;
 }
 
-/* Pause the machine: it receives nothing, and its timers do not run. */
+/* pause rN,rM TIME: for that long, these machines receive nothing and run no timers. */
 const char *cmd_pause(char **args, u32 count)
 {
 	u64 set, ns;
@@ -174,7 +179,7 @@ const char *cmd_pause(char **args, u32 count)
 	return NULL;
 }
 
-/* rN,rM [TIME]: set their wall clocks ahead by TIME, or reset them if it is omitted. */
+/* clock rN,rM [TIME]: set their wall clocks ahead by TIME, or reset them if it is omitted. */
 const char *cmd_clock(char **args, u32 count)
 {
 	u64 set, ns = 0;
@@ -188,7 +193,7 @@ const char *cmd_clock(char **args, u32 count)
 	return NULL;
 }
 
-/* cN rM,rK: make the client's MACs invalid at these replicas, or valid again without a list. */
+/* spoil cN [rM,rK]: make the client's MACs invalid at these replicas, and valid at all others. */
 const char *cmd_spoil(char **args, u32 count)
 {
 	u64 set = 0;
@@ -218,7 +223,12 @@ static const struct kv_state *copy_of(u64 seq)
 	return NULL;
 }
 
-/* rN dies [at=SEQ|wiped]|forgets|binds|reads|slow TIME */
+/*
+ * daemon rN ACTION, where ACTION is one of these. "dies [at=SEQ|wiped]": the daemon exits, and its
+ * database may go back to a checkpoint or be erased. "forgets": it drops its snapshots. "binds": it
+ * attaches to its replica again. "reads": it answers queued READs before queued batches. "slow
+ * TIME": it works slowly for that long.
+ */
 const char *cmd_daemon(char **args, u32 count)
 {
 	u64 set, ns = 0, at = arg_number(args, count, "at", 0);
@@ -262,7 +272,7 @@ const char *cmd_daemon(char **args, u32 count)
 	return NULL;
 }
 
-/* [rN,rM]: these daemons report no free capacity, and all others do. */
+/* full [rN,rM]: these daemons report that their store is full, and all others that it is not. */
 const char *cmd_full(char **args, u32 count)
 {
 	u64 set = 0;
@@ -275,7 +285,7 @@ const char *cmd_full(char **args, u32 count)
 	return NULL;
 }
 
-/* FROM->TO: block state transfers on this path. Without arguments, unblock all. */
+/* stall [FROM->TO]: block state transfers on this path. Without arguments, unblock all. */
 const char *cmd_stall(char **args, u32 count)
 {
 	char *arrow = count ? strstr(args[0], "->") : NULL;
@@ -308,7 +318,7 @@ static void damage(struct kv_state *state)
 		state->values[i] ^= 1;
 }
 
-/* Corrupt the state, or with "snapshots" the snapshots that the replica serves. */
+/* corrupt rN [snapshots]: damage the daemon's state, or the snapshots that it serves to peers. */
 const char *cmd_corrupt(char **args, u32 count)
 {
 	u64 set;
@@ -322,7 +332,7 @@ const char *cmd_corrupt(char **args, u32 count)
 		if (!(set >> i & 1))
 			continue;
 		if (!arg_flag(args, count, "snapshots")) {
-			node->byz = true;	/* no invariant holds for it any more */
+			node->byz = true;	/* so that the checker ignores this replica */
 			damage(&node->app.state);
 			continue;
 		}

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Messages that no correct replica would send, field by field. */
+/* The command send: builds Byzantine messages from the fields that a scenario gives. */
 #include <stdio.h>
 #include <stdlib.h>
 #include "internal.h"
@@ -21,7 +21,7 @@ static void set_len(u32 len)
 
 /* ---- PRE-PREPARE: ops=c0.1,c1.1 [bare] [spoiled=r1] --------------------------- */
 
-/* The client's request as it would have been sent: its number in session 1. */
+/* Rebuild the client's REQUEST for @op, with invalid MACs for the replicas in @spoiled. */
 static struct pbft_buf *request(const struct sim_op *op, u64 spoiled)
 {
 	u8 bytes[PBFT_OP_MAX];
@@ -36,7 +36,10 @@ static struct pbft_buf *request(const struct sim_op *op, u64 spoiled)
 			      0, spoiled);
 }
 
-/* @bare: refer to the requests without including them. @spoiled: where their MACs are invalid. */
+/*
+ * Build a PRE-PREPARE for the operations in @ops. With @bare it refers to the requests without
+ * including them. Their MACs are invalid for the replicas in @spoiled.
+ */
 static const char *forge_pre_prepare(u32 from, u64 view, u64 seq, const char *ops, bool bare,
 				     u64 spoiled)
 {
@@ -168,8 +171,9 @@ static const struct checker_vc *vc_of(u32 origin, u64 view)
 }
 
 /*
- * Build V from "r1,r2:C,r3", in that order and with any repetitions. Each replica is listed with
- * the digest of its VIEW-CHANGE for this view, unless another is given.
+ * Build the NEW-VIEW's list V of VIEW-CHANGEs from "r1,r2:C,r3", in that order and with any
+ * repetitions. Each replica is listed with the digest of its VIEW-CHANGE for this view, unless
+ * another digest follows the colon.
  */
 static const char *put_v(u8 **p, const char *v, u64 view, __le32 *count)
 {
@@ -232,7 +236,7 @@ static const char *forge_new_view(u32 from, u64 view, char **args, u32 count)
 	return NULL;
 }
 
-/* ---- small ones -------------------------------------------------------------------------- */
+/* ---- other message types ---- */
 
 static const char *forge_vote(u32 from, u8 type, u64 view, u64 seq, const char *d)
 {

@@ -3,7 +3,10 @@
 #include "../sim/members.h"
 #include "scenario.h"
 
-/* Machines are named by their id in the old epoch. Joining machines get the next numbers. */
+/*
+ * Parse a list such as "m0,m4". Machines are named by their id in the old epoch, and joining
+ * machines get the next numbers. Return: the change under way, or NULL on an error.
+ */
 static struct change *parse_machines(char **args, u32 count, u64 *set)
 {
 	struct change *ch = scene.sim->first->ends;
@@ -11,7 +14,10 @@ static struct change *parse_machines(char **args, u32 count, u64 *set)
 	return ch && count && parse_set(args[0], 'm', ch->count, set) ? ch : NULL;
 }
 
-/* Joining machines take the free ids. Any remaining gaps are closed by renumbering. */
+/*
+ * Assign the next epoch's ids. Joining machines take those of leaving ones, and any remaining gaps
+ * are closed by renumbering.
+ */
 static void seat(struct members_draft *d, u32 n, u64 leave, u32 come)
 {
 	u32 i, place = 0, fresh = n;
@@ -25,7 +31,10 @@ static void seat(struct members_draft *d, u32 n, u64 leave, u32 come)
 	d->plan.cfg.n = place;
 }
 
-/* [leave=|dead=] [come=] [k=] */
+/*
+ * change [leave=MACHINES|dead=MACHINE] [come=COUNT] [k=]: set up a membership change, with k= as
+ * the next epoch's checkpoint interval.
+ */
 const char *cmd_change(char **args, u32 count)
 {
 	const char *dead = arg_value(args, count, "dead"), *who = dead ?: arg_value(args, count, "leave");
@@ -50,7 +59,7 @@ const char *cmd_change(char **args, u32 count)
 	return NULL;
 }
 
-/* MACHINES ready|missing|slander: in one operation of c0 */
+/* say MACHINES ready|missing|slander: submit these machines' vote, in one operation of c0. */
 const char *cmd_say(char **args, u32 count)
 {
 	const enum members_vote word = arg_flag(args, count, "ready") ? VOTE_READY :
@@ -75,7 +84,10 @@ static void print_party(const struct change *ch, const struct party *p)
 		    p->step == STEP_COLLECT && p->signature.head.seq ? ", has signed" : "");
 }
 
-/* MACHINES [before=STEP] [cut=SYNC]: they take all steps that they can */
+/*
+ * move MACHINES [before=STEP] [cut=SYNC]: let the machines take all steps towards the next epoch
+ * that they can, stopping before STEP. The power fails at sync number SYNC of the new journal.
+ */
 const char *cmd_move(char **args, u32 count)
 {
 	const char *before = arg_value(args, count, "before") ?: "done";
@@ -101,7 +113,7 @@ const char *cmd_move(char **args, u32 count)
 	return NULL;
 }
 
-/* MACHINES: their power fails, and is back within two timeouts */
+/* cut MACHINES: cut their power, and run for two base timeouts, by when they are back. */
 const char *cmd_cut(char **args, u32 count)
 {
 	struct change *ch;
@@ -122,7 +134,10 @@ const char *cmd_cut(char **args, u32 count)
 	return NULL;
 }
 
-/* cN: it goes to the next epoch. So do the commands that name replicas. */
+/*
+ * follow cN: move the client to the next epoch. From then on, replica names in commands refer to
+ * that epoch.
+ */
 const char *cmd_follow(char **args, u32 count)
 {
 	const struct change *ch = scene.sim->first->ends;
@@ -136,7 +151,7 @@ const char *cmd_follow(char **args, u32 count)
 	return NULL;
 }
 
-/* cN: an attacker answers the client with all old keys that still exist */
+/* steal cN: an attacker answers the client with all keys of the old epoch that still exist. */
 const char *cmd_steal(char **args, u32 count)
 {
 	struct change *ch = scene.sim->first->ends;

@@ -61,7 +61,7 @@ static const char *line_end(const char *s)
 	return e ? e + 1 : s + strlen(s);
 }
 
-static char fresh[1024 * 1024];	/* the file with the actual output */
+static char fresh[1024 * 1024];	/* what --rewrite would write */
 static size_t fresh_len;
 
 static void add(const char *s, size_t len)
@@ -88,7 +88,10 @@ static void report_error(const char *line, const char *want, const char *end)
 	}
 }
 
-/* Return: true if all output is as expected. The actual output goes to fresh. */
+/*
+ * Run the scenario @text, and build in fresh[] a copy of it that has the actual output. Return:
+ * true if all output is as expected.
+ */
 static bool play(const char *text, bool quiet)
 {
 	bool same = true;

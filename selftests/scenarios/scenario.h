@@ -18,12 +18,12 @@
 #define OLD_MAX		4000
 
 struct waiting {
-	struct sim *sim;	/* in which epoch */
+	struct sim *sim;	/* the epoch in which the packet was sent */
 	u32 from, to;
 	struct pbft_buf *buf;
 };
 
-/* Words of one line: [FROM->TO] [TYPE] [view=] [seq=] */
+/* A packet filter of the commands hold and lose: the words [FROM->TO] [TYPE] [view=] [seq=]. */
 struct rule {
 	char text[200];
 	char *args[8];
@@ -39,26 +39,30 @@ struct scenario {
 	struct sim *sim;	/* the epoch that commands are about */
 	struct waiting waiting[WAITING_MAX];
 	u32 count;
-	u64 isolated;		/* nothing to or from these replicas */
+	u64 isolated;		/* replicas whose packets are dropped, in both directions */
 	u64 silent;		/* replicas whose cores' messages are suppressed */
 	struct rules held;	/* these packets wait for an explicit deliver */
-	struct rules lost;	/* never arrives */
-	struct waiting old[OLD_MAX];	/* delivered before, for replay */
+	struct rules lost;	/* these packets are dropped */
+	struct waiting old[OLD_MAX];	/* delivered packets, kept for the command replay */
 	u32 old_count;
-	u64 stalled[PBFT_N_MAX];	/* daemons that get no state from this one */
-	u64 spoiled[SIM_CLIENTS_MAX];	/* replicas at which its MACs are invalid */
+	u64 stalled[PBFT_N_MAX];	/* for each daemon, the peers to which it sends no state */
+	/* For each client, the replicas at which its MACs are invalid. */
+	u64 spoiled[SIM_CLIENTS_MAX];
 	bool show_status;	/* STATUS messages in the transcript */
-	char shown[200];	/* lines with one of these words only; empty: all */
+	char shown[200];	/* show only transcript lines with one of these words; empty: all */
 	bool once;		/* show repeated lines of a command only once */
 	u64 lines[2000];	/* hashes of this command's lines */
 	u32 line_count;
-	char awaited[32];	/* awaited word; seen is set once a line has it */
+	char awaited[32];	/* words that "until line=" waits for; a match sets @seen */
 	bool seen;
-	struct pbft_digest forged;	/* of the last forged VIEW-CHANGE */
-	u32 forging;		/* replica whose forged message goes out, + 1 */
+	struct pbft_digest forged;	/* digest of the last forged VIEW-CHANGE */
+	u32 forging;		/* id + 1 of the replica that is sending a forged message, or 0 */
 	char *out;
 	size_t out_len;
-	/* one line held back, to be merged with the next */
+	/*
+	 * The last transcript line of a sent message, not printed yet, so that further receivers of
+	 * the same message can be added to it.
+	 */
 	char held_from[16], held_to[256], held_text[256];
 	struct {
 		char hex[9], name[16];
@@ -84,9 +88,9 @@ bool scene_wanted(const struct waiting *w, char **args, u32 count);
 bool scene_held(const struct waiting *w);
 void scene_cut_daemons(void);
 
-/* commands.c. Return: NULL, or what is wrong with the line. */
+/* commands.c: run one command. Return: NULL, or an error message. */
 const char *scene_command(char *line);
-/* Issue a client's next operations. If @told is NULL, the client chooses them. */
+/* Make a client issue @times operations: @told each time, or random ones if that is NULL. */
 void scene_issue(struct sim_client *c, struct kv_op *told, u32 times);
 
 /* traffic.c */
@@ -132,7 +136,7 @@ const char *cmd_until(char **args, u32 count);
 /* forge.c */
 const char *scene_forge(u32 from, u64 to, const char *type, char **args, u32 count);
 
-/* Helpers of parsing, commands.c */
+/* commands.c: parsing of arguments */
 const char *arg_value(char **args, u32 count, const char *name);
 u64 arg_number(char **args, u32 count, const char *name, u64 otherwise);
 bool arg_flag(char **args, u32 count, const char *name);

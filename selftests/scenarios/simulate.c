@@ -14,7 +14,10 @@ static void say(const char *line)
 	scene_print("%s\n", line);
 }
 
-/* SEED [replicas=] [clients=] [ops=] [until=ms] [without=F,...] [benign|honest-clients] [quick] */
+/*
+ * simulate SEED [replicas=] [clients=] [ops=] [until=ms] [without=F,...] [benign|honest-clients]
+ * [quick]: the arguments mean the same as the options of pbft-sim.
+ */
 const char *cmd_simulate(char **args, u32 count)
 {
 	struct sim_options opt = {
@@ -43,7 +46,7 @@ const char *cmd_simulate(char **args, u32 count)
 		return "simulate: so many there cannot be";
 	if (without && feature_parse(without, &opt.without))
 		return "simulate without=: no such feature, see pbft-sim --features";
-	scene_end();	/* one world at a time */
+	scene_end();	/* only one cluster can exist at a time */
 	sim = calloc(1, sizeof(*sim));
 	sim_plan(&plan, seed, &opt);
 	sim->tracing = true;

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include "scenario.h"
 
-/* "r1", "c0", "*" for any */
+/* Is endpoint @end in the list @s, such as "r1,c0"? "*" matches any endpoint. */
 static bool end_matches(const char *s, u32 end)
 {
 	char name[16];
@@ -22,7 +22,7 @@ static bool end_matches(const char *s, u32 end)
 	return false;
 }
 
-/* FROM->TO [TYPE] [seq=N] [view=N] */
+/* Does the packet match the filter [FROM->TO] [TYPE] [seq=N] [view=N] in @args? */
 bool scene_wanted(const struct waiting *w, char **args, u32 count)
 {
 	const struct pbft_hdr *h = (const void *)w->buf->data;
@@ -106,7 +106,7 @@ const char *cmd_waiting(char **args, u32 count)
 	return NULL;
 }
 
-/* ---- persistent rules --------------------------------------------------- */
+/* ---- rules that also apply to future packets ---- */
 
 /* Add a rule, or clear all rules if there are no arguments. */
 static const char *add_rule(struct rules *rules, char **args, u32 count)
@@ -139,7 +139,7 @@ const char *cmd_hold(char **args, u32 count)
 	return add_rule(&scene.held, args, count);
 }
 
-/* This also drops the packets that are already queued. */
+/* lose FILTER: drop matching packets, both those already queued and future ones. */
 const char *cmd_lose(char **args, u32 count)
 {
 	u32 i = 0;
@@ -174,9 +174,8 @@ const char *cmd_silence(char **args, u32 count)
 			"silence takes replicas, or nothing to end it");
 }
 
-/* ---- once more -------------------------------------------------------------- */
 
-/* What was delivered before and matches arrives again, each once. */
+/* replay FILTER: deliver again each matching packet that a replica has already received. */
 const char *cmd_replay(char **args, u32 count)
 {
 	u32 i, n = min_t(u32, scene.old_count, OLD_MAX), again = 0;

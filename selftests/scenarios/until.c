@@ -44,7 +44,10 @@ static bool reached(const struct goal *g)
 	return !g->event || scene.seen;
 }
 
-/* One packet arrives; if none may, time goes on to the next event. */
+/*
+ * Deliver one packet that is not held, or else run the next timed event. Return: false if there is
+ * none before the time @end.
+ */
 static bool one_step(u64 end)
 {
 	struct sim *sim = scene.sim->first;

@@ -48,7 +48,7 @@ const char *scene_digest(const struct pbft_digest *d)
 	return name_of(hex);
 }
 
-/* Eight hexadecimal digits in a row are a digest. */
+/* Print @s, replacing each digest (a run of eight hexadecimal digits) with its letter. */
 static void put_named(const char *s)
 {
 	while (*s) {
@@ -75,7 +75,10 @@ void scene_flush(void)
 	scene.held_text[0] = 0;
 }
 
-/* Is @word, @len long, one of the words of @line? "^r1": its first, the sender. */
+/*
+ * Is the @len-byte @word one of the words of @line? With a leading '^', as in "^r1", it must be the
+ * first word, which names the sender.
+ */
 static bool has_word(const char *line, const char *word, size_t len)
 {
 	static const char stops[] = " ()";
@@ -92,7 +95,7 @@ static bool has_word(const char *line, const char *word, size_t len)
 	return false;
 }
 
-/* "A B+C": does @line have the word A, or both B and C? */
+/* Does @line match @words? For example, "A B+C" needs the word A, or both B and C. */
 bool scene_has_words(const char *line, const char *words)
 {
 	bool all = true;
@@ -114,7 +117,7 @@ bool scene_has_words(const char *line, const char *words)
 	return false;
 }
 
-/* Hide the events and messages of a silenced core. */
+/* Is this transcript line to be hidden, because the command silence has muted its replica? */
 static bool unsaid(const char *line)
 {
 	u32 i;
@@ -123,7 +126,7 @@ static bool unsaid(const char *line)
 	       scene.silent >> i & 1 && scene.forging != i + 1;
 }
 
-/* With "show once": was this line there before, in this command? */
+/* With "show once": has the current command already printed this line? */
 static bool repeated(const char *line)
 {
 	u64 hash = sim_hash64(line, strlen(line));
@@ -178,7 +181,10 @@ static bool cut(u32 end)
 	return end < PBFT_N_MAX && scene.isolated >> end & 1;
 }
 
-/* A faulty client's request: its MACs for some replicas are wrong. Takes the reference. */
+/*
+ * If the command spoil applies to the sender, return a copy of @buf with invalid MACs and release
+ * the original. Otherwise return @buf.
+ */
 static struct pbft_buf *spoil(struct sim *sim, u32 from, struct pbft_buf *buf)
 {
 	u64 bad = from < PBFT_CLIENT_ID_MIN ? 0 : scene.spoiled[from - PBFT_CLIENT_ID_MIN];
@@ -204,14 +210,14 @@ static bool in_rules(const struct rules *rules, const struct waiting *w)
 	return false;
 }
 
-/* Is the packet held until it is delivered explicitly, or is its receiver unavailable? */
+/* Must the packet wait, because a hold rule matches it or its receiver is paused? */
 bool scene_held(const struct waiting *w)
 {
 	return in_rules(&scene.held, w) ||
 	       (w->to < PBFT_N_MAX && w->sim->now < w->sim->nodes[w->to].paused_until);
 }
 
-/* Takes the reference, always. */
+/* Intercept a packet, and queue or drop it. This always consumes the reference to @buf. */
 bool scene_packet(struct sim *sim, u32 from, u32 to, struct pbft_buf *buf)
 {
 	bool silent = from < PBFT_N_MAX && scene.silent >> from & 1 &&
@@ -240,7 +246,7 @@ static struct waiting take(u32 index)
 	return w;
 }
 
-/* The last ones delivered stay here, for replay. */
+/* Keep the most recently delivered packets for the command replay. */
 static void remember(const struct waiting *w)
 {
 	struct waiting *old = &scene.old[scene.old_count++ % OLD_MAX];
@@ -262,7 +268,10 @@ void scene_deliver(u32 index)
 	scene_run(0);
 }
 
-/* State passes between daemons unless one is cut off, or stalls. */
+/*
+ * Apply the commands isolate and stall to state transfers between daemons. These bypass the packet
+ * queue, and obey only net.cut.
+ */
 void scene_cut_daemons(void)
 {
 	u32 i, n = scene.sim->id.n;
@@ -309,7 +318,7 @@ void scene_start(const struct sim_plan *plan)
 	scene.sim = calloc(1, sizeof(*scene.sim));
 	scene.sim->tracing = true;
 	scene.sim->intercept = scene_packet;
-	/* Leave the cluster's creation out of the transcript. */
+	/* Set on_line only after sim_init(), so that the transcript omits the cluster's start. */
 	sim_init(scene.sim, 1, plan);
 	scene.sim->on_line = scene_line;
 	pbft_null_digest(&null_d);
