@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Input consumption, failure reporting, and the hash of the targets that use the core. */
+/* Helpers of all fuzz targets: input consumption, failure reporting and leak detection. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -20,9 +20,9 @@ struct fuzz_db {
 	size_t len;
 };
 
-/* Only the directory of a database. */
+/* Create an empty temporary directory for a database. */
 void db_make_dir(struct fuzz_db *db);
-/* A new database, after @batches batches of one request each, and checkpoints. */
+/* Create a database that has executed @batches batches of one request each, with checkpoints. */
 void db_make(struct fuzz_db *db, u32 batches);
 void db_restore(const struct fuzz_db *db);
 
@@ -30,7 +30,7 @@ struct pbft_store_opts db_options(const struct fuzz_db *db, bool check, bool rea
 
 /* Apply the next batch and discard its results. Returns as pbft_store_apply(). */
 int db_apply(struct pbft_store *st, const struct pbft_store_req *req, u32 count);
-/* The batch that db_make() makes of sequence number @seq. */
+/* Apply the same batch that db_make() uses for sequence number @seq. */
 int db_apply_usual(struct pbft_store *st, u64 seq);
 
 #endif /* PBFT_FUZZ_DB_H */

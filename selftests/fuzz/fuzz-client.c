@@ -24,7 +24,10 @@ struct op {
 	u32 called;
 	bool appended;
 	u32 yes;	/* replicas that sent LOGGED or status 0, with a valid MAC */
-	/* each replica's replies with a valid MAC, as bits status * RESULTS + result */
+	/*
+	 * For each replica, the replies that it sent with a valid MAC: bit status * RESULTS +
+	 * result.
+	 */
 	u32 said[REPLICAS_MAX];
 };
 
@@ -268,7 +271,6 @@ static void from_all(u8 kind)
 	}
 }
 
-/* ---- a run ------------------------------------------------------------------------ */
 
 static void advance(void)
 {
@@ -307,7 +309,7 @@ static void call(void)
 		run.again = b >> 6;
 	}
 	if (b & 8)
-		return;		/* let several queue up before the next poll */
+		return;		/* skip the poll, so that datagrams queue up */
 	pbft_client_poll(run.c, 0);
 	at = pbft_client_deadline(run.c);
 	fuzz_check(at > client_env.now, "polled, and again wants to be at %llu, now is %llu",

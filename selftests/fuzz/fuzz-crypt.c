@@ -39,7 +39,7 @@ static bool receive(const struct pbft_wire_id *id, const u8 *data, u32 len, cons
 	fuzz_check(drop < PBFT_DROP_MAX, "drop reason %d", drop);
 	if (pbft_crypt_notice(&notice, id, 0, (const void *)copy, drop))
 		fuzz_check(len >= sizeof(notice), "a notice is longer than its cause");
-	receiver.trials = 0;	/* the result must not depend on the time */
+	receiver.trials = 0;	/* reset the rate limit, which depends on time */
 	ok = drop == PBFT_OK && pbft_link_decrypt(&receiver, copy, &h);
 	if (ok) {
 		fuzz_check(plain && !memcmp(copy, plain, len - PBFT_CRYPT_OVERHEAD), "a forgery");

@@ -113,7 +113,7 @@ static void alter_records(struct fuzz_in *in)
 	mdb_env_close(env);
 }
 
-/* ---- using it -------------------------------------------------------------------- */
+/* ---- opening and using the altered database ---- */
 
 /* Apply arbitrary operations of known and unknown clients. */
 static int use(struct fuzz_in *in, struct pbft_store *st)

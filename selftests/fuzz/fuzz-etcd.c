@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * One connection of pbft-etcd, from its socket to the requests for the cluster, which a stub
+ * Fuzzes one connection of pbft-etcd, from its socket to the requests for the cluster, which a stub
  * answers. The first byte selects how the rest is sent: as it is, as frames of HTTP/2, or as the
  * body of a JSON or gRPC call, whose method the second byte selects. Afterwards the gateway must
- * hold nothing.
+ * hold no connection, buffer or watcher.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -128,7 +128,7 @@ static void answer(void)
 	}
 }
 
-/* ---- the client ------------------------------------------------------------------ */
+/* ---- the mock etcd client ---- */
 
 static void add_frame(struct buf *b, u8 type, u8 flags, const struct buf *payload)
 {
@@ -138,7 +138,10 @@ static void add_frame(struct buf *b, u8 type, u8 flags, const struct buf *payloa
 	buf_add(b, payload->b, payload->len);
 }
 
-/* HPACK: POST, http, and literal values for the authority, the path and the content type. */
+/*
+ * Append a gRPC call as a HEADERS and a DATA frame. The HPACK bytes say POST and http, followed by
+ * literal values for the authority, the path and the content type.
+ */
 static void add_grpc(struct buf *b, const struct method *m, const u8 *data, size_t size,
 		     bool framed)
 {

@@ -43,7 +43,8 @@ static void make_messages(struct run *r)
 		if (i == MESSAGES - 1 && b & 1)
 			m->len = BYTES_MAX;
 		m->data = pattern + i * 41;
-		m->id = m->len * 64 + i;	/* these messages have no MACs */
+		/* A real id comes from the MACs, which these lack. */
+		m->id = m->len * 64 + i;
 	}
 }
 

@@ -59,7 +59,7 @@ static void check_file(const u8 *data, size_t size)
 	} else {
 		fuzz_check(size >= PBFT_KEY_TEXT_LEN, "a key from %zu bytes", size);
 	}
-	/* a memfd has mode 0777: others may read it */
+	/* A memfd has mode 0777, so loading it with the permission check must fail. */
 	ret = pbft_key_load(path, false, key, err, sizeof(err));
 	fuzz_check(ret == -EACCES, "a file that others may read: %d", ret);
 	close(fd);

@@ -55,7 +55,9 @@ static void check_op(const u8 *data, u32 size)
 	out = malloc(size);
 	len = encode(&p, out, size);
 	fuzz_check(len == (int)size, "%u bytes of operation %u encode to %d", size, p.op, len);
-	/* an echo's payload is encoded as zeros */
+	/*
+	 * The encoder fills an ECHO's payload with zeros, so copy the original for the comparison.
+	 */
 	if (p.op == PBFT_KV_ECHO)
 		memcpy(out + size - p.vlen, p.value, p.vlen);
 	fuzz_check(!memcmp(out, data, size), "operation %u encodes to other bytes", p.op);

@@ -21,7 +21,10 @@ static void store(struct pbft_members *m)
 	pbft_members_free(&back);
 }
 
-/* @line consists of a letter for the operation, a digit for its sender, and the arguments. */
+/*
+ * Build a membership operation from @line: a letter for its type, a digit for its sender, and the
+ * arguments.
+ */
 static void say(const struct pbft_members *m, const char *line, u32 len)
 {
 	char *rest = strndup(line + 2, len - 2);

@@ -22,7 +22,10 @@ static void apply(u32 client, u64 t, const void *op, u32 len)
 	fuzz_check(!db_apply(st, &(struct pbft_store_req){ client, 1, t, op, len }, 1), "%s", st->err);
 }
 
-/* A few keys with a history, a value of two pieces, and a lease that the second tick ends. */
+/*
+ * Create the initial state: a few keys with a history, a value that is stored in two pieces, and a
+ * lease that is about to expire, so that fuzzed advances of the lease clock can end it.
+ */
 static void fill(void)
 {
 	static u8 op[PBFT_OP_MAX], value[PBFT_KV_VALUE_MAX];
@@ -54,7 +57,10 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	return 0;
 }
 
-/* The operation is in a heap buffer of its exact size, so that the sanitizer detects any overrun. */
+/*
+ * Build a request from the input. Its operation is in a heap buffer of the exact size, so that the
+ * sanitizer detects any overrun.
+ */
 static struct pbft_store_req take_request(struct fuzz_in *in, u64 *ticks, u64 *ops)
 {
 	const struct pbft_tick_op tick = { PBFT_TICK_MAGIC, cpu_to_le64(U64_MAX) };

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Fuzzes open clients: relayed requests in the store, and the frontend's queries and answers. */
+/*
+ * Fuzzes the handling of open (unregistered) clients: their requests as the store executes them,
+ * and the queries and answers of the daemon's frontend that they talk to.
+ */
 #include "db.h"
 #include "pbftd/open/frontend.h"
 
@@ -94,7 +97,10 @@ static struct pbft_open_relay_quotas relay_quotas(void)
 	return a;
 }
 
-/* Enable the relay quotas, and let voter 0 use all but two slots of its quota. */
+/*
+ * Enable the quotas that limit each voter's relaying of open requests, and let voter 0 use all but
+ * two requests of its quota.
+ */
 static void begin_relay_quotas(void)
 {
 	const struct pbft_open_refill_vote c = pbft_open_refill_vote(0);
@@ -106,7 +112,7 @@ static void begin_relay_quotas(void)
 	}
 }
 
-/* Build a request or a refill vote, usually from a voter's relay. */
+/* Build an open client's request, or a vote to refill the quotas. Usually a voter relays it. */
 static struct pbft_store_req relayed(struct fuzz_in *in, struct pbft_open_request *r, u64 session)
 {
 	const u8 how = fuzz_u8(in);
@@ -165,7 +171,10 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	return 0;
 }
 
-/* Execute one batch and then undo it. The frontend treats it as final. */
+/*
+ * Execute one batch tentatively, query the frontend as if that batch were final, and then undo it,
+ * so that each input starts from the same state.
+ */
 int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 {
 	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = st->head.time + 1 };

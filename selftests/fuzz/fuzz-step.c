@@ -43,7 +43,7 @@ enum call {
 	CALLS
 };
 
-/* Higher bytes select a whole protocol round, so that short inputs reach deep states. */
+/* Call bytes from this value on select a whole protocol round, so that short inputs get far. */
 #define ROUNDS_FROM	0xf0
 
 static bool tracing;
@@ -181,9 +181,9 @@ static void call_look(struct step_run *r)
 
 /* ---- rounds: the messages of correct peers -------------------------------------- */
 
-#define EVERYONE	0xef	/* five of eight at most; below 0xf0: undamaged */
-#define NEXT_VIEW	10	/* to world_view() */
-#define ABOVE_H		0x16	/* to world_seq(); 0: the next to be committed */
+#define EVERYONE	0xef	/* mask of senders; from 0xf0 on it would cause damage() */
+#define NEXT_VIEW	10	/* makes world_view() return the next view */
+#define ABOVE_H		0x16	/* makes world_seq() return h + 1; 0 gives the next to commit */
 
 /* Send the message that these bytes describe, and then resume the fuzzer's input. */
 static void scripted(struct step_run *r, u8 type, const u8 *bytes, size_t len)
@@ -317,7 +317,7 @@ static void call(struct step_run *r, u8 op)
 	}
 }
 
-/* An optional first byte sets Turn. The rest of the input is read as usual. */
+/* Take the proposer rotation setting (Turn) from an optional first input byte; 0 if absent. */
 static u32 take_turn(struct fuzz_in *in)
 {
 	static const u8 turns[] = { 1, 2, 3, PBFT_TURN_MAX };
@@ -389,7 +389,7 @@ static u64 world_bytes(const struct step_run *r)
 	return sum + (r->compare ? 0 : r->log->cap * sizeof(u64));
 }
 
-/* Return: by how much the heap has grown. */
+/* Run the input in a new core. Return: the bytes by which the heap has grown. */
 static long run(struct step_run *r, const u8 *data, size_t size, struct step_log *log)
 {
 	size_t before;
@@ -430,7 +430,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	log.count = 0;
 	left = run(&r, data, size, &log);
 	again = run(&r, data, size, &log);
-	/* as fuzz_leaks() does */
+	/* As in fuzz_leaks(), only heap growth in both runs counts as a leak. */
 	fuzz_check(left <= 0 || again <= 0, "%ld bytes are left after it is destroyed", again);
 	fuzz_check(r.at == log.count, "the second run ends early: %zu outputs of %zu",
 		   r.at, log.count);

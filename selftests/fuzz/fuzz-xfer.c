@@ -14,7 +14,7 @@
 #define QUEUE		256
 #define MTU	1400
 #define MS		1000000ull
-#define FINISH_ROUNDS	4000	/* ticks within which correct answers must finish it */
+#define FINISH_ROUNDS	4000	/* most rounds for correct peers to end a transfer */
 
 struct datagram {
 	u32 peer, len;

@@ -33,10 +33,10 @@ struct fuzz_in {
 u8 fuzz_u8(struct fuzz_in *in);
 u16 fuzz_u16(struct fuzz_in *in);
 u64 fuzz_u64(struct fuzz_in *in);
-/* Up to @max bytes, fewer if there are fewer; return how many. */
+/* Copy up to @max bytes of input to @out. Return: the number of bytes copied. */
 size_t fuzz_bytes(struct fuzz_in *in, void *out, size_t max);
 
-/* 0..n-1 */
+/* Consume one input byte, and return a number from 0 to @n - 1. */
 static inline u32 fuzz_below(struct fuzz_in *in, u32 n)
 {
 	return fuzz_u8(in) % n;
@@ -46,12 +46,12 @@ static inline u32 fuzz_below(struct fuzz_in *in, u32 n)
 size_t fuzz_heap(void);
 
 /*
- * @once runs the input and returns the heap's growth. The fuzzer's own threads also allocate
- * occasionally, so only growth that repeats counts as a leak.
+ * Run the input by @once, which returns the heap's growth, and fail if it leaks. The fuzzer's own
+ * threads also allocate occasionally, so only growth that repeats counts as a leak.
  */
 void fuzz_leaks(long (*once)(const u8 *data, size_t size), const u8 *data, size_t size);
 
-/* 64 bits that depend on all of @data: for comparing two runs. */
+/* Return a 64-bit hash of @data, for comparing two runs. */
 u64 fuzz_hash(u64 seed, const void *data, size_t len);
 
 /*

@@ -2,7 +2,7 @@
 /* Generates requests, and the PRE-PREPAREs and BATCHes that carry them. */
 #include "world.h"
 
-#define OP_BIG	2000	/* above batch_bytes of the cores that are fuzzed */
+#define OP_BIG	2000	/* larger than the fuzzed cores' batch_bytes */
 
 static u64 near_t(struct fuzz_world *w, u32 client)
 {
@@ -130,7 +130,7 @@ static void req_digest(const struct world_req *r, struct pbft_digest *d)
 	pbft_request_digest(d, r->client, r->session, r->t, op, r->op_len);
 }
 
-/* @refs: the requests that go by reference, by index. */
+/* Encode the batch @r. If bit i of @refs is set, its request i is included by digest only. */
 static struct pbft_buf *encode(struct fuzz_world *w, const struct world_recipe *r,
 			       u8 type, u32 sender, u64 view, u8 refs, u8 flaws)
 {

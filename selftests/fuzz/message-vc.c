@@ -4,7 +4,7 @@
 #include "core/base/newview_decide.h"
 
 #define C_MAX	4
-#define PQ_MAX	24	/* sequence numbers; 15 in a VIEW-CHANGE */
+#define PQ_MAX	24	/* most sequence numbers per message; VIEW-CHANGEs use 15 */
 
 struct parts {
 	u32 nc, np, nq;
@@ -51,7 +51,7 @@ static void pick_c(struct fuzz_world *w, struct parts *a, u64 h, u8 bits)
 	}
 }
 
-/* Claims at one sequence number: a P with its Q, and further Qs below it. */
+/* Perhaps add entries for @seq: up to PBFT_Q_RING in Q, and one in P that matches the first. */
 static void pick_slot(struct fuzz_world *w, struct parts *a, u64 seq, u64 view)
 {
 	u8 b = fuzz_u8(&w->in);

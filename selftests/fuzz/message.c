@@ -11,7 +11,7 @@ static struct pbft_buf *vote(struct fuzz_world *w, u8 type, u32 sender)
 
 	if (!buf)
 		return NULL;
-	/* The digest has the same offset in both types. */
+	/* The digest has the same offset in an early PREPARE as in other votes. */
 	((struct pbft_vote *)buf->data)->digest = *world_digest(w);
 	if (type == PBFT_PREPARE_EARLY)
 		((struct pbft_early_vote *)buf->data)->copy.b[0] = fuzz_u8(&w->in) & 1;
@@ -48,8 +48,8 @@ static struct pbft_buf *vc_ack(struct fuzz_world *w, u32 sender)
 {
 	u8 b = fuzz_u8(&w->in);
 	/*
-	 * Each sender acknowledges a different origin, so that one round covers every
-	 * VIEW-CHANGE.
+	 * Each sender acknowledges a different replica's VIEW-CHANGE, so that one message from each
+	 * sender covers them all.
 	 */
 	u32 origin = (b + sender) % w->id.n;
 	u64 view = world_view(w);
@@ -237,8 +237,8 @@ static struct pbft_buf *hello(struct fuzz_world *w)
 }
 
 /*
- * Generate the types with at most 16 bytes of body: FETCH, QUERY-STABLE, REJOIN, HELLO-ACK and
- * REPLY.
+ * Generate a message whose body is mostly left zero: FETCH, QUERY-STABLE, REJOIN, HELLO-ACK, REPLY
+ * or READ-REPLY.
  */
 static struct pbft_buf *plain(struct fuzz_world *w, u8 type, u32 sender)
 {

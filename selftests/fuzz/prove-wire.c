@@ -21,7 +21,10 @@
 #ifndef N_MAX
 #define N_MAX 5
 #endif
-/* A PRE-PREPARE or BATCH has either at most this many entries, or more than the format allows. */
+/*
+ * To keep the proof small, consider only PRE-PREPAREs and BATCHes that have at most this many
+ * entries, or more than the format allows.
+ */
 #ifndef COUNT_MAX
 #define COUNT_MAX 2
 #endif
@@ -29,7 +32,7 @@
 u32 nondet_u32(void);
 u64 nondet_u64(void);
 
-/* Reading is enough: the checker proves that each byte is inside. */
+/* Read the first and last byte of a range, so that CBMC proves that it lies within the buffer. */
 static void touch(const void *data, u32 off, u32 len)
 {
 	const u8 *p = (const u8 *)data + off;

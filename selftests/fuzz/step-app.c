@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * The mock application. It answers the core correctly and in order, or wrongly if the input says
- * so.
- */
+/* The mock daemon. It answers the core correctly and in order, or wrongly if the input says so. */
 #include "step.h"
 
 static void drop_first(struct step_run *r)
@@ -59,7 +56,7 @@ void app_output(struct step_run *r, const struct pbft_out *out)
 	}
 }
 
-/* Answer from the current state, which precedes the first unexecuted batch. */
+/* Answer the pending READ from the state before the first unexecuted batch. */
 static void answer_read(struct step_run *r)
 {
 	static const u8 zeros[128];
@@ -91,7 +88,7 @@ static void fill_results(struct step_run *r, struct pbft_result *res, u32 count)
 	}
 }
 
-/* Execute what has been handed out, up to @batches. */
+/* Answer up to @batches of the batches that the core has delivered, and then the pending READ. */
 void app_run(struct step_run *r, u32 batches)
 {
 	struct pbft_result res[PBFT_BATCH_MAX];
@@ -169,8 +166,8 @@ void app_bind(struct step_run *r)
 		break;
 	case 1:
 		/*
-		 * A daemon reads this position from its own database, so a peer cannot choose
-		 * it.
+		 * Keep the sequence number far from overflow: a daemon reads it from its own
+		 * database, so no peer can make it that large.
 		 */
 		world_head(&r->w, world_seq(&r->w) & S64_MAX / 2, &head);
 		break;

@@ -12,7 +12,7 @@
 #define fail_unless(cond, fmt, ...) \
 	fuzz_check(cond, "call %" PRIu64 ": " fmt, r->calls, ##__VA_ARGS__)
 
-/* ---- replays --------------------------------------------------------------- */
+/* ---- the table of the core's earlier statements ---- */
 
 static struct claim *claim_find(struct step_run *r, u8 kind, u64 view, u64 seq)
 {
@@ -25,7 +25,10 @@ static struct claim *claim_find(struct step_run *r, u8 kind, u64 view, u64 seq)
 	return &r->claim[i];
 }
 
-/* Record a claim, replacing an earlier one. Once the table is full, new claims go unchecked. */
+/*
+ * Record a statement of the core, replacing an earlier one. Once the table is three quarters full,
+ * new ones are not recorded and so go unchecked.
+ */
 static void claim_set(struct step_run *r, u8 kind, u64 view, u64 seq,
 		      const struct pbft_digest *d)
 {
@@ -37,7 +40,7 @@ static void claim_set(struct step_run *r, u8 kind, u64 view, u64 seq,
 	*c = (struct claim){ kind, view, seq, *d };
 }
 
-/* Check that a claim of @kind for (@view, @seq) matches any earlier one. */
+/* Check that @d matches any earlier statement of @kind for (@view, @seq), and record it. */
 static void claim_once(struct step_run *r, u8 kind, u64 view, u64 seq,
 		       const struct pbft_digest *d, const char *what)
 {
@@ -242,7 +245,7 @@ static void check_apply(struct step_run *r, const struct pbft_out *out)
 	if (!count)
 		fail_unless(pbft_digest_eq(&out->digest, &r->w.null_d),
 			    "a null batch without the null digest");
-	/* A tentative batch may be replaced by a different one. */
+	/* Record only final batches, because a tentative one may be replaced by another. */
 	if (out->type == PBFT_OUT_APPLY)
 		claim_once(r, CLAIM_APPLY, 0, out->head.seq, &out->digest, "APPLY");
 }
@@ -347,7 +350,7 @@ void step_output(struct step_run *r, const struct pbft_out *out)
 	app_output(r, out);
 }
 
-/* ---- the state -------------------------------------------------------------------- */
+/* ---- checks of determinism, and of the core's state after a call ---- */
 
 void step_record(struct step_run *r, u64 hash)
 {
@@ -376,7 +379,7 @@ void step_state(struct step_run *r)
 	fail_unless(st.view >= r->st.view, "the view goes from %" PRIu64 " to %" PRIu64,
 		    r->st.view, st.view);
 	fail_unless(st.h >= r->st.h, "h goes from %" PRIu64 " to %" PRIu64, r->st.h, st.h);
-	/* The position may decrease only if the application has restarted from an earlier state. */
+	/* last_committed may decrease only if the daemon has bound or installed another state. */
 	fail_unless(st.last_committed >= (r->moved ? st.last_exec : r->st.last_committed),
 		    "last_committed goes from %" PRIu64 " to %" PRIu64,
 		    r->st.last_committed, st.last_committed);

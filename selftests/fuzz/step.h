@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * One core among mock peers: the run, its application, and the checks of every output.
- * fuzz-step.c turns the input into calls.
+ * Shared by the files of fuzz-step, which drives one core among mock peers. fuzz-step.c turns the
+ * input into calls, step-app.c plays the daemon, and step-check.c checks every output.
  */
 #ifndef PBFT_FUZZ_STEP_H
 #define PBFT_FUZZ_STEP_H
 
 #include "world.h"
 
-#define STEP_APPLIES	256	/* batches handed out and not answered yet */
-#define STEP_CLAIMS	4096	/* power of two */
+#define STEP_APPLIES	256	/* most batches that wait for the mock daemon */
+#define STEP_CLAIMS	4096	/* size of the hash table of struct claim; a power of two */
 
 /*
  * Views and sequence numbers end at 2^63 - 1 on the wire. More than f faulty replicas can push a
@@ -17,17 +17,20 @@
  */
 #define STEP_EDGE	(S64_MAX - (1ull << 32))
 
-/* Statements that the core has sent or persisted, and must never contradict. */
+/*
+ * Kinds of statement that the core sends or persists. Each has a digest, and the core must never
+ * make the same statement for the same view and sequence number with another digest.
+ */
 enum claim_kind {
 	CLAIM_NONE,
-	CLAIM_PROPOSED,		/* (view, seq): PRE-PREPARE or PREPARE */
-	CLAIM_COMMIT,		/* (view, seq) */
-	CLAIM_VIEW_CHANGE,	/* view */
-	CLAIM_NEW_VIEW,		/* view */
-	CLAIM_DURABLE_Q,	/* (view, seq) */
-	CLAIM_DURABLE_P,	/* (view, seq) */
-	CLAIM_DURABLE_VC,	/* view */
-	CLAIM_APPLY,		/* seq: unless state was installed meanwhile */
+	CLAIM_PROPOSED,		/* sent a PRE-PREPARE or PREPARE */
+	CLAIM_COMMIT,		/* sent a COMMIT */
+	CLAIM_VIEW_CHANGE,	/* sent a VIEW-CHANGE; seq is 0 */
+	CLAIM_NEW_VIEW,		/* sent a NEW-VIEW; seq is 0 */
+	CLAIM_DURABLE_Q,	/* persisted that it pre-prepared */
+	CLAIM_DURABLE_P,	/* persisted that it prepared */
+	CLAIM_DURABLE_VC,	/* persisted a VIEW-CHANGE; seq is 0 */
+	CLAIM_APPLY,		/* gave the daemon a committed batch; view is 0 */
 };
 
 struct claim {
@@ -41,7 +44,7 @@ struct step_apply {
 	struct pbft_batch *batch;
 };
 
-/* Digests of the outputs, in order: a second run must give the same. */
+/* Hashes of the core's outputs, in order. A second run of the input must produce the same. */
 struct step_log {
 	u64 *h;
 	size_t count, cap;
@@ -53,26 +56,27 @@ struct step_run {
 	struct pbft_config cfg;
 	u64 now;
 	u64 calls;		/* calls into the core, for failure messages */
-	u32 rounds;		/* protocol rounds with correct peers */
+	u32 rounds;		/* rounds of round_commit() so far */
 
-	/* the application */
+	/* State of the mock daemon. */
 	bool bound;
-	bool moved;			/* the state was bound or replaced since the last check */
+	/* The daemon has bound or installed a state since the last check. */
+	bool moved;
 	struct step_apply apply[STEP_APPLIES];
 	u32 apply_first, apply_count;
-	struct pbft_log_head head;	/* after the last APPLY, or the bind */
-	struct pbft_log_head before;	/* the head before that APPLY */
+	struct pbft_log_head head;	/* log position after the last APPLY or bind */
+	struct pbft_log_head before;	/* log position before that APPLY, for an UNDO */
 	u64 tentative;			/* batch that may have to be undone, or 0 */
-	u64 snapshot;			/* requested and not yet answered; 0: none */
-	u64 fetch_seq;			/* likewise */
+	u64 snapshot;			/* sequence number of an unanswered SNAPSHOT; 0: none */
+	u64 fetch_seq;			/* sequence number of an unanswered FETCH_STATE; 0: none */
 	struct pbft_digest fetch_d;
 	struct pbft_log_head fetch_head;
-	struct pbft_read read;		/* the last one; session 0: none */
+	struct pbft_read read;		/* the last unanswered READ; session 0: none */
 
 	struct claim claim[STEP_CLAIMS];
 	u32 claims;
 	u64 promised;		/* latest view of a VIEW-CHANGE sent */
-	struct pbft_status st;	/* before the last call */
+	struct pbft_status st;	/* the core's status before the last call */
 	bool stopped;
 
 	struct step_log *log;	/* recorded in the first run, compared in the second */
@@ -99,7 +103,7 @@ void app_bind(struct step_run *r);
 void app_unbind(struct step_run *r);
 void app_nonsense(struct step_run *r);
 
-/* alloc.c: the @nth allocation from now fails, if not 0. */
+/* alloc.c: make the @nth allocation from now fail. 0 cancels that. */
 void fuzz_alloc_fail(u32 nth);
 /* Suspend allocation failures between these two calls. @state restores the countdown. */
 u32 fuzz_alloc_pause(void);

@@ -73,7 +73,7 @@ static u64 touch_new_view(const struct pbft_new_view *m, u32 n)
 	return sum;
 }
 
-/* Read an inner message: its header, its body and its MACs. */
+/* Read each message that is nested in this one: its header, its body and its MACs. */
 static u64 touch_inner(const struct pbft_wire_id *id, const void *data, u32 len)
 {
 	u64 sum = 0;

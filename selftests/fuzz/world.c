@@ -59,7 +59,7 @@ void world_app(const struct pbft_log_head *head, struct pbft_digest *out)
 		pbft_hash(out, &iov, 1);
 }
 
-/* Keep a copy, for messages that carry or name it later. */
+/* Keep a copy of @msg in *@at, so that later messages can carry it or name its digest. */
 void world_keep(struct pbft_buf **at, const void *msg, u32 len)
 {
 	struct pbft_buf *copy = pbft_buf_alloc(len);

@@ -36,13 +36,18 @@ struct fuzz_world {
 	struct pbft_voters voters;
 	u32 k, l, self, turn;
 
-	/* The core's current position. */
+	/*
+	 * The core's view, stable checkpoint, last committed and executed batches, and wall clock.
+	 */
 	u64 view, h, committed, executed, wall;
 	u64 nonce;			/* of the core's last QUERY-STABLE */
-	/* the proposers of its last view, and the base of their rotation */
+	/*
+	 * The replicas that take turns to propose in the core's last view, and the sequence number
+	 * after which the rotation begins.
+	 */
 	u64 proposers, rotation_from;
 
-	/* digests seen or made, latest first from next_digest - 1 */
+	/* Ring of recently seen or generated digests. The latest is at next_digest - 1. */
 	struct pbft_digest digest[WORLD_DIGESTS];
 	u32 next_digest;
 	struct pbft_digest null_d, genesis_d;
@@ -63,15 +68,15 @@ void world_free(struct fuzz_world *w);
 
 void world_know(struct fuzz_world *w, const struct pbft_digest *d);
 void world_learn_head(struct fuzz_world *w, const struct pbft_log_head *head);
-/* The log head at @seq, true or made up; the same each time. */
+/* Get the log head at @seq: the one that the core has reported, or else a fixed invented one. */
 void world_head(const struct fuzz_world *w, u64 seq, struct pbft_log_head *out);
-/* The application's state there. */
+/* Compute the mock daemon's state digest at @head. */
 void world_app(const struct pbft_log_head *head, struct pbft_digest *out);
 void world_keep(struct pbft_buf **at, const void *msg, u32 len);
 
-/* The core enters a view by this NEW-VIEW, which may be within a RELAY. */
+/* Record the proposers of the view that the core enters by @msg, a NEW-VIEW or a RELAY of one. */
 void world_enter(struct fuzz_world *w, const struct pbft_hdr *msg);
-/* An independent implementation of kmod/core/state/proposer.c. */
+/* Return the proposer of @seq, computed independently of kmod/core/state/proposer.c. */
 u32 world_proposer(const struct fuzz_world *w, u64 view, u64 seq);
 
 u64 world_seq(struct fuzz_world *w);
@@ -81,9 +86,10 @@ const struct pbft_digest *world_digest(struct fuzz_world *w);
 /**
  * world_message() - build one message of @type from @sender, authentication included
  *
- * A client's id follows from the bytes whatever @sender is. Not always one that
- * pbft_wire_check() accepts. Return: NULL when memory is short, or the type has
- * no body of its own here.
+ * For the types that clients send, the input selects the client and @sender is ignored.
+ * pbft_wire_check() may reject the result.
+ *
+ * Return: NULL if memory is short, or if there is no generator for @type.
  */
 struct pbft_buf *world_message(struct fuzz_world *w, u8 type, u32 sender);
 
@@ -97,7 +103,7 @@ struct pbft_buf *world_read(struct fuzz_world *w);
 struct pbft_buf *world_pre_prepare(struct fuzz_world *w, u32 sender);
 struct pbft_buf *world_batch(struct fuzz_world *w, u32 sender);
 
-/* A buffer with header and room for body and authentication, zeroed. */
+/* Allocate a zeroed message with a filled-in header, and space for its body and MACs. */
 struct pbft_buf *world_buf(struct fuzz_world *w, u8 type, u32 len, u32 sender,
 			   u64 view, u64 seq);
 
