@@ -14,13 +14,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define CALL		0xe8	/* x86: call, and a displacement of four bytes */
+#define CALL		0xe8	/* x86 opcode of a call with a four-byte displacement */
 
 static const unsigned char *image;
 static const Elf64_Shdr *sections;
 static const Elf64_Sym *symbols;
 static size_t symbol_count;
-static const char *names;	/* of symbols */
+static const char *names;	/* string table of the symbols */
 
 static void load(const char *path)
 {
@@ -39,7 +39,7 @@ static void load(const char *path)
 	}
 }
 
-/* The module was built here, so its tables are trusted. */
+/* Find the ELF symbol table. Offsets are not checked, because we built the module ourselves. */
 static void find_tables(const char *path)
 {
 	const Elf64_Ehdr *head = (const void *)image;

@@ -24,12 +24,12 @@
 #define WORD	80
 #define NEVER	U64_MAX
 
-struct zone {			/* one value of one key */
+struct zone {			/* the operations on one value of one key */
 	char key[WORD], value[WORD];
 	u64 put, put_done;	/* the put's invocation and return */
 	u64 first_done, last_invoked;
 	u32 reads;
-	bool known;		/* it was put, or is the initial nil */
+	bool known;		/* its put was seen, or it is the initial nil */
 };
 
 struct history {

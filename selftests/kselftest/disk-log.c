@@ -28,9 +28,9 @@ struct rebuild {
 	u64 size;
 	enum keep keep;
 	u64 random;
-	u64 upto;		/* number of entries */
-	u64 flushed;		/* entries before it are durable */
-	u64 writes, flushes, late, lost;	/* the last two in sectors */
+	u64 upto;		/* the power fails before this log entry */
+	u64 flushed;		/* index of the last flush; earlier entries are durable */
+	u64 writes, flushes, late, lost;	/* @late: unflushed sectors; @lost: those dropped */
 };
 
 static int failed(const char *path, const char *what)
@@ -46,7 +46,7 @@ static bool zero(const u8 *p, size_t len)
 	return !len || (!p[0] && !memcmp(p, p + 1, len - 1));
 }
 
-/* Return the next offset that may hold data. Devices have no holes. */
+/* Return the next offset that may hold data: @at itself for a device, which has no holes. */
 static off_t skip_hole(int fd, off_t at, off_t size)
 {
 	off_t data = lseek(fd, at, SEEK_DATA);
@@ -93,7 +93,7 @@ static int copy(const char *from, const char *to)
 
 /* ---- rebuilding the disk ------------------------------------------------------- */
 
-/* Count the log's entries, and find the last flush. */
+/* Count the writes and flushes before the power cut, and find the last flush. */
 static int survey(struct rebuild *r)
 {
 	struct disklog log = r->log;

@@ -12,9 +12,9 @@
 struct disklog {
 	const char *path;
 	int fd;
-	u64 size;		/* of the log's device */
-	u32 unit;		/* its sector size, in bytes */
-	u64 count;		/* of entries */
+	u64 size;		/* size of the log, in bytes */
+	u32 unit;		/* sector size of the log, in bytes */
+	u64 count;		/* number of entries */
 	u64 done;		/* entries read */
 	u64 off;		/* offset of the next entry */
 };
@@ -23,16 +23,16 @@ struct disklog_entry {
 	u64 index;
 	u64 at, len;		/* byte range on the disk */
 	u64 data;		/* offset of the data in the log */
-	bool flush;		/* what came before is durable */
-	bool fua;		/* it is durable itself */
-	bool discard;		/* zeroes, and no data in the log */
+	bool flush;		/* a flush: all earlier writes are durable */
+	bool fua;		/* a FUA write, which is durable at once */
+	bool discard;		/* the range reads as zeroes, and the log has no data for it */
 };
 
 /* On failure these functions print an error message and return -1. */
 int disklog_open(struct disklog *log, const char *path);
 /* Read the next entry, skipping marks. Return: 1, or 0 at the end of the log. */
 int disklog_next(struct disklog *log, struct disklog_entry *e);
-/* @len bytes of what @e wrote, from its byte @from on. */
+/* Read @len bytes of the data that @e wrote, starting at offset @from in that data. */
 int disklog_read(const struct disklog *log, const struct disklog_entry *e, u64 from, void *buf,
 		 u64 len);
 void disklog_close(struct disklog *log);

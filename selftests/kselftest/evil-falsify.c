@@ -93,7 +93,7 @@ static bool falsify_pre_prepare(struct evil *ev, struct pbft_buf *buf)
 	return !pbft_digest_eq(&v->was, &v->other);
 }
 
-/* Send the second group a vote for the other batch, or for a batch that does not exist. */
+/* Change a vote to the digest of the equivocating batch, or else to one that no batch has. */
 static bool falsify_vote(struct evil *ev, struct pbft_buf *buf)
 {
 	struct pbft_vote *m = (void *)buf->data;
@@ -120,7 +120,7 @@ static bool equivocate(struct evil *ev, struct pbft_buf *buf)
 
 /* ---- equivocation about views and checkpoints ------------------------------------ */
 
-/* Omit the prepared batches, so that a NEW-VIEW might leave them out. */
+/* Remove P and Q from a VIEW-CHANGE, so that a NEW-VIEW might omit prepared batches. */
 static bool falsify_view_change(struct pbft_buf *buf)
 {
 	struct pbft_view_change *m = (void *)buf->data;
@@ -183,7 +183,10 @@ static bool two_faced(struct evil *ev, struct pbft_buf *buf)
 
 /* ---- invalid MACs and replays ------------------------------------------------------ */
 
-/* Send the message directly, with a MAC that is invalid for this receiver or for others. */
+/*
+ * At random, send the message here with a MAC that is invalid for @to and perhaps for others.
+ * Return: true if it was sent.
+ */
 static bool spoil(struct evil *ev, u32 to, const struct pbft_buf *msg)
 {
 	u32 len;
@@ -221,7 +224,7 @@ static void replay(struct evil *ev)
 	}
 }
 
-/* ---- unasked ------------------------------------------------------------------------- */
+/* ---- floods of unsolicited messages ---- */
 
 static void *begin(struct evil *ev, u8 type, u32 len, u64 view, u64 seq)
 {
@@ -284,7 +287,7 @@ void evil_burst(struct evil *ev, u64 view, u64 seq)
 	}
 }
 
-/* ---- the way out ----------------------------------------------------------------------- */
+/* ---- the filter for outgoing messages ---- */
 
 static struct pbft_buf *falsify_for(struct evil *ev, u32 to, struct pbft_buf *msg)
 {
@@ -313,7 +316,10 @@ struct pbft_buf *evil_filter(void *arg, u32 to, struct pbft_buf *msg)
 	struct evil *ev = arg;
 	struct pbft_buf *out;
 
-	/* Replies are already false, and the sender only has keys for replicas. */
+	/*
+	 * Leave messages to clients alone: their results are already invented, and ev->sender has
+	 * keys only for replicas.
+	 */
 	if (to >= ev->sender.wire.n)
 		return msg;
 	out = falsify_for(ev, to, msg);

@@ -57,7 +57,7 @@ static void on_snapshot(void *arg, u64 seq)
 	pbft_replica_checkpointed(replica, seq, &wrong);
 }
 
-/* Pretend to have installed the state, and continue. */
+/* Pretend to have installed the requested state, so that the core continues. */
 static void on_fetch_state(void *arg, const struct pbft_log_head *head,
 			   const struct pbft_digest *app, u64 peers)
 {

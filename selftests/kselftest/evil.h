@@ -40,7 +40,7 @@ struct evil {
 	struct evil_old old[EVIL_ARCHIVE];
 	u64 archived;
 	u64 attacks[EVIL_TRAITS];
-	u8 *scratch;		/* one sealed message */
+	u8 *scratch;		/* buffer for one message with its MACs */
 };
 
 static inline bool evil_is(const struct evil *ev, enum evil_trait t)
@@ -48,7 +48,7 @@ static inline bool evil_is(const struct evil *ev, enum evil_trait t)
 	return ev->traits >> t & 1;
 }
 
-/* The send filter of replica.h; @arg is a struct evil. */
+/* Falsify an outgoing message: the hook pbft_replica_ops.filter. @arg is a struct evil. */
 struct pbft_buf *evil_filter(void *arg, u32 to, struct pbft_buf *msg);
 /* Send an unsolicited burst of authentic messages around (@view, @seq). */
 void evil_burst(struct evil *ev, u64 view, u64 seq);

@@ -5,16 +5,16 @@
 
 #include <stdbool.h>
 
-/* More allocations than anything here makes. */
+/* An upper bound on the allocations of any operation under test. */
 #define FAILNTH_MAX	5000
 
-/* These functions exit the process if the kernel refuses them. */
+/* Open /proc/thread-self/fail-nth. This and the next functions exit the process on an error. */
 void failnth_open(void);
-/* The @nth allocation from now on fails; 1 is the next. */
+/* Make the @nth allocation from now on fail; 1 is the next one. */
 void failnth_arm(int nth);
 /* Return the number of allocations until the failure, or 0 if it has happened. */
 int failnth_left(void);
-/* Did it fail? Disarmed in either case. */
+/* Cancel the injection. Return: true if an allocation has failed since failnth_arm(). */
 bool failnth_disarm(void);
 
 /* Is @err (0 or -errno) an acceptable result of an allocation failure? */

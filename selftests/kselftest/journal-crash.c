@@ -35,21 +35,21 @@ struct verdict {
 
 struct crash {
 	struct disklog log;
-	u8 *medium;		/* what is durable */
-	u64 base, size;		/* where it is on the disk */
+	u8 *medium;		/* durable content of the journal's area */
+	u64 base, size;		/* offset and size of that area on the disk */
 	struct sector *late;	/* unflushed sectors, in order */
 	u64 count, cap;
 	struct verdict durable;
 	u64 random, subsets;
 	u64 all, every;		/* check the first @all writes, then every @every-th */
 	u64 *supers, supers_count;	/* entries that write to a superblock */
-	bool ignores_flush;		/* flushes cover nothing */
+	bool ignores_flush;		/* model a disk that loses flushed writes too */
 	u64 writes, flushes, judged, shorter, most;
 };
 
-#define NEAR	40	/* entries around one that writes to a superblock */
+#define NEAR	40	/* check every write within this many entries of a superblock write */
 
-/* ---- hashing once -------------------------------------------------------------------- */
+/* ---- a cache of hashes ---- */
 
 /*
  * Cache the hashes, because most of the disk is unchanged between replays, and comparing is much
@@ -64,7 +64,10 @@ struct hashed {
 void __real_pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov, u32 n);
 void __wrap_pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov, u32 n);
 
-/* Only a frame is hashed in two parts: its header, which has its position, and its body. */
+/*
+ * Return the cache slot of a journal frame, chosen by the position in its header. Only frames are
+ * hashed in two parts, the header and the body.
+ */
 static struct hashed *slot_of(const struct pbft_iov *iov)
 {
 	static struct hashed slots[8192];
@@ -101,7 +104,7 @@ void __wrap_pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov, u32 n
 	*out = h->digest;
 }
 
-/* ---- judging ---------------------------------------------------------------------- */
+/* ---- replaying and checking the journal ---- */
 
 static int file_io_read(void *arg, u64 off, void *buf, u32 len)
 {
@@ -200,7 +203,7 @@ static int judge_all(struct crash *c, const struct disklog_entry *e)
 	return 0;
 }
 
-/* ---- the writes -------------------------------------------------------------------- */
+/* ---- applying the log's writes ---- */
 
 static int settle(struct crash *c, const struct disklog_entry *e)
 {
@@ -245,7 +248,7 @@ static int put_late(struct crash *c, u64 at, const u8 *data)
 	return 0;
 }
 
-/* Return: whether the entry touches the journal, or -1 on failure. */
+/* Apply a log entry. Return: 1 if it writes to the journal, 0 if not, or -1 on failure. */
 static int take(struct crash *c, const struct disklog_entry *e)
 {
 	u8 data[DISK_SECTOR];

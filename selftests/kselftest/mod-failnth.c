@@ -51,7 +51,7 @@ static int open_or_exit(const char *path, int flags)
 	return at;
 }
 
-/* ---- whose turn it was, by the trace event on the way from the kernel to the module ---- */
+/* ---- the trace event module_load shows whether a load got as far as the module's code ---- */
 
 static void trace_loading(void)
 {
@@ -101,7 +101,7 @@ static int count_allocations(void)
 	return err || unload() ? 0 : FAILNTH_MAX - left;
 }
 
-/* Return a description of what is wrong with the outcome, or NULL. */
+/* Load the module with allocation @nth failing. Return what is wrong with the outcome, or NULL. */
 static const char *attempt(int nth, int *err)
 {
 	bool hit;

@@ -25,19 +25,19 @@
 #define NAME		"r"
 #define NULL_REPLY	8
 /*
- * Answers of one kind vary in their allocations, so stop after this many in a row without a
- * failure.
+ * Answers of one kind differ in how many allocations they need. So exhaust() stops only after this
+ * many answers in a row that did not reach the allocation that was to fail.
  */
 #define QUIET		24
 #define QUIET_INSTALLED	3
 
-/* The kernel's requests, in order. Each needs an answer. */
+/* A request from the kernel that this daemon has yet to answer. */
 struct due {
-	u8 cmd;			/* of the answer */
+	u8 cmd;			/* the command that answers it */
 	u64 seq;
 	u32 count;
 	u8 digest[PBFT_DIGEST_LEN];
-	struct pbft_nl_head head;	/* of a batch */
+	struct pbft_nl_head head;	/* for EXECUTED: the batch's log position */
 };
 
 static struct pbft_nl *nl;
@@ -46,9 +46,9 @@ static u8 private_key[32];
 static struct pbft_nl_bound bound;
 static struct due queue[256];	/* more than the kernel sends ahead of answers */
 static unsigned int queue_head, queue_tail;
-static u32 ring_size;		/* for the next bindings; 0: no ring */
-static bool extensions;		/* likewise: with an answer ring */
-static int refusal;		/* -errno of the last answer */
+static u32 ring_size;		/* ring size for later BINDs; 0: no ring */
+static bool extensions;		/* later BINDs also set up an answer ring */
+static int refusal;		/* the kernel's -errno for the last answer */
 static char refusal_text[256];
 
 static u64 deadline_s(void)
@@ -150,7 +150,10 @@ static int send_answer(const struct due *d)
 	return pbft_nl_fetch_progress(nl, bound.id, d->seq, 1, 2);
 }
 
-/* If the kernel refuses an answer, it has done so by the time the send returns. */
+/*
+ * Return the kernel's verdict on the answer just sent, whose send returned @rc. There is no need to
+ * wait, because a refusal is queued before the send returns.
+ */
 static int outcome(int rc)
 {
 	refusal = 0;
@@ -166,7 +169,7 @@ static int answer(const struct due *d)
 	return outcome(send_answer(d));
 }
 
-/* Get the next request of any kind. */
+/* Wait for the kernel's next request, of any kind. */
 static int next(struct due *d)
 {
 	struct pollfd p = { .fd = pbft_nl_fd(nl), .events = POLLIN };
@@ -204,7 +207,7 @@ static int await(u8 cmd, struct due *d)
 	return -ETIMEDOUT;
 }
 
-/* ---- the states that answers are given in ------------------------------------------- */
+/* ---- bringing the instance to the point at which it expects an answer ---- */
 
 /* Use a new socket for each binding, because the end of a binding is reported on its socket. */
 static int reopen(void)
@@ -255,7 +258,9 @@ static int is_checkpoint(struct due *d)
 	return await(PBFT_CMD_CHECKPOINTED, d);
 }
 
-/* Any state will do, because progress reports are only informational. */
+/*
+ * Prepare a FETCH_PROGRESS. The kernel accepts one at any time, because it is only informational.
+ */
 static int is_progress(struct due *d)
 {
 	int rc = is_next(d) ?: answer(d);
@@ -275,7 +280,11 @@ static int has_forgotten(struct due *d)
 	return start(false) ?: await(PBFT_CMD_STATE_INSTALLED, d);
 }
 
-/* @reach advances to a point at which this answer is expected. */
+/*
+ * Fail each allocation of one kind of answer in turn. The answer must be refused for lack of memory
+ * or accepted, and a refused one must be accepted when resent. @reach advances to a point at which
+ * the kernel expects that kind.
+ */
 static void exhaust(const char *what, int (*reach)(struct due *d), int quiet)
 {
 	int nth = 1, failed = 0, misses = 0, tries, err = 0;
@@ -333,7 +342,10 @@ static bool is_well(void)
 
 /* ---- answers that are lost ------------------------------------------------------------ */
 
-/* The answer to @lost was never sent. The answer to @d is the next to arrive. */
+/*
+ * Answer @d although the answer to the earlier @lost was never sent. The kernel must refuse that,
+ * and must work again after a new BIND.
+ */
 static void check_missed(const char *what, const struct due *lost, const struct due *d)
 {
 	const struct pbft_nl_head *head = d->cmd == PBFT_CMD_EXECUTED ? &d->head : &lost->head;
@@ -349,7 +361,7 @@ static void check_missed(const char *what, const struct due *lost, const struct 
 	ok(!bind_at(head) && is_well(), "and the daemon binds again and goes on");
 }
 
-/* Two batches with nothing between them, no checkpoint and no state to fetch. */
+/* Wait for two consecutive batches with no other request between them, and answer neither. */
 static int two_batches(struct due *first, struct due *second)
 {
 	int rc, tries;
@@ -380,9 +392,12 @@ static void test_lost(void)
 	check_missed("CHECKPOINTED", &lost, &d);
 }
 
-/* ---- the same socket once more ----------------------------------------------------- */
+/* ---- a second BIND on the same socket ---- */
 
-/* Unread messages belong to the previous binding, and are sent again after BIND's answer. */
+/*
+ * Bind again while a batch is unread. That message belongs to the old binding, so each batch must
+ * still be seen exactly once after the reply to BIND.
+ */
 static void test_bind_twice(void)
 {
 	struct pollfd p = { .fd = pbft_nl_fd(nl), .events = POLLIN };
@@ -423,7 +438,10 @@ static void claim_too_much(struct nl_ring *ring)
 	__atomic_store_n(&ring->shared->head, ring->head + (1u << 30), __ATOMIC_RELEASE);
 }
 
-/* Overwrite the whole ring. Many of the head values make the kernel believe that there is space. */
+/*
+ * Fill the whole ring with random words. Keep the head plausible, so that the kernel often sees
+ * free space and goes on writing.
+ */
 static void scribble(struct nl_ring *ring)
 {
 	u32 *word = (u32 *)ring->shared, words = (sizeof(*ring->shared) + ring->size) / sizeof(u32);
@@ -434,13 +452,14 @@ static void scribble(struct nl_ring *ring)
 	}
 }
 
-/* More messages than the ring holds. The kernel sends so many without an answer. */
+/* A number of messages that wraps the ring, and that the kernel sends without being answered. */
 #define ONCE_AROUND	60
 #define ATTEMPT_S	10
 
 /*
- * Corrupt a new ring until the counter rises, and then bind again. A replica that has fallen
- * behind waits for a state and sends no tasks, so it gets another attempt.
+ * Apply @abuse to a new ring until the counter @name has risen by @rise. The kernel must not write
+ * past the ring, and must work again after a new BIND. Retry if the counter does not rise, because
+ * a replica that has fallen behind waits for a state and sends nothing.
  */
 static bool survives(void (*abuse)(struct nl_ring *ring), const char *name, u32 rise)
 {
@@ -493,7 +512,10 @@ static bool is_stopped_for(const char *reason)
 	return stopped;
 }
 
-/* Write an answer without sending ANSWERS, and wait until the module has taken it anyway. */
+/*
+ * Write an answer into the ring without sending the command ANSWERS, and wait until the module has
+ * found it by itself.
+ */
 static bool is_taken_unannounced(void)
 {
 	const time_t end = uptime() + deadline_s();
@@ -509,7 +531,10 @@ static bool is_taken_unannounced(void)
 	return !pbft_nl_ring_answers_left(nl->ring) && !pbft_nl_flush(nl);
 }
 
-/* Publish @len bytes in which the header claims @claimed and the first attribute @attr_len. */
+/*
+ * Put @len bytes into the answer ring, with @claimed as the message's length and @attr_len as its
+ * first attribute's. The instance must stop, and the daemon must get an error.
+ */
 static void test_malformed(const char *what, u32 len, u32 claimed, u16 attr_len)
 {
 	const struct {

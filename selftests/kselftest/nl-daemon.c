@@ -38,7 +38,7 @@ static void on_signal(int sig)
 	stop = 1;
 }
 
-/* Return the status of the result. */
+/* Execute one operation, and return its PBFT_ST_* status. */
 static u8 execute(struct app *app, const struct pbft_nl_op *op)
 {
 	struct pbft_session *s = &app->session[(op->client - CLIENT_FIRST) % CLIENTS];
@@ -56,7 +56,7 @@ static u8 execute(struct app *app, const struct pbft_nl_op *op)
 		pbft_session_advance(s);
 		app->ops += !pbft_op_begins_with(op->op, op->op_len, PBFT_PACKING_QUERY);
 		return PBFT_ST_OK;
-	case PBFT_SESSION_REPEAT:	/* all have the same result */
+	case PBFT_SESSION_REPEAT:	/* no stored result is needed: all are equal */
 		app->repeated++;
 		return PBFT_ST_OK;
 	case PBFT_SESSION_STALE:

@@ -37,7 +37,7 @@ static void on_event(void *arg, enum pbft_nl_event event,
 	seen->state[seen->count++] = st->state;
 }
 
-/* Until @count events have come; false when they do not. */
+/* Receive until @seen has @count events. Return false on a timeout or an error. */
 static bool receive(struct pbft_nl *events, struct seen *seen, u32 count)
 {
 	struct pollfd p = { .fd = pbft_nl_fd(events), .events = POLLIN };
@@ -55,7 +55,7 @@ static bool receive(struct pbft_nl *events, struct seen *seen, u32 count)
 	return seen->count >= count;
 }
 
-/* Until this event has come, whatever comes before it. */
+/* Receive and discard events until @event is the latest one. */
 static bool receive_one(struct pbft_nl *events, struct seen *seen, u32 event)
 {
 	do {
@@ -104,7 +104,10 @@ static void test_order(struct pbft_nl *admin, struct pbft_nl *events,
 	   "the socket of administration received none of it");
 }
 
-/* Use a tiny socket buffer, and do not read it. */
+/*
+ * Cause many events while the subscriber has a tiny buffer and does not read. It must get ENOBUFS,
+ * and must receive later events normally.
+ */
 static void test_overrun(struct pbft_nl *admin, struct pbft_nl *events,
 			 const char *name)
 {

@@ -108,7 +108,7 @@ static int bind_daemon(void)
 	return pbft_nl_bind(nl, NAME, &nothing_yet, false, &bound);
 }
 
-/* A daemon does not wait for an acknowledgement, so a refusal arrives later. */
+/* This returns no refusal by the kernel, because a daemon's commands do not wait for an ACK. */
 static int peer_send(void)
 {
 	return pbft_nl_peer_send(nl, bound.id, 1, "to replica 1", 12);
@@ -128,8 +128,8 @@ static int reopen(void)
 }
 
 /*
- * @before sets up the state that @command starts from. It must succeed even if the previous
- * attempt failed half way or at its very end.
+ * Run @command repeatedly, failing each of its allocations in turn. @before sets up the state that
+ * it starts from, and must succeed however far the previous attempt got.
  */
 static void exhaust(const char *what, int (*before)(void), int (*command)(void))
 {
@@ -187,7 +187,7 @@ static int is_down_with_journal(void)
 	return err;
 }
 
-/* The service of a running instance cannot be changed. */
+/* Restart the instance with the daemon service, which cannot be set while it is up. */
 static int is_up_for_daemon(void)
 {
 	down();

@@ -30,7 +30,7 @@ static struct kept kept[KEPT_MAX];
 static u32 kept_count, branches, varied, varied_new;
 static bool is_variation;
 
-/* ---- what a message reached ----------------------------------------------------- */
+/* ---- recording the coverage of a message ---- */
 
 bool cover_open(int fd)
 {
@@ -95,7 +95,7 @@ void cover_end(struct fuzz *fz)
 		keep(fz);
 }
 
-/* ---- variations ------------------------------------------------------------------- */
+/* ---- mutating kept messages ---- */
 
 static struct nlattr *attr_at(u8 *msg, u32 off)
 {
@@ -192,7 +192,7 @@ static void change(struct fuzz *fz)
 	}
 }
 
-/* Instances have come and gone since the message was kept, so usually redirect it to a live one. */
+/* Replace the instance id in a kept message with a current one, because the old one is stale. */
 static void bring_up_to_date(struct fuzz *fz)
 {
 	const struct fuzz_instance *in = &fz->inst[pick(fz, FUZZ_REPLICAS)];

@@ -10,7 +10,7 @@
 
 #include "nl-fuzz.h"
 
-/* ---- bytes --------------------------------------------------------------------- */
+/* ---- writing attributes ---- */
 
 static struct nlattr *put(struct fuzz *fz, u32 type, const void *data, u32 len)
 {
@@ -48,7 +48,7 @@ static const struct spec_attr *spec_of(const struct spec_attr *set, u32 id)
 	return NULL;
 }
 
-/* ---- values that could be right ------------------------------------------------- */
+/* ---- plausible values ---- */
 
 static void put_u32(struct fuzz *fz, u32 type, u32 v)
 {
@@ -60,7 +60,7 @@ static void put_u64(struct fuzz *fz, u32 type, u64 v)
 	put(fz, type, &v, sizeof(v));
 }
 
-/* Which of our instances is this message about? */
+/* Add the name of instance @who, or sometimes that of the busy instance given by --live. */
 static void put_name(struct fuzz *fz, u32 who)
 {
 	char name[16];
@@ -143,14 +143,17 @@ static u64 seq_of(const struct fuzz *fz, const struct fuzz_instance *in)
 	case PBFT_CMD_STATE_INSTALLED:
 	case PBFT_CMD_FETCH_PROGRESS:
 		return in->fetch;
-	case PBFT_CMD_READ_DONE:	/* from before the batch that is to be executed */
+	case PBFT_CMD_READ_DONE:	/* a read sees the state before the next batch */
 		return in->applied ? in->applied - 1 : 0;
 	default:
 		return in->applied;
 	}
 }
 
-/* Choose protocol parameters that are consistent, with timers short enough for the test. */
+/*
+ * Add protocol parameter @id with a value that fits the others, and with short timers. Return false
+ * if @id is no such parameter.
+ */
 static bool put_parameter(struct fuzz *fz, u32 id)
 {
 	static const struct {
@@ -249,7 +252,7 @@ static void put_good(struct fuzz *fz, u32 id, u32 who)
 	}
 }
 
-/* ---- values that could not ------------------------------------------------------- */
+/* ---- invalid and extreme values ---- */
 
 static void put_wild_number(struct fuzz *fz, u32 id, u32 len)
 {
@@ -313,7 +316,7 @@ static void put_wild_nest(struct fuzz *fz, const struct spec_attr *set, u32 type
 		nest->nla_len += pick(fz, 64);
 }
 
-/* Any attribute, with any value. */
+/* Add a random attribute with a random value, whether the command takes it or not. */
 static void put_wild(struct fuzz *fz)
 {
 	const struct spec_attr *s = spec_of(spec_main, 1 + pick(fz, PBFT_A_MAX));
@@ -371,8 +374,8 @@ static const struct spec_op *pick_op(struct fuzz *fz)
 }
 
 /*
- * An unexpected answer stops the instance. So look for an instance that expects this one, and
- * otherwise usually bind another daemon.
+ * Set *@who to an instance that expects the daemon's answer @op, because an unexpected answer stops
+ * an instance. If there is none, usually return BIND instead of @op.
  */
 static const struct spec_op *answer_due(struct fuzz *fz, const struct spec_op *op,
 					u32 *who)
@@ -406,7 +409,7 @@ static void begin(struct fuzz *fz, u8 cmd)
 	fz->whole = true;
 }
 
-/* Most parameters stay as they are. */
+/* Should the message include attribute @id? Most protocol parameters are usually left out. */
 static bool wanted(struct fuzz *fz, u32 id)
 {
 	switch (id) {
@@ -446,7 +449,7 @@ static void spoil_frame(struct fuzz *fz)
 	struct genlmsghdr *gen = (void *)(fz->msg + NLMSG_HDRLEN);
 
 	switch (pick(fz, 8)) {
-	case 0:			/* cut off */
+	case 0:			/* truncate the message */
 		fz->len = pick(fz, fz->len + 1);
 		nlh->nlmsg_len = fz->len;
 		fz->whole = false;

@@ -27,7 +27,8 @@
 
 #define SOCKETS		4
 #define ANSWER_MS	60000
-#define PATIENCE	50	/* times --count, until each command was accepted and refused */
+/* Send up to this many times --count, until each command was accepted and refused. */
+#define PATIENCE	50
 #define COMMANDS	(PBFT_CMD_MAX + 1)
 
 static struct fuzz fz;
@@ -59,7 +60,7 @@ static struct fuzz_instance *by_id(u32 id)
 	return NULL;
 }
 
-/* A task for a daemon: remember what answer is due. */
+/* If the kernel's message is a request to a daemon, record which answer it now expects. */
 static void learn_task(u8 cmd, struct nlattr **a)
 {
 	struct pbft_nl_head head = { 0 };
@@ -112,7 +113,7 @@ static bool is_answer(const struct nlmsghdr *nlh, int *err)
 	return true;
 }
 
-/* Update our model of the instance after an accepted command. */
+/* If @nlh is the reply to our BIND on socket @s, record the new binding of instance @who. */
 static void learn_answer(const struct nlmsghdr *nlh, u32 s, u32 who)
 {
 	struct nlattr *a[PBFT_A_MAX + 1];
@@ -162,7 +163,7 @@ static bool drain(u32 s, u32 who, int *err)
 			overruns++;
 			continue;
 		}
-		if (n < 0 && errno != ENETDOWN)	/* its instance is gone: read on */
+		if (n < 0 && errno != ENETDOWN)	/* ENETDOWN only says that its instance is gone */
 			return answered;
 		look_for_keys(buf, max_t(ssize_t, n, 0));
 		len = n;
@@ -218,7 +219,7 @@ static void done_with(u32 who, int err)
 	}
 }
 
-/* Read all sockets, and this one until the answer to its message has come. */
+/* Drain all sockets, and then wait on socket @s for the answer to the last message. */
 static bool receive(u32 s, u32 who, int *err)
 {
 	struct pollfd p = { .fd = sockets[s], .events = POLLIN };
@@ -237,7 +238,7 @@ static void one_message(void)
 	bool answered;
 	int err = 0;
 
-	if (!prng_below(&fz.rng, 60)) {		/* a daemon dies */
+	if (!prng_below(&fz.rng, 60)) {		/* as if a daemon had died */
 		close(sockets[s]);
 		sockets[s] = open_socket();
 	}
@@ -265,7 +266,6 @@ static void one_message(void)
 	done_with(who, err);
 }
 
-/* ---- the run ------------------------------------------------------------------------ */
 
 static void make_keys(void)
 {
@@ -280,7 +280,7 @@ static void make_keys(void)
 		fz.raw_key[j] = prng_u64(&fz.rng);
 }
 
-/* Every instance of the fuzzer's can be deleted, whatever was done to it. */
+/* Check that each of the fuzzer's instances can be deleted, whatever was done to it. */
 static void clean_up(struct pbft_nl *admin)
 {
 	struct pbft_nl_instance *list, *in;
@@ -305,7 +305,7 @@ static void clean_up(struct pbft_nl *admin)
 	ok(!left, "and none of the fuzzer's is there");
 }
 
-/* The last command to try, which depends on whether the instances are shared. */
+/* Return the last of the commands that a run must see both accepted and refused. */
 static u32 last_tried(bool shared)
 {
 	return shared ? PBFT_CMD_BIND : PBFT_CMD_EXECUTED;

@@ -16,20 +16,23 @@
 
 /* Our model of an instance, used to generate plausible messages for it. */
 struct fuzz_instance {
-	u32 id;				/* of BIND's reply; 0: none yet */
-	u32 socket;			/* that bound it */
-	u64 applied;			/* its daemon's next EXECUTED */
-	u64 undone;			/* a number that is executed twice; 0: none */
-	u64 snapshot, fetch;		/* ... CHECKPOINTED and STATE_INSTALLED; 0: not due */
-	u32 requests;			/* of the batch applied */
-	u8 digest[PBFT_DIGEST_LEN];	/* of the state to fetch */
+	u32 id;				/* id from the reply to BIND; 0: not bound yet */
+	u32 socket;			/* index of the socket that is bound to it */
+	u64 applied;			/* sequence number that the next EXECUTED must have */
+	/* An undone batch, which needs a second EXECUTED; 0: none. */
+	u64 undone;
+	/* Sequence numbers for which CHECKPOINTED and STATE_INSTALLED are due; 0: not due. */
+	u64 snapshot, fetch;
+	u32 requests;			/* number of results to put into an EXECUTED */
+	u8 digest[PBFT_DIGEST_LEN];	/* digest of the state that is to be fetched */
 };
 
 struct fuzz {
 	struct prng rng;
 	u16 family;
-	u32 port;			/* of the cluster */
-	const char *live;		/* an instance that has work; NULL: none */
+	u32 port;			/* UDP port of the replicas */
+	/* Name of a busy instance to target too (--live), or NULL. */
+	const char *live;
 	u8 private_key[FUZZ_NODES][32], public_key[FUZZ_NODES][32];
 	u8 raw_key[32];
 	struct fuzz_instance inst[FUZZ_REPLICAS];
@@ -52,24 +55,27 @@ static inline u32 pick(struct fuzz *fz, u32 n)
 	return prng_below(&fz->rng, n);
 }
 
-/* nl-fuzz-make.c: one message, right or wrong, into @fz. */
+/* nl-fuzz-make.c: generate one valid or invalid message in @fz->msg. */
 void fuzz_make(struct fuzz *fz);
 
-/* nl-fuzz-cover.c: the messages that reached new code. */
+/* nl-fuzz-cover.c: statistics of the coverage guidance. */
 struct cover_sums {
 	u32 branches, kept;
 	u32 varied, varied_new;		/* mutations sent, and those that reached new code */
 };
 
 /*
- * @fd is debugfs' file kcov. Returns false if it is unusable; the other functions then do
- * nothing.
+ * Enable KCOV; @fd is the open debugfs file kcov. Returns false if that fails, and the other cover
+ * functions then do nothing.
  */
 bool cover_open(int fd);
 /* Call these before and after sending a message. */
 void cover_begin(void);
 void cover_end(struct fuzz *fz);
-/* Put a mutation of a kept message into @fz. Returns false if a new message should be generated. */
+/*
+ * Put into @fz a mutation of an earlier message that reached new code. Returns false if the caller
+ * should generate a new message instead.
+ */
 bool cover_vary(struct fuzz *fz);
 struct cover_sums cover_sums(void);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The errors of the other commands, both of administrators and of daemons. */
+/* Tables of refusals for all commands but SET, both of administrators and of daemons. */
 #include <errno.h>
 
 #include "nl-refusals.h"
@@ -12,7 +12,7 @@ static const struct pbft_nl_head head, lived = { .seq = 7 }, odd = { .chain = { 
 static const u8 digest[PBFT_DIGEST_LEN], data[100], bad_status[4] = { 9 };
 static const u8 huge_result[4 + PBFT_OP_MAX + 1];
 
-/* What is in PBFT_A_RECOVERY: numbers, each an attribute. */
+/* The nested content of PBFT_A_RECOVERY is a list of u32 attributes. */
 #define NUMBER(_type, _v)	{ { 8, _type }, _v }
 #define NESTED_RECOVERY		(PBFT_A_RECOVERY | NLA_F_NESTED)
 
@@ -169,7 +169,7 @@ const struct refusal daemon_commands[] = {
 	C("PEER_SEND to a client", PEER_SEND, -EDESTADDRREQ,
 	  "100 is not another replica of the cluster",
 	  U32(TOP, PBFT_A_PEER_ID, 100), RAW(TOP, PBFT_A_DATA, data)),
-	/* after this one the instance is stopped */
+	/* This entry stops the instance, which the following entries rely on. */
 	C("EXECUTED of a batch that was never sent", EXECUTED, -EINVAL,
 	  "unexpected answer from the daemon: the instance stops",
 	  U64(TOP, PBFT_A_SEQ, 1000)),

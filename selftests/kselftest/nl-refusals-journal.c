@@ -11,7 +11,7 @@
 
 static struct fixture *fix;
 
-/* A @mode of U32_MAX and an @fd of -1 omit the respective attribute. */
+/* Send UP with a journal. An @fd of -1 or a @mode of U32_MAX omits that attribute. */
 static int up(int fd, u32 mode)
 {
 	struct nl_msg *msg = pbft_nl_msg(fix->nl, PBFT_CMD_UP, NLM_F_ACK, 256);
@@ -89,7 +89,7 @@ static void test_modes(int fd)
 		"the journal's mode: integer out of range");
 }
 
-/* Start a second instance with the journal of the running one. */
+/* A second instance must not come up with the journal of the running one. */
 static void test_in_use(int fd)
 {
 	struct fixture *first = fix, other = *fix;
@@ -108,7 +108,7 @@ static void test_contents(int fd)
 {
 	static const char text[8] = "precious";
 
-	/* the size that the default window needs */
+	/* The default window needs a journal of 227 MB, so this is just too small. */
 	if (ftruncate(fd, 226 << 20))
 		point(false, "ftruncate: %s", strerror(errno));
 	refused("a file that is too small", fd, U32_MAX, -ENOSPC,

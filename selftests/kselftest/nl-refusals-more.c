@@ -47,7 +47,7 @@ static void put_replicas(struct nl_msg *msg, const struct fixture *fx)
 	}
 }
 
-/* SET with the four replicas and @clients that have raw keys. */
+/* Send SET with the four replicas, and with @clients clients that have raw MAC keys. */
 static int set_raw(struct fixture *fx, u32 clients)
 {
 	struct nl_msg *msg = pbft_nl_msg(fx->nl, PBFT_CMD_SET, NLM_F_ACK,
@@ -97,7 +97,7 @@ void test_raw_keys(struct fixture *fx)
 
 static const struct pbft_nl_up genesis = { .genesis = true };
 
-/* An endpoint on a link that is not there. */
+/* Link-local endpoints on a missing interface must be accepted by SET, but refused by UP. */
 void test_interface(struct fixture *fx)
 {
 	static struct sockaddr_in6 far[4];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Rings that BIND refuses, and a check that no ring leaks. */
+/* Checks that BIND refuses invalid shared-memory rings, and that no ring's memory stays locked. */
 #include <errno.h>
 #include <stdio.h>
 #include <sys/eventfd.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What PBFT_CMD_SET refuses: of a new instance, one that is down, one that is up. */
+/* Tables of what PBFT_CMD_SET refuses: for a new instance, one that is down, and one that is up. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>

@@ -97,7 +97,7 @@ static bool was_provoked(const char *format)
 	return false;
 }
 
-/* Match with fnmatch(), because some entries cover several messages. */
+/* Return why @format need not be provoked, or NULL. Entries of excused[] are glob patterns. */
 static const char *excuse(const char *format)
 {
 	for (u32 i = 0; i < ARRAY_SIZE(excused); i++)

@@ -18,7 +18,7 @@ static const struct pbft_nl_up genesis = { .genesis = true };
 
 /* ---- messages -------------------------------------------------------------- */
 
-/* The edit of this attribute, if @r has one. */
+/* Return @r's edit of attribute @attr in @entry, or NULL. */
 static const struct edit *edit_of(const struct refusal *r, int entry, int attr)
 {
 	for (int i = 0; i < EDITS_MAX; i++)
@@ -150,7 +150,7 @@ static void must(struct fixture *fx, int err, const char *what)
 		diag("%s", pbft_nl_error(fx->nl));
 }
 
-/* The instance as text: configuration and state. */
+/* Return the instance's configuration and state as allocated text, for comparing. */
 static char *picture(struct fixture *fx)
 {
 	struct pbft_nl_instance *in;
@@ -247,7 +247,10 @@ static void test_null_service(struct fixture *fx)
 	   "SET_KEY to an older one: %s", pbft_nl_error(fx->nl));
 }
 
-/* An instance is deleted while its daemon is bound, and the daemon's socket stays open. */
+/*
+ * Check the refusals of a daemon's commands, of which the last ones stop the instance. Then bring
+ * it down while the daemon is bound, which must be notified.
+ */
 static void test_daemon(struct fixture *fx, struct pbft_nl *second)
 {
 	static const struct pbft_nl_daemon_ops ops;
@@ -263,7 +266,7 @@ static void test_daemon(struct fixture *fx, struct pbft_nl *second)
 	run(fx, unprivileged_commands);
 	fx->nl = first;
 	run(fx, daemon_commands);
-	/* Use the other socket, because the daemon's socket receives the notification. */
+	/* Send DOWN on the other socket, so that the notification stays unread on the daemon's. */
 	fx->nl = second;
 	must(fx, pbft_nl_down(fx->nl, fx->name), "a stopped instance goes DOWN");
 	err = pbft_nl_dispatch(first, &ops, NULL, 0);
@@ -272,7 +275,7 @@ static void test_daemon(struct fixture *fx, struct pbft_nl *second)
 	fx->nl = first;
 }
 
-/* An error echoes the request, unless the sender has asked to omit it. */
+/* A netlink error echoes the refused request. Check that the private key is erased from it. */
 static void test_secrecy(struct fixture *fx)
 {
 	const struct refusal r = { .edits = { U32(TOP, PBFT_A_SELF, 4) } };

@@ -6,8 +6,8 @@
 #include "lib/netlink/priv.h"
 #include "nl-spec.h"
 
-#define TOP		-1	/* an edit of the message's own attributes */
-#define CLIENT		4	/* entries 0 to 3 are the replicas, 4 the client */
+#define TOP		-1	/* edit.entry for a top-level attribute */
+#define CLIENT		4	/* edit.entry for the client; 0 to 3 are the replicas */
 #define EDITS_MAX	4
 
 enum edit_op {
@@ -45,7 +45,7 @@ struct fixture {
 	struct pbft_nl *nl;
 	u8 private_key[5][32], public_key[5][32];
 	const char *name;	/* the instance that messages are about */
-	u32 id;			/* for the daemon's messages */
+	u32 id;			/* the instance's id, which a daemon's messages carry */
 };
 
 /* Send @r's message and return the kernel's error. pbft_nl_error() has the text. */
@@ -54,36 +54,37 @@ int send_refusal(struct fixture *fx, const struct refusal *r);
 /* Check that the last command's error @err equals @wanted, and that its message is @text. */
 void was_refused(struct fixture *fx, int err, int wanted, const char *text, const char *what);
 
-/* Tests that need more than an edit. @fx->name must be up. */
+/* Tests that cannot be written as a struct refusal. The instance @fx->name must be up. */
 void test_many(struct fixture *fx);
 void test_ring(struct fixture *fx);
-/* ... and these need it down, and leave it so. */
+/* These tests need the instance to be down, and leave it down. */
 void test_raw_keys(struct fixture *fx);
 void test_interface(struct fixture *fx);
-/* nl-refusals-journal.c: with instances of its own */
+/* nl-refusals-journal.c: creates and deletes its own instances. */
 void test_journal(struct fixture *fx);
 
-/* ---- nl-refusals-texts.c: error messages that were never provoked -------------- */
+/* ---- nl-refusals-texts.c: finds error messages that no test has provoked ---- */
 
 struct extack_text {
 	const char *where, *format;
 };
 
-extern const struct extack_text extack_texts[];	/* made from the source; ended by NULL */
+/* All extack texts in the module's source; ends with a NULL format. */
+extern const struct extack_text extack_texts[];
 
 void note_refusal(const char *text);
 void test_all_texts(void);
 
-/* ---- nl-refusals.c: TAP with a shared test counter --------------------------- */
+/* ---- nl-refusals.c: ok() and diag() for the other files, with one test counter ---- */
 
 bool point(bool good, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void remark(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
-/* ---- nl-refusals-set.c, nl-refusals-cmd.c: tables, ended by an empty one --- */
+/* ---- nl-refusals-set.c, nl-refusals-cmd.c: tables that end with an empty entry ---- */
 
 extern const struct refusal set_new[], set_down[], set_up[];
 extern const struct refusal commands[], commands_down[], commands_up[];
-/* Commands that are sent on an unbound socket, and on the bound one. */
+/* Commands to send on a socket that is not the daemon's, and on the daemon's bound socket. */
 extern const struct refusal unprivileged_commands[], daemon_commands[];
 
 #endif /* PBFT_NL_REFUSALS_H */

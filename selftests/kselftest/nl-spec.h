@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The netlink family as Documentation/netlink/specs/pbft.yaml has it, for C. */
+/* C tables of the netlink family's specification, Documentation/netlink/specs/pbft.yaml. */
 #ifndef PBFT_NL_SPEC_H
 #define PBFT_NL_SPEC_H
 
@@ -13,7 +13,7 @@ enum spec_type {
 };
 
 struct spec_attr {
-	const char *name;		/* NULL: the end */
+	const char *name;		/* NULL ends the table */
 	unsigned int id;
 	enum spec_type type;
 	const struct spec_attr *nested;
@@ -25,7 +25,7 @@ struct spec_op {
 	unsigned int cmd;
 	bool request;			/* may be sent to the kernel */
 	bool dump;
-	unsigned int attrs[32];		/* of the request or event; ended by 0 */
+	unsigned int attrs[32];		/* attributes of the request or event; 0 ends the list */
 };
 
 extern const struct spec_attr spec_main[], spec_journal[], spec_recovery[], spec_node[], spec_counter[];

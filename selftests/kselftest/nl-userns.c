@@ -20,7 +20,7 @@
 
 #define SOMEBODY	1000
 
-/* What a child found, by its exit status. */
+/* The exit status of a child process, which reports how its commands were treated. */
 enum { ALLOWED, REFUSED, SOMETHING_ELSE, BROKEN };
 
 static bool write_file(const char *path, const char *text)
@@ -50,7 +50,7 @@ static bool enter_userns(int flags)
 	       write_file("/proc/self/gid_map", map);
 }
 
-/* The error of a command with nothing but a name. */
+/* Send a command with at most the instance's name as an attribute, and return its error. */
 static int command(struct pbft_nl *nl, u8 cmd, int flags)
 {
 	struct nl_msg *msg = pbft_nl_msg(nl, cmd, NLM_F_ACK | flags, 256);
@@ -67,7 +67,7 @@ static int outcome(int err)
 	return err == -EPERM ? REFUSED : ALLOWED;
 }
 
-/* All commands have the same outcome? */
+/* Send every command. Return ALLOWED or REFUSED if all had that outcome, else SOMETHING_ELSE. */
 static int try_all(void)
 {
 	struct pbft_nl *nl;
@@ -94,7 +94,7 @@ static int as_root_of_both(void)
 	return enter_userns(CLONE_NEWNET) ? try_all() : BROKEN;
 }
 
-/* Its capabilities are in a user namespace below the one that owns the network. */
+/* Try all commands with capabilities only in a child of the network's owning user namespace. */
 static int as_root_below(void)
 {
 	if (!enter_userns(CLONE_NEWNET) || unshare(CLONE_NEWUSER))
@@ -115,7 +115,10 @@ static int as_somebody(void)
 	return try_all();
 }
 
-/* Take an instance through most of its lifetime, as a user who is root only in the namespace. */
+/*
+ * As a user who is root only in a user namespace, create, configure and delete an instance.
+ * Bringing it up must be refused.
+ */
 static int configure(void)
 {
 	char text[2048], key[PBFT_KEY_TEXT_LEN + 1], err[256];

@@ -121,12 +121,12 @@ u32 sender_seal(struct sender *m, void *msg, u32 to, u64 spoil)
 	return len + m->wire.n * PBFT_MAC_LEN;
 }
 
-/* Return the encrypted copy of a message, whose length becomes *@len. */
+/* Return an encrypted copy of a message, and set *@len to the copy's length. */
 static const void *encrypted(struct sender *m, u32 to, const u8 *data, u32 *len)
 {
 	static u8 copy[PBFT_MTU_MAX + PBFT_CRYPT_OVERHEAD] __aligned(8);
 	const struct pbft_hdr *h = memcpy(copy, data, *len);
-	/* Under another generation its MACs are invalid, so its tag must not be valid either. */
+	/* Our MACs are valid only for key generation 0, so spoil the tag for any other one too. */
 	bool spoil = h->key_id;
 
 	if (pbft_wire_auth(h->type) == PBFT_AUTH_MAC) {

@@ -17,8 +17,8 @@ struct sender {
 	struct pbft_wire_id wire;
 	u32 self;
 	int fd;
-	struct pbft_mac_key key[PBFT_N_MAX];	/* of what we send to each replica */
-	struct pbft_link link[PBFT_N_MAX];	/* with encryption */
+	struct pbft_mac_key key[PBFT_N_MAX];	/* MAC key for messages to each replica */
+	struct pbft_link link[PBFT_N_MAX];	/* encryption state for each replica */
 	/* datagrams sent, and those that the socket refused */
 	u64 said, lost;
 };
@@ -26,7 +26,7 @@ struct sender {
 /* @private_key is that of node @self. @cluster must outlive the sender. Returns 0 or -errno. */
 int sender_open(struct sender *m, const struct pbft_cluster *cluster, u32 self,
 		const u8 private_key[32]);
-/* The same with the key file @path. On failure @err holds an error message. */
+/* Like sender_open(), with the key from the file @path. On failure @err holds a message. */
 int sender_open_file(struct sender *m, const struct pbft_cluster *cluster, u32 self,
 		     const char *path, char *err, size_t errlen);
 void sender_close(struct sender *m);
@@ -39,15 +39,16 @@ void sender_close(struct sender *m);
 u32 sender_seal(struct sender *m, void *msg, u32 to, u64 spoil);
 
 /*
- * One datagram to replica @to. In a cluster with encryption, what begins like a message is
- * encrypted, and gets an invalid tag if its single MAC is invalid. Anything else is sent as it is.
+ * Send one datagram to replica @to. If the cluster has encryption, data that begins like a message
+ * is encrypted, and gets an invalid tag if its single MAC is invalid. Anything else is sent as it
+ * is.
  */
 void sender_datagram(struct sender *m, u32 to, const void *data, u32 len);
 
-/* A sealed message, in fragments of @mtu if it is longer. */
+/* Send a message that has its MACs, in fragments if it is longer than @mtu. */
 void sender_send(struct sender *m, u32 to, const void *msg, u32 len, u32 mtu);
 
-/* One fragment of a message, with a good MAC whatever its fields say. */
+/* Send one fragment with a valid MAC, even if its fields are inconsistent. */
 void sender_fragment(struct sender *m, u32 to, struct pbft_fragment *frag);
 
 #endif /* PBFT_SENDER_H */

@@ -28,8 +28,8 @@
 #include "../fuzz/world.h"
 #include "../sim/prng.h"
 
-#define LOOK_EVERY	20	/* messages between two queries of the replica */
-#define PACE_EVERY	8	/* ... and between two pauses */
+#define LOOK_EVERY	20	/* messages between two queries of the replica's position */
+#define PACE_EVERY	8	/* messages between two pauses */
 #define PACE_NS		2000000
 
 static struct {
@@ -58,7 +58,7 @@ static u32 pick(u32 n)
 	return prng_below(&rng, n);
 }
 
-/* ---- where the fuzz targets take their decisions from -------------------------- */
+/* ---- the generators' input comes from the PRNG, not from a fuzzer ---- */
 
 u8 fuzz_u8(struct fuzz_in *in)
 {
@@ -82,7 +82,7 @@ size_t fuzz_bytes(struct fuzz_in *in, void *out, size_t max)
 	return max;
 }
 
-/* ---- where the cluster stands ----------------------------------------------------- */
+/* ---- querying a replica's view and sequence numbers ---- */
 
 /* Open a netlink socket in another namespace, and return to ours. */
 static int open_watch(char *err, size_t errlen)
@@ -123,7 +123,7 @@ static void look(void)
 	pbft_nl_instance_free(in);
 }
 
-/* ---- bending -------------------------------------------------------------------------- */
+/* ---- mutating messages ---- */
 
 static struct pbft_hdr *hdr(void)
 {
@@ -147,7 +147,7 @@ static void bend(void)
 	case 1:
 		hdr()->seq = cpu_to_le64(le64_to_cpu(hdr()->seq) + pick(3) - 1);
 		break;
-	case 2:			/* shorter, or longer by what happens to be there */
+	case 2:			/* truncate, or extend with stale bytes of the buffer */
 		set_len(sizeof(struct pbft_hdr) + pick(len));
 		break;
 	case 3:
@@ -163,7 +163,7 @@ static void bend(void)
 	}
 }
 
-/* Give our client's inner requests valid MACs. */
+/* Give mostly valid MACs to our client's requests that are nested in the message. */
 static void seal_inner(void)
 {
 	u32 len = le32_to_cpu(hdr()->length), whole;
@@ -224,7 +224,7 @@ static void send_bent_fragments(struct sender *m, u32 to, u32 len)
 	}
 }
 
-/* ---- one message ------------------------------------------------------------------------ */
+/* ---- generating and sending one message ---- */
 
 static bool clients(u8 type)
 {
@@ -296,7 +296,6 @@ static void one_garbage(void)
 	sender_datagram(&replica, to, msg, min_t(u32, len, cluster.mtu));
 }
 
-/* ---- the run ------------------------------------------------------------------------------ */
 
 static void rest(u64 i)
 {

@@ -10,15 +10,15 @@
  * not affected.
  *
  * Load it before pbft.ko. In /sys/kernel/debug/failsites:
- *	fail		write some of "softirq worker task": the next allocation by one
- *			of them in a place where none has failed does. Empty again then.
- *			With a number N behind: it stays, and all such allocations fail
- *			but for N others after each.
- *	failed		the places so far, a line each: WHO SITE FUNCTION CALLER
- *	functions	those that can fail on this kernel
- *	longest		bytes: longer allocations that may not sleep fail, each time, as on
- *			a machine whose memory is fragmented. 0: they do not
- *	fragmented	so many have
+ *	fail		Write some of the contexts "softirq worker task". The next allocation in one
+ *			of them fails, unless its site has failed before, and the file is cleared.
+ *			If a number N follows, the file stays set, and N allocations succeed
+ *			after each failure.
+ *	failed		the sites that have failed, one a line: CONTEXT SITE FUNCTION CALLER
+ *	functions	the functions that can be made to fail on this kernel
+ *	longest		Atomic allocations of more bytes than this always fail, as on a machine
+ *			with fragmented memory. 0 disables that.
+ *	fragmented	the number of allocations that have failed because of "longest"
  */
 #include <linux/atomic.h>
 #include <linux/debugfs.h>
@@ -49,7 +49,7 @@ static notrace noinline void *return_null(void)
 	return NULL;
 }
 
-/* This also serves for functions that return an int. */
+/* Return -ENOMEM, for functions that return either an error pointer or an int. */
 static notrace noinline void *return_error(void)
 {
 	return ERR_PTR(-ENOMEM);
@@ -89,7 +89,7 @@ static const struct {
 
 static struct kprobe probes[ARRAY_SIZE(functions)];
 
-/* ---- places ------------------------------------------------------------------------ */
+/* ---- choosing the call sites that fail ---- */
 
 struct place {
 	/* Addresses change when pbft.ko is reloaded, so sites are also identified by name. */
@@ -101,10 +101,10 @@ struct place {
 };
 
 static struct module *target;
-static unsigned int load;		/* how often it came */
-static unsigned long wanted;		/* a bit for each enum who */
+static unsigned int load;		/* how often pbft.ko has been loaded */
+static unsigned long wanted;		/* contexts in which to fail: a bit for each enum who */
 static unsigned int distance;		/* allocations between failures; 0: fail only once */
-/* A try-lock. Allocations that find it taken succeed. */
+/* A try-lock around decide(). An allocation that finds it taken is not failed. */
 static atomic_t deciding;
 static struct place places[PLACES_MAX];
 static unsigned int place_count;
@@ -184,7 +184,7 @@ static bool is_new(struct place *here)
 	return true;
 }
 
-/* Call with @deciding held, which also protects @here. */
+/* Decide whether this allocation fails. The caller holds @deciding, which protects the statics. */
 static bool decide(const struct module *mod, const struct kprobe *p, unsigned long site)
 {
 	static struct place here;
@@ -255,12 +255,15 @@ static int probed(struct kprobe *p, struct pt_regs *regs)
 	return 1;
 }
 
-/* Without a post handler, the probe may be optimized into one that cannot redirect execution. */
+/*
+ * An empty post handler stops the kernel from optimizing the probe, which could then not redirect
+ * execution.
+ */
 static void after(struct kprobe *p, struct pt_regs *regs, unsigned long flags)
 {
 }
 
-/* ---- pbft.ko comes and goes -------------------------------------------------------- */
+/* ---- tracking the loading and unloading of pbft.ko ---- */
 
 static int module_changes(struct notifier_block *nb, unsigned long state, void *data)
 {
@@ -279,7 +282,7 @@ static int module_changes(struct notifier_block *nb, unsigned long state, void *
 
 static struct notifier_block notifier = { .notifier_call = module_changes };
 
-/* ---- files ------------------------------------------------------------------------- */
+/* ---- debugfs files ---- */
 
 static int fail_show(struct seq_file *m, void *unused)
 {
@@ -331,7 +334,7 @@ static const struct file_operations fail_fops = {
 
 static int failed_show(struct seq_file *m, void *unused)
 {
-	/* pairs with is_new() */
+	/* Pairs with smp_store_release() in is_new(). */
 	unsigned int n = smp_load_acquire(&place_count), i;
 
 	for (i = 0; i < n; i++)
@@ -354,7 +357,7 @@ DEFINE_SHOW_ATTRIBUTE(functions);
 
 static struct dentry *dir;
 
-/* ---- life -------------------------------------------------------------------------- */
+/* ---- module init and exit ---- */
 
 static void unprobe(void)
 {
@@ -365,7 +368,7 @@ static void unprobe(void)
 			unregister_kprobe(&probes[i]);
 }
 
-/* A function that this kernel does not have is no error. */
+/* Register a kprobe on each function, skipping those that this kernel does not have. */
 static int probe(void)
 {
 	unsigned int i;
@@ -418,5 +421,5 @@ module_init(failsites_init);
 module_exit(failsites_exit);
 MODULE_DESCRIPTION("Fail allocations of pbft.ko on request");
 MODULE_LICENSE("GPL");
-/* Functions in other modules can only be probed once those are loaded. */
+/* Load these modules first, because their functions can be probed only once they are there. */
 MODULE_SOFTDEP("pre: udp_tunnel ip6_udp_tunnel");
