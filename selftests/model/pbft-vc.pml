@@ -21,8 +21,8 @@
  * replica's VIEW-CHANGEs instead of reasoning about them. run.sh has the list of
  * conditions that can be removed.
  *
- * With -DUP_TO_END or -DABOVE_END the epoch ends, and the sequence number is at or below its
- * end, or above it.
+ * -DUP_TO_END and -DABOVE_END add the end of an epoch. With the first, the sequence number is at
+ * or below the epoch's last one. With the second, it is above.
  */
 
 #ifndef VIEWS
@@ -56,8 +56,8 @@
 #define CORRECT	3		/* n - f */
 
 #define NONE	0
-#define NULL_D	1		/* the null batch; 2 .. DIGESTS are others */
-#define FREE	15		/* B: null, and the primary may propose anew */
+#define NULL_D	1		/* the null batch; 2 .. DIGESTS are real batches */
+#define FREE	15		/* decided by condition B: the primary may propose anything */
 
 /* ---- state ----------------------------------------------------------------- */
 
@@ -66,24 +66,24 @@ typedef Memory {		/* state of a replica that survives views */
 #ifdef LOSING
 	byte lost;		/* last view in which a crash may have lost its vote */
 #endif
-	byte qv[DIGESTS + 1]	/* Q: latest view of each digest, 0: not in it */
+	byte qv[DIGESTS + 1]	/* Q: latest view in which each digest was pre-prepared, or 0 */
 }
 
-typedef ViewChange {		/* "Leaving" */
+typedef ViewChange {		/* a VIEW-CHANGE: protocol.rst, "Leaving" */
 	bool sent;
 #ifdef EPOCHS
 	bit epoch;
 #endif
 	byte pd, pv;
 	byte qv[DIGESTS + 1];
-	byte alt		/* second highest view in Q, 0: fewer than two */
+	byte alt		/* second highest view in Q; 0 if Q has under two digests */
 }
 
 byte view[CORRECT];
-byte chosen[CORRECT];		/* decided by the NEW-VIEW of view[i]; NONE: pending */
+byte chosen[CORRECT];		/* what the NEW-VIEW of view[i] decided; NONE: none accepted */
 Memory mem[CORRECT];
 
-/* Messages of correct replicas, by view and sender */
+/* The messages of correct replicas, in arrays that AT(view, sender) indexes. */
 #define AT(v, i) ((v) * CORRECT + (i))
 #define ALL	 ((VIEWS + 1) * CORRECT)
 byte prepare[ALL];		/* digest pre-prepared: PRE-PREPARE or PREPARE */
@@ -91,22 +91,22 @@ byte commit[ALL];
 ViewChange vc[ALL];
 
 byte committed;			/* digest committed at some correct replica */
-byte used = NULL_D;		/* highest digest ever proposed */
+byte used = NULL_D;		/* highest digest proposed so far */
 
 #if defined(MIXED_PREPARES) || defined(MIXED_COMMITS)
-byte prepare_ever[CORRECT];	/* sets of digests, of whatever view */
+byte prepare_ever[CORRECT];	/* bit masks of the digests voted for in any view */
 byte commit_ever[CORRECT];
 #endif
 
 #ifdef EXPLICIT
 ViewChange forged;		/* the faulty replica's VIEW-CHANGE */
-byte left_out = CORRECT;	/* a correct replica that V omits */
+byte left_out = CORRECT;	/* the correct replica whose VIEW-CHANGE is unused, if any */
 #endif
 
 #ifdef EPOCHS
 bit epoch;			/* 0: the ending epoch, 1: the next one */
 bit epoch_of[CORRECT];
-ViewChange old[ALL];		/* from epoch 0, available for replay */
+ViewChange old[ALL];		/* VIEW-CHANGEs of epoch 0, which may be replayed */
 #define HERE(i)	(epoch_of[i] == epoch)
 #else
 #define HERE(i)	true
@@ -115,12 +115,12 @@ ViewChange old[ALL];		/* from epoch 0, available for replay */
 /* Used only within one d_step, and so not part of the state. */
 hidden byte k, n, victim;
 
-/* ---- the three phases: "Ordering" ---------------------------------------- */
+/* ---- pre-prepare, prepare and commit: protocol.rst, "Ordering" ---- */
 
 #define PREPARE_OF(i, d, v)	(prepare[AT(v, i)] == (d))
 #define COMMIT_OF(i, d, v)	(commit[AT(v, i)] == (d))
 
-#ifdef MIXED_PREPARES		/* votes for the digest in any view */
+#ifdef MIXED_PREPARES		/* planted bug: count votes of any view */
 #define PREPARE_BY(i, d, v)	((prepare_ever[i] >> (d)) & 1)
 #else
 #define PREPARE_BY(i, d, v)	PREPARE_OF(i, d, v)
@@ -134,19 +134,21 @@ hidden byte k, n, victim;
 #define VOTES(by, d, v)		(by(0, d, v) + by(1, d, v) + by(2, d, v))
 
 /*
- * PRE-PREPARE and q - 1 PREPAREs of backups: q replicas, the primary among them,
- * have pre-prepared the digest. All but f of them are correct. COMMITs likewise.
+ * A digest is prepared once q replicas, the primary included, have pre-prepared it, and committed
+ * once q have sent a COMMIT. The faulty replica always adds its vote, so q - f correct ones are
+ * enough.
  */
 #define PREPARED(d, v)		(VOTES(PREPARE_BY, d, v) + F >= QUORUM)
 #define COMMITTED(d, v)		(VOTES(COMMIT_BY, d, v) + F >= QUORUM)
 
-/* ---- the decision: "The decision" --------------------------------------------
+/*
+ * The NEW-VIEW decision: protocol.rst, "The decision".
  *
- * V: the VIEW-CHANGEs for view v of all correct replicas that have sent one, and
- * one of the faulty replica, made for the occasion. More members never make A1,
- * A2 or B false, so what a smaller V justifies is justified by this one.
+ * V is the set of VIEW-CHANGEs for view v: those of all correct replicas that have sent one, and
+ * whichever one suits the faulty replica. A larger V never makes the conditions A1, A2 or B false,
+ * so smaller sets need not be tried.
  *
- * The last argument of A1, A2 and B is what the faulty member adds to the count.
+ * The last argument of A1, A2 and B is what the faulty replica adds to the count.
  */
 
 #define MAX(a, b)	((a) > (b) -> (a) : (b))
@@ -162,7 +164,10 @@ hidden byte k, n, victim;
 
 #define MEMBERS(v)	(IN_V(0, v) + IN_V(1, v) + IN_V(2, v))
 
-/* A1: q members prepared nothing later than w, nor anything else in w. */
+/*
+ * Condition A1 for digest d and view w: q VIEW-CHANGEs show nothing prepared after w, and nothing
+ * but d prepared in w.
+ */
 #ifdef A1_SAME_VIEW
 #define A1_SAYS(m, d, w) (m.pv <= (w))
 #else
@@ -176,7 +181,10 @@ hidden byte k, n, victim;
 			 A1_BY(2, v, d, w) + (x) >= QUORUM)
 #endif
 
-/* A2: f + 1 members pre-prepared d in w or later, or two digests since w. */
+/*
+ * Condition A2: f + 1 VIEW-CHANGEs show that d was pre-prepared in view w or later, or that two
+ * different digests were.
+ */
 #define A2_SAYS(m, d, w) (m.qv[d] >= (w) || m.alt >= (w))
 #define A2_BY(i, v, d, w) (IN_V(i, v) && A2_SAYS(vc[AT(v, i)], d, w))
 #ifdef NO_A2
@@ -186,7 +194,7 @@ hidden byte k, n, victim;
 			 A2_BY(2, v, d, w) + (x) >= F + 1)
 #endif
 
-/* B: q members prepared nothing, or nothing since u. */
+/* Condition B: q VIEW-CHANGEs show nothing prepared in view u or later. */
 #ifdef B_WEAK
 #define B_QUORUM	(F + 1)
 #else
@@ -209,18 +217,18 @@ hidden byte k, n, victim;
 #define SUPPORTED(v, d)	(CLAIM_OF(0, v, d) || CLAIM_OF(1, v, d) || \
 			 CLAIM_OF(2, v, d) || CLAIM(forged, v, d))
 
-/* u: the (f + 1)-th largest alt */
+/* The view u for condition B: the (f + 1)-th largest alt among the VIEW-CHANGEs. */
 #define U(v)		MAX(ALT_SECOND(v), MIN(ALT_LARGEST(v), forged.alt))
 #define NOTHING(v)	B(v, U(v), B_SAYS(forged, U(v)))
 
 #else
 
 /*
- * Some claim (d, w) satisfies A1 and A2. The faulty replica can always be the one
- * who makes it: with P = (d, w) and the Q that goes with it, it counts for both.
+ * Digest d is supported if some view w satisfies A1 and A2. No correct replica need have prepared
+ * it: the faulty one can put (d, w) into its P and Q, and then counts for both conditions.
  */
 #ifdef A2_ENTRIES
-#define A2_ADDS		(F + 1)	/* it repeats its entry in Q */
+#define A2_ADDS		(F + 1)	/* planted bug: repeated Q entries each count */
 #else
 #define A2_ADDS		F
 #endif
@@ -229,9 +237,9 @@ hidden byte k, n, victim;
 			 CLAIM(v, d, 4) || CLAIM(v, d, 5))
 
 /*
- * u: the (f + 1)-th largest alt. The faulty replica can say v - 2, the most that
- * two digests in two views below v allow; so u can be the largest of a correct
- * one. To count for B at the same time, it says that it prepared nothing.
+ * The view u for condition B is the (f + 1)-th largest alt (second highest view in Q). The faulty
+ * replica can claim v - 2, the highest possible, so u can be the largest alt of a correct replica.
+ * It also claims to have prepared nothing, and so counts for B.
  */
 #ifdef U_LARGEST
 #define U(v)		MAX((v) - 2, 0)
@@ -242,7 +250,7 @@ hidden byte k, n, victim;
 
 #endif /* EXPLICIT */
 
-/* Decidable from the VIEW-CHANGEs of the correct replicas alone. */
+/* Can view v be decided from the correct replicas' VIEW-CHANGEs alone? */
 #define ALONE(i, v)	(A1(v, vc[AT(v, i)].pd, vc[AT(v, i)].pv, 0) && \
 			 A2(v, vc[AT(v, i)].pd, vc[AT(v, i)].pv, 0))
 #define HAS_P(i, v)	(vc[AT(v, i)].pd != NONE)
@@ -258,7 +266,7 @@ hidden byte k, n, victim;
 #define PINNED(i, d)	(mem[i].pd == (d))
 #endif
 
-/* The ring is full: evict the lowest view, but not P's digest. */
+/* If Q has RING entries, evict the one with the lowest view, but never the digest that is in P. */
 inline q_evict(i)
 {
 	n = 0;
@@ -314,8 +322,8 @@ inline vc_alt(m)
 #define PENDING(i)	(chosen[i] == NONE)
 
 /*
- * "One flush": a vote for a slot that the NEW-VIEW left free may be sent before it is durable,
- * and a crash may lose it. The replica then stays silent in this view.
+ * With LOSING (protocol.rst, "One flush"), a vote for a slot that the NEW-VIEW left free may be
+ * sent before it is durable, and a crash may lose it. The replica then stays silent in this view.
  */
 #ifdef LOSING
 #define SILENT(i)	(mem[i].lost == view[i])
@@ -325,7 +333,7 @@ inline vc_alt(m)
 
 #define MAY_VOTE(i)	(!PENDING(i) && prepare[AT(view[i], i)] == NONE && !SILENT(i))
 
-/* The primary may propose what the NEW-VIEW says, else anything. */
+/* A backup accepts the digest that the NEW-VIEW decided, or any if the slot was left free. */
 #define ACCEPTABLE(i, d) (chosen[i] == (d) || chosen[i] == FREE)
 
 #define MAY_PREPARE(i)	(commit[AT(view[i], i)] == NONE && !SILENT(i) && \
@@ -342,7 +350,7 @@ inline vote(i, d)
 	d_step {
 		prepare[AT(view[i], i)] = d;
 		q_add(i, d);
-		chosen[i] = FREE;	/* has served its purpose */
+		chosen[i] = FREE;	/* not needed again; resetting it merges states */
 		used = MAX(used, d);
 #ifdef MIXED_PREPARES
 		prepare_ever[i] = prepare_ever[i] | (1 << d);
@@ -382,7 +390,7 @@ inline crash(i, d)
 	}
 }
 
-#ifdef LOSE_ENTRIES		/* a planted bug: early votes for decided slots too */
+#ifdef LOSE_ENTRIES		/* planted bug: early votes for decided slots too */
 #define MAY_LOSE(i)	MAY_VOTE(i)
 #else
 #define MAY_LOSE(i)	(MAY_VOTE(i) && chosen[i] == FREE)
@@ -432,7 +440,7 @@ inline prepared(i)
 	}
 }
 
-/* VIEW-CHANGE for view v: sent once, never changed */
+/* Build replica i's VIEW-CHANGE for view v from its P and Q. It never changes once sent. */
 inline promise(i, v)
 {
 	vc[AT(v, i)].sent = true;
@@ -446,7 +454,7 @@ inline promise(i, v)
 	}
 	vc_alt(vc[AT(v, i)]);
 #if defined(LOSING) && !defined(LOST_UNSAID)
-#ifdef LOST_WILD		/* lost votes support whatever is claimed */
+#ifdef LOST_WILD		/* planted bug: a lost vote supports claims of any view */
 	vc[AT(v, i)].alt = (mem[i].lost != 0 -> v - 1 : vc[AT(v, i)].alt);
 #else
 	vc[AT(v, i)].alt = MAX(vc[AT(v, i)].alt, mem[i].lost);
@@ -564,9 +572,9 @@ inline unforge() { skip }
 
 #endif
 
-/* ---- drivers ------------------------------------------------------------------ */
+/* ---- state reduction and the processes ---- */
 
-/* Votes of view v can no longer count, so clear them to merge equivalent states. */
+/* Clear the votes of view v, which cannot count any more, so that equivalent states merge. */
 inline forget_votes(v)
 {
 	for (k : 0 .. CORRECT - 1) {
@@ -618,7 +626,7 @@ inline maybe_promise_early(i)
 
 /*
  * Symmetry reduction: merge states that differ only in the names of replicas or batches. It is
- * disabled if more than mem distinguishes them, or if a person is to read the trail.
+ * disabled if replicas differ in state other than mem[], or if a person is to read the trail.
  */
 #if defined(MIXED_PREPARES) || defined(MIXED_COMMITS) || defined(VOTE_AFTER_VC) || \
     defined(NO_SORT) || defined(EPOCHS)
@@ -632,7 +640,7 @@ inline sort() { skip }
 
 inline sort_replicas(i, j)
 {
-	n = 0;			/* 1: in order, 2: not */
+	n = 0;			/* 0: equal so far, 1: in order, 2: must be swapped */
 	ORDER(mem[i].pd, mem[j].pd);
 	ORDER(mem[i].pv, mem[j].pv);
 #ifdef LOSING
@@ -655,7 +663,7 @@ inline sort_replicas(i, j)
 	fi
 }
 
-/* A rank for how much the replicas remember of a batch. */
+/* A sort key for batch d, from the P and Q entries that the replicas hold for it. */
 #define NOTED(i, d)	(2 * mem[i].qv[d] + (mem[i].pd == d))
 #define WEIGHT(d)	(NOTED(0, d) * NOTED(0, d) + NOTED(1, d) * NOTED(1, d) + \
 			 NOTED(2, d) * NOTED(2, d) + 1000 * (committed == d))
@@ -720,7 +728,10 @@ inline begin_epoch(i)
 	printf("view %d: replica %d begins the next epoch\n", view[i], i)
 }
 
-/* An epoch certificate exists only if the sequence number is executed. */
+/*
+ * When may replica i leave for the next epoch? That needs an epoch certificate, which exists only
+ * once a sequence number within the old epoch has committed.
+ */
 #ifdef LEAVE_EARLY
 #define MAY_BEGIN(i)	HERE(i)
 #elif defined(UP_TO_END)
@@ -731,7 +742,7 @@ inline begin_epoch(i)
 #define MAY_BEGIN(i)	false
 #endif
 
-/* The new core sends VIEW-CHANGEs for any view, without claims for the sequence number. */
+/* Perhaps move replica i to the next epoch. It then sends VIEW-CHANGEs with empty P and Q. */
 inline maybe_begin(i)
 {
 	if
@@ -752,7 +763,10 @@ inline copy_vc(to, from)
 	to.alt = from.alt
 }
 
-/* The VIEW-CHANGE of the old epoch for this view may arrive in place of the new one. */
+/*
+ * In epoch 0, save replica i's VIEW-CHANGE. In epoch 1, the saved one for the same view may arrive
+ * in place of the new one.
+ */
 inline keep_or_replay(i)
 {
 	if
@@ -766,7 +780,7 @@ inline keep_or_replay(i)
 	fi
 }
 
-/* Views restart. Whatever has committed above the end is dropped. */
+/* Start the next epoch at view 1. A batch that committed above the old epoch's end is dropped. */
 inline end_epoch()
 {
 	d_step {
@@ -829,20 +843,20 @@ init
 #else
 
 /*
- * The votes in a view depend only on its VIEW-CHANGEs and on other votes in it. So every run can
- * be reordered into phases, in which each replica performs or skips the same step, and all send
- * a VIEW-CHANGE for every view.
+ * Lock-step search. The votes in a view depend only on its VIEW-CHANGEs and on other votes in it.
+ * So every run can be reordered into phases, in which each replica performs or skips the same step,
+ * and all send a VIEW-CHANGE for every view.
  */
-#ifdef FINE			/* other replicas' choices in states of their own */
+#ifdef FINE			/* give each replica's choice its own state */
 #define PHASE
 #define EACH	atomic
 #define MORE	true
 #else
 #define PHASE	atomic
 #define EACH
-#define MORE	(view[0] < VIEWS)	/* in the last view, every enabled step is taken */
+#define MORE	(view[0] < VIEWS)	/* may a step be skipped? Not in the last view */
 #endif
-#ifdef LAST_VC			/* consider only the last view's VIEW-CHANGEs */
+#ifdef LAST_VC			/* stop once the last view's VIEW-CHANGEs exist */
 #define STOP	(view[0] == VIEWS)
 #else
 #define STOP	false
@@ -879,7 +893,7 @@ inline check_decidable()
 #ifdef LIVE
 	if
 	:: DECIDABLE(view[0])
-#ifdef UP_TO_END		/* replicas that have left show the epoch certificate */
+#ifdef UP_TO_END		/* replicas that have left pass on the epoch certificate */
 	:: committed != NONE && !(HERE(0) && HERE(1) && HERE(2))
 #endif
 	:: else ->
