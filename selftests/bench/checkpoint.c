@@ -11,7 +11,7 @@
 #include "store/store.h"
 
 #define INTERVAL	64
-#define WARM_UP		6	/* intervals until every reply table is full */
+#define WARM_UP		6	/* checkpoint intervals until all clients' reply tables are full */
 #define ROUNDS		10
 
 enum { BATCHES, DIGEST, COMMIT, PHASES };
@@ -47,7 +47,7 @@ static void batch(void)
 	check(pbft_store_apply(st, &head, reqs, count, &res) ?: pbft_store_prehash(st));
 }
 
-/* Return the elapsed time in ns. */
+/* Run one phase of a checkpoint interval, and return its duration in ns. */
 static u64 phase(u32 which)
 {
 	const u64 began = now_ns();

@@ -35,7 +35,10 @@ static void flat(u32 keys, u32 key)
 	hash(memory + key % PAGES * len, len);
 }
 
-/* Rehash the path from the key up to its page, in a tree with @fanout children per node. */
+/*
+ * Rehash the path from the key up to its page (one of the PAGES parts of the state), in a tree with
+ * @fanout children per node.
+ */
 static void path(u32 keys, u32 key, u32 fanout)
 {
 	struct pbft_digest *level = (void *)memory;
@@ -67,7 +70,7 @@ static void lthash(u32 keys, u32 key)
 	hash(sum, sizeof(*sum));
 }
 
-/* Two multiplications of 3072 bits. The division that each digest needs is not counted. */
+/* Model MuHash: two multiplications of 3072 bits. The division per digest is not counted. */
 static void muhash(u32 keys, u32 key)
 {
 	static struct bn_mont_ctx_st *mont;

@@ -19,7 +19,10 @@ static void check(int rc)
 		errx(1, "%s", st->err);
 }
 
-/* Put key @number, and then those that begin with its digits, which is the order of LMDB. */
+/*
+ * Put key @number, and then all whose decimal digits begin with its digits, so that keys are
+ * inserted in LMDB's lexical order.
+ */
 static void put(u64 number)
 {
 	static const char value[100];

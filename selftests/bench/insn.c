@@ -12,7 +12,7 @@
 
 #define FIRST_CLIENT	PBFT_CLIENT_ID_MIN
 #define OUTS		64
-#define STEP_NS		10000		/* from one delivery to the next */
+#define STEP_NS		10000		/* simulated time per delivered datagram */
 #define START_NS	1000000000ull
 
 struct work work;
@@ -180,10 +180,10 @@ static void submit(u32 i)
 	memset(m->op, 'x', cl.request);
 	work = before;
 	c->replies = 0;
-	/* as libpbft does: large operations go to every replica */
+	/* Like libpbft, send large operations to every replica, and others to the primary. */
 	send_set(cl.request > cl.cfg.inline_max ? BIT_ULL(cl.cfg.n) - 1 : 1,
 		 PBFT_AUTH_VECTOR, msg);
-	work.macs_made++;	/* Unlike a replica, a client has no entry of its own to skip. */
+	work.macs_made++;	/* send_set() counts n - 1 MACs; a client makes n */
 	pbft_buf_put(msg);
 }
 
@@ -204,9 +204,12 @@ static void reply(u32 i, const struct pbft_buf *buf)
 	}
 }
 
-/* ---- life -------------------------------------------------------------------------- */
+/* ---- setting up and measuring ---- */
 
-/* @window is in sequence numbers, with a checkpoint every quarter of it. 0 selects the default. */
+/*
+ * Create the cores. @window is the log size in sequence numbers, with a checkpoint every quarter of
+ * it; 0 selects the default.
+ */
 static void setup(u32 n, u32 clients, u32 reply_len, u32 window)
 {
 	static const struct pbft_log_head zero;
@@ -268,7 +271,7 @@ static void run_until(u64 ops)
 		die("the cluster is stalled");
 }
 
-/* What callgrind counts. */
+/* Run @ops operations. Callgrind counts instructions only inside this function. */
 __attribute__((noinline)) void bench_measured(u64 ops)
 {
 	run_until(cl.done + ops);
@@ -307,7 +310,6 @@ static u32 number(const char *text, u32 least, u32 most)
 	return v;
 }
 
-/* The options that were given, each a number. */
 struct options {
 	u32 n, clients, reply_len, ops, window;
 };

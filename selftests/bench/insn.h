@@ -5,7 +5,7 @@
 
 #include "core/core.h"
 
-#define QUEUE		65536		/* datagrams under way */
+#define QUEUE		65536		/* most datagrams in flight */
 #define REPLICAS_MAX	31
 #define CLIENTS_MAX	256
 
@@ -14,7 +14,8 @@ struct work {
 	u64 messages, bytes;		/* sent, including authentication */
 	u64 macs_made, macs_checked;
 	u64 hashes, hashed_bytes;
-	u64 copies, copied_bytes;	/* memcpy, memset and the like, by call */
+	/* Calls of memcpy, memmove, memset and memcmp, and their bytes. */
+	u64 copies, copied_bytes;
 	u64 allocations;
 };
 
@@ -37,7 +38,7 @@ struct cluster {
 	struct client clients[CLIENTS_MAX];
 	u32 n_clients, request;
 	u64 now, seq_before;
-	u64 issued, done, target;	/* operations */
+	u64 issued, done, target;	/* operations submitted, completed, and to be run */
 	struct pbft_result results[PBFT_BATCH_MAX];
 	u8 result[PBFT_OP_MAX];
 	u32 head, tail;

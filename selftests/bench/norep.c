@@ -18,12 +18,13 @@
 
 #define SIZE_MAX_BYTES	8192
 #define CLIENTS_MAX	1024
-#define RESEND_NS	(2 * NSEC_PER_SEC)	/* a datagram may be lost */
+/* Resend a request after this time without a reply. */
+#define RESEND_NS	(2 * NSEC_PER_SEC)
 #define BATCH		64
 
 /* The header of requests and replies. */
 struct tag {
-	u32 zero;		/* must differ from pbft_floor.ko's BALL_MAGIC */
+	u32 zero;		/* so that pbft_floor.ko takes it as a request, not a bounce */
 	u32 number;
 };
 
@@ -72,7 +73,7 @@ static struct sockaddr_in endpoint(const char *address, const char *port)
 
 /* ---- the service ------------------------------------------------------------------ */
 
-/* Batch the system calls, as the userspace replica does. */
+/* Answer datagrams for ever, in batches of system calls like the userspace replica. */
 static int serve(const struct sockaddr_in *at, u32 reply)
 {
 	static u8 in[BATCH][SIZE_MAX_BYTES], out[BATCH][SIZE_MAX_BYTES];
@@ -103,7 +104,7 @@ static int serve(const struct sockaddr_in *at, u32 reply)
 	}
 }
 
-/* ---- the load -------------------------------------------------------------------------- */
+/* ---- the load generator ---- */
 
 static void request(struct load *l, u32 i, u64 now)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A fuzz target without its fuzzer: replays the files of the directories named.
- * The target's own checks hold here too.
+ * A main() for a fuzz target that needs no fuzzer: it passes each file in the given directories to
+ * the target, whose own checks still apply.
  */
 #include <dirent.h>
 #include <stdio.h>

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A pbftd that is killed at the Nth step towards a new epoch, if the file "cut" has that number. */
+/*
+ * Wrappers that make pbftd kill itself at the Nth step of its switch to a new epoch, where N is the
+ * number in the file "cut". Each fsync() and the rotation of its key count as steps.
+ */
 #include <signal.h>
 #include <unistd.h>
 
@@ -27,7 +30,7 @@ int __wrap_fsync(int fd)
 	return __real_fsync(fd);
 }
 
-/* At this point the new epoch's journal has been created. */
+/* pbftd rotates its key just after creating the new epoch's journal, so allow a kill there too. */
 int __wrap_pbft_node_rotate_key(struct pbft_node_config *p)
 {
 	step();

@@ -9,10 +9,10 @@
 
 #include "lib/membership/members.h"
 
-#define ADMIN_KEY(id)	(200 + (id))	/* replicas and clients have the key of their id */
+#define ADMIN_KEY(id)	(200 + (id))	/* key number; that of a replica or client is its id */
 #define MEMBER_CLIENT(id)	(PBFT_MEMBER_IDS + 1 + (id))
 
-/* The operation that was built last. */
+/* The operation that the last make_*() call has built, and its length. */
 extern struct pbft_members_op said;
 extern u32 said_len;
 
@@ -24,7 +24,10 @@ void sign_all(struct pbft_cert *s, u64 voters);
 void make_found(const struct pbft_cluster *file, u64 voters);
 /* Build the next change of @c, signed by the administrators whose digits are in @admins. */
 void make_change(const struct pbft_cluster *c, const char *steps, const char *admins);
-/* With the keys of @number, or with another @public_key. */
+/*
+ * Build member @id's READY, which announces the keys derived from @number. If @public_key is not
+ * NULL, it replaces the announced public key.
+ */
 void make_ready(const struct pbft_members *m, u32 id, u32 number, const u8 *public_key);
 void make_missing(u32 epoch, u64 voters);
 

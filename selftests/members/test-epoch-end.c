@@ -64,7 +64,7 @@ static void start(void)
 		abort();
 }
 
-/* Execute the operation that was built last as batch @seq. */
+/* Execute the operation in the global @said as batch @seq. */
 static void batch(u64 seq, u32 client, bool tentative)
 {
 	const struct pbft_store_req req = { client, seq, 1, &said, said_len };
@@ -149,7 +149,8 @@ int main(void)
 	ok(may_keep, "with the cache");
 	ok(!reads(MEMBER_CLIENT(0)) && !reads(MEMBER_CLIENT(4)) && !may_keep,
 	   "neither a voter nor a standby can read as a client does");
-	pbft_recent_changes(st);	/* a new store first reports that everything has changed */
+	/* Discard the "all keys changed" that a new store reports first. */
+	pbft_recent_changes(st);
 	make_change(st->members.now, "revoke 101", "12");
 	batch(18, 100, false);
 	ok(all_changed, "which a change of the members empties");

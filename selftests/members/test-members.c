@@ -17,7 +17,10 @@ static bool same_clients(const struct pbft_cluster *a, const struct pbft_cluster
 	       !memcmp(a->clients, b->clients, a->n_clients * sizeof(*a->clients));
 }
 
-/* A running replica must have the same members as one that has decoded them after a restart. */
+/*
+ * Encode the membership state if it has changed, and check that decoding it, as after a restart,
+ * gives the same clients.
+ */
 static void store(void)
 {
 	struct pbft_members restarted = { 0 };
@@ -39,7 +42,7 @@ static void pass(u64 seconds)
 	store();
 }
 
-/* Is the operation that was built last accepted from @client? */
+/* Execute the operation in @said in a new batch, as from @client. Return: true if accepted. */
 static bool taken(u32 client)
 {
 	pass(0);
@@ -65,7 +68,10 @@ static void begin(const char *steps)
 		abort();
 }
 
-/* Submit READY for each digit in @ids. Return: true if the change is final. */
+/*
+ * Submit a READY from each member whose id is a digit of @ids. Return: true if the change is then
+ * final.
+ */
 static bool ready(const char *ids)
 {
 	for (; *ids; ids++) {

@@ -69,7 +69,8 @@ static void sweep(const char *what, u32 client, int expected)
 
 	if (execute(client, &right, 0, 0) != expected)
 		abort();
-	execute(client, &got, 0, 0);	/* libcrypto has filled its caches by now */
+	/* Count allocations only now that libcrypto's caches are warm. */
+	execute(client, &got, 0, 0);
 	total = allocations;
 	for (u32 nth = 1; nth <= total; nth++) {
 		for (u32 lasting = 0; lasting < 2; lasting++) {
@@ -96,8 +97,8 @@ static bool libcrypto_accepts(const u8 *public_key)
 }
 
 /*
- * Released replicas reject small-order keys by a trial in libcrypto, so our check must agree
- * with that on every key.
+ * Released replicas reject small-order keys by attempting a key exchange in libcrypto. So that all
+ * replicas agree, pbft_key_usable() must reject exactly the same keys.
  */
 static void small_order_keys(void)
 {

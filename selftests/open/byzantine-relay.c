@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * open-byzantine: a voter's relay that floods the cluster. It generates valid requests of open
- * clients, and votes for refills in advance. It exits after the given number of requests or on
- * SIGTERM, and prints how many have executed and the milliseconds since its first.
+ * open-byzantine: plays a voter's relay (the client through which a daemon submits the requests of
+ * unregistered, "open" clients) and floods the cluster. It generates valid requests, and votes in
+ * advance for refills of its quota. It exits after the given number of requests or on SIGTERM, and
+ * prints how many have executed and the milliseconds since its first.
  */
 #include <err.h>
 #include <pbft/client.h>
@@ -29,7 +30,10 @@ static void stop(int signal)
 	stopped = 1;
 }
 
-/* Accept the challenge of any frontend. If that one is busy, keep the previous challenge. */
+/*
+ * Ask the next voter for the current proof-of-work challenge, and trust its answer alone. If it
+ * gives none, keep the previous challenge.
+ */
 static void ask_challenge(void)
 {
 	static struct pbft_open_answer a;
@@ -85,7 +89,10 @@ static void request(void)
 	submit(&r, PBFT_OPEN_HEAD, &executed);
 }
 
-/* This program cannot see the request table, so it infers the next refill from its results. */
+/*
+ * Vote for the next three refills of the quotas. This program cannot read the replicated state, so
+ * it estimates their numbers from the requests that have executed.
+ */
 static void refill_vote(void)
 {
 	for (u64 i = 1; i <= 3; i++) {

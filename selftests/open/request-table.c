@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * open-request-table DATABASE: print each entry of the request table, with its status and result
- * in hex. With --quotas, print the number of refills and each relay's use of its quota.
+ * open-request-table DATABASE: print each entry of the table of open clients' requests, with its
+ * status and result in hex. With --quotas, print how often the voters' quotas for such requests
+ * were refilled, and each voter's use of its quota.
  */
 #include <err.h>
 #include <stdio.h>

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Open clients with a real store and frontend. The test chooses the agreed time. */
+/*
+ * Tests open (unregistered) clients against a real store and the daemon's frontend, which answers
+ * them. The test chooses the agreed time.
+ */
 #include "../unit/kvstore.h"
 #include "../unit/tap.h"
 #include "pbftd/open/frontend.h"
@@ -44,7 +47,10 @@ static struct pbft_open_challenge challenge(void)
 	return pbft_open_challenge(&b, agreed);
 }
 
-/* Apply one batch with @count copies. Return how many table slots it has used. */
+/*
+ * Apply a batch with @count copies of an operation, from consecutive client ids. Return how many
+ * entries it has added to the request table.
+ */
 static u64 apply(u32 client, const void *bytes, u32 len, u32 count)
 {
 	const struct pbft_log_head head = { .seq = st->head.seq + 1, .time = ++agreed };
@@ -304,7 +310,7 @@ static struct pbft_open_relay_quotas relay_quotas(void)
 	return a;
 }
 
-/* Return true if the vote caused a refill. */
+/* Submit @client's vote for refill number @refill of the quotas. Return true if it caused one. */
 static bool refill_votes(u32 client, u64 refill)
 {
 	const struct pbft_open_refill_vote c = pbft_open_refill_vote(refill);
@@ -314,7 +320,7 @@ static bool refill_votes(u32 client, u64 refill)
 	return relay_quotas().refills != before;
 }
 
-/* Return how many of @count requests get a slot. */
+/* Relay @count new requests as @client. Return how many of them entered the request table. */
 static u32 brings(u32 client, u32 count)
 {
 	u32 slots = 0;
@@ -328,7 +334,10 @@ static u32 brings(u32 client, u32 count)
 	return slots;
 }
 
-/* The quota rule itself is tested in test-relay-quota.c. */
+/*
+ * Check how the store applies and keeps the quotas that limit each voter's relaying of requests.
+ * The quota rule itself is tested in test-relay-quota.c.
+ */
 static void test_relay_quotas(void)
 {
 	static struct pbft_cluster file = {
@@ -378,7 +387,10 @@ static void test_relay_quotas(void)
 	   "the database is sound with them");
 }
 
-/* The daemon continues, so that the next checkpoint detects the damage. */
+/*
+ * Damaged records of open clients must not stop the daemon, so that it reaches the next checkpoint,
+ * which detects the damage.
+ */
 static void test_damage(void)
 {
 	struct pbft_store_open_table b;

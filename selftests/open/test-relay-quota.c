@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The quotas of relays, and who can refill them. */
+/*
+ * Tests the quotas that limit how many requests of open clients each voter may relay, and the votes
+ * that refill them.
+ */
 #include "../unit/tap.h"
 #include "lib/open/open.h"
 
 static struct pbft_open_relay_quotas a;
 static struct pbft_voters voters;
 
-/* Each voter in @set votes for a refill. Return the number of refills. */
+/* Let each voter in @set vote for refill number @refill. Return how many refills that caused. */
 static u64 vote_for(u64 set, u64 refill)
 {
 	const struct pbft_open_refill_vote c = pbft_open_refill_vote(refill);
@@ -22,7 +25,7 @@ static u64 refill_vote(u64 set)
 	return vote_for(set, a.refills);
 }
 
-/* How many of @count requests are allowed. */
+/* Let @voter relay @count requests. Return how many of them its quota allows. */
 static u32 brings(u32 voter, u32 count)
 {
 	static const struct pbft_open_request r;

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* A typical hiredis program: client SOCKET. The exit status is the number of the failing line. */
+/*
+ * A typical hiredis program: client SOCKET. It pipelines large SETs and GETs, and exits with 1 if
+ * it cannot connect or with 2 for a wrong reply.
+ */
 #include <hiredis/hiredis.h>
 #include <stdio.h>
 #include <string.h>

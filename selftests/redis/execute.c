@@ -138,7 +138,7 @@ bool test_read(const void *op, u32 len, struct test_result *out)
 	return true;
 }
 
-/* Compare replies, with a newline in the expected text standing for CR LF. */
+/* Is the reply equal to @want, in which a blank may stand for CR LF and the last one is omitted? */
 static bool same(const struct test_result *r, const char *want)
 {
 	u32 i = PBFT_REDIS_RESULT_HEAD;

@@ -8,25 +8,31 @@
 
 extern struct pbft_store *test_db;
 extern u64 test_now;		/* agreed time of the next batch, ms since 1970 */
-/* 1: undo each batch and execute it again. 2: set each batch aside, and then keep it. */
+/*
+ * If 1, each batch is executed tentatively, undone and executed again. If 2, it is executed
+ * tentatively, suspended and then confirmed.
+ */
 extern int test_detour;
 
 /* Call this first, after test_begin(). */
 void test_redis_open(const char *name);
 
 struct test_op {
-	u8 b[8 * PBFT_OP_MAX];	/* no more than PBFT_OP_MAX can be sent */
+	u8 b[8 * PBFT_OP_MAX];	/* larger than PBFT_OP_MAX, the most that can be sent */
 	u32 len;
 };
 
-/* An operation without a command. */
+/* Begin an operation. @marks has the watched keys with the checksums that WATCH returned. */
 void test_op_begin(struct test_op *op, u8 flags, const void *marks, u32 len);
-/* Arguments are separated by blanks; "" is an empty one, ~N has N bytes, \xx is a byte. */
+/*
+ * Append a command. Blanks separate its arguments; "" is an empty one, ~N is one of N bytes, and
+ * \xx is a byte in hex.
+ */
 void test_op_add(struct test_op *op, const char *command);
 
 /* The result of the last operation. */
 struct test_result {
-	int err;		/* of the store */
+	int err;		/* the store's error, or 0 */
 	u8 status;
 	const u8 *data;
 	u32 len;
@@ -36,7 +42,7 @@ struct test_result test_run(const void *op, u32 len);
 /* Execute an unordered read. Returns false if the operation must be ordered. */
 bool test_read(const void *op, u32 len, struct test_result *out);
 
-/* Is @want the reply to @command, or to commands that are separated by ';'? */
+/* Execute @command, or several separated by ';'. Is the reply @want, with blanks for CR LF? */
 bool redis_returns(const char *command, const char *want);
 
 #endif /* PBFT_TEST_REDIS_EXECUTE_H */

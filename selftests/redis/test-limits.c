@@ -22,7 +22,10 @@ static struct test_result run(u8 flags, const void *marks, u32 len, const char *
 #define run_atomic(marks, len, ...) \
 	run(PBFT_REDIS_ATOMIC, marks, len, (const char *const[]){ __VA_ARGS__, NULL })
 
-/* Was a watched key changed? How many commands were executed? */
+/*
+ * Does the result's header have the flag @changed (a watched key has changed), and say that @done
+ * commands were executed?
+ */
 static bool head_is(const struct test_result *r, u8 changed, u32 done)
 {
 	const u8 want[] = { changed, done, done >> 8, done >> 16, done >> 24 };
@@ -106,7 +109,7 @@ static void test_atomic(void)
 	redis_returns("DEL a b c d big", ":3");
 }
 
-/* ---- what one operation may do --------------------------------------------------- */
+/* ---- limits of one operation ---- */
 
 static void fill_list(u32 count, u32 at_once, const char *push)
 {
@@ -161,7 +164,7 @@ static void test_limits(void)
 	test_db->limit = 1u << 26;
 }
 
-/* Small operations that would keep replicas busy for seconds. */
+/* Small operations that would keep replicas busy for seconds must be cut short. */
 static void test_work(void)
 {
 	struct test_result r;
@@ -198,7 +201,7 @@ static void test_work(void)
 	ok(redis_returns("DBSIZE", ":0"), "until nothing is left");
 }
 
-/* ---- what nobody should send ----------------------------------------------------- */
+/* ---- malformed operations ---- */
 
 static bool malformed(const char *bytes, u32 len)
 {
@@ -225,7 +228,7 @@ static void test_malformed(void)
 	   "SCAN with bad arguments");
 }
 
-/* ---- the key-value store --------------------------------------------------------- */
+/* ---- key-value operations on the same data ---- */
 
 static bool kv_returns(int len, u8 status, const char *want, u32 want_len)
 {

@@ -12,7 +12,7 @@
 #include "lib/ops/kv.h"
 
 static struct pbft_store *db[2];
-static u32 done[256];		/* operations by their status */
+static u32 done[256];		/* number of operations with each status */
 
 static const char *const args[] = {
 	"a", "b", "c", "d", "\"\"", "\\00\\85", "1", "-1", "0", "3", "2", "1.5", "x", "~300",
@@ -41,7 +41,7 @@ static void random_command(struct test_op *op)
 	for (i = 1; i < n; i++)
 		len += snprintf(line + len, sizeof(line) - len, " %s",
 				args[rand() % (i == 1 ? 6 : ARRAY_SIZE(args))]);
-	if (op->len < 1000)		/* longer ones might not fit */
+	if (op->len < 1000)		/* so that the command fits the buffer */
 		test_op_add(op, line);
 }
 
@@ -133,7 +133,10 @@ static void print_left(void)
 	mdb_cursor_close(cur);
 }
 
-/* Only the record of counts may remain: 8 bytes, its key and two numbers. */
+/*
+ * After FLUSHALL only the service's record of counts may remain. It uses 8 bytes of overhead, a key
+ * of 2 and two numbers of 8.
+ */
 static void test_nothing_left(void)
 {
 	static struct test_op op;

@@ -23,7 +23,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define HOSTS		32	/* indexed by the last byte of 127.0.0.x */
+#define HOSTS		32	/* size of loss[], indexed by the x of 127.0.0.x */
 #define CLIENT_HOST	1
 #define TOKEN		"value-"
 #define TOKEN_LEN	16
@@ -60,7 +60,7 @@ static void detach(void)
 	control = &none;
 }
 
-/* The daemon's log shows where it crashed. addr2line resolves the offsets. */
+/* Write a backtrace to the daemon's log when it crashes. addr2line resolves the offsets. */
 static void on_crash(int number)
 {
 	void *frames[32];
@@ -71,7 +71,10 @@ static void on_crash(int number)
 	raise(number);
 }
 
-/* OpenSSL 3.0 crashes if an allocation fails while it initializes itself, so it does that first. */
+/*
+ * Initialize OpenSSL before any fault is injected, because 3.0 crashes if an allocation fails
+ * during its initialization.
+ */
 static void initialize_libcrypto(void)
 {
 	EVP_KEYMGMT_free(EVP_KEYMGMT_fetch(NULL, "ED25519", NULL));
@@ -93,7 +96,7 @@ static void __attribute__((constructor)) attach(void)
 	if (map == MAP_FAILED)
 		abort();
 	close(fd);
-	/* The daemon's service is a child process, and runs without faults. */
+	/* Inject no faults into child processes, such as the daemon's external service. */
 	unsetenv("LD_PRELOAD");
 	pthread_atfork(NULL, NULL, detach);
 	signal(SIGSEGV, on_crash);
@@ -196,7 +199,7 @@ int fdatasync(int fd)
 
 /* ---- network ---- */
 
-/* 0 for an address that is not IPv4. No datagram is lost there. */
+/* Return the index into loss[] for @address, or 0, which has no loss, if it is not IPv4. */
 static unsigned int host_of(const struct sockaddr_in *address)
 {
 	if (!address || address->sin_family != AF_INET)
@@ -204,7 +207,7 @@ static unsigned int host_of(const struct sockaddr_in *address)
 	return ntohl(address->sin_addr.s_addr) % HOSTS;
 }
 
-/* A lost datagram arrives empty, and the replica drops it. */
+/* Simulate the loss of a received datagram by setting its length to 0, so the replica drops it. */
 int recvmmsg(int fd, struct mmsghdr *msg, unsigned int room, int flags, struct timespec *timeout)
 {
 	int count = REAL(recvmmsg)(fd, msg, room, flags, timeout);
@@ -215,7 +218,7 @@ int recvmmsg(int fd, struct mmsghdr *msg, unsigned int room, int flags, struct t
 	return count;
 }
 
-/* Clients run without this library, so their replies are lost at the sender. */
+/* Drop replies to clients when they are sent, because clients run without this library. */
 int sendmmsg(int fd, struct mmsghdr *msg, unsigned int count, int flags)
 {
 	if (!control->loss[CLIENT_HOST])
@@ -257,9 +260,9 @@ static struct versions *versions_of(const MDB_val *key)
 }
 
 /*
- * Return the previous value of a key instead of its present one. The daemon then sends a
- * well-formed and authenticated result that a client once wrote. Each value of the workloads
- * contains a token of fixed length, so the service's encoding need not be known here.
+ * At random, replace *@value with the key's previous value. The daemon then sends a stale but
+ * well-formed and authenticated result. Each value of the workloads contains a token of fixed
+ * length, and only that is replaced, so the service's encoding need not be known here.
  */
 void torture_make_stale(const MDB_val *key, MDB_val *value);
 void torture_make_stale(const MDB_val *key, MDB_val *value)
@@ -286,7 +289,10 @@ void torture_make_stale(const MDB_val *key, MDB_val *value)
 	value->mv_data = copy;
 }
 
-/* The previous release reads every value from LMDB. */
+/*
+ * Make values stale in the previous release's pbftd, which reads all of them from LMDB. stale-pbftd
+ * hooks in above its cache instead, so it is skipped here.
+ */
 int mdb_get(MDB_txn *txn, MDB_dbi dbi, MDB_val *key, MDB_val *value)
 {
 	const int err = REAL(mdb_get)(txn, dbi, key, value);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * An external service with the put, get and delete of the key-value store, so that the same
- * workloads run on it. Each put also stores its agreed time and client. A replica that passes
- * other values of these to its service therefore computes another digest.
+ * workloads run on it. Each put also stores its agreed time and client id, so that a replica that
+ * passes its service a different time or id diverges in its state digest.
  */
 #include <pbft/service.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A pbftd whose service reads the stale values of inject.c. Those of LMDB alone would not reach it,
- * because the store's cache has the keys that were written recently.
+ * A pbftd whose service reads stale values, as inject.c makes them. It wraps pbft_op_get(), because
+ * recently written keys come from the store's cache and so bypass the hook in mdb_get().
  */
 #include "apply/service.h"
 

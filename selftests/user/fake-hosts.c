@@ -3,7 +3,8 @@
  * For LD_PRELOAD: getaddrinfo() looks names up in the file $FAKE_HOSTS, which has lines of an
  * address and a name, and asks no name server. The address "hang" makes the lookup block.
  *
- * If $FAKE_MACHINE names a file, it replaces /dev/null, so that libpbft acts as on another machine.
+ * If $FAKE_MACHINE names a file, it is opened in place of /dev/null. libpbft locks that file to
+ * coordinate the processes of one machine, and so behaves as if it ran on another machine.
  */
 #include <dlfcn.h>
 #include <fcntl.h>

@@ -81,7 +81,10 @@ static int next_link(void)
 			   chain, &next, sizeof(next));
 }
 
-/* Rare large results come in runs, so that the client does not foresee them. */
+/*
+ * Build an ECHO or, rarely, four GETs of the large value in a row, whose results are far larger
+ * than the client expects when it packs operations.
+ */
 static int next_query(struct expected *e)
 {
 	static unsigned int run;

@@ -6,9 +6,9 @@
  * compute MACs.
  *
  * Each namespace has one socket, which is controlled by writing to /proc/net/pbft_floor:
- *	open ADDRESS PORT REPLY		answer requests by so many bytes
- *	bounce ADDRESS PORT HOPS SIZE	to another such socket and back; HOPS even
- *	mac NAME SIZE COUNT		siphash128, or one of the crypto API
+ *	open ADDRESS PORT REPLY		answer each request with REPLY bytes
+ *	bounce ADDRESS PORT HOPS SIZE	time an even number of hops to a peer and back
+ *	mac NAME SIZE COUNT		time siphash128, or a MAC of the crypto API
  * Reading the file gives the result of the last command, "NANOSECONDS COUNT", or an error
  * message. Use this only on test machines, because it answers any sender.
  */
@@ -48,7 +48,7 @@ struct floor_msg {
 
 struct floor_net {
 	struct net *net;
-	struct mutex lock;	/* commands, one at a time */
+	struct mutex lock;	/* serializes commands */
 	struct socket *sock;
 	__be32 addr;
 	__be16 port;
@@ -322,7 +322,7 @@ static int on_show(struct seq_file *seq, void *unused)
 	return 0;
 }
 
-/* ---- life ---------------------------------------------------------------------------------- */
+/* ---- init and exit of a namespace and of the module ---- */
 
 static int __net_init floor_net_init(struct net *net)
 {
