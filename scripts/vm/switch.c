@@ -41,7 +41,7 @@
 #define VMS_MAX		64
 #define FRAME_MAX	65550	/* QEMU may hand over a whole GSO frame */
 #define QUEUE_MAX	4096	/* frames on their way to one VM */
-#define RETRY_NS	500000	/* retry interval for a full receiver */
+#define RETRY_NS	500000	/* retry interval when a VM's socket is full */
 #define CTL_MAX		65536
 #define NSEC_PER_SEC	1000000000ull
 
@@ -66,7 +66,7 @@ struct vm {
 	uint8_t id;
 	int fd;			/* receives the frames that this VM sends */
 	struct sockaddr_un addr;
-	struct frame *heap;	/* earliest first, then in order of arrival */
+	struct frame *heap;	/* frames for this VM, by due time and then arrival */
 	int queued;
 };
 
@@ -143,7 +143,7 @@ static uint64_t deliver(struct vm *vm, uint64_t now)
 			   (struct sockaddr *)&vm->addr, sizeof(vm->addr)) < 0 &&
 		    (errno == EAGAIN || errno == ENOBUFS))
 			return now + RETRY_NS;
-		/* Any other error: the VM is off, and the frame is lost. */
+		/* The frame was sent, or it is lost because the VM is off. */
 		free(f->data);
 		heap_pop(vm);
 	}
@@ -201,7 +201,7 @@ static void capture_open(const char *path)
 		die(path);
 }
 
-/* Nothing is buffered, because the switch ends by SIGKILL. */
+/* Append a frame to the pcap file. Nothing is buffered, because the switch is ended by SIGKILL. */
 static void capture_frame(uint8_t *data, size_t len)
 {
 	uint32_t head[4] = { 0, 0, len, len };
@@ -236,7 +236,7 @@ static void receive(struct vm *src, uint64_t now)
 	}
 }
 
-/* ---- control ---- */
+/* ---- the control socket switch.ctl ---- */
 
 static int set_rule(struct rule *r, const char *key, uint32_t value)
 {
@@ -336,8 +336,8 @@ answer:
 }
 
 /*
- * Serve one control client: read one message and send one answer, without waiting for a slow
- * one.
+ * Serve one control client: read one message and send one answer. Short timeouts keep a slow client
+ * from stalling the forwarding.
  */
 static void ctl_accept(int listener)
 {

@@ -4,7 +4,7 @@
  *
  *   vm-agent serve PORT   run commands the host asks for, many at a time
  *   vm-agent run PORT     run the one command in /vm/argv, then end the VM
- *   vm-agent probe        say a line on the console and end the VM
+ *   vm-agent probe        print a line on the console and end the VM
  *
  * It becomes PID 1 after the init script has set up the guest, so it reaps orphans and never
  * exits. PORT is a virtio port or a serial line, which carries frames in both directions (see
@@ -41,7 +41,7 @@
 #define FRAME_MAX	32768
 #define CHANNELS	64
 #define ARGS_MAX	256
-#define STDIN_WINDOW	65536	/* the host never has more in flight */
+#define STDIN_WINDOW	65536	/* most stdin bytes that the host sends without an F_CREDIT */
 
 enum frame_type {
 	F_HELLO = 1,	/* to host: ready */
@@ -66,7 +66,7 @@ struct chan {
 	int used, tty;
 	uint16_t id;
 	pid_t pid;
-	int in, out, err;	/* -1 when closed */
+	int in, out, err;	/* the command's stdin, stdout and stderr; -1 when closed */
 	uint8_t *inbuf;
 	size_t inlen;
 	int ineof;
@@ -203,7 +203,7 @@ static int pump_out(struct chan *c, int *fd, uint8_t type)
 	}
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return 0;
-	/* End of file, or EIO from a pty nobody holds open. */
+	/* Close at end of file, or on the EIO of a pty whose other side is closed. */
 	if (*fd == c->in)
 		c->in = -1;
 	close_fd(fd);
@@ -292,7 +292,7 @@ static int spawn_tty(struct chan *c, char **argv, struct winsize *ws)
 	return 0;
 }
 
-/* Split a run of C strings; the vector points into data. */
+/* Split consecutive NUL-terminated strings into @argv, which points into @data. Return argc. */
 static int split_args(char *data, size_t len, char **argv)
 {
 	int argc = 0;
@@ -496,7 +496,7 @@ static void start_one_shot(void)
 
 	if (fd < 0)
 		die("/vm/argv");
-	memset(args, 0, 5);	/* no tty */
+	memset(args, 0, 5);	/* F_EXEC's tty, rows and cols: no tty */
 	n = read(fd, args + 5, sizeof(args) - 5);
 	if (n <= 0)
 		die("/vm/argv");
