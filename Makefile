@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-# kpbft: see `make help`
+# The top-level Makefile of kpbft. `make help` lists the targets.
 
 MAKEFLAGS += --no-builtin-rules
 B ?= build
@@ -24,7 +24,7 @@ CFLAGS_ALL = -std=gnu11 $(OPT) $(WARN) -D_GNU_SOURCE -fno-strict-aliasing \
 PREFIX ?= /usr/local
 LIBDIR ?= $(PREFIX)/lib
 progs :=
-# The programs that `make install` copies. A fragment adds its own: installed-progs += NAME.
+# The programs that `make install` copies. A build.mk adds its own with installed-progs += NAME.
 installed-progs := pbftctl pbftd pbft-kv pbft-bench
 core-src := $(wildcard kmod/core/*.c kmod/core/*/*.c)
 module-src := $(filter-out $(core-src),$(wildcard kmod/*.c kmod/*/*.c))
@@ -97,7 +97,8 @@ check:
 check-all:
 	ALL=$(ALL) scripts/check.py all
 
-# For clangd and other tools. Only what is compiled gets an entry, so the build starts afresh.
+# Write the compilation database for clangd and other tools. bear records only the files that are
+# compiled while it watches, so this builds from scratch.
 .PHONY: compile_commands.json
 compile_commands.json:
 	scripts/deps.sh build kmod editor
@@ -125,7 +126,7 @@ $(B)/bin/$(1): $$(patsubst %.c,$(B)/obj/%.o,$$($(1)-src))
 userspace: $(B)/bin/$(1)
 endef
 $(foreach p,$(progs),$(eval $(call prog-rules,$(p))))
-# Programs share most sources, and each dependency file is read only once.
+# Read the compiler's dependency files. Programs share most sources, so $(sort) removes duplicates.
 -include $(wildcard $(patsubst %.c,$(B)/obj/%.d,$(sort $(foreach p,$(progs),$($(p)-src)))))
 
 $(B)/obj/%.o: %.c
@@ -133,7 +134,8 @@ $(B)/obj/%.o: %.c
 	$(CC) $(CFLAGS_ALL) $($*-cflags) -MMD -MP -MT $@ -c -o $@ $<
 	$(if $(WERROR),,@echo $@ >>$(B)/lenient)
 
-# Build with WERROR, recompiling whatever was built without it.
+# Prepare for a build with WERROR=1: delete the objects that were compiled without it, which the
+# file "lenient" lists, so that make compiles them again.
 .PHONY: strict
 strict:
 	@mkdir -p $(B) && touch $(B)/lenient && xargs rm -f <$(B)/lenient && rm $(B)/lenient
@@ -142,7 +144,7 @@ userspace:
 
 SEEDS ?= 1000
 START ?= 1
-# With 0, the seed determines the number.
+# The number of replicas in a simulated cluster. With 0, the seed of each run determines it.
 REPLICAS ?= 0
 sim: $(B)/bin/pbft-sim
 	$< --seeds $(SEEDS) --start $(START) --replicas $(REPLICAS) --jobs $(shell nproc)

@@ -3,7 +3,7 @@
 
 lib-src = $(foreach dir,$(1),$(wildcard userspace/lib/$(dir)/*.c))
 
-# Helpers for the programs that link libpbft.a.
+# Utility code for the programs that link libpbft.a, which does not export it.
 base-src = $(addprefix userspace/lib/util/,escape.c number.c text.c)
 cli-src = $(call lib-src,cli)
 members-src = $(call lib-src,membership)

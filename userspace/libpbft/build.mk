@@ -9,8 +9,8 @@ libpbft-client-src = $(wildcard userspace/libpbft/*.c userspace/libpbft/*/*.c \
 	kmod/shared/crypt.c kmod/shared/siphash.c $(libpbft-core-src)
 libpbft-client-lib = -lcrypto -linih -lpthread
 
-# The same with netlink and journal files, for our own tools and daemons. The file epoch.c is left
-# out because it needs the whole core.
+# The client's sources plus the code for netlink and journal files, for our own tools and daemons.
+# The file epoch.c is left out because it needs the whole protocol core.
 libpbft-src = $(libpbft-client-src) \
 	$(filter-out %/epoch.c,$(call lib-src,netlink journal))
 libpbft-lib = -lcrypto -linih -lpthread -lblkid -lnl-genl-3 -lnl-3
@@ -18,7 +18,8 @@ libpbft-lib = -lcrypto -linih -lpthread -lblkid -lnl-genl-3 -lnl-3
 # The parts of the core that clients and replicas share.
 libpbft-core-src = $(addprefix kmod/core/,base/logged_cert.c base/config.c base/digest.c base/epoch.c base/frag.c base/session.c base/quorum.c base/wire.c)
 
-# libpbft.map lists the exported symbols. libpbft.a is one object that exports the same ones.
+# libpbft.map lists the symbols that the shared library exports. libpbft.a holds a single object
+# file, which exports the same symbols.
 libpbft-objects := $(patsubst %.c,$(B)/pic/%.o,$(filter-out %/util/lock.c,$(libpbft-client-src)))
 libpbft-map := userspace/libpbft/libpbft.map
 OBJCOPY ?= objcopy

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
 
-# The store, the services and state transfer, without a backend. Tests link these too.
+# The daemon's store, services and state transfer, without the code that connects them to a kernel
+# or userspace replica. Tests link these sources too.
 pbftd-store-src = $(members-src) $(call lib-src,log) userspace/lib/util/bytes.c \
 	$(wildcard $(addprefix userspace/,store/*.c store/*/*.c snapshot/attest.c apply/*.c services/*.c services/*/*.c)) \
 	$(wildcard userspace/pbftd/transfer/*.c) $(addprefix userspace/pbftd/app/, \

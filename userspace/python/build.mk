@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
-# Install the package pbft where the system's Python searches below PREFIX. If it searches
-# nowhere there, PYTHONPATH must include lib/python3/dist-packages.
+# Install the Python package pbft into a directory below PREFIX that the system's Python searches.
+# If there is none, it goes to PREFIX/lib/python3/dist-packages, which PYTHONPATH must then include.
 PYTHON ?= $(firstword $(wildcard /usr/bin/python3) python3)
 python-looks = $(shell $(PYTHON) -c 'import site; print(*[p for p in site.getsitepackages() \
 	if p.startswith("$(PREFIX)/lib")][:1])' 2>/dev/null)
