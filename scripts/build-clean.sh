@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# Build everything, and fail on any warning. static.sh runs sparse.
+# Build everything, and fail on any compiler warning. This does not run sparse; static.sh does.
 set -eu
 cd "$(dirname "$0")/.."
 B=${B:-build}

@@ -3,11 +3,11 @@
 # check-arm64.sh [TEST...]: cross-build for arm64, and test the result in QEMU.
 #
 # Unpacks Debian's arm64 libraries, tools and kernel into build/arm64/root, from the archives that
-# apt uses on this machine. Builds the programs and the module against them without a warning, and
-# passes the kselftests TEST... in an emulated VM. Then runs the demo on one cluster with two
-# x86-64 and two arm64 replicas, which needs the native build as well. Prints TAP.
+# apt uses on this machine. Builds the programs and the module against them, which must give no
+# warning, and runs the kselftests TEST... in an emulated VM. Then runs the demo on one cluster with
+# two x86-64 and two arm64 replicas, which needs the native build as well. Prints TAP.
 #
-# STEPS="build mixed" runs only those of: build kselftests mixed.
+# The steps are build, kselftests and mixed. STEPS selects some of them, as in STEPS="build mixed".
 # shellcheck source-path=SCRIPTDIR disable=SC2317 # step calls the functions
 
 set -u
@@ -18,7 +18,8 @@ logs=$B/check/arm64
 tests=${*:-basic refusals config_roundtrip ipv6 macs encrypt null_service}
 . scripts/lib-tap.sh
 
-# The same version as the native kernel, so that its common headers and kbuild tools serve both.
+# Use the arm64 kernel of the same version as the native one, so that the installed
+# architecture-independent headers and kbuild tools serve both.
 native=$(scripts/vm/kernel-version) || exit 1
 kernel=${native%amd64}arm64
 cross=aarch64-linux-gnu-
@@ -36,7 +37,8 @@ unpack()
 		mmdebstrap --mode=chrootless --skip=check/chrootless --variant=extract \
 			--architectures=arm64 --include="$packages" \
 			"$(echo "$sources" | awk '{ print $2; exit }')" "$root" - || return 1
-	# An absolute link would lead to the host's file.
+	# Make absolute symbolic links relative, because they would otherwise point to files of the
+	# host.
 	find "$root" -type l -lname '/*' -printf '%p %l\n' | while read -r link target; do
 		ln -sfnr "$root$target" "$link"
 	done
@@ -68,7 +70,8 @@ build()
 			KFLAGS="ARCH=arm64 CROSS_COMPILE=$cross KCFLAGS=-Werror" modules test-modules
 }
 
-run()	# STEP
+# run STEP: run one of the steps that STEPS can name.
+run()
 {
 	# shellcheck disable=SC2086 # one word a test
 	case $1 in

@@ -3,11 +3,12 @@
 # check-debian13.sh [TEST...]: build and test the project on a fresh Debian 13.
 #
 # Bootstraps Debian 13 in build/debian13 from the mirror that apt uses on this machine, and copies
-# the sources into it. There it runs deps.sh, builds everything without a warning, passes the
-# kselftests TEST... on the newest kernel of trixie-backports, and runs `make demo`. A second run
-# reuses the system and its build directory. Needs root, for chroot. Prints TAP.
+# the sources into it. There it runs deps.sh, builds everything, which must give no warning, runs
+# the kselftests TEST... on the newest kernel of trixie-backports, and runs `make demo`. A second
+# run reuses the system and its build directory. Needs root, for chroot. Prints TAP.
 #
-# STEPS="build kernel" runs only those of: deps build kernel demo.
+# The steps are deps, build, kernel and demo. STEPS selects some of them, as in STEPS="build
+# kernel".
 # shellcheck source-path=SCRIPTDIR disable=SC2317 # step calls the functions
 
 set -u
@@ -17,8 +18,9 @@ logs=${B:-build}/check/debian13
 tests=${*:-basic refusals config_roundtrip ipv6 null_service rotate_key gso}
 . scripts/lib-tap.sh
 
-# The mounts belong to a private namespace, so they disappear with the command.
-inside()	# COMMAND
+# inside COMMAND: run a shell command in the Debian 13 chroot. Its mounts belong to a private
+# namespace, so they disappear when the command ends.
+inside()
 {
 	# shellcheck disable=SC2016 # for the inner shell
 	unshare --mount sh -ec '
@@ -61,7 +63,8 @@ newest_kernel()
 		sed -n 's/^Inst linux-headers-cloud-amd64 .*(\([^ ]*\) .*/\1/p'
 }
 
-# The headers are installed by version, so that the demo still boots Debian 13's own kernel.
+# Install the headers of the newest backports kernel by their versioned name. Upgrading the
+# metapackage instead would keep the demo from booting Debian 13's own kernel.
 install_backports_kernel()
 {
 	package=$(newest_kernel)
@@ -71,7 +74,8 @@ install_backports_kernel()
 		install linux-headers-$kernel"
 }
 
-run()	# STEP
+# run STEP: run one of the steps that STEPS can name.
+run()
 {
 	case $1 in
 	deps) step deps "deps.sh installs what is needed" inside scripts/deps.sh ;;

@@ -21,7 +21,8 @@ log=$B/check/other-kernels
 count=0 bad=0
 mkdir -p "$log"
 
-result()	# STATUS NAME [LOG]
+# result STATUS NAME [LOG]: print a TAP result, and on failure the end of the file LOG.
+result()
 {
 	count=$((count + 1))
 	if [ "$1" -eq 0 ]; then
@@ -34,7 +35,8 @@ result()	# STATUS NAME [LOG]
 	return "$1"
 }
 
-# Print the version behind the newest linux-headers-X.Y-cloud-amd64, other than the default 6.1.
+# Print the kernel version on which the newest metapackage linux-headers-X.Y-cloud-amd64 depends.
+# The metapackage of the default kernel has no X.Y in its name, so it is not a candidate.
 newest()
 {
 	local meta
@@ -44,17 +46,20 @@ newest()
 	apt-cache show "$meta" | sed -n 's/^Depends: linux-headers-\([^ ,]*\).*/\1/p' | head -n 1
 }
 
-have_headers()	# VERSION
+# have_headers VERSION: succeed if the headers of this kernel are installed.
+have_headers()
 {
 	[ -e "/lib/modules/$1/build/Makefile" ]
 }
 
-have_image()	# VERSION
+# have_image VERSION: succeed if the image of this kernel has been unpacked for the VMs.
+have_image()
 {
 	[ -r "${VM_DIR:-$B/vm}/kernels/$1/boot/vmlinuz-$1" ]
 }
 
-# Select the kernels. The package lists may be stale, so they are updated before a download.
+# Set $kernels to the versions to test. If one must be downloaded, update apt's package lists first,
+# because they may be stale.
 choose()
 {
 	kernels=${KERNELS:-$(newest)}
@@ -67,7 +72,8 @@ choose()
 	[ -n "$kernels" ]
 }
 
-headers()	# VERSION
+# headers VERSION: install the headers of this kernel if they are missing.
+headers()
 {
 	! have_headers "$1" || return 0
 	if [ "$(id -u)" -ne 0 ]; then
@@ -78,26 +84,29 @@ headers()	# VERSION
 		install "linux-headers-$1"
 }
 
-build()		# VERSION
+# build VERSION: build the module from scratch for this kernel, with W=1.
+build()
 {
 	rm -rf "${B:?}/kmod/$1"
 	make modules KVER="$1" KFLAGS=W=1 || return 1
 }
 
-clean()		# LOG
+# clean LOG: succeed if this build log contains no warning or error.
+clean()
 {
 	# Ignore the warning about pahole: only BTF needs it, and the module works without BTF.
 	! grep -E 'warning:|WARNING:|:[0-9]+: error' "$1" | grep -v 'BTF'
 }
 
-# The tests print their own TAP, and count as one test here.
-run()		# VERSION
+# run VERSION: run the kselftests on this kernel. The caller reports them all as one TAP result.
+run()
 {
 	# shellcheck disable=SC2086 # one word a test
 	KVER=$1 HEARTBEAT=${HEARTBEAT-30s} scripts/kselftest.sh $tests
 }
 
-# The result depends on the tools, the module, the tests and their runner.
+# Print the inputs of this test for scripts/once.py: the kernel versions, and the sources of the
+# tools, the module, the tests and their runner.
 inputs()
 {
 	echo "$kernels"

@@ -30,20 +30,21 @@ TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 B = os.environ.get("B", "build")
 LOGS = os.path.join(B, "check")
 CPUS = os.cpu_count() or 1
-SHOWN = 25              # last lines of a log that are shown when its test fails
-GRACE = 20              # seconds for a test to clean up after its time is over
+SHOWN = 25              # when a test fails, print this many lines from the end of its log
+GRACE = 20              # seconds between SIGTERM and SIGKILL for a test that has timed out
 STATIC = "scripts/static.sh"
 CHEAP_STATIC = "kerneldoc", "lua", "layers", "netlink", "mutants"
 LINTERS = "w1", "style_kernel", "style_programs", "style_tests", "shell", "python"
-# `quick` omits these tests because they use much processor time.
+# `check.py quick` omits these tests because they use much processor time.
 DEAR = ("unit-journal-io", "user-released-cluster", "user-rolling-upgrade", "user-members-cuts",
         "user-members-epochs", "user-members-slow")
-# These take two thirds of the time of all kselftests.
+# These kselftests take two thirds of the total time, so they form the step kselftest-long.
 LONG_KSELFTESTS = ("fail_sites", "blackout", "doctor", "journal_crash", "members", "sizes",
                    "journal_fault", "recover_schedule", "journal_device", "journal_rot", "journal",
                    "teardown_load", "tentative", "malicious", "partition", "recover",
                    "journal_away")
-# Only `all` runs these steps. The value names the changes after which a step should be run.
+# Steps that a run without arguments leaves out. Each value names the part of the project after
+# whose change the step should be run by hand.
 SLOW = {
     "static-module": "the module",
     "coverage": "the core",
@@ -69,7 +70,7 @@ class Test:
     name: str
     command: list[str]
     tap: bool = True
-    limit: int = 3600       # a guard against tests that hang, not a measure
+    limit: int = 3600       # seconds after which the test counts as hung, and is killed
     nice: int = 5
 
 
@@ -120,7 +121,7 @@ def cpu_tests() -> dict[str, list[Test]]:
         "torture": [Test("torture", ["selftests/torture/torture.py", "--start", "1",
                                      "--seeds", "6"], nice=0)],
         "static-module": [once("static-module", STATIC, "clang", "coccinelle")],
-        # This step includes unit tests that depend on real time.
+        # Do not lower this step's priority, because some of its unit tests depend on real time.
         "coverage": [once("coverage", "selftests/coverage/check.sh", nice=0)],
         "fuzz": [make("fuzz", f"FUZZ_TIME={seconds}")],
         "sim": sim(),
@@ -139,7 +140,9 @@ def kselftests(name: str, long: bool) -> list[Test]:
 
 
 def debug_kernel() -> Test:
-    """KASAN takes hours under emulation, so User Mode Linux runs it unless the VMs use KVM."""
+    """Return the test on a debug kernel. KASAN takes hours under emulation, so the test uses User
+    Mode Linux unless the VMs have KVM.
+    """
     # Booting a VM makes the runner probe for KVM and record the result.
     script = f"""scripts/vm/vm run -- true || exit
         case ${{ACCEL:-$(cat {B}/vm/accel)}} in kvm*) flavour=debug ;; *) flavour=uml ;; esac
@@ -170,8 +173,9 @@ def vm_tests() -> dict[str, list[Test]]:
 
 
 def give_way(pid: int, nice: int) -> None:
-    """With autogroup scheduling, a nice value only counts within its session, so set it for the
-    session too. The kernel accepts ten such changes a second.
+    """Set the nice value of the process's autogroup. With autogroup scheduling, a process's own
+    nice value counts only within its session. The kernel accepts ten such changes a second, so
+    retry.
     """
     for _ in range(20 if nice else 0):
         try:
@@ -189,7 +193,7 @@ class Check:
 
     def __init__(self) -> None:
         self.passed = self.failed = self.skipped = 0
-        self.wrong: list[str] = []      # said once more at the end
+        self.wrong: list[str] = []      # failure messages, repeated in the final summary
         self.lock = threading.Lock()
         self.running: set[int] = set()
         self.ended = False
@@ -273,17 +277,18 @@ class Check:
 
 
 def quick_tests() -> list[Test]:
-    """Run the short tests. Static checks of single files look only at changed files."""
+    """Return the short tests, and limit the per-file static checks to the changed files."""
     os.environ.update(SIM_SEEDS="80", CHANGED="1")
     tests = cpu_tests()
-    # Start the tools' tests first, because they mostly wait for timers while others compute.
+    # Start the tests of selftests/user first, because they mostly wait for timers, and other tests
+    # can use the processors meanwhile.
     short = [test for test in reversed(tests["units"]) if test.name not in DEAR]
     return [Test("static", [STATIC, "checkpatch", "shell", "python", *CHEAP_STATIC], nice=0),
             *short, *tests["scenarios"], *tests["bench-insn"], *tests["sim"]]
 
 
 def build(check: Check, *packages: str) -> bool:
-    """Build first, because all tests depend on it."""
+    """Install these package groups and build everything. Return whether both succeeded."""
     return (check.run(Test("deps", ["scripts/deps.sh", *packages], tap=False)) and
             check.run(Test("build", ["scripts/build-clean.sh"], tap=False, nice=0)))
 
@@ -313,7 +318,8 @@ def main() -> int:
     elif "build" not in wanted or build(check, "check"):
         with concurrent.futures.ThreadPoolExecutor(CPUS) as cpus, \
                 concurrent.futures.ThreadPoolExecutor(1) as vms:
-            # The list of test programs is only known after the build.
+            # Collect the tests again, because the list of test programs is known only after the
+            # build.
             for pool, tests in (vms, vm_tests()), (cpus, cpu_tests()):
                 for name in tests:
                     for test in tests[name] if name in wanted else []:

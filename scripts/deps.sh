@@ -5,21 +5,22 @@
 #   build   compiler and libraries for the userspace programs
 #   kmod    kernel headers for the module
 #   vm      QEMU, a kernel image and what goes into a test VM
-#   kernels what kernels for tests are built from, see kernels/build.sh
+#   kernels the source and tools to build debug kernels; see kernels/build.sh
 #   static  the static checkers
-#   install what the test of installing needs
-#   deb     what Debian packages are built with
+#   install what the tests of DKMS and package installation need
+#   deb     the tools that build Debian packages
 #   torture what `make torture` needs
 #   arm64   a cross compiler and QEMU, for check-arm64
 #   debian13 debootstrap, for check-debian13
 #   bench   what the benchmarks need
-#   peers   etcd and a load for it, for bench-peers
+#   peers   etcd and the load generator h2load, for bench-peers
 #   etcd    etcd, its Go tests and Patroni, for the long tests of pbft-etcd
 #   profile perf, for bench-profile
 #   tracing perf and bpftrace, for check-tracing
 #   docs    Sphinx, for htmldocs
 #   editor  bear, for compile_commands.json
-#   check   all but peers, etcd, profile, tracing, editor, arm64, debian13; and what tests use
+#   check   what `make check` needs, which includes all groups except peers, etcd, profile,
+#           tracing, editor, arm64 and debian13
 #
 # The default groups are build, kmod and vm. The script is quiet, and quick if nothing is
 # missing. Without root it prints the command to run, and fails.
@@ -48,9 +49,9 @@ etcd='etcd-server etcd-client golang-go golang-etcd-server-dev python3-etcd3 pat
 	postgresql openssl curl'
 profile='linux-perf'
 tracing='linux-perf bpftrace'
-# The fuzzers need clang's sanitizers and the model needs spin. g++ checks libpbft's headers,
-# zsh the completion, Redis and etcd clients the gateways, and tshark the dissector. The rest
-# tests the metrics.
+# The fuzzers need clang's sanitizers, and the model checker is spin. The tests use g++ for
+# libpbft's headers, zsh for shell completion, Redis and etcd clients for the gateways, tshark for
+# the dissector, and curl and the Prometheus client for the metrics.
 check="$build $kmod $vm $static $install $deb $bench $docs $torture libclang-rt-dev spin g++ zsh
 	redis-tools python3-redis libhiredis-dev tshark curl python3-prometheus-client
 	etcd-client python3-etcd3 python3-etcd3gw python3-h2"
@@ -92,7 +93,8 @@ if ! command -v dpkg-query >/dev/null; then
 	exit 1
 fi
 
-# A virtual package (pkg-config is one) counts if anything provides it.
+# List the missing packages. A virtual package such as pkg-config counts as installed if an
+# installed package provides it.
 missing=$(dpkg-query -W -f '${db:Status-Status} ${Package}, ${Provides}\n' 2>/dev/null |
 	awk -v wanted="$wanted" '
 	$1 == "installed" {
@@ -133,5 +135,5 @@ fi
 [ -z "$promtool" ] || "$here/fetch-promtool" || echo "deps.sh: no promtool: its test is skipped" >&2
 [ -n "$kernel" ] || exit 0
 "$here/vm/fetch-kernel" && exit 0
-# The package lists may be stale, so update them and retry.
+# The kernel could not be fetched. apt's package lists may be stale, so update them and retry.
 [ "$(id -u)" -eq 0 ] && timeout 600 apt-get -qq update && "$here/vm/fetch-kernel"

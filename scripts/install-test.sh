@@ -24,7 +24,8 @@ if [ "${1-}" = -i ]; then
 	exec dkms --version
 fi
 
-ok()		# NAME COMMAND...
+# ok NAME COMMAND...: run the command as one TAP test, and show its output if it fails.
+ok()
 {
 	local name=$1
 	shift
@@ -62,12 +63,13 @@ modinfo_is_complete()
 	[ "$(modinfo -F version "$ko")" = "$version" ] || missing=1
 	modinfo -F alias "$ko" | grep -qx 'net-pf-16-proto-16-family-pbft' || missing=1
 	modinfo -F vermagic "$ko" | grep -q "^$ver " || missing=1
-	# Every parameter has a description.
+	# Fail if a module parameter has no description.
 	modinfo -F parm "$ko" | grep -v ':.\+ (' && missing=1
 	return "$missing"
 }
 
-# Users sign with their machine owner key. Any key is enough to test signing.
+# Sign the module with a new key. Users would take their machine owner key (MOK), but any key is
+# enough to test signing.
 sign()
 {
 	local headers
@@ -79,7 +81,7 @@ sign()
 	modinfo -F signer "$out/signed.ko" | grep -x 'pbft test key'
 }
 
-# pbftctl requests the netlink family while the module is not loaded.
+# In a VM, check that the kernel loads the module $1 when pbftctl requests its netlink family.
 autoload()
 {
 	scripts/vm/vm run --kernel "$ver" --file "$1:/lib/modules/$ver/extra/pbft.ko" -- sh -c '

@@ -17,9 +17,10 @@ from pathlib import Path
 TOP = Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else Path(__file__).resolve().parents[1]
 INCLUDE_PATH = "userspace", "kmod"
 C_FILES_MAX = 25
-# Every layer needs these structures.
+# Any layer may include these headers, because all of them need the structures defined there.
 COMMON_HEADERS = "kmod/instance.h", "kmod/core/core.h", "kmod/core/internal.h"
-# Lower layers name the netlink family in their messages, and the core's host supplies the rest.
+# Any layer may use these symbols. Lower layers name the netlink family in their messages, and the
+# program that embeds the core supplies the hash and allocation functions.
 COMMON_NAMES = "pbft_genl_family", "pbft_hash", "pbft_alloc", "pbft_free"
 NOT_CODE = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])\'', re.S)
 FUNCTION = re.compile(r"^(?!static\b)\w[\w \t*]*?\b(\w+)\([^;{]*?\)\n(?:\t__.*\n)?\{", re.M)
@@ -28,7 +29,7 @@ INLINE = re.compile(r"^static inline [\w \t*]*?\b(\w+)\([^;{]*?\)\n\{\n(.*?)^\}"
 NAME = re.compile(r"(?<![.>\w])(?<!struct )(?<!enum )pbft_\w+")
 STATIC = re.compile(r"^static [\w \t*]*?\b(\w+) ?[(\[=;]", re.M)
 
-# A line number, a description of the use, and the files that could satisfy it.
+# One dependency of a file: its line number, a description, and the files that could satisfy it.
 Use = tuple[int, str, set[Path]]
 
 
@@ -38,7 +39,9 @@ def code(path: Path) -> str:
 
 
 def read_layers() -> dict[Path, int]:
-    """The rank of each directory. Directories on one line do not use each other."""
+    """Return the rank of each directory in layers.txt. Directories on the same line have the same
+    rank, and must not use each other.
+    """
     rows = [line.split("#")[0].split()
             for line in (TOP / "scripts/layers.txt").read_text("utf-8").splitlines()]
     return {TOP / name: rank for rank, row in enumerate(rows) for name in row}

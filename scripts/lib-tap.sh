@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0
 # shellcheck shell=dash
-# TAP for scripts that consist of long steps. The caller sets $logs to a directory.
+# TAP output for scripts that consist of long steps. The caller sets $logs to a directory for logs.
 
 count=0
 
-# step LOG DESCRIPTION COMMAND...: the output goes to $logs/LOG, and is shown on failure.
+# step LOG DESCRIPTION COMMAND...: run the command as one TAP test. Its output goes to $logs/LOG,
+# and is shown on failure.
 step()
 {
 	# shellcheck disable=SC2154 # set by the caller
@@ -23,7 +24,7 @@ step()
 	return 1
 }
 
-# Print the plan and exit with the status of the command before.
+# Print the TAP plan, and exit with the status of the preceding command.
 finish()
 {
 	local status=$?

@@ -17,13 +17,14 @@ import yaml  # type: ignore[import]
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 SPEC = "Documentation/netlink/specs/pbft.yaml"
 HEAD = f"/* Made by scripts/netlink-policy.py from {SPEC}. */\n"
-# Attributes that only the kernel sends. The specification's format cannot express this.
+# Attributes that only the kernel sends, by attribute set. The policies must leave them out, and the
+# specification's format cannot express that.
 TOLD = {"node": {"counter"}, "recovery": {"seq", "ended"}}
 PLAIN = {"u8": "NLA_U8", "u32": "NLA_U32", "u64": "NLA_U64", "flag": "NLA_FLAG"}
 
 
 class Spec:
-    """The parts of the specification that policies are made of."""
+    """The parts of the netlink specification from which the policies are generated."""
 
     def __init__(self) -> None:
         with open(os.path.join(TOP, SPEC), encoding="utf-8") as text:
@@ -77,7 +78,8 @@ def make() -> dict[str, str]:
         both.append(spec.policy(of, of, [n for n in names if n not in told]))
     for op in spec.operations:
         if "request" in op.get("do", {}):
-            # A nested attribute set already uses the name that the command's policy would get.
+            # If a command has the name of a nested attribute set, their policies would have the
+            # same name, so the command's gets a suffix.
             name = op["name"] if op["name"] not in TOLD else op["name"] + "-report"
             both.append(spec.policy(name, "main", op["do"]["request"]["attributes"]))
     guard = "PBFT_POLICY_H"

@@ -35,7 +35,9 @@ def digest(command: list[str]) -> str:
 
 
 def record(name: str, value: str) -> None:
-    """Record a pass. Several processes may do so concurrently."""
+    """Record that the test has passed with this digest of its inputs. The file is locked, because
+    several processes may update it concurrently.
+    """
     os.makedirs(os.path.dirname(PASSED), exist_ok=True)
     with open(PASSED, "a+", encoding="ascii") as text:
         fcntl.flock(text, fcntl.LOCK_EX)

@@ -12,7 +12,7 @@
 #   lua         luacheck on the dissector
 #   layers      each source directory uses only those below it (scripts/layers.txt)
 #   netlink     the module accepts what its netlink specification says
-#   mutants     the bugs for the core can still be planted (selftests/mutants)
+#   mutants     the patterns in selftests/mutants still match the source that they mutate
 #
 # With CHANGED=1, the checks of single files only examine files that differ from the last
 # commit. The kernel's tools come from Debian's linux-source.
@@ -26,17 +26,17 @@ count=0 bad=0
 mkdir -p "$out"
 
 # checkpatch rules that are disabled for all C code, and why:
-#   FILE_PATH_CHANGES, SPDX_LICENSE_TAG	about patches, not files
-#   CAMELCASE				names of libraries and of QEMU's
+#   FILE_PATH_CHANGES, SPDX_LICENSE_TAG	they are meant for patches, and we check whole files
+#   CAMELCASE				libraries and QEMU have such names
 #   MACRO_ARG_REUSE			the attribute tables need such macros
-#   LONG_LINE*, SPLIT_STRING		messages stay on one line, for grep
-# For kernel code:
-#   OPEN_ENDED_LINE, PARENTHESIS_ALIGNMENT	how tracepoints are laid out (trace.h)
-#   BIT_MACRO				not for what userspace includes
-#   UNCOMMENTED_DEFINITION		locks are told of where their structure begins
-#   EMBEDDED_FUNCTION_NAME		English words, not functions
-#   ALLOC_WITH_MULTIPLY			kmalloc_array is not among the core's shims
-#   TYPO_SPELLING			its list knows only one of two spellings
+#   LONG_LINE*, SPLIT_STRING		messages stay on one line, so that grep finds them
+# These are disabled too, because of the kernel code:
+#   OPEN_ENDED_LINE, PARENTHESIS_ALIGNMENT	tracepoint definitions break them (trace.h)
+#   BIT_MACRO				headers that userspace includes cannot use BIT()
+#   UNCOMMENTED_DEFINITION		locks are described in the comment above their structure
+#   EMBEDDED_FUNCTION_NAME		it takes English words in messages for function names
+#   ALLOC_WITH_MULTIPLY			the portable core has no kmalloc_array()
+#   TYPO_SPELLING			it rejects words that have two valid spellings
 kernel_ignore=FILE_PATH_CHANGES,SPDX_LICENSE_TAG,CAMELCASE,MACRO_ARG_REUSE,LONG_LINE,LONG_LINE_STRING,SPLIT_STRING
 kernel_ignore=$kernel_ignore,OPEN_ENDED_LINE,PARENTHESIS_ALIGNMENT,BIT_MACRO
 kernel_ignore=$kernel_ignore,UNCOMMENTED_DEFINITION,EMBEDDED_FUNCTION_NAME,TYPO_SPELLING
@@ -52,7 +52,9 @@ usage()
 	sed -n '3,/^$/s/^# \{0,1\}//p' "$0"
 }
 
-result()	# STATUS NAME LOG
+# result STATUS NAME LOG: print a TAP result, and on failure the errors and warnings in the file
+# LOG.
+result()
 {
 	count=$((count + 1))
 	if [ "$1" -eq 0 ]; then
@@ -79,7 +81,7 @@ listed()
 	done
 }
 
-# All files of the project, or those that match.
+# sources [PATTERN...]: list the project's existing files that match a pattern, or all of them
 sources()
 {
 	listed "$@" | while read -r f; do
@@ -122,7 +124,9 @@ no_warnings()
 		grep -v 'Skipping BTF generation'
 }
 
-module()	# NAME DIR [ARG...]: build the module afresh in $out/DIR
+# module NAME DIR [ARG...]: build the module from scratch in $out/DIR, with these arguments for
+# make. The TAP test NAME fails on any warning.
+module()
 {
 	local name=$1 dir=$2 log=$out/$2.log status
 	shift 2
@@ -132,7 +136,8 @@ module()	# NAME DIR [ARG...]: build the module afresh in $out/DIR
 	result $status "$name" "$log"
 }
 
-# TREE [MAKE ARGUMENT...]: configure a kernel tree far enough to build modules against it.
+# prepare TREE [ARG...]: configure a kernel tree in $out/TREE far enough to build modules against
+# it, with these arguments for make
 prepare()
 {
 	local tree=$PWD/$out/$1 fragments='common x86' f
@@ -165,7 +170,8 @@ clang()
 		KFLAGS='LLVM=1 W=1'
 }
 
-# style NAME WHAT OPTION...: checkpatch on the files of a check, by one process for each CPU
+# style NAME WHAT OPTION...: run checkpatch on the files of the check NAME, with one process for
+# each CPU. WHAT describes the files in the TAP result.
 style()
 {
 	files_of "$1" | xargs -r -P "$(nproc)" -n 8 perl "$linux/scripts/checkpatch.pl" --no-tree --terse \
@@ -184,8 +190,9 @@ checkpatch()
 	style_tests
 }
 
-# Findings go to standard output, and spatch's own messages to standard error.
-semantic_patch()	# FILE DIR
+# semantic_patch FILE DIR: run the semantic patch FILE on the sources in DIR, and print its
+# findings. spatch's own messages are shown only if it fails.
+semantic_patch()
 {
 	local said
 	{
@@ -196,7 +203,8 @@ semantic_patch()	# FILE DIR
 }
 export -f semantic_patch
 
-# Skip the few semantic patches that need an OCaml compiler; they concern drivers.
+# Run the kernel's semantic patches on the module. Skip the few that need an OCaml compiler; they
+# concern drivers.
 coccinelle()
 {
 	local dir=$out/cocci log=$out/coccinelle.log status=0 from=$linux/scripts/coccinelle

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0
-# Debug kernels; see build.sh.
+# Targets that build kernels with sanitizers, and test the module on them; see build.sh.
 
 FLAVOUR ?= debug
 karch = $(if $(filter uml,$(FLAVOUR)),um,x86)
 debug-version = $(shell scripts/kernels/build.sh --version $(FLAVOUR))
 
-# Request instrumentation explicitly: by default UML does not apply UBSAN, and none of these
-# kernels applies KCOV, which guides the netlink fuzzer.
+# Request UBSAN and KCOV for our modules explicitly. User Mode Linux does not apply UBSAN by
+# default, and none of these kernels applies KCOV, which guides the netlink fuzzer.
 instrumented := UBSAN_SANITIZE=y KCOV_INSTRUMENT=y
 
 .PHONY: debug-kernel debug-modules check-debug
@@ -14,7 +14,8 @@ instrumented := UBSAN_SANITIZE=y KCOV_INSTRUMENT=y
 debug-kernel:
 	scripts/kernels/build.sh $(FLAVOUR)
 
-# Build pbft.ko, the tests' helper modules and the module that plants bugs for a debug kernel.
+# For a debug kernel, build pbft.ko, the modules that the tests use, and the module in plant/, which
+# contains deliberate bugs.
 debug-modules:
 	$(MAKE) modules test-modules KVER=$(debug-version) ARCH=$(karch) KFLAGS='$(instrumented)'
 	@mkdir -p $(B)/kmod/$(debug-version)/plant

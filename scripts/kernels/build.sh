@@ -5,7 +5,7 @@
 #   debug   KASAN, lockdep, kmemleak, UBSAN, debug objects, failing allocations (x86)
 #   lite    the cheaper half of these (x86)
 #   kcsan   data races (x86)
-#   uml     debug without kmemleak and SMP, as a process of the host
+#   uml     like debug without kmemleak and SMP, as User Mode Linux (a process of the host)
 #
 # The build tree, against which modules are built, is build/kernels/FLAVOUR. The kernel is
 # installed where scripts/vm looks for it. Nothing is done if both exist and match the current
@@ -55,7 +55,7 @@ if [ $mode = version ]; then
 fi
 
 "$top/scripts/deps.sh" kernels >&2
-# The series of the distribution's linux-source: 6.1 on Debian 12, 6.12 on 13.
+# The kernel series to build is that of Debian's linux-source: 6.1 on Debian 12, 6.12 on Debian 13.
 series=${LINUX_SOURCE:-$(dpkg-query -W -f '${Depends}' linux-source |
 	sed 's/^linux-source-\([0-9.]*\).*/\1/')}
 tarball=/usr/src/linux-source-$series.tar.xz
@@ -63,13 +63,13 @@ tarball=/usr/src/linux-source-$series.tar.xz
 package=$(dpkg-query -W -f '${Version}' "linux-source-$series")
 source=$trees/source-$package
 
-# Instrument only the network code, which handles pbft.ko's sockets and packets, and the modules
-# built against this tree, because the rest of the kernel is not under test. The allocators
-# still track freed memory. Make expands this for each directory.
+# Apply KASAN and KCSAN only to the network code, which handles pbft.ko's sockets and packets, and
+# to the modules built against this tree, because the rest of the kernel is not under test. The
+# allocators still track freed memory. make expands this expression for each directory.
 # shellcheck disable=SC2016 # for make
 checked='$(if $(filter net/% drivers/net/%,$(obj)/),y,n)'
 
-# The patches are written for Linux 6.1, and do not apply to other series.
+# Print our patches to the kernel source. They are written for Linux 6.1, so other series get none.
 patches()
 {
 	[ "$series" != 6.1 ] || cat "$here"/*.patch
@@ -93,8 +93,8 @@ up_to_date()
 	[ -r "$kernels/$ver/boot/vmlinuz-$ver" ]
 }
 
-# The tarball holds one directory, which is unpacked and patched under a temporary name and then
-# renamed. The build trees of all flavours share it, so it must not differ between them.
+# Unpack and patch the kernel source under a temporary name, and then rename it. The build trees of
+# all flavours share this source, so the patches must not depend on the flavour.
 unpack()
 {
 	patches >"$trees/patches"
@@ -125,7 +125,7 @@ kmake()
 configure()
 {
 	kmake -s tinyconfig >"$log" 2>&1
-	# Start from a minimal configuration. The fragments come last, so they override it.
+	# Add our configuration fragments to tinyconfig. They come last, so they override it.
 	for f in $fragments; do
 		cat "$here/$f.config"
 	done >"$tree/wanted"

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
-# Debian packages, into $(B)/deb. DEBVERSION=0.1.0-2 makes another revision of them.
-# They are built in a copy of the tree, whose directory debian is scripts/packaging/debian.
+# `make deb` builds the Debian packages into $(B)/deb. DEBVERSION=0.1.0-2 sets another revision. The
+# build runs in a copy of the tree, in which scripts/packaging/debian is the directory debian.
 
 DEBVERSION ?= $(VERSION)-1
 deb-tree = $(B)/deb/kpbft-$(VERSION)

@@ -22,11 +22,12 @@ from vmlib import disk, qemu, splat                 # noqa: E402
 from vmlib.common import helper, spawn              # noqa: E402
 from vmlib.kernel import Kernel                     # noqa: E402
 
-# The last byte of each machine's address. m1 is also n1 after the disaster.
+# The last byte of each machine's IP address. m1 to m4 form the first cluster, and n1 to n4 the one
+# that is restored from its snapshot. The VM m1 survives, and takes the address of n1.
 HOSTS = {"m1": 1, "m2": 2, "m3": 3, "m4": 4, "n1": 11, "n2": 12, "n3": 13, "n4": 14}
 USERSPACE = ("m3", "m4", "n3", "n4")
-# Emulated machines share few processors, so a tenth of Timeout must be long. A small window keeps
-# the journals' replay short.
+# The cluster's Timeout in seconds. The emulated machines share few processors, so even a tenth of
+# it must be long. The small Window keeps the replay of the journals short.
 TIMEOUT = 60
 SETTINGS = f"--set Timeout={TIMEOUT}s --set Window=32 --set CheckpointInterval=16"
 PATIENCE = 900
@@ -37,7 +38,7 @@ class Failure(Exception):
 
 
 class Machine:
-    """A VM whose changes to the image last until it is destroyed."""
+    """A VM that boots the disk image. Its writes to the disk are discarded when it is destroyed."""
 
     def __init__(self, name: str, image: str, kernel: Kernel) -> None:
         self.name = name
@@ -113,7 +114,8 @@ class Test:
             self.machines[name].run("cat >>/etc/hosts", hosts)
 
     def await_vote(self, machine: Machine, name: str = "r") -> None:
-        """The replica votes, and has executed a batch that was ordered after this call."""
+        """Wait until the machine's replica votes, and has executed a batch ordered after this call.
+        """
         machine.run(f"until pbftctl wait {name} --active --voting --synced --timeout 10; "
                     "do sleep 1; done")
         seq = json.loads(self.admin.run(f"pbftctl show {name} --json"))[0]["last_exec"]
@@ -232,7 +234,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as where:
         os.chdir(where)
         Path("initrd").write_bytes(disk.first_root(kernel))
-        # m1 keeps its network card when it takes the address of n1.
+        # n1 needs no port on the virtual switch, because it is the VM m1 with another address.
         switch = spawn([switch_program, "1", *(f"{name}={number}" for name, number in HOSTS.items()
                                                if name != "n1")], stdin=subprocess.DEVNULL)
         try:

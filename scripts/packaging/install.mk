@@ -33,7 +33,7 @@ install-system:
 	{ echo '#compdef $(system-tools)' && cat scripts/packaging/completion/words.sh \
 		scripts/packaging/completion/zsh.sh; } | install -m 644 /dev/stdin $(DESTDIR)$(ZSHCOMPDIR)/_pbft
 
-# The configuration, the state and the user are not removed.
+# Remove the system files, but keep the configuration, the replicas' state and the user pbft.
 uninstall-system:
 	rm -f $(addprefix $(DESTDIR)$(UNITDIR)/,$(system-units)) $(DESTDIR)$(GENERATORDIR)/pbft-generator \
 		$(DESTDIR)$(SYSUSERSDIR)/pbft.conf \

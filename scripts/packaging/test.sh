@@ -28,14 +28,16 @@ base=$out/base-$(echo "$base_packages" | sha256sum | cut -c 1-12).tar
 version=$(sed -n 's/.*PBFT_RELEASE "\(.*\)"/\1/p' kmod/shared/release.h)
 count=0 bad=0
 
-say()		# STATUS NAME
+# say STATUS NAME: print a TAP result, which is "ok" if STATUS is 0.
+say()
 {
 	count=$((count + 1))
 	[ "$1" -eq 0 ] || { bad=1; printf 'not '; }
 	echo "ok $count - $2"
 }
 
-ok()		# NAME COMMAND...
+# ok NAME COMMAND...: run the command as one TAP test, and show its output if it fails.
+ok()
 {
 	local name=$1 status
 	shift
@@ -64,12 +66,14 @@ clean_debian()
 			mv "$base.new" "$base" || return 1
 	fi
 	mkdir -p "$root" && tar -xf "$base" -C "$root" || return 1
-	# The kernel that the VM boots
+	# Copy in the modules of the kernel that the VM boots.
 	scripts/vm/fetch-kernel "$ver" &&
 		cp -a "${VM_DIR:-$B/vm}/kernels/$ver/lib/modules/$ver/." "$root/lib/modules/$ver/"
 }
 
-inside()	# COMMAND...: in the clean Debian. What is mounted for it goes with the command.
+# inside COMMAND...: run the command in the chroot of the clean Debian. Its mounts belong to a
+# private namespace, so they disappear when it ends.
+inside()
 {
 	# shellcheck disable=SC2016 # the inner shell expands these
 	unshare -m sh -c 'mount --bind /dev "$0/dev" && mount -t proc proc "$0/proc" && exec chroot "$0" \
@@ -95,7 +99,7 @@ example_built()
 		$(pkg-config --cflags --libs libpbft) -o put-get'
 }
 
-# Build the same packages with a higher revision.
+# Repack the packages with a higher revision, for the upgrade test.
 next_revision()
 {
 	local deb
@@ -145,14 +149,16 @@ cluster()
 	guest_results
 }
 
-guest()		# OPTION...: boot the disk
+# guest OPTION...: boot the disk image in a VM, and report the results of the tests that run there.
+guest()
 {
 	scripts/vm/vm boot "$out/disk" "$@" >"$out/guest" 2>&1
 	say $? "the VM has ended by itself"
 	guest_results
 }
 
-guest_results()	# the tests in the VMs become this one's
+# Report the unnumbered TAP results from the VMs as results of this script.
+guest_results()
 {
 	local line
 	while IFS= read -r line; do
@@ -174,7 +180,7 @@ rm -rf "$root"
 trap finish EXIT
 trap 'exit 1' HUP INT TERM
 ok 'make deb' make -s deb B="$B" || exit
-# Ignore the tag about closing a bug, which only applies to uploads to Debian.
+# Suppress lintian's warning that the upload closes no bug, which applies only to uploads to Debian.
 ok 'lintian: neither errors nor warnings' lintian --allow-root --fail-on error,warning \
 	--suppress-tags initial-upload-closes-no-bugs "$B"/deb/*.changes
 ok 'a clean Debian' clean_debian || exit

@@ -28,7 +28,8 @@ vm()
 	timeout -k 10 240 "$here/vm" "$@"
 }
 
-ok()	# ok NAME CMD...: a test point, passed if CMD succeeds
+# ok NAME CMD...: run the command as one TAP test, which passes if it succeeds.
+ok()
 {
 	local name=$1
 	shift
@@ -42,7 +43,8 @@ ok()	# ok NAME CMD...: a test point, passed if CMD succeeds
 	fi
 }
 
-status()	# status N CMD...: CMD must exit with N
+# status N CMD...: succeed if the command exits with status N.
+status()
 {
 	local want=$1 got
 	shift
@@ -52,7 +54,8 @@ status()	# status N CMD...: CMD must exit with N
 	[ $got -eq "$want" ]
 }
 
-output()	# output TEXT CMD...: standard output must be TEXT, status 0
+# output TEXT CMD...: succeed if the command succeeds and prints exactly TEXT.
+output()
 {
 	local want=$1 got
 	shift
@@ -66,7 +69,8 @@ fails()
 	! "$@"
 }
 
-ours()	# pids of QEMU, switch and supervisor processes that we caused
+# Print the pids of the QEMU, switch and supervisor processes that this test has started.
+ours()
 {
 	local pid comm
 	grep -lsz "^VM_TEST_MARK=$VM_TEST_MARK\$" /proc/[0-9]*/environ | cut -d/ -f3 |
@@ -118,7 +122,8 @@ repeats()
 	[ "$(wc -l < "$tmp/icount.1")" -gt 100 ] && cmp "$tmp/icount.1" "$tmp/icount.2"
 }
 
-at_once()	# several commands in one guest, each with its own output and status
+# Run several commands concurrently in one guest. Each must get its own output and exit status.
+at_once()
 {
 	local i pids=()
 	for i in 1 2 3 4 5; do
@@ -143,7 +148,8 @@ piped()
 	echo word | vm exec r1 -- tr a-z A-Z
 }
 
-# The command exits and the connection closes before the host has sent the end of input.
+# The client must return a command's exit status even if the guest has closed the connection before
+# the client has sent the end of the input.
 ended_early()
 {
 	PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$here python3 - <<-'END'
@@ -158,7 +164,8 @@ ended_early()
 	END
 }
 
-becomes()	# becomes SECONDS CMD...: CMD succeeds within SECONDS, tried again and again
+# becomes SECONDS CMD...: repeat the command until it succeeds, or fail after SECONDS.
+becomes()
 {
 	local end=$((SECONDS + $1))
 	shift
@@ -168,7 +175,8 @@ becomes()	# becomes SECONDS CMD...: CMD succeeds within SECONDS, tried again and
 	done
 }
 
-ping_from()	# ping_from NAME ARGS...
+# ping_from NAME ARGS...: send one ping from the guest NAME.
+ping_from()
 {
 	local name=$1
 	shift
@@ -185,7 +193,8 @@ lifetime_ends()
 	return $left
 }
 
-# The first of three tests kills the VM. The other two must run after it has restarted.
+# Let share.py run three tests in one VM. The first one crashes the VM, and the other two must run
+# after it has restarted.
 shared()
 {
 	# shellcheck disable=SC2016 # the guest's shell expands it

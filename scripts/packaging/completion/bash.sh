@@ -3,7 +3,7 @@
 _pbft()
 {
 	local word words=() current=${COMP_WORDS[COMP_CWORD]}
-	# Bash splits --option=value into three words.
+	# Bash splits --option=value into three words, so drop the "=" between them.
 	[ "$current" != = ] || current=''
 	for word in "${COMP_WORDS[@]:0:COMP_CWORD}"; do
 		[ "$word" = = ] || words+=("$word")

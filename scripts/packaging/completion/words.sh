@@ -3,13 +3,14 @@
 # Completion of kpbft's tools for bash and zsh. Options, commands and arguments come from the
 # tools' help output, instance names from the kernel, and node ids from the cluster file.
 
-# TOOL: print the instances in the kernel
+# _pbft_instances TOOL: print the names of the kernel's instances, using the pbftctl next to TOOL
 _pbft_instances()
 {
 	"${1%"${1##*/}"}pbftctl" show --json 2>/dev/null | sed -n 's/^ *"name": *"\([^"]*\)".*/\1/p' | sort
 }
 
-# SECTION WORD...: print the [Replica] or [Client] ids of the command line's cluster file
+# _pbft_nodes SECTION WORD...: print the ids of all [Replica] or [Client] sections in the cluster
+# file that the command line WORD... uses
 _pbft_nodes()
 {
 	local section=$1 file=${PBFT_CLUSTER:-/etc/pbft/cluster.conf} word
@@ -23,14 +24,16 @@ _pbft_nodes()
 		here && $1 == "Id" { print $2 + 0 }' "$file"
 }
 
-# HELP OPTION: print the placeholder of the option's value, if it takes one
+# _pbft_value HELP OPTION: print the placeholder, such as FILE, that the help text HELP gives for
+# the option's value. Print nothing if the option takes no value.
 _pbft_value()
 {
 	grep -E '^usage|^ {2,6}-' <<<"$1" | grep -oE -- "(^|[ [])$2(, --[a-z-]+)? [^] []+" |
 		sed 's/.* //' | sort -u
 }
 
-# HELP: print the arguments of a pbftctl usage line, one per line
+# _pbft_arguments HELP: print the positional arguments in the usage line of this pbftctl help text,
+# one per line
 _pbft_arguments()
 {
 	awk '
@@ -48,7 +51,8 @@ _pbft_arguments()
 	}' <<<"$1"
 }
 
-# VALUE WORD...: print the candidates for this placeholder; nothing for a file or free text
+# _pbft_meant VALUE WORD...: print the completions for the placeholder VALUE, such as NAME, on the
+# command line WORD... Print nothing for a file name or free text.
 _pbft_meant()
 {
 	local value=$1
@@ -71,7 +75,8 @@ _pbft_meant()
 	esac
 }
 
-# CURRENT TOOL [WORD...]: print the completions of CURRENT after the preceding words
+# _pbft_next CURRENT TOOL [WORD...]: print the completions of the word CURRENT, which follows TOOL
+# WORD... on the command line
 _pbft_next()
 {
 	local current=$1 tool=$2 help value word last='' skip='' n=0
@@ -79,7 +84,8 @@ _pbft_next()
 	if [ "${tool##*/}" != pbftctl ]; then
 		help=$("$tool" --help 2>/dev/null)
 	elif [ $# -gt 2 ] && [ "$2" = snapshot ]; then
-		# The action is a part of the command's name, and not one of its arguments.
+		# In `pbftctl snapshot ACTION`, the action is part of the command's name, so do not
+		# count it as an argument.
 		help=$("$tool" snapshot "$3" --help 2>/dev/null | sed '1s/ snapshot / /')
 		n=-1
 	elif [ $# -gt 1 ]; then
