@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0
-# The functional tests, in the manner of the kernel's:
+# Runs the functional tests, with the same interface as the kernel's kselftests:
 #
 #	make -C selftests run_tests			all, in a VM
 #	make -C selftests run_tests TESTS="basic ipv6"	some of them
 #	make -C selftests run_tests HERE=1		on this machine, as root: loads pbft
 #	make -C selftests list
-#	make -C selftests long				the same at length: hours under TCG
+#	make -C selftests long				many more iterations: hours without KVM
 #
 # TAP goes to standard output, and the exit status is that of the worst test. kselftest/ holds
 # the tests, the kernel options that they need (config) and their timeout (settings).

@@ -3,15 +3,13 @@
 # lib-clients.sh: client workloads for the test clusters, and checks that clients and replicas
 # agree afterwards. Sourced by lib.sh.
 
-# ---- clients ------------------------------------------------------------------------
-
 # kv ARGUMENT...: run pbft-kv as client 100
 kv()
 {
 	in_ns c pbft-kv -c "$CONF" -i 100 -k "$KEYS/client-100.key" -q -t "$PATIENCE" "$@"
 }
 
-# kv_as CLIENT ARGUMENT...
+# kv_as CLIENT ARGUMENT...: run pbft-kv as this client
 kv_as()
 {
 	client=$1
@@ -27,8 +25,9 @@ records()
 	seq "$2" "$3" | sed "s/.*/key-&\tvalue of & $filling/" >"$1"
 }
 
-# null_with_answers [fail]: start three null-service replicas, and a fourth with nl-answers as
-# its daemon. The heartbeat is short, so batches are ordered even without clients.
+# null_with_answers [fail]: start three replicas with the null service, and run the test program
+# nl-answers as the daemon of a fourth. The heartbeat interval is short, so that batches are ordered
+# even without clients.
 null_with_answers()
 {
 	make_net 4
@@ -55,7 +54,8 @@ start_load()
 	LOAD=$PID
 }
 
-# The process behind start_long_load. Its last round begins after end_long_load.
+# The background process of start_long_load: it loads new records in rounds. After end_long_load it
+# runs one more round, and exits.
 load_rounds()
 {
 	trap 'kill $! 2>/dev/null; exit 1' TERM
@@ -87,8 +87,8 @@ end_long_load()
 	wait_load
 }
 
-# compacted I: succeed if the replica's journal was compacted, and otherwise add load. A lagging
-# replica fetches states, and so writes less than the others.
+# compacted I: succeed if replica I's journal was compacted, and otherwise add load. The load needed
+# varies, because a lagging replica fetches states and so writes less than the others.
 compacted()
 {
 	field_is "$1" compactions -gt 0 && return
@@ -97,7 +97,7 @@ compacted()
 	return 1
 }
 
-# acked NAME: print the number of acknowledged records
+# acked NAME: print the number of records of this load that were acknowledged
 acked()
 {
 	wc -l <"$T/$1.acked"
@@ -115,8 +115,8 @@ wait_load()
 	wait "$LOAD"
 }
 
-# start_bench NAME CLIENTS OPTION...: pbft-bench in the background, its history in
-# $T/NAME.history; BENCH is its pid
+# start_bench NAME CLIENTS OPTION...: start pbft-bench in the background, and set BENCH to its pid.
+# It records its operations in $T/NAME.history.
 start_bench()
 {
 	name=$1
@@ -135,8 +135,8 @@ wait_bench()
 	wait "$BENCH"
 }
 
-# history_suite NAME: check that every operation of start_bench was answered, and that the
-# history is consistent, including this cluster's earlier histories
+# history_suite NAME: check that every operation of start_bench was answered, and that its history
+# is linearizable together with this cluster's earlier ones
 history_suite()
 {
 	check "$1: all operations of the clients are answered" wait_bench
@@ -164,14 +164,14 @@ client_suite()
 	check "read back and compared" kv_as 101 verify "$T/many.rec"
 }
 
-# shared_key: a client goes on while another program uses its key
+# shared_key: succeed if a running client keeps working after another program has used its key
 shared_key()
 {
 	mkfifo "$T/late"
 	records "$T/late.rec" 1 1
 	background late ip netns exec "${NS}c" pbft-kv -c "$CONF" -i 100 \
 		-k "$KEYS/client-100.key" -q -t "$PATIENCE" load "$T/late"
-	# The client has started its session by the time it opens the file.
+	# Opening the FIFO waits for the first client, which has started its session by then.
 	{
 		kv put newer session >/dev/null
 		cat "$T/late.rec"
@@ -179,7 +179,8 @@ shared_key()
 	wait_until gone "$PID" && grep "1 of 1 records acknowledged" "$T/late.log"
 }
 
-# agree NAME ID...: wait until same_NAME succeeds; on timeout print each replica's position
+# agree NAME ID...: wait until these replicas agree, as the function same_NAME decides. On timeout
+# print each replica's position.
 agree()
 {
 	aspect=$1
@@ -193,7 +194,7 @@ agree()
 	return 1
 }
 
-# running ID...: these instances have not stopped
+# running ID...: succeed if all these kernel instances are up
 running()
 {
 	for id; do
@@ -203,8 +204,8 @@ running()
 	done
 }
 
-# same_checkpoint_soon ID...: like same_checkpoint, but the last client sends operations to
-# reach the next checkpoint, because an idle cluster commits only one batch per heartbeat
+# same_checkpoint_soon ID...: like same_checkpoint, but on failure send a put to bring the next
+# checkpoint closer, because an idle cluster commits only one batch per heartbeat
 same_checkpoint_soon()
 {
 	same_checkpoint "$@" && return

@@ -2,7 +2,8 @@
 # shellcheck shell=dash disable=SC2034,SC2153,SC2154 # beside lib.sh
 # lib-disk.sh: disks for the tests' replicas, with fault injection. Source it after lib.sh.
 #
-# The disk of replica i is a file in memory behind a loop device. On it are, in order,
+# The disk of replica i is a file in memory behind a loop device. These device-mapper devices are
+# stacked on it, from the bottom up:
 #	${NS}l$i	dm-log-writes, if DISK_LOG is set: each write and flush is logged
 #	${NS}d$i	linear: faults are injected at this layer
 #	${NS}j$i	linear: its first JOURNAL_MB megabytes, for a journal
@@ -17,7 +18,7 @@ DISKS=$T/disks
 TEST_DM=
 TEST_LOOPS=
 TEST_MOUNTS=
-SECTORS_MB=2048			# sectors of a megabyte
+SECTORS_MB=2048			# sectors per megabyte
 
 # A bare guest has no udev, so dmsetup must create the device nodes.
 export DM_DISABLE_UDEV=1
@@ -40,7 +41,7 @@ need_disks()
 	trap end_all EXIT
 }
 
-# Stop the replicas first, because they hold the disks open.
+# Clean up when the test ends. Stop the replicas first, because they hold the disks open.
 end_all()
 {
 	code=$?
@@ -82,20 +83,21 @@ disk_new()
 		"$DISKS/d$1" "${FS_MB}M"
 }
 
-loop_of()	# FILE
+# loop_of FILE: attach the file to a loop device, and set LOOP to that device.
+loop_of()
 {
 	LOOP=$(losetup -f --show "$1") || return 1
 	TEST_LOOPS="$LOOP $TEST_LOOPS"
 }
 
-# dm NAME TABLE
+# dm NAME TABLE: create a device-mapper device, which is removed when the test ends
 dm()
 {
 	dmsetup create "$NS$1" --table "$2" || return 1
 	TEST_DM="$NS$1 $TEST_DM"
 }
 
-# disk_on I: attach the disk
+# disk_on I: create the loop and device-mapper devices of replica I's disk
 disk_on()
 {
 	sectors=$(disk_sectors)
@@ -122,7 +124,7 @@ journal_of()
 	echo "/dev/mapper/${NS}j$1"
 }
 
-# up_on_disk I [OPTION...]: a replica with its journal on its disk
+# up_on_disk I [OPTION...]: bring up kernel replica I, with its journal on its disk
 up_on_disk()
 {
 	id=$1
@@ -130,7 +132,8 @@ up_on_disk()
 	kernel_setconf "$id" && kernel_up "$id" --journal "$(journal_of "$id")" "$@"
 }
 
-# start_on_disk: four replicas, the last one on its disk, with its database if DISK_FS is set
+# start_on_disk: start four kernel replicas. Replica 3 has its journal on a disk with fault
+# injection, and its database too if DISK_FS is set.
 start_on_disk()
 {
 	KINDS="k k k k"
@@ -152,8 +155,8 @@ start_on_disk()
 	wait_all wait_active
 }
 
-# disk_fault I TABLE...: load this device-mapper table, where % is the underlying device. I/O in
-# flight completes, but nothing is flushed.
+# disk_fault I TABLE...: inject a fault into replica I's disk by loading this device-mapper table,
+# in which % stands for the underlying device. I/O in flight completes, but nothing is flushed.
 disk_fault()
 {
 	id=$1
@@ -163,7 +166,7 @@ disk_fault()
 		dmsetup resume --noflush --nolockfs "${NS}d$id"
 }
 
-# Fail all I/O, fail only writes, or remove the fault.
+# These three make a replica's disk fail all I/O, fail only writes, or work again.
 disk_dead()	{ disk_fault "$1" error; }
 disk_unwritable() { disk_fault "$1" flakey % 0 0 1 1 error_writes; }
 disk_well()	{ disk_fault "$1" linear % 0; }
@@ -197,8 +200,6 @@ disk_rebuild()
 		mv "$DISKS/new$id" "$DISKS/d$id"
 }
 
-# ---- bit flips ------------------------------------------------------------------------
-
 # flip FILE OFFSET: flip the lowest bit of that byte
 flip()
 {
@@ -208,7 +209,8 @@ flip()
 		dd of="$1" bs=1 seek="$2" conv=notrunc 2>/dev/null
 }
 
-# places WORD FILE: print every offset of WORD, because a database keeps old copies of its pages
+# places WORD FILE: print every offset of WORD in the file. There may be several, because LMDB keeps
+# old copies of its pages.
 places()
 {
 	strings -t d "$2" | awk -v word="$1" '{

@@ -6,7 +6,7 @@
 
 debug=/sys/kernel/debug
 
-# control ATTRIBUTE VALUE: set an attribute of both fault injectors
+# control ATTRIBUTE VALUE: set an attribute of the kernel's slab and page fault injectors
 control()
 {
 	for injector in failslab fail_page_alloc; do
@@ -30,7 +30,7 @@ need_injection()
 	echo 0 >$debug/fail_page_alloc/min-order
 }
 
-# ---- by kprobes: new places ------------------------------------------------------------
+# ---- failing each allocation site of the module once, by kprobes -----------------------
 
 FAIL=$debug/failsites
 
@@ -42,7 +42,8 @@ end_failsites()
 	finish
 }
 
-# The module failsites must be loaded before pbft.
+# Load the module failsites, or skip the test without kprobes. Unload pbft, because failsites must
+# be loaded before it.
 need_failsites()
 {
 	if [ ! -d $debug/kprobes ]; then
@@ -54,20 +55,21 @@ need_failsites()
 	[ ! -d /sys/module/pbft ] || wait_until rmmod pbft || bail "pbft cannot be unloaded"
 }
 
-# fail_next [WHO...]: fail the next allocation site that has not failed yet
+# fail_next [WHO...]: fail the next allocation site that has not failed yet, in one of the contexts
+# WHO: softirq, worker or task. Without arguments, stop failing allocations.
 fail_next()
 {
 	echo "$*" >$FAIL/fail
 }
 
-# fail_all N [WHO...]: fail every new site from now on, skipping N allocations after each
-# failure
+# fail_all N [WHO...]: from now on fail each new allocation site in these contexts once, and let N
+# allocations succeed after each failure
 fail_all()
 {
 	echo "$*" >$FAIL/fail
 }
 
-# places: print the allocation sites that have failed
+# places: print the number of allocation sites that have failed
 places()
 {
 	wc -l <$FAIL/failed
@@ -78,8 +80,9 @@ has_failed()
 	! read -r _ <$FAIL/fail
 }
 
-# each_fails WHO UNDO COMMAND...: repeat the command until every allocation site that WHO
-# reaches has failed once. Each run must either report a lack of memory or succeed.
+# each_fails WHO UNDO COMMAND...: repeat the command until every allocation site that it reaches in
+# the context WHO has failed once. Each run must either report a lack of memory or succeed. The
+# command UNDO reverts a successful run.
 each_fails()
 {
 	who=$1

@@ -12,10 +12,12 @@
 set -u
 NS=pb$$-
 T=$(mktemp -d "${TMPDIR:-/tmp}/pbft-test.XXXXXX") || exit 1
-DEADLINE=${DEADLINE:-120}	# seconds that anything may take on a slow machine
-PATIENCE=$((DEADLINE * 5))	# ... that is also busy with other things: then it hangs
-SEED=${SEED:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}	# of what is random
-SLOWER=0			# looks of wait_until that lengthen its pause; benchmarks have none
+DEADLINE=${DEADLINE:-120}	# seconds that any step may take on a slow machine
+PATIENCE=$((DEADLINE * 5))	# seconds after which a step counts as hung, even on a busy machine
+# The seed of the test's random choices. Set it to replay a run.
+SEED=${SEED:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}
+# The pause of wait_until grows during this many attempts. Benchmarks keep the shortest pause.
+SLOWER=0
 case $0 in */kselftest/*) SLOWER=18 ;; esac
 PORT=7000
 FAMILY=4
@@ -27,14 +29,12 @@ TEST_PIDS=
 TEST_NETNS=
 KINDS=
 
-# ---- TAP -------------------------------------------------------------------
-
 diag()
 {
 	echo "$*" | sed 's/^/# /'
 }
 
-# ok STATUS DESCRIPTION
+# ok STATUS DESCRIPTION: print a TAP result, which is "ok" if STATUS is 0, and return STATUS
 ok()
 {
 	TEST_N=$((TEST_N + 1))
@@ -47,7 +47,7 @@ ok()
 	return "$1"
 }
 
-# check DESCRIPTION COMMAND...: quiet unless it fails
+# check DESCRIPTION COMMAND...: run the command as one TAP test, and show its output if it fails
 check()
 {
 	what=$1
@@ -60,7 +60,7 @@ check()
 	}
 }
 
-# check_is DESCRIPTION GOT WANTED
+# check_is DESCRIPTION GOT WANTED: a TAP test that passes if the two strings are equal
 check_is()
 {
 	[ "$2" = "$3" ]
@@ -154,9 +154,7 @@ need_module()
 	}
 }
 
-# ---- processes and time ------------------------------------------------------
-
-# Uptime in whole milliseconds.
+# Print the machine's uptime in milliseconds.
 now()
 {
 	read -r up _ </proc/uptime
@@ -228,16 +226,15 @@ cleanup()
 	TEST_NETNS=
 }
 
-# ---- namespaces -------------------------------------------------------------------
-
-# in_ns SUFFIX COMMAND...
+# in_ns SUFFIX COMMAND...: run the command in the network namespace $NS$SUFFIX
 in_ns()
 {
 	ns=$NS$1
 	shift
 	case "$1 ${2-}" in
 	'pbftctl trace') ip netns exec "$ns" "$@" ;;
-	# Use nsenter, because these tools need no private /sys and mounting one is slow.
+	# Use nsenter, because `ip netns exec` mounts a private /sys, which is slow and which these
+	# tools do not need.
 	'pbftctl '* | 'pbft-kv '*) nsenter -n"/var/run/netns/$ns" "$@" ;;
 	*) ip netns exec "$ns" "$@" ;;
 	esac
@@ -252,7 +249,8 @@ add_netns()
 	done
 }
 
-# address I: print the address of replica I; c is the client host, and s an unknown host
+# address I: print the IP address of replica I. The argument c means the clients' host, and s a host
+# that does not belong to the cluster.
 address()
 {
 	host=$1
@@ -267,7 +265,7 @@ address()
 	fi
 }
 
-# endpoint I [PORT]
+# endpoint I [PORT]: print replica I's address and port, as in a cluster file
 endpoint()
 {
 	if [ "$FAMILY" = 6 ]; then
@@ -277,7 +275,7 @@ endpoint()
 	fi
 }
 
-# add_host SUFFIX: a namespace with an address, joined to the bridge
+# add_host SUFFIX: create a network namespace with an address, and connect it to the bridge
 add_host()
 {
 	add_netns "$1"
@@ -294,13 +292,14 @@ add_host()
 	END
 }
 
-# link I up|down: set the replica's link; while it is down, peers cannot resend what it has lost
+# link I up|down: connect or disconnect replica I. Tests restart a replica with its link down to see
+# what it knows without help from its peers.
 link()
 {
 	ip -n "$NS$1" link set eth0 "$2"
 }
 
-# make_net N: bridge, N replicas' hosts, the clients' host
+# make_net N: create the bridge, a host for each of N replicas, and one for the clients
 make_net()
 {
 	add_netns b
@@ -314,12 +313,11 @@ make_net()
 	add_host c || bail "no host for clients"
 }
 
-# ---- clusters ----------------------------------------------------------------------
-
-# make_conf N [Key=Value...]: create $CONF and $KEYS for replicas 0..N-1 and the clients
-# $CLIENTS. Idle clusters commit slowly, so that their replicas can be compared. The replicas
-# together send at most 1000 STATUS messages a second, because an overloaded emulator that drops
-# some would trigger retransmissions and never catch up.
+# make_conf N [Key=Value...]: create the cluster file $CONF and the key directory $KEYS, for
+# replicas 0..N-1 and the clients $CLIENTS. The default Heartbeat is long, so that idle replicas
+# stay at one sequence number long enough to be compared. The default StatusInterval limits the
+# cluster to 1000 STATUS messages a second, because an overloaded emulator that drops some would
+# trigger retransmissions and never catch up.
 make_conf()
 {
 	count=$1
@@ -349,7 +347,7 @@ make_conf()
 		$set_args >"$CONF" || bail "genconf"
 }
 
-# kernel_setconf I [OPTION...]
+# kernel_setconf I [OPTION...]: create and configure the kernel instance of replica I
 kernel_setconf()
 {
 	id=$1
@@ -357,7 +355,7 @@ kernel_setconf()
 	in_ns "$id" pbftctl setconf "$NAME" "$CONF" --key "$KEYS/replica-$id.key" "$@"
 }
 
-# kernel_up I [--genesis]
+# kernel_up I [OPTION...]: bring up the kernel instance of replica I
 kernel_up()
 {
 	id=$1
@@ -365,8 +363,8 @@ kernel_up()
 	in_ns "$id" pbftctl up "$NAME" "$@"
 }
 
-# start_daemon I: the pbftd of a kernel instance, with $PBFTD_OPTIONS; its process id is
-# $DAEMON_I
+# start_daemon I: start the pbftd of kernel replica I with $PBFTD_OPTIONS, and store its pid in
+# DAEMON_I
 start_daemon()
 {
 	# shellcheck disable=SC2086 # options without blanks in them
@@ -382,7 +380,7 @@ crash()
 	end "$(daemon_pid "$1")" "${2:-TERM}"
 }
 
-# start_user I [OPTION...]: pbftd --userspace, with $PBFTD_OPTIONS
+# start_user I [OPTION...]: start replica I in userspace, with $PBFTD_OPTIONS
 start_user()
 {
 	id=$1
@@ -402,7 +400,7 @@ start_null()
 	kernel_setconf "$id" --service null --null-reply 8 && kernel_up "$id" "$@"
 }
 
-# start_evil I: a replica with the traits in $TRAITS
+# start_evil I: start a Byzantine replica with the misbehaviours that $TRAITS lists
 start_evil()
 {
 	background "evil-$1" ip netns exec "$NS$1" evil-replica -c "$CONF" \
@@ -415,7 +413,7 @@ daemon_pid()
 	eval "echo \$DAEMON_$1"
 }
 
-# kind I: k, u, n, e or x
+# kind I: print the kind of replica I: k, u, n, e or x, as described at the top of this file
 kind()
 {
 	# shellcheck disable=SC2086 # one word for each replica
@@ -424,7 +422,7 @@ kind()
 	echo "$1"
 }
 
-# start_replica I [--genesis]
+# start_replica I [--genesis]: start replica I in the way that its kind requires
 start_replica()
 {
 	case $(kind "$1") in
@@ -435,7 +433,7 @@ start_replica()
 	esac
 }
 
-# for_kind KIND COMMAND [ARGUMENT...]: COMMAND I ARGUMENT... for replicas of a kind
+# for_kind KIND COMMAND [ARGUMENT...]: run "COMMAND I ARGUMENT..." for each replica I of this kind
 for_kind()
 {
 	want=$1
@@ -471,7 +469,7 @@ start_cluster()
 	wait_all wait_active
 }
 
-# wait_all COMMAND: COMMAND I for each replica that is correct
+# wait_all COMMAND: run "COMMAND I" for each correct replica I, and abort the test if it fails
 wait_all()
 {
 	i=0
@@ -483,8 +481,6 @@ wait_all()
 	done
 }
 
-# ---- looking at replicas -------------------------------------------------------------
-
 # in_kernel I: succeed if this replica is a kernel instance
 in_kernel()
 {
@@ -494,7 +490,7 @@ in_kernel()
 	esac
 }
 
-# status I: JSON, one value a line
+# status I: print the status of replica I as JSON, with one value on each line
 status()
 {
 	if in_kernel "$1"; then
@@ -504,7 +500,7 @@ status()
 	fi
 }
 
-# shows I PATTERN
+# shows I PATTERN: succeed if the output of pbftctl show for replica I matches the pattern
 shows()
 {
 	in_ns "$1" pbftctl show "$NAME" | grep -q -e "$2"
@@ -522,7 +518,7 @@ wait_says()
 	in_ns "$1" pbftctl wait "$NAME" "$2" --timeout 1ms 2>&1 | grep -q -e "timeout.*$3"
 }
 
-# values FILE KEY...: the first value of each name in a status
+# values FILE KEY...: print the first value of each key in this saved output of status
 values()
 {
 	shown=$1
@@ -554,20 +550,21 @@ fields()
 	values "$T/status" "$@"
 }
 
-# field I KEY
+# field I KEY: print one field of replica I's status
 field()
 {
 	fields "$1" "$2"
 }
 
-# field_is I KEY OPERATOR VALUE, as in test: field_is 2 h -ge 64
+# field_is I KEY OPERATOR VALUE: compare a status field of replica I with an operator of test(1), as
+# in: field_is 2 h -ge 64
 field_is()
 {
 	value=$(field "$1" "$2")
 	[ -n "$value" ] && test "$value" "$3" "$4"
 }
 
-# wait_field I KEY OPERATOR VALUE
+# wait_field I KEY OPERATOR VALUE: wait until field_is succeeds with these arguments
 wait_field()
 {
 	wait_until field_is "$@" && return
@@ -575,7 +572,7 @@ wait_field()
 	return 1
 }
 
-# wait_kernel I CONDITION...: as pbftctl wait
+# wait_kernel I CONDITION...: run pbftctl wait with these conditions on kernel replica I
 wait_kernel()
 {
 	id=$1
@@ -601,7 +598,7 @@ wait_voting()
 	fi
 }
 
-# wait_view I V
+# wait_view I V: wait until replica I is active in view V or a later one
 wait_view()
 {
 	if in_kernel "$1"; then
@@ -633,10 +630,10 @@ counter()
 	field "$1" "$2"
 }
 
-# same KEY KEY ID...: succeed if these replicas have the same value at the same sequence number.
-# The replicas advance between queries, so all samples since agree() began are kept. Two
-# replicas agree if they share a sample, agreement is transitive, and no two samples may
-# conflict.
+# same SEQ VALUE ID...: succeed if these replicas have the same status field VALUE at the same
+# sequence number, which is the field SEQ. The replicas advance between queries, so all samples
+# since agree() began are kept. Two replicas agree if they share a sample, agreement is transitive,
+# and no two samples may conflict.
 same()
 {
 	keys="$1 $2"
@@ -671,7 +668,8 @@ same()
 		}' "$T/had"
 }
 
-# Succeed if these replicas have the same log head at equal sequence numbers.
+# Succeed if these replicas have the same hash chain of executed batches at the same sequence
+# number.
 same_head()
 {
 	same last_exec chain "$@"

@@ -50,7 +50,8 @@ out=$(mktemp) || exit 1
 trap 'rm -f "$out" "$out.status"' EXIT
 
 splat='WARNING:|BUG:|Oops|KASAN|KFENCE|UBSAN|Kernel panic|general protection|nable to handle|INFO: |detected .*stall|possible .*deadlock|suspicious RCU|refcount_t:|list_(add|del) corruption|scheduling while atomic|sleeping function|unregister_netdevice: waiting|memory leak|unreferenced object|ODEBUG:|leaked reference|Call Trace'
-# Ignore KCSAN reports that involve only the kernel itself or the bridge module.
+# KCSAN reports that match this pattern are ignored: they involve only the kernel itself or its
+# bridge module.
 not_ours='KCSAN: \([^[]\|\[bridge]\)*$'
 
 seconds()

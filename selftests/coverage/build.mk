@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
-# `make coverage` measures which lines of kmod/core the tests reach. With COVERAGE set, the core
-# is compiled for gcov without optimisation; run.py does that in $(B)/coverage, with
-# COVERAGE_UNITS.
+# `make coverage` measures which lines of kmod/core the tests reach. run.py calls make again with
+# COVERAGE set, which compiles the core for gcov without optimisation in $(B)/coverage. It passes
+# the names of the unit tests to build in COVERAGE_UNITS.
 
 COVERAGE_SEEDS ?= 80
 

@@ -16,7 +16,8 @@ usage()
 	exit 2
 }
 
-# The directory is named after the archive's hash, so it is never stale.
+# Print a directory with the unpacked corpus. It is named after the archive's hash, so it is never
+# stale.
 unpacked()
 {
 	[ -f "$archive" ] || return 0

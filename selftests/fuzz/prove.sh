@@ -3,26 +3,26 @@
 # prove.sh [-q] [TYPE...]: prove with CBMC that the decoder never reads outside a datagram. It
 # covers all message types, or those named (such as RELAY or 14).
 #
-#   -i   what the result depends on (scripts/once.py); any CBMC will do
-#   -q   without the three longest: PRE-PREPARE (decoded as BATCH is), RELAY (what it
-#        carries is decoded as on its own) and the NEW-VIEW with a check removed
+#   -i   print the inputs that the result depends on (scripts/once.py), except CBMC's version
+#   -q   skip the three longest proofs: PRE-PREPARE, which is decoded like BATCH; RELAY, whose
+#        inner message is decoded like a separate one; and NEW-VIEW with a check removed
 #
-# For each type, pbft_wire_check() on any bytes of any length up to LEN_MAX stays within the
-# buffer, overflows no signed number, and terminates. An accepted message can be walked by
-# pbft_inner_first()/next() and read to the end of every count and length. prove-wire.c states
-# this exactly. Each proof's bounds are listed below. Loops are unwound with unwinding
-# assertions, and each proof must find an accepted datagram. The proof "encrypted" is that of
-# pbft_crypt_check(), by prove-crypt.c.
+# For each type it proves that pbft_wire_check(), on any bytes of any length up to LEN_MAX, stays
+# within the buffer, overflows no signed number, and terminates. An accepted message can be walked
+# by pbft_inner_first()/next() and read to the end of every count and length. prove-wire.c states
+# this exactly. Each proof's bounds are listed below. Loops are unwound with unwinding assertions,
+# and each proof must find an accepted datagram, so that it is not vacuous. The proof "encrypted"
+# covers pbft_crypt_check(), and is in prove-crypt.c.
 #
-# CBMC is not in Debian 12. If there is no cbmc in PATH (or in $CBMC), the one of a
-# later suite is unpacked below $B/prove, from the mirror that this system uses;
-# nothing is installed. Output is TAP; a skip says why CBMC could not be had.
+# CBMC is not in Debian 12. If there is no cbmc in PATH (or in $CBMC), the script unpacks that of a
+# later Debian release below $B/prove, from this system's mirror, and installs nothing. Prints TAP.
+# If CBMC cannot be obtained, the test is skipped with the reason.
 
 here=$(cd "$(dirname "$0")" && pwd)
 top=$(cd "$here/../.." && pwd)
 B=${B:-$top/build}
 SUITE=${PROVE_SUITE:-trixie}
-LIMIT=${PROVE_LIMIT:-3600}	# seconds for one proof
+LIMIT=${PROVE_LIMIT:-3600}	# the time limit of one proof, in seconds
 quick=
 inputs()
 {
@@ -44,12 +44,12 @@ shift $((OPTIND - 1))
 mkdir -p "$B/prove"
 dir=$(cd "$B/prove" && pwd)
 
-# The largest message and the authenticator of 64 replicas: no datagram is longer.
+# An upper bound on a datagram's length: the largest message plus the MACs for 64 replicas.
 ALL=$((1024 * 1024 + 64 * 16))
 
-# TYPE NAME LEN_MAX N_MAX COUNT_MAX UNWIND [LOOP:UNWIND,...]. Where loops do not
-# depend on the type, the bounds are those of the format. Messages with requests
-# inside are the exception: two of them, in a cluster of four, and 512 bytes.
+# Print the bounds of each proof: TYPE NAME LEN_MAX N_MAX COUNT_MAX UNWIND [LOOP:UNWIND,...]. Most
+# types are proved up to the limits of the wire format. Messages that contain requests are proved
+# only for two requests, four replicas and 512 bytes.
 proofs()
 {
 	cat <<-END
@@ -84,7 +84,7 @@ proofs()
 	END
 }
 
-# ---- CBMC --------------------------------------------------------------------
+# ---- obtaining CBMC ----------------------------------------------------------
 
 # Print "URI KEYRING" for this system's suite, from one-line or deb822 sources in /etc/apt.
 mirror()
@@ -125,7 +125,7 @@ mirror()
 		END { flush() }'
 }
 
-# apt with lists, cache and state of its own.
+# Run apt-get with private package lists, cache and state, so that the host is not changed.
 private_apt()
 {
 	timeout 600 apt-get -q -o Dir::Etc::sourcelist="$dir/apt/sources.list" \
@@ -158,7 +158,7 @@ fetch_cbmc()
 		echo "the package lists of $SUITE cannot be had: $(grep -m 1 '^[EW]:' "$dir/apt/log")"
 		return 1
 	}
-	# Download its run-time dependencies. It uses the system's gcc.
+	# Download CBMC with the libraries that it needs. It can use the system's gcc.
 	(cd "$dir/apt/debs" &&
 	 private_apt download cbmc minisat libc6 libgcc-s1 libstdc++6 zlib1g) \
 		>"$dir/apt/log" 2>&1 || {
@@ -199,9 +199,9 @@ echo "# CBMC $("$CBMC" --version)"
 # ---- proofs ----------------------------------------------------------------------
 
 started=0
-log=	# of the proof at hand
+log=	# the file for CBMC's output; begin() sets it for each proof
 
-# begin CMD...: in the background, as many at a time as there are processors
+# begin CMD...: start a proof in the background, with at most one running for each processor
 begin()
 {
 	started=$((started + 1))
@@ -209,7 +209,8 @@ begin()
 	log=$dir/log.$started "$@" >"$dir/result.$started" &
 }
 
-ok()	# STATUS DESCRIPTION: the numbers come at the end
+# ok STATUS DESCRIPTION: print a TAP result without a number. The results are numbered at the end.
+ok()
 {
 	if [ "$1" -eq 0 ]; then
 		echo "ok - $2"
@@ -218,7 +219,8 @@ ok()	# STATUS DESCRIPTION: the numbers come at the end
 	fi
 }
 
-# model SOURCE TYPE LEN_MAX N_MAX COUNT_MAX UNWIND [LOOPS]: output to $log
+# model SOURCE TYPE LEN_MAX N_MAX COUNT_MAX UNWIND [LOOPS]: run CBMC on the decoder in the file
+# SOURCE with these bounds, and write its output to $log
 model()
 {
 	harness=wire beside=
@@ -230,7 +232,8 @@ model()
 		--slice-formula --drop-unused-functions >"$log" 2>&1
 }
 
-source_of()	# TYPE
+# source_of TYPE: print the source file that decodes this type of message.
+source_of()
 {
 	if [ "$1" = crypt ]; then echo kmod/shared/crypt.c; else echo kmod/core/base/wire.c; fi
 }
@@ -255,8 +258,8 @@ prove()
 	[ "$accepted" -eq 1 ] || [ "$2" = unknown ] || echo "# no datagram is accepted"
 }
 
-# planted WHAT TYPE LEN_MAX N_MAX UNWIND SED: remove a check from the decoder. The proof must
-# then fail, or it would prove nothing.
+# planted WHAT TYPE LEN_MAX N_MAX UNWIND SED: remove the check of WHAT from the decoder with the sed
+# script SED. The proof must then fail, which shows that it can detect such a bug.
 planted()
 {
 	sed "$6" "$top/$(source_of "$2")" >"$log.c"

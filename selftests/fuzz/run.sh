@@ -2,24 +2,23 @@
 # SPDX-License-Identifier: GPL-2.0
 # run.sh [-t SECONDS] [-j JOBS] [-c] [TARGET...]: fuzz all targets, or those named.
 #
-# Each target first replays its regressions (regress/TARGET) and its corpus
-# (corpus.sh), then looks for new inputs for SECONDS (default 60; 0: replay
-# only). What it finds interesting stays in $B/fuzz/work/TARGET and is where the
-# next run begins; an input that fails is kept in $B/fuzz/artifacts, and the line
-# that replays it is printed. Output is TAP.
+# Each target first replays its regression inputs (regress/TARGET) and its corpus (corpus.sh), and
+# then searches for new inputs for SECONDS (default 60; 0 only replays). Inputs that reach new code
+# are kept in $B/fuzz/work/TARGET, and seed the next run. An input that fails is kept in
+# $B/fuzz/artifacts, and the command that replays it is printed. Prints TAP.
 #
-#   -j   so many targets at a time (default 1)
-#   -c   afterwards rewrite the corpus: the few inputs that reach all that the work
-#        directory reaches
+#   -j   the number of targets to run at a time (default 1)
+#   -c   afterwards replace the corpus with a small set of inputs that has the coverage of
+#        the corpus and the work directory together
 
 here=$(cd "$(dirname "$0")" && pwd)
 B=${B:-$here/../../build}
 seconds=60
 jobs=1
 keep=
-CORPUS_FILES=150	# at most so many in a committed corpus
-CORPUS_LEN=2048		# ... and so long
-HANGS=300		# seconds after which a run has no end, also where the machine is busy
+CORPUS_FILES=150	# the maximum number of inputs in a committed corpus
+CORPUS_LEN=2048		# the maximum length of an input, in bytes
+HANGS=300		# seconds after which one input counts as hung, even on a busy machine
 
 usage()
 {
@@ -65,7 +64,7 @@ tmp=$(mktemp -d /dev/shm/pbft-fuzz.XXXXXX 2>/dev/null) ||
 trap 'rm -rf "$tmp"' EXIT
 trap 'kill $workers 2>/dev/null; exit 130' INT TERM HUP
 workers=
-# where fuzz-db puts its database
+# fuzz-db creates its database in TMPDIR.
 export TMPDIR="$tmp"
 export ASAN_OPTIONS="quarantine_size_mb=16:allocator_may_return_null=1${ASAN_OPTIONS:+:$ASAN_OPTIONS}"
 export UBSAN_OPTIONS="print_stacktrace=1${UBSAN_OPTIONS:+:$UBSAN_OPTIONS}"
@@ -89,7 +88,7 @@ explain()
 		sed "s,^,# replay: FUZZ_TRACE=1 $prog ,"
 }
 
-# replay TARGET DIR WHAT: run each input separately, to identify the one that fails
+# replay TARGET DIR WHAT: run each input in DIR separately, to identify the one that fails
 replay()
 {
 	count=0
@@ -122,7 +121,8 @@ replay_all()
 search()
 {
 	: >"$tmp/began-$1"
-	# For slow targets, the fuzzer would otherwise keep inputs short for hours.
+	# Allow long inputs from the start for the slow targets. libFuzzer would otherwise keep
+	# their inputs short for hours.
 	case $1 in
 	db | xfer | step) long=-len_control=0 ;;
 	*) long= ;;
@@ -189,7 +189,8 @@ run_target()
 	[ -z "$keep" ] || distil "$1"
 }
 
-# worker FIRST TARGET...: every jobs-th target
+# worker FIRST TARGET...: run this worker's share of the targets: those with the indexes FIRST,
+# FIRST + $jobs, and so on
 worker()
 {
 	turn=$1

@@ -5,8 +5,8 @@
 # run.sh -t: list the tests.
 # run.sh -i: print the inputs that the result depends on (scripts/once.py).
 #
-# -l adds the searches that take many minutes. SPIN and CC name the tools;
-# LIMIT is seconds for one search (1800), MEM its megabytes (3500).
+# -l adds the searches that take many minutes. SPIN and CC name the tools. LIMIT is the time limit
+# of one search in seconds (default 1800), and MEM its memory limit in megabytes (default 3500).
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
@@ -16,11 +16,14 @@ CC=${CC:-gcc}
 LIMIT=${LIMIT:-1800}
 MEM=${MEM:-3500}
 
-# name | what must come out | flags | what it shows
+# Print the table of tests. Its columns are: name | expected result | model flags | description
 #
-# The expected result is one of: holds, a complete search without errors; agreement, two batches
-# commit; stuck, no decision is possible; invalid, a VIEW-CHANGE is invalid; same, the number of
-# states equals that of the previous search, and so do the behaviours.
+# The expected result is one of:
+#   holds      the search completes without errors
+#   agreement  there is a counterexample in which two different batches commit
+#   stuck      there is one in which a view change cannot reach a decision
+#   invalid    there is one in which a VIEW-CHANGE is invalid
+#   same       the search finds as many states as the previous one, and so the same behaviours
 tests()
 {
 	cat <<-'END'
@@ -81,7 +84,8 @@ need()
 	done
 }
 
-# search FLAG...: write the output to $T/out. It runs in $T, because spin and pan leave files.
+# search FLAG...: model-check with these flags, and write the output to $T/out. The search runs in
+# $T, because spin and its verifier pan leave files behind.
 search()
 {
 	defs=
@@ -128,7 +132,7 @@ came_out()
 	esac
 }
 
-# test_one NAME KIND FLAGS DESCRIPTION
+# test_one NAME KIND FLAGS DESCRIPTION: run one line of the table; KIND is its expected result
 test_one()
 {
 	case $2 in
@@ -139,7 +143,8 @@ test_one()
 	if [ "$2" = same ] && [ -z "$before" ]; then
 		before=$(of_fine "$1")
 	fi
-	# Finding a counterexample takes less time than optimising pan.
+	# Do not optimise the verifier for a quick counterexample, because compiling would take
+	# longer than the search.
 	case $2 in agreement | invalid) opt=-O0 ;; *) opt=-O2 ;; esac
 	# shellcheck disable=SC2086 # a list of flags
 	search $3
@@ -155,7 +160,8 @@ test_one()
 	finished && before=$(states)
 }
 
-# Run the search that "same" compares with, unless it has just run.
+# Print the number of states that the test $1 has without the flag EXPLICIT. A test with the
+# expected result "same" is compared with that.
 of_fine()
 {
 	# shellcheck disable=SC2046 # a list of flags

@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# bench.sh userspace|kernel|etcd: what the service mvcc costs on four replicas, and what the same
-# costs on three members of etcd. make bench-mvcc runs all three, the kernel replicas in a VM.
+# bench.sh userspace|kernel|etcd: benchmark the service mvcc on four userspace or kernel replicas,
+# or run the same workloads on three members of etcd. `make bench-mvcc` runs all three, the kernel
+# replicas in a VM.
 #
 # Each ratio is the median of ROUNDS alternating measurements. KEYS is the size of the store that is
 # rewritten under continuous compaction, on userspace replicas. The files are below TMPDIR.
@@ -11,7 +12,9 @@
 system=${1:?userspace, kernel or etcd}
 ROUNDS=${ROUNDS:-5} KEYS=${KEYS:-1000000} TIME=${TIME:-2}
 
-start_replica()		# I SERVICE
+# start_replica I SERVICE: start replica I with this service, in userspace or in the kernel as
+# $system says.
+start_replica()
 {
 	if [ "$system" = userspace ]; then
 		start "$1" --genesis --service "$2"
@@ -24,7 +27,8 @@ start_replica()		# I SERVICE
 	pids="$pids $!"
 }
 
-fresh()		# SERVICE
+# fresh SERVICE: replace the running cluster with an empty one that runs this service.
+fresh()
 {
 	stop_all
 	rm -rf db.*
@@ -61,7 +65,8 @@ use_etcd()
 	}
 }
 
-# beside BACKGROUND MEASUREMENT
+# beside BACKGROUND MEASUREMENT: run the function MEASUREMENT while the function BACKGROUND adds
+# load
 beside()
 {
 	: >background
@@ -73,8 +78,8 @@ beside()
 	wait "$job" 2>/dev/null
 }
 
-# Print the median of the ratios of two numbers in each line.
-report()	# WHAT
+# report WHAT: read lines of two numbers, and print the median ratio of the second to the first
+report()
 {
 	awk '{ print $2 / $1, $1, $2 }' | sort -n | sed -n "$(((ROUNDS + 1) / 2))p" |
 		awk -v what="$system: $1" '{ printf "%s: %.2f (%.0f over %.0f)\n", what, $1, $3, $2 }'

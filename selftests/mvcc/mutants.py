@@ -25,7 +25,7 @@ def mutants():
 
 
 def commands(tests):
-    """Return the commands with which make builds these programs, by their output."""
+    """Return the commands with which make builds these programs, indexed by their output file."""
     targets = [f"{B}/bin/{test}" for test in tests]
     subprocess.run(["make", "-s", f"B={B}", *targets], check=True)
     plan = subprocess.check_output(["make", "-n", "-B", f"B={B}", *targets], text=True)

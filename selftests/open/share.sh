@@ -1,10 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# share.sh [ROUNDS]: measure what a flood of open clients costs registered ones. Four userspace
-# replicas and four registered clients share the first processor, and 64 open clients have the
-# second. Rounds with and without the flood alternate. With SLOW=yes the service takes 20 ms for
-# each open client's operation. With BYZANTINE=yes three replicas run, and the fourth voter's
-# relay joins the flood. The script only measures, and has no pass criterion.
+# share.sh [ROUNDS]: measure how much a flood of open (unregistered) clients slows down registered
+# ones. Four userspace replicas and four registered clients share the first processor, and 64 open
+# clients have the second. Rounds with and without the flood alternate. With SLOW=yes the service
+# takes 20 ms for each open client's operation. With BYZANTINE=yes three replicas run, and the
+# fourth voter joins the flood by relaying open requests without limit. The script only measures,
+# and has no pass criterion.
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"
 
@@ -14,7 +15,7 @@ work=put service=kv
 
 ticks() { for p in $pids; do cat "/proc/$p/stat"; done | awk '{ sum += $14 + $15 } END { print sum }'; }
 
-# Prints the operations of registered clients, and the processor time of the daemons.
+# Run the registered clients. Print the number of their operations, and the daemons' processor time.
 measure()
 {
 	before=$(ticks)
@@ -23,7 +24,8 @@ measure()
 	echo "$(sed -n 's/.*"operations": *\([0-9]*\).*/\1/p' result) $(($(ticks) - before))"
 }
 
-# The relay has a timeout, in case this script fails to stop it.
+# Start a Byzantine voter that floods the cluster with open clients' requests. It has a timeout, in
+# case this script fails to stop it.
 start_byzantine()
 {
 	setsid -w taskset -c 1 timeout 600 "$bin/open-byzantine" cluster.conf keys/replica-3.key 3 1000000000 >/dev/null &
@@ -47,7 +49,7 @@ for _ in $(seq "${1:-5}"); do
 	measure >flooded
 	[ -z "${BYZANTINE-}" ] || stop_byzantine
 	wait $flood
-	# This request waits until the flood's backlog has drained.
+	# Send one more open request, whose answer shows that the flood's backlog has drained.
 	"$bin/pbft-kv" -c cluster.conf -t 300 -q --open call x >/dev/null 2>&1
 	paste alone flooded served | awk -v s=$SECONDS_EACH \
 		'{ printf "%10d %11d %6.2f %37.2f %10d\n", $1 / s, $3 / s, $3 / $1, $3 / $4 / ($1 / $2), $5 / s }'

@@ -23,7 +23,7 @@ def until_closed(s: socket.socket) -> bytes:
     try:
         while part := s.recv(65536):
             data += part
-    except ConnectionResetError:  # it has closed before it has read all
+    except ConnectionResetError:  # the gateway has closed with some of our data unread
         pass
     return data
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""A typical use of Python's redis package. The argument is the socket."""
+"""Exercise pbft-redis with Python's redis package. The argument is the path of the Unix socket."""
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
@@ -31,7 +31,7 @@ def main() -> None:
 
 
 def transfers(r: redis.Redis) -> None:
-    """Threads move money by WATCH, MULTI and EXEC: none of it is lost."""
+    """Threads move money between accounts with WATCH, MULTI and EXEC. None of it may be lost."""
     r.mset({f"account{i}": 100 for i in range(3)})
 
     def transfer(start: int) -> None:

@@ -42,7 +42,8 @@ sed -i 's/^    \[srv \$level "client"\] {\*}\$args$/    if {[string match -nocas
 sed -i 's/^        set assertion \[string match "assertion:\*" \$error\]$/&\n        set info $::errorInfo; catch {reconnect}; set ::errorInfo $info/' \
 	tests/support/test.tcl
 sed -i 's/\[memory_usage [a-z]*\]/1/' tests/unit/type/*.tcl
-sed -i 's/{\$i < 1000}/{$i < 30}/' tests/unit/type/list-2.tcl	# each is 60 operations
+# Run 30 iterations instead of 1000, because each takes 60 operations.
+sed -i 's/{\$i < 1000}/{$i < 30}/' tests/unit/type/list-2.tcl
 
 new_cluster Window=64 CheckpointInterval=32
 start_all --service redis
@@ -50,7 +51,7 @@ start_all --service redis
 pids="$pids $!"
 within 20 grep -q 'listening on' front.log || bail "pbft-redis does not listen: $(cat front.log)"
 
-# Filter the failures with a known cause. Each failed test is one line, starting with its name.
+# Print those failed tests, one per input line, whose message shows a known limit of pbft-redis.
 explained()
 {
 	grep -Ei "pbft-redis has strings|the cluster file has the settings|(CLIENT|COMMAND) supports only|not possible within MULTI|have at most|has at most|maximum allowed size|there is only database 0"

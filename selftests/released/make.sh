@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# Create a cluster for the archive, with the programs in $1, in the empty current directory:
+# Record a release's databases and journals, so that tests can check that later versions open them.
+# Run this in an empty directory, with the release's programs in BIN, and archive the result:
 #
 #	make.sh BIN && tar -cSJf cluster-NAME.tar.xz *
 #	make.sh BIN .../counter.py && tar -cSJf service-NAME.tar.xz *
@@ -50,7 +51,7 @@ fi
 
 [ -z "${STATE_FORMAT-}" ] || settings+=(--set "StateFormat=$STATE_FORMAT")
 
-# start I [OPTION...]
+# start I [OPTION...]: start userspace replica I in the background
 start()
 {
 	"$bin/pbftd" --userspace -c cluster.conf -k "keys/replica-$1.key" --self "$1" --db "db$1" \
@@ -58,7 +59,7 @@ start()
 	pids[$1]=$!
 }
 
-# end SIGNAL I...
+# end SIGNAL I...: send the signal to these replicas, and wait until they have exited
 end()
 {
 	local i
@@ -66,7 +67,7 @@ end()
 	for i in "${@:2}"; do wait "${pids[$i]}" || true; done
 }
 
-# kv CLIENT ARGUMENT...
+# kv CLIENT ARGUMENT...: run pbft-kv as this client
 kv() { "$bin/pbft-kv" -q -c cluster.conf -i "$1" -k "keys/client-$1.key" "${@:2}"; }
 
 "$bin/pbftctl" genconf --clients 100-103 --keys keys "${settings[@]}" --replica \
@@ -78,7 +79,8 @@ if [ "${2-}" = members ]; then
 fi
 for i in 0 1 2 3; do start $i --genesis; done
 
-# Three epochs, of which replica 3 misses the last. The change "next" is signed, and not submitted.
+# The archive "members" has three epochs, of which replica 3 misses the last. Its file "next" holds
+# a further change that is signed but not submitted.
 if [ "${2-}" = members ]; then
 	export PBFT_CLUSTER=present.conf PBFT_KEY=keys/client-100.key
 	for steps in 'set Window=128' 'rekey revoke 103' 'set Pipeline=2'; do
@@ -95,7 +97,8 @@ if [ "${2-}" = members ]; then
 	exit
 fi
 
-# All four have voted for a limit of 1 MiB, and the store has no room for another large value.
+# In the archive "limit", all four replicas have voted for a store limit of 1 MiB, and the store has
+# no room for another large value.
 if [ "${2-}" = limit ]; then
 	for i in 0 1 2 3; do
 		until grep -q 'agreed on a store limit' log$i; do sleep 0.1; done
@@ -108,8 +111,8 @@ if [ "${2-}" = limit ]; then
 	exit
 fi
 
-# Send more requests than fit into one row of the request table, or into the relays' first
-# quotas.
+# For the archive "open", an unregistered client sends more requests than fit into one row of the
+# table of open requests, or into the first quotas of the voters that relay them.
 if [ "${2-}" = open ]; then
 	"$bin/pbftctl" genkey open.key
 	open=("$bin/pbft-kv" -q -c cluster.conf --open -k open.key)
@@ -126,7 +129,7 @@ if [ "${2-}" = open ]; then
 	exit
 fi
 
-# Strings, hashes and lists; one of each is longer than a page of the database.
+# The archive "redis" has strings, hashes and lists. One of each is longer than a database page.
 if [ "${2-}" = redis ]; then
 	"$bin/pbft-redis" -c cluster.conf -k keys/client-100.key -l ./front 2>front.log &
 	front=$!
@@ -155,8 +158,8 @@ if [ "${2-}" = redis ]; then
 	exit
 fi
 
-# A history that is purged up to revision 20 and compacted up to 30, a long key, a value of three
-# pieces, and two leases, of which one is soon due.
+# The archive "mvcc" has a history that is purged up to revision 20 and compacted up to 30, a long
+# key, a value that is stored in three pieces, and two leases, of which one expires soon.
 if [ "${2-}" = mvcc ]; then
 	for ((i = 0; i < 60; i++)); do
 		if ((i % 9 == 8)); then kv 100 del "key/$((i % 4))"; else kv 100 put "key/$((i % 4))" $i; fi
@@ -176,7 +179,7 @@ if [ "${2-}" = mvcc ]; then
 	exit
 fi
 
-# The service has switched to its version 2, which adds 1000.
+# In the archive "version", the counter service has switched to its version 2, which adds 1000.
 if [ "${2-}" = version ]; then
 	for i in 0 1 2 3; do
 		until grep -q 'has switched to version 2' log$i; do sleep 0.1; done
@@ -199,7 +202,8 @@ if [ "${2-}" = snapshot ] || [ "${2-}" = origin ]; then
 	sed -i 's/^Id = 0x.*/Id = 0x0000000000000001/' cluster.conf
 	[ "$2" = origin ] || exit 0
 
-	# A cluster that was restored from it, and has gone on.
+	# The archive "origin" is a cluster that was restored from that snapshot, and then written
+	# to.
 	for i in 0 1 2 3; do
 		"$bin/pbftctl" snapshot restore backup -c cluster.conf --db db$i >/dev/null
 	done
@@ -213,7 +217,7 @@ if [ "${2-}" = snapshot ] || [ "${2-}" = origin ]; then
 	exit
 fi
 
-# Increment counters, the last ones after killing the first primary.
+# For the archive "service", increment counters, the last ones after killing the first primary.
 if [ $# -gt 1 ] && [ "$2" != packed ]; then
 	for ((i = 1; i <= 150; i++)); do
 		[ $i != 120 ] || end KILL 0
@@ -233,14 +237,16 @@ for ((i = 0; i < 1500; i++)); do
 done >records
 printf 'na\303\257ve\tvalue with '\''quotes'\'', "more" and trailing space \n' >>records
 kv 101 load records
-# The state gets a cluster version, and the journals get packed requests with deferred results.
+# With the argument "packed", wait until the cluster allows packed requests, which carry several
+# operations. Then put some into the journals, including ones with deferred results.
 if [ "${2-}" = packed ]; then
 	until grep -q 'may now pack' log0; do kv 101 load records; done
 	"$bin/pipeline-model" cluster.conf keys/client-102.key 102 store 3000 1 >/dev/null
 	for key in chain1 large; do kv 102 del $key; done
 	for ((i = 0; i < 130; i++)); do kv 102 put checkpoints $i; done
 fi
-# The sums of large pages are stored, with a log of their changes.
+# With STATE_FORMAT set, write large values, because only then does the database store the hash sums
+# of their pages, with a log of the changes.
 for i in ${STATE_FORMAT:+1 2 3}; do kv 101 put "large/$i" "$(printf %09000d "$i")"; done
 kv 102 cas first 1 2
 for i in 3 33 333; do kv 102 del "item/$(printf %05d $i)"; done

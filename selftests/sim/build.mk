@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-# pbft-sim and pbft-scenario: the core on a virtual network.
+# The simulator, which runs the protocol core on a virtual network. pbft-scenario shares sim-world.
 
 sim-world := $(addprefix selftests/sim/,aim.c alloc.c app.c app-cache.c app-snapshots.c app-exec.c \
 	app-read.c auth.c byz.c byz-choose.c byz-client.c byz-invent.c byz-falsify.c byz-inject.c \

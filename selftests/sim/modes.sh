@@ -3,11 +3,12 @@
 # The crash model and weighted clusters must tolerate the faults that they claim to. With more
 # Byzantine replicas than that, the simulator must detect a disagreement.
 #
-# usage: modes.sh SIMULATOR SEEDS		TAP
+# usage: modes.sh SIMULATOR SEEDS		prints TAP
 
 sim=$1 seeds=$2 count=0 bad=0
 
-result()	# STATUS NAME
+# result STATUS NAME: print a TAP result, and on failure the end of the simulator's output.
+result()
 {
 	count=$((count + 1))
 	[ "$1" = 0 ] || { bad=1; echo "$out" | tail -n 60 | sed 's/^/# /'; printf 'not '; }

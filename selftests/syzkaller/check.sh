@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# check.sh [-w]: are the constants in pbft.txt.const those of uapi/linux/pbft.h, and
-# is every one there that pbft.txt uses? -w writes the file.
+# check.sh [-w]: check that pbft.txt.const has every constant that pbft.txt uses, with its value
+# from uapi/linux/pbft.h. With -w, rewrite pbft.txt.const instead.
 cd "$(dirname "$0")" || exit 1
 tmp=$(mktemp -d) || exit 1
 trap 'rm -rf "$tmp"' EXIT

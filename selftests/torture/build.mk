@@ -17,7 +17,8 @@ torture-progs := pbftd pbftctl pbft-redis pbft-service check-history evil-replic
 .PHONY: torture torture-programs torture-kernel
 torture-programs: $(addprefix $(B)/bin/,$(torture-progs)) $(B)/lib/libpbft.so.0
 
-# SEEDS and START have defaults for the simulator, so only those of the command line count.
+# Pass a variable on as an option only if it was set on make's command line, because the defaults of
+# SEEDS and START are meant for the simulator.
 torture-option = $(if $(filter command line,$(origin $(1))),$(2) $($(1)))
 torture-run = B=$(B) selftests/torture/torture.py $(call torture-option,SEEDS,--seeds) \
 	$(call torture-option,START,--start) $(call torture-option,JOBS,--jobs)

@@ -4,7 +4,8 @@
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-# example N PATTERN: the output of that section's Nth block of commands must match
+# example N PATTERN: run the Nth block of commands in the section "perf and bpftrace", and check
+# that its output matches the pattern
 example()
 {
 	awk -v want="$1" '

@@ -34,7 +34,7 @@ unit-client-close-src = selftests/unit/client/test-client-close.c selftests/unit
 	$(libpbft-client-src)
 unit-client-close-lib = $(libpbft-client-lib)
 
-# Linked against the library, like an external program.
+# unit-library is linked against libpbft.a, like an external program.
 progs += unit-library
 unit-library-src = selftests/unit/client/test-library.c
 unit-library-lib = $(libpbft-client-lib)
@@ -196,7 +196,7 @@ unit-journal-file-src = selftests/unit/journal/test-journal-file.c \
 	$(sort $(replica-src) $(libpbft-client-src))
 unit-journal-file-lib = $(replica-lib) $(libpbft-client-lib)
 
-# Runs build/bin/pbftd, or the one named as its argument.
+# unit-pbftd tests the program build/bin/pbftd, or the one that its argument names.
 progs += unit-pbftd
 
 unit-pbftd-src = selftests/unit/daemon/test-pbftd.c selftests/unit/replicas.c \
@@ -233,7 +233,7 @@ unit-decide-src = selftests/unit/core/test-decide.c userspace/lib/crypto/hash.c 
 	kmod/core/base/newview_decide.c $(libpbft-core-src)
 unit-decide-lib = -lcrypto
 
-# Linker flags for the programs that use alloc.c.
+# Linker flags that send malloc() and calloc() through alloc.c, for the programs that link it.
 unit-alloc-wrap := -Wl,--wrap=malloc,--wrap=calloc
 
 progs += unit-journal unit-journal-io unit-journal-capacity unit-journal-use
@@ -268,7 +268,7 @@ unit-monitor-src = selftests/unit/core/test-monitor.c selftests/unit/core-peers.
 	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
 unit-monitor-lib = -lcrypto $(unit-alloc-wrap)
 
-# The tests of the core alone. The mutant and coverage runners query this list.
+# Print the unit tests that exercise only the protocol core, for the mutant and coverage runners.
 .PHONY: core-units
 core-units:
 	@echo unit-wire unit-frag unit-decide unit-core unit-core-views unit-core-memory \

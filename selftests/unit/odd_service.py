@@ -9,18 +9,18 @@ from struct import pack, unpack_from
 if sys.argv[1:2] == ["mute"]:
     time.sleep(60)
 hello = pack("<I", int(sys.argv[2])) + sys.argv[1].encode()
-late = False                            # whether answers wait for the next question
+late = False                            # if set, results are not flushed before the next read
 
 
 def take() -> bytes:
-    """Return the next frame: a letter, and what belongs to it."""
+    """Read the next frame from the daemon, and return its type letter followed by its payload."""
     sys.stdout.flush()
     size = sys.stdin.buffer.read(4)
     return sys.stdin.buffer.read(*unpack_from("<I", size)) if size else b""
 
 
 def tell(frame: bytes) -> None:
-    """Send a frame."""
+    """Send a frame to the daemon."""
     sys.stdout.buffer.write(pack("<I", len(frame)) + frame)
 
 
@@ -34,9 +34,9 @@ def step(what: str, args: list[str]) -> bytes:
     arg = [a.encode() for a in args] + [b"", b""]
     if what == "put":
         put(arg[0], arg[1])
-    elif what == "large":               # KEY BYTES
+    elif what == "large":               # arguments: the key, and the size of the value
         put(arg[0], bytes(int(args[1])))
-    elif what == "many":                # KEYS BYTES
+    elif what == "many":                # arguments: the number of keys, and the size of each value
         for i in range(int(args[0])):
             put(b"many%d" % i, bytes(int(args[1])))
     elif what == "del":
@@ -44,7 +44,7 @@ def step(what: str, args: list[str]) -> bytes:
     elif what == "get":
         tell(b"g" + arg[0])
         return take()[1:].replace(b"\0", b"-").replace(b"\1", b"+")
-    elif what == "next":                # PREFIX FROM
+    elif what == "next":                # arguments: the key prefix, and the key to start from
         tell(b"n" + pack("<I", len(arg[0])) + arg[0] + arg[1])
         return take()[1:].replace(b"\0", b"-").replace(b"\1", b"+")
     elif what == "long":
@@ -75,7 +75,7 @@ def odd(what: str) -> None:
         take()
     elif what == "eat":
         bytes(2 << 30)
-    else:                               # a frame in hex
+    else:                               # any other command is a raw frame in hex
         tell(bytes.fromhex(what))
         take()
 
@@ -99,4 +99,5 @@ while batch := take():
                 result += step(word, rest)
         tell(b"=" + status + result)
         if not late:
-            sys.stdout.flush()          # so that it is known which one fails
+            # So that the daemon knows which operation a crash belongs to.
+            sys.stdout.flush()

@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# scripts/check.py must also lower the autogroup priority of a low-priority test.
+# When scripts/check.py runs a test at low priority, it must also set the nice value of the test's
+# scheduler autogroup.
 if [ ! -w /proc/self/autogroup ]; then
 	echo '1..0 # SKIP the scheduler knows no sessions'
 	exit

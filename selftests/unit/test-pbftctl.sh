@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# What pbftctl does without a kernel module. Prints TAP.
-# PBFTCTL names the program; default: build/bin/pbftctl.
+# Tests the commands of pbftctl that work without the kernel module. Prints TAP. PBFTCTL names the
+# program; the default is build/bin/pbftctl.
 
 ctl=${PBFTCTL:-$(cd "$(dirname "$0")/../.." && pwd)/build/bin/pbftctl}
 dir=$(mktemp -d) || exit 1
@@ -11,7 +11,7 @@ umask 022
 n=0
 bad=0
 
-# ok NAME STATUS
+# ok NAME STATUS: print a TAP result, which is "ok" if STATUS is 0
 ok()
 {
 	n=$((n + 1))
@@ -23,7 +23,8 @@ ok()
 	fi
 }
 
-# run WANTED-STATUS ARGS...: standard output goes to ./out, and standard error to ./err
+# run STATUS ARGS...: run pbftctl, and succeed if it exits with STATUS. Its standard output goes to
+# ./out, and its standard error to ./err.
 run()
 {
 	want=$1
@@ -35,7 +36,7 @@ run()
 	return 1
 }
 
-# says FILE TEXT: the first line is exactly this
+# says FILE TEXT: succeed if the first line of the file is exactly TEXT
 says()
 {
 	[ "$(head -n 1 "$1")" = "$2" ] && return 0
@@ -49,7 +50,7 @@ mode()
 	stat -c %a "$1"
 }
 
-# ---- keys
+# ---- genkey and pubkey
 run 0 genkey a.key && [ "$(mode a.key)" = 600 ] && [ "$(wc -c <a.key)" -eq 45 ]
 ok "genkey FILE writes a key that only we can read" $?
 cp a.key kept
@@ -70,7 +71,7 @@ ok "genkey | pubkey, another key each time, no warning for a pipe" $?
 timeout 20 "$ctl" genkey >open.key 2>err
 says err "pbftctl genkey: warning: others may read this file"
 ok "genkey warns when its output is a file that others may read" $?
-# private key 0x77..2a and its public key: RFC 7748, section 6.1
+# The test vector of RFC 7748, section 6.1: the private key 0x77..2a and its public key.
 echo 'dwdtCnMYpX08FsFyUbJmRd9ML4frwJkqsXf7pR25LCo=' >rfc.key
 run 0 pubkey rfc.key && says out 'hSDwCYkwp1R0i33ctD73Wg2/Og0mOBr066SpjqqbTmo='
 ok "pubkey agrees with RFC 7748" $?
@@ -136,7 +137,7 @@ run 1 check a.key && says err "pbftctl check: a.key:1: there is text before the 
 	run 1 setconf x a.key --key c.conf && ! grep -q -F "$(head -c 20 a.key)" err
 ok "a private key in place of a cluster file is not printed" $?
 
-# ---- what is refused before the kernel is asked
+# ---- mistakes that pbftctl refuses before it contacts the kernel
 chmod 644 kept
 run 1 setconf x c.conf --key kept && grep -q 'kept' err
 ok "setconf refuses a key that others may read" $?
@@ -157,7 +158,7 @@ run 2 rotate-key x 256 && run 2 show a b && run 2 up && run 2 up x --now &&
 	run 2 recover x --wait --timeout soon && run 2 recover x --timeout 1
 ok "so do others" $?
 
-# ---- journals
+# ---- journal options of pbftctl up, and pbftctl journal
 run 2 up x --journal-mode sync && run 2 up x --journal j --journal-mode fast &&
 	run 2 up x --journal j --journal-mode none &&
 	run 2 up x --journal j --journal-size 15M &&
@@ -181,7 +182,7 @@ truncate -s 100 j
 run 1 journal verify j && says err "pbftctl journal: j: this is too short to be a journal"
 ok "a file that is too short" $?
 
-# ---- help
+# ---- help and usage messages
 run 2 && run 2 nothing && run 0 help && run 0 --help
 ok "usage without a command, help with status 0" $?
 sed -n 's/^  \([a-z-]*\) .*/\1/p' out >commands

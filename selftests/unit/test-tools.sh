@@ -22,7 +22,7 @@ check()
 	fi
 }
 
-# ran NUMBER: call once.py again, and check the total number of runs
+# ran NUMBER: call once.py again, and succeed if it has now run the test NUMBER times in total
 ran()
 {
 	"$top/scripts/once.py" name "$dir/test" >"$dir/out"

@@ -13,8 +13,10 @@ from samples import TYPES
 
 EXPECTED = {"HELLO", "HELLO-ACK", "REQUEST", "PRE-PREPARE", "COMMIT", "REPLY", "CHECKPOINT",
             "STATUS", "VIEW-CHANGE", "NEW-VIEW", "FRAGMENT"}
-VERSION = 2     # of a datagram that is not encrypted
-MOST = 100      # of one type in one view: all of the demo would take minutes
+VERSION = 2     # the version byte of an unencrypted datagram
+# Dissect at most this many messages of each type and view, because the whole capture of the demo
+# would take minutes.
+MOST = 100
 
 
 def thinned(capture: str) -> str:
@@ -28,7 +30,7 @@ def thinned(capture: str) -> str:
             data, whole = frame[42:], b""
             if data[4:6] == bytes([VERSION, TYPES.index("FRAGMENT") + 1]):
                 whole = data[48:56]
-                data = b"" if any(data[60:64]) else data[72:]     # the first one has the header
+                data = b"" if any(data[60:64]) else data[72:]     # fragment 0 holds the header
             kind = data[5:6] + data[32:40]
             counts[kind] += 1
             if data and counts[kind] <= MOST or whole and whole in kept:

@@ -20,7 +20,7 @@ SIZES = {"u8": 1, "__le16": 2, "__le32": 4, "__le64": 8, "struct pbft_digest": 3
 
 def capture(datagrams: list[bytes], port: int = 7000, snap: int = 65535) -> str:
     with open("made.pcap", "wb") as out:
-        out.write(pack("<IHH8xII", 0xa1b2c3d4, 2, 4, snap, 228))    # frames are IPv4
+        out.write(pack("<IHH8xII", 0xa1b2c3d4, 2, 4, snap, 228))    # link type 228 is raw IPv4
         for data in datagrams:
             frame = pack(">BxH4xBB2xIIHHH2x", 0x45, 28 + len(data), 64, 17, 0x7f000001, 0x7f000001,
                          50001, port, 8 + len(data)) + data
@@ -29,7 +29,8 @@ def capture(datagrams: list[bytes], port: int = 7000, snap: int = 65535) -> str:
 
 
 def members(struct: str) -> list[int]:
-    """The sizes of a struct's fixed members, without the header."""
+    """Return the sizes of the fixed members of this struct in wire.h, without the message header.
+    """
     text = WIRE_H.split(f"struct {struct} {{")[1].split("\n}")[0]
     return [SIZES[kind] for kind in re.findall(r"^\t([\w ]+) \w+;", text, re.M)
             if kind != "struct pbft_hdr"]
@@ -62,7 +63,8 @@ def verdicts() -> None:
     rows = tshark.table(capture(bent), "pbft.malformed", "-opbft.replicas:4")
     assert len(rows) == len(bent) and not any(row[0] for row in rows[:len(GOOD)])
     for data, (marked,) in zip(bent, rows):
-        cluster = data[16:28].ljust(12) + pack("<I", 4)     # the dissector takes any cluster
+        # Give wire.c the datagram's own cluster id and epoch, because the dissector accepts any.
+        cluster = data[16:28].ljust(12) + pack("<I", 4)
         dropped = wire.pbft_wire_check(cluster, data, len(data), ctypes.create_string_buffer(64))
         assert bool(marked) == bool(dropped), (dropped, data.hex())
     print(f"# {len(bent)} datagrams, {sum(bool(row[0]) for row in rows)} malformed")

@@ -8,7 +8,9 @@ TOP = Path(__file__).resolve().parents[2]
 WIRE_H = "".join((TOP / "kmod/core/base" / name).read_text() for name in ("wire.h", "report.h"))
 TYPES = [name.replace("_", "-") for name in re.findall(
     r"^\tPBFT_(\w+)(?: = 1)?,", WIRE_H.split("enum pbft_type {")[1].split("};")[0], re.M)]
-CLUSTER = 0x0101010101010101     # with this one, Wireshark's AFS takes a datagram for its own
+# With this cluster id Wireshark's AFS dissector would claim our datagrams, so ours must take
+# precedence.
+CLUSTER = 0x0101010101010101
 DIGEST = bytes(range(32))
 MAC = bytes(range(0xa0, 0xb0))
 

@@ -8,11 +8,13 @@ import re
 import sys
 from pathlib import Path
 
-SHORTEST = 8    # bytes of a key that ciphertext does not contain by chance
+SHORTEST = 8    # skip shorter keys, which ciphertext could contain by chance
 
 
 def count(capture: bytes, needles: set[bytes]) -> int:
-    """Count the needles that occur. One pass finds all that have the same ending."""
+    """Count the needles that occur in the capture. Those with the same last four bytes share a
+    scan.
+    """
     found = set()
     for ending in {needle[-4:] for needle in needles}:
         lengths = {len(needle) for needle in needles if needle.endswith(ending)}
