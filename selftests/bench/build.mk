@@ -33,17 +33,17 @@ progs += bench-digest
 bench-digest-src = $(bench)/digest.c userspace/store/tree/lthash.c userspace/lib/crypto/hash.c
 bench-digest-lib = -lcrypto -llmdb
 
-# The cost of a put by the number of keys. ARGS has options of keys.py.
+# Measure how the cost of a put depends on the number of keys. ARGS holds options for keys.py.
 .PHONY: bench-keys
 bench-keys: $(addprefix $(B)/bin/,pbftctl pbftd pbft-bench bench-fill)
 	B=$(B) $(bench)/keys.py $(ARGS)
 
-# UPDATE=1 rewrites the committed figures.
+# With UPDATE=1, this rewrites the reference instruction counts that are stored in the repository.
 .PHONY: bench-insn
 bench-insn: $(B)/bin/bench-insn
 	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/insn.py $(if $(UPDATE),--update)
 
-# The measuring module, built beside pbft.ko.
+# Build pbft_floor.ko, which measures the bare cost of datagrams and MACs, next to pbft.ko.
 .PHONY: bench-module
 bench-module: modules
 	@mkdir -p $(B)/kmod/$(KVER)/floor
@@ -71,7 +71,8 @@ bench bench-journal bench-transfer bench-store bench-kernel bench-peers bench-cr
 	$(MAKE) -s bench-module
 	B=$(B) CC="$(CC)" OPT="$(OPT)" $(bench)/run.py $(patsubst bench-%,--%,$(filter bench-%,$@))
 
-# Profile the instructions by program and function.
+# `make bench-profile` shows where a cluster under load spends its processor time, by program and
+# function. guest.sh explains the names of clusters, such as k0.
 CLUSTER ?= k0
 CLIENTS ?= 256
 DELAY ?= 1ms

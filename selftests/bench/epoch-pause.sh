@@ -6,7 +6,7 @@
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../user/libmembers.sh"
 
-# longest COMMAND...: print the longest wait in ns
+# longest COMMAND...: run the command under load, and print the clients' longest wait in ns
 longest()
 {
 	"$bin/pbft-bench" -c cluster.conf --keys keys --clients 100-101 -w put --warmup 0 -s 6 -I 1 \

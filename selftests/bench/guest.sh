@@ -4,19 +4,19 @@
 # in network namespaces, and measures them alternately. Each measurement prints one line, "BENCH
 # NAME JSON" or "BENCH NAME NUMBERS".
 #
-# A cluster is named by its kind and the size of its replies:
-#	k	kernel replicas, the null service inside
-#	d	kernel replicas, each with a null daemon
+# A cluster's name is a letter for its kind, followed by the size of its replies, as in k0:
+#	k	kernel replicas with the built-in null service
+#	d	kernel replicas, each with a pbftd that runs the null service
 #	l	kernel replicas, each with pbftd on LMDB
-#	u	userspace replicas, the null service
+#	u	userspace replicas with the null service
 #	v	userspace replicas on LMDB
-#	L V	as l, v, with --tentative
-#	j w	as l, v, with a journal in mode sync, in a file in memory
-#	J	as j, with --no-ring
-#	z Z	as j, with --spin 0, --spin 2000
-#	a s	as k, with a journal in mode async, sync, on a device in memory
-#	A S	the same where every flush of the device waits FLUSH_MS and a tick
-# Beside them are unreplicated services: nk0 nk4096 in the kernel, nu0 nu4096.
+#	L V	like l and v, with --tentative
+#	j w	like l and v, with a journal in mode sync, in a file in memory
+#	J	like j, with --no-ring
+#	z Z	like j, with --spin 0 and --spin 2000
+#	a s	like k, with a journal in mode async and sync, on a device in memory
+#	A S	like a and s, but each flush of the device takes FLUSH_MS plus up to one jiffy
+# The unreplicated baselines are nk0 and nk4096 in the kernel, and nu0 and nu4096 in userspace.
 #
 # With two CPUs (PIN=1) the clients have the first, and all replicas share the second, including
 # their softirqs and work items. Requests can then queue up while a batch is being agreed, as
@@ -33,7 +33,7 @@ N=4
 NEXT_PORT=7000
 SET=
 MAC=siphash128
-ENCRYPTED=	# these clusters have the Mac and Encrypt of pbftctl init
+ENCRYPTED=	# the names of the clusters that use HMAC-SHA256 and encryption, like pbftctl init
 BENCH_TIME="--seconds 1 --warmup 0.3"
 NOREP_TIME="0.3 1"
 SPIN_TIME=1
@@ -54,9 +54,7 @@ say()
 	echo "BENCH $*"
 }
 
-# ---- clusters -------------------------------------------------------------------
-
-# with_cluster NAME COMMAND...
+# with_cluster NAME COMMAND...: select this cluster's file and keys, and run the command
 with_cluster()
 {
 	NAME=$1
@@ -73,14 +71,15 @@ delay()
 		limit 100000 || bail "packets of $1 cannot be delayed"
 }
 
-# steer SUFFIX MASK: steer a namespace's packets to a CPU
+# steer SUFFIX MASK: if PIN is set, process the namespace's incoming packets on the CPUs in MASK
 steer()
 {
 	[ -z "$PIN" ] || in_ns "$1" sh -c "echo $2 >/sys/class/net/eth0/queues/rx-0/rps_cpus" ||
 		bail "packets of $1 cannot be steered"
 }
 
-start_daemon_of()	# I OPTION...
+# start_daemon_of I OPTION...: start the pbftd of kernel replica I.
+start_daemon_of()
 {
 	id=$1
 	shift
@@ -88,7 +87,8 @@ start_daemon_of()	# I OPTION...
 	eval "DAEMON_OF_$id=$PID"
 }
 
-start_user_of()		# I OPTION...
+# start_user_of I OPTION...: start replica I in userspace.
+start_user_of()
 {
 	id=$1
 	shift
@@ -102,7 +102,7 @@ user_is_up()
 	[ -s "$T/$NAME-status$1" ]
 }
 
-# each COMMAND: for every replica
+# each COMMAND...: run the command once for each replica, with its id as the last argument
 each()
 {
 	i=0
@@ -138,8 +138,8 @@ flush_often()
 	TOOK=$(($(now) - began))
 }
 
-# Measure the flush time of a slow device and its excess over memory, and then the number of
-# flushes that an operation waits for.
+# Report how long a flush of the slow device takes, both in total and beyond a flush of a device in
+# memory. Then count the flushes that an operation waits for.
 flushes()
 {
 	with_cluster s0 flush_often f
@@ -150,31 +150,35 @@ flushes()
 	with_cluster S0 waits
 }
 
-# Votes of the primary and of a backup that have waited for a flush.
+# Print how many votes of the primary and of one backup have waited for a journal flush.
 flush_waits()
 {
 	echo $(($(counter 0 flush_waits) + $(counter 1 flush_waits)))
 }
 
-# An operation passes through the primary's PRE-PREPARE, a backup's PREPARE, and the COMMITs.
-# Both replicas wait for their COMMIT flush concurrently, so subtract one flush per batch.
+# Report how many consecutive flushes a batch waits for, on its way through the primary's
+# PRE-PREPARE, a backup's PREPARE, and the COMMITs. Both replicas wait for the flush of their COMMIT
+# concurrently, so subtract one flush per batch.
 waits()
 {
-	load S0 0/0 1 first	# the replicas have met
+	load S0 0/0 1 first	# warm up, so that the replicas' startup is not counted
 	batches=$(counter 0 batches) waited=$(flush_waits)
 	load S0 0/0 1 waits
 	batches=$(($(counter 0 batches) - batches))
 	say "waits 0/0 $(($(flush_waits) - waited - batches)) $batches"
 }
 
-journal_first()		# MODE I
+# journal_first MODE I: bring up the new kernel replica I, with a journal in this mode on a new
+# device.
+journal_first()
 {
 	device "$2" && kernel_up "$2" --genesis --journal "$DEVICE" --journal-mode "$1"
 }
 
 kernel_first()	{ kernel_up "$1" --genesis; }
 null_daemon()	{ start_daemon_of "$2" --service null --null-reply "$1"; }
-# With its key the daemon can vote for the cluster version, which packed writes need.
+# Start the pbftd of replica $1 on LMDB. It gets the replica's key so that it can vote for the
+# cluster version that lets clients pack several writes into one request.
 store_daemon()
 {
 	start_daemon_of "$1" --db "$T/$NAME-db$1" -c "$CONF" -k "$KEYS/replica-$1.key" \
@@ -189,7 +193,7 @@ kernel_file()	{ kernel_up "$1" --genesis --journal "$T/$NAME-journal$1"; }
 user_file()	{ user_store "$1" --journal "$T/$NAME-journal$1"; }
 user_waits()	{ wait_until user_is_up "$1"; }
 
-# cluster KIND REPLY: by the name KINDREPLY
+# cluster KIND REPLY: create and start the cluster of this kind with replies of REPLY bytes
 cluster()
 {
 	NAME=$1$2
@@ -225,9 +229,7 @@ cluster()
 
 wait_kernel_active()	{ wait_kernel "$1" --active; }
 
-# ---- measurements -----------------------------------------------------------------
-
-# workload NAME: WORK is set to the options of pbft-bench
+# workload NAME: set WORK to the options of pbft-bench for this workload
 workload()
 {
 	case $1 in
@@ -256,7 +258,7 @@ load()
 	say "load ${4:-$1} $2 $3 $(tr -d '\n' <"$T/json")"
 }
 
-# norep NAME REQUEST CLIENTS: the same on an unreplicated service
+# norep NAME REQUEST CLIENTS: measure the unreplicated service NAME with requests of REQUEST bytes
 norep()
 {
 	case $1 in
@@ -270,7 +272,8 @@ norep()
 	say "load $1 $2/${1#n?} $3 $(cat "$T/json")"
 }
 
-# spin CLUSTER: time a computation as long as the median latency that load has just measured
+# spin CLUSTER: measure the machine's own jitter, by timing a pure computation that takes as long as
+# the median latency of the preceding load
 spin()
 {
 	median=$(sed -n 's/.*"p50": *\([0-9]*\).*/\1/p' "$T/json" | head -n 1)
@@ -278,7 +281,8 @@ spin()
 	say "load spin-$1 0/0 1 $(cat "$T/json")"
 }
 
-# floor I COMMAND: pbft_floor.ko in namespace I; its result
+# floor I COMMAND: run a command of the measuring module pbft_floor.ko in namespace I, and write its
+# result to $T/floor
 floor()
 {
 	ip netns exec "$NS$1" sh -c "echo '$2' >$FLOOR 2>/dev/null; cat $FLOOR" >"$T/floor"
@@ -288,7 +292,7 @@ floor()
 	esac
 }
 
-# bounce SIZE HOPS; mac SIZE COUNT
+# bounce SIZE HOPS: time a datagram of SIZE bytes that two kernel sockets pass back and forth
 bounce()
 {
 	floor 0 "bounce $(address 1) $NOREP_PORT $2 $1"
@@ -312,7 +316,7 @@ services()
 		$((NOREP_PORT + 1)) 4096
 }
 
-# trace CLUSTER OPS: every message of OPS operations of one client
+# trace CLUSTER OPS: print the module's trace events for OPS operations of one client
 trace()
 {
 	t=/sys/kernel/tracing
@@ -321,14 +325,14 @@ trace()
 	echo >$t/trace
 	echo 1 >$t/events/pbft/enable
 	BENCH_TIME="-n $2 --warmup 0.05"
-	say "round 0 0"		# tracing has its price: not to be compared
+	say "round 0 0"		# round 0 is left out of comparisons, because tracing slows it down
 	load "$1" 0/0 1
 	echo 0 >$t/events/pbft/enable
 	sed -n 's/^.* \([0-9]*\.[0-9]*\): \(pbft_[a-z_]*\): \(.*\)$/BENCH trace \1 \2 \3/p' $t/trace
 	echo >$t/trace
 }
 
-# ---- where instructions go ---------------------------------------------------------------
+# ---- CPU profiles ------------------------------------------------------------------------
 
 packets()
 {
@@ -340,13 +344,13 @@ busy()
 	[ "$(packets)" -gt "$BUSY_AT" ]
 }
 
-# profile CLUSTER CLIENTS: sample every 30 us of processor time, under a steady load
+# profile CLUSTER CLIENTS: print a CPU profile of the cluster under steady load, sampled every 30 us
 profile()
 {
 	echo 0 >/proc/sys/kernel/kptr_restrict
 	warm_for "$PROFILED"
 	BENCH_TIME="--seconds 0.1"
-	load "$1" "$PROFILED" "$2"	# the next one finds all keys known
+	load "$1" "$PROFILED" "$2"	# warm up, so that the profiled run finds all keys known
 	BUSY_AT=$(($(packets) + 10 * $2))
 	background profiled ip netns exec "${NS}c" pbft-bench -c "$T/$1.conf" --keys "$T/$1.keys" \
 		--clients "100-$((99 + $2))" $WORK -t "$DEADLINE" --seconds 600
@@ -384,14 +388,15 @@ listens()
 	in_ns 3 ss -ltn | grep -q ':9998 '
 }
 
-# Check this in the database itself.
+# Succeed if the database of replica 3 has reached batch $TARGET.
 caught_up()
 {
 	seq=$(pbftd --dump-head --db "$T/$NAME-db3" 2>/dev/null | sed -n 's/^seq //p')
 	[ "${seq:-0}" -ge "$TARGET" ]
 }
 
-# Record when replica 3 has caught up. Polling for that would use too much processor time.
+# Read the events of replica 3, and write the time at which it has caught up to $T/synced. Polling
+# for that would use too much processor time.
 note_synced()
 {
 	while read -r event; do
@@ -419,7 +424,8 @@ transfer_begins()
 	BEGAN=$(now)
 }
 
-# transfer_beside COMMAND...: repeat it until replica 3 has caught up, and set TOOK in ms
+# transfer_beside COMMAND...: start a state transfer to replica 3, repeat the command until the
+# transfer ends, and set TOOK to its duration in ms
 transfer_beside()
 {
 	transfer_begins
@@ -431,7 +437,8 @@ transfer_beside()
 	TOOK=$(($(cat "$T/synced") - BEGAN))
 }
 
-# Measure a transfer in an idle cluster and under a client's puts, and that client alone.
+# Time a state transfer in an idle cluster and during a client's puts. As baselines, time a plain
+# TCP copy of the same size, and the client's puts without a transfer.
 transfer()
 {
 	transfer_beside sleep 1
@@ -454,9 +461,10 @@ fill()
 	rm "$T/fill"
 }
 
-# ---- the whole ------------------------------------------------------------------------
+# ---- the benchmarks that the command line can name --------------------------------------
 
-rounds()	# COUNT COMMAND...: in turns
+# rounds COUNT COMMAND...: run the command COUNT times, and print the number of each round first.
+rounds()
 {
 	count=$1
 	shift
@@ -468,7 +476,8 @@ rounds()	# COUNT COMMAND...: in turns
 	done
 }
 
-# Latency of one client, for kernel and userspace replicas, the baselines, and the applications.
+# Measure one client's latency on kernel and userspace replicas, on the unreplicated baselines, and
+# for each CLUSTER:WORKLOAD of $APPLICATIONS.
 latency()
 {
 	bounce 128 $HOPS
@@ -484,7 +493,7 @@ latency()
 	done
 }
 
-# Measure the tail latency, and the share of it that the machine causes.
+# Measure the tail latency. spin shows how much of it is due to the machine's own jitter.
 tail_of_latency()
 {
 	for cluster in k0 u0; do
@@ -522,14 +531,15 @@ store()
 		warm_for "${row%%:*}"
 		BENCH_TIME="-n ${row##*:} --warmup $WARMUP"
 		for name in $CLUSTERS; do
-			# A first get reads each of the keys that were just written once.
+			# The workload "first" reads each key once after it was written, so write
+			# the keys now.
 			[ "${row%%:*}" != first ] || load "$name" storing "${clients%:*}"
 			load "$name" "${row%%:*}" "${clients%:*}"
 		done
 	done
 }
 
-# Fill most keys beforehand, instead of running a warm-up round.
+# Write most keys on all clusters before the measurements, so that no warm-up round is needed.
 store_filled()
 {
 	delay_for 64
@@ -539,7 +549,8 @@ store_filled()
 	done
 }
 
-# delay_for CLIENTS: the network takes $DELAY_OF_MANY, unless there is one client
+# delay_for CLIENTS: set the network delay to $DELAY_OF_MANY for several clients, and to none for
+# one
 delay_for()
 {
 	wanted=$DELAY_OF_MANY
@@ -596,7 +607,8 @@ shift
 for setting; do
 	eval "${setting%%=*}=\${setting#*=}"
 done
-# busybox's taskset would run its built-in ip instead of the real one.
+# Pin the clients to the first CPU and the replicas to the second. Use taskset only after `ip netns
+# exec`, because busybox's taskset would run its built-in ip instead of the real one.
 if [ -n "$PIN" ]; then
 	ON_CLIENTS="taskset 1"
 	ON_REPLICAS="taskset 2"

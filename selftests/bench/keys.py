@@ -24,13 +24,15 @@ BUILD = Path(__file__).resolve().parents[2] / os.environ.get("B", "build")
 REPLICAS = 4
 CLIENTS = "100-163"
 BYTES_PER_KEY = 200
-BYTES_PER_REPLICA = 300 << 20       # mostly its journal
-# The largest ratios to the first size that meet the aims: processor time, 99th percentile.
+# Memory that a replica needs without any keys, mostly its journal.
+BYTES_PER_REPLICA = 300 << 20
+# The targets, by number of keys: the largest acceptable ratios of processor time and of the 99th
+# percentile of latency, each relative to the first cluster that is measured.
 AIMS = {10**6: (1.5, 1.5), 10**7: (2.0, None)}
 
 
 class Sample(NamedTuple):
-    cpu_us: float       # of one put at one backup
+    cpu_us: float       # processor time of one put at one backup, in microseconds
     p99_ms: float
     per_second: float
 
@@ -54,7 +56,7 @@ def free_ports() -> list[int]:
 
 
 def cpu_seconds(pid: int) -> float:
-    """The time of all threads of a process, including those that have ended."""
+    """Return the processor time of all threads of a process, including those that have ended."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
@@ -95,7 +97,9 @@ class Cluster:
                    "-w", "put", "--key-space", self.keys, "--warmup", 0, "--json", "-", *options)
 
     def warm_up(self) -> None:
-        """Let the daemons map their databases, and the files grow to their final size."""
+        """Run puts until the daemons have mapped their databases and the files have stopped
+        growing.
+        """
         self._load("--ops", 30000 + self.keys // 100)
 
     def measure(self, seconds: float) -> Sample:

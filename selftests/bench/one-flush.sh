@@ -1,9 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Compare the current module with that of the first release, which waits for three flushes. They
-# alternate in one VM, ROUNDS times each, with 64 clients on the slow device of `make
-# bench-journal`. WINDOW=default replaces that benchmark's small window, and a round then takes
-# minutes. OLD names a tree in which that release is built; the default is to build it from git.
+# Compare the throughput of the current module, where an operation waits for one journal flush, with
+# that of the first release, where it waits for three. They alternate in one VM, ROUNDS times each,
+# with 64 clients on the slow device of `make bench-journal`. WINDOW=default replaces that
+# benchmark's small Window, and a round then takes minutes. OLD names a tree in which the first
+# release is built; the default is to build it from git.
 cd "$(dirname "$0")/../.." || exit 1
 dir=$(mktemp -d) || exit 1
 trap 'rm -rf "$dir"' EXIT

@@ -1,11 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# etcd as a comparison for `make bench-peers`: three members, which tolerate one crash and no
-# Byzantine fault. benchlib/peers.py describes this script's commands. h2load sends gRPC
-# requests for one key to the leader.
+# Runs etcd as the baseline of `make bench-peers`: three members, which tolerate one crash and no
+# Byzantine fault. The load comes from h2load, which sends gRPC requests for one key to the leader.
+# benchlib/peers.py describes this script's commands.
 set -eu
 
-# url I client|member
+# url I client|member: print the URL at which etcd member I serves clients or the other members
 url()
 {
 	node=$(echo "$PEER_NODES" | cut -d ' ' -f $(($1 + 1)))
@@ -23,7 +23,7 @@ serve()
 		--initial-cluster "m0=$(url 0 member),m1=$(url 1 member),m2=$(url 2 member)"
 }
 
-# metric URL PATTERN
+# metric URL PATTERN: print the sum of this etcd member's metrics whose names match the pattern
 metric()
 {
 	busybox wget -q -Y off -O - "$1/metrics" | awk "/^$2/ { n += \$2 } END { printf \"%d\", n }"
@@ -38,7 +38,8 @@ ready()
 	return 1
 }
 
-# A frame of gRPC: its length, the key as field 1, a value of 100 bytes as field 2.
+# request Put|Range: print a gRPC message: its length, the key as field 1, and for Put a value of
+# 100 bytes as field 2
 request()
 {
 	case $1 in
@@ -59,7 +60,7 @@ load()
 		-H 'content-type: application/grpc' -H 'te: trailers' --log-file "$PEER_DIR/times" \
 		"$leader/etcdserverpb.KV/$method" >&2
 	awk '$2 == 200 { print $3 }' "$PEER_DIR/times" >"$PEER_DIR/answered"
-	# gRPC also reports errors with status 200, so check etcd's own counter.
+	# A gRPC error also has HTTP status 200, so check the number of successes in etcd's metrics.
 	if [ $(($(metric "$leader" "$served") - before)) -lt "$(wc -l <"$PEER_DIR/answered")" ]; then
 		echo "etcd has refused operations" >&2
 		exit 1

@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The throughput of 64 writers while a replica saves snapshots, over that without. The store has KEYS
-# values of 100 bytes. The result is the median of ROUNDS alternating measurements.
+# Measure the throughput of 64 writers while a replica saves snapshots, relative to their throughput
+# without snapshots. The store has KEYS values of 100 bytes. The result is the median of ROUNDS
+# alternating measurements.
 # shellcheck disable=SC2119 # no options
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"

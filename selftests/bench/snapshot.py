@@ -33,7 +33,9 @@ def sha(*parts: bytes) -> bytes:
 
 
 def root(nodes: list[bytes]) -> bytes:
-    """Each node is its digest, its size and the size of its index."""
+    """Return the root digest of the Merkle tree with these leaves. A node consists of its digest,
+    its size and the size of its index.
+    """
     for level, fanout in (2, 32), (1, 32), (0, 2):
         groups = [b"".join(nodes[i:i + fanout]) for i in range(0, len(nodes), fanout)]
         nodes = [sha(b"pbft state node v1", pack("<II", level, i), group)

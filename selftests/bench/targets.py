@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""Userspace replicas beside the previous release and beside etcd: `make bench-targets`.
+"""Compare userspace replicas with the previous release and with etcd: `make bench-targets`.
 
 usage: targets.py [release] [disk] [curve] [wan]
 
@@ -64,7 +64,7 @@ def free_ports(count: int) -> list[int]:
 
 
 class Servers:
-    """Processes and their directory, which last until the end of the with statement."""
+    """A group of server processes and their temporary directory. close() kills and removes them."""
 
     def __init__(self, parent: Path) -> None:
         self._stack = contextlib.ExitStack()
@@ -85,7 +85,9 @@ class Servers:
 
 
 class Replicas(Servers):
-    """Four userspace replicas with the key-value store and journals, and their own pbft-bench."""
+    """Four userspace replicas with the key-value store and journals. The replicas and the
+    pbft-bench that measures them come from the same directory of programs.
+    """
 
     def __init__(self, parent: Path, programs: Path, slow_link: bool = False) -> None:
         super().__init__(parent)
@@ -177,7 +179,9 @@ def disk() -> Iterator[str]:
 
 
 def curve() -> Iterator[str]:
-    """Write latency.svg. A point is one number of clients, or of outstanding operations."""
+    """Plot latency against throughput in latency.svg. Each point is measured with another number of
+    clients or of outstanding operations.
+    """
     lines: dict[str, list[Result]] = {}
     with contextlib.closing(Replicas(OUT, BIN)) as ours, contextlib.closing(Etcd(OUT)) as etcd:
         for clients in 1, 4, 16, 64, 256:

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0
-# The headline figures: `make bench-targets`. Writes $B/bench/figures.md and latency.svg, which
-# Documentation/performance has copies of.
+# Measure the headline figures, for `make bench-targets`. Writes figures.md and latency.svg to
+# $B/bench. Documentation/performance contains copies of both.
 set -euo pipefail
 here=$(dirname "$0") out=${B:-build}/bench
 mkdir -p "$out"
