@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""bad_clients.py ENDPOINT PID: clients that misbehave, beside one that must not notice."""
+"""bad_clients.py ENDPOINT PID: misbehaving clients must not disturb another client of pbft-etcd."""
 import random
 import re
 import socket
@@ -124,7 +124,8 @@ def never_reads() -> None:
 def cancels() -> None:
     """a watch that was paused for unread responses resumes when their calls are canceled"""
     raw = Raw()
-    # Only the streams' windows hold the responses back, so the socket never fills up.
+    # Use a small HTTP/2 stream window, so that flow control holds the responses back before the
+    # socket fills up.
     raw.h2.update_settings({h2.settings.SettingCodes.INITIAL_WINDOW_SIZE: 1000})
     create = pb.WatchRequest(create_request=pb.WatchCreateRequest(key=b"w")).SerializeToString()
     raw.call("Watch/Watch", framed(create), False)

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# `make bench-etcd`: one load generator against pbft-etcd with four replicas, and against the leader
-# of three members of etcd. Both flush their logs to the disk of TMPDIR. The two take turns for
-# ROUNDS rounds of DURATION seconds, and the table has the medians. Use an idle machine.
+# `make bench-etcd`: run the same load generator against pbft-etcd with four replicas, and against
+# the leader of a three-member etcd. Both flush their logs to the disk of TMPDIR. The two take turns
+# for ROUNDS rounds of DURATION seconds, and the table shows the medians. Use an idle machine.
 #
 # The generator is etcd's Go client. On a small machine it takes up to half of the processors, so the
 # rows for throughput are repeated with h2load, which is much cheaper but uses only one key.
@@ -18,7 +18,8 @@ rounds=${ROUNDS:-5}
 
 median() { cut -d ' ' -f "$2" "$1" | sort -g | sed -n "$(((rounds + 1) / 2))p"; }
 
-# with_h2load ENDPOINT put|get COUNT SECONDS: print operations per second
+# with_h2load ENDPOINT put|get COUNT SECONDS: run COUNT h2load clients, and print their operations
+# per second
 with_h2load()
 {
 	if [ "$2" = put ]; then
@@ -28,7 +29,7 @@ with_h2load()
 		method=Range least=256
 		printf '\000\000\000\000\005\012\003key'
 	fi >request
-	# A gRPC error also has status 200, but no data.
+	# A gRPC error also has HTTP status 200, but no data, so check the number of bytes received.
 	h2load -c "$3" -D "$4" -d request -H 'content-type: application/grpc' -H 'te: trailers' \
 		"http://${1#http://}/etcdserverpb.KV/$method" | tr -d '()' |
 		awk -v least=$least -v seconds="$4" '
@@ -37,7 +38,9 @@ with_h2load()
 			END { if (!count || data < least * count) exit 1; print int(count / seconds) }'
 }
 
-row()	# NAME COLUMN TARGET MODE COUNT
+# row NAME COLUMN TARGET MODE COUNT: run the generator with MODE and COUNT on both systems. Print a
+# table row with the medians of column COLUMN of its output, their ratio, and the text TARGET.
+row()
 {
 	rm -f ours theirs
 	for _ in $(seq "$rounds"); do

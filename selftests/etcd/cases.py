@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""What the Python tests of pbft-etcd share. lib.sh turns the output of run() into TAP."""
+"""Shared code of the Python tests of pbft-etcd. lib.sh turns the output of run() into TAP."""
 import queue
 import time
 import traceback
@@ -12,7 +12,7 @@ from etcd3.etcdrpc import rpc_pb2 as pb, rpc_pb2_grpc as stubs
 __all__ = ["PATIENCE", "PROGRESS_REQUEST", "Server", "Watch", "equal", "pb", "run", "until"]
 
 PATIENCE = 120
-# The stubs of python3-etcd3 are older than this request.
+# A serialized WatchRequest with progress_request set. The stubs of python3-etcd3 lack that field.
 PROGRESS_REQUEST = b"\x1a\x00"
 
 
@@ -54,7 +54,7 @@ class Server:
 
 
 class Watch:
-    """A stream of the service Watch."""
+    """A stream of etcd's gRPC service Watch."""
 
     def __init__(self, server: Server, *metadata: tuple[str, str]) -> None:
         self.requests: queue.Queue[bytes | None] = queue.Queue()
@@ -74,7 +74,7 @@ class Watch:
         return next(self.responses)
 
     def events(self, last: int) -> Iterator[Any]:
-        """Yield the events up to one of revision @last."""
+        """Yield events until a response ends with one of revision @last or later."""
         while True:
             response = self.next()
             assert not response.canceled, response

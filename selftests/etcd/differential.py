@@ -52,8 +52,9 @@ def range_request() -> Any:
                               serializable=chance(0.1), limit=rand.choice([0, 0, -1, 1, 2, 5]),
                               revision=some_revision() if chance(0.3) else 0)
     if chance(0.4):
-        # Without an order, etcd applies the limit before it sorts. The order of ties is
-        # unspecified, but with at most 12 keys Go's sort is stable, like ours.
+        # Always set a sort order with a sort target, because without one etcd applies the limit
+        # before it sorts. The order of ties is unspecified, but with at most 12 keys Go's sort is
+        # stable, like ours.
         request.sort_order, request.sort_target = rand.randint(1, 2), rand.randint(0, 4)
     for bound in "min_mod", "max_mod", "min_create", "max_create":
         if chance(0.07):
@@ -129,7 +130,9 @@ def ask(server: Server, name: str, request: Any, dice: float) -> Any:
 
 
 def hides_overlap(txn: Any, nested: bool = False) -> bool:
-    """etcd can miss that a put overlaps a deletion that is nested or has no upper bound."""
+    """Return whether the transaction has a deletion that is nested or has no upper bound. etcd can
+    miss that a put overlaps such a deletion, and so accepts what pbft-etcd refuses.
+    """
     return any(hides_overlap(op.request_txn, True) or op.HasField("request_delete_range") and
                (nested or op.request_delete_range.range_end == b"\0")
                for op in [*txn.success, *txn.failure])
@@ -169,8 +172,11 @@ def watch_both(**fields: Any) -> list[Watch]:
 
 
 def open_watches() -> list[Watch]:
-    """Every range includes b"z", whose changes end a round."""
-    # At the compacted revision itself, etcd loses deletions and previous versions.
+    """Open the same random watch on both servers. Its range always includes the key b"z", whose
+    events mark the end of a round of requests.
+    """
+    # Start above the compacted revision, because etcd loses the deletions and previous versions of
+    # that revision itself.
     start = rand.choice([0, max(some_revision(), compacted + 1)])
     return watch_both(key=rand.choice([b"", b"a", b"b/2"]), prev_kv=chance(0.5),
                       range_end=rand.choice([b"\0", b"\xff"]), start_revision=start,

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # go-client.sh [PATTERN]: run the tests of etcd's Go client, from Debian's golang-etcd-server-dev,
-# against pbft-etcd. integration.go replaces their harness.
+# against pbft-etcd. Our integration.go replaces the harness that would start etcd for them.
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"
 # shellcheck source=selftests/etcd/lib.sh
@@ -27,7 +27,8 @@ for name in $("$work/tests" -test.list "${1:-.}"); do
 	case $name in
 	TestWatchOverlapDropConnContextCancel | TestV3LeaseFailureOverlap | \
 	TestBalancerUnderServerShutdownWatch)
-		# The harness cannot skip these, because their goroutines would go on.
+		# Skip these tests here. If integration.go skipped them, their goroutines would keep
+		# running.
 		skip "$name" "it manipulates etcd's members"
 		continue
 		;;

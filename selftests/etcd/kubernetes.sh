@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # `make demo-kubernetes`: an unmodified kube-apiserver stores its objects in four replicas. The
-# primary replaces "genuine" with "forgery" in whatever it returns, and is killed on the way.
-# With --vms, or VMS=1 for make, the replicas are kernel replicas in four virtual machines.
+# primary is Byzantine, and replaces "genuine" with "forgery" in whatever it returns. It is killed
+# during the test. With --vms, or VMS=1 for make, the replicas are kernel replicas in four VMs.
 # shellcheck disable=SC2317,SC2119 # called by name; no options
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"
@@ -36,13 +36,14 @@ api() { curl -sf --noproxy '*' --cacert tls.crt -H "Authorization: Bearer $token
 ready() { ! gone "$apiserver" || bail "$(tail apiserver.log)"; quiet api /readyz || ! sleep 1; }
 quiet() { "$@" >/dev/null; }
 
-# Everything that kubectl prints is also collected in the file "seen".
+# Run kubectl, and append its output to the file "seen", which is searched for forgeries at the end.
 k()
 {
 	kubectl -n demo "$@" >last && tee -a seen <last
 }
 
-configmaps()	# FIRST LAST
+# configmaps FIRST LAST: create the ConfigMaps cFIRST to cLAST.
+configmaps()
 {
 	for n in $(seq "$1" "$2"); do
 		printf '{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c%s"},
@@ -53,7 +54,8 @@ configmaps()	# FIRST LAST
 origins() { k get configmaps --chunk-size=7 -o 'jsonpath={.items[*].data.origin}' | wc -w; }
 watched() { [ "$(grep -c "^$1 .* genuine" watch)" -eq "$2" ]; }
 large_is_intact() { k get secret large -o 'jsonpath={.data.large}' | base64 -d | cmp -s - large; }
-# The doctor skips this check if its daemon is too busy to answer at once.
+# Succeed if pbftctl doctor reports the forged results. Callers retry, because doctor skips that
+# check if its daemon is too busy to answer at once.
 diagnosed() { doctor >findings 2>&1; grep -q 'wrong results' findings; }
 no_events() { api /api/v1/namespaces/demo/events | grep -q '"items": \[\]'; }
 compacted() { ! ctl get --rev 2 none >/dev/null 2>&1 || ! sleep 1; }
@@ -108,7 +110,7 @@ kill -9 "$apiserver" "$gateway"
 within 60 gone "$apiserver" && within 60 gone "$gateway"
 start_gateway
 start_apiserver --watch-cache=false --etcd-compaction-interval=3s
-# A compaction between two pages expires a list, and a client then starts again.
+# Retry, because a compaction between two pages of a list makes its continuation token expire.
 check "all objects are there, in pages that the replicas serve" within 300 prints 29 origins
 check "kube-apiserver compacts the history" within 120 compacted
 check "the large object is intact" large_is_intact

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0
 #
-# For benchmarks beside etcd, after selftests/user/lib.sh.
+# Functions for benchmarks that compare kpbft with etcd. Source selftests/user/lib.sh first.
 # shellcheck disable=SC2154,SC2034 # variables of that library, and for the benchmarks
 
 client_url() { echo "http://127.0.0.1:$((port + 10 + $1))"; }

@@ -1,8 +1,9 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0
 #
-# Replaces the cluster of lib.sh with kernel replicas in four VMs. The test's network namespace
-# joins their Ethernet, so the gateway and its clients still run on the host.
+# Overrides the functions of lib.sh so that the cluster consists of kernel replicas in four VMs. The
+# test's network namespace joins their Ethernet, so the gateway and its clients still run on the
+# host.
 # shellcheck disable=SC2154 # variables of the other libraries
 
 export VM_CLUSTER=etcd-$$ VM_BUILD="$bin/.."
@@ -12,7 +13,8 @@ trap 'vm down; finish' EXIT
 vm() { "$USER_TEST/scripts/vm/vm" "$@"; }
 guest() { vm exec "r$1" --timeout 600 -- sh -c "cd /var/lib/pbft && $2"; }
 
-# start_replica I [--genesis]
+# start_replica I [--genesis]: start kernel replica I in its VM. The daemon of replica 0 is
+# Byzantine.
 start_replica()
 {
 	program=pbftd

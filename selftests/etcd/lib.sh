@@ -1,12 +1,12 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0
 #
-# For tests of pbft-etcd, after selftests/user/lib.sh.
+# Functions for the tests of pbft-etcd. Source selftests/user/lib.sh first.
 # shellcheck disable=SC2154,SC2034 # variables of that library, and for the tests
 
 export ETCDCTL_API=3 PYTHONDONTWRITEBYTECODE=1
 endpoint=127.0.0.1:$port
-# Debian's modules are installed for Debian's interpreter.
+# Use Debian's interpreter, because another python3 in PATH would not find Debian's Python modules.
 python=/usr/bin/python3
 
 # needs PROGRAM...: skip the whole test if one is missing
@@ -18,7 +18,7 @@ needs()
 	done
 }
 
-# needs_modules MODULE...: likewise for Python
+# needs_modules MODULE...: skip the whole test if one of these Python modules is missing
 needs_modules()
 {
 	for module; do
@@ -27,7 +27,8 @@ needs_modules()
 	done
 }
 
-# start_replica I [OPTION...]: replica 0, the first primary, returns forged results and events
+# start_replica I [OPTION...]: start userspace replica I. By default replica 0, the first primary,
+# runs byzantine-pbftd, which returns forged results and events.
 start_replica()
 {
 	i=$1 program=pbftd
@@ -40,7 +41,7 @@ start_replica()
 	eval "replica_$i=$!"
 }
 
-# start_gateway [OPTION...]: on $endpoint; sets $gateway
+# start_gateway [OPTION...]: start pbft-etcd on $endpoint, and set $gateway to its pid
 start_gateway()
 {
 	: >gateway.log
@@ -54,7 +55,7 @@ start_gateway()
 # The tests use a short log, so that they reach many checkpoints and need only small journals.
 log_settings='Window=32 CheckpointInterval=16 BatchBytes=65536'
 
-# start_cluster [OPTION OF PBFTD...]
+# start_cluster [OPTION...]: start four new replicas with these options for pbftd
 start_cluster()
 {
 	# shellcheck disable=SC2086 # one word for each setting
@@ -83,7 +84,7 @@ ctl()
 	etcdctl --endpoints "$endpoint" --dial-timeout 120s --command-timeout 120s "$@"
 }
 
-# prints TEXT COMMAND...: the command succeeds, and its lines joined by spaces are the text
+# prints TEXT COMMAND...: succeed if the command succeeds and prints TEXT, with newlines as spaces
 prints()
 {
 	wanted=$1
@@ -93,7 +94,7 @@ prints()
 	return 1
 }
 
-# fails_with PATTERN COMMAND...
+# fails_with PATTERN COMMAND...: succeed if the command fails and its output matches the pattern
 fails_with()
 {
 	pattern=$1
@@ -103,7 +104,7 @@ fails_with()
 	return 1
 }
 
-# cases SCRIPT [ARGUMENT...]: count the results that a script built on cases.py prints
+# cases SCRIPT [ARGUMENT...]: run a Python test that uses cases.py, and report its results as TAP
 cases()
 {
 	script=$1

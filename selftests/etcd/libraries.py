@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
-"""libraries.py ENDPOINT PID: python3-etcd3, python3-etcd3gw and plain JSON. PID is killed."""
+"""libraries.py ENDPOINT PID: test pbft-etcd with python3-etcd3, python3-etcd3gw and plain JSON. PID
+is the primary's process, which one test kills.
+"""
 import http.client
 import json
 import os

@@ -28,7 +28,7 @@ kill_primary
 check "and follows later changes" within 120 same
 kill "$mirror"
 
-# Its verdict on speed depends on the machine's load, so only errors fail the test.
+# The speed verdict of `etcdctl check perf` depends on the machine's load, so only errors count.
 check "etcdctl check perf runs without errors" performs
 tr '\r' '\n' <report | grep -E 'PASS|FAIL|too' | sed 's/^/# /'
 check "and deletes its keys" same

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Two nodes of Patroni with PostgreSQL fail over through pbft-etcd's JSON API, while the primary
-# replica replaces the leader's name in its results, and is killed on the way.
+# Two nodes of Patroni with PostgreSQL fail over through pbft-etcd's JSON API. The PBFT primary is
+# Byzantine, and replaces the name of Patroni's leader in its results. It is killed during the test.
 # shellcheck disable=SC2317,SC2119 # called by name; no options
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/../user/lib.sh"
@@ -10,7 +10,8 @@
 
 for path in /usr/lib/postgresql/*/bin; do PATH=$path:$PATH; done
 
-start_node()	# NAME NUMBER: sets $pid
+# start_node NAME NUMBER: start a Patroni node, whose ports depend on NUMBER, and set $pid.
+start_node()
 {
 	cat >"$1.yml" <<END
 scope: demo
@@ -29,7 +30,7 @@ postgresql:
   authentication: {superuser: {username: postgres}, replication: {username: replicator}}
   parameters: {unix_socket_directories: "", fsync: "off", shared_buffers: 16MB}
 END
-	# PostgreSQL refuses to run as root, which a test is in its own namespace.
+	# Run as nobody, because the test is root in its user namespace and PostgreSQL refuses root.
 	HOME=$dir unshare --map-user=nobody --map-group=nogroup patroni "$1.yml" >"$1.log" 2>&1 &
 	pid=$!
 	pids="$pids $pid"

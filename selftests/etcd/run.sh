@@ -1,10 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The long tests of pbft-etcd, after installing the programs that they run. Prints TAP.
+# Install the programs that the long tests of pbft-etcd need, and run those tests. Prints TAP.
 cd "${0%/*}/../.." || exit 1
 PBFT_BIN=$(realpath -m "${B:-build}/bin")
 export PBFT_BIN
-# A test whose programs are missing reports that it is skipped.
+# Ignore a failed installation, because a test whose programs are missing reports itself as skipped.
 scripts/deps.sh etcd
 scripts/fetch-kubernetes
 status=0

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# serve.sh [OPTION OF PBFT-ETCD...]: run four new replicas and a gateway in the caller's network
-# namespace. Print the endpoint, and end with standard input.
+# serve.sh [OPTION OF PBFT-ETCD...]: run four new replicas and pbft-etcd in the caller's network
+# namespace. Print the gateway's endpoint, and stop everything when standard input is closed.
 USER_TEST=$(cd "${0%/*}/../.." && pwd) || exit 1
 # shellcheck source=selftests/user/lib.sh
 . "$USER_TEST/selftests/user/lib.sh"

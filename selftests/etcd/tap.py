@@ -19,7 +19,7 @@ with contextlib.suppress(FileNotFoundError):
 switch.bind(sys.argv[2] + ".net")
 while True:
     for ready in select.select([tap, switch.fileno()], [], [])[0]:
-        # As on any Ethernet, a frame is lost while the other side is down.
+        # Ignore errors: as on any Ethernet, a frame is lost while the other side is down.
         with contextlib.suppress(OSError):
             if ready == tap:
                 switch.sendto(os.read(tap, 65536), sys.argv[2] + ".sw")
