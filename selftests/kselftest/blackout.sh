@@ -19,7 +19,8 @@ RECORDS=${RECORDS:-4000}
 LOST=0
 DIFFER=0
 
-# Half of the journals are devices, the others files beside the database.
+# place_of I: print the path of replica I's journal. Replicas 0 and 2 use a block device, and the
+# others a file beside the database.
 place_of()
 {
 	case $1 in
@@ -28,7 +29,8 @@ place_of()
 	esac
 }
 
-up()	# I [OPTION...]
+# up I [OPTION...]: configure kernel replica I, and bring it up with its journal.
+up()
 {
 	id=$1
 	shift
@@ -46,7 +48,8 @@ plug()
 	link "$1" up
 }
 
-# Use both of the database's durability modes.
+# daemon_on I: start the daemon of replica I. Daemons 0 and 1 flush their database at each
+# checkpoint, and the others after each batch, so that both modes are tested.
 daemon_on()
 {
 	mode=checkpoint
@@ -57,7 +60,8 @@ daemon_on()
 	eval "DAEMON_$1=$PID"
 }
 
-# Cut the power. Writes in memory or in flight fail with an error, and are never acknowledged.
+# Simulate the power cut: make all disks fail every write that has not reached them, so that it is
+# never acknowledged. Then remove the module and kill the daemons.
 power_off()
 {
 	for i in 0 1 2 3; do
@@ -72,7 +76,8 @@ power_off()
 	done
 }
 
-# power_on K: rebuild the disks in one of the states that the power cut may have left
+# power_on K: rebuild the disks after power cut number K, which selects one of the three cases of
+# lost writes
 power_on()
 {
 	for i in 0 1 2 3; do

@@ -45,13 +45,15 @@ evil-replica-src = $(kst)/evil-replica.c $(kst)/evil-falsify.c $(kst)/sender.c \
 	$(sort $(replica-src) $(libpbft-client-src))
 evil-replica-lib = $(replica-lib) $(libpbft-client-lib)
 
-# The fuzz targets' messages, with the real hash.
+# udp-fuzz generates messages with the fuzz targets' code, but uses the real hash instead of their
+# fast one.
 udp-fuzz-src = $(kst)/udp-fuzz.c $(kst)/sender.c kmod/core/base/newview_decide.c \
 	$(addprefix selftests/fuzz/,world.c message.c message-batch.c message-vc.c) \
 	$(libpbft-src)
 udp-fuzz-lib = $(libpbft-lib)
 
-# Generate tables from the specification and from the module's source.
+# Generate the tests' tables of netlink attributes and of error messages, from the specification and
+# from the module's source.
 $(B)/gen/nl-spec.c: $(kst)/nl-spec.awk Documentation/netlink/specs/pbft.yaml
 	@mkdir -p $(@D)
 	awk -f $^ > $@.tmp && mv $@.tmp $@
@@ -71,14 +73,15 @@ $(foreach f,nl-refusals nl-refusals-set nl-refusals-cmd \
 	nl-fuzz-cover nl-userns nl-refusals-ring nl-answers,\
 	$(eval $(kst)/$(f)-cflags := $(libnl-cflags)))
 
-# The module that makes allocations of pbft.ko fail is built next to it.
+# Build failsites.ko, which makes allocations of pbft.ko fail, next to pbft.ko.
 .PHONY: test-modules
 test-modules:
 	@mkdir -p $(B)/kmod/$(KVER)/failsites
 	cp -asuf $(CURDIR)/$(kst)/failsites/. $(B)/kmod/$(KVER)/failsites/
 	$(MAKE) -C $(KDIR) M=$(CURDIR)/$(B)/kmod/$(KVER)/failsites $(KFLAGS) modules
 
-# Repeat the power cut of all replicas many times. VMS=1 uses four VMs.
+# `make blackouts` cuts the power of all replicas LOOPS times. With VMS=1 each replica has its own
+# VM.
 LOOPS ?= 50
 .PHONY: blackouts
 blackouts:

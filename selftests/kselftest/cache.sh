@@ -6,7 +6,8 @@
 
 need pbft-bench check-history
 
-# cached VALUE I...: a get of alpha gives VALUE, and these replicas have not asked their daemons
+# cached VALUE I...: succeed if a get of the key alpha returns VALUE, and each of these replicas has
+# answered it from the module's cache
 cached()
 {
 	want=$1
@@ -19,7 +20,7 @@ cached()
 	done
 }
 
-# asks_anew I: the next get misses the replica's cache, and a later one hits it
+# asks_anew I: succeed if the next get misses replica I's cache, and a later one hits it
 asks_anew()
 {
 	had=$(counter "$1" reads_cached)
@@ -27,7 +28,8 @@ asks_anew()
 		wait_until cached two "$1"
 }
 
-# packed_cached: fewer READs than gets arrive at replica 0, and its daemon answers none of them
+# Succeed if a client packs several gets into one READ message, and replica 0 answers all those
+# READs from the module's cache.
 packed_cached()
 {
 	had=$(counter 0 reads_cached) asked=$(counter 0 reads)
@@ -38,7 +40,7 @@ packed_cached()
 		[ $(($(counter 0 reads_cached) - had)) -eq "$asked" ]
 }
 
-# joined_from_cache: replica 0 joins its replies to clients on one socket
+# Succeed if replica 0 combines its replies to several clients that share a socket into one packet.
 joined_from_cache()
 {
 	had=$(counter 0 tx_replies_joined)
@@ -47,7 +49,8 @@ joined_from_cache()
 		[ "$(counter 0 tx_replies_joined)" -gt "$had" ]
 }
 
-daemons()	# SIGNAL
+# daemons SIGNAL: send the signal to the daemons of replicas 0, 1 and 2.
+daemons()
 {
 	for id in 0 1 2; do
 		kill "-$1" "$(daemon_pid $id)"

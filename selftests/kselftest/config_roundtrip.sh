@@ -25,7 +25,7 @@ ctl showconf "$NAME" >"$T/shown.conf"
 check "showconf is a cluster file" pbftctl check "$T/shown.conf"
 canonical "$CONF" >"$T/in"
 canonical "$T/shown.conf" >"$T/out"
-# The output includes the defaults, so the input must be a subset of it.
+# showconf also prints default settings, so only check that each input line is in its output.
 check "with all that went in" sh -c "! grep -v -x -F -f '$T/out' '$T/in' | grep -v '^Id='"
 ctl showconf "$NAME" >/dev/full 2>"$T/err"
 check_is "a file that cannot be written is a failure" $? 1
@@ -80,7 +80,7 @@ check "and the new client" grep -q 'client 200:' "$T/show"
 grep -q 'client 109:' "$T/show"
 check_is "and not the one removed" $? 1
 
-# waiting
+# pbftctl wait must report a timeout, and an instance that does not exist.
 ctl wait "$NAME" --seq 1000 --timeout 500ms >/dev/null 2>"$T/err"
 check_is "wait that is not fulfilled ends with status 3" $? 3
 check "and prints the instance's position" grep -q "timeout; it is up view" "$T/err"
@@ -89,7 +89,7 @@ check_is "wait for what is not there fails" $? 1
 check_is "with the kernel's error message" "$(cat "$T/err")" \
 	"pbftctl wait: nobody: no instance has the name 'nobody'"
 
-# events
+# pbftctl monitor must print the current state, and then the events of down and del.
 background monitor ip netns exec "${NS}0" pbftctl monitor --json
 monitor=$PID
 check "monitor begins with a snapshot" wait_until grep -q '"event":"snapshot"' "$T/monitor.log"

@@ -1,8 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Under load, daemons are killed, restarted, paused and resumed at random. Nothing may be lost,
-# and the history must stay linearizable. SEED replays the choices. Daemons 0 and 1 use a ring,
-# daemon 2 disables it, and daemon 3 cannot lock the memory for one.
+# Under load, daemons are killed, restarted, paused and resumed at random. Nothing may be lost, and
+# the history must stay linearizable. SEED replays the choices. Daemons 0 and 1 get their batches
+# through a shared-memory ring, daemon 2 disables the ring, and daemon 3 cannot lock the memory for
+# one.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

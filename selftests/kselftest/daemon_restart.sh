@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A daemon is killed and started again, under load: nothing acknowledged is lost.
-# First one daemon, then all of them at once.
+# Daemons are killed and restarted under load, first one and then all at once. No acknowledged write
+# may be lost.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

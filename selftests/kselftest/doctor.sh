@@ -23,7 +23,8 @@ says()
 	[ $? -ge 4 ] && grep -q "$1" "$T/doctor.log"
 }
 
-# names FAULT PATTERN [SECONDS]
+# names FAULT PATTERN [SECONDS]: check that pbftctl doctor reports the fault with a line that
+# matches PATTERN. Each doctor run takes SECONDS.
 names()
 {
 	began=$(now)
@@ -61,8 +62,8 @@ restart_3()
 	up_on_disk 3 && start_daemon 3
 }
 
-# other_file FAULT PATTERN SED [KEY]: restart replica 3 with an edited cluster file; it needs no
-# journal for that
+# other_file FAULT PATTERN SED [KEY]: restart replica 3, without a journal, on a cluster file that
+# the sed script SED has edited. Then check that doctor's report matches PATTERN.
 other_file()
 {
 	stop_3
@@ -74,7 +75,7 @@ other_file()
 	names "$1" "$2"
 }
 
-# cut_off FROM TO...
+# cut_off FROM TO...: drop all packets from replica FROM to the replicas TO
 cut_off()
 {
 	from=$1
@@ -111,7 +112,7 @@ all_vote()
 check "cluster shows all" wait_until all_vote in_ns 1 pbftctl cluster
 check "so it does in userspace" wait_until all_vote pbftctl cluster "$T/$NAME-db2"
 
-# ---- daemons -------------------------------------------------------------------------
+# ---- faults of daemons ---------------------------------------------------------------
 
 end "$(daemon_pid 1)"
 names "a daemon is absent" "Replica 1 has no daemon"
@@ -132,7 +133,7 @@ names "a daemon is stuck" "daemon of replica 1 is stuck"
 kill -CONT "$(daemon_pid 1)"
 healthy
 
-# ---- the network ---------------------------------------------------------------------
+# ---- faults of the network -----------------------------------------------------------
 
 cut_off 1 2
 names "one direction between two others" "from replica 1 reaches replica 2\."
@@ -163,7 +164,7 @@ for id in 0 1 2; do
 done
 healthy
 
-# ---- clients -------------------------------------------------------------------------
+# ---- clients with wrong keys, and replicas with different clients --------------------
 
 sed "s|$(pbftctl pubkey "$KEYS/client-101.key")|$new_key|" "$CONF" >"$T/client.conf"
 background client ip netns exec "${NS}c" pbft-kv -c "$T/client.conf" -k "$T/new.key" -t 0 get first
@@ -175,7 +176,7 @@ names "a replica has other clients" "Replica 2 has other clients"
 pbftctl reload "$T/$NAME-db2" >/dev/null
 healthy
 
-# ---- disks ---------------------------------------------------------------------------
+# ---- faults of disks -----------------------------------------------------------------
 
 disk_fault 3 delay % 0 150
 names "a slow disk" "disk of replica 3 is slow"
@@ -183,7 +184,8 @@ disk_well 3
 dmsetup suspend --noflush --nolockfs "${NS}d3"
 (names "a disk that hangs" "disk of replica 3 hangs") >"$T/hangs"
 named=$?
-dmsetup resume "${NS}d3"	# in any case: nothing ends while it hangs
+# Resume the disk even if the check has failed, because the cleanup would otherwise hang.
+dmsetup resume "${NS}d3"
 ok $named "a disk that hangs"
 grep '^#' "$T/hangs"
 healthy
@@ -217,7 +219,7 @@ start_2
 up_on_disk 3 && start_daemon 3
 healthy
 
-# ---- cluster files -------------------------------------------------------------------
+# ---- cluster files that differ between replicas ---------------------------------------
 
 other_file "another Epoch" "Replica 3 has Epoch = 2, replica 0 has 1" 's/^Epoch.*/Epoch = 2/'
 other_file "another cluster" "Replica 3 has another cluster Id" 's/^Id = 0x.*/Id = 7/'

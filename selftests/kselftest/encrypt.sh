@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# With Encrypt = yes, kernel and userspace replicas and their clients must agree, also across key
-# generations and periods. Forged, replayed and plain datagrams must be dropped and counted.
+# With Encrypt = yes, kernel and userspace replicas and their clients must agree, also when keys are
+# rotated or the clocks jump. Forged, replayed and unencrypted datagrams must be dropped and
+# counted.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -33,7 +34,8 @@ check "a replica skips generations" in_ns 2 pbftctl rotate-key "$NAME" 9
 check "put" kv put delta four
 check "and the others follow" wait_until rises 3 key_changes 1
 
-# This changes the time of the whole machine, which therefore has to be a guest of scripts/vm.
+# Test clock jumps only in a guest of scripts/vm, which has load-pbft, because this sets the time of
+# the whole machine.
 if command -v load-pbft >/dev/null; then
 	for step in 1024 1024 100000 -102048; do
 		date -s "@$(($(date +%s) + step))" >/dev/null

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Events of the netlink family; what is checked is in nl-events.c.
+# Tests the events that the netlink family sends. The checks are in nl-events.c.
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname "$0")/../lib.sh"
 

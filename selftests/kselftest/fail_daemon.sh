@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Fails allocations on the daemon's netlink path: first each allocation of each kind of answer,
-# which is resent if refused, and then random ones. A daemon may choose to exit, but its
-# instance must not stop.
+# Fails allocations on the netlink path between the module and its daemon. First each allocation for
+# each kind of answer from the daemon fails in turn, and the daemon resends a refused answer. Then
+# random allocations fail. A daemon may choose to exit, but its kernel instance must not stop.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../lib-fail.sh"
@@ -24,7 +24,8 @@ control ignore-gfp-wait N
 control task-filter Y
 control interval 1
 control times 100000
-# Enable failures only after exec, so that a failure to start is not blamed on the daemon.
+# Make allocations of daemon 1 fail. Wait until it has bound to its instance, so that its startup
+# does not fail.
 make_fail()
 {
 	wait_field 1 bound = true && echo 1 >"/proc/$(daemon_pid 1)/make-it-fail"
@@ -32,8 +33,8 @@ make_fail()
 make_fail || bail "daemon 1 cannot be made to fail"
 control probability 2
 
-# Restart daemons that have exited, and keep the cluster busy, until enough allocations have
-# failed.
+# Succeed once more than 30 allocations have failed. Each call also sends a request, and restarts
+# daemon 1 if it has exited.
 enough_failed()
 {
 	kv_as 102 put more yes

@@ -10,10 +10,8 @@
 # This many allocations succeed after each failure, so that the cluster can make progress.
 APART=8
 
-# ---- replicas ---------------------------------------------------------------------------
-
-# Replicas 1 and 2 have wrong keys for these clients, so too few can authenticate their
-# requests.
+# Replicas 1 and 2 have wrong keys for the clients in this range of ids, so no quorum can
+# authenticate their requests.
 FALSE_FIRST=110
 FALSE_LAST=119
 false_id=$FALSE_LAST
@@ -54,15 +52,14 @@ keep_daemons()
 	done
 }
 
-# ---- a cluster that works -----------------------------------------------------------------
-
 served()
 {
 	keep_daemons
 	gone "$1"
 }
 
-# client PROGRAM ARGUMENT...: run it to success, restarting daemons meanwhile
+# client PROGRAM ARGUMENT...: run a client program and return its status. Meanwhile restart any
+# daemon that exits.
 client()
 {
 	program=$1
@@ -72,7 +69,7 @@ client()
 	wait_until served "$1" && wait "$1"
 }
 
-# kv_client ID ARGUMENT...
+# kv_client ID ARGUMENT...: run pbft-kv as this client
 kv_client()
 {
 	id=$1
@@ -92,7 +89,8 @@ works()
 	written=$((written + 8))
 }
 
-# all_fail COMMAND...: repeat it until it reaches no new allocation site; every run must succeed
+# all_fail COMMAND...: repeat the command while each new allocation site fails once, until it
+# reaches no new site. Every run must succeed.
 all_fail()
 {
 	fail_all $APART softirq worker task
@@ -104,8 +102,8 @@ all_fail()
 	fail_next
 }
 
-# while_failing CONDITION...: wait for the condition while every new site fails, and check that
-# the cluster keeps working
+# while_failing CONDITION...: wait for the condition while each new allocation site fails once, and
+# check that the cluster keeps working
 while_failing()
 {
 	fail_all $APART softirq worker task
@@ -122,7 +120,7 @@ while_failing()
 	fail_next
 }
 
-# in_later_view I V
+# in_later_view I V: succeed if replica I is active in a view after V
 in_later_view()
 {
 	# shellcheck disable=SC2046 # two words
@@ -130,7 +128,7 @@ in_later_view()
 	[ "${2:-0}" -gt "$1" ] && [ "${3-}" = false ]
 }
 
-# takes_part I SEQ: the replica has executed batch SEQ, and votes
+# takes_part I SEQ: succeed if replica I has executed batch SEQ, and votes
 takes_part()
 {
 	# shellcheck disable=SC2046 # three words
@@ -138,12 +136,14 @@ takes_part()
 	[ "${2:-0}" -ge "$1" ] && [ "${3-} ${4-}" = "false false" ]
 }
 
-others()	# I: one of them
+# others I: print the id of a replica other than I.
+others()
 {
 	echo $((($1 + 1) % 4))
 }
 
-is_back()	# I WHAT
+# is_back I WHAT: check that replica I catches up and votes again after the fault WHAT.
+is_back()
 {
 	check "$2: it takes part again" while_failing takes_part "$1" \
 		"$(field "$(others "$1")" last_exec)"
@@ -175,7 +175,9 @@ miss_much()
 	is_back "$1" "cut off for long"
 }
 
-restart()	# I WHAT
+# restart I WHAT: bring replica I up after the fault WHAT while allocations fail, and check that it
+# rejoins.
+restart()
 {
 	fail_all $APART softirq worker task
 	check "$2: it comes up" wait_until comes_up "$1"
@@ -188,7 +190,8 @@ large_value()
 	kv_client 101 load "$T/large.rec" && kv_client 101 verify "$T/large.rec"
 }
 
-# Clients that read and write the same few keys, over one socket.
+# Run several clients that read and write the same few keys over one socket, and check that their
+# history is linearizable.
 readers()
 {
 	rm -f "$T/history"
@@ -206,8 +209,9 @@ recovers()
 	return 1
 }
 
-# Use a new client each time, because all replicas suspect it at once and for long. It needs the
-# time of several view changes, because only a primary with its key proposes its requests.
+# Send a put as one of the clients whose key is wrong at replicas 1 and 2. Take the next client each
+# time, because the replicas suspect a client for a long time after one such request. Its timeout
+# covers several view changes, because only a primary that has its key proposes the request.
 false_client()
 {
 	false_id=$((false_id < FALSE_LAST ? false_id + 1 : FALSE_FIRST))
@@ -220,7 +224,8 @@ false_client()
 	esac
 }
 
-# unguarded: succeed if suspecting a client has hit a failure, and otherwise try another client
+# unguarded: succeed if an allocation has failed in begin_probation(), where a replica starts to
+# suspect a client. Otherwise send another request with invalid MACs, and fail.
 unguarded()
 {
 	grep -q begin_probation $FAIL/failed && return
@@ -247,7 +252,8 @@ need_module
 make_net 4
 make_conf 4 CheckpointInterval=8 Window=16 Timeout=$((DEADLINE * 10))ms Heartbeat=1s
 pbftctl genkey "$T/false.key"
-# Give the first false client a new key, and each other one its predecessor's key.
+# Write the cluster file of replicas 1 and 2, with wrong keys for the clients FALSE_FIRST to
+# FALSE_LAST: the first gets a new key, and each other one its predecessor's key.
 awk -v key="$(pbftctl pubkey "$T/false.key")" -v first=$FALSE_FIRST -v last=$FALSE_LAST '
 	$1 == "Id" { id = $3 }
 	$1 == "PublicKey" && id >= first && id <= last { own = $3; $3 = key; key = own }

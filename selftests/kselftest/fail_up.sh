@@ -22,7 +22,7 @@ journal_up()
 	kernel_up 0 --journal "$T/j0" --journal-size 16M --genesis
 }
 
-# Remove the journal, so that the next start has to write a new one.
+# Bring the replica down and remove its journal, so that the next start has to create a new one.
 forget()
 {
 	down && rm "$T/j0"

@@ -13,7 +13,8 @@ add_host s
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=2s
 start_cluster k k k k
 
-# measure NAME: run operations for three seconds, and set $done to their number
+# measure NAME: run correct clients for three seconds, and set $done to the number of their
+# operations
 measure()
 {
 	start_bench "$1" 100-101 -s 3 -d 4

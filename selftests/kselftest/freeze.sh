@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A userspace primary is frozen under load, and thawed after the others have advanced: first
-# within the log window, then beyond it.
+# A userspace primary is stopped by SIGSTOP under load, and continued after the others have
+# advanced: first by less than the log window, then by more.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

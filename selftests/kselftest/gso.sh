@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Votes of overlapping batches share GSO packets, as do fragments, unless offload is disabled.
+# A kernel replica must combine datagrams into GSO packets, both votes for concurrent batches and
+# the fragments of a long message, unless the module parameter offload is off.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -21,8 +22,9 @@ packets()
 	in_ns 2 cat /sys/class/net/eth0/statistics/tx_packets
 }
 
-# load NAME CLIENTS OPTION...: set SAVED to replica 2's datagrams minus its packets. Packets are
-# counted a little longer, but the last ones may still be delayed.
+# load NAME CLIENTS OPTION...: run a load, and set SAVED to the number of datagrams that replica 2
+# has sent minus the number of packets. The result is approximate: packets are counted over a
+# slightly longer time, but the last ones may still be delayed by netem.
 load()
 {
 	SAVED=$(packets)
@@ -35,7 +37,7 @@ load()
 }
 
 make_net 4
-# Batches overlap only if the network has a delay.
+# Add a network delay, because only then are several batches in progress at the same time.
 for id in 0 1 2 3; do
 	in_ns $id tc qdisc add dev eth0 root netem delay 5ms || bail "packets cannot be delayed"
 done

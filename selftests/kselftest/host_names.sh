@@ -5,7 +5,7 @@
 # shellcheck source-path=SCRIPTDIR disable=SC2034,SC2317 # for lib.sh; functions are called by name
 . "$(dirname "$0")/../lib.sh"
 
-# move I HOST: replica I gets the address of HOST
+# move I HOST: give replica I the address of host number HOST, and update the entry for its name
 move()
 {
 	ip -n "$NS$1" addr flush dev eth0 && ip -n "$NS$1" addr add "$(address "$2")/24" dev eth0 &&
@@ -19,7 +19,7 @@ make_conf 4 CheckpointInterval=16 Window=64 Timeout=2s ReadOnly=yes
 export FAKE_HOSTS="$T/hosts"
 for id in 0 1 2 3; do
 	sed -i "s/$(address $id):/r$id:/" "$CONF"
-	# The last name appears only later.
+	# Leave the name of replica 3 unresolvable for now; it is added below.
 	[ $id = 3 ] || echo "$(address $id) r$id" >>"$FAKE_HOSTS"
 done
 LD_PRELOAD=$(command -v fake-hosts.so)

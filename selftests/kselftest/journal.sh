@@ -5,8 +5,8 @@
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-# The simulated crash keeps all writes, because the page cache survives the instance.
-# scripts/demo tests the loss of power.
+# journal_up I [OPTION...]: bring replica I up with a journal file. The crashes in this test lose no
+# writes, because the page cache survives the instance. scripts/demo tests the loss of power.
 journal_up()
 {
 	id=$1
@@ -29,7 +29,7 @@ begin()
 	kernel_setconf "$1" && journal_up "$1" --genesis
 }
 
-# down_killed I: bring the replica down by a process that is killed before it completes
+# down_killed I: run `pbftctl down` and kill it after a delay, which grows until the replica is down
 down_killed()
 {
 	ms=10
@@ -72,7 +72,7 @@ start_load one 100 400
 check "a load is under way" wait_until acked_reach one 60
 find_primary 0
 view=$VIEW
-# The primary goes last, so that the others have no time to replace it.
+# Crash the primary last, so that the others have no time to replace it.
 for turn in 1 2 3 0; do
 	crash $(((PRIMARY + turn) % 4))
 done
@@ -80,7 +80,7 @@ check "all four crash in mid-load, and resume from their journals" for_kind k re
 check "no replica has lost its votes" not_mute
 check "records were replayed" field_is 2 replayed -gt 0
 for_kind k wait_view $((view + 1))
-# A slow machine may need more than one view change.
+# Accept any later view, because a slow machine may need more than one view change.
 check "in a later view, because the primary may have lost its proposals" \
 	for_kind k field_is view -gt "$view"
 check "the load goes on and ends without an error" wait_load
@@ -135,7 +135,7 @@ check "the load ends without an error" wait_load
 
 crash 2
 at=$(pbftctl journal dump "$T/j2" | sed -n 's/^ *\([0-9][0-9]*\) .*/\1/p' | sed -n 5p)
-# two superblocks, and a ring of the rest
+# Find the record's block: the journal has two superblocks, and its other 4 KiB blocks form a ring.
 block=$((2 + at / 4096 % (16 * 256 - 2)))
 check "a journal loses a frame in the middle" dd if=/dev/zero of="$T/j2" bs=4096 \
 	seek=$block count=1 conv=notrunc
@@ -161,8 +161,8 @@ start_daemon 1
 umount -l "$T/small"
 start_load four 103 300
 
-# A replica that has lost its votes writes little until it votes again, which takes some
-# batches.
+# Succeed if replica 1 has stopped for lack of space, and otherwise send a put. A replica that has
+# lost its votes writes little to its journal until it votes again, which takes some batches.
 stopped()
 {
 	field_is 1 state = stopped && return

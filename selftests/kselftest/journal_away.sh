@@ -1,13 +1,14 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# One replica is away for ten windows and keeps its journal, and another has its disk wiped
-# wholly or in part. Each must rejoin by itself, and its vote must then count.
+# A replica is away for ten log windows and keeps its journal. In further cases its disk is wiped
+# wholly or in part. Each time it must rejoin by itself, and its vote must then count.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
 WINDOW=16
 
-up()	# I [OPTION...]
+# up I [OPTION...]: configure kernel replica I, and bring it up with its journal.
+up()
 {
 	id=$1
 	shift
@@ -21,7 +22,7 @@ batches()
 	kv_as "$2" load "$T/$1.rec"
 }
 
-# its_vote NAME: stop another replica, so that progress needs this one's vote
+# its_vote NAME: cut off replica 2, and check that the cluster goes on, which needs replica 3's vote
 its_vote()
 {
 	in_ns 2 ip link set eth0 down
@@ -32,7 +33,8 @@ its_vote()
 	agree_suite 0 1 2 3
 }
 
-resumes()	# NAME
+# resumes NAME: restart replica 3, which must resume from its journal without losing its votes.
+resumes()
 {
 	link 3 down
 	check "$1: it comes up" up 3
@@ -44,7 +46,9 @@ resumes()	# NAME
 	its_vote "$1"
 }
 
-rejoins()	# NAME CLIENT
+# rejoins NAME CLIENT: restart replica 3, which must start as non-voting, and vote again under load
+# from CLIENT.
+rejoins()
 {
 	link 3 down
 	check "$1: it comes up" up 3

@@ -14,19 +14,21 @@ DISK_FS=yes
 SAMPLES=${SAMPLES:-2}
 RECORDS=${RECORDS:-450}
 
-# The cut may precede the creation of the database's directory.
+# Bring replica 3 up on its disk. Create the database's directory first, because the simulated power
+# cut may have preceded its creation.
 replica_on()
 {
 	mkdir -p "$DISKS/m3/db" && up_on_disk 3
 }
 
-# entries: print the number of entries in the log
+# entries: print the number of entries in the write log of replica 3's disk
 entries()
 {
 	disk-log list "$DISKS/log3" | wc -l
 }
 
-# moment K: print the K-th of several evenly spaced entries, with a small offset
+# moment K: print the entry of the disk's write log at which power cut number K happens. The SAMPLES
+# cuts are evenly spaced, with a small offset that depends on SEED.
 moment()
 {
 	total=$(wc -l <"$T/entries")
@@ -35,14 +37,14 @@ moment()
 	sed -n "${at}s/ .*//p" "$T/entries"
 }
 
-# The journal as pbftctl reads it, from a file.
+# Copy the journal from replica 3's disk to a file, and verify it with pbftctl.
 journal_file()
 {
 	dd if="$DISKS/d3" of="$T/journal" bs=1M count=$JOURNAL_MB 2>/dev/null &&
 		pbftctl journal verify "$T/journal" && rm "$T/journal"
 }
 
-# resumes K: rebuild the disk as of that entry, and restart the replica on it
+# resumes K: rebuild the disk as it was at power cut number K, and restart replica 3 on it
 resumes()
 {
 	cp "$T/first.log" "$DISKS/log3"

@@ -7,26 +7,27 @@
 # shellcheck source-path=SCRIPTDIR source=../lib-disk.sh
 . "$(dirname "$0")/../lib-disk.sh"
 
-# extra NAME SECTORS: another device, of zeroes
+# extra NAME SECTORS: create a block device of this size that contains only zeros
 extra()
 {
 	truncate -s $(($2 * 512)) "$DISKS/$1" && loop_of "$DISKS/$1" &&
 		dm "$1" "0 $2 linear $LOOP 0"
 }
 
-# would_not NAME WHAT MESSAGE: replica 3 must refuse this device
+# would_not NAME WHAT MESSAGE: check that replica 3 refuses the device NAME as its journal, with
+# this error message
 would_not()
 {
 	check "$2 is refused" refused "$3" kernel_up 3 --genesis --journal "/dev/mapper/$NS$1"
 }
 
-# waits_in PID FUNCTION: the process is blocked in this kernel function
+# waits_in PID FUNCTION: succeed if the process is blocked in this kernel function
 waits_in()
 {
 	grep -q "$2" "/proc/$1/stack"
 }
 
-# raid_member DEVICE SECTOR: as mdadm does it with --metadata=1.0
+# raid_member DEVICE SECTOR: write a RAID superblock at this sector, like mdadm --metadata=1.0
 raid_member()
 {
 	printf '\374\116\053\251\001' | dd of="$1" bs=512 seek="$2" conv=notrunc 2>/dev/null
@@ -46,7 +47,7 @@ need_disks 400
 make_net 4
 make_conf 4 CheckpointInterval=8 Window=16 Timeout=2s
 KINDS="k k k k"
-# Replica 2's device is longer by a fraction of a block.
+# Make replica 2's device longer by a fraction of a block, to test a size that is not aligned.
 for id in 0 1 2 3; do
 	disk_new $id
 	[ $id -ne 2 ] || truncate -s $((JOURNAL_MB * 1048576 + 1536)) "$DISKS/d2"
@@ -71,7 +72,8 @@ check "a blank device" extra blank $((20 * SECTORS_MB))
 check "and a way to it that is read only" dmsetup create "${NS}ro" --readonly \
 	--table "0 $((20 * SECTORS_MB)) linear /dev/mapper/${NS}blank 0"
 TEST_DM="${NS}ro $TEST_DM"
-# some kernels open it and refuse the write
+# Accept any error about the journal, because some kernels open the device and refuse only the
+# write.
 would_not ro "a device that is read only" "journal"
 in_ns 3 pbftctl del "$NAME"
 
@@ -135,7 +137,8 @@ start_daemon 3
 check "puts go on" kv put after two
 agree_suite 0 1 2 3
 
-# Generic netlink calls its handlers under a global lock, so they must not wait for a disk.
+# Generic netlink calls its handlers under a global lock, so check that ours do not hold it while
+# they wait for a disk.
 check "a disk is frozen" dmsetup suspend --nolockfs "${NS}j3"
 check "the other replicas go on" kv put frozen three
 background down ip netns exec "${NS}3" pbftctl down "$NAME"

@@ -15,8 +15,8 @@ told()
 	false
 }
 
-# stops NAME CLIENT MESSAGE: under load, replica 3 stops with this message and the load
-# continues
+# stops NAME CLIENT MESSAGE: check that replica 3 stops under load with this message, and that the
+# others complete the load
 stops()
 {
 	start_load "$1" "$2" 300
@@ -26,7 +26,7 @@ stops()
 	check "$1: every record is there" kv verify "$T/$1.rec"
 }
 
-# well_again NAME: repair the disk, and start the replica without contact to its peers
+# well_again NAME: repair replica 3's disk, and start the replica without contact to its peers
 well_again()
 {
 	umount "$DISKS/m3"
@@ -36,7 +36,7 @@ well_again()
 	check "$1: the replica comes up" up_on_disk 3
 }
 
-# repaired NAME: repair the disk; the replica must resume from its content
+# repaired NAME: repair replica 3's disk, and check that the replica resumes from its journal
 repaired()
 {
 	well_again "$1"
@@ -52,8 +52,8 @@ daemon_gone()
 	gone "$(daemon_pid 3)" && field_is 3 bound = false
 }
 
-# lost_daemon NAME CLIENT MESSAGE [BYTES]: the database fails under load, but the replica stays
-# up
+# lost_daemon NAME CLIENT MESSAGE [BYTES]: check that daemon 3 exits under load with this message
+# because its database has failed, and that its kernel instance stays up
 lost_daemon()
 {
 	start_load "$1" "$2" 300 "${4:-}"
@@ -66,7 +66,7 @@ lost_daemon()
 	check "$1: every record is there" kv verify "$T/$1.rec"
 }
 
-# The file system gives back blocks while it is filled.
+# Fill the file system of replica 3. It frees some blocks meanwhile, so finish with small writes.
 fill()
 {
 	dd if=/dev/zero of="$DISKS/m3/filler" bs=64k 2>/dev/null
@@ -83,7 +83,7 @@ make_conf 4 CheckpointInterval=8 Window=16 Timeout=2s
 start_on_disk
 check "puts go on" kv put before one
 
-# ---- errors --------------------------------------------------------------------------
+# ---- I/O errors under the journal ----------------------------------------------------
 
 disk_dead 3
 stops "a dead disk" 100 "the journal failed: "
@@ -99,16 +99,19 @@ stops "a disk that cannot be written" 101 "the journal failed: what was written 
 crash 3 KILL
 repaired "a disk that cannot be written"
 
-# a second each
+# The disk alternates between one second of working and one second of failing writes.
 disk_fault 3 flakey % 0 1 1 1 error_writes
 stops "a disk that fails now and then" 102 "the journal failed: "
 crash 3 KILL
 repaired "a disk that fails now and then"
 
-# Mode async waits for the disk only at shutdown.
+# A journal in mode async waits for the disk only at shutdown, so pbftctl down must report a
+# failure.
 in_ns 3 pbftctl down "$NAME"
 end "$(daemon_pid 3)"
-link 3 down	# else a heartbeat may find the fault before the end does
+# Cut the replica off, because the records of a heartbeat could hit the fault before the shutdown
+# does.
+link 3 down
 check "in mode async" kernel_up 3 --journal "$(journal_of 3)" --journal-mode async
 disk_unwritable 3
 check "a disk that fails at the end: pbftctl down reports it" \
@@ -123,7 +126,8 @@ start_load end 107 300
 check "a disk that fails at the end: it gets back to voting" wait_voting 3
 check "a disk that fails at the end: the load ends without an error" wait_load
 
-# A disk that acknowledges writes but drops them. Its replica is trusted, and may be wrong.
+# Test a disk that acknowledges writes but drops them. Its replica cannot notice that and may become
+# faulty, but the others must not be misled.
 disk_fault 3 flakey % 0 0 1 1 drop_writes
 start_load dropped 103 300
 check "a disk that drops writes: nobody notices" wait_load
@@ -135,9 +139,9 @@ start_daemon 3
 check "a disk that drops writes: the others are not misled" kv verify "$T/dropped.rec"
 agree_suite 0 1 2 3
 
-# ---- databases -----------------------------------------------------------------------
+# ---- failing and full disks under the database ---------------------------------------
 
-# Fail only the part of the disk after the journal.
+# Fail all I/O to the part of replica 3's disk that holds the database, but not to its journal.
 database_fault()
 {
 	split=$((JOURNAL_MB * SECTORS_MB))
@@ -153,8 +157,8 @@ crash 3 KILL
 repaired "a database on a dead disk"
 
 check "a database's disk is filled" fill
-# LMDB reports a short write as an input/output error. Store a few megabytes, because the file's
-# free pages are reused first.
+# LMDB reports a short write as an input/output error, so accept both messages. Store a few
+# megabytes, because LMDB reuses the file's free pages before it needs new space.
 lost_daemon "a database on a full disk" 105 \
 	"cannot .*: \(No space left on device\|Input/output error\)" 16000
 rm "$DISKS/m3/filler" "$DISKS/m3/crumbs"

@@ -11,7 +11,8 @@ begin()
 
 reports() { dmesg | grep -c 'the journal was deleted or replaced while in use'; }
 
-# reported COUNT: expect this many reports since the test began, after more journal writes
+# reported COUNT: cause more journal writes, and succeed if the kernel has logged COUNT reports of a
+# deleted journal since the test began
 reported()
 {
 	kv put key value && [ "$(reports)" = $((earlier + $1)) ]

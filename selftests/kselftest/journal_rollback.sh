@@ -6,14 +6,16 @@
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-up()	# I [OPTION...]
+# up I [OPTION...]: configure kernel replica I, and bring it up with its journal.
+up()
 {
 	id=$1
 	shift
 	kernel_setconf "$id" && kernel_up "$id" --journal "$T/j$id" --journal-size 16M "$@"
 }
 
-begin()	# I
+# begin I: start replica I for the first time, in the kernel or in userspace.
+begin()
 {
 	if in_kernel "$1"; then
 		up "$1" --genesis && start_daemon "$1"
@@ -22,7 +24,8 @@ begin()	# I
 	fi
 }
 
-again()	# I
+# again I: restart replica I from its journal.
+again()
 {
 	if in_kernel "$1"; then
 		up "$1" && start_daemon "$1"
@@ -31,17 +34,19 @@ again()	# I
 	fi
 }
 
-stop()	# I
+# stop I: stop replica I as if it had crashed.
+stop()
 {
 	if in_kernel "$1"; then
 		crash "$1"
 	else
 		end "$(daemon_pid "$1")" KILL
-		rm "$T/$NAME-status$1"	# what it said last is not so any more
+		rm "$T/$NAME-status$1"	# so that the test does not read a stale status
 	fi
 }
 
-# goes_back I CLIENT: order more batches, and then restore the replica's earlier journal
+# goes_back I CLIENT: copy replica I's journal, order more batches, and restart the replica on the
+# copy. It must detect the rollback, and vote again under load from CLIENT.
 goes_back()
 {
 	stop "$1"
@@ -51,7 +56,8 @@ goes_back()
 	check_is "it has kept its votes" "$(field "$1" old)" false
 	check "it takes part in more" kv put "more$1" yes
 	agree_suite 0 1 2 3
-	# Wait for heartbeats, so that STATUS messages have announced its record count by then.
+	# Wait for two heartbeats, so that the replica has told its peers in a STATUS how many
+	# journal records it has. They detect the rollback by that count.
 	check "heartbeats pass" wait_field "$1" last_exec -ge $(($(field "$1" last_exec) + 2))
 	stop "$1"
 	mv "$T/copy" "$T/j$1"

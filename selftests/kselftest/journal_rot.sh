@@ -10,7 +10,7 @@
 FLIPS=${FLIPS:-40}
 BLOCK=4096
 
-# random LIMIT: print the next random number for SEED
+# random LIMIT: set RANDOM_IS to the next pseudorandom number below LIMIT. SEED fixes the sequence.
 random()
 {
 	RANDOM_AT=$(((RANDOM_AT * 1103515245 + 12345) % 2147483648))
@@ -22,15 +22,15 @@ records_in()
 	pbftctl journal dump "$1" 2>/dev/null | grep '^ .* [A-Z]' | sha256sum
 }
 
-# Print the offset of a frame, given its number counted from the end.
+# frame_from_end N: print the offset of the Nth frame from the end of the journal copy $T/whole
 frame_from_end()
 {
 	pbftctl journal dump "$T/whole" | sed -n 's/^ *\([0-9][0-9]*\) [A-Z].*/\1/p' | uniq |
 		tail -n "$1" | head -n 1
 }
 
-# Flip one bit of a journal at a time. The last group of frames may be lost undetected, because
-# its damage cannot be told from a write that never happened.
+# Flip one random bit of the journal at a time. pbftctl must detect each flip that loses records,
+# except in the last few frames, where damage looks like a write that never happened.
 flips()
 {
 	pbftctl journal dump "$T/whole" | grep -q '^ .* [A-Z]' || return 1
@@ -50,7 +50,7 @@ flips()
 			}
 			seen=$((seen + 1))
 		elif [ "$(records_in "$T/whole")" = "$all" ]; then
-			harmless=$((harmless + 1))	# between frames, or a superblock's
+			harmless=$((harmless + 1))	# the bit was in padding or in a superblock
 		elif [ "$RANDOM_IS" -ge $tail ]; then
 			late=$((late + 1))
 		else
@@ -63,7 +63,8 @@ flips()
 	[ $seen -gt 0 ] && [ "$(records_in "$T/whole")" = "$all" ]
 }
 
-# comes_back NAME CLIENT: the replica restarts as non-voting, and then votes again
+# comes_back NAME CLIENT: check that replica 3 restarts as non-voting from its damaged journal, and
+# votes again under load from CLIENT
 comes_back()
 {
 	link 3 down
@@ -84,7 +85,7 @@ refuses_db()
 	ip netns exec "${NS}3" timeout -k 5 60 pbftd -i "$NAME" --db "$T/$NAME-db3" "$@"
 }
 
-# empty_db NAME: restart with an empty database, and fetch the state from the others
+# empty_db NAME: restart daemon 3 with an empty database, and check that it fetches the state
 empty_db()
 {
 	rm -rf "$T/$NAME-db3"
@@ -108,7 +109,7 @@ check "records" kv load "$T/one.rec"
 check "and one to look for" kv put needle "straight-needle-in-the-hay"
 agree_suite 0 1 2 3
 
-# ---- journals ------------------------------------------------------------------------
+# ---- damaged journals ----------------------------------------------------------------
 
 crash 3
 journal=$(journal_of 3)
@@ -125,18 +126,18 @@ start_daemon 3
 check "puts go on" kv put after one
 agree_suite 0 1 2 3
 crash 3
-# The journal has been rewritten by now.
+# The restart has rewritten the damaged superblock, so both are intact. Now damage both.
 flip "$journal" 20
 flip "$journal" $((BLOCK + 20))
 comes_back "both superblocks are damaged" 100
 
-# Now damage the journal that was created by the reset.
+# The replica has replaced its damaged journal with a new one. Damage a frame in the middle of that.
 at=$((2 * BLOCK + $(disk-log copy "$journal" "$T/whole" && frame_from_end 40)))
 flip "$journal" $((at + 200))
 comes_back "a frame in the middle is damaged" 101
 
-# Corrupt one byte of each write for a while. The intact frames that follow prove that this is
-# not a torn tail. Add load, because the reset journal is short.
+# For a while, corrupt one byte of each write to the disk. Then write intact frames, which prove
+# that the damage is not a torn tail. Both need load, because the journal has just been reset.
 check "again" up_on_disk 3
 start_daemon 3
 disk_fault 3 flakey % 0 0 1 5 corrupt_bio_byte 60 w 255 0
@@ -150,7 +151,7 @@ agree_suite 0 1 2 3
 crash 3
 comes_back "what arrived on the disk is not what was written" 103
 
-# ---- databases -----------------------------------------------------------------------
+# ---- damaged databases ---------------------------------------------------------------
 
 rm -rf "$T/$NAME-db3"
 check "a new database" up_on_disk 3
@@ -160,7 +161,7 @@ end "$(daemon_pid 3)"
 for at in $(places straight-needle "$T/$NAME-db3/data.mdb"); do
 	flip "$T/$NAME-db3/data.mdb" $((at + 3))
 done
-# Test this first, because a running replica would detect and repair the value by itself.
+# Test --check first, because a running daemon would detect and repair the value by itself.
 check "a damaged value: a daemon that checks finds it" \
 	refused "a value does not match its digest" refuses_db --check
 start_daemon 3

@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The module acknowledges a write by itself while all daemons are stopped, and reads see it.
+# With put --logged, the module acknowledges a write as soon as it is committed, even while all
+# daemons are stopped. Later reads must see the write.
 # shellcheck source-path=SCRIPTDIR disable=SC2034,SC2317 # for lib.sh; called by name
 . "$(dirname "$0")/../lib.sh"
 
@@ -13,7 +14,8 @@ daemons()
 	done
 }
 
-# Each daemon has answered a batch, and so has reported its free capacity.
+# Wait until each daemon has executed a batch. With its answer it promises the module space for the
+# next batches, and the module sends LOGGED replies only for those.
 promised()
 {
 	for id in 0 1 2 3; do
@@ -22,8 +24,8 @@ promised()
 }
 
 make_net 4
-# The module may run 128 batches ahead of its daemon, so that heartbeats do not exhaust the
-# lead.
+# The module acknowledges at most Window / 8 batches that its daemon has not executed. Use a large
+# Window, so that heartbeats do not use up that allowance while the daemons are stopped.
 make_conf 4 ReadOnly=yes CheckpointInterval=64 Window=1024
 start_cluster k k k k
 check "put" kv put alpha one

@@ -21,7 +21,7 @@ done
 check_is "the file comes back with its MAC" \
 	"$(in_ns 0 pbftctl showconf "$NAME" | grep '^Mac')" "Mac = hmac(sha256)"
 
-# One replica uses the default MAC, while the others do not.
+# Restart replica 2 with the default MAC. It and the others must drop each other's messages.
 crash 2
 rm -rf "$T/$NAME-db2"
 sed '/^Mac/d' "$CONF" >"$T/default.conf"

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The first primary is Byzantine, and three kernel replicas are correct. Whatever it does,
-# clients must be served, the history must be linearizable, and the correct replicas must agree.
-# Each trait is tested alone, and then all together.
+# The first primary is Byzantine, and three kernel replicas are correct. Whatever it does, clients
+# must be served, the history must be linearizable, and the correct replicas must agree. Each of its
+# kinds of misbehaviour (a "trait") is tested alone, and then all together.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

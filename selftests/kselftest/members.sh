@@ -6,7 +6,7 @@
 # shellcheck source-path=SCRIPTDIR disable=SC2034,SC2317 # for lib.sh; functions are called by name
 . "$(dirname "$0")/../lib.sh"
 
-# boot MACHINE [OPTION]: with the file that it got at its first start
+# boot MACHINE [OPTION]: start the machine's daemon, always with the cluster file of its first start
 boot()
 {
 	[ -f "$T/conf$1" ] || cp "$CONF" "$T/conf$1"
@@ -34,7 +34,7 @@ change()
 		ask submit "$T/change"
 }
 
-# votes MACHINE...: in the present epoch
+# votes MACHINE...: wait until these machines vote in the epoch of $CONF, and have caught up
 votes()
 {
 	for machine; do
@@ -88,7 +88,8 @@ kill "$BENCH"
 history_suite load
 check "the first records are there" kv verify "$T/first.rec"
 
-# The wait is printed, but not checked. Machine 7 is voter 0, the primary of each new epoch.
+# Compare the clients' longest wait during the epoch changes with that after a primary's death. The
+# ratio is only printed. Machine 7 is voter 0, and so the first primary of each new epoch.
 longest_wait() { awk '$3 - $2 > most { most = $3 - $2 } END { print most }' "$T/$1.history"; }
 start_bench view 101-102 --one-socket --rate 4 --seconds 3000 --interval 1
 wait_until grep -q ops/s "$T/view.log"

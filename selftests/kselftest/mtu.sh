@@ -14,7 +14,8 @@ set_mtu()
 	done
 }
 
-# with FAMILY LINK MTU
+# with FAMILY LINK MTU: test a cluster on IP version FAMILY, with a link MTU of LINK bytes and the
+# setting Mtu=MTU
 with()
 {
 	FAMILY=$1 NAME=ip$1
@@ -41,7 +42,8 @@ with()
 	cleanup
 }
 
-# Over IPv6 and veth the payload is linear and aligned, so the module does not have to copy it.
+# A datagram longer than Mtu must be dropped even where the module does not copy it. That is so over
+# IPv6 and veth, where the payload is linear and aligned.
 oversized()
 {
 	FAMILY=6 NAME=oversized

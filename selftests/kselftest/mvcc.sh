@@ -1,13 +1,14 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The service mvcc on three kernel replicas and one in userspace: waiting reads pass through the
-# module and its cache, the daemons let leases expire, and a watch outlives the primary.
+# Tests the service mvcc on three kernel replicas and one in userspace. The long polls of a watch
+# pass through the module and its read cache, the daemons let leases expire, and a watch outlives
+# the primary.
 # shellcheck source-path=SCRIPTDIR disable=SC2034,SC2317 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
 PBFTD_OPTIONS="--service mvcc"
 
-# A daemon needs its key to submit ticks.
+# Give each daemon its replica's key, which it needs for the requests that advance the lease clock.
 start_daemon()
 {
 	background "pbftd-$NAME-$1" ip netns exec "$NS$1" pbftd -i "$NAME" --db "$T/$NAME-db$1" \
@@ -20,7 +21,8 @@ watched()
 	grep -q "$1" "$T/watch.log"
 }
 
-# A poll falls back to ordering on a busy machine, so this takes several attempts.
+# Succeed if the watch has polled twice without any operation being ordered. The caller retries,
+# because on a busy machine a poll may fall back to being ordered.
 polls_outside_the_log()
 {
 	ordered=$(counter 1 ops) polls=$(counter 1 reads)

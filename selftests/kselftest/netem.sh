@@ -10,7 +10,7 @@ make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=1s StatusInterval=50ms
 start_cluster k k k k
 
-# netem PARAMETER...: for all that is sent by replicas and clients
+# netem PARAMETER...: apply these netem parameters to all packets that replicas and clients send
 netem()
 {
 	for host in 0 1 2 3 c; do

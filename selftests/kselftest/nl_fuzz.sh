@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Fuzzes the netlink family: first alone, with coverage guidance if the kernel has it, and then
-# with two fuzzers in the namespace of a loaded replica, which they may delete. See nl-fuzz.c.
-# FUZZ_COUNT is the number of messages, and SEED replays a run.
+# Fuzzes the netlink family. First one fuzzer runs in an empty namespace, guided by coverage if the
+# kernel has KCOV. Then two run in the namespace of a replica under load, which they may delete. See
+# nl-fuzz.c. FUZZ_COUNT is the number of messages, and SEED replays a run.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -13,7 +13,7 @@ messages=${FUZZ_COUNT:-2500}
 diag "SEED=$SEED"
 make_net 4
 add_netns f
-# A KCOV descriptor traces only one process.
+# Only this single fuzzer uses coverage, because a KCOV descriptor traces only one process.
 if [ -e $kcov ]; then
 	run_tap in_ns f nl-fuzz --seed "$SEED" --count "$messages" --kcov 9 9<>$kcov
 else

@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The null service: no daemon, results of a fixed size made in the kernel.
+# Tests the null service, for which the module itself returns a result of fixed size, without a
+# daemon.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -18,7 +19,7 @@ for id in 0 1 2 3; do
 done
 check_is "show prints the service" "$(field 0 service) $(field 0 null_reply)" "null 101"
 check "a request is answered" kv put alpha one
-# A result of zeros decodes as success with an empty value.
+# The null service returns only zeros, which pbft-kv decodes as success with an empty value.
 check_is "by zeros" "$(kv get alpha)" ""
 records "$T/many.rec" 1 500
 check "500 requests, pipelined" kv load "$T/many.rec"

@@ -7,7 +7,7 @@
 
 need pbft-bench check-history
 
-# joined NAME: did the clients send packets of several datagrams?
+# joined NAME: succeed if the clients of this run have combined datagrams into GSO packets
 joined()
 {
 	packets=$(sed -n 's/.*"tx_packets": *\([0-9]*\).*/\1/p' "$T/$1.json")
@@ -15,7 +15,8 @@ joined()
 	grep -q '"gso": *true' "$T/$1.json" && [ "$packets" -lt "$datagrams" ]
 }
 
-one_socket()	# NAME OPTION...
+# one_socket NAME OPTION...: run three clients on one socket, and check their history.
+one_socket()
 {
 	name=$1
 	shift

@@ -14,7 +14,8 @@ make_conf 4 OpenClients=yes
 grep -v OpenClients "$CONF" >"$T/closed.conf"
 pbftctl genkey "$T/key" >/dev/null
 
-# boot I FILE
+# boot I FILE: start the daemon of replica I, which brings up its kernel instance from this cluster
+# file
 boot()
 {
 	background "pbftd-$1" ip netns exec "$NS$1" pbftd -i "$NAME" -c "$2" -k "$KEYS/replica-$1.key" \

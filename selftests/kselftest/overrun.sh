@@ -1,12 +1,14 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Daemons read slowly from sockets that hold one message at a time. Delivery must wait, and
-# nothing may be lost, duplicated or reordered. See nl-daemon.c. Replicas 2 and 3 also have the
-# smallest ring, so large batches go through the socket between small ones in the ring.
+# Daemons read slowly from netlink sockets that hold one message at a time. The module must wait
+# with its batches, and none may be lost, duplicated or reordered. See nl-daemon.c. Replicas 2 and 3
+# also have the smallest shared-memory ring, so their large batches go through the socket, between
+# small ones in the ring.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-# One more record, to a daemon that may have nothing else to do.
+# Store one record, and succeed if replica 0 has sent a message to its daemon directly instead of
+# from its work item. That needs an idle daemon, so the caller retries.
 one_by_one()
 {
 	kv put one by-one && singles=$((singles + 1))

@@ -71,7 +71,8 @@ largest()
 	done | sort -n | tail -n 1
 }
 
-# Messages sent before the cut may still complete a quorum for a commit or a new view.
+# Wait before sampling the replicas' positions, because messages sent before the partition may still
+# complete a commit or a view change.
 check "what was under way has come to rest" time_passes
 at=$(largest last_committed)
 highest=$(largest view)
@@ -89,9 +90,10 @@ check_is "nothing was committed meanwhile" "$(largest last_committed)" "$at"
 check "no put was answered" alive "$put"
 check "nor a read, from two replicas that agree" alive "$get"
 
-# A replica with a pending operation leaves its view, unless it had long lost contact with a
-# quorum when the operation arrived. Which happens depends on the clients' speed. In either case
-# two replicas can neither enter a view nor have a reason to leave another.
+# not_elsewhere I: succeed if replica I is still active in its earlier view, or is in a view change.
+# Both are correct: a replica with a pending operation leaves its view, unless it had long lost
+# contact with a quorum when the operation arrived, and that depends on the clients' speed. Two
+# replicas alone must never enter a new view.
 not_elsewhere()
 {
 	now=$(fields "$1" view pending) was=

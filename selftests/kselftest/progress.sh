@@ -1,11 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A replica that has lost everything fetches the state over a slow link. The progress must be
-# visible both in show and in wait.
+# A replica that has lost everything fetches the state over a slow link. Both pbftctl show and
+# pbftctl wait must display the progress.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-SLOWER=0	# what it looks for passes
+SLOWER=0	# keep wait_until polling quickly, because the progress is visible only briefly
 need tc
 make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=1s Heartbeat=1s
@@ -16,7 +16,8 @@ rm -rf "$T/$NAME-db3"
 records "$T/a.rec" 1 800
 check "800 records without the fourth replica" kv load "$T/a.rec"
 
-# Save both outputs of show. The daemon is stopped meanwhile, so that the transfer cannot end.
+# Save the JSON and the text output of pbftctl show, and succeed if a transfer is in progress. The
+# daemon is stopped meanwhile, so that the transfer cannot end between the two.
 fetch_shown()
 {
 	kill -STOP "$(daemon_pid 3)"

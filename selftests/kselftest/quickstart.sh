@@ -1,13 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Runs "Starting by hand" of install.rst verbatim on four simulated machines with its addresses.
-# Only the commands that build and install are omitted.
+# Runs the commands in "Starting by hand" of install.rst verbatim, on four simulated machines with
+# the addresses used there. Only the commands that build and install are omitted.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
 PAGE=$(dirname "$0")/../../Documentation/start/install.rst
 
-# block N: the Nth block of commands
+# block N: print the Nth block of commands in that section of the page
 block()
 {
 	awk -v want="$1" '
@@ -25,7 +25,8 @@ address()
 	esac
 }
 
-# machine I: its own directory, also /var/lib, where the commands are run
+# machine I: run the page's commands for one replica on machine I, which has its own network
+# namespace, working directory and /var/lib
 machine()
 {
 	mkdir -p "$T/m$1/lib" && cp "$T/cluster.conf" "$T/keys/replica-$1.key" "$T/m$1" || return 1

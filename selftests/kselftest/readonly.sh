@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Unordered reads on kernel and userspace replicas. The history must be linearizable under
-# concurrent writes, also while one replica is down or is fetching its state, and a quorum must
-# eventually answer a client's read.
+# Tests read-only requests, which replicas answer without ordering them, on kernel and userspace
+# replicas. The history must be linearizable under concurrent writes, also while one replica is down
+# or is fetching its state, and a quorum must eventually answer a client's read.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -17,7 +17,8 @@ reads()
 	echo "$total"
 }
 
-# A read that times out falls back to ordering, so a busy machine needs several attempts.
+# Succeed if a get is answered without being ordered. The caller retries, because on a busy machine
+# a read may time out and fall back to ordering.
 read_unordered()
 {
 	ordered=$(counter 0 ops)

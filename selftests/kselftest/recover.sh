@@ -35,7 +35,8 @@ db_of()
 	echo "$T/$NAME-db$1/data.mdb"
 }
 
-# damage WORD I: corrupt a value that LMDB stores on overflow pages, which only a put moves
+# damage WORD I: flip a bit of every copy of WORD in replica I's database. Use a value that LMDB
+# stores on overflow pages, because only a put of that key moves them.
 damage()
 {
 	spots=$(places "$1" "$(db_of "$2")")
@@ -45,7 +46,7 @@ damage()
 	done
 }
 
-# keep_loading: load the same records repeatedly until told to stop
+# keep_loading: load the same records repeatedly until the file $T/enough exists
 keep_loading()
 {
 	while [ ! -e "$T/enough" ]; do
@@ -64,7 +65,7 @@ stored()
 	[ -n "$(places "$1" "$(db_of "$2")")" ]
 }
 
-# ---- refusals ------------------------------------------------------------------------
+# ---- requests for a recovery that must wait or be refused ----------------------------
 
 check "nothing was recovered yet" field_is 0 recovery = none
 check "the daemon is asked to recover before the first checkpoint" recover 0
@@ -121,7 +122,8 @@ check "the load ends without an error" wait_load
 check_is "nobody changed the view" "$(field 0 view)" 0
 check "all of it is there" kv verify "$T/one.rec"
 agree_suite 0 1 2 3
-on_record()	# GENERATION
+# on_record GENERATION: succeed if replica 3's database has stored this key generation.
+on_record()
 {
 	in_ns 3 pbftd --dump-head --db "$T/$NAME-db3" | grep -qx "generation $1"
 }
@@ -130,7 +132,7 @@ check "which its daemon keeps" wait_until on_record 2
 end "$(daemon_pid 3)"
 check "the database is sound" pbftd --dump-head --check --db "$T/$NAME-db3"
 
-# ---- the generation outlives the replica -------------------------------------------------
+# ---- the key generation survives a restart of the replica --------------------------------
 
 for generation in 100 200; do
 	check "replica 0 goes to generation $generation" \
@@ -153,7 +155,7 @@ check "and accepts replica 0" wait_until knows_generation 3 0 201
 check "and nobody minds" wait_load
 agree_suite 0 1 2 3
 
-# ---- what cannot be repaired ---------------------------------------------------------------
+# ---- instances that cannot run a recovery --------------------------------------------------
 
 crash 3
 check "a null service" in_ns 3 pbftctl setconf "$NAME" "$CONF" --key "$KEYS/replica-3.key" \

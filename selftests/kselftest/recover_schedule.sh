@@ -1,11 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Scheduled proactive recovery. All replicas, kernel and userspace, must recover in turn, each
-# in its own slots of agreed time.
+# Scheduled proactive recovery. All replicas, kernel and userspace, must recover in turn, each in
+# its own time slots. The slots are measured by the timestamps of batches ("agreed time").
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-SLOT=${SLOT:-10}	# seconds; there are four of them
+SLOT=${SLOT:-10}	# seconds in each replica's time slot; the recovery period has four slots
 
 make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s Recovery=$((4 * SLOT))s
@@ -16,7 +16,8 @@ for id in 0 1 2; do
 	background "monitor$id" ip netns exec "$NS$id" pbftctl monitor "$NAME" --json
 done
 
-# all_recovered: send requests meanwhile, because they advance the agreed time
+# all_recovered: succeed if every replica has completed a scheduled recovery. Each call sends a put,
+# because batches advance the agreed time on which the schedule is based.
 all_recovered()
 {
 	tick=$((${tick:-0} + 1))
@@ -25,7 +26,8 @@ all_recovered()
 		[ "$(fields "$id" recovery recovery_scheduled pages_damaged)" = "done true 0" ] ||
 			return 1
 	done
-	# A replica may have had its first turn before its monitor listened.
+	# Also wait until each monitor has seen a recovery, because a replica may have had its first
+	# one before its monitor listened.
 	for id in 0 1 2; do
 		grep -q recovery-begun "$T/monitor$id.log" || return 1
 	done
@@ -36,8 +38,8 @@ for id in 0 1 2 3; do
 	check "replica $id has new keys" field_is $id key_id -ge 1
 done
 
-# turns: print the replica and slot of each scheduled recovery, both by agreed time and by the
-# clock, which applies in an idle cluster
+# turns: for each recovery that began, print the replica, the slot according to the agreed time, and
+# the slot according to the wall clock, which applies in an idle cluster
 turns()
 {
 	for id in 0 1 2; do
@@ -63,7 +65,7 @@ for id in 0 1 2 3; do
 	field "$id" key_id >"$T/key$id"
 done
 
-# all_again: recoveries continue without any client requests
+# all_again: succeed if every replica has rotated its keys again, and so has begun another recovery
 all_again()
 {
 	for id in 0 1 2 3; do

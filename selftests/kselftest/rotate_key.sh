@@ -36,14 +36,15 @@ in_ns 0 pbftctl rotate-key "$NAME" 1 2>"$T/err"
 check_is "an older generation is refused" "$(cat "$T/err")" \
 	"pbftctl rotate-key: $NAME: key generation 1 is older than 2: others would refuse it"
 
-# Test the last generation. The one before it must expire like any other.
+# The rest of this test checks the highest key generation, 255: the one before it must expire like
+# any other.
 rises()
 {
 	[ "$(field 0 "$1")" -gt "$2" ]
 }
 
-# begin_with GENERATION COUNTER: restart replica 3 with that generation until replica 0's
-# counter rises
+# begin_with GENERATION COUNTER: restart replica 3 with this key generation, and wait until this
+# counter of replica 0 rises
 begin_with()
 {
 	end "$(daemon_pid 3)" TERM

@@ -1,11 +1,12 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# One kernel replica has a different checkpoint interval, epoch, MAC or member list. Both sides
-# must report that, and wait must not call the replica synced.
+# One kernel replica has a different checkpoint interval, epoch, MAC or member list. Both sides must
+# report that, and pbftctl wait must not consider the replica synced.
 # shellcheck source-path=SCRIPTDIR disable=SC2317 # functions are called by name
 . "$(dirname "$0")/../lib.sh"
 
-# odd_one KEY VALUE [TEXT]: restart replica 3 with that setting, and with TEXT added to its file
+# odd_one KEY VALUE [TEXT]: start replica 3 with this setting changed, and with TEXT appended to its
+# cluster file
 odd_one()
 {
 	same=$CONF
@@ -27,13 +28,14 @@ logged()
 	dmesg | grep -q -e "instance $NAME: $1"
 }
 
-# names I PATTERN
+# names I PATTERN: wait until replica I's daemon log, pbftctl show and pbftctl wait all match
+# PATTERN
 names()
 {
 	wait_until daemon_says "$@" && wait_until shows "$@" && wait_until wait_says "$1" --synced "$2"
 }
 
-# next_one KEY VALUE [TEXT]
+# next_one KEY VALUE [TEXT]: remove replica 3 with its database, and start it again by odd_one
 next_one()
 {
 	crash 3

@@ -5,7 +5,8 @@
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-# of KIND N LOST RECORDS: test a cluster of N replicas that loses the first LOST
+# of KIND N LOST RECORDS: test a cluster of N replicas of this kind (see lib.sh). It stores RECORDS
+# records before and after its first LOST replicas are cut off.
 of()
 {
 	kind=$1 n=$2 lost=$3 records=$4
@@ -35,7 +36,7 @@ of()
 
 of k 7 2 60
 of n 10 3 60
-# Lose only one of the ten tolerated, because each view change involves 31 replicas.
+# Cut off only one replica although ten are tolerated, because view changes among 31 are slow.
 if [ 31 -le "${MOST_REPLICAS:-31}" ]; then
 	of n 31 1 20
 else

@@ -6,7 +6,7 @@
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-SYNC=checkpoint	# and what ends its daemons
+SYNC=checkpoint	# the daemons' --sync mode; SIGNAL is the signal that stops them
 SIGNAL=TERM
 
 start_daemon()
@@ -16,7 +16,8 @@ start_daemon()
 	eval "DAEMON_$1=$PID"
 }
 
-# restart_daemons ID...: stop all of them, and then restart each at its previous position
+# restart_daemons ID...: stop all these daemons, restart them, and wait until each has executed
+# batch $HEAD
 restart_daemons()
 {
 	for id; do
@@ -40,7 +41,8 @@ lose_database()
 	wait_field 3 bound = true
 }
 
-# survives NAME: replica 3 gets the state back without any client request
+# survives NAME: restart daemons 0 to 2 and wipe the database of replica 3, which must then get the
+# state back without any client request
 survives()
 {
 	HEAD=$(field 0 last_exec)
@@ -52,10 +54,11 @@ survives()
 }
 
 make_net 4
-# A replica without a state requests a new checkpoint after two timeouts, so use a long one.
+# A replica that cannot get a state requests a new checkpoint after twice Timeout. Use a long
+# Timeout, so that replica 3 must get the state from the existing snapshots.
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=30s BatchMax=1 Heartbeat=600s
 start_cluster k k k k
-# Store more than the log holds, so that the state cannot be rebuilt from the beginning.
+# Store more batches than the log holds, so that the state cannot be rebuilt by replaying the log.
 records "$T/a.rec" 1 205
 check "records, and then silence" kv load "$T/a.rec"
 check "all have executed them" agree head 0 1 2 3

@@ -13,7 +13,8 @@ make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=300ms Heartbeat=2s
 for id in 3 2; do
 	check "replica $id comes" start_replica "$id" --genesis
-	# It sends one STATUS to each peer every 0.8 s, and its timeout is 4.3 s.
+	# Let the replica's timeout of 4.3 s pass. It sends a STATUS to each of three peers every
+	# 0.8 s, so wait for 18 packets.
 	check "and has waited" wait_field "$id" tx_packets -ge 18
 	check_is "without a quorum it stays in its view" "$(field "$id" view_changes)" 0
 done

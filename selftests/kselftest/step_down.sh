@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A primary in the kernel hands over on step-down and before it goes down. Timeout is a minute,
-# so every view change here is a planned one.
+# A kernel primary must hand over to the next replica on pbftctl step-down, and before it goes down.
+# Timeout is a minute, so every view change here is a planned one.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -35,7 +35,7 @@ unload_cluster()
 	cleanup
 }
 
-# Restart the load if it has finished.
+# Restart each of the two background loads that has finished.
 renew()
 {
 	if gone "$first"; then
@@ -48,7 +48,9 @@ renew()
 	fi
 }
 
-went_on()	# FROM BY
+# went_on FROM BY: succeed if BY more records are acknowledged than the earlier count FROM, or BY
+# records since the load has restarted.
+went_on()
 {
 	renew
 	n=$(acked one)
@@ -56,7 +58,7 @@ went_on()	# FROM BY
 	[ "$n" -ge $(($1 + $2)) ]
 }
 
-# going N: the load advances by N records
+# going N: wait until N more records of the first load are acknowledged
 going()
 {
 	wait_until went_on "$(acked one)" "$1"
@@ -88,7 +90,8 @@ end_module()
 	rmmod pbft && [ ! -d /sys/module/pbft ]
 }
 
-# Destroy and recreate replica 3, while the other three serve the load.
+# again COUNT COMMAND...: repeat a command that destroys and recreates replica 3, and check
+# regularly that the other three still serve the load
 again()
 {
 	times=$1

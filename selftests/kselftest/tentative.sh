@@ -8,7 +8,7 @@
 
 need pbft-bench check-history
 
-# total COUNTER: of all replicas
+# total COUNTER: print the sum of this counter over all replicas
 total()
 {
 	sum=0
@@ -18,13 +18,13 @@ total()
 	echo "$sum"
 }
 
-# beyond COUNTER VALUE
+# beyond COUNTER VALUE: succeed if the sum of this counter over all replicas exceeds VALUE
 beyond()
 {
 	[ "$(total "$1")" -gt "$2" ]
 }
 
-# lose_primary: remove the primary until the others have elected another
+# lose_primary: cut the primary off until the others are in a later view, and then reconnect it
 lose_primary()
 {
 	find_primary 3 || return 1
@@ -55,7 +55,7 @@ history_suite views
 diag "$(total tentative) tentative, $(total undone) undone"
 
 start_bench killed 100-103 -n 600
-for id in 0 2 1; do	# one of them forgets what it has promised
+for id in 0 2 1; do	# replica 1 is in userspace, so it loses its votes with its daemon
 	end "$(daemon_pid "$id")" KILL
 	if in_kernel "$id"; then
 		start_daemon "$id"

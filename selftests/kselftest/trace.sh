@@ -12,7 +12,7 @@ waits_or_gone()
 	grep -qs waiting "$T/$1.log" || gone "$PID"
 }
 
-# tracer LOG I OPTION...: start pbftctl trace, wait until it is ready, and set PID
+# tracer LOG I OPTION...: start pbftctl trace on replica I, wait until it is ready, and set PID
 tracer()
 {
 	log=$1 id=$2
@@ -21,7 +21,7 @@ tracer()
 	wait_until waits_or_gone "$log"
 }
 
-# shows LOG PATTERN: match the log's lines joined into one
+# shows LOG PATTERN: succeed if the log matches the pattern, with its lines joined by semicolons
 shows()
 {
 	tr '\n' ';' <"$T/$1.log" | grep -q "$2"
@@ -38,8 +38,8 @@ if [ ! -d $TRACING/events ]; then
 	exit 0
 fi
 make_net 3
-# All three replicas must vote. The timeout is long, so that a slow machine causes no view
-# change.
+# Only three of the four replicas run, so each of them must vote for every batch. The timeout is
+# long, so that a slow machine causes no view change.
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s
 start_cluster k k k x
 

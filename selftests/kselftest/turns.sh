@@ -1,13 +1,14 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Proposer rotation on kernel and userspace replicas. The history must be linearizable, also
-# when one replica is down.
+# With the setting Turn, the replicas take turns at proposing batches within one view. On kernel and
+# userspace replicas the history must be linearizable, also when one replica is down.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
 need pbft-bench check-history
 
-# A view change may exclude any one replica, so the replicas of each kind are counted together.
+# took_turns I J: succeed if replica I or J has had a turn at proposing. Two are counted together,
+# because a view change may exclude any one replica from the rotation.
 took_turns()
 {
 	[ $(($(counter "$1" turns) + $(counter "$2" turns))) -gt 0 ]

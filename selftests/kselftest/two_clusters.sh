@@ -28,7 +28,7 @@ check_is "a has its value" "$(on a kv get alpha)" of-a
 check_is "b has its value" "$(on b kv get alpha)" of-b
 check_is "show lists both" "$(in_ns 0 pbftctl show | grep -c '^instance')" 2
 
-# A client of b whose endpoints point to the replicas of a.
+# Point a client of cluster b at the replicas of cluster a, which must drop its requests.
 on b records "$T/x.rec" 1 1
 sed 's/:7001/:7000/' "$conf_b" >"$T/crossed.conf"
 before=$(on a counter 0 drop_cluster)

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The primary dies under load. The others must continue, and keep every acknowledged record.
-# This happens twice, and the cluster then runs with the first primary back.
+# The primary is cut off under load. The others must continue, and keep every acknowledged record.
+# Then it comes back, and the same happens to the next primary.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Weights: of five replicas one is Byzantine and one is dead. That is too many by count, but
-# less than a third of the weight. Clients must be served, and the history must be linearizable.
+# Tests weighted votes. Of five replicas one is Byzantine and one is dead. That is too many by
+# count, but less than a third of the weight. Clients must be served, and the history must be
+# linearizable.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 

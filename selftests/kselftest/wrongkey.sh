@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Wrong keys: of a client, of a replica, of an administrator.
+# A client or a replica with a wrong key must be refused.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -9,11 +9,12 @@ make_conf 4 CheckpointInterval=16 Window=64
 start_cluster k k k k
 check "the cluster works" kv put alpha one
 
-# A client with another client's key detects that by itself.
+# A client that is given another client's key must detect that itself, from the cluster file.
 in_ns c pbft-kv -c "$CONF" -i 100 -k "$KEYS/client-101.key" -q -t 3 put alpha no >"$T/out" 2>&1
 check_is "a key that is not the file's is refused by the client" $? 2
 
-# A client whose own cluster file has its false key is rejected by the replicas.
+# A client with a false key that matches its own copy of the cluster file must be rejected by the
+# replicas.
 pbftctl genkey "$T/false.key"
 false_pub=$(pbftctl pubkey "$T/false.key")
 true_pub=$(pbftctl pubkey "$KEYS/client-100.key")
@@ -27,7 +28,7 @@ after=$(counter 1 drop_mac)
 ok $? "its messages are counted (${before:-none} to ${after:-none})"
 check_is "and did nothing" "$(kv get alpha)" one
 
-# A replica whose key differs from the one that the others have for it.
+# Restart replica 3 with a key that the others do not have for it. They must drop its messages.
 in_ns 3 pbftctl del "$NAME"
 end "$(daemon_pid 3)"
 rm -rf "$T/$NAME-db3"
