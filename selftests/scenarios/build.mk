@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-# pbft-scenario: the simulator's world, one packet at a time.
+# pbft-scenario runs scripted scenarios on the simulator, one packet at a time.
 
 scenario-own := $(addprefix selftests/scenarios/,commands.c faults.c forge.c members.c runner.c \
 	simulate.c traffic.c until.c world.c)
@@ -9,7 +9,7 @@ pbft-scenario-src = $(core-src) $(sim-world) $(scenario-own)
 pbft-scenario-lib = $(sim-wrap)
 $(foreach f,$(scenario-own),$(eval $(f:.c=)-cflags := -Ikmod/core))
 
-# The runner with one mutant, for prove.sh.
+# Build pbft-scenario with one mutant (a deliberate bug) in its source, for prove.sh.
 scenario-objs = $(patsubst %.c,$(B)/obj/%.o,$(pbft-scenario-src))
 
 $(B)/prove/%/pbft-scenario: $(B)/bin/pbft-scenario FORCE

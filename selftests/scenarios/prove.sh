@@ -6,8 +6,8 @@
 # scenario must then produce a different transcript, without crashing. The unmodified core must
 # pass first.
 #
-# usage: prove.sh [SCENARIO...]		TAP
-#        prove.sh -i			what the result depends on (scripts/once.py)
+# usage: prove.sh [SCENARIO...]		check these scenarios, or all; prints TAP
+#        prove.sh -i			print the test's inputs for scripts/once.py
 
 cd "$(dirname "$0")/../.." || exit 1
 B=${B:-build}
@@ -24,7 +24,7 @@ why() {
 	sed 's/^/# /' | tail -n 8
 }
 
-# FILE NAME: the scenario with this mutant
+# prove FILE NAME: check that the output of the scenario FILE changes with the mutant NAME
 prove() {
 	exe=$B/prove/$2/pbft-scenario
 	if ! log=$(make -s B="$B" "$exe" 2>&1); then
