@@ -1,13 +1,14 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A dump holds every record or fails. load and verify need constant memory, and refuse a file that
-# is truncated or damaged before they store anything.
+# pbft-kv dump must print every record or fail. Its commands load and verify must run in constant
+# memory, and refuse a truncated or damaged file before they store anything.
 # shellcheck source=selftests/user/lib.sh disable=SC2317,SC2119 # functions are called by name
 . "${0%/*}/lib.sh"
 
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 
-# fails STATUS TEXT COMMAND...: standard output goes to out
+# fails STATUS TEXT COMMAND...: succeed if the command exits with STATUS and prints TEXT on standard
+# error. Its standard output goes to the file out.
 fails()
 {
 	want=$1 text=$2

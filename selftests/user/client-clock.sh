@@ -1,14 +1,14 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A client whose clock was wrong once is served when it is right again, also after all replicas have
-# restarted, and so is one whose clock went back.
+# A client whose clock was once far ahead must be served when the clock is right again, also after
+# all replicas have restarted. A client whose clock went back must be served too.
 # shellcheck disable=SC2317 # called by name
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
 
 [ -f "$wrong_clock" ] || bail "$wrong_clock is not built"
 
-# in YEARS COMMAND...: by a clock that is so many years ahead
+# in_years YEARS VALUE: put the value as a client whose clock is YEARS years ahead
 in_years()
 {
 	CLOCK_AHEAD=$(($1 * 365 * 86400)) LD_PRELOAD=$wrong_clock \

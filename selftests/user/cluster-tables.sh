@@ -7,7 +7,8 @@
 
 ctl() { "$bin/pbftctl" "$@"; }
 
-# holds STATUS CONDITION COMMAND...: CONDITION is a Python expression over the JSON output j
+# holds STATUS CONDITION COMMAND...: succeed if the command with --json exits with STATUS, and the
+# Python expression CONDITION is true of its output j
 holds()
 {
 	status=$1 condition=$2
@@ -39,7 +40,8 @@ ctl top ./db.0 --interval 200ms 2>err | head -n 2 >out
 check "a closed pipe ends it quietly" [ ! -s err ]
 check "a pipe gets no colour" grep -q '^The cluster' out
 
-# terminal COLOUR: top in 80 columns and 19 lines
+# terminal COLOUR: run pbftctl top on a pseudo-terminal of 80 columns and 19 lines, and check its
+# display
 terminal()
 {
 	TERM=xterm timeout 120 python3 - "$bin/pbftctl" "$1" <<'END'

@@ -20,7 +20,8 @@ for i in $(seq 300); do printf 'small%d\t%0100d\n' "$i" "$i"; done >small
 cat big small >all
 kv 100 -q load all >/dev/null || bail "the cluster does not answer"
 
-# A snapshot that is being saved must keep its pages. This one blocks on a full pipe.
+# Compaction must keep the pages of a snapshot that is being saved. Start a save that stays in
+# progress because it blocks on a full pipe.
 mkfifo pipe
 "$bin/pbftctl" snapshot save ./db.1 pipe 2>saved &
 saver=$!

@@ -7,7 +7,7 @@
 ctl() { "$bin/pbftctl" "$@" >out 2>err; }
 prints() { pattern=$1 && shift && ctl "$@" && grep -q -e "$pattern" out; }
 
-# ends STATUS PATTERN ARGUMENT...
+# ends STATUS PATTERN ARGUMENT...: succeed if pbftctl exits with STATUS and its error output matches
 ends()
 {
 	status=$1 pattern=$2
@@ -44,7 +44,7 @@ check "there is no way back" ends 1 'older than 5' rotate-key ./db.3 4
 check "recover" prints 'recovery done, .* 0 damaged, .* key generation 6' recover ./db.3 --wait
 check "monitor reports it" within 60 grep -q '^recovery-ended' events
 
-# ---- a new client, by each of the four ways ---------------------------------------------
+# ---- adding a client by syncconf, setconf, reload and SIGHUP ----------------------------
 
 cp cluster.conf old.conf
 "$bin/pbftctl" genkey new.key
@@ -77,7 +77,7 @@ for i in 0 1 2 3; do check "replica $i removes the client" prints '^- client 200
 new_client 500ms
 check "it has no answer any more" [ $? = 3 ]
 
-# ---- connections that misbehave -----------------------------------------------------------
+# ---- misbehaving connections to the control socket ----------------------------------------
 
 python3 - "$bin/pbftctl" <<'END'
 import os, random, socket, struct, subprocess, sys
@@ -102,7 +102,7 @@ sys.exit(subprocess.call([sys.argv[1], "show", "./db.0"], stdout=subprocess.DEVN
 END
 ok "garbage, half messages and answers that nobody reads hold up nobody" $?
 
-# ---- ends -----------------------------------------------------------------------------------
+# ---- shutdown and restart -------------------------------------------------------------------
 
 check "down" ctl down ./db.3
 check "its journal is complete by then" prints '"resumes":true' journal verify j3 --json

@@ -4,8 +4,8 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
-# Run a program, and send it SIGABRT once "ready" succeeds. The file "end" gets the shell's
-# report.
+# end_of COMMAND...: run a program, and send it SIGABRT once the function ready succeeds. The
+# shell's message about its death, such as "core dumped", goes to the file "end".
 end_of()
 {
 	rm -f pid
@@ -37,7 +37,7 @@ new_cluster
 ready() { grep -q ready out; }
 check "pbftd" leaves_none "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db db \
 	--genesis
-# The program is ready once it waits for the cluster, which does not run.
+# No cluster runs, so a client has read its key and is waiting once it has opened a socket.
 ready() { [ -s pid ] && find "/proc/$(cat pid)/fd" -lname 'socket:*' | grep -q .; }
 check "pbft-kv" leaves_none "$bin/pbft-kv" -c cluster.conf -i 100 -k keys/client-100.key get key
 check "pbft-bench" leaves_none "$bin/pbft-bench" -c cluster.conf --keys keys --clients 100 -d 60

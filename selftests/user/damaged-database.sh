@@ -19,8 +19,8 @@ damage()
 
 stored() { "$bin/pbftd" --dump-records --db db.3 | tr '\0' '\n' | grep -qx "$1"; }
 
-# A client reads the damaged value. The replica's answer differs from the others', which reveals
-# it.
+# Read the damaged value as a client, and succeed once replica 3 has repaired its database. The
+# replica notices the damage because its answer differs from the others'.
 repaired()
 {
 	[ "$(kv 100 get colour)" = "$(cat expected)" ] || wrong=1

@@ -8,11 +8,12 @@
 
 doctor() { ctl doctor ./db.0 --time 1 "$@" >found 2>&1; }
 has() { text=$1; shift; doctor "$@"; grep -q -e "$text" found; }
-# finds TEXT [OPTION...]
+# finds TEXT [OPTION...]: repeat pbftctl doctor until it reports TEXT
 finds() { within 120 has "$@" || { sed 's/^/# /' found; return 1; }; }
 lacks() { ! grep -q -e "$1" found; }
 
-# faulty MACHINE FAULT [OPTION...]: see faulty-daemon.c
+# faulty MACHINE FAULT [OPTION...]: start the machine's daemon with one of the faults that
+# faulty-daemon.c can inject
 faulty()
 {
 	m=$1
@@ -29,7 +30,7 @@ anew()
 	new_cluster Window=16 CheckpointInterval=8 "$@"
 }
 
-# ---- files, loss and results
+# ---- edited or missing files, packet loss, and forged results
 anew ReadOnly=yes
 for m in 0 1 2 3; do boot $m --genesis; done
 kv 100 put key genuine || bail "the cluster does not answer"
@@ -59,7 +60,7 @@ check "a replica that forges results" finds 'Replica 3 returns wrong results' -k
 check "and no other is accused" lacks 'Replica [012] returns'
 check "clients get the genuine value" [ "$(kv 100 get key)" = genuine ]
 
-# ---- standbys and TCP
+# ---- standbys that are absent or misconfigured, and blocked TCP connections
 anew
 found
 for m in 0 1 2 3; do boot $m --genesis; done
@@ -77,7 +78,7 @@ halt TERM 4 2
 faulty 2 no-tcp
 check "a firewall that drops TCP" finds 'No TCP connection from replica 2 reaches replica 1'
 
-# ---- services
+# ---- service programs that differ between replicas
 anew
 mkdir svc
 cp "$USER_TEST/Documentation/examples/counter.py" svc/old.py

@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# One change turns encryption on under load. A capture shows keys and values on each path before
-# it, and on none after it. Nodes with the other setting are refused and told so.
+# An administrator turns encryption on under load. A packet capture must contain the keys and values
+# of every kind of request before that change, and none after it. Nodes with the other setting must
+# be refused and told why.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
@@ -27,7 +28,7 @@ counts() { [ "$(counter "$@")" -gt 0 ]; }
 
 all_report() { kv 100 status 2>&1 | grep -q '4 of 4 replicas take part'; }
 
-# Send a marker, and wait until the capture has it, and so all that came before.
+# Send the marker $1, and succeed if the capture file has it. It then has all earlier packets too.
 flushed()
 {
 	python3 -c 'import socket, sys
@@ -35,7 +36,8 @@ socket.socket(type=socket.SOCK_DGRAM).sendto(sys.argv[1].encode(), ("127.0.0.1",
 	captured "$1"
 }
 
-# use_paths TAG: every path carries a value that begins with TAG
+# use_paths TAG: write and read small, medium and large values and one of an open client, so that
+# every message path carries a value that begins with TAG
 use_paths()
 {
 	kv 100 put "$1-key" "$1-small" && [ "$(kv 101 get "$1-key")" = "$1-small" ] &&

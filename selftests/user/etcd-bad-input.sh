@@ -8,7 +8,9 @@
 # shellcheck source=selftests/etcd/lib.sh
 . "$USER_TEST/selftests/etcd/lib.sh"
 
-refuses()	# PATTERN OPTION...
+# refuses PATTERN OPTION...: succeed if pbft-etcd fails with these options and a message that
+# matches.
+refuses()
 {
 	pattern=$1
 	shift
@@ -16,7 +18,8 @@ refuses()	# PATTERN OPTION...
 		"$@"
 }
 
-certificate()	# NAME [OPTION...]
+# certificate NAME [OPTION...]: create the TLS certificate NAME.crt and its key NAME.key.
+certificate()
 {
 	file=$1
 	shift

@@ -7,7 +7,8 @@
 # shellcheck source=selftests/etcd/lib.sh
 . "$USER_TEST/selftests/etcd/lib.sh"
 
-background()	# OUTPUT ARGUMENT...: sets $pid
+# background OUTPUT ARGUMENT...: start etcdctl with its output in the file OUTPUT, and set $pid.
+background()
 {
 	output=$1
 	shift

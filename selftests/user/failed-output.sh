@@ -31,7 +31,8 @@ check "pbft-kv status" notices pbft-kv status
 check "pbft-kv --backup dump" notices pbft-kv --backup dump
 check "pbft-redis --json" notices pbft-redis --json -l ./socket
 
-# escapes PROGRAM ARGUMENT...: standard error shows the text, and is one printable line
+# escapes PROGRAM ARGUMENT...: succeed if the program's error message shows $text with its control
+# characters escaped, and has only printable characters
 text=$(printf 'a\033[2J\302\233\nb')
 escapes()
 {

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A running cluster gets weights, then the crash model with three voters, and then goes back.
-# The tools must report each time which faults it tolerates.
+# A running cluster changes to weighted votes, then to FaultModel = crash with three voters, and
+# then back. The tools must report each time which faults it tolerates.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
@@ -12,7 +12,7 @@ prints()
 	"$@" 2>&1 | grep -q -F -- "$sentence"
 }
 
-# edited SED: the cluster file with that change is checked
+# edited SED: run pbftctl check on a copy of the cluster file that this sed script has edited
 edited() { sed "$1" cluster.conf >odd.conf && ctl check odd.conf; }
 
 seconds=300

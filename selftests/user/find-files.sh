@@ -7,7 +7,7 @@
 . "${0%/*}/lib.sh"
 
 mkdir -p etc/pbft
-# here COMMAND...: run it with the directory etc mounted on /etc
+# here COMMAND...: run the command with the test's directory etc mounted on /etc
 here()
 {
 	# shellcheck disable=SC2016 # the inner shell expands these
@@ -93,7 +93,7 @@ ok "pbft-bench: --keys needs --clients" $?
 says 2 either "$bench" --keys keys --clients 100 -k keys/client-100.key
 ok "pbft-bench: several clients or one" $?
 
-# ---- pbftctl
+# ---- the default files of pbftctl
 cp cluster.conf $site
 here "$ctl" check | grep -q '^/etc/pbft/cluster.conf: cluster 0x'
 ok "pbftctl check looks at the same file" $?

@@ -5,7 +5,7 @@
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
 
-# foreign CLIENT COMMAND...
+# foreign CLIENT COMMAND...: run wire_client.py, which shares no code with libpbft, as this client
 foreign()
 {
 	id=$1
@@ -13,7 +13,7 @@ foreign()
 	timeout 60 python3 -IS "$USER_TEST/selftests/user/wire_client.py" cluster.conf "$id" "keys/client-$id.key" "$@"
 }
 
-# status WANTED COMMAND...
+# status WANTED COMMAND...: succeed if the command exits with the status WANTED
 status()
 {
 	want=$1
@@ -23,10 +23,10 @@ status()
 	[ $got = "$want" ] || { echo "# status $got, wanted $want: $(tail -n 1 out)" && return 1; }
 }
 
-# Long enough that a value needs several datagrams.
+# A value that is long enough to need several datagrams.
 long=$(seq 1000 | tr '\n' ' ')
 
-# with the cluster that runs
+# Check each operation of the foreign client against the running cluster.
 works()
 {
 	check "put" foreign 102 put colour red

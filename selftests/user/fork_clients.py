@@ -13,7 +13,9 @@ from pbft._session import Request, Way
 
 
 def start_child(work):
-    """Return a function that waits for the result of work, or the name of what it raised."""
+    """Run work() in a child process. Return a function that waits for the child, and returns the
+    repr of its result or the name of its exception.
+    """
     reader, writer = os.pipe()
     pid = os.fork()
     if not pid:
@@ -56,7 +58,7 @@ def library_siblings():
     client = new_client()
 
     def get(key):
-        client._session._pid = os.getpid()      # keeps Python from opening a client
+        client._session._pid = os.getpid()      # hide the fork from the Python wrapper
         return client.get(key)
     assert in_child(lambda: get("a")) == "b'1'"
     waits = [start_child(lambda key=key: [get(key) for _ in range(20)][-1]) for key in "abab"]
@@ -111,7 +113,7 @@ def asyncio_siblings():
 
 
 def asyncio_child_closes():
-    """The parent's event loop still watches the socket."""
+    """A child that closes the client must leave its socket in the parent's event loop."""
     client, loop = pbft.AsyncClient(timeout=120), asyncio.new_event_loop()
     loop.run_until_complete(client.put("a", "1"))
     assert in_child(lambda: asyncio.run(client.close())) == "None"

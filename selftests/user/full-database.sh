@@ -4,7 +4,7 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
-# records FROM TO: each 10 KB
+# records FROM TO: print records of 10 KB for pbft-kv load, numbered from FROM up to before TO
 records()
 {
 	n=$1
@@ -41,7 +41,9 @@ all_say()
 }
 
 new_cluster
-run 0 1M --genesis --sync always	# what is executed when differs by options
+# Vary the options, which change when a batch executes. All replicas must still refuse the same
+# writes.
+run 0 1M --genesis --sync always
 run 1 1M --genesis --tentative
 run 2 1M --genesis
 run 3 1M --genesis
@@ -106,7 +108,7 @@ check "and says why" grep -qi 'no space left' log.3
 # full OPTION...: start a replica with one of its files on a full disk
 full()
 {
-	stop_all	# the one before may still have the port
+	stop_all	# the previous replica may still hold the port
 	: >log.3
 	# shellcheck disable=SC2016 # the inner shell expands these
 	unshare -rm sh -c 'mount -t tmpfs -o size=64k tmpfs disk && mkdir disk/db

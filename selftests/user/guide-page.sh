@@ -14,7 +14,7 @@ all_follow()
 obeyed()
 {
 	case $line in
-	'pbftctl cluster'* | 'pbft-kv status') within 120 typed ;;	# a view may just be changing
+	'pbftctl cluster'* | 'pbft-kv status') within 120 typed ;;	# retry during a view change
 	'pbftctl doctor'*) typed; grep -q 'Replica 3 .* has been silent' said ;;
 	'pbft-kv get'*) typed && [ "$(cat said)" = hello ] && within 120 all_follow ;;
 	*) typed ;;

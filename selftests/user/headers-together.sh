@@ -6,7 +6,9 @@
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
 
-compiles()	# LANGUAGE SOURCE HEADER...
+# compiles LANGUAGE SOURCE HEADER...: succeed if the text SOURCE compiles after these headers
+# without a warning.
+compiles()
 {
 	language=$1 source=$2
 	shift 2

@@ -8,7 +8,8 @@ export LD_PRELOAD="$USER_TEST/build/bin/fake-hosts.so" FAKE_HOSTS="$dir/hosts"
 [ -f "$LD_PRELOAD" ] || bail "$LD_PRELOAD is not built"
 : >hosts
 
-# place NETWORK MACHINE...: only these names resolve, rN to 127.0.NETWORK.(N + 1)
+# place NETWORK MACHINE...: make only these machines' names resolve, with rN.test at the address
+# 127.0.NETWORK.(N + 1)
 place()
 {
 	network=$1
@@ -16,7 +17,7 @@ place()
 	for m; do echo "127.0.$network.$((m + 1)) r$m.test"; done >hosts
 }
 
-# cluster_at ENDPOINT...
+# cluster_at ENDPOINT...: remove all state, and write a cluster file with these four endpoints
 cluster_at()
 {
 	rm -rf keys db.* journal.* conf.*
@@ -32,7 +33,7 @@ check "a name with other characters is refused" refused a/b:1 "a host name has"
 check "names are compared without case" refused B:1 "same Endpoint"
 check "a name in brackets is of IPv6" refused '[a]:1' "different families"
 
-# ---- a static cluster, with one port on one machine
+# ---- a cluster without administrators, whose replicas have one port and different host names
 cluster_at "r0.test:$port" "r1.test:$port" "r2.test:$port" "r3.test:$port" || bail "genconf failed"
 seconds=1 kv 100 get k 2>out
 check "a client reports a name that does not resolve" grep -q "cannot resolve r0.test" out
@@ -85,14 +86,14 @@ members >out
 check "the members have the names" [ "$(grep -c 'r[14].test:' out)" = 2 ]
 stop_all
 
-# ---- NAT
+# ---- a replica behind NAT, which listens on another address than its endpoint
 unset LD_PRELOAD
 "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db x --listen r0.test 2>out
 check "--listen takes no name" grep -q "numeric address" out
 cluster_at "$(address 0)" "$(address 1)" "$(address 2)" "127.0.9.9:$((port + 9))"
 "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db x --listen '[::]' 2>out
 check "nor an address of another family" grep -q "different address families" out
-# The rule is added only in the test's own network namespace.
+# Add the NAT rule only if the test has its own network namespace, so that the host is not changed.
 echo "no network namespace" >out
 if [ "$(readlink /proc/self/ns/net)" = "$(readlink "/proc/$PPID/ns/net")" ] ||
 	[ "$(ip -o link show up | wc -l)" != 1 ] ||

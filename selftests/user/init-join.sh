@@ -21,7 +21,7 @@ run()
 	pids="$pids $!"
 }
 
-# join_machine I [OPTION...]
+# join_machine I [OPTION...]: set up machine I with pbftctl join, and start its daemon
 join_machine()
 {
 	m=$1
@@ -32,7 +32,7 @@ join_machine()
 stop() { kill "$(cat "pid.$1")" && within 120 gone "$(cat "pid.$1")"; }
 votes() { ctl wait "m$1/r/db" --active --voting --synced --timeout 120; }
 
-# init OPTION... MACHINE-NUMBERS
+# init OPTIONS MACHINE...: run pbftctl init with these options, for the machines with these numbers
 init()
 {
 	options=$1
@@ -100,7 +100,8 @@ client put later 1
 ctl snapshot save m0/r/db other || bail "$(cat err)"
 stop_all
 
-# Three replicas that have voted lose their disks. The last one still knows them.
+# Three replicas that have voted lose their disks and join again. Replica 0 remembers them, so they
+# must not start as new replicas.
 rm -r m1 m2 m3
 run 0
 for i in 1 2 3; do join_machine $i; done

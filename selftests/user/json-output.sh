@@ -8,7 +8,8 @@
 PATH=$bin:$PATH
 export PBFT_CLUSTER=cluster.conf PBFT_KEY=keys/client-100.key
 
-# says CONDITION COMMAND...: CONDITION is Python over the list j of all JSON values printed
+# says CONDITION COMMAND...: a TAP test that passes if the command prints only JSON, and the Python
+# expression CONDITION is true of the list j of those JSON values
 says()
 {
 	condition=$1

@@ -31,7 +31,7 @@ trap finish EXIT
 trap 'exit 1' HUP INT PIPE TERM
 cd "$dir" || exit 1
 
-# ok NAME STATUS
+# ok NAME STATUS: print a TAP result, which is "ok" if STATUS is 0
 ok()
 {
 	count=$((count + 1))
@@ -43,7 +43,7 @@ ok()
 	fi
 }
 
-# check NAME COMMAND...: ok if the command succeeds
+# check NAME COMMAND...: run the command as one TAP test, which passes if it succeeds
 check()
 {
 	name=$1
@@ -52,7 +52,7 @@ check()
 	ok "$name" $?
 }
 
-# skip NAME WHY
+# skip NAME WHY: report a skipped TAP test, with the reason
 skip()
 {
 	count=$((count + 1))
@@ -79,8 +79,9 @@ within()
 	retry_until $(($(date +%s) + $1)) "$@"
 }
 
-# The deadline is an argument and not a variable, so that the command may call within too.
-retry_until()	# DEADLINE SECONDS COMMAND...
+# retry_until DEADLINE SECONDS COMMAND...: the loop of within, which ignores SECONDS. The deadline
+# is an argument and not a variable, so that the command may call within too.
+retry_until()
 {
 	until run_third_on "$@"; do
 		[ "$(date +%s)" -lt "$1" ] || return 1
@@ -106,7 +107,8 @@ gone()
 	case " $pids " in *" $1 "*) ;; *) return 1 ;; esac
 }
 
-# new_cluster [KEY=VALUE...]: cluster.conf and keys/, clients 100 to 103
+# new_cluster [KEY=VALUE...]: create cluster.conf with these settings, and keys/ for four replicas
+# and the clients 100 to 103
 new_cluster()
 {
 	[ $# -gt 0 ] || set -- Window=16 CheckpointInterval=8
@@ -124,7 +126,7 @@ start()
 {
 	i=$1
 	shift
-	: >"log.$i"	# the new process may be late to empty it
+	: >"log.$i"	# empty the old log now, because the new process may be slow to do so
 	"$bin/${pbftd:-pbftd}" --userspace -c "${conf:-cluster.conf}" -k "keys/replica-$i.key" --self "$i" \
 		--db "db.$i" --status "status.$i" "$@" >"log.$i" 2>&1 &
 	pid=$!
@@ -159,7 +161,7 @@ stop_all()
 	pids=''
 }
 
-# kv CLIENT ARGUMENT...
+# kv CLIENT ARGUMENT...: run pbft-kv as this client, with a timeout of $seconds
 kv()
 {
 	id=$1
@@ -174,14 +176,14 @@ field()
 	sed -n "s/^ *\"$2\": \"*\([^\",]*\).*/\1/p" "status.$1" 2>/dev/null | head -n 1
 }
 
-# at_least I NAME NUMBER
+# at_least I NAME NUMBER: succeed if this field of replica I's status is at least NUMBER
 at_least()
 {
 	[ "$(field "$1" "$2")" -ge "$3" ] 2>/dev/null
 }
 
-# all_ready: wait until all four replicas have started and vote, since an answer needs only
-# three
+# all_ready: wait until all four replicas have started and vote. A client's answer does not show
+# that, because it needs only three.
 all_ready()
 {
 	for i in 0 1 2 3; do
@@ -189,8 +191,9 @@ all_ready()
 	done
 }
 
-# caught_up: wait until all four replicas have executed every acknowledged operation. Counting
-# operations would not give the position, because heartbeats are batches too.
+# caught_up: wait until all four replicas have executed every acknowledged operation. The target
+# batch is read from fresh status files, because heartbeats are batches too, and so it cannot be
+# computed from the number of operations.
 caught_up()
 {
 	rm -f status.0 status.1 status.2 status.3

@@ -8,7 +8,8 @@
 ctl() { "$bin/pbftctl" "$@"; }
 address() { echo "127.0.0.$(($1 / 4 + 1)):$((port + $1 % 4))"; }
 
-# found: cluster.conf gets three administrators, of whom two sign
+# found: enable membership changes, by adding three administrators to cluster.conf. A change needs
+# the signatures of two.
 found()
 {
 	for a in 1 2 3; do (umask 077 && ctl genkey >"admin-$a.key"); done
@@ -18,7 +19,8 @@ found()
 	mv founded cluster.conf
 }
 
-# boot MACHINE [OPTION...]: with the file that it got at its first start
+# boot MACHINE [OPTION...]: start the machine's replica, always with the cluster file of its first
+# start
 boot()
 {
 	machine=$1
@@ -28,7 +30,8 @@ boot()
 	echo "$pid" >"pid.$machine"
 }
 
-# halt SIGNAL MACHINE...
+# halt SIGNAL MACHINE...: send the signal to these machines' daemons, and wait until they have
+# exited
 halt()
 {
 	signal=$1
@@ -37,7 +40,8 @@ halt()
 	for machine; do within 60 gone "$(cat "pid.$machine")" || bail "machine $machine does not end"; done
 }
 
-# new_machine MACHINE: create its key, and print the step that makes it a standby
+# new_machine MACHINE: create its key, and print the arguments of pbftctl change that add it as a
+# standby
 new_machine()
 {
 	key=keys/replica-$1.key
@@ -49,7 +53,8 @@ members() { ctl members -c cluster.conf -k keys/client-103.key --timeout 300; }
 submit() { ctl submit -c cluster.conf -k keys/client-103.key --timeout "${wait_s:-300}" "$@" >out 2>&1; }
 sign() { ctl sign "$1" -c cluster.conf -k "admin-$2.key" >out 2>&1; }
 
-# signed FILE STEP...
+# signed FILE STEP...: write a membership change with these steps to FILE, and let two
+# administrators sign it
 signed()
 {
 	file=$1
@@ -65,7 +70,7 @@ change()
 	return 1
 }
 
-# says MESSAGE COMMAND...: the command fails, and the file out contains the message
+# says MESSAGE COMMAND...: succeed if the command fails, and its output or the file out has MESSAGE
 says()
 {
 	sentence=$1
@@ -85,7 +90,7 @@ is_voting()
 		ctl wait "./db.$1" --voting --synced --timeout 1 2>/dev/null
 }
 
-# votes MACHINE...: they vote in the epoch of cluster.conf, and have the state
+# votes MACHINE...: wait until these machines vote in the epoch of cluster.conf, and have caught up
 votes()
 {
 	for machine; do within 300 is_voting "$machine" || return 1; done

@@ -8,8 +8,8 @@
 PATH=$bin:$PATH
 unset http_proxy all_proxy ALL_PROXY
 
-# Wrap the tools, because a loop returns only its last command's status, and because the daemons
-# must exit with the test.
+# Wrap pbftctl to record any failure, because a loop on the page returns only its last command's
+# status. Wrap pbftd to record its pid, so that the daemons are killed when the test ends.
 pbftctl() { timeout 200 pbftctl "$@" || { rc=$? && : >failed && return "$rc"; }; }
 pbftd() { sh -c 'echo $$ >>daemons; exec pbftd "$@"' sh "$@"; }
 trap 'xargs -r -I @ sh -c "[ ! /proc/@/cwd -ef . ] || kill @" <daemons; finish' EXIT
@@ -20,7 +20,8 @@ typed()
 	eval "$line" >said 2>&1 </dev/null && [ ! -e failed ]
 }
 
-# follow_page PAGE PORTS FUNCTION: the function is called for each $line. This ends the test.
+# follow_page PAGE PORTS FUNCTION: call FUNCTION for each command of the page, with the command in
+# $line, and then end the test. Skip it if a port that matches the pattern PORTS is in use.
 follow_page()
 {
 	if ss -Hlntu | grep -qE ":($2) "; then

@@ -34,6 +34,7 @@ for step in $(seq 30); do
 	check "after a cut at step $step the epoch begins, all vote, and nothing is lost" whole
 done
 check "and so without a cut" whole
-# There are two steps for each of four files, one for the journal, and one for each of two keys.
+# Expect at least 11 steps: two fsync() calls for each of four files, one for the journal, and one
+# key rotation for each of two keys.
 check "no step was left out" [ "$step" -gt 11 ]
 done_testing

@@ -5,8 +5,8 @@
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
-# Each acknowledged increment is written to counted.CLIENT. A lost or repeated one ends the
-# loop.
+# count CLIENT: increment a counter until the file "enough" exists, and write each acknowledged
+# value to counted.CLIENT. A lost or repeated increment makes the function fail.
 count()
 {
 	n=0
@@ -30,7 +30,7 @@ members >out || bail "the cluster is not founded"
 client_conf=counter.conf count 100 >count.log 2>&1 &
 counter=$!
 pids="$pids $counter"
-# This client runs through all epochs.
+# This client runs through all epochs, and records its history for the linearizability check.
 "$bin/pbft-bench" -c counter.conf --keys keys --clients 102 --one-socket -w mix -d 8 --rate 50 \
 	--value-size 3000 --key-space 5 --warmup 0 -s 3000 -t 300 --history history >bench.log 2>&1 &
 bench=$!

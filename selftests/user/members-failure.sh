@@ -6,7 +6,7 @@
 
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 
-# fragile NAME: a counter service that crashes at the operations NAME and "bomb"
+# fragile NAME: write NAME.py, a counter service that crashes at the operations NAME and "bomb"
 fragile()
 {
 	sed "s/^\( *\).*b\"g\".*/\1assert name not in (b'bomb', b'$1')\n&/" \

@@ -1,12 +1,12 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A member's cluster file, key file or address is no longer what the log says.
+# Tests a member whose cluster file, key file or address differs from the membership in the log.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 
-# occupy MACHINE: another program has its UDP port
+# occupy MACHINE: start another program that binds the machine's UDP port
 occupy()
 {
 	rm -f occupied

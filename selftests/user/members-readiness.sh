@@ -11,8 +11,8 @@ for m in 0 1 2 3; do boot $m --genesis --service redis; done
 members >out
 pending() { members | grep -q 'waits for'; }
 
-# waits MACHINE REASON STEP...: the change stays pending, the machine logs why, and drop cancels
-# it
+# waits MACHINE REASON STEP...: submit a change with these steps. Succeed if it stays pending, the
+# machine logs that it is not ready for REASON, and the change can be dropped.
 waits()
 {
 	member=$1 reason=$2

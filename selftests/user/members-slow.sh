@@ -1,13 +1,15 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A service that is too slow on some replicas never makes the cluster refuse an operation that another
-# replica has executed, and a vote to refuse an operation binds its replica across a restart.
+# Voters can vote to refuse an operation on which their service hangs or crashes. A service that is
+# slow on only some replicas must never make them refuse an operation that another replica has
+# executed. A replica's vote to refuse must bind it across a restart.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 
-# service NAME STATEMENT: a counter that runs the Python statement before each operation
+# service NAME STATEMENT: write NAME.py, a counter that runs the Python statement before each
+# operation
 service()
 {
 	sed "s/^\( *\).*b\"g\".*/\1$2\n&/" "$USER_TEST/Documentation/examples/counter.py" >"$1.py"
@@ -22,7 +24,7 @@ run() { boot "$1" --service "exec:./$2.py" --service-time 3s ${3:+"$3"}; }
 counts() { [ "$(kv 100 call "$1")" = "$2" ]; }
 no_votes() { [ -z "$(find db.? -name 'failure*')" ]; }
 
-# begin SERVICE...: a new cluster, with one service for each replica
+# begin SERVICE...: start a new cluster, in which each replica runs its own one of these services
 begin()
 {
 	stop_all
@@ -58,8 +60,9 @@ check "an operation that hangs on every replica is refused" \
 	says 'the operation was skipped' kv 101 call hang
 check "and nothing is lost" counts visits 2
 
-# The databases go back to before the batch, which the journals still have. Only replica 0 keeps a
-# vote, as if it had been the first to sign and all had been killed then.
+# Construct a crash in the middle of a vote to refuse an operation: the databases are restored from
+# before its batch, which the journals still have. Only replica 0 keeps its vote, as if it had been
+# the first to sign and all replicas had been killed then.
 begin crashes crashes crashes crashes
 halt TERM 0 1 2 3
 mkdir before after

@@ -7,7 +7,8 @@
 
 tab=$(printf '\t')
 
-is()		# TEXT ARGUMENT...: pbft-kv succeeds and prints the text
+# is TEXT ARGUMENT...: succeed if pbft-kv with these arguments succeeds and prints TEXT.
+is()
 {
 	wanted=$1
 	shift
@@ -16,7 +17,9 @@ is()		# TEXT ARGUMENT...: pbft-kv succeeds and prints the text
 	return 1
 }
 
-fails()		# STATUS PATTERN ARGUMENT...
+# fails STATUS PATTERN ARGUMENT...: succeed if pbft-kv exits with STATUS and its error output
+# matches.
+fails()
 {
 	status=$1 pattern=$2
 	shift 2
@@ -26,7 +29,9 @@ fails()		# STATUS PATTERN ARGUMENT...
 	return 1
 }
 
-background()	# CLIENT OUTPUT ARGUMENT...: sets $pid
+# background CLIENT OUTPUT ARGUMENT...: start pbft-kv with its output in the file OUTPUT, and set
+# $pid.
+background()
 {
 	client=$1 output=$2
 	shift 2
@@ -35,7 +40,8 @@ background()	# CLIENT OUTPUT ARGUMENT...: sets $pid
 	pids="$pids $pid"
 }
 
-lines()		# FILE COUNT
+# lines FILE COUNT: succeed if the file has at least COUNT lines.
+lines()
 {
 	[ "$(wc -l <"$1")" -ge "$2" ]
 }
@@ -132,7 +138,8 @@ check "the lock of a killed holder ends, with only the daemons running" \
 [ -z "$(kv 100 lease list)" ]
 ok "and no lease is left" $?
 
-ended()		# PID
+# ended PID: succeed if the process has exited, even if it is still a zombie.
+ended()
 {
 	! grep -qs '^State:.[^Z]' "/proc/$1/status"
 }
@@ -158,7 +165,7 @@ within 60 lines example 2 && kv 100 put config/stop '' && within 60 lines exampl
 	[ "$(cut -d ' ' -f 3 example | xargs)" = "config/host config/port config/stop" ]
 ok "and sees its transaction, then a later write" $?
 
-# The Byzantine daemon counts as the one fault, so the primary comes back.
+# Restart the primary at once, because the Byzantine daemon is already the one tolerated fault.
 kill -9 "$primary"
 within 60 gone "$primary"
 start 0 --service mvcc

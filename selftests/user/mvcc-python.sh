@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The service mvcc from Python, the examples, and an auditor who follows each ledger.
+# Tests the service mvcc from Python, and the Python examples. One of them, the auditor, follows the
+# payments of the example ledger services.
 # shellcheck disable=SC2317 # called by name
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
@@ -24,7 +25,9 @@ ok "the example sees its own writes" $?
 [ "$(python3 "$examples/coordinate_async.py" | grep -c 'has led')" -eq 3 ]
 ok "and the one for asyncio three leaders" $?
 
-audit()		# NAME SERVICE
+# audit NAME SERVICE: start a new cluster with this ledger service, and check the output of
+# auditor.py.
+audit()
 {
 	stop_all
 	rm -rf db.* audit

@@ -10,7 +10,7 @@ import traceback
 
 import pbft
 
-LONG = 120      # seconds for anything that must happen
+LONG = 120      # seconds to wait for anything that must happen
 
 
 def raises(kind, text, function, *arguments, **more):

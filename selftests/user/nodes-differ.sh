@@ -8,7 +8,7 @@
 logged() { grep -q -e "$2" "log.$1"; }
 not() { ! "$@"; }
 
-# with SETTING VALUE: other.conf has that value
+# with SETTING VALUE: write other.conf, a copy of cluster.conf with this setting changed
 with()
 {
 	awk -F " *= *" -v key="$1" -v value="$2" '
@@ -18,10 +18,11 @@ with()
 		/^\[Cluster\]/ { print key " = " value }' cluster.conf >other.conf
 }
 
-# tries CLIENT SECONDS: with other.conf; its error goes to err
+# tries CLIENT SECONDS: try a put with the cluster file other.conf, and write any error to err
 tries() { client_conf=other.conf seconds=$2 kv "$1" put key value 2>err; }
 
-# is_refused CLIENT PATTERN
+# is_refused CLIENT PATTERN: succeed if a put with other.conf fails, and replica 0 logs a reason
+# that matches
 is_refused() { ! tries "$1" 1 && logged 0 "dropping messages from client $1: .*$2"; }
 client_names() { ! tries 100 2 && grep -q -e "$1" err; }
 
@@ -29,7 +30,7 @@ new_cluster
 for i in 0 1 2; do start $i --genesis; done
 kv 100 put first 1 || bail "three replicas do not answer"
 
-# Replica 3 has moved, and only its own file knows. It also has another Timeout.
+# Start replica 3 at a new address that only its own cluster file has, and with another Timeout.
 with Timeout 3s
 sed "s/127.0.0.1:$((port + 3))\$/127.0.0.2:$((port + 3))/" other.conf >moved.conf
 conf=moved.conf start 3 --genesis

@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A voter's relay that floods a slow service gets no more than the open clients' share of time.
+# A Byzantine voter floods a slow service with requests that it relays for open (unregistered)
+# clients. It must get no more than the share of the service's time that open clients are allowed.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
@@ -8,19 +9,22 @@ quiet() { "$@" >/dev/null; }
 open() { quiet "$bin/pbft-kv" -c cluster.conf -t 300 -q --open call x; }
 boot_slow() { for m; do boot "$m" --genesis --service "$bin/open-slow.so"; done; }
 
-# The database contains only what was executed up to the last checkpoint.
+# These two tell whether the quotas for relayed requests are enforced yet, which begins with their
+# first refill. They read the database, which lags behind by up to a checkpoint interval.
 bounded() { "$bin/open-request-table" db.0 --quotas | grep -q '^refills [1-9]'; }
 unbounded() { "$bin/open-request-table" db.0 --quotas | grep -qx 'refills 0'; }
 
-# flood REQUESTS: flood as voter 3, and set $executed and the elapsed time $ms
+# flood REQUESTS: relay this many requests as voter 3. Set $executed to the number that executed,
+# and $ms to the elapsed time.
 flood()
 {
 	"$bin/open-byzantine" cluster.conf keys/replica-3.key 3 "$1" >lied || bail "the Byzantine relay fails"
 	read -r executed ms <lied
 }
 
-# An operation takes at least 20 ms, so an eighth of the time allows one in 160 ms. Add one
-# second of saved-up budget, and two quotas.
+# Succeed if a flood stays within the open clients' share, an eighth of the time. An operation takes
+# at least 20 ms, so that allows one in 160 ms. Add one second of saved-up budget, and two quotas of
+# 16 requests.
 within_share()
 {
 	flood 400
@@ -30,8 +34,9 @@ within_share()
 
 executes() { flood 1 && [ "$executed" = 1 ]; }
 
-# The Byzantine relay votes for a refill after every 16 requests, so it never does here. It may
-# have voted for the first refill.
+# Succeed once more than one quota of 16 requests has executed, which shows that the correct voters
+# refill quotas by themselves. The Byzantine voter votes for a refill after every 16 requests, so it
+# never does in a flood of 15. It may have voted for the first refill.
 refilled_twice()
 {
 	flood 15
@@ -57,8 +62,8 @@ check "and so is an open client" open
 stop_all
 rm -rf db.? journal.? conf.?
 
-# Test serials that differ from the ids, and an epoch in which the Byzantine voter has a new
-# key.
+# Test again with administrators, with replicas whose Serial differs from their Id, and in a later
+# epoch, in which the Byzantine voter has a new key.
 found
 sed -i 's/^Serial = \([1-4]\)$/Serial = 1\1/; /^Serials = /d' cluster.conf
 grep -q '^Serial = 14$' cluster.conf || bail "the file has no Serial"

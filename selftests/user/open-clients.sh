@@ -12,7 +12,8 @@ count_to() { for n in $(seq "$1" "$2"); do alice cas count $((n - 1)) "$n" || re
 anew() { stop_all && rm -rf db.? journal.? conf.?; }
 quiet() { "$@" >/dev/null; }
 
-# begin_flood CLIENTS: note that a listener accepts 32 connections
+# begin_flood CLIENTS: start a flood from this many open clients, and set $flood to its pid. Each
+# voter accepts only 32 connections at a time.
 begin_flood()
 {
 	cp cluster.conf flood.conf
@@ -21,7 +22,8 @@ begin_flood()
 	pids="$pids $flood"
 }
 
-# gives_way PID: one of its threads has a lower priority, if there is a lower one
+# gives_way PID: succeed if a thread of the process has a lower priority than this test, or if the
+# test already has the lowest
 gives_way() { cat "/proc/$1"/task/*/stat | awk -v own="$(nice)" '$19 > own || own == 19 { yes = 1 } END { exit !yes }'; }
 
 seconds=300
@@ -97,7 +99,8 @@ chmod +x whoami.py
 cp -r "$USER_TEST/userspace/python/pbft" .
 cc -shared -fPIC -I "$USER_TEST/userspace/include" -o whoami.so whoami.c || bail "no service"
 anew
-sed -i 's/^ReadOnly.*//; s/^OpenClients.*/&\nReadOnly = yes/' cluster.conf	# a result needs three
+# With ReadOnly a client needs three equal results, so all three replicas below must agree.
+sed -i 's/^ReadOnly.*//; s/^OpenClients.*/&\nReadOnly = yes/' cluster.conf
 for m in 0 1; do boot $m --genesis --tentative --service ./whoami.so --record record.$m; done
 boot 2 --genesis --tentative --service exec:./whoami.py
 check "services in C and Python see the key" [ "$(alice -0 call x | base64)" = "$key" ]
@@ -105,8 +108,8 @@ check "and none of a registered client" [ "$(kv 100 call x)" = registered ]
 anew
 check "pbft-service-check has it, too" quiet "$bin/pbft-service-check" ./whoami.so record.0
 
-# The full 6 seconds would allow 300 operations. An eighth is 38, and each relay may have 16 in
-# flight.
+# In 6 seconds the slow service could execute 300 operations. Open clients get an eighth of that,
+# 38, and each of the four voters may have relayed 16 more.
 boot_all --service "$bin/open-slow.so"
 check "a slow service answers an open client" quiet alice call x
 check "a flood gets only a share of its time" [ "$("$bin/open-flood" cluster.conf 24 6)" -le 120 ]

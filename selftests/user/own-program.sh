@@ -14,7 +14,7 @@ export LC_ALL=C
 export PKG_CONFIG_LIBDIR="$dir/$lib/pkgconfig" PKG_CONFIG_SYSROOT_DIR="$dir/root"
 export LD_LIBRARY_PATH="$dir/$lib"
 
-# install_ TARGET: below DESTDIR, PREFIX and LIBDIR
+# install_ TARGET: run make install or uninstall, with DESTDIR, PREFIX and LIBDIR all set
 install_()
 {
 	make -s -C "$USER_TEST" "$1" DESTDIR="$dir/root" PREFIX=/opt LIBDIR=/opt/lib/here >make.log 2>&1 &&
@@ -28,12 +28,14 @@ files()
 	find root ! -type d | sort
 }
 
-exported()	# FILE OPTION...: what a library has for others
+# exported FILE OPTION...: print the symbols that this library exports.
+exported()
 {
 	nm -g --defined-only "$@" | awk 'NF == 3 && $2 != "A" { print $3 }' | sort
 }
 
-alone()	# HEADER: it needs nothing before it, and no extension of the compiler's
+# alone HEADER: succeed if this public header compiles by itself as strict C99.
+alone()
 {
 	echo "#include <pbft/$1>" | ${CC:-cc} -std=c99 -pedantic -Wall -Wextra -Werror -fsyntax-only \
 		$(pkg-config --cflags libpbft) -x c -
@@ -48,12 +50,13 @@ documented()
 	[ -z "$missing" ] || { echo "# not in a manual page:$missing"; return 1; }
 }
 
-variables()	# that the library can change: threads would share them
+# Print the writable global variables of libpbft.a, which all threads of a program would share.
+variables()
 {
 	objdump -t $lib/libpbft.a | awk '$3 == "O" && $4 ~ /^\.(t?data|t?bss)/ && $4 !~ /^\.data\.rel\.ro/'
 }
 
-# ---- what is installed
+# ---- the installed files, and the library's symbols and headers
 mkdir -p root/opt/include/pbft
 : >root/opt/include/pbft/foreign.h
 files >before
@@ -71,7 +74,8 @@ for header in client.h cluster.h key.h kv.h open.h; do
 	check "pbft/$header stands alone" alone $header
 done
 
-# This includes indirect includes, because the compiler has listed them all.
+# private_headers DIR: print the library's private headers that the sources in userspace/DIR
+# include. The compiler's dependency files list indirect includes too.
 private_headers()
 {
 	for source in "$USER_TEST/userspace/$1"/*.c; do
@@ -84,7 +88,7 @@ for tool in tools/kv tools/bench gateway/etcd gateway/redis; do
 	check "pbft-${tool#*/} includes no private header of the library" [ -z "$(private_headers $tool)" ]
 done
 
-# ---- building with it
+# ---- building programs against the installed library
 check "the example is built" ${CC:-cc} "$example" $(pkg-config --cflags --libs libpbft) -o put-get
 check "and with the static library" ${CC:-cc} "$example" -o put-get-static \
 	$(pkg-config --cflags --static --libs libpbft | sed 's/-lpbft/-l:libpbft.a/g')
@@ -107,8 +111,8 @@ else
 	skip "a C++ program is built" "no $CXX"
 fi
 
-# ---- using it
-bin=$dir/root/opt/bin	# replicas and tools are the installed ones
+# ---- running the example against a cluster
+bin=$dir/root/opt/bin	# from here on, use the installed pbftd and tools
 new_cluster
 start_all
 check "the example stores a value and reads it" \
@@ -117,7 +121,6 @@ check "pbft-kv finds it" [ "$(kv 102 get hello)" = world ]
 check "the static one does the same" \
 	[ "$(./put-get-static cluster.conf 101 keys/client-101.key again)" = again ]
 
-# ---- removing it
 check "make uninstall" install_ uninstall
 files >now
 check "removes what was installed and nothing else" diff before now

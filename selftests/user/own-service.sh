@@ -4,7 +4,7 @@
 # shellcheck source=selftests/user/services.sh disable=SC2317 # functions are called by name
 . "${0%/*}/services.sh"
 
-# run I [OPTION...]: replica I with the service $service
+# run I [OPTION...]: start replica I with the example service $service
 run()
 {
 	i=$1
@@ -14,7 +14,7 @@ run()
 	echo "$pid" >"pid.$i"
 }
 
-# Of replica I
+# pid_of I: print the process id of replica I
 pid_of() { cat "pid.$1"; }
 
 # end I: shut the replica down in an orderly way
@@ -99,7 +99,7 @@ check "a replica with another service says so" within 120 \
 check "and ends" within 60 gone "$pid"
 stop_all
 
-# start_mine [OPTION...]: four replicas with ./mine.py
+# start_mine [OPTION...]: start four replicas with the service ./mine.py
 start_mine()
 {
 	for i in 0 1 2 3; do
@@ -107,7 +107,8 @@ start_mine()
 			--journal-size 16M "$@"
 	done
 }
-# gone_from N: at least N replicas have exited. A lagging one keeps waiting for the others.
+# gone_from N: succeed if at least N replicas have exited. A lagging replica may never reach the
+# operation that crashes the service, because the others are gone.
 gone_from()
 {
 	n=0

@@ -1,14 +1,16 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Clients pack their queued operations. Each operation keeps its result, its order and its
-# exactly-once execution, and nothing is packed while a replica of an earlier release is a voter.
+# Clients pack their queued operations into one request. Each operation must keep its result, its
+# order and its exactly-once execution, and nothing may be packed while a replica of an earlier
+# release is a voter.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
 seed=${SEED:-$(($(date +%s) % 100000 * 1000))}
 echo "# SEED=$seed"
 
-# model WORKLOAD OPERATIONS [NUMBER OPERATION]: set $replies, and $reads to those not ordered
+# model WORKLOAD OPERATIONS [NUMBER OPERATION]: run pipeline-model, which verifies every result. Set
+# $replies to the number of replies that it received, and $reads to its unordered reads.
 model()
 {
 	seed=$((seed + 1)) workload=$1 operations=$2
@@ -18,7 +20,8 @@ model()
 	read -r replies reads <model.out
 }
 
-# Without packing, each operation takes at least two replies. A wrong result ends the test.
+# packs WORKLOAD: succeed if the client packs its operations. It then gets fewer replies than
+# operations, instead of at least two for each. A wrong result aborts the test.
 packs()
 {
 	model "$1" 3000 || bail "a result is wrong"
@@ -69,7 +72,7 @@ for options in '' '--service mvcc --tentative'; do
 	check "the replicas agree" no_divergence
 done
 
-# ---- a service of one's own, which one of the packed operations crashes
+# ---- an external service that crashes at one operation of a packed request
 
 sed 's/^        name, at.*/&\n        assert name != b"bomb"/' \
 	"$USER_TEST/Documentation/examples/counter.py" >bomb.py
@@ -91,7 +94,7 @@ for n in 0 1 2 3; do end KILL $n 2>/dev/null; done
 run_counters $skip
 check "with $skip only that operation is refused" wait "$load"
 
-# ---- beside a replica of the first release
+# ---- packing must wait while one replica runs the first release
 
 if ! build_first_release; then
 	skip "packing waits for the last replica's upgrade" "this tree has no history"

@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Writes that complete when their order is final must be visible to reads, survive a crash of
-# all replicas, and not be lost when the database is full.
+# With put --logged, a write completes as soon as its order is final, before it executes. Such
+# writes must be visible to reads, survive a crash of all replicas, and not be lost when the
+# database is full.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
@@ -20,7 +21,8 @@ seen()
 	done
 }
 
-# A replica may always send the result instead of LOGGED, so these two functions retry.
+# These two succeed if a LOGGED reply was sent and received. Callers retry them, because a replica
+# may always send the operation's result instead.
 said() { kv 100 put --logged other 1 && at_least 1 logged 1; }
 counted() { bench --clients 102 -w put --key-space 5 -n 20 -j - 2>err | grep -q '"logged": *[1-9]'; }
 
@@ -30,7 +32,7 @@ linearizable()
 		"$bin/check-history" history >out
 }
 
-# Store records until one is refused, and count the others in $stored.
+# Store records until the full store refuses one, and set $stored to the number that it accepted.
 fill()
 {
 	stored=0

@@ -260,7 +260,7 @@ for test in sys.argv[1:]:
         print(1, globals()[test].__doc__)
 END_OF_CASES
 
-# run NAME...: these functions
+# run NAME...: run these test functions of cases.py, and report their results as TAP
 run()
 {
 	python3 cases.py "$@" >out 2>err

@@ -9,8 +9,8 @@
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 unset MAKEFLAGS MAKELEVEL
 
-# pbftd passes no PYTHONPATH to a service, so put a link next to the program, where Python looks
-# first.
+# pbftd passes no PYTHONPATH to a service, so put a link to the package pbft next to the service's
+# program, where Python looks first.
 make -s -C "$USER_TEST" install PREFIX="$dir/opt" >make.log 2>&1 || bail "make install: $(cat make.log)"
 ln -s opt/lib/python3/dist-packages/pbft pbft
 cp "$USER_TEST/userspace/python/examples"/*.py .
@@ -54,7 +54,7 @@ service.run("mine", execute)
 END_OF_SERVICE
 chmod +x mine.py
 
-# run SERVICE [OPTION...]: four replicas of it
+# run SERVICE [OPTION...]: start four replicas with the service SERVICE.py
 run()
 {
 	service=$1
@@ -65,7 +65,7 @@ run()
 	done
 	all_ready
 }
-# says WANTED CLIENT OPERATION
+# says WANTED CLIENT OPERATION: succeed if the operation returns the result WANTED
 says()
 {
 	got=$(kv "$2" call "$3" 2>err) && [ "$got" = "$1" ] && return 0
@@ -78,7 +78,8 @@ refuses()
 	echo "# $3: $(cat out err)"
 	return 1
 }
-# Replica $ended has exited. A lagging one keeps waiting for the others.
+# Succeed if some replica has exited, and set $ended to its id. A lagging replica may keep running,
+# because it waits for the others.
 one_gone()
 {
 	ended=0
@@ -88,7 +89,8 @@ one_gone()
 	done
 	return 1
 }
-# Send operations until a checkpoint shows that all replicas have the same state.
+# alike OPERATION: send the operation, and succeed if all replicas have the same state digest at a
+# checkpoint after batch 8
 alike()
 {
 	kv 100 call "$1" >out 2>&1

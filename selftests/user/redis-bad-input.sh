@@ -7,7 +7,9 @@
 
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 
-says()	# STATUS TEXT OPTION...: pbft-redis ends with this
+# says STATUS TEXT OPTION...: succeed if pbft-redis with these options prints TEXT and exits with
+# STATUS.
+says()
 {
 	want=$1 text=$2
 	shift 2
@@ -17,7 +19,8 @@ says()	# STATUS TEXT OPTION...: pbft-redis ends with this
 	return 1
 }
 
-begin()	# CLIENT [OPTION...]: pbft-redis on redis.sock, its id to $pid
+# begin CLIENT [OPTION...]: start pbft-redis on redis.sock with this client's key, and set $pid.
+begin()
 {
 	key=keys/client-$1.key
 	shift
@@ -29,7 +32,8 @@ begin()	# CLIENT [OPTION...]: pbft-redis on redis.sock, its id to $pid
 		bail "pbft-redis does not listen: $(cat front.log)"
 }
 
-ask()	# COMMAND...
+# ask COMMAND...: send one Redis command to redis.sock, and print the reply.
+ask()
 {
 	python3 -c 'import socket, sys
 s = socket.socket(socket.AF_UNIX)
@@ -66,7 +70,8 @@ ok "it goes on when pbft-kv uses its key" $?
 kill "$pid"
 within 60 gone "$pid"
 
-# With two of four replicas stopped, more clients wait than can be submitted at a time.
+# Stop two of the four replicas, so that more Redis clients wait than the gateway can have requests
+# outstanding.
 begin 102 --timeout 1
 # shellcheck disable=SC2086 # ids
 set -- $pids

@@ -5,7 +5,7 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
-# run I [OPTION...]: replica I with the service redis
+# run I [OPTION...]: start replica I with the service redis
 run()
 {
 	i=$1
@@ -17,7 +17,8 @@ run()
 cli() { redis-cli -s redis.sock "$@"; }
 listens() { grep -q "listening on $dir/redis.sock" front.log; }
 
-# alike [CHECKPOINT]: send operations until all have the same state at a later checkpoint
+# alike [CHECKPOINT]: succeed if all replicas have the same state at a checkpoint after CHECKPOINT.
+# Until there is such a checkpoint, each call sends an operation.
 alike()
 {
 	[ "$(field 0 checkpoint)" -gt "${1:-0}" ] || kv 101 put other 1
@@ -71,8 +72,10 @@ else
 	skip "hiredis" "there is none: package libhiredis-dev"
 fi
 
-# ---- a primary is killed while somebody counts
-count()	# until there is a file "enough"
+# ---- the primary is killed while a client increments a counter
+
+# Print INCR commands until the file "enough" exists.
+count()
 {
 	until [ -e enough ]; do
 		echo 'INCR count'

@@ -13,7 +13,8 @@ replayed() { grep -q 'journal in mode sync: [1-9][0-9]* records replayed' "log.$
 
 top=$dir
 
-# unpack ARCHIVE: into a directory of its own, whose name is $version
+# unpack ARCHIVE: unpack a released cluster into a new directory, enter it, and set $version to its
+# name
 unpack()
 {
 	version=$(basename "$1" .tar.xz)
@@ -26,7 +27,7 @@ unpack()
 	conf=here.conf client_conf=here.conf
 }
 
-# start_stored [OPTION...]
+# start_stored [OPTION...]: start four replicas on the unpacked databases and journals
 start_stored()
 {
 	for i in 0 1 2 3; do
@@ -60,7 +61,8 @@ done
 
 is_full() { ! kv 100 put more "$(printf %050000d 0)" 2>err && grep -q full err; }
 
-# Replica 0 comes back with the default --map-size, and one vote does not raise the limit.
+# The store limit that the voters agreed on must survive. Replica 0 restarts with the larger default
+# --map-size, and its single vote must not raise the limit.
 for archive in "$USER_TEST"/selftests/released/limit-*.tar.xz; do
 	unpack "$archive"
 	for i in 0 1 2 3; do ln -s db$i db.$i; done
@@ -104,7 +106,7 @@ for archive in "$USER_TEST"/selftests/released/members-*.tar.xz; do
 	stop_stored
 done
 
-# Print the number of requests that the quotas of all relays have counted.
+# counted FILE: print how many requests of open clients this dump of the quotas counts in total
 counted() { awk '$1 == "relay" { sum += $4 } END { print sum + 0 }' "$1"; }
 
 for archive in "$USER_TEST"/selftests/released/open-*.tar.xz; do
@@ -149,7 +151,8 @@ for archive in "$USER_TEST"/selftests/released/version-*.tar.xz; do
 		continue
 	fi
 	unpack "$archive"
-	# Only replica 0 also has the first version, so no new vote could cause the switch.
+	# Only replica 0 gets both versions of the service, so the voters cannot vote for the switch
+	# again. It must be stored in the released state.
 	for i in 0 1 2 3; do ln -s db$i db.$i; done
 	start 0 --journal j0 --service exec:./service --next-service exec:./next
 	for i in 1 2 3; do start $i --journal j$i --service exec:./next; done

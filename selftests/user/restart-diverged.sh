@@ -5,8 +5,9 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
-# The null service has another digest than the store of replica 3, and no state to repair it with.
-start_null()	# I
+# start_null I: start replica I with the null service. Its state digest differs from that of replica
+# 3, which has a real store, and it has no state that replica 3 could fetch for a repair.
+start_null()
 {
 	"$bin/pbftd" --userspace -c cluster.conf -k "keys/replica-$1.key" --self "$1" --genesis \
 		--service null >"log.$1" 2>&1 &
@@ -18,7 +19,8 @@ has_begun() { grep -Eq '(begins|ready) at batch' log.3; }
 has_begun_or_ended() { has_begun || gone "$pid"; }
 
 new_cluster Window=16 CheckpointInterval=8 Heartbeat=200ms
-# Without replica 2 no checkpoint becomes stable, so replica 3 records its own digest first.
+# Start replica 2 last. Without it no checkpoint becomes stable, so replica 3 records its own digest
+# first.
 start_null 0
 start_null 1
 start_store --genesis

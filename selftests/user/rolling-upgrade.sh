@@ -14,7 +14,8 @@ if ! build_first_release; then
 	done_testing
 fi
 
-# run I PROGRAMS [OPTION...]: replica I, whose process is then $pid_I
+# run I PROGRAMS [OPTION...]: start replica I with the pbftd in the directory PROGRAMS, and set
+# pid_I to its pid
 run()
 {
 	programs=$2 who=$1
@@ -25,7 +26,7 @@ run()
 	eval "pid_$who=$pid"
 }
 
-# end SIGNAL I
+# end SIGNAL I: send the signal to replica I, and wait until it has exited
 end()
 {
 	ending=''
@@ -48,7 +49,7 @@ put()
 		[ "$(kv 101 get "$1/49")" = 'value 49' ]
 }
 
-# All four have executed what replica $1 has, at least.
+# together I: wait until all four replicas have executed as many batches as replica I has now
 together()
 {
 	within 60 at_least "$1" last_exec 1 || return 1

@@ -7,7 +7,8 @@
 # shellcheck source=selftests/user/lib.sh
 . "${0%/*}/lib.sh"
 
-# listen NAME: write each message to the socket NAME as a line of the file NAME.said
+# listen NAME: act as a service manager's notification socket NAME, and write each message as a line
+# of the file NAME.said
 listen()
 {
 	python3 -c '
@@ -21,14 +22,14 @@ while True:
 }
 said() { grep -qx -- "$2" "$1.said"; }
 repeats() { [ "$(grep -cx -- "$2" "$1.said")" -ge "$3" ]; }
-# ends STATUS PID
+# ends STATUS PID: wait for the process, and succeed if it exits with STATUS
 ends()
 {
 	within 60 gone "$2" && wait "$2"
 	[ $? = "$1" ]
 }
 
-# ---- what the manager hears
+# ---- notifications to the service manager
 new_cluster
 listen manager
 listen other
@@ -57,7 +58,7 @@ check "which is its last notification" [ "$(tail -n 1 manager.said)" = STOPPING=
 ends 0 "$unwatched" && within 60 said other STOPPING=1 && said other READY=1 && ! said other WATCHDOG=1
 ok "a watchdog of another process is not its own" $?
 
-# ---- what a restart does not mend
+# ---- with --exit-final, status 3 marks the errors that a restart would not fix
 rm log.0
 start 0 --exit-final
 within 60 grep -qs 'replica 0 of' log.0 && kill "$pid" && ends 0 "$pid"
@@ -79,7 +80,7 @@ for p in $pids; do kill "$p"; done 2>/dev/null
 for p in $pids; do within 60 gone "$p" || bail "process $p does not end"; done
 pids=''
 
-# ---- the units
+# ---- the installed systemd units
 mkdir -p usr etc/pbft lib run
 ln -s "$bin" usr/bin
 install_system() { make -s -C "$USER_TEST" "$1" DESTDIR="${2-}" PREFIX="$dir/usr"; }
@@ -98,7 +99,7 @@ userspace=pbft@u.service.d/00-userspace.conf
 grep -qx User=pbft $units/$userspace && [ ! -e $units/pbft@k.service.d ]
 ok "the owner of the key decides where a replica runs" $?
 
-# unit NAME KEY: its value, in one line
+# unit NAME KEY: print the value of this setting in the unit file NAME, with continued lines joined
 unit()
 {
 	sed -e ':more' -e '/\\$/{N;s/\\\n//;b more' -e '}' "$units/$1" | sed -n "s/^$2=//p" | tail -n 1
@@ -113,7 +114,7 @@ fi
 grep -q ExecStart "$units/pbft@.service" && ! grep -r -e --genesis usr/lib
 ok "no unit begins a new cluster" $?
 
-# runs UNIT INSTANCE: its ExecStart, as systemd would run it, as process $pid
+# runs UNIT INSTANCE: start the unit's ExecStart command as systemd would, and set $pid
 runs()
 {
 	line=$(unit "$1" ExecStart | sed "s|%i|$2|g; s|%S|/var/lib|g; s|%t|/run|g")
@@ -156,7 +157,8 @@ kill "$pid"
 ends 0 "$pid" && runs $userspace r3 && ends 3 "$pid"
 ok "where others may read the key it fails for good" $?
 
-# No module is available here. The package test covers the kernel replica.
+# The kernel module is not available here, so only check how the kernel replica's unit fails.
+# scripts/packaging/test.sh tests that unit with the module.
 runs pbft@.service r3
 ends 3 "$pid" && grep -q /etc/pbft/r3.key log.r3
 ok "so it does for a replica in the kernel" $?

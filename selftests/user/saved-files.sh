@@ -46,7 +46,7 @@ for form in utf16 utf16be crlf mac marked blanks; do
 	ok "a key, $form" $?
 done
 
-# refused FILE WORD: pbftctl check says why
+# refused FILE WORD: succeed if pbftctl check refuses the file with a message that contains WORD
 refused()
 {
 	"$bin/pbftctl" check "$1" >out 2>&1 && return 1
@@ -64,7 +64,7 @@ kv 100 del first
 printf 'apple\tred\nplum\tdark blue\ngrüne Birne\tsüß\n' >table
 printf 'apple\nplum\ngrüne Birne\n' >list
 
-# empty the store
+# Delete all keys from the store.
 clear_store()
 {
 	kv 100 -0 list >keys.all && tr '\0' '\n' <keys.all | while read -r key; do
@@ -72,7 +72,8 @@ clear_store()
 	done
 }
 
-# loads FORM: the table and the key list in this encoding must give the same records and keys
+# loads FORM: convert the table of records and the list of keys with the filter FORM, such as utf16.
+# Succeed if pbft-kv still reads the same records and keys from them.
 loads()
 {
 	clear_store && "$1" <table >saved/table && "$1" <list >saved/list &&
@@ -97,7 +98,7 @@ kv 100 load saved/table >out 2>&1
 [ $? = 2 ] && grep -q UTF-16 out && [ -z "$(kv 100 list)" ]
 ok "so is one that is cut off" $?
 
-# same FILE [OPTION]: what is loaded comes out again, byte by byte
+# same FILE [OPTION]: succeed if loading the file and dumping the store reproduces it byte for byte
 same()
 {
 	clear_store && kv 100 -q $2 load "$1" >out 2>err && kv 100 $2 dump 2>>err | cmp "$1" -
@@ -115,7 +116,7 @@ ok "a dump that would not load back unchanged gives a warning" $?
 kv 100 load empty >out 2>err && grep -q 'nothing in it' err && kv 100 verify empty >out 2>err && grep -q 'nothing in it' err
 ok "an empty table is not an error, but gives a warning" $?
 
-# A key list that an editor has saved again.
+# Test lists of acknowledged keys (--acked) that an editor has saved with other line endings.
 clear_store
 printf 'pear\t1\n' >table2
 printf apple >list

@@ -7,7 +7,7 @@
 cc=${CC:-cc}
 command -v "$cc" >/dev/null || { echo '1..0 # SKIP there is no C compiler'; exit 0; }
 
-# build FILE.c: ./FILE.so, and no warning
+# build FILE.c: compile a service into ./FILE.so, and fail on any warning
 build()
 {
 	so=${1##*/}
@@ -21,7 +21,7 @@ call()
 	kv "$id" call "$*" 2>err
 }
 
-# refused CLIENT OPERATION WHY
+# refused CLIENT OPERATION WHY: succeed if the service refuses the operation with this reason
 refused() { ! call "$1" "$2" && grep -q "refused: $3" err; }
 
 stop_all()
@@ -32,7 +32,7 @@ stop_all()
 	rm -rf db.* status.*
 }
 
-# does_not_start SERVICE WHY
+# does_not_start SERVICE WHY: succeed if pbftd refuses to start with this service, and prints WHY
 does_not_start()
 {
 	! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db none --service "$1" 2>out && grep -q "$2" out
@@ -49,7 +49,7 @@ if command -v g++ >/dev/null; then
 fi
 
 new_cluster
-# The service may be limited to less memory than the daemon itself.
+# Use a memory limit for the service that is less than the daemon itself needs, which must work.
 for i in 0 1 2 3; do start $i --genesis --service ./counter.so --service-memory 2M; done
 [ "$(call 100 visits)" = 1 ] && [ "$(call 100 visits)" = 2 ] && [ "$(call 101 others)" = 1 ]
 ok "the counter counts" $?
@@ -66,7 +66,8 @@ check "what is no operation is refused" refused 101 'pay 102' 'pay CLIENT AMOUNT
 ok "and moves nothing" $?
 call 103 balance 103 >out
 all_have 8
-# Heartbeats lead to more checkpoints, and the replicas do not reach them at the same moment.
+# Succeed if all replicas report the same checkpoint digest. The caller retries, because heartbeats
+# lead to more checkpoints, which the replicas do not reach at the same moment.
 one_state()
 {
 	for i in 0 1 2 3; do field "$i" checkpoint_digest; done | sort -u >digests
@@ -76,7 +77,7 @@ for i in 0 1 2 3; do within 60 at_least $i checkpoint 8 || bail "replica $i has 
 check "all replicas come to one state" within 60 one_state
 stop_all
 
-# The first letter says what to do, and the rest is a key.
+# Write a test service. The first letter of an operation selects the action, and the rest is a key.
 cat >all.c <<-'END'
 	#include <pbft/service.h>
 	#include <stdio.h>
@@ -132,7 +133,8 @@ ok "what refuses and goes on is refused" $?
 ok "an operation knows its client and the time" $?
 check "what a service prints is in the log" \
 	within 60 grep -qx 'pbftd: service: a word from client 101' log.0
-# A lagging replica finds the others gone, and never reaches this operation.
+# The operation x makes the service fail. Search the logs of all replicas, because a lagging one
+# finds the others gone and never reaches this operation.
 "$bin/pbft-kv" -c cluster.conf -k keys/client-102.key call x >out 2>&1 &
 pids="$pids $!"
 check "one that cannot go on says so" within 60 grep -q 'all: execute() has returned 7' log.?

@@ -8,7 +8,8 @@
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 counter=$USER_TEST/Documentation/examples/counter.py
 
-# run [OPTION...]: four replicas that count; the first one records
+# run [OPTION...]: start four replicas with the counter service. Replica 0 records the service's
+# input in the file "record".
 run()
 {
 	for i in 0 1 2 3; do
@@ -19,7 +20,8 @@ run()
 	all_ready
 }
 
-# verdict SERVICE STATUS TEXT: the checker must give this status and message
+# verdict SERVICE STATUS TEXT: succeed if pbft-service-check, replaying the recorded input to this
+# service, prints TEXT and exits with STATUS
 verdict()
 {
 	TMPDIR=$dir "$bin/pbft-service-check" --service-time 2min ${json:+--json} "$1" "${file:-record}" >out 2>err
@@ -29,8 +31,8 @@ verdict()
 	return 1
 }
 
-# sin NAME IMPORT EXPRESSION: a counter that also stores the expression; the checker must name
-# the key
+# sin NAME IMPORT EXPRESSION: write a counter service that also stores this nondeterministic Python
+# expression, and check that pbft-service-check names the key that differs
 sin()
 {
 	sed "s/^from sys/import $2\n&/; s/int(old or 0)/int((old.split() or [0])[0])/; s/^        count = .*/&\n        count += b\" %s\" % str($3).encode()/" "$counter" >sin.py

@@ -8,7 +8,8 @@
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 counter=$USER_TEST/Documentation/examples/counter.py
 
-count()	# HOW OFTEN
+# count N: increment the counter N times.
+count()
 {
 	n=0
 	while [ $n -lt "$1" ]; do
@@ -17,12 +18,14 @@ count()	# HOW OFTEN
 	done
 }
 
-# told TEXT: send operations, and look for the text in replica 3's log, which may lag a
-# checkpoint
+# told TEXT: send some operations, and succeed if replica 3's log contains TEXT. The operations are
+# needed because a divergence is detected only at a checkpoint.
 told()
 {
 	count 4
-	caught_up	# a replica searches only the last checkpoint interval, so none may run ahead
+	# Let no replica run ahead, because the search for the operation that diverged covers only
+	# the last checkpoint interval.
+	caught_up
 	grep -q "$1" log.3
 }
 

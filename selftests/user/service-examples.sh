@@ -4,7 +4,8 @@
 # shellcheck source=selftests/user/services.sh disable=SC2317 # functions are called by name
 . "${0%/*}/services.sh"
 
-# try SERVICE OPERATION...: results and errors go to out, on one line
+# try SERVICE OPERATION...: send the operations to this service through scripts/try, and write the
+# results and errors to the file out, on one line
 try()
 {
 	service=$1

@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# What the process of a service can do, and what it cannot. Its operations are Python.
+# Tests what the sandbox allows and forbids a service's process. The test service evaluates each
+# operation as a Python expression.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
@@ -26,14 +27,14 @@ chmod +x mine/service.py
 echo secret >elsewhere/file
 echo own >mine/file
 
-# does EXPRESSION RESULT: the service can evaluate the expression to this result
+# does EXPRESSION RESULT: succeed if the service evaluates the expression to this result
 does()
 {
 	[ "$(kv 100 call "$1" 2>err)" = "$2" ] && return
 	tail -qn 3 err log.? | sed 's/^/# /'
 	return 1
 }
-# cannot EXPRESSION [ERROR]
+# cannot EXPRESSION [ERROR]: succeed if the expression raises ERROR, by default PermissionError
 cannot() { ! kv 100 call "$1" >out 2>err && grep -q "refused: ${2:-PermissionError}" err; }
 
 stop_all()
@@ -99,7 +100,8 @@ else
 		check "os.$change is refused" cannot "os.$change"
 	done
 	check "so is FS_IOC_SETFLAGS" cannot "fcntl.ioctl($fd, 0x40086602, bytes(8))"
-	# fchmodat2 and setxattrat, which libseccomp may be too old to name
+	# The system calls 452 and 463 are fchmodat2 and setxattrat, which an old libseccomp does
+	# not know by name.
 	check "so are newer calls of that kind" does \
 		'[ctypes.CDLL(None).syscall(452, -100, b"mine/file", 0o600, 0),
 		ctypes.CDLL(None).syscall(463, -100, b"mine/file", 0, b"user.a", bytes(16), 16)]' \
@@ -126,8 +128,8 @@ kill -9 "$pid"
 [ -n "$service" ] && within 60 gone "$service"
 ok "it ends with pbftd" $?
 stop_all
-# A service manager may kill a process for a system call that it does not know, such as
-# Landlock's.
+# A service manager may kill a process for a system call that it does not know, such as Landlock's.
+# manager.py installs such a seccomp filter, and services must still run under it.
 cat >manager.py <<-'END'
 	import ctypes, os, struct, sys
 	code = [(0x20, 0, 0, 0), (0x35, 0, 2, 444), (0x25, 1, 0, 446), (6, 0, 0, 0x80000000), (6, 0, 0, 0x7fff0000)]

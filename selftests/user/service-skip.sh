@@ -5,14 +5,16 @@
 # shellcheck source=selftests/user/services.sh disable=SC2317 # functions are called by name
 . "${0%/*}/services.sh"
 
-run()	# [OPTION...]
+# run [OPTION...]: start four replicas with the service bomb.py.
+run()
 {
 	pids=''
 	for i in 0 1 2 3; do
 		start $i --service exec:./bomb.py --service-time 2min --journal "journal.$i" --journal-size 16M "$@"
 	done
 }
-# gone_from N: at least N replicas have exited. A lagging one keeps waiting for the others.
+# gone_from N: succeed if at least N replicas have exited. A lagging replica may never reach the
+# operation that crashes the service, because the others are gone.
 gone_from()
 {
 	n=0
@@ -24,8 +26,8 @@ gone_from()
 all_gone() { gone_from 4; }
 option() { sed -n 's/.*; if all replicas end so, start each with \(--skip [0-9]*\.[0-9]*\)$/\1/p' "log.$1"; }
 
-# A counter that crashes on two names. It answers only after a whole batch, and so crashes
-# before any answer.
+# Write a counter service that crashes at the operations "bomb" and "mine". It sends its results
+# only at the end of a batch, so it crashes before it has answered any operation of that batch.
 sed 's/^        name, at.*/&\n        assert name not in (b"bomb", b"mine")/' "$USER_TEST/Documentation/examples/counter.py" >bomb.py
 chmod +x bomb.py
 
@@ -70,7 +72,7 @@ for mode in '' --tentative; do
 	rm -rf db.* journal.* status.*
 done
 
-# refused OPTION...: pbftd does not start
+# refused OPTION...: succeed if pbftd refuses to start with these options
 refused() { ! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db none "$@" 2>out; }
 taken=''
 for wrong in 4711 4711. .3 0.1 1.0 a.b 1.2.3 1.9999999 -1.1; do

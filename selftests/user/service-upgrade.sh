@@ -6,7 +6,7 @@
 
 [ -x /usr/bin/python3 ] || { echo '1..0 # SKIP there is no python3'; exit 0; }
 
-# program FILE NAME STEP: the example counter, which adds STEP
+# program FILE NAME STEP: write svc/FILE.py, a counter service with this name that counts by STEP
 mkdir svc
 program()
 {
@@ -20,13 +20,16 @@ program other other@2 1
 program bad counter@x 1
 v() { echo "exec:/usr/bin/python3 $dir/svc/$1.py"; }
 
-# run MACHINE VERSION [NEXT] [OPTION]
+# run MACHINE VERSION [NEXT] [OPTION]: start the machine with this version of the service, and with
+# NEXT as the version to switch to
 run() { boot "$1" --service "$(v "$2")" ${3:+--next-service "$(v "$3")"} --service-time 2min ${4:+"$4"}; }
 restart() { halt TERM "$1" && run "$@" && logs "$1" ": ready at"; }
-# adds: print what one operation adds to a new counter
+# adds STEP: succeed if one operation adds STEP to a new counter, which identifies the version that
+# runs
 names=0
 adds() { names=$((names + 1)) && [ "$(kv 100 call "name-$names")" = "$1" ]; }
-# refused MACHINE TEXT VERSION [NEXT]
+# refused MACHINE TEXT VERSION [NEXT]: succeed if the machine's daemon, started with these versions,
+# logs TEXT and exits
 refused()
 {
 	m=$1 text=$2

@@ -5,7 +5,7 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
-# says I PATTERN: the replica's log, show and wait must all match
+# says I PATTERN: succeed if replica I's log, pbftctl show and pbftctl wait all match the pattern
 says()
 {
 	grep -q -e "$2" "log.$1" && "$bin/pbftctl" show "./db.$1" | grep -q -e "$2" &&
@@ -14,7 +14,7 @@ says()
 
 doctor_says() { "$bin/pbftctl" doctor ./db.0 | grep -q -e "$1"; }
 
-# with SETTING VALUE: other.conf has that in its first section
+# with SETTING VALUE: write other.conf, a copy of cluster.conf with this [Cluster] setting changed
 with()
 {
 	awk -F " *= *" -v key="$1" -v value="$2" '
@@ -24,8 +24,8 @@ with()
 		/^\[Cluster\]/ { print key " = " value }' cluster.conf >other.conf
 }
 
-# odd_one NAME OURS THEIRS [DOCTOR]: start replica 3 with other.conf, and check the reports of
-# replicas 0 and 3
+# odd_one NAME OURS THEIRS [DOCTOR]: start replica 3 with other.conf. Check that replica 0 reports
+# the pattern OURS, replica 3 THEIRS, and pbftctl doctor DOCTOR.
 odd_one()
 {
 	rm -rf db.3

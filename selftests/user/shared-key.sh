@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Many processes and machines use one client key at the same time, and a change replaces the key.
+# Many processes and machines use one client key at the same time. Then administrators replace the
+# key.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2119,SC2317
 . "${0%/*}/libmembers.sh"
 
@@ -10,7 +11,8 @@ export PYTHONDONTWRITEBYTECODE=1 PBFT_CLUSTER=cluster.conf
 cases=$USER_TEST/selftests/user/shared_key.py
 run_case() { PBFT_KEY=keys/client-$1.key python3 -W ignore "$cases" "$2"; }
 
-# elsewhere MACHINE COMMAND...: the command does not share locks with this machine
+# elsewhere MACHINE COMMAND...: run the command as if on another machine, so that it does not see
+# the locks by which local processes that share a key choose distinct ids
 elsewhere()
 (
 	: >>"machine.$1"
@@ -19,7 +21,7 @@ elsewhere()
 	"$@"
 )
 
-# step: the application works once more
+# step: let the long-running background client do one more round of operations, and wait for it
 steps=0
 step()
 {
@@ -79,7 +81,8 @@ ok "a client that replaces its own key must have the new one" $?
 submit own --new-key next.key && "$bin/pbft-kv" -c cluster.conf -k next.key -t 120 put rotated 3
 ok "and then goes on with it" $?
 
-# The application has been idle, so another machine gets its id and replaces its session.
+# The replicas lease each id of a shared key to one machine for 30 seconds. The background client
+# has been idle for longer, so another machine gets its id and replaces its session.
 lease_ended() { [ "$(date +%s)" -ge $lease_ends ]; }
 until lease_ended; do sleep 1; done
 elsewhere 2 kv 100 put look 3 && step

@@ -10,8 +10,9 @@ import pbft
 
 
 def count(client, name, rounds):
-    """Each compare-and-swap succeeds only if the one before has executed exactly once."""
-    padding = os.urandom(3000)      # more than one datagram
+    """Increment a counter by compare-and-swap, which fails unless each step executes exactly once.
+    """
+    padding = os.urandom(3000)      # so that a request needs more than one datagram
     client.put(name, b"0" + padding)
     for i in range(rounds):
         assert client.cas(name, b"%d" % i + padding, b"%d" % (i + 1) + padding)
@@ -27,7 +28,9 @@ def fork(work):
 
 
 def workers():
-    """Fifty workers inherit one client, beside one that is stopped and one that is killed."""
+    """Fifty forked workers share one client, and must finish although two more are stopped or
+    killed.
+    """
     client = pbft.Client(timeout=120)
     count(client, "parent", 1)
     victims = [fork(lambda i=i: count(client, f"victim-{i}", 10**6)) for i in range(2)]
@@ -56,7 +59,7 @@ def limit():
 
 
 def application():
-    """Work once for each line of input."""
+    """Run a few operations for each line of standard input, and then print the line's number."""
     client = pbft.Client(timeout=120)
     for number, _ in enumerate(sys.stdin, 1):
         count(client, f"application-{client.id}", 2)

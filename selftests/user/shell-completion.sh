@@ -8,7 +8,7 @@
 new_cluster
 make -s -C "$USER_TEST" install-system DESTDIR="$dir" PREFIX=/usr || bail "make install-system fails"
 
-# Mock the tools, with a module that has two instances.
+# Replace pbftctl with a mock that reports two kernel instances, red and blue.
 mkdir tools
 for tool in pbftd pbft-kv pbft-bench; do ln -s "$bin/$tool" tools; done
 cat >tools/pbftctl <<END

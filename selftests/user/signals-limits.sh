@@ -12,7 +12,7 @@ begin()
 	within 20 says ready || bail "replica 0 is not ready: $(cat log.0)"
 }
 
-# The daemon has shut down in an orderly way, and logged that.
+# Succeed if the daemon exits with status 0, removes its pid file, and logs that it has stopped.
 good_end()
 {
 	within 10 gone "$pid" || return 1
@@ -45,7 +45,8 @@ check "a journal of another process: lines are for people" says '^pbftd: '
 kill "$pid"
 good_end
 : >log.0
-# The log must continue in the file that the variable names.
+# pbftd logs in the format of systemd's journal only if JOURNAL_STREAM has the device and inode of
+# its standard error, so name the log file there.
 stream=$(stat -c %d:%i log.0)
 JOURNAL_STREAM=$stream "$bin/pbftd" --userspace -c cluster.conf \
 	-k keys/replica-0.key --db db.0 >>log.0 2>&1 &
@@ -57,7 +58,7 @@ within 10 gone "$pid"
 unset JOURNAL_STREAM
 
 for i in 1 2 3; do start $i --genesis; done
-# 2 MB, in blocks of 512 bytes or of a kilobyte
+# Limit the size of files to 1 or 2 MB, depending on the shell's block size, which the load exceeds.
 (ulimit -f 2048 && exec "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db small \
 	--genesis >log.0 2>&1) &
 pid=$!

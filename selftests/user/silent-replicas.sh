@@ -26,7 +26,7 @@ bench()
 new_cluster
 start_all
 
-# A socket must not reuse a closed standard descriptor.
+# Run a command with all standard descriptors closed. It must not reuse them for its sockets.
 without_files()
 {
 	"$@" <&- >&- 2>&-
@@ -46,7 +46,7 @@ ok "pbft-bench: its table is lost, the figures are in their file" $?
 without_files "$bin/pbftctl" genkey new.key && "$bin/pbftctl" pubkey new.key >out
 ok "pbftctl makes a key" $?
 
-# A reply needs only three replicas, so wait for the fourth.
+# Wait until all four replicas have executed the writes, because a reply needs only three.
 caught_up
 # shellcheck disable=SC2086 # several ids
 set -- $pids

@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A restore keeps revoked clients out, even with a cluster file from before their revocation.
+# A cluster that is restored from a snapshot must keep refusing revoked clients, even with a cluster
+# file from before their revocation.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 

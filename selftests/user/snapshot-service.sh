@@ -7,7 +7,7 @@
 [ -x /usr/bin/python3 ] || { echo '1..0 # SKIP there is no python3'; exit 0; }
 
 ctl() { "$bin/pbftctl" "$@" >out 2>err; }
-# run MACHINE VERSION
+# run MACHINE VERSION: start a new replica with this version of the counter service
 run() { start "$1" --genesis --service "exec:/usr/bin/python3 $dir/svc/$2.py" --service-time 2min; }
 
 mkdir svc

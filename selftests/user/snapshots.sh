@@ -12,7 +12,7 @@ vouched() { snap verify "$1" -c cluster.conf -k keys/client-103.key && grep -q v
 records() { "$bin/pbftd" --dump-records --check --db "$1"; }
 logs() { within 120 grep -qs -e "$2" "log.$1"; }
 
-# next_epoch N: the databases are gone, and the cluster file has that epoch
+# next_epoch N: stop the replicas, delete their databases, and set the cluster file's Epoch to N
 next_epoch()
 {
 	stop_all
@@ -20,7 +20,8 @@ next_epoch()
 	sed -i "/^Epoch/d; /^\[Cluster\]/a Epoch = $1" cluster.conf
 }
 
-# Heartbeats are so rare that only the request of pbftctl leads to a checkpoint in time.
+# Make heartbeats rare, so that a checkpoint is reached in time only if pbftctl snapshot requests
+# it.
 new_cluster Window=32 CheckpointInterval=16 Heartbeat=5min ReadOnly=yes
 for i in 0 1 2; do start $i --genesis; done
 start 3 --genesis --sync always
@@ -39,7 +40,8 @@ check "verify prints the same id, and the service" [ "$(value snapshot) $(value 
 all_have "$batch"
 check "a correct replica vouches for it" vouched first
 
-# Replica 3 commits each batch, so its checkpoint must be rebuilt from the undo log.
+# Replica 3 commits its database after each batch. After these writes it must therefore rebuild the
+# state of the last checkpoint from its undo log.
 kv 100 del key7 && kv 100 put key8 changed && kv 100 put added 1 && kv 100 put zz 1 && caught_up
 "$bin/pbftctl" snapshot save ./db.3 - --last-checkpoint 2>/dev/null | snap verify -
 check "another replica gives the same snapshot, through a pipe" [ "$(value snapshot)" = "$first_id" ]
@@ -86,7 +88,7 @@ check "the same epoch is refused" refuses 'another Id, or an Epoch above 1' rest
 	-c cluster.conf --db new
 check "a database is never overwritten" refuses 'not empty' restore first -c next.conf --db db.0
 
-# A Byzantine machine can make a consistent file with another time, or any other contents.
+# Forge a snapshot as a Byzantine machine could: change its time, and recompute its checksum.
 python3 - <<'END'
 import hashlib
 data = bytearray(open("first", "rb").read())

@@ -46,8 +46,8 @@ while [ $n -lt 9 ]; do kv 100 put key $n || bail "no answer"; n=$((n + 1)); done
 within 60 at_least 0 h 8 || bail "replica 0 has no stable checkpoint"
 stop_all
 
-# other NAME K L: replica 0's journal does not match the settings K and L, and the error names
-# NAME
+# other NAME K L: restart replica 0 with CheckpointInterval K and Window L, which differ from those
+# in its journal. Succeed if it exits with an error that names the setting NAME.
 other()
 {
 	sed "s/^CheckpointInterval.*/CheckpointInterval = $2/; s/^Window.*/Window = $3/" \
@@ -100,8 +100,8 @@ while [ $n -lt 12 ] && ! gone $load; do
 done
 kill $load
 check "a replica falls behind $n times in a row: the log says so" within 60 says 3 'behind: '
-# After five seconds without a fetch the replica counts as caught up, and may log the message
-# again.
+# Compute how often "behind" may have been logged. After five seconds without a state transfer the
+# replica counts as caught up, and may log that message again.
 most=$((1 + ($(date +%s) - began) / 5))
 check "but not each time" [ "$(grep -c 'behind: ' log.3)" -le $((most > 3 ? most : 3)) ]
 check "and says when it has caught up" within 60 says 3 'caught up'

@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A running cluster migrates to state format 2, and a new one begins with it.
+# State format 2 is a newer way to compute the state digest. A running cluster migrates to it, and a
+# new one begins with it.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
@@ -14,7 +15,7 @@ has_format() { [ "$(format_of "db.$1")" = "$2" ]; }
 has_all() { kv 100 -0 dump >dump.now && cmp dump.expected dump.now; }
 write_some() { for n in $(seq 20); do kv 101 put "more/$1" "$n" || return; done; }
 
-# stop I, restart I [OPTION...]
+# stop I: shut replica I down, and wait until it has exited
 stop()
 {
 	old=$(cat "pid.$1")
@@ -64,7 +65,8 @@ for r in 0 1 2 3; do
 	check "database $r is intact" "$bin/pbftd" --dump-head --check --db db.$r
 done
 
-# restores SNAPSHOT FORMAT
+# restores SNAPSHOT FORMAT: succeed if the snapshot can be restored into an intact database of this
+# state format, with all its records
 restores()
 {
 	sed "s/^Id = 0x.*/Id = 1\nStateFormat = $2/" cluster.conf >restored.conf

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Planned restarts cost no timeout. Timeout is long here, so that the bound of a tenth of it holds
-# on a busy machine; TIMEOUT_MS=1000 measures with the default.
+# During planned restarts no client may wait for more than a tenth of Timeout. Timeout is long here,
+# so that this bound holds on a busy machine. TIMEOUT_MS=1000 measures with the default Timeout.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
@@ -67,7 +67,8 @@ check "the cluster serves" kv 100 put second 2
 refused() { ! ctl step-down ./db.1 && grep -q 'stays the primary.*replica 2' err; }
 check "a primary does not hand over to a stopped replica" refused
 
-# A large result comes from one replica alone, which the client id chooses.
+# Only one replica, chosen by the client's id, sends a large result in full. Try all four clients,
+# so that one of them would choose the stopped replica.
 large=$(printf %02000d 1)
 kv 100 put large "$large"
 new_clients()

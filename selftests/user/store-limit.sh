@@ -1,13 +1,14 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# The store's limit changes at one point in the log, also while a replica is down.
+# The store's size limit must change at the same point in the log on all replicas, also while one is
+# down.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
 journal_size=16M
 value=$(printf %050000d 0)
 
-# limit_is BYTES MACHINE...: their logs name it as the last limit that the voters agreed on
+# limit_is BYTES MACHINE...: succeed if the last agreed store limit in each machine's log is BYTES
 limit_is()
 {
 	bytes=$1

@@ -24,7 +24,7 @@ exits()
 	return 1
 }
 
-# ---- versions
+# ---- the option --version
 release=$("$bin/pbftctl" --version | sed -n 's/^pbftctl \([0-9][0-9.]*\)$/\1/p')
 [ -n "$release" ]
 for tool in pbftd pbft-kv pbft-bench; do
@@ -51,7 +51,7 @@ ok "with new keys it replaces the file" $?
 exits 1 'No such file' genconf --keys other -o none/new.conf && [ ! -e other ]
 ok "what cannot be written leaves no keys" $?
 
-# ---- secrets
+# ---- a private key that was put into the cluster file by mistake
 public=$("$bin/pbftctl" pubkey keys/client-101.key)
 sed "s|$public|$(cat keys/client-101.key)|" cluster.conf >shown.conf
 same='PublicKey of client 101 is the same as this private key'
@@ -69,10 +69,11 @@ ok "so does pbftd" $?
 
 start_all
 
-# ---- times
+# ---- durations on the command line
 check "pbft-kv takes a time with its unit" kv 100 -t 20000ms put first 1
 check "and a part of a second" kv 100 -t 20.5 put first 1
-# A busy machine may end a run late.
+# Succeed if pbft-bench has run for a tenth of a second. Callers retry, because a busy machine may
+# end a run late.
 a_tenth() { bench "$@" >out 2>err && grep -q 'operations in 0.1' out; }
 within 60 a_tenth -s 100ms -t 0.5min
 ok "so does pbft-bench" $?
@@ -86,7 +87,7 @@ ok "and pbftd, with its own limit" $?
 exits 2 '"5m" is neither' kv 100 -t 5m get first
 ok "what is no time is refused" $?
 
-# ---- output that is lost
+# ---- output that cannot be written
 full()
 {
 	"$@" >/dev/full

@@ -94,7 +94,7 @@ def key_in(path: str) -> bytes:
 
 @dataclass
 class Cluster:
-    """What a client needs of the cluster file."""
+    """The parts of the cluster file that a client needs."""
     settings: dict[str, str]
     endpoints: list[tuple[str, int]] = field(default_factory=list)
     keys: list[bytes] = field(default_factory=list)
@@ -142,7 +142,7 @@ class Word:
 
 
 class Client:
-    """One session."""
+    """A client with one session at all replicas."""
 
     def __init__(self, cluster: Cluster, number: int, private: bytes) -> None:
         self.cluster, self.id = cluster, number
@@ -160,8 +160,6 @@ class Client:
         self.views: dict[int, tuple[float, int]] = {}
         self.timeout, self.longest = 0.5, 60.0
         self.greet()
-
-    # ---- keys and messages
 
     def pair_key(self, replica: int, key_id: int, out: bool) -> bytes:
         ends = [(self.id, self.public), (replica, self.cluster.keys[replica])]
@@ -190,7 +188,7 @@ class Client:
         return True
 
     def send(self, replica: int, data: bytes) -> None:
-        """A whole message, in pieces if it is too long."""
+        """Send a message to a replica, in fragments if it is longer than the cluster's Mtu."""
         to = self.cluster.endpoints[replica]
         size = (self.cluster.mtu - HEADER.size - 24 - 16) // 64 * 64
         if len(data) <= self.cluster.mtu:
@@ -202,10 +200,10 @@ class Client:
                 '<QIII4x', number, len(data), at, size) + data[at:at + size])
             self.socket.sendto(part + self.seal(replica, part), to)
 
-    # ---- sessions
-
     def greet(self) -> None:
-        """The session in a HELLO identifies which HELLO an answer belongs to."""
+        """Send a HELLO to all replicas. Each attempt has its own session number, so that a
+        HELLO-ACK shows which one it answers.
+        """
         self.hellos += 1
         self.refused = set()
         body = struct.pack('<Q', self.session + self.hellos - 1)
@@ -225,16 +223,14 @@ class Client:
             sys.exit('there is a newer session of this client')
 
     def primary(self) -> int:
-        """The highest view that f + 1 replicas have reached, by their latest messages."""
+        """Return the primary of the highest view that f + 1 replicas have recently reported."""
         now = time.monotonic()
         views = sorted((view for at, view in self.views.values()
                         if now < at + self.longest), reverse=True)
         return (views + [0] * self.cluster.n)[self.cluster.f] % self.cluster.n
 
-    # ---- receiving
-
     def receive(self, until: float) -> tuple[int, int, int, int, bytes] | None:
-        """The next authentic message: type, sender, view, seq, data."""
+        """Return the next authentic message as (type, sender, view, seq, data), or None."""
         wait = max(0.0, until - time.monotonic())
         if not select.select([self.socket], [], [], wait)[0]:
             return None
@@ -262,10 +258,8 @@ class Client:
         del self.parts[sender, number]
         return self.opened(b''.join(parts[at] for at in sorted(parts)), True)
 
-    # ---- operations
-
     def agreed(self, words: dict[int, Word], word: Word) -> bool:
-        """Do enough replicas say the same?"""
+        """Return whether enough replicas have sent the same reply as @word to accept it."""
         same = [w for w in words.values()
                 if (w.status, w.digest) == (word.status, word.digest)]
         final = sum(not w.tentative for w in same)

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0
-"""The example in Documentation/internals/wire-format.rst, calculated again.
+"""Recompute the worked example in Documentation/internals/wire-format.rst.
 
 usage: wire_example.py FILE: check that the file contains this example
        wire_example.py: print it
@@ -31,7 +31,7 @@ def example() -> list[tuple[str, bytes]]:
 
 
 def text() -> str:
-    """Indented, 32 bytes a line."""
+    """Return the example as the page prints it: indented hex, with 32 bytes on each line."""
     lines = []
     for name, data in example():
         for at in range(0, len(data), 32):
