@@ -11,7 +11,7 @@ bool peers_read_only, peers_early;
 u32 peers_window = 4;
 u32 peers_pipeline = 1;
 
-/* ---- life -------------------------------------------------------------------------- */
+/* ---- starting and stopping the core, and collecting its outputs -------------------- */
 
 struct pbft_digest peers_digest(char name)
 {
@@ -270,7 +270,7 @@ void peers_checkpoint(struct peers *p, u32 from, u64 seq, char app)
 
 void peers_committed(struct peers *p, u32 from, u64 seq, const struct pbft_digest *d)
 {
-	u8 body[8 + sizeof(*d)] = { 1 };	/* count, reserved */
+	u8 body[8 + sizeof(*d)] = { 1 };	/* header fields: a count of 1, and padding */
 
 	memcpy(body + 8, d, sizeof(*d));
 	peers_send(p, PBFT_COMMITTED, from, 0, seq, body, sizeof(body));

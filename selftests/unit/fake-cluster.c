@@ -137,7 +137,9 @@ static void flush(struct fake *fk)
 	fk->queued = 0;
 }
 
-/* Authenticate a message with room for the MAC and send it, in pieces if large. */
+/*
+ * Append the MAC to @msg, which must have room for it, and queue it, in fragments if it is large.
+ */
 static void send_message(struct fake *fk, u32 replica, void *msg, u32 len)
 {
 	struct fake_replica *r = &fk->r[replica];
@@ -294,7 +296,10 @@ static void take_request(struct fake *fk, u32 replica,
 	if (fk->only_primary && r->view % FAKE_N != replica)
 		return;
 	if (le64_to_cpu(req->session) < fk->session && (fk->stale_older || fk->refuse_older)) {
-		/* replies go to where the newest HELLO came from */
+		/*
+		 * A real replica replies to the address of the newest HELLO, so a session whose
+		 * HELLO it has refused gets no reply.
+		 */
 		if (!fk->refuse_older)
 			reply_all(fk, req, PBFT_ST_STALE);
 		return;

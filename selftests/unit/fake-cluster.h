@@ -19,13 +19,17 @@ enum fake_way {
 	FAKE_BAD_BODY = 1 << 3,		/* the digest does not match the result */
 	FAKE_TENTATIVE = 1 << 4,
 	FAKE_STALE = 1 << 5,
-	FAKE_LATE = 1 << 7,		/* a tentative reply comes after the final one */
-	FAKE_GARBAGE = 1 << 6,		/* noise before every reply */
-	FAKE_REPLACED = 1 << 8,		/* knows a newer session: answers HELLOs only */
-	FAKE_LOGGED = 1 << 9,		/* sends LOGGED when it is requested */
-	FAKE_UNASKED = 1 << 10,		/* ... and also when it is not */
-	FAKE_OWN_WRONG = 1 << 11,		/* another result than any other replica's */
-	FAKE_DIGEST_ONLY = 1 << 12,	/* even as the designated replier */
+	FAKE_LATE = 1 << 7,		/* follows each final reply with a tentative one */
+	FAKE_GARBAGE = 1 << 6,		/* sends junk datagrams before every reply */
+	/* Knows a newer session of the client, says so in its HELLO-ACKs, and ignores requests. */
+	FAKE_REPLACED = 1 << 8,
+	/* Answers LOGGED instead of the result if the request asks for that. */
+	FAKE_LOGGED = 1 << 9,
+	/* Answers LOGGED even if the request does not ask for that. */
+	FAKE_UNASKED = 1 << 10,
+	FAKE_OWN_WRONG = 1 << 11,		/* a wrong result that no other replica sends */
+	/* Sends only the result's digest, even if it is asked for the full result. */
+	FAKE_DIGEST_ONLY = 1 << 12,
 	FAKE_ONCE = 1 << 13,		/* silent after one reply */
 };
 
@@ -36,20 +40,25 @@ struct fake_replica {
 	struct pbft_reasm reasm;
 	struct sockaddr_storage client;
 	socklen_t client_len;
-	u64 hello_seq, greeted;	/* the last HELLO: its number, and the session in it */
+	u64 hello_seq, greeted;	/* number and session of the last HELLO received */
 
-	/* the script */
-	unsigned int way;	/* enum fake_way */
+	/* Set by the test, to control how this replica behaves. */
+	unsigned int way;	/* bits of enum fake_way */
 	u64 view;
 	u8 key_id;
-	u32 lose_hellos, lose_datagrams;	/* drop this many */
+	/* Drop this many incoming HELLOs, and other datagrams. */
+	u32 lose_hellos, lose_datagrams;
 
-	/* Its answer to a READ: the letter that it found, and in which states. */
-	char found;		/* 0: ask the client to order it */
+	/*
+	 * Set by the test: this replica answers a READ with the letter @found. The answer says that
+	 * the replica has executed batch @stands, and that the result was the same for @same
+	 * batches before.
+	 */
+	char found;		/* 0: tell the client to have the read ordered */
 	u64 stands;
 	u16 same;
 
-	/* what was seen */
+	/* Counters of received messages, for the test to check. */
 	u32 reads;
 	u32 hellos, requests, fragments, malformed, to_all;
 };
@@ -68,17 +77,18 @@ struct fake {
 	u8 client_private[32];
 	struct fake_replica r[FAKE_N];
 
-	/* the script */
-	bool say_out_of_order;	/* answer a gap with an error, instead of waiting */
+	/* Set by the test, to control how all replicas behave. */
+	bool say_out_of_order;	/* answer OUT_OF_ORDER after a missing request; do not wait */
 	bool reverse;		/* replies leave in reverse order */
 	bool only_primary;	/* backups ignore requests */
-	bool refuse_older;	/* reject HELLOs of an older session */
-	bool stale_older;	/* ... and its REQUESTs */
+	bool refuse_older;	/* reject HELLOs, and ignore REQUESTs, of an older session */
+	bool stale_older;	/* answer STALE to REQUESTs of an older session */
 	bool long_reads;	/* only the designated replier sends a READ's result */
-	u32 result_len;		/* of results; 0: "r:" and the operation */
+	/* Pad results to this length; 0: a result is "r:" followed by the operation. */
+	u32 result_len;
 	u8 status;
 
-	/* one session, executed in order */
+	/* State that all replicas share: one client session, whose requests execute in order. */
 	u64 session, next, seq, highest_held;
 	struct pbft_buf *held[PBFT_CLIENT_WINDOW];
 	u32 executed;
@@ -89,9 +99,12 @@ struct fake {
 
 void fake_init(struct fake *fk, bool ipv6, const char *mac);
 void fake_exit(struct fake *fk);
-/* Serve what has arrived. */
+/* Process all datagrams that have arrived at the replicas, and send the replies. */
 void fake_serve(struct fake *fk);
-/* The result a correct replica gives for @op; NUL-terminated text. */
+/*
+ * Write to @out, NUL-terminated, the result that a correct replica gives for @op. Return its
+ * length.
+ */
 u32 fake_result(const struct fake *fk, const void *op, u32 len, u8 *out);
 
 #endif /* PBFT_FAKE_CLUSTER_H */

@@ -11,7 +11,7 @@ struct medium medium;
 const struct pbft_wire_id journals_id = { .cluster = 7, .epoch = 2, .n = 4 };
 const u8 journals_nonce[2][PBFT_JOURNAL_NONCE] = { { 1, 2, 3 }, { 4, 5, 6 } };
 
-/* ---- the medium ------------------------------------------------------------------ */
+/* ---- the simulated disk ------------------------------------------------------------ */
 
 static bool fails(void)
 {
@@ -136,7 +136,10 @@ struct pbft_out journals_record(u64 i)
 	out.buf->len = JOURNALS_BODY - i % 7;
 	for (j = 0; j < out.buf->len; j++)
 		out.buf->data[j] = i + j;
-	/* Use any message type other than RELAY. */
+	/*
+	 * Make the body look like a message of any type but RELAY, which the journal treats
+	 * specially.
+	 */
 	((struct pbft_hdr *)out.buf->data)->type = PBFT_VIEW_CHANGE;
 	return out;
 }

@@ -65,12 +65,12 @@ struct pbft_store *test_store(const char *name, u32 self)
 		printf("Bail out! %s\n", err);
 		exit(1);
 	}
-	/* opts.dir pointed into a buffer that test_path() reuses. */
+	/* opts.dir points into a buffer that test_path() will reuse, so replace it. */
 	st->opts.dir = "test store";
 	return st;
 }
 
-/* ---- batches -------------------------------------------------------------------- */
+/* ---- generating batches ------------------------------------------------------------ */
 
 static u64 rnd(u64 *s)
 {
@@ -99,14 +99,17 @@ static int random_op(u8 *op, size_t cap, u64 *s)
 	case 3:
 		return pbft_kv_list(op, cap, "key/00", 6, NULL, 0, 5);
 	case 4:
-		op[0] = rnd(s);	/* malformed, mostly */
+		op[0] = rnd(s);	/* one random byte, which is almost always malformed */
 		return 1;
 	default:
 		return pbft_kv_put(op, cap, key, klen, value, vlen);
 	}
 }
 
-/* Each client's t follows from @seed; a hundred of them make a session. */
+/*
+ * The request numbers follow from @seed, so that consecutive seeds give consecutive requests of
+ * each client. Every hundredth seed starts a new session.
+ */
 void test_batch(struct test_batch *b, u64 seed, u32 count)
 {
 	u64 s = seed * 0x9e3779b97f4a7c15ull + 1;
@@ -120,7 +123,8 @@ void test_batch(struct test_batch *b, u64 seed, u32 count)
 		r->session = 1000 + seed / 100;
 		r->t = seed % 100 + 1;
 		if (i == count - 1 && seed % 5 == 4)
-			r->t -= rnd(&s) % 4;	/* a retransmission */
+			/* May repeat an earlier request number, like a retransmission. */
+			r->t -= rnd(&s) % 4;
 		r->op = b->ops[i];
 		r->op_len = random_op(b->ops[i], sizeof(b->ops[i]), &s);
 	}

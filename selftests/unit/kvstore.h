@@ -7,10 +7,12 @@
 
 #define TEST_CLUSTER	0x1234ull
 
-/* New databases get state format 2. The environment variable TEST_STATE_FORMAT_2 sets it. */
+/*
+ * If true, new databases get state format 2. Set by the environment variable TEST_STATE_FORMAT_2.
+ */
 extern bool test_summed;
 
-/* First of all. */
+/* Create the test's temporary directory. Call this before any other function here. */
 void test_begin(void);
 
 /* A path in the test's own directory, which is removed at exit. */
@@ -18,10 +20,10 @@ const char *test_path(const char *name);
 
 int test_open(struct pbft_store **st, const char *name, u64 cluster, u32 epoch,
 	      u32 self, bool check, char *err);
-/* Open or create; the test ends if that fails. */
+/* Open or create the database @name for replica @self. Abort the test if that fails. */
 struct pbft_store *test_store(const char *name, u32 self);
 
-/* A batch of @count operations of @client, pseudo-random from @seed. */
+/* A batch of key-value operations, one for each client, that test_batch() generates from a seed. */
 struct test_batch {
 	struct pbft_store_req reqs[PBFT_BATCH_MAX];
 	u8 ops[PBFT_BATCH_MAX][512];
@@ -30,13 +32,16 @@ struct test_batch {
 
 void test_batch(struct test_batch *b, u64 seed, u32 count);
 
-/* Apply the batch that is generated from @seq. */
+/* Apply batch @seq to @st. Its content depends only on @seq, so all stores get the same batch. */
 int test_apply(struct pbft_store *st, u64 seq, struct pbft_store_results *res);
 
-/* ... up to and including @seq, with a commit after every @group batches. */
+/* Call test_apply() for all batches up to and including @seq, and commit every @group batches. */
 void test_fill(struct pbft_store *st, u64 seq, u32 group);
 
-/* Put @size bytes under each of the keys large-@from .. large-(@to - 1); @version 0: delete. */
+/*
+ * Put @size bytes under each of the keys large-@from to large-(@to - 1). The value depends on
+ * @version. If that is 0, delete the keys instead.
+ */
 void test_fill_large(struct pbft_store *st, u32 from, u32 to, u32 size, u8 version);
 
 #endif /* PBFT_TEST_KVSTORE_H */

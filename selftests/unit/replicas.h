@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A cluster on loopback for tests: keys, free ports, the cluster file's text. */
+/* Generates a cluster on loopback for tests: its keys, free ports and cluster file. */
 #ifndef PBFT_TEST_REPLICAS_H
 #define PBFT_TEST_REPLICAS_H
 

@@ -5,27 +5,35 @@
 
 #include "kvstore.h"
 
-#define K	8u		/* batches from checkpoint to checkpoint */
-#define L	24u		/* batches for which a snapshot is needed */
+#define K	8u		/* checkpoint interval, in batches */
+#define L	24u		/* a snapshot is kept for this many batches */
 #define SEQ_MAX	400u
 
-extern struct pbft_store *twin;		/* is never closed */
-extern struct pbft_digest roots[SEQ_MAX + 1];	/* of every state */
+extern struct pbft_store *twin;		/* the reference store, which is never closed or crashed */
+extern struct pbft_digest roots[SEQ_MAX + 1];	/* expected state digest after each batch */
 extern u64 rng;
 
 u32 below(u32 n);
 
-/* The next batch. */
+/* Apply the next batch of the reference history to @st. */
 int apply(struct pbft_store *st);
-/* Apply batches up to @seq with checkpoints, and extra commits at the rate @often. */
+/*
+ * Apply the batches up to @seq to @st, with a checkpoint every K batches. Unless @often is 0, also
+ * commit after one batch in @often, at random. Return false on an error or a wrong digest.
+ */
 bool go(struct pbft_store *st, u64 seq, u32 often);
-/* Advance the twin to at least @seq, so that the expected results are known. */
+/*
+ * Advance the reference store to at least batch @seq, recording the expected digests and snapshots.
+ */
 void prepare(u64 seq);
 void forget_history(void);
 
 /* Check that every snapshot of @st is correct, and that those from @first to @last exist. */
 bool copies_right(struct pbft_store *st, u64 first, u64 last);
-/* Check the state, and all snapshots that are needed at it. */
+/*
+ * Check the state digest of @st, and that it has a correct snapshot of each checkpoint in the last
+ * L batches.
+ */
 bool all_right(struct pbft_store *st);
 
 #endif /* PBFT_TEST_SNAPSHOTS_H */

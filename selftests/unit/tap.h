@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Just enough TAP for unit tests: one line a test, the plan at the end.
+ * Minimal TAP output for unit tests. ok() prints one result, and done_testing() prints the plan.
  *
  *	ok(cond, "what holds when cond is true");
  *	...

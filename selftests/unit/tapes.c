@@ -4,7 +4,7 @@
 #include "core/journal/record.h"
 #include "tapes.h"
 
-/* ---- tapes ------------------------------------------------------------------------- */
+/* ---- recording --------------------------------------------------------------------- */
 
 void tape_add(struct peers *p, struct tape *t, const struct pbft_out *out)
 {
@@ -53,7 +53,7 @@ struct tape tape_votes(struct peers *p)
 	return t;
 }
 
-/* ---- lives ------------------------------------------------------------------------- */
+/* ---- restarting a core and replaying into it --------------------------------------- */
 
 void tape_reborn(struct peers *p)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* A tape holds the records of a core, as a journal would, for replay into another core. */
+/*
+ * A "tape" is an in-memory stand-in for the journal: it holds the records that a core has output,
+ * so that a test can replay them into a new core.
+ */
 #ifndef PBFT_TEST_TAPES_H
 #define PBFT_TEST_TAPES_H
 
@@ -12,23 +15,28 @@ struct tape {
 	u32 count;
 };
 
-void tape_add(struct peers *p, struct tape *t, const struct pbft_out *out);	/* a PERSIST */
-/* Append the core's pending records to the tape. */
+/* Append the record of the PERSIST output @out. */
+void tape_add(struct peers *p, struct tape *t, const struct pbft_out *out);
+/* Drain the core's pending outputs, and append the journal records among them to @t. */
 void tape_run(struct peers *p, struct tape *t);
 /* Discard the core's pending outputs. */
 void tape_hush(struct peers *p);
 void tape_end(struct tape *t);
-/* Return the core's durable state. Cores with equal votes have equal tapes. */
+/*
+ * Return the records that a journal compaction would write now. Tests compare these to check that
+ * two cores have the same durable state.
+ */
 struct tape tape_votes(struct peers *p);
 
 /*
- * Record views 0 and 1 with a prepared batch in each, a checkpoint of our own, a stable one of
- * the others, a NEW-VIEW with its base and, if @leave is set, a VIEW-CHANGE for view 2.
+ * Start a core, take it through a short history, and return its records. It proposes a batch in
+ * view 0, sees checkpoint 4 become stable, enters view 1, prepares batch 5 and pre-prepares batch
+ * 6. If @leave is set, it then sends a VIEW-CHANGE for view 2.
  */
 struct tape tape_live(struct peers *p, bool leave);
-/* Replace the core with a new one that has replayed nothing. */
+/* Simulate a restart: replace the core with a new one that waits for its journal to be replayed. */
 void tape_reborn(struct peers *p);
-/* Replay the first @count records. Returns as pbft_restore(). */
+/* Replay the first @count records of @t into the core. Return the first error of pbft_restore(). */
 int tape_replay(struct peers *p, const struct tape *t, u32 count);
 void tape_stop(struct peers *p, struct tape *t);
 

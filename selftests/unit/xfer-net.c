@@ -35,9 +35,13 @@ u32 percent(void)
 	return (rng >> 33) % 100;
 }
 
-static u64 released[8192];	/* when the last chunk of a request comes from a slow peer */
+/* For each request id: when a slow peer delivers its latest chunk. */
+static u64 released[8192];
 
-/* Delay an answer until just before the requester's timeout. */
+/*
+ * Return when a slow peer delivers its next chunk for request @rid: 150 ms after the previous one,
+ * which is just before the requester would time out.
+ */
 static u64 delayed(u32 rid)
 {
 	u64 *at = &released[rid % ARRAY_SIZE(released)];

@@ -12,11 +12,12 @@
 #define MS	1000000ull
 
 enum mischief {
-	FALSE_PAGE = 1,		/* one byte of every page is wrong */
-	FALSE_NODE = 2,		/* ... of every interior node */
-	FALSE_SHORT = 4,		/* chunks of the wrong length */
+	FALSE_PAGE = 1,		/* corrupts one byte in every chunk of a page */
+	/* Corrupts one byte in every chunk of an interior node of the Merkle tree. */
+	FALSE_NODE = 2,
+	FALSE_SHORT = 4,		/* sends chunks that are one byte too short */
 	SILENT = 8,
-	SLOW = 16,		/* sends each node's chunks 150 ms apart */
+	SLOW = 16,		/* sends the chunks of each answer 150 ms apart */
 };
 
 struct datagram {
@@ -32,28 +33,37 @@ struct peer {
 
 extern struct peer peers[4];
 extern u32 mischief[4];
-extern u32 asked[4];		/* datagrams from 0 to each */
-extern u32 waits;		/* ... that were a WAIT */
-extern u32 loss, doubling;	/* percent */
-extern u64 now, installed_seq;	/* 0: none yet */
+extern u32 asked[4];		/* number of datagrams that peer 0 has sent to each peer */
+/* Number of WAIT messages sent, which ask peers to delay their checkpoints. */
+extern u32 waits;
+extern u32 loss, doubling;	/* percentages of datagrams that are lost and duplicated */
+extern u64 now, installed_seq;	/* simulated time; the checkpoint that peer 0 has installed, or 0 */
 
 /* The time that clock_gettime() returns, and its increment per call. */
 extern u64 clock_now, clock_step;
 
-/* A new network without faults, between new peers: 0 has @sink, all others @source. */
+/* Reset the network to have no faults. Peer 0 gets the store @sink, and all others @source. */
 void network(struct pbft_store *source, struct pbft_store *sink);
 /* Restart peer @id with the store @source. */
 void serves(u32 id, struct pbft_store *source);
 void network_end(void);
 
-/* Deliver what is due; return false when the fetch is over. */
+/*
+ * Advance the time by 1 ms and deliver the datagrams that are due. Return false when the fetch has
+ * ended.
+ */
 bool step(void);
-/* Fetch the last checkpoint of @source in at most @limit ns. */
+/*
+ * Let peer 0 fetch the current state of @source. Return whether it is installed within @limit ns.
+ */
 bool fetch(struct pbft_store *source, struct pbft_store *sink, u64 limit);
-/* Send a datagram to @to alone. Return its first answer, valid until the next step, or NULL. */
+/*
+ * Deliver one datagram from @from to @to. Return the first datagram of the answer, which is valid
+ * until the next step, or NULL if there is no answer.
+ */
 const struct datagram *answer(u32 from, u32 to, const void *data, u32 len);
 
-/* 0..99 */
+/* Return a pseudo-random number from 0 to 99. */
 u32 percent(void);
 
 /* Check that both stores are intact, and have the same head and content. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Clients that are closed from within callbacks: their own, and those of others. */
+/* Tests closing a client from a completion callback, either its own or another client's. */
 #include <errno.h>
 #include <fcntl.h>
 #include <malloc.h>
@@ -10,8 +10,10 @@
 #include "lib/util/clock.h"
 #include "../tap.h"
 
-#define PATIENCE	(20 * NSEC_PER_SEC)	/* generous: no step takes a second */
-#define OTHER		(FAKE_CLIENT + 1)	/* nobody answers this one */
+/* How long to wait for a step that needs less than a second. */
+#define PATIENCE	(20 * NSEC_PER_SEC)
+/* A second client, which the mock replicas never answer. */
+#define OTHER		(FAKE_CLIENT + 1)
 
 static struct fake fk;
 static struct pbft_cluster cluster;	/* the cluster of @fk, plus client OTHER */
@@ -90,7 +92,8 @@ static void test_own(void)
 {
 	start();
 	submit(client, close_client);
-	submit(client, close_client);	/* when canceled, it closes the client again */
+	/* This one is canceled, and its callback closes the client again. */
+	submit(client, close_client);
 	submit(other, NULL);
 	serve_until_answered();
 	ok(answered == 1 && canceled_in_time == 1,
@@ -137,7 +140,9 @@ static void test_again(void)
 	finish();
 }
 
-/* Closing one cancels its operation, whose callback closes the other one. */
+/*
+ * Closing one client cancels its operation, and that operation's callback closes the other client.
+ */
 static void test_chain(void)
 {
 	int fd;

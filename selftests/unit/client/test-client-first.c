@@ -67,7 +67,10 @@ static void finish(void)
 	fake_exit(&fk);
 }
 
-/* Datagrams on loopback arrive as soon as they are sent. */
+/*
+ * Let the client and the replicas exchange messages until they are idle. No waiting is needed,
+ * because datagrams on loopback arrive as soon as they are sent.
+ */
 static void settle(void)
 {
 	u32 i;
@@ -78,7 +81,10 @@ static void settle(void)
 	}
 }
 
-/* Advance the clock to each of the client's deadlines. Return the elapsed time in ms. */
+/*
+ * Jump the clock from one deadline of the client to the next until the operation completes. Return
+ * the ms since the client was opened.
+ */
 static u64 wait_for_it(void)
 {
 	u32 i;
@@ -114,7 +120,7 @@ static void deaf(u32 hellos)
 		fk.r[i].lose_hellos = hellos;
 }
 
-/* ---- how soon ------------------------------------------------------------- */
+/* ---- how soon the first answer comes ----------------------------------------------- */
 
 static void test_soon(void)
 {
@@ -178,7 +184,7 @@ static void test_one_greeting(void)
 	finish();
 }
 
-/* ---- if none comes ---------------------------------------------------------- */
+/* ---- the error when no answer comes ------------------------------------------------ */
 
 static void silence(u32 from)
 {
@@ -255,7 +261,7 @@ static void test_who(void)
 	finish();
 }
 
-/* ---- standard files that are closed ------------------------------------------- */
+/* ---- programs that start with stdin, stdout and stderr closed ---------------------- */
 
 static int first_file(void)
 {

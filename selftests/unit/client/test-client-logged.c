@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbft_client_append() and pbft_client_result(), against scripted replicas. */
+/*
+ * Tests pbft_client_append() and pbft_client_result() against scripted replicas. An append
+ * completes with the reply LOGGED, which says that the operation's order is final before it
+ * executes.
+ */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -71,7 +75,10 @@ static void turns(const struct op *op, u64 replies)
 	}
 }
 
-/* Run one operation. It is undecided if it is still pending after two rounds of replies. */
+/*
+ * Run one operation, close the client, and return the operation's status. Unless @decides is set,
+ * wait for only two replies from each replica, and return UNDECIDED if it is still pending.
+ */
 static int outcome(bool append, bool decides)
 {
 	struct op op = { 0 };

@@ -64,7 +64,7 @@ static void turns(const struct op *op)
 	}
 }
 
-/* Read "k". Return the replicas' letter, or 'o' if the read fell back to ordering. */
+/* Read the key "k". Return the one-letter result, or 'o' if the read fell back to being ordered. */
 static char do_read(void)
 {
 	struct op op = { 0 };
@@ -117,7 +117,10 @@ static void test_on(void)
 	finish();
 }
 
-/* The designated replier does not answer, and the others agree. */
+/*
+ * The one replica that should send the full result is silent, and the others send matching digests.
+ * The client must have that read ordered, and ask another replica from then on.
+ */
 static void test_replier(void)
 {
 	u32 i, good = 0;
@@ -134,7 +137,10 @@ static void test_replier(void)
 	finish();
 }
 
-/* The designated replier has answered, so no other result will come. No timer expires here. */
+/*
+ * The one replica that sends the full result disagrees with the others, so no usable result will
+ * come. The client must have the read ordered at once: the timeouts here are too long to expire.
+ */
 static void test_replier_differs(char found, const char *what)
 {
 	u32 i, good = 0;
@@ -182,7 +188,10 @@ static void test_disagree(void)
 	finish();
 }
 
-/* The value goes from a to b and back. A reply for the first a must not count for the second. */
+/*
+ * A value changes from a to b and back to a. Replies that say "a" must count together only if there
+ * is one state in which all of them are valid.
+ */
 static void test_back_again(void)
 {
 	start(true);
@@ -210,7 +219,10 @@ static void test_back_again(void)
 	finish();
 }
 
-/* A write completes only once a quorum has executed it, so that reads will find it. */
+/*
+ * With unordered reads enabled, a write must not complete until a quorum has executed it, so that
+ * every later read finds it.
+ */
 static void test_writes(void)
 {
 	struct op op = { 0 };
@@ -244,7 +256,10 @@ static void test_writes(void)
 	finish();
 }
 
-/* Start a long poll that the replicas in @answering answer, and return when those have. */
+/*
+ * Start a long poll that only the replicas in the bitmap @answering answer. Return when the client
+ * has processed their replies.
+ */
 static void long_poll(struct op *op, u32 answering)
 {
 	struct pbft_client_stats st;
@@ -263,7 +278,10 @@ static void long_poll(struct op *op, u32 answering)
 	}
 }
 
-/* Does the client give the poll in @slot the time for which replicas may hold it back? */
+/*
+ * Is the client still willing to wait for the long poll in @slot for half of Timeout, which is how
+ * long replicas may hold it back?
+ */
 static bool is_patient(u32 slot)
 {
 	return client->reads[slot].state == SLOT_SENT &&
@@ -295,7 +313,11 @@ static void test_long_polls(void)
 	finish();
 }
 
-/* Read once as a client that has read often and a moment ago. Return the replicas that were asked. */
+/*
+ * Do one read after making the client believe that it reads often, so that it first asks only the
+ * quorum of replicas 0, 1 and 3. Return the bitmap of the replicas that were asked, or 0 if the
+ * result is not @expected.
+ */
 static u64 frequent_read(char expected)
 {
 	u64 asked = 0;

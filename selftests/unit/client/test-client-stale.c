@@ -15,7 +15,7 @@
 
 #define MS	1000000ull
 #define SEC	(1000 * MS)
-/* No step takes a second, but the machine may be busy. */
+/* How long a test waits for a step. No step needs a second, but the machine may be busy. */
 #define PATIENCE	(20 * SEC)
 
 int __real_clock_gettime(clockid_t clock, struct timespec *ts);
@@ -194,7 +194,9 @@ static void test_old_keys(void)
 	finish();
 }
 
-/* Replay the answer that r1 gave, while it was faulty, to the HELLO for @session. */
+/*
+ * Replay a HELLO-ACK in which replica 1, while it was faulty, said that @session had been replaced.
+ */
 static void play_back(u64 session)
 {
 	struct {
@@ -217,7 +219,7 @@ static void test_old_refusals(void)
 	ok(do_op("a"), "a session has begun");
 	first = fk.r[1].greeted;
 	fk.r[2].way = FAKE_REPLACED;
-	fk.r[0].lose_datagrams = 1;	/* so that all receive another HELLO */
+	fk.r[0].lose_datagrams = 1;	/* force a retransmission, which repeats the HELLO to all */
 	hellos = fk.r[2].hellos;
 	ok(do_op("b") && fk.r[2].hellos > hellos,
 	   "r2 alone cannot convince the client that it is replaced");
@@ -229,7 +231,7 @@ static void test_old_refusals(void)
 	finish();
 }
 
-/* ---- sessions of a clock that was ahead --------------------------------------- */
+/* ---- sessions that began while the client's clock was ahead ------------------------ */
 
 static void test_ahead(void)
 {
@@ -251,7 +253,10 @@ static void test_ahead(void)
 		ok(do_op("b") && do_op("c"), "by %d years later on, and the client works", year);
 		pbft_client_close(client);
 		open_client();
-		/* As after a restart of all replicas, only the service knows the session. */
+		/*
+		 * Simulate a restart of all replicas: they accept the older session's HELLO, and
+		 * only its requests are refused, as STALE.
+		 */
 		fk.refuse_older = false;
 		fk.stale_older = true;
 		ok(do_op("d") && do_op("e"), "also if only the service knows the session");
@@ -272,7 +277,10 @@ static void test_ahead(void)
 	year = 0;
 }
 
-/* A client must not resend an operation in another session. */
+/*
+ * The session is replaced after an operation was sent. The operation may have executed, so the
+ * client must fail it and not send it again in a new session.
+ */
 static void test_begun(void)
 {
 	u32 i;
@@ -292,7 +300,7 @@ static void test_begun(void)
 static void test_idle(void)
 {
 	start();
-	fake_serve(&fk);	/* the answers stay queued until the client polls */
+	fake_serve(&fk);	/* the client does not read these HELLO-ACKs until its next poll */
 	fk.session = fk.r[1].greeted + SEC;
 	fk.refuse_older = true;
 	passed_ms += 5000;

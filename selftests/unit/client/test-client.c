@@ -17,7 +17,7 @@
 
 #define MS	1000000ull
 #define SEC	(1000 * MS)
-/* No step takes a second, but the machine may be busy. */
+/* How long a test waits for a step. No step needs a second, but the machine may be busy. */
 #define PATIENCE	(20 * SEC)
 
 struct op {
@@ -223,7 +223,10 @@ static void test_byzantine(void)
 	finish();
 }
 
-/* The client has room for two results. Replies come in the order of the replicas. */
+/*
+ * Replicas have different weights, and the client has room to keep only two different results. The
+ * correct result arrives first, and two wrong ones of less weight must not evict it.
+ */
 static void test_weights(void)
 {
 	static const u8 weights[FAKE_N] = { 2, 1, 1, 3 };
@@ -409,7 +412,10 @@ static void test_views(void)
 	u32 i, before;
 
 	fake_init(&fk, false, PBFT_MAC_DEFAULT);
-	/* However slow the machine, the answers come before the client gives up. */
+	/*
+	 * Use a huge timeout at first, so that the client gets the HELLO-ACKs before it
+	 * retransmits, however slow the machine is.
+	 */
 	timeout = fk.cluster.cfg.t_base;
 	fk.cluster.cfg.t_base = 10 * PATIENCE;
 	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
@@ -495,7 +501,7 @@ static void test_large_window(void)
 	finish();
 }
 
-/* ---- many outstanding ----------------------------------------------- */
+/* ---- many outstanding operations --------------------------------------------------- */
 
 static u32 run_window(u32 count)
 {
@@ -578,7 +584,10 @@ static void test_stale(void)
 	finish();
 }
 
-/* Another program has taken over this client id, so only our HELLOs are answered. */
+/*
+ * Another program has taken over this client id, so the replicas answer only HELLOs, with a
+ * refusal. The client must give up when f + 1 replicas refuse it, and not before.
+ */
 static void test_replaced(void)
 {
 	struct op op[3] = { { 0 } };
@@ -588,7 +597,7 @@ static void test_replaced(void)
 	fk.r[1].way = FAKE_REPLACED;
 	ok(do_op("a") && do_op("b"), "one replica alone cannot convince us that we are replaced");
 	fk.r[2].way = FAKE_REPLACED | FAKE_BAD_MAC;
-	fk.r[0].lose_datagrams = 1;	/* so that all receive another HELLO */
+	fk.r[0].lose_datagrams = 1;	/* force a retransmission, which repeats the HELLO to all */
 	ok(do_op("c"), "nor can two, of which one is forged");
 	fk.r[1].way = 0;
 	fk.r[2].way = FAKE_REPLACED;

@@ -39,7 +39,7 @@ static void test_key(void)
 	ok(pbft_key_read(-1, "name", false, key, NULL, 0) == -EBADF, "no descriptor");
 }
 
-/* Four replicas and client 100, whose key @private_key is. */
+/* Generate a cluster file with four replicas and client 100, whose key is private_key above. */
 static void cluster_text(char *text, size_t size)
 {
 	uint8_t secret[32], public[32];

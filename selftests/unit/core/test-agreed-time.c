@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The time of a NEW-VIEW's entry. One Byzantine claim and the LOST of one correct replica satisfy
- * A2 for a batch that was never proposed, so its time is checked unless f + 1 list it in Q.
+ * Tests the check on the timestamp of a batch that a NEW-VIEW proposes. Condition A2 of the view
+ * change can hold for a batch that was never proposed, if a Byzantine replica lists it and a
+ * correct replica reports lost votes. So a replica must check the batch's time itself, unless f + 1
+ * replicas list the batch in Q.
  */
 #include "../core-peers.h"
 #include "../tap.h"
@@ -11,7 +13,10 @@
 
 static struct peers p;
 
-/* The replica is in view 1. Replica 1 claims @b; replica 2 confirms it or has lost its votes. */
+/*
+ * Take a new core from view 1 to @view, and deliver the batch @b. Replica 1 claims to have prepared
+ * @b. Replica 2 has pre-prepared it too if @confirmed, and otherwise reports lost votes.
+ */
 static void change_view(u64 view, const struct peers_batch *b, bool confirmed)
 {
 	struct pbft_digest d = peers_batch_digest(b);
@@ -19,7 +24,10 @@ static void change_view(u64 view, const struct peers_batch *b, bool confirmed)
 
 	if (confirmed)
 		all[1] = (struct peers_vc){ .seq = 1, .q = { &d } };
-	/* an invalid VIEW-CHANGE keeps a primary from deciding null without replica 1 */
+	/*
+	 * If the core is the new primary, make the third VIEW-CHANGE invalid, so that it cannot
+	 * ignore replica 1 and choose a null batch.
+	 */
 	all[2].h = view % PEERS_N == 0;
 	peers_start(&p, true);
 	pbft_set_wall_offset(p.core, TODAY - p.now);
@@ -31,7 +39,10 @@ static void change_view(u64 view, const struct peers_batch *b, bool confirmed)
 	peers_batch(&p, PBFT_BATCH, 1, 0, b, true);
 }
 
-/* A primary that has entered its view has chosen the batch, and can choose no other. */
+/*
+ * Has the core voted for the batch? A backup votes by PREPARE. A primary votes by entering its
+ * view, because this batch is the only one that it can choose.
+ */
 static bool voted(void)
 {
 	struct pbft_status st = peers_status(&p);

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Requests that come in one burst share a batch, and a single one does not wait. */
+/*
+ * The primary puts requests that arrive in one burst of datagrams into one batch, but proposes a
+ * single request without delay.
+ */
 #include "../core-peers.h"
 #include "../tap.h"
 

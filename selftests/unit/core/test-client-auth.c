@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Requests that only some replicas can authenticate: which endorsements a replica sends for
- * batches that others hold, and whose endorsements it accepts in place of its own check.
+ * Tests requests whose MAC only some replicas can verify. A backup that cannot verify one holds the
+ * batch and sends a NACK, and replicas that can verify it answer with ENDORSE. The tests check when
+ * the core sends ENDORSEs, and when it accepts those of others in place of a valid MAC.
  */
 #include "../core-peers.h"
 #include "../tap.h"
 
 static struct peers p;
 
-/* A different operation length makes a different request with the same number. */
+/* Return batch 1 with request 1. Different values of @op_len give conflicting requests. */
 static struct peers_batch batch(u32 op_len)
 {
 	return (struct peers_batch){ .seq = 1, .time = 1, .session = 1, .t = 1, .count = 1,
@@ -46,7 +47,10 @@ static void test_endorsed(void)
 	peers_stop(&p);
 }
 
-/* The client gave us a different request with that number, which we have already endorsed. */
+/*
+ * The client has sent the core a different request with the same number, and the core has endorsed
+ * that. It must still prepare the proposed request once f + 1 others endorse it.
+ */
 static void test_conflict(void)
 {
 	struct peers_batch b = batch(8);
@@ -83,7 +87,10 @@ static void test_repeats(void)
 	peers_stop(&p);
 }
 
-/* A batch with references arrives again with inline requests, and vice versa. */
+/*
+ * The same batch arrives once with only the digests of its requests and once with the requests, in
+ * either order. The core must keep the complete copy.
+ */
 static void test_in_full(void)
 {
 	struct peers_batch b = batch(8), bare = b;
@@ -133,7 +140,10 @@ static void test_answers(void)
 	peers_stop(&p);
 }
 
-/* We are the primary, and the client is suspected. */
+/*
+ * Start the core as primary. f + 1 NACKs make it suspect the client, whose requests then need
+ * endorsements.
+ */
 static void lead(void)
 {
 	struct peers_batch b = batch(8);
@@ -144,7 +154,10 @@ static void lead(void)
 	peers_forget(&p);
 }
 
-/* The client's MACs are valid everywhere except at the primary. */
+/*
+ * The client's MACs are valid everywhere except at the primary, which must order the request once f
+ * + 1 replicas have endorsed it.
+ */
 static void test_primary_cannot(void)
 {
 	struct peers_batch b = batch(8);
@@ -168,8 +181,8 @@ static void test_primary_cannot(void)
 }
 
 /*
- * The client starts a newer session only at the primary, while the backups wait for the older
- * one.
+ * The client starts a newer session only at the primary, while the backups wait for a request of
+ * the older one. The primary must still order that older request.
  */
 static void test_sessions(void)
 {
@@ -197,7 +210,10 @@ static void test_sessions(void)
 	p.session = 0;
 }
 
-/* The client gives the primary a different request from the one that the backups wait for. */
+/*
+ * The client sends the primary a different request from the one that the backups wait for. The
+ * primary must order the backups' request once f + 1 of them endorse it.
+ */
 static void test_in_the_way(void)
 {
 	struct peers_batch b = batch(8);

@@ -15,7 +15,8 @@ static void test_no_new_view(void)
 
 	peers_start(&p, true);
 	p.fail_type = PBFT_VIEW_CHANGE_ACK;
-	p.fail_nth = 2;		/* the first allocation is for the decisions */
+	/* Skip the allocation for the view change's decisions, and fail the NEW-VIEW. */
+	p.fail_nth = 2;
 	peers_view_changes(&p, 4, all);
 	ok(!p.sent[PBFT_NEW_VIEW] && peers_status(&p).pending,
 	   "a view of ours, but no memory for its NEW-VIEW");
@@ -28,7 +29,10 @@ static void test_no_new_view(void)
 	peers_stop(&p);
 }
 
-/* A batch with a request that is not authentic here is held. */
+/*
+ * The core cannot authenticate a batch's request, and has no memory for the NACK that reports this.
+ * It must still keep the batch, and vote for it when an authentic copy of the request arrives.
+ */
 static void test_no_nack(void)
 {
 	struct peers_batch b = { .seq = 1, .time = 1, .session = 1, .t = 1, .count = 1,
@@ -39,7 +43,7 @@ static void test_no_nack(void)
 	peers_enter(&p, 1, 0, 0);
 	peers_forget(&p);
 	p.fail_type = PBFT_PRE_PREPARE;
-	p.fail_nth = 2;		/* the first allocation is for the batch */
+	p.fail_nth = 2;		/* skip the allocation for the batch, and fail the NACK */
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, false);
 	ok(!p.sent[PBFT_NACK] && !p.sent[PBFT_PREPARE],
 	   "a batch is held, but no memory for a NACK");
@@ -50,7 +54,10 @@ static void test_no_nack(void)
 	peers_stop(&p);
 }
 
-/* Is the client's request proposed at once, although f + 1 replicas cannot authenticate it? */
+/*
+ * Deliver NACKs for the client from f + 1 replicas, failing an allocation for messages of
+ * @fail_type. Return whether the primary then still proposes the client's request at once.
+ */
 static bool proposed(u8 fail_type)
 {
 	struct peers_batch b = { .seq = 1, .time = 1, .session = 1, .t = 1, .count = 1,
@@ -74,7 +81,9 @@ static void test_no_guard(void)
 	ok(proposed(PBFT_NACK), "no memory to suspect a client: it is served as before");
 }
 
-/* The primary fails to allocate a batch. The requests must be neither lost nor delayed. */
+/*
+ * The primary fails to allocate a batch. It must keep the request, and propose it at the next tick.
+ */
 static void test_no_batch(u32 nth, const char *what)
 {
 	peers_start(&p, true);
@@ -89,7 +98,10 @@ static void test_no_batch(u32 nth, const char *what)
 	peers_stop(&p);
 }
 
-/* Each null batch needs a message and a batch. Only the first allocation succeeds. */
+/*
+ * A peer asks the primary to pad the log with null batches, each of which needs two allocations.
+ * The second keeps failing, and the primary must give up for now instead of looping.
+ */
 static void test_no_padding(void)
 {
 	const __le64 h = 0;

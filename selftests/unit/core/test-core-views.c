@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Rare cases of the view change: more than f faulty replicas, digests that only one replica
- * confirms, a full Q, and a base checkpoint that few replicas have.
+ * Rare cases of the view change: more than f faulty replicas, batches that only one replica has
+ * pre-prepared, a full Q set, and a NEW-VIEW that starts from a checkpoint that few replicas have.
  */
 #include "../core-peers.h"
 #include "../tap.h"
 
 static struct peers p;
 
-/* Condition A3: one replica has d in Q, and A2 holds through another's two later digests. */
+/*
+ * Set up a view change in which the core, as new primary, must check condition A3 for batch @seq.
+ * Only one replica has the batch in Q, and A2 holds because another has pre-prepared two later
+ * batches there. @have: the core has the batch. @authentic: it can verify the client's MAC.
+ */
 static void decide(bool have, bool authentic, u64 seq)
 {
 	struct pbft_digest d, x = peers_digest('x'), y = peers_digest('y');
@@ -20,7 +24,7 @@ static void decide(bool have, bool authentic, u64 seq)
 		  .q = { &d }, .q_view = { 1 } },
 		{ .h = base, .c = base, .c_app = app, .seq = seq, .q = { &x, &y },
 		  .q_view = { 2, 1 } },
-		/* This replica is so far ahead that it claims nothing for seq. */
+		/* Replica 3 is so far ahead that it has no P or Q entry for @seq. */
 		{ .h = base + 4, .c = base + 4, .c_app = 'e' },
 	};
 
@@ -57,8 +61,9 @@ static void test_a3(void)
 }
 
 /*
- * A1 and A2 hold for two claims: d in view 1, and a Byzantine replica's x, which does not exist.
- * @endorsed: f + 1 replicas have d in Q.
+ * Set up a view change in which conditions A1 and A2 hold for two digests: d, prepared in view 1,
+ * and x, which a Byzantine replica claims for @x_view although no such batch exists. The core is
+ * the new primary and must obtain d. With @endorsed, f + 1 replicas have d in Q.
  */
 static void two_claims(u64 x_view, bool endorsed)
 {
@@ -74,7 +79,7 @@ static void two_claims(u64 x_view, bool endorsed)
 	d = peers_batch_digest(&b);
 	peers_start(&p, true);
 	peers_view_changes(&p, 4, all);
-	peers_view_changes(&p, 4, all);	/* retransmitted */
+	peers_view_changes(&p, 4, all);	/* the same VIEW-CHANGEs are retransmitted */
 	ok(!p.sent[PBFT_NEW_VIEW] && p.sent[PBFT_FETCH] == (endorsed ? 2 : 1),
 	   "two batches are claimed: %s is asked for", endorsed ? "then the other" : "one");
 	for (i = 0; !endorsed && i < 120; i++) {
@@ -116,7 +121,10 @@ static void test_two_batches(void)
 	peers_stop(&p);
 }
 
-/* The primary equivocates: others committed under a different NEW-VIEW for the same view. */
+/*
+ * The primary equivocates: other replicas have committed a batch under a different NEW-VIEW for the
+ * same view. That needs only one faulty replica, so the core must not stop.
+ */
 static void test_two_new_views(void)
 {
 	struct pbft_digest null, other = peers_digest('o');
@@ -134,7 +142,10 @@ static void test_two_new_views(void)
 	peers_stop(&p);
 }
 
-/* If h is known only from a VIEW-CHANGE, the claim is resent to replicas that are behind it. */
+/*
+ * A peer can learn its stable checkpoint h from a view change without having executed that far. The
+ * core must send its CHECKPOINT for h to such a peer, but not to one that has reached h.
+ */
 static void test_claim_at_h(void)
 {
 	struct pbft_status_msg m = { .h = cpu_to_le64(2), .nonce = cpu_to_le64(1) };
@@ -190,8 +201,9 @@ static void test_ring(void)
 }
 
 /*
- * A prepared digest must stay in Q, or others would reject our VIEW-CHANGE. The test uses a
- * prepared null batch that later views do not know of, so that they leave its slot free.
+ * Q holds only four digests for each sequence number, but must never evict the prepared one, or
+ * other replicas would reject our VIEW-CHANGE. The test prepares a null batch, and then has six
+ * later views, which do not know of it, propose other batches at its sequence number.
  */
 static void test_pinned(void)
 {
@@ -220,8 +232,9 @@ static void test_pinned(void)
 }
 
 /*
- * The Byzantine primary of view 3 claims to have prepared a batch that no correct replica has
- * seen. A1 holds, and A2 holds through another replica's two digests in that slot.
+ * The Byzantine primary of view 3 claims to have prepared a batch that no correct replica has seen.
+ * Conditions A1 and A2 hold, because another replica has pre-prepared two other digests there. The
+ * core must not vote for the batch until it has authenticated the request itself.
  */
 static void test_unvouched(void)
 {
@@ -251,7 +264,10 @@ static void test_unvouched(void)
 	peers_stop(&p);
 }
 
-/* One of the two holders of a base has lost it. The other's claim is enough to fetch it. */
+/*
+ * A NEW-VIEW starts from a checkpoint that f + 1 replicas had, but one of them may have lost it
+ * since. So a single CHECKPOINT message with that digest must be enough to start fetching it.
+ */
 static void test_base_fetched(void)
 {
 	peers_start(&p, true);
@@ -270,7 +286,10 @@ static void test_base_fetched(void)
 	peers_stop(&p);
 }
 
-/* When C is full of others' bases, they are evicted for a checkpoint of our own. */
+/*
+ * Each NEW-VIEW adds its starting checkpoint to the core's set C. When these have filled C, one
+ * must be evicted to make room for a checkpoint that the core takes itself.
+ */
 static void test_bases(void)
 {
 	static const u64 views[] = { 1, 2, 3, 5, 6 };
@@ -289,7 +308,10 @@ static void test_bases(void)
 	peers_stop(&p);
 }
 
-/* We enter no view before sending our own VIEW-CHANGE, even when memory is short. */
+/*
+ * The core must not enter a view before it has sent its own VIEW-CHANGE, even if an allocation
+ * failure delays that message.
+ */
 static void test_no_vote(void)
 {
 	struct peers_vc all[3] = { { .h = 0 } };

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Rare cases of the core: an application that answers wrongly or starts at another position,
- * allocation failures at creation, more than f faulty replicas, and full tables. The scenarios
- * and the simulator cover the rest.
+ * Rare cases of the core: an application that answers wrongly or binds at an unexpected batch,
+ * allocation failures at creation, more than f faulty replicas, and full tables. The scenarios and
+ * the simulator cover the rest.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -97,7 +97,7 @@ static void test_clients(void)
 	alloc_fail(0);
 	ok(!pbft_client_add(p.core, 356), "a second client");
 	ok(pbft_client_add(p.core, 357) == -ENOSPC, "a third, but the limit is two");
-	pbft_client_del(p.core, PEERS_CLIENT);	/* it is second in its hash bucket */
+	pbft_client_del(p.core, PEERS_CLIENT);	/* tests removal from the middle of a hash chain */
 	peers_request(&p, PEERS_CLIENT, 1, 0);
 	ok(!peers_status(&p).pending_requests, "a deleted client has no requests");
 	peers_request(&p, 356, 1, 0);
@@ -172,7 +172,9 @@ static void test_refused_greeting(void)
 	   out.ack.session == m.session, "the answer that an older session gets");
 }
 
-/* The tools display the counters by the names that are tested here. */
+/*
+ * Every field of struct pbft_counters must have a name, because the tools display counters by name.
+ */
 static void test_counters(void)
 {
 	static const struct pbft_counters c = { .requests = 1, .clock_refused = 2, .undone = 3 };
@@ -194,7 +196,8 @@ static void test_stopped(void)
 
 	peers_start(&p, true);
 	p.keep = true;
-	peers_request(&p, PEERS_CLIENT, 1, 8);	/* a PRE-PREPARE is in the outbox */
+	/* Leaves a PRE-PREPARE among the undrained outputs. */
+	peers_request(&p, PEERS_CLIENT, 1, 8);
 	pbft_stop(p.core, "first");
 	pbft_stop(p.core, "second");
 	ok(peers_status(&p).stopped && !strcmp(peers_status(&p).reason, "first"),
@@ -206,7 +209,7 @@ static void test_stopped(void)
 	peers_stop(&p);
 }
 
-/* ---- the application ------------------------------------------------------------------ */
+/* ---- results, checkpoints and binding of the application --------------------------- */
 
 static void test_answers(void)
 {
@@ -246,7 +249,10 @@ static bool answered_with(u64 seq, u8 status, const char *result)
 	return pbft_digest_eq(&p.reply.result_digest, &d);
 }
 
-/* A result's digest may be reused only for an identical result. */
+/*
+ * The core avoids hashing a result that equals the previous one. Check that it does not reuse the
+ * digest when the status, the bytes or the length differ.
+ */
 static void test_result_digests(void)
 {
 	peers_start(&p, true);
@@ -264,8 +270,8 @@ static void test_result_digests(void)
 }
 
 /*
- * The primary needs endorsements for a suspected client's retransmission, even from replicas
- * that have already answered it.
+ * A replica that has already answered a request must still endorse it when a peer relays it,
+ * because the primary needs endorsements to order a suspected client's retransmission.
  */
 static void test_answered(void)
 {
@@ -327,7 +333,7 @@ static void test_bind(void)
 	peers_stop(&p);
 }
 
-/* ---- state that differs ---------------------------------------------------------------- */
+/* ---- our state digest differs from the stable checkpoint --------------------------- */
 
 static void others_checkpoint(u64 seq, char app)
 {
@@ -372,7 +378,10 @@ static void test_differs(bool ours_first)
 	peers_stop(&p);
 }
 
-/* Replies from a state that was found wrong must not be sent or resent. */
+/*
+ * Once the core finds that its state digest is wrong, it must send no replies or checkpoints from
+ * that state, until the correct state is installed.
+ */
 static void test_disowned(void)
 {
 	struct pbft_digest mine = peers_digest('m');
@@ -406,7 +415,10 @@ static void test_disowned(void)
 	peers_stop(&p);
 }
 
-/* While the replica fetches a state, an application binds that already has it. */
+/*
+ * While the replica fetches a state, an application binds that already has this state. The fetch
+ * must end.
+ */
 static void test_bind_fetching(void)
 {
 	struct pbft_log_head head = { .seq = 8 };
@@ -420,7 +432,7 @@ static void test_bind_fetching(void)
 	peers_stop(&p);
 }
 
-/* ---- proposals and bodies --------------------------------------------------------------- */
+/* ---- invalid proposals, and fetching batches --------------------------------------- */
 
 static void test_insane(void)
 {
@@ -439,7 +451,10 @@ static void test_insane(void)
 	peers_stop(&p);
 }
 
-/* pbft_batch_valid() must tell repeated requests from those that only hash alike. */
+/*
+ * A batch that repeats a request must be rejected. pbft_batch_valid() finds repeats by hashing, so
+ * also check that it accepts distinct requests whose hashes collide.
+ */
 static void test_repeated_request(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -460,8 +475,8 @@ static void test_repeated_request(void)
 }
 
 /*
- * A batch of references costs a faulty primary nothing, but each replica must journal the full
- * requests, so their total size is limited.
+ * A batch that lists only digests costs a faulty primary nothing, but each replica must journal the
+ * full requests. So a backup must refuse the batch if their total size exceeds the limit.
  */
 static void test_too_large(void)
 {
@@ -506,7 +521,10 @@ static void test_fetch_budget(void)
 	peers_stop(&p);
 }
 
-/* A client can send one request with different flags. It has one digest, and so one answer. */
+/*
+ * The digest of a request does not cover its flags, so replicas may hold copies with different
+ * flags. The flags must not reach the application, or the results could differ.
+ */
 static void test_flags(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -525,7 +543,10 @@ static void test_flags(void)
 	peers_stop(&p);
 }
 
-/* Fetching a committed batch takes priority over fetching one that is only proposed. */
+/*
+ * When one batch is known to be committed at a sequence number, the core must keep fetching that
+ * batch, and not another one that a NEW-VIEW proposes there.
+ */
 static void test_want(void)
 {
 	struct pbft_digest a = peers_digest('a'), b = peers_digest('b'), c;
@@ -571,7 +592,7 @@ static void test_reasm(void)
 	pbft_reasm_free(&r);
 }
 
-/* ---- no journal ------------------------------------------------------------------------------ */
+/* ---- running without a journal ----------------------------------------------------- */
 
 static void start_without_journal(void)
 {
@@ -597,7 +618,7 @@ static void test_no_journal(void)
 	peers_stop(&p);
 }
 
-/* ---- our messages are rejected -------------------------------------------------------------- */
+/* ---- the host does not drain the core's outputs ------------------------------------ */
 
 static void fill_outbox(void)
 {
@@ -607,7 +628,8 @@ static void fill_outbox(void)
 	p.keep = true;
 	peers_vote(&p, PBFT_COMMIT, 2, 1, 4, &a);
 	for (i = 0; i < 600; i++)
-		peers_vote(&p, PBFT_COMMIT, 2, 1, 4, &b);	/* evidence, each time */
+		/* Each conflicting vote outputs an event. */
+		peers_vote(&p, PBFT_COMMIT, 2, 1, 4, &b);
 }
 
 static bool stopped_by_outbox(void)

@@ -12,10 +12,10 @@
 #define K 8
 #define L 16
 
-struct claim {			/* one line of a VIEW-CHANGE */
-	char kind;		/* 'C', 'P', 'Q', 0: end */
+struct claim {			/* one entry of a VIEW-CHANGE to build */
+	char kind;		/* the set: 'C', 'P' or 'Q'; 0 ends the list */
 	u64 seq, view;
-	char d;			/* '0': null */
+	char d;			/* the digest as a letter; '0' is the null batch */
 };
 
 static struct pbft_digest digest(char name)
@@ -29,7 +29,7 @@ static struct pbft_digest digest(char name)
 	return d;
 }
 
-/* Claims must come in the order C, P, Q, as on the wire. */
+/* Build a VIEW-CHANGE from the entries @c, which must be in the order C, P, Q, as on the wire. */
 static struct pbft_view_change *vc(u32 sender, u64 view, u64 h, const struct claim *c)
 {
 	struct pbft_view_change *m = calloc(1, 4096);
@@ -83,7 +83,7 @@ static void empty(struct pbft_vcset *s)
 		free((void *)s->vc[--s->count]);
 }
 
-/* The decision as a letter: '?' undecided. */
+/* Return the digest that is decided for @seq as a letter, '0' for null, or '?' if undecided. */
 static char decided(const struct pbft_vcset *s, u64 seq)
 {
 	struct pbft_digest d, null_d = digest('0');
@@ -98,7 +98,7 @@ static char decided(const struct pbft_vcset *s, u64 seq)
 	}
 }
 
-/* ---- what is a valid VIEW-CHANGE ------------------------------------------- */
+/* ---- which VIEW-CHANGEs are valid -------------------------------------------------- */
 
 static bool valid(struct pbft_view_change *m)
 {
@@ -159,7 +159,7 @@ static void test_valid(void)
 	ok(!valid(VC(1, 3, 1ull << 63, C0)), "h beyond all numbers");
 }
 
-/* ---- the base ------------------------------------------------------------------- */
+/* ---- choosing the checkpoint from which the new view starts ------------------------ */
 
 static s64 base_of(const struct pbft_vcset *s)
 {
@@ -201,7 +201,10 @@ static void test_base(void)
 	empty(&s);
 }
 
-/* The digest of the base as a letter, in the crash model. Empties @s. */
+/*
+ * Decide the new view's starting checkpoint in the crash model, and return its digest as a letter.
+ * Empties @s.
+ */
 static char crash_base(struct pbft_vcset *s)
 {
 	const struct pbft_config cfg = { .n = 3, .f = 1, .crash_only = 1 };
@@ -226,13 +229,16 @@ static void test_crash_base(void)
 	ok(crash_base(&s) == 'x', "an older release need not list the digest at its h");
 }
 
-/* ---- the slots --------------------------------------------------------------------- */
+/* ---- choosing the batch for each sequence number ----------------------------------- */
 
 static void test_equivocation(void)
 {
 	struct pbft_vcset s = set_of(4, 1);
 
-	/* Replica 0 proposed a to 1 and 2, and b to 3. Replica 2 committed a, and is away. */
+	/*
+	 * Primary 0 proposed batch a to replicas 1 and 2, and batch b to replica 3. Replica 2
+	 * committed a, and its VIEW-CHANGE arrives last.
+	 */
 	put(&s, VC(1, 1, 0, C0, { 'P', 1, 0, 'a' }, { 'Q', 1, 0, 'a' }));
 	put(&s, VC(3, 1, 0, C0, { 'Q', 1, 0, 'b' }));
 	put(&s, VC(0, 1, 0, C0, { 'Q', 1, 0, 'b' }));
@@ -241,7 +247,10 @@ static void test_equivocation(void)
 	ok(decided(&s, 1) == 'a', "B1: a with it");
 	empty(&s);
 
-	/* a committed in view 0; 3 invents a later certificate, with Q many times over */
+	/*
+	 * Batch a committed in view 0. Replica 3 falsely claims to have prepared b in view 4, and
+	 * lists b twice in Q in the hope of being counted twice.
+	 */
 	put(&s, VC(1, 5, 0, C0, { 'P', 1, 0, 'a' }, { 'Q', 1, 0, 'a' }));
 	put(&s, VC(2, 5, 0, C0, { 'P', 1, 0, 'a' }, { 'Q', 1, 0, 'a' }));
 	put(&s, VC(3, 5, 0, C0, { 'P', 1, 4, 'b' }, { 'Q', 1, 4, 'b' }, { 'Q', 1, 4, 'b' }));
@@ -255,7 +264,10 @@ static void test_null(void)
 {
 	struct pbft_vcset s = set_of(4, 1);
 
-	/* 0 alone prepared a in view 0; view 1 chose null, and 2 committed that */
+	/*
+	 * Only replica 0 prepared batch a, in view 0. View 1 chose a null batch, which replica 2
+	 * committed.
+	 */
 	put(&s, VC(0, 2, 0, C0, { 'P', 1, 0, 'a' }, { 'Q', 1, 0, 'a' }));
 	put(&s, VC(1, 2, 0, C0, { 'P', 1, 1, '0' }, { 'Q', 1, 1, '0' }, { 'Q', 1, 0, 'a' }));
 	put(&s, VC(3, 2, 0, C0, { 'Q', 1, 0, 'a' }));
@@ -271,7 +283,10 @@ static void test_null(void)
 	ok(pbft_decide_null(&s, 1) && pbft_decide_null(&s, L), "so is the tail");
 	empty(&s);
 
-	/* n = 7: a voter beyond n does not answer for it */
+	/*
+	 * With n = 7, replica 4 has a stable checkpoint above sequence number 3, so it must not
+	 * count towards the quorum for a null batch there.
+	 */
 	s = set_of(7, 2);
 	put(&s, VC(0, 1, 0, C0));
 	put(&s, VC(2, 1, 0, C0));
@@ -282,7 +297,10 @@ static void test_null(void)
 	empty(&s);
 }
 
-/* After many failed views with different batches, Q evicts entries but alt remains correct. */
+/*
+ * After many failed views, two replicas have evicted batch a from Q in favour of later batches. The
+ * view change must still reach a decision.
+ */
 static void test_churn(void)
 {
 	struct pbft_vcset s = set_of(4, 1);
@@ -364,7 +382,10 @@ static bool plain_null(const struct pbft_vcset *s, u64 n)
 	u32 count = 0, j;
 	s64 u;
 
-	/* Find the largest u for which f + 1 members have two digests. */
+	/*
+	 * Find the largest view u such that f + 1 replicas have pre-prepared two digests at @n
+	 * since u.
+	 */
 	for (u = 20; u >= 0; u--) {
 		u32 reach = 0;
 
@@ -389,7 +410,9 @@ static struct pbft_view_change *random_vc(u32 sender)
 	char pd = 0, last = 'a';
 	struct claim qs[4];
 
-	/* up to four digests with falling views; P is one of them, not later */
+	/*
+	 * Q gets up to four digests in descending views. P may get one of them, with no later view.
+	 */
 	for (i = 0; i < q && i < 4; i++) {
 		view -= 1 + rand() % 3;
 		qs[i] = (struct claim){ 'Q', 5, view, last };
@@ -445,9 +468,11 @@ static void test_random(void)
 	   yes, none);
 }
 
-/* ---- h --------------------------------------------------------------------------- */
+/* ---- the stable checkpoint that a set of VIEW-CHANGEs proves ----------------------- */
 
-/* The h that V proves, if its members claim these. */
+/*
+ * Return the stable checkpoint that @count VIEW-CHANGEs prove if they report the checkpoints @h[].
+ */
 static u64 h_of(u32 n, u32 f, u32 count, const u64 *h)
 {
 	struct pbft_vcset s = set_of(n, f);
@@ -481,8 +506,8 @@ static bool not_here(void *arg, u64 seq, const struct pbft_digest *d, bool endor
 }
 
 /*
- * Claims must be evaluated only once. With 64 replicas, repeating that while a batch is missing
- * would occupy a whole CPU.
+ * A P entry that all VIEW-CHANGEs share must be evaluated only once. With 64 replicas, evaluating
+ * it for each of them while its batch is missing would occupy a whole CPU.
  */
 static void test_judged_once(void)
 {
@@ -497,7 +522,10 @@ static void test_judged_once(void)
 	empty(&s);
 }
 
-/* Votes are lost from 5 on in view 1, and from @from on in @view. */
+/*
+ * Is a VIEW-CHANGE valid that reports two ranges of lost votes: from sequence number 5 on in view
+ * 1, and from @from on in @view?
+ */
 static bool valid_lost(u64 from, u64 view)
 {
 	struct pbft_view_change *m = VC(1, 3, 0, C0);

@@ -12,18 +12,22 @@
 static struct peers p;
 static struct tape tape;
 
-/* The last output of each kind. */
+/* What the core has output, as collected by the last call of listen(). */
 static struct {
-	u64 record[PBFT_REC_MAX];	/* its number among all records */
-	u64 to[PBFT_REC_MAX];		/* ... and its sequence number */
+	/* For each record type: position of the last such record in the journal. */
+	u64 record[PBFT_REC_MAX];
+	/* For each record type: sequence number in the last such record. */
+	u64 to[PBFT_REC_MAX];
 	u32 sent[PBFT_TYPE_MAX + 1];
-	u64 after[PBFT_TYPE_MAX + 1];	/* records that it waits for */
+	/* For each message type: how many records must be durable before it is sent. */
+	u64 after[PBFT_TYPE_MAX + 1];
 	u32 losts;
 	struct pbft_vc_lost lost[PBFT_LOST_MAX];
 	bool vc_valid;
 } said;
 
-static struct pbft_copy copy;	/* of the last batch that we voted for early */
+/* Identifies the copy of the batch in the core's last early PREPARE. */
+static struct pbft_copy copy;
 
 static void receive_vc(const struct pbft_view_change *vc)
 {
@@ -72,7 +76,7 @@ static void know(u32 count, u64 view)
 	listen();
 }
 
-/* Start in @view. We are the primary only in view 0. */
+/* Start a core with early votes, and take it to @view. It is the primary if @view is 0. */
 static void begin(u64 view)
 {
 	peers_early = true;
@@ -107,7 +111,7 @@ static void early_vote(u32 from, u64 view, u64 seq, u8 other)
 		   sizeof(m) - sizeof(m.hdr));
 }
 
-/* ---- which, and when ------------------------------------------------------- */
+/* ---- which votes are sent early, and what they wait for ---------------------------- */
 
 static void test_which(void)
 {
@@ -174,7 +178,10 @@ static void test_entries(void)
 	end();
 }
 
-/* EARLY is renewed in time, so that only the first vote in a view waits for it. */
+/*
+ * An EARLY record permits early votes up to some sequence number. The core must write the next one
+ * ahead of time, so that only the first vote in a view has to wait for such a record.
+ */
 static void test_ahead(void)
 {
 	u32 i, more = 0, waits = 0;
@@ -202,7 +209,7 @@ static void test_ahead(void)
 	end();
 }
 
-/* ---- where they count ------------------------------------------------------ */
+/* ---- when a received early vote counts --------------------------------------------- */
 
 static void test_copies(void)
 {
@@ -258,7 +265,10 @@ static void crash(void)
 	listen();
 }
 
-/* The peers report no later records, so the rollback check passes. */
+/*
+ * Let the restarted core pass its rollback check: two peers report that they have seen no records
+ * that it lacks. Then bind an application.
+ */
 static void confirm(u64 view)
 {
 	static const struct pbft_log_head zero;
@@ -344,7 +354,10 @@ static void test_good_order(void)
 	end();
 }
 
-/* A compaction of the journal writes the same records again. */
+/*
+ * A journal compaction must preserve that votes may have been lost: after another crash, the
+ * replica must still not vote in that range, and must report it in its VIEW-CHANGE.
+ */
 static void test_retransmitted(void)
 {
 	struct tape all;
@@ -375,7 +388,10 @@ static struct pbft_record lost(u64 view, u64 from, u64 to)
 				     .head = { .seq = to, .time = from } };
 }
 
-/* Restart in view 9 with the records of @count crashes. */
+/*
+ * Restart the core in view 9 with the @count LOST records @rec, each of which stands for an earlier
+ * crash. Then move it to view 10, so that it reports them in a VIEW-CHANGE.
+ */
 static void told(const struct pbft_record *rec, u32 count)
 {
 	struct pbft_record view = { .code = PBFT_REC_VIEW_CHANGE, .view = 9 };
@@ -458,7 +474,10 @@ static void test_refused(void)
 
 /* ---- a new primary ------------------------------------------------------------ */
 
-/* A primary's NEW-VIEW is its vote for the entries. */
+/*
+ * A NEW-VIEW counts as the primary's vote for the batches that it lists, so it must not be sent
+ * until those batches are durable.
+ */
 static void test_new_view(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -478,8 +497,8 @@ static void test_new_view(void)
 }
 
 /*
- * One replica has a certificate for a batch, and the others have lost their votes for it. The
- * requests may be forged, so the new primary looks for a copy with valid MACs.
+ * One replica has prepared a batch, and another has lost its votes for it. The batch's requests may
+ * be forged, so the new primary must keep fetching copies until one has valid MACs.
  */
 static void test_another_copy(void)
 {
@@ -487,7 +506,7 @@ static void test_another_copy(void)
 	struct pbft_digest d = peers_batch_digest(&b);
 	struct peers_vc all[3] = { { .seq = 1, .p = &d, .q = { &d } },
 				   { .lost_from = 1, .lost_view = 0 },
-				   { .h = 1 /* no checkpoint: nobody takes this one */ } };
+				   { .h = 1 /* no checkpoint: an invalid VIEW-CHANGE */ } };
 
 	begin(1);
 	peers_view_changes(&p, 4, all);
@@ -506,7 +525,7 @@ static void test_another_copy(void)
 	end();
 }
 
-/* Lost votes support claims in their own view, but not in later views. */
+/* A report of votes lost in view 2 must not count as support for a batch prepared in view 3. */
 static void test_later_claim(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -521,9 +540,12 @@ static void test_later_claim(void)
 	end();
 }
 
-/* ---- clients ------------------------------------------------------------------ */
+/* ---- replies to clients ------------------------------------------------------------ */
 
-/* After a crash, no state older than the replies already sent may answer READs. */
+/*
+ * A reply must wait until the last STABLE record is durable. After a crash, that record tells the
+ * replica how far it may have replied, so that it answers no READ from an older state.
+ */
 static void test_told(void)
 {
 	struct peers_batch b;
@@ -547,8 +569,9 @@ static void test_told(void)
 }
 
 /*
- * Others may need our CHECKPOINT to advance their windows, and would drop votes that overtake
- * it.
+ * An early vote near the end of a new window must wait until that window is durable, as our
+ * CHECKPOINT does. Other replicas may need that CHECKPOINT to advance their windows, and would drop
+ * a vote that overtook it.
  */
 static void test_window(void)
 {

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The rules by which an epoch ends, the journal with which the next begins, and its first steps. */
+/*
+ * Tests the rules by which an epoch ends, the journal with which the next epoch begins, and a
+ * core's first steps in that epoch.
+ */
 #include <errno.h>
 #include "../core-peers.h"
 #include "../journals.h"
 #include "../tap.h"
 
 #define END	6
-#define OLD	20	/* records in the old journal */
+#define OLD	20	/* number of records in the previous epoch's journal */
 
 static const struct pbft_epoch_start with_state = { .head.seq = END, .has_state = true };
 static const struct pbft_epoch_start without = { .head.seq = END };
@@ -66,7 +69,7 @@ static int tell(void *arg, const struct pbft_record *rec)
 	return pbft_restore(p.core, rec);
 }
 
-/* A core of the new epoch resumes from the journal. */
+/* Create a core for the new epoch, and replay the journal into it. Return true on success. */
 static bool resume(void)
 {
 	struct pbft_journal j;
@@ -200,7 +203,10 @@ static void test_pause(void)
 	}
 }
 
-/* No time passes here. */
+/*
+ * A replica begins the new epoch one batch behind. The test never advances the clock, so everything
+ * that it expects must happen without a timeout.
+ */
 static void test_first_steps(void)
 {
 	struct pbft_log_head behind = { .seq = END - 1 };

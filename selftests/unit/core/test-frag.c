@@ -118,7 +118,10 @@ static void test_mixed(void)
 	pbft_reasm_free(&r);
 }
 
-/* Two messages that differ only in their MACs need different ids. The sender's own MAC is empty. */
+/*
+ * Two messages that differ only in their MACs need different fragment ids. This must also hold if
+ * the last MAC is all zero, as it is when that entry of the authenticator is the sender's own.
+ */
 static void test_id(void)
 {
 	u8 a[PBFT_MTU_MIN], b[PBFT_MTU_MIN];

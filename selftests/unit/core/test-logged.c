@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The cases of LOGGED that the scenarios logged-* cannot produce. */
+/*
+ * Tests the reply LOGGED, which tells a client that its operation's order is final before it
+ * executes. Only cases that the scenarios logged-* cannot produce are here.
+ */
 #include "../core-peers.h"
 #include "core/base/logged_cert.h"
 #include "../tap.h"
 
 static struct peers p;
 
-/* Batch 1 is executed. Batch 2 is committed, and its request has @flags. */
+/* Start a core that has executed batch 1, and has committed batch 2, whose request has @flags. */
 static void start(u8 flags)
 {
 	struct peers_batch b = peers_one(1, 1);

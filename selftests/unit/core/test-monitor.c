@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The health monitor: the content of a REPORT, which answers are kept, and what is timed. */
+/*
+ * Tests the health monitor: what its REPORT messages contain, which answers of peers it keeps, and
+ * how it times the phases of a batch.
+ */
 #include <stdlib.h>
 #include "core/health/monitor.h"
 #include "../alloc.h"
@@ -12,10 +15,11 @@
 static struct peers p;
 static struct pbft_monitor *w;
 
-/* The message that the last call wanted to send. */
+/* The REPORT messages that the monitor has output in the last call. */
 static struct {
-	u32 answer, large;	/* bytes */
-	u8 question;		/* its kind */
+	/* Lengths of its answer and of its MTU-sized probe; 0 if not sent. */
+	u32 answer, large;
+	u8 question;		/* kind of the query that it sent to all replicas, or 0 */
 	u64 seq, answer_seq;
 } sent;
 
@@ -70,7 +74,10 @@ static u64 survey(u32 rounds)
 	return sent.seq;
 }
 
-/* Deliver a REPORT whose clock is a minute ahead. @drop is the reason if it is rejected. */
+/*
+ * Deliver a REPORT from @from, whose clock is a minute ahead. Unless @drop is PBFT_OK, deliver it
+ * as a message that the host has rejected for that reason.
+ */
 static void comes(u32 from, u8 kind, u64 seq, enum pbft_drop drop)
 {
 	struct pbft_report m = { .kind = kind, .clock = cpu_to_le64(p.now + 60 * SECOND) };

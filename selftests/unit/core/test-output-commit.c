@@ -13,7 +13,7 @@
 
 static struct peers p;
 static struct pbft_output_queue g;
-static u64 persists;	/* that were put */
+static u64 persists;	/* number of PERSIST outputs queued so far */
 
 static void start(void)
 {
@@ -29,7 +29,10 @@ static void stop(void)
 	peers_stop(&p);
 }
 
-/* Entries are told apart by their view; all but EVENTs hold a message. */
+/*
+ * Queue an output that waits for all PERSISTs so far. The tests use @view only as a label to
+ * identify it. All outputs but EVENTs get a buffer of @len bytes.
+ */
 static bool put_long(u8 type, u64 view, u32 len, bool again)
 {
 	struct pbft_out out = { .type = type, .view = view, .again = again };
@@ -49,7 +52,7 @@ static bool put(u8 type, u64 view)
 	return put_long(type, view, sizeof(struct pbft_hdr), false);
 }
 
-/* Return the views of the released outputs, or 0 if none is released. */
+/* Take the next output that the queue releases. Return its view, or 0 if there is none. */
 static u64 next(void)
 {
 	struct pbft_out out;
@@ -60,7 +63,7 @@ static u64 next(void)
 	return out.view;
 }
 
-/* Take up to @max PERSISTs, and give their references back. */
+/* Act as the journal writer: take up to @max PERSISTs from the queue, and drop their references. */
 static u32 take(u32 max, u64 *upto)
 {
 	struct pbft_out outs[8];
@@ -98,7 +101,10 @@ static void test_order(void)
 	stop();
 }
 
-/* Is an output that depends on the first @after PERSISTs held back? If so, queue it. */
+/*
+ * Return whether the queue must hold back an output that depends on the first @after PERSISTs. If
+ * so, also queue that output.
+ */
 static bool holds(u8 type, u64 view, u32 client, u64 after)
 {
 	struct pbft_out out = { .type = type, .view = view, .client = client, .after = after };
@@ -139,7 +145,10 @@ static void test_after(void)
 	stop();
 }
 
-/* The journal lags until the queue is full. */
+/*
+ * No record becomes durable until the queue is full. The queue must first apply back-pressure, then
+ * drop SENDs, and only then fail.
+ */
 static void test_room(void)
 {
 	u64 view = 0, upto, lossy;
@@ -169,10 +178,13 @@ static void test_room(void)
 	   (unsigned long long)view);
 	put(PBFT_OUT_PERSIST, 7);
 	put(PBFT_OUT_APPLY, 8);
-	stop();		/* drops them */
+	stop();		/* must free the outputs that are still queued */
 }
 
-/* Half a window of the largest batches is enough to apply back-pressure. */
+/*
+ * Half a window of maximum-size batches must trigger back-pressure, even if the queue has free
+ * entries.
+ */
 static void test_bytes(void)
 {
 	u32 i, size;
@@ -201,7 +213,7 @@ static void test_bytes(void)
 	stop();
 }
 
-/* A batch that the core wants to be persisted; its reference is the caller's. */
+/* Make the core propose a batch, and return that batch. The caller must drop the reference. */
 static struct pbft_batch *some_batch(void)
 {
 	struct pbft_batch *found = NULL;
@@ -255,7 +267,10 @@ static void test_unbind(void)
 	stop();
 }
 
-/* The application unbinds after the writer has taken the record and its references. */
+/*
+ * The queue is destroyed after the journal writer has taken a record. The writer's references must
+ * stay valid.
+ */
 static void test_taken(void)
 {
 	struct pbft_out persist = { .type = PBFT_OUT_PERSIST, .view = 1 }, taken;
@@ -284,7 +299,10 @@ static void test_memory(void)
 	stop();
 }
 
-/* A vote's dependencies are being flushed, and its own record misses that flush. */
+/*
+ * A vote waits for a flush that is under way, and is queued behind its own record, which has missed
+ * that flush. The queue must request another flush, or the vote would be stuck.
+ */
 static void test_behind_own_record(void)
 {
 	struct pbft_out own = {

@@ -12,9 +12,9 @@
 #define EACH	50
 
 static struct peers p;
-static u64 bytes;		/* sent to r3 or to a client */
+static u64 bytes;		/* bytes that the core has sent to replica 3 alone or to a client */
 
-/* All others agree with what is proposed, and the application executes it. */
+/* Deliver the PREPAREs and COMMITs of replicas 1 and 2 for the core's proposal @m. */
 static void agree(const struct pbft_pre_prepare *m)
 {
 	struct pbft_digest d = m->digest;
@@ -45,7 +45,7 @@ static void serve(void)
 	}
 }
 
-/* We are primary, and the window is full of large batches that r3 has never seen. */
+/* Start the core as primary, and let it commit many large batches that replica 3 has never seen. */
 static void start(void)
 {
 	static const struct pbft_log_head zero;
@@ -99,8 +99,8 @@ static void test_status(void)
 }
 
 /*
- * The result is no longer stored, so only the application can report that the request is too
- * old.
+ * A client retransmits a request whose result is no longer stored. Only the application can report
+ * that it is too old, so the primary must order it again, but at a limited rate.
  */
 static void test_outdated(void)
 {
@@ -121,7 +121,7 @@ static void test_outdated(void)
 	peers_stop(&p);
 }
 
-/* The results are large, and the client asks for the same ones over and over. */
+/* A client asks for the same large result again and again. The replies must be rate-limited. */
 static void test_repeats(void)
 {
 	static u8 result[PBFT_OP_MAX];

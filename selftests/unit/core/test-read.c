@@ -26,7 +26,10 @@ static int answer(u64 seq, u64 since, bool have)
 	return err;
 }
 
-/* Is the READ refused with a hint to order it, without reaching the application? */
+/*
+ * Send READ @number. Does the core tell the client to have it ordered, without asking the
+ * application?
+ */
 static bool refused(u64 number)
 {
 	peers_forget(&p);
@@ -102,7 +105,10 @@ static void test_bounds(void)
 	peers_stop(&p);
 }
 
-/* READs are best-effort messages, so they must not use the last slots of the outbox. */
+/*
+ * A READ may be dropped, so it must not use the last slots of the core's output queue, which are
+ * reserved for outputs that cannot be dropped.
+ */
 static void test_no_room(void)
 {
 	static const struct pbft_log_head zero;
@@ -123,7 +129,10 @@ static void test_no_room(void)
 	peers_stop(&p);
 }
 
-/* A daemon that comes back with an older state may have answered from a newer one. */
+/*
+ * The daemon restarts with an older state. The core must refuse READs until the daemon has caught
+ * up, because it may already have answered READs from the newer state.
+ */
 static void test_back(void)
 {
 	static const struct pbft_log_head zero;
@@ -142,7 +151,10 @@ static void test_back(void)
 	peers_stop(&p);
 }
 
-/* After a restart, the replica must assume that it has replied for the whole window. */
+/*
+ * After a restart, the replica does not know how far it had executed. It must assume that it has
+ * replied for the whole window, and refuse READs.
+ */
 static void test_restart(void)
 {
 	static const struct pbft_log_head zero;
@@ -180,7 +192,7 @@ static void behind(u64 seq)
 	peers_drain(&p);
 }
 
-/* The client retransmits operation @t. Is the application asked for its result? */
+/* Retransmit the client's operation @t. Does the core ask the application for the stored result? */
 static bool looked_up(u64 t)
 {
 	peers_forget(&p);
@@ -226,7 +238,10 @@ static void test_owed(void)
 	peers_stop(&p);
 }
 
-/* The daemon executes a batch, and dies before reporting it. */
+/*
+ * The daemon executes a batch, and dies before reporting the results. When the client retransmits,
+ * the core must get the stored result from the new daemon.
+ */
 static void test_untold(void)
 {
 	struct peers_batch b = peers_one(2, 2);
@@ -242,7 +257,10 @@ static void test_untold(void)
 	peers_stop(&p);
 }
 
-/* Long results come from one replica, from the others their digest. */
+/*
+ * Only the replica that the client designates sends a long result in full. The others send its
+ * digest.
+ */
 static void test_long(void)
 {
 	static const u8 data[PBFT_REPLY_INLINE + 1];
@@ -268,7 +286,10 @@ static void test_long(void)
 	peers_stop(&p);
 }
 
-/* No result has this digest, which proves that it was not recomputed. */
+/*
+ * If the host supplies the result's digest, the core must use it without hashing again. The test
+ * supplies a false digest, and expects it in the reply.
+ */
 static void test_known_digest(void)
 {
 	const struct pbft_result res = { .len = sizeof(found), .data = found };

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Replaying records. A core that replays them has the same votes as the one that wrote them,
- * also if they are repeated or compacted. Impossible records are rejected, and an allocation
- * failure is an error rather than a silent gap.
+ * Tests replaying journal records. A core that replays them must have the same votes as the one
+ * that wrote them, also if they are repeated or compacted. Impossible records must be rejected, and
+ * an allocation failure must be an error rather than a silent gap.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -36,7 +36,7 @@ static bool tapes_equal(const struct tape *a, const struct tape *b)
 	return a->count == b->count && i == a->count;
 }
 
-/* ---- promises ---------------------------------------------------------------------- */
+/* ---- restoring votes --------------------------------------------------------------- */
 
 static u32 count_of(const struct tape *t, u8 code)
 {
@@ -47,7 +47,10 @@ static u32 count_of(const struct tape *t, u8 code)
 	return n;
 }
 
-/* Replay @t and then @again. The votes must equal @want, and the position @st. */
+/*
+ * Restart the core, and replay @t and then @again, if that is not NULL. Return whether its durable
+ * state equals @want, and its view and stable checkpoint equal those in @st.
+ */
 static bool resumes(const struct tape *t, const struct tape *again, const struct tape *want,
 		    const struct pbft_status *st)
 {
@@ -88,7 +91,10 @@ static void test_restored_votes(bool leave)
 	tape_stop(&p, &t);
 }
 
-/* A batch that is proposed again in a later view becomes the newest in its slot. */
+/*
+ * Views 1 to 3 propose the batches a, b and a at one sequence number. A compaction must write b
+ * before a, because a was proposed last.
+ */
 static void test_order(void)
 {
 	struct peers_batch a = peers_one(1, 1), b = peers_one(1, 2);
@@ -118,7 +124,10 @@ static void test_order(void)
 	tape_stop(&p, &t);
 }
 
-/* Votes in this view survive a restart, and the other slots can still be voted on. */
+/*
+ * After a restart, the core must not vote for another batch where it has already voted in this
+ * view, but must vote at the next sequence number.
+ */
 static void test_votes(void)
 {
 	struct peers_batch other = peers_one(6, 9), next = peers_one(7, 4);
@@ -165,7 +174,7 @@ static void test_forgot(void)
 	tape_stop(&p, &t);
 }
 
-/* ---- what is behind ------------------------------------------------------------------ */
+/* ---- wrong states, pending view changes and obsolete records ----------------------- */
 
 static struct pbft_record claim(u8 code, u64 seq, char app)
 {
@@ -176,7 +185,10 @@ static struct pbft_record claim(u8 code, u64 seq, char app)
 	return r;
 }
 
-/* The state at 4 was wrong. @done says whether it was repaired before the power failed. */
+/*
+ * The core's checkpoint 4 differed from the stable one. After a restart it must fetch the state,
+ * unless the journal shows that the repair was @done before the crash.
+ */
 static void test_repair(bool done)
 {
 	struct pbft_record r[] = { claim(PBFT_REC_CHECKPOINT, 4, 'm'),
@@ -197,8 +209,9 @@ static void test_repair(bool done)
 }
 
 /*
- * The same, with a compaction before the power fails. @raised: a NEW-VIEW has advanced h to a
- * checkpoint for which we have no proof.
+ * The core's checkpoint 4 differed from the stable one, and the journal is compacted before a
+ * crash. The restarted core must still fetch the state. With @raised, a NEW-VIEW has advanced h to
+ * a later checkpoint for which the core has no proof.
  */
 static void test_repair_compacted(bool raised)
 {
@@ -219,7 +232,9 @@ static void test_repair_compacted(bool raised)
 		tape_hush(&p);
 		compacted = tape_votes(&p);
 		tape_reborn(&p);
-		/* the power fails again before the old records are gone */
+		/*
+		 * The second time, replay the old records too, as after a crash in the compaction.
+		 */
 		for (i = 0; i < 2u + raised && times == 2; i++)
 			pbft_restore(p.core, &r[i]);
 		tape_replay(&p, &compacted, compacted.count);
@@ -240,8 +255,8 @@ static void view_change(u32 from, u64 view)
 }
 
 /*
- * We restart during a view change, and replay our acknowledgements. A NEW-VIEW may refer to r3's
- * VIEW-CHANGE for view 2, even if r3 has moved on to view 3.
+ * The core restarts while it waits for view 2. It must acknowledge replica 3's VIEW-CHANGE for view
+ * 2 even after seeing the one for view 3, because the NEW-VIEW may refer to the earlier message.
  */
 static void test_endorses(void)
 {
@@ -268,7 +283,7 @@ static void test_endorses(void)
 	tape_stop(&p, &t);
 }
 
-/* Votes at or below the stable checkpoint are obsolete. */
+/* Records at or below the stable checkpoint are obsolete, so replaying them must change nothing. */
 static void test_behind(void)
 {
 	static const u8 codes[] = { PBFT_REC_PRE_PREPARED, PBFT_REC_PREPARED,
@@ -294,7 +309,7 @@ static void test_behind(void)
 	tape_stop(&p, &t);
 }
 
-/* ---- refusals ------------------------------------------------------------------------- */
+/* ---- invalid records that replay must reject --------------------------------------- */
 
 static struct pbft_hdr *hdr_of(struct pbft_record *r)
 {
@@ -382,7 +397,7 @@ static void unknown(struct pbft_record *r)
 	r->code = PBFT_REC_MAX;
 }
 
-/* A view that is older than the one we are in. */
+/* Move the record to view 0, which the core has already left. */
 static void past_view(struct pbft_record *r)
 {
 	r->view = 0;
@@ -390,7 +405,7 @@ static void past_view(struct pbft_record *r)
 	hdr_of(r)->sender = 0;
 }
 
-/* One member of V less than a quorum. */
+/* Remove one VIEW-CHANGE from the NEW-VIEW, so that it lists less than a quorum. */
 static void few_members(struct pbft_record *r)
 {
 	struct pbft_new_view *m = (void *)r->buf->data;
@@ -401,7 +416,7 @@ static void few_members(struct pbft_record *r)
 }
 
 struct bad {
-	u8 code;	/* type of the record to change; the last one is used */
+	u8 code;	/* the last record of this type is the one to corrupt */
 	void (*change)(struct pbft_record *r);
 	const char *what;
 };
@@ -488,7 +503,10 @@ static void test_refusals(void)
 	tape_stop(&p, &t);
 }
 
-/* A NEW-VIEW record is replayed twice, with or without the VIEW-CHANGE before it. */
+/*
+ * Replaying a NEW-VIEW record must enter its view exactly once, even if the record is repeated or
+ * no VIEW-CHANGE record precedes it.
+ */
 static void test_twice(void)
 {
 	struct tape t = tape_live(&p, false);
@@ -569,11 +587,11 @@ static void test_garbled(u64 seed)
 		err = pbft_restore(p.core, &r);
 		pbft_buf_put(r.buf);
 		taken += !err;
-		/* A batch with a wrong digest is also reported as -ENOMEM. */
+		/* pbft_restore() also returns -ENOMEM for a batch whose digest is wrong. */
 		refusals += err == -EBADMSG || err == -ENOMEM;
 		strange += err && err != -EBADMSG && err != -ENOMEM;
 		if (!err)
-			tape_replay(&p, &t, t.count);	/* the result does not matter */
+			tape_replay(&p, &t, t.count);	/* must not crash; errors are acceptable */
 		pbft_restored(p.core, p.now);
 		pbft_tick(p.core, p.now + PEERS_MS);
 		tape_hush(&p);

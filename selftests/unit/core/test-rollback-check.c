@@ -9,7 +9,7 @@
 
 static struct peers p;
 
-/* Replay @count records and deliver the peers' reports. Does the replica vote? */
+/* Restart the core from the first @count records of @t. It then starts its rollback check. */
 static void recall(const struct tape *t, u32 count)
 {
 	tape_reborn(&p);
@@ -20,7 +20,7 @@ static void recall(const struct tape *t, u32 count)
 	peers_forget(&p);
 }
 
-/* Count the vote records, without those that a compaction has repeated. */
+/* Count the records of @t as the rollback check does: without copies written by a compaction. */
 static u32 records(const struct tape *t)
 {
 	u32 i, n = 0;
@@ -30,7 +30,10 @@ static u32 records(const struct tape *t)
 	return n;
 }
 
-/* The others are at 4 in view 1; they go on to 8 and to view 3. */
+/*
+ * Take a core that has lost its votes through the estimation protocol. Its peers report checkpoint
+ * 4 in view 1, and then advance to checkpoint 8 and view 3, where it may vote again.
+ */
 static void recover(void)
 {
 	struct pbft_reply_stable m = { .prepared = cpu_to_le64(4) };
@@ -51,7 +54,10 @@ static void recover(void)
 	peers_drain(&p);
 }
 
-/* The last record is missing, as in an old copy, and the journal itself does not show that. */
+/*
+ * The replica restarts from an old copy of its journal, which lacks the last record but looks
+ * intact. It must detect the rollback when f + 1 peers have seen more records, and not before.
+ */
 static void test_old_copy(void)
 {
 	struct tape t = tape_live(&p, false);
@@ -76,7 +82,8 @@ static void test_old_copy(void)
 	p.now += 1000 * PEERS_MS;
 	peers_heard(&p, 1, 0, all);
 	ok(!peers_status(&p).asking, "but the third is not waited for endlessly");
-	p.cfg.t_base = 5000 * PEERS_MS;	/* it recovers while such answers still come */
+	/* So that the answers stay valid until the end of the test. */
+	p.cfg.t_base = 5000 * PEERS_MS;
 	recall(&t, t.count - 1);
 	peers_heard(&p, 3, 1, all);
 	ok(!pbft_bind(p.core, p.now, &head) && !pbft_checkpointed(p.core, p.now, 6, &head.chain),
@@ -142,7 +149,10 @@ static void recover_ask(void)
 	peers_drain(&p);
 }
 
-/* A machine resumes from hibernation, and its memory may be out of date. */
+/*
+ * A machine resumes from hibernation, so its memory may be out of date. The core must not vote
+ * until a quorum has confirmed that there was no rollback.
+ */
 static void test_doubt(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -187,7 +197,10 @@ static void test_doubt_is_not_for_the_stopped(void)
 	peers_stop(&p);
 }
 
-/* Peers answer late, because the network is not up yet. That delay must not count as a timeout. */
+/*
+ * The peers answer the rollback check late, because the network is not up yet. The core must not
+ * blame the primary for that delay.
+ */
 static void test_doubt_is_patient(void)
 {
 	peers_start(&p, true);
@@ -225,8 +238,8 @@ static void answer_stable(u64 nonce, u64 seq)
 }
 
 /*
- * A replica that had lost its state may have recovered and voted after this memory image was
- * taken, so it must run the estimation protocol again.
+ * A replica hibernates during the estimation protocol. It may have recovered and voted after the
+ * memory image was taken, so it must start the estimation again when it resumes.
  */
 static void test_doubt_of_an_estimate(void)
 {
@@ -252,7 +265,7 @@ static void test_doubt_of_an_estimate(void)
 	ok(asked[0] != asked[1], "two resumes from one memory image use different nonces");
 }
 
-/* Replica 1 reports @records durable records in @view. */
+/* Deliver a STATUS in which replica 1 reports that it has @records durable records in @view. */
 static void states(u64 view, u64 records)
 {
 	static u64 nonce;
@@ -266,7 +279,7 @@ static void states(u64 view, u64 records)
 		   sizeof(m) - sizeof(m.hdr));
 }
 
-/* Check the first HEARD that the core sends in answer to @nonce. */
+/* Has the core sent a HEARD message, its answer in a rollback check, with these three values? */
 static bool told(u64 nonce, u64 view, u64 records)
 {
 	struct pbft_out out;
@@ -284,7 +297,10 @@ static bool told(u64 nonce, u64 view, u64 records)
 	return good;
 }
 
-/* The core remembers its peers' record counts, and reports them. */
+/*
+ * The core must remember the highest record count that each peer has reported. It must tell a peer
+ * that count when the peer asks, or reports a lower one.
+ */
 static void test_others(void)
 {
 	__le64 nonce = cpu_to_le64(77);
@@ -307,7 +323,10 @@ static void test_others(void)
 	peers_stop(&p);
 }
 
-/* An inflated count must not make a repaired replica detect a rollback for ever. */
+/*
+ * A faulty peer reports a huge view and record count. The core must forget these in the next view,
+ * or that peer would detect a rollback for ever after it is repaired.
+ */
 static void test_byzantine(void)
 {
 	peers_start(&p, true);
@@ -322,7 +341,10 @@ static void test_byzantine(void)
 	peers_stop(&p);
 }
 
-/* The machine has no journal, and its clock restarts at the same time. */
+/*
+ * Start a core without a journal, always at the same clock time but with the random seed @random.
+ * Return the nonce of its first query to the peers.
+ */
 static u64 question(u64 random)
 {
 	peers_start(&p, false);

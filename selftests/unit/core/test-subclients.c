@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Sub-clients in the core: their ids, leases, lifetime, and the blame that they share. */
+/*
+ * Tests sub-clients, the ids of processes that share one client key: how ids are derived and
+ * leased, when the core removes them, and that all users of a key are suspected together.
+ */
 #include "../core-peers.h"
 #include "core/internal.h"
 #include "core/protocol/hello.h"

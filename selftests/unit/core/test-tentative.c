@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tentative execution in the core: which batches are delivered early, replied to, kept and
- * undone.
+ * Tests tentative execution, in which the application executes a batch that is prepared but not yet
+ * committed: when the core starts it, replies for it, makes it final, and undoes it.
  */
 #include "../alloc.h"
 #include "../core-peers.h"
@@ -9,7 +9,9 @@
 
 static struct peers p;
 
-/* In view 1, replica 1 its primary; batches 1 to @last are done. */
+/*
+ * Start the core as a backup in view 1, execute batches 1 to @last, and allow tentative execution.
+ */
 static void start(u64 last)
 {
 	peers_start(&p, true);
@@ -18,7 +20,7 @@ static void start(u64 last)
 	peers_forget(&p);
 }
 
-/* Prepared at a quorum, ourselves included, and not committed. */
+/* Deliver the PRE-PREPARE and the PREPAREs for @b, so that it is prepared but not committed. */
 static void prepare(const struct peers_batch *b)
 {
 	struct pbft_digest d = peers_batch_digest(b);
@@ -92,7 +94,10 @@ static void test_kept(void)
 	peers_stop(&p);
 }
 
-/* The votes arrive before the application's answer. */
+/*
+ * The batch commits before the application reports its tentative result, so the reply must be
+ * final.
+ */
 static void test_late_answer(void)
 {
 	struct peers_batch b = peers_one(2, 2);
@@ -121,7 +126,7 @@ static void test_one_at_a_time(void)
 	peers_stop(&p);
 }
 
-/* The others go to view 2, in which @x follows batch @base. */
+/* Take the core to view 2, whose NEW-VIEW proposes the batch @x again at sequence number @seq. */
 static void move(u64 seq, const struct pbft_digest *x)
 {
 	struct peers_vc vc = { .seq = seq, .p = x, .p_view = 1, .q = { x }, .q_view = { 1 } };
@@ -156,7 +161,10 @@ static void test_undone(bool answered)
 	peers_stop(&p);
 }
 
-/* Others have committed a different batch, in a view that we have missed. */
+/*
+ * The other replicas have committed a different batch, in a view that the core has missed. The core
+ * must undo its tentative batch before it applies that one.
+ */
 static void test_another(void)
 {
 	struct peers_batch b = peers_one(1, 1), other = peers_one(1, 1);
@@ -177,7 +185,10 @@ static void test_another(void)
 	peers_stop(&p);
 }
 
-/* A daemon that dies loses its tentative batch, although clients may have accepted its replies. */
+/*
+ * A daemon that dies loses its tentative batch, although clients may have accepted its results. So
+ * the core must not pass READs to the new daemon until that batch has executed again.
+ */
 static void test_rebound(void)
 {
 	struct peers_batch b = peers_one(2, 2);
@@ -203,7 +214,10 @@ static void test_rebound(void)
 	peers_read_only = false;
 }
 
-/* The application may set the batch aside for a while, and read from the state before. */
+/*
+ * The application may undo a tentative batch temporarily, and answer a READ from the state before
+ * it. The core must not send that answer, because clients may already know of the batch.
+ */
 static void test_set_aside(void)
 {
 	static const struct pbft_result old = { .status = PBFT_ST_OK };
@@ -229,7 +243,7 @@ static void test_set_aside(void)
 	peers_read_only = false;
 }
 
-/* A refusal is sent to the client only after the batch has committed. */
+/* An OUT_OF_ORDER result must not be sent tentatively, but only after the batch has committed. */
 static void test_refused(void)
 {
 	struct pbft_result r = { .status = PBFT_ST_OUT_OF_ORDER };
@@ -246,7 +260,10 @@ static void test_refused(void)
 	peers_stop(&p);
 }
 
-/* Its client is removed before the answer comes, or before it is committed. */
+/*
+ * The client is removed while its batch is tentative: after the application has reported the result
+ * if @answered, and otherwise before. The batch must still become final.
+ */
 static void test_client_gone(bool answered)
 {
 	struct peers_batch b = peers_one(1, 1);

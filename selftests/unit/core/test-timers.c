@@ -10,7 +10,7 @@
 
 static struct peers p;
 
-/* Advance the time, with messages from all peers. */
+/* Advance the clock by @time. All peers keep sending messages, so that they count as reachable. */
 static void pass(u64 time)
 {
 	u64 end = p.now + time;
@@ -40,7 +40,10 @@ static void test_renewed(u64 t, u8 status)
 	peers_request(&p, PEERS_CLIENT, 1, 8);
 	b.session = 2;
 	peers_commit(&p, 1, &b);
-	/* Request 1 is known to start the session as soon as it is ordered. */
+	/*
+	 * If the new session's request has number 1, ordering it already ends the old session and
+	 * drops the waiting request.
+	 */
 	ok(peers_status(&p).pending_requests == (t != 1) && !pbft_executed(p.core, p.now, 1, &r, 1),
 	   "a request waits, and number %llu of its client's next session comes: status %u",
 	   (unsigned long long)t, status);
@@ -51,9 +54,12 @@ static void test_renewed(u64 t, u8 status)
 	peers_stop(&p);
 }
 
-/* ---- without an application, or with one that is behind -------------------------------- */
+/* ---- a replica that has no application, or whose application is behind ------------- */
 
-/* Here only an overdue request makes the primary suspect, and silence alone does not. */
+/*
+ * Start a core whose heartbeat timeout is so long that only an overdue request can make it suspect
+ * the primary. With @bound, it has an application.
+ */
 static void start(bool bound)
 {
 	static const struct pbft_log_head zero;
@@ -70,8 +76,8 @@ static void start(bool bound)
 }
 
 /*
- * The view's base is stable and there is nothing to order, so our own lag is not the primary's
- * fault.
+ * A view starts from a stable checkpoint that the core has not reached, and there is nothing to
+ * order. The core must not blame the primary for its own lag.
  */
 static void test_behind(bool bound)
 {
@@ -97,7 +103,10 @@ static void test_behind(bool bound)
 	peers_stop(&p);
 }
 
-/* A replica can judge a view's progress only from the time when an application is bound. */
+/*
+ * A replica without an application cannot judge whether a view makes progress, so its timers must
+ * start only when one binds. It waits for a batch of the NEW-VIEW if @entry, else for a request.
+ */
 static void test_bound_late(bool entry)
 {
 	static const struct pbft_log_head zero;
@@ -129,7 +138,10 @@ static void test_bound_late(bool entry)
 
 /* ---- a client that all primaries neglect ------------------------------------------------- */
 
-/* The client keeps sending requests that others can authenticate. Return: how long @view lasts. */
+/*
+ * Enter @view, whose primary ignores a request that the client keeps retransmitting and other
+ * replicas endorse. Return how long it takes until the core leaves the view.
+ */
 static u64 lasts(u64 view)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -166,7 +178,10 @@ static void test_neglected(void)
 
 /* ---- helping a replica that has lost its state ----------------------------------------- */
 
-/* The others commit the primary's proposals, and make its checkpoints stable. */
+/*
+ * Let the peers commit each null batch that the core proposes after batch @done, and make its
+ * checkpoints stable. Return the last committed sequence number.
+ */
 static u64 committed_by_others(u64 done)
 {
 	struct pbft_digest null;
@@ -186,7 +201,10 @@ static u64 committed_by_others(u64 done)
 	return done;
 }
 
-/* Replica 1 keeps submitting as many requests as it may. Return: the resulting log position. */
+/*
+ * For the duration @time, replica 1 keeps sending REJOINs that ask the core to pad the log with
+ * null batches. The log starts at @done. Return the last committed sequence number.
+ */
 static u64 greedy(u64 done, u64 time)
 {
 	u64 end = p.now + time;
@@ -203,7 +221,10 @@ static u64 greedy(u64 done, u64 time)
 	return done;
 }
 
-/* The others move to view 9, whose primary, replica 1, never starts it. */
+/*
+ * The peers move to view 9, whose primary, replica 1, never sends its NEW-VIEW. With @mute, that
+ * replica reports that it has lost its votes. Return whether the core leaves the view within @time.
+ */
 static bool given_up(bool mute, u64 time)
 {
 	struct peers_vc all[3] = { 0 };
@@ -252,8 +273,9 @@ static void test_padding(void)
 }
 
 /*
- * Only the application knows the session of a client that joined late, so its ordered requests
- * stay queued here until the slow application has executed them.
+ * The core does not know the session of a newly added client, so the client's committed request
+ * stays pending until the application executes it. If the application is slow, the core must not
+ * blame the primary until TimeoutMax has passed.
  */
 static void test_slow_application(void)
 {
@@ -276,7 +298,11 @@ static void test_slow_application(void)
 	peers_stop(&p);
 }
 
-/* Peers would take LEAVING for a replay, and wait a whole timeout for the replica's turn. */
+/*
+ * The STATUS that announces a shutdown (LEAVING) must have a rising nonce even if the wall clock
+ * was set back. Otherwise peers would ignore it as a replay, and wait a whole timeout for this
+ * replica's proposals.
+ */
 static void test_leaving_after_clock_step(void)
 {
 	u64 before;

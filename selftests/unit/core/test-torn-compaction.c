@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A crash may cut a compaction after any record. The old records, followed by any prefix of the
- * copy, must restore what the old records restore alone.
+ * A journal compaction appends a copy of all live records, and a crash may cut it short after any
+ * record. Replaying the old records and then any prefix of the copy must restore the same state as
+ * replaying the old records alone.
  */
 #include "../core-peers.h"
 #include "../tap.h"
@@ -28,8 +29,9 @@ static struct tape restart(const struct tape *old, const struct tape *copy, u32 
 }
 
 /*
- * The copy that a replica with the records @old writes. A restart turns EARLY into LOST, so the
- * EARLY that it has written since is @early, which is added to both.
+ * Return the copy that a compaction writes after a restart from the records @old. A restart turns
+ * EARLY records into LOST, so a test that needs a live EARLY record passes it as @early, which is
+ * appended both to @old and to the copy.
  */
 static struct tape compact(struct tape *old, const struct pbft_record *early)
 {

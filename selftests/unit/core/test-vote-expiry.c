@@ -9,7 +9,7 @@
 
 static struct peers p;
 
-/* In view 1, as a backup. */
+/* Start the core as a backup in view 1. */
 static void start(void)
 {
 	peers_start(&p, true);
@@ -29,7 +29,10 @@ static void end(void)
 	peers_stop(&p);
 }
 
-/* r1 and r2 commit a batch, then something happens, then r3 commits it. */
+/*
+ * Replicas 1 and 2 send COMMITs, @between makes those expire, and replica 3 sends its COMMIT. The
+ * batch must not commit until the first two are retransmitted.
+ */
 static void commits(void (*between)(void), const char *what)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -49,7 +52,7 @@ static void commits(void (*between)(void), const char *what)
 	end();
 }
 
-/* All three have new keys, and r1 and r2 send messages under them. */
+/* Switch the peers to new keys, and let replicas 1 and 2 reveal that by sending a message. */
 static void new_keys(void)
 {
 	struct pbft_digest d = peers_digest('x');
@@ -90,7 +93,7 @@ static void test_nacked(void)
 	end();
 }
 
-/* @who sends a message under new keys. */
+/* Let replica @who send a message under a new key generation, which expires its earlier votes. */
 static void new_key(u32 who)
 {
 	struct pbft_digest d = peers_digest('x');
@@ -130,7 +133,10 @@ static void test_accused(void)
 	end();
 }
 
-/* The client is suspected, so endorsements are also kept by request number. */
+/*
+ * For a suspected client, the core also stores endorsements that arrive before the batch. These
+ * must expire with their sender's keys too.
+ */
 static void test_endorsers(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -148,7 +154,10 @@ static void test_endorsers(void)
 	end();
 }
 
-/* A vote that expired with its sender's keys is retransmitted, and gets a full lifetime. */
+/*
+ * A vote expires because its sender changes keys, and is then retransmitted. It must count for a
+ * full lifetime from the retransmission.
+ */
 static void test_retransmitted(void)
 {
 	struct peers_batch b = peers_one(1, 1);
@@ -184,8 +193,9 @@ static void ask(void)
 }
 
 /*
- * A replica without a journal runs the estimation protocol, and r2 lags. r1 falsely reports r2's
- * position and is repaired, and then r3 does the same.
+ * A replica that has lost its votes asks its peers how far they are, and replica 2 lags. First
+ * replica 1 and, after its repair, replica 3 falsely report the same low position. The old answer
+ * must have expired, so that the two false ones do not add up.
  */
 static void test_estimate(void)
 {

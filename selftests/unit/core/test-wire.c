@@ -66,7 +66,7 @@ static u8 *make_request(u32 client, u64 session, u64 t, u32 op_len, u32 *len)
 	return (u8 *)m;
 }
 
-/* A PRE-PREPARE or BATCH of two requests, the second by reference if @refs. */
+/* Build a PRE-PREPARE or BATCH of two requests. With @refs, it has only the second one's digest. */
 static u8 *make_batch(u8 type, bool refs, u32 *len)
 {
 	struct pbft_pre_prepare *m;
@@ -211,7 +211,10 @@ static u8 *make(u8 type, u32 *len)
 	}
 }
 
-/* Check a copy of exactly @len bytes, and walk what is inside if it passes. */
+/*
+ * Validate a copy of @msg that has exactly @len bytes. If it is valid, iterate over the requests
+ * that it carries, and clear *@inside if one lies outside the copy.
+ */
 static enum pbft_drop check_walk(const u8 *msg, u32 len, bool *inside)
 {
 	u8 *copy = malloc(len ? len : 1);
@@ -303,7 +306,7 @@ static void test_header(void)
 	   PBFT_DROP_MALFORMED, "an ack for nobody");
 }
 
-/* ---- lengths and counts inside ---------------------------------------------------- */
+/* ---- length and count fields in message bodies ------------------------------------- */
 
 static enum pbft_drop with32(u8 type, u32 off, u32 value)
 {

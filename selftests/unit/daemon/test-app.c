@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftd's application with a store and a recording backend. Tentative batches must be answered
- * like others, once and in order, and must leave no trace when they are undone.
+ * Tests pbftd's application layer with a real store and a mock backend, which stands in for the
+ * replica. Tentatively executed batches must be answered like others, once and in order, and must
+ * leave no trace when they are undone.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -12,7 +13,7 @@
 #include "pbftd/app/checkpoint_delay.h"
 #include "../tap.h"
 
-/* The last answer to the backend, and the number of answers. */
+/* What the application last reported to the mock backend, and how many batches it has answered. */
 static struct told {
 	u64 executed, count, checkpointed;
 	struct pbft_digest root;
@@ -25,7 +26,7 @@ static struct told {
 static struct pbft_app *app;
 static struct pbft_store *st;
 
-/* ---- the backend ------------------------------------------------------------------- */
+/* ---- the mock backend -------------------------------------------------------------- */
 
 static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 {
@@ -65,7 +66,7 @@ static u32 mtu(struct pbft_backend *b)
 	return mtu_now;
 }
 
-static u8 key_now;		/* the generation in use */
+static u8 key_now;		/* the key generation that the mock replica uses */
 static int look_rc;
 
 static int set_key(struct pbft_backend *b, u8 generation)
@@ -105,9 +106,9 @@ static const struct pbft_backend_ops ops = {
 
 static struct pbft_backend backend = { .ops = &ops };
 
-/* ---- its messages -------------------------------------------------------------------- */
+/* ---- calls from the backend into the application ----------------------------------- */
 
-/* Put @value under "a" as the batch @seq. */
+/* Execute batch @seq, which puts @value under the key "a". */
 static void batch(u64 seq, const char *value, bool tentative)
 {
 	struct pbft_log_head head = { .seq = seq, .time = seq };
@@ -182,7 +183,10 @@ static void test_bind(void)
 	ok(answered(5, 8) && value_is("5", 5), "and goes on from there");
 }
 
-/* Return the bytes that a peer is sent when it requests as much as possible of a large node. */
+/*
+ * Ask as a peer for a whole Merkle tree node of checkpoint @seq, which needs several datagrams.
+ * Return the size of the last datagram that the application sends.
+ */
 static u32 served(u64 seq, const struct pbft_digest *root)
 {
 	u8 get[sizeof(struct pbft_xfer_hdr) + PBFT_DIGEST_LEN] __aligned(8) = { 0 };
@@ -212,7 +216,10 @@ static void test_mtu(void)
 	ok(!pbft_app_bind(app, &backend) && served(4, &root) == 1500, "smaller or larger");
 }
 
-/* A state fetch starts and is then abandoned, because the log continues after all. */
+/*
+ * A state fetch starts and is then abandoned, because the next batch arrives after all. The
+ * tentative batch before the fetch must become final.
+ */
 static void test_fetch(void)
 {
 	const struct pbft_log_head far = { .seq = 100 };
@@ -233,7 +240,10 @@ static bool on_record(u8 generation)
 	return !pbft_store_generation(st, &last) && last == generation;
 }
 
-/* Our keys are rotated externally. The replica restarts, and its peers know the new generation. */
+/*
+ * The replica's keys are rotated without the daemon. The daemon must record the new generation, and
+ * restore it when the replica restarts, because the peers accept no older one.
+ */
 static void test_keys(void)
 {
 	key_now = 1;

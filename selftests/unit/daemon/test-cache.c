@@ -20,7 +20,7 @@ static void new_cache(void)
 	cache = pbft_cache_new(secret);
 }
 
-/* ---- alone ------------------------------------------------------------------------------ */
+/* ---- the cache alone --------------------------------------------------------------- */
 
 static const struct pbft_tags nothing;
 
@@ -149,13 +149,14 @@ static void test_entries(void)
 	ok(has(100, 1) && !has(100, 10), "a stream of entries evicts no result that was read");
 }
 
-/* ---- behind the application ------------------------------------------------------------- */
+/* ---- the cache, filled and invalidated by pbftd's application ---------------------- */
 
 #define KEYS		12
-#define QUESTIONS	(KEYS + 2)	/* the last two queries cover all keys */
-#define AHEAD		4		/* batches that are executed and not answered */
+#define QUESTIONS	(KEYS + 2)	/* one get for each key, and two reads of all keys */
+/* Most batches that are executed but not yet reported to the cache. */
+#define AHEAD		4
 
-#define PACKED_KEYS	3		/* in a packed READ */
+#define PACKED_KEYS	3		/* number of gets in a packed READ */
 
 struct truth {
 	struct pbft_digest packed[KEYS];
@@ -166,7 +167,9 @@ struct truth {
 
 static struct pbft_app *app;
 static struct pbft_store *st;
-/* expected values for pending batches, and for the last one */
+/*
+ * The correct answers after each batch that is not yet reported, and after the last reported one.
+ */
 static struct truth due[AHEAD], told;
 static u32 executed, answered, hits, packed_hits, false_hits;
 
@@ -186,7 +189,7 @@ static struct pbft_read question(u32 i)
 	return (struct pbft_read){ .client = 100 + lrand48() % 3, .op = op.b, .op_len = op.len };
 }
 
-/* A packed READ of the keys from @first on. */
+/* Return a packed READ that gets PACKED_KEYS consecutive keys, starting with key number @first. */
 static struct pbft_read packed_question(u32 first)
 {
 	struct pbft_read reads[PACKED_KEYS];
@@ -249,7 +252,10 @@ static void ask_cache(void)
 	}
 }
 
-/* These three do what kmod/daemon/answer.c and a BIND do. */
+/*
+ * These three callbacks update the cache as the module does when a daemon binds or answers
+ * (kmod/daemon/answer.c).
+ */
 static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 {
 	b->caches = true;
@@ -354,7 +360,8 @@ static void test_first_read(void)
 	struct pbft_read_answer ans;
 	u8 op[16];
 
-	batch(false, 0);	/* after an undo, the next batch invalidates everything */
+	/* Flush the effect of an undo, after which a batch empties the cache. */
+	batch(false, 0);
 	pbft_app_flush(app);
 	put_many('z', 2);
 	pbft_app_flush(app);

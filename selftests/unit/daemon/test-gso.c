@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* GSO batches, split as the module does, must yield the original datagrams. */
+/*
+ * Tests the queue that merges datagrams into GSO batches. Splitting each batch as the module does
+ * must yield the original datagrams.
+ */
 #include "pbftd/backend/gso.h"
 #include "../tap.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Compares the interval tree with a linear search. The argument is a seed. */
+/* Compares the interval tree with a linear search. The program's argument is the random seed. */
 #include <stdlib.h>
 #include <time.h>
 
@@ -27,7 +27,10 @@ static bool contains(const struct pbft_interval *n, const struct pbft_leaf_key *
 	       pbft_key_cmp(n->high.b, n->high.len, key->b, key->len) > 0;
 }
 
-/* Some of the inserted intervals are empty, because their bounds are equal or reversed. */
+/*
+ * Remove node @i from the tree if it is in it, and otherwise insert it with random bounds. Some of
+ * these intervals are empty, because their bounds are equal or reversed.
+ */
 static void toggle(u32 i)
 {
 	if (inserted[i]) {

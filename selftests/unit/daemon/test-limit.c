@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The store's limit follows from the votes in the log, whatever --map-size a replica has. */
+/*
+ * Tests the store's size limit. Each voter submits its --map-size as a vote through the log, and
+ * the limit must follow from those votes, whatever --map-size this replica has.
+ */
 #include "core/base/quorum.h"
 #include "../kvstore.h"
 #include "apply/limit.h"
 #include "pbftd/app/limit_voter.h"
 #include "../tap.h"
 
-#define LOCAL	777777	/* what a replica goes by while the state has no limit */
+#define LOCAL	777777	/* this replica's own limit, which applies until the votes decide one */
 
 static const struct pbft_voters voters = { .n = 4, .total = 4, .faults = 1 };
 static struct pbft_store *st;
@@ -49,7 +52,10 @@ static u8 submit(u32 client, u64 bytes, bool tentative)
 	return execute(client, &v, sizeof(v), tentative);
 }
 
-/* Return the limit of the next batch. */
+/*
+ * Execute the vote of @voter for a limit of @bytes. Return the limit that applies to the next
+ * batch.
+ */
 static u64 vote(u32 voter, u64 bytes)
 {
 	if (submit(pbft_limit_id(st->opts.epoch, voter), bytes, false) != PBFT_ST_OK)
@@ -149,13 +155,18 @@ static void peer_send(struct pbft_backend *b, u32 peer, const void *data, u32 le
 {
 }
 
-/* A failed health query counts as having reached every voter. */
+/*
+ * Fail the health query. The daemon then assumes that every voter is reachable, and waits for all.
+ */
 static bool query_health(struct pbft_backend *b, struct pbft_health_query *s, bool ask)
 {
 	return false;
 }
 
-/* Does the daemon let its replica authenticate votes, if the voters @can_vote have announced so? */
+/*
+ * Does the daemon give its replica the keys that authenticate votes on the limit, when only the
+ * voters in the bitmap @can_vote have announced that their release supports such votes?
+ */
 static bool accepts_votes(u64 can_vote)
 {
 	static const struct pbft_backend_ops ops = {

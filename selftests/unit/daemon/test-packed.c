@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The execution of packed operations, and the cluster version that enables it. */
+/*
+ * Tests the execution of packed requests, each of which carries several operations of a client, and
+ * the cluster version that enables them.
+ */
 #include "../kvstore.h"
 #include "../tap.h"
 #include "apply/cluster_version.h"
@@ -91,14 +94,19 @@ static bool is(const struct pbft_packed_result *r, u8 status, u8 count, u32 len)
 	return r->status == status && r->count == count && le16_to_cpu(r->len) == len;
 }
 
-/* Return the version that the refusal of a READY asks for, or 0 if it asks for none. */
+/*
+ * Execute a READY, by which a machine says that it can become a voter, with the cluster version
+ * @version (none if negative). Return the version that the refusal demands, or 0 if it demands
+ * none.
+ */
 static u8 ready_needs(int version)
 {
 	struct pbft_members_op op = { .magic = PBFT_MEMBERS_MAGIC, .code = PBFT_MEMBERS_READY };
 	const u32 len = sizeof(struct pbft_members_ready);
 
 	op.body[len] = version;
-	st->service = pbft_service_named("redis");	/* the store would take the operation itself */
+	/* Use another service, because the key-value store would handle this operation itself. */
+	st->service = pbft_service_named("redis");
 	execute(CLIENT, &op, PBFT_MEMBERS_HEAD + len + (version >= 0));
 	st->service = NULL;
 	return res.len > PBFT_MEMBERS_HEAD ? res.buf[PBFT_MEMBERS_HEAD] : 0;
@@ -204,7 +212,10 @@ static void beyond_window(void)
 	   "a client cannot pack more than its window into a batch");
 }
 
-/* Only the first scan may have to pass the deletions, which are in the cache until a commit. */
+/*
+ * Deleted keys stay in the write cache until a commit, and a scan must skip them. The first scan of
+ * a packed READ must flush them, so that its other scans do not pay that cost again.
+ */
 static void scans_after_deletions(void)
 {
 	struct pbft_read read = { .client = CLIENT, .op = packed.bytes };

@@ -184,7 +184,7 @@ static bool read_status(u32 i, struct state *s)
 	return true;
 }
 
-/* Replica @i runs, votes, and has executed what @than has. */
+/* Wait up to @limit ns until replica @i votes and is at most four batches behind replica @than. */
 static bool caught_up(u32 i, u32 than, u64 limit)
 {
 	u64 end = now_ns() + limit;
@@ -215,7 +215,10 @@ static void on_done(void *arg, int err, u8 status, const void *result, u32 len)
 		bad++;
 }
 
-/* The byte that fills the value of key @k. It is never NUL, which dumped records cannot hold. */
+/*
+ * Return the byte that fills the value of key @k. It is never NUL, which --dump-records cannot
+ * print.
+ */
 static u8 filler(u32 k)
 {
 	return 1 + k % 255;
@@ -264,7 +267,6 @@ static bool value_is(u32 k, u32 vlen)
 	return good;
 }
 
-/* ---- tests ----------------------------------------------------------------------------------- */
 
 static void test_start(void)
 {
@@ -354,7 +356,10 @@ static void refused(const char *what, const char *message, int code,
 	diag("%.*s", (int)strcspn(text, "\n"), text);
 }
 
-/* Corrupt one byte of a value, at every place where it occurs in the file. */
+/*
+ * Flip a bit in the value of @key, which is filled with @value, in every copy that the database
+ * file holds.
+ */
 static bool spoil(const char *db, const char *key, u8 value)
 {
 	char path[160], entry[64];
@@ -400,7 +405,10 @@ static bool record_is_right(const char *key, const char *value)
 	return len && (u8)value[0] == (u8)filler(k) && !memcmp(value, value + 1, len - 1);
 }
 
-/* Expect all @count records except those that the format cannot hold, and the exit status @code. */
+/*
+ * Run pbftd --dump-records on @db. Expect @count correct records and the exit status @code, which
+ * is 1 if pbftd had to omit a record that contains a NUL.
+ */
 static void test_records(const char *db, u32 count, int code)
 {
 	const char *out = path_of("records", code);
@@ -522,7 +530,7 @@ static void test_status_lost(void)
 	start(0, false, "--status=/nowhere/status");
 	while (!said(0, words) && now_ns() < end)
 		usleep(10000);
-	usleep(600000);		/* two more attempts */
+	usleep(600000);		/* let the daemon try twice more */
 	stop(0, SIGTERM);
 	ok(said(0, words) == 1, "a status file that cannot be written is logged once");
 }
@@ -534,7 +542,7 @@ static void start_with_journal(u32 i)
 		"-k", path_of("key", i), "--db", path_of("other-db", i),
 		"--status", path_of("status", i), "--sync", "checkpoint",
 		"--journal", path_of("journal", i), "--journal-size", "16M",
-		/* Pass it at every start: a journal with records overrides it. */
+		/* --genesis is safe at every start: it is ignored if the journal has records. */
 		"--genesis", NULL
 	};
 
@@ -566,14 +574,17 @@ static bool put_zeros(void)
 	return status == PBFT_ST_OK;
 }
 
-/* Kill all replicas at once, with databases that end at the last checkpoint. */
+/*
+ * Kill all replicas at once. Their databases are durable only up to the last checkpoint, so the
+ * journals must preserve the acknowledged writes after it.
+ */
 static void test_all_killed(void)
 {
 	u32 i;
 
 	for (i = 0; i < N; i++)
 		start_with_journal(i);
-	/* A new cluster cannot continue an existing session. */
+	/* Open a new client, because the new cluster does not know the old client's session. */
 	pbft_client_close(client);
 	ok(!pbft_client_open(&client, &tc.cluster, TEST_CLIENT + 1, tc.client_keys[1]),
 	   "another client opens");

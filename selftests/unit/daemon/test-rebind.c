@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftd with a mock kernel that ends the first binding. Work that arrives with the answer to the
- * next BIND makes no descriptor readable, and must still be processed at once.
+ * Runs pbftd against a mock kernel that ends the daemon's first binding. Work may arrive together
+ * with the answer to the next BIND, and then makes no descriptor readable. So the daemon must look
+ * for work before it sleeps.
  */
 #include <signal.h>
 #include <unistd.h>
@@ -15,7 +16,7 @@
 int __real_main(int argc, char **argv);
 int __wrap_main(int argc, char **argv);
 
-static int silent[2];		/* a pipe into which nobody writes */
+static int silent[2];		/* a pipe that never becomes readable */
 static u32 binds;
 static u64 bound_at, polled_at;
 

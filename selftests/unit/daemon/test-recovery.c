@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Proactive recovery. Bits flip in peer 0's database, while peers 1 to 3 have the same state
+ * Tests proactive recovery, in which a replica verifies its whole database and fetches damaged
+ * pages from its peers. Bits flip in peer 0's database, while peers 1 to 3 have the same state
  * intact. Damage must be found and repaired, intact data must be left alone, and execution must
  * continue unaffected.
  */
@@ -37,7 +38,8 @@ static struct peer peers[4];
 static struct pbft_store *me, *src;
 static struct pbft_recovery *rec;
 static u64 now = 1, stable, rotations, silent, byzantine;
-static u32 turn;		/* number of store pairs created */
+/* Counts the calls of begin(), to give each test's stores new names. */
+static u32 turn;
 
 #define bail(...) do { \
 	printf("Bail out! "); \
@@ -46,7 +48,7 @@ static u32 turn;		/* number of store pairs created */
 	exit(1); \
 } while (0)
 
-/* ---- the surroundings ---------------------------------------------------------- */
+/* ---- the mock network and replica -------------------------------------------------- */
 
 static void net_send(void *arg, u32 to, const void *data, u32 len)
 {
@@ -164,7 +166,10 @@ static void begin(const char *name)
 	link_up();
 }
 
-/* The snapshot is from an earlier process, and the state has advanced since. */
+/*
+ * Like begin(), but then advance the state and reopen our store, so that its snapshot has to be
+ * rebuilt from the undo log.
+ */
 static void begin_anew(const char *name)
 {
 	begin(name);
@@ -220,9 +225,9 @@ static bool alike(void)
 	return false;
 }
 
-/* ---- damage -------------------------------------------------------------------------- */
+/* ---- damaging the database, and expecting its repair ------------------------------- */
 
-/* Flip, in the file, the lowest bit of the byte that LMDB has mapped at @p. */
+/* Flip the lowest bit of the byte that LMDB has mapped at @p, by writing to the database file. */
 static void flip(const void *p)
 {
 	unsigned long from, to, inode, at = (unsigned long)p;
@@ -249,7 +254,10 @@ static MDB_txn *copy_txn(void)
 	return me->snapshots[me->n_snapshots - 1]->view.txn;
 }
 
-/* An entry of a table with a value longer than @more. */
+/*
+ * Find an entry of table @dbi in the newest snapshot: among those whose value is longer than @more
+ * bytes, the one after the first @skip.
+ */
 static void entry(MDB_dbi dbi, u32 skip, u32 more, MDB_val *k, MDB_val *v)
 {
 	MDB_cursor *cur;
@@ -420,7 +428,7 @@ static bool set(struct pbft_store *st, const MDB_val *k, u8 fill)
 	return done;
 }
 
-/* Puts to some of the keys that are damaged, to others, and to new ones. */
+/* Advance both stores by 60 puts: to damaged keys, to intact keys and to new keys. */
 static void go_on(void)
 {
 	u8 key[256];
@@ -439,7 +447,10 @@ static void go_on(void)
 		bail("%s %s", me->err, src->err);
 }
 
-/* The state advances between the snapshot and the repair. */
+/*
+ * The state advances between the snapshot and the repair. The recovery must repair the current
+ * state, and finish only when a new stable checkpoint confirms that.
+ */
 static void test_moving(void)
 {
 	u32 i, was;
@@ -472,8 +483,8 @@ static void test_moving(void)
 }
 
 /*
- * After a restart, the snapshots include the repairs, except for data that was overwritten
- * before it was repaired.
+ * Repairs must survive a restart. The older snapshot may stay damaged only where data was
+ * overwritten before it was repaired.
  */
 static void test_restart(void)
 {
@@ -553,7 +564,7 @@ static void test_peers(void)
 	   "without a certified snapshot there is nothing to compare with");
 }
 
-/* ---- the schedule ----------------------------------------------------------------- */
+/* ---- the schedule by which replicas take turns to recover -------------------------- */
 
 static bool never_more(u32 n, u32 f, u64 interval)
 {
@@ -599,7 +610,7 @@ static void at(u64 time)
 		bail("%s", me->err);
 }
 
-/* No recovery is requested within @ns, after which our own clock reads @wall. */
+/* Let @ns pass without a new batch, after which this replica's wall clock reads @wall. */
 static void idle(u64 ns, u64 wall)
 {
 	now += ns;
@@ -610,7 +621,8 @@ static void idle(u64 ns, u64 wall)
 static void test_schedule(void)
 {
 	const struct pbft_schedule s = { 40000 * MS, 4, 1, 2 };
-	const u64 t = 4000000 * MS;		/* start of a round of all four replicas */
+	/* The start of a round, in which each replica has a slot of 10 s. */
+	const u64 t = 4000000 * MS;
 
 	begin("the schedule");
 	me->head.time = t;
@@ -680,7 +692,10 @@ int main(void)
 	test_flips();
 	test_keys();
 	test_many();
-	/* In state format 2 a write over damage needs a state transfer: see unit-summed. */
+	/*
+	 * These tests overwrite damaged values. In state format 2 only a state transfer can repair
+	 * that, which test-summed.c tests.
+	 */
 	if (!test_summed) {
 		test_moving();
 		test_restart();

@@ -35,7 +35,7 @@ static bool middle(struct pbft_store *st, MDB_dbi dbi, u8 key[300], MDB_val *k, 
 	return true;
 }
 
-/* ---- what rots ------------------------------------------------------------------------ */
+/* ---- kinds of damage --------------------------------------------------------------- */
 
 static bool other_bytes(struct pbft_store *st, MDB_dbi dbi)
 {
@@ -111,9 +111,11 @@ static const struct {
 	{ "an entry of the index is malformed", index_malformed },
 };
 
-/* ---- tests -------------------------------------------------------------------------------- */
 
-/* The database was intact when the process started. */
+/*
+ * The database is damaged while it is open and at the same checkpoint as its peers. A transfer must
+ * find the damage, and fetch only the damaged pages.
+ */
 static void test_same(struct pbft_store *src)
 {
 	struct pbft_store *st = test_store("d-same", 1);
@@ -138,7 +140,7 @@ static void test_same(struct pbft_store *src)
 	pbft_store_close(st);
 }
 
-/* The database was damaged while the replica was down, and the others advanced. */
+/* The database is damaged and also lags behind its peers. A transfer must repair both. */
 static void test_behind(struct pbft_store *src)
 {
 	char name[16];
@@ -160,7 +162,10 @@ static void test_behind(struct pbft_store *src)
 	}
 }
 
-/* Execution continues despite the damage, because a checkpoint mismatch triggers the repair. */
+/*
+ * The store must keep executing batches despite the damage, because the repair starts only when its
+ * next checkpoint differs from that of its peers.
+ */
 static void test_executing(struct pbft_store *src)
 {
 	struct pbft_store *st = test_store("d-executing", 1);
@@ -183,7 +188,10 @@ static void test_executing(struct pbft_store *src)
 	pbft_store_close(st);
 }
 
-/* Replace every @from in the database by @to. */
+/*
+ * Replace every occurrence of @from in the file of database @name by @to. Return how many there
+ * were.
+ */
 static u32 edit(const char *name, const char *from, const char *to)
 {
 	char path[200];
@@ -210,7 +218,7 @@ static u32 edit(const char *name, const char *from, const char *to)
 	return n;
 }
 
-/* LMDB lookups fail when keys are out of order. */
+/* The damage puts keys out of order, so that LMDB lookups fail. A transfer must still repair it. */
 static void test_order(struct pbft_store *src)
 {
 	struct pbft_store *st = test_store("d-order", 1);

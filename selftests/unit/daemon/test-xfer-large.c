@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A state that is installed in several transactions: the memory that it takes, and a failure
- * between two of them.
+ * Tests installing a fetched state that is too large for one LMDB transaction: how much memory that
+ * takes, and what happens after a failure between two of the transactions.
  */
 #include <errno.h>
 #include <malloc.h>
@@ -14,7 +14,7 @@
 #include "../xfer-net.h"
 
 #define VALUE	60000
-#define MB	(1000000 / VALUE + 1)	/* keys */
+#define MB	(1000000 / VALUE + 1)	/* number of keys whose values add up to a megabyte */
 
 static size_t peak;
 static int commit_error;		/* error to inject once part of a state is installed */
@@ -43,7 +43,7 @@ static bool sink_is_partial(void)
 	return partial;
 }
 
-/* A transaction is largest when it commits. */
+/* Sample the peak memory use at each commit, where a transaction is largest, and inject errors. */
 int __wrap_mdb_txn_commit(MDB_txn *txn)
 {
 	peak = max(peak, allocated());
@@ -65,7 +65,10 @@ static void fill(struct pbft_store *st, u32 from, u32 to, u8 version)
 	}
 }
 
-/* Stage what the sink lacks of @src, as a fetch does, and install it. */
+/*
+ * Copy the pages of @src that the store sink lacks into its staging area, as a fetch does, and
+ * install them.
+ */
 static int transfer(struct pbft_store *src)
 {
 	const struct pbft_snapshot *s = src->snapshots[src->n_snapshots - 1];
@@ -137,7 +140,10 @@ static void test_interruption(struct pbft_store *src)
 	pbft_store_close(sink);
 }
 
-/* The last page is reached only after the first commit. */
+/*
+ * Corrupt the last staged page, which the installation would reach only after its first commit. The
+ * old state must stay intact.
+ */
 static void test_spoilt_page(struct pbft_store *src)
 {
 	const struct pbft_snapshot *s = src->snapshots[src->n_snapshots - 1];

@@ -31,7 +31,10 @@ static void test_network(struct pbft_store *src)
 	pbft_store_close(st);
 }
 
-/* A replica catches up only if a transfer takes less time than the cluster needs for a window. */
+/*
+ * Small transfers must be quick even under packet loss, because a replica catches up only if a
+ * transfer ends before the cluster has advanced by another window.
+ */
 static void test_catching_up_under_loss(void)
 {
 	struct pbft_store *src = test_store("p-busy", 2), *st = test_store("p-behind", 1);
@@ -100,7 +103,7 @@ static void test_byzantine(struct pbft_store *src)
 	}
 }
 
-/* Advance the source to another state, and measure its fetch. */
+/* Advance @src to a new checkpoint and let @st fetch it, counting the requests in asked[]. */
 static bool next_state(struct pbft_store *src, struct pbft_store *st)
 {
 	struct pbft_digest root;
@@ -111,7 +114,10 @@ static bool next_state(struct pbft_store *src, struct pbft_store *st)
 	return fetch(src, st, 60000 * MS);
 }
 
-/* A silent peer is still known as silent when the target changes. */
+/*
+ * The fetching peer must remember from one fetch to the next that a peer is silent, and not wait
+ * for it again.
+ */
 static void test_silent(struct pbft_store *src)
 {
 	struct pbft_store *st = test_store("p-silent", 1), *none = test_store("p-none", 1);
@@ -141,8 +147,8 @@ static void test_silent(struct pbft_store *src)
 }
 
 /*
- * Does a newer target replace one that the peers @lacking do not have? Peer 3 has a large
- * weight.
+ * Start fetching a state that the peers in the bitmap @lacking do not have, and then name a newer
+ * state. Return whether the fetch switches to it. Peer 3 weighs more than peers 1 and 2 together.
  */
 static bool gives_way(struct pbft_store *src, const char *name, u64 lacking)
 {
@@ -206,7 +212,7 @@ static void test_noise(struct pbft_store *src)
 	pbft_store_close(st);
 }
 
-/* Return the milliseconds it takes to fetch all of @src when the first @n peers do @kind. */
+/* Return how many ms it takes to fetch all of @src when peers 1 to @n have the fault @kind. */
 static u64 takes(struct pbft_store *src, u32 n, u32 kind)
 {
 	static u32 turn;
@@ -226,7 +232,9 @@ static u64 takes(struct pbft_store *src, u32 n, u32 kind)
 	return (now - began) / MS;
 }
 
-/* A peer that is slow does not keep others from being asked. */
+/*
+ * A slow peer must delay a fetch little more than a silent one, because the others are asked too.
+ */
 static void test_slow(void)
 {
 	struct pbft_store *src = test_store("p-slow", 0);

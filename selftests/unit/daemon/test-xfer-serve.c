@@ -7,7 +7,10 @@
 #include "../tap.h"
 #include "../xfer-net.h"
 
-/* Return @to's answer when @from requests the start of a node, or NULL if there is none. */
+/*
+ * Let peer @from request the first chunk of a Merkle tree node from peer @to. Return the answer, or
+ * NULL if there is none.
+ */
 static const struct datagram *ask(u32 from, u32 to, const struct pbft_digest *root, u64 seq,
 				  u8 level, u32 index)
 {
@@ -25,7 +28,10 @@ static const struct datagram *ask(u32 from, u32 to, const struct pbft_digest *ro
 	return answer(from, to, get, sizeof(get));
 }
 
-/* A wrong state was requested before the right one replaced it. */
+/*
+ * A replica serves a page of a wrong state, which is then replaced by the right one at the same
+ * checkpoint. It must not serve its cached encoding of the wrong page again.
+ */
 static void test_replaced(void)
 {
 	struct pbft_store *right = test_store("x-right", 0);
@@ -56,8 +62,8 @@ struct flood {
 };
 
 /*
- * In one second @from asks for 10000 pieces of @n pages of @src, in turn, each of which takes
- * a millisecond to encode.
+ * Let peer @from send 10000 requests in one second, cycling through @n pages of @src. Encoding a
+ * page takes one simulated ms. Return how many requests were answered and pages encoded.
  */
 static struct flood flood(struct pbft_store *src, u32 from, u32 n)
 {
@@ -93,7 +99,10 @@ static void test_flood(struct pbft_store *src)
 	ok(f.answers == 10000, "and others get what they want: %u", f.answers);
 }
 
-/* A large state is fetched entirely from one peer. */
+/*
+ * A large state is fetched from a single peer, which must neither throttle the requests nor encode
+ * a page twice.
+ */
 static void test_large(void)
 {
 	struct pbft_store *src = test_store("x-large", 0), *st = test_store("x-sink", 1);
@@ -117,7 +126,10 @@ static void test_large(void)
 	pbft_store_close(st);
 }
 
-/* For how many checkpoints is a snapshot served? They are @pause and @values changes apart. */
+/*
+ * Return for how many further checkpoints (at most 50) a replica keeps a snapshot that a peer is
+ * fetching. Between two checkpoints, @pause ns pass and @values large values change.
+ */
 static u32 lent_for(const char *name, u64 pause, u32 values)
 {
 	struct pbft_store *src = test_store(name, 0);
@@ -147,7 +159,10 @@ static void test_loans(void)
 	ok(lent_for("x-dear", MS, 100) < 20, "nor while the file grows too much");
 }
 
-/* How many ms a fetch takes. The peers in @busy have clients, and an answer takes them @cost. */
+/*
+ * Return how many ms it takes to fetch @src. The peers in the bitmap @busy also serve clients, so
+ * they ask for pauses. Each answer costs a peer @cost ns.
+ */
 static u64 fetch_beside(struct pbft_store *src, u32 busy, u64 cost)
 {
 	const u64 began = now;

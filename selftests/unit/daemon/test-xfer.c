@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * State transfer between stores. Peers 1..3 serve one state, and peer 0 fetches all of it or
- * only the differences, also while the target moves.
+ * Tests state transfer between stores. Peers 1 to 3 serve one state, and peer 0 fetches all of it
+ * or only the differences, also when a newer checkpoint becomes the target during the fetch.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +12,7 @@
 #include "../tap.h"
 #include "../xfer-net.h"
 
-#define LARGE	1500	/* bytes of a value: pages of several chunks */
+#define LARGE	1500	/* a value size at which a page needs several datagrams */
 
 /* After a transfer, both stores must execute further batches identically, sessions included. */
 static bool go_on_alike(struct pbft_store *a, struct pbft_store *b)
@@ -60,7 +60,10 @@ static void test_honest(struct pbft_store *src)
 	pbft_store_close(old);
 }
 
-/* Check the progress reports of a fetch. @first is when its totals are first known. */
+/*
+ * Fetch the state of @src, and check that the progress reports are consistent and never go back.
+ * Store the first report in @first.
+ */
 static bool progresses(struct pbft_store *src, struct pbft_xfer_progress *first)
 {
 	struct pbft_xfer_progress p, last = { 0 };
@@ -114,7 +117,9 @@ static void test_progress(struct pbft_store *src)
 	pbft_store_close(old);
 }
 
-/* While Mtu is being changed, the replicas have different values for a while. */
+/*
+ * State transfer must work between replicas with different Mtu settings, as during a change of it.
+ */
 static void test_mtus(struct pbft_store *src)
 {
 	struct pbft_store *st = test_store("x-mtus", 1);
@@ -268,7 +273,10 @@ static void test_delta(void)
 	pbft_store_close(src);
 }
 
-/* Checkpoints come faster than the tree can be descended, and peers keep only the last two. */
+/*
+ * The peers take new checkpoints faster than peer 0 can fetch one. It must still install states,
+ * and finally ask the peers to delay their checkpoints so that it can catch up.
+ */
 static void test_busy(void)
 {
 	struct pbft_store *src = test_store("x-busy", 0), *st = test_store("x-late", 1);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Frames of version 4, whose digests leave out the operations of batches. Writing must not hash an
- * operation, and reading must still notice damage to any byte.
+ * Tests journal frames of version 4. Their digest omits large operations, which the request digests
+ * in the batch already cover. Writing must not hash such an operation, and reading must still
+ * detect damage to any byte.
  */
 #include <stdlib.h>
 #include "core/internal.h"
@@ -76,7 +77,7 @@ static u64 records(void)
 	if (journals_open(&j, NULL))
 		abort();
 	j.io.write = NULL;
-	j.generation = 0;	/* skip the search for lost frames */
+	j.generation = 0;	/* makes replay skip its search for lost frames */
 	pbft_journal_replay(&j, ignore, NULL, &why);
 	pbft_journal_close(&j);
 	return j.replayed;

@@ -12,7 +12,7 @@
 #include "../tap.h"
 
 #define VIEWS	60
-#define CRASH	-EINTR	/* the power fails: not a failure of the journal */
+#define CRASH	-EINTR	/* returned for a simulated power cut, which is not a journal error */
 
 static struct peers p;
 static struct pbft_output_queue outq;
@@ -41,7 +41,7 @@ static int m_sync(void *arg)
 
 static const struct pbft_journal_io io = { m_read, m_write, m_sync, NULL };
 
-/* ---- a shell ------------------------------------------------------------------- */
+/* ---- a minimal host that writes the core's records to the journal ------------------ */
 
 /* Move the core's outputs to the output-commit queue, and discard those that it releases. */
 static void drain(void)
@@ -56,7 +56,10 @@ static void drain(void)
 }
 
 static bool again;
-/* Cut the power in this compaction, after this many of its records or after all of them. */
+/*
+ * Cut the power in the @crash_in-th compaction from now: after @crash_after of its records, or
+ * after all of them if that is 0.
+ */
 static u32 crash_in, crash_after;
 
 static int append(struct pbft_out *out)
@@ -129,7 +132,7 @@ static void begin(void)
 		abort();
 }
 
-/* Replica @view % 4 is primary, and proposes batches that no replica has seen. */
+/* Enter @view, whose faulty primary fills the window with new batches of the largest size. */
 static void fill_window(u64 view)
 {
 	struct peers_batch b = peers_one(0, 0);
@@ -184,7 +187,11 @@ static int goes_on(void)
 	return failed;
 }
 
-/* If @records is 0, the power fails after the whole copy, but before the superblock is updated. */
+/*
+ * Cut the power in several compactions in a row, each time after @records records. With 0, cut it
+ * after the whole copy but before the superblock is updated. A compaction must still fit
+ * afterwards.
+ */
 static void test_crashes(u32 records)
 {
 	int err, times;
@@ -229,8 +236,8 @@ static int say(struct pbft_journal *j, u32 count, bool before)
 }
 
 /*
- * The second copy has filled the ring. New records still fit, because the old ones are freed
- * first.
+ * A compaction's copy has nearly filled the ring, and the old records are not freed yet. New
+ * records must still fit, because the journal then frees the old ones first.
  */
 static void test_old_go_first(void)
 {

@@ -22,7 +22,7 @@ static off_t size_of(const char *name)
 	return stat(name, &st) ? -1 : st.st_size;
 }
 
-/* A journal created for a replica that fails to start is removed again. */
+/* If a replica fails to start, the journal file that was created for it must be removed again. */
 static void test_undo(void)
 {
 	enum pbft_journal_prior was;
@@ -45,7 +45,10 @@ static void test_undo(void)
 	unlink(path);
 }
 
-/* A member of a RAID, as mdadm makes it with --metadata=1.0: only the end is not blank. */
+/*
+ * Create a file that looks like a RAID member with mdadm's metadata 1.0, which is blank except at
+ * its end.
+ */
 static bool make_member(void)
 {
 	const u32 sectors = PBFT_JOURNAL_MIN / 512, at = sectors - 16;

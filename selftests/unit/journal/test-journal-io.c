@@ -16,16 +16,16 @@ static u64 seed;
 
 static const char * const losses[] = { "all", "none", "some" };
 
-/* The records appended to a journal, and which of them are durable. */
+/* A journal under test, and the record numbers that a replay after a crash must or may return. */
 struct life {
 	struct pbft_journal j;
-	u64 first;	/* oldest record that must be replayed */
-	u64 oldest;	/* oldest record that may be replayed */
-	u64 durable;	/* all earlier records must be replayed */
-	u64 next;	/* first record that was never written */
+	u64 first;	/* replay must start at this record or an earlier one */
+	u64 oldest;	/* replay must not start before this record */
+	u64 durable;	/* replay must reach the record before this one */
+	u64 next;	/* number of the next record to append */
 };
 
-/* ---- a life ------------------------------------------------------------------------ */
+/* ---- a run that writes, compacts and reopens the journal --------------------------- */
 
 static int append(struct life *l, u32 count)
 {
@@ -63,7 +63,8 @@ static int compact(struct life *l)
 	err = err ?: pbft_journal_mark(&l->j) ?: append(l, 10);
 	if (err)
 		return err;
-	l->first = marked;	/* after an error, either start is valid */
+	/* If the reclaim fails, replay may start at the old records or here. */
+	l->first = marked;
 	err = pbft_journal_reclaim(&l->j);
 	if (err)
 		return err;
@@ -98,7 +99,7 @@ static int live(struct life *l)
 	return open_and_read(l) ?: compact(l) ?: append_each(l, 4);
 }
 
-/* ---- the next one -------------------------------------------------------------------- */
+/* ---- checking the journal after a failure ------------------------------------------ */
 
 static bool keeps_votes(struct life *l)
 {
@@ -160,8 +161,8 @@ static void test_each_call(enum file_io_loss how)
 }
 
 /*
- * The journal fails and its replica restarts on the same machine. The replayed records must be
- * durable from then on, although they may have been read from the page cache.
+ * The journal fails and its replica restarts without a reboot, so replay may read unsynced records
+ * from the page cache. The replica relies on those records, so they must survive a later power cut.
  */
 static void test_replayed_is_durable(void)
 {
@@ -193,11 +194,12 @@ static void test_replayed_is_durable(void)
 	   resumed, k - 2);
 }
 
-/* ---- begun anew ------------------------------------------------------------------------ */
+/* ---- resetting a damaged journal --------------------------------------------------- */
 
 /*
- * Create a journal that has lost its last but one durable record, which only the last frame
- * reveals. @first puts that frame at the start of the ring, where a new journal will write.
+ * Create a journal whose second to last frame is damaged although it was durable, which only the
+ * last frame reveals. With @first, the last frame is at the start of the ring, where a reset
+ * overwrites it.
  */
 static void damaged(bool first)
 {
@@ -237,7 +239,7 @@ static int begin_anew(void)
 	return err;
 }
 
-/* The journal must never look intact or new, because it has lost votes. */
+/* Check that the journal still shows that votes were lost: it must look neither intact nor new. */
 static bool knows(void)
 {
 	struct told t = { .any = true };
@@ -283,7 +285,7 @@ int main(int argc, char **argv)
 	file_io_begin();
 	for (how = LOSE_ALL; how <= LOSE_SOME; how++)
 		test_each_call(how);
-	/* Repeat it, because a single random outcome covers few cases. */
+	/* Repeat the random case, because one run covers few combinations of lost sectors. */
 	test_each_call(LOSE_SOME);
 	test_each_call(LOSE_SOME);
 	test_replayed_is_durable();

@@ -11,15 +11,15 @@
 #include "../core-peers.h"
 #include "../tap.h"
 
-#define SUPER_DIGEST	104	/* offset in the superblock */
+#define SUPER_DIGEST	104	/* offset of the digest in a superblock */
 
 static const u8 nonce[PBFT_JOURNAL_NONCE] = { 1 };
 static struct peers p;
 static struct pbft_durable d;
 static u8 *medium;
 static u64 size;
-static int broken;	/* the error that the disk returns, if not 0 ... */
-static bool at_sync;	/* ... at the sync instead of the write */
+static int broken;	/* if not 0, the error that the disk returns */
+static bool at_sync;	/* return that error from syncs instead of writes */
 
 static int m_read(void *arg, u64 off, void *buf, u32 len)
 {
@@ -70,7 +70,7 @@ static void make_core(bool restore)
 		abort();
 }
 
-/* Start as a host does. Return: as pbft_durable_replay(). */
+/* Open and replay the journal into a new core, as a host does. Returns as pbft_durable_replay(). */
 static int up(bool async, const char **why)
 {
 	int rc;
@@ -96,7 +96,10 @@ static int up(bool async, const char **why)
 	return rc;
 }
 
-/* After a restart the record count must match what peers have seen. */
+/*
+ * A damaged journal is reset. After the next restart, the core's record count must match the one
+ * that it announced before, or its peers would report a rollback.
+ */
 static void test_count(bool async)
 {
 	const char *why;
@@ -113,13 +116,18 @@ static void test_count(bool async)
 	said = p.core->records;
 	pbft_durable_close(&d);
 	up(async, &why);
-	/* In mode async there is one more record, which notes that votes may be missing. */
+	/*
+	 * Mode async writes one more record at each start, which says that a crash may lose votes.
+	 */
 	ok(p.core->records == said + async, "%llu records were announced, %llu come back",
 	   (unsigned long long)said, (unsigned long long)p.core->records);
 	pbft_durable_close(&d);
 }
 
-/* Write a record at a sequence number that the cluster's setting does not allow. */
+/*
+ * Write a record at a sequence number that the configuration does not allow. Replay must fail with
+ * a message that names @setting.
+ */
 static void test_settings(u8 code, u64 seq, const char *setting)
 {
 	struct pbft_out out = { .type = PBFT_OUT_PERSIST, .code = code, .head.seq = seq };
@@ -136,7 +144,10 @@ static void test_settings(u8 code, u64 seq, const char *setting)
 	pbft_durable_close(&d);
 }
 
-/* Votes up to 5 were sent before they were durable. Then the replica shuts down or crashes. */
+/*
+ * The journal permits early votes up to sequence number 5. After a restart these must count as
+ * possibly lost, unless the shutdown was clean (@good).
+ */
 static void test_end(bool good)
 {
 	struct pbft_out begun = { .type = PBFT_OUT_PERSIST, .code = PBFT_REC_REMEMBERS };
@@ -158,7 +169,7 @@ static void test_end(bool good)
 	p.cfg.early = false;
 }
 
-/* Queue a dummy output of @type, without a message, behind the journal. */
+/* Queue a dummy output of @type that has to wait for the next journal record to become durable. */
 static bool hold(u8 type)
 {
 	struct pbft_out out = { .type = type, .code = PBFT_REC_REMEMBERS,
@@ -204,7 +215,7 @@ static void test_failures(void)
 	   "the disk works, but the record is invalid");
 }
 
-/* Queue more than the core may output during one flush. */
+/* The core must stop if more outputs wait for a flush than the output-commit queue can hold. */
 static void test_too_much(void)
 {
 	const char *why;

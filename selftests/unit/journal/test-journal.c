@@ -15,7 +15,7 @@
 #define RING	JOURNALS_RING
 #define SIZE	JOURNALS_SIZE
 
-/* ---- tests ------------------------------------------------------------------- */
+/* ---- opening a journal ------------------------------------------------------------- */
 
 /* Opening the journal must fail with @want and an error message. */
 static void refused_for(u32 self, u64 bytes, u64 need, int want, const char *what)
@@ -141,20 +141,20 @@ static void test_no_memory(void)
 	refused(JOURNALS_SELF, SIZE, -ENOMEM, "no memory");
 	journals_begin(&j);
 	journals_append_sync(&j, 0, 3);
-	alloc_fail(2);		/* the second allocation; record 0 needs none */
+	alloc_fail(2);		/* fail the buffer of record 1; record 0 needs none */
 	ok(journals_holds(&j, 0, 1, -ENOMEM), "no memory for a record's message");
 	alloc_fail(0);
 	ok(journals_holds(&j, 0, 3, 0), "... which is there the next time");
 	pbft_journal_close(&j);
 }
 
-/* ---- one record ------------------------------------------------------------------ */
+/* ---- decoding a single record ------------------------------------------------------ */
 
 struct bad_record {
 	const char *what;
-	size_t off;		/* a __le32, or the code */
+	size_t off;		/* offset of the field to overwrite with @value */
 	u32 value;
-	u32 cut;		/* bytes to remove */
+	u32 cut;		/* if not 0, truncate the record by this many bytes instead */
 };
 
 #define FIELD(field)	offsetof(struct pbft_record_disk, field)
@@ -224,7 +224,7 @@ static void test_names(void)
 	   !strcmp(pbft_record_name(255), "unknown"), "others are unknown");
 }
 
-/* ---- many -------------------------------------------------------------------------- */
+/* ---- writing and replaying many records -------------------------------------------- */
 
 static void test_records(void)
 {
@@ -248,7 +248,10 @@ static void test_records(void)
 	pbft_journal_close(&j);
 }
 
-/* The last frame is partly written, and its sync had not completed. */
+/*
+ * A crash tears the last frame before it is synced. Replay must drop it, and writing must resume
+ * there.
+ */
 static void test_torn(void)
 {
 	struct pbft_journal j;
@@ -271,7 +274,10 @@ static void test_torn(void)
 	ok(good == n && n, "a frame cut off at any of its %u sectors is left out, and writing goes on there", n);
 }
 
-/* Of two unsynced frames the first is lost, and is then rewritten with other content. */
+/*
+ * Of two unsynced frames the first is lost, and a new frame is then written in its place. The
+ * second old frame is still intact on the disk, but must not be replayed.
+ */
 static void test_left_over(void)
 {
 	struct pbft_journal j;
@@ -319,7 +325,10 @@ static void test_lost(void)
 	pbft_journal_close(&j);
 }
 
-/* Round the ring several times, in compactions of ten records each. */
+/*
+ * Wrap around the ring five times. Each compaction writes ten records, and is first interrupted by
+ * a crash.
+ */
 static void test_ring(void)
 {
 	u64 i = 0, first = 0, marked = 0;
@@ -335,7 +344,8 @@ static void test_ring(void)
 		marked = i;
 		good = good && !pbft_journal_mark(&j) && !journals_append_sync(&j, i, i + 10);
 		i += 10;
-		good = good && journals_holds(&j, first, i, 0);	/* the power fails before the reclaim */
+		/* Reopen before the old records are freed, as after a crash in the compaction. */
+		good = good && journals_holds(&j, first, i, 0);
 		wanted = wanted && pbft_journal_wants_compaction(&j);
 		good = good && !pbft_journal_mark(&j);
 		marked = i;
@@ -375,7 +385,7 @@ static int third_is_wrong(void *arg, const struct pbft_record *rec)
 	return rec->view == 2 ? -EILSEQ : 0;
 }
 
-/* The replay must end with @want after @count records. */
+/* Replay the journal, and expect the error @want after @count records. */
 static void ends(int want, u64 count, const char *what)
 {
 	const char *why = NULL;
@@ -397,13 +407,16 @@ static void test_refused_record(void)
 	journals_append_sync(&j, 0, 5);
 	pbft_journal_close(&j);
 	ends(-EILSEQ, 2, "the reader may refuse a record");
-	/* This changes the digest chain, which is harmless because the frame is the last one. */
+	/*
+	 * Put an invalid record into the first frame, and recompute its digest. That breaks the
+	 * chain to the next frame, but replay stops before it.
+	 */
 	medium.data[RING + JOURNALS_FRAME_RECORDS + FIELD(code)] = PBFT_REC_MAX;
 	journals_sign_frame(RING);
 	ends(-EBADMSG, 0, "an intact frame with an invalid record");
 }
 
-/* The last frame claims to extend beyond the end of the ring. */
+/* A frame whose length field reaches beyond the end of the ring must be treated as invalid. */
 static void test_beyond_end(void)
 {
 	const __le32 len = cpu_to_le32(2 * BLOCK);

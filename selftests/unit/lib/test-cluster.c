@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The cluster file: defaults, every refusal with its file and line, limits, and
- * that what is printed reads back to the same.
+ * Tests the parser of the cluster file: defaults, limits, every error message with its file and
+ * line, and that a printed file parses to the same configuration.
  */
 #include <net/if.h>
 #include <netinet/in.h>
@@ -22,7 +22,9 @@
 #define C100 "[Client]\nId = 100\nPublicKey = @e\n"
 #define HEAD "[Cluster]\nId = 7\n"	/* 2 lines */
 
-/* Replace each @x with the base64 of 32 bytes x. */
+/*
+ * Return a copy of @text in which each @x is replaced by the base64 of a key whose bytes are all x.
+ */
 static char *expand(const char *text)
 {
 	char *out = malloc(strlen(text) * (PBFT_KEY_TEXT_LEN + 1) + 1), *p = out;
@@ -57,7 +59,7 @@ static const struct {
 	const char *text;
 	const char *err;
 } refusals[] = {
-	/* lines */
+	/* malformed lines */
 	{ "", "f: there is no [Cluster]" },
 	{ "Id = 1\n", "f:1: there is text before the first section" },
 	{ "[Cluster]\nwhat\n", "f:2: not a section, comment, or Key = Value" },
@@ -70,14 +72,14 @@ static const struct {
 	{ HEAD "Mac = 0123456789012345678901234567890123456789012345678901234567890123456789012345678901234567890123456789"
 	  "0123456789012345678901234567890123456789012345678901234567890123456789012345678901234567890123456789\n",
 	  "f:3: this line is longer than 199 bytes" },
-	/* keys */
+	/* unknown, repeated and empty keys */
 	{ HEAD "id = 8\n", "f:3: unknown key id in [Cluster]" },
 	{ HEAD "Endpoint = 10.0.0.1:1\n", "f:3: unknown key Endpoint in [Cluster]" },
 	{ C100 "Endpoint = 10.0.0.1:1\n", "f:4: unknown key Endpoint in [Client]" },
 	{ HEAD "Id = 8\n", "f:3: Id appears twice in this [Cluster]" },
 	{ HEAD "Mac =\n", "f:3: Mac has no value" },
 	{ HEAD "Mac = # none\n", "f:3: Mac has no value" },
-	/* values */
+	/* invalid values */
 	{ "[Cluster]\nId = x\n", "f:2: Id = x: not a number of at most 64 bits" },
 	{ "[Cluster]\nId = -1\n", "f:2: Id = -1: not a number of at most 64 bits" },
 	{ "[Cluster]\nId = 0x\n", "f:2: Id = 0x: not a number of at most 64 bits" },
@@ -128,7 +130,7 @@ static const struct {
 	  "f:2: Endpoint [fe80::1]:7000: a link-local address refers to a different host on every machine" },
 	{ "[Replica]\nEndpoint = [fe80::1%eth0]:7000\n",
 	  "f:2: Endpoint [fe80::1%eth0]:7000: an address with a zone, %..., is valid on one machine only" },
-	/* sections */
+	/* incomplete, repeated and invalid sections */
 	{ "[Cluster]\nEpoch = 1\n[Client]\n", "f:1: this [Cluster] has no Id" },
 	{ HEAD "[Replica]\nId = 0\n", "f:3: this [Replica] has no PublicKey" },
 	{ HEAD "[Replica]\n" R0, "f:3: this [Replica] has no Id" },
@@ -142,7 +144,7 @@ static const struct {
 	  "f:3: client id 63: ids run from 64 to 2147483647" },
 	{ HEAD "[Client]\nId = 0x80000000\nPublicKey = @a\n",
 	  "f:3: client id 2147483648: ids run from 64 to 2147483647" },
-	/* the whole file */
+	/* errors that involve several sections or settings */
 	{ REPLICAS, "f: there is no [Cluster]" },
 	{ HEAD, "f: there is no [Replica]" },
 	{ HEAD R1 R0 R1 R2 R3, "f:11: a second replica 1, the first is in line 3" },
@@ -279,7 +281,7 @@ static void test_full(void)
 	free(again);
 }
 
-/* n replicas and m clients, with distinct keys */
+/* Return the text of a cluster file with @n replicas and @m clients, all with distinct keys. */
 static char *big_file(u32 n, u32 m)
 {
 	char *text = NULL, b64[PBFT_KEY_TEXT_LEN + 1];

@@ -46,10 +46,12 @@ static void test_hash(void)
 	   "SHA-256 of abc, in pieces");
 }
 
-/* RFC 4231. A MAC is the first 16 bytes, which is also test case 5. */
+/*
+ * The HMAC-SHA256 vectors of RFC 4231, truncated to the 16 bytes of our MACs as in its test case 5.
+ */
 static const struct {
 	const char *key;
-	int key_repeat;		/* of the byte, when key is one byte */
+	int key_repeat;		/* if above 1, the key is its first byte repeated this often */
 	const char *data;
 	int data_repeat;
 	const char *mac;
@@ -120,7 +122,10 @@ static void test_hmac(void)
 	test_refuses(&k, data, dlen, mac);
 }
 
-/* The key is 00 01 .. 0f, and the message is 00 01 .. up to the given length. */
+/*
+ * SipHash's reference vectors. The key is the bytes 00 01 .. 0f, and the message 00 01 .. of length
+ * @len.
+ */
 static const struct {
 	u32 len;
 	const char *mac;
@@ -148,7 +153,9 @@ static void test_siphash_vectors(void)
 
 	for (i = 0; i < 64; i++)
 		data[i] = i;
-	/* Only the first 16 bytes of a derived key are used. */
+	/*
+	 * Pass a 32-byte key, as the key derivation does. SipHash must use only the first 16 bytes.
+	 */
 	memcpy(key, data, 32);
 	pbft_mac_key_set(&k, PBFT_MAC_SIPHASH, key, sizeof(key));
 	for (i = 0; i < 64; i++)
@@ -161,7 +168,7 @@ static void test_siphash_vectors(void)
 	test_refuses(&k, data, 63, all[63]);
 }
 
-/* false: OpenSSL did not do it. */
+/* Compute the 128-bit SipHash with OpenSSL. Return false if OpenSSL fails. */
 static bool openssl_siphash(const u8 *key, const u8 *data, size_t len, u8 out[16])
 {
 	EVP_MAC *mac = EVP_MAC_fetch(NULL, "SIPHASH", NULL);
@@ -180,7 +187,10 @@ static bool openssl_siphash(const u8 *key, const u8 *data, size_t len, u8 out[16
 	return good;
 }
 
-/* Lengths 0 to 300, which is past where its low byte wraps; at all alignments. */
+/*
+ * Compare with OpenSSL at every alignment, and at lengths 0 to 300, because SipHash mixes in the
+ * length modulo 256.
+ */
 static void test_siphash_openssl(unsigned int seed)
 {
 	u8 key[32], room[300 + 2 * 8], want[16], got[16 + 8];
@@ -279,7 +289,10 @@ static void test_pair_keys(enum pbft_mac_kind kind)
 	ok(!pbft_mac_ok(&other, "message", 7, mac), "another MAC is another MAC");
 }
 
-/* The derivation byte for byte: HMAC(shared, label cluster epoch from to ...). */
+/*
+ * Derive a pair key by hand from the byte layout that kdf.h specifies, and expect the same key from
+ * the library.
+ */
 static void test_kdf_layout(enum pbft_mac_kind kind)
 {
 	struct pbft_pair_id id = {

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Diagnosis of stalls from mock health reports. One Byzantine replica's claim is not evidence. */
+/*
+ * Tests how a replica or client explains a stall from the replicas' health reports. What a single,
+ * possibly Byzantine, replica reports about others must not count as evidence.
+ */
 #include "lib/health/diagnose.h"
 #include "../tap.h"
 
@@ -23,7 +26,10 @@ static bool has(const char *text, const char *words)
 	return words ? !!strstr(text, words) : !text[0];
 }
 
-/* With NULL, expect no diagnosis. */
+/*
+ * Does the replica's diagnosis contain @reason, and its list of mismatches @differs? NULL means
+ * that the text must be empty.
+ */
 static bool replica_reports(const char *reason, const char *differs)
 {
 	struct pbft_diagnosis why;

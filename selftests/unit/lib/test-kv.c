@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The key-value service's bytes: round trips, limits, and malformed input. */
+/*
+ * Tests the encoding of key-value operations and results: round trips, limits, and malformed input.
+ */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -114,7 +116,10 @@ static void test_malformed(void)
 	u32 i;
 
 	for (i = 0; i < ARRAY_SIZE(bad); i++) {
-		/* from the heap, so that tools see a read past the end */
+		/*
+		 * Copy to a heap buffer of the exact size, so that a sanitizer detects a read past
+		 * the end.
+		 */
 		u8 *copy = malloc(bad[i].len ?: 1);
 
 		memcpy(copy, bad[i].bytes, bad[i].len);
@@ -126,7 +131,7 @@ static void test_malformed(void)
 	   "refused: longer than any operation");
 }
 
-/* Every prefix of a good operation is bad, and so is every flipped length. */
+/* The parser must reject every proper prefix of a valid operation. */
 static void test_truncation(void)
 {
 	struct pbft_kv_parsed p;

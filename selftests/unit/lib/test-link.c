@@ -11,7 +11,10 @@
 #define SESSION		1700000000000000000ull
 #define PERIOD		(1700000000u >> PBFT_PERIOD_SHIFT)
 
-/* From Documentation/internals/wire-format.rst. Another implementation has computed them. */
+/*
+ * The test vectors of Documentation/internals/wire-format.rst, computed by an independent
+ * implementation.
+ */
 static const char datagram_hex[] =
 	"50424654821600003800000064000000887766554433221101000000fc541900"
 	"00000000000000000100000000000000cf4b3b7d0698de2ef5ab495dfdb6065e"
@@ -44,7 +47,10 @@ static bool is_hex(const u8 *data, size_t len, const char *hex)
 	return !strcmp(text, hex);
 }
 
-/* The link at the client if @client is set, else at the replica. */
+/*
+ * Return the encryption state for one end of the link: the client's if @client is set, else the
+ * replica's.
+ */
 static struct pbft_link link_at(bool client, u32 epoch)
 {
 	const struct pbft_pair_id id = {

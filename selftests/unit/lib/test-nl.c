@@ -15,10 +15,13 @@ int __wrap_pbft_nl_transact(struct pbft_nl *nl, struct nl_msg *msg, nl_message_f
 static struct pbft_nl nl;
 static struct pbft_cluster cluster;
 static const struct pbft_nl_setup setup = { .cluster = &cluster };
-static int known;		/* the last attribute that the module has */
-static u32 asked, taken;	/* messages sent; attributes in the accepted one */
+static int known;		/* the highest attribute type that the mock module knows */
+static u32 asked, taken;	/* messages sent so far; attributes in the last one */
 
-/* What netlink's general checks answer to @attr in @sent. */
+/*
+ * Build the error that netlink's policy check returns for @attr in @sent, and let the library parse
+ * it.
+ */
 static int refuse(const struct nlmsghdr *sent, const struct nlattr *attr, const char *words)
 {
 	struct nlmsgerr e = { .error = -EINVAL, .msg = *sent };
@@ -63,7 +66,7 @@ static bool says(const char *want)
 	return !strcmp(pbft_nl_error(&nl), want);
 }
 
-/* SET, to a module whose last attribute is @last. */
+/* Send a SET command to a mock module that knows only the attribute types up to @last. */
 static int set(int last)
 {
 	known = last;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* When a daemon busy-polls, tested with a simulated clock. */
+/* Tests how long a daemon busy-polls before it sleeps, with a simulated clock. */
 #include "lib/util/spin.h"
 #include "../tap.h"
 
@@ -7,7 +7,10 @@
 
 static u64 now = 1;
 
-/* Deliver work @times, each after @idle. Return how long the daemon spun before the last. */
+/*
+ * Let work arrive @times times, each after @idle ns. Return how long the daemon busy-polled before
+ * the last arrival.
+ */
 static u64 spun(struct pbft_spin *s, u64 idle, u32 times)
 {
 	u64 t = 0;

@@ -24,17 +24,21 @@
 #define STEP	(2 * MS)
 #define RING_AT	(2 * PBFT_JOURNAL_BLOCK)
 
-/* A node's state is durable, like a database with --sync always. */
+/*
+ * A replica and its application. The application's state survives a crash, like a database with
+ * --sync always.
+ */
 struct node {
 	u32 id;
 	struct pbft_replica *r;
 	int fd;
 	u32 mode;
 	struct pbft_log_head head;
-	struct pbft_digest state;	/* hash over all executed, in order */
+	struct pbft_digest state;	/* running hash of all executed operations */
 	u64 ops;
 	u64 first_time;			/* agreed time of the first batch with requests */
-	bool forgot;			/* lost its votes at startup, and has not recovered */
+	/* The replica has lost its votes, and has not recovered yet. */
+	bool forgot;
 };
 
 static struct test_cluster tc;
@@ -47,8 +51,8 @@ int __real_clock_gettime(clockid_t clock, struct timespec *ts);
 int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
 
 /*
- * All nodes share one thread, so a slow flush or a busy machine stops them all. Their clocks stop
- * too: at most STEP passes between two readings.
+ * All nodes share one thread, so a slow flush or a busy machine stalls them all. Let at most STEP
+ * pass between two readings of the clock, so that such a stall does not cause timeouts.
  */
 int __wrap_clock_gettime(clockid_t clock, struct timespec *ts)
 {
@@ -106,7 +110,7 @@ static void snapshot(void *arg, u64 seq)
 	pbft_replica_checkpointed(n->r, seq, &n->state);
 }
 
-/* The state is a single digest, so the target digest is the whole transfer. */
+/* The whole state is one digest, so a state transfer only needs to copy the requested digest. */
 static void fetch_state(void *arg, const struct pbft_log_head *head,
 			const struct pbft_digest *app, u64 peers)
 {
@@ -190,7 +194,7 @@ static bool start_all(u32 mode, bool genesis)
 	return good;
 }
 
-/* A new cluster with new journals. */
+/* Start a new cluster with empty journals in mode @mode, and open a client. */
 static bool make(u32 mode)
 {
 	u32 i;
@@ -324,7 +328,9 @@ static bool all_answered(void)
 	return answered == sent;
 }
 
-/* Run operations, and leave some in flight on return. */
+/*
+ * Keep submitting operations until @count more are answered. Others are still in flight on return.
+ */
 static bool load(u32 count)
 {
 	enough = answered + count;
@@ -336,14 +342,16 @@ static bool finish_load(void)
 	return run(all_answered) && !failed && run(all_even);
 }
 
-/* Early votes start once the replicas have exchanged STATUS, which a short load may not reach. */
+/*
+ * Keep the load going, and return whether replica 1 has sent a vote before it was durable. Such
+ * early votes start only after the replicas have exchanged STATUS messages.
+ */
 static bool votes_left_early(void)
 {
 	some_answered();
 	return pbft_counters_get(pbft_replica_core(nodes[1].r))->early;
 }
 
-/* ---- tests ------------------------------------------------------------------------------ */
 
 static void test_crash_of_all(void)
 {
@@ -362,7 +370,7 @@ static void test_crash_of_all(void)
 	   (unsigned long long)before, (unsigned long long)journal(0).stats.syncs);
 	for (i = 0; i < N; i++)
 		crash(i);
-	/* A boot script passes genesis at every start. */
+	/* Restart with genesis, as a boot script would. The journals must override it. */
 	ok(start_all(PBFT_JOURNAL_SYNC, true), "all crash in mid-load and start again");
 	ok(none_forgot(), "none has lost its votes");
 	ok(status(0).view == view && status(3).view == view, "all in the same view");
@@ -370,11 +378,14 @@ static void test_crash_of_all(void)
 	   "records were replayed");
 	ok(load(100), "work goes on");
 	ok(finish_load(), "every operation is answered, all states are equal");
-	/* This service has no sessions, so a retransmitted operation executes again. */
+	/*
+	 * There may be more executions than operations, because this service does not filter
+	 * retransmissions.
+	 */
 	ok(nodes[0].ops >= sent, "each operation was executed");
 }
 
-/* Position in the file of the last frame, by its own header. */
+/* Find the newest frame in the journal file of node @i, and store its file offset in *@at. */
 static bool last_frame(u32 i, u64 *at)
 {
 	u8 block[PBFT_JOURNAL_BLOCK];
@@ -414,7 +425,7 @@ static void test_torn(void)
 
 	ok(load(100) && last_frame(3, &at), "a replica crashes");
 	crash(3);
-	/* Make it look like a frame that a power cut has torn before it became durable. */
+	/* Damage the last frame, as if a power cut had torn it before it became durable. */
 	ok(overwrite(3, at + 64, 0xa5, 16), "and its last frame is not whole");
 	ok(start(3, false), "it starts");
 	ok(!nodes[3].forgot, "and has kept its votes");
@@ -478,7 +489,10 @@ static void test_old_copy(void)
 	crash(3);
 	ok(copy(path_of(3), kept) && start(3, false) && load(100) && finish_load(),
 	   "a journal is copied, and work goes on");
-	/* Wait for heartbeats, so that STATUS messages have announced the record count by then. */
+	/*
+	 * Wait for a few heartbeats, so that STATUS messages tell the peers how many records
+	 * replica 3 has.
+	 */
 	until = nodes[0].head.seq + 4;
 	ok(run(is_there), "some heartbeats");
 	crash(3);
@@ -559,7 +573,10 @@ static void test_use(void)
 	end();
 }
 
-/* Replica 3 has a blank journal and no state, and replica 2 stays down. */
+/*
+ * Begin a new epoch in all journals. The cluster must make progress although replica 2 is down at
+ * first, and replica 3 has a blank journal and must fetch the state.
+ */
 static void test_next_epoch(void)
 {
 	struct pbft_log_head head = { .seq = 800 };
@@ -598,7 +615,10 @@ static void test_next_epoch(void)
 	end();
 }
 
-/* A refused bind advances the core's clock, as any message does. */
+/*
+ * Give the backups constant input, and return whether they have left view 0. A refused bind serves
+ * as input, because it updates the core's clock as any message does.
+ */
 static bool pestered_into_next_view(void)
 {
 	u32 i;

@@ -21,15 +21,16 @@
 
 struct state {
 	struct pbft_log_head head;
-	struct pbft_digest hash;	/* over all executed, in order */
+	struct pbft_digest hash;	/* running hash of all executed operations */
 	u64 ops;
 };
 
 struct node {
 	u32 id;
 	struct pbft_replica *r;
-	struct state s, before;		/* the last batch */
-	u32 peer_from, peer_len;	/* the last datagram of a daemon */
+	struct state s, before;		/* the current state, and the one before the last batch */
+	/* Sender and length of the last datagram from another daemon. */
+	u32 peer_from, peer_len;
 	u8 peer_data[64];
 	bool equivocate;
 };
@@ -37,7 +38,8 @@ struct node {
 static struct test_cluster tc;
 static struct node nodes[TEST_N_MAX];
 static struct pbft_client *client;
-static u32 confused;		/* requests for features that the replica did not offer */
+/* Unexpected tentative batches, and undos of another batch than the last. */
+static u32 confused;
 
 /* ---- the service ------------------------------------------------------------------ */
 
@@ -88,7 +90,7 @@ static void snapshot(void *arg, u64 seq)
 	pbft_replica_checkpointed(n->r, seq, &n->s.hash);
 }
 
-/* The state is a single digest, so the target digest is the whole transfer. */
+/* The whole state is one digest, so a state transfer only needs to copy the requested digest. */
 static void fetch_state(void *arg, const struct pbft_log_head *head,
 			const struct pbft_digest *app, u64 peers)
 {
@@ -108,7 +110,10 @@ static void peer_recv(void *arg, u32 peer, const void *data, u32 len)
 	memcpy(n->peer_data, data, min(len, (u32)sizeof(n->peer_data)));
 }
 
-/* Equivocate: propose a batch with a different time to the odd-numbered replicas. */
+/*
+ * Filter for outgoing messages: an equivocating primary sends another digest in its PRE-PREPAREs to
+ * the odd-numbered replicas.
+ */
 static struct pbft_buf *equivocate(void *arg, u32 to, struct pbft_buf *msg)
 {
 	const struct pbft_hdr *h = (const void *)msg->data;
@@ -267,9 +272,11 @@ static bool all_even(void)
 	return true;
 }
 
-/* ---- tests ------------------------------------------------------------------------------ */
 
-/* Large batches use few sequence numbers, so heartbeats fill the checkpoint interval. */
+/*
+ * Has replica 0 a stable checkpoint, without a view change? The load may use too few sequence
+ * numbers for that, so the test waits until heartbeats have filled the interval.
+ */
 static bool stable_in_view_0(void)
 {
 	struct pbft_status st;
@@ -280,7 +287,10 @@ static bool stable_in_view_0(void)
 
 static void test_agreement(void)
 {
-	/* This service has no sessions, so use a long timeout to prevent retransmissions. */
+	/*
+	 * This service would execute a retransmission again, so use a timeout that is too long for
+	 * any.
+	 */
 	ok(start_all(4, "Timeout = 60s\nHeartbeat = 100ms\n"),
 	   "four replicas start");
 	ok(submit(1, 10, 20000 * MS), "one operation");
@@ -441,7 +451,10 @@ static bool heard_wrong_macs(void)
 	return stats(3).drops[PBFT_DROP_MAC] > 10;
 }
 
-/* All replicas use HMAC, and then one uses the default MAC while the others do not. */
+/*
+ * A cluster must work with HMAC. A replica that then restarts with another MAC must reject its
+ * peers' messages.
+ */
 static void test_hmac(void)
 {
 	ok(start_all(4, "Timeout = 5s\nMac = hmac(sha256)\n") &&

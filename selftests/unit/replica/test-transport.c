@@ -19,10 +19,10 @@
 #define PATIENCE	(60000 * MS)
 #define N		4
 #define CLIENTS		3u
-#define OPS		120u		/* of each client */
-#define LARGE		6000u		/* bytes: several fragments */
+#define OPS		120u		/* operations per client */
+#define LARGE		6000u		/* size of an operation that needs several fragments */
 
-/* Defined here because the system's headers may lack them. */
+/* UDP_SEGMENT and UDP_GRO, defined here because the system's headers may lack them. */
 #define OPT_SEGMENT	103
 #define OPT_GRO		104
 
@@ -33,14 +33,14 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
 int __real_sendmmsg(int fd, struct mmsghdr *msg, unsigned int n, int flags);
 int __wrap_sendmmsg(int fd, struct mmsghdr *msg, unsigned int n, int flags);
 
-/* How the kernel behaves. */
-static bool old_kernel;		/* knows neither option */
-static bool refuses;		/* accepts the option, but fails to send with GSO */
-static bool clock_went_back;	/* by an hour */
+/* Set by tests, to make the wrapped system calls below misbehave. */
+static bool old_kernel;		/* setsockopt() rejects UDP_SEGMENT and UDP_GRO */
+static bool refuses;		/* setsockopt() succeeds, but sending with GSO fails */
+static bool clock_went_back;	/* the wall clock is an hour behind */
 
-/* How the replicas behave. */
+/* Set by tests, to make the replicas drop or misaddress their replies. */
 static u32 lose_percent;
-static u32 misdirect_to;	/* a client that replica 0 names in all replies */
+static u32 misdirect_to;	/* if not 0, replica 0 puts this client id into all its replies */
 
 struct user {
 	u32 id;
@@ -55,7 +55,7 @@ static struct pbft_transport *transport;
 static struct user users[CLIENTS];
 static bool joins;		/* this kernel supports GSO and GRO */
 
-/* ---- the kernel ------------------------------------------------------- */
+/* ---- wrapped system calls ---------------------------------------------------------- */
 
 int __wrap_setsockopt(int fd, int level, int name, const void *value, socklen_t len)
 {
@@ -122,7 +122,10 @@ static void fetch_state(void *arg, const struct pbft_log_head *head,
 	pbft_replica_state_installed(*(struct pbft_replica **)arg, head->seq, app);
 }
 
-/* Drop replies, or address them to another client. */
+/*
+ * Filter for the replicas' outgoing messages: drop those to clients, or change the client id in
+ * them.
+ */
 static struct pbft_buf *to_clients(void *arg, u32 to, struct pbft_buf *msg)
 {
 	struct pbft_hdr *h = (void *)msg->data;
@@ -262,7 +265,7 @@ static u32 length(u32 number, bool large)
 	return large && number % 8 == 3 ? LARGE : 8 + number % 5 * 40;
 }
 
-/* Run the operations of all clients to completion. */
+/* Let each open client run @count operations. Return whether all got the right results. */
 static bool load(u32 count, bool large)
 {
 	u64 end = now_ns() + PATIENCE;
@@ -314,7 +317,7 @@ static struct pbft_replica_stats replica_stats(u32 i)
 	return st;
 }
 
-/* Count the drops, without late votes, which are normal. */
+/* Count the datagrams that all replicas have dropped, except late votes, which are normal. */
 static u64 drops(void)
 {
 	u64 sum = 0;
@@ -326,7 +329,6 @@ static u64 drops(void)
 	return sum;
 }
 
-/* ---- tests ------------------------------------------------------------- */
 
 static void test_shared(void)
 {
@@ -416,7 +418,10 @@ static void throw(const void *data, u32 len)
 	close(fd);
 }
 
-/* Send a well-formed reply from an unknown address, with a MAC of zeros. */
+/*
+ * Send the clients' socket a well-formed reply for @client, from an unknown address and with a MAC
+ * of zeros.
+ */
 static void throw_reply(u32 client)
 {
 	struct pbft_wire_id id = { 0x5eed, tc.cluster.cfg.epoch, N };
@@ -468,7 +473,10 @@ static void test_foreign(void)
 		throw_fragment(0, users[1].id);
 		turn();
 	}
-	/* The forged reply must not have made its sender trusted. */
+	/*
+	 * The forged first fragments must not have tied their sender to this client, so a later
+	 * fragment from it must count as a stranger's.
+	 */
 	before = stats().strangers;
 	throw_fragment(512, users[1].id);
 	ok(load(10, true) && replies_bad(1) >= bad + 100 &&
@@ -531,7 +539,10 @@ static void test_same_id(void)
 	stop();
 }
 
-/* The client's clock yields a session number below its previous one. */
+/*
+ * The client's clock is set back, so its new session number is below the previous one. It must
+ * still get a session.
+ */
 static void test_clock_went_back(void)
 {
 	struct pbft_transport *other;

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What is logged about the differences when a fetched state replaces a diverged one. */
+/*
+ * When a fetched state replaces one that has diverged, pbftd logs which keys differ. Tests that
+ * message.
+ */
 #include <stdio.h>
 #include <unistd.h>
 
@@ -7,7 +10,7 @@
 #include "lib/ops/kv.h"
 #include "../tap.h"
 
-/* A batch that puts a value, or deletes the key. */
+/* Execute a batch that puts @value under @key, or deletes the key if @value is NULL. */
 static void put(struct pbft_store *st, const char *key, const char *value)
 {
 	struct pbft_log_head head = { .seq = st->head.seq + 1 };
@@ -22,7 +25,7 @@ static void put(struct pbft_store *st, const char *key, const char *value)
 	pbft_store_results_free(&res);
 }
 
-/* Install what @theirs has, as after a transfer. Return what was logged. */
+/* Install the state of @theirs in @ours, as after a state transfer. Return what was logged. */
 static const char *install(struct pbft_store *ours, struct pbft_store *theirs)
 {
 	static char log[1024];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * System calls that are denied to a service if Landlock cannot scope signals. On x86 this
- * includes the 32-bit calls, which any program can make.
+ * Tests the seccomp filter that confines a service on kernels whose Landlock cannot restrict
+ * signals. On x86-64 it must also cover the 32-bit system calls, which any program can make.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -41,7 +41,8 @@ static bool has_32(void)
 	int status;
 
 	if (!pid)
-		_exit(call32(20, 0, 0) != getpid());	/* SIGSEGV if there are no 32-bit calls */
+		/* 20 is getpid; SIGSEGV if the kernel has no 32-bit calls. */
+		_exit(call32(20, 0, 0) != getpid());
 	return waitpid(pid, &status, 0) == pid && !status;
 }
 

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Finding the operation that diverged, by querying three replicas of which one may be Byzantine. */
+/*
+ * After its state has diverged, a daemon compares checksums of its operations with three peers to
+ * find the first one that differed. Tests that search, with one peer that may be Byzantine.
+ */
 #include <stdio.h>
 #include <unistd.h>
 
@@ -17,11 +20,11 @@ struct entry {
 static const struct pbft_service_ops service = { .name = "test", .refuses = true };
 static struct pbft_store ours, theirs;
 static struct pbft_trace trace, peer;
-static u32 asked[4];		/* queries to each since the last check */
+static u32 asked[4];		/* number of datagrams sent to each replica */
 static struct {
 	struct pbft_xfer_hdr head;
 	struct entry entries[64];
-} last;				/* what was sent last */
+} last;				/* the last datagram that either side has sent */
 static u32 last_len;
 
 static void send_to(struct pbft_backend *b, u32 to, const void *data, u32 len)
@@ -41,7 +44,7 @@ static const struct pbft_backend_ops ops = { .peer_send = send_to, .peer_mtu = m
 static struct pbft_backend backend = { .ops = &ops, .self = 0, OF_FOUR };
 static struct pbft_backend other = { .ops = &ops, .self = 1, OF_FOUR };
 
-/* Batch @seq has three operations, "op 0" to "op 2". */
+/* Record in the trace of @st that batch @seq had three operations, which all returned @result. */
 static void execute(struct pbft_store *st, u64 seq, const char *result)
 {
 	char text[8], out[8];
@@ -57,7 +60,10 @@ static void execute(struct pbft_store *st, u64 seq, const char *result)
 	}
 }
 
-/* @from answers our last query from the store @theirs. Its digests are false from @wrong_from on. */
+/*
+ * Let replica @from answer our last query from the store theirs. Unless @wrong_from is 0, it
+ * falsifies the checksums from that batch on.
+ */
 static void answers(u32 from, u64 wrong_from)
 {
 	const struct pbft_xfer_hdr question = {
@@ -117,7 +123,10 @@ int main(void)
 		execute(&ours, seq, seq == 40 ? "wrong" : "right");
 		execute(&theirs, seq, "right");
 	}
-	/* the difference is noticed one checkpoint late */
+	/*
+	 * Batch 40 diverged, but we already have a checkpoint at 45. The search must look before
+	 * that too.
+	 */
 	ours.snapshots[ours.n_snapshots++] = &wrong;
 	pbft_trace_start(&trace, 0, 50);
 	ok(asked[1] == 1 && asked[2] == 1 && asked[3] == 1 && !asked[0], "all others are asked");
@@ -139,7 +148,8 @@ int main(void)
 	pbft_trace_start(&trace, 0, 50);
 	ok(trace.peers[1].seq == 46, "what a fetched state has replaced is not searched again");
 
-	execute(&ours, 40, "right");	/* The states match again, and continue from there. */
+	/* Execute batch 40 again, correctly. That must discard the traces from there on. */
+	execute(&ours, 40, "right");
 	ok(!pbft_traced_from(&ours, 41, 0, 0) && pbft_traced_from(&ours, 40, 3, 0), "what was executed again counts");
 	for (seq = 41; seq <= 6000; seq++)
 		execute(&ours, seq, "right");

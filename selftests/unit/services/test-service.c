@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Services in their own process: how they may change the state, what is refused, what stops a
- * replica, and which service owns a database. odd_service.py executes the commands in each
- * operation.
+ * Tests services that run in their own process: how they may change the state, what is refused,
+ * which failures stop a replica, and that a database belongs to one service. The service is
+ * odd_service.py, which treats each operation as a list of commands.
  */
 #include <errno.h>
 #include <signal.h>
@@ -13,7 +13,7 @@
 #include "../tap.h"
 
 #define PROGRAM	"selftests/unit/odd_service.py"
-#define LONG	120000	/* ms; only a busy machine comes near it */
+#define LONG	120000	/* a timeout in ms that even a busy machine does not reach */
 #define LONG_KEY "0123456789012345678901234567890123456789012345678901234567890123"
 
 static const struct pbft_service_ops *service;
@@ -45,7 +45,7 @@ static int open_as(const struct pbft_service_ops *s, const char *name)
 	return rc;
 }
 
-/* One batch, a client for each operation. */
+/* Execute one batch with the operations @ops, each from another client. */
 static int batch(bool tentative, const char *const *ops, u32 count)
 {
 	struct pbft_log_head head = { .seq = st->head.seq + 1, .time = 77 };
@@ -94,7 +94,9 @@ static void test_state(void)
 	ok(run("next a ab;next c;next b b", 0, "---"), "there is none");
 }
 
-/* All of these change something before they are refused. */
+/*
+ * Each operation writes a key and then exceeds a limit. It must be refused, and its write undone.
+ */
 static void test_limits(void)
 {
 	static const struct {
@@ -176,7 +178,10 @@ static void test_hello(void)
 	   pbft_service_exec(&service, &folder, err, sizeof(err)) == -EACCES, "nor: %s", err);
 }
 
-/* The second operation of a batch fails. The replica must stop, and name the operation. */
+/*
+ * The service fails at the second operation of a batch. The batch must fail with an error that
+ * names that operation.
+ */
 static void test_failures(void)
 {
 	static const struct {
@@ -203,8 +208,8 @@ static void test_failures(void)
 		char where[80];
 
 		/*
-		 * Where a limit is meant to be hit, set it just above what Python needs to
-		 * start.
+		 * If the service is meant to time out, use a short timeout, and double it until
+		 * Python manages to start.
 		 */
 		timeout = strstr(tries[i].why, "not answered") ? 1000 : LONG;
 		while (start("odd 1", timeout) == -ETIMEDOUT)
@@ -227,8 +232,9 @@ static void test_failures(void)
 }
 
 /*
- * The third of four operations crashes the service everywhere, before the first is answered. The
- * error must name it and the option that skips it. Repeating the batch must give the same state.
+ * The third of four operations crashes the service, before its answer to the first has arrived. The
+ * error must name the third operation and the --skip option for it. Once skipped, it must stay
+ * skipped when the batch executes again.
  */
 static void test_skip(void)
 {
@@ -255,7 +261,7 @@ static void test_skip(void)
 	ok(!pbft_store_skip(st, seq, 3) && !pbft_store_skip(st, seq, 3) && !batch(true, ops, 4) &&
 	   result_is(0, 0, "") && result_is(1, 3, "") && result_is(2, 3, "the operation was skipped") &&
 	   result_is(3, 0, "") && !pbft_tentative_confirm(st) && !pbft_store_root(st, &root), "it is skipped");
-	pbft_store_close(st);		/* nothing of it was durable */
+	pbft_store_close(st);		/* loses the batch, which was not committed */
 	if (open_as(service, "odd")) {
 		ok(false, "%s", err);
 		return;

@@ -22,7 +22,7 @@ static struct pbft_store_results res;
 
 static struct pbft_store *one;
 
-/* Execute one operation alone; the result stays valid until the next. */
+/* Execute a batch of one operation, and return its status. *@data is valid until the next call. */
 static u8 run(u32 client, u64 session, u64 t, const u8 *op, int len,
 	      const u8 **data, u32 *dlen)
 {
@@ -125,9 +125,9 @@ static void test_sessions(void)
 	pbft_store_close(one);
 }
 
-/* ---- reads without an order ------------------------------------------------------ */
+/* ---- unordered reads --------------------------------------------------------------- */
 
-/* Return as pbft_store_read(); the answer is in @r and *since. */
+/* Execute @op as an unordered read. Returns as pbft_store_read(), which fills in @r and @since. */
 static int look(const u8 *op, int len, struct pbft_result *r, u64 *since)
 {
 	struct pbft_read read = { .client = 100, .session = 1, .t = 1, .op = op, .op_len = len };
@@ -294,7 +294,7 @@ static void test_one_by_one(void)
 	pbft_store_close(single);
 }
 
-/* ---- refusals -------------------------------------------------------------------- */
+/* ---- databases that the store must refuse to open ---------------------------------- */
 
 static void refused(const char *name, u64 cluster, u32 epoch, u32 self, bool check,
 		    const char *message, const char *what)
@@ -335,7 +335,7 @@ static void write_file(const char *path, const char *text)
 	fclose(f);
 }
 
-/* Simulate a power cut: a different boot id, and no clean shutdown. */
+/* Make database @name look as after a power cut: it has another boot id, and no clean shutdown. */
 static void fake_crash(const char *name)
 {
 	struct pbft_store *st = test_store(name, 0);
@@ -424,7 +424,7 @@ static void starts(const char *name, const char *what)
 	ok(i == 2, "%s: %s", what, err);
 }
 
-/* A first start that was stopped before it had committed anything. */
+/* A database whose first start was interrupted before any commit must be usable as a new one. */
 static void test_interrupted(void)
 {
 	make_env("begun", NULL);
@@ -490,7 +490,10 @@ static void test_killed_reader(void)
 	pbft_store_close(st);
 }
 
-/* A restored database has no lock file yet. */
+/*
+ * If root reads a database that has no lock file yet, as after a restore, the new lock file must
+ * belong to the database's owner.
+ */
 static void test_root_reader(void)
 {
 	const struct pbft_store_opts opts = { .dir = strdupa(test_path("owned")), .read_only = true };

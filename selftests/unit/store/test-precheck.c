@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The child process that checks a database before use: how it can end, and the consequences. */
+/*
+ * pbftd checks a database in a child process before it uses it. Tests the error that is reported
+ * for each way in which that child can end.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -10,8 +13,9 @@
 #include "../kvstore.h"
 #include "../tap.h"
 
-static int child_signal;	/* kills the child as soon as it starts */
-static bool child_waits;	/* ... or it never ends by itself */
+/* If not 0, the child kills itself with this signal when it starts. */
+static int child_signal;
+static bool child_waits;	/* the child hangs when it starts */
 
 pid_t __real_getppid(void);
 pid_t __wrap_getppid(void);
@@ -45,7 +49,10 @@ static void damage(const char *name, const char *key)
 	pbft_store_close(st);
 }
 
-/* Three checkpoints, ten keys each; then the machine stops. */
+/*
+ * Create a database with three checkpoints of ten new keys each, damage @key, and make it look as
+ * after a power cut.
+ */
 static void power_cut(const char *name, const char *key)
 {
 	struct pbft_run_rec run = { .boot_id = "another boot" };

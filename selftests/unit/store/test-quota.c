@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The store's limit when the replicas are configured with different ones. */
+/*
+ * Tests the size limit that a store derives from the --map-size values that its peers announce,
+ * which applies until the voters have agreed on a limit through the log.
+ */
 #include <string.h>
 
 #include "../kvstore.h"
@@ -38,7 +41,9 @@ static void says(u32 peer, u64 bytes)
 	pbft_announce_recv(&room, peer, &h, sizeof(h));
 }
 
-/* Return the limit in second @s, when the peers report these limits. */
+/*
+ * Let replicas 1 to 3 announce these limits. Return the limit for a batch at the time @s seconds.
+ */
 static u64 limit(u32 s, u64 one, u64 two, u64 three)
 {
 	says(1, one);

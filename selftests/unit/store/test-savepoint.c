@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tentative batches. In random runs, a store executes batches tentatively, undoes them, sets
- * them aside for readers, and keeps them. After every step it must equal a model that executes
- * only final batches.
+ * Tests tentative batches. In random runs, a store executes batches tentatively, and then undoes
+ * them, rolls them back temporarily for a commit, or makes them final. It must always equal a
+ * reference store that executes only final batches.
  */
 #include <stdio.h>
 
@@ -10,7 +10,7 @@
 #include "store/scrub.h"
 #include "../tap.h"
 
-#define INTERVAL	16	/* between checkpoints */
+#define INTERVAL	16	/* batches between checkpoints */
 #define REQUESTS	10
 
 static u64 rng;
@@ -26,9 +26,10 @@ static u32 pick(u32 n)
 struct life {
 	struct pbft_store *st, *model;
 	struct pbft_store_results res, want;
-	u64 checkpoint;			/* the last one, and its root */
+	u64 checkpoint;			/* the last checkpoint; @root is its digest */
 	struct pbft_digest root;
-	u32 aside, back, kept, reopened;	/* how often */
+	/* How often a tentative batch was set aside, undone and kept, and the store reopened. */
+	u32 aside, back, kept, reopened;
 	const char *wrong;		/* the first failure, or NULL */
 };
 
@@ -41,9 +42,12 @@ static void expect(struct life *l, bool good, const char *what)
 	     l->st->err);
 }
 
-/* ---- batches ----------------------------------------------------------------------- */
+/* ---- tentative batches ------------------------------------------------------------- */
 
-/* Tentatively execute the batch that @seq will commit, or one with other operations. */
+/*
+ * Tentatively execute a batch at @seq: if @right, the one that will commit, and otherwise a random
+ * one.
+ */
 static int try_batch(struct life *l, u64 seq, bool right)
 {
 	struct pbft_log_head head = { .seq = seq, .time = seq * 1000 };
@@ -88,7 +92,7 @@ static void empty(struct pbft_store_results *res)
 	res->len = 0;
 }
 
-/* ---- other users of the store ---------------------------------------------------------- */
+/* ---- commits and reads while a batch is tentative ---------------------------------- */
 
 static void read_something(struct life *l)
 {
@@ -125,7 +129,7 @@ static void meddle(struct life *l)
 		read_something(l);
 }
 
-/* ---- a life -------------------------------------------------------------------------------- */
+/* ---- a random run ------------------------------------------------------------------ */
 
 static void same_state(struct life *l)
 {
@@ -136,7 +140,10 @@ static void same_state(struct life *l)
 	       pbft_digest_eq(&a, &b), "the states are the same");
 }
 
-/* The process dies or exits, and the log supplies the batches that the database lacks. */
+/*
+ * Simulate a restart: reopen the store, check its last snapshot, and execute again the batches that
+ * were not durable.
+ */
 static void reopen(struct life *l, const char *name)
 {
 	struct pbft_snapshot *s;
@@ -232,7 +239,10 @@ static u32 dirty_pages(const struct pbft_store *st)
 	return count;
 }
 
-/* Keys recur, so that some change after their page has been prepared. */
+/*
+ * A store that hashes changed pages ahead of a checkpoint must get the same digest as one that does
+ * not. The keys recur, so that some change after their page has been hashed.
+ */
 static void test_prepare(void)
 {
 	struct pbft_store *early = test_store("early", 0), *late = test_store("late", 0);

@@ -16,14 +16,14 @@
 #include "../snapshots.h"
 #include "../tap.h"
 
-/* ---- dying ------------------------------------------------------------------------ */
+/* ---- killing the process at a chosen LMDB commit ----------------------------------- */
 
 int __real_mdb_txn_commit(struct MDB_txn *txn);
 int __wrap_mdb_txn_commit(struct MDB_txn *txn);
 
-static u32 commits, die_at;	/* 0: never */
+static u32 commits, die_at;	/* commits so far, and the one at which to exit; 0: never */
 static bool die_before;
-static pid_t mortal;		/* the process to kill, but not its children */
+static pid_t mortal;		/* the only process that exits there; its children do not */
 
 int __wrap_mdb_txn_commit(struct MDB_txn *txn)
 {
@@ -38,7 +38,7 @@ int __wrap_mdb_txn_commit(struct MDB_txn *txn)
 	return rc;
 }
 
-/* ---- lives ------------------------------------------------------------------------ */
+/* ---- runs in a child process, which end in different ways -------------------------- */
 
 enum end { CLOSE, DIE, DIE_IN_BATCH };
 
@@ -48,7 +48,7 @@ struct life {
 	u32 often;
 	enum end end;
 	enum pbft_sync sync;
-	u32 die_at;		/* with a commit */
+	u32 die_at;		/* exit at the LMDB commit with this number; 0: never */
 	bool die_before, check;
 };
 
@@ -95,7 +95,10 @@ static int live(const struct life *l)
 	return 0;
 }
 
-/* Return the child's exit status, which is 77 if it died at the planned point. */
+/*
+ * Execute the run @l in a child process. Return its exit status, which is 77 if it died at the
+ * planned commit.
+ */
 static int run(const struct life *l)
 {
 	int status;
@@ -165,7 +168,10 @@ static void test_random(void)
 	ok(!failed, "runs of any length, with any end");
 }
 
-/* Kill the process before and after each commit of the opening and of a few checkpoints. */
+/*
+ * Kill the process before and after each LMDB commit, from opening the database through two
+ * checkpoints. The next run must find the state and all snapshots intact.
+ */
 static void test_commits(void)
 {
 	u64 begin = 3 * K + 3, end = 5 * K + 2;
@@ -191,7 +197,7 @@ static void test_commits(void)
 	ok(!failed && died > 8, "killed before and after each of %u commits", died / 2);
 }
 
-/* ---- what else may be in a database ------------------------------------------------ */
+/* ---- old formats, damage, installed states and a full database --------------------- */
 
 static struct pbft_store *reopen(struct pbft_store *st, const char *name)
 {
@@ -219,7 +225,10 @@ static struct pbft_store *made(const char *name, u64 seq)
 	return st;
 }
 
-/* A database as a version without the undo log leaves it. */
+/*
+ * A database of an earlier release has no undo log, from which snapshots are rebuilt after a
+ * restart. It must stay usable, also if that release runs again in between.
+ */
 static void test_older(void)
 {
 	struct pbft_store *st = made("older", 2 * K + 2);
@@ -257,7 +266,10 @@ static void test_older(void)
 
 enum damage { CUT, TABLE, ROOT, MISSING, KEY, LENGTH };
 
-/* Damage chunk @part of the snapshot at @seq, or its root. */
+/*
+ * Damage the undo log of the snapshot at @seq. @part 0 is the record with its root digest, and
+ * later parts are chunks of changes.
+ */
 static void damage(struct pbft_store *st, enum damage what, u64 seq, u32 part)
 {
 	u8 key[PBFT_UNDO_KEY + 1] = { [6] = seq >> 8, [7] = seq, [11] = part };
@@ -333,7 +345,10 @@ static void test_damage(void)
 	}
 }
 
-/* Stage @s of the twin; its last page differs from what it should be if @bad. */
+/*
+ * Stage the pages of the reference store's snapshot @s that @st lacks. With @bad, corrupt the last
+ * one.
+ */
 static void stage(struct pbft_store *st, struct pbft_snapshot *s, bool bad)
 {
 	u32 i, last = 0;
@@ -467,7 +482,10 @@ static void test_numbers(void)
 	pbft_store_close(st);
 }
 
-/* Writes that fail in the middle of a batch, or of a chunk. */
+/*
+ * The database runs out of space again and again, at varying points. The state and the snapshots
+ * must be intact each time it is reopened with more.
+ */
 static void test_full(void)
 {
 	struct pbft_store_opts opts = {

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* State format 2: its digest, its stored sums, the migration to it, and its state transfer. */
+/*
+ * Tests state format 2, in which a page's digest comes from a homomorphic sum of its entries: the
+ * digest, the stored sums, the migration from format 1, and state transfer.
+ */
 #include <errno.h>
 #include <stdio.h>
 
@@ -11,7 +14,8 @@
 #include "store/scrub.h"
 #include "store/state_record.h"
 
-#define CROWD		3000	/* keys that a client has chosen to be in one page */
+/* Number of keys that all hash to page PAGE, as a malicious client's might. */
+#define CROWD		3000
 #define PAGE		7
 
 static u32 crowd[CROWD];
@@ -55,7 +59,7 @@ static void put_all(struct pbft_store *st, u32 version)
 		put(st, i, version);
 }
 
-/* End a batch with a checkpoint. */
+/* Advance @st by one batch, take a checkpoint, and return its digest. */
 static struct pbft_digest checkpoint(struct pbft_store *st)
 {
 	struct pbft_digest root;
@@ -227,7 +231,10 @@ static void test_transfer(void)
 	tell("two changes");
 	ok(pbft_xfer_stats(peers[0].x)->bytes < CROWD * 112 / 10, "cost a fraction of their page");
 
-	/* The peers take turns, so the Byzantine one is asked for the page sooner or later. */
+	/*
+	 * Make each peer Byzantine in turn, so that the one that is asked for the page lies at
+	 * least once.
+	 */
 	for (u32 bad = 1; bad <= 3; bad++) {
 		put(src, 200, 1 + bad);
 		checkpoint(src);

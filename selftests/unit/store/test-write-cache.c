@@ -13,7 +13,7 @@
 
 #define KEYS	600
 
-static u32 model[KEYS];		/* the length of each value; 0: absent */
+static u32 model[KEYS];		/* expected length of each key's value; 0: the key is absent */
 static u8 bytes[20000];
 
 static void must(struct pbft_store *st, int err)
@@ -60,7 +60,10 @@ static bool reads_right(struct pbft_store *st, u32 from, bool backwards)
 	return right;
 }
 
-/* @twin takes each checkpoint in the calling thread. */
+/*
+ * Make random writes and reads while a background thread commits checkpoints. The digests must
+ * equal those of the store twin, which takes its checkpoints synchronously.
+ */
 static void test_random(const char *name, bool summed)
 {
 	struct pbft_store *st, *twin;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl with a mock kernel: what remains of a journal that the kernel refuses, what ends a
- * wait, and what a configuration change would do.
+ * Tests pbftctl against a mock kernel: what happens to the journal file when the kernel refuses to
+ * bring an instance up, when commands stop waiting, and what syncconf --dry-run reports.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -23,16 +23,17 @@ int __wrap_main(int argc, char **argv);
 static char dir[] = "/tmp/pbft-ctl-XXXXXX";
 static char said[4096];		/* output of the last pbftctl */
 
-/* ---- the kernel ------------------------------------------------------------------- */
+/* ---- the mock kernel, which replaces the netlink library --------------------------- */
 
 struct pbft_nl {
 	int fd;
 };
 
 static struct {
-	int up;			/* result of UP, and whether it has taken the journal */
+	/* Result of the UP command; with @keeps, UP also keeps the journal open. */
+	int up;
 	bool keeps;
-	u32 gets;		/* number of GETs that report a running recovery */
+	u32 gets;		/* the next @gets GET commands report a running recovery */
 	u32 state, recovery;
 	const char *conf;	/* the cluster file of the instance */
 } kernel;
@@ -155,7 +156,7 @@ const char *pbft_nl_event_name(u32 event)
 	return "event";
 }
 
-/* ---- pbftctl ------------------------------------------------------------------------ */
+/* ---- running pbftctl, and the tests ------------------------------------------------ */
 
 static char *path_of(const char *name)
 {
@@ -165,7 +166,7 @@ static char *path_of(const char *name)
 	return path;
 }
 
-/* Return its exit status; -1: it hung. */
+/* Run pbftctl in a child process. Return its exit status, or -1 if it hung or crashed. */
 static int ctl(const char *const argv[])
 {
 	int argc = 0, status, fd = open(path_of("said"), O_RDWR | O_CREAT | O_TRUNC, 0600);
@@ -232,7 +233,10 @@ static void test_recover(void)
 	ok(ctl(RUN("recover", "x", "--wait", "--timeout", "10ms")) == 3, "or with the time");
 }
 
-/* As in `pbftctl monitor | head -n 1`, when no event comes any more. */
+/*
+ * pbftctl monitor must exit when its pipe's reader is gone, as with `| head -n 1`, even if no
+ * further event arrives.
+ */
 static void test_reader_gone(void)
 {
 	const char *const *argv = RUN("monitor");
@@ -258,7 +262,7 @@ static void test_reader_gone(void)
 	ok(c == '\n' && WIFEXITED(status) && !WEXITSTATUS(status), "monitor ends when its reader is gone");
 }
 
-/* Return the cluster file with a setting or the text @old replaced. */
+/* Copy the cluster file @conf with the text @old replaced by @new. Return the path of the copy. */
 static const char *changed(const char *conf, const char *old, const char *new)
 {
 	static char path[64];
