@@ -25,7 +25,8 @@ static struct pbft_cluster *cluster;
 static struct pbft_mvcc *mvcc[CLIENTS_MAX];
 static int epoll;
 static u32 clients, outstanding;
-static u64 next_scan;	/* no client has an earlier deadline; 0 after a submission */
+/* Earliest deadline of any client; a submission sets it to 0 to force a new scan. */
+static u64 next_scan;
 static u8 value[PBFT_MVCC_VALUE_MAX];
 
 static void check(int error)
@@ -53,8 +54,9 @@ static struct pbft_mvcc *open_client(u32 id)
 }
 
 /*
- * Reading the deadlines of a hundred idle clients costs more than serving one of them, so they are
- * read again only when the earliest may have passed.
+ * Run one iteration of the event loop for all clients. Reading the deadlines of a hundred idle
+ * clients costs more than serving one of them, so the deadlines are read again only when the
+ * earliest may have passed.
  */
 static void run_once(void)
 {
@@ -134,7 +136,10 @@ static double median_us(u64 *ns)
 	return ns[SAMPLES / 2] / 1e3;
 }
 
-/* With @event_at, each sample also waits for its event. */
+/*
+ * Time SAMPLES puts, one after the other, and return their median latency in us. If @event_at is
+ * not NULL, also wait for the watch event of each put, and store its latency in @events.
+ */
 static double sample_puts(struct pbft_mvcc *m, u64 *event_at, u64 *events)
 {
 	static u64 puts[SAMPLES];

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A pbftd for the service mvcc that votes and executes correctly, so that its state digest is right,
- * but gives clients plausible wrong answers and claims that the lease clock runs fast.
+ * A Byzantine pbftd for tests of the service mvcc. It votes and executes correctly, so that its
+ * state digest is right, but it gives clients plausible wrong answers, and tries to make leases
+ * expire early by voting for a lease clock that is far ahead.
  *
- * BYZANTINE is a list of the behaviours below, separated by commas; by default each answer gets one
- * of them at random. FORGE=OLD:NEW also replaces that text in every result, with one of equal length.
+ * The environment variable BYZANTINE is a comma-separated list of the behaviours below, of which
+ * each answer gets one at random; the default is all of them. FORGE=OLD:NEW also replaces the text
+ * OLD in every result with NEW, which must have the same length.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,15 +21,16 @@ enum behaviour { FORGE, DROP, SWAP, SKIP, COMPACTED, EAGER, SILENT, BEHAVIOURS }
 
 static const char *const names[] = {
 	[FORGE] = "forge",		/* a value or a revision is wrong */
-	[DROP] = "drop",		/* a page lacks its first event */
-	[SWAP] = "swap",		/* a page has its first event last */
-	[SKIP] = "skip",		/* a page claims to reach further than it does */
-	[COMPACTED] = "compacted",	/* the events are said to be gone */
-	[EAGER] = "eager",		/* a poll is answered at once with "nothing new" */
-	[SILENT] = "silent",		/* a poll is not answered */
+	[DROP] = "drop",		/* omit the first event of a watch's answer */
+	[SWAP] = "swap",		/* move that first event to the end of the answer */
+	[SKIP] = "skip",		/* claim that the answer covers later revisions too */
+	[COMPACTED] = "compacted",	/* claim that the requested events have been compacted */
+	[EAGER] = "eager",		/* answer a long poll at once with "nothing new" */
+	[SILENT] = "silent",		/* never answer a long poll */
 };
 
-#define EVENTS_HEAD	15	/* magic, code, position, more */
+/* Bytes before the first event of a watch's answer: magic, code, position, more. */
+#define EVENTS_HEAD	15
 
 static bool withhold;
 
@@ -48,7 +51,7 @@ static enum behaviour choose(void)
 	return count ? chosen[rand_r(&seed) % count] : FORGE;
 }
 
-/* Skip a version, and return its value. */
+/* Advance @r past one encoded version of a key (key, metadata, value), and return the value. */
 static struct pbft_slice skip_version(struct mvcc_reader *r)
 {
 	mvcc_get_string(r);
@@ -102,7 +105,10 @@ static void falsify_events(const u8 *op, u8 *result, u32 *len, enum behaviour b)
 	}
 }
 
-/* The result of a single range has a value at a known place. Others end with a number. */
+/*
+ * Corrupt the result of an operation other than a watch's poll. For a single RANGE request, change
+ * the first value. Other results end with a number, usually the revision, so change that.
+ */
 static void falsify_result(const u8 *op, u32 op_len, u8 *result, u32 len)
 {
 	struct mvcc_reader r = { result, len, false };
@@ -120,7 +126,7 @@ static enum behaviour falsify(const u8 *op, u32 op_len, u8 *result, u32 *len)
 	const enum behaviour b = choose();
 
 	if (op_len < 2 || !*len || (!op[0] && !pbft_packed_check(op, op_len)))
-		return FORGE;	/* the daemons' own operations */
+		return FORGE;	/* leave the daemons' internal operations alone */
 	replace_text(result, *len);
 	if (op[0] != MVCC_MAGIC) {
 		result[*len - 1] ^= 1;
@@ -133,7 +139,7 @@ static enum behaviour falsify(const u8 *op, u32 op_len, u8 *result, u32 *len)
 	return FORGE;
 }
 
-/* ---- the functions that are wrapped ------------------------------------------------------ */
+/* ---- wrappers that the linker substitutes for pbftd's functions (--wrap) ----------- */
 
 __typeof__(pbft_store_apply) __real_pbft_store_apply, __wrap_pbft_store_apply,
 			     __real_pbft_store_apply_tentative, __wrap_pbft_store_apply_tentative;

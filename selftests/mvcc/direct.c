@@ -59,7 +59,7 @@ u64 random_below(u64 limit)
 	return (z ^ z >> 31) % limit;
 }
 
-/* ---- batches ------------------------------------------------------------------------ */
+/* ---- executing ordered operations in batches --------------------------------------- */
 
 static struct pbft_store_req request(u32 id, const void *op, u32 len)
 {
@@ -138,7 +138,7 @@ static u32 run_batch(void)
 	return count;
 }
 
-/* ---- reads -------------------------------------------------------------------------- */
+/* ---- answering unordered reads and long polls -------------------------------------- */
 
 static u32 answer_read(u64 t, const struct pbft_result *res)
 {
@@ -188,7 +188,7 @@ static u32 run_reads(void)
 	return count;
 }
 
-/* ---- what replaces the client ----------------------------------------------------------- */
+/* ---- mocks of the clock and of libpbft's client, substituted with --wrap ----------- */
 
 int __real_clock_gettime(clockid_t clock, struct timespec *ts);
 int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
@@ -242,7 +242,10 @@ u64 __wrap_pbft_client_deadline(const struct pbft_client *c)
 		min(pbft_waiters_deadline(&direct.waiters), tick_at) : 0;
 }
 
-/* Every round trip takes 100 us, so that a loop of polls cannot stop the time. */
+/*
+ * Each round trip advances the virtual time by 100 us, so that time passes even if the client sends
+ * requests in a tight loop.
+ */
 int __wrap_pbft_client_poll(struct pbft_client *c, u64 wait)
 {
 	const u32 count = run_batch() + run_reads();
@@ -253,7 +256,7 @@ int __wrap_pbft_client_poll(struct pbft_client *c, u64 wait)
 	return count;
 }
 
-/* ---- for the tests ------------------------------------------------------------------------ */
+/* ---- the interface for tests, declared in direct.h --------------------------------- */
 
 void direct_open(u64 limit)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Connects the client of the service mvcc directly to one store. It stands in for the cluster: it
- * orders operations into batches, holds waiting reads, and lets four voters tick, in virtual time.
+ * A mock cluster that connects the mvcc client library directly to one store, in virtual time. It
+ * orders operations into batches and holds long polls until they can be answered. Its four
+ * simulated voters submit ticks, which are the operations that advance the lease clock.
  */
 #ifndef PBFT_SELFTESTS_MVCC_DIRECT_H
 #define PBFT_SELFTESTS_MVCC_DIRECT_H
@@ -17,14 +18,16 @@ struct direct {
 	struct pbft_store *st;
 	struct pbft_waiters waiters;
 	struct pbft_mvcc *m;
-	u64 now;		/* CLOCK_MONOTONIC */
-	u64 agreed;		/* the time of the next batch */
-	bool ticking;		/* the voters submit ticks */
-	bool order_reads;	/* as in a cluster without ReadOnly */
-	u64 ordered, reads;	/* operations of the client so far */
-	struct pbft_slice load;	/* an operation that fills the batches of direct_execute() ... */
-	u32 load_count;		/* ... this many times, below PBFT_CLIENT_WINDOW */
-	u32 largest_batch;	/* most work that one batch has done */
+	/* Virtual time, which clock_gettime() returns for CLOCK_MONOTONIC. */
+	u64 now;
+	u64 agreed;		/* timestamp that the next batch will get */
+	bool ticking;		/* the simulated voters advance the lease clock */
+	bool order_reads;	/* order reads like writes, as without ReadOnly */
+	u64 ordered, reads;	/* the client's ordered operations and unordered reads so far */
+	/* Background load: direct_execute() puts this operation into its batch first. */
+	struct pbft_slice load;
+	u32 load_count;		/* copies of @load in such a batch; less than PBFT_CLIENT_WINDOW */
+	u32 largest_batch;	/* largest st->batch_work of any batch so far */
 };
 
 extern struct direct direct;
@@ -37,21 +40,24 @@ void direct_run(u64 ns);
 
 /* Execute one batch of one operation of @client. The result is valid until the next batch. */
 struct mvcc_reader direct_execute(u32 client, const void *op, u32 len);
-/* Submit a tick of @voter, and return the clock. */
+/* Let voter @voter vote to advance the lease clock to @time. Return the clock afterwards. */
 u64 direct_tick(u32 voter, u64 time);
 /* Act as if the store had been restored from a snapshot. */
 void direct_restore(void);
-/* Count the records of one type. */
+/* Count the records of type @type in the store's database. */
 u32 direct_records(enum mvcc_record type);
 
-/* These return the error, and leave the response in direct_response until the next call. */
+/*
+ * Send one request through the client library, wait for its response and return its error code. The
+ * response stays in direct_response until the next call.
+ */
 extern struct pbft_mvcc_response *direct_response;
 int direct_call(const struct pbft_mvcc_request *rq);
 #define CALL(t, ...)	direct_call(&(struct pbft_mvcc_request){ .type = t, __VA_ARGS__ })
 #define PUT(k, v, ...)	CALL(PBFT_MVCC_PUT, .key = TEXT(k), .value = TEXT(v), __VA_ARGS__)
 #define GET(k, ...)	CALL(PBFT_MVCC_RANGE, .key = TEXT(k), __VA_ARGS__)
 
-/* Print the seed, which SEED in the environment overrides, and start the generator. */
+/* Seed random_below() from the environment variable SEED, or else from the time. Print the seed. */
 void seed_random(void);
 u64 random_below(u64 limit);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The reference for the service mvcc: see model.h. It favours obviousness over speed. */
+/* The reference model of the service mvcc: see model.h. It favours simplicity over speed. */
 #include <stdlib.h>
 
 #include "model.h"
@@ -14,10 +14,13 @@ struct pbft_slice model_keys[MODEL_KEYS] = {
 	KEY("y"), KEY("z"), KEY("\xff"), KEY("\xff\xff"),
 };
 
-/* One top-level request. Its first pass has no response, and only finds the error. */
+/*
+ * State of the model while it executes one top-level request. The model runs a request twice: a dry
+ * run finds the expected error, and if there is none, a second run checks the response.
+ */
 struct pass {
 	struct model *m;
-	u32 first;		/* its first event */
+	u32 first;		/* index in m->event[] of the first event that this request adds */
 	int put_error, range_error;
 };
 
@@ -214,7 +217,7 @@ static void run(struct pass *p, const struct pbft_mvcc_request *rq,
 		expect(m, res->revision == m->revision + (m->count > p->first), "the revision");
 }
 
-/* ---- duplicate keys --------------------------------------------------------------------- */
+/* ---- detecting transactions that write a key twice --------------------------------- */
 
 bool model_writes(const struct pbft_mvcc_request *rq)
 {
@@ -226,7 +229,9 @@ bool model_writes(const struct pbft_mvcc_request *rq)
 	return writes;
 }
 
-/* Sets of keys that a request may put and delete on any of its paths. */
+/*
+ * The keys that a request may put or delete in any of its branches, as bitmaps over model_keys[].
+ */
 struct touched {
 	u32 put, deleted;
 	bool duplicate;

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Leases never expire early, whatever a Byzantine voter and the order of the log do. And locks. */
+/*
+ * Tests of leases in the service mvcc, and of the locks that are built on them. A lease must never
+ * expire early, whatever a Byzantine voter does and however operations are delayed.
+ */
 #include <stdlib.h>
 
 #include "../unit/tap.h"
@@ -15,7 +18,7 @@ static bool exists(s64 lease)
 	return !CALL(PBFT_MVCC_LEASE, .lease = lease) && direct_response->ttl >= 0;
 }
 
-/* Return how long the lease lives from now on. */
+/* Advance the time until @lease expires, but by at most @most ns. Return the elapsed time. */
 static u64 lifetime(s64 lease, u64 most)
 {
 	const u64 start = direct.now;
@@ -86,9 +89,12 @@ static void byzantine_voters(void)
 	direct_close();
 }
 
-/* ---- a hostile log ------------------------------------------------------------------------- */
+/* ---- leases with a Byzantine voter and random delays ------------------------------- */
 
-/* A correct voter, whose tick and its result take any time. */
+/*
+ * A correct voter that submits ticks, the operations that advance the lease clock. Each tick, and
+ * then its result, is delayed by a random time.
+ */
 struct voter {
 	struct pbft_ticker ticker;
 	enum { IDLE, SENT, EXECUTED } state;
@@ -122,7 +128,11 @@ static bool lease_op(u8 opcode)
 	return !direct_execute(OTHER, op, opcode == PBFT_MVCC_GRANT ? 18 : 10).p[1];
 }
 
-/* Return by how much the lease has outlived the TTL since its last renewal; negative if early. */
+/*
+ * Grant a lease with a TTL of 2 s, renew it for a while, and wait until it expires. Voter 3 is
+ * Byzantine and pushes the lease clock ahead. Return how many ns the lease has outlived its TTL
+ * since the last renewal, which is negative if it expired early.
+ */
 static s64 hostile_run(u32 style)
 {
 	const u64 renew_until = direct.now + random_below(5 * SEC);
@@ -135,7 +145,10 @@ static s64 hostile_run(u32 style)
 	while (direct_records(MVCC_LEASE)) {
 		direct.now += random_below(40 * MS);
 		direct.agreed += random_below(60 * SEC);
-		/* The whole cluster may pause, which the voters notice only from their ticks. */
+		/*
+		 * Sometimes simulate an outage of the whole cluster for up to 10 s. A voter can
+		 * detect it only because its operation to advance the lease clock takes that long.
+		 */
 		if (style == 2 && !random_below(200))
 			direct.now += random_below(10 * SEC);
 		if (direct.now < renew_until && !random_below(10) && lease_op(PBFT_MVCC_RENEW))

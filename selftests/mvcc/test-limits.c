@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The service mvcc at its limits: large data, a full store, the work of a batch, plain clients. */
+/*
+ * Tests of the service mvcc at its limits: large data, a full store, and the bound on the work in
+ * one batch. Also tests clients that use the plain key-value operations.
+ */
 #include <stdlib.h>
 
 #include "../unit/tap.h"
 #include "direct.h"
 
-#define OTHER	101	/* a client that does not use the library */
+#define OTHER	101	/* id of a client that sends raw operations, bypassing the library */
 #define ALL	.key = { "", 1 }, .end = { "", 1 }
 
 static u8 bytes[PBFT_MVCC_REQUEST_MAX];
@@ -217,7 +220,10 @@ static void full_store(void)
 	direct_close();
 }
 
-/* Continuous compaction must keep pace with the writes even if no tick purges. */
+/*
+ * Rewrite the same keys and compact, again and again. The store must not grow, so the purging of
+ * compacted history must keep pace with the writes.
+ */
 static void steady_size(void)
 {
 	u64 size[2];
@@ -278,7 +284,10 @@ static void plain_clients(void)
 	direct_close();
 }
 
-/* Ordered LISTs over deleted keys fill every batch. */
+/*
+ * Use up the work limit of every batch with LISTs that scan many deleted keys. A further LIST must
+ * then be refused, but leases must still expire in time.
+ */
 static void overload(void)
 {
 	static u8 op[PBFT_OP_MAX], list[64];

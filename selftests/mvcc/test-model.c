@@ -8,11 +8,11 @@
 #include "../unit/tap.h"
 #include "model.h"
 
-#define GROUP	6	/* requests that are outstanding together, and so packed */
+#define GROUP	6	/* most requests outstanding at once, which the library packs together */
 #define WATCHES	10
 
 static struct model model;
-static u8 bytes[2 * PBFT_MVCC_VALUE_MAX];	/* values are slices of these */
+static u8 bytes[2 * PBFT_MVCC_VALUE_MAX];	/* random bytes, of which all values are slices */
 static struct pbft_mvcc_request requests[4096];
 static struct pbft_mvcc_compare compares[4096];
 static u32 n_requests, n_compares;
@@ -102,7 +102,7 @@ static void random_request(struct pbft_mvcc_request *rq, u32 depth, bool large)
 			PBFT_MVCC_PUT, (one_in(2) ? PBFT_MVCC_PREV_KV : 0) |
 				       (one_in(12) ? PBFT_MVCC_IGNORE_VALUE : 0) |
 				       (one_in(12) ? PBFT_MVCC_IGNORE_LEASE : 0),
-			/* One key is hot, so that its chain of versions gets long. */
+			/* Prefer one key, so that it accumulates many versions. */
 			.key = one_in(4) ? model_keys[2] : random_key(), .value = random_value(large),
 			.lease = one_in(4) ? 1 + random_below(MODEL_LEASES) : 0,
 		};
@@ -147,7 +147,10 @@ static void keep(void *arg, int err, struct pbft_mvcc_response *res)
 	*(struct outcome *)arg = (struct outcome){ true, err, res };
 }
 
-/* A group has only writes or only reads, because those keep their order. */
+/*
+ * Submit a group of random requests at once, and check their responses against the model. A group
+ * has only writes or only reads, because an unordered read may overtake a write.
+ */
 static void run_group(void)
 {
 	const u32 count = one_in(2) ? 1 : 1 + random_below(GROUP);
@@ -175,12 +178,16 @@ static void run_group(void)
 
 /* ---- watches ----------------------------------------------------------------------------- */
 
-/* Events can arrive before the model has them, so they are kept as checksums and compared later. */
+/*
+ * A watch under test. Its events can arrive before the model has executed the writes that cause
+ * them, so the callback only adds them to a checksum, which is compared with the model later.
+ */
 static struct watcher {
 	struct pbft_mvcc_watch *w;
 	struct mvcc_range range;
 	u32 flags;
-	s64 next;		/* the first revision that is not compared yet; 0: not created */
+	/* First revision whose events are not checked yet; 0 until the watch is created. */
+	s64 next;
 	s64 start, reached, compacted;
 	u64 sum;
 	bool paused, ended;
@@ -262,7 +269,10 @@ static void change_watch(struct watcher *w)
 		model.wrong = "a watch cannot be opened";
 }
 
-/* Every watch that has not ended must reach the current revision by itself. */
+/*
+ * Resume all watches. Unless compaction has ended it, each must then catch up with the current
+ * revision without further writes.
+ */
 static void finish_watches(void)
 {
 	for (struct watcher *w = watchers; w < watchers + WATCHES; w++) {
@@ -279,9 +289,11 @@ static void finish_watches(void)
 	}
 }
 
-/* ---- runs ---------------------------------------------------------------------------------- */
 
-/* After a compaction at the head, only the current versions and the last revision may remain. */
+/*
+ * Compact at the latest revision, and check that the database keeps only the current version of
+ * each key and the history of that last revision.
+ */
 static void check_purged(void)
 {
 	u32 keys = 0, leased = 0, last = 0;

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What the polls of watches cost, that replicas agree on them, and where a history ends. */
+/*
+ * Tests of the long polls that implement watches: how many polls are sent, that replicas give equal
+ * answers to them, and what happens to a watch after a compaction or a restore.
+ */
 #include <stdlib.h>
 
 #include "../unit/tap.h"
@@ -89,7 +92,11 @@ static void costs(void)
 	direct_close();
 }
 
-/* The poll of another watch is waiting just after the event that a resumed watch still needs. */
+/*
+ * A paused watch misses one event. When it resumes, the client's shared long poll is already
+ * waiting for later events on behalf of another watch. The resumed watch must still get both
+ * events.
+ */
 static void one_behind(void)
 {
 	struct watcher ahead, behind;
@@ -135,11 +142,11 @@ static void keys_between(void)
 	direct_close();
 }
 
-/* ---- agreement ---------------------------------------------------------------------------- */
+/* ---- replicas must give equal answers to a poll ------------------------------------ */
 
 struct answer {
 	u8 bytes[PBFT_OP_MAX];
-	u32 len;		/* 0: the replica has none */
+	u32 len;		/* 0 if the replica has no answer yet */
 	bool waits, timeless;
 };
 
@@ -162,7 +169,11 @@ static void poll_once(struct answer *a, s64 after, u64 batch, const char *key)
 	direct.waiters.wanted.kind = PBFT_WAIT_NONE;
 }
 
-/* One store at successive batches stands for replicas that are at different ones. */
+/*
+ * Check that the answer to one poll for @key does not change while 200 more puts of @written are
+ * executed. The successive states of this one store stand for replicas that have executed different
+ * numbers of batches, and must still give equal answers.
+ */
 static bool stays(s64 after, u64 batch, const char *key, const char *written, bool waits)
 {
 	static struct answer first, later;
@@ -207,7 +218,7 @@ static void agreement(void)
 	direct_close();
 }
 
-/* ---- the end of the history ----------------------------------------------------------------- */
+/* ---- watches whose events were compacted, or lost in a restore --------------------- */
 
 static void compaction(void)
 {
@@ -244,7 +255,10 @@ static void compaction(void)
 	direct_close();
 }
 
-/* Another client writes, so that ours learns no revision from responses. */
+/*
+ * Put @key @count times as another client, so that the client under test does not learn the new
+ * revisions from responses.
+ */
 static void put_as_other(const char *key, u32 count)
 {
 	u8 op[64];
