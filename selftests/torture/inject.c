@@ -28,10 +28,13 @@
 #define TOKEN		"value-"
 #define TOKEN_LEN	16
 
-/* torturelib/injector.py has the same layout. Rates are in parts per million. */
+/*
+ * The faults to inject, in memory that is shared with the test. torturelib/injector.py must have
+ * the same layout. Rates are in parts per million.
+ */
 struct control {
 	int64_t seed;
-	int64_t clock_offset;	/* seconds */
+	int64_t clock_offset;	/* seconds to add to the wall clock */
 	int64_t disk_errno;
 	int64_t disk_rate;
 	int64_t alloc_rate;
@@ -44,7 +47,7 @@ static struct control none;
 static volatile struct control *control = &none;
 static uint64_t random_state;
 
-/* The C library's allocator: dlsym() may allocate, so it cannot look these up. */
+/* Call glibc's allocator by these names, because looking it up with dlsym() may itself allocate. */
 void *__libc_malloc(size_t size);
 void *__libc_calloc(size_t count, size_t size);
 void *__libc_realloc(void *old, size_t size);
@@ -126,7 +129,7 @@ static bool inject(int64_t rate, int error)
 	return true;
 }
 
-/* ---- clock ---- */
+/* ---- a wrong wall clock ------------------------------------------------------------ */
 
 int clock_gettime(clockid_t id, struct timespec *t)
 {
@@ -137,7 +140,7 @@ int clock_gettime(clockid_t id, struct timespec *t)
 	return err;
 }
 
-/* ---- memory ---- */
+/* ---- failing allocations ----------------------------------------------------------- */
 
 void *malloc(size_t size)
 {
@@ -154,7 +157,7 @@ void *realloc(void *old, size_t size)
 	return size && inject(control->alloc_rate, ENOMEM) ? NULL : __libc_realloc(old, size);
 }
 
-/* ---- disk ---- */
+/* ---- disk errors ------------------------------------------------------------------- */
 
 static bool disk_fails(int fd)
 {
@@ -197,7 +200,7 @@ int fdatasync(int fd)
 	return disk_fails(fd) ? -1 : REAL(fdatasync)(fd);
 }
 
-/* ---- network ---- */
+/* ---- packet loss ------------------------------------------------------------------- */
 
 /* Return the index into loss[] for @address, or 0, which has no loss, if it is not IPv4. */
 static unsigned int host_of(const struct sockaddr_in *address)

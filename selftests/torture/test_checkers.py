@@ -40,7 +40,7 @@ def fails(name, text, function, *arguments):
 
 @contextlib.contextmanager
 def cluster():
-    """Four replicas under load, without faults."""
+    """Start four replicas under load and without faults, and kill them at the end."""
     os.chdir(tempfile.mkdtemp(dir=top))
     run = Run(plan.Plan(1, frozenset({"kv", "byzantine"}), (1, 1, 1, 1), ()), None, False, 120)
     try:
@@ -154,4 +154,5 @@ for test in (test_plans, test_ledger, test_revisions, test_agreed_time, test_wro
              test_recovery):
     test()
 print(f"1..{len(results)}", flush=True)
-os._exit(not all(results))      # workloads still wait for clusters that are gone
+# Exit at once, because workload threads still wait for killed clusters.
+os._exit(not all(results))

@@ -58,7 +58,7 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def build_old_release() -> Optional[Path]:
-    """Return the directory of its programs, or None if the git history does not have it."""
+    """Build OLD_RELEASE, and return the directory of its programs, or None if git lacks it."""
     tree = RESULTS / f"release-{OLD_RELEASE}"
     if not tree.exists():
         if subprocess.run(["sh", "-c", f"git -c 'safe.directory=*' cat-file -e {OLD_RELEASE}"],
@@ -93,7 +93,7 @@ def report(number: int, seed: int, result: sandbox.Result, kernel: bool) -> None
 
 
 def report_coverage(results: list[sandbox.Result], skipped: list[str], required: bool) -> bool:
-    """Return False if all pairs are required and some are missing."""
+    """Print how many pairs of features were exercised. Return False if required ones were not."""
     missing, total = plan.uncovered_pairs((result.features for result in results), skipped)
     text = f"{total - len(missing)} of {total} pairs of compatible features were exercised"
     print(f"{'not ok' if missing else 'ok'} {len(results) + 1} - {text}" if required

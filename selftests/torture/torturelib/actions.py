@@ -13,13 +13,17 @@ from .machine import Machine
 from .maintenance import hand_over, snapshot  # noqa: F401
 from .monitor import Monitor
 
-# The steps of a change for these members, or None if the change is not needed.
+# Given the current members, returns the arguments for "pbftctl change", or None if no change is
+# needed any more.
 Steps = Callable[[Members], Optional[list[str]]]
 LOSSY_SECONDS = 30
 
 
 def change(monitor: Monitor, steps_for: Steps) -> None:
-    """Submit a change until it holds. An automatic replacement may invalidate an attempt."""
+    """Submit a membership change until it succeeds.
+
+    An attempt may fail because the cluster has replaced a voter by itself meanwhile.
+    """
     def attempt() -> bool:
         steps = steps_for(monitor.members())
         if not steps:
@@ -51,8 +55,9 @@ def await_replacement(monitor: Monitor, unreachable: set[Machine], impaired: set
     cluster, began = monitor.cluster, time.monotonic()
 
     def replaced() -> bool:
-        # Without the voter each batch needs every remaining message, so heavy loss may prolong the
-        # replacement without bound. It must complete once the loss has ended.
+        # While a voter is unreachable, each batch needs every message of the others, so heavy
+        # packet loss may delay the replacement without bound. So end the loss after a while; the
+        # replacement must then complete.
         if time.monotonic() - began > LOSSY_SECONDS and cluster.network.end_random_loss():
             monitor.log("the loss of packets ends")
         return impaired.issuperset(monitor.members().standbys)
@@ -72,7 +77,8 @@ def membership(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> 
         return bool(members.standbys) and members.standbys[0] not in impaired
 
     def replace(members: Members) -> list[str]:
-        # An impaired voter leaves first: with it, the new voter would be a second failure.
+        # Replace an impaired voter if there is one. Otherwise it and the new voter, which must
+        # catch up first, would be two failures at once.
         ids = [i for i, voter in enumerate(members.voters) if voter in impaired] or [position]
         return ["replace", str(ids[0]), str(count)] if has_standby(members) else ["rekey"]
 
@@ -129,7 +135,8 @@ def local_options(monitor: Monitor, rng: random.Random, impaired: set[Machine]) 
 def migration(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
     """Upgrade one machine after the other, and let each vote for state format 2."""
     machines = monitor.cluster.machines
-    # It cannot be upgraded now, and might return as a voter after the switch.
+    # Skip the migration if an impaired machine runs the old release. That machine cannot be
+    # upgraded now, and might return as a voter after the switch to format 2.
     if any(machine.programs != PROGRAMS for machine in impaired):
         return
     for machine in rng.sample(machines, len(machines)):
@@ -146,7 +153,8 @@ def migration(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> N
         return any("switched to state format 2" in machine.log.read_text(errors="replace")
                    for machine in machines)
 
-    # Otherwise the switch may come at any later time, during other faults.
+    # Wait for the switch only if all machines were restarted. If not, it may happen at any later
+    # time, during other faults.
     if not impaired:
         monitor.wait("the switch to state format 2", has_switched, 0.2)
 

@@ -10,7 +10,7 @@ from .common import HELPERS, Failure
 
 
 class History:
-    """The operations on registers are linearizable."""
+    """Records puts and gets with their times, and checks that this history is linearizable."""
 
     def __init__(self) -> None:
         self._lines: list[str] = []
@@ -35,13 +35,13 @@ class History:
 
 
 class Ledger:
-    """No acknowledged put or delete is lost, and no refused put is stored."""
+    """Checks that no acknowledged put or delete is lost, and that no refused put is stored."""
 
     def __init__(self) -> None:
         self._allowed: dict[str, tuple[Optional[bytes], ...]] = {}
 
     def expect(self, key: str, *values: Optional[bytes]) -> None:
-        """The key has one of these values. None means that it does not exist."""
+        """Record that the key must have one of these values. None means that it is absent."""
         self._allowed[key] = values
 
     def may_be_deleted(self, key: str) -> None:
@@ -63,9 +63,10 @@ class Ledger:
 
 
 class Digests:
-    """All correct replicas compute the same digest for a checkpoint.
+    """Checks that all correct replicas send the same digest for each checkpoint.
 
-    A replica whose state is repaired later has sent its wrong digest before, so it fails, too.
+    A replica that diverges fails this check even if a state transfer repairs it later, because it
+    has sent its wrong digest by then.
     """
 
     def __init__(self) -> None:
@@ -91,7 +92,7 @@ class Digests:
 
 
 def check_agreed_time(agreed_ns: int, skew: int) -> None:
-    """No wrong clock has moved the agreed time further ahead than ClockSkew."""
+    """Check that no wrong clock has moved the batches' agreed time more than ClockSkew ahead."""
     ahead = (agreed_ns - time.time_ns()) // 10**9
     if ahead > skew:
         raise Failure(f"the agreed time is {ahead} s ahead, and ClockSkew is {skew} s")

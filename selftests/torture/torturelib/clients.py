@@ -33,7 +33,7 @@ class Client(Protocol):
 
 
 def private_conf(name: str) -> str:
-    """Clients rewrite their cluster file in a new epoch, so each has its own copy."""
+    """Return a copy of the cluster file for one client, which rewrites it in each new epoch."""
     return str(shutil.copy(CONF, f"{name}.conf"))
 
 
@@ -41,7 +41,8 @@ class RegisteredClient:
     """The Python client. With logged, a put is acknowledged as soon as its order is final."""
 
     def __init__(self, number: int, key: int, logged: bool) -> None:
-        ctypes.CDLL(str(LIBRARY))       # pbft then finds it by its soname
+        # Load the built library, so that the package finds it by soname.
+        ctypes.CDLL(str(LIBRARY))
         self.pbft = pbft.Client(private_conf(f"client-{number}"), f"keys/client-{key}.key",
                                 timeout=TIMEOUT)
         self._logged = logged
@@ -52,7 +53,8 @@ class RegisteredClient:
         except pbft.Timeout as error:
             raise Unknown(error) from None
         except (pbft.Refused, pbft.UnexpectedAnswer) as error:
-            # pbftd refuses for an external service with a sentence instead of the store's code.
+            # With an external service, pbftd refuses with a text instead of the store's error code.
+            # The client reports that as UnexpectedAnswer.
             raise Refused(error) from None
 
     def get(self, key: str) -> Optional[bytes]:
@@ -74,7 +76,7 @@ def encode_string(data: bytes) -> bytes:
 
 
 class OpenClient:
-    """pbft_open_client(3). All instances have the same key, and so share their records."""
+    """An unregistered client; see pbft_open_client(3). All share one key, and so their records."""
 
     def __init__(self, name: str) -> None:
         self._lib = ctypes.CDLL(str(LIBRARY))
@@ -111,7 +113,7 @@ class OpenClient:
 
 
 class RedisClient:
-    """A connection to a pbft-redis of its own, which ends with the seed's PID namespace."""
+    """Starts a pbft-redis gateway and connects to it. The gateway dies with the PID namespace."""
 
     def __init__(self, number: int, key: int) -> None:
         name = f"redis-{number}"

@@ -13,15 +13,16 @@ from .network import Network
 from .plan import Plan
 
 CONF = "cluster.conf"
-ADMIN_CLIENT = 100      # pbftctl submits changes as this client; workloads have the next ids
+ADMIN_CLIENT = 100      # client id of pbftctl; the workloads use the following ids
 CLOCK_SKEW = 60
-FULL_SIZES = (1024, 1280, 1536)     # KiB; --map-size accepts no less
+# Values of --map-size in KiB for a full store; 1024 is the minimum.
+FULL_SIZES = (1024, 1280, 1536)
 
 
 class Members(NamedTuple):
     epoch: int
     faults: int
-    voters: list[Machine]       # by replica id; the standbys' ids follow
+    voters: list[Machine]       # indexed by replica id; the standbys have the following ids
     standbys: list[Machine]
     weights: dict[Machine, int]
 
@@ -39,7 +40,7 @@ def output_of(*arguments: str) -> str:
 
 
 class Cluster:
-    """All files are in the current directory."""
+    """The machines, keys and cluster file of one run, with all files in the current directory."""
 
     def __init__(self, plan: Plan, old_release: Optional[Path], kernel: bool) -> None:
         self.plan = plan
@@ -88,7 +89,7 @@ class Cluster:
             shutil.copy(CONF, machine.conf)
 
     def choose_options(self, machine: Machine, rng: random.Random) -> None:
-        """Choose the options for the next start. None of them may influence a result."""
+        """Choose random options for the machine's next start. None may affect a result."""
         options = ["--map-size", f"{self.map_size}K"]
         for service in "redis", "mvcc":
             if service in self.plan:
@@ -107,7 +108,7 @@ class Cluster:
         machine.options = options + [option for option in optional if rng.random() < 0.25]
 
     def set_members(self, answer: dict[str, Any]) -> None:
-        """Take the output of pbftctl members --json."""
+        """Update self.members from the output of pbftctl members --json."""
         at = {machine.endpoint: machine for machine in self.machines}
         listed = sorted(answer["members"], key=lambda member: int(member["id"]))
         self.members = Members(answer["epoch"], answer["faults"],

@@ -11,7 +11,7 @@ HELPERS = BUILD / "bin"
 LIBRARY = BUILD / "lib/libpbft.so.0"
 
 PORT = 7000
-CLIENT_HOST = 1         # the last byte of an address
+CLIENT_HOST = 1         # hosts are numbered by the last byte of their address 127.0.0.x
 FIRST_MACHINE_HOST = 10
 
 

@@ -19,7 +19,7 @@ TTL = 2
 
 
 class Watcher(threading.Thread):
-    """Collects all events. The workloads share it, and its client."""
+    """A thread that records all events of a watch. The workloads share it and its client."""
 
     def __init__(self, client: RegisteredClient, workloads: int) -> None:
         super().__init__(name="watcher", daemon=True)
@@ -40,7 +40,7 @@ class Watcher(threading.Thread):
             for event in watch:
                 self.log.events.append((event, time.monotonic_ns()))
                 self.reached = event.revision
-        except Exception as error:      # a workload reports it
+        except Exception as error:      # Coordination.step() raises it again
             self.failure = error
 
 
@@ -79,7 +79,7 @@ class Coordination(Workload):
 
     def _transact(self) -> None:
         guard, first, second = self.rng.choice(KEYS), *self.rng.sample(KEYS, 2)
-        # A large value takes the path of uploads and of values that are fetched in pieces.
+        # Sometimes use a value so large that the client must upload and fetch it in pieces.
         value = new_token().encode() * (5000 if self.rng.random() < 0.02 else 1)
         t = Transaction(guard, self._seen.get(guard, 0),
                         {first: value, second: self.rng.choice((None, new_token().encode()))},

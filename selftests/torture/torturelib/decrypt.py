@@ -17,7 +17,7 @@ BASE_POINT = b"\x09" + bytes(31)
 
 
 class Pointer(c_void_p):
-    """ctypes would convert a plain c_void_p to a number, and pass that on as an int."""
+    """A pointer result. ctypes would turn a plain c_void_p into an int, and later truncate it."""
 
 
 crypto = ctypes.CDLL("libcrypto.so.3")
@@ -41,10 +41,11 @@ def x25519(private: bytes, public: bytes) -> bytes:
 
 
 def decrypt(data: bytes, sender_key: bytes, receiver_key: bytes) -> Optional[bytes]:
-    """Return header and plaintext, or None if the datagram is not of these private keys."""
+    """Return the header and the plaintext, or None if these keys do not decrypt the datagram."""
     header, text, trailer = data[:HEADER], data[HEADER:-TRAILER], data[-TRAILER:]
     sender, receiver = x25519(sender_key, BASE_POINT), x25519(receiver_key, BASE_POINT)
-    # cluster and epoch, sender, receiver, generation, period
+    # The key is derived from the cluster id and epoch, the sender, the receiver, the key
+    # generation, the time period and both public keys.
     key = hmac.digest(x25519(sender_key, receiver),
                       b"pbft aead key v1" + header[16:28] + header[12:16] + trailer[28:] +
                       header[6:7] + header[28:31] + sender + receiver, "sha256")
@@ -60,7 +61,7 @@ def decrypt(data: bytes, sender_key: bytes, receiver_key: bytes) -> Optional[byt
 
 
 class Keys:
-    """All private keys that the machines have had. A daemon overwrites its key at each epoch."""
+    """Remembers every private key of each machine, because a daemon replaces it at a new epoch."""
 
     def __init__(self, machines: list[Machine]) -> None:
         self._machines = machines
@@ -69,7 +70,7 @@ class Keys:
     def collect(self) -> None:
         for machine in self._machines:
             known = self._of_host.setdefault(machine.host, [])
-            # The file may be missing, or half written.
+            # Skip a key file that is missing or only partly written.
             with contextlib.suppress(OSError, ValueError, IndexError):
                 lines = machine.key.read_bytes().splitlines()
                 key = base64.b64decode([x for x in lines if x and not x.startswith(b"#")][0])
@@ -77,7 +78,10 @@ class Keys:
                     known.insert(0, key)
 
     def plaintext(self, data: bytes, source: int, destination: int) -> Optional[bytes]:
-        """None: it is forged, or for a machine that has not reached its epoch yet."""
+        """Decrypt a captured datagram, or return None if no known pair of keys fits.
+
+        That happens if it is forged, or if its receiver has not reached the sender's epoch yet.
+        """
         if data[4] != VERSION_ENCRYPTED:
             return data
         pairs = itertools.product(self._of_host.get(source, ()), self._of_host.get(destination, ()))

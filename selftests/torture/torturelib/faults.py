@@ -19,8 +19,9 @@ from .monitor import Monitor
 from .plan import Episode
 
 YEAR = 365 * 86400
-# A replica of the old release counts as faulty when it returns after 30 seconds, because the
-# others have begun to vote on the store's limit (store-limit.rst). Only a slow run gets there.
+# A replica of the old release counts as faulty if it returns after 30 seconds, because the others
+# have then begun to vote on the store's size limit, which it does not understand (store-limit.rst).
+# Only a slow run keeps it away for this many seconds.
 OLD_RELEASE_ABSENCE = 25
 
 
@@ -41,7 +42,7 @@ class Faults:
         getattr(self, name.replace("-", "_"))()
 
     def await_injections(self) -> None:
-        """An error counts as exercised only if the daemon has received it."""
+        """Wait up to 2 s for each injected error to hit. If none does, it was not exercised."""
         for name, machine, before in self._injecting:
             for _ in range(20):
                 if machine.injector.injected > before or machine in self.unreachable:
@@ -63,7 +64,7 @@ class Faults:
             undo()
 
     def _victim(self, what: str, eligible: Callable[[Machine], bool] = lambda _: True) -> Machine:
-        """Choose a voter that has no fault yet, if there is one."""
+        """Choose the machine for a fault, preferring a voter without one, and mark it impaired."""
         voters = self.cluster.members.voters
         candidates = ([m for m in voters if eligible(m) and m not in self.impaired]
                       or [m for m in self.cluster.machines if eligible(m)])
@@ -108,7 +109,8 @@ class Faults:
         self.cluster.network.add_loss(links, 1)
 
     def loss(self) -> None:
-        # A full store is written in operations of up to 40 fragments, which make loss slow.
+        # The workload that fills a store sends operations of up to 40 fragments, which rarely
+        # arrive whole under heavy loss. So use less loss there.
         large = "full-store" in self.cluster.plan
         share = self.rng.choice((0.02, 0.05) if large else (0.02, 0.1, 0.2))
         self.monitor.log(f"{share:.0%} of all packets are lost")
@@ -135,7 +137,8 @@ class Faults:
         self._disk("disk-error", errno.EIO)
 
     def allocation(self) -> None:
-        # The old release takes a failed allocation in libcrypto for a bad signature.
+        # Spare replicas of the old release, which mistake a failed allocation in libcrypto for a
+        # bad signature, and diverge.
         rate = self.rng.choice((ALWAYS // 50, ALWAYS // 500))
         victim = self._victim(f"{rate} ppm of allocations fail", lambda m: m.programs == PROGRAMS)
         self._count_injections("allocation", victim)
@@ -157,7 +160,7 @@ class Faults:
 
 
 def run(episode: Episode, monitor: Monitor) -> set[str]:
-    """Return the features that the episode has exercised."""
+    """Run one episode, and return the names of the faults and the action that it exercised."""
     cluster, rng = monitor.cluster, random.Random(episode.seed)
     monitor.log(f"episode {episode}")
     monitor.members()
@@ -176,6 +179,6 @@ def run(episode: Episode, monitor: Monitor) -> set[str]:
         monitor.sleep(rng.uniform(0.1, 1.5))
     faults.await_injections()
     faults.heal()
-    # The next episode may impair another replica, so this one must have recovered.
+    # Wait until all replicas have recovered, because the next episode may impair another one.
     monitor.settle()
     return faults.exercised

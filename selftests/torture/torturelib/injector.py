@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-"""The control block of inject.c, which one daemon shares with the test."""
+"""The shared memory through which the test tells inject.c, in a daemon, which faults to inject."""
 import ctypes
 import mmap
 from pathlib import Path

@@ -17,7 +17,7 @@ RESTART_DELAY = 0.3
 
 
 class Machine:
-    """A machine keeps its number, while its replica id may change with the membership."""
+    """One machine. Its number is fixed, but its replica id may change with the membership."""
 
     def __init__(self, number: int, rng: random.Random) -> None:
         self.name = f"m{number}"
@@ -32,8 +32,8 @@ class Machine:
         self.in_kernel = False
         self.options: list[str] = []
         self.byzantine = False      # it has been Byzantine, so its digests are not checked
-        self.forger = ""            # the program that runs instead of pbftd, from the next start on
-        self.migrates = False       # it votes for state format 2, from its next start on
+        self.forger = ""            # a Byzantine build of pbftd to run from the next start on
+        self.migrates = False       # pass --migrate (to state format 2) from the next start on
         self.paused = False
         self._rng = rng
         self._process: Optional[subprocess.Popen[bytes]] = None
@@ -60,7 +60,7 @@ class Machine:
                    TORTURE_CONTROL=f"{self.name}.inject")
 
     def set_forger(self, program: str) -> None:
-        """Restart with this program of the tests, or with pbftd if it is empty."""
+        """Restart with this Byzantine build of pbftd, or with the real one if program is empty."""
         self.forger = program
         if self.running and not self.paused:
             self.kill()
@@ -91,7 +91,7 @@ class Machine:
         return self._process is None or self._process.poll() is not None
 
     def kill(self) -> None:
-        """Crash the machine. A kernel replica loses its instance, too."""
+        """Simulate a crash: kill the daemon, and delete a kernel replica's instance, too."""
         if self._process:
             self._process.kill()
             self._process.wait()

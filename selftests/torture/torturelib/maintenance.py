@@ -14,7 +14,7 @@ from .monitor import Monitor
 
 
 def _run(monitor: Monitor, *arguments: str) -> tuple[int, str]:
-    """Run pbftctl while the monitor continues. Return its status, and its output or its error."""
+    """Run pbftctl while checking the cluster. Return its status, and its output or its error."""
     process = subprocess.Popen([PROGRAMS / "pbftctl", *arguments], stdout=subprocess.PIPE,
                                stderr=subprocess.PIPE, text=True, errors="replace")
     monitor.wait(f"pbftctl {arguments[0]}", lambda: process.poll() is not None)
@@ -27,9 +27,9 @@ def _name(machine: Machine) -> str:
 
 
 def hand_over(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
-    """Each voter in turn steps down, or is restarted in good order.
+    """Make each voter in turn give up its role as primary, or restart it cleanly.
 
-    A fault may prevent a hand-over. Clients must be served in any case.
+    A fault may prevent such a hand-over, but clients must be served in any case.
     """
     for machine in monitor.members().voters:
         if machine in impaired or machine.programs != PROGRAMS:
@@ -48,7 +48,7 @@ def hand_over(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> N
 
 
 def _check_restore(snapshot_id: str) -> None:
-    """The restored database passes pbftd's own check, and has as many records as the snapshot."""
+    """Restore the saved snapshot, and check that the database is intact and has all its records."""
     Path("restored.conf").write_text(re.sub(r"(?m)^Id = 0x.*", "Id = 1", Path(CONF).read_text()))
     shutil.rmtree("restored.db", ignore_errors=True)
     restored = json.loads(output_of("snapshot", "restore", "snapshot", "-c", "restored.conf",
@@ -64,7 +64,7 @@ def _check_restore(snapshot_id: str) -> None:
 
 
 def snapshot(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> None:
-    """Save a voter, compare its digest with the checkpoints on the network, and restore it."""
+    """Save a voter's snapshot, compare its digest with the captured CHECKPOINTs, and restore it."""
     voters = [m for m in monitor.members().voters if m not in impaired and not m.byzantine]
     if not voters:
         return
@@ -80,9 +80,10 @@ def snapshot(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> No
     monitor.progress(2)
     if monitor.digests.contradicts(saved["batch"], saved["digest"]):
         raise Failure(f"the snapshot of {machine} is not the checkpoint {saved['batch']}")
-    # Replicas of the old release, and those that skipped the checkpoint, cannot vouch for it. They
-    # must execute the query like the others. With both releases and an impaired voter, neither
-    # answer may have enough replies, and the command must then time out.
+    # "snapshot verify" asks the cluster to confirm the snapshot's digest. Replicas of the old
+    # release, and those that skipped the checkpoint, cannot confirm it, but must not diverge over
+    # the query. With both releases and an impaired voter, there may be too few equal replies, and
+    # the command must then time out.
     split = bool(impaired) and any(m.programs != PROGRAMS for m in monitor.members().voters)
     vouched, text = monitor.ask("snapshot", "verify", "snapshot",
                                 timeout="10s" if split else "600min")

@@ -46,9 +46,10 @@ class Monitor:
             self.check()
 
     def wait(self, what: str, condition: Callable[[], object], interval: float = TICK) -> None:
-        """The limit is many times TimeoutMax, so only a stalled cluster reaches it.
+        """Wait for the condition while checking the cluster. Fail after self.patience seconds.
 
-        An attempt counts for at most two seconds, in case the whole machine was suspended.
+        That limit is many times TimeoutMax, so only a stalled cluster reaches it. Each attempt
+        counts for at most two seconds, in case the machine that runs the test was suspended.
         """
         waited = 0.0
         while True:
@@ -116,7 +117,7 @@ class Monitor:
         return True
 
     def _restart_failed_journals(self) -> None:
-        """A replica whose journal has failed waits for its operator, who repairs the disk first."""
+        """Restart a replica whose journal failed once its disk works, as an operator would."""
         for machine in self.cluster.machines:
             repaired = machine.injector.disk_errno and not machine.injector.disk_rate
             if (repaired and machine.running and not machine.paused and machine.has_received_error()

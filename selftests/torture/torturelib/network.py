@@ -14,10 +14,10 @@ from .machine import Machine
 
 ETH_P_IP = 0x0800
 SO_ATTACH_FILTER = 26
-PAYLOAD = 28            # behind the IPv4 and UDP headers
+PAYLOAD = 28            # offset of the UDP payload in an IPv4 packet
 PBFT_CHECKPOINT = 6
-CAPTURED = 256          # bytes of a packet; a whole CHECKPOINT fits, also when it is encrypted
-# Of struct pbft_checkpoint (kmod/core/base/wire.h): epoch, seq, digest and app.
+CAPTURED = 256          # bytes captured of each packet: enough for an encrypted CHECKPOINT
+# Extracts epoch, seq, digest and app from struct pbft_checkpoint (kmod/core/base/wire.h).
 CHECKPOINT = struct.Struct("<24xI12xQ32s32s")
 
 
@@ -35,7 +35,7 @@ class Network:
         self._loss: dict[tuple[int, int], float] = {}
         self._netem = False
         self._keys = Keys(machines)
-        # Without segmentation offload the capture sees each datagram as a packet of its own.
+        # Disable segmentation offload, so that the capture sees each datagram as its own packet.
         subprocess.run("ip link set lo gso_max_segs 1 up".split(), check=True)
         self._capture = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK,
                                       socket.htons(ETH_P_IP))
@@ -71,7 +71,7 @@ class Network:
         self._apply()
 
     def end_random_loss(self) -> bool:
-        """Keep only the partitions. Return whether any other link was losing packets."""
+        """End all packet loss except for partitions. Return whether there was any."""
         before = len(self._loss)
         self._loss = {link: share for link, share in self._loss.items() if share == 1}
         self._apply()
@@ -90,7 +90,7 @@ class Network:
             self._apply_netem()
 
     def _apply_netem(self) -> None:
-        """A kernel replica does not use the C library, so its packets are lost in a qdisc."""
+        """Drop the packets of kernel replicas with netem, because inject.c cannot reach them."""
         kernel = {machine.host for machine in self._machines if machine.in_kernel}
         links = [(source, to, share) for (source, to), share in self._loss.items()
                  if to in kernel or (source in kernel and to == CLIENT_HOST)]

@@ -15,9 +15,10 @@ OPERATIONS = 40
 
 
 class Pipeline(Workload):
-    """Only this client writes its keys, so each get must return the put that precedes it.
+    """Sends bursts of puts and gets, and checks that each get returns the preceding put.
 
-    The client id after @number does that, and @number itself reads the keys back at the end.
+    No other workload writes these keys. Client number + 1 sends the bursts, and client number reads
+    the keys back at the end.
     """
 
     def __init__(self, number: int, plan: Plan) -> None:
@@ -25,11 +26,15 @@ class Pipeline(Workload):
         self._arguments = private_conf("pipeline"), f"keys/client-{number + 1}.key"
         self._loop = asyncio.new_event_loop()
         self._async: Optional[pbft.AsyncClient] = None
-        # A key is missing here while a put without an answer may or may not have changed it.
+        # The expected value of each key. A key is removed while its value is unknown, because a put
+        # has timed out.
         self._values: dict[str, Optional[bytes]] = dict.fromkeys(KEYS)
 
     def _next(self) -> tuple[str, Optional[bytes]]:
-        """Return a key, and a value to put or None to get. Several large results get deferred."""
+        """Return the next operation: a key, and a value to put or None to get.
+
+        A few values are so large that their results do not all fit into one packed reply.
+        """
         size = 30000 if self.rng.random() < 0.02 else 20
         put = self.rng.random() < 0.5
         return self.rng.choice(KEYS), new_token().encode() + bytes(size) if put else None

@@ -7,20 +7,22 @@ from dataclasses import dataclass
 
 SERVICES = ("kv", "redis", "program", "mvcc")
 MODELS = ("byzantine", "crash")
-# The probability of each optional feature. A new feature of the product gets a line here.
+# The probability that a seed enables each optional feature. Add new features of kpbft here.
 OPTIONS = {
     "weights": 0.3, "turn": 0.3, "read-only": 0.4, "tentative": 0.4, "open-clients": 0.5,
     "administrators": 0.6, "replace-after": 0.4, "full-store": 0.4, "old-release": 0.3,
     "shared-key": 0.4, "packing": 0.4, "encrypt": 0.5, "state-format-2": 0.5,
 }
-# An episode holds a fault, and performs an action meanwhile. The numbers are relative frequencies.
+# An episode injects one or two FAULTS, and may perform one of the ACTIONS while they last. The
+# numbers are relative frequencies.
 FAULTS = {
     "kill": 4, "pause": 2, "partition": 2, "loss": 2, "clock": 2, "disk-full": 2, "disk-error": 2,
     "allocation": 2, "blackout": 2, "wrong-results": 3,
 }
 ACTIONS = {"local-options": 3, "membership": 3, "wipe": 2, "hand-over": 2, "snapshot": 2,
            "migration": 3}
-# A replica that violates the protocol takes the place of one machine until the episodes begin.
+# With this feature, a replica that violates the protocol replaces one machine until the first
+# episode begins.
 EVIL = "evil-replica"
 FEATURES = (*SERVICES, *MODELS, *OPTIONS, *FAULTS, *ACTIONS, EVIL)
 
@@ -41,7 +43,7 @@ EPISODES = 3
 
 @dataclass(frozen=True)
 class Episode:
-    """The seed decides the details, such as the victim, when the episode runs."""
+    """The faults and the action of one episode. Its seed decides details such as the victim."""
     faults: tuple[str, ...]
     action: str
     seed: int
@@ -117,7 +119,7 @@ def _episode(rng: random.Random, features: set[str]) -> Episode:
 def make(seed: int) -> Plan:
     rng = random.Random(seed)
     features = _features(rng)
-    # No replica weighs more than Faults, so any single one may fail.
+    # In each of these lists of weights, no replica weighs more than Faults, so any one may fail.
     layouts: list[tuple[int, ...]]
     if "crash" in features:
         equal: list[tuple[int, ...]] = [(1,) * 3] * 4 + [(1,) * 5]

@@ -18,13 +18,16 @@ State = dict[bytes, pbft.Record]
 
 @dataclass
 class Transaction:
-    """If guard was last written at expected, write all of writes. Then read all keys."""
+    """A transaction that applies writes if the key guard was last written at revision expected.
+
+    In either case it then reads all keys.
+    """
     guard: bytes
     expected: int
     writes: dict[bytes, Optional[bytes]]        # None deletes the key
     invoked: int
     returned: int = 0
-    result: Optional[pbft.Result] = None        # None: it has no answer, and may have executed
+    result: Optional[pbft.Result] = None        # None: no answer came, but it may have executed
     lease: int = 0
 
     def request(self, prefix: bytes) -> pbft.Txn:
@@ -44,10 +47,11 @@ class Transaction:
 
 @dataclass
 class Revisions:
-    """Each transaction puts a value of its own, which identifies its revision."""
+    """The history of a run. Each transaction puts a unique value, which identifies its events."""
     transactions: list[Transaction] = field(default_factory=list)
-    events: list[tuple[pbft.Event, int]] = field(default_factory=list)      # with their arrival
-    lasts_until: dict[int, int] = field(default_factory=dict)               # by lease
+    events: list[tuple[pbft.Event, int]] = field(default_factory=list)      # with arrival time
+    # Earliest expiry by lease.
+    lasts_until: dict[int, int] = field(default_factory=dict)
 
     def check(self) -> None:
         by_value = {value: t for t in self.transactions for value in t.writes.values() if value}
@@ -82,7 +86,11 @@ class Revisions:
             raise Failure(f"revision {events[0].revision} is not the effect of {t}")
 
     def _check_expiry(self, events: tuple[pbft.Event, ...], arrived: int, state: State) -> None:
-        """An event arrives after it has happened, so one that arrives early proves a fault."""
+        """Check that these events delete exactly the keys of one lease, and not too early.
+
+        An event arrives after it has happened, so an arrival before the lease's earliest expiry
+        proves a fault.
+        """
         lease = state[events[0].key].lease if events[0].key in state else 0
         attached = sorted(key for key in state if state[key].lease == lease)
         if not lease or [(e.key, e.value) for e in events] != [(key, None) for key in attached]:

@@ -20,7 +20,7 @@ class Run:
         self.cluster = Cluster(plan, old_release, kernel)
         self.history = History()
         self.monitor = Monitor(self.cluster, [], patience)
-        self._slowdown = 8 if kernel else 1     # the VM may be emulated
+        self._slowdown = 8 if kernel else 1     # kernel runs use a VM, which may be emulated
         self._replace_after = ("10s" if kernel else "1200ms") if "replace-after" in plan else "0"
 
     def start(self) -> None:

@@ -45,7 +45,7 @@ def _archive() -> bytes:
 
 
 def serve(seed: int, directory: Path, old: Optional[Path], kernel: bool, patience: float) -> None:
-    """Run a seed inside its sandbox. Flushes to a tmpfs take no time, whatever the disk's load."""
+    """Run a seed inside its sandbox, on a tmpfs so that a busy disk cannot slow its flushes."""
     subprocess.run(["mount", "-t", "tmpfs", "torture", directory], check=True)
     os.chdir(directory)
     failure, features = "", set()
@@ -58,7 +58,8 @@ def serve(seed: int, directory: Path, old: Optional[Path], kernel: bool, patienc
     usages = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
     print(json.dumps([failure, sorted(features), sum(u.ru_utime + u.ru_stime for u in usages),
                       base64.b64encode(_archive() if failure else b"").decode()]), flush=True)
-    # Python ends its daemon threads by pthread_exit(), which aborts in a guest without libgcc_s.
+    # Skip Python's shutdown, which ends daemon threads by pthread_exit(). That aborts in a VM
+    # without libgcc_s.
     os._exit(0)
 
 
@@ -81,7 +82,7 @@ def in_namespaces(seed: int, options: list[str]) -> Result:
 
 
 def _python_files() -> list[str]:
-    """The guest has no Python, so it gets this interpreter and the modules that it has loaded."""
+    """List this interpreter and its loaded modules, to be copied into the VM, which has none."""
     files = [f"{os.path.realpath(sys.executable)}:{os.path.realpath(sys.executable)}"]
     for module in list(sys.modules.values()):
         source, compiled = (getattr(module, name, None) for name in ("__file__", "__cached__"))

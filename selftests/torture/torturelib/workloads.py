@@ -44,7 +44,10 @@ class Workload(threading.Thread):
         raise NotImplementedError
 
     def pause(self) -> float:
-        """A client that has reached its goal slows down, so that a long wait stays cheap."""
+        """Return the seconds to wait before the next operation.
+
+        Once the client has as many answers as the monitor waits for, it slows down to save CPU.
+        """
         return self.rng.uniform(0, 2 * self.interval) * (1 if self.answered < self.goal else 4)
 
     def read(self, key: str) -> Optional[bytes]:
@@ -64,7 +67,7 @@ class Workload(threading.Thread):
             while not self.stopping.wait(self.pause()):
                 self._try_step()
             self.verify()
-        except Exception as error:      # the main thread reports it
+        except Exception as error:      # Monitor.check() reports it in the main thread
             self.failure = error
 
     def _try_step(self) -> None:
@@ -151,11 +154,12 @@ class Records(Workload):
 
 def create(plan: Plan, history: History) -> list[Workload]:
     def registered(number: int) -> Client:
-        # With a shared key, pbftctl's short sessions use it, too.
+        # With the feature shared-key, these clients use the same key as pbftctl.
         key = ADMIN_CLIENT + (0 if "shared-key" in plan else number)
         if "redis" in plan:
             return RedisClient(ADMIN_CLIENT + number, key)
-        # Only the built-in store reserves room for a logged put.
+        # Use logged puts, which are acknowledged before they execute, only with the service kv. For
+        # other services pbftd cannot guarantee space in so small a store.
         logged = number > 1 and "kv" in plan and plan.random(f"logged {number}").random() < 0.5
         return RegisteredClient(ADMIN_CLIENT + number, key, logged)
 
