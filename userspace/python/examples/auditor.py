@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0
-"""Follows the payments that the ledger publishes, and checks that only the bank is ever in debt.
+"""Follows the payments that ledger.py publishes, and checks that only the bank is ever in debt.
 
-usage: auditor.py [COUNT]      end after so many payments
+usage: auditor.py [COUNT]      exit after COUNT payments
 """
 import itertools
 import sys

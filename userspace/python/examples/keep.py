@@ -18,7 +18,7 @@ def keep(state: service.State, operation: bytes, about: service.About) -> bytes:
         raise service.Refuse("there is only put and get")
     if found is None:
         state.put(key, string(operation, 5 + len(key)))
-    return b"\0" if found is None else b"\2"        # a conflict
+    return b"\0" if found is None else b"\2"        # 2: conflict, the key exists
 
 
 service.run("keep", keep)

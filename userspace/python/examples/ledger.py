@@ -18,7 +18,7 @@ def move(state: service.State, account: int, amount: int) -> int:
 def ledger(state: service.State, operation: bytes, about: service.About) -> str:
     if not (words := fullmatch(rb"pay ([0-9]{1,9}) ([0-9]{1,12})", operation)):
         raise service.Refuse("what is known is: pay WHOM AMOUNT")
-    move(state, int(words[1]), int(words[2]))       # what is refused below takes this back
+    move(state, int(words[1]), int(words[2]))       # undone if the next line refuses the operation
     left = move(state, about.client, -int(words[2]))
     number = int(state.get("payments") or 0) + 1    # auditor.py follows these entries
     state.put("payments", str(number))

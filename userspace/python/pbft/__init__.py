@@ -8,11 +8,11 @@ A client stores and reads values, or sends operations to another service::
     with pbft.Client() as client:
         client.put("greeting", "hello")
         print(client.get("greeting"))           # b'hello'
-        client.call(b"anything")                # an operation of a service of one's own
+        client.call(b"anything")                # an operation of a custom service
 
 With the service mvcc it also has txn(), watch(), lease(), lock() and elect().
-pbft.AsyncClient has the same methods for asyncio. pbft.service is the other side: a service in a
-few lines. Clients need the library libpbft.so.0, services do not.
+pbft.AsyncClient has the same methods for asyncio. To write a custom service, use the module
+pbft.service. Clients need the library libpbft.so.0, and services do not.
 """
 import importlib
 from typing import TYPE_CHECKING

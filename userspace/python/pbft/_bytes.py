@@ -9,7 +9,7 @@ Data = Union[bytes, bytearray, memoryview, str]
 
 KEY_MAX = 256
 VALUE_MAX = 59 * 1024
-OPERATION_MAX = 60 * 1024               # and of a result
+OPERATION_MAX = 60 * 1024               # also the limit for a result
 
 LONG_KEY = f"a key has 1 to {KEY_MAX} bytes"
 LONG_VALUE = f"a value has at most {VALUE_MAX} bytes"

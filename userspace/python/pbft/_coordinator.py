@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0
-"""The service mvcc on one session, for Client and AsyncClient alike.
+"""The client of the service mvcc, which Client and AsyncClient share.
 
-Whatever has to wait is a generator, a Steps object. It yields a Signal and a deadline, and the
-client resumes it when the signal is set or the deadline has passed: Client by blocking, and
-AsyncClient by awaiting.
+Every method that has to wait is a generator, of type Steps. It yields a Signal and a deadline, and
+the client resumes it when the signal is set or the deadline has passed. Client waits for that by
+blocking, and AsyncClient by awaiting.
 """
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ T = TypeVar("T")
 
 _DONE = ctypes.CFUNCTYPE(None, c_void_p, c_int, POINTER(c.Response))
 _UPDATED = ctypes.CFUNCTYPE(None, c_void_p, c_int, POINTER(c.Update))
-_CHANGED = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_int64)     # of a lock or a keepalive
+_CHANGED = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_int64)     # callback of a lock or keepalive
 _HANDLE = POINTER(c_void_p)
 _FUNCTIONS = {
     "open": (c_int, [_HANDLE, c_void_p]),
@@ -50,16 +50,17 @@ _FUNCTIONS = {
     "lock_close": (c_int, [c_void_p, c_uint64, _DONE, c_void_p]),
     "lock_holder": (c_int, [c_void_p, c.Slice, c_uint64, _DONE, c_void_p]),
 }
-# By enum pbft_mvcc_error. A request that exceeds a limit is a ValueError.
+# The exception for each value of enum pbft_mvcc_error; all others raise Refused. A request that
+# exceeds a limit raises ValueError.
 _CLASSES: dict[int, Callable[[str], Exception]] = {
     **dict.fromkeys((1, 2, 3, 4, 5, 7, 14), ValueError),
     9: Compacted, 12: LeaseNotFound, 16: UnexpectedAnswer,
 }
-_QUEUE_EVENTS, _QUEUE_BYTES = 1024, 4 << 20     # a watch pauses when it has so much undelivered
+_QUEUE_EVENTS, _QUEUE_BYTES = 1024, 4 << 20     # a watch pauses when this much is unread
 
 
 class Signal:
-    """Set when there is something new."""
+    """A flag that a library callback sets to resume the generator that waits for it."""
 
     def __init__(self) -> None:
         self.is_set = False
@@ -85,7 +86,7 @@ def ttl_seconds(ttl: float) -> int:
 
 
 class Subscription:
-    """A watch, a keepalive or a lock: something that the library calls back more than once."""
+    """Base class of watches, keepalives and locks, for which libpbft calls back repeatedly."""
     close_function = ""
 
     def __init__(self, owner: Coordinator) -> None:
@@ -112,7 +113,7 @@ class Subscription:
         return True
 
     def detach(self) -> c_void_p:
-        """Return the handle, which is null if it is closed already."""
+        """Mark this as closed. Return the C handle to free, or a null one if already closed."""
         handle, self.handle = self.handle, c_void_p()
         self.owner.subscriptions.pop(self.number, None)
         self.error = self.error or Canceled("it has been closed")
@@ -191,7 +192,7 @@ class LockState(Subscription):
                 else str(self.error)))
 
     def acquire(self, timeout: Optional[float], wait: Optional[float]) -> Steps[None]:
-        """timeout limits the wait for the cluster, and wait that for the other contenders."""
+        """Acquire the lock. timeout limits waiting for the cluster, and wait for other holders."""
         answered_by = deadline(timeout)
         end = NEVER if wait is None or timeout is None else deadline(wait + timeout)
         try:
@@ -207,11 +208,11 @@ class LockState(Subscription):
             raise
 
     def close(self) -> None:
-        """Start the release. Nobody waits for its answer."""
+        """Start to release the lock, without waiting for the cluster's answer."""
         self.owner.call("lock_close", self.detach(), 0, self.owner.done, None)
 
     def release(self) -> Steps[None]:
-        """If the cluster does not answer, the lock ends with its TTL, so that is no error."""
+        """Release the lock. A timeout is not an error, because the lock then expires anyway."""
         handle = self.detach()
         try:
             yield from self.owner.perform("lock_close", (handle,), self.ttl, lambda response: None)
@@ -220,7 +221,7 @@ class LockState(Subscription):
 
 
 class Coordinator:
-    """A struct pbft_mvcc."""
+    """Wraps a struct pbft_mvcc of libpbft, and dispatches its callbacks."""
 
     def __init__(self, client: c_void_p, explain: Callable[[int], Error]) -> None:
         self._functions = {}
@@ -233,7 +234,7 @@ class Coordinator:
         self._pending: dict[int, Callable[[int, Any], None]] = {}
         self.subscriptions: dict[int, Subscription] = {}
         self.numbers = itertools.count(1)
-        # The library has the addresses of these, so they must live as long as it does.
+        # Keep references to these callbacks, because libpbft stores only their addresses.
         self.done, self.updated = _DONE(self._done), _UPDATED(self._changed)
         self.changed = _CHANGED(self._changed)
         self._handle = c_void_p()
@@ -265,12 +266,16 @@ class Coordinator:
 
     @property
     def renews(self) -> bool:
-        """Does a lease depend on this being polled?"""
+        """Is there a lock or keepalive whose lease is renewed only while poll() is called?"""
         return any(not isinstance(s, WatchState) and not s.error
                    for s in self.subscriptions.values())
 
     def close(self, release: bool) -> None:
-        """Without release, nothing is sent: in a child of fork() the locks are the parent's."""
+        """Close all subscriptions, and then the libpbft handle.
+
+        Unless release is set, send nothing to the cluster: in a child of fork(), the locks still
+        belong to the parent.
+        """
         for subscription in list(self.subscriptions.values()):
             subscription.close()
         if release:
@@ -279,12 +284,12 @@ class Coordinator:
         self.call("close", handle)
 
     def abandon(self) -> None:
-        """Forget everything without calling the library, whose state fork() has torn."""
+        """Drop all handles without calling libpbft, whose state fork() copied in mid-call."""
         for subscription in list(self.subscriptions.values()):
             subscription.detach()
         self._handle = c_void_p()
 
-    # ---- callbacks, which must not raise
+    # ---- callbacks from libpbft, which must not raise exceptions
 
     def _done(self, number: Optional[int], err: int, response: Any) -> None:
         if number:

@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0
-"""The plain operations, in the form that the service mvcc needs beyond the plain store's limits."""
+"""Repeats key-value operations as mvcc requests if a key or value is too large for them.
+
+The service mvcc accepts the operations of the plain key-value store, but allows larger keys and
+values in its own requests.
+"""
 from __future__ import annotations
 
 from typing import Optional
@@ -10,8 +14,8 @@ from ._coordinator import Coordinator, Steps
 from ._kv import Page
 from .errors import Error, Refused
 
-_PROBE = 5                              # seconds
-_PAGE = 256                             # keys
+_PROBE = 5                              # seconds to wait for the probe whether the service is mvcc
+_PAGE = 256                             # keys that one request lists
 
 
 def is_needed(error: Exception) -> bool:
@@ -20,7 +24,7 @@ def is_needed(error: Exception) -> bool:
 
 
 def check_service(owner: Coordinator, error: Exception) -> Steps[None]:
-    """Raise the error of a plain operation again, unless the service mvcc may do better."""
+    """Return if the failed operation should be repeated as an mvcc request, else raise error."""
     if is_needed(error):
         return
     if not isinstance(error, ValueError):

@@ -32,7 +32,7 @@ class LeaseBase:
         self._state = KeepaliveState(owner, self.id)
 
     def _end(self, timeout: Optional[float]) -> Steps[None]:
-        """If the cluster does not answer, the lease ends with its TTL, so that is no error."""
+        """Revoke the lease. A timeout is not an error, because the lease then expires anyway."""
         if not self._state or not self._state.handle:
             return
         self._state.close()
@@ -45,14 +45,15 @@ class LeaseBase:
 class LockBase:
     """A lock that is held while its with block runs.
 
-    token is larger than that of every earlier holder. A process that is paused can lose its lock
-    without noticing, so what the lock protects should refuse a token below one that it has seen.
-    The end of the block raises LockLost if the lock was lost meanwhile.
+    The attribute token is a fencing token: it is larger than that of every earlier holder. A
+    process that is paused can lose its lock without noticing, so the protected resource should
+    refuse a token below one that it has seen. The end of the block raises LockLost if the lock was
+    lost meanwhile.
     """
 
     def __init__(self, name: Data, value: Data, ttl: float, wait: Optional[float]) -> None:
         self.token = 0
-        self.lease = 0                  # keys that are put with this id end with the lock
+        self.lease = 0                  # id of the lock's lease; keys put with it end with the lock
         self._arguments = name, value, ttl
         self._wait = wait
         self._state: Optional[LockState] = None

@@ -15,7 +15,7 @@ from .errors import Error, Refused, UnexpectedAnswer
 
 T = TypeVar("T")
 
-_ALL = 2**32 - 1                        # records that are wanted at most: as many as fit
+_ALL = 2**32 - 1                        # limit for a LIST that returns as many records as fit
 _OK, _NOT_FOUND, _CONFLICT, _INVALID = range(4)
 
 
@@ -73,24 +73,24 @@ def _take(data: bytes, at: int) -> tuple[bytes, int]:
 
 
 def put(key: Data, value: Data, logged: bool) -> Operation[None]:
-    """Store a value."""
+    """Encode a PUT. With logged, it completes as soon as its order is final."""
     return Operation(b"\1" + _key(key) + _value(value), Way.APPEND if logged else Way.CALL,
                      lambda code, rest: None)
 
 
 def get(key: Data) -> Operation[Optional[bytes]]:
-    """Read a value; None if there is none."""
+    """Encode a GET, whose result is the value, or None if the key does not exist."""
     return Operation(b"\2" + _key(key), Way.READ,
                      lambda code, rest: None if code == _NOT_FOUND else _take(rest, 0)[0])
 
 
 def delete(key: Data) -> Operation[bool]:
-    """Remove a key; False if it was not there."""
+    """Encode a DELETE, whose result is False if the key did not exist."""
     return Operation(b"\3" + _key(key), Way.CALL, lambda code, rest: code == _OK)
 
 
 def cas(key: Data, old: Optional[Data], new: Data) -> Operation[bool]:
-    """Compare and swap; False if there was another value."""
+    """Encode a compare-and-swap, whose result is False if the key had another value."""
     expected = b"\0" if old is None else b"\1" + _value(old)
     data = b"\4" + _key(key) + expected + _value(new)
     if len(data) > OPERATION_MAX:
@@ -113,18 +113,18 @@ def _records(_: int, rest: bytes) -> Page:
 
 
 def page(prefix: Data, after: Data) -> Operation[Page]:
-    """Read as many records as fit, and whether there are more."""
+    """Encode a LIST, whose result is as many records as fit, and whether there are more."""
     start, behind = to_bytes(prefix), to_bytes(after)
     if max(len(start), len(behind)) > KEY_MAX:
         raise ValueError(LONG_KEY)
     return Operation(b"\5" + string(start) + string(behind) + pack("<I", _ALL), Way.READ, _records)
 
 
-FOLLOW_PAUSE = 0.1                      # seconds after a poll that has returned nothing
+FOLLOW_PAUSE = 0.1                      # seconds to pause after a poll that returned nothing
 
 
 def follow(after: Data) -> Operation[Page]:
-    """Wait for the entries that a service publishes, whose names come after this one."""
+    """Encode a long poll for the entries that a service publishes, with names above after."""
     name = to_bytes(after)
     if len(name) > KEY_MAX:
         raise ValueError(LONG_KEY)

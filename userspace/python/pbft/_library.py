@@ -9,7 +9,7 @@ from ctypes import POINTER, c_bool, c_char_p, c_int, c_size_t, c_uint8, c_uint32
 from .errors import ConfigurationError
 
 NAME = "libpbft.so.0"
-NEVER = 2**64 - 1                       # a deadline
+NEVER = 2**64 - 1                       # the deadline that never passes
 _TIMEOUT_MAX = 10**18                   # ns
 
 # void done(void *arg, int err, uint8_t status, const void *result, uint32_t len)
@@ -55,5 +55,5 @@ def library() -> ctypes.CDLL:
 
 
 def nanoseconds(seconds: float) -> int:
-    """Convert a timeout. The result is never 0, which the library takes for no limit."""
+    """Convert a timeout to ns. Never return 0, which libpbft would take as no limit."""
     return int(min(max(seconds * 1e9, 1), _TIMEOUT_MAX))

@@ -15,15 +15,15 @@ from ._library import DONE, library, nanoseconds
 from .errors import Canceled, ConfigurationError, Error, Refused, Replaced, Timeout
 
 Path = Union[str, "os.PathLike[str]"]
-Answer = Union[bytes, Error]            # of an operation: its result, or what to raise
+Answer = Union[bytes, Error]            # an operation's result, or the exception to raise
 
-_WHY = 512                              # room for a sentence
-_LOGGED = 5                             # a status
+_WHY = 512                              # size of the buffer for libpbft's error messages
+_LOGGED = 5                             # PBFT_LOGGED: the order is final, and there is no result
 _CLASSES = {errno.ETIMEDOUT: Timeout, errno.ESTALE: Replaced, errno.ECANCELED: Canceled}
 
 
 class Way(enum.Enum):
-    """The kind of a request."""
+    """Selects the libpbft function that sends a request."""
     CALL = enum.auto()
     READ = enum.auto()
     POLL = enum.auto()
@@ -33,7 +33,7 @@ class Way(enum.Enum):
 
 @dataclass
 class Request:
-    """One request. APPEND gets a ticket when it is submitted, and RESULT carries one."""
+    """One request. Submitting an APPEND fills in ticket, by which a RESULT fetches its result."""
     way: Way
     operation: bytes = b""
     ticket: int = 0
@@ -58,7 +58,7 @@ def check_timeout(timeout: Optional[float]) -> Optional[float]:
 
 
 def find(what: str, given: Optional[Path], variable: str, path: str) -> str:
-    """Choose a file as the tools do: the argument, the environment variable, or the default."""
+    """Return the path of a file: given, else the environment variable, else the default path."""
     if given is not None:
         return os.fspath(given)
     named = os.environ.get(variable)
@@ -82,9 +82,10 @@ class Session:
         self._last = 0
         self._mvcc: Optional[Coordinator] = None
         self._pid = os.getpid()
-        self._private = ctypes.create_string_buffer(32)     # kept for children of fork()
+        # The private key, kept so that a child of fork() can open its own client.
+        self._private = ctypes.create_string_buffer(32)
         self._lib = library()
-        self._done = DONE(self._finished)       # the library has its address: it lives as long
+        self._done = DONE(self._finished)       # keep a reference; libpbft has only its address
         cluster = find("cluster file", cluster, "PBFT_CLUSTER", "/etc/pbft/cluster.conf")
         key = find("private key", key, "PBFT_KEY", "/etc/pbft/client.key")
         why = ctypes.create_string_buffer(_WHY)
@@ -140,18 +141,18 @@ class Session:
 
     @property
     def renews(self) -> bool:
-        """Does a lease depend on this session being polled?"""
+        """Is there a lease that is renewed only while this session is polled?"""
         return bool(self._mvcc and self._mvcc.renews)
 
     def abandon(self) -> None:
-        """Drop a client that fork() copied in the middle of a call: not even closing is safe."""
+        """Leak the libpbft client, which fork() copied in mid-call, so even closing is unsafe."""
         self._client = ctypes.c_void_p()
         if self._mvcc:
             self._mvcc.abandon()
         self._mvcc = None
 
     def own(self) -> bool:
-        """In a child of fork(), leave the parent its client and open another. True if it did."""
+        """In a child of fork(), replace the inherited client with a new one. Return True if so."""
         if self._pid == os.getpid() or self.closed:
             return False
         self._close_mvcc()
@@ -170,7 +171,7 @@ class Session:
 
     @property
     def closed(self) -> bool:
-        """Has it ended?"""
+        """Has close() been called?"""
         return not self._cluster
 
     def submit(self, request: Request, timeout: Optional[float],
@@ -219,14 +220,17 @@ class Session:
         return int(self._lib.pbft_client_deadline(self._client))
 
     def poll(self) -> bool:
-        """Send, receive, and call back, without waiting. False: another process owns the socket."""
+        """Send, receive and run callbacks without blocking.
+
+        Return False if another process has taken over the socket since fork().
+        """
         if self._mvcc:
             return self._mvcc.poll() >= 0
         return int(self._lib.pbft_client_poll(self._client, 0)) >= 0
 
     def _finished(self, number: int, err: int, status: int, result: Optional[int],
                   size: int) -> None:
-        """Called by the library, which cannot take an exception."""
+        """The completion callback for libpbft. It must not raise an exception."""
         done = self._pending.pop(number)
         if err:
             done(self._error(err))

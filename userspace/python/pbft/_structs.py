@@ -13,16 +13,16 @@ from ._bytes import Data, to_bytes
 
 RANGE, PUT, DELETE, TXN, COMPACT, GRANT, RENEW, REVOKE, LEASE, LEASES, STATUS = range(1, 12)
 KEYS_ONLY, PREV_KV, NO_COUNT = 1, 4, 64
-_VALUE = 4                              # a field of comparisons
+_VALUE = 4                              # PBFT_MVCC_VALUE: a comparison of a key's value
 
 
 class Slice(Structure):
-    """ctypes keeps the bytes alive as long as a structure that it was assigned to."""
+    """A struct pbft_slice to pass to libpbft. ctypes keeps its bytes alive with the structure."""
     _fields_ = [("data", c_char_p), ("len", c_size_t)]
 
 
 class View(Structure):
-    """A slice of the library's memory."""
+    """A struct pbft_slice that libpbft returns, which points into the library's memory."""
     _fields_ = [("data", ctypes.c_void_p), ("len", c_size_t)]
 
 
@@ -78,7 +78,7 @@ def slice_of(data: Data) -> Slice:
 
 
 def int64(number: SupportsIndex, least: int = -2**63) -> int:
-    """ctypes would truncate a number that does not fit."""
+    """Return number, or raise ValueError if it is out of range, which ctypes would not check."""
     exact = index(number)
     if not least <= exact < 2**63:
         raise ValueError(f"{exact} is not a number from {least} to {2**63 - 1}")
@@ -86,7 +86,7 @@ def int64(number: SupportsIndex, least: int = -2**63) -> int:
 
 
 def bounds(key: Data, end: Optional[Data], prefix: bool) -> tuple[bytes, bytes]:
-    """Return the start and the end of a range, as the library takes them."""
+    """Return the start and the end of a key range, in the form that libpbft expects."""
     start = to_bytes(key)
     if not prefix:
         return start, b"" if end is None else to_bytes(end)

@@ -30,7 +30,7 @@ T = TypeVar("T")
 class _Job:
     """An operation that is queued for submission."""
     request: Request
-    end: Optional[float]                # of the loop's time
+    end: Optional[float]                # deadline in loop.time(), or None
     answer: asyncio.Future[Answer]
 
 
@@ -50,7 +50,8 @@ class AsyncClient:
         self._loop_pid = 0
         self._timer: Optional[asyncio.Handle] = None
         self._jobs: deque[_Job] = deque()
-        self._discarded: deque[Subscription] = deque()      # by the garbage collector
+        # Watches that were garbage-collected, and must still be closed.
+        self._discarded: deque[Subscription] = deque()
 
     async def __aenter__(self) -> AsyncClient:
         return self
@@ -74,7 +75,7 @@ class AsyncClient:
         """The id of this client in the cluster file."""
         return self._session.id
 
-    # ---- any service
+    # ---- operations of any service
 
     async def call(self, operation: Data) -> bytes:
         """Execute an operation, and return its result."""
@@ -96,7 +97,7 @@ class AsyncClient:
         return request.ticket
 
     async def result(self, ticket: int) -> bytes:
-        """Return the result of what was appended. It must be one of the last 64 operations."""
+        """Return the result for a ticket of append(). Only the last 64 operations have one."""
         return result_of(await self._answer(Request(Way.RESULT, ticket=index(ticket))))
 
     async def follow(self, after: Data = b"") -> AsyncIterator[tuple[bytes, bytes]]:
@@ -145,9 +146,9 @@ class AsyncClient:
         return bool((await self._request(Delete(key, prefix=prefix))).count)
 
     async def cas(self, key: Data, old: Optional[Data], new: Data) -> bool:
-        """Store new if the value is old; if old is None, if there is no such key.
+        """Store new if the key's value is old, or if old is None and the key does not exist.
 
-        Return whether it was stored.
+        Return whether new was stored.
         """
         try:
             return await self._run(_kv.cas(key, old, new))
@@ -195,7 +196,7 @@ class AsyncClient:
         return AsyncWatch(self, state)
 
     def lease(self, ttl: float) -> AsyncLease:
-        """Return a context manager that keeps a lease alive. Its keys outlive a crash by ttl."""
+        """Return a context manager that keeps a lease alive. After a crash it expires in ttl s."""
         return AsyncLease(self, ttl)
 
     async def grant(self, ttl: float) -> int:
@@ -203,7 +204,7 @@ class AsyncClient:
         return await self._drive(lambda owner: owner.grant(ttl, self.timeout))
 
     async def renew(self, lease: SupportsIndex) -> int:
-        """Start the lease's TTL anew, and return it."""
+        """Renew the lease for its full TTL, and return that TTL in seconds."""
         return await self._drive(lambda owner: owner.renew(lease, self.timeout))
 
     async def revoke(self, lease: SupportsIndex) -> None:
@@ -228,10 +229,10 @@ class AsyncClient:
         return AsyncLock(self, name, value, ttl, wait)
 
     async def leader(self, name: Data) -> Optional[Record]:
-        """Return the leader's value, with its token as create_revision, or None."""
+        """Return the record of the elected leader, or None. Its create_revision is the token."""
         return await self._drive(lambda owner: owner.leader(name, self.timeout))
 
-    # ---- behind them
+    # ---- internals
 
     async def _page(self, prefix: Data, after: Data) -> _kv.Page:
         try:
@@ -251,7 +252,7 @@ class AsyncClient:
         return await self._drive_always(begin(self._session.mvcc()))
 
     async def _drive_always(self, steps: Steps[T]) -> T:
-        """For steps that must also run when the client is closed."""
+        """Like _drive(), but also run the steps if the client is closed, as cleanup must."""
         try:
             while True:
                 await self._wait(*next(steps))
@@ -278,7 +279,7 @@ class AsyncClient:
         return operation.result(await self._answer(Request(operation.way, operation.data)))
 
     def _attach(self) -> asyncio.AbstractEventLoop:
-        """Let the running loop poll the session."""
+        """Register the session's socket with the running event loop, and return that loop."""
         loop = asyncio.get_running_loop()
         if self._session.closed:
             raise Canceled("the client is closed")
@@ -298,7 +299,9 @@ class AsyncClient:
         job = _Job(request, end, loop.create_future())
         self._jobs.append(job)
         self._admit()
-        if end is None or not self._jobs:       # it is the last one there
+        # No timer is needed without a timeout, or if the queue is empty: the job was then
+        # submitted, and libpbft enforces its timeout.
+        if end is None or not self._jobs:
             return await job.answer
         timer = loop.call_at(end, self._settle, job, Timeout(
             "earlier operations have no answer yet; this one was not sent"))
@@ -308,7 +311,10 @@ class AsyncClient:
             timer.cancel()
 
     def _loop_is_inherited(self) -> bool:
-        """The parent's loop shares its epoll instance with this copy, so it must not be changed."""
+        """Is our loop the parent's, from before fork()? Both then share one epoll instance.
+
+        The child must not remove the socket from such a loop.
+        """
         return self._loop_pid != os.getpid() and self._loop is not asyncio.get_running_loop()
 
     @staticmethod

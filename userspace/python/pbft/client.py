@@ -45,7 +45,8 @@ class Client:
                  timeout: Optional[float] = 30) -> None:
         self.timeout = check_timeout(timeout)
         self._session = Session(cluster, key)
-        self._discarded: deque[Subscription] = deque()      # by the garbage collector
+        # Watches that were garbage-collected, and must still be closed.
+        self._discarded: deque[Subscription] = deque()
         self._start_threading()
         _clients.add(self)
 
@@ -67,7 +68,7 @@ class Client:
         """The id of this client in the cluster file."""
         return self._session.id
 
-    # ---- any service
+    # ---- operations of any service
 
     def call(self, operation: Data) -> bytes:
         """Execute an operation, and return its result."""
@@ -89,7 +90,7 @@ class Client:
         return request.ticket
 
     def result(self, ticket: int) -> bytes:
-        """Return the result of what was appended. It must be one of the last 64 operations."""
+        """Return the result for a ticket of append(). Only the last 64 operations have one."""
         return result_of(self._answer(Request(Way.RESULT, ticket=index(ticket))))
 
     def follow(self, after: Data = b"") -> Iterator[tuple[bytes, bytes]]:
@@ -137,9 +138,9 @@ class Client:
         return bool(self._request(Delete(key, prefix=prefix)).count)
 
     def cas(self, key: Data, old: Optional[Data], new: Data) -> bool:
-        """Store new if the value is old; if old is None, if there is no such key.
+        """Store new if the key's value is old, or if old is None and the key does not exist.
 
-        Return whether it was stored.
+        Return whether new was stored.
         """
         try:
             return self._run(_kv.cas(key, old, new))
@@ -192,7 +193,7 @@ class Client:
         return self._drive(create)
 
     def lease(self, ttl: float) -> Lease:
-        """Return a context manager that keeps a lease alive. Its keys outlive a crash by ttl."""
+        """Return a context manager that keeps a lease alive. After a crash it expires in ttl s."""
         return Lease(self, ttl)
 
     def grant(self, ttl: float) -> int:
@@ -200,7 +201,7 @@ class Client:
         return self._drive(lambda owner: owner.grant(ttl, self.timeout))
 
     def renew(self, lease: SupportsIndex) -> int:
-        """Start the lease's TTL anew, and return it."""
+        """Renew the lease for its full TTL, and return that TTL in seconds."""
         return self._drive(lambda owner: owner.renew(lease, self.timeout))
 
     def revoke(self, lease: SupportsIndex) -> None:
@@ -225,10 +226,10 @@ class Client:
         return Lock(self, name, value, ttl, wait)
 
     def leader(self, name: Data) -> Optional[Record]:
-        """Return the leader's value, with its token as create_revision, or None."""
+        """Return the record of the elected leader, or None. Its create_revision is the token."""
         return self._drive(lambda owner: owner.leader(name, self.timeout))
 
-    # ---- behind them
+    # ---- internals
 
     def _page(self, prefix: Data, after: Data) -> _kv.Page:
         try:
@@ -250,7 +251,8 @@ class Client:
         end = deadline(self.timeout)
         answers: list[Answer] = []
         with self._lock:
-            # Abandoned operations keep their slot until they complete.
+            # Wait for a free slot in the client's window. An operation whose caller has given up
+            # keeps its slot until it completes.
             while not self._session.submit(request, self.timeout, answers.append):
                 if time.monotonic_ns() >= end:
                     raise Timeout("earlier operations have no answer yet; this one was not sent")
@@ -265,7 +267,7 @@ class Client:
             return self._finish(begin(self._session.mvcc()))
 
     def _drive_always(self, steps: Steps[T]) -> T:
-        """For steps that must also run when the client is closed."""
+        """Like _drive(), but also run the steps if the client is closed, as cleanup must."""
         with self._lock:
             self._session.own()
             return self._finish(steps)
@@ -284,7 +286,7 @@ class Client:
             steps.close()
             self._keep_renewing()
 
-    # ---- threads: one of those that wait polls for all, and does not hold the lock meanwhile
+    # ---- threads: one waiting thread polls the socket for all, with the lock released
 
     def _start_threading(self) -> None:
         self._lock = threading.Lock()
@@ -296,13 +298,16 @@ class Client:
             weakref.finalize(self, os.close, descriptor).atexit = False
 
     def _wake(self) -> None:
-        """Make the polling thread look at the session again."""
+        """Interrupt the thread that polls, so that it sends new requests and sees new deadlines."""
         if self._polling:
             with contextlib.suppress(BlockingIOError):
                 os.write(self._wakeup[1], b".")
 
     def _turn(self, end: int) -> None:
-        """Wait for a reply or a deadline, and process it. Python handles signals meanwhile."""
+        """Wait for a reply or a deadline, and process it.
+
+        The waiting is done in Python and not in libpbft, so that signal handlers can run.
+        """
         if self._session.closed:
             raise Canceled("the client is closed")
         if self._polling:
@@ -342,7 +347,10 @@ class Client:
             self._session.poll()
 
     def _after_fork(self) -> None:
-        """A thread that held the lock does not exist in the child, and may have been in a call."""
+        """Reset the locking in a child of fork(), which has none of the parent's other threads.
+
+        If one of them held the lock, it may have been inside libpbft, so abandon that client.
+        """
         if self._lock.locked():
             self._session.abandon()
         self._start_threading()

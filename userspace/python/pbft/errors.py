@@ -19,11 +19,10 @@ class Canceled(Error):
 
 
 class Replaced(Error):
-    """Another program has started a newer session with the same client id.
+    """This client's session has ended. The operation may have executed.
 
-    Or another process has used this client since fork().
-
-    The operation may have executed. This happens if replicas or clients of an earlier release
+    Either another process has used this client since fork(), or another program has started a newer
+    session with the same client id. The latter happens if replicas or clients of an earlier release
     take part, or if this client was cut off for half a minute while another machine needed its id.
     """
 
@@ -37,11 +36,14 @@ class Refused(Error):
 
     def __init__(self, message: str, result: bytes = b"") -> None:
         super().__init__(message)
-        self.result = result            # what the service said, as it came
+        self.result = result            # the raw bytes of the service's refusal
 
 
 class Compacted(Refused):
-    """The revision has been compacted. A watch can go on at revision, after reading anew."""
+    """The requested revision has been compacted.
+
+    After a watch has raised this, read the keys again and watch from the attribute revision on.
+    """
     revision = 0
 
 

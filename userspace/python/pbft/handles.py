@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 class Watch:
     """An iterator over events, which ends when the watch or its client is closed.
 
-    It raises Compacted if the events that it needs are gone. revision is the store's when the
-    watch was created.
+    It raises Compacted if the events that it needs have been compacted. The attribute revision is
+    the store's revision when the watch was created.
     """
 
     def __init__(self, client: Client, state: WatchState) -> None:

@@ -43,9 +43,10 @@ class Event:
 class Result:
     """The result of a request. Iterating over it yields its records.
 
-    revision is the store's after the request. records are the keys of a Get, or the replaced
-    versions with previous=True. count is the number of keys in the range of a Get, or of those
-    deleted. A Txn has succeeded, which is also its truth value, and the results of its branch.
+    revision is the store's revision after the request. records has the keys that a Get has read, or
+    with previous=True the versions that a write has replaced. count is the number of keys in the
+    range of a Get, or the number deleted. For a Txn, succeeded says whether its comparisons held
+    and is also the result's truth value, and results has the results of the branch that ran.
     """
     revision: int
     records: list[Record] = field(default_factory=list)
@@ -63,7 +64,7 @@ class Result:
 
 @dataclass(frozen=True)
 class LeaseStatus:
-    """The seconds that remain of a lease, those that a renewal gives it, and its keys."""
+    """The seconds until a lease expires, the seconds that a renewal grants, and its keys."""
     ttl: int
     granted_ttl: int
     keys: list[bytes]
@@ -75,8 +76,8 @@ class Get:
     key: Data
     end: Optional[Data] = None
     prefix: bool = False
-    revision: int = 0                   # 0: the current one
-    limit: int = 0                      # 0: none
+    revision: int = 0                   # read as of this revision; 0: the current one
+    limit: int = 0                      # most records to return; 0: no limit
     keys_only: bool = False
 
 
@@ -100,7 +101,7 @@ class Delete:
 
 @dataclass(frozen=True)
 class Comparison:
-    """What an expression such as value("a") == "1" or mod_revision("a") < 7 yields."""
+    """A condition for txn(), created by an expression such as value("a") == "1"."""
     field: int
     relation: int
     key: Data
@@ -124,7 +125,8 @@ Request = Union[Get, Put, Delete, Txn]
 class Field:
     """A property of a key, to be compared by ==, !=, < or >.
 
-    The numbers of a key that does not exist are 0, and every comparison of its value fails.
+    For a key that does not exist, the version, revisions and lease are 0, and every comparison of
+    the value fails.
     """
 
     def __init__(self, number: int, key: Data) -> None:

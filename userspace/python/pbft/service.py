@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
-"""A service of one's own, which pbftd runs on each replica.
+"""Write a custom service, which pbftd runs on each replica.
 
-This one counts how often a name was sent::
+This example counts how often a name was sent::
 
     #!/usr/bin/python3
     from pbft import service
@@ -41,20 +41,20 @@ from ._bytes import (KEY_MAX, LONG_KEY, LONG_RESULT, LONG_VALUE, OPERATION_MAX, 
 
 __all__ = ["About", "Refuse", "State", "run"]
 
-_PROTOCOL = 1                           # Documentation/develop/services.rst
+_PROTOCOL = 1                           # protocol version; see Documentation/develop/services.rst
 _DONE, _REFUSED = b"=\0", b"=\1"
 _OF_THIS_MACHINE = (MemoryError, RecursionError, OSError)
 
 
 class Refuse(Exception):
-    """Refuses the operation. The client gets the text."""
+    """Raise this to refuse the operation. The client gets the exception's text."""
 
 
 class About(NamedTuple):
     """The metadata of an operation, which is the same on all replicas."""
-    client: int                         # who sent it; 0: an open client, see State.open_key()
-    time: int                           # ns since 1970, agreed on; it never goes back
-    batch: int                          # its batch's number in the log
+    client: int                         # the sender's id; 0: unregistered, see State.open_key()
+    time: int                           # agreed time in ns since 1970, which never decreases
+    batch: int                          # sequence number of the operation's batch
 
 
 class State:
@@ -133,7 +133,7 @@ def run(name: str, execute: Execute, *, publishes: str = "") -> None:
     if os.isatty(0):
         raise SystemExit(f"{name} is a service: pbftd --service exec:{sys.argv[0]} runs it")
     writer = os.fdopen(os.dup(1), "wb")
-    os.dup2(2, 1)                       # what is printed is no frame
+    os.dup2(2, 1)                       # send prints to stderr, so they cannot corrupt the frames
     sys.stdout = sys.stderr
     state = State(sys.stdin.buffer, writer)
     _serve(state, f"{name}\0{publishes}" if publishes else name, execute)
