@@ -16,7 +16,7 @@ if [ "${1-}" = -j ]; then
 	shift
 fi
 limit=${KSELFTEST_TIMEOUT:-7000}
-cpus=2 mem=3000 leaks=true each=1800
+cpus=2 mem=3000 leaks=true each=1800 uml=
 # Disable features that no test needs, because they are slow under emulation. Uncleared memory
 # also hides fewer bugs.
 append='init_on_alloc=0 audit=0 lsm=capability transparent_hugepage=never'
@@ -35,7 +35,7 @@ debug)
 	# shellcheck disable=SC2016 # the guest looks
 	most='$(grep -q QEMU /proc/cpuinfo && echo 10)'
 	;;
-uml) cpus=1 skips='no KCOV\|no kprobes\|no tracepoints' ;;
+uml) cpus=1 uml=--uml skips='no KCOV\|no kprobes\|no tracepoints' ;;
 kcsan) skips="$skips\|no kprobes" ;;
 lite) skips='no KCOV' ;;
 esac
@@ -54,7 +54,7 @@ settings="$settings HEARTBEAT=${HEARTBEAT-3s}"
 
 if [ -n "$several" ]; then
 	racing='teardown_load daemon_abuse lost_answer overrun nl_fuzz udp_fuzz flood rotate_key viewchange'
-	exec scripts/vm/share.py --smp "$cpus" --mem "$mem" --timeout $((each + 60)) \
+	exec scripts/vm/share.py $uml --smp "$cpus" --mem "$mem" --timeout $((each + 60)) \
 		--lifetime "$limit" --append "$append" --file "$page" --apart "$racing" "$@" -- \
 		sh -c "$settings /selftests/run.sh -t $each \"\$@\"" sh
 fi

@@ -97,6 +97,8 @@ cpus=2
 export FLAVOUR=$flavour
 if [ $# -gt 0 ]; then
 	LEAKS=yes scripts/kselftest.sh "$@" || bad=1
+elif [ "$flavour" = uml ]; then
+	scripts/kselftest.sh -j || bad=1
 else
 	scripts/kselftest.sh || bad=1
 	[ "$flavour" != debug ] || LEAKS=yes scripts/kselftest.sh config_roundtrip \

@@ -10,6 +10,9 @@ when it finishes. If a VM dies, its test fails and the VM is restarted for the n
 The default is one VM more than there are processors, if memory allows, because tests spend
 much time waiting for timeouts. The emulated CPUs of a VM share one thread: with more threads
 than processors, each would spin waiting for another that is not running.
+
+With --uml the kernel is User Mode Linux, which cannot wait in the background for commands. Each
+test then boots its own kernel, and each processor runs one test at a time.
 """
 import argparse
 import glob
@@ -47,12 +50,14 @@ class Share:
     """The queue of tests, and their results."""
 
     def __init__(self, args: argparse.Namespace) -> None:
-        self.cmd, self.timeout, self.apart = args.cmd, args.timeout, args.apart.split()
+        self.cmd, self.timeout, self.uml = args.cmd, args.timeout, args.uml
+        self.apart = args.tests if args.uml else args.apart.split()
         self.machine = ["--smp", str(args.smp), "--mem", str(args.mem), "--append", args.append]
         self.machine += [word for file in args.file for word in ("--file", file)]
         self.tests: queue.SimpleQueue[str] = queue.SimpleQueue()
         for test in args.tests:
             self.tests.put(test)
+        self.count = len(args.tests)
         self.failed: list[str] = []
         self.ended = False
         self.lock = threading.Lock()
@@ -66,7 +71,7 @@ class Share:
         else:
             done = vm("exec", name, "-n", *what)
         with self.lock:
-            print(done.stdout, end="")
+            print(done.stdout, end="", flush=True)
             if done.returncode:
                 self.failed.append(test)
                 print(f"# {test}: status {done.returncode} on {name}"
@@ -75,21 +80,30 @@ class Share:
             vm("kill", name)
             print(vm("start", name).stdout, end="", flush=True)
 
-    def work(self, name: str) -> None:
+    def work(self, index: int) -> None:
+        if self.uml:
+            # User Mode Linux binds itself to one processor, so give each thread a different one.
+            cpus = sorted(os.sched_getaffinity(0))
+            os.sched_setaffinity(0, {cpus[index % len(cpus)]})
         while not self.ended:
             try:
                 test = self.tests.get_nowait()
             except queue.Empty:
                 return
-            self.one(name, test)
+            self.one(f"r{index}", test)
 
-    def run(self, names: list[str]) -> None:
-        threads = [threading.Thread(target=self.work, args=(name,), daemon=True)
-                   for name in names]
+    def run(self, count: int) -> None:
+        threads = [threading.Thread(target=self.work, args=(index,), daemon=True)
+                   for index in range(count)]
         for thread in threads:
             thread.start()
         for thread in threads:
             thread.join()
+
+    def summarize(self, vms: int) -> bool:
+        """Print the last line, and return whether a test has failed."""
+        print(f"# {self.count} tests on {vms} VMs; failed: {' '.join(self.failed) or 'none'}")
+        return bool(self.failed)
 
 
 def options(argv: list[str]) -> argparse.Namespace:
@@ -106,12 +120,14 @@ def options(argv: list[str]) -> argparse.Namespace:
                    help="take a file along")
     p.add_argument("--apart", default="", metavar="TESTS",
                    help="each of these gets a VM of its own, whose CPUs run at the same time")
+    p.add_argument("--uml", action="store_true", help="the kernel is User Mode Linux")
     p.add_argument("tests", nargs="+", metavar="TEST")
     args = p.parse_args(argv[:cut])
     args.cmd = argv[cut + 1:]
     if not args.cmd:
         p.error("no command: put it after --")
-    args.vms = args.vms or max(1, min((os.cpu_count() or 1) + 1, memory() // args.mem))
+    wanted = (os.cpu_count() or 1) + (0 if args.uml else 1)
+    args.vms = args.vms or max(1, min(wanted, memory() // args.mem))
     args.vms = min(args.vms, len(args.tests))
     return args
 
@@ -122,21 +138,22 @@ def main() -> int:
     cluster = f"share-{os.getpid()}"
     os.environ.update(VM_CLUSTER=cluster, VM_ONE_THREAD="yes")
     share = Share(args)
+    if args.uml:
+        share.run(args.vms)
+        return int(share.summarize(args.vms))
     try:
         up = vm("up", str(args.vms), *share.machine, "--disk", "0",
                 "--lifetime", str(args.lifetime))
         if up.returncode:
             print(up.stdout, end="")
             return up.returncode
-        share.run([f"r{i}" for i in range(args.vms)])
+        share.run(args.vms)
         splats = vm("splats")
     finally:
         share.ended = True
         vm("down")
     print(splats.stdout, end="")
-    print(f"# {len(args.tests)} tests on {args.vms} VMs;"
-          f" failed: {' '.join(share.failed) or 'none'}")
-    bad = bool(share.failed or splats.returncode)
+    bad = share.summarize(args.vms) or bool(splats.returncode)
     # The console logs of a failed run are kept.
     where = os.path.join(VM_DIR, "cluster", cluster)
     for path in [*glob.glob(where + "/*.initrd"), where + ".lock"] + [where] * (not bad):
