@@ -374,7 +374,7 @@ int pbft_genl_executed(struct sk_buff *skb, struct genl_info *info)
 	err = results_parse(info, results, &a.results.count);
 	a.results.results = results;
 	if (err)
-		stop_instance(info, "the daemon sent more results than fit into a batch");
+		stop_instance(info, "the daemon sent too many or malformed results for a batch");
 	else
 		err = answer(info, &a);
 	kvfree(results);
