@@ -210,8 +210,8 @@ static int attest(const struct command *cmd, const struct pbft_cluster *c, const
 	int rc;
 
 	if (c->cfg.cluster != info->cluster)
-		return failed(cmd, "the snapshot is of cluster 0x%" PRIx64 ", and %s of 0x%" PRIx64,
-			      info->cluster, c->path, c->cfg.cluster);
+		return failed(cmd, "the snapshot is of cluster 0x%" PRIx64 ", and the cluster file of 0x%" PRIx64,
+			      info->cluster, c->cfg.cluster);
 	if (c->cfg.epoch == info->epoch && info->head.seq % c->cfg.k)
 		return failed(cmd, "the file is intact, but replicas vouch only for checkpoints, and batch %" PRIu64 " is none: save a running replica, or use --last-checkpoint",
 			      info->head.seq);
