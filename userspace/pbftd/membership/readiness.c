@@ -179,7 +179,10 @@ static void receive_requirements(struct pbft_readiness *r, const struct pbft_cer
 		snprintf(r->service, sizeof(r->service), "%s", s->text);
 	for_each_replica(id, signers) {
 		r->state_bytes[id] = le64_to_cpu(s->seq);
-		r->clock_error[id] = distance(le64_to_cpu(s->time), clock_ns(CLOCK_REALTIME));
+		if (r->clock[id] && r->clock[id] != le64_to_cpu(s->time))
+			r->clock_is_current |= BIT_ULL(id);
+		r->clock[id] = le64_to_cpu(s->time);
+		r->clock_error[id] = distance(r->clock[id], clock_ns(CLOCK_REALTIME));
 	}
 }
 
@@ -187,11 +190,12 @@ static void receive_requirements(struct pbft_readiness *r, const struct pbft_cer
  * Does our clock differ by more than @skew from those of more than f voters? Up to f voters may
  * have a wrong clock, even in the crash model, and that must not prevent their replacement.
  */
-static bool clock_is_off(const struct pbft_readiness *r, const struct pbft_voters *v, u64 skew)
+static bool clock_is_off(const struct pbft_readiness *r, const struct pbft_voters *v, u64 among,
+			 u64 skew)
 {
 	u64 differ = 0;
 
-	for_each_replica(id, r->answered)
+	for_each_replica(id, among)
 		if (r->clock_error[id] > skew + CLOCK_AGE)
 			differ |= BIT_ULL(id);
 	return skew && pbft_has_survivor(v, differ);
@@ -222,9 +226,12 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 		return not_ready(p, "the state has %llu MB, and the disk of %.200s has %llu MB free",
 				 (unsigned long long)bytes >> 20, st->opts.dir,
 				 (unsigned long long)fs.f_bavail * fs.f_frsize >> 20);
-	if (clock_is_off(r, v, next->cfg.clock_skew))
+	if (clock_is_off(r, v, r->clock_is_current, next->cfg.clock_skew))
 		return not_ready(p, "this machine's clock differs from the voters' by %llu s, which is more than ClockSkew",
 				 (unsigned long long)(clock_error / NSEC_PER_SEC));
+	/* A voter that has not executed the change yet still publishes an old clock reading. */
+	if (clock_is_off(r, v, r->answered, next->cfg.clock_skew))
+		return not_ready(p, "too few voters have reported their current time");
 	return 0;
 }
 
