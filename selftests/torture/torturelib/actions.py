@@ -31,9 +31,9 @@ def change(monitor: Monitor, steps_for: Steps) -> None:
         Path("change").write_text(output_of("change", "-c", CONF, *steps))
         output_of("sign", "change", "-c", CONF, "-k", "admin.key")
         monitor.log(f"change {' '.join(steps)}")
-        succeeded, text = monitor.ask("submit", "change")
-        monitor.log("the change holds" if succeeded else text)
-        return succeeded
+        status, text = monitor.pbftctl("submit", "change")
+        monitor.log(text if status else "the change holds")
+        return not status
 
     monitor.wait("a change of the cluster", attempt, 0.2)
     monitor.members()

@@ -12,6 +12,8 @@ from .common import PROGRAMS, Failure
 from .machine import Machine
 from .monitor import Monitor
 
+EXIT_TIMEOUT = 3    # of pbftctl
+
 
 def _run(monitor: Monitor, *arguments: str) -> tuple[int, str]:
     """Run pbftctl while checking the cluster. Return its status, and its output or its error."""
@@ -85,10 +87,10 @@ def snapshot(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> No
     # the query. With both releases and an impaired voter, there may be too few equal replies, and
     # the command must then time out.
     split = bool(impaired) and any(m.programs != PROGRAMS for m in monitor.members().voters)
-    vouched, text = monitor.ask("snapshot", "verify", "snapshot",
-                                timeout="10s" if split else "600min")
-    monitor.log("the cluster vouches for it" if vouched else text)
-    if not vouched and "does not vouch" not in text and not (split and "is known to vouch" in text):
+    status, text = monitor.pbftctl("snapshot", "verify", "snapshot",
+                                   timeout="10s" if split else "600min")
+    monitor.log(text if status else "the cluster vouches for it")
+    if status and "does not vouch" not in text and not (split and status == EXIT_TIMEOUT):
         raise Failure(text)
     _check_restore(saved["id"])
     if machine.programs == PROGRAMS:

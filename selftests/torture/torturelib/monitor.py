@@ -68,21 +68,21 @@ class Monitor:
         for workload in self.workloads:
             self.wait(f"answers to {workload.name}", lambda: workload.answered >= workload.goal)
 
-    def ask(self, *arguments: str, timeout: str = "600min") -> tuple[bool, str]:
-        """Run pbftctl as a client. Return whether it succeeded, and its output or its error."""
+    def pbftctl(self, *arguments: str, timeout: str = "600min") -> tuple[int, str]:
+        """Run pbftctl as a client. Return its exit status, and its output or its error."""
         process = subprocess.Popen(
             [PROGRAMS / "pbftctl", *arguments, "-c", CONF, "-k", f"keys/client-{ADMIN_CLIENT}.key",
              "--timeout", timeout],
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, errors="replace")
         self.wait(f"pbftctl {arguments[0]}", lambda: process.poll() is not None)
         output, error = process.communicate()
-        return (False, error.strip()) if process.returncode else (True, output)
+        return process.returncode, error.strip() if process.returncode else output
 
     def members(self) -> Members:
         """Return the present members. This also updates the cluster file."""
         if "administrators" in self.cluster.plan:
-            succeeded, text = self.ask("members", "--json")
-            if not succeeded:
+            status, text = self.pbftctl("members", "--json")
+            if status:
                 raise Failure(text)
             self.cluster.set_members(json.loads(text))
         return self.cluster.members
