@@ -101,9 +101,8 @@ static int set_cluster(struct pbft_open_client *c, const struct pbft_cluster *cl
 		return -ENOMEM;
 	for (u32 i = 0; i < cluster->n_replicas; i++) {
 		conns[i].fd = -1;
-		rc = rc	   ?:
-			     pbft_open_secret(&conns[i].secret, c->private_key,
-					      cluster->replicas[i].public_key);
+		rc = rc ?: pbft_open_secret(&conns[i].secret, c->private_key,
+					    cluster->replicas[i].public_key);
 	}
 	if (!rc) {
 		swap(c->conns, conns);

@@ -293,7 +293,7 @@ static int run_event_loop(struct daemon *d)
 			busy_until = now + 1;
 		}
 		rc = pbft_config_error(d, pbft_relay_tick(&d->relay, now) ?:
-						  pbft_manager_tick(&d->manager, now));
+					  pbft_manager_tick(&d->manager, now));
 		if (rc)
 			return rc;
 		rc = pbft_limit_voter_tick(&d->limit_voter, now) ?:
@@ -398,10 +398,11 @@ static int run_failure_vote(struct daemon *d)
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
 		pbft_log(LOG_NOTICE, "the other replicas have executed the operation: this one withdraws its vote and tries again");
 	}
-	return stop			      ? 0 :
-	       rc > 0 || epoch_cert->complete ? PBFT_RESTART_REPLICA :
-	       pbft_config_error(d, rc)	      ?:
-						-EIO;
+	if (stop)
+		return 0;
+	if (rc > 0 || epoch_cert->complete)
+		return PBFT_RESTART_REPLICA;
+	return pbft_config_error(d, rc) ?: -EIO;
 }
 
 static int run_voter(struct daemon *d)

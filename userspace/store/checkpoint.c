@@ -217,9 +217,8 @@ int pbft_store_take_snapshot(struct pbft_store *st, u64 seq)
 
 int pbft_store_write_checkpoint(struct pbft_store *st, u64 oldest)
 {
-	return pbft_store_update_tree(st)		?:
-		       pbft_undo_checkpoint(st, oldest) ?:
-							  pbft_store_commit(st);
+	return pbft_store_update_tree(st) ?: pbft_undo_checkpoint(st, oldest) ?:
+	       pbft_store_commit(st);
 }
 
 int pbft_store_checkpoint(struct pbft_store *st, struct pbft_digest *root)

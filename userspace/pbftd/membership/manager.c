@@ -131,9 +131,8 @@ static int collect_bootstrap_cert(struct pbft_manager *s, u64 now)
 		return 0;
 	}
 	rc = g->have ? 0 : pbft_signatures_sign(g, p, pbft_bootstrap_cert(p->cluster), now);
-	rc = rc	   ?:
-		     pbft_signatures_tick(g, p, pbft_cert_id(p->cluster, PBFT_CERT_BOOTSTRAP),
-					  ASK_AGAIN, now);
+	rc = rc ?: pbft_signatures_tick(g, p, pbft_cert_id(p->cluster, PBFT_CERT_BOOTSTRAP),
+					ASK_AGAIN, now);
 	s->due = min(s->due, g->poll_at);
 	return rc;
 }

@@ -133,9 +133,8 @@ static int service_frontend(struct pbft_relay_client *r, struct pbft_frontend_st
 	const int tentative = pbft_frontend_copy(h, r->st, now);
 	struct pbft_open_relay_quotas a;
 	struct pbft_store_open_table b;
-	const int err = min(tentative, 0)			 ?:
-				pbft_store_open_table(r->st, &b) ?:
-								   pbft_store_relay_quotas(r->st, &a);
+	const int err = min(tentative, 0) ?: pbft_store_open_table(r->st, &b) ?:
+			pbft_store_relay_quotas(r->st, &a);
 
 	if (err) {
 		snprintf(r->config->err, sizeof(r->config->err), "%s", r->st->err);

@@ -61,9 +61,9 @@ static int compare(struct mvcc *m, const struct mvcc_entry *e, bool *holds)
 		return ret;
 	while (!ret && *holds && (more = mvcc_walk_next(m, &w, &key, &v)) > 0) {
 		found |= v.version;
-		ret = mvcc_charge_work(m, MVCC_STEP) ?:
-			      v.version		     ? compare_version(m, e, &v, holds) :
-						       0;
+		ret = mvcc_charge_work(m, MVCC_STEP);
+		if (!ret && v.version)
+			ret = compare_version(m, e, &v, holds);
 	}
 	mvcc_walk_end(&w);
 	if (ret || more < 0 || found)

@@ -280,9 +280,8 @@ static int delete_aux_records(struct redis *r, struct redis_key *k)
 
 int redis_remove(struct redis *r, struct redis_key *k)
 {
-	const int ret = delete_aux_records(r, k)		 ?:
-				redis_delete(r, k->name, k->len) ?:
-								   count_key(r, -1);
+	const int ret = delete_aux_records(r, k) ?: redis_delete(r, k->name, k->len) ?:
+			count_key(r, -1);
 
 	k->exists = false;
 	k->stale = false;

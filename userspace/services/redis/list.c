@@ -297,8 +297,7 @@ int redis_cmd_ltrim(struct redis *r)
 		ret = keep(r, &k, from, to) ?: redis_save(r, &k);
 	else
 		ret = remove_from_end(r, &k, false, k.size - to) ?:
-			      remove_from_end(r, &k, true, from) ?:
-								   redis_save(r, &k);
+		      remove_from_end(r, &k, true, from) ?: redis_save(r, &k);
 	return ret ?: redis_reply_ok(r);
 }
 

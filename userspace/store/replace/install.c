@@ -187,9 +187,8 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	old = st->head;
 	if (!err) {
 		pbft_undo_stop(st);
-		err = install_pages(&in, head->seq) ?:
-			      check_counts(st)	    ?:
-						      pbft_store_update_tree(st);
+		err = install_pages(&in, head->seq) ?: check_counts(st) ?:
+		      pbft_store_update_tree(st);
 	}
 	if (!err && !pbft_digest_eq(&st->tree.root.digest, &target->root.digest)) {
 		snprintf(st->err, sizeof(st->err),

@@ -406,10 +406,8 @@ int admin_submit(struct admin_session *s, const char *admin_key, const char *ste
 	snprintf(text, sizeof(text), "cluster 0x%016" PRIx64 " epoch %u change %u\n%s",
 		 c->cfg.cluster, c->cfg.epoch, c->change + 1, step);
 	rc = pbft_change_parse(&ch, text, strlen(text), why) ? failed(t->cmd, "%s", why) :
-	     sign_alone(t, &ch, admin_key)		     ?:
-	     simulate_change(t, &ch, &then)		     ?:
-	     submit_change(t, &ch, &then)		     ?:
-							       fetch(t);
+	     sign_alone(t, &ch, admin_key) ?: simulate_change(t, &ch, &then) ?:
+	     submit_change(t, &ch, &then) ?: fetch(t);
 	pbft_members_free(&then);
 	pbft_change_free(&ch);
 	return rc;

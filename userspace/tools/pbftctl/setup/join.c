@@ -288,10 +288,8 @@ static int install_state(const struct join *j)
 {
 	const struct path db = in_state(j, "db");
 	int rc = make_dir(j, j->dir ?: PBFT_STATE_DIR, 0755) ?:
-			 make_dir(j, j->state, 0700)	     ?:
-			 chown_to_daemon(j, j->state)	     ?:
-			 make_dir(j, db.s, 0700)	     ?:
-							       chown_to_daemon(j, db.s);
+		 make_dir(j, j->state, 0700) ?: chown_to_daemon(j, j->state) ?:
+		 make_dir(j, db.s, 0700) ?: chown_to_daemon(j, db.s);
 
 	if (!rc && j->restore && !exists(in_state(j, "db/data.mdb").s))
 		rc = restore(j, db.s);
