@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
+#include <stdatomic.h>
 #include <sys/random.h>
 
 #include <openssl/core_names.h>
@@ -14,6 +15,8 @@
 enum { RX_NEAR = 2, RX_OTHER = RX_NEAR + 3 };
 
 _Static_assert(RX_OTHER + 1 == PBFT_LINK_RX_KEYS, "every slot has a purpose");
+
+static void *_Atomic siphash_mac;
 
 void pbft_link_reseed(struct pbft_link *l)
 {
@@ -69,19 +72,30 @@ static bool derive(struct pbft_link *l, struct pbft_kdf *kdf, struct pbft_traffi
 	return ok;
 }
 
+/* Fetch SipHash from libcrypto once for the process, for the reasons given in cipher.h. */
+static EVP_MAC *siphash_algorithm(void)
+{
+	void *cached = atomic_load(&siphash_mac), *fetched;
+
+	if (cached)
+		return cached;
+	fetched = EVP_MAC_fetch(NULL, OSSL_MAC_NAME_SIPHASH, NULL);
+	if (atomic_compare_exchange_strong(&siphash_mac, &cached, fetched))
+		return fetched;
+	EVP_MAC_free(fetched);
+	return cached;
+}
+
 static bool have_siphash(struct pbft_link *l)
 {
 	size_t size = sizeof(u64);
 	const OSSL_PARAM params[] = {
 		OSSL_PARAM_size_t(OSSL_MAC_PARAM_SIZE, &size), OSSL_PARAM_END
 	};
-	EVP_MAC *mac;
+	EVP_MAC *mac = siphash_algorithm();
 
-	if (!l->siphash) {
-		mac = EVP_MAC_fetch(NULL, OSSL_MAC_NAME_SIPHASH, NULL);
-		l->siphash = mac ? EVP_MAC_CTX_new(mac) : NULL;
-		EVP_MAC_free(mac);
-	}
+	if (mac && !l->siphash)
+		l->siphash = EVP_MAC_CTX_new(mac);
 	return l->siphash && EVP_MAC_CTX_set_params(l->siphash, params) == 1;
 }
 
