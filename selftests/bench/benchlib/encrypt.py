@@ -23,6 +23,8 @@ WORKLOADS = {"put": ("`put`, 100 bytes", ["put"]),
              "large": ("`put`, 50 KB", ["put", "--value-size", "50000", "--key-space", "16"])}
 # Workload, clients, and operations in the VM. The large values come last: they replace others.
 ROWS = (("put", 1, 340), ("put", 64, 1000), ("hot", 1, 300), ("hot", 64, 1500), ("large", 4, 48))
+# An unmeasured load, in which the replicas derive the keys and create the sessions of all clients.
+FIRST_CONTACT = ("put", 64, 300)
 LATENCY_MAX, THROUGHPUT_MIN, THROUGHPUT_MIN_LARGE = 1.15, 0.85, 0.9
 
 
@@ -59,9 +61,9 @@ def in_module() -> list[list[str]]:
     guest = Guest("encryption, by instructions", "filled store", native.N, {
         "CLUSTERS": "j0 j1", "MAC": "siphash128", "ENCRYPTED": "j1", "SET": "ReadOnly=yes",
         "CLIENTS": "100-163", "ROUNDS": 1, "WARMUP": 0.05, "DELAY_OF_MANY": "1ms",
-        "ROWS": " ".join(":".join(map(str, row)) for row in ROWS)}, icount=True)
+        "ROWS": " ".join(":".join(map(str, row)) for row in (FIRST_CONTACT, *ROWS))}, icount=True)
     return [row_of("module, by instructions", work, clients,
-                   *(guest.results(name, work, clients, first=1) for name in ("j0", "j1")))
+                   *(guest.results(name, work, clients, first=1)[-1:] for name in ("j0", "j1")))
             for work, clients, _ in ROWS]
 
 
