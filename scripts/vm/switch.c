@@ -57,7 +57,7 @@ struct pair {
 
 struct frame {
 	uint64_t due_ns, order;
-	uint16_t len;
+	uint32_t len;
 	uint8_t *data;
 };
 
