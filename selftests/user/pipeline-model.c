@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Keeps a client's window full of operations whose results are known in advance, for packing.sh.
- * Each CAS succeeds only directly after the one before it, which checks order and exactly-once
- * execution. It uses only the public interface.
+ * Keeps a client's window full of operations whose results are known in advance, for the test
+ * packed-operations.sh. Each CAS succeeds only directly after the one before it, which checks order
+ * and exactly-once execution. The program uses only the public interface.
  *
  *	pipeline-model CLUSTER KEY ID store|reads|counter OPERATIONS SEED [NUMBER OPERATION]
  *
