@@ -115,14 +115,6 @@ static void put_nodes(struct fuzz *fz, u32 who)
 	}
 }
 
-static void put_results(struct fuzz *fz, const struct fuzz_instance *in)
-{
-	struct pbft_nl_result result = { .status = 0 };
-
-	for (u32 i = 0; i < in->requests; i++)
-		put(fz, PBFT_A_RESULT, &result, sizeof(result));
-}
-
 static void put_recovery(struct fuzz *fz)
 {
 	struct nlattr *nest = put(fz, PBFT_A_RECOVERY | NLA_F_NESTED, NULL, 0);
@@ -232,7 +224,7 @@ static void put_good(struct fuzz *fz, u32 id, u32 who)
 		put(fz, id, in->digest, sizeof(in->digest));
 		break;
 	case PBFT_A_RESULT:
-		put_results(fz, in);
+		/* No client uses these instances, so their batches are empty and have no results. */
 		break;
 	case PBFT_A_PEER_ID:
 		put_u32(fz, id, (who + 1) % FUZZ_REPLICAS);

@@ -23,7 +23,6 @@ struct fuzz_instance {
 	u64 undone;
 	/* Sequence numbers for which CHECKPOINTED and STATE_INSTALLED are due; 0: not due. */
 	u64 snapshot, fetch;
-	u32 requests;			/* number of results to put into an EXECUTED */
 	u8 digest[PBFT_DIGEST_LEN];	/* digest of the state that is to be fetched */
 };
 
