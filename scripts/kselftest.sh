@@ -35,7 +35,7 @@ debug)
 	# shellcheck disable=SC2016 # the guest looks
 	most='$(grep -q QEMU /proc/cpuinfo && echo 10)'
 	;;
-uml) cpus=1 uml=--uml skips='no KCOV\|no kprobes\|no tracepoints' ;;
+uml) cpus=1 uml=--uml skips='no KCOV\|no kprobes\|no tracepoints\|no stacks' ;;
 kcsan) skips="$skips\|no kprobes" ;;
 lite) skips='no KCOV' ;;
 esac

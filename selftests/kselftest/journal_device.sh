@@ -21,10 +21,21 @@ would_not()
 	check "$2 is refused" refused "$3" kernel_up 3 --genesis --journal "/dev/mapper/$NS$1"
 }
 
-# waits_in PID FUNCTION: succeed if the process is blocked in this kernel function
+# User Mode Linux without frame pointers shows empty kernel stacks.
+have_stacks()
+{
+	grep -q sys_ /proc/1/stack
+}
+
+# waits_in PID FUNCTION: succeed if pbftctl is blocked in this kernel function, or in any function
+# if the kernel shows no stacks
 waits_in()
 {
-	grep -q "$2" "/proc/$1/stack"
+	if have_stacks; then
+		grep -q "$2" "/proc/$1/stack"
+	else
+		grep -q '(pbftctl) [DS] ' "/proc/$1/stat"
+	fi
 }
 
 # raid_member DEVICE SECTOR: write a RAID superblock at this sector, like mdadm --metadata=1.0
@@ -147,7 +158,12 @@ check "down waits for the disk" wait_until waits_in "$down" pbft_disk_close
 background show ip netns exec "${NS}3" pbftctl show
 show=$PID
 check "and show for down" wait_until waits_in "$show" pbft_genl_get_dump
-check "neither holds up generic netlink" sh -c "! grep genl_rcv /proc/$down/stack /proc/$show/stack"
+if have_stacks; then
+	check "neither holds up generic netlink" \
+		sh -c "! grep genl_rcv /proc/$down/stack /proc/$show/stack"
+else
+	ok 0 "neither holds up generic netlink # SKIP this kernel shows no stacks"
+fi
 check "the disk works again" dmsetup resume "${NS}j3"
 check "so the replica is down" wait "$down"
 check "and shown" wait "$show"
