@@ -94,7 +94,7 @@ struct pbft_daemon {
 	struct sock *sk;	/* the daemon's socket; holds a reference */
 	u32 generation;		/* changes at each bind and unbind, to detect stale deliveries */
 	struct pbft_ring *ring;	/* memory shared with the daemon; NULL: only the socket is used */
-	/* The error with which we stopped reading its answers there, or 0. */
+	/* The error that made us stop reading the daemon's answers from the shared ring, or 0. */
 	int ring_err;
 	struct pbft_cache *cache;	/* cached results of READs; NULL without ReadOnly */
 	/*
@@ -106,7 +106,8 @@ struct pbft_daemon {
 	u32 mask, head, tail;	/* its size - 1, and its free-running indices */
 	bool answered;		/* the daemon has answered a batch, so its BIND is complete */
 	bool added;		/* a task may have become deliverable since the lock was taken */
-	bool in_place;		/* the first task is being sent from softirq, not by @work */
+	/* The first queued message is being sent from softirq, not by @work. */
+	bool in_place;
 	u32 unanswered;		/* batches sent to the daemon and not yet answered */
 	u64 sent;		/* last batch sent to the daemon and not undone */
 	u64 undone;		/* an undone batch whose results we still expect; 0: none */
@@ -135,7 +136,7 @@ struct pbft_tx {
 
 /* Messages that wait to be sent together (tx/gso.c). Protected by inst->lock. */
 struct pbft_gso_queue {
-	/* Votes up to this sequence number are queued; later ones are not. */
+	/* Our votes for sequence numbers up to this one are queued; later ones are sent at once. */
 	u64 until;
 	bool due;		/* @flush_work is queued */
 	/*

@@ -33,8 +33,8 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	c->bound = true;
 	pbft_read_floor_raise(c);
 	/*
-	 * our session positions are outdated if the application executed batches that it never
-	 * reported
+	 * If the application has executed batches that it never reported, our record of each
+	 * client's next operation number is outdated, so forget it.
 	 */
 	if (head->seq > c->executed.seq)
 		pbft_committed_reset(c);
@@ -43,8 +43,8 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	c->answered = head->seq;
 	pbft_committed_from(c, head->seq);
 	/*
-	 * If last_committed has moved back, forget the clients' committed session positions,
-	 * because they would be advanced by some batches twice.
+	 * If last_committed has moved back, some batches will be processed again. Forget each
+	 * client's next operation number, because those batches would advance it twice.
 	 */
 	if (c->last_committed < committed)
 		pbft_committed_reset(c);

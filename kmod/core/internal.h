@@ -75,7 +75,8 @@ struct pbft_core {
 	struct pbft_ack_rec *acks;
 	struct pbft_nv_rec nv;		/* NEW-VIEW that is being checked */
 	struct pbft_nv_rec nv_in;	/* NEW-VIEW of the view that we entered last */
-	u64 nv_done;		/* we have pre-prepared the batches that nv_in lists up to here */
+	/* We have pre-prepared nv_in's batches up to this sequence number. */
+	u64 nv_done;
 	u64 nv_max;		/* the last sequence number that nv_in decides */
 	/* We built nv_in as the primary, and send it once we have pre-prepared all its batches. */
 	bool nv_unsent;

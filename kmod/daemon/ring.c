@@ -28,8 +28,8 @@ struct pbft_ring {
 	struct pbft_ring_memory *shared;
 	u32 size;		/* bytes in shared->messages */
 	u32 tail;
-	u32 woken;		/* @tail when we last woke the daemon at once */
-	u32 timed;		/* @tail when we last woke it or scheduled a wakeup */
+	u32 woken;		/* @tail when we last woke the daemon without a delay */
+	u32 timed;		/* @tail when we last woke the daemon or scheduled a wakeup */
 	struct pbft_ring_memory *answers;	/* the ring for the daemon's answers; NULL: none */
 	u32 answers_head;
 	struct pbft_ring_answer *copy;	/* our private copy of the answer being decoded */

@@ -23,14 +23,14 @@ enum pbft_stat {
 	PBFT_STAT_INNER_BAD,	/* embedded requests whose MAC is invalid for us */
 	PBFT_STAT_KEY_CHANGES,	/* peers seen to use a new key generation */
 	PBFT_STAT_DAEMON_MESSAGES,	/* messages delivered to the daemon */
-	PBFT_STAT_DAEMON_DIRECT,	/* of those, sent to its socket directly from softirq */
-	PBFT_STAT_DAEMON_RING,	/* of those, written to its shared-memory ring */
+	PBFT_STAT_DAEMON_DIRECT,	/* messages sent to the daemon's socket from softirq */
+	PBFT_STAT_DAEMON_RING,	/* messages written to the daemon's shared-memory ring */
 	PBFT_STAT_DAEMON_RING_ANSWERS,	/* the daemon's answers read from shared memory */
 	PBFT_STAT_DAEMON_STALLS,	/* retries: daemon's socket or ring full, or no memory */
 	PBFT_STAT_READS_CACHED,	/* READs answered from the cache, without the daemon */
 	PBFT_STAT_PEER_SENT,	/* datagrams sent from our daemon to other daemons */
 	PBFT_STAT_PEER_RECEIVED,
-	PBFT_STAT_PEER_LOST,	/* their datagrams dropped: queue full, or no daemon */
+	PBFT_STAT_PEER_LOST,	/* other daemons' datagrams dropped: queue full, or no daemon */
 	PBFT_STAT_EVENTS_LOST,
 	PBFT_STAT_MAX
 };

@@ -21,7 +21,8 @@
 
 /*
  * Note the source port of a READ. If consecutive READs of different clients have the same port,
- * guess that they share a socket, and queue the reply. A wrong guess only delays it briefly.
+ * guess that the clients share a socket, and queue the replies so that they leave in one GSO
+ * packet. A wrong guess only delays a reply briefly.
  */
 void pbft_gso_read_from(struct pbft_instance *inst, u32 client, __be16 port)
 {

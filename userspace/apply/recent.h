@@ -28,7 +28,8 @@ struct pbft_recent {
 	struct pbft_tags changes;
 
 	bool offering;		/* we collect entries for the module's read cache */
-	bool offers_void;	/* discard @of_writes, because the membership has changed */
+	/* Discard the cache entries in @of_writes: the membership changed. */
+	bool offers_void;
 	u16 last_tag;		/* the tag of the key that was written last */
 	/* For each tag: 1 + the offset of its valid entry in @of_writes, or 0. */
 	u16 offer_of[PBFT_RECENT_ANY];

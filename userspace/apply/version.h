@@ -14,7 +14,7 @@
 
 /* Set in an offer, whose low 32 bits are the offered version. An offer of 0 withdraws it. */
 #define PBFT_OFFER		BIT_ULL(32)
-/* Set in an offer whose sender considers all voters down that have not made the same offer. */
+/* Set in an offer if its sender believes that all voters without the same offer are down. */
 #define PBFT_OFFER_QUORUM	BIT_ULL(33)
 
 /* The operation by which a voter offers to switch to a new service version, or withdraws. */

@@ -174,7 +174,10 @@ static void packed_answered(struct pbft_client *c, u64 parts, u32 first, u8 stat
 				 len);
 }
 
-/* An error in @err needs no handling here, because pbft_packer_end() then fails the operations. */
+/*
+ * Handle the result of a request that the packer (pack.h) has sent. If @err is set, do nothing,
+ * because pbft_packer_end() will fail the request's operations.
+ */
 void pbft_pack_finished(struct pbft_client *c, const struct slot *s, int err, u8 status,
 			const void *result, u32 len)
 {

@@ -38,7 +38,7 @@ struct packer {
 	 */
 	u64 to_fetch;
 	bool allowed;		/* the cluster executes packed operations */
-	bool asking;		/* the cluster has been asked if it does, and has not answered */
+	bool asking;		/* we await the cluster's answer on whether it supports packing */
 	u64 ask_at, ask_pause;
 
 	struct parts reads;

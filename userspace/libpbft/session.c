@@ -15,8 +15,8 @@
 #define CLOCK_END	(1ull << 62)
 
 /*
- * The offsets that successive attempts add to the clock. The plain clock is tried twice, because
- * another machine's clock may be ahead by less than a round trip.
+ * A session number is the wall clock plus one of these offsets; each retry uses the next. Offset 0
+ * is tried twice, because another machine's clock may be ahead by less than a round trip.
  */
 static const u64 ahead[] = {
 	0, 0, 1ull << 36, 1ull << 40, 1ull << 44, 1ull << 48, 1ull << 52, 1ull << 56,

@@ -274,7 +274,7 @@ static bool cond_a1(const struct pbft_vcset *s, u64 seq,
 
 /*
  * Condition A2 of the paper: f + 1 different VIEW-CHANGEs each report that @d was pre-prepared in
- * @view or later, or show by their alt_view() that nothing committed at @seq before @view.
+ * @view or later, or show that nothing committed at @seq before @view (see alt_view()).
  */
 static bool cond_a2(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d, u64 view)

@@ -29,7 +29,7 @@ enum pbft_type {
 	PBFT_CHECKPOINT,
 	PBFT_VIEW_CHANGE,	/* carries a MAC for each replica, so it can be relayed */
 	PBFT_VIEW_CHANGE_ACK,
-	PBFT_NEW_VIEW,		/* likewise carries a MAC for each replica */
+	PBFT_NEW_VIEW,		/* carries a MAC for each replica, so it can be relayed */
 	PBFT_STATUS,
 	PBFT_COMMITTED,		/* digests of batches that the sender has committed */
 	PBFT_FETCH,		/* requests the batch with a given digest */

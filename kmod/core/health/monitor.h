@@ -35,8 +35,9 @@ struct pbft_monitor_peer {
 	u64 question;		/* send time of the last query that it answered */
 	u32 unanswered;		/* queries that we have sent it since @question */
 	/*
-	 * Queries received from it since its last REPORT of full Mtu size. Each query follows such
-	 * a REPORT, so a high count means that large datagrams are lost.
+	 * Health queries received from this peer since its last REPORT that was padded to the Mtu.
+	 * The peer sends a padded REPORT before each query, so a high count means that large
+	 * datagrams are lost.
 	 */
 	u32 small;
 	struct pbft_nl_seen seen;
@@ -56,7 +57,8 @@ struct pbft_monitor {
 	u64 committed, executed;
 	u64 votes_at, committed_at, executed_at;
 
-	u32 client;		/* last client whose message was dropped; 0 once it succeeds */
+	/* Last client whose message was dropped; 0 once we accept one from it. */
+	u32 client;
 	u8 client_drop;
 	u64 client_at;
 

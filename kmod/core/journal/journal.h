@@ -67,7 +67,7 @@ struct pbft_journal {
 	struct pbft_digest chain;	/* digest of the last frame */
 	u64 mark;		/* position at which the compaction in progress began; 0: none */
 	struct pbft_digest mark_chain;
-	bool repeats;		/* the compaction in progress has begun to append its copies */
+	bool repeats;		/* the running compaction has begun to copy the live records */
 	u8 *frame;		/* the frame that is being filled */
 	u32 used;		/* bytes of @frame in use */
 	struct pbft_iov *pieces;	/* scratch space for the digest of @frame */

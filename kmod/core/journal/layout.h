@@ -9,8 +9,9 @@
 
 #define SUPER_MAGIC	0x4c4e524a54464250ull	/* "PBFTJRNL" */
 #define FRAME_MAGIC	0x4d524650u		/* "PFRM" */
-#define FRAME_MAGIC_BRIEF 0x42524650u		/* "PFRB": the digest omits operations */
-/* Operations of fewer bytes are always in a frame's digest. */
+/* "PFRB": a frame whose digest omits clients' operations. */
+#define FRAME_MAGIC_BRIEF 0x42524650u
+/* A client's operation of fewer bytes is never omitted from a frame's digest (frame.c). */
 #define FRAME_OMIT_MIN	64
 #define VERSION_FIRST	2
 /*

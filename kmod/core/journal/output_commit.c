@@ -76,8 +76,9 @@ bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 	bool lossy = out->type == PBFT_OUT_SEND;
 
 	/*
-	 * Drop a SEND early, to reserve space for outputs that must not be lost. One call into the
-	 * core emits at most an eighth of the ring of those, and pbft_persist_all() a quarter.
+	 * Drop a SEND once less than 3/8 of the ring is free. That space is reserved for outputs
+	 * that must not be lost: one call into the core can fill 1/8 of the ring with them, and
+	 * pbft_persist_all() 1/4.
 	 */
 	if (!room || (lossy && room < g->cap / 8 * 3)) {
 		pbft_out_release(out);

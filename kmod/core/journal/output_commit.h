@@ -25,12 +25,13 @@ struct pbft_output_queue {
 	/* Free-running ring indices. None of them exceeds @tail. */
 	u64 head;		/* oldest output not yet released */
 	u64 taken;		/* the journal writer has taken all PERSISTs before this entry */
-	u64 external;		/* no earlier entry is an output for the application or a client */
+	/* Where the search for an output to the application or a client resumes. */
+	u64 external;
 	u64 tail;
 	/* Counts of journal records, in the numbering of pbft_out.after; written <= put. */
 	u64 durable;		/* records synced to disk */
 	u64 written;		/* records taken by the journal writer */
-	u64 needed;		/* the highest count that an output waits for */
+	u64 needed;		/* the most records that any output needs to be durable */
 	u64 put;		/* records queued so far */
 };
 

@@ -82,7 +82,8 @@ void pbft_deliver(struct pbft_core *c)
 		    (!s->cbatch && !pbft_digest_eq(&s->cd, &c->null_d)))
 			break;
 		if (c->executed.seq == c->delivered.seq)
-			c->app_progress = c->now;	/* it was idle, so its timeout starts now */
+			/* The application was idle: its timeout starts now. */
+			c->app_progress = c->now;
 		pbft_head_next(&c->delivered, &s->cd, s->cbatch);
 		s->head = c->delivered;
 		s->delivered = true;

@@ -86,9 +86,9 @@ static void send_rejoin(struct pbft_core *c, u64 point, u64 view)
 }
 
 /*
- * Ask the proposer for null batches up to the next checkpoint. We send a REJOIN for that, although
- * we are not recovering. Our low water mark in it lies below the requested checkpoint, so peers
- * only pad the log and do not change views.
+ * Ask the proposer for null batches up to the next checkpoint. We use a REJOIN message for that,
+ * although we are not recovering. The low water mark in our message is below the requested
+ * checkpoint, so peers only order null batches and do not change views.
  */
 void pbft_request_checkpoint(struct pbft_core *c)
 {

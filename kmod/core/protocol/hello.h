@@ -21,7 +21,7 @@ enum pbft_hello_verdict {
 	PBFT_HELLO_IS_NEWEST,	/* update the client's address; the core answers */
 	PBFT_HELLO_IS_LATE,	/* reordered or replayed: ignore it */
 	PBFT_HELLO_IS_REPLACED,	/* of an older session: answer by pbft_hello_refuse() */
-	PBFT_HELLO_IS_BUSY,	/* another machine uses this client id: refuse likewise */
+	PBFT_HELLO_IS_BUSY,	/* another machine uses this client id: refuse the HELLO */
 };
 
 /* Classify the authenticated HELLO @m, and record it in @last if it is the newest. */

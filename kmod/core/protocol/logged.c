@@ -48,7 +48,10 @@ static void send_for_batch(struct pbft_core *c, const struct pbft_batch *b, u64 
 {
 	u32 i, sent = 0, count = pbft_batch_count(b);
 
-	/* if the outbox is full, the remaining clients get their results instead */
+	/*
+	 * If the outbox is full, the remaining clients get no LOGGED reply. They get the usual
+	 * reply after the batch has executed.
+	 */
 	for (i = 0; i < count && pbft_out_has_space(c); i++) {
 		const struct pbft_batch_item *it = &b->items[i];
 		struct pbft_client *cl = pbft_client_find(c, it->client);

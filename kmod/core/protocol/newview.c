@@ -425,9 +425,10 @@ void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf,
 	    (view == c->view && !c->pending))
 		return;
 	/*
-	 * Keep the first NEW-VIEW for the view that we wait for. One for a later view is kept only
-	 * until another arrives, so a faulty replica cannot occupy c->nv with an invented one.
-	 * Peers retransmit it once f + 1 VIEW-CHANGEs have taken us to that view.
+	 * Keep the first NEW-VIEW for the view that we wait for. A NEW-VIEW for a later view is
+	 * kept only until another arrives, so that a faulty replica cannot occupy c->nv with an
+	 * invented one. If we drop a genuine one, peers retransmit it once we have reached its
+	 * view.
 	 */
 	if (c->nv.buf && (c->nv.view == c->view || c->nv.view == view))
 		return;

@@ -167,7 +167,11 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 	u64 done = pbft_committed_next(cl, cl->pend_session);
 	bool known = done;
 
-	/* a client suspected of bad MACs may have sent @msg to us alone, so evict nothing for it */
+	/*
+	 * Evict no pending request for @msg if its client is suspected of bad MACs and too few
+	 * replicas have reported @msg as authentic, because the client may have sent it to us
+	 * alone.
+	 */
 	if (!known && cl->suspected && !pbft_endorsed(c, msg))
 		return;
 	if (!known)

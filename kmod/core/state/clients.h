@@ -39,7 +39,7 @@ struct pbft_endorsement {
 struct pbft_pending_read {
 	u64 since;		/* when we received or began this query; 0: this slot is free */
 	u64 session, t;
-	bool owed;		/* looks up the stored result of an operation; not a READ */
+	bool owed;		/* not a READ: a lookup of the stored result of operation @t */
 	u8 replier;
 	/* The remaining fields are for a READ that waits until batch @floor has been executed. */
 	u32 client;

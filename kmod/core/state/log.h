@@ -22,7 +22,7 @@ struct pbft_slot {
 	bool voted;		/* we have sent our PREPARE or, as proposer, our PRE-PREPARE */
 	bool prepared;		/* matching PREPAREs and the PRE-PREPARE form a quorum */
 	bool held;		/* held_batch is from a PRE-PREPARE that we cannot accept yet */
-	/* Flags of the sections below, grouped here to avoid padding. */
+	/* These flags say which of the later fields are valid. They are here to avoid padding. */
 	bool p_set, committed, delivered, want;
 	u64 nacked;		/* when we last reported (NACK) invalid MACs in held_batch */
 	struct pbft_digest d;
@@ -30,7 +30,8 @@ struct pbft_slot {
 	u64 pp_received_at;		/* when the primary last sent its PRE-PREPARE */
 	u64 prep_seen, prep_ok;	/* replicas that sent a PREPARE, and those that match d */
 	u64 commit_seen, commit_ok;
-	u64 prep_old, commit_old;	/* senders of the votes that the next expiry scan drops */
+	/* Senders of old PREPAREs and COMMITs, which vote_expiry.c drops in its next scan. */
+	u64 prep_old, commit_old;
 	u64 prep_early;		/* senders of a PREPARE-EARLY, whose vote is not durable yet */
 	struct pbft_copy *prep_copy;	/* [n]: the hash of client MACs in each PREPARE-EARLY */
 	struct pbft_digest *prep, *commit;	/* [n]: the digest in each replica's vote */

@@ -32,7 +32,8 @@ struct pbft_known_peer {
 	u64 pad_limit;		/* in this interval, the peer may ask for null batches up to here */
 	struct pbft_quota rejoin;
 	u64 rejoin_view;	/* our view when the peer last asked for a view change */
-	u32 rejoin_views;	/* views in this interval in which it asked for a view change */
+	/* Views in which the peer asked for a view change, in this interval. */
+	u32 rejoin_views;
 	u64 ahead_view;		/* a view beyond ours that the peer is waiting to enter */
 	u64 ahead_since;	/* when it first reported ahead_view */
 };

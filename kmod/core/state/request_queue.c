@@ -107,7 +107,8 @@ void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
 }
 
 /*
- * Batch @b is in flight at @seq. Advance its clients, so that we do not propose its requests again.
+ * Batch @b is in flight at @seq. For each client in it, advance the number of the next request to
+ * propose, so that we do not propose these requests again.
  */
 void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 seq)
 {

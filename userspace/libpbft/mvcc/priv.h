@@ -250,9 +250,9 @@ struct mvcc_follower {
 	struct mvcc_bound key, end;
 	struct mvcc_range range;
 	u32 flags;
-	u64 after;		/* the page has the events after this revision */
-	u64 through;		/* the page extends at least to this revision */
-	struct mvcc_pos at;	/* where the part of the page that has arrived ends */
+	u64 after;		/* this poll fetches the events after this revision */
+	u64 through;		/* this poll's events extend at least to this revision */
+	struct mvcc_pos at;	/* where the events that have arrived so far end */
 	u64 sent_at;
 	/*
 	 * Watches with a higher number cannot use the page, because it omits events on keys that no

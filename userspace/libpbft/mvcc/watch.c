@@ -111,9 +111,10 @@ static bool plan(struct pbft_mvcc *m, struct mvcc_follower *f, bool widen)
 }
 
 /*
- * Start followers, which poll for events, for the watches that have none. A long poll cannot be
- * cancelled, so each new watch could occupy another of the four followers. To prevent that, the
- * third follower covers all keys, which leaves the last one for watches that catch up.
+ * Start followers (long polls for events) for the watches that have none. There are only four
+ * followers, and a long poll cannot be cancelled, so a few new watches could occupy them all. To
+ * prevent that, the third follower covers all keys, which leaves the fourth free for watches that
+ * must catch up on old events.
  */
 static void start_followers(struct mvcc_task *t, u64 now)
 {
