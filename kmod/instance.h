@@ -103,7 +103,7 @@ struct pbft_daemon {
 	bool announced;
 	bool urgent;		/* wake the daemon at once: the ring holds more than just APPLYs */
 	struct pbft_task *task;	/* circular queue of tasks; its size is a power of two */
-	u32 mask, head, tail;	/* its size - 1, and its free-running indices */
+	u32 mask, head, tail;	/* size of the @task queue - 1, and its free-running indices */
 	bool answered;		/* the daemon has answered a batch, so its BIND is complete */
 	bool added;		/* a task may have become deliverable since the lock was taken */
 	/* The first queued message is being sent from softirq, not by @work. */

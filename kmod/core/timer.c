@@ -30,8 +30,7 @@ static struct pbft_client *oldest_waiting(const struct pbft_core *c)
 
 /*
  * Is our own application behind, and so the likely cause of a timeout? Then we do not suspect the
- * primary. This excuse ends when the application has been silent, or a client has waited, for
- * t_max.
+ * primary. Return false once the application has been silent, or a client has waited, for t_max.
  */
 static bool app_is_behind(const struct pbft_core *c)
 {

@@ -168,8 +168,8 @@ static bool decode(struct pbft_answer *a, struct pbft_ring_answer *m, u32 len)
 }
 
 /*
- * Apply the daemon's next answer from the ring. An invalid one is left there, so that the daemon
- * sends PBFT_CMD_ANSWERS to have the ring drained, and receives the error in the reply.
+ * Apply the daemon's next answer from the ring. An invalid answer is left in the ring. The daemon
+ * then sends PBFT_CMD_ANSWERS to have the ring drained, and we report the error in our reply.
  */
 u32 pbft_answer_take(struct pbft_instance *inst)
 {

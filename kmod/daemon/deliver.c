@@ -135,8 +135,8 @@ static void task_arrived(struct pbft_daemon *d)
 {
 	if (queue_at(d, d->head)->type == PBFT_OUT_UNDO) {
 		/*
-		 * The daemon answers in order. So if any batch is unanswered, the undone batch,
-		 * which was sent last, is too.
+		 * The undone batch was sent last, and the daemon answers in order. So if any batch
+		 * is unanswered, the results of the undone batch are still to come.
 		 */
 		d->undone = d->unanswered ? d->sent : 0;
 		d->sent--;

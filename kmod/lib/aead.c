@@ -129,8 +129,8 @@ static int run(const struct pbft_traffic *t, struct scatterlist *sg, u32 len, co
 	int err;
 
 	/*
-	 * The generic GCM puts its request context into a scatterlist, so a request that has one
-	 * cannot be on the stack.
+	 * The generic GCM driver puts the request's private context into a scatterlist, which must
+	 * not point to the stack. So allocate the request if it has such a context.
 	 */
 	if (crypto_aead_reqsize(tfm))
 		req = aead_request_alloc(tfm, GFP_ATOMIC);

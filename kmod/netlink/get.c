@@ -176,7 +176,7 @@ struct dump_at {
 	unsigned long next;	/* id of its next node */
 	bool only;		/* the request named an instance, so dump no other */
 	bool nodes;		/* the instance's status has been sent, and its nodes come next */
-	bool begun;		/* not the first call, which holds generic netlink's lock */
+	bool begun;		/* false in the first call, which holds generic netlink's lock */
 };
 
 #define DUMP_AT(cb) ((struct dump_at *)(cb)->ctx)

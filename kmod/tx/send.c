@@ -234,7 +234,7 @@ static void send_one(const struct route *r, struct pbft_peer *peer,
 		send_small(r, peer, tx, NULL, auth);
 		return;
 	}
-	/* Fits; copied only for its authenticator. */
+	/* The message fits into one datagram. The copy @whole only supplies its authenticator. */
 	if (whole->len <= datagram_max(r->inst)) {
 		send_small(r, peer, tx, whole->data + len, auth);
 		return;

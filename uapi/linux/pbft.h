@@ -337,7 +337,7 @@ enum pbft_state {
 #define PBFT_F_BOUND		(1U << 2)	/* a daemon is bound */
 #define PBFT_F_FETCHING		(1U << 3)	/* state transfer under way */
 #define PBFT_F_GENESIS		(1U << 4)
-/* It is asking peers whether its journal is outdated. */
+/* The replica is asking its peers whether its journal is outdated. */
 #define PBFT_F_ASKING		(1U << 5)
 
 enum pbft_nl_event {

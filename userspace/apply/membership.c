@@ -136,10 +136,10 @@ int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len)
 }
 
 /*
- * A machine that does not know the cluster version must not become a voter. From version 1 on, its
- * READY operation therefore ends with one more byte, the highest version that its sender knows. A
- * refusal names the version that is needed. Return 1 after refusing, 0 with the byte removed, or
- * -errno.
+ * A machine whose release does not support the cluster version must not become a voter. From
+ * version 1 on, its READY operation therefore ends with one more byte: the highest version that it
+ * supports. If that is too low, refuse @op, naming the version needed, and return 1. Otherwise
+ * remove the byte and return 0. Return -errno on failure.
  */
 static int check_version(struct pbft_op *op)
 {

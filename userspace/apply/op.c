@@ -35,7 +35,10 @@ int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value
 
 	if (ret <= 0)
 		return ret;
-	/* Add the sizes of the new entry and of the one replaced, which st->used no longer has. */
+	/*
+	 * Count the sizes of both the new entry and the replaced one as written. The replaced entry
+	 * had size + used - st->used bytes.
+	 */
 	op->written += 2 * size + used - st->used;
 	if (wrote_too_much(op))
 		return 0;

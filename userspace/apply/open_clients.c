@@ -9,13 +9,16 @@
 
 #define ROW	PBFT_CLIENT_WINDOW		/* slots per row */
 /*
- * The reserved session for the table's metadata. Its record 0 is union table_meta. Record 1 is
- * union relay_quotas, and exists once those quotas have been refilled for the first time.
+ * The reserved session that stores the metadata of the open clients' request table. Its record 0 is
+ * union table_meta. Record 1 is union relay_quotas, and exists once those quotas have been refilled
+ * for the first time.
  */
 #define TABLE_META	PBFT_SESSION_OPEN
-/* Session with one record of request ids for each row. */
+/*
+ * The reserved session that stores the request ids, one record for each row of the request table.
+ */
 #define IDS	(TABLE_META + 1)
-/* Session RESULTS + row has one result for each slot of that row. */
+/* The reserved session RESULTS + r stores the results of the requests in row r of that table. */
 #define RESULTS	(TABLE_META + 2)
 
 _Static_assert(ROW * ROW == PBFT_OPEN_KEPT, "the ids must fit into one session");

@@ -38,7 +38,7 @@ struct pbft_waiters {
 	struct pbft_interval *ranges;	/* the key ranges of the reads in @keys */
 	struct list_head woken;
 	u32 count;
-	u64 seq;		/* the state's last batch when we last woke the list @batch */
+	u64 seq;		/* last executed batch when we last woke the reads in @batch */
 	struct pbft_wait_range wanted;	/* what the read that is being executed wants to wait for */
 };
 

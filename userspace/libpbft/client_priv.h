@@ -234,7 +234,7 @@ struct pbft_transport {
 	u64 batch;		/* number of the current batch of outgoing datagrams */
 	struct pbft_udp_tx tx;
 	u8 (*mac)[PBFT_MAC_LEN];	/* space for the MAC of each datagram in that batch */
-	/* Encrypted copies of the batch's datagrams. It is allocated on first use. */
+	/* Buffer for encrypted copies of the queued datagrams, allocated on first use. */
 	u8 *encrypted;
 	size_t encrypted_len;
 	/*

@@ -16,7 +16,7 @@
 struct pbft_epoch_side {
 	const struct pbft_config *cfg;
 	u64 ready;		/* voters that have reported being ready for the next epoch */
-	u64 only;		/* voters of this epoch that are not in the other */
+	u64 only;		/* voters of this epoch that are not voters of the other epoch */
 };
 
 /*
@@ -53,10 +53,10 @@ bool pbft_epoch_executes(u64 end, u64 seq);
 /* May the application answer a READ from the state after batch @seq? */
 bool pbft_epoch_reads(u64 end, u64 seq);
 /*
- * May the daemon replace its undamaged state, at batch @at, by fetching the state at @target? It
- * may have executed up to @end, the last batch of the epoch, before it sees the core's request to
- * fetch an older state. It may have signed that final state, so it must keep it. The core asks for
- * a newer state after a while.
+ * May the daemon replace its undamaged state, at batch @at, by fetching the state at @target? By
+ * the time that it sees the core's request, the daemon may have executed and signed the epoch's
+ * last batch, @end. It must not replace that final state by an older one. The core asks for a newer
+ * state after a while.
  */
 bool pbft_epoch_fetches(u64 end, u64 at, u64 target);
 /*

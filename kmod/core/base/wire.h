@@ -46,7 +46,7 @@ enum pbft_type {
 	PBFT_HELLO_ACK,
 	PBFT_READ,		/* client -> replica: a read that is not ordered */
 	PBFT_READ_REPLY,
-	PBFT_HEARD,		/* tells a peer the highest journal record count that it has sent */
+	PBFT_HEARD,		/* tells a peer the highest journal record count seen from it */
 	PBFT_PREPARE_EARLY,	/* a PREPARE sent before its journal record is durable */
 	PBFT_REPORT,		/* replica health, for operators: report.h */
 	PBFT_TYPE_MAX = PBFT_REPORT,
@@ -105,7 +105,7 @@ struct pbft_reply {
 	__le32 client;
 	u8 status;		/* enum pbft_reply_status */
 	u8 flags;		/* PBFT_REPLY_* */
-	/* READ-REPLY: the result is the same for this many batches before seq; otherwise 0 */
+	/* READ-REPLY: the result was unchanged for this many batches before seq. REPLY: 0. */
 	__le16 same;
 	__le64 session;
 	__le64 t;

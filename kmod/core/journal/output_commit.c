@@ -88,8 +88,9 @@ bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 	if (out->type == PBFT_OUT_PERSIST)
 		g->put = out->after;
 	/*
-	 * request a flush for the records that @out waits for: all before it, unless it may
-	 * overtake them
+	 * Request a flush of the journal records that @out waits for. An output for the application
+	 * or a client waits only for the first out->after records, and any other output for all
+	 * records queued so far.
 	 */
 	if (!can_wait(out))
 		g->needed = max(g->needed, is_external(out) ? out->after : g->put);

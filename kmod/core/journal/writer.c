@@ -320,8 +320,9 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 		return -ENOMEM;
 	d->shown.size = d->journal.size;
 	/*
-	 * If votes are or may become lost, write a FORGOT record before anything else, so that a
-	 * crash cannot leave an empty journal, which would pass for that of a new cluster.
+	 * If the journal was damaged, or is asynchronous and so may lose votes, first write a
+	 * FORGOT record. Otherwise a crash could leave an empty journal, which would pass for that
+	 * of a new cluster.
 	 */
 	*why = "the journal cannot be written";
 	if (core->cfg.early)

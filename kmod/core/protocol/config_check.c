@@ -53,7 +53,10 @@ static u64 value(u32 flags, const struct setting *s)
 	return part(flags, s);
 }
 
-/* Do @flags carry setting @s? With weights, Faults may not fit its bits and is then sent as 0. */
+/*
+ * Do the @flags of a STATUS carry setting @s? Only Faults can be missing: with weighted replicas
+ * its value may not fit into its bits, and is then sent as 0.
+ */
 static bool is_reported(u32 flags, const struct setting *s)
 {
 	return s->shift != PBFT_STF_FAULTS || part(flags, s);

@@ -59,9 +59,10 @@ static u64 allowed_after(struct pbft_core *c, u64 seq)
 }
 
 /*
- * Like allowed_after(), but a vote in the last checkpoint interval of our window also waits for the
- * record that moved the window. Our CHECKPOINT message waits for the journal too, and peers may
- * need it to move their own windows. They would drop a vote that overtakes it.
+ * Like allowed_after(), but a vote in the last checkpoint interval of our log window also waits for
+ * the journal record that moved the window. This keeps the vote from overtaking our CHECKPOINT
+ * message, which waits for the journal too. A peer that needs that CHECKPOINT to move its own
+ * window would drop the vote.
  */
 u64 pbft_early_after(struct pbft_core *c, u64 seq)
 {

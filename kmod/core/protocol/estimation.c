@@ -244,9 +244,9 @@ void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 /* ---- helping a recovering peer -------------------------------------------- */
 
 /*
- * The longest interval after which a recovering peer may again ask for view changes. All other
- * replicas may use their quotas one after another, and a view must be able to make progress in
- * between.
+ * Return the longest time that a recovering peer must wait before it may ask for view changes
+ * again. It is long enough for a view to make progress even if all other replicas use up their
+ * quotas of view changes one after another.
  */
 static u64 slowest(const struct pbft_core *c)
 {
@@ -277,8 +277,9 @@ static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 
 /*
  * Fill the log with null batches up to @point, if the quota of the recovering peer @p allows it.
- * One recovery needs at most two windows of them, however long it lasts, and keeps asking for the
- * same point. So a new quota interval begins only when the peer wants more than it was granted.
+ * One recovery needs at most two log windows of null batches, however long it lasts, because the
+ * peer keeps asking for the same @point. So we renew the quota only when the peer wants more than
+ * it was granted.
  */
 static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 {

@@ -65,8 +65,9 @@ static void accept_entries(struct pbft_core *c, const struct pbft_new_view *m)
 			pbft_want(c, s, d, true);
 		} else if (b && !entry_acceptable(c, s, b)) {
 			/*
-			 * we cannot accept this copy, so fetch another: its MACs may be valid here,
-			 * or our clock may reach its timestamp meanwhile
+			 * We cannot accept our copy of the batch, so fetch another. Its client MACs
+			 * may be valid here, or our clock may have reached the batch's timestamp by
+			 * then.
 			 */
 			pbft_want(c, s, d, false);
 		} else {

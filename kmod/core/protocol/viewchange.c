@@ -270,9 +270,9 @@ void pbft_on_vc_ack(struct pbft_core *c, const struct pbft_packet *pkt)
 	struct pbft_ack_rec *a = &c->acks[origin * c->n + pkt->head.sender];
 
 	/*
-	 * The first ack counts. A different one is no evidence of a fault: an ack only states what
-	 * its sender authenticated, and after a crash that may be another message from a faulty
-	 * origin.
+	 * Only a replica's first ack for a VIEW-CHANGE counts. A second, different ack does not
+	 * prove that replica faulty: it may have crashed, and then have received a different
+	 * VIEW-CHANGE from a faulty @origin.
 	 */
 	if (pkt->head.view == a->view && pbft_digest_eq(&a->dv, &m->digest))
 		a->old = false;

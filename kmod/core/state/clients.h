@@ -68,15 +68,16 @@ struct pbft_client {
 	bool committed_known;
 	struct pbft_session committed_session;
 	/*
-	 * Operations before this position may have executed already, perhaps with an error, so we
-	 * send no LOGGED reply for them.
+	 * The client's operations before this session and number may have executed already, perhaps
+	 * with an error. So we do not promise by a LOGGED reply that they will execute.
 	 */
 	struct pbft_session fresh;
 	/*
 	 * The LOGGED replies (sent on commit, before execution) of the last W = PBFT_CLIENT_WINDOW
 	 * committed operations. Operation t uses slot and bit t % W.
 	 */
-	u64 logged_at[PBFT_CLIENT_WINDOW];	/* its batch; 0: no LOGGED reply was requested */
+	/* Batch of operation t; 0: no LOGGED reply requested. */
+	u64 logged_at[PBFT_CLIENT_WINDOW];
 	u64 sent;		/* a set bit: the operation's LOGGED reply has been sent */
 	/* Pending requests, all of one session. Request t uses slot t % PBFT_CLIENT_WINDOW. */
 	u64 pend_session;
@@ -112,12 +113,12 @@ struct pbft_client {
 	/* View changes that this client's request timer has caused. */
 	u32 views_waited;
 	u64 expired;		/* when that timer last ended a view */
-	u64 expired_view;	/* the view that it ended */
-	u64 suspect;		/* bit of expired_view's proposer; 0 once the client is served */
+	u64 expired_view;	/* the last view that this client's request timer ended */
+	u64 suspect;		/* that view's proposer, as a bit; 0 once the client is served */
 	/* In a registered client: how often it or one of its sub-clients has become suspected. */
 	u32 key_offences;
 	u32 offences;		/* owner->key_offences when this client was last suspected */
-	u32 probation;		/* length of its suspicion, in operations; doubles each time */
+	u32 probation;		/* operations for which it stays suspected; doubles each time */
 	u32 probation_left;
 	/*
 	 * ENDORSEs of its requests: [replica][t % PBFT_CLIENT_WINDOW]. A replica's row may be NULL.

@@ -103,8 +103,9 @@ void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 sessi
 }
 
 /*
- * Mark every client's committed session position as unknown, because batches were skipped or the
- * application's state was damaged. Each session is at the position that we last saw, or further.
+ * Mark each client's next operation number after the committed batches as unknown, because batches
+ * were skipped or the application's state was damaged. The number that we last saw remains a lower
+ * bound.
  */
 void pbft_committed_reset(struct pbft_core *c)
 {

@@ -104,9 +104,10 @@ bool pbft_item_endorsed(struct pbft_core *c, const struct pbft_batch_item *it,
 }
 
 /*
- * Only faulty primaries neglect a correct client, and at most f of them follow one another. So a
- * client that has outlasted more views must wait before it can cause another view change: first for
- * the largest timeout, then twice as long each time.
+ * May this client's request timer cause a view change now? Only faulty primaries neglect a correct
+ * client, and at most f of them follow one another. So a client that has caused more than f view
+ * changes must wait before it can cause another: first for the largest timeout, then twice as long
+ * each time.
  */
 bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl)
 {

@@ -191,8 +191,9 @@ void pbft_clients_reset(struct pbft_core *c)
 }
 
 /*
- * Requeue clients that have pending requests but none in flight. We may not know a client's
- * session, for example after a restart, so its requests may begin at any number.
+ * Queue for proposal the clients that have pending requests but none in flight. Start at whichever
+ * request number is pending, because we may not know the client's next number, for example after a
+ * restart.
  */
 void pbft_clients_rescan(struct pbft_core *c)
 {

@@ -24,7 +24,7 @@ struct pbft_estimation {
 };
 
 struct pbft_rollback_state {
-	bool waits;		/* the replica takes no part until a quorum has answered */
+	bool waits;		/* we stay out of the protocol until a quorum answers our query */
 	u64 nonce;		/* nonce of the current query to peers */
 	u64 since;		/* when the query was first sent */
 	u64 asked;		/* when the query was last sent */

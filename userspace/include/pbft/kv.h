@@ -56,7 +56,7 @@ enum pbft_kv_why {
 	PBFT_KV_TYPE = 2,	/* the key holds a hash or list of Redis clients */
 	PBFT_KV_LONG = 3,	/* the key exceeds this service's limit */
 	PBFT_KV_LARGE = 4,	/* the result is larger than unregistered clients may get */
-	PBFT_KV_MVCC = 5,	/* a key or value exceeds these limits: use <pbft/mvcc.h> */
+	PBFT_KV_MVCC = 5,	/* key or value too large for this API: use <pbft/mvcc.h> */
 };
 
 /*

@@ -255,8 +255,8 @@ struct mvcc_follower {
 	struct mvcc_pos at;	/* where the events that have arrived so far end */
 	u64 sent_at;
 	/*
-	 * Watches with a higher number cannot use the page, because it omits events on keys that no
-	 * watch covered when they arrived.
+	 * The number of the newest watch that may use this poll's events. Later watches may not,
+	 * because events were dropped if no watch covered their keys when they arrived.
 	 */
 	u64 newest_watch;
 	bool idle;		/* the long poll returned at once, and without events */
