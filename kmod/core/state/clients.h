@@ -76,8 +76,7 @@ struct pbft_client {
 	 * The LOGGED replies (sent on commit, before execution) of the last W = PBFT_CLIENT_WINDOW
 	 * committed operations. Operation t uses slot and bit t % W.
 	 */
-	/* Batch of operation t; 0: no LOGGED reply requested. */
-	u64 logged_at[PBFT_CLIENT_WINDOW];
+	u64 logged_at[PBFT_CLIENT_WINDOW];	/* batch of operation t; 0: LOGGED not requested */
 	u64 sent;		/* a set bit: the operation's LOGGED reply has been sent */
 	/* Pending requests, all of one session. Request t uses slot t % PBFT_CLIENT_WINDOW. */
 	u64 pend_session;
