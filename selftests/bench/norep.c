@@ -24,7 +24,7 @@
 
 /* The header of requests and replies. */
 struct tag {
-	u32 zero;		/* so that pbft_floor.ko takes it as a request, not a bounce */
+	u32 zero;		/* 0, so that pbft_floor.ko answers the datagram as a request */
 	u32 number;
 };
 

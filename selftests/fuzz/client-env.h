@@ -6,7 +6,8 @@
 #include "fuzz.h"
 
 #define ENV_MTU		1400
-#define ENV_SESSION	1000000000ull	/* wall-clock ns, and so the session id */
+/* The mock wall clock in ns, which the client takes as its session id. */
+#define ENV_SESSION	1000000000ull
 #define ENV_MAC_GOOD	0xa5		/* first byte of a valid MAC */
 
 struct client_env {

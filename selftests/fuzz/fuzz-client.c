@@ -25,8 +25,8 @@ struct op {
 	bool appended;
 	u32 yes;	/* replicas that sent LOGGED or status 0, with a valid MAC */
 	/*
-	 * For each replica, the replies that it sent with a valid MAC: bit status * RESULTS +
-	 * result.
+	 * For each replica, a bitmap of the replies that it has sent with a valid MAC. A reply's
+	 * bit number is status * RESULTS + result.
 	 */
 	u32 said[REPLICAS_MAX];
 };

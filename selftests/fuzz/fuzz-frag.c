@@ -43,7 +43,7 @@ static void make_messages(struct run *r)
 		if (i == MESSAGES - 1 && b & 1)
 			m->len = BYTES_MAX;
 		m->data = pattern + i * 41;
-		/* A real id comes from the MACs, which these lack. */
+		/* Invent a fragment id. Real ids derive from MACs, which these messages lack. */
 		m->id = m->len * 64 + i;
 	}
 }

@@ -43,7 +43,10 @@ enum call {
 	CALLS
 };
 
-/* Call bytes from this value on select a whole protocol round, so that short inputs get far. */
+/*
+ * An input byte of this value or more selects a whole protocol round instead of a single call into
+ * the core, so that short inputs reach deep states.
+ */
 #define ROUNDS_FROM	0xf0
 
 static bool tracing;
@@ -181,7 +184,8 @@ static void call_look(struct step_run *r)
 
 /* ---- rounds: the messages of correct peers -------------------------------------- */
 
-#define EVERYONE	0xef	/* mask of senders; from 0xf0 on it would cause damage() */
+/* Bit mask of senders. It is below 0xf0, from which call_message() would damage the messages. */
+#define EVERYONE	0xef
 #define NEXT_VIEW	10	/* makes world_view() return the next view */
 #define ABOVE_H		0x16	/* makes world_seq() return h + 1; 0 gives the next to commit */
 

@@ -35,7 +35,9 @@ void app_output(struct step_run *r, const struct pbft_out *out)
 		world_learn_head(&r->w, &out->head);
 		break;
 	case PBFT_OUT_UNDO:
-		/* An undone batch that is still unanswered must be answered anyway. */
+		/*
+		 * Leave the undone batch in r->apply[], because the core still expects its answer.
+		 */
 		r->tentative = 0;
 		r->head = r->before;
 		break;

@@ -452,7 +452,10 @@ static void scribble(struct nl_ring *ring)
 	}
 }
 
-/* A number of messages that wraps the ring, and that the kernel sends without being answered. */
+/*
+ * Enough messages to wrap around the ring once, but few enough that the kernel sends them all
+ * without waiting for the daemon's answers.
+ */
 #define ONCE_AROUND	60
 #define ATTEMPT_S	10
 

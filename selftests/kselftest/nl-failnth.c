@@ -108,7 +108,10 @@ static int bind_daemon(void)
 	return pbft_nl_bind(nl, NAME, &nothing_yet, false, &bound);
 }
 
-/* This returns no refusal by the kernel, because a daemon's commands do not wait for an ACK. */
+/*
+ * Send a datagram to replica 1. If the kernel refuses the command, this function does not return
+ * that error, because it does not wait for a netlink ACK.
+ */
 static int peer_send(void)
 {
 	return pbft_nl_peer_send(nl, bound.id, 1, "to replica 1", 12);

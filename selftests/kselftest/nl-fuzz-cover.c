@@ -95,7 +95,7 @@ void cover_end(struct fuzz *fz)
 		keep(fz);
 }
 
-/* ---- mutating kept messages ---- */
+/* ---- mutating the saved messages that have reached new kernel code ---- */
 
 static struct nlattr *attr_at(u8 *msg, u32 off)
 {
@@ -192,7 +192,10 @@ static void change(struct fuzz *fz)
 	}
 }
 
-/* Replace the instance id in a kept message with a current one, because the old one is stale. */
+/*
+ * fz->msg is a copy of an earlier message, so its instance id (PBFT_A_ID) may be out of date.
+ * Replace that id with the current id of a random instance.
+ */
 static void bring_up_to_date(struct fuzz *fz)
 {
 	const struct fuzz_instance *in = &fz->inst[pick(fz, FUZZ_REPLICAS)];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Generates messages: a valid one for each command from the specification's table, with up to
- * three defects added.
+ * Generates the fuzzer's netlink messages. Each starts as a valid command, with the attributes that
+ * Documentation/netlink/specs/pbft.yaml lists for it, and then gets up to three defects.
  */
 #include <arpa/inet.h>
 #include <netinet/in.h>

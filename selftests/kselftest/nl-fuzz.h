@@ -19,7 +19,7 @@ struct fuzz_instance {
 	u32 id;				/* id from the reply to BIND; 0: not bound yet */
 	u32 socket;			/* index of the socket that is bound to it */
 	u64 applied;			/* sequence number that the next EXECUTED must have */
-	/* An undone batch, which needs a second EXECUTED; 0: none. */
+	/* A batch that the kernel has undone, and so expects another EXECUTED for; 0: none. */
 	u64 undone;
 	/* Sequence numbers for which CHECKPOINTED and STATE_INSTALLED are due; 0: not due. */
 	u64 snapshot, fetch;

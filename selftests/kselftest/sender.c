@@ -126,7 +126,10 @@ static const void *encrypted(struct sender *m, u32 to, const u8 *data, u32 *len)
 {
 	static u8 copy[PBFT_MTU_MAX + PBFT_CRYPT_OVERHEAD] __aligned(8);
 	const struct pbft_hdr *h = memcpy(copy, data, *len);
-	/* Our MACs are valid only for key generation 0, so spoil the tag for any other one too. */
+	/*
+	 * Make the encryption tag invalid if the header names a key generation other than 0,
+	 * because we have the MAC keys of generation 0 only.
+	 */
 	bool spoil = h->key_id;
 
 	if (pbft_wire_auth(h->type) == PBFT_AUTH_MAC) {

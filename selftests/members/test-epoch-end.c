@@ -149,7 +149,7 @@ int main(void)
 	ok(may_keep, "with the cache");
 	ok(!reads(MEMBER_CLIENT(0)) && !reads(MEMBER_CLIENT(4)) && !may_keep,
 	   "neither a voter nor a standby can read as a client does");
-	/* Discard the "all keys changed" that a new store reports first. */
+	/* Clear the store's list of changed keys, because a new store lists all keys as changed. */
 	pbft_recent_changes(st);
 	make_change(st->members.now, "revoke 101", "12");
 	batch(18, 100, false);

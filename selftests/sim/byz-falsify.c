@@ -505,7 +505,10 @@ void falsify_status(struct byz_behavior *l)
 {
 	struct pbft_status_msg *m = (void *)l->msg;
 
-	/* Vary the falsification, because a STATUS is never retransmitted unchanged. */
+	/*
+	 * Reseed, so that each STATUS is falsified differently. Other messages are falsified alike
+	 * when they are retransmitted, but a STATUS is never retransmitted unchanged.
+	 */
 	prng_seed(&l->rng, prng_u64(&l->sim->rng_byz), 0);
 	switch (pick(l, 6)) {
 	case 0:

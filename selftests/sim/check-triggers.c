@@ -7,9 +7,9 @@
 #include "members.h"
 
 /*
- * Is it legal for the core to repeat this output when all triggers are set again? That holds for
- * outputs that depend on the clock, and for the messages that it sends about a batch whose requests
- * it still lacks or cannot verify.
+ * May the core repeat this output when rerun_triggers() makes it run all its protocol steps again?
+ * It may for outputs that depend on the clock, and for messages about a batch whose requests it
+ * still lacks or cannot verify.
  */
 static bool may_come_again(const struct pbft_out *out)
 {

@@ -44,7 +44,7 @@ void check_committed(struct sim_node *node, u64 seq)
 			      node->id, short_digest(&d), llu(seq));
 }
 
-/* Note that @seq may have committed, to be checked after the event. */
+/* Add @seq to the batches that may have committed, which learn_committed() checks later. */
 static void touched(struct checker_node *gn, u64 seq)
 {
 	if (gn->touched_count < CHECKER_TOUCHED)
@@ -177,9 +177,9 @@ static void sent_checkpoint(struct sim_node *node, const struct pbft_checkpoint 
 }
 
 /*
- * Check that a reply is for a batch within the window that the journal has made durable. After a
- * crash the replica must know how far it may have replied, so that it answers no READ from an
- * earlier state.
+ * Check that a reply's batch is at most one log window beyond the replica's last durable
+ * checkpoint. After a crash, the replica relies on that bound to know how far it may have replied,
+ * so that it answers no READ from an earlier state.
  */
 static void check_told(struct sim_node *node, const struct pbft_reply *m)
 {
@@ -306,8 +306,9 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 /* ---- checks of batches that go to the daemon ---- */
 
 /*
- * Check that a batch's time is not too far ahead. More than f replicas must be Byzantine or have
- * had a clock within ClockSkew of that time, and at least one must have had such a clock.
+ * Check that a batch's timestamp is not too far in the future. A replica could accept it if its
+ * clock was at most ClockSkew behind it. There must be at least one such replica, and more than f
+ * together with the Byzantine ones.
  */
 static void check_time(struct sim *sim, const struct pbft_log_head *head)
 {

@@ -274,9 +274,10 @@ static void lock(struct checker *g, const struct checker_vote *v)
 }
 
 /*
- * Lock the sequence number to this digest if its COMMITs, with those that the currently Byzantine
- * replicas could add, form a quorum. If the quorum needs a repaired replica's old votes, only set
- * v->could: checker_certificate() locks it if a replica really commits.
+ * Record that only v->d may commit at this sequence number (lock it), if its COMMITs form a quorum
+ * with those that the currently Byzantine replicas could add. If the quorum also needs old votes of
+ * a formerly Byzantine replica, only set v->could, so that checker_certificate() locks it when a
+ * replica really commits.
  */
 static void consider(struct checker *g, struct checker_vote *v)
 {
@@ -327,7 +328,10 @@ static bool left_long_ago(const struct checker *g, const struct checker_node *gn
 	       g->sim->now > gn->left[view % CHECKER_VIEWS] + cfg->t_max + 4 * cfg->t_base;
 }
 
-/* Another replica has turned Byzantine, and may add its COMMIT to any that still count. */
+/*
+ * Another replica has turned Byzantine, so it could send a COMMIT for any batch. Check again which
+ * batches could get a quorum of unexpired COMMITs with its help.
+ */
 void checker_turned(struct sim *sim)
 {
 	struct checker *g = sim->checker;

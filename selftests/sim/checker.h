@@ -46,7 +46,8 @@ struct checker_vote {
 	u8 kind;
 	u64 by;			/* for CHECKER_COMMITS: correct replicas that sent it */
 	struct pbft_digest d;
-	bool could;		/* @by and the currently or recently Byzantine form a quorum */
+	/* @by is a quorum together with the replicas that are or recently were Byzantine. */
+	bool could;
 };
 
 struct checker_pq {		/* the P and Q entries that one replica should have at @seq */
@@ -78,7 +79,9 @@ struct checker_node {
 	 * number.
 	 */
 	u64 early_view, early_to;
-	/* Time at which it first left each recent view below left_to. */
+	/*
+	 * When the replica left each recent view. left_to is the first view that it has not left.
+	 */
 	u64 left[CHECKER_VIEWS];
 	u64 left_to;
 	/* The core's values at the last check. They must not decrease until it restarts. */
@@ -129,8 +132,8 @@ bool checker_durable(struct sim_node *node, u64 view, u64 seq, const struct pbft
 void checker_prepared(struct sim_node *node, u64 view, u64 seq,
 		      const struct pbft_digest *d);
 /*
- * A replica has committed @d at @seq, perhaps with votes of a formerly Byzantine replica. Lock @seq
- * to @d if such a quorum was possible.
+ * A replica has committed @d at @seq, perhaps with old votes of a formerly Byzantine replica. If
+ * those votes could have completed a quorum, record that only @d may commit at @seq.
  */
 void checker_certificate(struct checker *g, u64 seq, const struct pbft_digest *d);
 void checker_commit(struct sim_node *node, u64 view, u64 seq,

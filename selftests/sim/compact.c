@@ -19,7 +19,7 @@ static bool delicate(const struct pbft_core *c)
 	return c->repairing || c->early.lost_count + !!c->early.to > 1;
 }
 
-/* Write the queued records, but only the first @count records of the copy. */
+/* Write the queued journal records, but stop after @count of those that a compaction rewrites. */
 static int write_prefix(struct pbft_durable *d, u64 count)
 {
 	struct pbft_out out;

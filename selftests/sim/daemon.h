@@ -42,7 +42,7 @@ struct kv_client {
 
 struct kv_state {
 	struct pbft_log_head head;	/* not part of the digest: the core adds it */
-	bool corrupt;		/* not in the digest: undetected corruption */
+	bool corrupt;		/* the state is silently corrupted; not part of the digest */
 	u64 changed[KV_KEYS];	/* batch at or after each key's last change; not in the digest */
 	u64 values[KV_KEYS];
 	struct kv_change {

@@ -18,8 +18,8 @@ void logged_certified(struct sim *sim, struct sim_op *op, u64 seq)
 		return;
 	op->logged_at = seq;
 	/*
-	 * Check now only if @seq has executed. Compare it first, because a Byzantine reply can make
-	 * a client accept a sequence number that is far too high to look up.
+	 * Check the operation now if batch @seq has already executed. Test the range of @seq before
+	 * checker_slot() looks it up, because a Byzantine reply can make it huge.
 	 */
 	if (seq <= checker_committed(sim) && checker_slot(sim->checker, seq)->executed)
 		judge(sim, op);

@@ -64,7 +64,7 @@ struct totals {
 	u64 most_views, most_views_seed;
 };
 
-/* For each table, keep the run that came nearest to its bound. */
+/* For each bounded table of the core, remember the run in which it was fullest. */
 static void add_tables(struct totals *t, const struct result *r)
 {
 	u32 i;

@@ -91,8 +91,9 @@ static bool collect(struct change *ch, struct party *p)
 	u32 i;
 
 	/*
-	 * Become ready at random. A joining Byzantine machine always does so in the end, because it
-	 * would otherwise just block the change.
+	 * At a random time, let the machine make its key for the new epoch (p->ready). A joining
+	 * machine does so even if it is Byzantine, because the change would otherwise never
+	 * complete.
 	 */
 	if (!p->old || face(ch, p, PBFT_N_MAX) == FACE_TRUE)
 		p->ready |= prng_chance(&ch->rng, 200000);
@@ -163,8 +164,8 @@ static bool begin_journal(struct change *ch, struct party *p)
 {
 	struct pbft_epoch_start start = start_of(p->next, p->epoch_cert);
 	/*
-	 * A machine that keeps its key and may have lost a journal cannot know that it has not
-	 * voted.
+	 * A machine that keeps its old key and may have lost its disk cannot rule out that it has
+	 * already voted in the new epoch, so it must start as a replica that has lost its votes.
 	 */
 	bool forgot = p->frail && !(ch->ready >> (p - ch->parties) & 1);
 
@@ -176,8 +177,8 @@ static bool begin_journal(struct change *ch, struct party *p)
 }
 
 /*
- * Begin the epoch's journal again at each start, as pbftd does, because it does not record whether
- * it has done so already.
+ * Call disk_begin() at every start of the replica, like pbftd, which does not record whether it has
+ * already begun this epoch's journal.
  */
 void members_restart(struct sim_node *node)
 {

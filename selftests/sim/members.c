@@ -30,8 +30,9 @@ static void forge(struct sim_client *c, u32 place)
 }
 
 /*
- * Forge replies from each machine that has finished the change, if its old key still exists or, on
- * a frail machine, was stolen before it was erased.
+ * Send the client forged replies under the old epoch's keys. An attacker has the old key of a
+ * machine that has finished the change if the machine has not erased it, or if the machine counts
+ * as faulty (p->frail), so that the key may have been stolen earlier.
  */
 void members_steal(struct change *ch, struct sim_client *c)
 {

@@ -53,7 +53,11 @@ struct change {
 	struct prng rng;
 	/* Bit of the voter that a standby replaces; 0 if administrators ask for the change. */
 	u64 dead;
-	u64 slanderers;		/* voters that send VOTE_SLANDER; just short of a quorum */
+	/*
+	 * Voters that falsely report others as missing (VOTE_SLANDER). They are just short of a
+	 * quorum.
+	 */
+	u64 slanderers;
 	u64 vote_life;		/* ns of agreed time after which a vote expires */
 	u32 vote_ppm;		/* share of operations in which a machine repeats its vote */
 	u64 due;		/* when the change begins */

@@ -13,7 +13,7 @@
 #define KEPT		32
 #define OPEN_CLIENTS	3
 #define OPS		256	/* most operations of open clients in one run */
-/* The rest are kept for the phases without faults. */
+/* Most operations while faults are injected. The rest of OPS is for the later phases. */
 #define OPS_CHAOS	(OPS - 2 * OPEN_CLIENTS)
 #define FORGERY		OPS	/* number of an operation that has no valid signature */
 #define QUEUE		16
@@ -129,7 +129,7 @@ static struct pbft_open_relay_quotas relay_quotas_of(const struct sim *sim, cons
 	return a;
 }
 
-/* Queue @op for ordering in the name of @voter's relay. Return: false if the queue is full. */
+/* Queue @op, to be ordered as a request that @voter relays. Return: false if the queue is full. */
 static bool relay(const struct sim *sim, u32 voter, const void *op, u32 len)
 {
 	struct relayed *m;
@@ -261,8 +261,9 @@ static u64 time_of(const struct sim *sim, const struct ledger *l)
 }
 
 /*
- * Check that a frontend answers only from a state within the journal's durable window, so that no
- * READ after a restart sees an earlier state. check_told() does the same for replies.
+ * Check that the daemon answers open clients only from a state at most one log window beyond its
+ * last durable checkpoint, so that no READ after a restart sees an earlier state. check_told() does
+ * the same for the core's replies.
  */
 static void check_frontend(struct sim_node *node)
 {
@@ -281,7 +282,7 @@ static bool is_byzantine(const struct sim_node *node)
 	       (too_many && !pbft_has_honest(PBFT_VOTERS(&p->cfg), p->byz | (BIT_ULL(node->id) - 1)));
 }
 
-/* All Byzantine frontends give the same false answer. */
+/* Falsify a daemon's answer to an open client. All Byzantine daemons give the same one. */
 static void falsify(const struct open_client *s, struct pbft_open_response *w)
 {
 	const u64 dice = prng_mix(s->sim->seed + s->sim->now / (200 * MS));

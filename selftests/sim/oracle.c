@@ -150,7 +150,10 @@ static void true_q(struct sim_node *node, const struct said *s, const struct che
 	}
 }
 
-/* A vote that the replica no longer knows must be reported as lost. */
+/*
+ * If the replica has sent a vote that a crash has erased from its Q set, its VIEW-CHANGE must
+ * report that it may have lost votes there.
+ */
 static void true_votes(struct sim_node *node, const struct said *s, const struct checker_pq *pq)
 {
 	u32 i;

@@ -170,7 +170,10 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 	feature_apply(p, opt);
 	if (p->slow_network)
 		p->delay_max = c->t_base / prng_range(&r, 2, 4);
-	/* Views never stabilize if proposers rotate and one is Byzantine, so do not wait for it. */
+	/*
+	 * Do not wait for a stable view if proposers rotate and one is Byzantine, because the view
+	 * changes then never stop.
+	 */
 	if (c->turn && p->byz)
 		p->rest = false;
 	if (opt->short_run || c->n > 13) {

@@ -55,7 +55,7 @@ struct sim_plan {
 	u64 read_every;		/* ns between READs at most */
 	u64 tentative;		/* replicas whose daemons can undo a batch */
 	u32 logged_ppm;		/* operations that ask for LOGGED */
-	u32 result_ppm;		/* of those, the ones that then fetch their result too */
+	u32 result_ppm;		/* ppm of operations that fetch their result after LOGGED */
 	u32 full_ppm;		/* batches after which a daemon reports little or no free space */
 	u64 old;		/* replicas that never send LOGGED, like an older release */
 	u64 caches;		/* replicas that have the module's read cache */

@@ -93,7 +93,10 @@ u64 client_read_timer(struct sim_client *c)
 
 /* ---- accepting replies ---- */
 
-/* Has a quorum returned @v's value, with ranges of batches that have one batch in common? */
+/*
+ * Has a quorum returned @v's value for the same state? Each reply names the range of batches after
+ * which its value holds, so the quorum's ranges must have a batch in common.
+ */
 static bool agreed(const struct sim *sim, const struct client_read *r,
 		   const struct read_vote *v)
 {
@@ -156,7 +159,10 @@ static bool writes(const struct sim_op *op)
 	return op->kind == KV_PUT || (op->kind == KV_CAS && op->exec.done);
 }
 
-/* The register after batch @seq, and in *@next the first batch that changes it later. */
+/*
+ * Return the value of register @key after batch @seq. Set *@next to the first later batch that
+ * writes the register.
+ */
 static u64 value_at(const struct sim *sim, u8 key, u64 seq, u64 *next)
 {
 	const struct sim_op *last = NULL;

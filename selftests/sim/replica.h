@@ -20,7 +20,7 @@ struct sim_node {
 	u64 paused_until;
 	u64 nomem_until;
 	u64 timer_at;
-	bool burst_due;		/* the end of its burst is scheduled */
+	bool burst_due;		/* the event that ends its burst of received packets is scheduled */
 	u64 storm_at;
 	u32 storm;		/* timer ticks within one millisecond of storm_at */
 	struct pbft_reasm *reasm;	/* reassembly of fragments, one for each sender */

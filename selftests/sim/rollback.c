@@ -67,7 +67,7 @@ void rollback_put_back(struct sim_node *node)
 	disk_wipe(node);
 	memcpy(d->bytes, d->image, d->image_size);
 	d->top = d->image_size;
-	/* The checker has seen all records of the image, so the replay must not report them. */
+	/* Keep the replay from passing the image's records to the checker, which has seen them. */
 	d->synced = U64_MAX;
 	free(d->image);
 	d->image = NULL;

@@ -197,7 +197,7 @@ static void replica_event(struct sim *sim, struct sim_event *ev)
 static void byz_event(struct sim *sim, u32 end)
 {
 	if (end < PBFT_CLIENT_ID_MIN && (!sim->nodes[end].byz || sim->nodes[end].absent))
-		return;		/* it was repaired, or its epoch is over */
+		return;		/* the replica is correct again, or its epoch is over */
 	if (end < PBFT_CLIENT_ID_MIN)
 		byz_act(&sim->nodes[end]);
 	else
@@ -392,7 +392,10 @@ static void stuck(struct sim *sim, const char *what, u64 who)
 	struct sim *each;
 
 	if (sim->plan.twice) {
-		/* Report no liveness violation: --twice makes replicas send more than real ones. */
+		/*
+		 * Report no liveness violation, because with the option --twice replicas send more
+		 * messages than real ones would.
+		 */
 		enter(sim, SIM_DONE, 0);
 		return;
 	}

@@ -43,7 +43,7 @@ struct sim_byz {
 	struct byz_variant variants[BYZ_VARIANTS];
 	/* Digests seen in this run, for reuse in lies. */
 	struct pbft_digest digests[BYZ_DIGESTS];
-	u64 digest_seqs[BYZ_DIGESTS];			/* the sequence number of each */
+	u64 digest_seqs[BYZ_DIGESTS];			/* sequence number of each digest */
 	u32 digest_count;
 	struct byz_told told[BYZ_TOLD];
 	u32 told_count;
@@ -155,8 +155,9 @@ struct sim {
 	enum sim_phase phase;
 	u64 phase_end;
 	/*
-	 * In SIM_CONVERGE, the batch that all must execute; in SIM_QUIET, the highest view and when
-	 * it was reached.
+	 * In the phase SIM_CONVERGE, @quiet_view is the sequence number that all correct replicas
+	 * must execute. In SIM_QUIET it is the highest view, and @quiet_since is when that was
+	 * reached.
 	 */
 	u64 quiet_view, quiet_since;
 	u64 forgetful;		/* replicas down, or up and not safe to vote yet */

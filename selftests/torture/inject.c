@@ -293,8 +293,8 @@ void torture_make_stale(const MDB_val *key, MDB_val *value)
 }
 
 /*
- * Make values stale in the previous release's pbftd, which reads all of them from LMDB. stale-pbftd
- * hooks in above its cache instead, so it is skipped here.
+ * Return stale values from LMDB, for the previous release's pbftd, which reads every value from
+ * there. Skip this in the program stale-pbftd, which injects stale values in pbft_op_get() instead.
  */
 int mdb_get(MDB_txn *txn, MDB_dbi dbi, MDB_val *key, MDB_val *value)
 {

@@ -142,7 +142,10 @@ struct peers_vc {
 	u64 p_view;
 	const struct pbft_digest *q[2];	/* in order of descending view */
 	u64 q_view[2];
-	/* The sender may have lost its votes from this sequence number on, in this view; 0: no. */
+	/*
+	 * The VIEW-CHANGE reports that its sender may have lost votes in view @lost_view, from
+	 * sequence number @lost_from on. If @lost_from is 0, it reports no lost votes.
+	 */
 	u64 lost_from, lost_view;
 };
 

@@ -59,7 +59,10 @@ int apply(struct pbft_store *st)
 		return apply_large(st, &head);
 	if (head.seq % 9 == 1)
 		return pbft_store_apply(st, &head, NULL, 0, &res);
-	/* Subtract the batches of the two kinds above, so that the request numbers have no gaps. */
+	/*
+	 * Derive the seed from the sequence number without counting the large and the empty batches
+	 * above, so that the clients' request numbers have no gaps.
+	 */
 	test_batch(&b, head.seq - 1 - head.seq / 5 - (head.seq + 8) / 9 +
 		   (head.seq + 35) / 45, 10);
 	return pbft_store_apply(st, &head, b.reqs, b.count, &res);

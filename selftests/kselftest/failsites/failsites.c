@@ -256,8 +256,8 @@ static int probed(struct kprobe *p, struct pt_regs *regs)
 }
 
 /*
- * An empty post handler stops the kernel from optimizing the probe, which could then not redirect
- * execution.
+ * This empty post handler keeps the kernel from optimizing the kprobe into a jump. An optimized
+ * kprobe could not redirect execution to make the allocation fail.
  */
 static void after(struct kprobe *p, struct pt_regs *regs, unsigned long flags)
 {

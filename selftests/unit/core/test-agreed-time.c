@@ -25,8 +25,8 @@ static void change_view(u64 view, const struct peers_batch *b, bool confirmed)
 	if (confirmed)
 		all[1] = (struct peers_vc){ .seq = 1, .q = { &d } };
 	/*
-	 * If the core is the new primary, make the third VIEW-CHANGE invalid, so that it cannot
-	 * ignore replica 1 and choose a null batch.
+	 * If the core is the new primary, make the third VIEW-CHANGE invalid. The core then needs
+	 * replica 1's for a quorum, and so cannot choose a null batch.
 	 */
 	all[2].h = view % PEERS_N == 0;
 	peers_start(&p, true);

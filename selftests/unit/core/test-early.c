@@ -569,9 +569,10 @@ static void test_told(void)
 }
 
 /*
- * An early vote near the end of a new window must wait until that window is durable, as our
- * CHECKPOINT does. Other replicas may need that CHECKPOINT to advance their windows, and would drop
- * a vote that overtook it.
+ * When a stable checkpoint advances the log window, our CHECKPOINT message waits until the journal
+ * has recorded that. An early vote near the end of the new window must wait too, because other
+ * replicas may need our CHECKPOINT to advance their windows, and would drop a vote that overtook
+ * it.
  */
 static void test_window(void)
 {

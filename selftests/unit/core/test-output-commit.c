@@ -300,8 +300,9 @@ static void test_memory(void)
 }
 
 /*
- * A vote waits for a flush that is under way, and is queued behind its own record, which has missed
- * that flush. The queue must request another flush, or the vote would be stuck.
+ * A vote depends on a record that is being flushed. It is queued behind the PERSIST of that same
+ * vote, which came too late for this flush. The queue must request another flush, or the vote would
+ * never be sent.
  */
 static void test_behind_own_record(void)
 {

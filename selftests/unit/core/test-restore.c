@@ -233,7 +233,8 @@ static void test_repair_compacted(bool raised)
 		compacted = tape_votes(&p);
 		tape_reborn(&p);
 		/*
-		 * The second time, replay the old records too, as after a crash in the compaction.
+		 * In the second pass, first replay the records from before the compaction, as
+		 * happens after a crash during a compaction.
 		 */
 		for (i = 0; i < 2u + raised && times == 2; i++)
 			pbft_restore(p.core, &r[i]);

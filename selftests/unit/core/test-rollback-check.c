@@ -82,7 +82,7 @@ static void test_old_copy(void)
 	p.now += 1000 * PEERS_MS;
 	peers_heard(&p, 1, 0, all);
 	ok(!peers_status(&p).asking, "but the third is not waited for endlessly");
-	/* So that the answers stay valid until the end of the test. */
+	/* Use a long timeout, so that the peers' answers do not expire during the test. */
 	p.cfg.t_base = 5000 * PEERS_MS;
 	recall(&t, t.count - 1);
 	peers_heard(&p, 3, 1, all);

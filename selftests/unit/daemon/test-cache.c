@@ -360,7 +360,7 @@ static void test_first_read(void)
 	struct pbft_read_answer ans;
 	u8 op[16];
 
-	/* Flush the effect of an undo, after which a batch empties the cache. */
+	/* Execute one batch first, because the first batch after an undo empties the cache. */
 	batch(false, 0);
 	pbft_app_flush(app);
 	put_many('z', 2);

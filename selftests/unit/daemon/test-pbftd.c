@@ -530,7 +530,7 @@ static void test_status_lost(void)
 	start(0, false, "--status=/nowhere/status");
 	while (!said(0, words) && now_ns() < end)
 		usleep(10000);
-	usleep(600000);		/* let the daemon try twice more */
+	usleep(600000);		/* let the daemon fail to write the file twice more */
 	stop(0, SIGTERM);
 	ok(said(0, words) == 1, "a status file that cannot be written is logged once");
 }

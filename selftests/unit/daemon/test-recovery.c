@@ -621,7 +621,7 @@ static void idle(u64 ns, u64 wall)
 static void test_schedule(void)
 {
 	const struct pbft_schedule s = { 40000 * MS, 4, 1, 2 };
-	/* The start of a round, in which each replica has a slot of 10 s. */
+	/* The start of a 40 s recovery period, in which each replica has a slot of 10 s. */
 	const u64 t = 4000000 * MS;
 
 	begin("the schedule");
@@ -693,8 +693,8 @@ int main(void)
 	test_keys();
 	test_many();
 	/*
-	 * These tests overwrite damaged values. In state format 2 only a state transfer can repair
-	 * that, which test-summed.c tests.
+	 * These tests overwrite values that are already damaged. In state format 2 (test_summed)
+	 * only a state transfer can repair the database then, and test-summed.c covers that.
 	 */
 	if (!test_summed) {
 		test_moving();

@@ -54,7 +54,7 @@ static int append_each(struct life *l, u32 count)
 	return err;
 }
 
-/* Compact, with unsynced records both at the start and at the end. */
+/* Compact the journal, with records still unsynced both when that begins and when it ends. */
 static int compact(struct life *l)
 {
 	int err = append(l, 3);
@@ -63,7 +63,7 @@ static int compact(struct life *l)
 	err = err ?: pbft_journal_mark(&l->j) ?: append(l, 10);
 	if (err)
 		return err;
-	/* If the reclaim fails, replay may start at the old records or here. */
+	/* If pbft_journal_reclaim() fails, a replay may start at the old records or at @marked. */
 	l->first = marked;
 	err = pbft_journal_reclaim(&l->j);
 	if (err)

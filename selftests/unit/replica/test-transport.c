@@ -474,8 +474,8 @@ static void test_foreign(void)
 		turn();
 	}
 	/*
-	 * The forged first fragments must not have tied their sender to this client, so a later
-	 * fragment from it must count as a stranger's.
+	 * The transport must not have associated the forger's address with this client. So it must
+	 * count a further fragment from that address as coming from an unknown sender.
 	 */
 	before = stats().strangers;
 	throw_fragment(512, users[1].id);

@@ -23,7 +23,7 @@ int __wrap_mdb_txn_commit(struct MDB_txn *txn);
 
 static u32 commits, die_at;	/* commits so far, and the one at which to exit; 0: never */
 static bool die_before;
-static pid_t mortal;		/* the only process that exits there; its children do not */
+static pid_t mortal;		/* the process that exits at commit die_at; its children do not */
 
 int __wrap_mdb_txn_commit(struct MDB_txn *txn)
 {

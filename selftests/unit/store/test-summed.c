@@ -81,7 +81,7 @@ static struct pbft_store *reopen(struct pbft_store *st, const char *name)
 	return store(name, false);
 }
 
-/* The expected bytes were computed from the specification, with another implementation. */
+/* Check a page's digest against bytes that an independent implementation has computed. */
 static void test_vector(void)
 {
 	static const u8 want[] = { 0xf2, 0x4a, 0x8a, 0xc7, 0xc4, 0x5d, 0x4e, 0x6b };
