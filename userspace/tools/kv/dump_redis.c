@@ -101,8 +101,8 @@ static void write_record(struct dump *dump, const struct record *r, const char *
 }
 
 /*
- * Dump the first of @count records, as many as one operation can check. Return how many, or 0 after
- * reporting a failure.
+ * Dump as many of the @count records as one operation can query for their Redis type and expiry
+ * time. Return how many were dumped, or 0 after reporting a failure.
  */
 static u32 write_some(struct dump_redis *r, const struct record *records, u32 count)
 {

@@ -29,7 +29,8 @@ bool key_table_open(struct key_table *t, u64 most_keys);
 /* Read the counters of @key into @e. They are zero for a key that was never stored. */
 bool key_table_get(const struct key_table *t, const u8 *key, u32 klen, struct key_entry *e);
 /*
- * Store @e. For a new key, do so before getting another, because both may get the same free slot.
+ * Store @e. Store a new key's entry before calling key_table_get() for another key, because both
+ * calls may return the same free slot.
  */
 bool key_table_put(const struct key_table *t, const struct key_entry *e);
 void key_table_close(struct key_table *t);

@@ -349,8 +349,9 @@ static int parse_options(int argc, char **argv, bool anywhere, struct tool *t, s
 }
 
 /*
- * Should options also be looked for after the arguments? A key or value may begin with "--", so the
- * commands that --open can run allow that only if there would otherwise be too many arguments.
+ * Should options also be parsed after the command's arguments? Commands for registered clients only
+ * (cmd->registered) always allow that. The others take keys and values, which may begin with "--",
+ * so they allow it only if there would otherwise be too many arguments.
  */
 static bool has_late_options(const struct command *cmd, int argc, char **argv)
 {

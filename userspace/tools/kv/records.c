@@ -43,8 +43,8 @@ enum next records_found(struct records *r, struct record *out, const u8 *key, si
 /* ---- formats -------------------------------------------------------- */
 
 /*
- * Is this line empty? One that has only blanks, as a spreadsheet may leave, counts as empty. The
- * exception is spaces followed by a tab, which are a key.
+ * Is this line empty? A line of only spaces and tabs, as a spreadsheet may leave, counts as empty,
+ * unless it begins with spaces and then has a tab: those spaces are a record's key.
  */
 static bool empty(const u8 *p, size_t len)
 {

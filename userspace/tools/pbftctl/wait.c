@@ -19,7 +19,8 @@
 #include "lib/cli/default_paths.h"
 
 #define POLL_MS		50
-#define POLL_EVENTS_MS	1000	/* used instead if events announce all awaited conditions */
+/* The poll interval if netlink events announce every awaited condition. */
+#define POLL_EVENTS_MS	1000
 #define PROGRESS_DELAY	NSEC_PER_SEC	/* after this long, a terminal shows the progress */
 /* How long to wait for a userspace replica to start, if there is no --timeout. */
 #define START_TIME	(30 * NSEC_PER_SEC)

@@ -19,9 +19,15 @@ struct key_proofs {
 	} proof[PBFT_ADMINS_MAX];
 };
 
-/* Collect the proofs in the @text of a change. A damaged one counts as missing. */
+/*
+ * Parse from the @text of a membership change the proofs that new administrators hold their keys. A
+ * damaged proof counts as missing.
+ */
 void key_proofs_parse(struct key_proofs *proofs, const char *text);
-/* Return the text of @ch with its proofs, which the caller frees, or NULL if memory runs out. */
+/*
+ * Return the text of the change @ch with @proofs added, or NULL if memory runs out. The caller
+ * frees the text.
+ */
 char *key_proofs_text(const struct key_proofs *proofs, const struct pbft_change *ch);
 /* Add the proof that @admin has @private_key. Return 0 or -errno. */
 int key_proofs_add(struct key_proofs *proofs, const struct pbft_change *ch, u32 admin,

@@ -28,7 +28,7 @@ static void disk(struct doctor *d, u32 id)
 		finding(d, WARNING, "disk-full", id,
 			"The disk of replica %u is nearly full: %s are left.\nFree some space there: its daemon exits when the disk is full.",
 			id, size_text(left).s);
-	/* All replicas have the same database, so report for only one of them that it is full. */
+	/* Report a nearly full database only once, because all replicas hold the same data. */
 	if (id == pbft_health_plurality(d->s, REPORTED_AT(state_limit)) && used >= limit / 5 * 4)
 		finding(d, WARNING, "database-full", WHOLE_CLUSTER,
 			"The database is nearly full: %s of %s are used.\nDelete records, or restart one replica after the other with a larger pbftd --map-size.",

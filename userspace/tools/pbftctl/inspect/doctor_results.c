@@ -22,7 +22,7 @@ static int kv_call(struct pbft_client *c, const void *op, int len, void **result
 	return len < 0 ? len : pbft_client_call_read(c, op, len, TIMEOUT, &status, result, size);
 }
 
-/* List the first keys with their values, and get the last key of each page twice. */
+/* Read a sample: list the first PAGES pages of keys, and GET each page's last key twice. */
 static int sample_kv(struct pbft_client *c)
 {
 	u8 op[2 * PBFT_KV_KEY_MAX], from[PBFT_KV_KEY_MAX] = "-", more = 1, code;
@@ -149,9 +149,9 @@ static const char *skip_reason(const struct doctor *d)
 	if (!d->v->health.works)
 		return "the cluster is stalled";
 	/*
-	 * Use the default key only if all daemons have reported, which shows that they are recent.
-	 * With earlier releases, our session would end that of an application that uses the same
-	 * key.
+	 * Without -k, use the default client key only if all daemons have sent a report, which
+	 * earlier releases do not. With an earlier release, connecting would end the session of any
+	 * application that uses the same key.
 	 */
 	if (!d->key_path && (!d->daemons || d->answered & ~d->reported))
 		return "they need -k FILE, with a client key that no application uses";

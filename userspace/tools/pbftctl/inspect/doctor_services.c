@@ -25,7 +25,10 @@ static u64 largest_agreeing(const struct doctor *d, u64 who, size_t at, size_t s
 	return best;
 }
 
-/* Report the members whose service differs from the most common one. Return the others. */
+/*
+ * Report each member that runs another service than most do. Return the bitmap of the members that
+ * run the most common service.
+ */
 static u64 names(struct doctor *d)
 {
 	const u64 most = largest_agreeing(d, d->reported, FIELD(service));

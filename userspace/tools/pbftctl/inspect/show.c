@@ -177,7 +177,7 @@ struct json_object *cluster_json(const struct pbft_cluster *c)
 	const struct pbft_nl_instance bare = { .cluster = *c };
 	struct json_object *o = config_json(&bare);
 
-	/* Remove the settings of an instance that a cluster file does not have. */
+	/* Remove the fields that only an instance has, and a cluster file does not. */
 	json_object_object_del(o, "service");
 	json_object_object_del(o, "null_reply");
 	put_u64(o, "quorum", PBFT_VOTERS(&c->cfg)->quorum);

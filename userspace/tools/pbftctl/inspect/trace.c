@@ -134,9 +134,10 @@ static bool find_path(struct trace *tr, const struct step *reply)
 		tr->path[tr->n_path++] = s;
 	}
 	/*
-	 * If the first step is our own PRE-PREPARE, no REQUEST was traced. In the first second of
-	 * the trace the REQUEST may have been missed, so skip the operation. Later it means that
-	 * another replica forwarded the request in a RELAY message.
+	 * If the first step is our own PRE-PREPARE, the trace has no REQUEST for this operation. In
+	 * the trace's first second, skip the operation, because its REQUEST may have arrived before
+	 * tracing began. After that, show it: another replica has forwarded the request in a RELAY
+	 * message.
 	 */
 	first = tr->path[0];
 	if (first->phase == PRE_PREPARE && first->way && !strcmp(first->way, "to"))

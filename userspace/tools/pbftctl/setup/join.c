@@ -117,8 +117,9 @@ static int check_options(const struct join *j)
 }
 
 /*
- * Check the files that an earlier join has installed. Those of this cluster will be kept, because
- * the daemon changes the key with each epoch. Files of another cluster are an error.
+ * Check the files that an earlier join has installed. If they belong to this cluster, they will not
+ * be overwritten, because the daemon may have replaced the bundle's key in a later epoch. Files of
+ * another cluster are an error.
  */
 static int check_files(struct join *j)
 {
