@@ -31,7 +31,7 @@ struct daemon {
 	u64 usage_at;		/* time of the next usage report to the backend */
 	int pidfd;		/* the locked pidfile, or -1 */
 	u64 status_at;		/* when the status file was last written */
-	int status_rc;		/* result of that write */
+	int status_rc;		/* result of the last write of the status file */
 	/* A previous run may have executed and answered the batches up to this one. */
 	u64 executed;
 	bool no_tentative;	/* tentative execution is off, because the service has failed */

@@ -25,7 +25,11 @@
 #define BIND_INTERVAL	(200 * NSEC_PER_MSEC)	/* between attempts to bind to the backend */
 #define SIGNAL_INTERVAL	(10 * NSEC_PER_MSEC)
 #define BUSY		16	/* after this many messages in one poll, do not sleep */
-#define FAILURE_TIMEOUTS 30	/* how many Timeouts peers get to reach a failing batch */
+/*
+ * When the service fails at a batch, wait this many times the cluster's Timeout for the peers to
+ * reach that batch too.
+ */
+#define FAILURE_TIMEOUTS 30
 #define STATUS_MIN	(50 * NSEC_PER_MSEC)	/* least time between status file writes */
 
 /* ---- signals ---------------------------------------------------------------------- */
@@ -376,7 +380,10 @@ static int run_failure_vote(struct daemon *d)
 
 	pbft_log(LOG_WARNING, "the service has failed at an operation; this replica will exit unless a quorum reports the same failure (all voters, if the service ran out of time or memory): %s",
 		 d->err);
-	/* If batches run tentatively, retry without that: the failing one may never commit. */
+	/*
+	 * If tentative execution is on, restart without it, because the failing batch may never
+	 * commit.
+	 */
 	d->no_tentative = d->backend->tentative;
 	d->executed = max(d->executed, at->head.seq - 1);
 	if (d->no_tentative)
@@ -394,7 +401,7 @@ static int run_failure_vote(struct daemon *d)
 	if (rc == PBFT_FAILURE_REFUSE) {
 		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas: the operation is refused");
 		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
-		d->o.n_skip = 1;	/* earlier entries are already stored in the database */
+		d->o.n_skip = 1;	/* earlier operations to skip are already in the database */
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
 		pbft_log(LOG_NOTICE, "the other replicas have executed the operation: this one withdraws its vote and tries again");
 	}

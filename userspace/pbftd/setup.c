@@ -165,7 +165,10 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 	if (!rc)
 		rc = pbft_config_error(d, pbft_failure_votes_load(p, d->store));
 	if (!rc && !d->executed && !(u->genesis && !d->store->head.seq))
-		/* Checkpoints are durable, so the last run executed at most k more batches. */
+		/*
+		 * Every checkpoint is durable, so the previous run can have executed at most one
+		 * checkpoint interval beyond the stored state.
+		 */
 		d->executed = d->store->head.seq + p->cluster->cfg.k;
 	if (!rc && p->self)
 		rc = pbft_config_error(d, pbft_listener_open(&d->manager.listeners, p, p->cluster));
@@ -353,7 +356,8 @@ static void close_state(struct daemon *d)
 	pbft_service_exec_stop(d->o.store.next_service);
 	d->o.store.service = NULL;
 	d->o.store.next_service = NULL;
-	d->o.exec.record = NULL;	/* so that the recording ends with the failure */
+	/* So that the recording of the service's input ends at the failure. */
+	d->o.exec.record = NULL;
 }
 
 void pbft_daemon_stop_replica(struct daemon *d)

@@ -96,7 +96,7 @@ static int open_dir(struct restore *r)
 	rc = check_empty(r);
 	if (rc)
 		return rc;
-	remove_work(r);		/* in case an interrupted restore has left it behind */
+	remove_work(r);		/* an interrupted restore may have left its work directory behind */
 	r->made_work = true;
 	return 0;
 }

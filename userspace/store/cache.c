@@ -5,8 +5,10 @@
 #include "cache.h"
 
 #define BUCKETS_MIN	4096
-#define BYTES_KEPT	(2u << 20)	/* a commit drops the clean records of a larger cache */
-#define BYTES_MAX	(32u << 20)	/* a larger cache is written to LMDB before the commit */
+/* If the cache has more bytes than this, a commit drops its clean records. */
+#define BYTES_KEPT	(2u << 20)
+/* If the cache has more bytes than this, it is written to LMDB before the commit. */
+#define BYTES_MAX	(32u << 20)
 
 static bool is_cached(enum pbft_table table)
 {

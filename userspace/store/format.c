@@ -9,8 +9,8 @@
 #include "sums.h"
 
 /*
- * At cluster version 1, make earlier releases refuse the database, because they would wrongly
- * execute requests that carry several operations.
+ * Once the cluster version is 1, mark the database so that earlier releases refuse to open it. They
+ * would wrongly execute requests that carry several operations.
  */
 static int mark_versioned(struct pbft_store *st)
 {

@@ -15,7 +15,8 @@ struct pbft_install {
 	u64 old_bytes;		/* bytes of LMDB leaf pages that the old state occupies */
 	u64 records, bytes;	/* how much the open transaction has written */
 	bool was_summed;	/* the old state has format 2 */
-	bool partial;		/* a part is committed, so the old state is gone */
+	/* Part of the fetched state is committed, so the old state is lost. */
+	bool partial;
 };
 
 /* As pbft_store_staged(), but in @txn. If @txn is read-only, *@data is valid until it ends. */

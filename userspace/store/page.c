@@ -477,7 +477,10 @@ int pbft_page_verify_known(struct pbft_store *st, u32 page, const struct pbft_tr
 
 	if (mine)
 		pbft_store_abort(st);
-	/* A reused local digest may be corrupt, so hash every value before blaming the peer. */
+	/*
+	 * The check above has reused value digests from our own state, which may be corrupt. Hash
+	 * every value before blaming the peer.
+	 */
 	if (ret == -EBADMSG && test_bit(page, st->sound)) {
 		__clear_bit(page, st->sound);
 		ret = verify(NULL, &st->sum, page, want, data, len);

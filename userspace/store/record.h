@@ -169,7 +169,10 @@ struct pbft_kv_reader;
  */
 int pbft_page_next(struct pbft_kv_reader *r, u32 page,
 		   struct pbft_page_entry *prev, struct pbft_page_entry *e);
-/* Compute the value digest that enters the page's digest. Return 0 or -EBADMSG. */
+/*
+ * Compute the digest of the value of @e, which is an input to the page's digest. Return 0 or
+ * -EBADMSG.
+ */
 int pbft_page_entry_digest(u32 page, const struct pbft_page_entry *e,
 			   struct pbft_digest *vhash);
 

@@ -130,7 +130,10 @@ int pbft_tentative_rollback(struct pbft_store *st)
 
 /* ---- one operation ----------------------------------------------------------------- */
 
-/* Start a savepoint for one operation. Save the enclosing one, of a tentative batch, in @start. */
+/*
+ * Start a savepoint for one operation. If a tentative batch already holds a savepoint, remember
+ * that one in @start.
+ */
 void pbft_store_op_begin(struct pbft_store *st, struct pbft_op_savepoint *start)
 {
 	*start = (struct pbft_op_savepoint){ st->savepoint.held, st->savepoint.mark, st->used };

@@ -177,7 +177,7 @@ static int drop_stray(struct pbft_store *st, enum pbft_scrub_table table,
 	int ret = is_indexed(st, st->txn, table, key, klen);
 
 	if (ret)
-		return ret;	/* a later write has made it a valid entry */
+		return ret;	/* a later write has added the key to the page index */
 	ret = pbft_scrub_del(st, dbi, key, klen) ?:
 	      pbft_store_get(st, st->txn, dbi, key, klen, &v);
 	if (ret == -ENOENT)

@@ -14,7 +14,7 @@
 /* The kinds of damage to a page. */
 enum pbft_scrub_damage {
 	PBFT_SCRUB_BYTES = 1,	/* values, replies or sessions do not match their digests */
-	PBFT_SCRUB_DIGESTS = 2,	/* the digests stored with them are wrong */
+	PBFT_SCRUB_DIGESTS = 2,	/* the stored digests of the entries' values are wrong */
 	PBFT_SCRUB_NODE = 4,	/* the stored digest of the page is wrong */
 };
 
@@ -60,7 +60,7 @@ enum pbft_scrub_table {
 struct pbft_scrub_walk {
 	enum pbft_scrub_table table;
 	u8 key[PBFT_STATE_KEY_MAX];
-	u32 klen;		/* 0: at the start of the table */
+	u32 klen;		/* length of @key; 0 at the start of @table */
 };
 
 /**

@@ -28,12 +28,15 @@ struct pbft_store_opts {
 	/* Cluster file from which the replicated membership may be initialized, or NULL. */
 	const struct pbft_cluster *file;
 	/*
-	 * These four are from the cluster file, and apply until the state records the membership.
+	 * The next four fields come from the cluster file. They apply until the membership is
+	 * recorded in the replicated state.
 	 */
 	bool open_clients;
 	const struct pbft_voters *voters;	/* may be NULL */
-	bool uses_limit_ids;	/* result of pbft_cluster_uses_limit_ids() */
-	bool uses_subclient_ids;	/* result of pbft_cluster_uses_subclient_ids() */
+	/* A registered client has an id that is reserved for votes on the size limit. */
+	bool uses_limit_ids;
+	/* A registered client has an id that is reserved for processes which share one key. */
+	bool uses_subclient_ids;
 	enum pbft_sync sync;
 	/* Limit on the bytes of keys and values that this replica votes for. */
 	size_t map_size;
@@ -183,7 +186,7 @@ struct pbft_store {
 	struct pbft_undo undo;
 	struct pbft_tentative_batch tentative;
 	MDB_txn *txn;			/* the open write transaction, or NULL */
-	MDB_txn *reader;		/* read transaction for use without @txn, or NULL */
+	MDB_txn *reader;		/* used for reads while @txn is NULL; may be NULL */
 	struct pbft_background *background;	/* the commit thread; NULL until first used */
 	u64 committed;			/* the last batch whose commit has begun */
 	int lock_fd;
@@ -191,7 +194,8 @@ struct pbft_store {
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */
 	struct pbft_log_head head;	/* the last executed batch, even if not yet on disk */
 	struct pbft_tree tree;		/* Merkle tree; stale for the pages in @dirty */
-	bool summed;			/* the state has format 2 */
+	/* The state digest uses homomorphic hashes (state format 2). */
+	bool summed;
 	struct pbft_sums *sums;		/* homomorphic page hashes; NULL: not loaded */
 	DECLARE_BITMAP(dirty, PBFT_TREE_PAGES);
 	/*
@@ -206,7 +210,8 @@ struct pbft_store {
 	u32 n_snapshots;
 	struct pbft_snapshot *snapshots[PBFT_SNAPSHOTS_MAX];	/* in ascending order of seq */
 	/*
-	 * Tracks which batch last changed each key, for read-only requests. NULL before the first.
+	 * Tracks which batch last changed each key, for read-only requests. It is NULL until it is
+	 * first needed.
 	 */
 	struct pbft_recent *recent;
 	struct pbft_store_results read_result;	/* buffer for the result of the last read */
@@ -225,7 +230,8 @@ struct pbft_store {
 	struct pbft_failed {
 		struct pbft_log_head head;
 		u32 number;		/* number of the operation in its batch; 0: no failure */
-		bool crashed;		/* the service crashed, and did not lack time or memory */
+		/* The service failed by crashing, as opposed to running out of time or memory. */
+		bool crashed;
 	} failed;
 	/* An operation that this replica has voted to skip, and therefore must not execute. */
 	struct pbft_withheld {

@@ -12,7 +12,7 @@
 #define PBFT_SESSION_MEMBERS	(PBFT_CLIENT_ID_MAX + 1u)
 #define PBFT_SESSION_LIMIT	(PBFT_CLIENT_ID_MAX + 2u)
 #define PBFT_SESSION_SERVICE	(PBFT_CLIENT_ID_MAX + 3u)
-/* First of the ids for open clients. */
+/* The first of the reserved sessions that hold the records of open (unregistered) clients. */
 #define PBFT_SESSION_OPEN	(PBFT_CLIENT_ID_MAX + 4u)
 /*
  * Results that did not fit in the reply to a packed request (one with several operations) are kept

@@ -168,9 +168,9 @@ int pbft_quota_uncharge(struct pbft_store *st, const u8 *key, u32 klen);
 /* Recompute st->used after the state was loaded or replaced. */
 int pbft_store_compute_usage(struct pbft_store *st);
 /*
- * Return the last batch that cannot reach the store's size limit if no batch exceeds @batch_limit
- * bytes, or 0 if that is unknown. Call this before executing a batch, because the space that a
- * tentative batch frees is taken again if the batch is rolled back.
+ * Return the last batch up to which the store is sure to stay within its size limit, given that no
+ * batch exceeds @batch_limit bytes. Return 0 if that is unknown. Call this before executing a
+ * batch, because the space that a tentative batch frees is taken again if the batch is rolled back.
  */
 u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit);
 

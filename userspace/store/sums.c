@@ -12,7 +12,8 @@
 #include "sums.h"
 
 #define PAGES		PBFT_TREE_SPACE_PAGES
-#define LOG_MAX		(128u << 10)	/* rewrite the table when its log has more changes */
+/* Rewrite the database table "sums" when it has logged more changes than this. */
+#define LOG_MAX		(128u << 10)
 #define CHUNK		102		/* changes per log record, so that it fills one LMDB page */
 /*
  * Thresholds on a page's size in bytes. When the table "sums" is rewritten, it gets the homomorphic
@@ -25,12 +26,13 @@
 struct pbft_sums {
 	struct pbft_summed page[PAGES];
 	DECLARE_BITMAP(valid, PAGES);
-	DECLARE_BITMAP(stored, PAGES);	/* pages whose hash is stored and changes are logged */
+	/* Pages whose hash is in the table "sums", so that their changes must be logged there. */
+	DECLARE_BITMAP(stored, PAGES);
 	struct pbft_expander expander;
 	struct pbft_delta pending[CHUNK];
 	u32 n_pending;
-	u32 logged;		/* number of changes in the table's log */
-	bool rewrite;		/* the table is out of date, or has a wrong hash */
+	u32 logged;		/* number of changes logged in the table "sums" */
+	bool rewrite;		/* the table "sums" is out of date, or has a wrong hash */
 	bool changed;		/* a page's hash has changed in the open transaction */
 };
 

@@ -81,7 +81,8 @@ void pbft_store_abort(struct pbft_store *st)
 {
 	if (pbft_store_idle(st))
 		return;
-	pbft_store_join(st);	/* its error is remembered, and the next join returns it */
+	/* Wait for the commit thread. If it has failed, the next join returns the error again. */
+	pbft_store_join(st);
 	pbft_wcache_clear(st);
 	st->savepoint.held = false;
 	st->savepoint.log.len = 0;

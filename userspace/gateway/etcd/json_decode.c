@@ -37,8 +37,8 @@ ssize_t json_scan(struct json_scan *s, const u8 *data, size_t len)
 			return s->at;
 		} else if (c == '\'' || c == '/') {
 			/*
-			 * Reject these, because json-c would accept single-quoted strings and
-			 * comments, which this scan does not parse.
+			 * Reject these characters, because json-c would accept single-quoted
+			 * strings and comments, which this scan does not parse.
 			 */
 			return -EBADMSG;
 		}

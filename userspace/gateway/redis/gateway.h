@@ -40,7 +40,7 @@ struct conn {
 	bool readable, ended;	/* the socket may have input; the client has sent EOF */
 	bool quit;		/* close the connection once @out is written */
 	uint32_t turns;		/* reads left in this pass of the event loop */
-	bool again;		/* out of reads: run the connection again in the next pass */
+	bool again;		/* @turns is used up, so continue in the next pass */
 
 	uint8_t in[RESP_LINE_MAX];
 	size_t in_len;

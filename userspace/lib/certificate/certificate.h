@@ -10,7 +10,7 @@
 #include "lib/crypto/sign.h"
 
 #define PBFT_CERT_MAGIC	"pbftask1"
-#define PBFT_CERT_MAX	(1u << 20)	/* bytes */
+#define PBFT_CERT_MAX	(1u << 20)	/* most bytes in a certificate */
 
 enum pbft_cert_kind {
 	/* Starts the cluster's membership. The digest is that of the cluster file. */

@@ -14,7 +14,7 @@
 union pbft_requirements {
 	struct pbft_digest digest;
 	struct {
-		__le32 version;		/* of the service */
+		__le32 version;		/* the service's version */
 		__le32 supports;	/* PBFT_SUPPORTS_* */
 	};
 };

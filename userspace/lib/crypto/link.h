@@ -34,7 +34,10 @@ struct pbft_link {
 	 * datagram, and forged datagrams cannot evict them.
 	 */
 	struct pbft_traffic_key rx[PBFT_LINK_RX_KEYS];
-	/* How many such unexpected keys were derived during the second @trials_at. */
+	/*
+	 * For rate limiting: how many keys of an unexpected generation or period were derived
+	 * during the second @trials_at.
+	 */
 	u32 trials;
 	time_t trials_at;
 };

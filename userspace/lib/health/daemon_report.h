@@ -61,9 +61,10 @@ struct pbft_daemon_report {
 	__le64 unresolved;	/* bitmap of the members whose names it cannot resolve */
 	/* Bitmap of the members that have yet to report READY for the pending membership change. */
 	__le64 awaited;
-	__le64 awaited_for;	/* how long that change has waited for them */
+	__le64 awaited_for;	/* how long the change has waited for the members in @awaited */
 	u8 loss[PBFT_N_MAX];	/* percent of each voter's probes that did not arrive here */
-	struct pbft_reported_line not_ready;	/* why it is not READY for that change */
+	/* Why this member is not READY for the pending membership change. */
+	struct pbft_reported_line not_ready;
 	struct pbft_reported_line last_exit;	/* the error with which its last run ended */
 	struct pbft_reported_line log;		/* its last warning, or a recent error */
 } __packed;

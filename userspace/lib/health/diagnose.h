@@ -12,7 +12,7 @@
 enum pbft_diagnosis_kind {
 	PBFT_DIAG_NONE,
 	PBFT_DIAG_UNREACHABLE,	/* too few replicas are reachable */
-	PBFT_DIAG_REJECTED,	/* its peers' messages arrive, but they drop its messages */
+	PBFT_DIAG_REJECTED,	/* we receive the peers' messages, but they drop ours */
 	PBFT_DIAG_ROLLBACK_CHECK,
 	PBFT_DIAG_NEW,		/* it does not vote and has no history; the cluster may be new */
 	/* It does not vote, because it lost the record of its votes. */

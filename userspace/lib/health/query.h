@@ -47,7 +47,10 @@ static inline bool pbft_reports_flag(const struct pbft_health_query *s, u32 id, 
 	return le16_to_cpu(s->seen[id].report.flags) & flag;
 }
 
-/* A setting that must be equal on all replicas, and is sent in the flags of a REPORT. */
+/*
+ * A setting that must be equal on all replicas. Each replica sends its value in the flags of its
+ * health REPORT.
+ */
 struct pbft_flag_setting {
 	const char *name;	/* its key in the cluster file; NULL ends the list */
 	u16 mask;

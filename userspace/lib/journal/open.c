@@ -174,7 +174,7 @@ static int try_open(const char *path, u64 size, enum pbft_journal_prior *was, ch
 	if (rc)
 		return rc;
 	if (!made && S_ISBLK(st.st_mode))
-		/* open() then fails if the device is mounted or in exclusive use. */
+		/* With O_EXCL, open() fails if the device is mounted or in exclusive use. */
 		flags = O_EXCL;
 	fd = open(path, O_RDWR | O_CLOEXEC | O_NONBLOCK | flags, 0600);
 	if (fd < 0 && errno == EBUSY) {

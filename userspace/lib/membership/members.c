@@ -8,7 +8,11 @@
 #include "core/base/epoch.h"
 #include "members.h"
 
-#define GRACE	5	/* the grace period for READY, as a multiple of Timeout */
+/*
+ * Once enough members are READY for the next epoch, wait this many times the cluster's Timeout for
+ * the others.
+ */
+#define GRACE	5
 /*
  * The minimum time between two votes of a member. Each vote changes the membership, which restarts
  * clients' downloads of it (SHOW). Without this limit a Byzantine member could keep them from ever
@@ -111,9 +115,9 @@ static bool enough_ready(const struct pbft_members *m, u64 ready)
 }
 
 /*
- * Can the pending change be made final? A member that has not reported READY has not announced a
- * new key, and keeps its old one. So once enough members are ready, the remaining ones get a grace
- * period.
+ * Can the pending membership change be made final? Once enough members have reported READY, the
+ * others still get a grace period. That is because a member announces its new key in its READY, and
+ * keeps its old key without one.
  */
 static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 {
@@ -129,8 +133,8 @@ static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 }
 
 /*
- * Let the ready standby with the lowest id replace the missing voter in the next epoch. Return true
- * if the change is then final; if it is not, undo the replacement.
+ * Let the standby with the lowest id in @ready replace the missing voter in the next epoch. Return
+ * true if that makes the membership change final; otherwise undo the replacement.
  */
 static bool is_replaced(struct pbft_members *m, u64 ready, u64 time)
 {
@@ -157,7 +161,7 @@ static int begin_replacing(struct pbft_members *m, u64 time)
 	if (!c->replace_after || !c->n_standbys || time - m->is.replaced_at < c->replace_after)
 		return 0;
 	missed = pbft_members_missed(m, time);
-	/* Do not replace a voter with so much weight that its leaving could lose the state. */
+	/* Skip a voter whose weight is so large that the state could be lost if it left. */
 	while (missed && !pbft_epoch_tolerates(&c->cfg, missed & -missed))
 		missed &= missed - 1;
 	if (!missed || c->cfg.epoch == U32_MAX)

@@ -32,7 +32,10 @@ struct pbft_members_state {
 		u64 replaces;
 		/* When each member reported READY, indexed by its id in this epoch. */
 		u64 ready_at[PBFT_N_MAX];
-		/* When enough members had reported READY; the others then get a grace period. */
+		/*
+		 * When enough members had reported that they are READY for the next epoch. The
+		 * grace period for the remaining members starts then.
+		 */
 		u64 enough_at;
 		/* The last batch of this epoch, or 0 while the change can still be cancelled. */
 		u64 end;
@@ -46,7 +49,7 @@ struct pbft_members_state {
 struct pbft_members {
 	struct pbft_cluster *now, *next;
 	struct pbft_members_state is;
-	/* Of the revoked clients that @now still lists, the earliest batch of revocation, or 0. */
+	/* The earliest batch that revoked a client which @now still lists, or 0. */
 	u64 first_removed;
 	bool changed;			/* modified since @bytes was encoded */
 	/* The encoded membership; it begins with the digest of the rest. */
@@ -166,7 +169,10 @@ struct pbft_members_fetch {
 	u32 got;
 };
 
-/* Build the SHOW that requests the next piece. @m is the client's copy. Return the op's length. */
+/*
+ * Build in @op the SHOW operation that downloads the next piece of the membership, and return its
+ * length. @m is the client's current copy of the membership.
+ */
 u32 pbft_members_fetch_op(const struct pbft_members_fetch *f, const struct pbft_members *m,
 			  struct pbft_members_op *op);
 /*

@@ -10,8 +10,8 @@
 #include "change.h"
 
 /*
- * An epoch ends at a common multiple of the old and the new checkpoint interval. This is the limit
- * for their least common multiple, and so for the number of batches until the epoch can end.
+ * An epoch ends at a common multiple of the old and the new checkpoint interval. Their least common
+ * multiple may be at most PADDING_MAX, which bounds the number of batches until the epoch can end.
  */
 #define PADDING_MAX	4096
 
@@ -58,8 +58,9 @@ bool pbft_key_usable(const u8 public_key[32])
 		{ 0xaeb8413b7c7aebe0, 0x6ac49ff1fae35616, 0xfdb1329ceb8d09da, 0x00b8495f16056286 },
 		{ 0x248c50a3bc959c5f, 0x5bef839c55b1d0b1, 0x868e1c58c45c4404, 0x57119fd0dd4e22d8 },
 		{ -20ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },	/* p - 1 */
-		{ -19ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },	/* p, which is 0 */
-		{ -18ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },	/* p + 1, which is 1 */
+		/* P = 2^255 - 19, equivalent to 0. */
+		{ -19ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },
+		{ -18ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },	/* p + 1, equivalent to 1 */
 	};
 	u64 u[4];
 
@@ -220,8 +221,9 @@ static int step_standby(struct draft *d, const char *const *arg)
 }
 
 /*
- * Remove a standby, and the client through which its daemon submits operations. Unlike a revoked
- * client, that one is dropped at once, because a faulty member may have another member's key.
+ * Remove a standby, and the client through which its daemon submits operations. A revoked client is
+ * normally kept for a while, but this one is dropped at once, because a faulty standby may have
+ * copied another member's key.
  */
 static int step_forget(struct draft *d, const char *const *arg)
 {

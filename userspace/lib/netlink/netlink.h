@@ -96,7 +96,7 @@ struct pbft_nl_status {
 	u64 fetch_done, fetch_total;	/* bytes of the state being fetched; total 0: unknown */
 	u64 recover_point, recover_view;
 	u32 pending;			/* number of pending requests */
-	u64 memory;			/* bytes */
+	u64 memory;			/* bytes of memory that the replica uses */
 	u8 key_id;
 	struct pbft_nl_recovery recovery;
 	u32 suspect;			/* in a PBFT_NL_EV_EVIDENCE, the replica proved faulty */
@@ -129,7 +129,7 @@ struct pbft_nl_peer {
 struct pbft_nl_journal {
 	u32 mode;			/* enum pbft_journal_mode */
 	u32 flags;			/* PBFT_JF_* */
-	u64 size, used;			/* bytes */
+	u64 size, used;			/* the journal's capacity and usage, in bytes */
 	u64 records, frames, syncs, bytes, compactions;	/* totals since the replica came up */
 	u64 replayed;			/* records replayed when the replica came up */
 };

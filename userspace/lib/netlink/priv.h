@@ -26,7 +26,7 @@ struct pbft_nl {
 	bool control;
 	/* Space for NL_RECV_BATCH datagrams. Only the pages that are used are ever touched. */
 	u8 *buf;
-	size_t cap;			/* bytes per datagram */
+	size_t cap;			/* bytes that @buf has for each datagram */
 	struct nl_stash *stash;		/* messages that arrived while a reply was awaited */
 	struct nl_stash **stash_tail;
 	/* The commands sent, by sequence number, so that we can tell which one an error rejects. */
@@ -112,7 +112,7 @@ int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl
 int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
 int pbft_nl_health_put(struct nl_msg *msg, const struct pbft_health_query *s);
-/* May SET omit the last @without cluster fields, for a module that lacks them? */
+/* May a SET command omit the @without newest cluster settings, for a module that lacks them? */
 bool pbft_nl_may_omit(const struct pbft_cluster *c, size_t without);
 
 /* Copy the value of attribute @a. Return false if it has the wrong length. */

@@ -141,7 +141,8 @@ static int prepare(struct pbft_nl *nl, const char *path)
 	set_buffer(nl->fd, SO_SNDBUFFORCE, SO_SNDBUF);
 	set_buffer(nl->fd, SO_RCVBUFFORCE, SO_RCVBUF);
 	/*
-	 * If these fail, errors merely lack their text, or echo our whole request, so ignore that.
+	 * Ignore failures of these options. Without them the kernel's error replies merely lack
+	 * their text, or echo our whole request.
 	 */
 	setsockopt(nl->fd, SOL_NETLINK, NETLINK_EXT_ACK, &one, sizeof(one));
 	setsockopt(nl->fd, SOL_NETLINK, NETLINK_CAP_ACK, &one, sizeof(one));

@@ -81,7 +81,10 @@ struct pbft_open_state {
 	 * Requests are numbered as they are admitted. These are the first number and the next one.
 	 */
 	u64 first, next;
-	/* The two valid stamps: when this round and the previous one began. */
+	/*
+	 * The two proof-of-work stamps that are accepted. They are the start times of the current
+	 * and the previous round (pbft_open_rule.round).
+	 */
 	u64 stamp[2];
 	u64 step_at, load, bits;
 };
@@ -137,25 +140,28 @@ int pbft_open_admit(struct pbft_open_table *b, const struct pbft_open_request *r
 /* The operation by which a voter votes to refill the quotas of all relays. */
 struct pbft_open_refill_vote {
 	char magic[PBFT_OPEN_EMPTY];
-	__le64 refill;		/* the number of that refill, counted from 0 */
+	__le64 refill;		/* which refill the vote is for, counted from 0 */
 } __packed;
 
 /*
- * Part of the replicated state. It is all zero until the first vote for a refill, and until then
- * requests are neither counted nor limited.
+ * How many open clients' requests each voter has relayed. This is part of the replicated state. It
+ * is all zero until the first vote to refill the quotas, and until then requests are neither
+ * counted nor limited.
  */
 struct pbft_open_relay_quotas {
-	u64 refills;		/* number of refills so far */
+	u64 refills;		/* how often the relays' request quotas have been refilled */
 	u64 epoch;		/* the epoch whose voters the fields below refer to */
-	u64 refill_votes;		/* bitmap of those who have voted for the next refill */
+	/* Bitmap of the voters that have voted for the next refill. */
+	u64 refill_votes;
 	struct {
-		u64 taken;	/* the relay's requests in this epoch, whatever their outcome */
+		/* Requests that this voter has relayed in this epoch, executed or not. */
+		u64 taken;
 		u64 base;	/* the value of @taken at the last refill */
 	} relay[PBFT_N_MAX];
 };
 
 struct pbft_open_refill_vote pbft_open_refill_vote(u64 refill);
-/* Call this before any other use of @a. If @epoch is a new one, it refills the quotas. */
+/* Call this before any other use of @a. It refills the quotas if @epoch is a new epoch. */
 void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch);
 /*
  * Count an operation against the quota of @voter's relay, or as its vote for a refill. @voter need
@@ -168,7 +174,10 @@ bool pbft_open_allows(struct pbft_open_relay_quotas *a, const struct pbft_voters
  * plus its requests that are still in flight.
  */
 bool pbft_open_may_send(const struct pbft_open_relay_quotas *a, u32 self, u64 sent);
-/* Should voter @self vote for a refill now, because one is due and it has not voted yet? */
+/*
+ * Should voter @self vote now to refill the relays' request quotas? It should if a refill is due
+ * and it has not voted yet.
+ */
 bool pbft_open_wants_refill_vote(const struct pbft_open_relay_quotas *a, u32 self);
 
 /* ---- reply_quorum.c: when an open client accepts the voters' replies ------------------- */
@@ -189,8 +198,9 @@ struct pbft_open_responses {
 };
 
 /*
- * Return a voter whose challenge, or whose request status and result, enough voters agree on, or -1
- * if there is none. The status PBFT_OPEN_PENDING is never accepted.
+ * Return a voter whose reply enough voters agree with, or -1 if there is none. The first function
+ * compares the proof-of-work challenges in the replies. The second compares the request's status
+ * and result, and never accepts the status PBFT_OPEN_PENDING.
  */
 int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_responses *h,
 			       u64 now);

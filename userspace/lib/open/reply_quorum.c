@@ -48,8 +48,8 @@ static bool same_status(const struct pbft_open_response *a, const struct pbft_op
 }
 
 /*
- * With ReadOnly, accepting a status needs a quorum, so that any later read reaches a correct voter
- * that has executed the request.
+ * If the cluster has ReadOnly = yes, a quorum must agree on the request's status, so that any later
+ * read reaches a correct voter that has executed the request.
  */
 int pbft_open_accept_status(const struct pbft_config *cfg, const struct pbft_open_responses *h,
 			    u64 now)

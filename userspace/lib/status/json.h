@@ -9,8 +9,8 @@
 
 struct flag_name {
 	u32 flag;		/* 0 ends the list */
-	const char *name;	/* in text output */
-	const char *key;	/* in JSON */
+	const char *name;	/* the flag's name in text output */
+	const char *key;	/* the flag's key in JSON output */
 };
 
 extern const struct flag_name status_flags[], journal_flags[];

@@ -71,8 +71,9 @@ static bool like_utf16(const u8 *p, size_t len)
 	if (zeros[!big] <= len / 4 || zeros[big] > len / 32)
 		return false;
 	/*
-	 * A file of records whose values are 16-bit binary numbers also has that pattern. Tell it
-	 * apart by its tabs and newlines, which are single bytes and not 16-bit characters.
+	 * A file of records whose values are 16-bit binary numbers also has a zero in every other
+	 * byte. Tell it from UTF-16 by its tabs and newlines, which are single bytes and not 16-bit
+	 * characters.
 	 */
 	for (i = 0; i < len; i++)
 		if ((p[i] == '\t' || p[i] == '\n') && (i % 2 != big || p[i ^ 1]))

@@ -25,7 +25,8 @@
 #define SEGMENTS_MAX	64	/* datagrams per packet: the kernel's UDP_MAX_SEGMENTS */
 #define PACKET_MAX	65000	/* bytes per packet, so that it stays below 64 KiB with headers */
 #define LOOK_BACK	8	/* how many recent packets are searched for one to append to */
-#define HOLD		65536	/* after a refusal, GSO is tried again after this many datagrams */
+/* After the kernel has refused a GSO packet, send this many datagrams without GSO. */
+#define HOLD		65536
 
 #define RX_GRO		16	/* GRO packets per recvmmsg() */
 #define GRO_SIZE	65536	/* the largest GRO packet, in bytes */

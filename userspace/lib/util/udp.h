@@ -107,7 +107,7 @@ struct pbft_udp_rx {
 	struct iovec *iov;
 	union pbft_udp_addr *from;
 	void *control;
-	u8 *data;		/* room * size bytes */
+	u8 *data;		/* @room buffers of @size bytes each */
 	u8 *aligned;		/* bounce buffer for a datagram that is not 8-byte aligned */
 	struct pbft_udp_stats stats;
 };

@@ -53,7 +53,7 @@ struct pbft_app {
 	struct pbft_store *st;
 	struct pbft_xfer *xfer;
 	struct app_group groups[2], *open;
-	bool answering;		/* the results of the group that is not @open are being sent */
+	bool answering;		/* we are sending the results of the group other than @open */
 	struct app_fetch fetch;	/* state transfer to start once all results are sent */
 	u64 progress_at;	/* time of the last transfer progress report */
 	struct pbft_announce announce;

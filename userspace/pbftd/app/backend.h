@@ -114,8 +114,16 @@ struct pbft_backend {
 	u8 generation;		/* our key generation; valid after bind() */
 	bool open_clients;	/* the cluster has OpenClients; valid after bind() */
 	struct pbft_voters voters;	/* valid after bind() */
-	bool uses_limit_ids;	/* from pbft_cluster_uses_limit_ids(); set by bind() */
-	bool uses_subclient_ids;	/* from pbft_cluster_uses_subclient_ids(); set by bind() */
+	/*
+	 * Set by bind() if a registered client has an id that is reserved for votes on the store's
+	 * size limit.
+	 */
+	bool uses_limit_ids;
+	/*
+	 * Set by bind() if a registered client has an id that is reserved for processes which share
+	 * one key (sub-clients).
+	 */
+	bool uses_subclient_ids;
 	bool can_vote;		/* set before bind() if we can vote on the store's size limit */
 	u32 batch_limit;	/* most bytes in a batch, set by bind(); 0: @safe_seq is unused */
 	/* Set before executed(): the last batch for which the store is sure to have space. */

@@ -127,7 +127,10 @@ static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
 	return a;
 }
 
-/* Must batch @seq be dropped? Batches past the epoch's end are, so no client gets their results. */
+/*
+ * Must batch @seq be dropped? Batches after the epoch's end are dropped, so that no client gets
+ * their results.
+ */
 static bool must_drop_batch(struct pbft_app *app, u64 seq)
 {
 	if (failed(app) || !app->st)

@@ -19,7 +19,8 @@ bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, cons
 	ns = min_t(u64, ns, le64_to_cpu(h->seq));
 	w->until = now + ns;
 	/*
-	 * Scale the wait for the next delay by n - 1, as a Byzantine peer could ask each replica.
+	 * Ignore further requests to delay our checkpoints for a while. That time is multiplied by
+	 * n - 1, because a Byzantine peer could ask each replica in turn.
 	 */
 	w->ignore_until = now + ns * WAIT_SHARE * (b->schedule.n - 1);
 	return true;

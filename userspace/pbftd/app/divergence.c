@@ -57,8 +57,8 @@ void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq)
 	e = pbft_traced_from(t->st, t->installed + 1, 0, 0);
 	if (!e)
 		/*
-		 * We have no checksums to compare, because an earlier process executed these
-		 * batches, or the key-value store, which keeps none.
+		 * We have no checksums to compare. Either an earlier process executed these
+		 * batches, or the service is the key-value store, which keeps no checksums.
 		 */
 		return;
 	for (i = 0; i < PBFT_N_MAX; i++)
@@ -177,7 +177,7 @@ void pbft_trace_tick(struct pbft_trace *t, u64 now)
 	if (!t->until || now < t->next)
 		return;
 	if (++t->tries == TRIES)
-		t->until = 0;	/* give up: the peers lack the checksums, or are too old */
+		t->until = 0;	/* give up: the peers lack the checksums, or run an old release */
 	else
 		ask_all(t, now);
 }

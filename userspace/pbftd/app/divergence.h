@@ -17,7 +17,8 @@ struct pbft_trace {
 	u64 next;		/* when to ask the peers again */
 	u32 tries;
 	struct pbft_trace_peer {
-		u64 seq;	/* @seq and @number: the next operation to compare */
+		/* The next operation to compare is operation @number of batch @seq. */
+		u64 seq;
 		u32 number;
 		bool found;	/* this peer's checksum of that operation differs from ours */
 	} peers[PBFT_N_MAX];

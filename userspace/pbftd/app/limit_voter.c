@@ -56,7 +56,10 @@ void pbft_limit_voter_end(struct pbft_limit_voter *v)
 	memset(v, 0, sizeof(*v));
 }
 
-/* Must the size limit be voted on? Not while all use the default and the store is far from full. */
+/*
+ * Must the voters vote on the store's size limit? There is no need while all of them use the
+ * default --map-size and the store is far from full.
+ */
 static bool needs_votes(const struct pbft_announce *r, const struct pbft_limit *l)
 {
 	for (u32 id = 0; id < r->backend->voters.n; id++)
@@ -73,7 +76,7 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 
 	/*
 	 * A new epoch may add a voter of an earlier release, so only votes from the current epoch
-	 * show that all can vote.
+	 * prove that every voter can vote on the size limit.
 	 */
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
@@ -129,7 +132,8 @@ static int open_client(struct pbft_limit_voter *v)
 	if (!v->instance)
 		return -ENOMEM;
 	c = &v->instance->cluster;
-	c->n_admins = 0;	/* keeps the client from moving on to the next epoch */
+	/* Without administrators in its configuration, the client stays in this epoch. */
+	c->n_admins = 0;
 	return pbft_cluster_add_limit_clients(c) ?:
 	       pbft_client_open(&v->client, c, pbft_limit_id(b->epoch, b->self), v->key);
 }
@@ -220,8 +224,8 @@ static int offers_migration(struct pbft_limit_voter *v, const struct pbft_cluste
 	if (st->summed)
 		return 0;
 	/*
-	 * Format 2 is agreed, and the store switches at its next commit. Commit now, because an
-	 * idle cluster may not reach a checkpoint for a long time.
+	 * The voters have agreed on state format 2, and the store switches to it at its next
+	 * commit. Commit now, because an idle cluster may not reach a checkpoint for a long time.
 	 */
 	if (is->active >= PBFT_VERSION_SUMMED)
 		return pbft_store_commit(st);
@@ -243,8 +247,9 @@ static void log_migration(struct pbft_limit_voter *v, u64 lacking)
 
 /*
  * Decide which cluster version to propose. Propose version 1 only when every voter has announced
- * that it can vote, which implies that it supports that version. Wait even for a silent voter,
- * because if it runs an earlier release, it would compute a wrong state from the switch on.
+ * that it can vote on the store's size limit, which implies that it supports version 1. Wait even
+ * for a silent voter, because if it runs an earlier release, it would compute a wrong state after
+ * the switch.
  */
 static int update_cluster_version(struct pbft_limit_voter *v, u64 now)
 {
@@ -328,8 +333,8 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 	if (v->failed)
 		close_client(v);
 	/*
-	 * Earlier releases have no service with a lease clock, so with such a service we skip the
-	 * check that all voters understand votes.
+	 * Earlier releases have no service with a lease clock. So if our service has one, skip the
+	 * check that all voters understand votes on the size limit.
 	 */
 	has_clock = pbft_service_of(r->st)->tick;
 	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?:

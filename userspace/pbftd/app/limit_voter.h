@@ -22,12 +22,15 @@ struct pbft_limit_voter {
 	bool voting, voted, failed;
 	bool wanted;			/* the last value seen of st->wants_cluster_version */
 	u64 raising;			/* the cluster version that we propose, or 0 */
-	bool offered;			/* the replicated state has recorded that proposal */
-	u64 logged_lacking;		/* voters last logged as holding up the migration */
+	/* The replicated state has recorded our proposal of @raising. */
+	bool offered;
+	/* The voters that we last logged as delaying the migration to state format 2. */
+	u64 logged_lacking;
 	struct pbft_ticker ticker;
 	struct pbft_upgrade upgrade;	/* our proposal of a new service version */
 	/*
-	 * When our replica was last given the keys of the client ids under which the voters vote.
+	 * When we last gave our replica the keys of the reserved client ids under which the voters
+	 * vote on the store's size limit.
 	 */
 	u64 installed_at;
 	/*

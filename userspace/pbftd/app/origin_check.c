@@ -37,7 +37,8 @@ static void send_origin(struct pbft_origin_check *c, u32 peer, const struct pbft
 }
 
 /*
- * Start the check if the state was restored and is still at batch 0. A later state has passed it.
+ * Start checking that the peers were restored from the same snapshot, if our state was restored and
+ * is still at batch 0. A state at a later batch has already passed the check.
  */
 int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 			   struct pbft_backend *b)
@@ -88,7 +89,8 @@ static void count(struct pbft_origin_check *c, u32 peer, bool same)
 			 "a quorum was restored from the same snapshot: execution begins");
 		c->waits = false;
 		c->passed = true;
-		b->lost = true;		/* a new binding delivers the dropped batches again */
+		/* Bind again, so that the batches dropped during this check are redelivered. */
+		b->lost = true;
 	} else if (pbft_is_quorum(&b->voters, pbft_all_voters(&b->voters) & ~c->other)) {
 		c->fail_at = 0;
 	} else if (!c->fail_at) {

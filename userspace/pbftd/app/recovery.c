@@ -205,7 +205,10 @@ int pbft_recovery_clock(struct pbft_recovery *r, u64 now, u64 wall)
 
 	if (!r->schedule.interval)
 		return 0;
-	/* Check again in a quarter slot, because nothing else wakes us in an idle cluster. */
+	/*
+	 * Check again after a quarter of the schedule's time slot, because nothing else wakes us in
+	 * an idle cluster.
+	 */
 	r->clock_at = now + pbft_schedule_slot_length(&r->schedule) / 4;
 	r->slot = pbft_schedule_slot(&r->schedule, schedule_time(r, now, wall));
 	if (r->slot <= slot)

@@ -10,9 +10,10 @@
 #include "ticker.h"
 
 /*
- * If our estimate of the lease clock takes OUTAGE times the cluster's Timeout to be answered, the
- * cluster was unavailable. The estimate then pauses for GRACE Timeouts. Clients retransmit within
- * eight Timeouts, so their renewals arrive before their leases expire.
+ * If the operation that submits our estimate of the lease clock gets no reply for OUTAGE times the
+ * cluster's Timeout, the cluster was unavailable. We then stop advancing the estimate for GRACE
+ * Timeouts. Clients retransmit within eight Timeouts, so their renewals arrive before their leases
+ * expire.
  */
 #define OUTAGE	3
 #define GRACE	10

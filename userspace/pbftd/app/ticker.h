@@ -21,8 +21,8 @@ struct pbft_ticker {
 };
 
 /*
- * Start estimating the lease clock. If the state has @leases, hold the estimate back at first,
- * because their holders may have been unable to renew them while we were down.
+ * Start estimating the lease clock. If the state has @leases, do not advance the estimate at first,
+ * because the leases' holders may have been unable to renew them while we were down.
  */
 void pbft_ticker_begin(struct pbft_ticker *t, u64 now, u64 timeout, bool leases);
 /* Return the estimate of the lease clock to submit now, in ms, and record that it was sent. */

@@ -12,7 +12,8 @@
 /* This voter's part in switching to a new version of the service. Initially all zero. */
 struct pbft_upgrade {
 	u64 offer;		/* the version that we want to propose, with flags; 0: none */
-	bool differs;		/* the state has another proposal for us, so we must submit ours */
+	/* @offer differs from our proposal in the replicated state, so it must be submitted. */
+	bool differs;
 	bool pending;		/* some voter proposes a version, or we are about to */
 	u64 silent_since;	/* since when all voters that lack our version are down, or 0 */
 	u64 logged_since, logged_lacking;

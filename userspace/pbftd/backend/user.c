@@ -71,7 +71,10 @@ static void on_event(void *arg, const struct pbft_out *event)
 	struct user *u = arg;
 
 	u->b.changed = true;
-	/* Set this here too, because an event may occur before pbft_replica_create() returns. */
+	/*
+	 * Set the replica pointer here too, because an event may occur before pbft_replica_create()
+	 * returns.
+	 */
 	u->notify.replica = u->replica;
 	pbft_notify_event(&u->notify, event);
 	if (event->code == PBFT_EV_BEHIND)

@@ -27,7 +27,10 @@ void pbft_user_status(struct user *u, struct pbft_nl_status *out)
 	snprintf(out->reason, sizeof(out->reason), "%s", st.reason ?: "");
 	memcpy(out->head.chain, st.head.chain.b, PBFT_DIGEST_LEN);
 	memcpy(out->checkpoint_digest, st.checkpoint_app.b, PBFT_DIGEST_LEN);
-	/* Check u->b.app, because journal replay may start a transfer before it is bound. */
+	/*
+	 * u->b.app may still be NULL, because replaying the journal can start a state transfer
+	 * before the application is bound.
+	 */
 	if (st.fetching && u->b.app && pbft_app_progress(u->b.app, &p)) {
 		out->fetch_done = p.done;
 		out->fetch_total = p.total;

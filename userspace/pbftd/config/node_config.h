@@ -22,7 +22,8 @@ struct pbft_node_config {
 	char dir[PATH_MAX - 64];
 	struct pbft_cluster *cluster;
 	/*
-	 * @founded: @dir has a stored cluster file. @own: @cluster is that file, not the one of -c.
+	 * @founded is set if @dir holds a stored cluster file. @own is set if @cluster was read
+	 * from that file, and not from the one given with -c.
 	 */
 	bool founded, own;
 	const struct pbft_node *self;	/* our entry in @cluster; NULL if we are not a member */
@@ -35,7 +36,7 @@ struct pbft_node_config {
 	struct pbft_key_file {
 		/* The key file's attributes when it was last compared with the key in use. */
 		struct stat seen;
-		/* The file is not a pipe or a device, so it can be read again. */
+		/* The key file is not a pipe or a device, so it can be read again. */
 		bool watched;
 		bool differs;
 		u64 check_at;
@@ -65,7 +66,10 @@ int pbft_node_adopt(struct pbft_node_config *p, const struct pbft_cluster *c);
 int pbft_node_listen(struct pbft_node_config *p, const struct pbft_cluster *c,
 		     const struct pbft_node *node, struct sockaddr_storage *addr);
 int pbft_node_release(struct pbft_node_config *p, bool released);
-/* Store our signed @s where peers can fetch it. No fsync, as we sign again after a power cut. */
+/*
+ * Store the certificate @s, which we have signed, where peers can fetch it. It is not synced,
+ * because we sign it again after a power cut.
+ */
 int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s);
 /* Store @s durably. It is a complete certificate, or a vote that we must not forget. */
 int pbft_node_store_cert(struct pbft_node_config *p, const struct pbft_cert *s);

@@ -13,7 +13,8 @@
 enum pbft_failure_outcome {
 	PBFT_FAILURE_UNDECIDED,
 	PBFT_FAILURE_REFUSE,	/* the replicas have agreed to skip the operation */
-	PBFT_FAILURE_EXECUTE,	/* the others have executed it, so our vote is withdrawn */
+	/* The other replicas have executed the operation, so we withdraw our vote to skip it. */
+	PBFT_FAILURE_EXECUTE,
 };
 
 struct pbft_failure_vote {
@@ -24,7 +25,8 @@ struct pbft_failure_vote {
 		struct pbft_cert *cert;
 		u64 signers;
 	} tally[PBFT_FAILURE_KINDS];
-	bool crashed;		/* our service crashed, and did not lack time or memory */
+	/* Our service failed by crashing, as opposed to running out of time or memory. */
+	bool crashed;
 	bool reported;		/* we have published that our service fails */
 	bool bound;		/* we have durably voted to skip the operation */
 	/*

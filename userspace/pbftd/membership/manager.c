@@ -40,7 +40,10 @@ static int store_failed(struct pbft_manager *s, int rc)
 	return rc;
 }
 
-/* Has the membership in the store changed since we copied it? Ignore that of an earlier epoch. */
+/*
+ * Has the membership in the store changed since we copied it? Return false if the store still has
+ * the membership of an earlier epoch.
+ */
 static bool state_changed(const struct pbft_manager *s)
 {
 	const struct pbft_members *m = &s->st->members;
@@ -92,9 +95,9 @@ static int update_replica(struct pbft_manager *s)
 }
 
 /*
- * Adopt the cluster file that was agreed in the log. Commit the state first, because after a crash
- * the operation that put the first cluster file into the log could not be replayed with a later
- * file.
+ * Adopt the cluster file that was agreed in the log. Commit the state first. Otherwise a crash
+ * could make us replay the operation that put the first cluster file into the log, which fails once
+ * we have a later file.
  */
 static int apply_changes(struct pbft_manager *s)
 {
@@ -173,8 +176,8 @@ static const struct pbft_digest *root_to_sign(const struct pbft_manager *s)
 }
 
 /*
- * Return the interval between requests for the epoch certificate. A replica that makes progress
- * asks rarely, because it will reach the end of the epoch, sign, and ask then.
+ * Return how often to ask the peers for the certificate that ends this epoch. A replica that makes
+ * progress asks rarely, because it will ask anyway when it reaches the epoch's end and signs.
  */
 static u64 cert_poll_interval(struct pbft_manager *s, u64 now)
 {
@@ -210,8 +213,8 @@ static int close_epoch(struct pbft_manager *s, u64 now)
 
 /*
  * Can the cluster do without this machine? A standby learns the membership through an ordered
- * request, so knowing it proves that the voters work without the standby. A pending membership
- * change may still need the standby.
+ * request, so once it has the membership, the voters have shown that they work without it. It may
+ * still be needed while a membership change is pending.
  */
 static bool is_released(const struct pbft_manager *s)
 {

@@ -27,7 +27,8 @@ struct pbft_member_client {
 	struct pbft_members_fetch fetch;
 	/* The pending membership change, and when we first saw it. */
 	u64 change, asked_at;
-	char not_ready[PBFT_ERR_MAX];	/* why we are not ready for it, as last logged */
+	/* The last logged reason why we are not ready for @change. */
+	char not_ready[PBFT_ERR_MAX];
 	struct pbft_readiness readiness;
 	u64 sent_at;			/* when the operation in flight was sent */
 	u64 missing;			/* the voters that we last reported as making no progress */

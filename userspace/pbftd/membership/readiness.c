@@ -229,7 +229,10 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 	if (clock_is_off(r, v, r->clock_is_current, next->cfg.clock_skew))
 		return not_ready(p, "this machine's clock differs from the voters' by %llu s, which is more than ClockSkew",
 				 (unsigned long long)(clock_error / NSEC_PER_SEC));
-	/* A voter that has not executed the change yet still publishes an old clock reading. */
+	/*
+	 * Clocks that are off only in stale readings prove nothing, because a voter publishes its
+	 * current time only after executing the membership change.
+	 */
 	if (clock_is_off(r, v, r->answered, next->cfg.clock_skew))
 		return not_ready(p, "too few voters have reported their current time");
 	return 0;

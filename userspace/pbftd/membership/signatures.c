@@ -17,7 +17,10 @@ int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, 
 	return -ENOMEM;
 }
 
-/* Add the signatures in a peer's @s to ours, and free @s. Return true if we have a quorum's. */
+/*
+ * Add the signatures in a peer's certificate @s to ours, and free @s. Return true if we now have
+ * the signatures of a quorum.
+ */
 static bool receive_cert(struct pbft_signatures *g, const struct pbft_cluster *c,
 			 struct pbft_cert *s)
 {

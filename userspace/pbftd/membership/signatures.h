@@ -22,7 +22,10 @@ struct pbft_signatures {
  */
 int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_cert *s,
 			 u64 now);
-/* Ask the peers for signatures every @pause ns, or sooner after signing. Call by g->poll_at. */
+/*
+ * Ask the peers for their signatures every @pause ns, or sooner if we have just signed. Call this
+ * again no later than g->poll_at.
+ */
 int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p,
 			 struct pbft_cert_id cert_id, u64 pause, u64 now);
 void pbft_signatures_end(struct pbft_signatures *g);

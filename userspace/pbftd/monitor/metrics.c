@@ -11,7 +11,8 @@ struct page {
 };
 
 /*
- * Print a metric's HELP and TYPE. Only Prometheus's format has "_total" in a counter's name here.
+ * Print a metric's HELP and TYPE lines. In these lines a counter's name ends with "_total" in
+ * Prometheus's format, but not in OpenMetrics.
  */
 static void family(const struct page *p, const char *name, const char *type, const char *help)
 {

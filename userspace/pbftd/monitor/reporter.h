@@ -24,8 +24,12 @@ struct pbft_reporter {
 	struct pbft_daemon_health *reports;	/* the members' last reports; NULL: not running */
 	u64 began;
 	u64 received_at[PBFT_N_MAX], answered_at[PBFT_N_MAX];
-	u64 asking_until;	/* until then, pbftctl doctor counts as connected here */
-	u64 measuring_until;	/* until then, measure loss because doctor runs somewhere */
+	/* Until this time we assume that pbftctl doctor is still querying this daemon. */
+	u64 asking_until;
+	/*
+	 * Until this time we measure packet loss, because pbftctl doctor is querying some daemon.
+	 */
+	u64 measuring_until;
 	u64 ask_at, probe_at, connect_at;
 	u32 probes;		/* sequence number of our last packet loss probe */
 	struct pbft_probes {
@@ -35,9 +39,13 @@ struct pbft_reporter {
 	struct pbft_cert_fetch tcp;
 	u64 connecting_since;	/* when the running TCP check of the peers began, or 0 */
 	u64 no_tcp;		/* peers that the last TCP check did not reach */
-	bool tcp_checked;	/* a TCP check has ended since doctor began: @no_tcp is valid */
+	/* @no_tcp is valid, because a TCP check has finished since pbftctl doctor connected. */
+	bool tcp_checked;
 	u64 tcp_suspect, tcp_logged;
-	/* Checkpoint without a quorum's digest: last seen, last logged. */
+	/*
+	 * The last checkpoint at which we saw no quorum agree on the state digest, and the last
+	 * such checkpoint that we logged.
+	 */
 	u64 split_seq, split_logged;
 };
 

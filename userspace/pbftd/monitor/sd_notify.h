@@ -13,7 +13,7 @@ void pbft_notify(const char *what);
 /* The service manager kills a daemon that sends no keep-alive within its timeout. */
 struct pbft_watchdog {
 	u64 interval;		/* ns between keep-alives; 0: the watchdog is off */
-	u64 at;			/* when the next one is due */
+	u64 at;			/* when the next keep-alive is due */
 };
 
 void pbft_watchdog_begin(struct pbft_watchdog *w);

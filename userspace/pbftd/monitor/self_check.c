@@ -243,7 +243,10 @@ static void put_store(struct pbft_daemon_report *r, const struct pbft_store *st)
 	r->state_bytes = cpu_to_le64(st->used);
 	r->disk_free = cpu_to_le64(statvfs(st->opts.dir, &fs) || !fs.f_blocks ? U64_MAX :
 				   (u64)fs.f_bavail * fs.f_frsize);
-	/* Report the oldest checkpoint, which is stable, and the newest, which diverge first. */
+	/*
+	 * Report the oldest checkpoint because it is stable, and the newest ones because a
+	 * divergence shows there first.
+	 */
 	for (u32 i = 0; i < min_t(u32, st->n_snapshots, PBFT_REPORTED_STATES); i++) {
 		const struct pbft_snapshot *s = st->snapshots[i ? st->n_snapshots - i : 0];
 

@@ -24,7 +24,7 @@ struct pbft_self_check {
 	char last_exit[PBFT_ERR_MAX];
 	u64 last_exit_at;	/* when the previous run failed, by the wall clock */
 	u32 file_flags;		/* PBFT_DF_* flags from the checks that read files */
-	u64 files_at;		/* when those checks last ran */
+	u64 files_at;		/* when @file_flags was last updated */
 	/* The pending membership change, and when we first saw it. */
 	u64 pending, pending_at;
 };

@@ -22,11 +22,12 @@ struct pbft_frontend_state {
 	bool encrypt;
 	u8 key[32];
 	int doorbell;		/* eventfd, signalled when a request is queued */
-	bool asked;	/* a client has sent a query; the first also signals @doorbell */
+	bool asked;	/* Some client has sent a query. The first query also signals @doorbell. */
 	struct pbft_time_budget share;	/* limits the listener thread's CPU time */
 
 	struct pbft_open_table table;	/* copy of the request table, without tentative batches */
-	u64 time, time_at;	/* the last agreed time, and when we saw it */
+	/* The last batch's timestamp, and the local time at which we saw it. */
+	u64 time, time_at;
 	u32 installs;		/* st->installs at the last copy, to detect a state transfer */
 	struct pbft_frontend_slot {
 		struct pbft_digest id;

@@ -5,7 +5,8 @@
 
 #define WINDOW	16			/* most operations in flight */
 #define GAP	(4 * NSEC_PER_MSEC)	/* average time between operations */
-#define LOCKED	NSEC_PER_MSEC		/* retry after this if the listener holds the lock */
+/* Retry after this long if the listener thread holds the frontend's lock. */
+#define LOCKED	NSEC_PER_MSEC
 #define TICK	NSEC_PER_SEC
 
 /* Ignore the result, because open clients fetch their results from each voter themselves. */
@@ -56,9 +57,9 @@ static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 }
 
 /*
- * Submit the open clients' queued requests as far as this voter's quota and window allow. An
- * operation's cost is known only after its execution, so the window shrinks to one whenever the
- * open clients have exceeded their time budget.
+ * Submit the open clients' queued requests, within this voter's quota and its limit on operations
+ * in flight. An operation's cost is known only after it has executed, so that limit drops to one
+ * whenever the open clients have exceeded their time budget.
  */
 static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
@@ -110,9 +111,9 @@ static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_f
 }
 
 /*
- * Update r->sent from @taken, our quota usage according to the state. When we have been idle, first
- * forget our own counts, because our last vote to refill the quotas may have been based on a batch
- * that was rolled back.
+ * Update r->sent from @taken, the number of requests that the replicated state has charged to our
+ * quota. If we have been idle, first reset our local counts, because our last vote to refill the
+ * quotas may have been based on a batch that was rolled back.
  */
 static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 {
@@ -187,7 +188,8 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend
 		return rc;
 	}
 	r->id = pbft_cluster_relay(r->cluster, p->self->id);
-	r->cluster->n_admins = 0;	/* keeps the client from moving on to the next epoch */
+	/* Without administrators in its configuration, the client stays in this epoch. */
+	r->cluster->n_admins = 0;
 	r->config = p;
 	r->st = st;
 	r->first_seq = st->head.seq;

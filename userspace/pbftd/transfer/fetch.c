@@ -119,8 +119,8 @@ static int stage_empty(struct pbft_xfer *x, u32 page)
 }
 
 /*
- * Forget which pages plan() has found locally, because they may turn out to be damaged, or we may
- * be fetching another checkpoint by then.
+ * Forget which pages plan() has found in the local state, so that it checks them again. They may
+ * have turned out to be damaged, or we may be fetching another checkpoint.
  */
 static void reset_local_pages(struct pbft_xfer *x)
 {
@@ -253,9 +253,9 @@ static void reset_peer_backoff(struct pbft_xfer *x)
 }
 
 /*
- * If short transfers follow each other, the cluster advances by a log window faster than even the
- * shortest transfer completes. Ask the peers to delay their checkpoints until this transfer and the
- * next one have finished.
+ * If we fall behind again after each of several short transfers, then the cluster fills a log
+ * window faster than any transfer can complete. In that case ask the peers to delay their
+ * checkpoints until this transfer and the next one have finished.
  */
 static void ask_to_wait(struct pbft_xfer *x, u64 now)
 {
@@ -365,7 +365,8 @@ int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 	x->newer = (struct xfer_target){ *head, *root, peers };
 	x->overtaken = true;
 	/*
-	 * Finish the running transfer first only if its checkpoint is between ours and the new one.
+	 * Abandon the running transfer, unless its checkpoint lies between our state and the newly
+	 * requested checkpoint.
 	 */
 	if (x->head.seq >= head->seq || x->head.seq <= x->st->head.seq)
 		x->active = false;

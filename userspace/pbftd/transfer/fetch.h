@@ -24,7 +24,7 @@ enum pbft_xfer_type {
 	PBFT_XFER_LIMIT,		/* seq: the sender's --map-size (app/limit_announce.c) */
 	PBFT_XFER_KEYS,		/* index: the receiver's key generation (app/key_rotation.c) */
 	PBFT_XFER_TRACE,	/* operation checksums from batch seq on (app/divergence.c) */
-	PBFT_XFER_WAIT,		/* seq: ns to delay checkpoints (app/checkpoint_delay.c) */
+	PBFT_XFER_WAIT,		/* asks to delay checkpoints by seq ns (app/checkpoint_delay.c) */
 	PBFT_XFER_ORIGIN = 16,	/* the snapshot we were restored from (app/origin_check.c) */
 	PBFT_XFER_REPORT,	/* daemon reports and loss probes (monitor/reporter.c) */
 };

@@ -394,7 +394,10 @@ int pbft_xfer_job_hedge(struct pbft_xfer *x, u64 now)
 	return err;
 }
 
-/* @j has its node: cancel other fetches of it, and back off from peers that were slower. */
+/*
+ * Called when @j has received its tree node. Cancel the other fetches of that node, and back off
+ * from the peers that were slower.
+ */
 static void stop_others(struct pbft_xfer *x, const struct xfer_job *j, u64 now)
 {
 	struct xfer_job *k;

@@ -16,7 +16,7 @@
 #define XFER_WINDOW_MAX	512
 /* Number of encoded pages that we cache while peers fetch them. It suffices for four peers. */
 #define XFER_CACHE	(4 * XFER_JOBS)
-#define XFER_CACHE_BYTES	(128ull << 20)	/* most bytes in that cache */
+#define XFER_CACHE_BYTES	(128ull << 20)	/* most bytes of encoded pages to cache */
 #define XFER_MORE	15	/* most additional chunks that one request may ask for */
 /* After this long without progress, a transfer switches to a newer checkpoint if there is one. */
 #define XFER_STALL	(2 * NSEC_PER_SEC)
@@ -31,7 +31,8 @@ struct xfer_job {
 	u32 index;
 	u32 rid;
 	u32 peer;
-	bool sketched;		/* parts were copied locally, as a peer's sketch (sketch.h) said */
+	/* Parts of the page were copied from local data that matched a peer's sketch (sketch.h). */
+	bool sketched;
 	u32 sketch_peer;	/* the peer that sent the sketch */
 	u32 timeouts;		/* consecutive timeouts */
 	u32 inflight;
@@ -72,8 +73,8 @@ struct xfer_pace {
 	bool busy;		/* clients are so active that serving peers is throttled */
 	u64 used;		/* virtual time; peers must pause while it is far ahead of now */
 	/*
-	 * For fetching: we honour busy peers' requests to pause for this many more checkpoints that
-	 * we fetch, counting the current one.
+	 * The number of checkpoints, including the one being fetched, during whose transfer we
+	 * still honour busy peers' requests to pause.
 	 */
 	u32 pause_targets;
 	u64 pause_until[PBFT_N_MAX];
@@ -143,7 +144,10 @@ int pbft_xfer_advance(struct pbft_xfer *x, u64 now);
 
 /* ---- fetch_node.c: a job fetches one node of the Merkle tree from one peer ---- */
 
-/* Can another job start? It needs a free slot, and a peer with room in the window. */
+/*
+ * Can we start fetching another tree node? That needs a free job slot, and a peer with room in the
+ * congestion window.
+ */
 bool pbft_xfer_job_can_start(struct pbft_xfer *x, u64 now);
 /* Return the tree level of the job's node. A page's index or sketch counts as the page level. */
 u32 pbft_xfer_job_level(const struct xfer_job *j);

@@ -14,11 +14,19 @@
 /* Time charged to a peer per datagram sent, which limits each peer to about 80 MB/s. */
 #define REQUEST_COST	(NSEC_PER_SEC / 60000)
 #define REQUEST_CREDIT	(100 * NSEC_PER_MSEC)
-#define ENCODE_COST	4	/* so that encoding for a peer takes at most 1/4 of our time */
+/*
+ * Charge a peer this multiple of the time spent encoding pages for it, so that it gets at most 1/4
+ * of our time.
+ */
+#define ENCODE_COST	4
 #define ENCODE_CREDIT	(1000 * NSEC_PER_MSEC)
-#define ENCODE_BYTE	10	/* ns allowed per byte for encoding a whole state once */
+/* Assumed ns to encode one byte. A peer's burst allowance covers the whole state at this rate. */
+#define ENCODE_BYTE	10
 
-/* Is a peer within its rate limit, that is, is its virtual time @used less than @credit ahead? */
+/*
+ * Is a peer within its rate limit? Each request advances the peer's virtual time @used by its cost,
+ * and @used may run ahead of @now by less than @credit.
+ */
 static bool has_credit(u64 used, u64 now, u64 credit)
 {
 	return used < now + credit;
@@ -121,7 +129,10 @@ static struct xfer_cached *add_cached(struct pbft_xfer *x, const struct pbft_sna
 	return c;
 }
 
-/* Return a peer's burst allowance for encoding: enough for all of @s, which it may need from us. */
+/*
+ * Return how much page encoding time a peer may use in one burst. It suffices for the whole
+ * snapshot @s, because the peer may have to fetch all of it from us.
+ */
 static u64 encode_credit(const struct pbft_snapshot *s)
 {
 	u64 bytes = 0;

@@ -5,7 +5,10 @@
 #include "sketch.h"
 
 #define GROUP_BYTES	2048
-/* A sketch has one slot per this many page bytes; below GROUP_BYTES, so slots rarely run out. */
+/*
+ * A sketch has one slot for every SLOT_BYTES of the page, and each group of entries needs a slot.
+ * The value is below GROUP_BYTES, so that the slots rarely run out.
+ */
 #define SLOT_BYTES	1536
 #define SLOTS_MORE	8
 

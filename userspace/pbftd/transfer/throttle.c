@@ -11,16 +11,20 @@
 #include "fetch_priv.h"
 
 #define SHARE		16	/* serving peers takes at most 1/SHARE of a busy daemon's time */
-#define CREDIT		(20 * NSEC_PER_MSEC)	/* allowed burst beyond that share */
-/* Least ns charged per chunk, because the actual send may happen after we measure the CPU time. */
+/* Serving peers may exceed 1/SHARE of the time by this much in a burst. */
+#define CREDIT		(20 * NSEC_PER_MSEC)
+/*
+ * The least CPU time, in ns, that serving one chunk to a peer is assumed to cost. The measured time
+ * may be too low, because the chunk may be sent after the measurement.
+ */
 #define CHUNK_COST_MIN	2000ull
 #define CHECK_INTERVAL	(100 * NSEC_PER_MSEC)
 /* Throttle only if client requests arrive at least this often; rarer ones are hardly delayed. */
 #define BUSY_GAP	(50 * NSEC_PER_MSEC)
 #define PAUSE_MAX	(XFER_STALL / 4)
 /*
- * We honour peers' requests to pause for the first this many checkpoints that we fetch. It is two,
- * because peers may discard the first checkpoint before we request it.
+ * We honour peers' requests to pause only while we fetch our first PAUSE_TARGETS checkpoints. One
+ * would not do, because peers may discard the first checkpoint before we request it.
  */
 #define PAUSE_TARGETS	2
 #define PAUSE_RESET_TIME	(30 * NSEC_PER_SEC)

@@ -389,7 +389,7 @@ static int restart(const struct pbft_service_ops *ops)
 	struct exec *x = to_exec(ops);
 
 	pbft_run_stop(&x->run);
-	/* So that the repeated batch is not recorded twice. */
+	/* Stop recording the service's input, because the failed batch is executed again. */
 	pbft_recording_close(x->record);
 	x->record = NULL;
 	x->restart = true;

@@ -90,7 +90,9 @@ static void exec_service(const struct pbft_run_opts *o, char **argv, int fds[PIP
 	pbft_sandbox(argv, o->readable, python);
 	/* Redirect stderr only now, because pbft_sandbox() logs to pbftd's stderr. */
 	dup2(fds[ERRORS][1], STDERR_FILENO);
-	/* Limit memory last, because this copy of the daemon may already exceed the limit. */
+	/*
+	 * Limit memory last, because this forked copy of the daemon may already exceed the limit.
+	 */
 	limit(RLIMIT_DATA, o->memory);
 	execvpe(argv[0], argv, env);
 }

@@ -70,9 +70,9 @@ struct mvcc {
 };
 
 /* Units of work, of about 50 ns each. */
-#define MVCC_STEP	1	/* step to the next record */
-#define MVCC_SEEK	8	/* look up a record */
-#define MVCC_WRITE	32	/* write an event */
+#define MVCC_STEP	1	/* cost of stepping to the next record */
+#define MVCC_SEEK	8	/* cost of looking up a record */
+#define MVCC_WRITE	32	/* cost of writing an event */
 #define MVCC_PAGE_WORK	16384	/* work that one operation may spend on scanning for results */
 
 /* ---- records (record.c) ------------------------------------------------------------ */

@@ -362,7 +362,7 @@ int redis_move(struct redis *r, struct redis_key *from, struct redis_key *to)
 	memcpy(as.name, to->name, to->len);
 	as.len = to->len;
 	as.exists = false;
-	/* So that redis_remove() keeps the elements, which @to takes over. */
+	/* Clear the size so that redis_remove() keeps the elements, which @to takes over. */
 	from->size = 0;
 	return redis_remove(r, from) ?: redis_save(r, &as) ?: write_expire(r, &as, true);
 }

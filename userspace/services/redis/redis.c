@@ -101,8 +101,8 @@ static const char *limit_error(enum redis_stop_reason why)
 
 /*
  * Execute the command in r->argv. Return 0 if it has a reply, even an error, or STOP if it must be
- * sent again in another operation. With @alone it had all of the operation's limits to itself, so
- * exceeding one is answered with an error.
+ * sent again in another operation. @alone is set for the first command of a non-atomic operation. A
+ * retry cannot help that command, so exceeding a limit is answered with an error.
  */
 static int execute_command(struct redis *r, bool alone)
 {

@@ -80,7 +80,10 @@ redis_command redis_cmd_dbsize, redis_cmd_del, redis_cmd_echo, redis_cmd_exists,
 /* ---- reply.c --------------------------------------------------------------------- */
 
 int redis_stop(struct redis *r, enum redis_stop_reason why);
-/* Return STOP, with this error message as the command's reply. The text has no leading '-'. */
+/*
+ * Make this error message the command's reply, and return STOP to end the command. The message must
+ * omit RESP's leading '-'.
+ */
 int redis_error(struct redis *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 int redis_syntax(struct redis *r);
 /* Deduct one record of @bytes from the work budget; return STOP if the budget is used up. */
@@ -234,7 +237,8 @@ void redis_walk_end(struct redis_walk *w);
 struct redis_scan {
 	struct redis_str pattern;
 	u64 left;		/* entries that may still be visited */
-	u32 found, found_before;	/* strings in the reply, now and before the last entry */
+	/* The number of strings in the reply, and that number before the last entry was added. */
+	u32 found, found_before;
 	/* Offsets in the reply of the first match and of the current entry. */
 	size_t at, len;
 	/* The scan stopped early, at COUNT or at a limit of the operation. */

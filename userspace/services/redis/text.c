@@ -241,7 +241,7 @@ bool redis_match(struct redis_str pattern, struct redis_str str)
 
 int redis_match_charged(struct redis *r, struct redis_str pattern, struct redis_str s, bool *same)
 {
-	/* Charge a quarter of a byte per matching step, because such a step is cheap. */
+	/* Charge the work budget one byte for every four matching steps, because they are cheap. */
 	const int ret = redis_charge(r, (u64)pattern.len * s.len / 4);
 
 	*same = !ret && redis_match(pattern, s);

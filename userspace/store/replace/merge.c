@@ -18,12 +18,13 @@
  */
 struct stream {
 	u32 page;
-	/* Over the old keys; walk.cur is NULL if they were deleted. */
+	/* Iterates over the old keys. walk.cur is NULL if they were deleted. */
 	struct pbft_leaf_walk walk;
 	struct pbft_page_entry old, new, prev;
 	struct pbft_kv_reader reader;
 	/*
-	 * The index entry, with the value digest, of @new if the page is held in memory, or NULL.
+	 * If the page is held in memory, this points to the entry for @new in the page's index,
+	 * which has the value's digest. Otherwise it is NULL.
 	 */
 	const u8 *index;
 };
@@ -138,8 +139,9 @@ static int write_summed(struct pbft_install *in, struct stream *s, const u8 *dig
 }
 
 /*
- * Write the stream's next fetched entry. If its page was kept on disk, which may have corrupted it
- * since it was verified, hash the value again, so that the root digest reveals any change.
+ * Write the stream's next fetched entry. A page that was staged on disk may have been corrupted
+ * since it was verified. In that case hash the value again, so that the root digest reveals any
+ * change.
  */
 static int write_new(struct pbft_install *in, struct stream *s)
 {
