@@ -11,8 +11,8 @@ The default is one VM more than there are processors, if memory allows, because 
 much time waiting for timeouts. The emulated CPUs of a VM share one thread: with more threads
 than processors, each would spin waiting for another that is not running.
 
-With --uml the kernel is User Mode Linux, which cannot wait in the background for commands. Each
-test then boots its own kernel, and each processor runs one test at a time.
+With --uml the kernel is User Mode Linux, which `vm up` does not support. Each test then boots its
+own kernel, and each processor runs one test at a time.
 """
 import argparse
 import glob
@@ -126,7 +126,7 @@ def options(argv: list[str]) -> argparse.Namespace:
     args.cmd = argv[cut + 1:]
     if not args.cmd:
         p.error("no command: put it after --")
-    wanted = (os.cpu_count() or 1) + (0 if args.uml else 1)
+    wanted = len(os.sched_getaffinity(0)) + (0 if args.uml else 1)
     args.vms = args.vms or max(1, min(wanted, memory() // args.mem))
     args.vms = min(args.vms, len(args.tests))
     return args

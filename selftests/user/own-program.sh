@@ -68,7 +68,7 @@ exported $lib/libpbft.a >now
 sed 's/@.*//' symbols >names
 check "the static one has the same functions" diff names now
 check "each is in a manual page" documented
-check "the library's only variables are atomic algorithms and the locked cache of host names" \
+check "the library's only variables are two atomic pointers and the locked cache of host names" \
 	[ "$(variables | awk '{ print $NF }' | sort | paste -sd ' ')" = \
 	'gcm_cipher resolver siphash_mac' ]
 for header in client.h cluster.h key.h kv.h open.h; do

@@ -41,7 +41,7 @@ all_have "$batch"
 check "a correct replica vouches for it" vouched first
 sed 's/^Id *=.*/Id = 0x7/' cluster.conf >other.conf
 check "verify refuses the cluster file of another cluster" \
-	refuses 'and the cluster file of 0x7$' verify first -c other.conf -k keys/client-103.key
+	refuses 'describes cluster 0x7$' verify first -c other.conf -k keys/client-103.key
 
 # Replica 3 commits its database after each batch. After these writes it must therefore rebuild the
 # state of the last checkpoint from its undo log.

@@ -210,7 +210,7 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 {
 	const struct pbft_voters *v = PBFT_VOTERS(&p->cluster->cfg);
 	const u64 bytes = pbft_honest_bound(v, r->answered, r->state_bytes);
-	const u64 clock_error = pbft_honest_bound(v, r->answered, r->clock_error);
+	const u64 clock_error = pbft_honest_bound(v, r->clock_is_current, r->clock_error);
 	struct statvfs fs;
 
 	if (!pbft_is_quorum(v, r->requirements.reached & pbft_all_voters(v)))

@@ -210,7 +210,7 @@ static int attest(const struct command *cmd, const struct pbft_cluster *c, const
 	int rc;
 
 	if (c->cfg.cluster != info->cluster)
-		return failed(cmd, "the snapshot is of cluster 0x%" PRIx64 ", and the cluster file of 0x%" PRIx64,
+		return failed(cmd, "the snapshot belongs to cluster 0x%" PRIx64 ", but the cluster file describes cluster 0x%" PRIx64,
 			      info->cluster, c->cfg.cluster);
 	if (c->cfg.epoch == info->epoch && info->head.seq % c->cfg.k)
 		return failed(cmd, "the file is intact, but replicas vouch only for checkpoints, and batch %" PRIu64 " is none: save a running replica, or use --last-checkpoint",
