@@ -193,7 +193,7 @@ int pbft_first_start(struct pbft_node_config *p, int stop_fd, struct pbft_watchd
 	if (*genesis)
 		pbft_log(LOG_NOTICE, "all voters have joined, and the cluster begins");
 	else
-		pbft_log(LOG_WARNING, "this replica has joined before and may have voted, so it starts as one that has lost its disk, and votes when it has recovered");
+		pbft_log(LOG_WARNING, "this replica has joined before and may have voted, so it starts as if it had lost its disk, and does not vote until it has recovered");
 	return 0;
 }
 

@@ -399,11 +399,11 @@ static int run_failure_vote(struct daemon *d)
 	}
 	pbft_failure_vote_end(&vote);
 	if (rc == PBFT_FAILURE_REFUSE) {
-		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas: the operation is refused");
+		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas at the same operation: the operation is refused, and execution continues");
 		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
 		d->o.n_skip = 1;	/* earlier operations to skip are already in the database */
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
-		pbft_log(LOG_NOTICE, "the other replicas have executed the operation: this one withdraws its vote and tries again");
+		pbft_log(LOG_NOTICE, "the other replicas have executed the operation at which the service failed here: this one withdraws its vote to refuse it, and executes it again");
 	}
 	if (stop)
 		return 0;

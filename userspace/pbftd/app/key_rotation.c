@@ -110,7 +110,7 @@ int pbft_generation_recv(struct pbft_generation *g, u32 peer, const void *data, 
 	gen = peers_generation(g);
 	if (gen <= g->b->generation)
 		return 0;
-	pbft_log(LOG_NOTICE, "peers report generation %u of our keys; switching to it", gen);
+	pbft_log(LOG_NOTICE, "peers have seen generation %u of this replica's session keys, which is newer than the one in use; switching to it", gen);
 	rc = pbft_store_set_generation(g->st, gen);
 	if (!rc)
 		use_generation(g->b, gen);

@@ -137,7 +137,7 @@ int pbft_announce_installed(struct pbft_announce *r)
 
 	if (err || r->st->limit_replicated || r->st->used <= r->st->limit)
 		return err;
-	pbft_log(LOG_WARNING, "the fetched state is larger than --map-size allows here; raising the local limit to follow the other replicas");
+	pbft_log(LOG_WARNING, "the state fetched from peers exceeds this daemon's --map-size; raising the local limit to match the other replicas");
 	*own = max(*own, 2 * r->st->used);
 	r->announced = max(r->announced, *own);
 	return set_limit(r);

@@ -68,7 +68,7 @@ static void report(struct pbft_origin_check *c, u32 peer, const struct pbft_orig
 		return;
 	c->reported |= BIT_ULL(peer);
 	if (pbft_digest_eq(&m->id, &none))
-		pbft_log(LOG_WARNING, "replica %u was not restored from a snapshot, but this one was, from %08x: the two cannot work together until that replica has the restored state",
+		pbft_log(LOG_WARNING, "replica %u was not restored from a snapshot, but this one was (snapshot %08x): the two cannot work together until that replica has the restored state",
 			 peer, short_id(&ours->snapshot));
 	else if (pbft_digest_eq(&m->snapshot, &ours->snapshot))
 		pbft_log(LOG_ERR, "replica %u was restored from the same snapshot with different members or clients: they do not work together",
@@ -86,7 +86,7 @@ static void count(struct pbft_origin_check *c, u32 peer, bool same)
 	c->other = same ? c->other & ~BIT_ULL(peer) : c->other | BIT_ULL(peer);
 	if (pbft_is_quorum(&b->voters, c->same | BIT_ULL(b->self))) {
 		pbft_log(LOG_NOTICE,
-			 "a quorum was restored from the same snapshot: execution begins");
+			 "a quorum of replicas reports being restored from the same snapshot: execution begins");
 		c->waits = false;
 		c->passed = true;
 		/* Bind again, so that the batches dropped during this check are redelivered. */

@@ -137,7 +137,7 @@ static void end(struct pbft_recovery *r, u32 state)
 	r->next = U64_MAX;
 	r->report.state = state;
 	if (p->damaged > p->repaired)
-		pbft_log(LOG_ERR, "recovery: %u of %u damaged pages are not repaired: move the database away and start with an empty one, the other replicas have the state",
+		pbft_log(LOG_ERR, "recovery: %u of %u damaged pages are not repaired: move the database away and start with an empty one, so that the state is fetched from the other replicas",
 			 p->damaged - p->repaired, p->damaged);
 	pbft_log(state == PBFT_RECOVERY_DONE ? LOG_NOTICE : LOG_WARNING,
 		 "recovery %s: %u of %u pages checked, %u damaged, %u repaired",

@@ -62,7 +62,7 @@ static void log_reason(struct pbft_stall_log *t, const struct pbft_diagnosis *wh
 	if (logged == PBFT_DIAG_UNREACHABLE)
 		pbft_log(LOG_NOTICE, "enough replicas are reachable for a quorum");
 	if (logged == PBFT_DIAG_CLOCK && !why->kind)
-		pbft_log(LOG_NOTICE, "the clocks agree again");
+		pbft_log(LOG_NOTICE, "the replicas' clocks agree again");
 	if (why->kind)
 		pbft_log(LOG_WARNING, "%s", why->text);
 }

@@ -66,7 +66,7 @@ static void check_peer_keys(struct pbft_notify *t, u64 now, struct pbft_app *app
 
 	for (i = 0; i < PBFT_N_MAX; i++)
 		if (fresh & BIT_ULL(i))
-			pbft_log(LOG_WARNING, "replica %u is rejected: it uses generation %u of its keys, and has used %u before, as after the loss of its database. It is being notified; if it does not rejoin, start it with --generation %u",
+			pbft_log(LOG_WARNING, "replica %u is rejected: it uses generation %u of its keys, and has used %u before, as after the loss of its database. It has been sent the newer generation; if it does not rejoin, start it with --generation %u",
 				 i, signs->old_generation[i], signs->generation[i],
 				 signs->generation[i]);
 	t->outdated = signs->outdated;

@@ -45,7 +45,7 @@ static int save_key(struct pbft_node_config *p)
 		pbft_log(LOG_WARNING, "the key file %s no longer has the key that this replica uses: its next start will fail unless the cluster file changes too",
 			 path);
 	else if (rc)
-		pbft_log(LOG_ERR, "the key file %s no longer has the key that this replica uses, which is lost when the daemon ends: %s",
+		pbft_log(LOG_ERR, "the key file %s no longer has the key that this replica uses, and no copy could be saved, so the key will be lost when the daemon exits: %s",
 			 path, p->err);
 	else
 		pbft_log(LOG_WARNING, "the key file %s no longer has the key that this replica uses: the key is saved in %s/" PBFT_RUNNING_KEY "; copy it to the key file, and stop other programs from overwriting that file",

@@ -100,7 +100,7 @@ static int load_key(struct pbft_node_config *p)
 	ret = ret ? 0 : is_member_key(p, p->key);
 	if (ret)
 		return min(ret, 0);
-	pbft_log(LOG_WARNING, "the key file %s does not have the key of a member: using %s",
+	pbft_log(LOG_WARNING, "the key file %s does not have the key of any cluster member: using the copy of this replica's key in %s",
 		 u->key_path, saved.s);
 	return pbft_key_load(saved.s, true, p->key, p->err, sizeof(p->err));
 }

@@ -295,7 +295,7 @@ static void log_split(struct pbft_reporter *r, u64 now, u64 interval)
 		return;
 	if (states.seq == r->split_seq) {
 		r->split_logged = states.seq;
-		pbft_log(LOG_ERR, "the replicas' states differ after batch %llu: %s; no checkpoint becomes stable until a quorum agrees, so compare their services",
+		pbft_log(LOG_ERR, "the replicas' states differ after batch %llu: %s; no checkpoint becomes stable until a quorum agrees, so check that all replicas run the same deterministic service",
 			 (unsigned long long)states.seq,
 			 pbft_states_text(text, sizeof(text), &states));
 	}
@@ -392,7 +392,7 @@ static void open_socket(struct pbft_reporter *r)
 	if (r->fd >= 0 && (bind(r->fd, (void *)&addr,
 				pbft_daemon_socket(&addr, &in->cluster, r->backend->self)) ||
 			   listen(r->fd, SOMAXCONN))) {
-		pbft_log(LOG_NOTICE, "cannot listen on the socket @%s, so pbftctl doctor gets no daemon reports here: %s",
+		pbft_log(LOG_NOTICE, "cannot listen on the socket @%s, so \"pbftctl doctor\" on this machine cannot query the daemon: %s",
 			 addr.sun_path + 1, strerror(errno));
 		close(r->fd);
 		r->fd = -1;
