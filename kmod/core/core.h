@@ -129,7 +129,6 @@ struct pbft_log_head {
 	struct pbft_digest chain;	/* hash chain over batches 1..seq; all zero at seq 0 */
 };
 
-
 /* A journal record, as PBFT_OUT_PERSIST emitted it. */
 struct pbft_record {
 	u8 code;		/* enum pbft_persist */

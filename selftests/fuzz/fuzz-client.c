@@ -271,7 +271,6 @@ static void from_all(u8 kind)
 	}
 }
 
-
 static void advance(void)
 {
 	static const u32 steps[] = { 0, 1, 5, 20, 100, 500, 2000, 60000 };

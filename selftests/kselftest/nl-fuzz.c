@@ -266,7 +266,6 @@ static void one_message(void)
 	done_with(who, err);
 }
 
-
 static void make_keys(void)
 {
 	for (u32 i = 0; i < FUZZ_NODES; i++) {

@@ -296,7 +296,6 @@ static void one_garbage(void)
 	sender_datagram(&replica, to, msg, min_t(u32, len, cluster.mtu));
 }
 
-
 static void rest(u64 i)
 {
 	static const struct timespec pace = { .tv_nsec = PACE_NS };

@@ -289,7 +289,6 @@ static void finish_watches(void)
 	}
 }
 
-
 /*
  * Compact at the latest revision, and check that the database keeps only the current version of
  * each key and the history of that last revision.

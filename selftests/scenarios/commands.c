@@ -381,7 +381,6 @@ static const char *cmd_send(char **args, u32 count)
 	return wrong;
 }
 
-
 static const struct {
 	const char *name;
 	const char *(*run)(char **args, u32 count);

@@ -174,7 +174,6 @@ const char *cmd_silence(char **args, u32 count)
 			"silence takes replicas, or nothing to end it");
 }
 
-
 /* replay FILTER: deliver again each matching packet that a replica has already received. */
 const char *cmd_replay(char **args, u32 count)
 {

@@ -101,7 +101,6 @@ void app_reads_first(struct sim_node *node)
 	}
 }
 
-
 void app_work(struct sim_node *node)
 {
 	struct sim_app *app = &node->app;

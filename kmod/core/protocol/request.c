@@ -235,7 +235,6 @@ static bool admit_request(struct pbft_core *c, struct pbft_client *cl,
 	return !needs_no_order(c, cl, msg, relayed) && make_slot(c, cl, msg);
 }
 
-
 void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 		      const struct pbft_request *msg, u32 msg_len, bool relayed, bool authentic)
 {

@@ -215,7 +215,6 @@ void pbft_unwant(struct pbft_core *c, struct pbft_slot *s)
 	c->want_count--;
 }
 
-
 void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s)
 {
 	struct pbft_batch *b;

@@ -47,7 +47,6 @@ void pbft_leave_view(struct pbft_core *c, u64 view)
 		pbft_nv_release(&c->nv);
 }
 
-
 void pbft_vc_body_set(struct pbft_vc_body *at, const struct pbft_vc_body *body)
 {
 	if (body->buf)

@@ -267,7 +267,6 @@ static bool value_is(u32 k, u32 vlen)
 	return good;
 }
 
-
 static void test_start(void)
 {
 	u32 i;

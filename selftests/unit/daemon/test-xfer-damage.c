@@ -111,7 +111,6 @@ static const struct {
 	{ "an entry of the index is malformed", index_malformed },
 };
 
-
 /*
  * The database is damaged while it is open and at the same checkpoint as its peers. A transfer must
  * find the damage, and fetch only the damaged pages.

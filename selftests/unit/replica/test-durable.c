@@ -352,7 +352,6 @@ static bool votes_left_early(void)
 	return pbft_counters_get(pbft_replica_core(nodes[1].r))->early;
 }
 
-
 static void test_crash_of_all(void)
 {
 	u64 view, before;

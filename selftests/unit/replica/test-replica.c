@@ -272,7 +272,6 @@ static bool all_even(void)
 	return true;
 }
 
-
 /*
  * Has replica 0 a stable checkpoint, without a view change? The load may use too few sequence
  * numbers for that, so the test waits until heartbeats have filled the interval.

@@ -329,7 +329,6 @@ static u64 drops(void)
 	return sum;
 }
 
-
 static void test_shared(void)
 {
 	struct pbft_transport_stats st;
