@@ -21,7 +21,8 @@ static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 {
 	struct pbft_vcset set;
 
-	pbft_batch_fill(c, b);	/* use requests that clients sent to us directly */
+	/* Complete the batch with the authentic requests that clients have sent to us. */
+	pbft_batch_fill(c, b);
 	if (s->committed || pbft_q_find(s, &b->digest) ||
 	    (pbft_batch_fits(c, b) && !pbft_time_ahead(c, b) && pbft_authentic(c, s, b)))
 		return true;

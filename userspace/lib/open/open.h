@@ -170,8 +170,8 @@ void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch);
 bool pbft_open_allows(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter,
 		      const void *op, u32 len);
 /*
- * Does the quota of voter @self allow it to submit another request? @sent is relay[@self].taken
- * plus its requests that are still in flight.
+ * Does the quota of voter @self allow it to submit another request? @sent is the number of
+ * requests that the voter has submitted: those already counted in @a, plus those still in flight.
  */
 bool pbft_open_may_send(const struct pbft_open_relay_quotas *a, u32 self, u64 sent);
 /*

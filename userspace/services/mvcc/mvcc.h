@@ -166,7 +166,7 @@ int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft
  */
 int mvcc_append(struct mvcc *m, struct pbft_slice key, const struct mvcc_version *old,
 		const struct pbft_slice *value, u64 lease);
-/* Make the events appended since the last call, if there are any, a complete revision. */
+/* Complete the current revision. Do nothing if no event was appended since the last call. */
 void mvcc_commit(struct mvcc *m);
 /* Return the current revision, including the one being written before mvcc_commit(). */
 u64 mvcc_revision(const struct mvcc *m);
