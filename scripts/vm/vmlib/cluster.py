@@ -72,7 +72,8 @@ def guest_command(kernel, opts, name, number):
         modules.append("virtio_blk")
         append += " vm.disk=/dev/vda"
     append += f" vm.mods={','.join(modules)} {opts.append}"
-    return qemu.command(kernel, initrd=kernel.version + ".initrd", console=name + ".console",
+    initrd = os.path.abspath(os.path.join(CLUSTER, kernel.version + ".initrd"))
+    return qemu.command(kernel, initrd=initrd, console=name + ".console",
                         accel=qemu.choose_accel(kernel), smp=opts.smp, mem=opts.mem,
                         append=append, extra=extra)
 

@@ -9,6 +9,7 @@ from .cpio import Archive
 
 QEMU = os.environ.get("VM_QEMU") or "qemu-system-x86_64"
 PROBE_TIMEOUT = 5
+KERNEL_MB = 128     # an upper bound of the memory that a guest's kernel needs to boot
 
 # isa-debug-exit ends QEMU with (value << 1) | 1. The agent writes 0; a guest
 # that crashes or powers off ends QEMU with 0.
@@ -113,11 +114,13 @@ def command(kernel, *, initrd, console, accel, smp=1, mem=256, append="", extra=
     if kernel.is_arm64():
         words = [APPEND.replace("ttyS0", "ttyAMA0"), APPEND_TCG, append]
         argv = [tool(ARM64_QEMU), *ARM64_MACHINE]
-        mem = int(mem) + 256    # or the kernel has no room to unpack a cluster's initramfs
     else:
         if accel == "tcg":
             words[1:1] = [APPEND_TCG, CLOCK_ICOUNT if icount else CLOCK_TCG]
         argv = [tool(QEMU), *MACHINE, *accel_args(accel)]
+    # The kernel unpacks the initramfs into a tmpfs, which may use only half of the memory that the
+    # archive and the kernel leave. Raise the memory to what that needs.
+    mem = max(int(mem), 3 * (os.path.getsize(initrd) >> 20) + KERNEL_MB)
     argv += ["-m", str(mem), "-smp", str(smp)]
     if icount:
         if smp != 1:
