@@ -210,11 +210,14 @@ static struct pbft_pair_id pair_of(const struct pbft_replica *r, const struct re
 static bool have_shared(struct pbft_replica *r, struct rep_peer *p)
 {
 	const struct pbft_pair_id id = pair_of(r, p);
+	int err;
 
 	if (p->have_shared || p->bad_key)
 		return p->have_shared;
-	if (pbft_shared_secret(p->shared, r->private_key, p->public_key)) {
-		p->bad_key = true;
+	err = pbft_shared_secret(p->shared, r->private_key, p->public_key);
+	if (err) {
+		/* After a failed allocation, the next message of this peer tries again. */
+		p->bad_key = err == -EKEYREJECTED;
 		return false;
 	}
 	if (r->encrypt) {

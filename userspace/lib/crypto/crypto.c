@@ -177,20 +177,23 @@ int pbft_key_public(u8 public_key[32], const u8 private_key[32])
 	return public_key && private_key ? pbft_pubkey(public_key, private_key) : -EINVAL;
 }
 
-static bool derive(EVP_PKEY_CTX *ctx, EVP_PKEY *peer, u8 shared[32])
+/* Only the preparation allocates memory, so a later failure is due to the peer's key. */
+static int derive(EVP_PKEY_CTX *ctx, EVP_PKEY *peer, u8 shared[32])
 {
+	static const u8 zero[32];
 	size_t len = PBFT_CURVE_KEY_LEN;
 
-	return EVP_PKEY_derive_init(ctx) == 1 &&
-	       EVP_PKEY_derive_set_peer(ctx, peer) == 1 &&
-	       EVP_PKEY_derive(ctx, shared, &len) == 1 &&
-	       len == PBFT_CURVE_KEY_LEN;
+	if (EVP_PKEY_derive_init(ctx) != 1 || EVP_PKEY_derive_set_peer(ctx, peer) != 1)
+		return -ENOMEM;
+	if (EVP_PKEY_derive(ctx, shared, &len) != 1 || len != PBFT_CURVE_KEY_LEN)
+		return -EKEYREJECTED;
+	/* libcrypto rejects points of low order, but check for a zero secret anyway. */
+	return CRYPTO_memcmp(shared, zero, sizeof(zero)) ? 0 : -EKEYREJECTED;
 }
 
 int pbft_shared_secret(u8 shared[32], const u8 own_private[32],
 		       const u8 peer_public[32])
 {
-	static const u8 zero[32];
 	EVP_PKEY *own = load_private(own_private);
 	EVP_PKEY *peer = EVP_PKEY_new_raw_public_key(EVP_PKEY_X25519, NULL,
 						     peer_public,
@@ -198,13 +201,8 @@ int pbft_shared_secret(u8 shared[32], const u8 own_private[32],
 	EVP_PKEY_CTX *ctx = own ? EVP_PKEY_CTX_new(own, NULL) : NULL;
 	int ret = own ? -ENOMEM : load_error();
 
-	if (ctx && peer) {
-		/* libcrypto rejects points of low order, but check for a zero secret anyway. */
-		if (derive(ctx, peer, shared) && CRYPTO_memcmp(shared, zero, 32))
-			ret = 0;
-		else
-			ret = -EKEYREJECTED;
-	}
+	if (ctx && peer)
+		ret = derive(ctx, peer, shared);
 	if (ret)
 		explicit_bzero(shared, 32);
 	EVP_PKEY_CTX_free(ctx);

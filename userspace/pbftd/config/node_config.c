@@ -173,8 +173,12 @@ static int find_self(struct pbft_node_config *p)
 	const struct pbft_user_opts *u = &p->o->user;
 	const struct pbft_node *node;
 	u8 public_key[32];
+	const int err = pbft_pubkey(public_key, p->key);
 
-	node = pbft_pubkey(public_key, p->key) ? NULL : pbft_cluster_by_key(p->cluster, public_key);
+	if (err)
+		return refuse(p, err, "%s: cannot compute the public key: %s", u->key_path,
+			      strerror(-err));
+	node = pbft_cluster_by_key(p->cluster, public_key);
 	if (!pbft_has_admins(p)) {
 		p->self = node;
 		return u->self >= 0 || pbft_is_voter(p) ? 0 :
