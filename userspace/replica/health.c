@@ -5,7 +5,7 @@
 #include "shared/release.h"
 #include "replica_priv.h"
 
-/* The monitor's clock. r->now would not do, because it stands still during a journal flush. */
+/* The monitor's clock. r->now is unsuitable, because it is not updated during a journal flush. */
 static u64 clock_of(void *arg)
 {
 	return now_ns();
