@@ -81,10 +81,12 @@ check "and all replicas have one state again" within 60 alike
 stop_all
 
 rm -rf db.* j.* status.*
-for i in 0 1 2; do start $i --genesis; done
+# Replica 2 starts late, so the others decide without its --map-size and before they have voted.
+for i in 0 1; do start $i --genesis; done
 start 3 --genesis --map-size 1M
 kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
 check "one replica allows less than the others: all is stored" kv 101 -q load table
+start 2 --genesis
 done_by_all() { kv 100 put other 1 && alike && at_least 3 state_bytes 1500000; }
 check "and it follows them" within 60 done_by_all
 stop_all

@@ -44,18 +44,24 @@ static void announce_all(struct pbft_announce *r, bool ask)
 
 /*
  * Return the store's size limit for as long as votes in the log have not decided one: the largest
- * size that all but f voters allow. A silent voter counts as allowing the smallest announced size,
- * so that daemons with different --map-size all assume the same value for that voter.
+ * size that all but f voters allow. All daemons must assume the same about a silent voter.
+ *
+ * If the other voters can vote, the silent one restricts nothing, as in the count of the votes that
+ * will follow. Otherwise it counts as allowing the smallest announced size, because daemons that
+ * heard it before a rolling restart with a larger --map-size still remember that size.
  */
 static u64 announced_limit(const struct pbft_announce *r)
 {
 	const struct pbft_voters *v = &r->backend->voters;
-	u64 allowed[PBFT_N_MAX], least = U64_MAX;
+	u64 allowed[PBFT_N_MAX], least = U64_MAX, heard = 0, assumed;
 
-	for (u32 i = 0; i < v->n; i++)
+	for (u32 i = 0; i < v->n; i++) {
 		least = min(least, r->allowed[i] ?: U64_MAX);
+		heard |= (u64)!!r->allowed[i] << i;
+	}
+	assumed = heard & ~r->can_vote ? least : 0;
 	for (u32 i = 0; i < v->n; i++)
-		allowed[i] = r->allowed[i] ?: least;
+		allowed[i] = r->allowed[i] ?: assumed;
 	return pbft_limit_allowed(v, allowed, 0) ?: r->allowed[r->backend->self];
 }
 
