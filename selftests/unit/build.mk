@@ -178,6 +178,17 @@ unit-replica-src = selftests/unit/replica/test-replica.c selftests/unit/replicas
 	$(sort $(replica-src) $(libpbft-client-src))
 unit-replica-lib = $(replica-lib) $(libpbft-client-lib)
 
+progs += unit-crypto-memory
+unit-crypto-memory-src = selftests/unit/replica/test-crypto-memory.c selftests/unit/replicas.c \
+	$(sort $(replica-src) $(libpbft-client-src))
+unit-crypto-memory-lib = $(replica-lib) $(libpbft-client-lib)
+
+progs += unit-readiness
+unit-readiness-src = selftests/unit/daemon/test-readiness.c selftests/unit/replicas.c \
+	userspace/pbftd/membership/readiness.c $(libpbft-client-src)
+unit-readiness-lib = $(libpbft-client-lib) \
+	-Wl,--wrap=clock_gettime,--wrap=pbft_cert_fetch_from,--wrap=pbft_cert_fetch_next
+
 progs += unit-transport
 
 unit-transport-src = selftests/unit/replica/test-transport.c selftests/unit/replicas.c \

@@ -179,7 +179,10 @@ static void receive_requirements(struct pbft_readiness *r, const struct pbft_cer
 		snprintf(r->service, sizeof(r->service), "%s", s->text);
 	for_each_replica(id, signers) {
 		r->state_bytes[id] = le64_to_cpu(s->seq);
-		if (r->clock[id] && r->clock[id] != le64_to_cpu(s->time))
+		/* Compare each reading only once, because it ages while our clock runs. */
+		if (r->clock[id] == le64_to_cpu(s->time))
+			continue;
+		if (r->clock[id])
 			r->clock_is_current |= BIT_ULL(id);
 		r->clock[id] = le64_to_cpu(s->time);
 		r->clock_error[id] = distance(r->clock[id], clock_ns(CLOCK_REALTIME));
