@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable
 
 from . import actions
+from .cluster import CLOCK_SKEW
 from .common import CLIENT_HOST, PROGRAMS
 from .injector import ALWAYS
 from .machine import Machine
@@ -119,6 +120,11 @@ class Faults:
 
     def clock(self) -> None:
         offset = self.rng.choice((-1, 1)) * self.rng.choice((2, 3600, YEAR))
+        # In the crash model, a replica of the old release accepts any time that a NEW-VIEW carries,
+        # so it forms a quorum with a replica whose clock is ahead. Set the clock back instead.
+        if (offset > CLOCK_SKEW and "crash" in self.cluster.plan
+                and any(machine.programs != PROGRAMS for machine in self.cluster.machines)):
+            offset = -offset
         self._victim(f"the clock is off by {offset} s").injector.clock_offset = offset
 
     def _count_injections(self, name: str, machine: Machine) -> None:

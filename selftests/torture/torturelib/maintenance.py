@@ -15,15 +15,6 @@ from .monitor import Monitor
 EXIT_TIMEOUT = 3    # of pbftctl
 
 
-def _run(monitor: Monitor, *arguments: str) -> tuple[int, str]:
-    """Run pbftctl while checking the cluster. Return its status, and its output or its error."""
-    process = subprocess.Popen([PROGRAMS / "pbftctl", *arguments], stdout=subprocess.PIPE,
-                               stderr=subprocess.PIPE, text=True, errors="replace")
-    monitor.wait(f"pbftctl {arguments[0]}", lambda: process.poll() is not None)
-    output, error = process.communicate()
-    return process.returncode, (error if process.returncode else output).strip()
-
-
 def _name(machine: Machine) -> str:
     return machine.name if machine.in_kernel else f"./{machine.db}"
 
@@ -37,13 +28,14 @@ def hand_over(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> N
         if machine in impaired or machine.programs != PROGRAMS:
             continue
         if rng.random() < 0.5:
-            monitor.log(f"{machine} steps down: {_run(monitor, 'step-down', _name(machine))[1]}")
+            _, text = monitor.run_pbftctl("step-down", _name(machine))
+            monitor.log(f"{machine} steps down: {text}")
         else:
             monitor.log(f"{machine} is restarted in good order")
             machine.terminate()
             monitor.wait(f"{machine} to exit after SIGTERM", machine.has_exited)
             if machine.in_kernel:
-                _run(monitor, "down", machine.name)
+                monitor.run_pbftctl("down", machine.name)
             machine.kill()
             machine.start()
         monitor.progress(3)
@@ -71,8 +63,8 @@ def snapshot(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> No
     if not voters:
         return
     machine = rng.choice(voters)
-    status, text = _run(monitor, "snapshot", "save", _name(machine), "snapshot", "--db",
-                        str(machine.db), "--json", "--timeout", "100")
+    status, text = monitor.run_pbftctl("snapshot", "save", _name(machine), "snapshot", "--db",
+                                       str(machine.db), "--json", "--timeout", "100")
     if status and machine not in monitor.members().voters:
         return      # it was replaced meanwhile
     if status:
@@ -94,6 +86,6 @@ def snapshot(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> No
         raise Failure(text)
     _check_restore(saved["id"])
     if machine.programs == PROGRAMS:
-        status, text = _run(monitor, "compact", _name(machine), "--db", str(machine.db),
-                            "--timeout", "30")
+        status, text = monitor.run_pbftctl("compact", _name(machine), "--db", str(machine.db),
+                                           "--timeout", "30")
         monitor.log(f"compact: {text}")

@@ -68,15 +68,18 @@ class Monitor:
         for workload in self.workloads:
             self.wait(f"answers to {workload.name}", lambda: workload.answered >= workload.goal)
 
-    def pbftctl(self, *arguments: str, timeout: str = "600min") -> tuple[int, str]:
-        """Run pbftctl as a client. Return its exit status, and its output or its error."""
-        process = subprocess.Popen(
-            [PROGRAMS / "pbftctl", *arguments, "-c", CONF, "-k", f"keys/client-{ADMIN_CLIENT}.key",
-             "--timeout", timeout],
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, errors="replace")
+    def run_pbftctl(self, *arguments: str) -> tuple[int, str]:
+        """Run pbftctl while checking the cluster. Return its status, and its output or error."""
+        process = subprocess.Popen([PROGRAMS / "pbftctl", *arguments], stdout=subprocess.PIPE,
+                                   stderr=subprocess.PIPE, text=True, errors="replace")
         self.wait(f"pbftctl {arguments[0]}", lambda: process.poll() is not None)
         output, error = process.communicate()
-        return process.returncode, error.strip() if process.returncode else output
+        return process.returncode, (error if process.returncode else output).strip()
+
+    def pbftctl(self, *arguments: str, timeout: str = "600min") -> tuple[int, str]:
+        """Run pbftctl as a client of the cluster."""
+        return self.run_pbftctl(*arguments, "-c", CONF, "-k", f"keys/client-{ADMIN_CLIENT}.key",
+                                "--timeout", timeout)
 
     def members(self) -> Members:
         """Return the present members. This also updates the cluster file."""
