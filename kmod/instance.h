@@ -98,14 +98,16 @@ struct pbft_daemon {
 	int ring_err;
 	struct pbft_cache *cache;	/* cached results of READs; NULL without ReadOnly */
 	/*
-	 * The first task is too large for the ring, and we have told the daemon to read its socket.
+	 * The first queued message is too large for the ring, and we have told the daemon to read
+	 * it from its socket.
 	 */
 	bool announced;
 	bool urgent;		/* wake the daemon at once: the ring holds more than just APPLYs */
 	struct pbft_task *task;	/* circular queue of tasks; its size is a power of two */
 	u32 mask, head, tail;	/* size of the @task queue - 1, and its free-running indices */
 	bool answered;		/* the daemon has answered a batch, so its BIND is complete */
-	bool added;		/* a task may have become deliverable since the lock was taken */
+	/* Since the lock was taken, something may have become ready to send. */
+	bool added;
 	/* The first queued message is being sent from softirq, not by @work. */
 	bool in_place;
 	u32 unanswered;		/* batches sent to the daemon and not yet answered */

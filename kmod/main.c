@@ -26,8 +26,8 @@ static int __net_init net_init(struct net *net)
 }
 
 /*
- * No process is in the namespace any more, so no new instance can appear. Between this and
- * net_exit() the kernel waits for one RCU grace period for all dying namespaces, which ends all
+ * Unpublish the instances of a dying namespace. No process is in it any more, so no new instance
+ * can appear. Before it calls net_exit(), the kernel waits for an RCU grace period, which ends all
  * uses of the instances and their sockets.
  */
 static void __net_exit net_pre_exit(struct net *net)

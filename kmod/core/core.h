@@ -223,8 +223,8 @@ void pbft_step(struct pbft_core *core, u64 now, const struct pbft_packet *pkt,
  */
 struct pbft_vote_marks {
 	u64 view;
-	u64 prepared;		/* all up to here are prepared in @view */
-	u64 committed;		/* all up to here are committed */
+	u64 prepared;		/* all batches up to here are prepared in @view */
+	u64 committed;		/* all batches up to here are committed */
 };
 
 /* Update *@at from the core. Context: under the host's lock; other CPUs may read *@at. */
@@ -405,7 +405,7 @@ struct pbft_read_answer {
 };
 
 void pbft_out_read(const struct pbft_out *out, struct pbft_read *read);
-/* Would the core pass an answer from the state after batch @seq on to the client? */
+/* May a READ be answered from the application's state after batch @seq? */
 bool pbft_reads_from(const struct pbft_core *core, u64 seq);
 
 /**
@@ -477,7 +477,7 @@ enum pbft_persist {
 	 * checkpoint is stable.
 	 */
 	PBFT_REC_RAISED,
-	PBFT_REC_REMEMBERS,	/* the journal holds all votes up to here */
+	PBFT_REC_REMEMBERS,	/* so far the journal lacks none of our votes */
 	PBFT_REC_FORGOT,	/* some earlier votes are missing from the journal */
 	/*
 	 * In @view we may send votes up to head.seq before their records are durable. A record with
@@ -581,7 +581,7 @@ struct pbft_counters {
 	u64 evidence;
 	u64 out_dropped;	/* SENDs dropped: no memory, or the outbox was full */
 	u64 held;		/* PRE-PREPAREs that waited for requests or endorsements */
-	u64 clock_refused;	/* PRE-PREPAREs refused: their time is too far from ours */
+	u64 clock_refused;	/* PRE-PREPAREs refused for a timestamp too far from our clock */
 	u64 reads;		/* READs answered from the current state, without ordering */
 	u64 reads_refused;	/* READs that the client must resubmit for ordering */
 	u64 reads_dropped;	/* READs over the client's limit, or with a full outbox */
@@ -594,7 +594,7 @@ struct pbft_counters {
 	u64 undone;		/* tentative batches that were rolled back */
 	u64 early;		/* votes sent before they were durable: early_vote.c */
 	u64 logged;		/* replies sent on commit, before execution (LOGGED) */
-	u64 reads_held;		/* READs that waited for acknowledged writes to execute */
+	u64 reads_held;		/* READs that waited for committed batches to execute */
 	u64 turns;		/* times this replica became the proposer within a view */
 	u64 flush_waits;	/* PRE-PREPAREs, PREPAREs and COMMITs that waited for the journal */
 };
@@ -622,7 +622,8 @@ struct pbft_status {
 	 * known yet.
 	 */
 	u64 recover_point;
-	u64 recover_view;	/* such a replica may not vote in views below this one */
+	/* A replica that has lost its state may not vote in views below this one. */
+	u64 recover_view;
 	u32 pending_requests;
 	u64 memory;		/* bytes of requests and batches held now */
 };

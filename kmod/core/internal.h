@@ -75,7 +75,7 @@ struct pbft_core {
 	struct pbft_ack_rec *acks;
 	struct pbft_nv_rec nv;		/* NEW-VIEW that is being checked */
 	struct pbft_nv_rec nv_in;	/* NEW-VIEW of the view that we entered last */
-	/* We have pre-prepared nv_in's batches up to this sequence number. */
+	/* We have pre-prepared the batches that the NEW-VIEW @nv_in lists up to this number. */
 	u64 nv_done;
 	u64 nv_max;		/* the last sequence number that nv_in decides */
 	/* We built nv_in as the primary, and send it once we have pre-prepared all its batches. */
@@ -105,7 +105,7 @@ struct pbft_core {
 	 */
 	u64 next_seq;
 	u64 max_seen;		/* highest sequence number pre-prepared or committed */
-	u64 prepared;		/* all up to here are prepared in this view, or stable */
+	u64 prepared;		/* all batches up to here are prepared in this view, or stable */
 	u32 ring;		/* number of slots: 2L */
 	struct pbft_slot *slots;
 	struct pbft_digest *votes;	/* storage for the slots' prep, commit and proof arrays */
@@ -113,7 +113,8 @@ struct pbft_core {
 	struct pbft_digest null_d;
 	u32 held_count;
 	u32 want_count;
-	u64 last_committed;	/* all up to here are committed, and we have their batches */
+	/* All batches up to here are committed, and we have their contents. */
+	u64 last_committed;
 	/*
 	 * Number of journal records that must be durable to cover our votes up to last_committed.
 	 */
@@ -131,7 +132,11 @@ struct pbft_core {
 	struct pbft_ck_claim *claims_high;
 	struct pbft_ck_own *own;	/* our checkpoints, in ascending order */
 	u32 own_count, own_cap;
-	struct pbft_ck_claim stable;	/* the last checkpoint proven stable; may be below h */
+	/*
+	 * The last checkpoint for which we have proof that it is stable. It is below the low water
+	 * mark h if a NEW-VIEW has raised h.
+	 */
+	struct pbft_ck_claim stable;
 
 	/* The application's progress, and state transfer: app_state.c */
 	bool bound;
@@ -148,7 +153,10 @@ struct pbft_core {
 	bool fetching;		/* a state transfer is in progress */
 	bool repairing;		/* the transfer replaces a damaged state */
 	bool fetch_asked;	/* we have emitted PBFT_OUT_FETCH_STATE for this transfer */
-	/* When the state transfer was requested, and how long until we try a newer checkpoint. */
+	/*
+	 * When we requested the state transfer, and how long it may take before we switch to a
+	 * newer checkpoint.
+	 */
 	u64 fetch_since, fetch_timeout;
 	struct pbft_ck_claim fetch;
 	/* Since when peers have had a checkpoint that is ahead of our log; 0: they have none. */

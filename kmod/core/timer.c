@@ -154,9 +154,10 @@ static u64 status_interval(const struct pbft_core *c)
 }
 
 /*
- * Return when to send our next STATUS, which is soon if we know that we lag. After we dropped a
- * vote, one STATUS is not enough: its sender does not retransmit at once, and we may have to drop
- * the vote again. So we repeat the STATUS with intervals that double.
+ * Return when to send our next STATUS, which is soon if we know that we lag. If we have dropped a
+ * vote that was ahead of our view or window, we repeat the STATUS with intervals that double. One
+ * STATUS is not enough, because the voter does not retransmit at once, and we may have to drop its
+ * vote again.
  */
 static u64 status_due(const struct pbft_core *c)
 {

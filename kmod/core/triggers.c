@@ -25,9 +25,9 @@ enum due {
 	DUE_ENTRIES,	/* pre-prepare the batches that the NEW-VIEW lists */
 	DUE_HELD,	/* retry the PRE-PREPAREs that we could not accept yet */
 	DUE_COMMITTED,	/* advance last_committed and the clients' sessions */
-	DUE_BEHIND,	/* start a state transfer if the log cannot catch up */
+	DUE_BEHIND,	/* start a state transfer if we are too far behind our peers */
 	DUE_LOGGED,	/* tell clients that their requests are committed */
-	DUE_READS,	/* pass on READs whose awaited batch has executed */
+	DUE_READS,	/* run READs that were waiting for a batch to execute */
 	DUE_DELIVER,	/* pass committed or prepared batches to the application */
 	DUE_FETCH,	/* fetch missing batches */
 };

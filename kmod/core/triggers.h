@@ -16,7 +16,11 @@ enum pbft_trigger {
 	PBFT_TRIGGER_VIEW_CHANGE,	/* we or another replica want a view change */
 	PBFT_TRIGGER_NEW_VIEW,	/* a NEW-VIEW arrived, or a VIEW-CHANGE-ACK */
 	PBFT_TRIGGER_ENTERED,	/* a view has begun */
-	PBFT_TRIGGER_ESTIMATE,	/* after a state loss, we know from where we may vote */
+	/*
+	 * After a state loss, we have estimated from which checkpoint and view on we may vote
+	 * again.
+	 */
+	PBFT_TRIGGER_ESTIMATE,
 	PBFT_TRIGGER_REQUEST,	/* a client request or an ENDORSE arrived */
 	PBFT_TRIGGER_HELD,		/* a waiting PRE-PREPARE may have become acceptable */
 	PBFT_TRIGGER_ENTRY,	/* a PREPARE arrived for a batch that the NEW-VIEW lists */

@@ -39,7 +39,7 @@
  * batches.
  */
 #define RING_READS_MAX	(32 * 1024)
-/* A datagram from another daemon enters the ring only while it holds fewer bytes than this. */
+/* Another daemon's datagram enters the ring only while the ring holds fewer bytes than this. */
 #define RING_PEERS_MAX	(128 * 1024)
 
 /* ---- the queue of tasks (the core's outputs for the daemon), under inst->lock ---- */

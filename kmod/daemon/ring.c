@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The rings: pinned and mapped pages of the daemon, and the eventfd that wakes it.
+ * The rings are pages of the daemon that the module pins and maps. One carries messages to the
+ * daemon, which an eventfd wakes, and the other carries its answers.
  *
- * The daemon can write to all of this memory at any time. Of the first ring the module reads only
- * the head, and uses it only to decide whether there is space. The write position follows from the
- * module's private tail. So a daemon that corrupts the ring only damages its own messages, or looks
- * like one that does not read.
+ * The daemon can write to all of this memory at any time. In the ring of messages the module reads
+ * only the head, and uses it only to decide whether there is space. The write position follows from
+ * the module's private tail. So a daemon that corrupts the ring only damages its own messages, or
+ * looks like one that does not read.
  *
  * In the answer ring the read position is private, too. The module reads each length once, and
  * copies a message before it looks at its contents.

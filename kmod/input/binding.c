@@ -74,9 +74,10 @@ int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 out:
 	pbft_unlock_and_act(inst);
 	/*
-	 * Wait for a send from softirq to the previous daemon, because a new socket may have the
-	 * old one's port id and would receive it. Such a send runs with bottom halves off, so it is
-	 * over after a grace period. No other begins until the new daemon has answered a batch.
+	 * If a softirq is still sending a message to the previous daemon, wait for it. Otherwise a
+	 * new socket with the old one's port id could receive that message. The send runs with
+	 * bottom halves off, so it is over after a grace period. No further send from softirq
+	 * begins until the new daemon has answered a batch.
 	 */
 	if (in_place)
 		synchronize_rcu();
@@ -95,7 +96,8 @@ void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed)
 		return;
 	core = pbft_lock_core(inst, &now);
 	/*
-	 * Check SOCK_DEAD, because a new socket may have reused the closed one's port id and bound.
+	 * If a closed socket is the reason, check that the bound socket is the dead one, because a
+	 * new daemon may have bound with the same port id meanwhile.
 	 */
 	if (core && inst->daemon.portid == portid &&
 	    (!closed || sock_flag(inst->daemon.sk, SOCK_DEAD))) {

@@ -184,9 +184,9 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 }
 
 /*
- * Was an earlier message of the daemon lost? Before the daemon answers through the socket, it sends
- * PBFT_CMD_ANSWERS to make us drain its answer ring. So answers that are still in the ring mean
- * that its PBFT_CMD_ANSWERS was lost.
+ * Was a message of the daemon lost before its answer @a? The daemon sends PBFT_CMD_ANSWERS, which
+ * makes us drain its answer ring, before it sends an answer through the socket. So if the ring
+ * still holds answers, that PBFT_CMD_ANSWERS was lost.
  */
 static bool follows_lost(const struct pbft_daemon *d, const struct answer *a)
 {

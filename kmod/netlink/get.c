@@ -10,8 +10,8 @@
 #include "family.h"
 
 /*
- * Estimated bytes in a reply for a replica with its counters, for a client without, and for the
- * rest.
+ * Estimated sizes of the parts of a reply, in bytes: one replica with its counters, one client
+ * without counters, and everything else.
  */
 #define NODE_SIZE	1024
 #define CLIENT_SIZE	88

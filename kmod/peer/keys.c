@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Pairwise keys from Curve25519 key pairs, as core/base/kdf.h defines them, and the slots that hold
- * them. Each rotation of a node's keys begins a new generation, and only a peer's own messages
- * advance the one that we expect. The slots hold the newest generation that it has used and the
- * next one, so that a key rotation loses no message; rx/receive.c handles longer jumps. An old
- * generation is never accepted again.
+ * Derives pairwise keys from Curve25519 key pairs, as core/base/kdf.h defines them, and keeps them
+ * in each peer's key slots. Each rotation of a node's keys begins a new generation. The slots hold
+ * the newest generation that the peer has used in its own messages, and the next one, so that a key
+ * rotation loses no message. rx/receive.c handles a peer that skips generations. An old generation
+ * is never accepted again.
  */
 #include <linux/err.h>
 #include <linux/slab.h>

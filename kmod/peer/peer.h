@@ -59,7 +59,7 @@ struct pbft_peer {
 	struct pbft_key __rcu *tx[2];
 	u8 rx_gen;		/* newest key generation in an authentic message from it */
 	bool rx_known;		/* at least one authentic message has been seen */
-	bool rx_moved;		/* rx_gen has risen, so the next generation must be derived */
+	bool rx_moved;		/* rx_gen has risen: derive the key of the generation after it */
 	bool period_ended;	/* its encryption keys have expired: see traffic.c */
 	/* Jiffies before which we derive no unexpected key for it. */
 	unsigned long learn_after;

@@ -75,8 +75,7 @@ bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 		return false;
 	}
 	/*
-	 * Put the new key in the slot of the generation that we expected next, not of the one in
-	 * use.
+	 * Install the new key, but keep the key of the generation that the peer was using so far.
 	 */
 	replace(inst, peer->rx, key, READ_ONCE(peer->rx_gen));
 	return true;

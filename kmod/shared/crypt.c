@@ -97,8 +97,9 @@ bool pbft_crypt_notice(struct pbft_hdr *out, const struct pbft_wire_id *id, u32 
 }
 
 /*
- * A long REQUEST is authenticated by a summary with its digest. The summary's label keeps it from
- * being taken for a whole message, which begins with PBFT_MAGIC.
+ * With encryption, the MACs of a long REQUEST cover a short summary that holds its digest. The
+ * summary begins with a label, so that it cannot be mistaken for a whole message, which begins with
+ * PBFT_MAGIC.
  */
 const void *pbft_mac_input(bool encrypt, const void *msg, u32 *len,
 			   struct pbft_request_summary *room)

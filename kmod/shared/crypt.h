@@ -56,14 +56,20 @@ static inline u32 pbft_period(u64 seconds)
 	return seconds >> PBFT_PERIOD_SHIFT & PBFT_PERIOD_MAX;
 }
 
-/* Change @k, the derivation input for a MAC key, so that it derives key @label of @period. */
+/*
+ * Change @k, the derivation input for a MAC key, into the input for the encryption key or nonce key
+ * of time period @period. @label selects which of the two.
+ */
 void pbft_crypt_kdf(struct pbft_kdf *k, const char *label, u32 period);
 
 /*
- * The two steps before encryption. @len counts the header and plaintext at @msg, which are followed
- * by space for the trailer. @counter differs for each datagram under one key. The first step
- * returns how many bytes at @msg the caller hashes with SipHash-2-4 under the nonce key. The second
- * returns the trailer, with whose nonce the caller encrypts in place and fills in the tag.
+ * Prepare a message for encryption, in two steps. @len counts the header and plaintext at @msg,
+ * which are followed by space for the trailer. @counter must differ for each datagram under one
+ * key.
+ *
+ * pbft_crypt_begin() returns how many bytes at @msg the caller must hash with SipHash-2-4 under the
+ * nonce key. pbft_crypt_set_nonce() takes that @hash and returns the trailer. The caller then
+ * encrypts in place with the trailer's nonce, and fills in its tag.
  */
 u32 pbft_crypt_begin(void *msg, u32 len, u32 period, u32 counter);
 struct pbft_crypt_trailer *pbft_crypt_set_nonce(void *msg, u32 len, u64 hash, u32 receiver);

@@ -29,7 +29,10 @@ struct entry {
 	u64 since;
 	struct pbft_result res;
 	struct pbft_digest digest;
-	/* If not 0, this entry holds no result, but permits the cache to serve this client. */
+	/*
+	 * If not 0, this is a client's id. The entry then holds no result, but permits the cache to
+	 * answer that client's READs.
+	 */
 	u32 permit;
 	u32 op_len;
 	u8 tags;

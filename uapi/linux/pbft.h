@@ -263,7 +263,8 @@ enum pbft_counter_attr {
 enum pbft_journal_attr {
 	PBFT_JOURNAL_A_UNSPEC,
 	PBFT_JOURNAL_A_PAD,
-	PBFT_JOURNAL_A_MODE,	/* u32: enum pbft_journal_mode; alone if there is no journal */
+	/* u32: enum pbft_journal_mode; the only attribute if there is no journal */
+	PBFT_JOURNAL_A_MODE,
 	PBFT_JOURNAL_A_FLAGS,	/* u32: PBFT_JF_* */
 	PBFT_JOURNAL_A_SIZE,	/* u64: capacity of the journal in bytes */
 	PBFT_JOURNAL_A_USED,	/* u64: bytes of the journal in use */
@@ -435,15 +436,18 @@ struct pbft_ring_memory {
 };
 
 /*
- * How we have heard from one replica. Its last health REPORT follows this struct: see
- * Documentation/internals/wire-format.rst.
+ * What this replica knows about the messages of one other replica. That replica's last health
+ * REPORT follows this struct: see Documentation/internals/wire-format.rst.
  */
 struct pbft_nl_seen {
 	__u64 age;		/* ns since the REPORT arrived; all bits set: none has */
 	__u64 delay;		/* ns from our query to the arrival of the REPORT */
 	__s64 clock_ahead;	/* ns by which the replica's clock is ahead of ours */
 	__u32 epoch;		/* epoch in the last datagram that we dropped from this replica */
-	/* Why that datagram was dropped; 0: none was since its last authentic message. */
+	/*
+	 * Why we last dropped a datagram from this replica; 0 if we have dropped none since its
+	 * last authentic message.
+	 */
 	__u8 refused;
 	__u8 authentic;		/* 0: the REPORT failed authentication, and may be forged */
 	__u16 reserved;

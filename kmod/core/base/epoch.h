@@ -24,7 +24,7 @@ struct pbft_epoch_side {
  * correct replica remains that has the old epoch's final state and has signed it.
  */
 u32 pbft_epoch_may_leave(const struct pbft_config *cfg);
-/* Is the weight of @leavers within pbft_epoch_may_leave()? */
+/* May one membership change remove all the voters in @leavers? See pbft_epoch_may_leave(). */
 bool pbft_epoch_tolerates(const struct pbft_config *cfg, u64 leavers);
 /*
  * Return the set of voters whose last report is younger than @life at @time. @at has @count
@@ -60,8 +60,9 @@ bool pbft_epoch_reads(u64 end, u64 seq);
  */
 bool pbft_epoch_fetches(u64 end, u64 at, u64 target);
 /*
- * Return the argument for pbft_allow_logged(): @room, the last batch for which the application has
- * space, limited to the epoch's last batch, because later ones never execute.
+ * Limit @room, the last batch for which the application has storage space, to the epoch's last
+ * batch @end, because later batches never execute. The result is the argument for
+ * pbft_allow_logged().
  */
 u64 pbft_epoch_logged_limit(u64 end, u64 room);
 

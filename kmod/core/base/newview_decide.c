@@ -41,9 +41,10 @@ static const struct pbft_vc_pq *find_q(const struct pbft_view_change *vc,
 }
 
 /*
- * Return a view v such that this VIEW-CHANGE shows that nothing committed at @seq before v, or -1.
- * It shows that if its sender pre-prepared two digests at @seq, the older of them in v, or if it
- * reports that a crash lost its votes in v (see struct pbft_vc_lost).
+ * Return a view v for which this VIEW-CHANGE shows that nothing committed at @seq in any view
+ * before v, or -1 if there is none. There are two such cases. Its sender has pre-prepared two
+ * digests at @seq, and v is the view of the older one. Or its sender reports that a crash lost its
+ * votes in view v (see struct pbft_vc_lost).
  */
 static s64 alt_view(const struct pbft_view_change *vc, u64 seq)
 {
@@ -242,7 +243,10 @@ bool pbft_decide_base(const struct pbft_vcset *s, u64 *seq,
 
 /* ---- deciding the batch at one sequence number ---------------------------- */
 
-/* Is this VIEW-CHANGE in Sn, the set of those that still cover @seq because their h is below it? */
+/*
+ * Does this VIEW-CHANGE report on @seq? It does if its sender's low water mark is below @seq. Sn is
+ * the set of such VIEW-CHANGEs.
+ */
 static bool in_sn(const struct pbft_view_change *vc, u64 seq)
 {
 	return le64_to_cpu(vc->h) < seq;

@@ -82,7 +82,8 @@ static inline bool pbft_has_survivor(const struct pbft_voters *v, u64 set)
 }
 
 /*
- * Does @set share an honest replica with every quorum? With quorums of q, that takes n - q + f + 1.
+ * Does @set share an honest replica with every quorum? If a quorum has q replicas, @set needs n - q
+ * + f + 1.
  */
 static inline bool pbft_meets_quorums(const struct pbft_voters *v, u64 set)
 {

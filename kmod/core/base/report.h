@@ -11,7 +11,7 @@
 
 enum pbft_report_kind {
 	PBFT_REPORT_QUERY = 1,	/* asks for an ANSWER, and makes the receiver ASK its peers */
-	PBFT_REPORT_ASK,	/* asks only for an ANSWER */
+	PBFT_REPORT_ASK,	/* asks for an ANSWER, but the receiver does not ask its peers */
 	PBFT_REPORT_ANSWER,	/* its seq echoes that of the QUERY or ASK */
 	PBFT_REPORT_LARGE,	/* padded to the Mtu to test the path; sent before each query */
 };

@@ -210,8 +210,8 @@ struct pbft_vc_pq {
 } __packed __aligned(8);
 
 /*
- * A crash may have lost the sender's votes in this view, from this sequence number on. None of
- * these sequence numbers had committed in an earlier view.
+ * An entry of a VIEW-CHANGE: a crash may have lost the sender's votes in @view, from sequence
+ * number @from on. None of these sequence numbers had committed in an earlier view.
  */
 struct pbft_vc_lost {
 	__le64 from;
@@ -231,7 +231,8 @@ struct pbft_view_change {
 	__le32 p_count;
 	__le32 q_count;
 	__le32 lost_count;
-	u8 body[];		/* C[], P[], Q[], LOST[] */
+	/* Checkpoints C[], prepared P[], pre-prepared Q[], lost votes LOST[]. */
+	u8 body[];
 } __packed __aligned(8);
 
 /* VIEW-CHANGE-ACK. The header's view is that of the acknowledged VIEW-CHANGE. */

@@ -32,7 +32,7 @@ struct pbft_monitor_peer {
 	u64 hinted;		/* when we last answered a query from it that failed our checks */
 	u64 faulty;		/* when it last equivocated */
 	u64 answered;		/* when its last REPORT arrived; 0: never */
-	u64 question;		/* send time of the last query that it answered */
+	u64 question;		/* when we sent the last health query that this peer answered */
 	u32 unanswered;		/* queries that we have sent it since @question */
 	/*
 	 * Health queries received from this peer since its last REPORT that was padded to the Mtu.
@@ -57,7 +57,7 @@ struct pbft_monitor {
 	u64 committed, executed;
 	u64 votes_at, committed_at, executed_at;
 
-	/* Last client whose message was dropped; 0 once we accept one from it. */
+	/* The last client whose message we dropped; 0 once we accept a message from that client. */
 	u32 client;
 	u8 client_drop;
 	u64 client_at;
@@ -95,7 +95,10 @@ static inline void pbft_monitor_received(struct pbft_monitor *w, u64 now, u32 se
 	}
 }
 
-/* Can a misconfigured sender cause a drop for reason @drop? Such a datagram has a whole header. */
+/*
+ * Is @drop a reason that may mean that the sender is misconfigured? A datagram that is dropped for
+ * such a reason has a complete header.
+ */
 static inline bool pbft_monitor_tracks(enum pbft_drop drop)
 {
 	return BIT(drop) & (BIT(PBFT_DROP_VERSION) | BIT(PBFT_DROP_CLUSTER) | BIT(PBFT_DROP_EPOCH) |
@@ -122,7 +125,7 @@ enum pbft_nl_event pbft_event_of_core(u8 code);
 struct pbft_reports {
 	/* Goes to the node that sent the query; for a client, to the query's source address. */
 	struct pbft_buf *answer;
-	struct pbft_buf *all[2];	/* go to all other replicas, in this order */
+	struct pbft_buf *all[2];	/* REPORTs for all other replicas, sent in this order */
 };
 
 /* Send a health query to all other replicas, at most ten times a second over all callers. */

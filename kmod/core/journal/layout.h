@@ -15,8 +15,8 @@
 #define FRAME_OMIT_MIN	64
 #define VERSION_FIRST	2
 /*
- * Until a new epoch's journal is first opened, the generation in its superblock is a multiple of
- * this. Replay can then skip the search for lost records.
+ * A superblock generation that is a multiple of this marks a new epoch's journal that has never
+ * been opened. Such a journal cannot have lost records, so replay skips the search for them.
  */
 #define UNOPENED	BIT_ULL(32)
 #define RING_AT		(2ull * PBFT_JOURNAL_BLOCK)

@@ -64,7 +64,10 @@ static bool for_application(const struct pbft_out *o)
 	return false;
 }
 
-/* An output for the application or a client may overtake records that it does not depend on. */
+/*
+ * Is @o for the application or a client? Such an output may overtake journal records that it does
+ * not depend on.
+ */
 static bool is_external(const struct pbft_out *o)
 {
 	return for_application(o) || (o->type == PBFT_OUT_SEND && o->client && o->buf);
@@ -133,7 +136,9 @@ bool pbft_output_queue_may_skip(struct pbft_output_queue *g, const struct pbft_o
 		return false;
 	if (out->type == PBFT_OUT_SEND)
 		return true;
-	/* the application must receive its outputs in order */
+	/*
+	 * bypass the queue only if that overtakes no other output for the application or a client
+	 */
 	return for_application(out) && !first_external(g);
 }
 

@@ -25,13 +25,19 @@ struct pbft_output_queue {
 	/* Free-running ring indices. None of them exceeds @tail. */
 	u64 head;		/* oldest output not yet released */
 	u64 taken;		/* the journal writer has taken all PERSISTs before this entry */
-	/* Where the search for an output to the application or a client resumes. */
+	/*
+	 * No entry before this one is an output for the application or a client, so the search for
+	 * the next such output starts here.
+	 */
 	u64 external;
 	u64 tail;
-	/* Counts of journal records, in the numbering of pbft_out.after; written <= put. */
+	/*
+	 * Counts of journal records since the core was created, like pbft_out.after. @written never
+	 * exceeds @put.
+	 */
 	u64 durable;		/* records synced to disk */
 	u64 written;		/* records taken by the journal writer */
-	u64 needed;		/* the most records that any output needs to be durable */
+	u64 needed;		/* records that must be durable to release all waiting outputs */
 	u64 put;		/* records queued so far */
 };
 

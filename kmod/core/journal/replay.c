@@ -75,8 +75,8 @@ static void track_copy(const struct pbft_journal *j, struct copies *c,
 		return;
 	}
 	/*
-	 * look for the first record of a copy, but not at the journal's start, where it repeats
-	 * nothing
+	 * A compaction's copy of the live records begins a frame, with a REMEMBERS or FORGOT
+	 * record. The journal's first record looks the same, but is not a copy.
 	 */
 	if (!begins_frame || j->end == j->start ||
 	    (rec->code != PBFT_REC_REMEMBERS && rec->code != PBFT_REC_FORGOT))

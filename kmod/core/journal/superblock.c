@@ -170,7 +170,7 @@ int pbft_journal_open(struct pbft_journal *j, const struct pbft_wire_id *id, u32
 	if (bytes < max_t(u64, need, RING_AT + 2 * PBFT_JOURNAL_BLOCK))
 		return -ENOSPC;
 	/*
-	 * a valid superblock overrides this size; it applies to a new journal or one that is reset
+	 * this size is for a new or reset journal; an existing one has its size in the superblock
 	 */
 	j->size = ring_size(bytes);
 	*why = "no memory for the journal";

@@ -32,7 +32,7 @@ struct pbft_durable_host {
 };
 
 struct pbft_durable {
-	/* constant while the replica is up */
+	/* these settings do not change while the replica is up */
 	struct pbft_durable_host host;
 	bool async;
 	const char *damage;	/* the damage for which the journal was reset; NULL: none */

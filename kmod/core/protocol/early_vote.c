@@ -114,7 +114,7 @@ static void add_lost(struct pbft_core *c, struct pbft_lost lost)
 		i++;
 	for (j = i; j < e->lost_count; j++)
 		lost.to = max(lost.to, e->lost[j].to);
-	/* i stays in range anyway, because we stop voting early once the array is full */
+	/* only a safeguard: once lost[] is full we send no more votes before they are durable */
 	i = min_t(u32, i, PBFT_LOST_MAX - 1);
 	e->lost[i] = lost;
 	e->lost_count = i + 1;

@@ -255,12 +255,13 @@ static u64 slowest(const struct pbft_core *c)
 }
 
 /*
- * The help that a recovering peer gets (view changes or null batches) is limited for each interval
- * of time. Return true if a new interval begins now. Each interval in which the peer asks is twice
- * as long as the one before, up to slowest(). The length is reset when the peer has been quiet for
- * twice the interval, and for longer than it takes to time out the views of f faulty primaries and
- * its own. So a faulty replica causes less and less disruption, while a correct one gets at once
- * what a recovery needs.
+ * A recovering peer gets a limited number of view changes or null batches in each interval of time.
+ * Return true if a new interval begins now.
+ *
+ * While the peer keeps asking, each interval is twice as long as the one before, up to slowest().
+ * So a faulty replica causes less and less disruption, while a correct one gets at once what a
+ * recovery needs. The length is reset when the peer has not asked for two intervals, and also for
+ * longer than it takes to time out f + 1 views: those of f faulty primaries and its own.
  */
 static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 {

@@ -87,8 +87,9 @@ void pbft_on_fetch(struct pbft_core *c, const struct pbft_packet *pkt)
 }
 
 /*
- * The proposed batch that we could not accept yet lacks requests. Replace it by the complete copy
- * @b, and keep what we know about which requests are authentic.
+ * The slot holds a proposed batch that we could not accept yet, because some of its requests are
+ * missing. Replace it by the complete copy @b, and keep what we know about which requests are
+ * authentic.
  */
 static void complete_held(struct pbft_core *c, struct pbft_slot *s,
 			  struct pbft_batch *b)

@@ -56,14 +56,14 @@ static void enter(struct pbft_core *c, u64 h)
 	c->status_soon = true;
 	c->cnt.new_views++;
 	/*
-	 * Raise the low water mark only to @h, which f + 1 replicas report as stable, and not to
-	 * the checkpoint from which the view starts, which has only a weak certificate. With the
-	 * latter, this replica could be the only one that rules out lower starting points for a
-	 * later view, while the faulty replica that listed the higher checkpoint denies it.
+	 * Raise the low water mark only to @h, which f + 1 replicas report as stable. Do not raise
+	 * it to the checkpoint from which the view starts, which has only a weak certificate. A
+	 * faulty replica in that certificate could later deny the checkpoint. A later view could
+	 * then start neither from it nor, because of our raised mark, from a lower one.
 	 *
-	 * In the crash model a single VIEW-CHANGE decides which digest is stable at its low water
-	 * mark. So there we raise it only with the proof, which peers send in response to our
-	 * STATUS.
+	 * In the crash model a single VIEW-CHANGE decides which digest is stable at its sender's
+	 * low water mark. So there we raise the mark only once we have proof that the checkpoint is
+	 * stable, which peers send in response to our STATUS.
 	 */
 	prune(c, m);
 	pbft_event(c, PBFT_EV_NEW_VIEW, 0, 0);
@@ -94,7 +94,7 @@ static bool items_authentic(const struct pbft_batch *b)
 /* Selects the batch to fetch, among the missing ones that could decide a sequence number. */
 struct missing_batch {
 	struct pbft_core *c;
-	/* Digest of the best candidate so far; NULL: none is missing. */
+	/* Digest of the best batch to fetch so far; NULL: no batch is missing. */
 	const struct pbft_digest *d;
 	/*
 	 * Priority of @d: 3 if f + 1 VIEW-CHANGEs list it as pre-prepared, 2 if it is being fetched

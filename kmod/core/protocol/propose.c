@@ -38,7 +38,10 @@ static bool may_propose(struct pbft_core *c)
 	if (c->pending || c->stopped || !pbft_proposes(c) ||
 	    !pbft_may_vote(c) || pbft_vote_lost(c, c->next_seq) || c->next_seq > pbft_high(c))
 		return false;
-	/* if next_seq is already committed, a later view has begun that we do not know of yet */
+	/*
+	 * Do not propose if next_seq is already committed, because that means that a later view has
+	 * begun that we do not know of yet.
+	 */
 	s = pbft_slot(c, c->next_seq);
 	return !s || !s->committed;
 }

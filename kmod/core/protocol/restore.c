@@ -102,7 +102,10 @@ static int restore_view_change(struct pbft_core *c, const struct pbft_record *re
 
 	if (rec->view < c->view || rec->view > S64_MAX)
 		return -EBADMSG;
-	/* a record that compaction repeated may name the view that we have entered: stay in it */
+	/*
+	 * Leave our view only for a later one. The record may name the view that we have already
+	 * entered, if compaction has repeated it.
+	 */
 	if (rec->view > c->view)
 		pbft_leave_view(c, rec->view);
 	if (!rec->buf)
@@ -161,10 +164,11 @@ static int restore_checkpoint(struct pbft_core *c, const struct pbft_record *rec
 
 /*
  * Must replay skip @rec? Compaction appends a copy of all live records, which begins with a
- * REMEMBERS or FORGOT record. If earlier records have restored the state, the copy adds nothing,
- * and a crash may have cut it off after any record. Applying only a prefix would be unsafe: a LOST
- * record clears the range in which we may have voted early, a CHECKPOINT record ends the repair of
- * a damaged state, and only later records of the copy would restore those two.
+ * REMEMBERS or FORGOT record. We skip that copy if earlier records have restored the state, because
+ * a crash may have cut it short, and applying only a part of it is unsafe. Its LOST records would
+ * clear the range in which we may have sent votes before they were durable, and its CHECKPOINT
+ * records would end the repair of a damaged state. Only later records of the copy restore that
+ * range and that repair.
  */
 static bool redundant(struct pbft_core *c, const struct pbft_record *rec)
 {

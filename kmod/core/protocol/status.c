@@ -353,7 +353,9 @@ static void proofs_end(struct pbft_core *c, u32 from)
 	struct pbft_slot *s;
 	u64 seq = c->last_committed;
 
-	/* during a state transfer last_committed may be far below the first slot */
+	/*
+	 * skip sequence numbers below the log, where last_committed may be during a state transfer
+	 */
 	if (seq + c->cfg.l < c->h)
 		seq = c->h - c->cfg.l;
 	while (++seq <= pbft_high(c)) {
@@ -375,7 +377,10 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 
 	pbft_rollback_check_update(c, a.id, a.view, le64_to_cpu(m->records));
 	pbft_clock_record(c, a.id, le64_to_cpu(m->nonce));
-	/* note a shutdown announcement before the rate limit, because it may be the last STATUS */
+	/*
+	 * Record a shutdown announcement even if the rate limit drops this STATUS, because the peer
+	 * may never send another.
+	 */
 	if (le64_to_cpu(m->nonce) > c->peers[a.id].status_nonce)
 		c->peers[a.id].leaving = leaving;
 	if (a.seq > U64_MAX / 2 || a.h > U64_MAX / 2 || !due(c, a.id, le64_to_cpu(m->nonce)))

@@ -188,7 +188,10 @@ void pbft_try_view_change(struct pbft_core *c)
 	}
 	if (!c->pending)
 		return;
-	/* send our VIEW-CHANGE if we have not yet, also after a failed allocation or a recovery */
+	/*
+	 * Send our VIEW-CHANGE if we have not yet. An earlier attempt may have run out of memory,
+	 * or we may not have been allowed to vote then.
+	 */
 	if (c->vc[c->self].view != c->view && pbft_may_vote_in(c, c->view)) {
 		send_view_change(c);
 		for (i = 0; i < c->n; i++)

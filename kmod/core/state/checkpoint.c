@@ -239,9 +239,9 @@ static void persist_own(struct pbft_core *c, const struct pbft_ck_own *own)
 }
 
 /*
- * Our state differs from the stable checkpoint. Journal a checkpoint of our own with a wrong
- * digest, and then the stable one, so that replay detects the mismatch again and the repair
- * continues.
+ * Record in the journal that our state differs from the stable checkpoint. We write a checkpoint of
+ * our own with a deliberately wrong digest, followed by the stable one. After a restart, replay
+ * then detects the mismatch again and continues the repair.
  */
 static void persist_repair(struct pbft_core *c)
 {

@@ -68,8 +68,8 @@ struct pbft_client {
 	bool committed_known;
 	struct pbft_session committed_session;
 	/*
-	 * The client's operations before this session and number may have executed already, perhaps
-	 * with an error. So we do not promise by a LOGGED reply that they will execute.
+	 * We send LOGGED replies, which promise that an operation will execute, only from this
+	 * operation on. Earlier ones of this session may have executed already, with an error.
 	 */
 	struct pbft_session fresh;
 	/*
@@ -111,13 +111,21 @@ struct pbft_client {
 	u64 nacked_since;	/* start of the period in which nacked_by is collected */
 	/* View changes that this client's request timer has caused. */
 	u32 views_waited;
-	u64 expired;		/* when that timer last ended a view */
+	u64 expired;		/* when this client's request timer last caused a view change */
 	u64 expired_view;	/* the last view that this client's request timer ended */
-	u64 suspect;		/* that view's proposer, as a bit; 0 once the client is served */
+	/*
+	 * The proposer of expired_view, as a bit in a set of replicas. 0 once the client has been
+	 * served.
+	 */
+	u64 suspect;
 	/* In a registered client: how often it or one of its sub-clients has become suspected. */
 	u32 key_offences;
 	u32 offences;		/* owner->key_offences when this client was last suspected */
-	u32 probation;		/* operations for which it stays suspected; doubles each time */
+	/*
+	 * For how many operations the client stays suspected of bad MACs. It doubles each time that
+	 * the client becomes suspected.
+	 */
+	u32 probation;
 	u32 probation_left;
 	/*
 	 * ENDORSEs of its requests: [replica][t % PBFT_CLIENT_WINDOW]. A replica's row may be NULL.

@@ -17,9 +17,9 @@ bool pbft_time_ahead(const struct pbft_core *c, const struct pbft_batch *b)
 }
 
 /*
- * Record the wall clock that peer @from sent in its STATUS. The offset ignores the network delay,
- * so it underestimates the peer's clock. That is safe: at worst we wait for the peer's vote to
- * confirm the timestamp of a batch.
+ * Record the wall clock that peer @from sent in its STATUS. We ignore the network delay, and so
+ * underestimate the peer's clock. That is safe: at worst we cannot tell that the peer accepts a
+ * batch's timestamp, and wait for its vote instead.
  */
 void pbft_clock_record(struct pbft_core *c, u32 from, u64 clock)
 {

@@ -197,7 +197,10 @@ void pbft_want(struct pbft_core *c, struct pbft_slot *s, const struct pbft_diges
 		return;
 	if (!s->want)
 		c->want_count++;
-	/* restart the rotation through peers only for a new digest, so a retry asks another peer */
+	/*
+	 * Go back to asking the first peer only if the digest is new, so that another attempt to
+	 * fetch the same batch asks a different peer.
+	 */
 	if (!pbft_digest_eq(&s->want_d, d))
 		s->want_turn = 0;
 	s->want = true;
@@ -265,10 +268,10 @@ bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s)
 }
 
 /*
- * Recompute last_committed for an application that is at @seq. A sequence number may have counted
- * as committed only because the application had already executed it, although we have not had its
- * batch since the restart. Such a batch is then fetched like any other. If no replica has it any
- * more, a state is fetched: see fetch_state.c.
+ * Recompute last_committed for an application whose state ends with batch @seq. It may move back:
+ * after our restart, batches count as committed if the previous application had executed them, even
+ * though our log lacks them. The new application may need them, so they are fetched from peers. If
+ * no peer has them any more, a state transfer follows: see fetch_state.c.
  */
 void pbft_committed_from(struct pbft_core *c, u64 seq)
 {

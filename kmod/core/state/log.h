@@ -40,7 +40,7 @@ struct pbft_slot {
 
 	/* State that survives view changes: the paper's P and Q. */
 	u64 p_view;		/* view in which p_d was prepared; valid if p_set */
-	u64 p_at;		/* number of the journal record of P; 0: replayed, so durable */
+	u64 p_at;		/* number of our PREPARED journal record; 0: replayed, so durable */
 	struct pbft_digest p_d;
 	struct pbft_qent q[PBFT_Q_RING];
 
@@ -102,9 +102,9 @@ void pbft_slot_commit(struct pbft_core *c, struct pbft_slot *s, const struct pbf
 /* Attach the committed batch to the slot if it has arrived by now. */
 void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s);
 /*
- * Return how many journal records must be durable before this batch is executed or answered, so
- * that a crash cannot undo our own vote. That is all up to its PREPARED record or, if the batch is
- * not prepared here in this view, all records so far.
+ * Return how many journal records must be durable before the slot's batch is executed or answered,
+ * so that a crash cannot undo our own vote. These are the records up to its PREPARED record. If we
+ * have not prepared the batch in this view, they are all records so far.
  */
 u64 pbft_slot_after(const struct pbft_core *c, const struct pbft_slot *s);
 /* Is the slot committed, and do we have its batch? @s may be NULL. */

@@ -7,7 +7,11 @@
 
 /* Limits how often a recovering peer can ask for null batches or view changes: estimation.c. */
 struct pbft_quota {
-	u64 interval;		/* length of an interval; doubles while the peer keeps asking */
+	/*
+	 * Length in ns of the interval to which the limit applies. It doubles while the peer keeps
+	 * asking.
+	 */
+	u64 interval;
 	u64 from;		/* start of the current interval */
 	u64 asked;		/* when the peer last asked */
 };
@@ -20,7 +24,7 @@ struct pbft_known_peer {
 	u64 nv_sent;		/* when we last resent the NEW-VIEW to the peer */
 	struct pbft_budget answers;	/* rate limit on our responses to the peer: ratelimit.c */
 	u64 heard;		/* when we last received a message from the peer */
-	u8 key_id;		/* generation of its keys */
+	u8 key_id;		/* the key generation that the peer is using */
 	u64 view;		/* the view in its last STATUS */
 	u32 settings;		/* the settings in its last STATUS: see config_check.c */
 	bool mute;		/* it reports that it has lost its state and does not vote */
@@ -29,10 +33,17 @@ struct pbft_known_peer {
 	u64 max_view;		/* highest view in a STATUS that had a journal record count */
 	u64 max_records;	/* its highest journal record count in max_view */
 	struct pbft_quota padding;
-	u64 pad_limit;		/* in this interval, the peer may ask for null batches up to here */
+	/*
+	 * The peer may ask for null batches up to this sequence number, in the current interval of
+	 * its quota @padding.
+	 */
+	u64 pad_limit;
 	struct pbft_quota rejoin;
 	u64 rejoin_view;	/* our view when the peer last asked for a view change */
-	/* Views in which the peer asked for a view change, in this interval. */
+	/*
+	 * Number of views in which the peer has asked for a view change, in the current interval of
+	 * its quota @rejoin.
+	 */
 	u32 rejoin_views;
 	u64 ahead_view;		/* a view beyond ours that the peer is waiting to enter */
 	u64 ahead_since;	/* when it first reported ahead_view */

@@ -82,7 +82,7 @@ void pbft_timers_bound(struct pbft_core *c)
 
 /* ---- choosing the clients whose requests are proposed next ---------------- */
 
-/* Queue the client for the next batch if its next request is here. */
+/* Queue the client for the next batch if we have received its next request in sequence. */
 void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
 {
 	struct pbft_pending *p;

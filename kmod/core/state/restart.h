@@ -15,7 +15,7 @@ struct pbft_estimation {
 	bool estimated;
 	u64 nonce;
 	u64 point;		/* the replica may vote once this checkpoint is stable */
-	u64 min_view;		/* the lowest view in which it may vote */
+	u64 min_view;		/* the lowest view in which the replica may vote again */
 	u64 heard;		/* peers that have answered our QUERY-STABLE */
 	u64 c[PBFT_N_MAX];	/* for each peer: the lowest checkpoint that it reported */
 	u64 p[PBFT_N_MAX];	/* for each peer: its highest prepared sequence number */
@@ -30,7 +30,7 @@ struct pbft_rollback_state {
 	u64 asked;		/* when the query was last sent */
 	u64 records;		/* our journal record count when the query was first sent */
 	u64 answered;		/* peers that answered */
-	u64 queried;		/* peers queried individually since the last broadcast */
+	u64 queried;		/* peers to which we resent the query since its last broadcast */
 	u64 denied;		/* peers that saw us report more journal records than we have */
 };
 

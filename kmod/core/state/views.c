@@ -76,10 +76,10 @@ bool pbft_quorum_has_left(const struct pbft_core *c)
 }
 
 /*
- * Store a VIEW-CHANGE of replica @origin, whose latest one counts. Its VIEW-CHANGE for our view is
- * kept as well, because the NEW-VIEW may name it, and replicas that cannot authenticate it need our
- * ack. If we did not keep it, one faulty replica could replace it with a later one, and keep every
- * view from beginning.
+ * Store a VIEW-CHANGE of replica @origin. Normally only a replica's latest one is stored. But we
+ * also keep the one that it sent for our own view, because the NEW-VIEW may name it, and replicas
+ * that cannot authenticate it need our ack. Otherwise one faulty replica could keep every view from
+ * beginning, by sending a VIEW-CHANGE for a later view.
  */
 void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *body,
 		   const struct pbft_digest *dv)
@@ -113,7 +113,7 @@ void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view)
 
 	view = max(view, c->view);
 	if (rec->view > view) {
-		/* fall back to the VIEW-CHANGE that was kept for our view */
+		/* fall back to this replica's VIEW-CHANGE for our own view, if we have it */
 		pbft_buf_put(rec->body.buf);
 		*rec = c->vc_kept[from];
 		memset(&c->vc_kept[from], 0, sizeof(c->vc_kept[from]));
