@@ -110,7 +110,7 @@ int pbft_replica_down(struct pbft_replica *r)
 	if (d->durable.failed)
 		return -EIO;
 	rc = pbft_durable_down(&d->durable, pbft_knows_own_votes(r->core));
-	/* The journal is complete, so no further vote may be sent. */
+	/* Drop all further outputs, because the journal now says that it holds all our votes. */
 	d->durable.failed = true;
 	return rc;
 }

@@ -96,7 +96,10 @@ struct pbft_replica_stats {
 int pbft_replica_create(struct pbft_replica **out,
 			const struct pbft_replica_config *cfg, char *err,
 			size_t errlen);
-/* Free @r, which may be NULL. Without pbft_replica_down() first, the next start sees a crash. */
+/*
+ * Free @r, which may be NULL. Call pbft_replica_down() first, or the next start will treat this
+ * shutdown as a crash.
+ */
 void pbft_replica_destroy(struct pbft_replica *r);
 /*
  * Stop taking part in agreement and complete the journal, for a clean shutdown. Return 0, or

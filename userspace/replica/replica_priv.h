@@ -34,7 +34,8 @@ struct rep_peer {
 	u64 rx_old_until;
 	struct pbft_link *link;	/* encryption state, if enabled; set up with @shared */
 	u64 received;		/* authentic messages received from it */
-	u64 outdated;		/* when we last dropped a message of it for an old key */
+	/* When we last dropped its message for using an old key generation. */
+	u64 outdated;
 	u64 old_checked_at;		/* when we last verified a message under an old key */
 	u8 old_generation;
 	union pbft_udp_addr addr;	/* from the cluster file, or from a client's HELLO */
@@ -124,7 +125,10 @@ enum pbft_drop rep_authentic(struct pbft_replica *r, struct rep_peer *p, u8 key_
 			     const void *data, u32 len, const u8 *mac);
 /* Return the encryption state for @p, or NULL if its public key is invalid or memory is short. */
 struct pbft_link *rep_link(struct pbft_replica *r, struct rep_peer *p);
-/* Decrypt a datagram from @p in place. If it is authentic, adopt a newer key generation in it. */
+/*
+ * Decrypt a datagram from @p in place. If it is authentic and uses a newer key generation, accept
+ * that generation from now on.
+ */
 enum pbft_drop rep_decrypt(struct pbft_replica *r, struct rep_peer *p, void *data,
 			   const struct pbft_crypt_head *h);
 

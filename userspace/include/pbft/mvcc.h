@@ -43,7 +43,8 @@ enum pbft_mvcc_error {
 	PBFT_MVCC_LONG_KEY,
 	PBFT_MVCC_TOO_LARGE,		/* exceeds PBFT_MVCC_VALUE_MAX or PBFT_MVCC_REQUEST_MAX */
 	PBFT_MVCC_TOO_MANY_OPS,		/* exceeds PBFT_MVCC_LIST_MAX, _ENTRIES_MAX or _DEPTH_MAX */
-	PBFT_MVCC_TOO_MANY_KEYS,	/* exceeds PBFT_MVCC_KEYS_MAX, or examines a million keys */
+	/* The request exceeds PBFT_MVCC_KEYS_MAX, or would examine a million keys. */
+	PBFT_MVCC_TOO_MANY_KEYS,
 	/* One path through a transaction puts a key, and also puts or deletes it elsewhere. */
 	PBFT_MVCC_DUPLICATE_KEY,
 	PBFT_MVCC_KEY_NOT_FOUND,	/* PBFT_MVCC_IGNORE_* needs an existing key */
@@ -87,7 +88,10 @@ void pbft_mvcc_prefix(struct pbft_slice prefix, struct pbft_slice *key, struct p
 struct pbft_mvcc_kv {
 	struct pbft_slice key, value;
 	int64_t create_revision, mod_revision;
-	int64_t version;	/* 1 at creation; 0: the key is deleted, or there is no version */
+	/*
+	 * Counts the key's writes, from 1 at its creation. 0: the key is deleted or does not exist.
+	 */
+	int64_t version;
 	int64_t lease;		/* id of the lease that the key is attached to; 0: none */
 	uint64_t index;		/* position of this change within its revision */
 };
@@ -105,7 +109,7 @@ enum pbft_mvcc_type {
 	PBFT_MVCC_TXN,		/* compares, success, failure */
 	PBFT_MVCC_COMPACT,	/* revision: discard the history before it */
 	PBFT_MVCC_GRANT,	/* ttl, lease (0: the service chooses the id) */
-	PBFT_MVCC_RENEW,	/* lease */
+	PBFT_MVCC_RENEW,	/* lease: restart its TTL */
 	PBFT_MVCC_REVOKE,	/* lease: end it, and delete its keys */
 	PBFT_MVCC_LEASE,	/* lease, flags: get the lease's remaining time */
 	PBFT_MVCC_LEASES,	/* list the ids of all leases */
@@ -238,7 +242,8 @@ int pbft_mvcc_call(struct pbft_mvcc *mvcc, const struct pbft_mvcc_request *reque
 /* ---- watches ------------------------------------------------------------------------ */
 
 struct pbft_mvcc_event {
-	struct pbft_mvcc_kv kv;		/* the new version; version 0: deleted at mod_revision */
+	/* The key after the change. If kv.version is 0, it was deleted at kv.mod_revision. */
+	struct pbft_mvcc_kv kv;
 	/*
 	 * With PBFT_MVCC_PREV_KV, the replaced version. Its version is 0 if the key did not exist.
 	 */

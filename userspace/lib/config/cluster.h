@@ -139,7 +139,11 @@ struct pbft_cluster {
 	/* A standby replaces a voter that has been missing for this long, in ns; 0: never. */
 	u64 replace_after;
 
-	char path[PATH_MAX];	/* the file to update; empty without [Admin] or a file */
+	/*
+	 * The file that this was loaded from, which is rewritten after membership changes. Empty if
+	 * the cluster has no [Admin], or was not loaded from a file.
+	 */
+	char path[PATH_MAX];
 };
 
 /* Return the size of the longest message, with its MACs, that fits in one datagram. */
@@ -200,9 +204,9 @@ const struct pbft_node *pbft_cluster_member_of_client(const struct pbft_cluster 
 /* Count the registered clients, excluding revoked ones and those that the daemons use. */
 u32 pbft_cluster_clients(const struct pbft_cluster *c);
 /*
- * Return true if @c has the clients through which the members' daemons submit operations. They
- * exist only if the cluster file has an [Admin], so this reveals that fact for a configuration that
- * was read from a replica, which does not report [Admin] sections.
+ * Return true if @c has the clients through which the members' daemons submit operations. A replica
+ * does not report [Admin] sections, but these clients exist only if its cluster file has one. So
+ * this tells whether a configuration that was read from a replica has administrators.
  */
 bool pbft_cluster_has_member_clients(const struct pbft_cluster *c);
 /* Return the client id under which voter @id relays for open clients. */

@@ -177,7 +177,10 @@ int pbft_key_public(u8 public_key[32], const u8 private_key[32])
 	return public_key && private_key ? pbft_pubkey(public_key, private_key) : -EINVAL;
 }
 
-/* Only the preparation allocates memory, so a later failure is due to the peer's key. */
+/*
+ * Compute the X25519 shared secret. Only setting up @ctx allocates memory, so a failure of
+ * EVP_PKEY_derive() itself means that the peer's key is invalid.
+ */
 static int derive(EVP_PKEY_CTX *ctx, EVP_PKEY *peer, u8 shared[32])
 {
 	static const u8 zero[32];

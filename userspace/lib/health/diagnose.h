@@ -14,8 +14,9 @@ enum pbft_diagnosis_kind {
 	PBFT_DIAG_UNREACHABLE,	/* too few replicas are reachable */
 	PBFT_DIAG_REJECTED,	/* we receive the peers' messages, but they drop ours */
 	PBFT_DIAG_ROLLBACK_CHECK,
-	PBFT_DIAG_NEW,		/* it does not vote and has no history; the cluster may be new */
-	/* It does not vote, because it lost the record of its votes. */
+	/* The replica does not vote and has no history, so the cluster may be new. */
+	PBFT_DIAG_NEW,
+	/* The replica does not vote, because it has lost the record of its votes. */
 	PBFT_DIAG_NON_VOTING,
 	PBFT_DIAG_CLOCK,
 };

@@ -66,8 +66,8 @@ const char *pbft_health_flag_value(const struct pbft_health_query *s, u32 id,
 u32 pbft_health_flag_plurality(const struct pbft_health_query *s,
 			       const struct pbft_flag_setting *f);
 /*
- * For a message: name the settings that may be the cause if replicas @a and @b report different
- * checksums of their member lists.
+ * Replicas @a and @b report different checksums of their member lists. Return the names of the
+ * settings that may be the cause, for an error message.
  */
 const char *pbft_health_sum_fields(const struct pbft_health_query *s, u32 a, u32 b);
 

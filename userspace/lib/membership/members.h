@@ -10,7 +10,10 @@
 #include "lib/certificate/certificate.h"
 #include "change.h"
 
-/* How long a member's vote counts: that it is READY for a change, or that voters are MISSING. */
+/*
+ * How long a member's vote stays valid. A member votes that it is READY for a change, or that some
+ * voters are MISSING.
+ */
 #define PBFT_MEMBER_VOTE_TTL		(60 * NSEC_PER_SEC)
 #define PBFT_CHANGE_TTL	(600 * NSEC_PER_SEC)	/* lifetime of a pending change */
 #define PBFT_MEMBERS_MAX	(2u << 20)		/* most bytes of the encoded membership */
@@ -49,7 +52,10 @@ struct pbft_members_state {
 struct pbft_members {
 	struct pbft_cluster *now, *next;
 	struct pbft_members_state is;
-	/* The earliest batch that revoked a client which @now still lists, or 0. */
+	/*
+	 * The batch of the oldest revocation among the revoked clients that @now still lists; 0: it
+	 * lists none.
+	 */
 	u64 first_removed;
 	bool changed;			/* modified since @bytes was encoded */
 	/* The encoded membership; it begins with the digest of the rest. */

@@ -131,7 +131,10 @@ static int field_put(struct nl_msg *msg, const struct field *f, const void *base
 	return nla_put(msg, f->attr, f->size, v);
 }
 
-/* Return 1 if @a was stored, 0 if the table has no such field, or -EBADMSG. */
+/*
+ * Store attribute @a in the struct at @base, as the table @f of @count fields describes it. Return
+ * 1 if it was stored, 0 if the table has no such field, or -EBADMSG.
+ */
 static int field_get(const struct field *f, size_t count, void *base,
 		     const struct nlattr *a)
 {

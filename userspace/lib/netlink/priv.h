@@ -22,7 +22,10 @@ struct pbft_nl {
 	struct nl_sock *sk;
 	int fd;
 	int family;
-	/* @fd is a userspace replica's control socket, and not @sk's. */
+	/*
+	 * @fd is a userspace replica's control socket, not the descriptor of the netlink socket
+	 * @sk.
+	 */
 	bool control;
 	/* Space for NL_RECV_BATCH datagrams. Only the pages that are used are ever touched. */
 	u8 *buf;

@@ -110,8 +110,8 @@ enum pbft_open_status {
 enum pbft_open_entry {
 	PBFT_OPEN_IGNORED,
 	/*
-	 * Its proof of work is valid but its signature is not. It takes a slot, but is not
-	 * executed.
+	 * The request's proof of work is valid but its signature is not. It takes a slot in the
+	 * table of requests, but is not executed.
 	 */
 	PBFT_OPEN_FORGED,
 	PBFT_OPEN_ADMITTED,

@@ -51,9 +51,9 @@ static void count(struct pbft_open_table *b, u64 time)
 }
 
 /*
- * Return the proof-of-work challenge for a new request. Its @since is the number that the table
- * gives to the next request, rounded down so that voters at different batches issue the same
- * challenge.
+ * Return the proof-of-work challenge for a new request. The table numbers the requests that it
+ * admits. The challenge's @since is the next such number, rounded down so that voters at different
+ * batches issue the same challenge.
  */
 struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, u64 time)
 {
@@ -68,8 +68,8 @@ struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, 
 
 /*
  * Look up the request @id. The table numbers the requests that it admits, and remembers the last
- * rule->kept of them. A request is admitted only under a number from @since to below
- * @since + kept / 2, so it is remembered for longer than a replay of it could execute.
+ * rule->kept of them. It admits a request only while the next number is in [@since, @since + kept /
+ * 2). So by the time that it forgets a request, it would no longer admit a replay of it.
  */
 enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id,
 				       u64 since, u32 *place)

@@ -38,7 +38,7 @@ enum mvcc_opcode {
 
 /* The flags of a range request that are sent to the service. Sorting is left to the client. */
 #define MVCC_RANGE_FLAGS	(PBFT_MVCC_KEYS_ONLY | PBFT_MVCC_COUNT_ONLY | PBFT_MVCC_NO_COUNT)
-/* A flag of MVCC_OP_EVENTS, like PBFT_MVCC_PREV_KV: answer at once even if there is no event. */
+/* A flag of MVCC_OP_EVENTS: answer at once even if there is no event. */
 #define MVCC_NO_WAIT	(1u << 7)
 
 /* The results of a range request come in pages. This tells whether another page follows. */

@@ -25,11 +25,12 @@
 #define PBFT_REDIS_RESULT_HEAD	5
 
 /*
- * Four commands are internal. pbft-redis builds the Redis commands of these names from them:
+ * Four commands differ from the Redis commands of the same names, which pbft-redis implements with
+ * them. Their arguments and their results are:
  *	flushall FROM			key to continue from, or nil
  *	hscan KEY FROM COUNT PATTERN	cursor to continue from, or nil; fields and values
  *	scan FROM COUNT PATTERN TYPE	key to continue from, or nil; keys
- *	watch KEY...			their marks
+ *	watch KEY...			a checksum of each key
  */
 #define PBFT_REDIS_COMMANDS(X) \
 	X(append,	3,	0,	1,  1, 1) \

@@ -17,7 +17,7 @@ const char *pbft_text_utf8(u8 **data, size_t *len);
 
 /* The line-end convention of a file of records, whose values may themselves end with a CR. */
 enum pbft_line_ends {
-	PBFT_LINES_LF,		/* also a single line without a line end */
+	PBFT_LINES_LF,		/* lines end with LF, or there is one line without an end */
 	PBFT_LINES_CRLF,	/* every line ends with CRLF */
 	PBFT_LINES_CR,		/* several lines end with CR, and there is no LF */
 	PBFT_LINES_MIXED,	/* every line ends with LF, but only some with CRLF */

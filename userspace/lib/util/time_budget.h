@@ -14,7 +14,11 @@
 #define PBFT_BUDGET_DEBT_MAX	(600 * NSEC_PER_SEC)
 
 struct pbft_time_budget {
-	u64 paid_until;		/* when the budget will have caught up with the time used so far */
+	/*
+	 * When the work done so far will be paid off. Each ns of work moves this time by
+	 * PBFT_BUDGET_RATIO ns.
+	 */
+	u64 paid_until;
 };
 
 static inline void pbft_time_budget_charge(struct pbft_time_budget *s, u64 now, u64 ns)
