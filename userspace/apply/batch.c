@@ -424,7 +424,10 @@ static int stored_result(struct pbft_store *st, const struct pbft_read *read,
 	return repeat_reply(st, read->client, read->t, res);
 }
 
-/* Pass a READ to the service only if an ordered operation of that client would reach it too. */
+/*
+ * May this client's READ be passed to the service? It may only if an ordered operation of the same
+ * client would reach the service too.
+ */
 static bool may_read(const struct pbft_store *st, const struct pbft_read *read)
 {
 	const struct pbft_store_req req = {

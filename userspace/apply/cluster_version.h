@@ -24,8 +24,8 @@ struct pbft_cluster_version_offer {
 
 struct pbft_cluster_version {
 	u64 active;
-	u64 epoch;		/* the epoch in which the offers were made */
-	u64 offer[PBFT_N_MAX];	/* the version that each voter has offered */
+	u64 epoch;		/* the epoch in which the votes in @offer were cast */
+	u64 offer[PBFT_N_MAX];	/* the cluster version that each voter has voted for */
 };
 
 /*

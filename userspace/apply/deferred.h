@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The results of packed operations that did not fit into their request's result. The state keeps one
- * for each index of a client's window, until the client reuses that index.
+ * A packed request carries several operations. A result that does not fit into that request's reply
+ * is "deferred": it is stored in the state, and the client fetches it separately. The state keeps
+ * one such result for each index of a client's window of operations, until the client reuses that
+ * index.
  */
 #ifndef PBFT_APPLY_DEFERRED_H
 #define PBFT_APPLY_DEFERRED_H

@@ -119,9 +119,9 @@ int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *
 }
 
 /*
- * Is @op a membership operation? Return 1, 0 or -errno. Until the cluster file has been
- * bootstrapped into the log, a key-value store treats only the bootstrap itself as one, and rejects
- * the others as its older releases do.
+ * Is @op a membership operation? Return 1, 0 or -errno. With the key-value store, until the first
+ * membership is in the replicated state, only the operation that puts it there counts as one. The
+ * others go to the key-value store, which rejects them as it does in older releases.
  */
 int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len)
 {

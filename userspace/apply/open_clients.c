@@ -15,7 +15,8 @@
  */
 #define TABLE_META	PBFT_SESSION_OPEN
 /*
- * The reserved session that stores the request ids, one record for each row of the request table.
+ * The reserved session that stores the ids of open clients' requests, with one record for each row
+ * of their request table.
  */
 #define IDS	(TABLE_META + 1)
 /* The reserved session RESULTS + r stores the results of the requests in row r of that table. */
@@ -150,9 +151,10 @@ bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_
 }
 
 /*
- * May the voter that relayed @req submit another request of an open client? This quota applies
- * regardless of OpenClients. The voters come from the log or, before the bootstrap, from the
- * cluster file. A client that is no voter's relay maps to an invalid voter id.
+ * May the voter that relayed @req submit another request of an open (unregistered) client? Its
+ * quota applies whether or not OpenClients is set. The voters are taken from the replicated
+ * membership, or from the cluster file until that exists. If @req is not from a voter's relay, its
+ * client id maps to an invalid voter id.
  */
 static bool check_relay_quota(const struct pbft_store *st, struct pbft_open_relay_quotas *a,
 			      const struct pbft_store_req *req)

@@ -10,7 +10,7 @@
 struct pbft_store_open_table {
 	struct pbft_open_table table;
 	u64 seq, time;		/* the last batch with a relayed request, and its timestamp */
-	u64 before;		/* the table's position for the next request, before batch @seq */
+	u64 before;		/* the table's next free position when batch @seq began */
 	struct pbft_store *st;
 	const u8 *ids;		/* the request ids in row @row; NULL: no row was read yet */
 	u32 row;

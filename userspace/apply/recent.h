@@ -30,8 +30,10 @@ struct pbft_recent {
 	bool offering;		/* we collect entries for the module's read cache */
 	/* Discard the cache entries in @of_writes: the membership changed. */
 	bool offers_void;
-	u16 last_tag;		/* the tag of the key that was written last */
-	/* For each tag: 1 + the offset of its valid entry in @of_writes, or 0. */
+	u16 last_tag;		/* invalidation tag of the key that was written last */
+	/*
+	 * For each invalidation tag: 1 + the offset of its valid cache entry in @of_writes, or 0.
+	 */
 	u16 offer_of[PBFT_RECENT_ANY];
 	struct pbft_offers of_writes, of_read;
 };

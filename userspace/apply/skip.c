@@ -13,7 +13,7 @@
 #include "store/store.h"
 
 #define NAME	"skip"		/* the list's key in the database's meta table */
-/* Most operations listed; far more than a log window needs. */
+/* Capacity of the list of operations to skip; far more than one log window needs. */
 #define SKIPPED_MAX	1024
 
 struct pbft_skipped {

@@ -73,7 +73,10 @@ int pbft_store_version_batch(struct pbft_store *st)
 		return 0;
 	if (st->head.seq || !st->opts.service->version)
 		return pbft_store_version_select(st);
-	/* Record our version at the first batch, unless a state from a snapshot has one already. */
+	/*
+	 * At the log's first batch, record our service's version in the state, unless the state was
+	 * restored from a snapshot and has a version already.
+	 */
 	err = pbft_store_version(st, &v);
 	if (!err && !v.active) {
 		v.active = st->opts.service->version;

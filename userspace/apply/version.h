@@ -12,9 +12,15 @@
 
 #define PBFT_VERSION_MAGIC	"\0pbftvr\1"
 
-/* Set in an offer, whose low 32 bits are the offered version. An offer of 0 withdraws it. */
+/*
+ * An offer is a voter's vote to switch the service to a new version. It consists of this flag and
+ * the version in the low 32 bits. The value 0 withdraws the voter's offer.
+ */
 #define PBFT_OFFER		BIT_ULL(32)
-/* Set in an offer if its sender believes that all voters without the same offer are down. */
+/*
+ * Set in an offer (a vote for a service version) if its sender believes that all voters that have
+ * not voted for that version are down.
+ */
 #define PBFT_OFFER_QUORUM	BIT_ULL(33)
 
 /* The operation by which a voter offers to switch to a new service version, or withdraws. */
@@ -30,21 +36,24 @@ struct pbft_version_offer {
 struct pbft_version {
 	u64 active;
 	u64 since;		/* the batch after which @active took effect; 0: at the start */
-	u64 epoch;		/* the epoch in which the offers were made */
-	u64 offer[PBFT_N_MAX];	/* each voter's offer; 0: none */
+	u64 epoch;		/* the epoch in which the votes in @offer were cast */
+	u64 offer[PBFT_N_MAX];	/* each voter's vote for a new version (PBFT_OFFER); 0: none */
 };
 
 /* The functions below that return an int return 0, or -errno with a message in st->err. */
 
 int pbft_store_version(struct pbft_store *st, struct pbft_version *v);
-/* Set st->service for the next batch. -EINVAL: this daemon does not have that version. */
+/*
+ * Set st->service to the version of the service that must execute the next batch. Return -EINVAL if
+ * this daemon does not have that version.
+ */
 int pbft_store_version_select(struct pbft_store *st);
 /*
  * Like pbft_store_version_select(), just before a batch is executed. The first batch of a log
  * records the version in the state.
  */
 int pbft_store_version_batch(struct pbft_store *st);
-/* Execute the offer of @voter, which is one of @voters in @epoch. */
+/* Execute @op, in which @voter votes for a service version. @voters are the voters of @epoch. */
 int pbft_store_version_offer(struct pbft_op *op, const struct pbft_voters *voters, u32 epoch,
 			     u32 voter);
 

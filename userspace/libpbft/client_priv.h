@@ -100,7 +100,8 @@ struct slot {
 	 * result.
 	 */
 	bool to_all;
-	bool waits;		/* a long poll: replicas may delay the reply until it changes */
+	/* A long poll: replicas may delay their reply until its result changes. */
+	bool waits;
 	bool measures;		/* this read is used to measure the round-trip time */
 	bool sealed;		/* its authenticator is up to date */
 	/* The transport's batch of outgoing datagrams that may still point into @msg. */
@@ -116,7 +117,8 @@ struct slot {
 	 */
 	u64 out_of_order;
 	u64 asked;		/* for a read, the bitmap of the replicas it was sent to */
-	u64 op;			/* the number of the first of the program's operations in it */
+	/* Number of the first of the program's operations in this request. */
+	u64 op;
 	u64 parts;		/* for SLOT_PACKED, the bitmap of its operations (pack.h) */
 	struct callback callback;
 	struct body body[BODIES];
@@ -162,8 +164,8 @@ struct fragment_owner {
 /* State with which a transport follows membership changes from epoch to epoch. */
 struct follow {
 	/*
-	 * The configuration of the latest epoch, or NULL while that is the one that the program
-	 * opened.
+	 * The cluster configuration of the latest epoch. NULL until the first epoch change, while
+	 * the configuration that the program passed in is still current.
 	 */
 	struct pbft_cluster *cluster;
 	u64 since;		/* since when the clients have waited without a result, or 0 */
@@ -175,7 +177,7 @@ struct follow {
 /* Detects that two processes use one transport after fork(). See fork.c. */
 struct fork_guard {
 	unsigned long uses, *shared_uses;
-	bool lost;		/* another process has used the transport */
+	bool lost;		/* another process has used the transport since fork() */
 };
 
 /*
@@ -183,7 +185,8 @@ struct fork_guard {
  * from the replicas. This is the state of that id. See subclient.c.
  */
 struct subclient {
-	bool enabled;		/* if false, the client uses its registered id without a lease */
+	/* If false, the client always uses its registered id, and leases none. */
+	bool enabled;
 	bool locked;		/* we hold this machine's lock on sub-client number @index */
 	bool unconfirmed;	/* no quorum of replicas has accepted this id yet */
 	bool must_share;	/* fail instead of replacing another process's session */
@@ -233,7 +236,7 @@ struct pbft_transport {
 
 	u64 batch;		/* number of the current batch of outgoing datagrams */
 	struct pbft_udp_tx tx;
-	u8 (*mac)[PBFT_MAC_LEN];	/* space for the MAC of each datagram in that batch */
+	u8 (*mac)[PBFT_MAC_LEN];	/* space for the MAC of each datagram in @tx */
 	/* Buffer for encrypted copies of the queued datagrams, allocated on first use. */
 	u8 *encrypted;
 	size_t encrypted_len;
@@ -293,7 +296,10 @@ struct pbft_client {
 	u64 first_unsent;
 	u64 next_t;
 	u64 last_sent_t;	/* highest t that was ever sent */
-	/* Subtracted from t in messages, because there the requests of each session start at 1. */
+	/*
+	 * Subtracted from a request's number t before it is sent, because on the wire the requests
+	 * of each session are numbered from 1.
+	 */
 	u64 t_offset;
 	u64 next_op;		/* the number of the next ordered operation */
 	/*
@@ -301,14 +307,17 @@ struct pbft_client {
 	 */
 	u64 undecided;
 	struct packer *packer;	/* combines operations into one request; NULL: not in use */
-	/* Number of operations that were submitted while another was queued. */
+	/*
+	 * How many operations were submitted while another was queued. Packing several operations
+	 * into one request starts when this reaches BACKLOG_MIN.
+	 */
 	u32 backlog;
 	u32 parts;		/* number of operations that @packer holds */
 	u32 result_len;		/* moving average of the length of results */
 	u32 owed;		/* number of callbacks that have not run yet */
 	int called;		/* callbacks run during the current pbft_client_poll() */
 	struct slot slots[PBFT_CLIENT_WINDOW];
-	/* Unordered reads. Their t counts reads, separately from requests. */
+	/* Slots for unordered reads. Their numbers t are counted separately from requests. */
 	struct slot reads[PBFT_CLIENT_READS];
 	u32 reading;		/* number of @reads that are in use */
 	u64 last_read;
@@ -345,7 +354,7 @@ struct pbft_client {
 	u64 hello_seq;
 	/* The session number in the last HELLO. It identifies that HELLO in the HELLO-ACKs. */
 	u64 hello_session;
-	u64 hello_first_sent;		/* when that HELLO was first sent */
+	u64 hello_first_sent;		/* when the last HELLO was first sent */
 	u64 replaced;		/* bitmap of the replicas that know a newer session */
 	/* The subset of @replaced that reported that another machine has leased this client id. */
 	u64 busy;
@@ -571,7 +580,10 @@ void pbft_transport_detach(struct pbft_client *c);
 bool pbft_transport_sweep(struct pbft_transport *t);
 /* Run the event loop until a callback increments *@called, or until @wait ns have passed. */
 int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called);
-/* Record that the fragments of message @frag_id are for @c, after one has been authenticated. */
+/*
+ * Record that the remaining fragments of @sender's message @frag_id go to client @c. Call this once
+ * a fragment of that message has been authenticated.
+ */
 void pbft_transport_owner(struct pbft_client *c, u32 sender, u64 frag_id);
 
 /* Initialize slot @s, whose t is already set: forget old replies, and build the message for @op. */

@@ -46,7 +46,10 @@ static void move_client(struct pbft_client *c, u64 now)
 	c->view = 0;
 	c->read_quorum = 0;
 	c->backoff = 0;
-	/* If the client has no keys for the new epoch, move() fails its operations later. */
+	/*
+	 * Restart only a client that has keys for the new epoch. For any other, move() later fails
+	 * its operations.
+	 */
 	if (!rc)
 		pbft_client_restart(c, now);
 	c->resent = resent;

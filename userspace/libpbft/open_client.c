@@ -35,7 +35,8 @@ struct conn {
 
 struct pbft_open_client {
 	const struct pbft_cluster *cluster;
-	struct pbft_cluster *later;	/* after an epoch change, the @cluster that we must free */
+	/* After an epoch change, the same as @cluster, which we then own and must free. */
+	struct pbft_cluster *later;
 	struct pbft_cert_fetch epoch_cert;
 	u64 cert_at;
 	u8 private_key[32], reply_key[32];

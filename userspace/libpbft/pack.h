@@ -10,7 +10,7 @@
 #include "client_priv.h"
 #include "core/base/packed.h"
 
-/* An operation that the packer holds, because it may share a request with others. */
+/* An operation that is held in struct packer, so that it can share a request with others. */
 struct part {
 	struct callback callback;
 	struct bytes op;
@@ -18,7 +18,7 @@ struct part {
 	struct pbft_digest deferred;
 };
 
-/* The parts for either ordered operations or reads. @used has one bit for each part. */
+/* A set of held operations, either ordered ones or reads. @used is the bitmap of @part in use. */
 struct parts {
 	struct part part[PBFT_PACKED_MAX];
 	u64 used;
@@ -98,7 +98,10 @@ void pbft_packer_reset(struct pbft_client *c);
 int pbft_pack_flush(struct pbft_client *c);
 void pbft_pack_pump(struct pbft_client *c, u64 now);
 bool pbft_pack_is_due(const struct pbft_client *c);
-/* Handle the result of a request that the packer made: one whose kind is not SLOT_OPERATION. */
+/*
+ * Handle the result of a request that the packing code has sent, that is, of any kind but
+ * SLOT_OPERATION.
+ */
 void pbft_pack_finished(struct pbft_client *c, const struct slot *s, int err, u8 status,
 			const void *result, u32 len);
 

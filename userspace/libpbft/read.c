@@ -181,7 +181,7 @@ static bool send_to_others(struct pbft_client *c, struct slot *s, u64 now)
 
 /*
  * Record which @quorum answered a read first, and how long it took. Only reads that were sent to
- * all replicas update the estimate, so that a slow quorum cannot raise it.
+ * all replicas update the estimated round-trip time, so that a slow quorum cannot raise it.
  */
 static void record_quorum(struct pbft_client *c, const struct slot *s, u64 quorum, u64 now)
 {
@@ -268,9 +268,10 @@ static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 }
 
 /*
- * Handle a reply to a long poll, which replicas hold for up to half of Timeout. Once a correct
- * replica has answered, the others should follow, so shorten the read's timeout. Byzantine replicas
- * alone can neither shorten the timeout nor falsify c->batch.
+ * Handle a reply to a long poll, a read that replicas may leave unanswered for up to half of
+ * Timeout. Once a correct replica has answered, the others should follow soon, so shorten the
+ * read's timeout. Byzantine replicas alone can neither shorten it nor falsify c->batch, the last
+ * committed batch.
  */
 static void waiting_read_voted(struct pbft_client *c, struct slot *s, bool agreed, u64 now)
 {

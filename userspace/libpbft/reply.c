@@ -273,9 +273,10 @@ bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s)
 }
 
 /*
- * Handle the report of f + 1 replicas that they skipped the request in @s because an earlier one
- * was missing. Retransmit, in order, the requests that were last sent no later than this one. Those
- * sent later have already been retransmitted for the same reason.
+ * Handle the report of f + 1 replicas that they skipped the request in @s because an earlier
+ * request of the session was missing. Retransmit, in order, the requests that were last sent no
+ * later than the skipped one. A request that was sent after it has already been retransmitted
+ * because of the same loss.
  */
 static void out_of_order(struct pbft_client *c, struct slot *s, u64 seq, u64 now)
 {
@@ -574,7 +575,7 @@ bool pbft_client_handle(struct pbft_client *c, const void *data,
 		pbft_client_reported(c, data, head, now);
 		return true;
 	case PBFT_FRAGMENT:
-		/* Accept fragments only from replicas. Those of clients are meant for replicas. */
+		/* Accept a fragment only if its sender is a replica, not another client. */
 		return head->sender < c->n && handle_fragment(c, data, head, now);
 	default:
 		return false;

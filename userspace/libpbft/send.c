@@ -258,8 +258,9 @@ static void send_hello(struct pbft_client *c, u64 to)
 }
 
 /*
- * Send a new HELLO. Each carries a higher session number than the last, starting at that of the
- * requests. The HELLO-ACK repeats the number, which identifies the HELLO that it answers.
+ * Send a new HELLO to the replicas in the bitmap @to. The first HELLO carries the session number of
+ * the client's requests, and each later one a higher number. A HELLO-ACK repeats that number, so
+ * that the client knows which HELLO it answers.
  */
 void pbft_client_hello(struct pbft_client *c, u64 to)
 {
@@ -282,8 +283,9 @@ void pbft_client_resend_hello(struct pbft_client *c, u64 to)
 }
 
 /*
- * The probe is a special HELLO. Its sequence number comes from the wall clock, so that it increases
- * across all processes, because an older replica ignores a HELLO whose number is not new.
+ * Ask the replicas in @to, by a special HELLO, whether their release is too old to let processes
+ * share a key. Its sequence number comes from the wall clock, so that it increases across all
+ * processes, because such a replica ignores a HELLO whose number is not new.
  */
 void pbft_client_probe(struct pbft_client *c, u64 to)
 {

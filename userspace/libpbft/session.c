@@ -32,7 +32,8 @@ bool pbft_client_next_session(struct pbft_client *c)
 		return false;
 	if (!ahead[c->attempt]) {
 		/*
-		 * Keep the numbers distinct even if clients are opened faster than the clock ticks.
+		 * Keep session numbers distinct even if several clients are opened before the clock
+		 * advances.
 		 */
 		clock = max(clock, t->last_session + 1);
 		t->last_session = clock;
@@ -101,10 +102,11 @@ void pbft_client_id_confirmed(struct pbft_client *c, u64 now)
 }
 
 /*
- * Retry in a higher session only if no request can have executed. A request that was sent once and
- * is reported stale has not. A retransmitted one may have executed the first time, before another
- * program took over the client id. The replicas would then have received that program's HELLO, so
- * the client asks them before it retries.
+ * The replicas report a newer session of this client. Retry with a higher session number, but only
+ * if none of our requests can have executed. A request that was sent once and then reported stale
+ * has not executed. A retransmitted one may have executed the first time, before another program
+ * took over the client id. The replicas would then have received that program's HELLO, so the
+ * client asks them before it retries.
  */
 void pbft_client_replaced(struct pbft_client *c, u64 now)
 {

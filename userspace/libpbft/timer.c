@@ -36,8 +36,9 @@ static u64 random_below(struct pbft_client *c, u64 limit)
 }
 
 /*
- * Return the upper limit of the retransmission timeout. It is below TimeoutMax, so that the replies
- * to one transmission have not expired when the request is retransmitted.
+ * Return the upper limit of the retransmission timeout. It is below the setting TimeoutMax, after
+ * which the client discards replies, so that the replies already received still count after a
+ * retransmission.
  */
 static u64 timeout_max(const struct pbft_client *c)
 {
@@ -70,8 +71,8 @@ u64 pbft_client_timeout(struct pbft_client *c)
 }
 
 /*
- * Called when enough replicas have answered, but the one that was to send the full result has not.
- * It may be down, so if the client still has its long initial timeout, retransmit sooner.
+ * Called when enough replicas have answered, but not the one that was to send the full result. That
+ * replica may be down, so retransmit sooner if the client still uses its long initial timeout.
  */
 void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now)
 {

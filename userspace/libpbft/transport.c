@@ -203,8 +203,9 @@ int pbft_transport_create(struct pbft_transport **transport,
 }
 
 /*
- * Keep the socket, because programs poll its descriptor. That is possible because a membership
- * change never changes the cluster's address family.
+ * Switch the transport to the cluster @next. The socket is kept, because programs poll its
+ * descriptor. It still fits, because a membership change never changes the cluster's address
+ * family.
  */
 int pbft_transport_set_cluster(struct pbft_transport *t, const struct pbft_cluster *next)
 {
@@ -474,7 +475,7 @@ static void arrived(void *arg, void *data, u32 len,
 		c = list_first_entry(&t->clients, struct pbft_client, entry);
 	else if (good)
 		c = destination_client(t, data, &head);
-	/* Do not count a late HELLO-ACK as stray, although it matches no client. */
+	/* Count a datagram that matches no client as stray, unless it is a late HELLO-ACK. */
 	if (!c)
 		t->strangers += !good || head.type != PBFT_HELLO_ACK;
 	else if (!good || !pbft_client_handle(c, data, &head, a->now))

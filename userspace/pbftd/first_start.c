@@ -45,9 +45,9 @@ static bool is_ours(const struct first_start *f, const char *list)
 }
 
 /*
- * Merge a peer's list of the voters' join nonces into ours. If it has another nonce for us, this
- * replica has joined before; then copy all its entries, so that we can detect a second join of
- * other replicas too.
+ * Merge a peer's list of nonces, one from each voter's pbftctl join, into our list. If the peer
+ * lists a different nonce for us, this replica has joined before and lost its disk. In that case
+ * copy all the peer's entries, so that we can detect a second join of other replicas too.
  */
 static void receive_list(struct first_start *f, const struct pbft_cert *s)
 {

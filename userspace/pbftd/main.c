@@ -401,7 +401,8 @@ static int run_failure_vote(struct daemon *d)
 	if (rc == PBFT_FAILURE_REFUSE) {
 		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas at the same operation: the operation is refused, and execution continues");
 		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
-		d->o.n_skip = 1;	/* earlier operations to skip are already in the database */
+		/* Pass only this operation to skip, because the database lists the earlier ones. */
+		d->o.n_skip = 1;
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
 		pbft_log(LOG_NOTICE, "the other replicas have executed the operation at which the service failed here: this one withdraws its vote to refuse it, and executes it again");
 	}

@@ -356,7 +356,9 @@ static void close_state(struct daemon *d)
 	pbft_service_exec_stop(d->o.store.next_service);
 	d->o.store.service = NULL;
 	d->o.store.next_service = NULL;
-	/* So that the recording of the service's input ends at the failure. */
+	/*
+	 * Do not resume --record later, so that the recorded input ends where the service failed.
+	 */
 	d->o.exec.record = NULL;
 }
 

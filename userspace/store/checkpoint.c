@@ -98,10 +98,16 @@ static int prepare_mid(struct pbft_store *st, u32 mid)
 	return pbft_store_write_tree(st, mid);
 }
 
-/* Only pages of keys are hashed ahead of a checkpoint, because sessions would change again. */
+/*
+ * Hash some changed pages in advance of the next checkpoint. Pages of client sessions are left out,
+ * because they would change again before then.
+ */
 int pbft_store_prehash(struct pbft_store *st)
 {
-	/* If no write transaction is open, leave the hashing to the background thread. */
+	/*
+	 * If no write transaction is open, the background thread will take the next checkpoint, so
+	 * leave the hashing of pages to it.
+	 */
 	const bool ours = st->opts.background ? !!st->txn : !pbft_store_idle(st);
 	const u32 due = ours && st->tentative.where == PBFT_TENTATIVE_NONE ? mids_due(st) : 0;
 	int err = st->prepared < due ? pbft_wcache_drain(st) : 0;

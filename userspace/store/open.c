@@ -603,7 +603,9 @@ void pbft_store_close(struct pbft_store *st)
 		pbft_store_end_txn(st);
 	pbft_store_abort(st);
 	if (!st->opts.read_only && !pbft_store_begin(st) && !write_run(st, true)) {
-		/* If this fails, the next start sees an unclean shutdown. */
+		/*
+		 * Commit the record of a clean shutdown. On failure the next start assumes a crash.
+		 */
 		pbft_store_end_txn(st);
 	}
 	free_store(st);

@@ -51,7 +51,8 @@ static int commit_part(struct pbft_install *in)
 			return rc;
 	}
 	/*
-	 * Set this before committing, because a commit that fails may still have reached the disk.
+	 * Mark the old state as lost before committing, because a commit that fails may still have
+	 * reached the disk.
 	 */
 	in->partial = true;
 	in->records = 0;

@@ -133,7 +133,8 @@ struct pbft_undo {
 struct pbft_wcache {
 	struct pbft_cached **bucket;	/* NULL until the first write */
 	u32 buckets, count;
-	struct pbft_cached **dirty;	/* records not yet written to LMDB; has room for @buckets */
+	/* The records not yet written to LMDB, in an array of @buckets entries. */
+	struct pbft_cached **dirty;
 	u32 n_dirty;
 	size_t bytes;
 	struct pbft_cached *root;	/* root of the treap that sorts the keys, if @ordered */

@@ -81,7 +81,10 @@ void pbft_store_abort(struct pbft_store *st)
 {
 	if (pbft_store_idle(st))
 		return;
-	/* Wait for the commit thread. If it has failed, the next join returns the error again. */
+	/*
+	 * Wait for the commit thread. Ignore its error, because the next pbft_store_join() returns
+	 * it again.
+	 */
 	pbft_store_join(st);
 	pbft_wcache_clear(st);
 	st->savepoint.held = false;

@@ -243,7 +243,7 @@ static void answer(const struct submitted *s, int err, const struct pbft_mvcc_re
 	else if (err && call->method->service)
 		call_fail(call, err);
 	else if (!call->finished)
-		/* @res is NULL after an error only for a page like /health, which reports it. */
+		/* After an error only a page like /health gets here, and reports the NULL @res. */
 		call->reply(call, res);
 }
 

@@ -255,8 +255,9 @@ struct mvcc_follower {
 	struct mvcc_pos at;	/* where the events that have arrived so far end */
 	u64 sent_at;
 	/*
-	 * The number of the newest watch that may use this poll's events. Later watches may not,
-	 * because events were dropped if no watch covered their keys when they arrived.
+	 * The number of the newest watch that may use this poll's events. A watch that was created
+	 * later could miss events, because the poll drops those whose keys no existing watch
+	 * covers.
 	 */
 	u64 newest_watch;
 	bool idle;		/* the long poll returned at once, and without events */

@@ -10,7 +10,8 @@
 #include "priv.h"
 
 /*
- * A watch gets a new poll for events if the running ones are more than this many revisions behind.
+ * A watch gets its own long poll for events if it is more than this many revisions ahead of the
+ * running polls.
  */
 #define NEAR		1024
 #define PAUSE_MIN	(20 * NSEC_PER_MSEC)
@@ -70,9 +71,9 @@ static bool lacks_follower(const struct pbft_mvcc *m, const struct pbft_mvcc_wat
 }
 
 /*
- * Set up @f to fetch events for the most advanced watches that no running poll serves, or return
- * false if there are none. Its key range spans all watches, so that a watch that catches up can
- * then share one poll with the others.
+ * Set up the long poll @f for the watches that no running poll serves, or return false if there are
+ * none. If they are at very different revisions, serve those nearest to the present. The poll's key
+ * range spans all watches, so that a watch that catches up can then share one poll with the others.
  */
 static bool plan(struct pbft_mvcc *m, struct mvcc_follower *f, bool widen)
 {
@@ -227,8 +228,9 @@ void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume)
 	else if (!err)
 		m->revision = max(m->revision, f->at.rev - 1);
 	/*
-	 * Back off if the long poll returned at once without events, as it does when it has to be
-	 * ordered. Repeating it without a pause would fill the log.
+	 * Back off if the long poll returned at once without events. That happens when the poll is
+	 * executed as an ordered request, so repeating it without a pause would fill the replicated
+	 * log.
 	 */
 	ws->pause = f->idle ? min(max(2 * ws->pause, PAUSE_MIN), PAUSE_MAX) : 0;
 	ws->delivering = true;

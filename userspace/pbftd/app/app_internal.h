@@ -53,7 +53,8 @@ struct pbft_app {
 	struct pbft_store *st;
 	struct pbft_xfer *xfer;
 	struct app_group groups[2], *open;
-	bool answering;		/* we are sending the results of the group other than @open */
+	/* A committed group's results are being sent; new batches go to @open. */
+	bool answering;
 	struct app_fetch fetch;	/* state transfer to start once all results are sent */
 	u64 progress_at;	/* time of the last transfer progress report */
 	struct pbft_announce announce;
@@ -66,7 +67,7 @@ struct pbft_app {
 	struct pbft_recovery *recovery;
 	bool recover;		/* an administrator has requested a proactive recovery */
 	bool rekeyed;		/* an administrator has changed the key generation */
-	u64 recovery_at;	/* time and state of the last recovery report */
+	u64 recovery_at;	/* when we last reported on a recovery, and the state reported */
 	u32 recovery_state;
 	u8 *null_reply;
 	u64 null_seq;		/* last batch executed by the null service */

@@ -132,8 +132,9 @@ static void compare(struct pbft_trace *t, u32 peer, const struct answer_entry *e
 		const u32 number = le32_to_cpu(entries[i].number);
 
 		/*
-		 * Ignore a stale answer. An answer may start later than we requested, if the peer
-		 * has dropped its old entries.
+		 * Ignore checksums from before the operation that we asked this peer for, because
+		 * they answer an earlier query. Later ones are accepted, because the peer may have
+		 * dropped its old checksums.
 		 */
 		if (seq < p->seq || (seq == p->seq && number < p->number))
 			return;

@@ -15,7 +15,10 @@
 #define ASK_EVERY	NSEC_PER_SEC
 /* Flag in the header's rid field: the sender asks for our --map-size in return. */
 #define ANSWER		1
-/* Flags in the header's level field, which earlier releases leave zero and ignore. */
+/*
+ * What the sender announces about itself, as flags in the message header's level field. Earlier
+ * releases leave that field zero and ignore it.
+ */
 #define CAN_VOTE	1
 #define HAS_KEYS	2
 #define OFFERING	4
@@ -43,12 +46,14 @@ static void announce_all(struct pbft_announce *r, bool ask)
 }
 
 /*
- * Return the store's size limit for as long as votes in the log have not decided one: the largest
- * size that all but f voters allow. All daemons must assume the same about a silent voter.
+ * Return the store's size limit that applies until votes in the log have decided one: the largest
+ * size that all but f voters have announced as allowed. All daemons must assume the same size for a
+ * voter that has announced nothing.
  *
- * If the other voters can vote, the silent one restricts nothing, as in the count of the votes that
- * will follow. Otherwise it counts as allowing the smallest announced size, because daemons that
- * heard it before a rolling restart with a larger --map-size still remember that size.
+ * If the other voters are able to vote on the limit, such a voter allows any size, as it will when
+ * their votes are counted. Otherwise it is assumed to allow the smallest announced size, because
+ * daemons that heard from it before a rolling restart with a larger --map-size still remember its
+ * old size.
  */
 static u64 announced_limit(const struct pbft_announce *r)
 {

@@ -17,7 +17,7 @@ struct pbft_announce {
 	struct pbft_backend *backend;
 	u64 allowed[PBFT_N_MAX];	/* each voter's --map-size in bytes; 0: not announced */
 	u64 announced;		/* the store's size limit according to @allowed */
-	/* The last batch's timestamp in seconds. @announced is updated when it changes. */
+	/* The last batch's timestamp in seconds. @announced is recomputed when this changes. */
 	u64 slot;
 	u64 can_vote;		/* voters whose daemons can vote on the size limit */
 	u64 has_keys;		/* voters whose replicas have the keys to verify size limit votes */

@@ -75,8 +75,9 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	const u64 others = pbft_all_voters(voters) & ~r->can_vote;
 
 	/*
-	 * A new epoch may add a voter of an earlier release, so only votes from the current epoch
-	 * prove that every voter can vote on the size limit.
+	 * A voter of an earlier release cannot vote on the size limit. Votes in the log prove that
+	 * there is no such voter only if they are from the current epoch, because a new epoch may
+	 * add one.
 	 */
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
@@ -132,7 +133,10 @@ static int open_client(struct pbft_limit_voter *v)
 	if (!v->instance)
 		return -ENOMEM;
 	c = &v->instance->cluster;
-	/* Without administrators in its configuration, the client stays in this epoch. */
+	/*
+	 * Clear the administrators, which keeps the client from following the cluster into the next
+	 * epoch.
+	 */
 	c->n_admins = 0;
 	return pbft_cluster_add_limit_clients(c) ?:
 	       pbft_client_open(&v->client, c, pbft_limit_id(b->epoch, b->self), v->key);
@@ -278,7 +282,10 @@ static int update_cluster_version(struct pbft_limit_voter *v, u64 now)
 
 /* ---- advancing the lease clock --------------------------------------------------------- */
 
-/* Pass the lease clock in the reply to our estimator. On an error pass 0, which has no effect. */
+/*
+ * Pass the lease clock's value from this reply to v->ticker, which estimates that clock. On an
+ * error pass 0, which leaves the last known value unchanged.
+ */
 static void tick_answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
 	struct pbft_limit_voter *v = arg;
@@ -326,15 +333,18 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 
 	if (!r || (now < v->due && v->wanted == r->st->wants_cluster_version))
 		return 0;
-	/* Poll faster just after startup, so that we vote as soon as the peers have announced. */
+	/*
+	 * Poll faster just after startup, so that we vote on the size limit as soon as the peers
+	 * have announced that they can.
+	 */
 	v->began = v->began ?: now;
 	v->due = now + (now - v->began < IDLE ? BUSY : IDLE);
 	pbft_client_poll(v->client, 0);
 	if (v->failed)
 		close_client(v);
 	/*
-	 * Earlier releases have no service with a lease clock. So if our service has one, skip the
-	 * check that all voters understand votes on the size limit.
+	 * If our service has a lease clock, skip the check that all voters understand votes on the
+	 * store's size limit. The releases that do not understand them cannot run such a service.
 	 */
 	has_clock = pbft_service_of(r->st)->tick;
 	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?:

@@ -38,7 +38,7 @@ struct pbft_recovery {
 	const struct pbft_recovery_ops *ops;
 	void *arg;
 	struct pbft_schedule schedule;
-	u64 slot;		/* schedule slot at the last check */
+	u64 slot;		/* the recovery schedule's time slot at the last check */
 	u64 time, time_at;	/* the agreed time, and when we last saw it change */
 	u64 clock_at;		/* next check of the schedule; 0: there is no schedule */
 
@@ -46,7 +46,8 @@ struct pbft_recovery {
 	struct pbft_recovery_report report;
 	u64 next;		/* time of the next step */
 	u64 progress;		/* time of the last progress */
-	u64 stable, asked;	/* last stable checkpoint, and when we queried it */
+	/* The last stable checkpoint, and when we asked the backend for it. */
+	u64 stable, asked;
 	u64 seq;		/* @seq and @root identify the snapshot to check against; 0: none */
 	struct pbft_digest root;
 	u32 page;		/* the next page to check, or the one being fetched */
@@ -183,9 +184,10 @@ void pbft_recovery_moved(struct pbft_recovery *r)
 }
 
 /*
- * Return the time that drives the schedule. Null batches carry no time, so after a quarter of a
- * slot without requests the local clock replaces the agreed time. The other replicas saw the same
- * last batch, and therefore switch at about the same moment.
+ * Return the time that drives the recovery schedule, normally the timestamp of the last batch. Null
+ * batches carry no timestamp, so use the local clock @wall once no request has come for a quarter
+ * of the schedule's time slot. The other replicas saw the same last batch, and therefore switch to
+ * their clocks at about the same moment.
  */
 static u64 schedule_time(struct pbft_recovery *r, u64 now, u64 wall)
 {
@@ -212,7 +214,8 @@ int pbft_recovery_clock(struct pbft_recovery *r, u64 now, u64 wall)
 	r->clock_at = now + pbft_schedule_slot_length(&r->schedule) / 4;
 	r->slot = pbft_schedule_slot(&r->schedule, schedule_time(r, now, wall));
 	if (r->slot <= slot)
-		return 0;	/* no new slot has begun, or a clock went backwards */
+		/* The recovery schedule is still in the same time slot, or a clock went back. */
+		return 0;
 	if (r->report.scheduled)
 		pbft_recovery_abort(r);
 	return pbft_schedule_owns_slot(&r->schedule, r->slot) ?
@@ -318,8 +321,8 @@ static void found_stray(void *arg, u32 page, bool repaired)
 	mark_damaged(r, page);
 	if (repaired) {
 		/*
-		 * The unindexed record is gone. If the page has other damage too, it counts as
-		 * repaired only when that is fixed.
+		 * The stray record, which the page's index did not list, has been removed. If the
+		 * page has other damage too, it counts as repaired only when that is fixed.
 		 */
 		r->report.repaired += !known;
 	} else if (!test_bit(page, r->lost)) {

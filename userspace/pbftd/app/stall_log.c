@@ -8,7 +8,10 @@
 /* A replica is logged as caught up once it has not fallen behind again for this long. */
 #define STEADY		(5 * NSEC_PER_SEC)
 
-/* A slow replica falls behind again right after each transfer, so log only the first time. */
+/*
+ * Log that this replica has fallen behind, but not again until it has caught up, because a slow
+ * replica falls behind right after each state transfer.
+ */
 void pbft_stall_log_behind(struct pbft_stall_log *t, u64 seq)
 {
 	if (!t->behind)

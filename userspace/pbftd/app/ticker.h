@@ -10,7 +10,10 @@
 
 #define PBFT_TICK_PERIOD	(250 * NSEC_PER_MSEC)
 
-/* Local times are CLOCK_MONOTONIC in ns. @estimate and @seen are lease clock values in ns. */
+/*
+ * A voter's estimate of the lease clock, the replicated time against which leases expire. @estimate
+ * and @seen are values of that clock in ns. The other points in time are CLOCK_MONOTONIC in ns.
+ */
 struct pbft_ticker {
 	u64 timeout;		/* the cluster's Timeout setting */
 	u64 estimate, at;	/* our estimate of the lease clock, and when it was updated */

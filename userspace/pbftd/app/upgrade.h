@@ -11,11 +11,13 @@
 
 /* This voter's part in switching to a new version of the service. Initially all zero. */
 struct pbft_upgrade {
-	u64 offer;		/* the version that we want to propose, with flags; 0: none */
+	/* The version that we want to vote for, with PBFT_OFFER flags; 0: none. */
+	u64 offer;
 	/* @offer differs from our proposal in the replicated state, so it must be submitted. */
 	bool differs;
 	bool pending;		/* some voter proposes a version, or we are about to */
-	u64 silent_since;	/* since when all voters that lack our version are down, or 0 */
+	/* When the voters that lack our new version all became silent; 0 if one is alive. */
+	u64 silent_since;
 	u64 logged_since, logged_lacking;
 	bool has_logged;
 };

@@ -126,7 +126,10 @@ static int set_cluster(struct pbft_control *c, struct pbft_cluster *wanted)
 	FILE *f = open_memstream(&text, &len);
 	int rc;
 
-	/* Netlink carries only addresses, so keep this replica's host name. */
+	/*
+	 * Keep this replica's own entry if it has a host name, because @wanted came in a netlink
+	 * message, which carries only addresses.
+	 */
 	if (self->host[0])
 		wanted->replicas[self->id] = *self;
 	pbft_cluster_find_relays(wanted);

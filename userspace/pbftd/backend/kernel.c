@@ -278,7 +278,7 @@ static int bind_best(struct kernel *k, const struct pbft_nl_head *head)
 	int rc = bind_with(k, head, RING_SIZE);
 	char why[PBFT_ERR_MAX];
 
-	/* Do not retry after a transient error, which has nothing to do with the ring. */
+	/* Do not retry without the shared ring after a transient error, which it did not cause. */
 	if (!rc || rc == -ENETDOWN || rc == -EBUSY)
 		return rc;
 	snprintf(why, sizeof(why), "%s",

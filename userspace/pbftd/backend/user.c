@@ -108,8 +108,8 @@ static int refused(struct user *u, const char *what, u64 seq, int rc)
 }
 
 /*
- * Has --genesis marked a pre-existing journal as that of a new replica? We remove only a journal
- * that we created if the start fails, so the operator must remove this one.
+ * Has --genesis marked a journal that existed before as that of a new replica? If the start then
+ * fails, the operator must remove that journal, because we remove only one that we have created.
  */
 static bool genesis_marked_old_journal(const struct user *u)
 {

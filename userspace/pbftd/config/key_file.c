@@ -29,8 +29,8 @@ static bool has_our_key(const struct pbft_node_config *p, const struct stat *sb)
 }
 
 /*
- * Save the key in use as running.key. Do not restore the key file, because it may now hold the only
- * copy of another key.
+ * The key file no longer holds the private key that this daemon uses, so save that key in the file
+ * running.key. Do not overwrite the key file, because it may hold the only copy of another key.
  */
 static int save_key(struct pbft_node_config *p)
 {

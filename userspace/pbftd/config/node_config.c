@@ -311,7 +311,8 @@ int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s)
 {
 	const struct path path = path_of(p->dir, s->cert_id);
 
-	memset(&p->held, 0, sizeof(p->held));	/* @s may overwrite the verified certificate */
+	/* Forget which certificate is stored and verified, because @s may overwrite it. */
+	memset(&p->held, 0, sizeof(p->held));
 	return failed(p, path.s,
 		      have_dir(p) ?: pbft_file_replace_nosync(path.s, s, le32_to_cpu(s->len)));
 }

@@ -17,9 +17,9 @@
 /* ---- operations: each builds @op and returns its length, or 0 if none is needed --------- */
 
 /*
- * Build the operation that puts the first cluster file into the log. Wait until every running voter
- * has signed that file, because a voter that runs without it would execute the operation
- * differently.
+ * Build the operation that puts the cluster's first membership, its initial cluster file, into the
+ * log. Wait until every running voter has signed that file, because a voter that was started
+ * without the file would execute the operation differently.
  */
 static u32 make_found(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {

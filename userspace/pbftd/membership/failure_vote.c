@@ -44,8 +44,9 @@ static int no_memory(struct pbft_node_config *p)
 /* ---- votes of earlier runs ------------------------------------------------------------- */
 
 /*
- * If the file @name is our vote to refuse an operation, record the latest such operation in
- * st->withheld. A replica stops executing at an undecided vote, so all earlier votes are decided.
+ * If the file @name holds our vote to refuse an operation, record that operation in st->withheld,
+ * unless that has a later one. Only the latest vote can be undecided, because a replica stops
+ * executing at an operation whose vote is undecided.
  */
 static int load_vote(struct pbft_node_config *p, struct pbft_store *st, const char *name)
 {
@@ -114,7 +115,8 @@ static int begin_tally(struct pbft_failure_vote *v, enum pbft_cert_kind kind,
 	if (!t->cert)
 		return no_memory(v->p);
 	if (!is_vote(kind)) {
-		pbft_node_withdraw(v->p, cert_id);	/* a killed run may have left a report */
+		/* Remove any failure report left by an earlier run that was killed. */
+		pbft_node_withdraw(v->p, cert_id);
 		return 0;
 	}
 	rc = pbft_node_load_cert(v->p, cert_id, &earlier);
@@ -138,8 +140,9 @@ int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config
 	if (rc)
 		return rc;
 	/*
-	 * If the service merely timed out, it may have executed this batch before our restart, and
-	 * a client may have the result. In that case we must not report the failure.
+	 * If the service failed only for lack of time or memory, it may have executed this batch
+	 * before our restart, and a client may have the result. In that case we must not report the
+	 * failure.
 	 */
 	v->reported = v->crashed || v->bound || at->head.seq > executed;
 	if (v->reported)

@@ -30,8 +30,8 @@ struct pbft_failure_vote {
 	bool reported;		/* we have published that our service fails */
 	bool bound;		/* we have durably voted to skip the operation */
 	/*
-	 * Before the current round of queries, a correct peer already had a stable checkpoint at or
-	 * after the failing batch.
+	 * A correct peer had a stable checkpoint at or after the batch at which our service fails,
+	 * before we began the current round of asking the peers for their votes.
 	 */
 	bool passed;
 	u64 round_at;

@@ -212,9 +212,10 @@ static int close_epoch(struct pbft_manager *s, u64 now)
 }
 
 /*
- * Can the cluster do without this machine? A standby learns the membership through an ordered
- * request, so once it has the membership, the voters have shown that they work without it. It may
- * still be needed while a membership change is pending.
+ * Can the cluster do without this machine? That is so if it is no longer a member. It is also so
+ * for a standby that has learned the membership, because that takes an ordered request, which shows
+ * that the voters work without it. A standby may still be needed while a membership change is
+ * pending.
  */
 static bool is_released(const struct pbft_manager *s)
 {

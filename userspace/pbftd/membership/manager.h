@@ -23,7 +23,8 @@ struct pbft_member_client {
 	struct pbft_client *client;
 	bool busy, ended;
 	u8 type;			/* type of the operation in flight */
-	u64 due[PBFT_MEMBERS_SHOW + 1];	/* per type, when it may be submitted next */
+	/* When each type of membership operation may be submitted next. */
+	u64 due[PBFT_MEMBERS_SHOW + 1];
 	struct pbft_members_fetch fetch;
 	/* The pending membership change, and when we first saw it. */
 	u64 change, asked_at;

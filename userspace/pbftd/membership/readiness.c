@@ -62,7 +62,10 @@ void pbft_readiness_batch(struct pbft_readiness *r, const struct pbft_log_head *
 			      distance(head->time, clock_ns(CLOCK_REALTIME)) + 1);
 }
 
-/* Does @next lower ClockSkew? Only a lower value is checked, so that raising it always works. */
+/*
+ * Does @next lower the setting ClockSkew? Only a decrease has to pass the readiness checks, so that
+ * an administrator can always raise it.
+ */
 static bool skew_tightens(const struct pbft_config *now, const struct pbft_config *next)
 {
 	return next->clock_skew && next->clock_skew < (now->clock_skew ?: U64_MAX);
@@ -79,7 +82,10 @@ static int check_timers(const struct pbft_readiness *r, struct pbft_node_config 
 {
 	const struct pbft_config *was = &p->cluster->cfg, *cfg = &next->cfg;
 	const u64 delay = MARGIN * r->round_trip;
-	/* Double our clock offset, because two backups may be off in opposite directions. */
+	/*
+	 * Count our clock's offset from the agreed time twice, because the clocks of two backups
+	 * may be off in opposite directions.
+	 */
 	const u64 skew = delay + 2 * r->clock_offset;
 	const u64 t_max = max_t(u64, MARGIN * delay, TIMEOUT_MAX_MIN);
 
@@ -179,7 +185,10 @@ static void receive_requirements(struct pbft_readiness *r, const struct pbft_cer
 		snprintf(r->service, sizeof(r->service), "%s", s->text);
 	for_each_replica(id, signers) {
 		r->state_bytes[id] = le64_to_cpu(s->seq);
-		/* Compare each reading only once, because it ages while our clock runs. */
+		/*
+		 * Compare each time that a voter reports with our clock only once, when it is new,
+		 * because the difference would grow as our clock advances.
+		 */
 		if (r->clock[id] == le64_to_cpu(s->time))
 			continue;
 		if (r->clock[id])
@@ -233,8 +242,9 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 		return not_ready(p, "this machine's clock differs from the voters' by %llu s, which is more than ClockSkew",
 				 (unsigned long long)(clock_error / NSEC_PER_SEC));
 	/*
-	 * Clocks that are off only in stale readings prove nothing, because a voter publishes its
-	 * current time only after executing the membership change.
+	 * Wait if our clock differs from the voters' only when their old clock readings are counted
+	 * too. Those may just be out of date, because a voter publishes its current time only after
+	 * it has executed the membership change.
 	 */
 	if (clock_is_off(r, v, r->answered, next->cfg.clock_skew))
 		return not_ready(p, "too few voters have reported their current time");

@@ -98,9 +98,10 @@ static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state 
 }
 
 /*
- * May we submit open clients' requests yet? Replicas without OpenClients reject them, and a replica
- * that waits for such a request starts a view change. So submit nothing until the log shows that
- * the others have the setting, or an open client sends a query.
+ * May we submit the requests of open (unregistered) clients yet? Replicas that lack the setting
+ * OpenClients reject such a request, and a replica that waits in vain for it to execute starts a
+ * view change. So submit nothing until the log shows that the other replicas have the setting, or
+ * until an open client sends us a query.
  */
 static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_frontend_state *h,
 			  const struct pbft_store_open_table *b)
@@ -111,9 +112,9 @@ static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_f
 }
 
 /*
- * Update r->sent from @taken, the number of requests that the replicated state has charged to our
- * quota. If we have been idle, first reset our local counts, because our last vote to refill the
- * quotas may have been based on a batch that was rolled back.
+ * Each voter may submit only a quota of open clients' requests. Raise r->sent, our count of those,
+ * to @taken, the count in the replicated state. If we have been idle, first reset our local counts,
+ * because our last vote to refill the quotas may have been based on a batch that was rolled back.
  */
 static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 {
@@ -188,7 +189,10 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend
 		return rc;
 	}
 	r->id = pbft_cluster_relay(r->cluster, p->self->id);
-	/* Without administrators in its configuration, the client stays in this epoch. */
+	/*
+	 * Clear the administrators, which keeps the client from following the cluster into the next
+	 * epoch.
+	 */
 	r->cluster->n_admins = 0;
 	r->config = p;
 	r->st = st;

@@ -291,7 +291,8 @@ static int switch_target(struct pbft_xfer *x, u64 now)
 	x->target.root.digest = x->newer.root;
 	x->stats.fetches++;
 	/*
-	 * If the checkpoint is not ahead of us, our state is wrong: verify all local pages again.
+	 * If we must fetch a checkpoint that is not ahead of our state, that state is wrong. So
+	 * verify each local page again before reusing it.
 	 */
 	if (x->head.seq <= x->st->head.seq)
 		memset(x->st->sound, 0, sizeof(x->st->sound));
@@ -365,8 +366,8 @@ int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 	x->newer = (struct xfer_target){ *head, *root, peers };
 	x->overtaken = true;
 	/*
-	 * Abandon the running transfer, unless its checkpoint lies between our state and the newly
-	 * requested checkpoint.
+	 * Abandon the running state transfer, unless the checkpoint that it fetches is newer than
+	 * our state and older than the newly requested one, so that it is a useful interim step.
 	 */
 	if (x->head.seq >= head->seq || x->head.seq <= x->st->head.seq)
 		x->active = false;
@@ -485,7 +486,10 @@ bool pbft_xfer_active(const struct pbft_xfer *x)
 	return x->active;
 }
 
-/* Progress is known only once all interior nodes have arrived, because they hold the page sizes. */
+/*
+ * Get the progress of the running state transfer. Return false until all interior nodes of the
+ * Merkle tree have arrived, because they hold the pages' sizes.
+ */
 bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p)
 {
 	u32 level, i;

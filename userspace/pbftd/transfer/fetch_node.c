@@ -329,7 +329,10 @@ int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
 	j->index = index;
 	if (level == PBFT_TREE_PAGE_LEVEL)
 		j->level = first_level(x, index);
-	/* Trust the local copy's stored digests only if a transfer has just installed it. */
+	/*
+	 * Our copy of this page may be damaged, so do not trust the value digests stored with it,
+	 * unless a state transfer has just installed it.
+	 */
 	if (level == PBFT_TREE_PAGE_LEVEL && (x->single || x->installed != x->st->head.seq))
 		__clear_bit(index, x->st->sound);
 	err = job_memory(x, j);
@@ -535,10 +538,14 @@ static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	for (i = 0; i < j->chunks; i++)
 		if (j->state[i] == CHUNK_LOCAL)
 			x->stats.bytes_kept += chunk_len(x, j, i);
-	/* Ignore a pause that the peer has asked for, because stopping would discard the index. */
+	/*
+	 * Continue even if the peer has asked us to pause, because stopping now would discard the
+	 * page index that we have just fetched.
+	 */
 	x->pace.pause_until[j->peer] = 0;
 	/*
-	 * After a sketch, ask the same peer for the rest, so it alone is to blame for a bad page.
+	 * Fetch the rest of the page from the peer that sent its sketch (a summary that we cannot
+	 * verify), so that this peer alone is to blame if the page turns out wrong.
 	 */
 	if (sketch)
 		assign(x, j, j->peer, now);

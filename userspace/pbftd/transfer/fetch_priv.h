@@ -71,10 +71,13 @@ struct xfer_pace {
 	u32 worked;		/* client batches and reads since @checked_at */
 	u64 checked_at;
 	bool busy;		/* clients are so active that serving peers is throttled */
-	u64 used;		/* virtual time; peers must pause while it is far ahead of now */
 	/*
-	 * The number of checkpoints, including the one being fetched, during whose transfer we
-	 * still honour busy peers' requests to pause.
+	 * Virtual time that serving peers advances. They must pause while it is far ahead of now.
+	 */
+	u64 used;
+	/*
+	 * Busy peers may ask us to pause a state transfer. We comply while fetching this many more
+	 * checkpoints, including the current one.
 	 */
 	u32 pause_targets;
 	u64 pause_until[PBFT_N_MAX];
@@ -101,7 +104,8 @@ struct pbft_xfer {
 	bool single;		/* fetching only @page, not a whole state */
 	u32 page;
 	struct pbft_log_head head;
-	struct pbft_tree target;	/* tree being fetched; valid below the nodes in @known */
+	/* The Merkle tree being fetched. Only the children of the nodes in @known are filled in. */
+	struct pbft_tree target;
 	bool known[PBFT_TREE_PAGE_LEVEL][PBFT_TREE_MIDS];
 	u64 peers, blamed;
 	bool overtaken;		/* a newer checkpoint, @newer, has been requested meanwhile */
@@ -110,7 +114,10 @@ struct pbft_xfer {
 	u64 moved_at;		/* when this transfer began, or a node last arrived */
 	u64 begun_at;
 	u64 installed;		/* sequence number of the last installed state */
-	u32 late;		/* consecutive short transfers that left us behind again */
+	/*
+	 * Number of consecutive short state transfers after which we were still behind the cluster.
+	 */
+	u32 late;
 	u32 here[PBFT_TREE_MIDS];	/* bitmap of the pages that need not be fetched */
 	u8 more[PBFT_N_MAX];	/* most additional chunks per request that each peer sends */
 	u64 silent;		/* peers that timed out and have not answered since */

@@ -20,7 +20,10 @@
  */
 #define ENCODE_COST	4
 #define ENCODE_CREDIT	(1000 * NSEC_PER_MSEC)
-/* Assumed ns to encode one byte. A peer's burst allowance covers the whole state at this rate. */
+/*
+ * Assumed time to encode one byte of a page, in ns. A peer may use as much of our time in one burst
+ * as encoding the whole state takes at this rate.
+ */
 #define ENCODE_BYTE	10
 
 /*

@@ -36,7 +36,10 @@ void pbft_xfer_account_work(struct pbft_xfer *x)
 	x->pace.worked++;
 }
 
-/* Decide whether clients keep us busy. After a long interval, ignore the count as outdated. */
+/*
+ * Decide from p->worked, the client batches and reads since the last check, whether clients keep
+ * this daemon busy. If that check was long ago, the count is outdated and we are not busy.
+ */
 static void update_busy(struct xfer_pace *p, u64 now)
 {
 	const u64 span = now - p->checked_at;

@@ -200,7 +200,8 @@ void pbft_recording_open_key(struct pbft_recording *r, const u8 *key)
 }
 
 /*
- * Mark @key as one whose initial value needs no further recording. Return true if it already was.
+ * Remember that the value which @key had before the recording began is recorded or overwritten, so
+ * that later reads need not record it. Return true if that was known already.
  */
 static bool test_and_set_known(struct pbft_recording *r, const u8 *key, u32 klen)
 {

@@ -130,8 +130,8 @@ static int is_quiet(struct mvcc *m, const struct poll *p)
 }
 
 /*
- * Set p->end for a reply without events: find by binary search the first event after p->revision
- * and p->batch, where scan_events() would have stopped.
+ * Set p->end for a reply that has no events, without scanning them. A binary search finds the first
+ * event after both p->revision and p->batch, which is where scan_events() would have stopped.
  */
 static int skip_due_events(struct mvcc *m, struct poll *p)
 {
@@ -181,7 +181,10 @@ static void wait_for_range(struct mvcc *m, const struct mvcc_range *range)
 	pbft_op_wait(m->op, low.b, low.len, high.b, high.len);
 }
 
-/* Check that the history from p->from on is available. If not, *@resume is where it resumes. */
+/*
+ * Check that the history is available from p->from on. If not, return an error and set *@resume to
+ * the revision from which the client can watch instead.
+ */
 static int check_start(struct mvcc *m, const struct poll *p, u64 *resume)
 {
 	*resume = m->meta.compacted;

@@ -91,8 +91,9 @@ int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 }
 
 /*
- * Follow the links between the key's events back to before @at. A link leads to a purged event only
- * if that event was a deletion, so a missing event means that the key did not exist.
+ * Step back through the key's events until *@v is its last version before history position @at. If
+ * an event on the way is missing, the key did not exist then, because the only linked events that
+ * compaction purges are deletions.
  */
 int mvcc_rewind(struct mvcc *m, struct mvcc_version *v, struct mvcc_pos at)
 {
@@ -276,9 +277,9 @@ int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume)
 	if (err)
 		return err == -ENOENT ? mvcc_damaged(m) : err;
 	/*
-	 * If the next event is later than @revision, a restore has skipped @revision. Accept the
-	 * last skipped revision, because callers check start - 1 for a watch that starts at the
-	 * first revision after the gap.
+	 * If the next event is later than @revision, then @revision was skipped when the cluster
+	 * was restored from a snapshot. Still accept the last revision of that gap, because for a
+	 * watch that starts right after the gap, callers check its start revision minus one.
 	 */
 	*resume = e.v.pos.rev;
 	return e.v.pos.rev > revision + 1 ? PBFT_MVCC_COMPACTED : 0;

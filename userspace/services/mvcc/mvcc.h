@@ -42,7 +42,9 @@ struct mvcc_meta {
 	u64 compacted;		/* new reads and watches below this revision are refused */
 	/* Reads and watches that are already in progress are refused below this revision. */
 	u64 released;
-	/* When @clock reaches @release_at, @released becomes @releasing, unless that is 0. */
+	/*
+	 * A pending raise of @released: it becomes @releasing (0: none) at lease time @release_at.
+	 */
 	u64 releasing, release_at;
 	u64 purged_rev, purged_index;	/* history position of the next event to purge */
 	u64 clock;

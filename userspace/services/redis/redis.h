@@ -252,8 +252,9 @@ int redis_scan_begin(struct redis *r, struct redis_scan *s, u32 arg);
 /* Call for each entry that the scan finds. Return false if the scan must stop before it. */
 bool redis_scan_more(struct redis *r, struct redis_scan *s);
 /*
- * Call after processing an entry, with the return code @ret and the cursor @pos that continues
- * after it. If a limit was reached, the entry is left for the next call of the command.
+ * Call after processing an entry of a SCAN or HSCAN, with the return code @ret of that processing
+ * and the cursor @pos that continues after the entry. If @ret says that the operation has reached a
+ * limit, the entry is left for the client's next scan command.
  */
 int redis_scan_next(struct redis *r, struct redis_scan *s, int ret, const void *pos, u32 len);
 int redis_scan_end(struct redis *r, struct redis_scan *s);

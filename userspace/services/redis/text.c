@@ -117,7 +117,8 @@ static bool read_decimal(struct redis_str t, decimal *v)
 		digits = true;
 		if (*v >= DECIMAL_MAX / 10) {
 			/*
-			 * Too many digits: fail in the integer part, ignore them in the fraction.
+			 * The number has too many digits. That is an error before the decimal
+			 * point; after it, the surplus digits are ignored.
 			 */
 			if (!point)
 				return false;

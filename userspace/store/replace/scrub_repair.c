@@ -28,7 +28,7 @@ static bool val_eq(const MDB_val *v, const void *data, size_t len)
 /* How one record in the current state (the head) compares with the snapshot and the peer's copy. */
 struct record {
 	bool in_snapshot, at_head;
-	bool right;		/* the current state has the peer's value */
+	bool right;		/* the record's current value equals that in the peer's copy */
 	bool same;		/* the current state has the snapshot's value */
 };
 
@@ -77,8 +77,9 @@ static int repair_kv(const struct repair *r, const struct pbft_page_entry *e)
 		return err;
 	index.right |= r->st->summed && index.at_head;
 	/*
-	 * Skip an entry that was written or deleted since the snapshot. A write changes both the
-	 * value and its leaf in the index, and a delete removes both.
+	 * Skip an entry that was written or deleted since the snapshot, because the peer's copy of
+	 * it is out of date. A write has changed the value or the entry in the page index (the
+	 * leaf), and a delete has removed both.
 	 */
 	if (!r->whole && (!value.same || !index.same ||
 			  (!value.at_head && !index.at_head)))
@@ -314,7 +315,10 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 	}
 	if (r.whole)
 		return pbft_store_commit(st) ?: 1;
-	/* Have the page's digest recomputed at the next checkpoint. The caller checks it again. */
+	/*
+	 * The page may be only partly repaired, so have its digest recomputed at the next
+	 * checkpoint. The caller checks the page again in a later snapshot.
+	 */
 	__set_bit(page, st->dirty);
 	return pbft_store_commit(st);
 }

@@ -32,7 +32,7 @@ struct config {
 	u32 request_len, reply_len;	/* LOAD_ECHO: payload bytes */
 	u32 key_space, value_len, read_percent;
 	u64 ops;		/* operations to measure; 0: measure for @seconds */
-	u64 seconds, warmup;	/* ns */
+	u64 seconds, warmup;	/* durations of the measurement and of the warm-up, in ns */
 	u64 interval;		/* ns; 0: no periodic output */
 	/*
 	 * Operations started per second (open loop). If 0, each starts when another ends (closed

@@ -241,8 +241,8 @@ static bool unify_lines(struct input *in, bool tabs)
 	if (!input_line_ends(in, &ends))
 		return false;
 	/*
-	 * Bare CRs are line ends only if each line then has a tab. If not, they are part of one
-	 * value.
+	 * If records must contain a tab, treat bare CRs as line ends only if every resulting line
+	 * has one. If not, the CRs are part of a value.
 	 */
 	if (ends == PBFT_LINES_CR && tabs && !all_have_tabs(in))
 		ends = PBFT_LINES_LF;

@@ -35,8 +35,8 @@ static u64 candidates(const struct verify *v, const struct key_entry *e)
 }
 
 /*
- * Look up the counters of a key from the --acked file. An editor may have left blanks or a CR
- * around the key. They are ignored, unless a record's key has them too.
+ * Look up in v->table a @key that was read from the --acked file. Blanks or a CR around the key,
+ * which an editor may have left, are ignored unless an input record has exactly that key.
  */
 static bool get_acked(struct verify *v, struct record key, struct key_entry *e)
 {

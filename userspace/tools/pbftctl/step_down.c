@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl step-down, which passes on the role of primary. pbftctl down does that first, too. */
+/* pbftctl step-down: hands the primary's role to the next replica. pbftctl down does so too. */
 #include <errno.h>
 #include <unistd.h>
 

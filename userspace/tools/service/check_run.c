@@ -10,8 +10,8 @@
 #define COMMIT_EVERY	4096
 
 /*
- * Return the key of the unregistered client that sent the batch's next such operation. The file has
- * no key for an operation that never started, so return zeroes then.
+ * Return the next public key that the recording has for the current batch. There is one for each
+ * operation of an unregistered client, unless that operation never started; then return zeroes.
  */
 static const u8 *next_open_key(struct pbft_recorded *rest)
 {

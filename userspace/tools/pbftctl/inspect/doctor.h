@@ -22,7 +22,7 @@ enum severity {
 struct doctor {
 	const struct probe *v;
 	const struct pbft_health_query *s;
-	/* Bitmaps: the voters that have answered, and all but the local one. */
+	/* Bitmaps of the voters that have answered, and of all voters but the local one. */
 	u64 answered, others;
 	u64 elapsed;			/* ns since the health queries began */
 	const char *key_path, *operation;	/* the values of -k and --operation, or NULL */

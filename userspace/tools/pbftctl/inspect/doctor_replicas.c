@@ -47,7 +47,7 @@ static bool daemon_of(struct doctor *d, u32 id)
 			"Replica %u has no daemon, and executes nothing.\nStart pbftd there; its log says why it has ended.",
 			id);
 	else if (REPORTED(s, id, flushing) > NSEC_PER_SEC)
-		/* The journal's disk is the cause, so do not blame the daemon. */
+		/* The replica is waiting for its journal's disk, so do not blame the daemon. */
 		return false;
 	else if (REPORTED(s, id, waits) > PBFT_OVERDUE)
 		finding(d, PROBLEM, "daemon-stuck", id,

@@ -114,7 +114,8 @@ static void limit(struct doctor *d)
 }
 
 /*
- * Warn of replicas without a synchronous journal, unless none has one, which is taken as intended.
+ * Warn of replicas that lack a synchronous journal. If no replica has one, assume that this is
+ * intended, and do not warn.
  */
 static void check_journals(struct doctor *d)
 {
