@@ -7,7 +7,7 @@ if [ ! -w /proc/self/autogroup ]; then
 	exit
 fi
 echo 1..1
-PYTHONPATH=scripts python3 -B - <<'END' && echo 'ok 1 - the session of a test has its nice'
+PYTHONPATH=scripts python3 -B - <<'END' && echo "ok 1 - check.py renices a test's autogroup"
 import check, sys, tempfile
 
 sys.stdout = None

@@ -36,8 +36,8 @@ run()
 	return 1
 }
 
-# says FILE TEXT: succeed if the first line of the file is exactly TEXT
-says()
+# line_is FILE TEXT: succeed if the first line of the file is exactly TEXT
+line_is()
 {
 	[ "$(head -n 1 "$1")" = "$2" ] && return 0
 	echo "# $1: $(head -n 1 "$1")"
@@ -52,28 +52,28 @@ mode()
 
 # ---- genkey and pubkey
 run 0 genkey a.key && [ "$(mode a.key)" = 600 ] && [ "$(wc -c <a.key)" -eq 45 ]
-ok "genkey FILE writes a key that only we can read" $?
+ok "genkey FILE writes a key that only its owner can read" $?
 cp a.key kept
-run 1 genkey a.key && cmp -s a.key kept && says err "pbftctl genkey: a.key: File exists"
-ok "genkey never overwrites" $?
+run 1 genkey a.key && cmp -s a.key kept && line_is err "pbftctl genkey: a.key: File exists"
+ok "genkey never overwrites a file" $?
 run 0 pubkey a.key && cp out a.pub && [ "$(wc -c <a.pub)" -eq 45 ]
-ok "pubkey FILE" $?
+ok "pubkey FILE prints a public key" $?
 timeout 20 "$ctl" pubkey <a.key >out && cmp -s out a.pub
 ok "pubkey reads standard input" $?
 { echo 'the key:' && cat a.key; } >second
 { read -r _ && timeout 20 "$ctl" pubkey; } <second >out 2>err && cmp -s out a.pub
-ok "from where it stands" $?
+ok "pubkey reads standard input from its current offset" $?
 timeout 20 "$ctl" pubkey <&- 2>err
-says err "pbftctl pubkey: standard input: cannot read the private key: Bad file descriptor"
-ok "and says if there is none" $?
+line_is err "pbftctl pubkey: standard input: cannot read the private key: Bad file descriptor"
+ok "pubkey reports a closed standard input" $?
 timeout 20 "$ctl" genkey 2>err | timeout 20 "$ctl" pubkey >out && [ ! -s err ] && ! cmp -s out a.pub
 ok "genkey | pubkey, another key each time, no warning for a pipe" $?
 timeout 20 "$ctl" genkey >open.key 2>err
-says err "pbftctl genkey: warning: others may read this file"
+line_is err "pbftctl genkey: warning: others may read this file"
 ok "genkey warns when its output is a file that others may read" $?
 # The test vector of RFC 7748, section 6.1: the private key 0x77..2a and its public key.
 echo 'dwdtCnMYpX08FsFyUbJmRd9ML4frwJkqsXf7pR25LCo=' >rfc.key
-run 0 pubkey rfc.key && says out 'hSDwCYkwp1R0i33ctD73Wg2/Og0mOBr066SpjqqbTmo='
+run 0 pubkey rfc.key && line_is out 'hSDwCYkwp1R0i33ctD73Wg2/Og0mOBr066SpjqqbTmo='
 ok "pubkey agrees with RFC 7748" $?
 echo 'not a key' >bad.key
 run 1 pubkey bad.key && grep -q 'bad\.key' err
@@ -86,54 +86,55 @@ run 0 genconf --replica $reps --clients 100-102 --keys keys --id 0x2a --set Time
 	[ "$(stat -c %a keys/* | sort -u)" = 600 ]
 ok "genconf makes a key for every node, mode 0600" $?
 run 0 check c.conf &&
-	says out "c.conf: cluster 0x000000000000002a, epoch 1: 4 replicas, 1 may be faulty, quorum 3, 3 clients"
-ok "and a file that check accepts" $?
+	line_is out "c.conf: cluster 0x000000000000002a, epoch 1: 4 replicas, 1 may be faulty, quorum 3, 3 clients"
+ok "genconf writes a cluster file that check accepts" $?
 run 0 pubkey keys/client-101.key && grep -q "^PublicKey = $(cat out)\$" c.conf
-ok "the file holds the public keys" $?
+ok "the generated cluster file holds the public keys" $?
 cp keys/replica-2.key kept
 run 1 genconf --replica $reps --clients 100-102 --keys keys && cmp -s kept keys/replica-2.key &&
-	[ ! -s out ] && says err "pbftctl genconf: keys/replica-0.key: File exists"
+	[ ! -s out ] && line_is err "pbftctl genconf: keys/replica-0.key: File exists"
 ok "genconf never overwrites a key" $?
 mkdir part && : >part/replica-2.key
 run 1 genconf --replica $reps --keys part && [ "$(ls part)" = replica-2.key ]
 ok "genconf that fails leaves no keys behind" $?
 run 1 genconf --replica ${reps%,*} --keys none && [ ! -e none ] &&
-	says err "pbftctl genconf: the new cluster file:1: the number of replicas must be from 4 to 64"
-ok "genconf makes no impossible cluster" $?
+	line_is err "pbftctl genconf: the new cluster file:1: the number of replicas must be from 4 to 64"
+ok "genconf refuses a cluster of three replicas" $?
 run 1 genconf --replica $reps --keys none --set Windov=3 && [ ! -e none ] &&
-	says err "pbftctl genconf: the new cluster file:3: unknown key Windov in [Cluster]"
-ok "genconf checks what --set says" $?
+	line_is err "pbftctl genconf: the new cluster file:3: unknown key Windov in [Cluster]"
+ok "genconf refuses an unknown key in --set" $?
 run 1 genconf --replica $reps --keys none --set Mac=md5 && [ ! -e none ] &&
-	says err "pbftctl genconf: the new cluster file:3: Mac = md5: neither siphash128 nor hmac(...), cmac(...) or blake2..."
-ok "and the MAC" $?
+	line_is err "pbftctl genconf: the new cluster file:3: Mac = md5: neither siphash128 nor hmac(...), cmac(...) or blake2..."
+ok "genconf refuses an unknown MAC algorithm" $?
 run 0 genconf --replica $reps --keys cmac --set "Mac=cmac(aes)" &&
-	says err "pbftctl genconf: warning: only replicas in the kernel may have Mac = cmac(aes); clients and others have siphash128 and hmac(sha256)" &&
+	line_is err "pbftctl genconf: warning: only replicas in the kernel may have Mac = cmac(aes); clients and others have siphash128 and hmac(sha256)" &&
 	cp out cmac.conf && run 0 check cmac.conf && grep -q warning err
-ok "a MAC that clients do not have is worth a warning" $?
+ok "genconf and check warn of a MAC that clients do not support" $?
 run 2 genconf --replica 0:10.0.0.1 --keys none && run 2 genconf --replica $reps --keys none --clients 9-8
 ok "genconf refuses malformed options" $?
 run 0 genconf --replica $reps --clients 0000000000001000 --keys long && [ -e long/client-1000.key ] &&
 	run 2 genconf --replica $reps --clients 000000000000100x --keys none
-ok "genconf reads all of a client's id" $?
+ok "genconf parses a long client id to its end" $?
 run 0 genconf --replica '0=[fd00::1]:1,1=[fd00::2]:1,2=[fd00::3]:1,3=[fd00::4]:1' --keys six &&
 	cp out six.conf && run 0 check six.conf
-ok "genconf with IPv6" $?
+ok "genconf accepts IPv6 endpoints" $?
 all=0
 for c in "pubkey a.key" "check c.conf" genkey "genconf --replica $reps --keys full"; do
 	# shellcheck disable=SC2086 # a command and its arguments
 	timeout 20 "$ctl" $c >/dev/full 2>err && all=1
 	grep -q "^pbftctl ${c%% *}: standard output" err && [ "$(wc -l <err)" -eq 1 ] || all=1
 done
-ok "what cannot be written has failed" $all
+ok "commands fail if they cannot write to standard output" $all
 timeout 20 "$ctl" genconf --replica $reps --keys full 2>err | :
 [ ! -e full ]
-ok "and genconf leaves nothing behind" $?
+ok "genconf leaves no keys behind if it cannot write its output" $?
 sed 's/^Id = 2$/Id = 1/' c.conf >twice.conf
-run 1 check twice.conf && says err "pbftctl check: twice.conf:15: a second replica 1, the first is in line 10"
+run 1 check twice.conf &&
+	line_is err "pbftctl check: twice.conf:15: a second replica 1, the first is in line 10"
 ok "check names file and line" $?
-run 1 check missing.conf && says err "pbftctl check: missing.conf: No such file or directory"
+run 1 check missing.conf && line_is err "pbftctl check: missing.conf: No such file or directory"
 ok "check names a missing file" $?
-run 1 check a.key && says err "pbftctl check: a.key:1: there is text before the first section" &&
+run 1 check a.key && line_is err "pbftctl check: a.key:1: there is text before the first section" &&
 	run 1 setconf x a.key --key c.conf && ! grep -q -F "$(head -c 20 a.key)" err
 ok "a private key in place of a cluster file is not printed" $?
 
@@ -142,10 +143,10 @@ chmod 644 kept
 run 1 setconf x c.conf --key kept && grep -q 'kept' err
 ok "setconf refuses a key that others may read" $?
 run 1 setconf x c.conf --key a.key &&
-	says err "pbftctl setconf: c.conf: the key of a.key belongs to no replica there"
+	line_is err "pbftctl setconf: c.conf: the key of a.key belongs to no replica there"
 ok "setconf --self auto needs a replica's key" $?
 run 1 setconf x c.conf --key keys/client-100.key &&
-	says err "pbftctl setconf: c.conf: the key of keys/client-100.key is that of client 100"
+	line_is err "pbftctl setconf: c.conf: the key of keys/client-100.key is that of client 100"
 ok "setconf --self auto says whose key it is" $?
 run 2 setconf x c.conf --key a.key --self 64 && run 2 setconf x c.conf &&
 	run 2 setconf x c.conf --key a.key --service web &&
@@ -156,41 +157,42 @@ run 2 wait x && run 2 wait x --seq many && run 2 wait x --active --timeout soon 
 ok "wait refuses malformed options" $?
 run 2 rotate-key x 256 && run 2 show a b && run 2 up && run 2 up x --now &&
 	run 2 recover x --wait --timeout soon && run 2 recover x --timeout 1
-ok "so do others" $?
+ok "rotate-key, show, up and recover refuse malformed arguments" $?
 
 # ---- journal options of pbftctl up, and pbftctl journal
 run 2 up x --journal-mode sync && run 2 up x --journal j --journal-mode fast &&
 	run 2 up x --journal j --journal-mode none &&
 	run 2 up x --journal j --journal-size 15M &&
 	run 2 up x --journal j --journal-size 64MB &&
-	says err "pbftctl up: --journal-size 64MB: not a size such as 64M or 1G, and 16M at least" && run 2 up x --journal-size 64M &&
+	line_is err "pbftctl up: --journal-size 64MB: not a size such as 64M or 1G, and 16M at least" &&
+	run 2 up x --journal-size 64M &&
 	[ ! -e j ]
 ok "up refuses malformed journal options, and makes no file" $?
 run 2 journal && run 2 journal verify && run 2 journal write j && run 2 journal dump a b
 ok "journal refuses malformed arguments" $?
 run 1 journal verify j &&
-	says err "pbftctl journal: j: cannot open the journal: No such file or directory"
-ok "a journal that is not there" $?
+	line_is err "pbftctl journal: j: cannot open the journal: No such file or directory"
+ok "journal verify reports a missing file" $?
 truncate -s 16M j
-run 1 journal dump j && says err "pbftctl journal: j: there is no journal here"
-ok "a file in which none was begun" $?
+run 1 journal dump j && line_is err "pbftctl journal: j: there is no journal here"
+ok "journal dump reports a blank file" $?
 echo something else | dd of=j conv=notrunc 2>/dev/null
 run 1 journal verify j &&
-	says err "pbftctl journal: j: this is not a journal, or both its superblocks are damaged"
-ok "a file with something else in it" $?
+	line_is err "pbftctl journal: j: this is not a journal, or both its superblocks are damaged"
+ok "journal verify reports a file with foreign data" $?
 truncate -s 100 j
-run 1 journal verify j && says err "pbftctl journal: j: this is too short to be a journal"
-ok "a file that is too short" $?
+run 1 journal verify j && line_is err "pbftctl journal: j: this is too short to be a journal"
+ok "journal verify reports a file that is too short" $?
 
 # ---- help and usage messages
 run 2 && run 2 nothing && run 0 help && run 0 --help
-ok "usage without a command, help with status 0" $?
+ok "a missing or unknown command exits with status 2, and help with 0" $?
 sed -n 's/^  \([a-z-]*\) .*/\1/p' out >commands
-run 2 help nothing && says err "pbftctl: unknown command nothing"
-ok "no help for what there is not" $?
-run 2 up x -zy && says err "pbftctl up: unknown option -z" &&
-	run 2 up x --genesis=s && says err "pbftctl up: no value goes with --genesis=s" &&
-	run 2 up x --new && says err "pbftctl up: unknown option --new"
+run 2 help nothing && line_is err "pbftctl: unknown command nothing"
+ok "help reports an unknown command" $?
+run 2 up x -zy && line_is err "pbftctl up: unknown option -z" &&
+	run 2 up x --genesis=s && line_is err "pbftctl up: no value goes with --genesis=s" &&
+	run 2 up x --new && line_is err "pbftctl up: unknown option --new"
 ok "an unknown option is named" $?
 all=0
 while read -r c; do
@@ -198,7 +200,7 @@ while read -r c; do
 	run 0 help "$c" || all=1
 done <commands
 [ "$(wc -l <commands)" -ge 14 ] || all=1
-ok "every command explains itself" $all
+ok "every command has a help text" $all
 
 echo "1..$n"
 exit $bad

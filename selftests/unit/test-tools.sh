@@ -40,18 +40,19 @@ END
 chmod +x "$dir/test"
 echo 0 >"$dir/runs"
 echo 'ok 1 - first' >"$dir/input"
-check "a test runs" ran 1
-check "and not again: it has passed" ran 1
-check "which counts as skipped" grep -q '^ok 1 .*# SKIP ' "$dir/out"
+check "once.py runs a new test" ran 1
+check "once.py does not repeat a test that has passed" ran 1
+check "once.py reports a test that it does not repeat as skipped" \
+	grep -q '^ok 1 .*# SKIP ' "$dir/out"
 ALL=1 "$top/scripts/once.py" name "$dir/test" >/dev/null
-check "ALL=1 repeats it" [ "$(cat "$dir/runs")" = 2 ]
+check "once.py repeats a passed test with ALL=1" [ "$(cat "$dir/runs")" = 2 ]
 echo 'not ok 1 - second' >"$dir/input"
-check "another input: it runs" ran 3
-check "and fails" [ "$status" -ne 0 ]
-check "so it runs again" ran 4
+check "once.py repeats a test whose input has changed" ran 3
+check "once.py fails if the test fails" [ "$status" -ne 0 ]
+check "once.py repeats a test that has failed" ran 4
 echo 'ok 1 - third # SKIP no tool' >"$dir/input"
 ran 5
-check "what was skipped has not passed" ran 6
+check "once.py repeats a test that skipped a check" ran 6
 
 mkdir -p "$dir/fuzz/corpus"
 cp "$top/selftests/fuzz/corpus.sh" "$dir/fuzz"
@@ -80,8 +81,9 @@ echo 'void pbft_new(void) { pbft_run_triggers(0); }' >>"$dir/tree/kmod/core/stat
 echo '#include "pbftd/daemon.h"' >>"$dir/tree/userspace/store/page.c"
 mkdir "$dir/tree/kmod/new" && : >"$dir/tree/kmod/new/new.c"
 check "layers.py finds a call of a higher layer" finds 'log.c:[0-9]*: uses pbft_run_triggers'
-check "and an include of one" grep -q 'page.c:[0-9]*: includes pbftd/daemon.h' "$dir/out"
-check "and a call cycle" grep -q '^not ok .* no call cycle' "$dir/out"
-check "and a directory that the list lacks" grep -qx '# kmod/new' "$dir/out"
+check "layers.py finds an include of a higher layer" \
+	grep -q 'page.c:[0-9]*: includes pbftd/daemon.h' "$dir/out"
+check "layers.py finds a call cycle" grep -q '^not ok .* no call cycle' "$dir/out"
+check "layers.py finds a directory that is not in its list" grep -qx '# kmod/new' "$dir/out"
 echo "1..$n"
 exit $bad

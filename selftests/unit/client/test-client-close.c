@@ -97,10 +97,11 @@ static void test_own(void)
 	submit(other, NULL);
 	serve_until_answered();
 	ok(answered == 1 && canceled_in_time == 1,
-	   "a client is closed by its callback: what it had outstanding ends before that returns");
-	ok(pbft_client_outstanding(other) == 1, "another one on the same transport stays");
+	   "closing a client from its callback cancels its other operations before returning");
+	ok(pbft_client_outstanding(other) == 1,
+	   "closing a client leaves the operation of another client on its transport pending");
 	pbft_client_close(other);
-	ok(canceled == 2, "closing it outside of callbacks cancels as well");
+	ok(canceled == 2, "closing a client outside a callback cancels its pending operation");
 	pbft_transport_close(transport);
 	finish();
 }
@@ -135,7 +136,8 @@ static void test_again(void)
 	submit(client, reopen);
 	serve_until_answered();
 	ok(answered == 1, "a callback closes its client and opens it again, which gets an answer");
-	ok(pbft_client_outstanding(client) == 0, "the new one has nothing else outstanding");
+	ok(pbft_client_outstanding(client) == 0,
+	   "the reopened client has no outstanding operation");
 	close_all();
 	finish();
 }
@@ -153,7 +155,7 @@ static void test_chain(void)
 	submit(client, NULL);
 	pbft_transport_close(transport);
 	pbft_client_close(other);
-	ok(canceled == 2, "a client is closed by the callback of another one that is closed");
+	ok(canceled == 2, "closing a client runs its callback, which can close another client");
 	ok(fcntl(fd, F_GETFD) < 0 && errno == EBADF, "the socket is closed with the last client");
 	finish();
 }

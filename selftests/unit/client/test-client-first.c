@@ -31,7 +31,7 @@ static u64 clock_now = 1000 * SEC, opened;
 static struct {
 	u32 calls;
 	int err;
-	char said[512];
+	char message[512];
 } op;
 
 int __wrap_clock_gettime(clockid_t clock, struct timespec *ts)
@@ -47,7 +47,7 @@ static void op_done(void *arg, int err, u8 status, const void *result, u32 len)
 {
 	op.calls++;
 	op.err = err;
-	snprintf(op.said, sizeof(op.said), "%s", pbft_client_explain(client, err));
+	snprintf(op.message, sizeof(op.message), "%s", pbft_client_explain(client, err));
 }
 
 static void start(void)
@@ -71,7 +71,7 @@ static void finish(void)
  * Let the client and the replicas exchange messages until they are idle. No waiting is needed,
  * because datagrams on loopback arrive as soon as they are sent.
  */
-static void settle(void)
+static void run_until_idle(void)
 {
 	u32 i;
 
@@ -85,12 +85,12 @@ static void settle(void)
  * Jump the clock from one deadline of the client to the next until the operation completes. Return
  * the ms since the client was opened.
  */
-static u64 wait_for_it(void)
+static u64 wait_for_completion(void)
 {
 	u32 i;
 
 	for (i = 0; i < 1000 && !op.calls; i++) {
-		settle();
+		run_until_idle();
 		if (!op.calls && pbft_client_deadline(client) != U64_MAX)
 			clock_now = max(clock_now, pbft_client_deadline(client));
 	}
@@ -101,7 +101,7 @@ static u64 answer(u64 timeout)
 {
 	if (pbft_client_submit(client, "a", 1, timeout, op_done, NULL))
 		abort();
-	return wait_for_it();
+	return wait_for_completion();
 }
 
 static u64 retransmits(void)
@@ -112,7 +112,7 @@ static u64 retransmits(void)
 	return st.retransmits;
 }
 
-static void deaf(u32 hellos)
+static void drop_hellos(u32 hellos)
 {
 	u32 i;
 
@@ -127,20 +127,23 @@ static void test_soon(void)
 	u64 ms;
 
 	start();
-	ok(!answer(0) && !op.err && fk.r[0].hellos == 1, "a cluster that runs answers at once");
+	ok(!answer(0) && !op.err && fk.r[0].hellos == 1,
+	   "a healthy cluster answers the first request without delay");
 	finish();
 
 	start();
-	deaf(1);
+	drop_hellos(1);
 	ms = answer(0);
 	ok(!op.err && !retransmits() && ms <= 50,
-	   "all are deaf to the first HELLO: the answer comes after %llu ms", (unsigned long long)ms);
+	   "all replicas lose the first HELLO: the client has its result after %llu ms",
+	   (unsigned long long)ms);
 	finish();
 
 	start();
-	deaf(6);
+	drop_hellos(6);
 	ms = answer(0);
-	ok(!op.err && !retransmits() && ms <= 250, "to six of them: %llu ms",
+	ok(!op.err && !retransmits() && ms <= 250,
+	   "all replicas lose six HELLOs: the client has its result after %llu ms",
 	   (unsigned long long)ms);
 	finish();
 
@@ -148,7 +151,7 @@ static void test_soon(void)
 	fk.r[0].lose_hellos = 2;
 	ms = answer(0);
 	ok(!op.err && fk.r[0].requests == 1 && !retransmits() && ms <= 100,
-	   "the primary alone: nothing is sent before it answers, for %llu ms",
+	   "the primary loses two HELLOs: the client waits and sends one request (%llu ms)",
 	   (unsigned long long)ms);
 	finish();
 
@@ -156,12 +159,12 @@ static void test_soon(void)
 	fk.r[0].way = FAKE_SILENT;
 	ms = answer(0);
 	ok(!op.err && !retransmits() && ms <= 150 && fk.r[1].requests,
-	   "the primary is gone: the others have the request after %llu ms",
+	   "the primary is silent: the client sends its request to the backups (%llu ms)",
 	   (unsigned long long)ms);
 	finish();
 }
 
-static void test_one_greeting(void)
+static void test_hello_resend(void)
 {
 	u64 named;
 	u32 i;
@@ -170,17 +173,18 @@ static void test_one_greeting(void)
 	for (i = 0; i < FAKE_N; i++)
 		fk.r[i].way = FAKE_SILENT;
 	pbft_client_submit(client, "a", 1, 0, op_done, NULL);
-	settle();
+	run_until_idle();
 	named = fk.r[1].greeted;
 	while (fk.r[1].hellos < 5) {
 		clock_now = max(clock_now, pbft_client_deadline(client));
-		settle();
+		run_until_idle();
 	}
 	ok(fk.r[1].greeted == named && fk.r[1].hello_seq == 5,
-	   "a HELLO that is repeated soon is the same: late answers to it count");
+	   "a HELLO that is resent soon keeps its identifier, so late answers to it count");
 	clock_now += 3 * T_BASE;
-	settle();
-	ok(fk.r[1].greeted > named, "later ones are others: old answers to it do not");
+	run_until_idle();
+	ok(fk.r[1].greeted > named,
+	   "a HELLO that is resent much later has a new identifier, so old answers are void");
 	finish();
 }
 
@@ -201,17 +205,19 @@ static void test_in_time(void)
 	start();
 	silence(0);
 	ms = answer(200 * MS);
-	ok(op.err == -ETIMEDOUT && ms == 200, "nobody answers: it ends in its time, not after %llu ms",
+	ok(op.err == -ETIMEDOUT && ms == 200,
+	   "without replies, an operation fails exactly at its timeout (%llu ms)",
 	   (unsigned long long)ms);
 	memset(&op, 0, sizeof(op));
 	if (pbft_client_read(client, "a", 1, 200 * MS, op_done, NULL))
 		abort();
-	ms = wait_for_it();
-	ok(op.err == -ETIMEDOUT && ms == 400, "so does a read");
+	ms = wait_for_completion();
+	ok(op.err == -ETIMEDOUT && ms == 400,
+	   "without replies, a read fails exactly at its timeout");
 	finish();
 }
 
-static void test_who(void)
+static void test_timeout_message(void)
 {
 	u32 i;
 
@@ -219,29 +225,32 @@ static void test_who(void)
 	silence(2);
 	fk.r[0].way = FAKE_WRONG;
 	answer(10 * SEC);
-	ok(strstr(op.said, "no messages from replicas 2 and 3; 3 of 4 are needed"),
-	   "two are silent: \"%s\"", op.said);
-	ok(pbft_client_silent(client) == 0xc, "the library names them");
+	ok(strstr(op.message, "no messages from replicas 2 and 3; 3 of 4 are needed"),
+	   "the timeout message names two silent replicas: \"%s\"", op.message);
+	ok(pbft_client_silent(client) == 0xc,
+	   "pbft_client_silent() reports the two silent replicas");
 	finish();
 
 	start();
 	silence(1);
 	answer(10 * SEC);
-	ok(strstr(op.said, "replicas 1, 2 and 3;"), "three are");
+	ok(strstr(op.message, "replicas 1, 2 and 3;"),
+	   "the timeout message names three silent replicas");
 	finish();
 
 	start();
 	silence(0);
 	answer(100 * MS);
-	ok(strstr(op.said, "any of the 4 replicas"), "all are, also if there is little time");
+	ok(strstr(op.message, "any of the 4 replicas"),
+	   "the timeout message says that all replicas are silent, even with a short timeout");
 	finish();
 
 	start();
 	for (i = 0; i < FAKE_N; i++)
 		fk.r[i].lose_datagrams = 1000000;
 	answer(10 * SEC);
-	ok(strstr(op.said, "though 4 of 4 replicas are reachable"),
-	   "none is, and yet there is no result: \"%s\"", op.said);
+	ok(strstr(op.message, "though 4 of 4 replicas are reachable"),
+	   "the timeout message says that all replicas are reachable: \"%s\"", op.message);
 	finish();
 
 	start();
@@ -250,11 +259,11 @@ static void test_who(void)
 	fk.r[1].way = FAKE_SILENT;
 	memset(&op, 0, sizeof(op));
 	answer(10 * SEC);
-	ok(!op.err, "two answer, which is enough for a client");
+	ok(!op.err, "replies from two replicas are enough for a client");
 	fk.r[2].way = FAKE_SILENT;
 	memset(&op, 0, sizeof(op));
 	answer(10 * SEC);
-	ok(strstr(op.said, "replicas 1, 2 and 3;"),
+	ok(strstr(op.message, "replicas 1, 2 and 3;"),
 	   "a replica that answered once and then fell silent is named");
 	ok(!strcmp(pbft_client_explain(client, -ESTALE), pbft_client_strerror(-ESTALE)),
 	   "other errors keep their usual text");
@@ -292,9 +301,9 @@ static void test_closed(void)
 int main(void)
 {
 	test_soon();
-	test_one_greeting();
+	test_hello_resend();
 	test_in_time();
-	test_who();
+	test_timeout_message();
 	test_closed();
 	return done_testing();
 }

@@ -82,15 +82,15 @@ static void turns(const struct op *op, u64 replies)
 static int outcome(bool append, bool decides)
 {
 	struct op op = { 0 };
-	u32 i, speak = 0;
+	u32 i, responding = 0;
 	int status;
 
 	for (i = 0; i < FAKE_N; i++)
-		speak += fk.r[i].way != SILENT;
+		responding += fk.r[i].way != SILENT;
 	if (append ? pbft_client_append(client, "a", 1, 0, op_done, &op, NULL) :
 		     pbft_client_submit(client, "a", 1, 0, op_done, &op))
 		abort();
-	turns(&op, decides ? U64_MAX : 2 * speak);
+	turns(&op, decides ? U64_MAX : 2 * responding);
 	status = op.calls ? op.err ?: op.status : UNDECIDED;
 	finish();
 	return status;
@@ -101,27 +101,27 @@ static void expect(int status, const char *what)
 	ok(outcome(true, status != UNDECIDED) == status, "%s", what);
 }
 
-static void test_believing(void)
+static void test_accepted_replies(void)
 {
 	start(false, LOGGED, LOGGED, SILENT, SILENT);
-	expect(PBFT_LOGGED, "f + 1 replies are accepted");
+	expect(PBFT_LOGGED, "the client accepts f + 1 LOGGED replies");
 	start(false, LOGGED, SILENT, SILENT, SILENT);
-	expect(UNDECIDED, "one is not");
+	expect(UNDECIDED, "the client does not accept a single LOGGED reply");
 	start(true, LOGGED, LOGGED, SILENT, SILENT);
-	expect(UNDECIDED, "with ReadOnly f + 1 are too few");
+	expect(UNDECIDED, "with ReadOnly, f + 1 LOGGED replies are too few");
 	start(true, LOGGED, OLD, LOGGED, SILENT);
-	expect(PBFT_LOGGED, "a result makes them a quorum");
+	expect(PBFT_LOGGED, "with ReadOnly, two LOGGED replies and a result form a quorum");
 	start(false, OLD, OLD, OLD, OLD);
-	expect(PBFT_DONE, "old replicas give the result");
+	expect(PBFT_DONE, "an append completes with the result if no replica sends LOGGED");
 	start(false, LOGGED, OLD, OLD, SILENT);
 	fk.status = PBFT_ST_APP_ERROR;
 	expect(PBFT_REFUSED, "one Byzantine replica does not hide a refusal");
 	start(false, LOGGED, FAKE_TENTATIVE, SILENT, SILENT);
 	expect(UNDECIDED, "a tentative result does not count as a second reply");
 	start(false, LOGGED, FAKE_TENTATIVE, FAKE_TENTATIVE, SILENT);
-	expect(PBFT_LOGGED, "but it counts in a quorum");
+	expect(PBFT_LOGGED, "tentative results count towards a quorum with a LOGGED reply");
 	start(false, LOGGED, LOGGED | FAKE_WRONG, LOGGED | FAKE_TENTATIVE, LOGGED | FAKE_BAD_MAC);
-	expect(UNDECIDED, "malformed ones count for nothing");
+	expect(UNDECIDED, "the client ignores malformed LOGGED replies");
 	start(false, FAKE_UNASKED, FAKE_UNASKED, FAKE_UNASKED, FAKE_UNASKED);
 	ok(outcome(false, false) == UNDECIDED, "a caller that wants a result ignores LOGGED");
 }
@@ -144,29 +144,34 @@ static void test_result(void)
 
 	start(false, LOGGED, LOGGED, LOGGED, LOGGED);
 	first = append(&op, "one");
-	ok(pbft_client_result(client, first, 0, op_done, &res) == -EBUSY, "no result while it is open");
+	ok(pbft_client_result(client, first, 0, op_done, &res) == -EBUSY,
+	   "the result of an append cannot be queried while the append is pending");
 	turns(&op, U64_MAX);
-	ok(op.status == PBFT_LOGGED && op.len == 8 && op.seq == 1, "the callback gets the batch");
+	ok(op.status == PBFT_LOGGED && op.len == 8 && op.seq == 1,
+	   "the callback of an append receives the sequence number of the batch");
 	ok(pbft_client_result(client, 0, 0, op_done, &res) == -ENOENT &&
 	   pbft_client_result(client, first + 1, 0, op_done, &res) == -ENOENT &&
-	   pbft_client_result(client, first, 0, NULL, NULL) == -EINVAL, "wrong arguments");
+	   pbft_client_result(client, first, 0, NULL, NULL) == -EINVAL,
+	   "pbft_client_result() rejects an unknown ticket and a NULL callback");
 	for (i = 2; i < PBFT_CLIENT_WINDOW; i++) {
 		append(&op, "more");
 		turns(&op, U64_MAX);
 	}
 	append(&op, "64th");
 	ok(!pbft_client_result(client, first, 0, op_done, &res) && !pbft_client_deadline(client),
-	   "the result of the oldest of 64 can be asked for");
+	   "the result of the oldest of 64 appends can be queried");
 	ok(pbft_client_append(client, "x", 1, 0, op_done, &op, NULL) == -EAGAIN,
-	   "no newer one pushes it out meanwhile");
+	   "a new append cannot evict a result that is being queried");
 	turns(&res, U64_MAX);
 	turns(&op, U64_MAX);
-	ok(res.calls == 1 && res.status == PBFT_DONE && !strcmp(res.text, "r:one"), "it comes");
+	ok(res.calls == 1 && res.status == PBFT_DONE && !strcmp(res.text, "r:one"),
+	   "the query returns the result of the oldest append");
 	ok(fk.executed == PBFT_CLIENT_WINDOW && pbft_client_deadline(client) == U64_MAX,
-	   "nothing has executed twice, and nothing is left open");
+	   "no operation has executed twice, and none is left pending");
 	last = append(&op, "65th");
 	turns(&op, U64_MAX);
-	ok(pbft_client_result(client, first, 0, op_done, &res) == -ENOENT, "after one more it is gone");
+	ok(pbft_client_result(client, first, 0, op_done, &res) == -ENOENT,
+	   "the oldest result is no longer available after the 65th append");
 	pbft_client_result(client, last, 0, op_done, &res);
 	finish();
 	ok(res.calls == 2 && res.err == -ECANCELED, "closing the client cancels the query");
@@ -174,7 +179,7 @@ static void test_result(void)
 
 int main(void)
 {
-	test_believing();
+	test_accepted_replies();
 	test_result();
 	return done_testing();
 }

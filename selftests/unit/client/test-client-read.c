@@ -85,7 +85,7 @@ static u64 reads(void)
 	return st.reads;
 }
 
-static void says(u32 i, char found, u64 stands, u16 same)
+static void set_reply(u32 i, char found, u64 stands, u16 same)
 {
 	fk.r[i].found = found;
 	fk.r[i].stands = stands;
@@ -95,7 +95,7 @@ static void says(u32 i, char found, u64 stands, u16 same)
 static void test_off(void)
 {
 	start(false);
-	ok(do_read() == 'o' && !fk.r[0].reads, "off: a read is ordered");
+	ok(do_read() == 'o' && !fk.r[0].reads, "without ReadOnly, a read is ordered");
 	finish();
 }
 
@@ -104,16 +104,19 @@ static void test_on(void)
 	u32 i, good = 0;
 
 	start(true);
-	ok(do_read() == 'a' && !fk.executed && reads() == 1, "on: it is not");
+	ok(do_read() == 'a' && !fk.executed && reads() == 1,
+	   "with ReadOnly, a read is not ordered");
 	for (i = 0; i < 100; i++)
 		good += do_read() == 'a';
-	ok(good == 100 && !fk.executed, "a hundred more, past the places there are");
+	ok(good == 100 && !fk.executed,
+	   "a hundred unordered reads succeed, more than the client has slots");
 	ok(!pbft_client_outstanding(client) && pbft_client_deadline(client) == U64_MAX,
-	   "nothing is left of them");
-	says(3, 'b', 10, 3);
+	   "completed reads leave no outstanding operation and no deadline");
+	set_reply(3, 'b', 10, 3);
 	ok(do_read() == 'a', "a single differing answer is not accepted");
 	fk.r[3].way = FAKE_SILENT;
-	ok(do_read() == 'a' && !fk.executed, "nor waited for");
+	ok(do_read() == 'a' && !fk.executed,
+	   "an unordered read does not wait for one silent replica");
 	finish();
 }
 
@@ -130,10 +133,12 @@ static void test_replier(void)
 	fk.r[2].way = FAKE_SILENT;
 	for (i = 0; i < FAKE_N && !fk.executed; i++)
 		do_read();
-	ok(fk.executed == 1, "no result from the replier: ordered after a while");
+	ok(fk.executed == 1,
+	   "a read is ordered after a timeout if the designated replier is silent");
 	for (i = 0; i < 20; i++)
 		good += do_read() == 'a';
-	ok(good == 20 && fk.executed == 1, "the next are not, and ask others for it");
+	ok(good == 20 && fk.executed == 1,
+	   "later reads avoid the silent replier and are not ordered");
 	finish();
 }
 
@@ -149,13 +154,13 @@ static void test_replier_differs(char found, const char *what)
 	fk.cluster.cfg.t_base = 1000 * PATIENCE;
 	fk.cluster.cfg.t_max = fk.cluster.cfg.t_base;
 	fk.long_reads = true;
-	says(2, found, 11, 0);
+	set_reply(2, found, 11, 0);
 	for (i = 0; i < FAKE_N && !fk.executed && do_read() != '?'; i++)
 		;
-	if (ok(fk.executed == 1, "the replier %s: ordered at once", what))
+	if (ok(fk.executed == 1, "a read is ordered at once if the designated replier %s", what))
 		for (i = 0; i < 20; i++)
 			good += do_read() == 'a';
-	ok(good == 20 && fk.executed == 1, "the next are not");
+	ok(good == 20 && fk.executed == 1, "reads after a replier's mismatch are not ordered");
 	finish();
 }
 
@@ -165,9 +170,10 @@ static void test_disagree(void)
 	struct op op = { 0 };
 
 	start(true);
-	says(2, 'b', 10, 3);
-	says(3, 'b', 10, 3);
-	ok(do_read() == 'o' && fk.executed == 1, "two against two: ordered");
+	set_reply(2, 'b', 10, 3);
+	set_reply(3, 'b', 10, 3);
+	ok(do_read() == 'o' && fk.executed == 1,
+	   "a read is ordered if the replies are split two against two");
 	finish();
 
 	start(true);
@@ -178,13 +184,14 @@ static void test_disagree(void)
 		pbft_client_poll(client, 0);
 		fake_serve(&fk);
 	}
-	ok(fk.executed && !op.calls, "two are silent: ordered after a while");
+	ok(fk.executed && !op.calls,
+	   "a read is ordered after a timeout if two replicas are silent");
 	finish();
 
 	start(true);
-	says(1, 0, 10, 0);
-	says(2, 0, 10, 0);
-	ok(do_read() == 'o', "two cannot answer: the read is ordered");
+	set_reply(1, 0, 10, 0);
+	set_reply(2, 0, 10, 0);
+	ok(do_read() == 'o', "a read is ordered if two replicas cannot answer it");
 	finish();
 }
 
@@ -195,27 +202,30 @@ static void test_disagree(void)
 static void test_back_again(void)
 {
 	start(true);
-	says(0, 'a', 10, 5);
-	says(1, 'a', 10, 5);
-	says(2, 'a', 12, 0);
-	says(3, 'b', 11, 0);
-	ok(do_read() == 'o', "a value that came back is not the one that went");
+	set_reply(0, 'a', 10, 5);
+	set_reply(1, 'a', 10, 5);
+	set_reply(2, 'a', 12, 0);
+	set_reply(3, 'b', 11, 0);
+	ok(do_read() == 'o',
+	   "equal read replies from before and after a change of the value do not add up");
 	finish();
 
 	start(true);
-	says(0, 'a', 10, 5);
-	says(1, 'a', 12, 2);
-	says(2, 'a', 14, 4);
-	says(3, 'b', 11, 0);
-	ok(do_read() == 'a', "one that stayed is the same wherever the replicas stand");
+	set_reply(0, 'a', 10, 5);
+	set_reply(1, 'a', 12, 2);
+	set_reply(2, 'a', 14, 4);
+	set_reply(3, 'b', 11, 0);
+	ok(do_read() == 'a',
+	   "read replies from different states add up if the value did not change");
 	finish();
 
 	start(true);
-	says(0, 'a', 10, 10);
-	says(1, 'a', 12, 3);
-	says(2, 'a', 14, 3);
-	says(3, 'b', 11, 0);
-	ok(do_read() == 'o', "... if all of them were right in one state");
+	set_reply(0, 'a', 10, 10);
+	set_reply(1, 'a', 12, 3);
+	set_reply(2, 'a', 14, 3);
+	set_reply(3, 'b', 11, 0);
+	ok(do_read() == 'o',
+	   "equal read replies do not add up unless all are valid in one common state");
 	finish();
 }
 
@@ -233,12 +243,12 @@ static void test_writes(void)
 	fk.r[3].way = FAKE_SILENT;
 	pbft_client_submit(client, "x", 1, SEC / 2, op_done, &op);
 	turns(&op);
-	ok(op.err == -ETIMEDOUT, "an operation with f + 1 replies is not done");
+	ok(op.err == -ETIMEDOUT, "with ReadOnly, a write does not complete with f + 1 replies");
 	fk.r[2].way = 0;
 	memset(&op, 0, sizeof(op));
 	pbft_client_submit(client, "y", 1, 0, op_done, &op);
 	turns(&op);
-	ok(op.calls == 1 && !op.err, "with a quorum's it is");
+	ok(op.calls == 1 && !op.err, "with ReadOnly, a write completes with replies from a quorum");
 	finish();
 
 	start(true);
@@ -247,12 +257,12 @@ static void test_writes(void)
 	memset(&op, 0, sizeof(op));
 	pbft_client_read(client, "k", 1, SEC / 4, op_done, &op);
 	turns(&op);
-	ok(op.calls == 1 && op.err == -ETIMEDOUT, "a read ends in time, too");
+	ok(op.calls == 1 && op.err == -ETIMEDOUT, "an unanswered read fails at its timeout");
 	memset(&op, 0, sizeof(op));
 	pbft_client_read(client, "k", 1, 0, op_done, &op);
 	pbft_client_close(client);
 	client = NULL;
-	ok(op.calls == 1 && op.err == -ECANCELED, "and when its client does");
+	ok(op.calls == 1 && op.err == -ECANCELED, "closing the client cancels a pending read");
 	finish();
 }
 
@@ -297,16 +307,18 @@ static void test_long_polls(void)
 	client->srtt = NSEC_PER_MSEC;
 	fk.cluster.cfg.t_base = 1000 * PATIENCE;
 	fk.cluster.cfg.t_max = 100 * fk.cluster.cfg.t_base;
-	says(0, 'b', 1000000, 0);
+	set_reply(0, 'b', 1000000, 0);
 	long_poll(&op[0], 0x1);
 	ok(!op[0].calls && is_patient(0) && !client->batch,
 	   "one replica can neither end a long poll, nor hurry it, nor name the next batch");
-	says(0, 'a', 10, 3);
+	set_reply(0, 'a', 10, 3);
 	long_poll(&op[1], 0x3);
-	ok(!op[1].calls && !is_patient(1), "f + 1 are no quorum, but the others should follow soon");
-	says(0, 'a', 8, 3);
+	ok(!op[1].calls && !is_patient(1),
+	   "f + 1 replies do not complete a long poll, but shorten its timeout");
+	set_reply(0, 'a', 8, 3);
 	long_poll(&op[2], 0x7);
-	ok(op[2].calls == 1 && client->batch == 10, "one replica cannot hold that batch back either");
+	ok(op[2].calls == 1 && client->batch == 10,
+	   "one lagging replica cannot lower the batch number that a long poll reports");
 	client->order_until = U64_MAX;
 	long_poll(&op[3], 0xf);
 	ok(op[3].calls == 1 && !fk.executed, "a long poll is not ordered because other reads are");
@@ -348,13 +360,16 @@ static void test_quorum_alone(void)
 	client->peers[2].avoid_until = 0;
 	client->read_rtt = 100 * SEC;
 	ok(frequent_read('a') == 0xb && frequent_read('a') == 0xb && frequent_read('a') == 0xb &&
-	   frequent_read('a') == 0xb, "frequent reads go to it alone, whoever is the replier");
+	   frequent_read('a') == 0xb,
+	   "frequent reads go only to the last quorum, whichever replica is the replier");
 	fk.long_reads = false;
 	fk.r[1].found = 'b';
-	ok(frequent_read('a') == 0xf, "the last replica is asked if they disagree");
+	ok(frequent_read('a') == 0xf,
+	   "the client asks the remaining replica if the quorum's replies disagree");
 	fk.r[1].way = FAKE_SILENT;
 	client->read_rtt = SEC / 1000;
-	ok(frequent_read('a') & 0x4 && !client->read_quorum, "or if one of them is slow");
+	ok(frequent_read('a') & 0x4 && !client->read_quorum,
+	   "the client asks the remaining replica if a member of the quorum is slow");
 	finish();
 }
 
@@ -364,7 +379,7 @@ int main(void)
 	test_on();
 	test_replier();
 	test_replier_differs('b', "has another result");
-	test_replier_differs(0, "cannot tell");
+	test_replier_differs(0, "cannot answer");
 	test_disagree();
 	test_back_again();
 	test_writes();

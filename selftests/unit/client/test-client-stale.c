@@ -119,7 +119,7 @@ static void only(u32 replica, unsigned int way)
 }
 
 /* Run until the client has processed this many more replies, or has its result. */
-static bool heard(u32 replies)
+static bool await_replies(u32 replies)
 {
 	u64 want = stats().replies + replies, end = now_ns() + PATIENCE;
 
@@ -135,24 +135,28 @@ static void test_old_votes(void)
 	start();
 	only(1, FAKE_WRONG);
 	begin("truth");
-	ok(heard(2) && !op.calls, "r1 is Byzantine: one vote is not enough");
+	ok(await_replies(2) && !op.calls,
+	   "the client does not accept a false reply from Byzantine r1 alone");
 	only(2, FAKE_WRONG);
 	passed_ms += 11000;
-	ok(heard(2) && !op.calls,
-	   "r1 is repaired and silent for TimeoutMax; r2 sends the same false reply, which is not accepted");
+	ok(await_replies(2) && !op.calls,
+	   "r2's false reply does not add to the same one from r1 that is TimeoutMax old");
 	only(2, 0);
 	fk.r[0].way = 0;
 	fk.r[1].way = 0;
-	ok(done() && !strcmp(op.result, "r:truth"), "the truth is");
+	ok(done() && !strcmp(op.result, "r:truth"),
+	   "the client accepts the correct result after the false replies");
 	finish();
 
 	start();
 	only(1, FAKE_STALE);
 	begin("truth");
-	ok(heard(2) && !op.calls, "r1 calls the session stale");
+	ok(await_replies(2) && !op.calls,
+	   "r1 alone cannot convince the client that its session is stale");
 	only(2, FAKE_STALE);
 	passed_ms += 11000;
-	ok(heard(2) && !op.calls, "r2 does so after r1 has been repaired: nothing is accepted");
+	ok(await_replies(2) && !op.calls,
+	   "r2's STALE reply does not add to one from r1 that is TimeoutMax old");
 	finish();
 }
 
@@ -165,10 +169,12 @@ static void test_old_views(void)
 	fk.r[1].way = FAKE_SILENT;
 	passed_ms += 11000;
 	fk.r[2].view = 6;
-	ok(do_op("b") && do_op("c") && !stats().view, "nor can r2 with an old reply of r1");
+	ok(do_op("b") && do_op("c") && !stats().view,
+	   "r2 and an expired reply of r1 cannot change the client's view");
 	fk.r[3].view = 5;
 	fk.r[0].way = FAKE_SILENT;
-	ok(do_op("d") && stats().view == 5, "two at a time can");
+	ok(do_op("d") && stats().view == 5,
+	   "two replicas at the same time can change the client's view");
 	finish();
 }
 
@@ -179,18 +185,21 @@ static void test_old_keys(void)
 	start();
 	fk.r[1].key_id = 1;
 	fk.r[3].way = FAKE_SILENT;
-	ok(do_op("a") && do_op("b") && !stats().replies_bad, "r1 has taken new keys");
+	ok(do_op("a") && do_op("b") && !stats().replies_bad,
+	   "the client accepts replies under r1's new keys");
 	fk.r[1].key_id = 0;
-	ok(do_op("c") && !stats().replies_bad, "its earlier replies may arrive late");
+	ok(do_op("c") && !stats().replies_bad,
+	   "the client accepts late replies under r1's previous keys");
 	passed_ms += 11000;
 	bad = stats().replies_bad;
 	fk.r[2].way = FAKE_SILENT;
 	begin("d");
 	while (!op.calls && stats().replies_bad < bad + 2)
 		turn();
-	ok(!op.calls, "but not for ever");
+	ok(!op.calls, "the client rejects replies under r1's previous keys after TimeoutMax");
 	fk.r[1].key_id = 1;
-	ok(done() && !strcmp(op.result, "r:d"), "under its new keys it is accepted");
+	ok(done() && !strcmp(op.result, "r:d"),
+	   "the client accepts r1's resent reply under its new keys");
 	finish();
 }
 
@@ -224,10 +233,11 @@ static void test_old_refusals(void)
 	ok(do_op("b") && fk.r[2].hellos > hellos,
 	   "r2 alone cannot convince the client that it is replaced");
 	play_back(first);
-	ok(do_op("c") && do_op("d"), "nor with the answer of r1 to an earlier HELLO");
+	ok(do_op("c") && do_op("d"),
+	   "r2 and r1's replayed answer to an earlier HELLO cannot end the session");
 	play_back(fk.r[1].greeted);
 	begin("e");
-	ok(done() && op.err == -ESTALE, "both can in answer to the same one");
+	ok(done() && op.err == -ESTALE, "r1 and r2 can end the session by refusing the same HELLO");
 	finish();
 }
 
@@ -246,11 +256,13 @@ static void test_ahead(void)
 		pbft_client_close(client);
 		open_client();
 		fk.refuse_older = true;
-		ok(do_op("a"), "a clock that is off by %d years", year);
+		ok(do_op("a"), "a client works with a clock that is off by %d years", year);
 		pbft_client_close(client);
 		year = years[i].then;
 		open_client();
-		ok(do_op("b") && do_op("c"), "by %d years later on, and the client works", year);
+		ok(do_op("b") && do_op("c"),
+		   "a reopened client works after its clock is set back to an offset of %d years",
+		   year);
 		pbft_client_close(client);
 		open_client();
 		/*
@@ -259,7 +271,8 @@ static void test_ahead(void)
 		 */
 		fk.refuse_older = false;
 		fk.stale_older = true;
-		ok(do_op("d") && do_op("e"), "also if only the service knows the session");
+		ok(do_op("d") && do_op("e"),
+		   "a reopened client works if only the service knows its later-dated session");
 		pbft_client_close(client);
 		open_client();
 		only(0, FAKE_SILENT);
@@ -270,7 +283,8 @@ static void test_ahead(void)
 		fk.r[1].way = 0;
 		fk.r[2].way = 0;
 		fk.r[3].way = 0;
-		ok(done() && !op.err && !strcmp(op.result, "r:f"), "and if the first answers come late");
+		ok(done() && !op.err && !strcmp(op.result, "r:f"),
+		   "a reopened client works if the first answers come late");
 		ok(fk.executed == 6, "each operation is executed once");
 		finish();
 	}
@@ -292,7 +306,8 @@ static void test_begun(void)
 		turn();
 	for (i = 0; i < FAKE_N; i++)
 		fk.r[i].way = FAKE_REPLACED;
-	ok(done() && op.err == -ESTALE, "an operation was sent before the session was replaced");
+	ok(done() && op.err == -ESTALE,
+	   "an operation sent before its session was replaced fails with ESTALE");
 	finish();
 }
 
@@ -305,7 +320,8 @@ static void test_idle(void)
 	fk.refuse_older = true;
 	passed_ms += 5000;
 	begin("a");
-	ok(done() && op.err == -ESTALE && !fk.executed, "a newer session of another program stays");
+	ok(done() && op.err == -ESTALE && !fk.executed,
+	   "an idle client does not take its id back from a newer session");
 	finish();
 }
 

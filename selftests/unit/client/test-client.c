@@ -137,22 +137,22 @@ static void test_plain(void)
 
 	start();
 	ok(pbft_client_deadline(client) == U64_MAX, "an idle client has no deadline");
-	ok(do_op("hello"), "an operation and its result");
+	ok(do_op("hello"), "the client receives the result of an operation");
 	for (i = 0; i < 200; i++) {
 		char text[16];
 
 		snprintf(text, sizeof(text), "op %u", i);
 		good += do_op(text);
 	}
-	ok(good == 200, "two hundred more, past the window");
-	ok(do_op(""), "an empty operation");
+	ok(good == 200, "two hundred operations in sequence succeed, more than the window holds");
+	ok(do_op(""), "an empty operation succeeds");
 	ok(fk.r[0].hellos && fk.r[1].hellos && fk.r[2].hellos && fk.r[3].hellos,
 	   "every replica got a HELLO");
 	ok(!fk.r[1].requests && !fk.r[2].requests && !fk.r[3].requests,
 	   "small requests go to the primary only");
-	ok(!sum_malformed(), "every replica's entry of every authenticator holds");
+	ok(!sum_malformed(), "every replica can verify its entry in every authenticator");
 	ok(stats().completed == 202 && !stats().replies_bad && stats().rtt,
-	   "the statistics agree");
+	   "the client's statistics count all operations and no bad reply");
 	fk.status = PBFT_ST_APP_ERROR;
 	ok(do_op("x"), "the application's refusal is a result");
 	finish();
@@ -175,7 +175,8 @@ static void test_ipv6(void)
 		abort();
 	fk.r[0].way = FAKE_SILENT;
 	fk.r[1].way = FAKE_WRONG;
-	ok(do_op("mixed") && fk.r[3].hellos, "both address families in one cluster");
+	ok(do_op("mixed") && fk.r[3].hellos,
+	   "the client works with IPv4 and IPv6 replicas in one cluster");
 	finish();
 }
 
@@ -188,11 +189,11 @@ static void test_hmac(void)
 	big[sizeof(big) - 1] = 0;
 	start_with("hmac(sha256)");
 	fk.r[2].way = FAKE_BAD_MAC;
-	ok(do_op("hmac") && do_op(big), "the same with HMAC-SHA256");
-	ok(!sum_malformed() && stats().replies_bad, "and only bad MACs are refused");
+	ok(do_op("hmac") && do_op(big), "small and fragmented operations succeed with HMAC-SHA256");
+	ok(!sum_malformed() && stats().replies_bad, "with HMAC-SHA256, only bad MACs are rejected");
 	fk.r[0].key_id++;
 	fk.r[1].key_id++;
-	ok(do_op("new keys"), "with new keys, too");
+	ok(do_op("new keys"), "with HMAC-SHA256, an operation succeeds after a key change");
 	finish();
 }
 
@@ -214,7 +215,7 @@ static void test_byzantine(void)
 	}
 	start();
 	fk.r[2].way = FAKE_BAD_BODY;
-	ok(do_op("a") && do_op("b"), "a result that does not match its digest");
+	ok(do_op("a") && do_op("b"), "the client ignores a result that does not match its digest");
 	finish();
 	start();
 	fk.r[0].way = FAKE_WRONG;
@@ -237,7 +238,7 @@ static void test_weights(void)
 		fk.cluster.cfg.weight[i] = weights[i];
 	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
 		abort();
-	ok(do_op("a"), "replicas with weights answer");
+	ok(do_op("a"), "an operation succeeds with weighted replicas");
 	fk.r[0].way = FAKE_ONCE;
 	fk.r[1].way = FAKE_OWN_WRONG;
 	fk.r[2].way = FAKE_OWN_WRONG;
@@ -269,8 +270,9 @@ static void test_wrong_mac(void)
 	start();
 	fk.r[0].way = FAKE_BAD_MAC;
 	fk.r[1].way = FAKE_GARBAGE;
-	ok(do_op("a") && do_op("b"), "a wrong MAC and noise are no replies");
-	ok(stats().replies_bad >= 4, "and are counted");
+	ok(do_op("a") && do_op("b"),
+	   "the client ignores replies with a wrong MAC and garbage datagrams");
+	ok(stats().replies_bad >= 4, "the client counts bad replies");
 	fk.r[1].way = FAKE_BAD_MAC;
 	fk.r[2].way = FAKE_BAD_MAC;
 	pbft_client_submit(client, "x", 1, 200 * MS, op_done, &op);
@@ -305,7 +307,7 @@ static void test_tentative(void)
 	memset(&op, 0, sizeof(op));
 	pbft_client_submit(client, "y", 1, 200 * MS, op_done, &op);
 	turns(&op, 1, PATIENCE);
-	ok(op.err == -ETIMEDOUT, "but not from two views");
+	ok(op.err == -ETIMEDOUT, "tentative replies from two views do not form a quorum");
 	free(op.result);
 	finish();
 
@@ -313,7 +315,7 @@ static void test_tentative(void)
 	fk.r[0].way = FAKE_LATE;
 	fk.r[2].way = FAKE_SILENT;
 	fk.r[3].way = FAKE_SILENT;
-	ok(do_op("x"), "a tentative reply that comes late takes no final one back");
+	ok(do_op("x"), "a late tentative reply does not replace the same replica's final reply");
 	finish();
 }
 
@@ -327,7 +329,7 @@ static void test_replier(void)
 	for (i = 0; i < 8; i++)
 		good += do_op("large");
 	ok(good == 8 && !stats().retransmits,
-	   "the replier's result, the others' digests");
+	   "a large result needs only the designated replier's copy and the others' digests");
 	finish();
 
 	start();
@@ -336,11 +338,11 @@ static void test_replier(void)
 	for (i = 0, good = 0; i < 4; i++)
 		good += do_op("large");
 	ok(good == 4 && stats().retransmits,
-	   "a silent replier: everybody is asked for the result");
+	   "the client retransmits to get a large result if the replier is silent");
 	for (i = 0, good = 0; i < 40; i++)
 		good += do_op("large");
 	ok(good == 40 && stats().retransmits <= 4,
-	   "and it is not asked again for a while");
+	   "the client avoids a silent replier for a while");
 	finish();
 
 	start();
@@ -348,7 +350,7 @@ static void test_replier(void)
 	fk.r[1].way = FAKE_WRONG;
 	for (i = 0, good = 0; i < 4; i++)
 		good += do_op("large");
-	ok(good == 4, "a Byzantine replier: the same");
+	ok(good == 4, "the client gets a large result although the replier is Byzantine");
 	finish();
 }
 
@@ -358,23 +360,25 @@ static void test_loss(void)
 {
 	start();
 	fk.r[0].lose_datagrams = 1;
-	ok(do_op("a"), "the first transmission is lost");
+	ok(do_op("a"), "an operation succeeds although its first transmission is lost");
 	ok(stats().retransmits == 1 && sum_requests() == FAKE_N &&
 	   fk.r[3].to_all == 1,
-	   "the second goes to all, and asks all for the result");
-	ok(do_op("b") && fk.r[3].requests == 1, "then to the primary alone again");
+	   "a retransmission goes to all replicas and asks all for the result");
+	ok(do_op("b") && fk.r[3].requests == 1,
+	   "the request after a retransmission goes to the primary alone");
 	fk.r[0].lose_datagrams = 2;
 	fk.r[1].lose_datagrams = 1;
 	fk.r[2].lose_datagrams = 1;
 	fk.r[3].lose_datagrams = 1;
-	ok(do_op("c") && stats().retransmits >= 3, "lost twice");
+	ok(do_op("c") && stats().retransmits >= 3,
+	   "an operation succeeds although two transmissions are lost");
 	finish();
 
 	start();
 	fk.r[1].lose_hellos = 1;
 	fk.r[2].lose_hellos = 1;
 	fk.r[3].lose_hellos = 1;
-	ok(do_op("a"), "HELLO is lost: nobody knew our address, then they do");
+	ok(do_op("a"), "an operation succeeds although the backups lose the first HELLO");
 	finish();
 }
 
@@ -389,16 +393,17 @@ static void test_timeout(void)
 	fk.r[0].lose_datagrams = 1;
 	pbft_client_submit(client, "a", 1, 100 * MS, op_done, &op[0]);
 	turns(op, 1, PATIENCE);
-	ok(op[0].calls == 1 && op[0].err == -ETIMEDOUT, "nobody answers: timeout");
-	ok(pbft_client_outstanding(client) == 0, "its callback is made");
+	ok(op[0].calls == 1 && op[0].err == -ETIMEDOUT,
+	   "an operation times out if no replica answers");
+	ok(pbft_client_outstanding(client) == 0, "a timed-out operation is no longer outstanding");
 	for (i = 0; i < FAKE_N; i++)
 		fk.r[i].way = 0;
 	pbft_client_submit(client, "b", 1, 0, op_done, &op[1]);
 	turns(op + 1, 1, PATIENCE);
 	ok(result_is(&op[1], "b", 1) && fk.executed == 2,
-	   "it is executed before the next one all the same");
+	   "a timed-out operation still executes before the next one");
 	turns(NULL, 0, 20 * MS);
-	ok(op[0].calls == 1, "and not called back twice");
+	ok(op[0].calls == 1, "the callback of a timed-out operation is not called twice");
 	free(op[0].result);
 	free(op[1].result);
 	finish();
@@ -430,22 +435,22 @@ static void test_views(void)
 	for (i = 0; i < FAKE_N; i++)
 		fk.r[i].view = 7;
 	fk.r[1].way = 0;
-	ok(do_op("a"), "the primary is not the expected one");
-	ok(stats().view == 7, "the replies identify it");
+	ok(do_op("a"), "an operation succeeds after the primary has changed");
+	ok(stats().view == 7, "the client learns the new view from the replies");
 	for (i = 0; i < FAKE_N; i++)
 		fk.r[i].view = 10;
 	do_op("a");
 	before = fk.r[3].requests;
 	ok(do_op("b") && fk.r[3].requests == before && stats().view == 10,
-	   "the next request goes there at once");
+	   "the next request goes directly to the new primary");
 	fk.r[3].view = 1000000001;
 	for (i = 0; i < 20; i++)
 		do_op("c");
-	ok(stats().view == 10, "one replica alone does not move us up");
+	ok(stats().view == 10, "one replica alone cannot raise the client's view");
 	fk.r[3].view = 0;
 	for (i = 0; i < 20; i++)
 		do_op("c");
-	ok(stats().view == 10, "nor down");
+	ok(stats().view == 10, "one replica alone cannot lower the client's view");
 	finish();
 }
 
@@ -463,9 +468,10 @@ static void test_fragments(void)
 	fk.result_len = PBFT_OP_MAX;
 	pbft_client_submit(client, big, sizeof(big), 0, op_done, &op);
 	turns(&op, 1, PATIENCE);
-	ok(result_is(&op, big, sizeof(big)), "the largest operation, the largest result");
+	ok(result_is(&op, big, sizeof(big)),
+	   "the largest operation succeeds with the largest result");
 	ok(fk.r[0].fragments && fk.r[3].fragments && !sum_malformed(),
-	   "in fragments, to every replica");
+	   "the client sends a large operation in fragments to every replica");
 	free(op.result);
 	finish();
 
@@ -476,7 +482,8 @@ static void test_fragments(void)
 		fk.r[i].lose_datagrams = 3;
 	pbft_client_submit(client, big, 20000, 0, op_done, &op);
 	turns(&op, 1, PATIENCE);
-	ok(result_is(&op, big, 20000), "some fragments lost");
+	ok(result_is(&op, big, 20000),
+	   "a large operation succeeds although some fragments are lost");
 	free(op.result);
 	ok(pbft_client_submit(client, big, PBFT_OP_MAX + 1, 0, op_done, &op) ==
 	   -EMSGSIZE, "an operation above the limit is refused");
@@ -497,7 +504,7 @@ static void test_large_window(void)
 		good += result_is(&ops[i], big, sizeof(big));
 		free(ops[i].result);
 	}
-	ok(good == ARRAY_SIZE(ops), "forty large operations at once");
+	ok(good == ARRAY_SIZE(ops), "forty concurrent large operations succeed");
 	finish();
 }
 
@@ -535,16 +542,16 @@ static void test_window(void)
 	   "the window has the documented size");
 	pbft_client_close(client);
 	ok(op.calls == PBFT_CLIENT_WINDOW && op.err == -ECANCELED,
-	   "close calls all of them back");
+	   "closing the client cancels a full window of operations");
 	free(op.result);
 	fake_exit(&fk);
 
 	start();
 	ok(run_window(PBFT_CLIENT_WINDOW) == PBFT_CLIENT_WINDOW &&
-	   run_window(50) == 50, "a full window, and another");
+	   run_window(50) == 50, "a full window of operations succeeds, and then 50 more");
 	fk.reverse = true;
 	ok(run_window(PBFT_CLIENT_WINDOW) == PBFT_CLIENT_WINDOW,
-	   "replies in reverse order");
+	   "a full window of operations succeeds with replies in reverse order");
 	finish();
 }
 
@@ -552,15 +559,17 @@ static void test_out_of_order(void)
 {
 	start();
 	fk.say_out_of_order = true;
-	ok(run_window(3) == 3 && !stats().out_of_order, "in order: nothing to report");
+	ok(run_window(3) == 3 && !stats().out_of_order,
+	   "requests that arrive in order cause no OUT_OF_ORDER reply");
 	fk.r[0].lose_datagrams = 1;
-	ok(run_window(20) == 20, "the first of twenty is lost");
+	ok(run_window(20) == 20, "twenty operations succeed although the first request is lost");
 	ok(stats().out_of_order > 0 && !fk.r[3].to_all,
-	   "OUT_OF_ORDER brings it back before any timeout");
+	   "OUT_OF_ORDER makes the client resend a lost request before any timeout");
 	fk.r[3].way = FAKE_WRONG;
 	fk.reverse = true;
 	fk.r[0].lose_datagrams = 2;
-	ok(run_window(20) == 20, "again, with a Byzantine replica and reversed replies");
+	ok(run_window(20) == 20,
+	   "lost requests are resent despite a Byzantine replica and reversed replies");
 	finish();
 }
 
@@ -572,14 +581,14 @@ static void test_stale(void)
 
 	start();
 	fk.r[3].way = FAKE_STALE;
-	ok(do_op("a"), "one replica alone cannot call our session stale");
+	ok(do_op("a"), "one replica alone cannot report a stale session");
 	fk.r[2].way = FAKE_STALE;
 	fk.r[1].way = FAKE_SILENT;
 	pbft_client_submit(client, "x", 1, 0, op_done, &op);
 	turns(&op, 1, PATIENCE);
-	ok(op.err == -ESTALE, "f + 1 can");
+	ok(op.err == -ESTALE, "f + 1 replicas can report a stale session");
 	ok(pbft_client_submit(client, "y", 1, 0, op_done, &op) == -ESTALE,
-	   "and that is the end of the session");
+	   "a client with a stale session refuses new operations");
 	free(op.result);
 	finish();
 }
@@ -595,14 +604,15 @@ static void test_replaced(void)
 
 	start();
 	fk.r[1].way = FAKE_REPLACED;
-	ok(do_op("a") && do_op("b"), "one replica alone cannot convince us that we are replaced");
+	ok(do_op("a") && do_op("b"),
+	   "one replica alone cannot convince the client that its session is replaced");
 	fk.r[2].way = FAKE_REPLACED | FAKE_BAD_MAC;
 	fk.r[0].lose_datagrams = 1;	/* force a retransmission, which repeats the HELLO to all */
-	ok(do_op("c"), "nor can two, of which one is forged");
+	ok(do_op("c"), "two refusals of a session, one with a bad MAC, do not end it");
 	fk.r[1].way = 0;
 	fk.r[2].way = FAKE_REPLACED;
 	fk.r[0].lose_datagrams = 1;
-	ok(do_op("d"), "nor one now and another earlier");
+	ok(do_op("d"), "a current and an earlier refusal of a session do not end it");
 	for (i = 0; i < FAKE_N; i++)
 		fk.r[i].way = FAKE_REPLACED;
 	for (i = 0; i < ARRAY_SIZE(op); i++)
@@ -611,9 +621,10 @@ static void test_replaced(void)
 	for (i = 0; i < ARRAY_SIZE(op) && op[i].calls == 1 && op[i].err == -ESTALE; i++)
 		;
 	ok(i == ARRAY_SIZE(op) && stats().stale == i && !pbft_client_outstanding(client),
-	   "f + 1 can: all that is outstanding ends");
+	   "f + 1 refusals of a session fail all its outstanding operations");
 	ok(pbft_client_submit(client, "y", 1, 0, op_done, &op[0]) == -ESTALE &&
-	   pbft_client_deadline(client) == U64_MAX, "and nothing follows");
+	   pbft_client_deadline(client) == U64_MAX,
+	   "a replaced client refuses new operations and has no deadline");
 	for (i = 0; i < ARRAY_SIZE(op); i++)
 		free(op[i].result);
 	finish();
@@ -624,12 +635,14 @@ static void test_key_change(void)
 	u32 i;
 
 	start();
-	ok(do_op("a"), "under the first keys");
+	ok(do_op("a"), "an operation succeeds under the initial keys");
 	for (i = 0; i < FAKE_N; i++)
 		fk.r[i].key_id = 7 + i;
-	ok(do_op("b") && !stats().replies_bad, "replicas changed theirs");
+	ok(do_op("b") && !stats().replies_bad,
+	   "an operation succeeds after all replicas have changed their keys");
 	fk.r[1].key_id = 0;
-	ok(do_op("c") && !stats().replies_bad, "a message under the old one comes late");
+	ok(do_op("c") && !stats().replies_bad,
+	   "the client accepts a late reply under a replica's previous key");
 	finish();
 }
 
@@ -641,21 +654,21 @@ static void test_open(void)
 	fake_init(&fk, false, PBFT_MAC_DEFAULT);
 	pbft_genkey(other);
 	ok(pbft_client_open(&c, &fk.cluster, FAKE_CLIENT + 1, fk.client_private) ==
-	   -ENOENT, "a client that is not in the cluster");
+	   -ENOENT, "opening a client that is not in the cluster fails");
 	ok(pbft_client_open(&c, &fk.cluster, FAKE_CLIENT, other) == -EKEYREJECTED,
-	   "a key that is not the client's");
+	   "opening a client with the wrong private key fails");
 	memcpy(other, fk.cluster.replicas[2].public_key, 32);
 	memcpy(fk.cluster.replicas[2].public_key, zero, 32);
 	ok(pbft_client_open(&c, &fk.cluster, FAKE_CLIENT, fk.client_private) ==
-	   -EKEYREJECTED, "a replica's public key of low order");
+	   -EKEYREJECTED, "opening a client fails if a replica's public key has low order");
 	memcpy(fk.cluster.replicas[2].public_key, other, 32);
 	strcpy(fk.cluster.mac, "cmac(aes)");
 	ok(pbft_client_open(&c, &fk.cluster, FAKE_CLIENT, fk.client_private) ==
-	   -EPROTONOSUPPORT, "a MAC we do not have");
+	   -EPROTONOSUPPORT, "opening a client fails if the MAC algorithm is unsupported");
 	strcpy(fk.cluster.mac, PBFT_MAC_DEFAULT);
 	fk.cluster.replicas[1].endpoint.ss_family = 0;
 	ok(pbft_client_open(&c, &fk.cluster, FAKE_CLIENT, fk.client_private) ==
-	   -EDESTADDRREQ, "a replica without an endpoint");
+	   -EDESTADDRREQ, "opening a client fails if a replica has no endpoint");
 	fake_exit(&fk);
 }
 

@@ -21,22 +21,25 @@ static void test_key(void)
 	uint8_t key[32];
 
 	ok(!pbft_key_generate(private_key) && !pbft_key_public(public_key, private_key),
-	   "a pair of keys");
+	   "the library generates a key pair");
 	pbft_key_to_text(text, public_key);
 	ok(strlen(text) == PBFT_KEY_TEXT_LEN && pbft_key_from_text(key, text) &&
-	   !memcmp(key, public_key, 32), "a key becomes text and a key again");
+	   !memcmp(key, public_key, 32), "a key survives conversion to text and back");
 	ok(pbft_key_generate(NULL) == -EINVAL && pbft_key_public(NULL, private_key) == -EINVAL &&
-	   pbft_key_public(key, NULL) == -EINVAL, "keys at NULL");
+	   pbft_key_public(key, NULL) == -EINVAL, "key generation and derivation reject NULL");
 	pbft_key_to_text(NULL, key);
 	pbft_key_to_text(text, NULL);
-	ok(!pbft_key_from_text(NULL, text) && !pbft_key_from_text(key, NULL), "text at NULL");
+	ok(!pbft_key_from_text(NULL, text) && !pbft_key_from_text(key, NULL),
+	   "the conversions between key and text tolerate NULL");
 	ok(pbft_key_load(NULL, false, key, err, sizeof(err)) == -EINVAL &&
 	   pbft_key_load("/", false, NULL, err, sizeof(err)) == -EINVAL &&
-	   pbft_key_read(0, NULL, false, key, err, sizeof(err)) == -EINVAL, "a key file at NULL");
+	   pbft_key_read(0, NULL, false, key, err, sizeof(err)) == -EINVAL,
+	   "loading or reading a key file rejects NULL arguments");
 	ok(pbft_key_load("/nonexistent", false, key, NULL, 9) == -ENOENT &&
 	   pbft_key_load("/nonexistent", false, key, err, 0) == -ENOENT && !strcmp(err, "old"),
-	   "without a buffer for the error message");
-	ok(pbft_key_read(-1, "name", false, key, NULL, 0) == -EBADF, "no descriptor");
+	   "pbft_key_load() works without a buffer for the error message");
+	ok(pbft_key_read(-1, "name", false, key, NULL, 0) == -EBADF,
+	   "pbft_key_read() rejects an invalid descriptor");
 }
 
 /* Generate a cluster file with four replicas and client 100, whose key is private_key above. */
@@ -66,28 +69,36 @@ static void test_cluster(void)
 	uint32_t id = 0;
 
 	cluster_text(text, sizeof(text));
-	ok(!pbft_cluster_open_text(&cluster, "memory", text, err, sizeof(err)), "a cluster file");
+	ok(!pbft_cluster_open_text(&cluster, "memory", text, err, sizeof(err)),
+	   "a cluster file is parsed from memory");
 	ok(pbft_cluster_replicas(cluster) == 4 && pbft_cluster_faults(cluster) == 1,
-	   "its replicas, and how many may be faulty");
-	ok(!pbft_cluster_client_id(cluster, public_key, &id) && id == 100, "a client by its key");
-	ok(pbft_cluster_client_id(cluster, nobody, &id) == -ENOENT, "nobody has this key");
+	   "the cluster reports its number of replicas and of tolerated faults");
+	ok(!pbft_cluster_client_id(cluster, public_key, &id) && id == 100,
+	   "a client's id is found by its public key");
+	ok(pbft_cluster_client_id(cluster, nobody, &id) == -ENOENT,
+	   "looking up an unknown public key returns ENOENT");
 	ok(!pbft_cluster_hides(cluster, private_key, NULL, 9) &&
 	   pbft_cluster_hides(cluster, public_key, err, sizeof(err)) == -EKEYREJECTED &&
-	   strstr(err, "client 100"), "the file shows no private key, unless it does");
+	   strstr(err, "client 100"),
+	   "pbft_cluster_hides() fails only for a key that appears in the cluster file");
 	ok(pbft_cluster_open_text(&none, "memory", "[Nonsense]", err, sizeof(err)) == -EINVAL &&
-	   !none && strstr(err, "memory:1"), "an invalid file");
-	ok(pbft_cluster_open(&none, "/nonexistent", NULL, 9) == -ENOENT && !none, "no file");
+	   !none && strstr(err, "memory:1"),
+	   "an invalid cluster file is rejected with its name and line");
+	ok(pbft_cluster_open(&none, "/nonexistent", NULL, 9) == -ENOENT && !none,
+	   "opening a missing cluster file returns ENOENT");
 	ok(pbft_cluster_open(NULL, "/", err, 9) == -EINVAL &&
 	   pbft_cluster_open(&none, NULL, err, 9) == -EINVAL &&
 	   pbft_cluster_open_text(NULL, "", "", err, 9) == -EINVAL &&
 	   pbft_cluster_open_text(&none, NULL, "", err, 9) == -EINVAL &&
-	   pbft_cluster_open_text(&none, "", NULL, err, 9) == -EINVAL, "a cluster file at NULL");
+	   pbft_cluster_open_text(&none, "", NULL, err, 9) == -EINVAL,
+	   "opening a cluster file rejects NULL arguments");
 	ok(pbft_cluster_client_id(NULL, public_key, &id) == -EINVAL &&
 	   pbft_cluster_client_id(cluster, NULL, &id) == -EINVAL &&
 	   pbft_cluster_client_id(cluster, public_key, NULL) == -EINVAL &&
 	   pbft_cluster_hides(NULL, public_key, err, 9) == -EINVAL &&
 	   pbft_cluster_hides(cluster, NULL, err, 9) == -EINVAL &&
-	   !pbft_cluster_replicas(NULL) && !pbft_cluster_faults(NULL), "a cluster at NULL");
+	   !pbft_cluster_replicas(NULL) && !pbft_cluster_faults(NULL),
+	   "the cluster accessors handle NULL arguments");
 	pbft_cluster_close(NULL);
 }
 
@@ -103,15 +114,20 @@ static void test_open(void)
 
 	ok(pbft_client_open(NULL, cluster, 100, private_key) == -EINVAL &&
 	   pbft_client_open(&client, NULL, 100, private_key) == -EINVAL &&
-	   pbft_client_open(&client, cluster, 100, NULL) == -EINVAL, "a client of nothing");
+	   pbft_client_open(&client, cluster, 100, NULL) == -EINVAL,
+	   "pbft_client_open() rejects NULL arguments");
 	ok(pbft_transport_open(NULL, cluster, 0) == -EINVAL &&
-	   pbft_transport_open(&transport, NULL, 0) == -EINVAL, "a transport of nothing");
+	   pbft_transport_open(&transport, NULL, 0) == -EINVAL,
+	   "pbft_transport_open() rejects NULL arguments");
 	ok(pbft_transport_open(&transport, cluster, 1u << 31) == -EINVAL &&
-	   pbft_transport_open(&transport, cluster, 2) == -EINVAL, "flags that do not exist");
-	ok(pbft_client_open_on(&client, NULL, 100, private_key) == -EINVAL, "no transport");
+	   pbft_transport_open(&transport, cluster, 2) == -EINVAL,
+	   "pbft_transport_open() rejects unknown flags");
+	ok(pbft_client_open_on(&client, NULL, 100, private_key) == -EINVAL,
+	   "pbft_client_open_on() rejects a NULL transport");
 	ok(pbft_transport_fd(NULL) == -EINVAL && pbft_transport_poll(NULL, 0) == -EINVAL &&
 	   pbft_transport_deadline(NULL) == UINT64_MAX &&
-	   pbft_transport_get_stats(NULL, NULL, 0) == -EINVAL, "a transport at NULL");
+	   pbft_transport_get_stats(NULL, NULL, 0) == -EINVAL,
+	   "the transport functions handle a NULL transport");
 	pbft_transport_close(NULL);
 	pbft_client_close(NULL);
 }
@@ -125,37 +141,39 @@ static void test_client(void)
 	uint8_t status;
 	uint32_t len;
 
-	ok(!pbft_client_open(&client, cluster, 100, private_key), "a client");
+	ok(!pbft_client_open(&client, cluster, 100, private_key),
+	   "a client opens with valid arguments");
 	ok(pbft_client_submit(NULL, "x", 1, 0, done, &err) == -EINVAL &&
 	   pbft_client_submit(client, NULL, 1, 0, done, &err) == -EINVAL &&
 	   pbft_client_submit(client, "x", 1, 0, NULL, &err) == -EINVAL &&
 	   pbft_client_read(NULL, "x", 1, 0, done, &err) == -EINVAL &&
 	   pbft_client_read(client, NULL, 1, 0, done, &err) == -EINVAL &&
-	   pbft_client_read(client, "x", 1, 0, NULL, &err) == -EINVAL, "an operation at NULL");
+	   pbft_client_read(client, "x", 1, 0, NULL, &err) == -EINVAL,
+	   "submit and read reject NULL arguments");
 	ok(pbft_client_submit(client, "x", UINT32_MAX, 0, done, &err) == -EMSGSIZE &&
 	   pbft_client_read(client, "x", UINT32_MAX, 0, done, &err) == -EMSGSIZE,
-	   "an operation that is too large");
+	   "submit and read reject an operation that is too large");
 	ok(pbft_client_call(client, "x", 1, 1, NULL, &result, &len) == -EINVAL &&
 	   pbft_client_call(client, "x", 1, 1, &status, NULL, &len) == -EINVAL &&
 	   pbft_client_call(client, "x", 1, 1, &status, &result, NULL) == -EINVAL &&
 	   pbft_client_call_read(NULL, "x", 1, 1, &status, &result, &len) == -EINVAL,
-	   "a call with nowhere to put its result");
+	   "the blocking calls reject NULL arguments");
 	ok(pbft_client_fd(NULL) == -EINVAL && pbft_client_poll(NULL, 0) == -EINVAL &&
 	   pbft_client_deadline(NULL) == UINT64_MAX && !pbft_client_outstanding(NULL) &&
-	   !pbft_client_silent(NULL), "a client at NULL");
+	   !pbft_client_silent(NULL), "the client functions handle a NULL client");
 	ok(!strcmp(pbft_client_explain(NULL, -ETIMEDOUT), pbft_client_strerror(-ETIMEDOUT)),
-	   "an error of no client");
+	   "pbft_client_explain() returns the generic text for a NULL client");
 	ok(!pbft_client_submit(client, "x", 1, UINT64_MAX, done, &err) &&
 	   !pbft_client_poll(client, 0) && pbft_client_outstanding(client) == 1,
-	   "none of this has harmed it, and the longest timeout is long");
+	   "the client works after invalid calls, and the largest timeout does not overflow");
 	memset(&stats, 0xff, sizeof(stats));
 	ok(pbft_client_get_stats(NULL, &stats, sizeof(stats)) == -EINVAL &&
 	   pbft_client_get_stats(client, NULL, sizeof(stats)) == -EINVAL &&
 	   !pbft_client_get_stats(client, &stats, sizeof(stats.submitted)) &&
 	   stats.submitted == 1 && stats.completed == UINT64_MAX,
-	   "a program that knows fewer figures gets those");
+	   "pbft_client_get_stats() rejects NULL and fills only the size that it is given");
 	pbft_client_close(client);
-	ok(err == -ECANCELED, "closing it cancels what it had outstanding");
+	ok(err == -ECANCELED, "closing the client cancels its outstanding operation");
 }
 
 static void test_kv(void)
@@ -177,15 +195,16 @@ static void test_kv(void)
 	   pbft_kv_cas(op, 99, "key", 3, NULL, 1, true, "", 0) == -EINVAL &&
 	   pbft_kv_list(op, 99, NULL, 1, NULL, 0, 1) == -EINVAL &&
 	   pbft_kv_list(op, 99, NULL, 0, NULL, 1, 1) == -EINVAL &&
-	   pbft_kv_echo(NULL, 9, 0, 0) == -EINVAL, "fields at NULL");
+	   pbft_kv_echo(NULL, 9, 0, 0) == -EINVAL, "the key-value encoders reject NULL arguments");
 	pbft_kv_read_init(&r, NULL, 0);
 	ok(pbft_kv_read_u8(&r, &code) == -EBADMSG && pbft_kv_read_u32(&r, &len) == -EBADMSG &&
 	   pbft_kv_read_string(&r, &s, &len) == -EBADMSG && pbft_kv_read_end(&r),
-	   "an empty result");
+	   "reading a field of an empty result returns EBADMSG");
 	ok(pbft_kv_read_u8(NULL, &code) == -EINVAL && pbft_kv_read_u8(&r, NULL) == -EINVAL &&
 	   pbft_kv_read_u32(NULL, &len) == -EINVAL && pbft_kv_read_string(NULL, &s, &len) == -EINVAL &&
-	   pbft_kv_read_string(&r, NULL, &len) == -EINVAL, "reading at NULL");
-	ok(*pbft_kv_refusal(NULL, 2), "why nothing was refused");
+	   pbft_kv_read_string(&r, NULL, &len) == -EINVAL,
+	   "the result reader rejects NULL arguments");
+	ok(*pbft_kv_refusal(NULL, 2), "pbft_kv_refusal() returns a text for a NULL result");
 }
 
 int main(void)

@@ -69,7 +69,8 @@ static void test_bounds(u64 view, const char *role)
 	ok(!votes_for(view, TODAY + skew + 1, false), "%s refuses a time beyond ClockSkew", role);
 	ok(votes_for(view, TODAY + skew, false), "%s accepts a time at ClockSkew", role);
 	ok(votes_for(view, TODAY - DAY, false), "%s accepts an old batch", role);
-	ok(votes_for(view, TODAY + DAY, true), "%s accepts a time that f + 1 have checked", role);
+	ok(votes_for(view, TODAY + DAY, true),
+	   "%s accepts a time that f + 1 replicas have checked", role);
 }
 
 static void test_catches_up(u64 view, const char *role)

@@ -33,11 +33,13 @@ int main(void)
 	ok(p.sent[PBFT_PRE_PREPARE] == 1 && !pbft_burst_waits(p.core),
 	   "a request that finds no batch in flight is proposed at once");
 	requests(2, 5);
-	ok(!p.sent[PBFT_PRE_PREPARE] && pbft_burst_waits(p.core), "the others of its burst wait");
-	ok(batches_at_end() == 1 && !pbft_burst_waits(p.core), "and are proposed at its end");
-	ok(!batches_at_end(), "all of them");
+	ok(!p.sent[PBFT_PRE_PREPARE] && pbft_burst_waits(p.core),
+	   "later requests of a burst wait for its end");
+	ok(batches_at_end() == 1 && !pbft_burst_waits(p.core),
+	   "the waiting requests are proposed in one batch at the end of the burst");
+	ok(!batches_at_end(), "no request is left waiting after the end of a burst");
 	requests(6, 8);
-	ok(p.sent[PBFT_PRE_PREPARE] == 3, "outside of a burst each has its own batch");
+	ok(p.sent[PBFT_PRE_PREPARE] == 3, "outside a burst, each request gets its own batch");
 
 	pbft_burst_begin(p.core);
 	requests(9, 9);

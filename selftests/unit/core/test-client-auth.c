@@ -34,16 +34,19 @@ static void test_endorsed(void)
 
 	start();
 	hold(&b);
-	ok(!p.sent[PBFT_PREPARE] && p.sent[PBFT_NACK] == 1, "not authentic: held, with a NACK");
+	ok(!p.sent[PBFT_PREPARE] && p.sent[PBFT_NACK] == 1,
+	   "a backup holds a batch that it cannot authenticate, and sends a NACK");
 	peers_endorse(&p, 2, &other);
 	peers_endorse(&p, 3, &other);
 	ok(!p.sent[PBFT_PREPARE],
-	   "f + 1 endorsements of another request do not count for this one");
+	   "f + 1 endorsements of a conflicting request do not count for a held batch");
 	peers_endorse(&p, 2, &b);
 	peers_endorse(&p, 2, &b);
-	ok(!p.sent[PBFT_PREPARE], "nor is that of one, twice");
+	ok(!p.sent[PBFT_PREPARE],
+	   "two endorsements from the same replica do not release a held batch");
 	peers_endorse(&p, 3, &b);
-	ok(p.sent[PBFT_PREPARE] == 1, "with that of f + 1 it is prepared");
+	ok(p.sent[PBFT_PREPARE] == 1,
+	   "a backup sends PREPARE for a held batch after f + 1 endorsements");
 	peers_stop(&p);
 }
 
@@ -59,14 +62,15 @@ static void test_conflict(void)
 	peers_nack(&p, 2, 1, &b);
 	peers_nack(&p, 3, 1, &b);
 	peers_request(&p, PEERS_CLIENT, 1, 9);
-	ok(p.sent[PBFT_ENDORSE] == 1, "a suspected client: its request is endorsed");
+	ok(p.sent[PBFT_ENDORSE] == 1, "a backup endorses the request of a suspected client");
 	hold(&b);
 	peers_endorse(&p, 2, &b);
 	hold(&b);
-	ok(!p.sent[PBFT_PREPARE], "another of that number, proposed, is held");
+	ok(!p.sent[PBFT_PREPARE],
+	   "a backup holds a proposed request that conflicts with the one it endorsed");
 	peers_endorse(&p, 3, &b);
 	ok(p.sent[PBFT_PREPARE] == 1,
-	   "and prepared on f + 1 endorsements, before and after it came again");
+	   "f + 1 endorsements release a held batch, even if it was resent between them");
 	peers_stop(&p);
 }
 
@@ -77,13 +81,16 @@ static void test_repeats(void)
 	start();
 	hold(&b);
 	hold(&b);
-	ok(p.sent[PBFT_NACK] == 1, "a batch that comes twice is refused once");
-	ok(pbft_counters_get(p.core)->held == 1, "and held once");
+	ok(p.sent[PBFT_NACK] == 1, "an unauthenticated batch that arrives twice causes one NACK");
+	ok(pbft_counters_get(p.core)->held == 1,
+	   "an unauthenticated batch that arrives twice is counted as held once");
 	p.now += p.cfg.t_resend;
 	hold(&b);
-	ok(p.sent[PBFT_NACK] == 2, "and once more when it comes later");
+	ok(p.sent[PBFT_NACK] == 2,
+	   "a backup repeats its NACK if the batch arrives again after the resend interval");
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
-	ok(p.sent[PBFT_PREPARE] == 1, "with keys by which it is authentic it is prepared");
+	ok(p.sent[PBFT_PREPARE] == 1,
+	   "a backup sends PREPARE when a held batch arrives with valid MACs");
 	peers_stop(&p);
 }
 
@@ -100,9 +107,11 @@ static void test_in_full(void)
 	hold(&bare);
 	peers_endorse(&p, 2, &b);
 	peers_endorse(&p, 3, &b);
-	ok(!p.sent[PBFT_PREPARE] && !p.sent[PBFT_NACK], "endorsed, but not here: it waits");
+	ok(!p.sent[PBFT_PREPARE] && !p.sent[PBFT_NACK],
+	   "a backup waits if it has only the digest of an endorsed request");
 	hold(&b);
-	ok(p.sent[PBFT_PREPARE] == 1, "until it comes in full");
+	ok(p.sent[PBFT_PREPARE] == 1,
+	   "a backup sends PREPARE when the endorsed request arrives in full");
 	peers_stop(&p);
 
 	start();
@@ -110,7 +119,8 @@ static void test_in_full(void)
 	hold(&bare);
 	peers_endorse(&p, 2, &b);
 	peers_endorse(&p, 3, &b);
-	ok(p.sent[PBFT_PREPARE] == 1, "what came in full stays so");
+	ok(p.sent[PBFT_PREPARE] == 1,
+	   "a copy of a batch with only digests does not replace the full copy");
 	peers_stop(&p);
 }
 
@@ -122,21 +132,23 @@ static void test_answers(void)
 	start();
 	unknown.seq = 2;
 	peers_nack(&p, 2, 1, &unknown);
-	ok(!p.sent[PBFT_ENDORSE], "a batch that we do not have is not endorsed");
+	ok(!p.sent[PBFT_ENDORSE], "a backup does not endorse a batch that it does not have");
 	hold(&b);
 	peers_nack(&p, 2, 1, &b);
-	ok(!p.sent[PBFT_ENDORSE], "nor of one that is not authentic here either");
+	ok(!p.sent[PBFT_ENDORSE], "a backup does not endorse a batch that it cannot authenticate");
 	peers_nack(&p, 2, 1, &other);
-	ok(!p.sent[PBFT_ENDORSE], "nor of another at its place");
+	ok(!p.sent[PBFT_ENDORSE],
+	   "a backup does not endorse a different batch at the same sequence number");
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
 	peers_forget(&p);
 	peers_nack(&p, 3, 1, &b);
-	ok(p.sent[PBFT_ENDORSE] == 1, "of one that is, it is");
+	ok(p.sent[PBFT_ENDORSE] == 1,
+	   "a backup answers a NACK with ENDORSE if it has authenticated the batch");
 	most = 4 * PBFT_MSG_MAX / sizeof(struct pbft_endorse);
 	for (i = 0; i < most; i++)
 		peers_nack(&p, 3, 1, &b);
 	ok(p.sent[PBFT_ENDORSE] > 2 && p.sent[PBFT_ENDORSE] < most,
-	   "as often as a peer may ask, not more");
+	   "ENDORSE answers to one peer's NACKs are rate-limited");
 	peers_stop(&p);
 }
 
@@ -171,11 +183,13 @@ static void test_primary_cannot(void)
 	p.now += p.cfg.t_max;
 	peers_endorse(&p, 2, &b);
 	peers_relay(&p, 2, PEERS_CLIENT, 1, 8);
-	ok(!p.sent[PBFT_ENDORSE], "nor does that of another, much later: both may have been faulty then");
+	ok(!p.sent[PBFT_ENDORSE],
+	   "two endorsements that are TimeoutMax apart do not make a request authentic");
 	peers_endorse(&p, 1, &b);
 	peers_relay(&p, 2, PEERS_CLIENT, 1, 8);
-	ok(p.sent[PBFT_ENDORSE] == 1, "that of f + 1 does");
-	ok(p.sent[PBFT_PRE_PREPARE] == 1, "with ours, it is ordered");
+	ok(p.sent[PBFT_ENDORSE] == 1, "f + 1 endorsements make a request authentic at the primary");
+	ok(p.sent[PBFT_PRE_PREPARE] == 1,
+	   "the primary orders a request that it and f + 1 others have endorsed");
 	peers_stop(&p);
 	p.foreign = false;
 }
@@ -195,17 +209,20 @@ static void test_sessions(void)
 	   "a session that only the primary knows is not ordered");
 	p.session = 1;
 	peers_relay(&p, 1, PEERS_CLIENT, 1, 8);
-	ok(!p.sent[PBFT_PRE_PREPARE], "nor an older one, at once");
+	ok(!p.sent[PBFT_PRE_PREPARE],
+	   "a relayed request of an older session is not ordered at once");
 	peers_endorse(&p, 1, &b);
 	peers_endorse(&p, 2, &b);
 	peers_endorse(&p, 3, &b);
 	p.now += p.cfg.t_resend;
 	peers_relay(&p, 1, PEERS_CLIENT, 1, 8);
-	ok(p.sent[PBFT_PRE_PREPARE] == 1, "when 2f + 1 know that one, it is");
+	ok(p.sent[PBFT_PRE_PREPARE] == 1,
+	   "a request of an older session is ordered once 2f + 1 replicas endorse it");
 	p.session = 3;
 	peers_forget(&p);
 	peers_request(&p, PEERS_CLIENT, 1, 8);
-	ok(!p.sent[PBFT_ENDORSE], "and a newer one waits for it");
+	ok(!p.sent[PBFT_ENDORSE],
+	   "a request of a newer session is not endorsed while the older one is pending");
 	peers_stop(&p);
 	p.session = 0;
 }
@@ -223,10 +240,12 @@ static void test_in_the_way(void)
 	peers_relay(&p, 1, PEERS_CLIENT, 1, 8);
 	peers_endorse(&p, 1, &b);
 	peers_endorse(&p, 2, &b);
-	ok(!p.sent[PBFT_PRE_PREPARE], "two requests of one number: neither is ordered");
+	ok(!p.sent[PBFT_PRE_PREPARE],
+	   "neither of two conflicting requests with one number is ordered at first");
 	p.now += p.cfg.t_resend;
 	peers_relay(&p, 2, PEERS_CLIENT, 1, 8);
-	ok(p.sent[PBFT_PRE_PREPARE] == 1, "until f + 1 endorse the other one");
+	ok(p.sent[PBFT_PRE_PREPARE] == 1,
+	   "the primary orders the conflicting request that f + 1 backups endorse");
 	peers_stop(&p);
 
 	lead();
@@ -234,7 +253,8 @@ static void test_in_the_way(void)
 	peers_endorse(&p, 1, &b);
 	peers_endorse(&p, 2, &b);
 	peers_relay(&p, 2, PEERS_CLIENT, 1, 8);
-	ok(p.sent[PBFT_PRE_PREPARE] == 1, "the same if its number is far from that");
+	ok(p.sent[PBFT_PRE_PREPARE] == 1,
+	   "the primary orders an endorsed request although it holds a much later one");
 	peers_stop(&p);
 }
 

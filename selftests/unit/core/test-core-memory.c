@@ -19,13 +19,13 @@ static void test_no_new_view(void)
 	p.fail_nth = 2;
 	peers_view_changes(&p, 4, all);
 	ok(!p.sent[PBFT_NEW_VIEW] && peers_status(&p).pending,
-	   "a view of ours, but no memory for its NEW-VIEW");
+	   "a new primary's view stays pending without memory for its NEW-VIEW");
 	p.fail_type = 0;
 	p.now += p.cfg.t_status;
 	pbft_tick(p.core, p.now);
 	peers_drain(&p);
 	ok(p.sent[PBFT_NEW_VIEW] == 1 && !peers_status(&p).pending,
-	   "when there is, it begins");
+	   "the primary sends NEW-VIEW and enters the view once memory is available");
 	peers_stop(&p);
 }
 
@@ -46,11 +46,13 @@ static void test_no_nack(void)
 	p.fail_nth = 2;		/* skip the allocation for the batch, and fail the NACK */
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, false);
 	ok(!p.sent[PBFT_NACK] && !p.sent[PBFT_PREPARE],
-	   "a batch is held, but no memory for a NACK");
+	   "without memory for a NACK, a backup sends neither NACK nor PREPARE");
 	peers_relay(&p, 2, PEERS_CLIENT, 1, 8);
-	ok(p.sent[PBFT_PREPARE] == 1, "its request comes from elsewhere: a PREPARE");
+	ok(p.sent[PBFT_PREPARE] == 1,
+	   "after a failed NACK, the backup sends PREPARE when the request is relayed");
 	peers_vote(&p, PBFT_PREPARE, 2, 1, 1, &d);
-	ok(p.sent[PBFT_COMMIT] == 1, "... and a COMMIT");
+	ok(p.sent[PBFT_COMMIT] == 1,
+	   "after a failed NACK, the backup sends COMMIT when the batch is prepared");
 	peers_stop(&p);
 }
 
@@ -75,10 +77,11 @@ static bool proposed(u8 fail_type)
 	return yes;
 }
 
-static void test_no_guard(void)
+static void test_no_suspicion(void)
 {
 	ok(!proposed(0), "a suspected client's request waits for endorsements");
-	ok(proposed(PBFT_NACK), "no memory to suspect a client: it is served as before");
+	ok(proposed(PBFT_NACK),
+	   "without memory to mark a client as suspected, the primary serves it as before");
 }
 
 /*
@@ -91,10 +94,11 @@ static void test_no_batch(u32 nth, const char *what)
 	p.fail_nth = nth;
 	peers_request(&p, PEERS_CLIENT, 1, 8);
 	ok(!p.sent[PBFT_PRE_PREPARE] && peers_status(&p).pending_requests == 1,
-	   "a request, but no memory for %s", what);
+	   "the primary keeps a request if there is no memory for %s", what);
 	pbft_tick(p.core, p.now);
 	peers_drain(&p);
-	ok(p.sent[PBFT_PRE_PREPARE] == 1, "when there is, it is proposed");
+	ok(p.sent[PBFT_PRE_PREPARE] == 1,
+	   "the primary proposes the kept request once memory is available");
 	peers_stop(&p);
 }
 
@@ -110,15 +114,18 @@ static void test_no_padding(void)
 	p.fail_type = PBFT_REJOIN;
 	p.fail_nth = 1;
 	peers_send(&p, PBFT_REJOIN, 1, 0, 4, &h, sizeof(h));
-	ok(!p.sent[PBFT_PRE_PREPARE], "a peer wants the log padded");
+	ok(!p.sent[PBFT_PRE_PREPARE],
+	   "without memory, the primary proposes nothing when asked to pad the log");
 	alloc_fail_often(2, 100);
 	pbft_tick(p.core, p.now);
-	ok(alloc_failed() && alloc_failed() < 5, "no memory for null batches: tried %u times",
+	ok(alloc_failed() && alloc_failed() < 5,
+	   "without memory for null batches, the primary gives up after %u attempts",
 	   alloc_failed());
 	alloc_fail(0);
 	pbft_tick(p.core, p.now);
 	peers_drain(&p);
-	ok(p.sent[PBFT_PRE_PREPARE] == 1, "when there is, they come");
+	ok(p.sent[PBFT_PRE_PREPARE] == 1,
+	   "the primary proposes a null batch once memory is available");
 	peers_stop(&p);
 }
 
@@ -129,6 +136,6 @@ int main(void)
 	test_no_padding();
 	test_no_new_view();
 	test_no_nack();
-	test_no_guard();
+	test_no_suspicion();
 	return done_testing();
 }

@@ -44,19 +44,22 @@ static void test_a3(void)
 
 	decide(true, true, 1);
 	ok(p.sent[PBFT_NEW_VIEW] == 1,
-	   "a batch that one replica confirms, and that we have: NEW-VIEW");
+	   "a new primary sends NEW-VIEW if it has a batch that one replica pre-prepared");
 	peers_stop(&p);
 	decide(true, false, 1);
 	ok(!p.sent[PBFT_NEW_VIEW] && peers_status(&p).pending,
-	   "one that is not authentic here: none");
+	   "a new primary sends no NEW-VIEW if it cannot authenticate that batch");
 	peers_stop(&p);
 	decide(false, false, 1);
-	ok(!p.sent[PBFT_NEW_VIEW] && p.sent[PBFT_FETCH], "one that is not here: it is fetched");
+	ok(!p.sent[PBFT_NEW_VIEW] && p.sent[PBFT_FETCH],
+	   "a new primary fetches a missing batch that one replica pre-prepared");
 	peers_batch(&p, PBFT_BATCH, 1, 0, &b, true);
-	ok(p.sent[PBFT_NEW_VIEW] == 1, "when it is: NEW-VIEW");
+	ok(p.sent[PBFT_NEW_VIEW] == 1,
+	   "a new primary sends NEW-VIEW when the fetched batch arrives");
 	peers_stop(&p);
 	decide(false, false, 5);
-	ok(!p.sent[PBFT_NEW_VIEW] && !p.sent[PBFT_FETCH], "one above our window: neither");
+	ok(!p.sent[PBFT_NEW_VIEW] && !p.sent[PBFT_FETCH],
+	   "a new primary sends neither FETCH nor NEW-VIEW for a batch above its window");
 	peers_stop(&p);
 }
 
@@ -81,7 +84,8 @@ static void two_claims(u64 x_view, bool endorsed)
 	peers_view_changes(&p, 4, all);
 	peers_view_changes(&p, 4, all);	/* the same VIEW-CHANGEs are retransmitted */
 	ok(!p.sent[PBFT_NEW_VIEW] && p.sent[PBFT_FETCH] == (endorsed ? 2 : 1),
-	   "two batches are claimed: %s is asked for", endorsed ? "then the other" : "one");
+	   "of two batches claimed as prepared, the new primary fetches %s",
+	   endorsed ? "each in turn" : "one");
 	for (i = 0; !endorsed && i < 120; i++) {
 		p.now += p.cfg.t_resend;
 		pbft_tick(p.core, p.now);
@@ -94,13 +98,16 @@ static void two_claims(u64 x_view, bool endorsed)
 static void test_claims(void)
 {
 	two_claims(0, true);
-	ok(p.sent[PBFT_NEW_VIEW] == 1, "the confirmed batch arrives: NEW-VIEW");
+	ok(p.sent[PBFT_NEW_VIEW] == 1,
+	   "the primary sends NEW-VIEW when the batch that f + 1 pre-prepared arrives");
 	peers_stop(&p);
 	two_claims(2, true);
-	ok(p.sent[PBFT_NEW_VIEW] == 1, "also if the other is claimed to be later");
+	ok(p.sent[PBFT_NEW_VIEW] == 1,
+	   "the primary sends NEW-VIEW even if a nonexistent batch claims a later view");
 	peers_stop(&p);
 	two_claims(2, false);
-	ok(p.sent[PBFT_NEW_VIEW] == 1, "neither is confirmed: both are requested in turn");
+	ok(p.sent[PBFT_NEW_VIEW] == 1,
+	   "if f + 1 confirm neither claimed batch, the primary requests both in turn");
 	peers_stop(&p);
 }
 
@@ -116,8 +123,9 @@ static void test_two_batches(void)
 	peers_view_changes(&p, 2, all);
 	peers_new_view(&p, 2, 0, 0, &null);
 	ok(peers_status(&p).stopped && strstr(peers_status(&p).reason, "contradicts a committed"),
-	   "a NEW-VIEW that proposes another batch than the one committed stops us");
-	ok(p.event[PBFT_EV_STOPPED] == 1, "and reports why");
+	   "a replica stops on a NEW-VIEW that contradicts a batch that it has committed");
+	ok(p.event[PBFT_EV_STOPPED] == 1,
+	   "a replica reports an event when a contradictory NEW-VIEW stops it");
 	peers_stop(&p);
 }
 
@@ -138,7 +146,7 @@ static void test_two_new_views(void)
 	peers_committed(&p, 3, 1, &other);
 	peers_new_view(&p, 2, 0, 0, &null);
 	ok(peers_status(&p).view == 2 && !peers_status(&p).pending && !peers_status(&p).stopped,
-	   "a NEW-VIEW that proposes another batch than others committed in its view does not");
+	   "a NEW-VIEW that contradicts others' COMMITs in its view does not stop a replica");
 	peers_stop(&p);
 }
 
@@ -153,20 +161,21 @@ static void test_claim_at_h(void)
 
 	peers_start(&p, true);
 	peers_run_to(&p, 2);
-	ok(!pbft_checkpointed(p.core, p.now, 2, &app), "a checkpoint");
+	ok(!pbft_checkpointed(p.core, p.now, 2, &app),
+	   "the core accepts the application's checkpoint");
 	peers_checkpoint(&p, 1, 2, 'x');
 	peers_drain(&p);
 	peers_forget(&p);
 	peers_send(&p, PBFT_STATUS, 1, 1, 0, (u8 *)&m + sizeof(m.hdr),
 		   sizeof(m) - sizeof(m.hdr));
 	ok(p.sent[PBFT_CHECKPOINT] == 1,
-	   "is sent to a peer that has it stable, but has not reached it");
+	   "a CHECKPOINT is sent to a peer that has it as stable but has not reached it");
 	peers_forget(&p);
 	m.nonce = cpu_to_le64(2);
 	p.now += p.cfg.t_status;
 	peers_send(&p, PBFT_STATUS, 2, 1, 2, (u8 *)&m + sizeof(m.hdr),
 		   sizeof(m) - sizeof(m.hdr));
-	ok(!p.sent[PBFT_CHECKPOINT], "but not to a peer that has reached it");
+	ok(!p.sent[PBFT_CHECKPOINT], "a CHECKPOINT is not sent to a peer that has reached it");
 	peers_stop(&p);
 }
 
@@ -179,7 +188,7 @@ static void test_repeated_v(void)
 	peers_view_changes(&p, 1, all);
 	peers_new_view(&p, 1, 0, 0, NULL);
 	ok(pbft_counters_get(p.core)->new_views_bad == 1 && peers_status(&p).view == 2,
-	   "a NEW-VIEW that counts one VIEW-CHANGE twice: on to the next view");
+	   "a NEW-VIEW that counts one VIEW-CHANGE twice makes a backup go to the next view");
 	peers_stop(&p);
 }
 
@@ -196,7 +205,8 @@ static void test_ring(void)
 		peers_batch(&p, PBFT_PRE_PREPARE, views[i] % PEERS_N, views[i], &b, true);
 	}
 	ok(p.sent[PBFT_PREPARE] == ARRAY_SIZE(views) && p.vc_q == PBFT_Q_RING,
-	   "%u digests at a sequence number: Q remembers %u", p.sent[PBFT_PREPARE], p.vc_q);
+	   "of %u digests pre-prepared at one sequence number, Q keeps %u",
+	   p.sent[PBFT_PREPARE], p.vc_q);
 	peers_stop(&p);
 }
 
@@ -226,8 +236,9 @@ static void test_pinned(void)
 		peers_batch(&p, PBFT_PRE_PREPARE, views[i] % PEERS_N, views[i], &b, true);
 	}
 	ok(p.sent[PBFT_PREPARE] == 1 + ARRAY_SIZE(views) && p.vc_q == PBFT_Q_RING,
-	   "in later views %u other batches at its number", p.sent[PBFT_PREPARE] - 1);
-	ok(p.vc_valid, "Q still has what is prepared");
+	   "later views pre-prepare %u other batches at that sequence number, filling Q",
+	   p.sent[PBFT_PREPARE] - 1);
+	ok(p.vc_valid, "a full Q still contains the prepared digest");
 	peers_stop(&p);
 }
 
@@ -236,7 +247,7 @@ static void test_pinned(void)
  * Conditions A1 and A2 hold, because another replica has pre-prepared two other digests there. The
  * core must not vote for the batch until it has authenticated the request itself.
  */
-static void test_unvouched(void)
+static void test_unconfirmed(void)
 {
 	struct pbft_digest d, x = peers_digest('x'), y = peers_digest('y');
 	struct peers_batch b = peers_one(1, 1);
@@ -251,16 +262,18 @@ static void test_unvouched(void)
 	peers_view_changes(&p, 3, all);
 	peers_new_view(&p, 3, 0, 0, &d);
 	ok(peers_status(&p).view == 3 && !peers_status(&p).pending && p.sent[PBFT_FETCH],
-	   "a NEW-VIEW with a batch that only its primary confirms");
+	   "a backup accepts a NEW-VIEW and fetches a batch that only the primary confirms");
 	peers_batch(&p, PBFT_BATCH, 3, 0, &b, false);
-	ok(!p.sent[PBFT_PREPARE], "is not voted for, if its requests may be invented");
+	ok(!p.sent[PBFT_PREPARE],
+	   "a backup does not vote for an unconfirmed batch that it cannot authenticate");
 	peers_request(&p, PEERS_CLIENT, 1, 8);
-	ok(p.sent[PBFT_PREPARE] == 1, "but is when their client sends them here, too");
+	ok(p.sent[PBFT_PREPARE] == 1,
+	   "a backup votes for an unconfirmed batch once the client sends it the request");
 	peers_forget(&p);
 	p.now += 2 * p.cfg.t_resend;
 	pbft_tick(p.core, p.now);
 	peers_drain(&p);
-	ok(!p.sent[PBFT_FETCH], "then no other copy is asked for");
+	ok(!p.sent[PBFT_FETCH], "a backup stops fetching a batch that it has authenticated");
 	peers_stop(&p);
 }
 
@@ -274,15 +287,16 @@ static void test_base_fetched(void)
 	peers_checkpoint(&p, 3, 4, 'b');
 	ok(!p.fetch, "a checkpoint that only one replica claims is not fetched");
 	peers_enter(&p, 1, 4, 'b');
-	ok(p.fetch == 4, "... unless it is the base of a NEW-VIEW");
+	ok(p.fetch == 4,
+	   "a checkpoint that one replica claims is fetched if a NEW-VIEW starts from it");
 	peers_stop(&p);
 
 	peers_start(&p, true);
 	peers_enter(&p, 1, 4, 'b');
 	peers_checkpoint(&p, 3, 4, 'x');
-	ok(!p.fetch, "a digest other than the base's is only a single claim");
+	ok(!p.fetch, "one CHECKPOINT with a digest other than the NEW-VIEW's starts no fetch");
 	peers_checkpoint(&p, 2, 4, 'b');
-	ok(p.fetch == 4, "the base's is fetched when it comes");
+	ok(p.fetch == 4, "one CHECKPOINT with the NEW-VIEW's digest starts the fetch");
 	peers_stop(&p);
 }
 
@@ -300,11 +314,14 @@ static void test_bases(void)
 	peers_start(&p, false);
 	for (i = 0; i < ARRAY_SIZE(views); i++)
 		peers_enter(&p, views[i], 4 + 2 * i, 'b');
-	ok(peers_status(&p).view == 6 && !peers_status(&p).pending, "views with other bases");
-	ok(!pbft_bind(p.core, p.now, &head), "an application at one below");
+	ok(peers_status(&p).view == 6 && !peers_status(&p).pending,
+	   "a replica enters five views that start from different checkpoints");
+	ok(!pbft_bind(p.core, p.now, &head),
+	   "an application binds at a sequence number below those checkpoints");
 	peers_drain(&p);
 	ok(p.snapshot == 2 && !pbft_checkpointed(p.core, p.now, 2, &app) &&
-	   peers_status(&p).checkpoint == 2, "its checkpoint has a place");
+	   peers_status(&p).checkpoint == 2,
+	   "a full set C makes room for the replica's own checkpoint");
 	peers_stop(&p);
 }
 
@@ -322,14 +339,15 @@ static void test_no_vote(void)
 	peers_view_changes(&p, 1, all);
 	p.fail_type = 0;
 	ok(peers_status(&p).view == 1 && !p.sent[PBFT_VIEW_CHANGE],
-	   "a view change without memory for the VIEW-CHANGE");
+	   "a replica starts a view change without memory for its VIEW-CHANGE");
 	peers_new_view(&p, 1, 0, 0, NULL);
-	ok(peers_status(&p).pending, "its NEW-VIEW waits");
+	ok(peers_status(&p).pending,
+	   "a replica does not enter a view before it has sent its VIEW-CHANGE");
 	p.now += p.cfg.t_base;
 	pbft_tick(p.core, p.now);
 	peers_drain(&p);
 	ok(p.sent[PBFT_VIEW_CHANGE] == 1 && !peers_status(&p).pending,
-	   "until the VIEW-CHANGE is out");
+	   "the replica enters the view once it has sent its VIEW-CHANGE");
 	peers_stop(&p);
 }
 
@@ -351,19 +369,20 @@ static void test_late_votes(void)
 	peers_start(&p, true);
 	peers_enter(&p, 1, 0, 0);
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
-	ok(!late(PBFT_PREPARE, 1, 1), "pre-prepared: each PREPARE may count");
+	ok(!late(PBFT_PREPARE, 1, 1), "a PREPARE for a pre-prepared batch is not late");
 	peers_vote(&p, PBFT_PREPARE, 2, 1, 1, &d);
 	ok(late(PBFT_PREPARE, 1, 1) && !late(PBFT_COMMIT, 1, 1),
-	   "prepared: no PREPARE does any more, COMMITs do");
-	ok(!late(PBFT_PREPARE, 1, 2), "nor is one for the next batch late");
+	   "for a prepared batch, PREPAREs are late and COMMITs are not");
+	ok(!late(PBFT_PREPARE, 1, 2), "a PREPARE for the batch after the prepared one is not late");
 	peers_vote(&p, PBFT_COMMIT, 1, 1, 1, &d);
 	peers_vote(&p, PBFT_COMMIT, 2, 1, 1, &d);
 	ok(late(PBFT_COMMIT, 1, 1) && !late(PBFT_COMMIT, 1, 2),
-	   "committed: COMMITs do not either");
+	   "a COMMIT is late for a committed batch, but not for the next batch");
 	ok(late(PBFT_PREPARE, 0, 2) && !late(PBFT_PREPARE, 2, 1) && !late(PBFT_CHECKPOINT, 1, 1),
-	   "votes of an earlier view are late, those of a later one never, nor anything else");
+	   "votes of an earlier view are late; those of a later view and CHECKPOINTs are not");
 	peers_enter(&p, 3, 0, 0);
-	ok(!late(PBFT_PREPARE, 3, 1), "in a new view PREPAREs are counted from zero");
+	ok(!late(PBFT_PREPARE, 3, 1),
+	   "in a new view, a PREPARE for a previously committed batch is not late");
 	peers_stop(&p);
 }
 
@@ -378,7 +397,7 @@ int main(void)
 	test_repeated_v();
 	test_ring();
 	test_pinned();
-	test_unvouched();
+	test_unconfirmed();
 	test_base_fetched();
 	test_bases();
 	test_no_vote();

@@ -53,7 +53,7 @@ static void test_config(void)
 	u32 i;
 
 	pbft_config_default(&good);
-	ok(!pbft_config_check(&good), "the defaults are a configuration");
+	ok(!pbft_config_check(&good), "the default configuration is valid");
 	for (i = 0; i < ARRAY_SIZE(limits); i++) {
 		struct pbft_config cfg = good;
 		u32 narrow = limits[i].bad;
@@ -66,11 +66,12 @@ static void test_config(void)
 		if (!why || !strstr(why, limits[i].names))
 			break;
 	}
-	ok(i == ARRAY_SIZE(limits), "each limit is refused by its name: %u of %zu", i,
+	ok(i == ARRAY_SIZE(limits),
+	   "the error for an out-of-range setting names the setting: %u of %zu", i,
 	   ARRAY_SIZE(limits));
 }
 
-static void test_birth(void)
+static void test_create(void)
 {
 	struct pbft_core *c = NULL;
 	struct pbft_config cfg;
@@ -83,7 +84,7 @@ static void test_birth(void)
 		c = pbft_core_create(&cfg, 0);
 	}
 	alloc_fail(0);
-	ok(c && nth > 5, "a failure at each of %u allocations at creation: no core", nth - 2);
+	ok(c && nth > 5, "creating a core fails cleanly at each of %u allocations", nth - 2);
 	pbft_core_destroy(c);
 	pbft_core_destroy(NULL);
 	peers_stop(&p);
@@ -93,15 +94,17 @@ static void test_clients(void)
 {
 	peers_start(&p, true);
 	alloc_fail(1);
-	ok(pbft_client_add(p.core, 356) == -ENOMEM, "a client, but no memory");
+	ok(pbft_client_add(p.core, 356) == -ENOMEM,
+	   "adding a client without memory returns ENOMEM");
 	alloc_fail(0);
-	ok(!pbft_client_add(p.core, 356), "a second client");
-	ok(pbft_client_add(p.core, 357) == -ENOSPC, "a third, but the limit is two");
+	ok(!pbft_client_add(p.core, 356), "a second client can be added");
+	ok(pbft_client_add(p.core, 357) == -ENOSPC,
+	   "adding a third client fails if the limit is two");
 	pbft_client_del(p.core, PEERS_CLIENT);	/* tests removal from the middle of a hash chain */
 	peers_request(&p, PEERS_CLIENT, 1, 0);
-	ok(!peers_status(&p).pending_requests, "a deleted client has no requests");
+	ok(!peers_status(&p).pending_requests, "a request from a deleted client is dropped");
 	peers_request(&p, 356, 1, 0);
-	ok(p.sent[PBFT_PRE_PREPARE] == 1, "the other has");
+	ok(p.sent[PBFT_PRE_PREPARE] == 1, "a request from the remaining client is proposed");
 	peers_stop(&p);
 }
 
@@ -118,7 +121,7 @@ static void test_hello(void)
 
 	peers_start(&p, true);
 	send_hello(PEERS_CLIENT + 1, 1, 1);
-	ok(!p.sent[PBFT_HELLO_ACK], "a HELLO of an unknown client");
+	ok(!p.sent[PBFT_HELLO_ACK], "a HELLO from an unknown client is not acknowledged");
 	send_hello(PEERS_CLIENT, 1, 7);
 	ok(p.sent[PBFT_HELLO_ACK] == 1 && p.hello_ack == 7, "a HELLO is acknowledged");
 	peers_enter(&p, 1, 0, 0);
@@ -126,14 +129,14 @@ static void test_hello(void)
 	peers_commit(&p, 1, &b);
 	peers_execute(&p, 1, 8);
 	send_hello(PEERS_CLIENT, 5, 8);
-	ok(p.hello_ack == 8, "so is that of the session that had something executed");
+	ok(p.hello_ack == 8, "a HELLO is acknowledged for a session that has executed a request");
 	send_hello(PEERS_CLIENT, 4, 9);
 	ok(p.sent[PBFT_HELLO_ACK] == 3 && p.hello_ack == PBFT_HELLO_REPLACED,
 	   "the previous session is notified that it has ended");
 	peers_stop(&p);
 }
 
-static enum pbft_hello_verdict greet(struct pbft_hello_state *last, u64 session, u64 seq)
+static enum pbft_hello_verdict check_hello(struct pbft_hello_state *last, u64 session, u64 seq)
 {
 	struct pbft_hello m = {
 		.hdr.seq = cpu_to_le64(seq), .session = cpu_to_le64(session),
@@ -142,21 +145,23 @@ static enum pbft_hello_verdict greet(struct pbft_hello_state *last, u64 session,
 	return pbft_hello_check(last, &m, 0);
 }
 
-static void test_greetings(void)
+static void test_hello_check(void)
 {
 	struct pbft_hello_state last = { 0 };
 
-	ok(greet(&last, 5, 0) == PBFT_HELLO_IS_NEWEST &&
-	   greet(&last, 5, 3) == PBFT_HELLO_IS_NEWEST, "HELLOs whose numbers rise");
-	ok(greet(&last, 5, 3) == PBFT_HELLO_IS_LATE &&
-	   greet(&last, 5, 2) == PBFT_HELLO_IS_LATE, "one that is played back");
-	ok(greet(&last, 4, 9) == PBFT_HELLO_IS_REPLACED && last.session == 5 &&
-	   last.seq == 3, "one of an older session");
-	ok(greet(&last, 6, 1) == PBFT_HELLO_IS_NEWEST && last.session == 6 &&
-	   last.seq == 1, "one of a newer session");
+	ok(check_hello(&last, 5, 0) == PBFT_HELLO_IS_NEWEST &&
+	   check_hello(&last, 5, 3) == PBFT_HELLO_IS_NEWEST,
+	   "a HELLO with a higher number is accepted as the newest");
+	ok(check_hello(&last, 5, 3) == PBFT_HELLO_IS_LATE &&
+	   check_hello(&last, 5, 2) == PBFT_HELLO_IS_LATE,
+	   "a replayed HELLO is classified as late");
+	ok(check_hello(&last, 4, 9) == PBFT_HELLO_IS_REPLACED && last.session == 5 &&
+	   last.seq == 3, "a HELLO of an older session is classified as replaced");
+	ok(check_hello(&last, 6, 1) == PBFT_HELLO_IS_NEWEST && last.session == 6 &&
+	   last.seq == 1, "a HELLO of a newer session replaces the current session");
 }
 
-static void test_refused_greeting(void)
+static void test_refused_hello(void)
 {
 	static const struct pbft_wire_id id = { 5, 1, PEERS_N };
 	const struct pbft_hello m = { .session = cpu_to_le64(4) };
@@ -169,7 +174,8 @@ static void test_refused_greeting(void)
 	pbft_hello_refuse(&out.ack, &id, 2, &m, PBFT_HELLO_IS_REPLACED);
 	ok(pbft_wire_check(&id, &out, sizeof(out), &head) == PBFT_OK && head.sender == 2 &&
 	   head.type == PBFT_HELLO_ACK && head.seq == PBFT_HELLO_REPLACED &&
-	   out.ack.session == m.session, "the answer that an older session gets");
+	   out.ack.session == m.session,
+	   "the refusal of an older session is a well-formed HELLO-ACK");
 }
 
 /*
@@ -205,7 +211,8 @@ static void test_stopped(void)
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
 	ok(!pbft_executed(p.core, p.now, 1, NULL, 0) &&
 	   !pbft_checkpointed(p.core, p.now, 2, &d) &&
-	   !pbft_state_installed(p.core, p.now, 2, &d), "answers are no errors then");
+	   !pbft_state_installed(p.core, p.now, 2, &d),
+	   "a stopped core accepts the application's answers without error");
 	peers_stop(&p);
 }
 
@@ -219,9 +226,11 @@ static void test_answers(void)
 	peers_enter(&p, 1, 0, 0);
 	peers_commit(&p, 1, &b);
 	ok(p.applied.seq == 1 && p.applied_count == 1, "a batch is applied");
-	ok(peers_execute(&p, 2, 8) == -EINVAL, "an answer to another batch");
-	ok(peers_execute(&p, 1, PBFT_OP_MAX + 1) == -EINVAL, "a result that is too long");
-	ok(peers_execute(&p, 1, 8) == -EINVAL, "the answer was given");
+	ok(peers_execute(&p, 2, 8) == -EINVAL, "the core rejects results for the wrong batch");
+	ok(peers_execute(&p, 1, PBFT_OP_MAX + 1) == -EINVAL,
+	   "the core rejects a result that is too long");
+	ok(peers_execute(&p, 1, 8) == -EINVAL,
+	   "the core rejects a second answer for the same batch");
 	peers_stop(&p);
 
 	peers_start(&p, true);
@@ -231,7 +240,7 @@ static void test_answers(void)
 	peers_commit(&p, 1, &b);
 	peers_forget(&p);
 	ok(!peers_execute(&p, 2, 8) && !p.sent[PBFT_REPLY],
-	   "a batch of a client that was deleted meanwhile: executed, no reply");
+	   "a batch of a deleted client is executed without a reply");
 	peers_stop(&p);
 }
 
@@ -258,14 +267,17 @@ static void test_result_digests(void)
 	peers_start(&p, true);
 	peers_enter(&p, 1, 0, 0);
 	ok(answered_with(1, PBFT_ST_OK, "ab") && answered_with(2, PBFT_ST_OK, "ab"),
-	   "the same result twice");
-	ok(answered_with(3, PBFT_ST_APP_ERROR, "ab"), "then with another status");
-	ok(answered_with(4, PBFT_ST_APP_ERROR, "ac"), "another of the same length");
+	   "the reply digest is correct when a result repeats");
+	ok(answered_with(3, PBFT_ST_APP_ERROR, "ab"),
+	   "the reply digest is correct when only the status changes");
+	ok(answered_with(4, PBFT_ST_APP_ERROR, "ac"),
+	   "the reply digest is correct when only the result's bytes change");
 	peers_stop(&p);
 	peers_start(&p, true);
 	peers_enter(&p, 1, 0, 0);
 	ok(answered_with(1, PBFT_ST_OK, "") && answered_with(2, PBFT_ST_OK, "a") &&
-	   answered_with(3, PBFT_ST_OK, ""), "and other lengths");
+	   answered_with(3, PBFT_ST_OK, ""),
+	   "the reply digest is correct when the result's length changes");
 	peers_stop(&p);
 }
 
@@ -280,9 +292,9 @@ static void test_answered(void)
 	peers_forget(&p);
 	peers_request(&p, PEERS_CLIENT, 1, 8);
 	ok(p.sent[PBFT_REPLY] == 1 && !p.sent[PBFT_ENDORSE],
-	   "a request that was answered, from its client: the answer");
+	   "a client that repeats an answered request gets the reply again");
 	peers_relay(&p, 2, PEERS_CLIENT, 1, 8);
-	ok(p.sent[PBFT_ENDORSE] == 1, "from a replica, which has it authenticated: we endorse it");
+	ok(p.sent[PBFT_ENDORSE] == 1, "an answered request that a replica relays is endorsed");
 	peers_stop(&p);
 }
 
@@ -293,9 +305,11 @@ static void test_checkpoint_times(void)
 
 	peers_start(&p, true);
 	peers_run_to(&p, 3);
-	ok(!pbft_checkpointed(p.core, p.now, 2, &app), "a snapshot taken late");
+	ok(!pbft_checkpointed(p.core, p.now, 2, &app),
+	   "the core accepts a snapshot that is reported late");
 	peers_drain(&p);
-	ok(p.sent[PBFT_CHECKPOINT] && peers_status(&p).checkpoint == 2, "is our checkpoint");
+	ok(p.sent[PBFT_CHECKPOINT] && peers_status(&p).checkpoint == 2,
+	   "a snapshot that is reported late becomes the replica's checkpoint");
 	for (seq = 4; seq <= 10; seq++) {
 		struct peers_batch b = peers_one(seq, seq);
 		u32 i;
@@ -307,9 +321,10 @@ static void test_checkpoint_times(void)
 	}
 	peers_forget(&p);
 	ok(peers_status(&p).last_exec == 10 &&
-	   !pbft_checkpointed(p.core, p.now, 2, &app), "a snapshot that nobody needs any more");
+	   !pbft_checkpointed(p.core, p.now, 2, &app),
+	   "the core accepts an obsolete snapshot without error");
 	peers_drain(&p);
-	ok(!p.sent[PBFT_CHECKPOINT], "is no checkpoint");
+	ok(!p.sent[PBFT_CHECKPOINT], "an obsolete snapshot causes no CHECKPOINT message");
 	peers_stop(&p);
 }
 
@@ -320,16 +335,19 @@ static void test_bind(void)
 	peers_start(&p, true);
 	peers_run_to(&p, 1);
 	one = p.applied;
-	ok(pbft_bind(p.core, p.now, &one) == -EEXIST, "a second application");
+	ok(pbft_bind(p.core, p.now, &one) == -EEXIST, "a second application cannot bind");
 	pbft_unbind(p.core);
 	ok(pbft_bind(p.core, p.now, &head) == -ESTALE,
-	   "one that has lived longer than this cluster");
+	   "an application that is ahead of the cluster cannot bind");
 	head.seq = 0;
 	head.chain = peers_digest('x');
-	ok(pbft_bind(p.core, p.now, &head) == -EBADMSG, "at 0, with a history");
+	ok(pbft_bind(p.core, p.now, &head) == -EBADMSG,
+	   "an application at batch 0 with a nonzero hash chain cannot bind");
 	head.seq = 1;
-	ok(pbft_bind(p.core, p.now, &head) == -EBADMSG, "with another history");
-	ok(!pbft_bind(p.core, p.now, &one), "with ours");
+	ok(pbft_bind(p.core, p.now, &head) == -EBADMSG,
+	   "an application with a different hash chain cannot bind");
+	ok(!pbft_bind(p.core, p.now, &one),
+	   "an application with the replica's hash chain can bind");
 	peers_stop(&p);
 }
 
@@ -357,23 +375,27 @@ static void test_differs(bool ours_first)
 		pbft_checkpointed(p.core, p.now, 2, &mine);
 	peers_drain(&p);
 	ok(p.fetch == 2 && peers_status(&p).fetching,
-	   "a state that differs is fetched, ours %s", ours_first ? "first" : "last");
+	   "a replica whose checkpoint differs fetches the state (its own checkpoint %s)",
+	   ours_first ? "first" : "last");
 	pbft_checkpointed(p.core, p.now, 2, &mine);
 	peers_drain(&p);
-	ok(p.out[PBFT_OUT_FETCH_STATE] == 1, "asked for once");
+	ok(p.out[PBFT_OUT_FETCH_STATE] == 1,
+	   "a repeated wrong checkpoint starts no second state fetch");
 	ok(pbft_state_installed(p.core, p.now, 4, &theirs) == -EINVAL &&
 	   pbft_state_installed(p.core, p.now, 2, &mine) == -EINVAL &&
 	   !pbft_state_installed(p.core, p.now, 1, &theirs) && peers_status(&p).fetching,
-	   "another state than the one asked for");
+	   "installing a state other than the requested one does not end the fetch");
 	if (ours_first) {
 		ok(!pbft_state_installed(p.core, p.now, 2, &p.fetch_app),
-		   "the right one is installed");
+		   "the core accepts the requested state");
 	} else {
 		head = (struct pbft_log_head){ .seq = 2 };
 		pbft_unbind(p.core);
-		ok(pbft_bind(p.core, p.now, &head) == -EBADMSG, "ours is not theirs");
+		ok(pbft_bind(p.core, p.now, &head) == -EBADMSG,
+		   "during a fetch, an application with the wrong hash chain cannot bind");
 		head.seq = 4;
-		ok(pbft_bind(p.core, p.now, &head) == -ESTALE, "nor is one from nowhere");
+		ok(pbft_bind(p.core, p.now, &head) == -ESTALE,
+		   "during a fetch, an application ahead of the cluster cannot bind");
 	}
 	peers_stop(&p);
 }
@@ -382,7 +404,7 @@ static void test_differs(bool ours_first)
  * Once the core finds that its state digest is wrong, it must send no replies or checkpoints from
  * that state, until the correct state is installed.
  */
-static void test_disowned(void)
+static void test_wrong_state(void)
 {
 	struct pbft_digest mine = peers_digest('m');
 	struct peers_batch b = peers_one(4, 4);
@@ -395,23 +417,29 @@ static void test_disowned(void)
 	peers_drain(&p);
 	peers_forget(&p);
 	peers_request(&p, PEERS_CLIENT, 3, 8);
-	ok(p.fetch == 2 && !p.sent[PBFT_REPLY], "a state that differs: its replies are void");
+	ok(p.fetch == 2 && !p.sent[PBFT_REPLY],
+	   "a replica with a wrong state does not resend stored replies");
 	ok(!peers_execute(&p, 4, 8) && !pbft_checkpointed(p.core, p.now, 4, &mine),
-	   "it goes on where it was");
+	   "the core still accepts results and checkpoints from a wrong state");
 	peers_drain(&p);
-	ok(!p.sent[PBFT_REPLY] && !p.sent[PBFT_CHECKPOINT], "but nothing is sent");
+	ok(!p.sent[PBFT_REPLY] && !p.sent[PBFT_CHECKPOINT],
+	   "a replica with a wrong state sends no reply or CHECKPOINT");
 	pbft_unbind(p.core);
 	peers_forget(&p);
 	ok(!pbft_bind(p.core, p.now, &p.applied) && peers_status(&p).fetching,
-	   "another daemon comes with the same state");
+	   "the fetch continues when a new daemon binds with the same wrong state");
 	peers_drain(&p);
-	ok(p.out[PBFT_OUT_FETCH_STATE] == 1 && p.fetch == 2, "and is to replace it, too");
-	ok(!pbft_state_installed(p.core, p.now, 2, &p.fetch_app), "until it is replaced");
+	ok(p.out[PBFT_OUT_FETCH_STATE] == 1 && p.fetch == 2,
+	   "the new daemon is asked to fetch the correct state");
+	ok(!pbft_state_installed(p.core, p.now, 2, &p.fetch_app),
+	   "the core accepts the installation of the correct state");
 	peers_drain(&p);
 	ok(!peers_execute(&p, 3, 8) && !peers_execute(&p, 4, 8) &&
-	   !pbft_checkpointed(p.core, p.now, 4, &mine), "and has done it all again");
+	   !pbft_checkpointed(p.core, p.now, 4, &mine),
+	   "the later batches execute again on the correct state");
 	peers_drain(&p);
-	ok(p.sent[PBFT_REPLY] == 2 && p.sent[PBFT_CHECKPOINT] == 2, "then clients are answered");
+	ok(p.sent[PBFT_REPLY] == 2 && p.sent[PBFT_CHECKPOINT] == 2,
+	   "replies and CHECKPOINTs resume after the state is repaired");
 	peers_stop(&p);
 }
 
@@ -425,16 +453,17 @@ static void test_bind_fetching(void)
 
 	peers_start(&p, true);
 	others_checkpoint(8, 't');
-	ok(p.fetch == 8 && peers_status(&p).fetching, "a window behind: the state is fetched");
+	ok(p.fetch == 8 && peers_status(&p).fetching,
+	   "a replica that is more than a window behind fetches the state");
 	pbft_unbind(p.core);
 	ok(!pbft_bind(p.core, p.now, &head) && !peers_status(&p).fetching,
-	   "an application that has it binds: nothing to fetch");
+	   "the fetch ends when an application binds that has the state");
 	peers_stop(&p);
 }
 
 /* ---- invalid proposals, and fetching batches --------------------------------------- */
 
-static void test_insane(void)
+static void test_invalid_request(void)
 {
 	struct peers_batch b = peers_one(2, 0);
 
@@ -447,7 +476,7 @@ static void test_insane(void)
 	b.ref = true;
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
 	ok(!pbft_counters_get(p.core)->pre_prepares && !p.sent[PBFT_PREPARE],
-	   "a request without number, one without session: no PREPARE");
+	   "a request with number 0 or session 0 gets no PREPARE");
 	peers_stop(&p);
 }
 
@@ -465,12 +494,12 @@ static void test_repeated_request(void)
 	b.skip = -1;
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
 	ok(!pbft_counters_get(p.core)->pre_prepares && !p.sent[PBFT_PREPARE],
-	   "one request three times: no PREPARE");
+	   "a batch that contains one request three times gets no PREPARE");
 	b.count = PBFT_BATCH_MAX;
 	b.skip = 4 * PBFT_BATCH_MAX - 1;
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
 	ok(pbft_counters_get(p.core)->pre_prepares == 1 && p.sent[PBFT_PREPARE] == 1,
-	   "256 requests with one mark: PREPARE");
+	   "a batch of 256 distinct requests with colliding hashes gets a PREPARE");
 	peers_stop(&p);
 }
 
@@ -491,10 +520,11 @@ static void test_too_large(void)
 	peers_request(&p, PEERS_CLIENT, 2, b.op_len);
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
 	ok(pbft_counters_get(p.core)->held == 1 && !p.sent[PBFT_PREPARE],
-	   "a batch of more bytes than a batch may have: no PREPARE");
+	   "a batch that exceeds the size limit gets no PREPARE");
 	b.count = 1;
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
-	ok(p.sent[PBFT_PREPARE] == 1, "one request of any size may be a batch");
+	ok(p.sent[PBFT_PREPARE] == 1,
+	   "a batch with a single request of the largest size gets a PREPARE");
 	peers_stop(&p);
 }
 
@@ -517,7 +547,8 @@ static void test_fetch_budget(void)
 	i = p.sent[PBFT_BATCH];
 	p.now += p.cfg.t_resend;
 	peers_vote(&p, PBFT_FETCH, 2, 1, 1, &d);
-	ok(p.sent[PBFT_BATCH] == i + 1, "and later again");
+	ok(p.sent[PBFT_BATCH] == i + 1,
+	   "a rate-limited FETCH is answered again after the resend interval");
 	peers_stop(&p);
 }
 
@@ -560,7 +591,7 @@ static void test_want(void)
 	peers_view_changes(&p, 1, all);
 	peers_new_view(&p, 1, 0, 0, &b);
 	ok(peers_status(&p).view == 1 && !peers_status(&p).pending && p.sent[PBFT_FETCH] == 1,
-	   "another at its place, from a NEW-VIEW, is not");
+	   "a NEW-VIEW's batch is not fetched if another is committed at its number");
 	peers_stop(&p);
 
 	peers_start(&p, true);
@@ -570,7 +601,7 @@ static void test_want(void)
 	peers_committed(&p, 2, 1, &c);
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &one, false);
 	ok(p.applied.seq == 1 && !p.sent[PBFT_PREPARE],
-	   "one that comes by a PRE-PREPARE of doubtful requests is applied, not voted for");
+	   "a committed batch with unverifiable MACs is applied without a vote");
 	peers_stop(&p);
 }
 
@@ -585,10 +616,10 @@ static void test_reasm(void)
 	pbft_frag_build(frag, sizeof(frag), &id, 1, msg, sizeof(msg), 7, 0);
 	alloc_fail(1);
 	ok(!pbft_reasm_add(&r, (void *)frag, sizeof(msg), &drop) && drop == PBFT_DROP_NOMEM,
-	   "a fragment, but no memory");
+	   "reassembly drops a fragment if there is no memory");
 	alloc_fail(0);
 	ok(!pbft_reasm_add(&r, (void *)frag, sizeof(msg), &drop) && drop == PBFT_OK,
-	   "again, with memory");
+	   "reassembly accepts the fragment once memory is available");
 	pbft_reasm_free(&r);
 }
 
@@ -648,35 +679,36 @@ static void test_outbox(void)
 	peers_enter(&p, 1, 0, 0);
 	fill_outbox();
 	lost = pbft_counters_get(p.core)->out_dropped;
-	ok(!peers_status(&p).stopped && lost, "events that nobody takes are lost");
+	ok(!peers_status(&p).stopped && lost, "events are dropped when the outbox is full");
 	send_hello(PEERS_CLIENT, 1, 1);
-	ok(pbft_counters_get(p.core)->out_dropped == lost + 1, "so is an answer to a client");
+	ok(pbft_counters_get(p.core)->out_dropped == lost + 1,
+	   "a HELLO-ACK is dropped when the outbox is full");
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &batch1, true);
-	ok(stopped_by_outbox(), "a record that nobody takes stops us");
+	ok(stopped_by_outbox(), "the core stops if the outbox has no slot for a journal record");
 	peers_stop(&p);
 
 	start_without_journal();
 	fill_outbox();
 	peers_commit(&p, 1, &batch1);
-	ok(stopped_by_outbox(), "so does a batch to execute");
+	ok(stopped_by_outbox(), "the core stops if the outbox has no slot for a batch to execute");
 	peers_stop(&p);
 
 	start_without_journal();
 	fill_outbox();
 	peers_checkpoint(&p, 1, 8, 'x');
 	peers_checkpoint(&p, 2, 8, 'x');
-	ok(stopped_by_outbox(), "so does a state to fetch");
+	ok(stopped_by_outbox(), "the core stops if the outbox has no slot for a state fetch");
 	peers_stop(&p);
 }
 
 int main(void)
 {
 	test_config();
-	test_birth();
+	test_create();
 	test_clients();
 	test_hello();
-	test_greetings();
-	test_refused_greeting();
+	test_hello_check();
+	test_refused_hello();
 	test_counters();
 	test_stopped();
 	test_answers();
@@ -686,9 +718,9 @@ int main(void)
 	test_bind();
 	test_differs(true);
 	test_differs(false);
-	test_disowned();
+	test_wrong_state();
 	test_bind_fetching();
-	test_insane();
+	test_invalid_request();
 	test_repeated_request();
 	test_too_large();
 	test_fetch_budget();

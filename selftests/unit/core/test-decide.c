@@ -132,31 +132,44 @@ static struct pbft_view_change *many_q(void)
 static void test_valid(void)
 {
 	ok(valid(VC(1, 3, 0, C0, { 'P', 1, 2, 'a' }, { 'Q', 1, 2, 'a' }, { 'Q', 1, 1, 'b' })),
-	   "a good one");
-	ok(!valid(VC(1, 0, 0, C0)), "not for view 0");
-	ok(!valid(VC(1, 3, 0, C0, { 'P', 1, 3, 'a' }, { 'Q', 1, 3, 'a' })), "P from the future");
-	ok(!valid(VC(1, 3, 0, C0, { 'Q', 1, 3, 'a' })), "Q from the future");
-	ok(!valid(VC(1, 3, 0, C0, { 'P', 1, 2, 'a' })), "P without Q");
-	ok(!valid(VC(1, 3, 0, C0, { 'P', 1, 2, 'a' }, { 'Q', 1, 1, 'a' })), "P later than Q");
+	   "a well-formed VIEW-CHANGE is valid");
+	ok(!valid(VC(1, 0, 0, C0)), "a VIEW-CHANGE for view 0 is invalid");
+	ok(!valid(VC(1, 3, 0, C0, { 'P', 1, 3, 'a' }, { 'Q', 1, 3, 'a' })),
+	   "a VIEW-CHANGE with a P entry from its own view is invalid");
+	ok(!valid(VC(1, 3, 0, C0, { 'Q', 1, 3, 'a' })),
+	   "a VIEW-CHANGE with a Q entry from its own view is invalid");
+	ok(!valid(VC(1, 3, 0, C0, { 'P', 1, 2, 'a' })),
+	   "a VIEW-CHANGE with a P entry that is not in Q is invalid");
+	ok(!valid(VC(1, 3, 0, C0, { 'P', 1, 2, 'a' }, { 'Q', 1, 1, 'a' })),
+	   "a VIEW-CHANGE with a P entry later than its Q entry is invalid");
 	ok(!valid(VC(1, 3, 0, C0, { 'P', L + 1, 2, 'a' }, { 'Q', L + 1, 2, 'a' })),
-	   "P above the window");
+	   "a VIEW-CHANGE with a P entry above the window is invalid");
 	ok(!valid(VC(1, 3, 8, { 'C', 8, 0, 'z' }, { 'P', 8, 2, 'a' }, { 'Q', 8, 2, 'a' })),
-	   "P at h");
+	   "a VIEW-CHANGE with a P entry at the stable checkpoint h is invalid");
 	ok(!valid(VC(1, 3, 0, C0, { 'P', 1, 2, 'a' }, { 'P', 1, 1, 'b' }, { 'Q', 1, 2, 'a' },
-		     { 'Q', 1, 1, 'b' })), "two P at one number");
+		     { 'Q', 1, 1, 'b' })),
+	   "a VIEW-CHANGE with two P entries for one sequence number is invalid");
 	ok(!valid(VC(1, 3, 0, C0, { 'Q', 1, 2, 'a' }, { 'Q', 1, 1, 'a' })),
-	   "one digest twice in Q");
+	   "a VIEW-CHANGE with one digest twice in Q is invalid");
 	ok(!valid(VC(1, 9, 0, C0, { 'Q', 1, 7, 'a' }, { 'Q', 1, 6, 'b' }, { 'Q', 1, 5, 'c' },
-		     { 'Q', 1, 4, 'd' }, { 'Q', 1, 3, 'e' })), "five digests in Q");
+		     { 'Q', 1, 4, 'd' }, { 'Q', 1, 3, 'e' })),
+	   "a VIEW-CHANGE with five Q entries for one sequence number is invalid");
 	ok(!valid(VC(1, 3, 0, C0, { 'C', 8, 0, 'z' }, { 'C', 16, 0, 'z' }, { 'C', 24, 0, 'z' },
-		     { 'C', 32, 0, 'z' })), "more C than the window has checkpoints");
-	ok(!valid(many_p(L + 1)), "more P than the window has numbers");
-	ok(!valid(many_q()), "more Q than four for each");
-	ok(!valid(VC(1, 3, 0, C0, { 'Q', 2, 1, 'a' }, { 'Q', 1, 1, 'a' })), "Q not in order");
-	ok(!valid(VC(1, 3, 4, { 'C', 8, 0, 'z' })), "h between checkpoints");
-	ok(!valid(VC(1, 3, 0, { 'C', 3, 0, 'z' })), "C between checkpoints");
-	ok(!valid(VC(1, 3, 16, { 'C', 8, 0, 'z' })), "C below h");
-	ok(!valid(VC(1, 3, 1ull << 63, C0)), "h beyond all numbers");
+		     { 'C', 32, 0, 'z' })),
+	   "a VIEW-CHANGE with more C entries than the window has checkpoints is invalid");
+	ok(!valid(many_p(L + 1)),
+	   "a VIEW-CHANGE with more P entries than the window has numbers is invalid");
+	ok(!valid(many_q()),
+	   "a VIEW-CHANGE with more Q entries than four times the window is invalid");
+	ok(!valid(VC(1, 3, 0, C0, { 'Q', 2, 1, 'a' }, { 'Q', 1, 1, 'a' })),
+	   "a VIEW-CHANGE with unsorted Q entries is invalid");
+	ok(!valid(VC(1, 3, 4, { 'C', 8, 0, 'z' })),
+	   "a VIEW-CHANGE whose h is between checkpoints is invalid");
+	ok(!valid(VC(1, 3, 0, { 'C', 3, 0, 'z' })),
+	   "a VIEW-CHANGE with a C entry between checkpoints is invalid");
+	ok(!valid(VC(1, 3, 16, { 'C', 8, 0, 'z' })),
+	   "a VIEW-CHANGE with a C entry below h is invalid");
+	ok(!valid(VC(1, 3, 1ull << 63, C0)), "a VIEW-CHANGE whose h is out of range is invalid");
 }
 
 /* ---- choosing the checkpoint from which the new view starts ------------------------ */
@@ -175,29 +188,31 @@ static void test_base(void)
 
 	put(&s, VC(0, 1, 0, C0));
 	put(&s, VC(1, 1, 0, C0));
-	ok(base_of(&s) == -1, "two are no quorum");
+	ok(base_of(&s) == -1, "two VIEW-CHANGEs are too few to choose a starting checkpoint");
 	put(&s, VC(2, 1, 0, C0));
-	ok(base_of(&s) == 0, "genesis");
+	ok(base_of(&s) == 0, "a quorum without later checkpoints starts from checkpoint 0");
 	empty(&s);
 
 	put(&s, VC(0, 1, 0, C0, { 'C', 8, 0, 'x' }));
 	put(&s, VC(1, 1, 0, C0, { 'C', 8, 0, 'x' }));
 	put(&s, VC(2, 1, 0, C0));
-	ok(base_of(&s) == 8, "f + 1 hold it, a quorum reaches it, member or not");
+	ok(base_of(&s) == 8,
+	   "a checkpoint is chosen if f + 1 replicas have it and a quorum's h is not above it");
 	empty(&s);
 
 	put(&s, VC(0, 1, 0, C0, { 'C', 8, 0, 'x' }));
 	put(&s, VC(1, 1, 0, C0, { 'C', 8, 0, 'y' }));
 	put(&s, VC(2, 1, 0, C0));
-	ok(base_of(&s) == 0, "one of two differing checkpoints is false");
+	ok(base_of(&s) == 0, "a checkpoint with two conflicting digests is not chosen");
 	empty(&s);
 
 	put(&s, VC(0, 1, 8, { 'C', 8, 0, 'x' }));
 	put(&s, VC(1, 1, 0, C0, { 'C', 8, 0, 'x' }));
 	put(&s, VC(2, 1, 16, { 'C', 16, 0, 'q' }));
-	ok(base_of(&s) == -1, "a Byzantine h excludes a base until another VIEW-CHANGE arrives");
+	ok(base_of(&s) == -1,
+	   "an inflated h in one of three VIEW-CHANGEs blocks the choice of a checkpoint");
 	put(&s, VC(3, 1, 0, C0, { 'C', 8, 0, 'x' }));
-	ok(base_of(&s) == 8, "... which then allows it");
+	ok(base_of(&s) == 8, "a fourth VIEW-CHANGE allows the choice despite an inflated h");
 	empty(&s);
 }
 
@@ -242,9 +257,10 @@ static void test_equivocation(void)
 	put(&s, VC(1, 1, 0, C0, { 'P', 1, 0, 'a' }, { 'Q', 1, 0, 'a' }));
 	put(&s, VC(3, 1, 0, C0, { 'Q', 1, 0, 'b' }));
 	put(&s, VC(0, 1, 0, C0, { 'Q', 1, 0, 'b' }));
-	ok(decided(&s, 1) == '?', "B1: equivocation and a false claim: undecided without 2");
+	ok(decided(&s, 1) == '?',
+	   "B1: equivocation and a false claim leave three VIEW-CHANGEs undecided");
 	put(&s, VC(2, 1, 0, C0, { 'P', 1, 0, 'a' }, { 'Q', 1, 0, 'a' }));
-	ok(decided(&s, 1) == 'a', "B1: a with it");
+	ok(decided(&s, 1) == 'a', "B1: the fourth VIEW-CHANGE decides for the committed batch");
 	empty(&s);
 
 	/*
@@ -254,9 +270,11 @@ static void test_equivocation(void)
 	put(&s, VC(1, 5, 0, C0, { 'P', 1, 0, 'a' }, { 'Q', 1, 0, 'a' }));
 	put(&s, VC(2, 5, 0, C0, { 'P', 1, 0, 'a' }, { 'Q', 1, 0, 'a' }));
 	put(&s, VC(3, 5, 0, C0, { 'P', 1, 4, 'b' }, { 'Q', 1, 4, 'b' }, { 'Q', 1, 4, 'b' }));
-	ok(decided(&s, 1) == '?', "B2: an invented P is not chosen, messages count, not entries");
+	ok(decided(&s, 1) == '?',
+	   "B2: an invented P entry is not chosen, even if its sender lists it twice in Q");
 	put(&s, VC(0, 5, 0, C0, { 'P', 1, 0, 'a' }, { 'Q', 1, 0, 'a' }));
-	ok(decided(&s, 1) == 'a', "B2: nor does it keep a from being chosen");
+	ok(decided(&s, 1) == 'a',
+	   "B2: an invented P entry does not block the choice of the committed batch");
 	empty(&s);
 }
 
@@ -271,16 +289,19 @@ static void test_null(void)
 	put(&s, VC(0, 2, 0, C0, { 'P', 1, 0, 'a' }, { 'Q', 1, 0, 'a' }));
 	put(&s, VC(1, 2, 0, C0, { 'P', 1, 1, '0' }, { 'Q', 1, 1, '0' }, { 'Q', 1, 0, 'a' }));
 	put(&s, VC(3, 2, 0, C0, { 'Q', 1, 0, 'a' }));
-	ok(decided(&s, 1) == '?', "B3: not a, and not yet null, with 3 silent about null");
+	ok(decided(&s, 1) == '?',
+	   "B3: an old batch and a later null batch with one supporter are both undecided");
 	put(&s, VC(2, 2, 0, C0, { 'P', 1, 1, '0' }, { 'Q', 1, 1, '0' }));
-	ok(decided(&s, 1) == '0', "B3: null with 2");
+	ok(decided(&s, 1) == '0',
+	   "B3: the later null batch is chosen once a second replica reports it");
 	empty(&s);
 
 	put(&s, VC(0, 1, 0, C0));
 	put(&s, VC(1, 1, 0, C0));
 	put(&s, VC(2, 1, 0, C0));
-	ok(decided(&s, 1) == '0', "nobody prepared anything: null");
-	ok(pbft_decide_null(&s, 1) && pbft_decide_null(&s, L), "so is the tail");
+	ok(decided(&s, 1) == '0', "a null batch is chosen if no replica has prepared anything");
+	ok(pbft_decide_null(&s, 1) && pbft_decide_null(&s, L),
+	   "null is valid at both ends of the window if no replica has prepared anything");
 	empty(&s);
 
 	/*
@@ -293,7 +314,8 @@ static void test_null(void)
 	put(&s, VC(4, 1, 8, { 'C', 8, 0, 'x' }));
 	put(&s, VC(5, 1, 0, C0));
 	put(&s, VC(6, 1, 0, C0));
-	ok(decided(&s, 3) == '?', "B5: a replica that has discarded n does not support null there");
+	ok(decided(&s, 3) == '?',
+	   "B5: a replica whose h is above a sequence number does not support null there");
 	empty(&s);
 }
 
@@ -310,7 +332,8 @@ static void test_churn(void)
 		   { 'Q', 1, 5, 'e' }));
 	put(&s, VC(2, 9, 0, C0, { 'Q', 1, 8, 'h' }, { 'Q', 1, 7, 'g' }, { 'Q', 1, 6, 'f' },
 		   { 'Q', 1, 5, 'e' }));
-	ok(decided(&s, 1) != '?', "B4: there is a decision although two rings forgot a");
+	ok(decided(&s, 1) != '?',
+	   "B4: a decision is reached although two replicas evicted the batch from Q");
 	empty(&s);
 }
 
@@ -462,9 +485,10 @@ static void test_random(void)
 		none += decided(&s, 5) == '?';
 		empty(&s);
 	}
-	ok(!bad, "40000 random sets: A1 and A2, and B, as a second version has them");
-	ok(!invalid, "the sets are of valid VIEW-CHANGEs");
-	ok(yes > 1000 && none > 1000, "and are of all sorts (%u supported, %u undecided)",
+	ok(!bad, "conditions A1, A2 and B match a reference implementation on 40000 random sets");
+	ok(!invalid, "the random sets consist of valid VIEW-CHANGEs");
+	ok(yes > 1000 && none > 1000,
+	   "the random sets cover different outcomes (%u supported, %u undecided)",
 	   yes, none);
 }
 
@@ -492,11 +516,13 @@ static void test_h(void)
 	static const u64 inflated[] = { 8, 8, 8000, 0 }, seven[] = { 40, 8, 32, 16, 24, 0, 8 };
 
 	ok(h_of(4, 1, 4, rising) == 16 && h_of(4, 1, 4, mixed) == 16,
-	   "h is the (f + 1)-th largest, in whatever order");
-	ok(h_of(4, 1, 3, inflated) == 8, "one Byzantine replica does not raise it");
-	ok(h_of(7, 2, 7, seven) == 24 && h_of(7, 2, 5, seven) == 24, "nor do f of more");
+	   "the proven stable checkpoint is the (f + 1)-th largest h, in any order");
+	ok(h_of(4, 1, 3, inflated) == 8,
+	   "one Byzantine replica cannot raise the proven stable checkpoint");
+	ok(h_of(7, 2, 7, seven) == 24 && h_of(7, 2, 5, seven) == 24,
+	   "two of seven replicas cannot raise the proven stable checkpoint");
 	ok(h_of(4, 1, 1, rising + 3) == 0 && h_of(4, 1, 2, rising + 2) == 16,
-	   "f claims prove nothing, one more the lowest of them");
+	   "f VIEW-CHANGEs prove no stable checkpoint, and f + 1 prove their lowest");
 }
 
 static bool not_here(void *arg, u64 seq, const struct pbft_digest *d, bool endorsed)
@@ -518,7 +544,7 @@ static void test_judged_once(void)
 	for (i = 0; i < s.voters->n; i++)
 		put(&s, VC(i, 3, 0, C0, { 'P', 1, 2, 'A' }, { 'Q', 1, 2, 'A' }));
 	ok(pbft_decide(&s, 1, not_here, &judged, &d) == PBFT_UNDECIDED && judged == 1,
-	   "what all members claim is judged once, not %u times", s.voters->n);
+	   "a P entry that all replicas share is evaluated once, not %u times", s.voters->n);
 	empty(&s);
 }
 
@@ -542,8 +568,9 @@ static bool valid_lost(u64 from, u64 view)
 
 static void test_lost(void)
 {
-	ok(valid_lost(6, 2) && !valid_lost(5, 2) && !valid_lost(6, 1), "LOST rises in number and view");
-	ok(!valid_lost(6, 3), "and is of views before the one that is wanted");
+	ok(valid_lost(6, 2) && !valid_lost(5, 2) && !valid_lost(6, 1),
+	   "ranges of lost votes must ascend in sequence number and view");
+	ok(!valid_lost(6, 3), "a range of lost votes must be from a view before the VIEW-CHANGE's");
 }
 
 int main(void)

@@ -12,7 +12,7 @@
 static struct peers p;
 static struct tape tape;
 
-/* What the core has output, as collected by the last call of listen(). */
+/* What the core has output, as collected by the last call of collect(). */
 static struct {
 	/* For each record type: position of the last such record in the journal. */
 	u64 record[PBFT_REC_MAX];
@@ -24,33 +24,33 @@ static struct {
 	u32 losts;
 	struct pbft_vc_lost lost[PBFT_LOST_MAX];
 	bool vc_valid;
-} said;
+} outs;
 
 /* Identifies the copy of the batch in the core's last early PREPARE. */
 static struct pbft_copy copy;
 
 static void receive_vc(const struct pbft_view_change *vc)
 {
-	said.losts = le32_to_cpu(vc->lost_count);
-	memcpy(said.lost, pbft_vc_losts(vc), said.losts * sizeof(said.lost[0]));
-	said.vc_valid = pbft_vc_valid(vc, p.cfg.k, p.cfg.l);
+	outs.losts = le32_to_cpu(vc->lost_count);
+	memcpy(outs.lost, pbft_vc_losts(vc), outs.losts * sizeof(outs.lost[0]));
+	outs.vc_valid = pbft_vc_valid(vc, p.cfg.k, p.cfg.l);
 }
 
-static void listen(void)
+static void collect(void)
 {
 	struct pbft_out out;
 
-	memset(&said, 0, sizeof(said));
+	memset(&outs, 0, sizeof(outs));
 	while (pbft_ready(p.core, &out, 1)) {
 		if (out.type == PBFT_OUT_PERSIST) {
-			said.record[out.code] = out.after;
-			said.to[out.code] = out.head.seq;
+			outs.record[out.code] = out.after;
+			outs.to[out.code] = out.head.seq;
 			tape_add(&p, &tape, &out);
 		} else if (out.type == PBFT_OUT_SEND) {
 			const struct pbft_hdr *h = (const void *)out.buf->data;
 
-			said.sent[h->type]++;
-			said.after[h->type] = out.after;
+			outs.sent[h->type]++;
+			outs.after[h->type] = out.after;
 			if (h->type == PBFT_PREPARE_EARLY)
 				copy = ((const struct pbft_early_vote *)h)->copy;
 			if (h->type == PBFT_VIEW_CHANGE)
@@ -61,7 +61,7 @@ static void listen(void)
 }
 
 /* Replicas 1 to @count announce support for early votes in @view. */
-static void know(u32 count, u64 view)
+static void announce_early(u32 count, u64 view)
 {
 	static u64 nonce;
 	struct pbft_status_msg m = { .flags = cpu_to_le32(PBFT_STF_EARLY) };
@@ -73,7 +73,7 @@ static void know(u32 count, u64 view)
 		peers_send(&p, PBFT_STATUS, i, view, 0, (u8 *)&m + sizeof(m.hdr),
 			   sizeof(m) - sizeof(m.hdr));
 	}
-	listen();
+	collect();
 }
 
 /* Start a core with early votes, and take it to @view. It is the primary if @view is 0. */
@@ -83,10 +83,10 @@ static void begin(u64 view)
 	peers_start(&p, true);
 	peers_early = false;
 	p.keep = true;
-	listen();
+	collect();
 	if (view)
 		peers_enter(&p, view, 0, 0);
-	know(3, view);
+	announce_early(3, view);
 }
 
 static void end(void)
@@ -119,27 +119,28 @@ static void test_which(void)
 
 	begin(1);
 	propose(1, 1, true);
-	listen();
-	ok(said.sent[PBFT_PREPARE_EARLY] == 1 && !said.sent[PBFT_PREPARE] &&
-	   said.after[PBFT_PREPARE_EARLY] < said.record[PBFT_REC_PRE_PREPARED],
+	collect();
+	ok(outs.sent[PBFT_PREPARE_EARLY] == 1 && !outs.sent[PBFT_PREPARE] &&
+	   outs.after[PBFT_PREPARE_EARLY] < outs.record[PBFT_REC_PRE_PREPARED],
 	   "a PREPARE is sent before it is durable");
 	propose(1, 2, false);
-	listen();
-	ok(!said.sent[PBFT_PREPARE_EARLY] && !said.sent[PBFT_PREPARE],
-	   "a batch that is not authentic waits");
+	collect();
+	ok(!outs.sent[PBFT_PREPARE_EARLY] && !outs.sent[PBFT_PREPARE],
+	   "a batch that is not authentic gets no PREPARE, early or durable");
 	b = peers_one(2, 2);
 	peers_endorse(&p, 2, &b);
 	peers_endorse(&p, 3, &b);
-	listen();
-	ok(said.sent[PBFT_PREPARE] == 1 &&
-	   said.after[PBFT_PREPARE] >= said.record[PBFT_REC_PRE_PREPARED],
-	   "on endorsements it is prepared, but made durable first");
+	collect();
+	ok(outs.sent[PBFT_PREPARE] == 1 &&
+	   outs.after[PBFT_PREPARE] >= outs.record[PBFT_REC_PRE_PREPARED],
+	   "a PREPARE that rests on endorsements is made durable before it is sent");
 	b = peers_one(3, 3);
 	b.ref = true;
 	peers_request(&p, PEERS_CLIENT, 3, 8);
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
-	listen();
-	ok(said.sent[PBFT_PREPARE] == 1, "so is one whose requests are not in the message");
+	collect();
+	ok(outs.sent[PBFT_PREPARE] == 1,
+	   "a batch with only the digests of its requests gets a durable PREPARE");
 	end();
 }
 
@@ -150,15 +151,16 @@ static void test_unknown_senders(void)
 	peers_early = false;
 	p.keep = true;
 	peers_enter(&p, 1, 0, 0);
-	know(1, 1);
+	announce_early(1, 1);
 	propose(1, 1, true);
-	listen();
-	ok(said.sent[PBFT_PREPARE] == 1 && !said.sent[PBFT_PREPARE_EARLY],
-	   "two of three others do not know of early votes: there are none");
-	know(2, 1);
+	collect();
+	ok(outs.sent[PBFT_PREPARE] == 1 && !outs.sent[PBFT_PREPARE_EARLY],
+	   "no early vote is sent if two of three peers do not support early votes");
+	announce_early(2, 1);
 	propose(1, 2, true);
-	listen();
-	ok(said.sent[PBFT_PREPARE_EARLY] == 1, "one does not, because it may be Byzantine");
+	collect();
+	ok(outs.sent[PBFT_PREPARE_EARLY] == 1,
+	   "early votes are sent if only one peer, possibly Byzantine, lacks support");
 	end();
 }
 
@@ -172,8 +174,8 @@ static void test_entries(void)
 	peers_view_changes(&p, 2, all);
 	peers_new_view(&p, 2, 0, 0, &d);
 	peers_batch(&p, PBFT_BATCH, 2, 0, &b, true);
-	listen();
-	ok(said.sent[PBFT_PREPARE] == 1 && !said.sent[PBFT_PREPARE_EARLY],
+	collect();
+	ok(outs.sent[PBFT_PREPARE] == 1 && !outs.sent[PBFT_PREPARE_EARLY],
 	   "votes for the entries of a NEW-VIEW are made durable first");
 	end();
 }
@@ -192,19 +194,20 @@ static void test_ahead(void)
 		struct peers_batch b = peers_one(seq, seq);
 
 		propose(1, seq, true);
-		listen();
-		if (seq > 1 && said.record[PBFT_REC_EARLY]) {
+		collect();
+		if (seq > 1 && outs.record[PBFT_REC_EARLY]) {
 			more++;
-			waits += said.after[PBFT_PREPARE_EARLY] >= said.record[PBFT_REC_EARLY];
+			waits += outs.after[PBFT_PREPARE_EARLY] >= outs.record[PBFT_REC_EARLY];
 		}
 		peers_commit(&p, 1, &b);
 		peers_execute(&p, seq, 8);
 		for (i = 1; i < PEERS_N && seq % p.cfg.k == 0; i++)
 			peers_checkpoint(&p, i, seq, 's');
-		listen();
+		collect();
 		tape_end(&tape);
 	}
-	ok(more > 2 && !waits, "%u EARLYs follow in 200 batches, and %u votes wait for one", more,
+	ok(more > 2 && !waits,
+	   "%u EARLY records are written ahead in 200 batches, and %u votes wait for one", more,
 	   waits);
 	end();
 }
@@ -218,30 +221,31 @@ static void test_copies(void)
 
 	begin(1);
 	propose(1, 1, true);
-	listen();
+	collect();
 	early_vote(2, 1, 1, 1);
-	listen();
-	ok(!said.sent[PBFT_COMMIT], "an early vote for another copy of the batch does not count");
+	collect();
+	ok(!outs.sent[PBFT_COMMIT], "an early vote for another copy of the batch does not count");
 	peers_vote(&p, PBFT_PREPARE, 2, 1, 1, &d);
-	listen();
-	ok(said.sent[PBFT_COMMIT] == 1 &&
-	   said.after[PBFT_COMMIT] >= said.record[PBFT_REC_PREPARED],
-	   "a durable one does; the COMMIT waits for our own record");
+	collect();
+	ok(outs.sent[PBFT_COMMIT] == 1 &&
+	   outs.after[PBFT_COMMIT] >= outs.record[PBFT_REC_PREPARED],
+	   "a durable PREPARE counts, and the COMMIT waits for the replica's own record");
 	propose(1, 2, true);
-	listen();
+	collect();
 	early_vote(2, 1, 2, 0);
-	listen();
-	ok(said.sent[PBFT_COMMIT] == 1, "one for the same copy counts at once");
+	collect();
+	ok(outs.sent[PBFT_COMMIT] == 1,
+	   "an early vote for the same copy of the batch counts at once");
 	early_vote(2, 1, 3, 1);
 	early_vote(3, 1, 3, 0);
 	propose(1, 3, true);
-	listen();
-	ok(said.sent[PBFT_COMMIT] == 1, "so do those that come before the batch");
+	collect();
+	ok(outs.sent[PBFT_COMMIT] == 1, "an early vote that arrives before its batch counts");
 	early_vote(2, 1, 4, 1);
 	propose(1, 4, true);
 	early_vote(2, 1, 4, 0);
-	listen();
-	ok(!said.sent[PBFT_COMMIT], "each replica's first vote counts");
+	collect();
+	ok(!outs.sent[PBFT_COMMIT], "only the first early vote of each replica counts");
 	end();
 }
 
@@ -262,7 +266,7 @@ static void crash(void)
 	for (i = 0; i < old.count; i++)
 		tape.rec[i] = old.rec[i];
 	tape.count = old.count;
-	listen();
+	collect();
 }
 
 /*
@@ -280,37 +284,40 @@ static void confirm(u64 view)
 	p.keep = true;
 	peers_heard(&p, 1, 0, 0);
 	peers_heard(&p, 2, 0, 0);
-	listen();
+	collect();
 	pbft_bind(p.core, p.now, &zero);
-	know(3, view);
+	announce_early(3, view);
 }
 
 static void test_silence(void)
 {
 	begin(1);
 	propose(1, 1, true);
-	listen();
+	collect();
 	crash();
-	ok(said.record[PBFT_REC_LOST] && said.to[PBFT_REC_LOST] >= 64,
+	ok(outs.record[PBFT_REC_LOST] && outs.to[PBFT_REC_LOST] >= 64,
 	   "after a crash it is recorded that votes may be lost");
 	confirm(1);
 	propose(1, 2, true);
-	listen();
-	ok(!said.sent[PBFT_PREPARE] && !said.sent[PBFT_PREPARE_EARLY] &&
-	   !said.record[PBFT_REC_PRE_PREPARED], "it votes for nothing there");
+	collect();
+	ok(!outs.sent[PBFT_PREPARE] && !outs.sent[PBFT_PREPARE_EARLY] &&
+	   !outs.record[PBFT_REC_PRE_PREPARED],
+	   "a replica does not vote in the range where it may have lost votes");
 	peers_enter(&p, 2, 0, 0);
-	listen();
-	ok(said.losts == 1 && le64_to_cpu(said.lost[0].from) == 1 &&
-	   le64_to_cpu(said.lost[0].view) == 1 && said.vc_valid, "its VIEW-CHANGE reports that");
+	collect();
+	ok(outs.losts == 1 && le64_to_cpu(outs.lost[0].from) == 1 &&
+	   le64_to_cpu(outs.lost[0].view) == 1 && outs.vc_valid,
+	   "the VIEW-CHANGE reports the range of lost votes");
 	propose(2, 2, true);
-	listen();
-	ok(said.sent[PBFT_PREPARE_EARLY] == 1, "in the next view it votes again");
+	collect();
+	ok(outs.sent[PBFT_PREPARE_EARLY] == 1,
+	   "a replica that lost votes sends early votes again in the next view");
 	crash();
 	confirm(2);
 	peers_enter(&p, 3, 0, 0);
-	listen();
-	ok(said.losts == 1 && le64_to_cpu(said.lost[0].view) == 2 && said.vc_valid,
-	   "after another crash the later view is reported too");
+	collect();
+	ok(outs.losts == 1 && le64_to_cpu(outs.lost[0].view) == 2 && outs.vc_valid,
+	   "after a second crash, the VIEW-CHANGE reports the later view");
 	end();
 }
 
@@ -318,39 +325,40 @@ static void test_primary(void)
 {
 	begin(0);
 	peers_request(&p, PEERS_CLIENT, 1, 8);
-	listen();
-	ok(said.sent[PBFT_PRE_PREPARE] == 1 &&
-	   said.after[PBFT_PRE_PREPARE] < said.record[PBFT_REC_PRE_PREPARED],
-	   "a primary proposes before that is durable");
+	collect();
+	ok(outs.sent[PBFT_PRE_PREPARE] == 1 &&
+	   outs.after[PBFT_PRE_PREPARE] < outs.record[PBFT_REC_PRE_PREPARED],
+	   "a primary sends its PRE-PREPARE before it is durable");
 	crash();
 	confirm(0);
 	ok(peers_status(&p).view == 1 && peers_status(&p).pending,
-	   "after a crash it leaves its view at once");
+	   "a primary that may have lost proposals leaves its view at once");
 	end();
 }
 
-static void test_good_order(void)
+static void test_clean_shutdown(void)
 {
 	struct pbft_record closed = { .code = PBFT_REC_EARLY };
 
 	begin(1);
 	propose(1, 1, true);
-	listen();
+	collect();
 	tape.rec[tape.count++] = closed;
 	crash();
-	ok(!said.record[PBFT_REC_LOST], "brought down in good order it has lost nothing");
+	ok(!outs.record[PBFT_REC_LOST], "a clean shutdown records no lost votes");
 	confirm(1);
 	propose(1, 2, true);
-	listen();
-	ok(said.sent[PBFT_PREPARE_EARLY] == 1, "and goes on");
+	collect();
+	ok(outs.sent[PBFT_PREPARE_EARLY] == 1,
+	   "a replica sends early votes again after a clean shutdown");
 	crash();
 	tape.rec[tape.count++] = closed;
 	crash();
 	confirm(1);
 	propose(1, 3, true);
-	listen();
-	ok(!said.sent[PBFT_PREPARE] && !said.sent[PBFT_PREPARE_EARLY],
-	   "a good end does not bring back what an earlier crash has lost");
+	collect();
+	ok(!outs.sent[PBFT_PREPARE] && !outs.sent[PBFT_PREPARE_EARLY],
+	   "a clean shutdown does not cancel the lost votes of an earlier crash");
 	end();
 }
 
@@ -364,7 +372,7 @@ static void test_retransmitted(void)
 
 	begin(1);
 	propose(1, 1, true);
-	listen();
+	collect();
 	crash();
 	confirm(1);
 	all = tape_votes(&p);
@@ -373,12 +381,13 @@ static void test_retransmitted(void)
 	crash();
 	confirm(1);
 	propose(1, 2, true);
-	listen();
-	ok(!said.sent[PBFT_PREPARE] && !said.sent[PBFT_PREPARE_EARLY],
-	   "it is still silent after a compaction");
+	collect();
+	ok(!outs.sent[PBFT_PREPARE] && !outs.sent[PBFT_PREPARE_EARLY],
+	   "a replica does not vote in the range of lost votes after a compaction");
 	peers_enter(&p, 2, 0, 0);
-	listen();
-	ok(said.losts == 1 && le64_to_cpu(said.lost[0].view) == 1, "and still reports why");
+	collect();
+	ok(outs.losts == 1 && le64_to_cpu(outs.lost[0].view) == 1,
+	   "the VIEW-CHANGE reports the lost votes after a compaction");
 	end();
 }
 
@@ -392,7 +401,7 @@ static struct pbft_record lost(u64 view, u64 from, u64 to)
  * Restart the core in view 9 with the @count LOST records @rec, each of which stands for an earlier
  * crash. Then move it to view 10, so that it reports them in a VIEW-CHANGE.
  */
-static void told(const struct pbft_record *rec, u32 count)
+static void restart_with_lost(const struct pbft_record *rec, u32 count)
 {
 	struct pbft_record view = { .code = PBFT_REC_VIEW_CHANGE, .view = 9 };
 	struct pbft_record remembers = { .code = PBFT_REC_REMEMBERS };
@@ -405,16 +414,16 @@ static void told(const struct pbft_record *rec, u32 count)
 	for (i = 0; i < count; i++)
 		pbft_restore(p.core, &rec[i]);
 	pbft_restored(p.core, p.now);
-	listen();
+	collect();
 	confirm(9);
 	p.now += 10000 * PEERS_MS;
 	peers_enter(&p, 10, 0, 0);
-	listen();
+	collect();
 }
 
-static bool says(u32 i, u64 from, u64 view)
+static bool reports_lost(u32 i, u64 from, u64 view)
 {
-	return le64_to_cpu(said.lost[i].from) == from && le64_to_cpu(said.lost[i].view) == view;
+	return le64_to_cpu(outs.lost[i].from) == from && le64_to_cpu(outs.lost[i].view) == view;
 }
 
 static void test_many(void)
@@ -423,17 +432,19 @@ static void test_many(void)
 	const struct pbft_record many[] = { lost(1, 5, 90), lost(2, 6, 90), lost(3, 7, 90),
 					    lost(4, 8, 90), lost(5, 9, 90) };
 
-	told(rise, 3);
-	ok(said.losts == 2 && says(0, 5, 1) && says(1, 7, 4) && said.vc_valid,
-	   "a crash counts as long as none has lost as much in a later view");
+	restart_with_lost(rise, 3);
+	ok(outs.losts == 2 && reports_lost(0, 5, 1) && reports_lost(1, 7, 4) && outs.vc_valid,
+	   "a range of lost votes is reported unless a later view's range covers it");
 	end();
-	told(many, 5);
-	ok(said.losts == PBFT_LOST_MAX && says(0, 5, 1) && says(3, 9, 5) && said.vc_valid,
-	   "a VIEW-CHANGE names %u at most", PBFT_LOST_MAX);
-	know(3, 10);
+	restart_with_lost(many, 5);
+	ok(outs.losts == PBFT_LOST_MAX && reports_lost(0, 5, 1) && reports_lost(3, 9, 5) &&
+	   outs.vc_valid,
+	   "a VIEW-CHANGE lists at most %u ranges of lost votes", PBFT_LOST_MAX);
+	announce_early(3, 10);
 	propose(10, 1, true);
-	listen();
-	ok(said.sent[PBFT_PREPARE] == 1, "with so many there is no early vote");
+	collect();
+	ok(outs.sent[PBFT_PREPARE] == 1,
+	   "a replica with the maximum of lost ranges sends only durable votes");
 	end();
 }
 
@@ -442,14 +453,14 @@ static void test_stable(void)
 	const struct pbft_record old[] = { lost(1, 1, 3), lost(2, 2, 9) };
 	u32 i;
 
-	told(old, 2);
-	ok(said.losts == 2, "votes up to 9 may be lost, some of them twice");
+	restart_with_lost(old, 2);
+	ok(outs.losts == 2, "a VIEW-CHANGE reports two overlapping ranges of lost votes");
 	for (i = 1; i < PEERS_N; i++)
 		peers_checkpoint(&p, i, 4, 'c');
 	peers_enter(&p, 11, 4, 'c');
-	listen();
-	ok(said.losts == 1 && says(0, 2, 2),
-	   "when 4 is stable, lost votes are reported as long as some are above it");
+	collect();
+	ok(outs.losts == 1 && reports_lost(0, 2, 2),
+	   "only ranges of lost votes that extend above the stable checkpoint are reported");
 	end();
 }
 
@@ -467,7 +478,7 @@ static void test_refused(void)
 	pbft_restore(p.core, &view);
 	for (i = 0; i < ARRAY_SIZE(bad); i++)
 		refused += pbft_restore(p.core, &bad[i]) == -EBADMSG;
-	ok(refused == ARRAY_SIZE(bad), "%u of %zu records that nobody can have written are refused",
+	ok(refused == ARRAY_SIZE(bad), "%u of %zu impossible LOST and EARLY records are rejected",
 	   refused, ARRAY_SIZE(bad));
 	end();
 }
@@ -486,13 +497,14 @@ static void test_new_view(void)
 
 	begin(1);
 	peers_view_changes(&p, 4, all);
-	listen();
-	ok(!said.sent[PBFT_NEW_VIEW], "a new primary lacks the batch of its first entry");
+	collect();
+	ok(!outs.sent[PBFT_NEW_VIEW],
+	   "a new primary sends no NEW-VIEW while it lacks a listed batch");
 	peers_batch(&p, PBFT_BATCH, 2, 0, &b, true);
-	listen();
-	ok(said.sent[PBFT_NEW_VIEW] == 1 && said.record[PBFT_REC_PRE_PREPARED] &&
-	   said.after[PBFT_NEW_VIEW] >= said.record[PBFT_REC_PRE_PREPARED],
-	   "its NEW-VIEW is sent once the entries are durable too");
+	collect();
+	ok(outs.sent[PBFT_NEW_VIEW] == 1 && outs.record[PBFT_REC_PRE_PREPARED] &&
+	   outs.after[PBFT_NEW_VIEW] >= outs.record[PBFT_REC_PRE_PREPARED],
+	   "a NEW-VIEW is sent only after its batches are durable");
 	end();
 }
 
@@ -510,18 +522,22 @@ static void test_another_copy(void)
 
 	begin(1);
 	peers_view_changes(&p, 4, all);
-	listen();
-	ok(!said.sent[PBFT_NEW_VIEW] && said.sent[PBFT_FETCH] == 1, "the batch is asked for");
+	collect();
+	ok(!outs.sent[PBFT_NEW_VIEW] && outs.sent[PBFT_FETCH] == 1,
+	   "a new primary fetches a batch for which another replica lost its votes");
 	peers_batch(&p, PBFT_BATCH, 1, 0, &b, false);
-	listen();
-	ok(!said.sent[PBFT_NEW_VIEW] && !said.sent[PBFT_FETCH], "a copy with invalid MACs arrives");
+	collect();
+	ok(!outs.sent[PBFT_NEW_VIEW] && !outs.sent[PBFT_FETCH],
+	   "a fetched copy with invalid MACs causes no NEW-VIEW and no immediate FETCH");
 	p.now += p.cfg.t_resend;
 	pbft_tick(p.core, p.now);
-	listen();
-	ok(said.sent[PBFT_FETCH] == 1, "another one is asked for, after a while");
+	collect();
+	ok(outs.sent[PBFT_FETCH] == 1,
+	   "the primary fetches another copy after the resend interval");
 	peers_batch(&p, PBFT_BATCH, 2, 0, &b, true);
-	listen();
-	ok(said.sent[PBFT_NEW_VIEW] == 1, "its MACs hold: the view begins");
+	collect();
+	ok(outs.sent[PBFT_NEW_VIEW] == 1,
+	   "the primary sends NEW-VIEW when a copy with valid MACs arrives");
 	end();
 }
 
@@ -535,8 +551,9 @@ static void test_later_claim(void)
 
 	begin(1);
 	peers_view_changes(&p, 4, all);
-	listen();
-	ok(!said.sent[PBFT_FETCH], "a claim of a later view has no support by votes that were lost before");
+	collect();
+	ok(!outs.sent[PBFT_FETCH],
+	   "votes lost in an earlier view do not support a batch claimed for a later view");
 	end();
 }
 
@@ -546,7 +563,7 @@ static void test_later_claim(void)
  * A reply must wait until the last STABLE record is durable. After a crash, that record tells the
  * replica how far it may have replied, so that it answers no READ from an older state.
  */
-static void test_told(void)
+static void test_reply_waits(void)
 {
 	struct peers_batch b;
 	u64 seq, window = 0;
@@ -557,14 +574,14 @@ static void test_told(void)
 		b = peers_one(seq, seq);
 		peers_commit(&p, 1, &b);
 		peers_execute(&p, seq, 8);
-		listen();
-		late += said.after[PBFT_REPLY] < window;
+		collect();
+		late += outs.after[PBFT_REPLY] < window;
 		for (i = 1; i < PEERS_N && seq % p.cfg.k == 0; i++)
 			peers_checkpoint(&p, i, seq, 's');
-		listen();
-		window = max(window, said.record[PBFT_REC_STABLE]);
+		collect();
+		window = max(window, outs.record[PBFT_REC_STABLE]);
 	}
-	ok(window && !late, "a reply waits until its window is durable");
+	ok(window && !late, "a reply waits until the last STABLE record is durable");
 	end();
 }
 
@@ -582,21 +599,21 @@ static void test_window(void)
 	for (seq = 1; seq <= 3; seq++)
 		peers_checkpoint(&p, seq, 2, 'a');
 	propose(1, 4, true);
-	listen();
-	seq = said.record[PBFT_REC_STABLE];
-	ok(seq && said.sent[PBFT_PREPARE_EARLY] == 1 && said.after[PBFT_PREPARE_EARLY] > seq,
-	   "the window has moved, and the first vote waits for EARLY");
+	collect();
+	seq = outs.record[PBFT_REC_STABLE];
+	ok(seq && outs.sent[PBFT_PREPARE_EARLY] == 1 && outs.after[PBFT_PREPARE_EARLY] > seq,
+	   "the first early vote waits for the EARLY record, which follows the STABLE record");
 	for (seq = 1; seq <= 3; seq++)
 		peers_checkpoint(&p, seq, 4, 'b');
 	propose(1, 6, true);
-	listen();
-	seq = said.record[PBFT_REC_STABLE];
-	ok(said.sent[PBFT_PREPARE_EARLY] == 1 && said.after[PBFT_PREPARE_EARLY] < seq,
-	   "a vote within the window before does not wait for the new one");
+	collect();
+	seq = outs.record[PBFT_REC_STABLE];
+	ok(outs.sent[PBFT_PREPARE_EARLY] == 1 && outs.after[PBFT_PREPARE_EARLY] < seq,
+	   "an early vote within the previous window does not wait for the STABLE record");
 	propose(1, 7, true);
-	listen();
-	ok(said.sent[PBFT_PREPARE_EARLY] == 1 && said.after[PBFT_PREPARE_EARLY] >= seq,
-	   "a vote above it does");
+	collect();
+	ok(outs.sent[PBFT_PREPARE_EARLY] == 1 && outs.after[PBFT_PREPARE_EARLY] >= seq,
+	   "an early vote above the previous window waits for the STABLE record");
 	end();
 }
 
@@ -610,7 +627,7 @@ int main(void)
 	test_copies();
 	test_silence();
 	test_primary();
-	test_good_order();
+	test_clean_shutdown();
 	test_retransmitted();
 	test_many();
 	test_stable();
@@ -618,6 +635,6 @@ int main(void)
 	test_new_view();
 	test_another_copy();
 	test_later_claim();
-	test_told();
+	test_reply_waits();
 	return done_testing();
 }

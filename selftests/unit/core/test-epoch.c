@@ -20,19 +20,20 @@ static struct peers p;
 static void test_end(void)
 {
 	ok(pbft_epoch_end(32, 256, 64, 64) == 64 && pbft_epoch_end(33, 256, 64, 64) == 128,
-	   "the end is the first checkpoint an eighth of the window on");
-	ok(pbft_epoch_end(4, 4, 2, 2) == 6, "and one batch on at least");
-	ok(pbft_epoch_end(12, 8, 4, 6) == 24, "it is a checkpoint of both epochs");
+	   "an epoch ends at the first checkpoint at least an eighth of the window ahead");
+	ok(pbft_epoch_end(4, 4, 2, 2) == 6, "an epoch ends at least one batch after the change");
+	ok(pbft_epoch_end(12, 8, 4, 6) == 24,
+	   "an epoch ends at a checkpoint of both the old and the new epoch");
 	ok(pbft_epoch_executes(0, 9) && pbft_epoch_executes(8, 8) && !pbft_epoch_executes(8, 9),
-	   "nothing executes above it");
+	   "no batch executes above the end of an epoch");
 	ok(pbft_epoch_reads(0, 9) && pbft_epoch_reads(8, 7) && !pbft_epoch_reads(8, 8),
-	   "nothing is read at it");
+	   "no read is answered at the end of an epoch");
 	ok(pbft_epoch_fetches(0, 8, 4) && pbft_epoch_fetches(8, 7, 4) &&
 	   pbft_epoch_fetches(8, 8, 8) && !pbft_epoch_fetches(8, 8, 4),
-	   "the state at it is not replaced by an older one");
+	   "the state at the end of an epoch is not replaced by an older one");
 	ok(pbft_epoch_logged_limit(0, 9) == 9 && pbft_epoch_logged_limit(8, 9) == 8 &&
 		   pbft_epoch_logged_limit(8, 7) == 7,
-	   "no capacity is reported beyond it");
+	   "the limit for LOGGED replies does not exceed the end of the epoch");
 }
 
 #define CFG(_n, _f)	(&(struct pbft_config){ .n = _n, .f = _f })
@@ -47,15 +48,19 @@ static bool ready(u64 old_ready, u64 leave, u64 next_ready, u64 come)
 static void test_quorums(void)
 {
 	ok(pbft_epoch_may_leave(CFG(4, 1)) == 1 && pbft_epoch_may_leave(CFG(5, 1)) == 2 &&
-	   pbft_epoch_may_leave(CFG(7, 2)) == 2, "q - f - 1 may leave");
-	ok(ready(0x7, 0x8, 0x79, 0x78), "two quorums and all new voters make a change final");
-	ok(!ready(0x3, 0x8, 0x79, 0x78), "not without the old quorum");
-	ok(!ready(0x7, 0x8, 0x78, 0x78), "not without the new one");
-	ok(!ready(0x7, 0x8, 0x3f, 0x78), "not without one new voter");
-	ok(!ready(0xf, 0xc, 0x7f, 0x7c), "not if too many leave");
+	   pbft_epoch_may_leave(CFG(7, 2)) == 2,
+	   "at most q - f - 1 voters may leave in one change");
+	ok(ready(0x7, 0x8, 0x79, 0x78),
+	   "a change is final when both quorums and all new voters are ready");
+	ok(!ready(0x3, 0x8, 0x79, 0x78), "a change is not final without a quorum of the old epoch");
+	ok(!ready(0x7, 0x8, 0x78, 0x78), "a change is not final without a quorum of the new epoch");
+	ok(!ready(0x7, 0x8, 0x3f, 0x78), "a change is not final while one new voter is not ready");
+	ok(!ready(0xf, 0xc, 0x7f, 0x7c), "a change is not final if too many voters leave");
 	ok(pbft_epoch_closed(CFG(4, 1), 0xd) && !pbft_epoch_closed(CFG(4, 1), 0x9) &&
-	   !pbft_epoch_closed(CFG(5, 1), 0x7) && pbft_epoch_closed(CFG(64, 21), ~0ull), "a quorum closes");
-	ok(!pbft_epoch_closed(CFG(4, 1), 0xf3), "places that the epoch has not do not count");
+	   !pbft_epoch_closed(CFG(5, 1), 0x7) && pbft_epoch_closed(CFG(64, 21), ~0ull),
+	   "closing an epoch takes a quorum");
+	ok(!pbft_epoch_closed(CFG(4, 1), 0xf3),
+	   "replica ids outside the epoch do not count towards closing it");
 }
 
 static int begin(const struct pbft_epoch_start *start)
@@ -64,7 +69,7 @@ static int begin(const struct pbft_epoch_start *start)
 				  &why);
 }
 
-static int tell(void *arg, const struct pbft_record *rec)
+static int restore_record(void *arg, const struct pbft_record *rec)
 {
 	return pbft_restore(p.core, rec);
 }
@@ -79,7 +84,7 @@ static bool resume(void)
 	p.core = pbft_core_create(&next, p.now);
 	pbft_client_add(p.core, PEERS_CLIENT);
 	err = pbft_journal_open(&j, &p.id, next.self, &file_io_io, JOURNALS_SIZE, 0, NULL, &why) ?:
-	      pbft_journal_replay(&j, tell, NULL, &why);
+	      pbft_journal_replay(&j, restore_record, NULL, &why);
 	pbft_journal_close(&j);
 	pbft_restored(p.core, p.now);
 	peers_forget(&p);
@@ -129,7 +134,8 @@ static void test_power_cuts(enum file_io_loss how)
 			bad++;
 		bad += begin(&with_state) || !has_begun();
 	}
-	ok(old && begun > 1 && !bad, "a cut at each call leaves the old journal (%u) or the new (%u)",
+	ok(old && begun > 1 && !bad,
+	   "a power cut at any I/O leaves the old epoch's journal (%u) or the new (%u)",
 	   old, begun);
 }
 
@@ -139,27 +145,29 @@ static void test_media(void)
 
 	file_io_blank();
 	ok(!begin(&without) && has_begun(), "an epoch begins on a blank disk");
-	ok(!begin(NULL) && has_begun(), "it begins once");
+	ok(!begin(NULL) && has_begun(), "beginning the same epoch again keeps its journal");
 	next.epoch--;
-	ok(!begin(NULL), "an earlier one is over");
+	ok(!begin(NULL), "beginning an earlier epoch returns no error");
 	next.epoch++;
-	ok(has_begun(), "and changes nothing");
+	ok(has_begun(), "beginning an earlier epoch leaves the journal unchanged");
 	medium.data[JOURNALS_SUPER_DIGEST] ^= 1;
 	medium.data[JOURNALS_BLOCK + JOURNALS_SUPER_DIGEST] ^= 1;
 	ok(!pbft_journal_begin(&next, &without, &file_io_io, JOURNALS_SIZE, 0, journals_nonce[0], &why) &&
 	   resume() && !pbft_knows_own_votes(p.core), "a journal of an unknown epoch counts as having lost its votes");
 	make_old();
 	next.cluster++;
-	ok(begin(&without) == -EXDEV && is_old(), "that of another cluster stays");
+	ok(begin(&without) == -EXDEV && is_old(),
+	   "the journal of another cluster is not overwritten");
 	next.cluster--;
 	ok(begin(&odd) == -EINVAL, "an epoch begins at a checkpoint only");
 	ok(pbft_journal_begin(&next, NULL, &file_io_io, JOURNALS_SIZE, JOURNALS_SIZE + 1,
-			      journals_nonce[1], &why) == -ENOSPC, "and with enough space");
+			      journals_nonce[1], &why) == -ENOSPC,
+	   "beginning an epoch fails if the journal is too small");
 	ok(!begin(NULL) && resume() && !pbft_knows_own_votes(p.core),
-	   "without a start it has lost its votes");
+	   "a replica that begins an epoch without its starting point has lost its votes");
 	file_io_blank();
 	medium.data[0] = 1;
-	ok(begin(&without) == -EMEDIUMTYPE, "what is no journal stays");
+	ok(begin(&without) == -EMEDIUMTYPE, "a file that is not a journal is refused");
 }
 
 static u32 reads;
@@ -196,10 +204,12 @@ static void test_pause(void)
 
 	for (spoiled = 0; spoiled < 2; spoiled++) {
 		make_old();
-		ok(reads_to_open() < 10, "the pause of a new epoch does not grow with the journal");
+		ok(reads_to_open() < 10,
+		   "beginning an epoch and opening its journal take fewer than ten reads");
 		medium.data[spoiled * JOURNALS_BLOCK + JOURNALS_SUPER_DIGEST] ^= 1;
 		ok(reads_to_open() >= JOURNALS_SIZE / JOURNALS_BLOCK,
-		   "later all is searched for lost records, also without superblock %u", spoiled);
+		   "a later open scans the whole journal, even if superblock %u is damaged",
+		   spoiled);
 	}
 }
 
@@ -214,17 +224,20 @@ static void test_first_steps(void)
 	u32 i;
 
 	make_old();
-	ok(!begin(&without) && has_begun() && !pbft_bind(p.core, p.now, &behind), "one batch behind");
+	ok(!begin(&without) && has_begun() && !pbft_bind(p.core, p.now, &behind),
+	   "a replica begins an epoch with its application one batch behind");
 	peers_drain(&p);
-	ok(p.fetch == END, "it fetches the state at once");
+	ok(p.fetch == END, "a replica that begins an epoch behind fetches the state at once");
 	peers_forget(&p);
 	for (i = 0; i < 2; i++)
 		peers_send(&p, PBFT_QUERY_STABLE, 1, 0, PBFT_QUERY_HEARD, &nonce, sizeof(nonce));
-	ok(p.sent[PBFT_QUERY_STABLE] == 1, "it asks a peer that comes up later, once");
+	ok(p.sent[PBFT_QUERY_STABLE] == 1,
+	   "a replica sends its rollback query once to a peer that starts later");
 	peers_heard(&p, 1, 0, 0);
 	peers_heard(&p, 2, 0, 0);
 	peers_request(&p, PEERS_CLIENT, 1, 8);
-	ok(p.sent[PBFT_PRE_PREPARE] == 1, "it proposes without the state");
+	ok(p.sent[PBFT_PRE_PREPARE] == 1,
+	   "a primary proposes in a new epoch before it has the state");
 }
 
 int main(void)

@@ -55,7 +55,7 @@ static void test_sizes(void)
 	}
 	ok(fit, "a fragment and its MAC fit the MTU");
 	ok(align, "fragments are aligned");
-	ok(all, "as many as needed, and one only for what fits");
+	ok(all, "a message has as many fragments as needed, and one only if it fits the MTU");
 	ok(pbft_frag_count(PBFT_MTU_MIN, PBFT_MSG_MAX) <= PBFT_FRAGS_MAX,
 	   "the largest message can be sent at the smallest MTU");
 	for (i = 0; i < pbft_frag_count(MTU, MSG); i++) {
@@ -89,8 +89,8 @@ static void test_orders(void)
 				dup &= !give(&r, 5, at, &drop) && drop == PBFT_OK;
 		}
 	}
-	ok(good, "whole, whatever order the fragments come in");
-	ok(!early, "and not before the last");
+	ok(good, "a message is reassembled from fragments in any order");
+	ok(!early, "a message is not complete before its last fragment");
 	ok(dup, "a repeated fragment changes nothing");
 	pbft_reasm_free(&r);
 }
@@ -108,13 +108,14 @@ static void test_mixed(void)
 			good &= !give(&r, m, i, &drop);
 	for (m = 1; m <= PBFT_REASM_SLOTS; m++)
 		good &= is_message(give(&r, m, n - 1, &drop));
-	ok(good, "as many messages at once as there are places");
+	ok(good, "as many messages are reassembled concurrently as there are slots");
 
 	for (i = 0; i < n - 1; i++)
 		give(&r, 1, i, &drop);
 	for (m = 2; m <= PBFT_REASM_SLOTS + 1; m++)
 		give(&r, m, 0, &drop);
-	ok(!give(&r, 1, n - 1, &drop), "one more takes the place of the oldest");
+	ok(!give(&r, 1, n - 1, &drop),
+	   "a new message evicts the oldest one if all reassembly slots are in use");
 	pbft_reasm_free(&r);
 }
 
@@ -130,10 +131,10 @@ static void test_id(void)
 	memset(a + sizeof(a) - PBFT_MAC_LEN, 0, PBFT_MAC_LEN);
 	memcpy(b, a, sizeof(b));
 	ok(pbft_frag_id(a, sizeof(a)) == pbft_frag_id(b, sizeof(b)),
-	   "a message that is sent again has its id");
+	   "a retransmitted message keeps its fragment id");
 	b[sizeof(b) - 2 * PBFT_MAC_LEN] ^= 1;
 	ok(pbft_frag_id(a, sizeof(a)) != pbft_frag_id(b, sizeof(b)),
-	   "another has another, also where the last MAC is empty");
+	   "messages with different MACs have different fragment ids, even if the last is 0");
 }
 
 static void test_hostile(void)
@@ -147,11 +148,11 @@ static void test_hostile(void)
 
 	f = part(5, 0, &len);
 	ok(!pbft_reasm_add(&r, f, MSG - 1, &drop) && drop == PBFT_DROP_QUOTA,
-	   "larger than the peer may send");
+	   "a fragment of a message above the peer's size limit is dropped");
 	f = part(5, 0, &len);
 	f->total = cpu_to_le32(0xffffffff);
 	ok(!pbft_reasm_add(&r, f, PBFT_MSG_MAX, &drop) && drop == PBFT_DROP_QUOTA,
-	   "larger than anything");
+	   "a fragment that claims a message of 4 GiB is dropped");
 
 	/* Fragments with the same id but another size must not be combined. */
 	for (i = 0; i < pbft_frag_count(MTU, MSG) - 1; i++)
@@ -160,15 +161,16 @@ static void test_hostile(void)
 	f->size = cpu_to_le32(512);
 	f->offset = cpu_to_le32(512);
 	b = pbft_reasm_add(&r, f, PBFT_MSG_MAX, &drop);
-	ok(!b, "another cut under the same id does not complete it");
-	ok(is_message(give(&r, 5, i, &drop)), "nor spoil it");
+	ok(!b, "a fragment with the same id but another size does not complete a message");
+	ok(is_message(give(&r, 5, i, &drop)),
+	   "a fragment with the same id but another size does not corrupt a message");
 
 	for (i = 0; i < 10000; i++) {
 		f = part(i, i % 5, &len);
 		b = pbft_reasm_add(&r, f, PBFT_MSG_MAX, &drop);
 		good &= !b && drop == PBFT_OK;
 	}
-	ok(good, "ten thousand beginnings hold no more than the places there are");
+	ok(good, "reassembly accepts fragments of ten thousand incomplete messages");
 	pbft_reasm_free(&r);
 }
 

@@ -37,10 +37,12 @@ static void test_flags(void)
 	peers_stop(&p);
 
 	start(0xff);
-	ok(p.sent[PBFT_REPLY] == 1 && p.reply.status == PBFT_ST_LOGGED, "also beside LOGGED");
+	ok(p.sent[PBFT_REPLY] == 1 && p.reply.status == PBFT_ST_LOGGED,
+	   "the LOGGED flag takes effect among unknown flags");
 	pbft_executed(p.core, p.now, 2, &no, 1);
 	peers_drain(&p);
-	ok(p.sent[PBFT_REPLY] == 2 && p.reply.status == PBFT_ST_APP_ERROR, "a refusal comes unasked");
+	ok(p.sent[PBFT_REPLY] == 2 && p.reply.status == PBFT_ST_APP_ERROR,
+	   "a refusal is sent to the client even after a LOGGED reply");
 	peers_stop(&p);
 }
 
@@ -55,13 +57,14 @@ static void test_held(void)
 		peers_read(&p, PEERS_CLIENT, i);
 	full = peers_status(&p).memory;
 	ok(!p.out[PBFT_OUT_READ] && pbft_counters_get(p.core)->reads_held == 16 && full > before,
-	   "of a flood of READs 16 are held");
+	   "at most 16 READs are held behind a LOGGED operation");
 	p.now += p.cfg.t_base;
 	peers_read(&p, PEERS_CLIENT, 100);
-	ok(peers_status(&p).memory == full, "a new one replaces one that nobody waits for");
+	ok(peers_status(&p).memory == full, "a new READ replaces an expired held READ");
 	peers_execute(&p, 2, 1);
 	peers_drain(&p);
-	ok(p.out[PBFT_OUT_READ] == 1 && p.read.t == 100, "the application gets only that one");
+	ok(p.out[PBFT_OUT_READ] == 1 && p.read.t == 100,
+	   "only the unexpired held READ reaches the application");
 	peers_stop(&p);
 
 	start(PBFT_REQUEST_LOGGED);
@@ -74,7 +77,8 @@ static void test_held(void)
 	pbft_client_del(p.core, PEERS_CLIENT);
 	peers_execute(&p, 2, 1);
 	peers_drain(&p);
-	ok(peers_status(&p).last_exec == 2 && !p.out[PBFT_OUT_READ], "it goes with its client");
+	ok(peers_status(&p).last_exec == 2 && !p.out[PBFT_OUT_READ],
+	   "a held READ is dropped when its client is deleted");
 	peers_stop(&p);
 }
 
@@ -91,23 +95,27 @@ static void test_awaited(void)
 {
 	peers_window = 64;
 	start(0);
-	ok(pbft_app_awaited(p.core), "a client waits for its result");
+	ok(pbft_app_awaited(p.core), "the application is awaited if a client waits for a result");
 	commit_logged(3);
-	ok(pbft_app_awaited(p.core), "also before one that does not");
+	ok(pbft_app_awaited(p.core),
+	   "the application is still awaited if a LOGGED operation follows");
 	peers_stop(&p);
 
 	start(PBFT_REQUEST_LOGGED);
-	ok(!pbft_app_awaited(p.core), "nobody waits for what is LOGGED");
+	ok(!pbft_app_awaited(p.core), "the application is not awaited for a LOGGED operation");
 	peers_read(&p, PEERS_CLIENT, 1);
-	ok(pbft_app_awaited(p.core), "until a READ comes");
+	ok(pbft_app_awaited(p.core),
+	   "the application is awaited if a READ is held behind a LOGGED operation");
 	peers_stop(&p);
 
 	start(PBFT_REQUEST_LOGGED);
 	commit_logged(3);
 	commit_logged(4);
-	ok(!pbft_app_awaited(p.core), "batches gather");
+	ok(!pbft_app_awaited(p.core),
+	   "three LOGGED batches accumulate without the application being awaited");
 	commit_logged(5);
-	ok(pbft_app_awaited(p.core), "up to a sixteenth of the window");
+	ok(pbft_app_awaited(p.core),
+	   "the application is awaited once LOGGED batches fill a sixteenth of the window");
 	peers_stop(&p);
 }
 
@@ -120,14 +128,18 @@ static void test_certificate(void)
 		{ .from = 2, .seq = 7, .status = PBFT_ST_OK },
 	};
 
-	ok(pbft_accept_logged(PBFT_VOTERS(&cfg), true, w, 3) == 7, "the number is the (f + 1)-th smallest");
+	ok(pbft_accept_logged(PBFT_VOTERS(&cfg), true, w, 3) == 7,
+	   "a LOGGED certificate yields the (f + 1)-th smallest sequence number");
 	w[2].tentative = true;
-	ok(!pbft_accept_logged(PBFT_VOTERS(&cfg), true, w, 3), "a tentative result needs the same batch from all");
+	ok(!pbft_accept_logged(PBFT_VOTERS(&cfg), true, w, 3),
+	   "a tentative result does not count with LOGGED replies for other batches");
 	w[0].seq = 7;
 	w[1].seq = 7;
-	ok(pbft_accept_logged(PBFT_VOTERS(&cfg), true, w, 3) == 7, "then it counts");
+	ok(pbft_accept_logged(PBFT_VOTERS(&cfg), true, w, 3) == 7,
+	   "a tentative result counts with LOGGED replies for the same batch");
 	w[1].view = 1;
-	ok(!pbft_accept_logged(PBFT_VOTERS(&cfg), true, w, 3), "but not across views");
+	ok(!pbft_accept_logged(PBFT_VOTERS(&cfg), true, w, 3),
+	   "a tentative result does not count with a LOGGED reply from another view");
 }
 
 int main(void)

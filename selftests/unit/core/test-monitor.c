@@ -62,7 +62,7 @@ static void take(struct pbft_reports *out)
 	pbft_buf_put(out->all[1]);
 }
 
-static u64 survey(u32 rounds)
+static u64 run_queries(u32 rounds)
 {
 	while (rounds--) {
 		struct pbft_reports out = { 0 };
@@ -78,7 +78,7 @@ static u64 survey(u32 rounds)
  * Deliver a REPORT from @from, whose clock is a minute ahead. Unless @drop is PBFT_OK, deliver it
  * as a message that the host has rejected for that reason.
  */
-static void comes(u32 from, u8 kind, u64 seq, enum pbft_drop drop)
+static void deliver(u32 from, u8 kind, u64 seq, enum pbft_drop drop)
 {
 	struct pbft_report m = { .kind = kind, .clock = cpu_to_le64(p.now + 60 * SECOND) };
 	struct pbft_reports out = { 0 };
@@ -104,25 +104,27 @@ static struct pbft_seen seen(u32 id)
 static void test_questions(void)
 {
 	begin();
-	survey(1);
+	run_queries(1);
 	ok(sent.large + PBFT_MAC_LEN == MTU && sent.question == PBFT_REPORT_QUERY,
-	   "a survey is a datagram of the Mtu, and a question");
-	comes(1, PBFT_REPORT_QUERY, 77, PBFT_OK);
+	   "a health query sends an MTU-sized probe and a QUERY");
+	deliver(1, PBFT_REPORT_QUERY, 77, PBFT_OK);
 	ok(sent.answer_seq == 77 && sent.question == PBFT_REPORT_ASK,
-	   "another's is answered, and all are asked, but not to ask in turn");
-	comes(2, PBFT_REPORT_QUERY, 78, PBFT_OK);
-	ok(sent.answer && !sent.question && !sent.large, "that is not repeated at once");
+	   "a peer's QUERY is answered, and triggers an ASK, not a QUERY, to all");
+	deliver(2, PBFT_REPORT_QUERY, 78, PBFT_OK);
+	ok(sent.answer && !sent.question && !sent.large,
+	   "a second QUERY soon after is answered without asking the peers again");
 	p.now += SECOND;
-	comes(PEERS_CLIENT, PBFT_REPORT_QUERY, 79, PBFT_OK);
+	deliver(PEERS_CLIENT, PBFT_REPORT_QUERY, 79, PBFT_OK);
 	ok(sent.answer == sizeof(struct pbft_report) && !sent.question,
-	   "a client gets as many bytes as it has sent, and nobody else any");
-	comes(1, PBFT_REPORT_ANSWER, 80, PBFT_OK);
-	ok(!sent.answer && !sent.question, "an answer has none");
+	   "a client's QUERY gets an answer of equal size and triggers no message to peers");
+	deliver(1, PBFT_REPORT_ANSWER, 80, PBFT_OK);
+	ok(!sent.answer && !sent.question, "an ANSWER triggers no further REPORT");
 	alloc_fail(1);
-	comes(1, PBFT_REPORT_ASK, 81, PBFT_OK);
-	ok(!sent.answer, "without memory there is no answer");
+	deliver(1, PBFT_REPORT_ASK, 81, PBFT_OK);
+	ok(!sent.answer, "without memory the monitor sends no answer");
 	alloc_fail(1);
-	ok(!pbft_monitor_new(PEERS_N, 0, p.now, clock_of, NULL), "nor a watch");
+	ok(!pbft_monitor_new(PEERS_N, 0, p.now, clock_of, NULL),
+	   "without memory no monitor is created");
 	end();
 }
 
@@ -132,30 +134,33 @@ static void test_answers(void)
 
 	begin();
 	pbft_set_wall_offset(p.core, 0);
-	seq = survey(1);
-	comes(1, PBFT_REPORT_ANSWER, seq + 1, PBFT_OK);
-	ok(seen(1).is.age == U64_MAX, "an answer to no question is not kept");
+	seq = run_queries(1);
+	deliver(1, PBFT_REPORT_ANSWER, seq + 1, PBFT_OK);
+	ok(seen(1).is.age == U64_MAX, "an unsolicited ANSWER is not kept");
 	p.now += 2 * PEERS_MS;
-	comes(1, PBFT_REPORT_ANSWER, seq, PBFT_OK);
+	deliver(1, PBFT_REPORT_ANSWER, seq, PBFT_OK);
 	ok(seen(1).is.authentic && seen(1).is.delay == 2 * PEERS_MS &&
-	   seen(1).is.clock_ahead == 60 * SECOND + PEERS_MS, "an answer gives the delay and the clock");
+	   seen(1).is.clock_ahead == 60 * SECOND + PEERS_MS,
+	   "an ANSWER yields the peer's delay and clock offset");
 	p.now += SECOND;
-	comes(1, PBFT_REPORT_ANSWER, seq, PBFT_OK);
-	ok(seen(1).is.age == SECOND, "played back, it is no younger");
-	comes(1, PBFT_REPORT_ANSWER, survey(1), PBFT_DROP_MAC);
-	ok(seen(1).is.authentic, "a forged one does not replace it");
-	ok(!OWN(unanswered), "two questions may be lost by chance");
-	seq = survey(2);
-	ok(OWN(unanswered) == 0xc, "four are not");
-	comes(2, PBFT_REPORT_ANSWER, seq, PBFT_DROP_MAC);
-	ok(!seen(2).is.age && !seen(2).is.authentic, "then a refused answer is kept as a hint");
+	deliver(1, PBFT_REPORT_ANSWER, seq, PBFT_OK);
+	ok(seen(1).is.age == SECOND, "a replayed ANSWER does not refresh the peer's report");
+	deliver(1, PBFT_REPORT_ANSWER, run_queries(1), PBFT_DROP_MAC);
+	ok(seen(1).is.authentic, "a forged ANSWER does not replace an authentic one");
+	ok(!OWN(unanswered), "two unanswered queries do not mark a peer as unresponsive");
+	seq = run_queries(2);
+	ok(OWN(unanswered) == 0xc, "four unanswered queries mark a peer as unresponsive");
+	deliver(2, PBFT_REPORT_ANSWER, seq, PBFT_DROP_MAC);
+	ok(!seen(2).is.age && !seen(2).is.authentic,
+	   "an unresponsive peer's ANSWER with a bad MAC is kept, marked as not authentic");
 	for (u32 i = 0; i < 4; i++)
-		comes(3, PBFT_REPORT_ASK, i, PBFT_OK);
-	ok(OWN(small_only) == 0x8, "questions come without their large datagrams");
-	comes(3, PBFT_REPORT_LARGE, 0, PBFT_OK);
-	ok(!OWN(small_only), "until one comes");
+		deliver(3, PBFT_REPORT_ASK, i, PBFT_OK);
+	ok(OWN(small_only) == 0x8,
+	   "a peer is flagged if its queries arrive without their MTU-sized probes");
+	deliver(3, PBFT_REPORT_LARGE, 0, PBFT_OK);
+	ok(!OWN(small_only), "an MTU-sized probe clears the peer's small-datagram flag");
 	p.now += 10 * SECOND;
-	ok(!OWN(unanswered), "what a survey has shown ends soon after it");
+	ok(!OWN(unanswered), "the marks of unresponsive peers expire after a health query");
 	end();
 }
 
@@ -165,24 +170,28 @@ static void test_refused(void)
 	struct pbft_reports out = { 0 };
 
 	begin();
-	comes(2, PBFT_REPORT_QUERY, 5, PBFT_DROP_EPOCH);
+	deliver(2, PBFT_REPORT_QUERY, 5, PBFT_DROP_EPOCH);
 	ok(OWN(refused) == 0x4 && seen(2).is.refused == PBFT_DROP_EPOCH && sent.answer && !sent.question,
-	   "a refused question is noted and answered, and nobody is asked");
-	comes(2, PBFT_REPORT_QUERY, 6, PBFT_DROP_EPOCH);
-	ok(!sent.answer, "a flood of them is not answered");
+	   "a rejected QUERY is recorded and answered, but triggers no query to peers");
+	deliver(2, PBFT_REPORT_QUERY, 6, PBFT_DROP_EPOCH);
+	ok(!sent.answer, "answers to rejected queries are rate-limited");
 	pbft_monitor_received(w, p.now, 2);
 	ok(!OWN(refused) && !seen(2).is.refused,
 	   "a peer with accepted messages is not reported as refused");
-	comes(0, PBFT_REPORT_QUERY, 7, PBFT_DROP_SENDER);
-	comes(PEERS_N, PBFT_REPORT_QUERY, 7, PBFT_DROP_SENDER);
-	ok(!OWN(refused) && !sent.answer, "our own name, and one that nobody has, count for nothing");
+	deliver(0, PBFT_REPORT_QUERY, 7, PBFT_DROP_SENDER);
+	deliver(PEERS_N, PBFT_REPORT_QUERY, 7, PBFT_DROP_SENDER);
+	ok(!OWN(refused) && !sent.answer,
+	   "rejected messages with the replica's own id or an unknown id are ignored");
 	pbft_wire_header(h, &p.id, PBFT_REPORT, sizeof(struct pbft_report), 3, 0, 0);
 	pbft_report_refused(w, p.core, p.now, h, sizeof(*h), PBFT_DROP_CLUSTER, &out);
-	ok(OWN(refused) == 0x8 && !out.answer, "a header alone is no question");
-	comes(4711, PBFT_REPORT_ASK, 8, PBFT_DROP_MAC);
-	ok(le32_to_cpu(seen(0).report.client) == 4711 && !sent.answer, "a refused client is named");
-	comes(4711, PBFT_REPORT_ASK, 9, PBFT_OK);
-	ok(!seen(0).report.client, "until a message of it is accepted");
+	ok(OWN(refused) == 0x8 && !out.answer,
+	   "a rejected message with only a header is recorded but not answered");
+	deliver(4711, PBFT_REPORT_ASK, 8, PBFT_DROP_MAC);
+	ok(le32_to_cpu(seen(0).report.client) == 4711 && !sent.answer,
+	   "the report names a client whose message was rejected");
+	deliver(4711, PBFT_REPORT_ASK, 9, PBFT_OK);
+	ok(!seen(0).report.client,
+	   "the report stops naming a client once a message from it is accepted");
 	free(h);
 	end();
 }
@@ -198,12 +207,13 @@ static void test_state(void)
 	pbft_monitor_event(w, p.now, &evidence);
 	peers_send(&p, PBFT_STATUS, 1, 0, 0, (u8 *)&old + sizeof(old.hdr), sizeof(old) - sizeof(old.hdr));
 	ok(OWN(faulty) == 0x8 && pbft_event_of_core(evidence.code) == PBFT_NL_EV_EVIDENCE,
-	   "a Byzantine peer is named");
-	ok(OWN(older) == 0x2, "so is a replica of an older release");
+	   "the report names a Byzantine peer");
+	ok(OWN(older) == 0x2, "the report names a replica of an older release");
 	p.now += 5 * SECOND;
-	ok(OWN(state_bytes) == 5 && OWN(waits) == 4 * SECOND, "a daemon's next answer is overdue");
+	ok(OWN(state_bytes) == 5 && OWN(waits) == 4 * SECOND,
+	   "the report shows how long the daemon's next answer is overdue");
 	pbft_unbind(p.core);
-	ok(!OWN(waits), "one that is gone owes none");
+	ok(!OWN(waits), "the report shows no wait for a daemon that has unbound");
 	pbft_stop(p.core, "why");
 	ok(le16_to_cpu(seen(0).report.flags) == PBFT_RPF_STOPPED && !OWN(since) &&
 	   !strcmp(seen(0).report.reason, "why"), "a replica that has stopped says why");
@@ -239,12 +249,13 @@ static void test_times(void)
 	step(2);
 	pbft_monitor_sample(w, p.core, p.now);
 	step(3);
-	ok(OWN(waits) == 3 * PEERS_MS && OWN(since_commit) == 3 * PEERS_MS, "a daemon owes the results");
+	ok(OWN(waits) == 3 * PEERS_MS && OWN(since_commit) == 3 * PEERS_MS,
+	   "the report shows how long the core has waited for the daemon's results");
 	peers_execute(&p, 1, 8);
 	step(1);
 	for (u32 i = 0; i < PBFT_PHASE_FLUSH; i++)
 		ok(w->times[i].sum == PEERS_MS << i && w->times[i].count[10 + i] == 1,
-		   "phase %u has its time", i);
+		   "the monitor records the duration of phase %u", i);
 	b = peers_one(2, 2);
 	peers_commit(&p, 1, &b);
 	step(1);
@@ -253,7 +264,7 @@ static void test_times(void)
 	flush(3);
 	flush(100000);
 	ok(OWN(flush) == 3 * PEERS_MS && w->times[PBFT_PHASE_FLUSH].count[PBFT_TIMES_BUCKETS - 1],
-	   "one slow flush is counted, and is not the usual one");
+	   "one slow flush enters the histogram but not the typical flush time");
 	end();
 }
 
@@ -266,6 +277,7 @@ int main(void)
 	test_refused();
 	test_state();
 	test_times();
-	ok(pbft_key_checksum(1, key) != pbft_key_checksum(2, key), "the mark of a key depends on whose it is");
+	ok(pbft_key_checksum(1, key) != pbft_key_checksum(2, key),
+	   "the checksum of a key depends on its owner's id");
 	return done_testing();
 }

@@ -87,17 +87,20 @@ static void test_order(void)
 	put(PBFT_OUT_PERSIST, 4);
 	put(PBFT_OUT_PERSIST, 5);
 	put(PBFT_OUT_EVENT, 6);
-	ok(next() == 1 && !next(), "what came before a PERSIST passes, the PERSIST does not");
-	ok(pbft_output_queue_waits(&g) && take(2, &upto) == 2, "two of three are with the writer");
-	ok(!next(), "... which is not enough");
+	ok(next() == 1 && !next(),
+	   "an output queued before a PERSIST is released, and the PERSIST is held");
+	ok(pbft_output_queue_waits(&g) && take(2, &upto) == 2,
+	   "the journal writer takes two of three PERSISTs");
+	ok(!next(), "nothing is released while the PERSISTs are being written");
 	pbft_output_queue_durable(&g, upto);
 	ok(next() == 2 && next() == 3 && next() == 4 && !next(),
-	   "durable, they pass, with what waited for the first");
-	ok(take(2, &upto) == 1 && !pbft_output_queue_waits(&g), "the third is with the writer");
+	   "durable PERSISTs are released with the SEND that waited for the first");
+	ok(take(2, &upto) == 1 && !pbft_output_queue_waits(&g),
+	   "the journal writer takes the third PERSIST");
 	pbft_output_queue_durable(&g, upto);
 	pbft_output_queue_durable(&g, upto - 3);
 	ok(next() == 5 && next() == 6 && !next() && pbft_output_queue_empty(&g),
-	   "durable once, durable for ever: all is through");
+	   "all outputs are released, even after an outdated durability report");
 	stop();
 }
 
@@ -127,21 +130,21 @@ static void test_after(void)
 	take(8, &upto);
 	put(PBFT_OUT_PERSIST, 2);
 	ok(!holds(PBFT_OUT_SEND, 3, 0, 0) && !holds(PBFT_OUT_APPLY, 3, 0, 0),
-	   "what needs no record passes at once");
+	   "an output that depends on no record bypasses the queue");
 	ok(holds(PBFT_OUT_SEND, 3, 0, 1) && holds(PBFT_OUT_EVENT, 4, 7, 2) &&
-	   holds(PBFT_OUT_APPLY, 5, 0, 1), "what needs one waits");
+	   holds(PBFT_OUT_APPLY, 5, 0, 1), "an output that depends on a pending record is held");
 	ok(holds(PBFT_OUT_APPLY, 6, 0, 0) && !holds(PBFT_OUT_SEND, 7, 100, 0),
-	   "an application's waits for those before it, a client's message does not");
+	   "an APPLY waits behind earlier APPLYs, but a message to a client does not");
 	holds(PBFT_OUT_SEND, 7, 100, 1);
 	holds(PBFT_OUT_APPLY, 8, 0, 2);
-	ok(!next(), "nothing passes before the first is durable");
+	ok(!next(), "nothing is released before the first record is durable");
 	pbft_output_queue_durable(&g, upto);
 	ok(next() == 1 && next() == 5 && next() == 6 && next() == 7 && !next(),
-	   "then the application and the client get what is theirs, and replicas wait their turn");
+	   "APPLYs and client messages overtake a later PERSIST, but replica messages do not");
 	take(8, &upto);
 	pbft_output_queue_durable(&g, upto);
 	ok(next() == 2 && next() == 3 && next() == 4 && next() == 8 && !next() &&
-	   pbft_output_queue_empty(&g), "the rest follows in its order");
+	   pbft_output_queue_empty(&g), "the remaining outputs are released in order");
 	stop();
 }
 
@@ -165,16 +168,17 @@ static void test_room(void)
 	   "a SEND is dropped when the queue is nearly full");
 	while (g.tail - g.head < g.cap)
 		good &= put(PBFT_OUT_PERSIST, ++view);
-	ok(good, "a PERSIST is not while there is any");
+	ok(good, "a PERSIST is accepted until the queue is full");
 	ok(put(PBFT_OUT_SEND, 1) && !put(PBFT_OUT_PERSIST, 1) && !put(PBFT_OUT_APPLY, 1),
-	   "without any, a SEND is lost, and anything else is an error");
-	ok(!next(), "nothing of it is durable");
+	   "a full queue drops a SEND and fails for a PERSIST or an APPLY");
+	ok(!next(), "a full queue releases nothing while no record is durable");
 	while (take(8, &upto) == 8)
 		pbft_output_queue_durable(&g, upto);
 	pbft_output_queue_durable(&g, upto);
 	for (lossy = 1; next() == lossy; )
 		lossy++;
-	ok(lossy == view + 1 && pbft_output_queue_empty(&g), "all %llu that were taken pass in order",
+	ok(lossy == view + 1 && pbft_output_queue_empty(&g),
+	   "all %llu accepted PERSISTs are released in order",
 	   (unsigned long long)view);
 	put(PBFT_OUT_PERSIST, 7);
 	put(PBFT_OUT_APPLY, 8);
@@ -198,18 +202,19 @@ static void test_bytes(void)
 	for (i = 0; pbft_output_queue_open(&g) && i < p.cfg.l; i++)
 		put_long(PBFT_OUT_PERSIST, 1, size, false);
 	ok(i == p.cfg.l / 2 + 1,
-	   "half a window of queued batches applies back-pressure; compacted records do not count");
+	   "half a window of batches, not counting compacted records, applies back-pressure");
 	take(8, &upto);
 	pbft_output_queue_durable(&g, upto);
 	while (next())
 		;
 	ok(!pbft_output_queue_open(&g),
-	   "the first records are durable: they came from a compaction");
+	   "back-pressure remains when only compacted records have become durable");
 	take(8, &upto);
 	pbft_output_queue_durable(&g, upto);
 	while (next())
 		;
-	ok(pbft_output_queue_open(&g) && pbft_output_queue_empty(&g), "it is open when all of it is through");
+	ok(pbft_output_queue_open(&g) && pbft_output_queue_empty(&g),
+	   "back-pressure ends when all batches have been released");
 	stop();
 }
 
@@ -249,21 +254,22 @@ static void test_unbind(void)
 	for (i = 0; i < ARRAY_SIZE(types); i++)
 		put(types[i], 10 + i);
 	pbft_output_queue_unbind(&g);
-	ok(refcount_read(&held->refs) == 1, "what waits for an application is let go with it");
+	ok(refcount_read(&held->refs) == 1,
+	   "unbinding the application frees the outputs that are queued for it");
 	pbft_buf_put(held);
-	ok(!next(), "a PERSIST that is not durable still bars the way");
-	ok(take(8, &upto) == 1, "the writer gets it, and nothing that is void");
+	ok(!next(), "a PERSIST that is not durable still blocks the queue after an unbind");
+	ok(take(8, &upto) == 1, "the journal writer takes only the PERSIST after an unbind");
 	pbft_output_queue_durable(&g, upto);
 	ok(pbft_output_queue_next(&g, &out) && out.type == PBFT_OUT_PERSIST && out.view == 11,
-	   "the PERSIST passes");
+	   "a queued PERSIST survives an unbind");
 	pbft_out_release(&out);
 	ok(pbft_output_queue_next(&g, &out) && out.type == PBFT_OUT_SEND && out.view == 13,
-	   "so does the SEND");
+	   "a queued SEND survives an unbind");
 	pbft_out_release(&out);
-	ok(next() == 15, "and the EVENT");
+	ok(next() == 15, "a queued EVENT survives an unbind");
 	put(PBFT_OUT_APPLY, 20);
 	ok(next() == 20 && !next() && pbft_output_queue_empty(&g),
-	   "of the next application's, everything");
+	   "an APPLY for the next application is released");
 	stop();
 }
 
@@ -282,10 +288,10 @@ static void test_taken(void)
 	pbft_output_queue_put(&g, &persist);
 	ok(!persist.batch && !persist.buf, "the queue takes over the references");
 	ok(pbft_output_queue_take(&g, &taken, 1, &upto) == 1 && taken.batch && taken.buf,
-	   "the writer has its own");
+	   "the journal writer gets its own references");
 	pbft_output_queue_exit(&g);
 	ok(refcount_read(&taken.buf->refs) == 1 && pbft_batch_count(taken.batch) == 1,
-	   "... which outlive the queue");
+	   "the journal writer's references outlive the queue");
 	pbft_out_release(&taken);
 	stop();
 }
@@ -294,7 +300,8 @@ static void test_memory(void)
 {
 	peers_start(&p, true);
 	alloc_fail(1);
-	ok(pbft_output_queue_init(&g, p.core) == -ENOMEM, "no memory: no queue");
+	ok(pbft_output_queue_init(&g, p.core) == -ENOMEM,
+	   "creating the queue without memory returns ENOMEM");
 	alloc_fail(0);
 	stop();
 }
@@ -317,10 +324,11 @@ static void test_behind_own_record(void)
 	pbft_output_queue_put(&g, &own);
 	ok(!pbft_output_queue_waits(&g) && holds(PBFT_OUT_SEND, 3, 0, 1), "a vote waits for a flush under way");
 	pbft_output_queue_durable(&g, upto);
-	ok(next() == 1 && pbft_output_queue_waits(&g), "the record in its way is written next");
+	ok(next() == 1 && pbft_output_queue_waits(&g),
+	   "the queue requests a flush of the record that is ahead of a waiting vote");
 	take(8, &upto);
 	pbft_output_queue_durable(&g, upto);
-	ok(next() == 2 && next() == 3, "and the vote leaves");
+	ok(next() == 2 && next() == 3, "the vote is released after the second flush");
 	stop();
 }
 

@@ -46,7 +46,7 @@ static void test_equal(void)
 	for (u32 n = PBFT_N_MIN_BYZANTINE; n <= PBFT_N_MAX; n++)
 		same &= as_without(n, 1) && as_without(n, 2) && as_without(n, 5) &&
 			as_without(n, PBFT_WEIGHT_MAX);
-	ok(same, "equal weights give the numbers that none give");
+	ok(same, "equal weights give the same thresholds as no weights");
 }
 
 static bool sound(const struct pbft_config *cfg)
@@ -79,7 +79,7 @@ static void test_sound(bool crash_only)
 		cfg = config(N, crash_only, weight);
 		all &= sound(&cfg);
 	}
-	ok(all, "less than %s of any weights may fail, and quorums share an honest replica",
+	ok(all, "less than %s of the total weight may fail, and quorums share an honest replica",
 	   crash_only ? "half" : "a third");
 }
 
@@ -90,15 +90,17 @@ static void test_counting(void)
 	const u64 value[] = { 90, 5, 80, 7, 6, 70 };
 
 	ok(pbft_most_within(v, 0x3f, 3) == 3 && pbft_any_within(v, 0x3f, 3) == 1 &&
-	   pbft_any_within(v, 0x5, 3) == 2, "three light replicas may fail, or any one");
+	   pbft_any_within(v, 0x5, 3) == 2,
+	   "the fault weight covers three light replicas, or any single replica");
 	ok(pbft_honest_bound(v, 0x3f, value) == 7 && !pbft_honest_bound(v, 0x25, value),
-	   "the light ones cannot raise a value");
+	   "light replicas within the fault weight cannot raise an agreed value");
 }
 
 static void refused(struct pbft_config cfg, u32 f, const char *why)
 {
 	cfg.f = f;
-	ok(strstr(pbft_config_check(&cfg) ?: "", why), "refused: %s", why);
+	ok(strstr(pbft_config_check(&cfg) ?: "", why),
+	   "an invalid configuration is rejected with: %s", why);
 }
 
 static void test_limits(void)

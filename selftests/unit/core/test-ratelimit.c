@@ -90,10 +90,11 @@ static void test_status(void)
 	most += pbft_batch_limit(&p.cfg);
 	status(1);
 	first = bytes;
-	ok(first > PBFT_MSG_MAX && first <= most, "one STATUS brings %llu bytes, at most %llu",
+	ok(first > PBFT_MSG_MAX && first <= most,
+	   "one STATUS triggers the retransmission of %llu bytes, at most %llu",
 	   (unsigned long long)first, (unsigned long long)most);
 	status(2);
-	ok(bytes > first, "and the next one more");
+	ok(bytes > first, "the next STATUS triggers further retransmissions");
 	p.keep = false;
 	peers_stop(&p);
 }
@@ -110,13 +111,16 @@ static void test_outdated(void)
 	before = peers_status(&p).last_exec;
 	peers_request(&p, PEERS_CLIENT, 1, 1000);
 	serve();
-	ok(peers_status(&p).last_exec == before, "an old request is dropped, if it is sent to one");
+	ok(peers_status(&p).last_exec == before,
+	   "the primary drops an outdated request that is sent only to it");
 	peers_request_again(&p, PEERS_CLIENT, 1, 1000);
 	serve();
-	ok(peers_status(&p).last_exec == before + 1, "and ordered for its answer, if all are asked");
+	ok(peers_status(&p).last_exec == before + 1,
+	   "the primary orders an outdated request that is retransmitted to all");
 	peers_request_again(&p, PEERS_CLIENT, 2, 1000);
 	serve();
-	ok(peers_status(&p).last_exec == before + 1, "now and then");
+	ok(peers_status(&p).last_exec == before + 1,
+	   "the ordering of outdated requests is rate-limited");
 	p.keep = false;
 	peers_stop(&p);
 }
@@ -141,7 +145,8 @@ static void test_repeats(void)
 	ok(sent > 10 && sent < 30, "a client that asks again 1000 times is answered %u times", sent);
 	p.now += p.cfg.t_base;
 	peers_request_again(&p, PEERS_CLIENT, 1, 8);
-	ok(p.sent[PBFT_REPLY] == sent + 1, "and later again");
+	ok(p.sent[PBFT_REPLY] == sent + 1,
+	   "a rate-limited client is answered again after a timeout");
 	peers_stop(&p);
 }
 

@@ -51,7 +51,7 @@ static void test_off(void)
 	start(false);
 	peers_read(&p, PEERS_CLIENT, 1);
 	ok(!p.out[PBFT_OUT_READ] && p.sent[PBFT_READ_REPLY] == 1 && p.reply.status == PBFT_ST_ORDER,
-	   "off: a READ is to be ordered");
+	   "without ReadOnly, the core tells the client to have its READ ordered");
 	peers_stop(&p);
 }
 
@@ -61,14 +61,16 @@ static void test_answer(void)
 	peers_run_to(&p, 3);
 	ok(asked(1), "a READ goes to the application");
 	ok(p.read.client == PEERS_CLIENT && p.read.session == 1 && p.read.op_len == 8,
-	   "as it came");
+	   "the application gets the READ's client, session and length unchanged");
 	ok(!answer(3, 1, true) && p.sent[PBFT_READ_REPLY] == 1 &&
 	   p.reply.status == PBFT_ST_OK && le64_to_cpu(p.reply.hdr.seq) == 3 &&
-	   le16_to_cpu(p.reply.same) == 2, "and its answer gives the state, and since when it is valid");
-	ok(!answer(3, 1, true) && p.sent[PBFT_READ_REPLY] == 1, "once");
+	   le16_to_cpu(p.reply.same) == 2,
+	   "a READ reply gives the batch of the state and how long the result has been valid");
+	ok(!answer(3, 1, true) && p.sent[PBFT_READ_REPLY] == 1, "a READ gets only one reply");
 	ok(asked(2) && !answer(3, 0, false) && p.reply.status == PBFT_ST_ORDER,
-	   "what does not only read is to be ordered");
-	ok(asked(3) && answer(3, 4, true) == -EINVAL, "no answer is true since tomorrow");
+	   "a READ that the application cannot answer must be ordered");
+	ok(asked(3) && answer(3, 4, true) == -EINVAL,
+	   "an answer that is valid only from a future batch is rejected");
 	ok(!answer(2, 0, true) && p.reply.status == PBFT_ST_ORDER,
 	   "an answer from another state than the announced one is refused");
 	peers_stop(&p);
@@ -79,28 +81,29 @@ static void test_bounds(void)
 	u32 i, count = 0;
 
 	start(true);
-	ok(asked(1), "a READ");
+	ok(asked(1), "the first READ is passed to the application");
 	peers_read(&p, PEERS_CLIENT, 1);
-	ok(p.out[PBFT_OUT_READ] == 1, "twice is asked once");
+	ok(p.out[PBFT_OUT_READ] == 1, "a duplicate READ is not passed to the application again");
 	for (i = 2; i < 100; i++)
 		peers_read(&p, PEERS_CLIENT, i);
 	count = p.out[PBFT_OUT_READ];
-	ok(count == 16, "a flood of them: %u", count);
-	ok(pbft_counters_get(p.core)->reads_dropped == 100 - 16, "the rest is counted");
+	ok(count == 16, "of a flood of READs, %u reach the application", count);
+	ok(pbft_counters_get(p.core)->reads_dropped == 100 - 16, "dropped READs are counted");
 	p.now += p.cfg.t_base;
-	ok(asked(100), "when they are not answered, their slots are freed");
+	ok(asked(100), "the slots of unanswered READs are freed after a timeout");
 	peers_read(&p, PEERS_CLIENT + 1, 1);
-	ok(p.out[PBFT_OUT_READ] == 1, "an unknown client's");
+	ok(p.out[PBFT_OUT_READ] == 1, "a READ from an unknown client is dropped");
 	peers_stop(&p);
 
 	start(true);
 	p.fail_type = PBFT_READ;
 	peers_read(&p, PEERS_CLIENT, 1);
-	ok(!p.out[PBFT_OUT_READ], "no memory: the application is not asked");
+	ok(!p.out[PBFT_OUT_READ], "without memory, a READ is not passed to the application");
 	p.fail_type = 0;
-	ok(asked(1), "with memory");
+	ok(asked(1), "with memory, the same READ is passed to the application");
 	alloc_fail(1);
-	ok(!answer(0, 0, true) && !p.sent[PBFT_READ_REPLY], "no memory: no answer");
+	ok(!answer(0, 0, true) && !p.sent[PBFT_READ_REPLY],
+	   "without memory, no READ reply is sent");
 	alloc_fail(0);
 	peers_stop(&p);
 }
@@ -124,8 +127,8 @@ static void test_no_room(void)
 	p.keep = false;
 	peers_drain(&p);
 	ok(!p.out[PBFT_OUT_READ] && pbft_counters_get(p.core)->reads_dropped == 1,
-	   "no outbox slot for a read");
-	ok(asked(i), "with a free slot, the same one is asked");
+	   "a READ is dropped if the outbox has only reserved slots left");
+	ok(asked(i), "a dropped READ is accepted again when the outbox has a free slot");
 	peers_stop(&p);
 }
 
@@ -140,14 +143,14 @@ static void test_back(void)
 	start(true);
 	peers_run_to(&p, 2);
 	pbft_unbind(p.core);
-	ok(refused(1), "nobody is bound: to be ordered");
+	ok(refused(1), "a READ must be ordered if no application is bound");
 	pbft_bind(p.core, p.now, &zero);
 	peers_drain(&p);
-	ok(refused(2), "an older state than before does not answer");
+	ok(refused(2), "a READ is refused after the daemon restarts with an older state");
 	peers_execute(&p, 1, 8);
-	ok(refused(3), "nor a later one that is still older");
+	ok(refused(3), "a READ is refused while the daemon is still catching up");
 	peers_execute(&p, 2, 8);
-	ok(asked(4), "the same does");
+	ok(asked(4), "a READ is accepted once the daemon has caught up");
 	peers_stop(&p);
 }
 
@@ -166,19 +169,19 @@ static void test_restart(void)
 	p.cfg.restore = true;
 	p.core = pbft_core_create(&p.cfg, p.now);
 	pbft_client_add(p.core, PEERS_CLIENT);
-	ok(!pbft_restore(p.core, &rec), "a replica that remembers");
+	ok(!pbft_restore(p.core, &rec), "a restarted core accepts a REMEMBERS record");
 	pbft_restored(p.core, p.now);
 	pbft_bind(p.core, p.now, &zero);
 	peers_drain(&p);
 	peers_heard(&p, 1, 0, 0);
 	peers_heard(&p, 2, 0, 0);
-	ok(refused(1), "does not know what it had executed");
+	ok(refused(1), "a restarted replica refuses READs, not knowing how far it had executed");
 	peers_stop(&p);
 
 	peers_start(&p, false);
 	pbft_bind(p.core, p.now, &zero);
 	peers_drain(&p);
-	ok(refused(1), "nor does one that has lost its state");
+	ok(refused(1), "a replica that has lost its state refuses READs");
 	peers_stop(&p);
 }
 
@@ -208,33 +211,39 @@ static void test_owed(void)
 
 	start(true);
 	peers_run_to(&p, 1);
-	ok(!looked_up(2), "a request that waits for its order is not looked up");
-	ok(asked(1) && !answer(1, 0, true), "a read before a state is fetched");
+	ok(!looked_up(2), "the result of a request that is not yet ordered is not looked up");
+	ok(asked(1) && !answer(1, 0, true), "a READ is answered before a state fetch");
 	behind(20);
-	ok(p.fetch == 20 && refused(2) && !looked_up(2), "none while it is");
-	ok(!pbft_state_installed(p.core, p.now, 20, &p.fetch_app) && asked(3), "and after that");
+	ok(p.fetch == 20 && refused(2) && !looked_up(2),
+	   "READs and result lookups are refused during a state fetch");
+	ok(!pbft_state_installed(p.core, p.now, 20, &p.fetch_app) && asked(3),
+	   "READs are accepted after the fetched state is installed");
 	peers_drain(&p);
 
 	head = peers_status(&p).head;
 	pbft_unbind(p.core);
-	ok(!looked_up(3), "nobody is there to look anything up");
+	ok(!looked_up(3), "no result is looked up while no application is bound");
 	pbft_bind(p.core, p.now, &head);
 	peers_drain(&p);
-	ok(looked_up(3), "the state may have the result that a client waits for");
-	ok(!answer(20, 0, false) && !p.sent[PBFT_REPLY], "what it has not is no answer");
+	ok(looked_up(3), "the result of a retransmitted request is looked up in the fetched state");
+	ok(!answer(20, 0, false) && !p.sent[PBFT_REPLY],
+	   "a lookup that finds no result causes no reply");
 	ok(looked_up(3) && !answer(20, 0, true) && p.sent[PBFT_REPLY] == 1 &&
-	   p.reply.status == PBFT_ST_OK && le64_to_cpu(p.reply.t) == 3, "what it has, we owe");
+	   p.reply.status == PBFT_ST_OK && le64_to_cpu(p.reply.t) == 3,
+	   "a result that a lookup finds is sent to the client");
 	peers_forget(&p);
 	peers_request_again(&p, PEERS_CLIENT, 3, 8);
-	ok(!p.out[PBFT_OUT_READ] && p.sent[PBFT_REPLY] == 1, "and keep");
-	ok(looked_up(4), "it may have more of the session");
+	ok(!p.out[PBFT_OUT_READ] && p.sent[PBFT_REPLY] == 1,
+	   "a looked-up result is kept for the next retransmission");
+	ok(looked_up(4), "a later request of the session is also looked up");
 
-	ok(looked_up(2), "one before it");
+	ok(looked_up(2), "an earlier request of the session is also looked up");
 	peers_commit(&p, 1, &b);
 	peers_execute(&p, 21, 8);
 	peers_drain(&p);
-	ok(p.sent[PBFT_REPLY] == 1, "is ordered again meanwhile, and answered");
-	ok(!answer(21, 0, true) && p.sent[PBFT_REPLY] == 1, "that is enough");
+	ok(p.sent[PBFT_REPLY] == 1, "a request that is ordered during its lookup gets a reply");
+	ok(!answer(21, 0, true) && p.sent[PBFT_REPLY] == 1,
+	   "a lookup that finishes after the ordered reply causes no second reply");
 	peers_stop(&p);
 }
 
@@ -242,7 +251,7 @@ static void test_owed(void)
  * The daemon executes a batch, and dies before reporting the results. When the client retransmits,
  * the core must get the stored result from the new daemon.
  */
-static void test_untold(void)
+static void test_unreported(void)
 {
 	struct peers_batch b = peers_one(2, 2);
 
@@ -252,8 +261,9 @@ static void test_untold(void)
 	pbft_unbind(p.core);
 	pbft_bind(p.core, p.now, &p.applied);
 	peers_drain(&p);
-	ok(looked_up(2), "what was executed and never answered is looked up");
-	ok(!answer(2, 0, true) && p.sent[PBFT_REPLY] == 1, "and answered");
+	ok(looked_up(2), "a result that the previous daemon never reported is looked up");
+	ok(!answer(2, 0, true) && p.sent[PBFT_REPLY] == 1,
+	   "the result from the new daemon is sent to the client");
 	peers_stop(&p);
 }
 
@@ -272,13 +282,14 @@ static void test_long(void)
 	pbft_read_done(p.core, p.now, &p.read, &ans);
 	peers_drain(&p);
 	ok(le32_to_cpu(p.reply.result_len) == sizeof(data) && !p.reply.flags,
-	   "a long result, asked of us");
+	   "the designated replier sends a long READ result in full");
 	peers_read_from(&p, PEERS_CLIENT, 2, 1);
 	pbft_read_done(p.core, ++p.now, &p.read, &ans);
 	peers_drain(&p);
 	ok(!p.reply.result_len && p.reply.flags == PBFT_REPLY_DIGEST_ONLY &&
 	   le32_to_cpu(p.reply.full_len) == sizeof(data) &&
-	   le32_to_cpu(p.reply.hdr.length) == sizeof(p.reply), "asked of another: its digest");
+	   le32_to_cpu(p.reply.hdr.length) == sizeof(p.reply),
+	   "another replica sends only the digest of a long READ result");
 	peers_read(&p, PEERS_CLIENT, 3);
 	pbft_stop(p.core, "stopped");
 	peers_forget(&p);
@@ -298,10 +309,13 @@ static void test_known_digest(void)
 
 	start(true);
 	peers_run_to(&p, 3);
-	ok(pbft_reads_from(p.core, 3) && !pbft_reads_from(p.core, 2), "only the last state answers");
-	ok(asked(1) && !pbft_read_done(p.core, p.now, &p.read, &ans), "an answer comes with its digest");
+	ok(pbft_reads_from(p.core, 3) && !pbft_reads_from(p.core, 2),
+	   "READs are answered only from the latest state");
+	ok(asked(1) && !pbft_read_done(p.core, p.now, &p.read, &ans),
+	   "the core accepts a READ answer with a precomputed digest");
 	peers_drain(&p);
-	ok(p.sent[PBFT_READ_REPLY] == 1 && pbft_digest_eq(&p.reply.result_digest, &d), "which the reply has");
+	ok(p.sent[PBFT_READ_REPLY] == 1 && pbft_digest_eq(&p.reply.result_digest, &d),
+	   "the READ reply carries the precomputed digest");
 	peers_stop(&p);
 }
 
@@ -314,7 +328,7 @@ int main(void)
 	test_back();
 	test_restart();
 	test_owed();
-	test_untold();
+	test_unreported();
 	test_long();
 	test_known_digest();
 	return done_testing();

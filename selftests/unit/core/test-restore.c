@@ -81,12 +81,14 @@ static void test_restored_votes(bool leave)
 	   count_of(&t, PBFT_REC_PRE_PREPARED) == 3 && count_of(&t, PBFT_REC_PREPARED) == 1 &&
 	   count_of(&t, PBFT_REC_STABLE) == 1 && count_of(&t, PBFT_REC_BASE) == 0 &&
 	   count_of(&t, PBFT_REC_NEW_VIEW) == 1 &&
-	   count_of(&t, PBFT_REC_VIEW_CHANGE) == 1u + leave, "%u records of a run, %s", t.count,
+	   count_of(&t, PBFT_REC_VIEW_CHANGE) == 1u + leave,
+	   "a run writes the expected %u records, ending %s", t.count,
 	   where);
-	ok(resumes(&t, NULL, &want, &st), "after replaying them, a core has the same votes");
-	ok(resumes(&want, NULL, &want, &st), "after replaying their compacted form as well");
+	ok(resumes(&t, NULL, &want, &st), "a core that replays the records has the same votes");
+	ok(resumes(&want, NULL, &want, &st),
+	   "a core that replays the compacted records has the same votes");
 	ok(resumes(&t, &want, &want, &st),
-	   "and after replaying both, as after a crash in a compaction");
+	   "a core that replays both the old and the compacted records has the same votes");
 	tape_end(&want);
 	tape_stop(&p, &t);
 }
@@ -115,11 +117,11 @@ static void test_order(void)
 	   pbft_digest_eq(&t.rec[at + 1].digest, &da),
 	   "of two batches at one number the later one is replayed last");
 	tape_reborn(&p);
-	ok(!tape_replay(&p, &t, t.count), "told so");
+	ok(!tape_replay(&p, &t, t.count), "a core accepts the compacted records");
 	pbft_restored(p.core, p.now);
 	tape_hush(&p);
 	again = tape_votes(&p);
-	ok(tapes_equal(&t, &again), "a core writes the same records again");
+	ok(tapes_equal(&t, &again), "a restored core compacts to the same records");
 	tape_end(&again);
 	tape_stop(&p, &t);
 }
@@ -142,15 +144,16 @@ static void test_votes(void)
 	peers_heard(&p, 1, 0, 0);
 	peers_heard(&p, 1, 0, 0);
 	ok(!p.sent[PBFT_PREPARE] && peers_status(&p).asking,
-	   "one of the others has answered: nothing is sent yet");
+	   "a restarted replica does not vote when only one peer has answered its query");
 	peers_heard(&p, 2, 1, 1);
-	ok(!peers_status(&p).asking, "a quorum, itself included, knows of no more than it does");
+	ok(!peers_status(&p).asking,
+	   "the rollback check ends when a quorum has seen no missing record");
 	peers_forget(&p);
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &other, true);
 	ok(!p.sent[PBFT_PREPARE] && !p.out[PBFT_OUT_PERSIST],
-	   "another batch in the place of one voted for gets no vote");
+	   "a restarted replica does not vote for a batch that conflicts with its old vote");
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &next, true);
-	ok(p.sent[PBFT_PREPARE] == 1, "the next one does");
+	ok(p.sent[PBFT_PREPARE] == 1, "a restarted replica votes at the next sequence number");
 	tape_stop(&p, &t);
 }
 
@@ -161,16 +164,19 @@ static void test_forgot(void)
 	struct tape t = tape_live(&p, false);
 
 	tape_reborn(&p);
-	ok(!tape_replay(&p, &t, t.count) && !pbft_restore(p.core, &forgot), "a last record: FORGOT");
+	ok(!tape_replay(&p, &t, t.count) && !pbft_restore(p.core, &forgot),
+	   "a core accepts a journal that ends with a FORGOT record");
 	pbft_restored(p.core, p.now);
 	ok(!pbft_knows_own_votes(p.core) && peers_status(&p).mute,
 	   "a core that has lost its state does not vote");
-	ok(pbft_restore(p.core, &remembers) == -EBADMSG, "and replays nothing more");
+	ok(pbft_restore(p.core, &remembers) == -EBADMSG,
+	   "a core rejects further records after the replay has ended");
 	tape_reborn(&p);
 	pbft_restore(p.core, &forgot);
 	pbft_restore(p.core, &remembers);
 	pbft_restored(p.core, p.now);
-	ok(pbft_knows_own_votes(p.core), "the last record counts: REMEMBERS");
+	ok(pbft_knows_own_votes(p.core),
+	   "a REMEMBERS record after a FORGOT record restores the right to vote");
 	tape_stop(&p, &t);
 }
 
@@ -242,7 +248,7 @@ static void test_repair_compacted(bool raised)
 		pbft_restored(p.core, p.now);
 		tape_hush(&p);
 		ok(!pbft_bind(p.core, p.now, &head) && peers_status(&p).fetching,
-		   "a compacted journal knows that the state is a wrong one%s, replayed %u times",
+		   "a compacted journal records that the state is wrong%s, replayed %u times",
 		   raised ? ", below h" : "", times);
 		tape_stop(&p, &compacted);
 	}
@@ -304,7 +310,7 @@ static void test_behind(void)
 	tape_hush(&p);
 	got = tape_votes(&p);
 	ok(taken == i && tapes_equal(&got, &want),
-	   "records of what is below h are taken and change nothing");
+	   "records below the stable checkpoint are accepted and change nothing");
 	tape_end(&got);
 	tape_end(&want);
 	tape_stop(&p, &t);
@@ -515,14 +521,16 @@ static void test_twice(void)
 
 	tape_reborn(&p);
 	ok(!tape_replay(&p, &t, at) && peers_status(&p).view == 1 && peers_status(&p).pending,
-	   "a VIEW-CHANGE, and no NEW-VIEW yet");
-	ok(!pbft_restore(p.core, &t.rec[at]) && !peers_status(&p).pending, "a NEW-VIEW");
+	   "replaying a VIEW-CHANGE record leaves the view pending");
+	ok(!pbft_restore(p.core, &t.rec[at]) && !peers_status(&p).pending,
+	   "replaying a NEW-VIEW record enters the view");
 	ok(!pbft_restore(p.core, &t.rec[at]) && peers_status(&p).view == 1 &&
 	   !peers_status(&p).pending && pbft_counters_get(p.core)->new_views == 1,
-	   "the same again is not entered again");
+	   "replaying a NEW-VIEW record twice enters the view only once");
 	tape_reborn(&p);
 	ok(!pbft_restore(p.core, &t.rec[at]) && peers_status(&p).view == 1 &&
-	   !peers_status(&p).pending, "without a VIEW-CHANGE of ours it begins its view too");
+	   !peers_status(&p).pending,
+	   "a NEW-VIEW record enters its view without a preceding VIEW-CHANGE record");
 	tape_stop(&p, &t);
 }
 
@@ -544,7 +552,8 @@ static void test_memory(void)
 		other += err != -ENOMEM;
 	}
 	alloc_fail(0);
-	ok(failed && !other && !err, "at each of %u allocations no memory: an error, no gap",
+	ok(failed && !other && !err,
+	   "replay returns ENOMEM for a failure at each of %u allocations",
 	   failed);
 	tape_stop(&p, &t);
 }
@@ -597,7 +606,8 @@ static void test_garbled(u64 seed)
 		pbft_tick(p.core, p.now + PEERS_MS);
 		tape_hush(&p);
 	}
-	ok(taken && refusals && !strange, "garbled records: %u taken, %u refused", taken, refusals);
+	ok(taken && refusals && !strange,
+	   "replay survives garbled records: %u accepted, %u rejected", taken, refusals);
 	tape_stop(&p, &t);
 }
 

@@ -10,7 +10,7 @@
 static struct peers p;
 
 /* Restart the core from the first @count records of @t. It then starts its rollback check. */
-static void recall(const struct tape *t, u32 count)
+static void restart(const struct tape *t, u32 count)
 {
 	tape_reborn(&p);
 	tape_replay(&p, t, count);
@@ -66,43 +66,49 @@ static void test_old_copy(void)
 	struct pbft_out out;
 	u64 old;
 
-	recall(&t, t.count);
+	restart(&t, t.count);
 	peers_heard(&p, 1, 1, all);
 	peers_heard(&p, 2, 1, all);
-	ok(!peers_status(&p).asking, "all records that the peers have seen are present");
-	recall(&t, t.count - 1);
+	ok(!peers_status(&p).asking,
+	   "the rollback check passes if the replica has all records that peers have seen");
+	restart(&t, t.count - 1);
 	peers_heard(&p, 3, 1, all);
 	peers_heard(&p, 1, 0, all);
-	ok(peers_status(&p).asking, "one peer has seen more: the third is awaited");
+	ok(peers_status(&p).asking,
+	   "if one peer has seen more records, the rollback check waits for the third peer");
 	peers_heard(&p, 2, 0, 0);
 	ok(!peers_status(&p).asking && !p.event[PBFT_EV_FORGOT],
-	   "it is the only one, and may be Byzantine; so many records of an earlier view are no more");
-	recall(&t, t.count - 1);
+	   "one peer alone cannot prove a rollback, and counts from earlier views do not help");
+	restart(&t, t.count - 1);
 	peers_heard(&p, 3, 1, all);
 	p.now += 1000 * PEERS_MS;
 	peers_heard(&p, 1, 0, all);
-	ok(!peers_status(&p).asking, "but the third is not waited for endlessly");
+	ok(!peers_status(&p).asking,
+	   "the rollback check stops waiting for the third peer after a timeout");
 	/* Use a long timeout, so that the peers' answers do not expire during the test. */
 	p.cfg.t_base = 5000 * PEERS_MS;
-	recall(&t, t.count - 1);
+	restart(&t, t.count - 1);
 	peers_heard(&p, 3, 1, all);
 	ok(!pbft_bind(p.core, p.now, &head) && !pbft_checkpointed(p.core, p.now, 6, &head.chain),
-	   "while it asks it takes a checkpoint, which is another record");
+	   "a replica takes a checkpoint, and so adds a record, during its rollback check");
 	peers_drain(&p);
 	p.keep = true;
 	peers_heard(&p, 2, 1, all);
 	ok(pbft_ready(p.core, &out, 1) && out.type == PBFT_OUT_PERSIST &&
-	   out.code == PBFT_REC_FORGOT, "two that have seen more do not: a rollback is detected");
+	   out.code == PBFT_REC_FORGOT,
+	   "a rollback is detected when two peers have seen more records");
 	p.keep = false;
 	peers_drain(&p);
 	ok(!pbft_knows_own_votes(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
-	   "it does not vote, and reports why");
+	   "a replica that detects a rollback stops voting and reports an event");
 	old = p.asked;
 	recover();
-	ok(pbft_knows_own_votes(p.core) && peers_status(&p).view == 3, "it recovers");
+	ok(pbft_knows_own_votes(p.core) && peers_status(&p).view == 3,
+	   "a rolled-back replica recovers through the estimation protocol");
 	p.asked = old;
 	peers_heard(&p, 1, 3, 1);
-	ok(pbft_knows_own_votes(p.core), "an answer that comes so late is no news");
+	ok(pbft_knows_own_votes(p.core),
+	   "a late answer to the rollback query is ignored after the recovery");
 	tape_stop(&p, &t);
 }
 
@@ -113,7 +119,7 @@ static void test_old_memory(void)
 	u32 all = records(&t);
 	u64 old;
 
-	recall(&t, t.count);
+	restart(&t, t.count);
 	old = p.asked;
 	peers_heard(&p, 1, 0, 0);
 	peers_heard(&p, 2, 0, 0);
@@ -121,24 +127,25 @@ static void test_old_memory(void)
 	p.now += 2000 * PEERS_MS;
 	peers_forget(&p);
 	peers_heard(&p, 3, 1, all);
-	ok(!p.sent[PBFT_QUERY_STABLE], "nothing new from another is no reason to ask");
+	ok(!p.sent[PBFT_QUERY_STABLE],
+	   "a peer that reports no unknown record triggers no rollback query");
 	peers_heard(&p, 3, 1, all + 1);
 	ok(p.sent[PBFT_QUERY_STABLE] == 1 && p.asked > old && !peers_status(&p).mute,
-	   "one that has seen more is, but does not stop the voting");
+	   "a peer that has seen more records triggers a rollback query, but voting continues");
 	peers_heard(&p, 3, 1, all + 1);
 	swap(old, p.asked);
 	peers_heard(&p, 1, 1, all + 1);
 	ok(pbft_knows_own_votes(p.core) && p.sent[PBFT_QUERY_STABLE] == 1,
-	   "the answer to an older question counts for nothing");
+	   "an answer to an older rollback query is ignored");
 	p.asked = old;
 	p.now += 3600 * 1000 * PEERS_MS;
 	peers_heard(&p, 1, 1, all + 1);
 	ok(pbft_knows_own_votes(p.core) && p.sent[PBFT_QUERY_STABLE] == 2,
-	   "an answer an hour later triggers a new query, because the faulty peer may have changed");
+	   "an answer an hour late triggers a new query, as another peer may be faulty by then");
 	peers_heard(&p, 3, 1, all + 1);
 	peers_heard(&p, 1, 1, all + 1);
 	ok(!pbft_knows_own_votes(p.core) && peers_status(&p).mute && p.event[PBFT_EV_FORGOT] == 1,
-	   "two answers do");
+	   "two timely answers with more records prove a rollback");
 	tape_stop(&p, &t);
 }
 
@@ -153,7 +160,7 @@ static void recover_ask(void)
  * A machine resumes from hibernation, so its memory may be out of date. The core must not vote
  * until a quorum has confirmed that there was no rollback.
  */
-static void test_doubt(void)
+static void test_resume(void)
 {
 	struct peers_batch b = peers_one(1, 1);
 	u64 asked;
@@ -168,24 +175,24 @@ static void test_doubt(void)
 	   "after hibernation the peers are queried");
 	b = peers_one(2, 2);
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
-	ok(!p.sent[PBFT_PREPARE], "no vote is sent meanwhile");
+	ok(!p.sent[PBFT_PREPARE], "no vote is sent during the rollback check");
 	asked = p.asked;
 	pbft_suspect_rollback(p.core, p.now);
 	peers_drain(&p);
 	swap(asked, p.asked);
 	peers_heard(&p, 1, 0, 0);
 	peers_heard(&p, 2, 0, 0);
-	ok(peers_status(&p).asking, "in doubt once more, it wants other answers");
+	ok(peers_status(&p).asking, "a second rollback check ignores answers to the first");
 	p.asked = asked;
 	peers_heard(&p, 1, 0, 0);
 	peers_heard(&p, 2, 0, 0);
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
 	ok(!peers_status(&p).asking && p.sent[PBFT_PREPARE] == 1,
-	   "and it continues unchanged when a quorum has seen no more");
+	   "voting resumes when a quorum has seen no missing record");
 	peers_stop(&p);
 }
 
-static void test_doubt_is_not_for_the_stopped(void)
+static void test_resume_stopped(void)
 {
 	peers_start(&p, true);
 	pbft_stop(p.core, "for good");
@@ -201,7 +208,7 @@ static void test_doubt_is_not_for_the_stopped(void)
  * The peers answer the rollback check late, because the network is not up yet. The core must not
  * blame the primary for that delay.
  */
-static void test_doubt_is_patient(void)
+static void test_resume_late_answers(void)
 {
 	peers_start(&p, true);
 	peers_enter(&p, 1, 0, 0);
@@ -221,7 +228,8 @@ static void test_doubt_is_patient(void)
 	peers_heard(&p, 2, 0, 0);
 	pbft_tick(p.core, p.now);
 	peers_drain(&p);
-	ok(peers_status(&p).pending, "but for what a client waits after that");
+	ok(peers_status(&p).pending,
+	   "the primary is blamed for a request that stays pending after the rollback check");
 	peers_stop(&p);
 }
 
@@ -241,7 +249,7 @@ static void answer_stable(u64 nonce, u64 seq)
  * A replica hibernates during the estimation protocol. It may have recovered and voted after the
  * memory image was taken, so it must start the estimation again when it resumes.
  */
-static void test_doubt_of_an_estimate(void)
+static void test_resume_during_estimation(void)
 {
 	u64 asked[2], i;
 
@@ -250,7 +258,8 @@ static void test_doubt_of_an_estimate(void)
 		recover_ask();
 		answer_stable(p.asked, 40);
 		asked[i] = p.asked;
-		ok(peers_status(&p).recover_point == 44, "how far it may have voted is known");
+		ok(peers_status(&p).recover_point == 44,
+		   "the estimation protocol yields a bound on the replica's lost votes");
 		pbft_set_wall_offset(p.core, i * PEERS_MS);
 		pbft_suspect_rollback(p.core, p.now);
 		recover_ask();
@@ -258,7 +267,8 @@ static void test_doubt_of_an_estimate(void)
 		ok(!peers_status(&p).recover_point && p.asked != asked[i],
 		   "after hibernation the estimate is requested again");
 		answer_stable(p.asked, 80);
-		ok(peers_status(&p).recover_point == 84, "and is what is answered then");
+		ok(peers_status(&p).recover_point == 84,
+		   "the estimate after hibernation comes from the new answers");
 		asked[i] = p.asked;
 		peers_stop(&p);
 	}
@@ -266,7 +276,7 @@ static void test_doubt_of_an_estimate(void)
 }
 
 /* Deliver a STATUS in which replica 1 reports that it has @records durable records in @view. */
-static void states(u64 view, u64 records)
+static void send_status(u64 view, u64 records)
 {
 	static u64 nonce;
 	struct pbft_status_msg m = {
@@ -280,7 +290,7 @@ static void states(u64 view, u64 records)
 }
 
 /* Has the core sent a HEARD message, its answer in a rollback check, with these three values? */
-static bool told(u64 nonce, u64 view, u64 records)
+static bool sent_heard(u64 nonce, u64 view, u64 records)
 {
 	struct pbft_out out;
 	bool good = false;
@@ -307,19 +317,21 @@ static void test_others(void)
 
 	peers_start(&p, true);
 	peers_drain(&p);
-	states(0, 5);
-	states(1, 2);
-	ok(!p.sent[PBFT_HEARD], "fewer records of a later view are more");
-	states(0, 0);
+	send_status(0, 5);
+	send_status(1, 2);
+	ok(!p.sent[PBFT_HEARD], "a lower record count in a later view is not taken for a rollback");
+	send_status(0, 0);
 	ok(!p.sent[PBFT_HEARD], "a peer that reports no record count is not reminded");
 	p.keep = true;
-	states(1, 9);
-	states(0, 8);
-	ok(told(0, 0, 9), "a peer that reports fewer records than before is notified");
+	send_status(1, 9);
+	send_status(0, 8);
+	ok(sent_heard(0, 0, 9), "a peer that reports fewer records than before is notified");
 	peers_send(&p, PBFT_QUERY_STABLE, 1, 0, PBFT_QUERY_HEARD, &nonce, sizeof(nonce));
-	ok(told(77, 0, 9), "and so is a peer that asks");
+	ok(sent_heard(77, 0, 9),
+	   "a peer that sends a rollback query gets its highest reported record count");
 	peers_send(&p, PBFT_QUERY_STABLE, 2, 0, PBFT_QUERY_HEARD, &nonce, sizeof(nonce));
-	ok(told(77, 0, 0), "also if nothing was received from it");
+	ok(sent_heard(77, 0, 0),
+	   "a rollback query is answered with 0 if the peer has reported nothing");
 	peers_stop(&p);
 }
 
@@ -331,13 +343,14 @@ static void test_byzantine(void)
 {
 	peers_start(&p, true);
 	peers_drain(&p);
-	states(1000000, 1000000);
+	send_status(1000000, 1000000);
 	p.keep = true;
-	states(0, 9);
-	ok(told(0, 0, 1000000), "a view beyond ours is not accepted");
+	send_status(0, 9);
+	ok(sent_heard(0, 0, 1000000),
+	   "a peer's record count is not stored with a view beyond the replica's own");
 	p.keep = false;
-	states(1, 1);
-	ok(!p.sent[PBFT_HEARD], "and a false count is superseded in the next view");
+	send_status(1, 1);
+	ok(!p.sent[PBFT_HEARD], "a false record count is superseded in the next view");
 	peers_stop(&p);
 }
 
@@ -345,7 +358,7 @@ static void test_byzantine(void)
  * Start a core without a journal, always at the same clock time but with the random seed @random.
  * Return the nonce of its first query to the peers.
  */
-static u64 question(u64 random)
+static u64 first_nonce(u64 random)
 {
 	peers_start(&p, false);
 	pbft_core_destroy(p.core);
@@ -360,17 +373,18 @@ static u64 question(u64 random)
 
 static void test_nonce(void)
 {
-	ok(question(77) && question(77) != question(1234567),
+	ok(first_nonce(77) && first_nonce(77) != first_nonce(1234567),
 	   "answers to a query from before the restart do not count");
-	ok(question(U64_MAX), "a question has a nonce, whatever the random bits are");
+	ok(first_nonce(U64_MAX),
+	   "a rollback query has a nonzero nonce for the largest random seed");
 }
 
 int main(void)
 {
-	test_doubt();
-	test_doubt_is_not_for_the_stopped();
-	test_doubt_is_patient();
-	test_doubt_of_an_estimate();
+	test_resume();
+	test_resume_stopped();
+	test_resume_late_answers();
+	test_resume_during_estimation();
 	test_old_copy();
 	test_old_memory();
 	test_others();

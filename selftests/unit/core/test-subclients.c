@@ -17,10 +17,11 @@ static void test_ids(void)
 	ok(SUB(0) == PEERS_CLIENT && pbft_subclient_owner(SUB(1)) == PEERS_CLIENT &&
 	   pbft_subclient_owner(last) == PBFT_OWNER_MAX, "a sub-client's id names its owner");
 	ok(!pbft_is_subclient(last + 2) && !pbft_is_subclient(SUB(1) - 1) &&
-	   !pbft_is_subclient(PBFT_SUBCLIENTS + 1), "no replica has one, and no id has two owners");
+	   !pbft_is_subclient(PBFT_SUBCLIENTS + 1),
+	   "no sub-client id has a replica as its owner, or has two owners");
 }
 
-static enum pbft_hello_verdict greet(struct pbft_hello_state *last, u64 machine, u64 session,
+static enum pbft_hello_verdict hello(struct pbft_hello_state *last, u64 machine, u64 session,
 				     u64 now)
 {
 	const struct pbft_hello m = {
@@ -35,17 +36,19 @@ static void test_leases(void)
 {
 	struct pbft_hello_state last = { 0 };
 
-	ok(greet(&last, 7, PBFT_HELLO_PROBE, 0) == PBFT_HELLO_IS_LATE && !last.session,
-	   "a probe is ignored");
-	greet(&last, 7, 10, 0);
-	ok(greet(&last, 8, 11, PBFT_LEASE_NS - 1) == PBFT_HELLO_IS_BUSY && last.session == 10,
+	ok(hello(&last, 7, PBFT_HELLO_PROBE, 0) == PBFT_HELLO_IS_LATE && !last.session,
+	   "a probing HELLO starts no session");
+	hello(&last, 7, 10, 0);
+	ok(hello(&last, 8, 11, PBFT_LEASE_NS - 1) == PBFT_HELLO_IS_BUSY && last.session == 10,
 	   "another machine is refused during the lease");
-	ok(greet(&last, 7, 12, 5) == PBFT_HELLO_IS_NEWEST &&
-	   greet(&last, 8, 13, PBFT_LEASE_NS) == PBFT_HELLO_IS_BUSY, "the holder renews it");
-	ok(greet(&last, 8, 13, PBFT_LEASE_NS + 5) == PBFT_HELLO_IS_NEWEST, "it expires");
-	ok(greet(&last, 0, 14, PBFT_LEASE_NS + 6) == PBFT_HELLO_IS_NEWEST &&
-	   greet(&last, 7, 15, PBFT_LEASE_NS + 7) == PBFT_HELLO_IS_NEWEST,
-	   "a client of an earlier release neither respects nor takes one");
+	ok(hello(&last, 7, 12, 5) == PBFT_HELLO_IS_NEWEST &&
+	   hello(&last, 8, 13, PBFT_LEASE_NS) == PBFT_HELLO_IS_BUSY,
+	   "the holder of a sub-client id renews its lease with a HELLO");
+	ok(hello(&last, 8, 13, PBFT_LEASE_NS + 5) == PBFT_HELLO_IS_NEWEST,
+	   "another machine gets the id after the lease expires");
+	ok(hello(&last, 0, 14, PBFT_LEASE_NS + 6) == PBFT_HELLO_IS_NEWEST &&
+	   hello(&last, 7, 15, PBFT_LEASE_NS + 7) == PBFT_HELLO_IS_NEWEST,
+	   "a client of an earlier release neither respects nor takes a lease");
 }
 
 static void test_lifetime(void)
@@ -59,13 +62,13 @@ static void test_lifetime(void)
 	peers_request(&p, SUB(2), 1, 8);
 	peers_request(&p, unknown, 1, 8);
 	ok(p.core->client_count == 1 && !pbft_client_find(p.core, unknown),
-	   "it takes no client slot, and needs a registered owner");
+	   "a sub-client takes no client slot, and needs a registered owner");
 	ok(!pbft_client_add(p.core, SUB(2)) && p.core->client_count == 2,
-	   "its id can be registered");
+	   "a sub-client's id can be registered as a client");
 	pbft_client_del(p.core, PEERS_CLIENT);
 	ok(!pbft_client_find(p.core, SUB(1)) && pbft_client_find(p.core, SUB(2)) &&
 	   p.core->client_count == 1 && !p.core->pending_total,
-	   "it is removed with its owner, unless it is registered");
+	   "a sub-client is removed with its owner, unless it is registered");
 	peers_stop(&p);
 }
 
@@ -92,7 +95,7 @@ static void test_blame(u32 offender, const char *name)
 	peers_request(&p, PEERS_CLIENT, 1, 8);
 	ok(pbft_client_find(p.core, SUB(2))->suspected &&
 	   pbft_client_find(p.core, PEERS_CLIENT)->suspected && !pbft_client_find(p.core, SUB(9)),
-	   "all users of a key are suspected for %s", name);
+	   "all users of a key are suspected after NACKs for %s", name);
 	peers_stop(&p);
 }
 
@@ -101,7 +104,7 @@ int main(void)
 	test_ids();
 	test_leases();
 	test_lifetime();
-	test_blame(SUB(1), "one of them");
-	test_blame(SUB(9), "one that this replica has never authenticated");
+	test_blame(SUB(1), "one of its sub-clients");
+	test_blame(SUB(9), "a sub-client that this replica has never authenticated");
 	return done_testing();
 }

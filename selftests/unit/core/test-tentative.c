@@ -64,11 +64,13 @@ static void test_off(void)
 	peers_start(&p, true);
 	peers_run_to(&p, 0);
 	prepare(&b);
-	ok(!p.out[PBFT_OUT_TENTATIVE], "off: what is prepared is not executed");
+	ok(!p.out[PBFT_OUT_TENTATIVE],
+	   "a prepared batch is not executed if tentative execution is off");
 	pbft_unbind(p.core);
 	pbft_allow_tentative(p.core);
 	commit(&b);
-	ok(!p.out[PBFT_OUT_TENTATIVE] && !p.out[PBFT_OUT_APPLY], "nor if nobody is bound");
+	ok(!p.out[PBFT_OUT_TENTATIVE] && !p.out[PBFT_OUT_APPLY],
+	   "no batch is executed while no application is bound");
 	peers_stop(&p);
 }
 
@@ -79,16 +81,17 @@ static void test_kept(void)
 	start(1);
 	prepare(&b);
 	ok(p.out[PBFT_OUT_TENTATIVE] == 1 && p.applied.seq == 2 && !p.out[PBFT_OUT_APPLY],
-	   "what is prepared goes to the application");
+	   "a prepared batch goes to the application for tentative execution");
 	ok(!execute(2) && p.sent[PBFT_REPLY] == 1 && tentative_reply(2) &&
-	   le64_to_cpu(p.reply.hdr.view) == 1, "and its result to the client, as tentative");
-	ok(executed() == 1, "it does not count as executed");
-	ok(execute(2) == -EINVAL, "it is answered once");
+	   le64_to_cpu(p.reply.hdr.view) == 1, "the client gets the result as a tentative reply");
+	ok(executed() == 1, "a tentative batch does not count as executed");
+	ok(execute(2) == -EINVAL, "a second answer for a tentative batch is rejected");
 	commit(&b);
 	ok(executed() == 2 && !p.out[PBFT_OUT_APPLY] && !p.out[PBFT_OUT_UNDO],
-	   "committed, it does, and nobody is asked again");
-	ok(p.sent[PBFT_REPLY] == 1, "nor told");
-	ok(p.out[PBFT_OUT_SNAPSHOT] == 1 && p.snapshot == 2, "a checkpoint comes after that");
+	   "a tentative batch that commits counts as executed without executing again");
+	ok(p.sent[PBFT_REPLY] == 1, "the commit of a tentative batch causes no second reply");
+	ok(p.out[PBFT_OUT_SNAPSHOT] == 1 && p.snapshot == 2,
+	   "a snapshot is requested after the tentative batch commits");
 	peers_request_again(&p, PEERS_CLIENT, 2, 8);
 	ok(p.sent[PBFT_REPLY] == 2 && !p.reply.flags, "a retransmission gets the final reply");
 	peers_stop(&p);
@@ -106,9 +109,9 @@ static void test_late_answer(void)
 	prepare(&b);
 	commit(&b);
 	ok(p.out[PBFT_OUT_TENTATIVE] == 1 && !p.out[PBFT_OUT_APPLY] && executed() == 1,
-	   "committed before it is answered");
+	   "a tentative batch that commits before its result is not applied again");
 	ok(!execute(2) && executed() == 2 && p.sent[PBFT_REPLY] == 1 && !p.reply.flags,
-	   "the answer is final at once");
+	   "the reply is final if the batch has committed before its result");
 	peers_stop(&p);
 }
 
@@ -119,10 +122,13 @@ static void test_one_at_a_time(void)
 	start(0);
 	prepare(&b);
 	prepare(&next);
-	ok(p.out[PBFT_OUT_TENTATIVE] == 1 && p.applied.seq == 1, "one at a time");
-	ok(!execute(1) && p.out[PBFT_OUT_TENTATIVE] == 1, "until it is committed");
+	ok(p.out[PBFT_OUT_TENTATIVE] == 1 && p.applied.seq == 1,
+	   "only one batch executes tentatively at a time");
+	ok(!execute(1) && p.out[PBFT_OUT_TENTATIVE] == 1,
+	   "the next batch waits until the tentative batch commits");
 	commit(&b);
-	ok(p.out[PBFT_OUT_TENTATIVE] == 2 && p.applied.seq == 2, "then the next");
+	ok(p.out[PBFT_OUT_TENTATIVE] == 2 && p.applied.seq == 2,
+	   "the next batch executes tentatively after the commit");
 	peers_stop(&p);
 }
 
@@ -147,17 +153,20 @@ static void test_undone(bool answered)
 		execute(1);
 	peers_forget(&p);
 	move(1, &d);
-	ok(p.out[PBFT_OUT_UNDO] == 1 && executed() == 0, "%s: leaving the view undoes it",
+	ok(p.out[PBFT_OUT_UNDO] == 1 && executed() == 0,
+	   "leaving the view undoes a tentative batch that is %s",
 	   answered ? "answered" : "not answered");
 	if (!answered) {
-		ok(!p.out[PBFT_OUT_TENTATIVE], "nothing new before the old one is answered");
+		ok(!p.out[PBFT_OUT_TENTATIVE],
+		   "no new tentative batch starts before the undone one is answered");
 		ok(!execute(1) && !p.sent[PBFT_REPLY] && executed() == 0,
-		   "that answer is for nobody");
+		   "the result of an undone batch is not sent");
 	}
 	peers_vote(&p, PBFT_PREPARE, 1, 2, 1, &d);
 	peers_vote(&p, PBFT_PREPARE, 3, 2, 1, &d);
 	ok(p.out[PBFT_OUT_TENTATIVE] == 1 && !execute(1) && tentative_reply(1) &&
-	   le64_to_cpu(p.reply.hdr.view) == 2, "prepared again, it is answered again in the new view");
+	   le64_to_cpu(p.reply.hdr.view) == 2,
+	   "a batch that is prepared again gets a tentative reply in the new view");
 	peers_stop(&p);
 }
 
@@ -181,7 +190,8 @@ static void test_another(void)
 	peers_batch(&p, PBFT_BATCH, 2, 0, &other, true);
 	ok(p.out[PBFT_OUT_UNDO] == 1 && p.out[PBFT_OUT_APPLY] == 1 && p.applied.time == 9,
 	   "another batch is committed: the tentative one is undone first");
-	ok(!execute(1) && executed() == 1 && !p.reply.flags, "and that one answered");
+	ok(!execute(1) && executed() == 1 && !p.reply.flags,
+	   "the batch that replaces a tentative one gets a final reply");
 	peers_stop(&p);
 }
 
@@ -201,15 +211,20 @@ static void test_rebound(void)
 	execute(2);
 	pbft_unbind(p.core);
 	peers_forget(&p);
-	ok(!pbft_bind(p.core, p.now, &head), "a daemon binds where the last one stood before");
+	ok(!pbft_bind(p.core, p.now, &head),
+	   "a new daemon binds at the state before the tentative batch");
 	peers_drain(&p);
-	ok(!p.out[PBFT_OUT_UNDO] && !p.out[PBFT_OUT_TENTATIVE], "and has nothing to undo");
+	ok(!p.out[PBFT_OUT_UNDO] && !p.out[PBFT_OUT_TENTATIVE],
+	   "a new daemon gets neither UNDO nor the lost tentative batch");
 	peers_read(&p, PEERS_CLIENT, 1);
-	ok(!p.out[PBFT_OUT_READ], "READs wait for what clients may know of");
+	ok(!p.out[PBFT_OUT_READ],
+	   "READs are not passed to a daemon that lacks a tentatively answered batch");
 	commit(&b);
-	ok(p.out[PBFT_OUT_APPLY] == 1 && !execute(2), "it is applied when it is committed");
+	ok(p.out[PBFT_OUT_APPLY] == 1 && !execute(2),
+	   "the lost tentative batch is applied when it commits");
 	peers_read(&p, PEERS_CLIENT, 2);
-	ok(p.out[PBFT_OUT_READ] == 1, "then they are answered");
+	ok(p.out[PBFT_OUT_READ] == 1,
+	   "READs are passed on once the lost tentative batch has executed again");
 	peers_stop(&p);
 	peers_read_only = false;
 }
@@ -229,16 +244,17 @@ static void test_set_aside(void)
 	prepare(&b);
 	execute(2);
 	peers_read(&p, PEERS_CLIENT, 1);
-	ok(!pbft_read_done(p.core, p.now, &p.read, &ans), "a READ between reply and commit");
+	ok(!pbft_read_done(p.core, p.now, &p.read, &ans),
+	   "the core accepts a READ answer between a tentative reply and its commit");
 	peers_drain(&p);
 	ok(p.reply.hdr.type == PBFT_READ_REPLY && p.reply.status == PBFT_ST_ORDER,
-	   "is not answered from before what clients may know of");
+	   "a READ is not answered from the state before a tentatively answered batch");
 	commit(&b);
 	peers_read(&p, PEERS_CLIENT, 2);
 	ans.seq = 2;
 	pbft_read_done(p.core, p.now, &p.read, &ans);
 	peers_drain(&p);
-	ok(p.reply.status == PBFT_ST_OK, "committed, it is");
+	ok(p.reply.status == PBFT_ST_OK, "a READ is answered after the tentative batch commits");
 	peers_stop(&p);
 	peers_read_only = false;
 }
@@ -251,12 +267,13 @@ static void test_refused(void)
 
 	start(0);
 	prepare(&b);
-	ok(!pbft_executed(p.core, p.now, 1, &r, 1), "an operation out of order");
+	ok(!pbft_executed(p.core, p.now, 1, &r, 1),
+	   "the core accepts a tentative OUT_OF_ORDER result");
 	peers_drain(&p);
-	ok(!p.sent[PBFT_REPLY], "nothing is sent before it is committed");
+	ok(!p.sent[PBFT_REPLY], "an OUT_OF_ORDER result is not sent before its batch commits");
 	commit(&b);
 	ok(p.sent[PBFT_REPLY] == 1 && p.reply.status == PBFT_ST_OUT_OF_ORDER && !p.reply.flags,
-	   "then it is");
+	   "an OUT_OF_ORDER result is sent as final after the commit");
 	peers_stop(&p);
 }
 
@@ -277,7 +294,7 @@ static void test_client_gone(bool answered)
 		execute(1);
 	commit(&b);
 	ok(executed() == 1 && p.sent[PBFT_REPLY] == answered,
-	   "%s: the client is gone, the batch is executed",
+	   "a tentative batch (%s) becomes final although its client is deleted",
 	   answered ? "answered" : "not answered");
 	peers_stop(&p);
 }
@@ -289,13 +306,16 @@ static void test_wrong(void)
 
 	start(0);
 	prepare(&b);
-	ok(pbft_executed(p.core, p.now, 1, r, 2) == -EINVAL, "too many results");
-	ok(pbft_executed(p.core, p.now, 2, r, 1) == -EINVAL, "of another batch");
+	ok(pbft_executed(p.core, p.now, 1, r, 2) == -EINVAL,
+	   "the core rejects too many results for a tentative batch");
+	ok(pbft_executed(p.core, p.now, 2, r, 1) == -EINVAL,
+	   "the core rejects results for a batch other than the tentative one");
 	alloc_fail(1);
-	ok(!execute(1) && !p.sent[PBFT_REPLY], "no memory: no reply");
+	ok(!execute(1) && !p.sent[PBFT_REPLY], "without memory, no tentative reply is sent");
 	alloc_fail(0);
 	commit(&b);
-	ok(executed() == 1, "but it is executed");
+	ok(executed() == 1,
+	   "a tentative batch becomes final although its reply could not be allocated");
 	peers_stop(&p);
 }
 

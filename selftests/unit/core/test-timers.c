@@ -45,12 +45,13 @@ static void test_renewed(u64 t, u8 status)
 	 * drops the waiting request.
 	 */
 	ok(peers_status(&p).pending_requests == (t != 1) && !pbft_executed(p.core, p.now, 1, &r, 1),
-	   "a request waits, and number %llu of its client's next session comes: status %u",
+	   "request %llu of a newer session executes with status %u while an old one waits",
 	   (unsigned long long)t, status);
 	peers_drain(&p);
 	peers_forget(&p);
 	pass(2 * p.cfg.t_base + p.cfg.t_base / 2);
-	ok(!p.event[PBFT_EV_VIEW_CHANGE], "the primary is not blamed for it");
+	ok(!p.event[PBFT_EV_VIEW_CHANGE],
+	   "the primary is not blamed for a request of a replaced session");
 	peers_stop(&p);
 }
 
@@ -93,13 +94,13 @@ static void test_behind(bool bound)
 	peers_enter(&p, 1, 4, 'c');
 	st = peers_status(&p);
 	ok(st.view == 1 && st.h == 4 && !st.last_committed,
-	   "a view that begins beyond us: %s",
+	   "a replica enters a view that starts beyond its state (%s)",
 	   bound ? "a state is fetched" : "no application");
 	peers_forget(&p);
 	pass(2 * p.cfg.t_max);
-	ok(!p.event[PBFT_EV_VIEW_CHANGE], "is not left for that");
+	ok(!p.event[PBFT_EV_VIEW_CHANGE], "a replica does not leave a view because of its own lag");
 	peers_view_changes(&p, 2, all);
-	ok(p.sent[PBFT_VIEW_CHANGE], "but when others leave it");
+	ok(p.sent[PBFT_VIEW_CHANGE], "a lagging replica joins a view change that others start");
 	peers_stop(&p);
 }
 
@@ -126,13 +127,15 @@ static void test_bound_late(bool entry)
 	peers_forget(&p);
 	pass(2 * p.cfg.t_max);
 	ok(peers_status(&p).view == 1 && !p.event[PBFT_EV_VIEW_CHANGE],
-	   "%s waits, and there is no application",
+	   "a replica without an application does not blame the primary while %s waits",
 	   entry ? "an entry of a NEW-VIEW" : "a request");
 	pbft_bind(p.core, p.now, &zero);
 	pass(p.cfg.t_base);
-	ok(!p.event[PBFT_EV_VIEW_CHANGE], "when there is, the primary has time");
+	ok(!p.event[PBFT_EV_VIEW_CHANGE],
+	   "the view-change timer starts only when an application binds");
 	pass(2 * p.cfg.t_base);
-	ok(p.event[PBFT_EV_VIEW_CHANGE], "but not for ever");
+	ok(p.event[PBFT_EV_VIEW_CHANGE],
+	   "the view-change timer expires after an application has bound");
 	peers_stop(&p);
 }
 
@@ -166,13 +169,16 @@ static void test_neglected(void)
 	max = p.cfg.t_max + 2 * p.cfg.t_status;
 	first = lasts(1);
 	second = lasts(2);
-	ok(first <= max && second <= max, "a view ends for a client, and another");
+	ok(first <= max && second <= max,
+	   "the first two views that neglect a client end within TimeoutMax");
 	third = lasts(3);
-	ok(third > max && third <= 2 * max, "more than f primaries cannot all be faulty: %llu ms",
+	ok(third > max && third <= 2 * max,
+	   "the timeout grows after more than f primaries neglect a client: %llu ms",
 	   (unsigned long long)third / PEERS_MS);
-	ok(lasts(5) > third && lasts(6) > 2 * third, "so it waits longer for each more");
+	ok(lasts(5) > third && lasts(6) > 2 * third,
+	   "the timeout grows further with each primary that neglects the client");
 	pass(100 * p.cfg.t_max);
-	ok(lasts(7) <= max, "until that is long ago");
+	ok(lasts(7) <= max, "the timeout returns to TimeoutMax after a long quiet period");
 	peers_stop(&p);
 }
 
@@ -247,9 +253,11 @@ static void test_mute_primary(void)
 {
 	u64 t_base = p.cfg.t_base;
 
-	ok(!given_up(false, 3 * t_base), "a new primary has its time, long after the last progress");
+	ok(!given_up(false, 3 * t_base),
+	   "a new primary gets its extended timeout to send NEW-VIEW");
 	ok(given_up(true, 3 * t_base), "a non-voting primary is not waited for");
-	ok(!given_up(true, t_base / 2), "but it may remember at once");
+	ok(!given_up(true, t_base / 2),
+	   "a non-voting primary gets a short time to start voting again");
 }
 
 static void test_padding(void)
@@ -265,10 +273,10 @@ static void test_padding(void)
 	done = greedy(done, 16 * p.cfg.t_rejoin);
 	twice = done / (2 * l);
 	ok(twice > 2 && twice < 6,
-	   "a peer that keeps asking gets less and less: %u times as much", twice);
+	   "padding for a peer that keeps asking slows down: %u times the first amount", twice);
 	pass(100 * p.cfg.t_rejoin);
 	ok(greedy(done, p.cfg.t_rejoin / 2) == done + 2 * l,
-	   "after a rest as much as at first");
+	   "the padding limit resets after a pause");
 	peers_stop(&p);
 }
 
@@ -294,7 +302,8 @@ static void test_slow_application(void)
 	ok(peers_status(&p).pending_requests == 1 && !p.event[PBFT_EV_VIEW_CHANGE],
 	   "a replica that is busy executing does not blame the primary");
 	pass(p.cfg.t_max);
-	ok(p.event[PBFT_EV_VIEW_CHANGE] == 1, "but not for ever");
+	ok(p.event[PBFT_EV_VIEW_CHANGE] == 1,
+	   "a replica that is busy executing blames the primary after TimeoutMax");
 	peers_stop(&p);
 }
 

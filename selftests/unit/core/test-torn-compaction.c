@@ -58,7 +58,8 @@ static void test_prefixes(struct tape *old, const struct pbft_record *early, con
 		wrong += i != want.count || got.count != want.count;
 		tape_end(&got);
 	}
-	ok(want.count > 2 && !wrong, "%s: %u of %u prefixes change the state", what, wrong,
+	ok(want.count > 2 && !wrong,
+	   "torn compaction with %s: %u of %u prefixes change the state", what, wrong,
 	   copy.count);
 	tape_end(&want);
 	tape_end(&copy);

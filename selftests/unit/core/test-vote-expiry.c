@@ -44,11 +44,11 @@ static void commits(void (*between)(void), const char *what)
 	between();
 	peers_vote(&p, PBFT_COMMIT, 3, 1, 1, &d);
 	peers_batch(&p, PBFT_BATCH, 3, 0, &b, true);
-	ok(!p.out[PBFT_OUT_APPLY], "old COMMITs complete no certificate: %s", what);
+	ok(!p.out[PBFT_OUT_APPLY], "expired COMMITs complete no certificate: %s", what);
 	peers_vote(&p, PBFT_COMMIT, 2, 1, 1, &d);
 	peers_vote(&p, PBFT_COMMIT, 1, 1, 1, &d);
 	peers_batch(&p, PBFT_BATCH, 3, 0, &b, true);
-	ok(p.out[PBFT_OUT_APPLY] == 1, "once retransmitted, they do");
+	ok(p.out[PBFT_OUT_APPLY] == 1, "retransmitted COMMITs complete the certificate");
 	end();
 }
 
@@ -74,7 +74,7 @@ static void test_endorsed(void)
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, false);
 	ok(!p.sent[PBFT_PREPARE], "an old endorsement has expired");
 	peers_endorse(&p, 2, &b);
-	ok(p.sent[PBFT_PREPARE] == 1, "unless it does so again");
+	ok(p.sent[PBFT_PREPARE] == 1, "an endorsement that is resent after it expired counts");
 	end();
 }
 
@@ -87,9 +87,9 @@ static void test_nacked(void)
 	time_passes();
 	peers_nack(&p, 3, 1, &b);
 	peers_request(&p, PEERS_CLIENT, 1, 8);
-	ok(!p.sent[PBFT_ENDORSE], "two that accuse a client, one after the other, are not f + 1");
+	ok(!p.sent[PBFT_ENDORSE], "NACKs that are TimeoutMax apart do not make a client suspected");
 	peers_nack(&p, 2, 1, &b);
-	ok(p.sent[PBFT_ENDORSE] == 1, "together they are");
+	ok(p.sent[PBFT_ENDORSE] == 1, "f + 1 unexpired NACKs make a client suspected");
 	end();
 }
 
@@ -112,9 +112,10 @@ static void test_proposed(void)
 	new_key(1);
 	peers_vote(&p, PBFT_PREPARE, 2, 1, 1, &d);
 	ok(p.sent[PBFT_PREPARE] == 1 && !p.sent[PBFT_COMMIT],
-	   "what the primary proposed under old keys is no vote");
+	   "a PRE-PREPARE under the primary's old keys does not count as a vote");
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, true);
-	ok(p.sent[PBFT_COMMIT] == 1, "proposed again, it is");
+	ok(p.sent[PBFT_COMMIT] == 1,
+	   "a PRE-PREPARE that is resent under the new keys counts as a vote");
 	end();
 }
 
@@ -129,7 +130,7 @@ static void test_accused(void)
 	peers_request(&p, PEERS_CLIENT, 1, 8);
 	ok(!p.sent[PBFT_ENDORSE], "a NACK under old keys has expired");
 	peers_nack(&p, 2, 1, &b);
-	ok(p.sent[PBFT_ENDORSE] == 1, "unless it does so again");
+	ok(p.sent[PBFT_ENDORSE] == 1, "a NACK that is resent under the new keys counts");
 	end();
 }
 
@@ -150,7 +151,7 @@ static void test_endorsers(void)
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, false);
 	ok(!p.sent[PBFT_PREPARE], "an endorsement under old keys has expired");
 	peers_endorse(&p, 2, &b);
-	ok(p.sent[PBFT_PREPARE] == 1, "unless it does so again");
+	ok(p.sent[PBFT_PREPARE] == 1, "an endorsement that is resent under the new keys counts");
 	end();
 }
 
@@ -172,7 +173,8 @@ static void test_retransmitted(void)
 	peers_vote(&p, PBFT_COMMIT, 1, 1, 1, &d);
 	peers_vote(&p, PBFT_COMMIT, 3, 1, 1, &d);
 	peers_batch(&p, PBFT_BATCH, 3, 0, &b, true);
-	ok(p.out[PBFT_OUT_APPLY] == 1, "a vote under new keys does not end with the old one");
+	ok(p.out[PBFT_OUT_APPLY] == 1,
+	   "a vote resent under new keys does not expire with the original");
 	end();
 }
 
@@ -209,9 +211,10 @@ static void test_estimate(void)
 	answer(1, 40);
 	answer(2, 0);
 	answer(3, 0);
-	ok(!peers_status(&p).recover_point, "what was answered long ago is no part of an estimate");
+	ok(!peers_status(&p).recover_point, "the estimation protocol ignores expired answers");
 	answer(2, 40);
-	ok(peers_status(&p).recover_point == 40 + p.cfg.l, "what is answered today is");
+	ok(peers_status(&p).recover_point == 40 + p.cfg.l,
+	   "the estimation protocol completes with current answers");
 	end();
 }
 

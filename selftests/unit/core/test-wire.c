@@ -34,13 +34,14 @@ static void test_quorums(void)
 	}
 	ok(share, "two quorums share f + 1 replicas, n = 4..64");
 	ok(live, "the correct replicas are a quorum");
-	ok(least, "no smaller number would do");
+	ok(least, "the quorum size is the smallest for which two quorums share f + 1 replicas");
 	for (i = 0; i < ARRAY_SIZE(known); i++)
 		if (pbft_quorum(known[i].n, known[i].f) != known[i].q)
 			break;
-	ok(i == ARRAY_SIZE(known), "known quorums");
+	ok(i == ARRAY_SIZE(known), "the quorum sizes match a table of known values");
 	ok(pbft_max_faults(4) == 1 && pbft_max_faults(6) == 1 &&
-	   pbft_max_faults(7) == 2 && pbft_max_faults(64) == 21, "faults by size");
+	   pbft_max_faults(7) == 2 && pbft_max_faults(64) == 21,
+	   "the maximum number of faults is correct for 4, 6, 7 and 64 replicas");
 }
 
 /* ---- one valid message of each type ------------------------------------------ */
@@ -242,17 +243,17 @@ static void test_type(u8 type)
 	u32 len, i, bit;
 	u8 *msg = make(type, &len), *more;
 
-	ok(check_walk(msg, len, &inside) == PBFT_OK, "%s: a valid one passes",
+	ok(check_walk(msg, len, &inside) == PBFT_OK, "%s: a valid message is accepted",
 	   pbft_type_name(type));
 	for (i = 0; i < len; i++)
 		cut &= check_walk(msg, i, &inside) != PBFT_OK;
-	ok(cut, "%s: none of its %u prefixes does", pbft_type_name(type), len);
+	ok(cut, "%s: each of the %u prefixes of a message is rejected", pbft_type_name(type), len);
 	more = calloc(1, len + 8);
 	memcpy(more, msg, len);
 	for (longer = true, i = 1; i <= 8; i++)
 		longer &= check_walk(more, len + i, &inside) != PBFT_OK;
 	free(more);
-	ok(longer, "%s: nor one with bytes after it", pbft_type_name(type));
+	ok(longer, "%s: a message with trailing bytes is rejected", pbft_type_name(type));
 	for (i = 0; i < len; i++) {
 		for (bit = 0; bit < 8; bit++) {
 			msg[i] ^= 1u << bit;
@@ -263,7 +264,7 @@ static void test_type(u8 type)
 		check_walk(msg, len, &inside);
 		msg[i] ^= 0xff;
 	}
-	ok(inside, "%s: whatever bit is wrong, nothing is looked for outside",
+	ok(inside, "%s: no flipped bit makes a contained request extend beyond the message",
 	   pbft_type_name(type));
 	free(msg);
 }
@@ -287,23 +288,33 @@ static enum pbft_drop with(u8 type, u32 off, u8 value)
 
 static void test_header(void)
 {
-	ok(with(PBFT_COMMIT, HDR(magic), 0) == PBFT_DROP_MAGIC, "magic");
-	ok(with(PBFT_COMMIT, HDR(version), 1) == PBFT_DROP_VERSION, "version");
+	ok(with(PBFT_COMMIT, HDR(magic), 0) == PBFT_DROP_MAGIC,
+	   "a message with the wrong magic is dropped");
+	ok(with(PBFT_COMMIT, HDR(version), 1) == PBFT_DROP_VERSION,
+	   "a message of the wrong version is dropped");
 	ok(with(PBFT_COMMIT, HDR(type), 0) == PBFT_DROP_TYPE &&
-	   with(PBFT_COMMIT, HDR(type), PBFT_TYPE_MAX + 1) == PBFT_DROP_TYPE, "type");
-	ok(with(PBFT_COMMIT, HDR(cluster), 1) == PBFT_DROP_CLUSTER, "cluster");
-	ok(with(PBFT_COMMIT, HDR(epoch), 1) == PBFT_DROP_EPOCH, "epoch");
-	ok(with(PBFT_COMMIT, HDR(length), 1) == PBFT_DROP_LENGTH, "length");
-	ok(with(PBFT_COMMIT, HDR(sender), N) == PBFT_DROP_SENDER, "sender n");
+	   with(PBFT_COMMIT, HDR(type), PBFT_TYPE_MAX + 1) == PBFT_DROP_TYPE,
+	   "a message of an unknown type is dropped");
+	ok(with(PBFT_COMMIT, HDR(cluster), 1) == PBFT_DROP_CLUSTER,
+	   "a message for another cluster is dropped");
+	ok(with(PBFT_COMMIT, HDR(epoch), 1) == PBFT_DROP_EPOCH,
+	   "a message for another epoch is dropped");
+	ok(with(PBFT_COMMIT, HDR(length), 1) == PBFT_DROP_LENGTH,
+	   "a message with a false length is dropped");
+	ok(with(PBFT_COMMIT, HDR(sender), N) == PBFT_DROP_SENDER,
+	   "a message from replica id n is dropped");
 	ok(with(PBFT_COMMIT, HDR(sender), PBFT_CLIENT_ID_MIN) == PBFT_DROP_SENDER,
-	   "a client casts no vote");
+	   "a COMMIT from a client is dropped");
 	ok(with(PBFT_REQUEST, HDR(sender), 1) == PBFT_DROP_SENDER,
-	   "a replica makes no request");
-	ok(with(PBFT_COMMIT, HDR(flags), 1) == PBFT_DROP_MALFORMED, "flags");
-	ok(with(PBFT_COMMIT, HDR(reserved), 1) == PBFT_DROP_MALFORMED, "reserved");
-	ok(with(PBFT_COMMIT, HDR(key_id), 9) == PBFT_OK, "any key generation");
+	   "a REQUEST from a replica is dropped");
+	ok(with(PBFT_COMMIT, HDR(flags), 1) == PBFT_DROP_MALFORMED,
+	   "a COMMIT with flags is dropped");
+	ok(with(PBFT_COMMIT, HDR(reserved), 1) == PBFT_DROP_MALFORMED,
+	   "a message with a nonzero reserved field is dropped");
+	ok(with(PBFT_COMMIT, HDR(key_id), 9) == PBFT_OK,
+	   "a header with another key generation is well-formed");
 	ok(with(PBFT_VIEW_CHANGE_ACK, offsetof(struct pbft_vc_ack, origin), N) ==
-	   PBFT_DROP_MALFORMED, "an ack for nobody");
+	   PBFT_DROP_MALFORMED, "a VIEW-CHANGE-ACK for a nonexistent replica is dropped");
 }
 
 /* ---- length and count fields in message bodies ------------------------------------- */
@@ -338,30 +349,38 @@ static void test_counts(void)
 {
 	u32 first = offsetof(struct pbft_pre_prepare, entries);
 
-	ok(refuses(PBFT_REQUEST, offsetof(struct pbft_request, op_len)), "op_len");
-	ok(refuses(PBFT_REPLY, offsetof(struct pbft_reply, result_len)), "result_len");
-	ok(refuses(PBFT_BATCH, offsetof(struct pbft_pre_prepare, count)), "batch count");
-	ok(refuses(PBFT_BATCH, first + offsetof(struct pbft_entry, len)), "entry length");
+	ok(refuses(PBFT_REQUEST, offsetof(struct pbft_request, op_len)),
+	   "a REQUEST with a false op_len is rejected");
+	ok(refuses(PBFT_REPLY, offsetof(struct pbft_reply, result_len)),
+	   "a REPLY with a false result_len is rejected");
+	ok(refuses(PBFT_BATCH, offsetof(struct pbft_pre_prepare, count)),
+	   "a BATCH with a false count is rejected");
+	ok(refuses(PBFT_BATCH, first + offsetof(struct pbft_entry, len)),
+	   "a BATCH with a false entry length is rejected");
 	ok(with32(PBFT_BATCH, first + offsetof(struct pbft_entry, client),
-		  PBFT_CLIENT_ID_MIN + 3) != PBFT_OK, "an entry names its request's client");
+		  PBFT_CLIENT_ID_MIN + 3) != PBFT_OK,
+	   "a batch entry must match the client of its request");
 	ok(with32(PBFT_BATCH, first + offsetof(struct pbft_entry, t), 6) != PBFT_OK,
-	   "... its number");
+	   "a batch entry must match the number of its request");
 	ok(with32(PBFT_BATCH, first + offsetof(struct pbft_entry, session), 6) != PBFT_OK,
-	   "... and its session");
+	   "a batch entry must match the session of its request");
 	ok(refuses(PBFT_VIEW_CHANGE, offsetof(struct pbft_view_change, c_count)) &&
 	   refuses(PBFT_VIEW_CHANGE, offsetof(struct pbft_view_change, p_count)) &&
 	   refuses(PBFT_VIEW_CHANGE, offsetof(struct pbft_view_change, q_count)),
-	   "counts of a VIEW-CHANGE");
+	   "a VIEW-CHANGE with a false C, P or Q count is rejected");
 	ok(refuses(PBFT_NEW_VIEW, offsetof(struct pbft_new_view, v_count)) &&
 	   refuses(PBFT_NEW_VIEW, offsetof(struct pbft_new_view, x_count)),
-	   "counts of a NEW-VIEW");
-	ok(refuses(PBFT_STATUS, offsetof(struct pbft_status_msg, bits)), "bits of a STATUS");
+	   "a NEW-VIEW with a false V or X count is rejected");
+	ok(refuses(PBFT_STATUS, offsetof(struct pbft_status_msg, bits)),
+	   "a STATUS with a false bitmap length is rejected");
 	ok(refuses(PBFT_COMMITTED, offsetof(struct pbft_committed, count)) &&
 	   with32(PBFT_COMMITTED, offsetof(struct pbft_committed, count), 0) != PBFT_OK,
-	   "count of a COMMITTED");
-	ok(refuses(PBFT_NACK, offsetof(struct pbft_nack, count)), "count of a NACK");
+	   "a COMMITTED with a false or zero count is rejected");
+	ok(refuses(PBFT_NACK, offsetof(struct pbft_nack, count)),
+	   "a NACK with a false count is rejected");
 	ok(refuses(PBFT_FRAGMENT, offsetof(struct pbft_fragment, offset)) &&
-	   refuses(PBFT_FRAGMENT, offsetof(struct pbft_fragment, size)), "a fragment's place");
+	   refuses(PBFT_FRAGMENT, offsetof(struct pbft_fragment, size)),
+	   "a fragment with a false offset or size is rejected");
 }
 
 static void test_inner(void)
@@ -372,26 +391,27 @@ static void test_inner(void)
 
 	ok(pbft_inner_first(msg, len, N, &it) && it.data && it.index == 0 &&
 	   it.head.sender == PBFT_CLIENT_ID_MIN && it.head.seq == 5,
-	   "the first request inside");
+	   "iterating over a PRE-PREPARE yields its first request in full");
 	ok(pbft_inner_next(msg, len, N, &it) && !it.data && it.index == 1,
-	   "the second is by reference");
-	ok(!pbft_inner_next(msg, len, N, &it), "there is no third");
+	   "iterating over a PRE-PREPARE yields its second request as a reference");
+	ok(!pbft_inner_next(msg, len, N, &it),
+	   "iterating over a PRE-PREPARE ends after its last request");
 	((struct pbft_hdr *)msg)->type = PBFT_BATCH;
 	ok(pbft_wire_check(&id, msg, len, &it.head) == PBFT_DROP_MALFORMED,
-	   "a BATCH holds all its requests");
+	   "a BATCH that has a request only by reference is rejected");
 	free(msg);
 	msg = make_batch(PBFT_BATCH, false, &len);
 	((struct pbft_hdr *)msg)->length = cpu_to_le32(len - PBFT_MAC_LEN - 1);
 	ok(pbft_wire_check(&id, msg, len - 1, &it.head) == PBFT_DROP_MALFORMED,
-	   "a BATCH is padded to its end");
+	   "a BATCH without its final padding is rejected");
 	free(msg);
 	msg = make(PBFT_COMMIT, &len);
-	ok(!pbft_inner_first(msg, len, N, &it), "a COMMIT holds none");
+	ok(!pbft_inner_first(msg, len, N, &it), "a COMMIT contains no request");
 	free(msg);
 	msg = make_relay(&len);
 	((struct pbft_hdr *)(msg + sizeof(struct pbft_relay)))->type = PBFT_RELAY;
 	ok(pbft_wire_check(&id, msg, len, &it.head) == PBFT_DROP_MALFORMED,
-	   "a RELAY holds no RELAY");
+	   "a RELAY inside a RELAY is rejected");
 	free(msg);
 }
 
@@ -407,38 +427,41 @@ static void test_digests(void)
 
 	pbft_request_digest(&r[0], 64, 1, 1, "abc", 3);
 	pbft_request_digest(&r[1], 64, 1, 2, "abc", 3);
-	ok(!pbft_digest_eq(&r[0], &r[1]), "D(request) binds t");
+	ok(!pbft_digest_eq(&r[0], &r[1]), "a request's digest depends on its number");
 	pbft_request_digest(&a, 65, 1, 1, "abc", 3);
 	pbft_request_digest(&b, 64, 2, 1, "abc", 3);
-	ok(!pbft_digest_eq(&a, &r[0]) && !pbft_digest_eq(&b, &r[0]), "... client and session");
+	ok(!pbft_digest_eq(&a, &r[0]) && !pbft_digest_eq(&b, &r[0]),
+	   "a request's digest depends on its client and session");
 	pbft_batch_digest(&a, 5, 100, r, 2);
 	pbft_batch_digest(&b, 6, 100, r, 2);
-	ok(!pbft_digest_eq(&a, &b), "a batch's digest binds seq");
+	ok(!pbft_digest_eq(&a, &b), "a batch's digest depends on its sequence number");
 	pbft_batch_digest(&b, 5, 101, r, 2);
-	ok(!pbft_digest_eq(&a, &b), "... time");
+	ok(!pbft_digest_eq(&a, &b), "a batch's digest depends on its time");
 	pbft_batch_digest(&b, 5, 100, r, 1);
-	ok(!pbft_digest_eq(&a, &b), "... and each request");
+	ok(!pbft_digest_eq(&a, &b), "a batch's digest depends on its requests");
 	pbft_null_digest(&a);
 	pbft_batch_digest(&b, 5, 100, r, 0);
-	ok(pbft_digest_eq(&a, &b), "an empty batch is the null batch, wherever it is");
-	ok(!memcmp(a.b, null_d, sizeof(null_d)), "and its digest is the one other programs know");
+	ok(pbft_digest_eq(&a, &b),
+	   "an empty batch has the null digest, whatever its sequence number");
+	ok(!memcmp(a.b, null_d, sizeof(null_d)), "the null digest matches its known value");
 	pbft_chain_next(&chain, 1, &r[0]);
 	pbft_chain_next(&chain, 2, &r[1]);
 	a = chain;
 	memset(&chain, 0, sizeof(chain));
 	pbft_chain_next(&chain, 1, &r[1]);
 	pbft_chain_next(&chain, 2, &r[0]);
-	ok(!pbft_digest_eq(&a, &chain), "the chain binds order");
+	ok(!pbft_digest_eq(&a, &chain), "the hash chain depends on the order of the batches");
 
 	vc = (void *)make(PBFT_VIEW_CHANGE, &len);
 	pbft_vc_digest(&a, vc);
 	vc->hdr.key_id = 7;
 	((u8 *)vc)[len - 1] ^= 1;
 	pbft_vc_digest(&b, vc);
-	ok(pbft_digest_eq(&a, &b), "dv is the same under other keys");
+	ok(pbft_digest_eq(&a, &b),
+	   "a VIEW-CHANGE's digest does not depend on its key generation or MAC");
 	vc->hdr.sender = cpu_to_le32(2);
 	pbft_vc_digest(&b, vc);
-	ok(!pbft_digest_eq(&a, &b), "dv binds the origin");
+	ok(!pbft_digest_eq(&a, &b), "a VIEW-CHANGE's digest depends on its sender");
 	free(vc);
 }
 

@@ -14,14 +14,14 @@
 #include "../tap.h"
 
 /* What the application last reported to the mock backend, and how many batches it has answered. */
-static struct told {
+static struct seen {
 	u64 executed, count, checkpointed;
 	struct pbft_digest root;
 	struct pbft_log_head bound;
 	struct pbft_read_answer read;
 	char value[64];
 	u32 datagram;		/* size of the last datagram to a peer */
-} told;
+} seen;
 
 static struct pbft_app *app;
 static struct pbft_store *st;
@@ -30,30 +30,30 @@ static struct pbft_store *st;
 
 static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 {
-	told.bound = *head;
+	seen.bound = *head;
 	return 0;
 }
 
 static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result *results,
 		       u32 count)
 {
-	told.executed = seq;
-	told.count++;
+	seen.executed = seq;
+	seen.count++;
 	return 0;
 }
 
 static int on_checkpointed(struct pbft_backend *b, u64 seq, const struct pbft_digest *root)
 {
-	told.checkpointed = seq;
-	told.root = *root;
+	seen.checkpointed = seq;
+	seen.root = *root;
 	return 0;
 }
 
 static int on_read_done(struct pbft_backend *b, const struct pbft_read *read,
 			const struct pbft_read_answer *ans)
 {
-	told.read = *ans;
-	snprintf(told.value, sizeof(told.value), "%.*s",
+	seen.read = *ans;
+	snprintf(seen.value, sizeof(seen.value), "%.*s",
 		 ans->res->len > 5 ? (int)ans->res->len - 5 : 0,
 		 (const char *)ans->res->data + 5);
 	return 0;
@@ -89,7 +89,7 @@ static u64 stable(struct pbft_backend *b)
 
 static void peer_send(struct pbft_backend *b, u32 peer, const void *data, u32 len)
 {
-	told.datagram = len;
+	seen.datagram = len;
 }
 
 static const struct pbft_backend_ops ops = {
@@ -125,11 +125,11 @@ static bool value_is(const char *value, u64 seq)
 	struct pbft_read read = { .client = 100, .session = 1, .t = 1, .op = op };
 
 	read.op_len = pbft_kv_get(op, sizeof(op), "a", 1);
-	memset(&told.read, 0, sizeof(told.read));
+	memset(&seen.read, 0, sizeof(seen.read));
 	pbft_app_read(app, &read);
-	if (told.read.seq == seq && !strcmp(told.value, value))
+	if (seen.read.seq == seq && !strcmp(seen.value, value))
 		return true;
-	diag("it is \"%s\" at %llu: %s", told.value, (unsigned long long)told.read.seq,
+	diag("it is \"%s\" at %llu: %s", seen.value, (unsigned long long)seen.read.seq,
 	     pbft_app_error(app) ?: "");
 	return false;
 }
@@ -137,7 +137,7 @@ static bool value_is(const char *value, u64 seq)
 static bool answered(u64 seq, u64 count)
 {
 	pbft_app_flush(app);
-	return told.executed == seq && told.count == count;
+	return seen.executed == seq && seen.count == count;
 }
 
 static void test_undo(void)
@@ -145,42 +145,45 @@ static void test_undo(void)
 	batch(1, "one", false);
 	batch(2, "two", true);
 	ok(answered(2, 2), "a tentative batch is answered at once");
-	ok(value_is("two", 2), "and read");
+	ok(value_is("two", 2), "a read sees the write of a tentative batch");
 	pbft_app_undo(app, 2);
-	ok(value_is("one", 1), "until it is undone");
+	ok(value_is("one", 1), "a read sees the old value after the tentative batch is undone");
 	batch(2, "other", true);
 	pbft_app_undo(app, 2);
 	batch(2, "second", false);
-	ok(answered(2, 4), "one that is undone before it is answered is answered all the same");
-	ok(value_is("second", 2), "and another has taken its place");
+	ok(answered(2, 4), "a tentative batch that is undone before its answer is still answered");
+	ok(value_is("second", 2), "a read sees the batch that replaced the undone one");
 }
 
 static void test_aside(void)
 {
 	batch(3, "three", true);
 	ok(answered(3, 5) && !pbft_store_commit(st) && value_is("second", 2),
-	   "a commit leaves a tentative batch out");
+	   "a database commit excludes a tentative batch");
 	batch(4, "four", true);
-	ok(answered(4, 6) && value_is("four", 4), "the next one makes it final, unanswered");
-	ok(!pbft_store_commit(st), "once more");
+	ok(answered(4, 6) && value_is("four", 4),
+	   "the next batch makes a tentative batch final without a second answer");
+	ok(!pbft_store_commit(st), "the database commits again with a tentative batch pending");
 	pbft_app_snapshot(app, 4);
-	ok(told.checkpointed == 4 && told.count == 6 && value_is("four", 4),
-	   "so does a snapshot");
-	ok(pbft_store_snapshot(st, 4, &told.root), "of the state that includes it");
+	ok(seen.checkpointed == 4 && seen.count == 6 && value_is("four", 4),
+	   "a snapshot makes a tentative batch final without a second answer");
+	ok(pbft_store_snapshot(st, 4, &seen.root),
+	   "the store has the snapshot that includes the formerly tentative batch");
 }
 
 static void test_bind(void)
 {
 	batch(5, "five", true);
-	ok(answered(5, 7) && !pbft_app_bind(app, &backend) && told.bound.seq == 4,
-	   "a new binding starts before it");
-	ok(value_is("four", 4), "with that state");
+	ok(answered(5, 7) && !pbft_app_bind(app, &backend) && seen.bound.seq == 4,
+	   "a new binding starts before a tentative batch");
+	ok(value_is("four", 4),
+	   "a read after a new binding sees the state before the tentative batch");
 	batch(5, "five", true);
 	pbft_store_commit(st);
-	ok(!pbft_app_bind(app, &backend) && told.bound.seq == 4 && value_is("four", 4),
-	   "also if it was set aside");
+	ok(!pbft_app_bind(app, &backend) && seen.bound.seq == 4 && value_is("four", 4),
+	   "a new binding also drops a tentative batch that a commit has excluded");
 	batch(5, "5", false);
-	ok(answered(5, 8) && value_is("5", 5), "and goes on from there");
+	ok(answered(5, 8) && value_is("5", 5), "execution continues from the bound state");
 }
 
 /*
@@ -199,21 +202,22 @@ static u32 served(u64 seq, const struct pbft_digest *root)
 	h->seq = cpu_to_le64(seq);
 	h->len = cpu_to_le32(PBFT_TREE_NODE_MAX);
 	memcpy(h->data, root, PBFT_DIGEST_LEN);
-	told.datagram = 0;
+	seen.datagram = 0;
 	pbft_app_peer_recv(app, 1, get, sizeof(get));
-	return told.datagram;
+	return seen.datagram;
 }
 
 static void test_mtu(void)
 {
-	const struct pbft_digest root = told.root;
+	const struct pbft_digest root = seen.root;
 
-	ok(served(4, &root) == 1400, "datagrams are as large as the binding takes");
+	ok(served(4, &root) == 1400, "state-transfer datagrams have the size of the backend's MTU");
 	mtu_now = 600;
 	ok(!pbft_app_bind(app, &backend) && served(4, &root) == 600,
-	   "and as another one does");
+	   "state-transfer datagrams shrink when a new binding has a smaller MTU");
 	mtu_now = 1500;
-	ok(!pbft_app_bind(app, &backend) && served(4, &root) == 1500, "smaller or larger");
+	ok(!pbft_app_bind(app, &backend) && served(4, &root) == 1500,
+	   "state-transfer datagrams grow when a new binding has a larger MTU");
 }
 
 /*
@@ -228,12 +232,13 @@ static void test_fetch(void)
 	batch(6, "six", true);
 	pbft_app_fetch_state(app, &far, &root, 2);
 	ok(answered(6, 9) && !pbft_store_commit(st) && st->head.seq == 6,
-	   "a batch is final when a state is to be fetched");
+	   "a tentative batch becomes final when a state fetch starts");
 	batch(7, "seven", false);
-	ok(answered(7, 10) && value_is("seven", 7), "and others may follow it");
+	ok(answered(7, 10) && value_is("seven", 7),
+	   "the next batch executes although a state fetch had started");
 }
 
-static bool on_record(u8 generation)
+static bool is_recorded(u8 generation)
 {
 	u8 last = generation + 1;
 
@@ -252,21 +257,23 @@ static void test_keys(void)
 	pbft_app_tick(app, 0);
 	look_rc = 0;
 	pbft_app_tick(app, 0);
-	ok(on_record(1),
-	   "an externally chosen key generation is recorded, even if it can only be reported later");
+	ok(is_recorded(1),
+	   "an externally set key generation is recorded, even if the first query for it fails");
 	key_now = 0;
-	ok(!pbft_app_bind(app, &backend) && key_now == 1, "and restored");
+	ok(!pbft_app_bind(app, &backend) && key_now == 1,
+	   "the recorded key generation is restored at the next binding");
 	key_now = 2;
-	ok(!pbft_app_bind(app, &backend) && key_now == 2 && on_record(2),
-	   "one that was chosen while nobody was bound is, too");
+	ok(!pbft_app_bind(app, &backend) && key_now == 2 && is_recorded(2),
+	   "a key generation that was set while no daemon was bound is recorded");
 	key_now = 255;
 	pbft_app_rekeyed(app);
 	pbft_app_tick(app, 0);
 	pbft_app_revalidate(app);
 	pbft_app_tick(app, 0);
-	ok(on_record(255) && key_now == 255, "255 is the last, and stays");
+	ok(is_recorded(255) && key_now == 255, "key generation 255 is the last, and does not wrap");
 	key_now = 0;
-	ok(!pbft_app_bind(app, &backend) && key_now == 255, "and restored at once");
+	ok(!pbft_app_bind(app, &backend) && key_now == 255,
+	   "key generation 255 is restored at the next binding");
 }
 
 static void test_null(void)
@@ -275,12 +282,13 @@ static void test_null(void)
 	struct pbft_read read = { .client = 100 };
 
 	app = pbft_app_create(NULL, 8);
-	told.count = 0;
-	ok(!pbft_app_bind(app, &backend), "no state");
+	seen.count = 0;
+	ok(!pbft_app_bind(app, &backend), "an application without a store binds");
 	pbft_app_apply(app, &head, NULL, 0, true);
 	pbft_app_undo(app, 1);
 	pbft_app_read(app, &read);
-	ok(told.count == 1 && told.read.seq == 0, "is undone by the number alone");
+	ok(seen.count == 1 && seen.read.seq == 0,
+	   "without a store, undoing a batch only resets the sequence number");
 	pbft_app_destroy(app);
 }
 
@@ -292,32 +300,35 @@ static void test_wait_limits(void)
 	const struct pbft_digest root = { 0 };
 	struct pbft_delay w = { 0 };
 
-	told.checkpointed = 0;
+	seen.checkpointed = 0;
 	pbft_delay_recv(&w, &b, 1000, &for_ever, sizeof(for_ever));
-	ok(pbft_delay_deadline(&w) == 1100, "a peer is waited for a third of Timeout at most");
-	ok(!pbft_delay_checkpointed(&w, &b, 8, &root) && !told.checkpointed &&
-		   !pbft_delay_end(&w, &b) && told.checkpointed == 8,
-	   "checkpoints are reported afterwards");
+	ok(pbft_delay_deadline(&w) == 1100,
+	   "checkpoints are delayed for a peer by at most a third of Timeout");
+	ok(!pbft_delay_checkpointed(&w, &b, 8, &root) && !seen.checkpointed &&
+		   !pbft_delay_end(&w, &b) && seen.checkpointed == 8,
+	   "a delayed checkpoint is reported when the delay ends");
 	pbft_delay_recv(&w, &b, 2499, &for_ever, sizeof(for_ever));
-	ok(pbft_delay_deadline(&w) == U64_MAX, "each of three replicas waits for a fifteenth of the time");
+	ok(pbft_delay_deadline(&w) == U64_MAX,
+	   "a replica of four delays checkpoints for at most a fifteenth of the time");
 	pbft_delay_recv(&w, &b, 2500, &for_ever, sizeof(for_ever));
-	ok(pbft_delay_deadline(&w) == 2600, "and then again");
+	ok(pbft_delay_deadline(&w) == 2600,
+	   "a peer can request another delay after the minimum interval");
 }
 
 static void test_wait(void)
 {
 	const u64 began = now_ns(), seq = st->head.seq + 1;
 
-	told.checkpointed = 0;
+	seen.checkpointed = 0;
 	backend.timeout = 150 * NSEC_PER_MSEC;
 	pbft_app_peer_recv(app, 1, &for_ever, sizeof(for_ever));
 	batch(seq, "late", false);
 	pbft_app_snapshot(app, seq);
-	ok(told.executed == seq, "while a peer is waited for, batches are answered");
-	while (told.checkpointed != seq && pbft_app_deadline(app) != U64_MAX)
+	ok(seen.executed == seq, "batches are answered while checkpoints are delayed for a peer");
+	while (seen.checkpointed != seq && pbft_app_deadline(app) != U64_MAX)
 		pbft_app_tick(app, now_ns());
-	ok(told.checkpointed == seq && now_ns() - began >= backend.timeout / 3,
-	   "and their checkpoint when the time is over");
+	ok(seen.checkpointed == seq && now_ns() - began >= backend.timeout / 3,
+	   "the application reports a delayed checkpoint when the delay has passed");
 }
 
 int main(void)
@@ -325,7 +336,8 @@ int main(void)
 	test_begin();
 	st = test_store("app", 0);
 	app = pbft_app_create(st, 0);
-	ok(app && !pbft_app_bind(app, &backend) && !told.bound.seq, "bound");
+	ok(app && !pbft_app_bind(app, &backend) && !seen.bound.seq,
+	   "the application binds at batch 0");
 	test_undo();
 	test_aside();
 	test_bind();
@@ -334,7 +346,7 @@ int main(void)
 	test_keys();
 	test_wait_limits();
 	test_wait();
-	ok(!pbft_app_error(app), "nothing went wrong");
+	ok(!pbft_app_error(app), "the application has reported no error");
 	pbft_app_undo(app, 7);
 	ok(pbft_app_error(app), "a batch that is final cannot be undone");
 	pbft_app_destroy(app);

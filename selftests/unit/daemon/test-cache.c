@@ -48,27 +48,32 @@ static void test_rules(void)
 	new_cache();
 	keep(100, 1, 0, 7, 10);
 	keep(100, 2, 0, U16_MAX, 10);
-	ok(has(100, 1) && has(100, 2) && !has(100, 3), "what was kept is found, and nothing else");
+	ok(has(100, 1) && has(100, 2) && !has(100, 3),
+	   "the cache finds inserted results and nothing else");
 	ok(!pbft_cache_find(cache, &(struct pbft_read){ .client = 100, .owed = true, .op = &op, .op_len = 4 },
-			    &(struct pbft_read_answer){ 0 }), "a result that is owed is the daemon's to give");
-	ok(!has(101, 1) && !has(0, 1), "so is the first answer to a client");
+			    &(struct pbft_read_answer){ 0 }),
+	   "the cache does not answer the lookup of a stored reply");
+	ok(!has(101, 1) && !has(0, 1), "the cache does not answer a client's first read");
 	keep(101, 3, 0, 8, 10);
-	ok(has(101, 1), "then it gets what others have read");
+	ok(has(101, 1), "after its first read, a client gets results cached for other clients");
 	pbft_cache_advance(cache, 1, &(struct pbft_tags){ &(u16){ U16_MAX }, 1 });
-	ok(has(100, 1) && !has(100, 2), "a batch ends the results of its tags, and no others");
+	ok(has(100, 1) && !has(100, 2), "a batch invalidates only the results with its tags");
 	keep(100, 4, 0, 9, 10);
 	keep(100, 5, 2, 9, 10);
-	ok(!has(100, 4) && !has(100, 5), "an answer from another state is not kept");
+	ok(!has(100, 4) && !has(100, 5),
+	   "an answer from a state other than the cache's is not inserted");
 	pbft_cache_advance(cache, 1, &nothing);
 	keep(100, 6, 1, 9, 10);
-	ok(!has(100, 1), "a batch that is answered a second time ends all results");
-	ok(has(100, 6) && !has(101, 6), "and each client's read goes to the daemon again");
+	ok(!has(100, 1), "a batch that is answered a second time invalidates all results");
+	ok(has(100, 6) && !has(101, 6),
+	   "after a full invalidation, each client's first read goes to the daemon again");
 	pbft_cache_advance(cache, 2, NULL);
 	keep(100, 7, 2, 9, 10);
-	ok(!has(100, 6), "so does a batch that names no tags");
+	ok(!has(100, 6), "a batch without a list of tags invalidates all results");
 	pbft_cache_invalidate(cache);
 	keep(100, 8, 2, 9, 10);
-	ok(!has(100, 7) && has(100, 8), "and a recovery, after which the cache fills again");
+	ok(!has(100, 7) && has(100, 8),
+	   "a recovery invalidates all results, and the cache then fills again");
 }
 
 static void test_room(void)
@@ -88,7 +93,7 @@ static void test_room(void)
 	for (u32 op = 0; op < count; op++)
 		kept += has(100, op);
 	ok(kept * most <= PBFT_CACHE_BYTES && kept * most > PBFT_CACHE_BYTES / 10 * 9,
-	   "it stays within its size");
+	   "the cache stays within its size limit");
 }
 
 static void offer(u32 client, u32 op, u64 seq, u32 len, u32 cut)
@@ -135,15 +140,18 @@ static void test_entries(void)
 	keep(100, 2, 0, 7, 10);
 	ok(!has_both(100, 1, 2), "READs are not unpacked for a daemon that sends no entries");
 	offer(101, 3, 0, 10, 0);
-	ok(has(101, 3) && has(100, 3), "an entry is found, also by the client that it names");
-	ok(has_both(101, 1, 3) && !has_both(101, 1, 4), "a packed READ needs all of its parts");
+	ok(has(101, 3) && has(100, 3),
+	   "an entry from the daemon is found, also by the client that it names");
+	ok(has_both(101, 1, 3) && !has_both(101, 1, 4),
+	   "a packed READ is a hit only if all its parts are cached");
 	offer(101, 4, 1, 10, 0);
 	offer(101, 5, 0, 10, 1);
 	offer(101, 6, 0, PBFT_CACHE_ENTRY_MAX, 0);
 	ok(!has(101, 4) && !has(101, 5) && !has(101, 6),
 	   "an entry of another state, a truncated one and a long one are ignored");
 	pbft_cache_advance(cache, 1, &(struct pbft_tags){ &(u16){ 5 }, 1 });
-	ok(!has(101, 3) && !has_both(101, 1, 3) && has_both(101, 1, 2), "a batch invalidates it");
+	ok(!has(101, 3) && !has_both(101, 1, 3) && has_both(101, 1, 2),
+	   "a batch invalidates an entry from the daemon by its tag");
 	for (u32 op = 10; op < 10 + 2 * PBFT_CACHE_BYTES / 2048; op++)
 		offer(101, op, 1, 1900, 0);
 	ok(has(100, 1) && !has(100, 10), "a stream of entries evicts no result that was read");
@@ -170,10 +178,10 @@ static struct pbft_store *st;
 /*
  * The correct answers after each batch that is not yet reported, and after the last reported one.
  */
-static struct truth due[AHEAD], told;
+static struct truth due[AHEAD], last;
 static u32 executed, answered, hits, packed_hits, false_hits;
 
-static struct pbft_read question(u32 i)
+static struct pbft_read make_read(u32 i)
 {
 	static struct test_op op;
 	const char key = 'a' + i;
@@ -190,7 +198,7 @@ static struct pbft_read question(u32 i)
 }
 
 /* Return a packed READ that gets PACKED_KEYS consecutive keys, starting with key number @first. */
-static struct pbft_read packed_question(u32 first)
+static struct pbft_read make_packed_read(u32 first)
 {
 	struct pbft_read reads[PACKED_KEYS];
 	u8 ops[PACKED_KEYS][16];
@@ -204,10 +212,10 @@ static struct pbft_read packed_question(u32 first)
 	return packed(100 + lrand48() % 3, reads, PACKED_KEYS);
 }
 
-static void find_out(struct truth *t)
+static void compute_truth(struct truth *t)
 {
 	for (u32 i = 0; i < KEYS; i++) {
-		const struct pbft_read read = packed_question(i);
+		const struct pbft_read read = make_packed_read(i);
 		struct pbft_result res;
 
 		if (pbft_store_read(st, &read, &res, &t->packed_since[i]) != 1)
@@ -215,7 +223,7 @@ static void find_out(struct truth *t)
 		pbft_result_digest(&t->packed[i], res.status, res.data, res.len);
 	}
 	for (u32 i = 0; i < QUESTIONS; i++) {
-		const struct pbft_read read = question(i);
+		const struct pbft_read read = make_read(i);
 		struct pbft_result res;
 
 		if (pbft_store_read(st, &read, &res, &t->since[i]) != 1)
@@ -227,7 +235,7 @@ static void find_out(struct truth *t)
 static void ask_cache(void)
 {
 	for (u32 i = 0; i < KEYS; i++) {
-		const struct pbft_read read = packed_question(i);
+		const struct pbft_read read = make_packed_read(i);
 		struct pbft_read_answer ans;
 		struct pbft_digest d;
 
@@ -235,11 +243,11 @@ static void ask_cache(void)
 			continue;
 		pbft_result_digest(&d, ans.res->status, ans.res->data, ans.res->len);
 		packed_hits++;
-		false_hits += !pbft_digest_eq(&d, &told.packed[i]) ||
-			      ans.since != told.packed_since[i];
+		false_hits += !pbft_digest_eq(&d, &last.packed[i]) ||
+			      ans.since != last.packed_since[i];
 	}
 	for (u32 i = 0; i < QUESTIONS; i++) {
-		const struct pbft_read read = question(i);
+		const struct pbft_read read = make_read(i);
 		struct pbft_read_answer ans;
 		struct pbft_digest d;
 
@@ -247,8 +255,9 @@ static void ask_cache(void)
 			continue;
 		pbft_result_digest(&d, ans.res->status, ans.res->data, ans.res->len);
 		hits++;
-		false_hits += !pbft_digest_eq(&d, &told.result[i]) || !pbft_digest_eq(&d, ans.digest) ||
-			      ans.since != told.since[i];
+		false_hits += !pbft_digest_eq(&d, &last.result[i]) || !pbft_digest_eq(&d,
+										      ans.digest) ||
+			      ans.since != last.since[i];
 	}
 }
 
@@ -261,7 +270,7 @@ static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	b->caches = true;
 	b->takes_entries = true;
 	answered = executed;
-	find_out(&told);
+	compute_truth(&last);
 	pbft_cache_advance(cache, head->seq, NULL);
 	return 0;
 }
@@ -270,7 +279,7 @@ static int on_executed(struct pbft_backend *b, u64 seq, const struct pbft_result
 {
 	pbft_cache_advance(cache, seq, b->hints.tags);
 	pbft_cache_fill(cache, seq, &b->hints.entries);
-	told = due[answered++ % AHEAD];
+	last = due[answered++ % AHEAD];
 	ask_cache();
 	return 0;
 }
@@ -305,14 +314,14 @@ static void batch(bool tentative, u32 count)
 	if (executed - answered == AHEAD)
 		pbft_app_flush(app);
 	pbft_app_apply(app, &head, b.reqs, count, tentative);
-	find_out(&due[executed++ % AHEAD]);
+	compute_truth(&due[executed++ % AHEAD]);
 }
 
 static void read_some(void)
 {
 	for (long n = lrand48() % 6; n; n--) {
-		const struct pbft_read read = lrand48() % 4 ? question(lrand48() % QUESTIONS) :
-							      packed_question(lrand48() % KEYS);
+		const struct pbft_read read = lrand48() % 4 ? make_read(lrand48() % QUESTIONS) :
+							      make_packed_read(lrand48() % KEYS);
 
 		pbft_app_read(app, &read);
 	}
@@ -351,7 +360,7 @@ static void put_many(char prefix, u32 count)
 		};
 	}
 	pbft_app_apply(app, &head, b.reqs, count, false);
-	find_out(&due[executed++ % AHEAD]);
+	compute_truth(&due[executed++ % AHEAD]);
 }
 
 static void test_first_read(void)
@@ -381,7 +390,8 @@ static void test_many_writes(void)
 	pbft_app_flush(app);
 	for (u32 i = 0; i < 2 * AHEAD; i++)
 		put_many('m' + i, PBFT_BATCH_MAX);
-	ok(!pbft_recent_changes(st), "more writes than can be named change all");
+	ok(!pbft_recent_changes(st),
+	   "with more writes than the tag list holds, the store reports no tags");
 }
 
 static void test_service(const char *name)
@@ -401,9 +411,10 @@ static void test_service(const char *name)
 	pbft_app_bind(app, &backend);
 	for (u32 i = 0; i < 5000; i++)
 		step(&backend);
-	ok(!pbft_app_error(app) && hits > 10000, "%s: the cache answers among writes, undoing and binding", name);
-	ok(packed_hits > 1000, "%s: also packed READs", name);
-	ok(!false_hits, "%s: and always as the store does", name);
+	ok(!pbft_app_error(app) && hits > 10000,
+	   "%s: the cache has hits amid writes, undos and rebinds", name);
+	ok(packed_hits > 1000, "%s: the cache has hits for packed READs", name);
+	ok(!false_hits, "%s: every cached answer equals the store's answer", name);
 	diag("%u answers, %u false", hits, false_hits);
 	if (pbft_store_is_kv(st))
 		test_first_read();

@@ -8,7 +8,7 @@
 
 #define PEERS	3
 
-static u64 went[PEERS], came[PEERS];	/* checksums of the sent and received datagrams */
+static u64 sent[PEERS], received[PEERS];	/* checksums of the sent and received datagrams */
 static u32 sends, longest;
 
 static void note(u64 *sum, const u8 *data, u32 len)
@@ -23,7 +23,7 @@ static void cut_up(struct pbft_gso_queue *all, u32 peer, const void *data, u32 l
 	u32 at = 0, count = 0;
 
 	do {
-		note(&came[peer], data + at, min(each, len - at));
+		note(&received[peer], data + at, min(each, len - at));
 		at += each;
 		count++;
 	} while (at < len);
@@ -39,7 +39,7 @@ static void add(u32 count, u32 len)
 
 	for (u32 i = 0; i < count * PEERS; i++) {
 		data[0]++;
-		note(&went[i % PEERS], data, len);
+		note(&sent[i % PEERS], data, len);
 		pbft_gso_add(&gso_queue, i % PEERS, data, len);
 	}
 }
@@ -50,18 +50,20 @@ int main(void)
 
 	gso_queue.open = true;
 	add(5, 100);
-	ok(!sends, "datagrams of one size wait");
+	ok(!sends, "datagrams of equal size are queued for one GSO batch");
 	add(1, 99);
-	ok(sends == PEERS, "a shorter one ends their GSO batch");
+	ok(sends == PEERS, "a shorter datagram ends a GSO batch");
 	for (u32 i = 0; i < ARRAY_SIZE(sizes) * ARRAY_SIZE(sizes); i++) {
 		add(PBFT_GSO_MAX + 1, sizes[i / ARRAY_SIZE(sizes)]);
 		add(2, sizes[i % ARRAY_SIZE(sizes)]);
 	}
 	add(2, 100);
 	pbft_gso_flush(&gso_queue);
-	ok(!memcmp(went, came, sizeof(went)), "any size may follow any other");
+	ok(!memcmp(sent, received, sizeof(sent)),
+	   "datagrams of any sizes in any order survive GSO batching");
 	ok(longest == PBFT_GSO_MAX, "no GSO batch is too long");
 	add(1, 100);
-	ok(!memcmp(went, came, sizeof(went)), "nothing waits after the turn");
+	ok(!memcmp(sent, received, sizeof(sent)),
+	   "a datagram is sent at once after the queue has been flushed");
 	return done_testing();
 }

@@ -62,12 +62,13 @@ static void test_random(void)
 		wrong += found ? !inserted[found - node] || !contains(found, &key) : exists;
 		hits += exists;
 	}
-	ok(!wrong && hits && hits < STEPS, "it finds an interval exactly if there is one (%u of %u keys)",
+	ok(!wrong && hits && hits < STEPS,
+	   "the tree finds an interval exactly if one contains the key (%u of %u keys)",
 	   hits, STEPS);
 	for (u32 i = 0; i < FEW; i++)
 		if (inserted[i])
 			toggle(i);
-	ok(!tree, "it is empty after all intervals are removed");
+	ok(!tree, "the tree is empty after all intervals are removed");
 }
 
 static u32 height(const struct pbft_interval *n)

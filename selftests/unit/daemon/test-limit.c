@@ -81,13 +81,16 @@ static u64 limit_much_later(void)
 static void first_votes(void)
 {
 	open_store("first");
-	ok(vote(0, 1) == LOCAL && vote(1, 1000) == LOCAL, "two votes of four decide nothing");
+	ok(vote(0, 1) == LOCAL && vote(1, 1000) == LOCAL,
+	   "two votes of four do not set the size limit");
 	submit(pbft_limit_id(1, 2), 1000, true);
-	ok(limit() == 1000, "three do, and a Byzantine vote for one byte does not count");
+	ok(limit() == 1000,
+	   "three votes set the size limit, and a Byzantine vote for one byte is ignored");
 	ok(!pbft_tentative_rollback(st) && limit() == LOCAL,
-	   "a vote that is undone decides nothing");
+	   "a tentative vote that is undone does not set the limit");
 	vote(2, 1000);
-	ok(stores(100, 991) && !stores(100, 992), "the limit applies instead of the local one");
+	ok(stores(100, 991) && !stores(100, 992),
+	   "the agreed limit applies instead of the local one");
 	ok(!pbft_store_commit(st) && !pbft_store_verify(st), "the database passes verification");
 	open_store("first");
 	ok(limit() == 1000, "the limit survives a restart");
@@ -100,8 +103,8 @@ static void raising(void)
 		vote(id, 1000);
 	ok(vote(0, 4000) == 1000 && vote(1, 4000) == 1000,
 	   "with one voter down, two votes do not raise the limit");
-	ok(vote(2, U64_MAX) == 4000, "three raise it to the least of them");
-	ok(vote(2, 1) == 4000 && limit_much_later() == 4000, "one voter cannot lower it again");
+	ok(vote(2, U64_MAX) == 4000, "three votes raise the limit to the lowest of them");
+	ok(vote(2, 1) == 4000 && limit_much_later() == 4000, "one voter cannot lower the limit");
 }
 
 static void lowering(void)
@@ -114,11 +117,12 @@ static void lowering(void)
 	vote(0, 1000);
 	ok(vote(1, 2000) == 1 << 30, "two lower votes do not lower the limit at once");
 	promised = pbft_quota_safe_seq(st, 1000);
-	ok(promised > st->head.seq + pbft_logged_lead(1024), "so that LOGGED answers stay true");
+	ok(promised > st->head.seq + pbft_logged_lead(1024),
+	   "a decrease of the limit is delayed beyond any batch answered with LOGGED");
 	while (st->head.seq < promised - 1)
 		vote(0, 1000);
 	ok(stores(100, 5000) && limit() == 2000,
-	   "it falls just after the last batch with reported capacity");
+	   "the limit falls just after the last batch with reported capacity");
 	ok(!stores(100, 5001) && stores(100, 4000), "a store above its limit can only shrink");
 	vote(1, 1000);
 	ok(vote(0, 2000) == 2000 && limit_much_later() == 2000, "a pending decrease can be revoked");
@@ -140,7 +144,7 @@ static void other_operations(void)
 	ok(vote(3, 1000) == 4000 && limit_much_later() == 4000,
 	   "a new epoch keeps the limit and discards the votes");
 	st->opts.uses_limit_ids = true;
-	ok(stores(client, 1), "a client that is registered with such an id is served");
+	ok(stores(client, 1), "a client that is registered with the id of a limit voter is served");
 }
 
 static bool installed;
@@ -191,9 +195,11 @@ static bool accepts_votes(u64 can_vote)
 static void earlier_releases(void)
 {
 	open_store("releases");
-	ok(!accepts_votes(0x7) && accepts_votes(0xf), "voting begins when every voter can vote");
+	ok(!accepts_votes(0x7) && accepts_votes(0xf),
+	   "voting on the limit begins when every voter supports it");
 	vote(0, 1000);
-	ok(accepts_votes(0x7), "then no voter can stop it");
+	ok(accepts_votes(0x7),
+	   "after the first vote, a voter without support cannot stop the voting");
 	pbft_store_set_epoch(st, 2, 0);
 	ok(!accepts_votes(0x7) && accepts_votes(0xf), "a new epoch waits for every voter again");
 }

@@ -117,21 +117,24 @@ static void enabling(void)
 	ok(!ready_needs(-1), "at first, a machine of any release may become a voter");
 	begin(0);
 	add(pbft_kv_put(next_op(), 64, "early", 5, "", 0));
-	ok(!may_pack(CLIENT) && st->wants_cluster_version, "a new cluster does not pack, but wants to");
+	ok(!may_pack(CLIENT) && st->wants_cluster_version,
+	   "a new cluster refuses packing, and notes that a client wants it");
 	ok(execute(CLIENT, &packed, packed_len) == PBFT_ST_APP_ERROR && res.len == 1 &&
 	   res.buf[0] == PBFT_KV_INVALID && !has_key("early"),
-	   "the service gets a packed operation as it is, as in earlier releases");
+	   "before packing is enabled, a packed operation goes to the service unchanged");
 	offer(pbft_limit_id(1, 0));
 	offer(pbft_limit_id(1, 1));
 	offer(pbft_limit_id(1, 1));
 	offer(pbft_limit_id(2, 2));
 	offer(CLIENT);
-	ok(!may_pack(CLIENT), "offers of two voters, of another epoch and of a client change nothing");
+	ok(!may_pack(CLIENT),
+	   "version offers of two voters, of another epoch and of a client enable nothing");
 	offer(pbft_limit_id(1, 2));
-	ok(may_pack(CLIENT), "those of a quorum enable packing");
+	ok(may_pack(CLIENT), "version offers of a quorum enable packing");
 	ok(ready_needs(-1) == 1 && ready_needs(0) == 1 && !ready_needs(1),
-	   "and a machine that does not know the version is no longer ready");
-	ok(!may_pack(0x40000000) && !may_pack(0x3fffffff), "but not for ids that cannot defer results");
+	   "a machine without the cluster version can no longer become a voter");
+	ok(!may_pack(0x40000000) && !may_pack(0x3fffffff),
+	   "packing is refused for client ids that cannot have deferred results");
 }
 
 static void results(void)
@@ -148,8 +151,8 @@ static void results(void)
 		   is(entry(res.buf, 0), PBFT_ST_OK, 2, 1) &&
 		   is(entry(res.buf, 1), PBFT_ST_APP_ERROR, 1, 1) &&
 		   is(entry(res.buf, 2), PBFT_ST_OK, 1, 7) && res.len == 21,
-		   i ? "a repeated request is not executed again" :
-		       "operations run in order, past a refused one, and equal results share an entry");
+		   i ? "a repeated packed request is not executed again" :
+		       "packed operations run past a refusal, and equal results share an entry");
 }
 
 static void deferred(void)
@@ -169,10 +172,13 @@ static void deferred(void)
 	memcpy(named.b, entry(res.buf, 3)->result, sizeof(named.b));
 	execute(CLIENT, &fetch, sizeof(fetch));
 	pbft_result_digest(&real, res.r[0].status, res.buf, res.len);
-	ok(res.len == LARGE + 4 && pbft_digest_eq(&real, &named), "the client fetches them by index");
-	ok(execute(CLIENT + 1, &fetch, sizeof(fetch)) == PBFT_ST_APP_ERROR, "another client cannot");
+	ok(res.len == LARGE + 4 && pbft_digest_eq(&real, &named),
+	   "a client fetches a deferred result by its index");
+	ok(execute(CLIENT + 1, &fetch, sizeof(fetch)) == PBFT_ST_APP_ERROR,
+	   "a client cannot fetch another client's deferred result");
 	fetch.index += PBFT_CLIENT_WINDOW;
-	ok(execute(CLIENT, &fetch, sizeof(fetch)) == PBFT_ST_APP_ERROR, "the index is checked");
+	ok(execute(CLIENT, &fetch, sizeof(fetch)) == PBFT_ST_APP_ERROR,
+	   "a fetch of a deferred result with an out-of-range index is refused");
 	ok(!pbft_store_commit(st) && !pbft_store_verify(st), "the database passes verification");
 }
 
@@ -185,15 +191,17 @@ static void malformed(void)
 	add(pbft_kv_put(next_op(), 64, "cut", 3, "", 0));
 	for (u32 len = 0; len <= packed_len + 3; len++)
 		refused += len != packed_len && execute(CLIENT, &packed, len) == PBFT_ST_APP_ERROR;
-	ok(refused == packed_len + 3 && !has_key("cut"), "any other length is refused as a whole");
+	ok(refused == packed_len + 3 && !has_key("cut"),
+	   "a packed request with a wrong length is refused as a whole");
 	memcpy(next_op(), PBFT_PACKING_QUERY, 9);
 	add(9);
 	ok(execute(CLIENT, &packed, packed_len) == PBFT_ST_APP_ERROR && !has_key("cut"),
-	   "so is an operation for pbftd itself");
+	   "a packed request that contains an operation for pbftd itself is refused");
 	begin(0);
 	for (u32 i = 0; i <= PBFT_PACKED_MAX; i++)
 		add(pbft_kv_put(next_op(), 64, "cut", 3, "", 0));
-	ok(execute(CLIENT, &packed, packed_len) == PBFT_ST_APP_ERROR, "and too many operations");
+	ok(execute(CLIENT, &packed, packed_len) == PBFT_ST_APP_ERROR,
+	   "a packed request with too many operations is refused");
 }
 
 static void beyond_window(void)
@@ -237,7 +245,8 @@ static void scans_after_deletions(void)
 	add(pbft_kv_list(next_op(), 64, "k", 1, "", 0, 1));
 	read.op_len = packed_len;
 	ok(st->cache.count > 4096 && pbft_store_read(st, &read, &r, &since) == 1 &&
-	   st->cache.count < 4096, "packed scans do not each pass the same deleted keys");
+	   st->cache.count < 4096,
+	   "a packed READ with scans flushes deleted keys from the write cache");
 }
 
 static void reads(void)
@@ -262,7 +271,8 @@ static void reads(void)
 	   is(entry(r.data, 0), PBFT_ST_OK, 1, 7) && is(entry(r.data, 1), PBFT_PACKED_ALONE, 1, 0) &&
 	   is(entry(r.data, 4), PBFT_PACKED_ALONE, 2, 0),
 	   "a packed READ leaves out writes, and results that do not fit");
-	ok(since == written, "its result is as old as the last write to any of its keys");
+	ok(since == written,
+	   "a packed READ's result is valid since the last write to any of its keys");
 }
 
 int main(void)

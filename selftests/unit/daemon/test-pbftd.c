@@ -272,16 +272,17 @@ static void test_start(void)
 	u32 i;
 
 	ok(test_cluster_make(&tc, N, "Timeout = 500ms\nHeartbeat = 100ms\nCheckpointInterval = 8\nWindow = 16\n") &&
-	   write_files(), "a cluster's files");
+	   write_files(), "the cluster file and the key files are written");
 	for (i = 0; i < N; i++)
 		start(i, true, NULL);
 	ok(!pbft_client_open(&client, &tc.cluster, TEST_CLIENT, tc.client_keys[0]),
-	   "a client");
+	   "a client opens");
 	ok(put_many(0, 500, 100) && value_is(7, 100) && value_is(499, 100),
-	   "500 values are stored and one is read");
-	ok(put_many(500, 20, 50000) && value_is(519, 50000), "20 large ones");
+	   "500 values are stored, and two are read back");
+	ok(put_many(500, 20, 50000) && value_is(519, 50000),
+	   "20 large values are stored, and one is read back");
 	for (i = 0; i < N; i++)
-		ok(caught_up(i, 0, 20000 * MS), "replica %u is there", i);
+		ok(caught_up(i, 0, 20000 * MS), "replica %u has caught up", i);
 }
 
 static void test_killed(void)
@@ -289,25 +290,27 @@ static void test_killed(void)
 	struct state s;
 
 	stop(3, SIGKILL);
-	ok(put_many(520, 300, 100), "a replica is killed: work goes on");
+	ok(put_many(520, 300, 100), "writes succeed after a replica is killed");
 	start(3, false, NULL);
-	ok(caught_up(3, 0, 60000 * MS), "it restarts with its database and catches up");
+	ok(caught_up(3, 0, 60000 * MS),
+	   "the killed replica restarts with its database and catches up");
 
-	ok(WIFEXITED(stop(2, SIGTERM)), "another one is signalled to stop");
+	ok(WIFEXITED(stop(2, SIGTERM)), "a replica exits on SIGTERM");
 	if (rename(path_of("db", 2), path_of("gone", 2)))
 		diag("cannot move the database");
-	ok(put_many(1000, 300, 1000), "work goes on");
+	ok(put_many(1000, 300, 1000), "writes succeed while a replica is stopped");
 	start(2, false, NULL);
 	ok(caught_up(2, 0, 60000 * MS) && read_status(2, &s) && s.installed,
-	   "it comes back without a database and fetches the state");
+	   "a replica that restarts without a database fetches the state");
 
 	stop(0, SIGKILL);
 	ok(put_many(2000, 100, 100) && value_is(2099, 100) && value_is(1, 100),
-	   "the primary is killed: work goes on");
-	ok(read_status(1, &s) && s.view > 0, "in another view");
+	   "writes and reads succeed after the primary is killed");
+	ok(read_status(1, &s) && s.view > 0,
+	   "the replicas have changed the view after the primary was killed");
 	start(0, false, "--check");
-	ok(caught_up(0, 1, 60000 * MS), "it restarts, after a check, and catches up");
-	ok(put_many(3000, 200, 100), "with all four");
+	ok(caught_up(0, 1, 60000 * MS), "the former primary restarts with --check and catches up");
+	ok(put_many(3000, 200, 100), "writes succeed with all four replicas running again");
 }
 
 static void dump(u32 i, char *text, size_t size)
@@ -390,9 +393,9 @@ static void test_damage(void)
 	char text[1024];
 
 	ok(!run_to_end(RUN("--dump-head", "--check", "--db", db), text, sizeof(text)) &&
-	   strstr(text, "root "), "a sound database is found so");
-	ok(spoil(db, "key-7", filler(7)), "a bit of a value turns over");
-	refused("which is found", "a value does not match its digest", 1,
+	   strstr(text, "root "), "--check passes an intact database");
+	ok(spoil(db, "key-7", filler(7)), "the test flips a bit of a stored value");
+	refused("--check finds the flipped bit", "a value does not match its digest", 1,
 		RUN("--dump-head", "--check", "--db", db));
 }
 
@@ -418,14 +421,16 @@ static void test_records(const char *db, u32 count, int code)
 	int status = -1;
 
 	waitpid(spawn_to(RUN("--dump-records", "--db", db), out, path_of("said", 0)), &status, 0);
-	ok(WIFEXITED(status) && WEXITSTATUS(status) == code, "a stopped daemon's records%s",
+	ok(WIFEXITED(status) && WEXITSTATUS(status) == code,
+	   "--dump-records exits with the right status for a stopped daemon's records%s",
 	   code ? ", one of which has a NUL" : "");
 	f = fopen(out, "r");
 	while (f && getdelim(&key, &key_size, 0, f) > 0 && getdelim(&value, &value_size, 0, f) > 0) {
 		found++;
 		right += record_is_right(key, value);
 	}
-	ok(found == count && right == count, "%u of %u, %u right", found, count, right);
+	ok(found == count && right == count,
+	   "--dump-records prints %u of %u records, %u of them correct", found, count, right);
 	if (f)
 		fclose(f);
 	free(key);
@@ -438,39 +443,44 @@ static void test_refusals(void)
 	const char *k1 = path_of("key", 1), *db0 = path_of("db", 0);
 	const char *journal = path_of("journal", 0);
 
-	refused("another replica's database", "belongs to replica 0", 1,
+	refused("pbftd refuses another replica's database", "belongs to replica 0", 1,
 		RUN("--userspace", "-c", c, "-k", k1, "--db", db0));
-	refused("a key that is not that replica's", "not the one of replica 0", 1,
+	refused("pbftd refuses a key that does not match --self", "not the one of replica 0", 1,
 		RUN("--userspace", "-c", c, "-k", k1, "--self", "0", "--db", db0));
-	refused("a new cluster with an old database", "without --genesis", 1,
+	refused("pbftd refuses --genesis with an old database", "without --genesis", 1,
 		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--genesis",
 		    "--journal", journal));
-	ok(access(journal, F_OK), "and no journal is left that remembers one");
-	ok(write_text(journal, "") && !truncate(journal, 16 << 20), "a blank journal");
-	refused("is to be again", "remove the journal, or zero its device, and start without", 1,
+	ok(access(journal, F_OK), "a refused --genesis leaves no journal behind");
+	ok(write_text(journal, "") && !truncate(journal, 16 << 20),
+	   "the test creates a blank journal");
+	refused("a refused --genesis with a blank journal says to remove or zero the journal",
+		"remove the journal, or zero its device, and start without", 1,
 		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--genesis",
 		    "--journal", journal));
 	unlink(journal);
-	refused("no cluster file", "nowhere", 1,
+	refused("pbftd reports a missing cluster file", "nowhere", 1,
 		RUN("--userspace", "-c", "/nowhere", "-k", k0, "--db", db0));
-	refused("no database", "--db is missing", 2,
+	refused("pbftd requires --db", "--db is missing", 2,
 		RUN("--userspace", "-c", c, "-k", k0));
-	refused("two backends", "either", 2,
+	refused("pbftd refuses --userspace together with -i", "either", 2,
 		RUN("--userspace", "-i", "x", "-c", c, "-k", k0, "--db", db0));
-	refused("an option's value", "--sync is", 2, RUN("--sync", "sometimes"));
-	refused("a durable answer from what may be undone", "not both", 2,
+	refused("pbftd refuses an invalid value for --sync",
+		"--sync is", 2, RUN("--sync", "sometimes"));
+	refused("pbftd refuses --tentative together with --sync always", "not both", 2,
 		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--tentative",
 		    "--sync", "always"));
-	refused("how to keep a journal, but not where", "--journal-mode", 2,
+	refused("pbftd refuses --journal-mode sync without --journal", "--journal-mode", 2,
 		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--journal-mode", "sync"));
-	refused("how large it is, but not where", "--journal-size", 2,
+	refused("pbftd refuses --journal-size without --journal", "--journal-size", 2,
 		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--journal-size", "64M"));
-	refused("a journal in mode none", "--journal-mode none contradicts", 2,
+	refused("pbftd refuses --journal together with --journal-mode none",
+		"--journal-mode none contradicts", 2,
 		RUN("--userspace", "-c", c, "-k", k0, "--db", db0, "--journal",
 		    journal, "--journal-mode", "none"));
-	refused("the journal of an instance in the kernel", "see pbftctl", 2,
+	refused("pbftd refuses --journal-mode for a kernel instance", "see pbftctl", 2,
 		RUN("-i", "x", "--db", db0, "--journal-mode", "sync"));
-	refused("its key", "see pbftctl", 2, RUN("-i", "x", "--db", db0, "--lax-key"));
+	refused("pbftd refuses --lax-key for a kernel instance",
+		"see pbftctl", 2, RUN("-i", "x", "--db", db0, "--lax-key"));
 }
 
 static pid_t pid_in(const char *path)
@@ -496,17 +506,20 @@ static void test_pidfile(void)
 	start(0, false, option);
 	while (!pid_in(file) && now_ns() < end)
 		usleep(10000);
-	refused("a second daemon of the same replica", "cannot listen", 1,
+	refused("a second daemon of the same replica fails to start", "cannot listen", 1,
 		RUN("--userspace", "-c", cluster, "-k", path_of("key", 0), "--db", db, option));
-	refused("one of another replica, with the same pidfile", "has this pidfile", 1,
+	refused("a daemon of another replica refuses a pidfile that is in use",
+		"has this pidfile", 1,
 		RUN("--userspace", "-c", cluster, "-k", path_of("key", 2), "--db",
 		    path_of("db", 2), option));
-	ok(pid_in(file) == pids[0], "both leave it to the one that runs");
-	ok(WIFEXITED(stop(0, SIGTERM)) && access(file, F_OK), "which removes it");
+	ok(pid_in(file) == pids[0],
+	   "the refused daemons leave the running daemon's pidfile intact");
+	ok(WIFEXITED(stop(0, SIGTERM)) && access(file, F_OK),
+	   "the daemon removes its pidfile when it exits");
 }
 
 /* Count the occurrences of this text in the log of replica @i. */
-static u32 said(u32 i, const char *words)
+static u32 count_in_log(u32 i, const char *words)
 {
 	static char text[1 << 20];
 	int fd = open(path_of("log", i), O_RDONLY);
@@ -527,11 +540,11 @@ static void test_status_lost(void)
 	u64 end = now_ns() + 20000 * MS;
 
 	start(0, false, "--status=/nowhere/status");
-	while (!said(0, words) && now_ns() < end)
+	while (!count_in_log(0, words) && now_ns() < end)
 		usleep(10000);
 	usleep(600000);		/* let the daemon fail to write the file twice more */
 	stop(0, SIGTERM);
-	ok(said(0, words) == 1, "a status file that cannot be written is logged once");
+	ok(count_in_log(0, words) == 1, "a status file that cannot be written is logged once");
 }
 
 static void start_with_journal(u32 i)
@@ -549,7 +562,7 @@ static void start_with_journal(u32 i)
 	pids[i] = spawn(argv, path_of("log", i));
 }
 
-static u32 remembering(void)
+static u32 count_restored(void)
 {
 	struct state s;
 	u32 i, count = 0;
@@ -587,18 +600,19 @@ static void test_all_killed(void)
 	pbft_client_close(client);
 	ok(!pbft_client_open(&client, &tc.cluster, TEST_CLIENT + 1, tc.client_keys[1]),
 	   "another client opens");
-	ok(put_zeros() && put_many(0, 400, 100), "a new cluster with journals");
+	ok(put_zeros() && put_many(0, 400, 100), "a new cluster with journals accepts writes");
 	for (i = 0; i < N; i++)
 		stop(i, SIGKILL);
 	for (i = 0; i < N; i++)
 		start_with_journal(i);
-	ok(put_many(400, 100, 100), "all are killed and start again: work goes on");
+	ok(put_many(400, 100, 100), "writes succeed after all replicas are killed and restarted");
 	for (i = 0; i < N; i++)
-		ok(caught_up(i, (i + 1) % N, 60000 * MS), "replica %u is there", i);
-	ok(remembering() == N, "all remember");
+		ok(caught_up(i, (i + 1) % N, 60000 * MS),
+		   "replica %u has caught up after the restart of all", i);
+	ok(count_restored() == N, "all replicas have replayed their journals and vote");
 	for (i = 0; i < 400 && value_is(i, 100); i++)
 		;
-	ok(i == 400, "and all that was acknowledged is there");
+	ok(i == 400, "all acknowledged writes survive the killing of all replicas");
 	for (i = 0; i < N; i++)
 		ok(WIFEXITED(stop(i, SIGTERM)), "replica %u stops on a signal", i);
 }

@@ -90,7 +90,8 @@ int main(void)
 
 	ok(strstr(verdict(later, START), "too few voters have reported their current time"),
 	   "an old reading is no evidence of a wrong clock");
-	ok(!strcmp(verdict(later + 1, later + 1), "ready"), "a current reading that agrees suffices");
+	ok(!strcmp(verdict(later + 1, later + 1), "ready"),
+	   "a standby is ready if a current reading of the voters' clocks matches its own");
 	ok(!strcmp(verdict(later + 10 * MINUTE, later + 1), "ready"),
 	   "a reading that the voters no longer update does not turn into a clock difference");
 
@@ -98,7 +99,8 @@ int main(void)
 	verdict(later, START);
 	ok(strstr(verdict(later + 1, START + 1), "clock differs from the voters' by 600 s"),
 	   "readings that advance and differ show a wrong clock");
-	ok(!strcmp(verdict(START + 2, START + 2), "ready"), "until it is set");
+	ok(!strcmp(verdict(START + 2, START + 2), "ready"),
+	   "a standby is ready once its wrong clock has been corrected");
 	pbft_readiness_end(&readiness);
 	pbft_cluster_free(&tc.cluster);
 	return done_testing();

@@ -85,6 +85,7 @@ int __wrap_main(int argc, char **argv)
 
 	ok(!__real_main(ARRAY_SIZE(args) - 1, args) && binds == 2,
 	   "a daemon whose binding ends binds again");
-	ok(polled_at < bound_at + PATIENCE, "and looks for work before it sleeps");
+	ok(polled_at < bound_at + PATIENCE,
+	   "a daemon polls for work after binding, before it sleeps");
 	return done_testing();
 }

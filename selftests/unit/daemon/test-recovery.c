@@ -198,7 +198,7 @@ static bool run(void)
 	return report()->state == PBFT_RECOVERY_DONE;
 }
 
-static bool came_to(u32 damaged, u32 repaired)
+static bool ended_with(u32 damaged, u32 repaired)
 {
 	const struct pbft_recovery_report *r = report();
 
@@ -303,11 +303,11 @@ static void test_sound(void)
 	begin("a sound database");
 	txn = last_txn();
 	rotations = 0;
-	ok(run() && came_to(0, 0), "a sound database is found so");
-	ok(rotations == 1, "the keys moved on, once");
-	ok(last_txn() == txn, "and nothing was written");
-	ok(report()->seq == SEQ, "at the stable checkpoint");
-	ok(pbft_recovery_deadline(rec) == U64_MAX, "then there is nothing to do");
+	ok(run() && ended_with(0, 0), "a recovery finds no damage in an intact database");
+	ok(rotations == 1, "a recovery rotates the keys once");
+	ok(last_txn() == txn, "a recovery of an intact database writes nothing");
+	ok(report()->seq == SEQ, "a recovery verifies the state at the stable checkpoint");
+	ok(pbft_recovery_deadline(rec) == U64_MAX, "a finished recovery has no deadline");
 }
 
 /* Entries added or deleted since the snapshot must not be reported as stray or missing. */
@@ -320,15 +320,17 @@ static void test_earlier_run(void)
 
 	begin_anew("a snapshot of an earlier run");
 	txn = last_txn();
-	ok(run() && came_to(0, 0) && last_txn() == txn, "a sound database is found so");
+	ok(run() && ended_with(0, 0) && last_txn() == txn,
+	   "a recovery finds no damage in an intact snapshot from before a restart");
 	copy = me->snapshots[0];
 	do {
 		entry(me->kv, skip++, 0, &k, &v);
 	} while (pbft_view_get(me, &copy->view, me->kv, k.mv_data, k.mv_size, &same) ||
 		 same.mv_data != v.mv_data);
 	flip(v.mv_data);
-	ok(run() && came_to(1, 1), "a value that has not changed since is damaged: repaired");
-	ok(alike(), "the state is what it was");
+	ok(run() && ended_with(1, 1),
+	   "a recovery repairs a value that is unchanged since that snapshot");
+	ok(alike(), "the repaired state equals the peers' state");
 }
 
 static void test_flips(void)
@@ -343,7 +345,7 @@ static void test_flips(void)
 		{ "the digest of a value", 1, 3 },
 		{ "the length of a value", 1, 32 },
 		{ "a session's number", 2, 0 },
-		{ "a session's next", 2, 8 },
+		{ "a session's next request number", 2, 8 },
 		{ "a reply's number", 3, 0 },
 		{ "a reply's status", 3, 8 },
 		{ "a reply's digest", 3, 20 },
@@ -359,8 +361,9 @@ static void test_flips(void)
 		flip_value(((MDB_dbi[]){ me->kv, me->leaf, me->session, me->reply,
 					 me->tree_db })[flips[i].dbi],
 			   flips[i].dbi == 0 ? 17 : 0, flips[i].at);
-		ok(run() && came_to(1, 1), "%s: damaged, and repaired", flips[i].what);
-		ok(alike(), "%s: as it was", flips[i].what);
+		ok(run() && ended_with(1, 1),
+		   "a flipped bit in %s is found and repaired", flips[i].what);
+		ok(alike(), "after the repair of %s, the state equals the peers'", flips[i].what);
 	}
 }
 
@@ -370,13 +373,13 @@ static void test_keys(void)
 
 	begin("a key");
 	flip_key(me->kv, 11);
-	ok(run() && came_to(2, 2) && alike(), "a key that has become another");
+	ok(run() && ended_with(2, 2) && alike(), "a key with a flipped bit is repaired");
 	begin("a key in the index");
 	flip_key(me->leaf, 11);
-	ok(run() && came_to(1, 1) && alike(), "a key of the index that has become another");
+	ok(run() && ended_with(1, 1) && alike(), "an index key with a flipped bit is repaired");
 	ok(!test_apply(me, SEQ + 1, &ra) && !test_apply(src, SEQ + 1, &rb) &&
 	   ra.len == rb.len && !memcmp(ra.buf, rb.buf, ra.len) && alike(),
-	   "and both go on alike");
+	   "the repaired store executes the next batch like its peers");
 	pbft_store_results_free(&ra);
 	pbft_store_results_free(&rb);
 }
@@ -389,7 +392,7 @@ static void test_many(void)
 	for (i = 0; i < 40; i++)
 		flip_value(me->kv, 3 * i, 0);
 	flip_value(me->reply, 9, -1);
-	ok(run() && came_to(39, 39) && alike(), "many at once");
+	ok(run() && ended_with(39, 39) && alike(), "one recovery repairs 39 damaged pages");
 }
 
 static u32 differing(void)
@@ -465,21 +468,23 @@ static void test_moving(void)
 		bail("%s", me->err);
 	run_while(2000 * MS);
 	ok(was > 20 && differing() == 0,
-	   "of %u values that are wrong at the head none is left", was);
+	   "a recovery repairs all %u wrong values in a state that has advanced", was);
 	ok(report()->state == PBFT_RECOVERY_RUNNING &&
 	   report()->repaired < report()->damaged,
-	   "but it waits for a checkpoint to be sure: %u of %u", report()->repaired,
-	   report()->damaged);
+	   "the recovery waits for a checkpoint to confirm its repairs: %u of %u",
+	   report()->repaired, report()->damaged);
 	checkpoint();
 	ok(pbft_digest_eq(&me->tree.root.digest, &src->tree.root.digest),
-	   "the state there is the one of the others");
+	   "the next checkpoint equals that of the peers");
 	run_while(2000 * MS);
-	ok(report()->state == PBFT_RECOVERY_RUNNING, "not one that is not stable yet");
+	ok(report()->state == PBFT_RECOVERY_RUNNING,
+	   "the recovery keeps waiting while the checkpoint is not stable");
 	stable = me->head.seq;
 	run_while(2000 * MS);
 	ok(report()->damaged == report()->repaired && report()->seq == stable &&
-	   report()->state == PBFT_RECOVERY_DONE, "then it is done");
-	ok(alike(), "and the states are the same");
+	   report()->state == PBFT_RECOVERY_DONE,
+	   "the recovery finishes when the checkpoint is stable");
+	ok(alike(), "the state equals the peers' state after the recovery");
 }
 
 /*
@@ -503,15 +508,18 @@ static void test_restart(void)
 	stable = me->head.seq;
 	run_while(60000 * MS);
 	ok(report()->state == PBFT_RECOVERY_DONE && report()->damaged > 40 &&
-	   report()->damaged == report()->repaired, "repaired while the state goes on");
+	   report()->damaged == report()->repaired,
+	   "a recovery repairs all damage while the state advances");
 	found = report()->damaged;
 	pbft_store_close(me);
 	me = test_store(name_of("me"), 0);
 	for (i = 0; i < me->n_snapshots && i < 2; i++)
 		for (page = 0; page < PBFT_TREE_PAGES; page++)
 			bad[i] += !!pbft_scrub_page(me, me->snapshots[i], page, &bytes);
-	ok(me->n_snapshots == 2 && !bad[1], "the snapshot made since is intact in another process");
-	ok(bad[0] < found / 2, "the one before, but for what was written over: %u of %u",
+	ok(me->n_snapshots == 2 && !bad[1],
+	   "the snapshot taken after the repair is intact when the store is reopened");
+	ok(bad[0] < found / 2,
+	   "the older snapshot stays damaged only where overwritten: %u of %u pages",
 	   bad[0], found);
 }
 
@@ -529,11 +537,12 @@ static void test_overwritten(void)
 	if (pbft_recovery_start(rec, now, false))
 		bail("%s", me->err);
 	run_while(2000 * MS);
-	ok(differing() == 0, "the new one stays");
+	ok(differing() == 0, "a recovery keeps the value that overwrote a damaged one");
 	checkpoint();
 	stable = me->head.seq;
 	run_while(2000 * MS);
-	ok(came_to(1, 1) && alike(), "and is found to be right");
+	ok(ended_with(1, 1) && alike(),
+	   "the next stable checkpoint confirms the overwritten value");
 }
 
 static void test_peers(void)
@@ -541,7 +550,8 @@ static void test_peers(void)
 	begin("a Byzantine peer");
 	flip_value(me->kv, 5, 0);
 	byzantine = BIT_ULL(1) | BIT_ULL(2);
-	ok(run() && came_to(1, 1) && alike(), "two of three others lie about a page");
+	ok(run() && ended_with(1, 1) && alike(),
+	   "a page is repaired although two of three peers send false data");
 
 	begin("nobody");
 	flip_value(me->kv, 5, 0);
@@ -549,11 +559,14 @@ static void test_peers(void)
 	if (pbft_recovery_start(rec, now, false))
 		bail("%s", me->err);
 	run_while(100000 * MS);
-	ok(report()->state == PBFT_RECOVERY_RUNNING, "while nobody has the page it waits");
+	ok(report()->state == PBFT_RECOVERY_RUNNING,
+	   "a recovery waits while no peer sends the page");
 	run_while(400000 * MS);
-	ok(came_to(1, 0), "and ends at last, with what it could not repair");
+	ok(ended_with(1, 0),
+	   "a recovery without peers ends eventually, and reports the unrepaired page");
 	silent = 0;
-	ok(run() && came_to(1, 1) && alike(), "the next one can");
+	ok(run() && ended_with(1, 1) && alike(),
+	   "the next recovery repairs the page once the peers answer");
 
 	begin("no copy");
 	stable = SEQ - 1;
@@ -561,7 +574,7 @@ static void test_peers(void)
 		bail("%s", me->err);
 	run_while(400000 * MS);
 	ok(report()->state == PBFT_RECOVERY_GIVEN_UP && !report()->checked,
-	   "without a certified snapshot there is nothing to compare with");
+	   "a recovery gives up if there is no certified snapshot");
 }
 
 /* ---- the schedule by which replicas take turns to recover -------------------------- */
@@ -600,7 +613,7 @@ static void test_arithmetic(void)
 				bad += !never_more(n, f, intervals[i]);
 				count++;
 			}
-	ok(!bad, "never more than f at once, each once: %u clusters", count);
+	ok(!bad, "at most f replicas recover at once, each once per period: %u clusters", count);
 }
 
 static void at(u64 time)
@@ -631,30 +644,35 @@ static void test_schedule(void)
 	at(t + 9999 * MS);
 	at(t + 10000 * MS);
 	at(t + 19999 * MS);
-	ok(!rotations, "not in the slots of the others");
+	ok(!rotations, "a replica does not recover in the slots of other replicas");
 	at(t + 20001 * MS);
-	ok(rotations == 1 && report()->scheduled, "in our own, once agreed time is in it");
+	ok(rotations == 1 && report()->scheduled,
+	   "a replica starts its recovery when the agreed time enters its slot");
 	at(t + 29999 * MS);
 	run_while(60000 * MS);
-	ok(rotations == 1 && came_to(0, 0), "once, and to the end");
+	ok(rotations == 1 && ended_with(0, 0),
+	   "a scheduled recovery runs once in its slot, and completes");
 	at(t + 30000 * MS);
 	at(t + 60000 * MS);
-	ok(rotations == 2 && report()->state == PBFT_RECOVERY_RUNNING, "and in the next round");
+	ok(rotations == 2 && report()->state == PBFT_RECOVERY_RUNNING,
+	   "a replica recovers again in the next period");
 	at(t + 70000 * MS);
 	ok(report()->state == PBFT_RECOVERY_GIVEN_UP,
-	   "what has not ended when the slot does is given up");
+	   "a scheduled recovery is given up when its slot ends");
 	ok(pbft_recovery_deadline(rec) == now + 2500 * MS,
-	   "and the clock is looked at again, though nothing may come");
+	   "a timer checks the schedule again even if no batch arrives");
 	me->head.time = t + 105000 * MS;
 	pbft_recovery_moved(rec);
 	at(t + 106000 * MS);
-	ok(rotations == 2, "a state that was installed begins no slot");
+	ok(rotations == 2, "a jump of the time by a state transfer starts no recovery");
 	if (pbft_recovery_start(rec, now, false))
 		bail("%s", me->err);
 	at(t + 115000 * MS);
-	ok(report()->state == PBFT_RECOVERY_RUNNING, "what somebody asked for goes on");
+	ok(report()->state == PBFT_RECOVERY_RUNNING,
+	   "a requested recovery continues outside the replica's slot");
 	pbft_recovery_restart(rec, now);
-	ok(!report()->scheduled && rotations == 3, "after a restart it is unchanged");
+	ok(!report()->scheduled && rotations == 3,
+	   "a restarted recovery stays unscheduled and rotates no further key");
 }
 
 static void test_idle(void)
@@ -668,19 +686,22 @@ static void test_idle(void)
 	rotations = 0;
 	at(t + 9000 * MS);
 	idle(2499 * MS, t + 20001 * MS);
-	ok(!rotations, "a short silence: only agreed time counts");
+	ok(!rotations, "after a short idle time, the schedule still follows the agreed time");
 	idle(8500 * MS, t + 19999 * MS);
-	ok(!rotations, "a longer one: our own clock, which is not there yet");
+	ok(!rotations,
+	   "after a long idle time, no recovery starts before the local clock is in the slot");
 	idle(2 * MS, t + 20001 * MS);
-	ok(rotations == 1 && report()->scheduled, "now it is");
+	ok(rotations == 1 && report()->scheduled,
+	   "an idle replica starts its recovery when its local clock enters the slot");
 	at(t + 20002 * MS);
 	idle(9000 * MS, t + 29002 * MS);
 	ok(rotations == 1 && report()->state == PBFT_RECOVERY_RUNNING,
-	   "a request and another silence change nothing");
+	   "a request and more idle time within the slot start no second recovery");
 	idle(1000 * MS, t + 30002 * MS);
-	ok(report()->state == PBFT_RECOVERY_GIVEN_UP, "the slot ends by our clock, too");
+	ok(report()->state == PBFT_RECOVERY_GIVEN_UP,
+	   "the slot of an idle replica ends by its local clock");
 	idle(1000 * MS, t);
-	ok(rotations == 1, "a clock that is set back does not lead behind agreed time");
+	ok(rotations == 1, "a local clock that is set back starts no second recovery");
 }
 
 int main(void)

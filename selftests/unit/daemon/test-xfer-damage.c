@@ -98,17 +98,17 @@ static const struct {
 	const char *what;
 	bool (*damage)(struct pbft_store *st);
 } kinds[] = {
-	{ "bytes of a value", value_bytes },
-	{ "a value is gone", value_gone },
-	{ "a key is another", value_key },
-	{ "bytes of a stored reply", reply_bytes },
-	{ "a stored reply is gone", reply_gone },
-	{ "bytes of a session", session_bytes },
-	{ "a session is gone", session_gone },
-	{ "a session is another client's", session_key },
-	{ "an entry of the index is gone", index_gone },
-	{ "an entry of the index is another", index_key },
-	{ "an entry of the index is malformed", index_malformed },
+	{ "a corrupted value", value_bytes },
+	{ "a missing value", value_gone },
+	{ "a corrupted key", value_key },
+	{ "a corrupted stored reply", reply_bytes },
+	{ "a missing stored reply", reply_gone },
+	{ "a corrupted session", session_bytes },
+	{ "a missing session", session_gone },
+	{ "a session under the wrong client id", session_key },
+	{ "a missing index entry", index_gone },
+	{ "an index entry with a corrupted key", index_key },
+	{ "a malformed index entry", index_malformed },
 };
 
 /*
@@ -128,13 +128,14 @@ static void test_same(struct pbft_store *src)
 		bool done = kinds[i].damage(st) && !pbft_store_commit(st);
 
 		done = done && fetch(src, st, 60000 * MS);
-		ok(done && same_state(src, st), "%s: it is replaced: %s", kinds[i].what, st->err);
+		ok(done && same_state(src, st),
+		   "state transfer repairs %s: %s", kinds[i].what, st->err);
 	}
 	ok(pbft_xfer_stats(peers[0].x)->pages_damaged >= ARRAY_SIZE(kinds) - 2,
-	   "and counted: %llu pages",
+	   "state transfer counts the damaged pages: %llu",
 	   (unsigned long long)pbft_xfer_stats(peers[0].x)->pages_damaged);
 	ok(pbft_xfer_stats(peers[0].x)->pages < 3 * ARRAY_SIZE(kinds),
-	   "nothing else is fetched: %llu pages",
+	   "state transfer fetches few pages beyond the damaged ones: %llu",
 	   (unsigned long long)pbft_xfer_stats(peers[0].x)->pages);
 	pbft_store_close(st);
 }
@@ -155,7 +156,7 @@ static void test_behind(struct pbft_store *src)
 		done = kinds[i].damage(st) && !pbft_store_commit(st);
 		network(src, st);
 		done = done && fetch(src, st, 60000 * MS);
-		ok(done && same_state(src, st), "%s, of a state that is behind: it is replaced: %s",
+		ok(done && same_state(src, st), "state transfer repairs %s in a lagging state: %s",
 		   kinds[i].what, st->err);
 		pbft_store_close(st);
 	}
@@ -181,7 +182,8 @@ static void test_executing(struct pbft_store *src)
 		done = done && !pbft_store_checkpoint(src, &root) &&
 		       !pbft_store_checkpoint(st, &root);
 		done = done && fetch(src, st, 60000 * MS);
-		ok(done && same_state(src, st), "%s, while batches are executed: it is replaced: %s",
+		ok(done && same_state(src, st),
+		   "state transfer repairs %s after further batches: %s",
 		   kinds[i].what, st->err);
 	}
 	pbft_store_close(st);
@@ -231,7 +233,7 @@ static void test_order(struct pbft_store *src)
 	st = test_store("d-order", 1);
 	network(src, st);
 	ok(n && fetch(src, st, 60000 * MS) && same_state(src, st),
-	   "a third of all keys is another, and in no order: all is replaced: %s", st->err);
+	   "state transfer repairs a database whose keys are out of order: %s", st->err);
 	pbft_store_close(st);
 }
 

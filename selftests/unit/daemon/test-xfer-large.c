@@ -101,7 +101,7 @@ static void test_memory(struct pbft_store *src)
 	sink = test_store("installs", 1);
 	peak = 0;
 	err = transfer(src);
-	ok(!err && peak - before < 50 << 20, "and installed with %zu MB of memory",
+	ok(!err && peak - before < 50 << 20, "a state of 120 MB is installed with %zu MB of memory",
 	   (peak - before) >> 20);
 }
 
@@ -109,11 +109,12 @@ static void test_replacement(struct pbft_store *src)
 {
 	fill(src, 0, 70 * MB, 0);
 	fill(src, 90 * MB, 140 * MB, 2);
-	ok(!transfer(src) && same_state(src, sink), "keys are deleted, kept, changed and added: %s",
+	ok(!transfer(src) && same_state(src, sink),
+	   "a large installation deletes, keeps, changes and adds keys: %s",
 	   sink->err);
 	pbft_store_close(sink);
 	sink = test_store("installs", 1);
-	ok(same_state(src, sink), "which a restart finds");
+	ok(same_state(src, sink), "the installed state survives a restart");
 	pbft_store_close(sink);
 }
 
@@ -126,17 +127,19 @@ static void test_interruption(struct pbft_store *src)
 	sink = test_store("fails", 1);
 	test_fill(sink, 20, 5);
 	commit_error = ENOSPC;
-	ok(transfer(src) == -ENOSPC, "the disk fills in the middle: %s", sink->err);
+	ok(transfer(src) == -ENOSPC,
+	   "an installation fails if the disk fills halfway: %s", sink->err);
 	commit_error = 0;
 	pbft_store_close(sink);
 	ok(pbft_store_open(&sink, &reader, err, sizeof(err)) == -ENODATA,
-	   "a reader refuses the mixture: %s", err);
+	   "a read-only open refuses a half-installed state: %s", err);
 	sink = test_store("fails", 1);
 	for (u32 i = 0; i < PBFT_TREE_PAGES; i++)
 		staged += sink->staged[i];
 	ok(!sink->head.seq && !sink->used && !pbft_store_verify(sink) && staged > 500,
-	   "a replica starts empty, with %u staged pages", staged);
-	ok(!transfer(src) && same_state(src, sink), "and installs the state: %s", sink->err);
+	   "after a failed installation, a replica starts empty with %u staged pages", staged);
+	ok(!transfer(src) && same_state(src, sink),
+	   "a second installation succeeds after the failed one: %s", sink->err);
 	pbft_store_close(sink);
 }
 
@@ -161,8 +164,9 @@ static void test_spoilt_page(struct pbft_store *src)
 		free(data);
 	}
 	ok(transfer(src) == -EAGAIN && sink->head.seq == 20 && !pbft_store_verify(sink),
-	   "a staged page that has changed leaves the old state whole");
-	ok(!transfer(src) && same_state(src, sink), "and is fetched again");
+	   "a corrupted staged page aborts the installation and leaves the old state intact");
+	ok(!transfer(src) && same_state(src, sink),
+	   "the corrupted staged page is transferred again, and the state is installed");
 	pbft_store_close(sink);
 }
 

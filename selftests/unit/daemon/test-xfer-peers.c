@@ -17,7 +17,7 @@ static void test_network(struct pbft_store *src)
 	loss = 20;
 	doubling = 20;
 	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
-	   "with a fifth of all datagrams lost and a fifth doubled");
+	   "a fetch succeeds with a fifth of all datagrams lost and a fifth duplicated");
 	tell("lossy");
 	pbft_store_close(st);
 
@@ -26,7 +26,7 @@ static void test_network(struct pbft_store *src)
 	mischief[1] = SILENT;
 	mischief[2] = SILENT;
 	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
-	   "with two of three peers away");
+	   "a fetch succeeds with two of three peers silent");
 	tell("away");
 	pbft_store_close(st);
 }
@@ -62,27 +62,27 @@ static void test_byzantine(struct pbft_store *src)
 	static const struct {
 		u32 kind;
 		const char *what;
-	} lies[] = {
-		{ FALSE_PAGE, "two peers lie about pages" },
-		{ FALSE_NODE, "two peers lie about the tree" },
-		{ FALSE_SHORT, "two peers answer with too few bytes" },
+	} faults[] = {
+		{ FALSE_PAGE, "a fetch succeeds although two peers send false pages" },
+		{ FALSE_NODE, "a fetch succeeds although two peers send false tree nodes" },
+		{ FALSE_SHORT, "a fetch succeeds although two peers send too few bytes" },
 	};
 	char name[16];
 	u32 i;
 
-	for (i = 0; i < ARRAY_SIZE(lies); i++) {
+	for (i = 0; i < ARRAY_SIZE(faults); i++) {
 		struct pbft_store *st;
 		const struct pbft_xfer_stats *s;
 
 		snprintf(name, sizeof(name), "p-false%u", i);
 		st = test_store(name, 1);
 		network(src, st);
-		mischief[2] = lies[i].kind;
-		mischief[3] = lies[i].kind;
+		mischief[2] = faults[i].kind;
+		mischief[3] = faults[i].kind;
 		ok(fetch(src, st, 600000 * MS) && same_state(src, st), "%s",
-		   lies[i].what);
+		   faults[i].what);
 		s = pbft_xfer_stats(peers[0].x);
-		ok(s->bad + s->unexpected > 0, "... which is noticed and counted");
+		ok(s->bad + s->unexpected > 0, "the fetching replica counts the false answers");
 		tell(name);
 		pbft_store_close(st);
 	}
@@ -98,7 +98,7 @@ static void test_byzantine(struct pbft_store *src)
 		mischief[3] = 0;
 		while (step())
 			;
-		ok(same_state(src, st), "and all of it once one of them does not");
+		ok(same_state(src, st), "the state is installed once one peer sends correct data");
 		pbft_store_close(st);
 	}
 }
@@ -125,14 +125,14 @@ static void test_silent(struct pbft_store *src)
 
 	network(src, st);
 	mischief[1] = SILENT;
-	ok(fetch(src, st, 60000 * MS), "a state, with one peer silent");
+	ok(fetch(src, st, 60000 * MS), "a fetch succeeds with one peer silent");
 	for (i = 0; i < 3; i++) {
 		u64 began = now;
 
 		if (!next_state(src, st) || now - began > 400 * MS || asked[1] > 2)
 			break;
 	}
-	ok(i == 3, "others come without waiting for it: %u questions", asked[1]);
+	ok(i == 3, "later fetches do not wait for the silent peer: %u requests to it", asked[1]);
 	mischief[1] = 0;
 	serves(1, none);
 	now += 60000 * MS;
@@ -140,7 +140,7 @@ static void test_silent(struct pbft_store *src)
 	serves(1, src);
 	next_state(src, st);
 	ok(asked[1] > 10 && same_state(src, st),
-	   "when it has answered, if only that it has none, it is asked like others");
+	   "a silent peer is used again after any answer, even that it lacks the state");
 	pbft_store_close(st);
 	serves(1, src);
 	pbft_store_close(none);
@@ -150,7 +150,7 @@ static void test_silent(struct pbft_store *src)
  * Start fetching a state that the peers in the bitmap @lacking do not have, and then name a newer
  * state. Return whether the fetch switches to it. Peer 3 weighs more than peers 1 and 2 together.
  */
-static bool gives_way(struct pbft_store *src, const char *name, u64 lacking)
+static bool switches_target(struct pbft_store *src, const char *name, u64 lacking)
 {
 	const struct pbft_config cfg = { .n = 4, .f = 1, .weight = { 2, 1, 1, 3 } };
 	const struct pbft_log_head newer = { .seq = src->head.seq + 64 };
@@ -172,8 +172,10 @@ static bool gives_way(struct pbft_store *src, const char *name, u64 lacking)
 
 static void test_weights(struct pbft_store *src)
 {
-	ok(!gives_way(src, "p-light", 0x6), "a target stays that two light peers lack, and a heavy one has");
-	ok(gives_way(src, "p-heavy", 0x8), "it gives way when the heavy one lacks it");
+	ok(!switches_target(src, "p-light", 0x6),
+	   "a fetch keeps its target if two light peers lack it and a heavy one has it");
+	ok(switches_target(src, "p-heavy", 0x8),
+	   "a fetch switches to a newer target if the heavy peer lacks the old one");
 }
 
 static void test_noise(struct pbft_store *src)
@@ -204,10 +206,10 @@ static void test_noise(struct pbft_store *src)
 		if (i % 100 == 0)
 			step();
 	}
-	ok(true, "noise is survived");
+	ok(true, "state transfer survives random datagrams");
 	while (step())
 		;
-	ok(same_state(src, st), "and the state arrives all the same");
+	ok(same_state(src, st), "a fetch completes despite random datagrams");
 	tell("noise");
 	pbft_store_close(st);
 }
@@ -226,7 +228,7 @@ static u64 takes(struct pbft_store *src, u32 n, u32 kind)
 	network(src, st);
 	for (i = 1; i <= n; i++)
 		mischief[i] = kind;
-	ok(fetch(src, st, 600000 * MS) && same_state(src, st), "%s: it is fetched", name);
+	ok(fetch(src, st, 600000 * MS) && same_state(src, st), "%s: the state is fetched", name);
 	tell(name);
 	pbft_store_close(st);
 	return (now - began) / MS;
@@ -249,7 +251,7 @@ static void test_slow(void)
 	   "a slow peer costs little more than a silent one: %llu and %llu ms",
 	   (unsigned long long)slow, (unsigned long long)silent);
 	all = takes(src, 3, SLOW);
-	ok(all < 100000, "a state is fetched from slow ones, too: %llu ms",
+	ok(all < 100000, "a fetch completes if all peers are slow: %llu ms",
 	   (unsigned long long)all);
 	pbft_store_close(src);
 }

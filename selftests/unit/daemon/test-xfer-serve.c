@@ -47,12 +47,13 @@ static void test_replaced(void)
 	pbft_store_checkpoint(wrong, &root);
 	network(right, wrong);
 	d = ask(1, 0, &root, 1, PBFT_TREE_PAGE_LEVEL, page);
-	ok(d, "a page of a state that is wrong");
+	ok(d, "a replica serves a page of a wrong state");
 	before = d ? *d : (struct datagram){ 0 };
-	ok(fetch(right, wrong, 60000 * MS), "which is replaced by the right one");
+	ok(fetch(right, wrong, 60000 * MS),
+	   "the wrong state is replaced by the correct one at the same checkpoint");
 	d = ask(1, 0, &right->tree.root.digest, 1, PBFT_TREE_PAGE_LEVEL, page);
 	ok(d && d->len == before.len && memcmp(d->data, before.data, d->len),
-	   "is not taken for a page of that");
+	   "the replica does not serve its cached page of the replaced state");
 	pbft_store_close(right);
 	pbft_store_close(wrong);
 }
@@ -92,11 +93,13 @@ static void test_flood(struct pbft_store *src)
 	network(src, src);
 	f = flood(src, 1, 900);
 	ok(f.encoded > 200 && f.encoded <= 510,
-	   "a peer that keeps requesting pages does not get all of our time: %u ms", f.encoded);
+	   "the time spent encoding pages for one peer is limited: %u ms per second", f.encoded);
 	f = flood(src, 1, 1);
-	ok(f.answers > 9900, "but many pieces of one: %u", f.answers);
+	ok(f.answers > 9900,
+	   "repeated requests for one page are hardly throttled: %u answered", f.answers);
 	f = flood(src, 2, 20);
-	ok(f.answers == 10000, "and others get what they want: %u", f.answers);
+	ok(f.answers == 10000,
+	   "throttling one peer does not affect another: %u requests answered", f.answers);
 }
 
 /*
@@ -116,11 +119,12 @@ static void test_large(void)
 	mischief[3] = SILENT;
 	clock_step = MS / 2;
 	began = clock_now;
-	ok(fetch(src, st, 600000 * MS), "50 MB come from one peer");
+	ok(fetch(src, st, 600000 * MS), "50 MB are fetched from a single peer");
 	took = (clock_now - began) / MS;
 	clock_step = 0;
-	ok(took < 1000, "which encodes each page once: %llu ms", (unsigned long long)took);
-	ok(!pbft_xfer_stats(peers[1].x)->throttled, "and drops no request: %llu",
+	ok(took < 1000,
+	   "the serving peer encodes each page once: %llu ms", (unsigned long long)took);
+	ok(!pbft_xfer_stats(peers[1].x)->throttled, "the serving peer throttles no request: %llu",
 	   (unsigned long long)pbft_xfer_stats(peers[1].x)->throttled);
 	pbft_store_close(src);
 	pbft_store_close(st);
@@ -130,7 +134,7 @@ static void test_large(void)
  * Return for how many further checkpoints (at most 50) a replica keeps a snapshot that a peer is
  * fetching. Between two checkpoints, @pause ns pass and @values large values change.
  */
-static u32 lent_for(const char *name, u64 pause, u32 values)
+static u32 pinned_for(const char *name, u64 pause, u32 values)
 {
 	struct pbft_store *src = test_store(name, 0);
 	struct pbft_digest first, root;
@@ -151,12 +155,15 @@ static u32 lent_for(const char *name, u64 pause, u32 values)
 	return count;
 }
 
-static void test_loans(void)
+static void test_pins(void)
 {
-	ok(lent_for("x-wanted", MS, 1) == 50, "a snapshot stays while a peer fetches it");
-	ok(lent_for("x-idle", 4000 * MS, 1) == 2, "but not when that has stopped");
-	ok(lent_for("x-long", 2000 * MS, 1) == 33, "nor beyond a minute");
-	ok(lent_for("x-dear", MS, 100) < 20, "nor while the file grows too much");
+	ok(pinned_for("x-wanted", MS, 1) == 50, "a snapshot stays while a peer fetches it");
+	ok(pinned_for("x-idle", 4000 * MS, 1) == 2,
+	   "a snapshot is released when the peer stops fetching it");
+	ok(pinned_for("x-long", 2000 * MS, 1) == 33,
+	   "a snapshot is not kept for a peer beyond about a minute");
+	ok(pinned_for("x-dear", MS, 100) < 20,
+	   "a snapshot is not kept for a peer while the database file grows too much");
 }
 
 /*
@@ -177,7 +184,7 @@ static u64 fetch_beside(struct pbft_store *src, u32 busy, u64 cost)
 				pbft_xfer_account_work(peers[i].x);
 	clock_step = 0;
 	ok(installed_seq == src->head.seq && !pbft_xfer_stats(peers[0].x)->timeouts,
-	   "fetched in %llu ms, and nothing was lost", (now - began) / MS);
+	   "a paced fetch completes in %llu ms without a timeout", (now - began) / MS);
 	return (now - began) / MS;
 }
 
@@ -193,11 +200,14 @@ static void test_pace(void)
 	network(src, st[0]);
 	calm = fetch_beside(src, 0, MS / 10);
 	network(src, st[1]);
-	ok(fetch_beside(src, 2, MS / 10) < 2 * calm, "one peer that rests holds up no other");
+	ok(fetch_beside(src, 2, MS / 10) < 2 * calm,
+	   "one busy peer that asks for pauses does not slow a fetch much");
 	network(src, st[2]);
-	ok(fetch_beside(src, 0xe, MS / 10) > 2 * calm, "peers with clients get their rest");
+	ok(fetch_beside(src, 0xe, MS / 10) > 2 * calm,
+	   "a fetch slows down if all peers are busy with clients");
 	test_fill_large(src, 0, 1000, 20000, 2);
-	ok(fetch_beside(src, 0xe, MS / 10) < 2 * calm, "but not for what has changed meanwhile");
+	ok(fetch_beside(src, 0xe, MS / 10) < 2 * calm,
+	   "a follow-up fetch of changed data does not pause for busy peers");
 	for (u32 i = 0; i < ARRAY_SIZE(st); i++)
 		pbft_store_close(st[i]);
 	pbft_store_close(src);
@@ -215,7 +225,7 @@ int main(void)
 	test_flood(src);
 	test_replaced();
 	test_large();
-	test_loans();
+	test_pins();
 	test_pace();
 	network_end();
 	pbft_store_close(src);

@@ -46,7 +46,7 @@ static void test_honest(struct pbft_store *src)
 	tell("empty");
 	pbft_store_close(empty);
 	empty = test_store("x-empty", 1);
-	ok(same_state(src, empty), "and still has it after a restart");
+	ok(same_state(src, empty), "a fetched state survives a restart");
 	pbft_store_close(empty);
 
 	test_fill(old, src->head.seq - 12, 5);
@@ -56,7 +56,7 @@ static void test_honest(struct pbft_store *src)
 	tell("behind");
 	ok(pbft_xfer_stats(peers[0].x)->pages < 400 &&
 	   pbft_xfer_stats(peers[0].x)->pages_kept > 1600,
-	   "and fetches only what differs");
+	   "a lagging store fetches only the pages that differ");
 	pbft_store_close(old);
 }
 
@@ -101,8 +101,8 @@ static void test_progress(struct pbft_store *src)
 
 	network(src, empty);
 	ok(progresses(src, &first) && same_state(src, empty),
-	   "how much is here is known, and grows");
-	ok(first.done < first.total / 2, "from little in an empty store: %llu of %llu",
+	   "the reported progress of a fetch is consistent and grows");
+	ok(first.done < first.total / 2, "progress starts low for an empty store: %llu of %llu",
 	   (unsigned long long)first.done, (unsigned long long)first.total);
 	whole = first.total;
 	pbft_store_close(empty);
@@ -110,9 +110,9 @@ static void test_progress(struct pbft_store *src)
 	test_fill(old, src->head.seq - 12, 5);
 	network(src, old);
 	ok(progresses(src, &first) && same_state(src, old),
-	   "and in one that is a little behind");
+	   "the reported progress is consistent for a lagging store");
 	ok(first.total == whole && first.done > whole / 2,
-	   "where most of the same bytes were here: %llu of %llu",
+	   "progress starts above half for a lagging store: %llu of %llu",
 	   (unsigned long long)first.done, (unsigned long long)whole);
 	pbft_store_close(old);
 }
@@ -131,7 +131,7 @@ static void test_mtus(struct pbft_store *src)
 	pbft_xfer_set_mtu(peers[2].x, 700);
 	pbft_xfer_set_mtu(peers[3].x, 512);
 	ok(fetch(src, st, 60000 * MS) && same_state(src, st),
-	   "from peers with smaller datagrams");
+	   "a fetch succeeds from peers with a smaller MTU");
 	tell("smaller");
 	pbft_store_close(st);
 
@@ -144,7 +144,8 @@ static void test_mtus(struct pbft_store *src)
 	pbft_xfer_set_mtu(peers[0].x, 800);
 	while (step())
 		;
-	ok(same_state(src, st), "from peers with larger ones, while our own change");
+	ok(same_state(src, st),
+	   "a fetch succeeds from peers with a larger MTU while the local MTU changes");
 	pbft_store_close(st);
 }
 
@@ -160,7 +161,7 @@ static void test_retarget(struct pbft_store *src)
 		;
 	ok(st->head.seq == 0 && !st->n_snapshots &&
 	   pbft_xfer_stats(peers[0].x)->pages > 100,
-	   "half a state is neither the state nor served");
+	   "a partly fetched state is neither installed nor served");
 	pages = pbft_xfer_stats(peers[0].x)->pages;
 	pbft_store_commit(st);
 	pbft_store_close(st);
@@ -170,11 +171,11 @@ static void test_retarget(struct pbft_store *src)
 	pbft_store_checkpoint(src, &root);
 	network(src, st);
 	ok(fetch(src, st, 60000 * MS) && same_state(src, st),
-	   "a newer target, after a restart: the state at the newer one");
+	   "after a restart, a fetch installs a newer target");
 	ok(pbft_xfer_stats(peers[0].x)->pages < 2048 - pages / 2,
-	   "and what was fetched for the first is used");
+	   "the fetch of a newer target reuses pages fetched for the first");
 	tell("retarget");
-	ok(go_on_alike(src, st), "both go on alike");
+	ok(go_on_alike(src, st), "source and destination execute further batches identically");
 	pbft_store_checkpoint(src, &root);
 	pbft_store_close(st);
 }
@@ -190,22 +191,23 @@ static void test_overtaken(struct pbft_store *src)
 	pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe);
 	for (i = 0; i < 5; i++)
 		step();
-	ok(!pbft_xfer_cancel(peers[0].x), "a fetch is given up");
+	ok(!pbft_xfer_cancel(peers[0].x), "a fetch can be canceled");
 	test_fill(st, src->head.seq, 1);
 	for (i = 0; i < 100; i++)
 		step();
 	ok(!pbft_xfer_active(peers[0].x) && installed_seq == 0 &&
-	   same_state(src, st), "and the log goes on from where the state was");
+	   same_state(src, st), "after a canceled fetch, execution continues from the old state");
 	test_fill(st, src->head.seq + 5, 1);
 	network(src, st);
 	ok(fetch(src, st, 60000 * MS) && same_state(src, st),
-	   "a target behind a wrong state replaces it");
+	   "a fetched state replaces a wrong state with a higher sequence number");
 
 	mischief[1] = mischief[2] = mischief[3] = SILENT;
 	test_fill(src, src->head.seq + 3, 1);
 	pbft_store_checkpoint(src, &root);
 	pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe);
-	ok(pbft_xfer_deadline(peers[0].x) != U64_MAX, "without peers it waits");
+	ok(pbft_xfer_deadline(peers[0].x) != U64_MAX,
+	   "a fetch keeps retrying while no peer answers");
 	pbft_store_close(st);
 }
 
@@ -235,23 +237,25 @@ static void test_delta(void)
 	test_fill_large(src, 0, 5000, LARGE, 1);
 	pbft_store_checkpoint(src, &root);
 	network(src, st);
-	ok(fetch(src, st, 600000 * MS) && same_state(src, st), "a larger state");
+	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
+	   "a state of 5000 large values is fetched");
 	tell("large");
 
 	test_fill_large(src, 100, 200, LARGE, 2);	/* changed */
 	test_fill_large(src, 300, 400, LARGE, 0);	/* gone */
 	test_fill_large(src, 6000, 6100, LARGE, 1);	/* new */
 	pbft_store_checkpoint(src, &root);
-	ok(lose_values(st, 100, 103), "some of the pages that change are damaged here");
+	ok(lose_values(st, 100, 103),
+	   "the test damages some of the local pages that are about to change");
 	network(src, st);
 	mischief[2] = FALSE_PAGE;
 	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
-	   "300 of its values change: the state arrives despite a Byzantine peer");
+	   "300 changed values are fetched despite a Byzantine peer");
 	tell("delta");
 	s = pbft_xfer_stats(peers[0].x);
 	ok(s->indexes > 200 && s->bytes < 200 * 1500 * 2 &&
 	   s->bytes_kept > 2 * s->bytes,
-	   "and little more than what changed was fetched");
+	   "little more than the changed values is fetched");
 	pbft_store_close(st);
 
 	st = test_store("x-delta2", 1);
@@ -265,10 +269,11 @@ static void test_delta(void)
 	pbft_store_checkpoint(src, &root);
 	loss = 10;
 	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
-	   "a target that moves while the state is fetched");
+	   "a fetch succeeds although its target changes midway");
 	tell("moved");
 	s = pbft_xfer_stats(peers[0].x);
-	ok(s->indexes > 20 && s->bytes_kept > 20 * 1500, "and what was staged for the first is used");
+	ok(s->indexes > 20 && s->bytes_kept > 20 * 1500,
+	   "the fetch of the new target reuses data staged for the first");
 	pbft_store_close(st);
 	pbft_store_close(src);
 }
@@ -298,10 +303,11 @@ static void test_busy(void)
 	}
 	ok(installed_seq && round > 10, "states arrive though the target moves %u times", round);
 	ok(shown, "the progress is reported relative to the newest target");
-	ok(waits == 3, "they keep coming too late, so the peers are asked to wait");
+	ok(waits == 3,
+	   "a replica whose fetches keep finishing late asks its peers to delay checkpoints");
 	for (i = 0; i < 60000 && step(); i++)
 		;
-	ok(same_state(src, st), "and the newest one follows by itself");
+	ok(same_state(src, st), "the fetch continues to the newest target without a further call");
 	pbft_store_close(st);
 
 	st = test_store("x-few", 1);

@@ -95,12 +95,12 @@ int main(void)
 	whole = write_batch(&j);
 	ok(!pbft_journal_upgrade(&j, PBFT_JOURNAL_BRIEF), "a journal with a frame is upgraded");
 	brief = write_batch(&j);
-	ok(whole - brief == OMITTED, "the next frame hashes %llu bytes instead of %llu",
+	ok(whole - brief == OMITTED, "a version 4 frame hashes %llu bytes instead of %llu",
 	   (unsigned long long)brief, (unsigned long long)whole);
 	ok(!pbft_journal_upgrade(&j, PBFT_JOURNAL_EARLY) && j.version == PBFT_JOURNAL_BRIEF,
-	   "the version never goes back");
+	   "the journal's version is never downgraded");
 	pbft_journal_close(&j);
-	ok(records() == 2, "frames of both kinds are replayed");
+	ok(records() == 2, "frames from before and after the upgrade are replayed");
 
 	frame = medium.data + JOURNALS_RING + JOURNALS_BLOCK;
 	len = le32_to_cpu(*(__le32 *)(frame + JOURNALS_FRAME_LEN));
@@ -109,7 +109,8 @@ int main(void)
 		missed += records() != 1;
 		frame[at] ^= 1 << at % 8;
 	}
-	ok(len > OMITTED && !missed, "a flipped bit in any of its %u bytes invalidates it", len);
+	ok(len > OMITTED && !missed,
+	   "a flipped bit in any of the %u bytes of a version 4 frame invalidates it", len);
 	file_io_end();
 	return done_testing();
 }

@@ -91,7 +91,7 @@ static void write_all(void)
 	drain();
 }
 
-static void say_again(void)
+static void start_compaction(void)
 {
 	again = true;
 	pbft_persist_all(p.core);
@@ -105,7 +105,7 @@ static void input_fits(void)
 	while (!failed && !pbft_output_queue_open(&outq)) {
 		write_all();
 		if (pbft_journal_wants_compaction(&journal))
-			say_again();
+			start_compaction();
 	}
 }
 
@@ -146,12 +146,12 @@ static void fill_window(u64 view)
 	}
 }
 
-static int tell(void *core, const struct pbft_record *rec)
+static int restore_record(void *core, const struct pbft_record *rec)
 {
 	return pbft_restore(core, rec);
 }
 
-static bool comes_back(void)
+static bool replay(void)
 {
 	const char *why = NULL;
 	int err;
@@ -161,19 +161,19 @@ static bool comes_back(void)
 	p.cfg.restore = true;
 	p.core = pbft_core_create(&p.cfg, p.now);
 	err = pbft_journal_open(&journal, &p.id, 0, &io, need, need, NULL, &why) ?:
-	      pbft_journal_replay(&journal, tell, p.core, &why);
+	      pbft_journal_replay(&journal, restore_record, p.core, &why);
 	if (err)
 		diag("%d: %s", err, why);
 	return !err && peers_status(&p).view == last_view;
 }
 
 /* Start as every host does: replay the journal, and compact it when it is half full. */
-static int goes_on(void)
+static int restart(void)
 {
 	bool back;
 
 	pbft_output_queue_exit(&outq);
-	back = comes_back();
+	back = replay();
 	if (!back || pbft_output_queue_init(&outq, p.core))
 		return -EBADMSG;
 	pbft_restored(p.core, p.now);
@@ -181,7 +181,7 @@ static int goes_on(void)
 	again = false;
 	drain();
 	if (pbft_journal_wants_compaction(&journal)) {
-		say_again();
+		start_compaction();
 		write_all();
 	}
 	return failed;
@@ -210,13 +210,13 @@ static void test_crashes(u32 records)
 	for (times = 0, err = CRASH; err == CRASH && times < 5; times++) {
 		crash_in = 1;
 		crash_after = records;
-		err = goes_on();
+		err = restart();
 	}
 	crash_in = 0;
-	err = goes_on();
-	ok(!err, "again and again, %s: in the end the compaction fits: %d",
-	   records ? "half way" : "at the end", err);
-	ok(!goes_on(), "and so there is the next time");
+	err = restart();
+	ok(!err, "a compaction fits after repeated power cuts %s: %d",
+	   records ? "halfway through it" : "at its end", err);
+	ok(!restart(), "the replica restarts once more after the repeated power cuts");
 	pbft_output_queue_exit(&outq);
 	pbft_journal_close(&journal);
 	peers_stop(&p);
@@ -224,7 +224,7 @@ static void test_crashes(u32 records)
 }
 
 /* Append @count records, each in its own frame. Return: the first error. */
-static int say(struct pbft_journal *j, u32 count, bool before)
+static int append_records(struct pbft_journal *j, u32 count, bool before)
 {
 	struct pbft_out out = { .type = PBFT_OUT_PERSIST, .code = PBFT_REC_REMEMBERS,
 				.again = before };
@@ -251,11 +251,13 @@ static void test_old_go_first(void)
 	medium = calloc(1, size);
 	if (!medium || pbft_journal_open(&j, &p.id, 0, &io, size, 0, nonce, &why))
 		abort();
-	err = say(&j, 40, false) ?: pbft_journal_mark(&j) ?: say(&j, 20, true);
+	err = append_records(&j, 40, false) ?: pbft_journal_mark(&j) ?: append_records(&j, 20,
+										       true);
 	ok(!err && j.end - j.start == 60ull * PBFT_JOURNAL_BLOCK && !j.stats.compactions,
 	   "a compaction leaves the ring nearly full");
-	err = say(&j, 20, false);
-	ok(!err && j.stats.compactions == 1, "new records still fit: %d", err);
+	err = append_records(&j, 20, false);
+	ok(!err && j.stats.compactions == 1,
+	   "new records fit after a compaction that nearly fills the ring: %d", err);
 	pbft_journal_close(&j);
 	free(medium);
 }
@@ -271,13 +273,13 @@ int main(void)
 			fill_window(view);
 	last_view = VIEWS - 1;
 	write_all();
-	ok(!failed, "%llu windows of the largest batches go through a journal of %llu bytes: %d",
+	ok(!failed, "%llu windows of the largest batches pass through a journal of %llu bytes: %d",
 	   (unsigned long long)(journal.stats.bytes / window), (unsigned long long)need, failed);
 	ok(journal.stats.compactions > 1 &&
 	   journal.end - journal.start > PBFT_Q_RING * window,
-	   "it was compacted %llu times, and holds a batch of each of %u views",
+	   "the journal was compacted %llu times, and holds the batches of %u views",
 	   (unsigned long long)journal.stats.compactions, PBFT_Q_RING);
-	ok(comes_back(), "all is there when the replica comes back");
+	ok(replay(), "the replica restarts from that journal in its last view");
 	pbft_output_queue_exit(&outq);
 	pbft_journal_close(&journal);
 	peers_stop(&p);

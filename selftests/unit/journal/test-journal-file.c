@@ -31,17 +31,19 @@ static void test_undo(void)
 
 	fd = pbft_journal_file_open(path, PBFT_JOURNAL_MIN, &was, err, sizeof(err));
 	ok(fd >= 0 && pbft_journal_file_undo(path, was) == -EWOULDBLOCK &&
-	   size_of(path) == PBFT_JOURNAL_MIN, "a journal in use stays");
+	   size_of(path) == PBFT_JOURNAL_MIN,
+	   "the cleanup after a failed start leaves a journal that is in use");
 	close(fd);
 	ok(!pbft_journal_file_undo(path, was) && size_of(path) < 0,
-	   "a new one is removed if it was never used");
+	   "the cleanup after a failed start removes a new journal file");
 	close(creat(path, 0600));
 	fd = pbft_journal_file_open(path, PBFT_JOURNAL_MIN, &was, err, sizeof(err));
 	close(fd);
 	ok(fd >= 0 && !pbft_journal_file_undo(path, was) && !size_of(path),
-	   "a file that was empty is emptied again");
+	   "the cleanup after a failed start truncates a file that was empty");
 	fd = pbft_journal_file_open(path, 1ull << 62, &was, err, sizeof(err));
-	ok(fd < 0 && !size_of(path), "also if there is no space: %s", err);
+	ok(fd < 0 && !size_of(path),
+	   "an empty file stays empty if there is no space for the journal: %s", err);
 	unlink(path);
 }
 
@@ -74,9 +76,11 @@ static void test_foreign(void)
 	unlink(path);
 	ok(!symlink("nowhere", path) &&
 	   pbft_journal_file_open(path, PBFT_JOURNAL_MIN, &was, err, sizeof(err)) == -ENOENT &&
-	   !unlink(path), "so is a link to nowhere, and it stays: %s", err);
+	   !unlink(path),
+	   "a dangling symbolic link is refused as a journal, and is left in place: %s", err);
 	ok(pbft_journal_file_open("/dev/nothing", PBFT_JOURNAL_MIN, &was, err,
-				  sizeof(err)) == -ENODEV, "and a device that is not there: %s", err);
+				  sizeof(err)) == -ENODEV,
+	   "a nonexistent device is refused as a journal: %s", err);
 }
 
 int main(void)

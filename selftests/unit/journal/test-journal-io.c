@@ -17,7 +17,7 @@ static u64 seed;
 static const char * const losses[] = { "all", "none", "some" };
 
 /* A journal under test, and the record numbers that a replay after a crash must or may return. */
-struct life {
+struct run {
 	struct pbft_journal j;
 	u64 first;	/* replay must start at this record or an earlier one */
 	u64 oldest;	/* replay must not start before this record */
@@ -27,7 +27,7 @@ struct life {
 
 /* ---- a run that writes, compacts and reopens the journal --------------------------- */
 
-static int append(struct life *l, u32 count)
+static int append(struct run *l, u32 count)
 {
 	int err = 0;
 
@@ -36,7 +36,7 @@ static int append(struct life *l, u32 count)
 	return err;
 }
 
-static int make_durable(struct life *l)
+static int make_durable(struct run *l)
 {
 	int err = pbft_journal_sync(&l->j);
 
@@ -45,7 +45,7 @@ static int make_durable(struct life *l)
 	return err;
 }
 
-static int append_each(struct life *l, u32 count)
+static int append_each(struct run *l, u32 count)
 {
 	int err = 0;
 
@@ -55,7 +55,7 @@ static int append_each(struct life *l, u32 count)
 }
 
 /* Compact the journal, with records still unsynced both when that begins and when it ends. */
-static int compact(struct life *l)
+static int compact(struct run *l)
 {
 	int err = append(l, 3);
 	u64 marked = l->next;
@@ -73,7 +73,7 @@ static int compact(struct life *l)
 	return 0;
 }
 
-static int open_and_read(struct life *l)
+static int open_and_read(struct run *l)
 {
 	struct told t = { .any = true };
 	const char *why = NULL;
@@ -88,7 +88,7 @@ static int open_and_read(struct life *l)
 }
 
 /* Write more than one frame, wrap around the ring, and compact twice. */
-static int live(struct life *l)
+static int live(struct run *l)
 {
 	int err = open_and_read(l) ?: append_each(l, 5) ?: append(l, 600) ?:
 		  make_durable(l) ?: compact(l) ?: append(l, 300) ?: make_durable(l);
@@ -101,7 +101,7 @@ static int live(struct life *l)
 
 /* ---- checking the journal after a failure ------------------------------------------ */
 
-static bool keeps_votes(struct life *l)
+static bool keeps_votes(struct run *l)
 {
 	const u8 *nonce = journals_nonce[1];
 	struct told t = { .any = true };
@@ -138,7 +138,7 @@ static void test_each_call(enum file_io_loss how)
 	int err = -EIO;
 
 	for (k = 1; err && k < CALLS_MAX; k++) {
-		struct life l = {};
+		struct run l = {};
 
 		file_io_blank();
 		medium.fail_at = k;
@@ -156,7 +156,7 @@ static void test_each_call(enum file_io_loss how)
 			diag("... when call %u fails", k);
 	}
 	ok(!err && good == k - 1 && k > 30,
-	   "each of %u calls fails, and of what was not synced %s is lost: durable records survive",
+	   "durable records survive a failure at each of %u calls (unsynced data lost: %s)",
 	   k - 2, losses[how]);
 }
 
@@ -171,7 +171,7 @@ static void test_replayed_is_durable(void)
 
 	for (k = 1; err && k < CALLS_MAX; k++) {
 		struct told t = { .any = true };
-		struct life l = {};
+		struct run l = {};
 		struct pbft_journal j;
 		const char *why;
 
@@ -240,7 +240,7 @@ static int begin_anew(void)
 }
 
 /* Check that the journal still shows that votes were lost: it must look neither intact nor new. */
-static bool knows(void)
+static bool shows_lost_votes(void)
 {
 	struct told t = { .any = true };
 	struct pbft_journal j;
@@ -269,10 +269,10 @@ static void test_reset(enum file_io_loss how, bool first)
 		if (err && err != -EIO)
 			break;
 		file_io_crash(how, &seed);
-		good += knows();
+		good += shows_lost_votes();
 	}
 	ok(!err && good == k - 1 && k > 10,
-	   "a damaged one is reset, each of %u calls fails, %s lost: the loss stays recorded",
+	   "a journal reset that fails at any of %u calls (%s lost) keeps the loss on record",
 	   k - 2, losses[how]);
 }
 

@@ -103,7 +103,7 @@ static int up(bool async, const char **why)
 static void test_count(bool async)
 {
 	const char *why;
-	u64 said;
+	u64 announced;
 	int rc;
 
 	memset(medium, 0, size);
@@ -113,14 +113,15 @@ static void test_count(bool async)
 	medium[PBFT_JOURNAL_BLOCK + SUPER_DIGEST]++;
 	rc = up(async, &why);
 	ok(!rc && d.damage, "a damaged journal is reset: %s", d.damage);
-	said = p.core->records;
+	announced = p.core->records;
 	pbft_durable_close(&d);
 	up(async, &why);
 	/*
 	 * Mode async writes one more record at each start, which says that a crash may lose votes.
 	 */
-	ok(p.core->records == said + async, "%llu records were announced, %llu come back",
-	   (unsigned long long)said, (unsigned long long)p.core->records);
+	ok(p.core->records == announced + async,
+	   "the record count survives a reset and restart: %llu announced, %llu restored",
+	   (unsigned long long)announced, (unsigned long long)p.core->records);
 	pbft_durable_close(&d);
 }
 
@@ -140,7 +141,8 @@ static void test_settings(u8 code, u64 seq, const char *setting)
 		abort();
 	pbft_durable_close(&d);
 	rc = up(false, &why);
-	ok(rc == -EBADMSG && strstr(why, setting), "another %s: %s", setting, why);
+	ok(rc == -EBADMSG && strstr(why, setting),
+	   "replaying a record that the settings do not allow mentions %s: %s", setting, why);
 	pbft_durable_close(&d);
 }
 
@@ -164,7 +166,7 @@ static void test_end(bool good)
 	pbft_durable_close(&d);
 	up(false, &why);
 	ok(p.core->early.silent == (good ? 0 : 5), "after %s votes up to %llu may be lost",
-	   good ? "an end in good order" : "a crash", (unsigned long long)p.core->early.silent);
+	   good ? "a clean shutdown" : "a crash", (unsigned long long)p.core->early.silent);
 	pbft_durable_close(&d);
 	p.cfg.early = false;
 }
@@ -189,12 +191,15 @@ static void test_failure(int err, bool sync, const char *words)
 	broken = err;
 	at_sync = sync;
 	why = pbft_durable_flush(&d);
-	ok(why && strstr(why, words), "error %d: %s", err, why ?: "not noticed");
-	ok(p.core->stopped && p.core->reason == why, "the core stops for that reason");
+	ok(why && strstr(why, words),
+	   "the journal writer explains disk error %d: %s", err, why ?: "not noticed");
+	ok(p.core->stopped && p.core->reason == why,
+	   "the core stops with the journal's error as its reason");
 	ok(pbft_output_queue_empty(&d.outq) && hold(PBFT_OUT_SEND) && !hold(PBFT_OUT_EVENT),
-	   "nothing passes any more but events");
+	   "only events are released after a journal failure");
 	broken = 0;
-	ok(!pbft_durable_flush(&d) && !pbft_durable_flush_due(&d), "nothing is written any more");
+	ok(!pbft_durable_flush(&d) && !pbft_durable_flush_due(&d),
+	   "nothing is written after a journal failure");
 	pbft_durable_close(&d);
 }
 
@@ -210,9 +215,9 @@ static void test_failures(void)
 	test_failure(-EPERM, false, "could not be written");
 	test_failure(-EIO, true, "could not be made durable");
 	ok(strstr(pbft_durable_failure(&well, -ENOSPC), "a larger one is needed"),
-	   "the disk works, but the journal is full");
+	   "ENOSPC without a disk error is reported as a full journal");
 	ok(strstr(pbft_durable_failure(&well, -EINVAL), "a record could not be written"),
-	   "the disk works, but the record is invalid");
+	   "EINVAL without a disk error is reported as an unwritable record");
 }
 
 /* The core must stop if more outputs wait for a flush than the output-commit queue can hold. */
@@ -226,7 +231,8 @@ static void test_too_much(void)
 	hold(PBFT_OUT_PERSIST);
 	for (i = 0; i < 1000000 && !p.core->stopped; i++)
 		hold(PBFT_OUT_EVENT);
-	ok(p.core->stopped && strstr(p.core->reason, "more output is queued"), "too much waits: %s",
+	ok(p.core->stopped && strstr(p.core->reason, "more output is queued"),
+	   "the core stops if the output-commit queue overflows: %s",
 	   p.core->reason);
 	pbft_durable_close(&d);
 }
@@ -243,7 +249,8 @@ static void test_no_memory(void)
 	alloc_fail(1);
 	rc = pbft_durable_start(&d, p.core, &why);
 	alloc_fail(0);
-	ok(rc == -ENOMEM && strstr(why, "no memory"), "no memory for the queue: %s", why);
+	ok(rc == -ENOMEM && strstr(why, "no memory"),
+	   "the journal writer reports a lack of memory for its queue: %s", why);
 	pbft_durable_close(&d);
 }
 

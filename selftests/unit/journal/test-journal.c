@@ -45,20 +45,20 @@ static void test_new(void)
 	journals_begin(&j);
 	ok(journals_holds(&j, 0, 0, 0), "a new journal is empty");
 	pbft_journal_close(&j);
-	refused(JOURNALS_SELF + 1, SIZE, -EXDEV, "another replica's is refused");
-	refused(JOURNALS_SELF, SIZE / 2, -EBADMSG, "one larger than its disk is refused");
+	refused(JOURNALS_SELF + 1, SIZE, -EXDEV, "another replica's journal is refused");
+	refused(JOURNALS_SELF, SIZE / 2, -EBADMSG, "a journal larger than its disk is refused");
 	refused(JOURNALS_SELF, 2 * BLOCK, -ENOSPC, "a tiny disk is refused");
 	refused_for(JOURNALS_SELF, 2 * SIZE, 2 * SIZE, -ENOSPC,
-		    "one made for a smaller window is refused, though its disk has grown");
+		    "a journal made for a smaller window is refused, though its disk has grown");
 	medium.data[JOURNALS_SUPER_VERSION] = 77;
 	medium.data[BLOCK + JOURNALS_SUPER_VERSION] = 77;
 	journals_sign_super(0);
 	journals_sign_super(1);
-	refused(JOURNALS_SELF, SIZE, -EMEDIUMTYPE, "one of a later version is refused");
+	refused(JOURNALS_SELF, SIZE, -EMEDIUMTYPE, "a journal of a later version is refused");
 	file_io_blank();
 	memset(medium.data + 100, 0x77, 50);
-	refused(JOURNALS_SELF, SIZE, -EMEDIUMTYPE, "what is not a journal is not overwritten");
-	ok(medium.data[120] == 0x77 && !medium.data[0], "... indeed");
+	refused(JOURNALS_SELF, SIZE, -EMEDIUMTYPE, "a disk with foreign data is refused");
+	ok(medium.data[120] == 0x77 && !medium.data[0], "a refused disk keeps its foreign data");
 }
 
 static void test_superblocks(void)
@@ -74,7 +74,8 @@ static void test_superblocks(void)
 	memset(medium.data + 16, 0xee, 8);
 	memset(medium.data + BLOCK + 16, 0xee, 8);
 	pbft_journal_close(&j);
-	ok(journals_open(&j, journals_nonce[0]) == -EBADMSG, "two do");
+	ok(journals_open(&j, journals_nonce[0]) == -EBADMSG,
+	   "a journal with two damaged superblocks is refused");
 	pbft_journal_close(&j);
 }
 
@@ -106,30 +107,31 @@ static void test_peek(void)
 
 	seen_self = 77;
 	file_io_blank();
-	peek(-ENODATA, "inspecting a blank disk");
+	peek(-ENODATA, "inspecting a blank disk fails");
 	journals_begin(&j);
 	pbft_journal_close(&j);
 	medium.fail_at = 1;
-	peek(-EIO, "at one that cannot be read");
+	peek(-EIO, "inspecting an unreadable disk fails");
 	file_io_heal();
 	alloc_fail(1);
-	peek(-ENOMEM, "without memory");
+	peek(-ENOMEM, "inspecting a journal without memory fails");
 	alloc_fail(0);
 	set_n(PBFT_N_MAX + 1);
-	peek(-EBADMSG, "at a cluster of 65");
+	peek(-EBADMSG, "inspecting a journal for 65 replicas fails");
 	set_n(JOURNALS_SELF);
-	peek(-EBADMSG, "at replica 1 of 1");
+	peek(-EBADMSG, "inspecting a journal whose replica id is outside its cluster fails");
 	ok(seen_self == 77 && !seen.n && !seen.cluster,
-	   "nothing is replayed in any of these cases");
+	   "a failed inspection leaves its outputs unchanged");
 	set_n(PBFT_N_MAX);
-	peek(0, "64 replicas can be");
+	peek(0, "inspecting a journal for 64 replicas succeeds");
 	set_n(journals_id.n);
 	medium.data[JOURNALS_SUPER_N]++;
-	peek(0, "one superblock is damaged");
+	peek(0, "inspecting a journal with one damaged superblock succeeds");
 	ok(seen.cluster == journals_id.cluster && seen.epoch == journals_id.epoch &&
-	   seen.n == journals_id.n && seen_self == JOURNALS_SELF, "... and its owner is reported");
+	   seen.n == journals_id.n && seen_self == JOURNALS_SELF,
+	   "an inspection reports the journal's cluster, epoch and replica");
 	medium.data[BLOCK + JOURNALS_SUPER_N]++;
-	peek(-EBADMSG, "both are");
+	peek(-EBADMSG, "inspecting a journal with two damaged superblocks fails");
 }
 
 static void test_no_memory(void)
@@ -138,13 +140,14 @@ static void test_no_memory(void)
 
 	file_io_blank();
 	alloc_fail(1);
-	refused(JOURNALS_SELF, SIZE, -ENOMEM, "no memory");
+	refused(JOURNALS_SELF, SIZE, -ENOMEM, "opening a journal without memory fails");
 	journals_begin(&j);
 	journals_append_sync(&j, 0, 3);
 	alloc_fail(2);		/* fail the buffer of record 1; record 0 needs none */
-	ok(journals_holds(&j, 0, 1, -ENOMEM), "no memory for a record's message");
+	ok(journals_holds(&j, 0, 1, -ENOMEM),
+	   "replay returns ENOMEM if a record's message cannot be allocated");
 	alloc_fail(0);
-	ok(journals_holds(&j, 0, 3, 0), "... which is there the next time");
+	ok(journals_holds(&j, 0, 3, 0), "replay returns all records once memory is available");
 	pbft_journal_close(&j);
 }
 
@@ -196,12 +199,12 @@ static void test_record_get(void)
 	pbft_record_put(data, &journals_id, JOURNALS_SELF, &out);
 	alloc_fail(1);
 	ok(pbft_record_get(&journals_id, data, size, &rec) == -ENOMEM && !rec.buf,
-	   "a good one, but no memory");
+	   "decoding a valid record without memory returns ENOMEM");
 	alloc_fail(0);
 	ok(pbft_record_get(&journals_id, data, size, &rec) == (int)size && rec.buf &&
 	   rec.buf->len == out.buf->len &&
 	   rec.buf->cap == out.buf->len + journals_id.n * PBFT_MAC_LEN,
-	   "a good one, with room for an authenticator");
+	   "a decoded record has space for an authenticator");
 	pbft_buf_put(rec.buf);
 	pbft_out_release(&out);
 	free(data);
@@ -219,9 +222,9 @@ static void test_names(void)
 				name = NULL;
 		good += name && strcmp(name, "unknown");
 	}
-	ok(good == PBFT_REC_MAX, "%u kinds of record have names of their own", good);
+	ok(good == PBFT_REC_MAX, "all %u record types have distinct names", good);
 	ok(!strcmp(pbft_record_name(PBFT_REC_MAX), "unknown") &&
-	   !strcmp(pbft_record_name(255), "unknown"), "others are unknown");
+	   !strcmp(pbft_record_name(255), "unknown"), "an invalid record type is named unknown");
 }
 
 /* ---- writing and replaying many records -------------------------------------------- */
@@ -234,17 +237,19 @@ static void test_records(void)
 	journals_begin(&j);
 	for (i = 0; i < 40; i++)
 		journals_append(&j, i);
-	ok(journals_holds(&j, 0, 0, 0), "what was not flushed is not there");
+	ok(journals_holds(&j, 0, 0, 0), "records that were not flushed are not replayed");
 	pbft_journal_close(&j);
 	journals_begin(&j);
 	for (i = 0; i < 40; i++)
 		journals_append(&j, i);
 	pbft_journal_sync(&j);
-	ok(j.stats.frames == 1 && j.stats.syncs == 1, "forty records, one frame, one sync");
-	ok(journals_holds(&j, 0, 40, 0), "they come back");
+	ok(j.stats.frames == 1 && j.stats.syncs == 1,
+	   "forty records are written with one frame and one sync");
+	ok(journals_holds(&j, 0, 40, 0), "the forty records are replayed");
 	journals_append_sync(&j, 40, 60);
-	ok(journals_holds(&j, 0, 60, 0), "and the twenty that came later, each in its frame");
-	ok(!j.torn, "its end was whole");
+	ok(journals_holds(&j, 0, 60, 0),
+	   "twenty later records, each in its own frame, are replayed too");
+	ok(!j.torn, "replay finds no torn frame in a synced journal");
 	pbft_journal_close(&j);
 }
 
@@ -271,7 +276,8 @@ static void test_torn(void)
 			journals_holds(&j, 0, 14, 0);
 		pbft_journal_close(&j);
 	}
-	ok(good == n && n, "a frame cut off at any of its %u sectors is left out, and writing goes on there", n);
+	ok(good == n && n,
+	   "a frame torn at any of its %u sectors is dropped, and writing resumes there", n);
 }
 
 /*
@@ -294,13 +300,13 @@ static void test_left_over(void)
 	pbft_journal_flush(&j);
 	memset(medium.data + RING + end, 0, BLOCK);
 	ok(journals_holds(&j, 0, 2, 0) && j.torn,
-	   "the first of two frames is lost, the second goes with it");
+	   "replay drops an unsynced frame that follows a lost one");
 	journals_append_sync(&j, 4, 5);
 	pbft_journal_close(&j);
 	if (journals_open(&j, NULL))
 		abort();
 	pbft_journal_replay(&j, journals_replayed, &t, &why);
-	ok(j.replayed == 3, "... and does not come back behind what was written in its stead: %llu records",
+	ok(j.replayed == 3, "a dropped frame does not reappear behind a new frame: %llu records",
 	   (unsigned long long)j.replayed);
 	pbft_journal_close(&j);
 }
@@ -316,12 +322,12 @@ static void test_lost(void)
 	journals_append_sync(&j, 10, 12);
 	memset(medium.data + RING + at + 40, 0xff, 8);
 	ok(journals_holds(&j, 0, 10, -EUCLEAN),
-	   "a durable frame that is damaged is missed, if another follows");
+	   "replay detects a damaged durable frame if another frame follows");
 	ok(!pbft_journal_reset(&j, journals_nonce[1]) && journals_holds(&j, 0, 0, 0) &&
 	   j.replayed == 1,
-	   "after a reset it records that votes were lost");
+	   "a journal that is reset records that votes were lost");
 	journals_append_sync(&j, 0, 3);
-	ok(journals_holds(&j, 0, 3, 0), "the old journal's frames further on are not its own");
+	ok(journals_holds(&j, 0, 3, 0), "frames from before a reset are not replayed");
 	pbft_journal_close(&j);
 }
 
@@ -354,8 +360,10 @@ static void test_ring(void)
 		first = marked;
 		good = good && journals_holds(&j, first, i, 0);
 	}
-	ok(good && first, "five times round, %llu records", (unsigned long long)i);
-	ok(wanted, "a compaction that a crash cut short is wanted again");
+	ok(good && first,
+	   "records replay correctly over five wraps of the ring (%llu records)",
+	   (unsigned long long)i);
+	ok(wanted, "a compaction that a crash interrupted is requested again");
 	pbft_journal_close(&j);
 }
 
@@ -369,14 +377,14 @@ static void test_full(void)
 	do
 		err = journals_append_sync(&j, i, i + 1);
 	while (!err && ++i);
-	ok(err == -ENOSPC, "a ring that nobody reclaims is full at last");
-	ok(journals_holds(&j, 0, i, 0), "... with everything in it");
+	ok(err == -ENOSPC, "a ring that is never compacted returns ENOSPC");
+	ok(journals_holds(&j, 0, i, 0), "a full ring replays all its records");
 	pbft_journal_close(&j);
 	journals_begin(&j);
 	medium.fail_write_at = 4;
-	ok(journals_append_sync(&j, 0, 5) == -EIO, "the disk's error is passed on");
+	ok(journals_append_sync(&j, 0, 5) == -EIO, "the journal returns the disk's write error");
 	file_io_heal();
-	ok(journals_holds(&j, 0, 3, 0), "... and what was before it stands");
+	ok(journals_holds(&j, 0, 3, 0), "records from before a write error are replayed");
 	pbft_journal_close(&j);
 }
 
@@ -406,14 +414,14 @@ static void test_refused_record(void)
 	journals_begin(&j);
 	journals_append_sync(&j, 0, 5);
 	pbft_journal_close(&j);
-	ends(-EILSEQ, 2, "the reader may refuse a record");
+	ends(-EILSEQ, 2, "replay stops with the error that its callback returns");
 	/*
 	 * Put an invalid record into the first frame, and recompute its digest. That breaks the
 	 * chain to the next frame, but replay stops before it.
 	 */
 	medium.data[RING + JOURNALS_FRAME_RECORDS + FIELD(code)] = PBFT_REC_MAX;
 	journals_sign_frame(RING);
-	ends(-EBADMSG, 0, "an intact frame with an invalid record");
+	ends(-EBADMSG, 0, "replay rejects an intact frame with an invalid record");
 }
 
 /* A frame whose length field reaches beyond the end of the ring must be treated as invalid. */
@@ -431,7 +439,7 @@ static void test_beyond_end(void)
 	   "a ring is full to its last block");
 	memcpy(medium.data + RING + at + JOURNALS_FRAME_LEN, &len, sizeof(len));
 	ok(journals_holds(&j, 0, i, 0) && j.end == at,
-	   "a frame there that would cross its end is invalid");
+	   "a frame that would cross the end of the ring is invalid");
 	pbft_journal_close(&j);
 }
 
@@ -459,7 +467,7 @@ static void test_bytes(void)
 		wrong += t.wrong;
 		pbft_journal_close(&j);
 	}
-	ok(!wrong, "two thousand flipped bytes, and never a record that was not written");
+	ok(!wrong, "two thousand corrupted bytes never yield a record that was not written");
 }
 
 int main(void)

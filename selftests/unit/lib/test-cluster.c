@@ -197,7 +197,7 @@ static void test_defaults(void)
 	int rc;
 
 	rc = parse(&c, HEAD REPLICAS, err, sizeof(err));
-	if (!ok(!rc, "a file with nothing but what is needed"))
+	if (!ok(!rc, "a minimal cluster file is accepted"))
 		diag("%s", err);
 	pbft_config_default(&cfg);
 	cfg.cluster = 7;
@@ -207,7 +207,8 @@ static void test_defaults(void)
 	ok(!memcmp(&c.cfg, &cfg, sizeof(cfg)), "the defaults are the core's");
 	ok(!strcmp(c.mac, "siphash128") && c.mtu == 1400 && !c.recovery,
 	   "Mac and Mtu have defaults, Recovery is off");
-	ok(c.n_replicas == 4 && !c.n_clients, "four replicas, no client");
+	ok(c.n_replicas == 4 && !c.n_clients,
+	   "the minimal file yields four replicas and no client");
 	pbft_cluster_free(&c);
 	rc = parse(&c, HEAD REPLICAS
 		   "[Replica]\nId=4\nPublicKey=@x\nEndpoint=10.0.0.5:1\n"
@@ -241,21 +242,21 @@ static void test_full(void)
 	int rc;
 
 	rc = parse(&c, full, err, sizeof(err));
-	if (!ok(!rc, "every key, a byte order mark, CR LF, comments, any order"))
+	if (!ok(!rc, "a file with every key, a byte order mark, CR LF and comments is accepted"))
 		diag("%s", err);
 	ok(c.cfg.cluster == 0xfedcba9876543210 && c.cfg.epoch == 3 && c.cfg.k == 16 &&
 	   c.cfg.l == 64 && c.cfg.pipeline == 3 && c.cfg.batch_max == 5 &&
 	   c.cfg.batch_bytes == 4096 && c.cfg.inline_max == 100 && c.mtu == 8000 &&
-	   !strcmp(c.mac, "cmac(aes)"), "numbers are what the file says");
+	   !strcmp(c.mac, "cmac(aes)"), "numeric settings are parsed correctly");
 	ok(c.cfg.t_base == 250000000 && c.cfg.t_max == 120000000000 &&
 	   c.cfg.t_status == 1500000 && c.cfg.t_heartbeat == 3000000000 &&
-	   !c.cfg.clock_skew && c.recovery == 2400000000000, "times are what the file says");
-	ok(c.cfg.read_only == 1, "so is the switch");
+	   !c.cfg.clock_skew && c.recovery == 2400000000000, "durations are parsed correctly");
+	ok(c.cfg.read_only == 1, "ReadOnly = yes is parsed correctly");
 	memset(key, 'c', sizeof(key));
 	n = pbft_cluster_by_key(&c, key);
 	ok(n && n->id == 2 && n == &c.replicas[2] &&
 	   ntohs(((struct sockaddr_in *)&n->endpoint)->sin_port) == 7000,
-	   "replicas stand by id and are found by key");
+	   "replicas are indexed by id and found by key");
 	memset(key, 'f', sizeof(key));
 	n = pbft_cluster_by_key(&c, key);
 	ok(n && n->id == 200 && n == pbft_cluster_client(&c, 200) &&
@@ -263,19 +264,19 @@ static void test_full(void)
 	memset(key, 'q', sizeof(key));
 	ok(!pbft_cluster_by_key(&c, key) && !pbft_cluster_client(&c, 150) &&
 	   !pbft_cluster_client(&c, 0) && !pbft_cluster_client(&c, ~0u),
-	   "what is not there is not found");
+	   "lookups of an unknown key or client id find nothing");
 
 	f = open_memstream(&text, &len);
 	pbft_cluster_print(f, &c);
 	fclose(f);
 	pbft_cluster_free(&c);
 	rc = pbft_cluster_parse(&c, "again", text, err, sizeof(err));
-	if (!ok(!rc, "what is printed is accepted"))
+	if (!ok(!rc, "a printed cluster file is accepted by the parser"))
 		diag("%s", err);
 	f = open_memstream(&again, &len);
 	pbft_cluster_print(f, &c);
 	fclose(f);
-	ok(!strcmp(text, again), "and reads back to the same");
+	ok(!strcmp(text, again), "a printed cluster file prints the same after parsing");
 	pbft_cluster_free(&c);
 	free(text);
 	free(again);
@@ -315,7 +316,7 @@ static void test_limits(void)
 	rc = pbft_cluster_parse(&c, "big", text, err, sizeof(err));
 	if (!ok(!rc && c.n_replicas == 64 && c.cfg.f == 21 &&
 		c.n_clients == 4096 && c.cfg.clients_max == 4096,
-		"64 replicas and 4096 clients"))
+		"a file with 64 replicas and 4096 clients is accepted"))
 		diag("%s", err);
 	pbft_cluster_free(&c);
 	free(text);
@@ -331,7 +332,7 @@ static void test_limits(void)
 	text = big_file(4, PBFT_CLUSTER_CLIENTS_MAX + 80);
 	rc = pbft_cluster_parse(&c, "big", text, err, sizeof(err));
 	if (!ok(rc == -E2BIG && strstr(err, "more than 4160 replicas and clients"),
-		"many more are not even stored"))
+		"parsing stops at more than 4160 replicas and clients"))
 		diag("%s", err);
 	pbft_cluster_free(&c);
 	free(text);
@@ -339,7 +340,7 @@ static void test_limits(void)
 	rc = parse(&c, HEAD REPLICAS, err, sizeof(err));
 	pbft_cluster_free(&c);
 	rc = parse(&c, "[Kluster]\n", err, 5);
-	ok(rc && !strcmp(err, "f:1:"), "a short error buffer is kept to");
+	ok(rc && !strcmp(err, "f:1:"), "an error message is truncated to its buffer");
 }
 
 static void test_load(void)
@@ -395,20 +396,21 @@ static void test_values(void)
 
 	ok(pbft_number_from_text(&v, "18446744073709551615", U64_MAX) && v == U64_MAX &&
 	   pbft_number_from_text(&v, "0xffffffffffffffff", U64_MAX) && v == U64_MAX,
-	   "the largest number");
+	   "the largest 64-bit number is parsed");
 	ok(!pbft_number_from_text(&v, "0x10000000000000000", U64_MAX) &&
 	   !pbft_number_from_text(&v, "256", 255) &&
 	   !pbft_number_from_text(&v, "9", 8) && !pbft_number_from_text(&v, "", 8) &&
 	   !pbft_number_from_text(&v, " 1", 8) && !pbft_number_from_text(&v, "+1", 8),
-	   "what is larger or no number is refused");
+	   "numbers above the limit and malformed numbers are refused");
 	pbft_time_to_text(text, 90 * 1000000000ull);
-	ok(!strcmp(text, "90s"), "90 s are not a whole number of minutes");
+	ok(!strcmp(text, "90s"), "90 seconds are printed as 90s, not in minutes");
 	pbft_time_to_text(text, 18446744073709551615ull);
 	ok(!strcmp(text, "18446744073709551615ns") &&
-	   pbft_time_from_text(&v, text) && v == U64_MAX, "the longest time");
+	   pbft_time_from_text(&v, text) && v == U64_MAX,
+	   "the longest duration is printed and parsed back");
 	ok(endpoint_is(0, "[fe80::1]:7000") && endpoint_is(if_nametoindex("lo"), "[fe80::1%lo]:7000") &&
 	   endpoint_is(U32_MAX, "[fe80::1%4294967295]:7000"),
-	   "a link-local address and its link, which may have no name here");
+	   "a link-local endpoint is printed with its interface name or number");
 }
 
 int main(void)

@@ -40,10 +40,10 @@ static void test_hash(void)
 
 	pbft_hash(&d, iov, 0);
 	ok(is_hex(d.b, 32, "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"),
-	   "SHA-256 of nothing");
+	   "SHA-256 of the empty string matches its published value");
 	pbft_hash(&d, iov, 3);
 	ok(is_hex(d.b, 32, "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"),
-	   "SHA-256 of abc, in pieces");
+	   "SHA-256 of abc, passed in pieces, matches its published value");
 }
 
 /*
@@ -92,15 +92,15 @@ static void test_refuses(const struct pbft_mac_key *k, const u8 *data, size_t le
 	u32 i;
 
 	ok(pbft_mac_ok(k, data, len, mac), "a right MAC is accepted");
-	ok(pbft_mac_ok(k, data, len, mac), "and accepted again: a key is not used up");
-	ok(!pbft_mac_ok(k, data, len - 1, mac), "of shorter data it is refused");
+	ok(pbft_mac_ok(k, data, len, mac), "a MAC is accepted a second time under the same key");
+	ok(!pbft_mac_ok(k, data, len - 1, mac), "a MAC is rejected for truncated data");
 	for (i = 0; i < PBFT_MAC_LEN * 8; i++) {
 		mac[i / 8] ^= 1 << i % 8;
 		if (pbft_mac_ok(k, data, len, mac))
 			break;
 		mac[i / 8] ^= 1 << i % 8;
 	}
-	ok(i == PBFT_MAC_LEN * 8, "with any one bit flipped it is refused");
+	ok(i == PBFT_MAC_LEN * 8, "a MAC with any one bit flipped is rejected");
 	ok(!pbft_mac_ok(&none, data, len, mac), "a key never set accepts nothing");
 }
 
@@ -164,7 +164,7 @@ static void test_siphash_vectors(void)
 		ok(is_hex(all[siphashes[i].len], PBFT_MAC_LEN, siphashes[i].mac),
 		   "SipHash-2-4-128, published vector for %u bytes", siphashes[i].len);
 	pbft_hash(&d, &iov, 1);
-	ok(is_hex(d.b, 32, SIPHASHES_SHA256), "and all 64 of them");
+	ok(is_hex(d.b, 32, SIPHASHES_SHA256), "all 64 published SipHash vectors match");
 	test_refuses(&k, data, 63, all[63]);
 }
 
@@ -219,10 +219,10 @@ static void test_mac_names(void)
 
 	ok(pbft_mac_by_name(&kind, "siphash128") && kind == PBFT_MAC_SIPHASH &&
 	   pbft_mac_by_name(&kind, "hmac(sha256)") && kind == PBFT_MAC_HMAC_SHA256,
-	   "the MACs there are, by name");
+	   "the supported MAC algorithms are found by name");
 	ok(!pbft_mac_by_name(&kind, "cmac(aes)") && !pbft_mac_by_name(&kind, "") &&
 	   !pbft_mac_by_name(&kind, "siphash") && !pbft_mac_by_name(&kind, "SipHash128"),
-	   "and no other");
+	   "other MAC names are rejected");
 }
 
 static void test_x25519(void)
@@ -243,7 +243,7 @@ static void test_x25519(void)
 	   "RFC 7748 6.1: the shared secret as Alice finds it");
 	ok(!pbft_shared_secret(out, b, pub_a) &&
 	   is_hex(out, 32, "4a5d9d5ba4ce2de1728e3bf480350f25e07e21c947d19e3376f09b3c1e161742"),
-	   "RFC 7748 6.1: and as Bob finds it");
+	   "RFC 7748 6.1: the shared secret as Bob finds it");
 	unhex(a, "a546e36bf0527c9d3b16154b82465edd62144c0ac1fc5a18506a2244ba449ac4");
 	unhex(pub_b, "e6db6867583030db3594c1a424b15f7c726624ec26b3353b10a903a6d0ab1c4c");
 	ok(!pbft_shared_secret(out, a, pub_b) &&
@@ -271,22 +271,28 @@ static void test_pair_keys(enum pbft_mac_kind kind)
 	pbft_pair_key(&ab, a, pub_a, pub_b, 0, true, &tx);
 	pbft_pair_key(&ba, b, pub_b, pub_a, 0, false, &rx);
 	pbft_mac(&tx, "message", 7, mac);
-	ok(pbft_mac_ok(&rx, "message", 7, mac), "what a sends b verifies");
+	ok(pbft_mac_ok(&rx, "message", 7, mac),
+	   "a node verifies a MAC that its peer made with their pair key");
 	pbft_pair_key(&ab, a, pub_a, pub_b, 0, false, &back);
-	ok(!pbft_mac_ok(&back, "message", 7, mac), "a does not take its own message back");
+	ok(!pbft_mac_ok(&back, "message", 7, mac),
+	   "a message that is reflected to its sender does not verify");
 	pbft_pair_key(&ba, b, pub_b, pub_a, 1, false, &other);
-	ok(!pbft_mac_ok(&other, "message", 7, mac), "another generation is another key");
+	ok(!pbft_mac_ok(&other, "message", 7, mac),
+	   "a MAC does not verify under another key generation");
 	ba.epoch++;
 	pbft_pair_key(&ba, b, pub_b, pub_a, 0, false, &other);
-	ok(!pbft_mac_ok(&other, "message", 7, mac), "another epoch is another key");
+	ok(!pbft_mac_ok(&other, "message", 7, mac),
+	   "a MAC does not verify under another epoch's key");
 	ba.epoch--;
 	ba.cluster++;
 	pbft_pair_key(&ba, b, pub_b, pub_a, 0, false, &other);
-	ok(!pbft_mac_ok(&other, "message", 7, mac), "another cluster is another key");
+	ok(!pbft_mac_ok(&other, "message", 7, mac),
+	   "a MAC does not verify under another cluster's key");
 	ba.cluster--;
 	ba.mac = !kind;
 	pbft_pair_key(&ba, b, pub_b, pub_a, 0, false, &other);
-	ok(!pbft_mac_ok(&other, "message", 7, mac), "another MAC is another MAC");
+	ok(!pbft_mac_ok(&other, "message", 7, mac),
+	   "a MAC does not verify under another MAC algorithm");
 }
 
 /*
@@ -308,7 +314,8 @@ static void test_kdf_layout(enum pbft_mac_kind kind)
 	memset(shared, 0x11, 32);
 	memset(pub, 0x22, 32);
 	memset(peer, 0x33, 32);
-	ok(sizeof(struct pbft_kdf) == sizeof(text), "the input has no padding");
+	ok(sizeof(struct pbft_kdf) == sizeof(text),
+	   "the input of the key derivation has no padding");
 	memcpy(text, "pbft pair key v1", 16);
 	for (i = 0; i < 20; i++)
 		text[16 + i] = i + 1;
@@ -332,7 +339,7 @@ static void test_kdf_layout(enum pbft_mac_kind kind)
 	pbft_mac(&want, "x", 1, mac);
 	pbft_pair_key_shared(&id, shared, pub, peer, 5, true, &got);
 	pbft_mac(&got, "x", 1, mac2);
-	ok(!memcmp(mac, mac2, 16), "the derivation is what kdf.h says");
+	ok(!memcmp(mac, mac2, 16), "the key derivation matches the layout in kdf.h");
 }
 
 static const char * const not_keys[] = {
@@ -361,23 +368,23 @@ static void test_text(void)
 	unhex(key, "77076d0a7318a57d3c16c17251b26645df4c2f87ebc0992ab177fba51db92c2a");
 	pbft_key_to_text(text, key);
 	ok(!strcmp(text, "dwdtCnMYpX08FsFyUbJmRd9ML4frwJkqsXf7pR25LCo="),
-	   "a key as base64");
+	   "a key is encoded as the expected base64");
 	for (i = 0; i < 256; i++) {
 		for (j = 0; j < 32; j++)
 			key[j] = i + 37 * j;
 		pbft_key_to_text(text, key);
 		good += pbft_key_from_text(back, text) && !memcmp(key, back, 32);
 	}
-	ok(good == 256, "keys of every byte value come back");
+	ok(good == 256, "keys with every byte value survive encoding and decoding");
 	for (i = 0; i < (int)ARRAY_SIZE(not_keys); i++)
-		ok(!pbft_key_from_text(back, not_keys[i]), "not a key, number %d", i);
+		ok(!pbft_key_from_text(back, not_keys[i]), "malformed key text %d is rejected", i);
 	last = text[42];
 	for (i = 1; i < 256; i++) {
 		text[42] = i;
 		if (pbft_key_from_text(back, text) && !memcmp(back, key, 32))
 			spellings += i == last ? 1 : 100;
 	}
-	ok(spellings == 1, "a key has one spelling");
+	ok(spellings == 1, "a key has only one accepted base64 encoding");
 }
 
 static bool refused(const char *path, const char *content, mode_t mode, bool lax)
@@ -404,23 +411,26 @@ static void test_file(void)
 	u8 key[32];
 
 	close(mkstemp(path));
-	ok(!refused(path, KEY_TEXT "\n", 0600, false), "a private key file");
+	ok(!refused(path, KEY_TEXT "\n", 0600, false), "a private key file is loaded");
 	ok(!refused(path, "# of node 3\n\n  " KEY_TEXT " # really\r\n\n", 0400, false),
-	   "with comments, blanks and blank lines");
-	ok(!refused(path, KEY_TEXT, 0600, false), "without a newline at the end");
-	ok(!refused(path, KEY_TEXT "\n", 0640, false), "its group may read it");
-	ok(refused(path, KEY_TEXT "\n", 0660, false), "refused: its group may write it");
-	ok(refused(path, KEY_TEXT "\n", 0604, false), "refused: others may read it");
-	ok(!refused(path, KEY_TEXT "\n", 0644, true), "unless that is allowed");
-	ok(refused(path, "", 0600, false), "refused: empty");
-	ok(refused(path, "# nothing\n", 0600, false), "refused: only a comment");
-	ok(refused(path, KEY_TEXT "\n" KEY_TEXT "\n", 0600, false), "refused: two keys");
-	ok(refused(path, KEY_TEXT " x\n", 0600, false), "refused: more on the line");
+	   "a key file with comments, blanks and blank lines is loaded");
+	ok(!refused(path, KEY_TEXT, 0600, false), "a key file without a final newline is loaded");
+	ok(!refused(path, KEY_TEXT "\n", 0640, false), "a group-readable key file is loaded");
+	ok(refused(path, KEY_TEXT "\n", 0660, false), "a group-writable key file is refused");
+	ok(refused(path, KEY_TEXT "\n", 0604, false), "a world-readable key file is refused");
+	ok(!refused(path, KEY_TEXT "\n", 0644, true),
+	   "a world-readable key file is loaded in lax mode");
+	ok(refused(path, "", 0600, false), "an empty key file is refused");
+	ok(refused(path, "# nothing\n", 0600, false), "a key file with only a comment is refused");
+	ok(refused(path, KEY_TEXT "\n" KEY_TEXT "\n", 0600, false),
+	   "a key file with two keys is refused");
+	ok(refused(path, KEY_TEXT " x\n", 0600, false),
+	   "a key file with text after the key is refused");
 	unlink(path);
 	ok(pbft_key_load(path, false, key, err, sizeof(err)) == -ENOENT &&
-	   strstr(err, path), "refused by name: no such file");
+	   strstr(err, path), "the error for a missing key file names the file");
 	ok(pbft_key_load("/tmp", true, key, err, sizeof(err)) == -EISDIR,
-	   "refused: a directory");
+	   "a directory is refused as a key file");
 }
 
 int main(int argc, char **argv)

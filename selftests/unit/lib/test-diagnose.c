@@ -69,11 +69,14 @@ static void test_own_file(void)
 	}
 	ok(own_file_differs(&c, NULL), "a client with the same cluster file reports nothing");
 	c.mtu = 9000;
-	ok(own_file_differs(&c, "this client has Mtu = 9000, replica 0 has 0"), "it names its Mtu");
+	ok(own_file_differs(&c, "this client has Mtu = 9000, replica 0 has 0"),
+	   "a client reports that its Mtu differs from the replicas'");
 	c.replicas[2].public_key[0] = 1;
-	ok(own_file_differs(&c, "another PublicKey"), "it names a replica's key");
+	ok(own_file_differs(&c, "another PublicKey"),
+	   "a client reports that it has a different public key for a replica");
 	c.cfg.crash_only = 1;
-	ok(own_file_differs(&c, "another FaultModel"), "it names its fault model");
+	ok(own_file_differs(&c, "another FaultModel"),
+	   "a client reports that its fault model differs from the replicas'");
 }
 
 int main(void)
@@ -84,15 +87,17 @@ int main(void)
 	   "nothing is reported for a healthy cluster");
 	s.seen[1].report.refused = cpu_to_le64(1);
 	s.seen[1].is.clock_ahead = INT64_MIN;
-	ok(replica_reports(NULL, NULL), "one replica cannot call our keys or our clock wrong");
+	ok(replica_reports(NULL, NULL),
+	   "one peer's report does not prove that a replica's keys or clock are wrong");
 	s.weight[1] = 2;
 	s.seen[1].report.refused = 0;
-	ok(replica_reports("its clock", NULL), "unless it outweighs Faults");
+	ok(replica_reports("its clock", NULL),
+	   "a peer whose weight exceeds Faults can show that a replica's clock is wrong");
 	s.weight[1] = 0;
 	s.seen[1].report.refused = cpu_to_le64(1);
 	s.seen[2].report.refused = cpu_to_le64(1);
 	ok(replica_reports("rejected by replicas 1 and 2", NULL) && client_reports("others refuse replica 0"),
-	   "two that refuse us shut us out");
+	   "a replica that two peers reject is diagnosed as rejected");
 
 	all_well();
 	s.seen[3].is.refused = PBFT_DROP_KEY;
@@ -104,9 +109,10 @@ int main(void)
 
 	all_well();
 	s.seen[2].report.setting[PBFT_SET_WINDOW] = cpu_to_le64(32);
-	ok(client_reports("replica 2 has Window = 32"), "a client names a setting");
+	ok(client_reports("replica 2 has Window = 32"),
+	   "a client names a setting that differs between replicas");
 	s.seen[2].is.age = 60 * NSEC_PER_SEC;
-	ok(replica_reports(NULL, NULL), "an outdated report is no reason");
+	ok(replica_reports(NULL, NULL), "an outdated report is ignored in the diagnosis");
 
 	all_well();
 	s.seen[1].report.flags = cpu_to_le16(PBFT_RPF_STOPPED);

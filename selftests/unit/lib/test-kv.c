@@ -22,36 +22,37 @@ static void test_round_trips(void)
 	int len;
 
 	len = pbft_kv_put(op, sizeof(op), "key", 3, "value", 5);
-	ok(len == 1 + 4 + 3 + 4 + 5, "PUT takes the bytes it should");
+	ok(len == 1 + 4 + 3 + 4 + 5, "an encoded PUT has the expected length");
 	ok(!pbft_kv_parse(&p, op, len) && p.op == PBFT_KV_PUT &&
 	   same(p.key, p.klen, "key") && same(p.value, p.vlen, "value"),
-	   "PUT comes back");
+	   "a PUT is encoded and parsed back");
 	len = pbft_kv_put(op, sizeof(op), "k", 1, NULL, 0);
 	ok(len > 0 && !pbft_kv_parse(&p, op, len) && p.vlen == 0,
-	   "an empty value is a value");
+	   "a PUT with an empty value is encoded and parsed back");
 	len = pbft_kv_get(op, sizeof(op), "a\0b", 3);
 	ok(!pbft_kv_parse(&p, op, len) && p.op == PBFT_KV_GET && p.klen == 3 &&
-	   !memcmp(p.key, "a\0b", 3), "GET of a key with a NUL in it");
+	   !memcmp(p.key, "a\0b", 3),
+	   "a GET of a key that contains a NUL is encoded and parsed back");
 	len = pbft_kv_delete(op, sizeof(op), "x", 1);
 	ok(!pbft_kv_parse(&p, op, len) && p.op == PBFT_KV_DELETE &&
-	   same(p.key, p.klen, "x"), "DELETE");
+	   same(p.key, p.klen, "x"), "a DELETE is encoded and parsed back");
 	len = pbft_kv_cas(op, sizeof(op), "k", 1, "old", 3, true, "new", 3);
 	ok(!pbft_kv_parse(&p, op, len) && p.op == PBFT_KV_CAS && p.have_old &&
 	   same(p.old, p.olen, "old") && same(p.value, p.vlen, "new"),
-	   "CAS with an old value");
+	   "a CAS with an old value is encoded and parsed back");
 	len = pbft_kv_cas(op, sizeof(op), "k", 1, NULL, 0, false, "new", 3);
 	ok(!pbft_kv_parse(&p, op, len) && !p.have_old && !p.old &&
-	   same(p.value, p.vlen, "new"), "CAS if absent");
+	   same(p.value, p.vlen, "new"), "a CAS for an absent key is encoded and parsed back");
 	len = pbft_kv_list(op, sizeof(op), "pre", 3, "from", 4, 17);
 	ok(!pbft_kv_parse(&p, op, len) && p.op == PBFT_KV_LIST &&
 	   same(p.key, p.klen, "pre") && same(p.from, p.flen, "from") &&
-	   p.limit == 17, "LIST");
+	   p.limit == 17, "a LIST is encoded and parsed back");
 	len = pbft_kv_list(op, sizeof(op), NULL, 0, NULL, 0, 0xffffffff);
 	ok(!pbft_kv_parse(&p, op, len) && !p.klen && !p.flen &&
-	   p.limit == 0xffffffff, "LIST of everything");
+	   p.limit == 0xffffffff, "a LIST of all keys is encoded and parsed back");
 	len = pbft_kv_echo(op, sizeof(op), 10, 20);
 	ok(!pbft_kv_parse(&p, op, len) && p.op == PBFT_KV_ECHO && p.vlen == 10 &&
-	   p.limit == 20, "ECHO");
+	   p.limit == 20, "an ECHO is encoded and parsed back");
 }
 
 static void test_encoder_limits(void)
@@ -61,28 +62,29 @@ static void test_encoder_limits(void)
 	struct pbft_kv_parsed p;
 	int len;
 
-	ok(pbft_kv_get(big, sizeof(big), key, 0) == -EINVAL, "no empty key");
+	ok(pbft_kv_get(big, sizeof(big), key, 0) == -EINVAL, "the encoder rejects an empty key");
 	ok(pbft_kv_get(big, sizeof(big), key, sizeof(key)) == -EINVAL,
-	   "no key above the limit");
+	   "the encoder rejects a key above the size limit");
 	ok(pbft_kv_get(big, sizeof(big), key, PBFT_KV_KEY_MAX) > 0,
-	   "a key of exactly the limit");
+	   "the encoder accepts a key of the maximum size");
 	ok(pbft_kv_put(big, sizeof(big), key, 1, value, sizeof(value)) == -EINVAL,
-	   "no value above the limit");
+	   "the encoder rejects a value above the size limit");
 	len = pbft_kv_put(big, sizeof(big), key, PBFT_KV_KEY_MAX, value,
 			  PBFT_KV_VALUE_MAX);
 	ok(len > 0 && !pbft_kv_parse(&p, big, len),
 	   "the largest key with the largest value fits an operation");
 	ok(pbft_kv_cas(big, sizeof(big), key, 1, value, PBFT_KV_VALUE_MAX, true,
 		       value, PBFT_KV_VALUE_MAX) == -EMSGSIZE,
-	   "a CAS of two of the largest values does not");
+	   "a CAS with two values of the maximum size does not fit an operation");
 	ok(pbft_kv_put(small, sizeof(small), key, 1, value, 10) == -EMSGSIZE,
 	   "the buffer size is respected");
-	ok(pbft_kv_put(small, 0, key, 1, NULL, 0) == -EMSGSIZE, "even a size of zero");
+	ok(pbft_kv_put(small, 0, key, 1, NULL, 0) == -EMSGSIZE,
+	   "the encoder rejects a buffer of size zero");
 	ok(pbft_kv_echo(big, sizeof(big), PBFT_KV_ECHO_MAX + 1, 0) == -EINVAL &&
 	   pbft_kv_echo(big, sizeof(big), 0, PBFT_KV_ECHO_MAX + 1) == -EINVAL,
-	   "ECHO has limits both ways");
+	   "the encoder rejects an ECHO whose payload or reply exceeds the limit");
 	ok(pbft_kv_echo(big, sizeof(big), PBFT_KV_ECHO_MAX, 0) > 0,
-	   "ECHO of exactly the limit");
+	   "the encoder accepts an ECHO of the maximum size");
 }
 
 struct bad {
@@ -92,7 +94,7 @@ struct bad {
 };
 
 static const struct bad bad[] = {
-	{ "nothing", 0, "" },
+	{ "an empty operation", 0, "" },
 	{ "opcode 0", 1, "\0" },
 	{ "an unknown opcode", 6, "\x07\1\0\0\0k" },
 	{ "GET without a key", 1, "\2" },
@@ -124,11 +126,11 @@ static void test_malformed(void)
 
 		memcpy(copy, bad[i].bytes, bad[i].len);
 		ok(pbft_kv_parse(&p, copy, bad[i].len) == -EBADMSG,
-		   "refused: %s", bad[i].what);
+		   "the parser rejects %s", bad[i].what);
 		free(copy);
 	}
 	ok(pbft_kv_parse(&p, big, PBFT_OP_MAX + 1) == -EBADMSG,
-	   "refused: longer than any operation");
+	   "the parser rejects an operation above the maximum size");
 }
 
 /* The parser must reject every proper prefix of a valid operation. */
@@ -160,18 +162,18 @@ static void test_results(void)
 	ok(!pbft_kv_write_u8(&w, PBFT_KV_OK) &&
 	   !pbft_kv_write_string(&w, "value", 5), "a result is written");
 	ok(pbft_kv_write_string(&w, "xyz", 3) == -EMSGSIZE && w.len == 10,
-	   "what does not fit is not begun");
+	   "a string that does not fit a result is not written in part");
 	pbft_kv_read_init(&r, big, w.len);
 	ok(!pbft_kv_read_u8(&r, &code) && code == PBFT_KV_OK &&
 	   !pbft_kv_read_string(&r, &s, &len) && same(s, len, "value") &&
-	   pbft_kv_read_end(&r), "and read");
+	   pbft_kv_read_end(&r), "a written result is read back");
 	ok(pbft_kv_read_u8(&r, &code) == -EBADMSG &&
 	   pbft_kv_read_string(&r, &s, &len) == -EBADMSG,
 	   "nothing is read past the end");
 	pbft_kv_read_init(&r, big, w.len - 1);
 	pbft_kv_read_u8(&r, &code);
 	ok(pbft_kv_read_string(&r, &s, &len) == -EBADMSG,
-	   "nor a string that ends early");
+	   "the reader rejects a truncated string");
 }
 
 int main(void)

@@ -103,18 +103,21 @@ static void test_vectors(struct pbft_link *client, struct pbft_link *replica)
 
 	client->counter = 7;
 	d = hello(client, PERIOD, SESSION);
-	ok(is_hex(d.b, sizeof(d), datagram_hex), "the HELLO is that of the manual");
-	ok(accepts(replica, d, sizeof(d)), "and the replica decrypts it");
+	ok(is_hex(d.b, sizeof(d), datagram_hex),
+	   "an encrypted HELLO matches the manual's test vector");
+	ok(accepts(replica, d, sizeof(d)), "the replica decrypts the test vector's HELLO");
 
 	pbft_wire_header(&m->hdr, &wire, PBFT_REQUEST, len, CLIENT, 0, 1);
 	m->session = cpu_to_le64(SESSION);
 	m->replier = PBFT_REPLIER_ALL;
 	m->op_len = cpu_to_le32(len - sizeof(*m));
-	ok(pbft_mac_input(false, m, &len, &summary) == m, "without encryption a MAC covers it all");
+	ok(pbft_mac_input(false, m, &len, &summary) == m,
+	   "without encryption, a MAC covers the whole request");
 	input = pbft_mac_input(true, m, &len, &summary);
 	pbft_pair_key_shared(&id, shared, public_key[0], public_key[1], 0, true, &key);
 	pbft_mac(&key, input, len, entry);
-	ok(is_hex(entry, sizeof(entry), entry_hex), "a large REQUEST's entry is as published");
+	ok(is_hex(entry, sizeof(entry), entry_hex),
+	   "a large REQUEST's authenticator entry matches the manual's test vector");
 }
 
 static void test_nonces(struct pbft_link *client)
@@ -132,10 +135,11 @@ static void test_nonces(struct pbft_link *client)
 	   "a sender that is restored from a snapshot has another nonce for another message");
 	client->counter = saved;
 	again = hello(client, PERIOD, SESSION);
-	ok(!memcmp(&first, &again, sizeof(first)), "and repeats one only with the whole datagram");
+	ok(!memcmp(&first, &again, sizeof(first)),
+	   "a restored sender repeats a nonce only for an identical datagram");
 	pbft_link_reseed(client);
 	ok(other.counter != saved && client->counter != saved + 1,
-	   "other processes with the key have other counters");
+	   "another process with the same key, or a reseed, uses a different counter");
 	pbft_link_free(&other);
 }
 
@@ -154,19 +158,21 @@ static void test_rejected(struct pbft_link *client, struct pbft_link *replica)
 		replica->trials = 0;
 		passed += accepts(replica, bad, sizeof(bad));
 	}
-	ok(!passed, "but not with any bit changed");
+	ok(!passed, "an encrypted datagram with any bit changed is rejected");
 	for (u32 len = 0; len < sizeof(d); len++)
 		passed += accepts(replica, d, len);
-	ok(!passed, "or truncated");
+	ok(!passed, "a truncated encrypted datagram is rejected");
 	bad = d;
 	trailer(&bad)->receiver = cpu_to_le32(CLIENT);
-	ok(!accepts(client, bad, sizeof(bad)), "or reflected to its sender");
-	ok(!accepts(&later, d, sizeof(d)), "or under the keys of another epoch");
+	ok(!accepts(client, bad, sizeof(bad)),
+	   "an encrypted datagram that is reflected to its sender is rejected");
+	ok(!accepts(&later, d, sizeof(d)),
+	   "an encrypted datagram is rejected under the keys of another epoch");
 	ok(pbft_wire_check(&wire, &d, sizeof(d), &head) == PBFT_DROP_ENCRYPTED,
-	   "a node without encryption drops it for that reason");
+	   "a node without encryption drops an encrypted datagram as such");
 	pbft_crypt_restore(&d);
 	ok(pbft_crypt_check(&wire, &d, sizeof(d.hello) + PBFT_MAC_LEN, &h) == PBFT_DROP_PLAINTEXT,
-	   "and a node with encryption drops plaintext");
+	   "a node with encryption drops a plaintext datagram");
 	pbft_link_free(&later);
 }
 
@@ -186,7 +192,7 @@ static void test_flood(struct pbft_link *client, struct pbft_link *replica)
 	ok(derived <= (time(NULL) - began + 1) * (PBFT_LINK_TRIALS + 3),
 	   "100000 forged periods derive only %u keys", derived);
 	ok(accepts(replica, hello(client, pbft_period_now() + 1, SESSION), sizeof(d)),
-	   "and do not delay the peer's next period");
+	   "a flood of forged periods does not delay the peer's next period");
 }
 
 static void test_replay(struct pbft_link *client)
@@ -204,7 +210,8 @@ static void test_replay(struct pbft_link *client)
 	for (u32 i = 0; i < ARRAY_SIZE(d); i++)
 		seen += pbft_replay_seen(&filter, trailer(&d[i])->tag);
 	ok(!early, "the replay filter passes retransmissions");
-	ok(seen == ARRAY_SIZE(d), "and recognizes %u of %zu replays", seen, ARRAY_SIZE(d));
+	ok(seen == ARRAY_SIZE(d),
+	   "the replay filter recognizes %u of %zu replays", seen, ARRAY_SIZE(d));
 }
 
 static void test_open(void)
@@ -229,9 +236,10 @@ static void test_open(void)
 		((u8 *)&bad)[i] ^= 1;
 		passed += !pbft_open_decrypt_question(&bad, &key);
 	}
-	ok(!passed, "no byte of it can be changed");
+	ok(!passed, "an encrypted query with any byte changed is rejected");
 	ok(!pbft_open_decrypt_question(sent, &key) &&
-	   !memcmp(sent, &q, len - sizeof(struct pbft_open_trailer)), "the frontend decrypts it");
+	   !memcmp(sent, &q, len - sizeof(struct pbft_open_trailer)),
+	   "the frontend decrypts an open client's query");
 
 	a.result_len = cpu_to_le16(strlen((char *)a.result));
 	pbft_open_encrypt_answer(&e, &a, &key);
@@ -243,9 +251,9 @@ static void test_open(void)
 		((u8 *)&copy)[i] ^= 0x80;
 		passed += pbft_open_decrypt_answer(&copy, len, &key, &got) >= 0;
 	}
-	ok(!passed, "a part of it is incomplete, and a changed one is rejected");
+	ok(!passed, "a truncated answer counts as incomplete, and a changed one is rejected");
 	ok(pbft_open_decrypt_answer(&e, len, &key, &got) == (int)pbft_open_answer_len(&a) &&
-	   !memcmp(&got, &a, sizeof(a)), "the client decrypts it");
+	   !memcmp(&got, &a, sizeof(a)), "an open client decrypts the answer");
 }
 
 int main(void)

@@ -60,7 +60,7 @@ int __wrap_pbft_nl_transact(struct pbft_nl *to, struct nl_msg *msg, nl_message_f
 	return rc;
 }
 
-static bool says(const char *want)
+static bool error_is(const char *want)
 {
 	diag("%s", pbft_nl_error(&nl));
 	return !strcmp(pbft_nl_error(&nl), want);
@@ -80,37 +80,47 @@ static void test_older(void)
 
 	ok(!set(PBFT_A_MAX) && asked == 1, "a current module is sent all attributes");
 	all = taken - 4;
-	ok(!set(PBFT_A_LEAVING) && taken == all + 3, "one without encryption, but for that");
+	ok(!set(PBFT_A_LEAVING) && taken == all + 3,
+	   "a module without encryption is sent all other attributes");
 	cluster.encrypt = 1;
-	ok(set(PBFT_A_LEAVING) == -EINVAL && says("Encrypt: Unknown attribute type"),
-	   "so that it never sends plaintext for a cluster that is encrypted");
+	ok(set(PBFT_A_LEAVING) == -EINVAL && error_is("Encrypt: Unknown attribute type"),
+	   "SET fails if the cluster is encrypted and the module lacks encryption");
 	cluster.encrypt = 0;
-	ok(!set(PBFT_A_TURN) && taken == all + 1, "one without fault models and weights, but for them");
+	ok(!set(PBFT_A_TURN) && taken == all + 1,
+	   "a module without fault models and weights is sent all other attributes");
 	cluster.cfg.weight[3] = 2;
-	ok(set(PBFT_A_TURN) == -EINVAL, "unless there is a weight");
+	ok(set(PBFT_A_TURN) == -EINVAL,
+	   "SET fails if a replica has a weight and the module lacks weights");
 	cluster.cfg.weight[3] = 0;
-	ok(!set(PBFT_A_ROOM) && taken == all, "one without turns, but for them");
+	ok(!set(PBFT_A_ROOM) && taken == all,
+	   "a module without proposer rotation is sent all other attributes");
 	cluster.cfg.turn = 1;
-	ok(set(PBFT_A_ROOM) == -EINVAL && says("Turn: Unknown attribute type"), "unless they are on");
+	ok(set(PBFT_A_ROOM) == -EINVAL && error_is("Turn: Unknown attribute type"),
+	   "SET fails if Turn is on and the module lacks proposer rotation");
 	cluster.cfg.turn = 0;
-	ok(!set(PBFT_A_RECOVERY) && taken == all - 1, "one without reads, but for them");
-	ok(!set(PBFT_A_FETCH_TOTAL) && taken == all - 2, "one without recoveries, too");
+	ok(!set(PBFT_A_RECOVERY) && taken == all - 1,
+	   "a module without unordered reads is sent all other attributes");
+	ok(!set(PBFT_A_FETCH_TOTAL) && taken == all - 2,
+	   "a module without proactive recovery is sent all other attributes");
 	cluster.recovery = PBFT_RECOVERY_MIN;
-	ok(!set(PBFT_A_RECOVERY) && taken == all - 1, "recoveries are what it has");
-	ok(set(PBFT_A_FETCH_TOTAL) == -EINVAL && says("Recovery: Unknown attribute type"),
-	   "they are not kept from one that has none");
+	ok(!set(PBFT_A_RECOVERY) && taken == all - 1,
+	   "SET with Recovery succeeds on an older module that supports it");
+	ok(set(PBFT_A_FETCH_TOTAL) == -EINVAL && error_is("Recovery: Unknown attribute type"),
+	   "SET fails if Recovery is on and the module lacks it");
 	cluster.recovery = 0;
 	cluster.mtu = 1;
-	ok(set(PBFT_A_MAX) == -EINVAL && asked == 1 && says("Mtu: integer out of range"),
-	   "another refusal is one");
+	ok(set(PBFT_A_MAX) == -EINVAL && asked == 1 && error_is("Mtu: integer out of range"),
+	   "an out-of-range attribute is reported by name, without a retry");
 	cluster.mtu = 0;
 }
 
 static void test_name(void)
 {
 	ok(pbft_nl_down(&nl, "abcdefghijklmnopqrstuvwxyzabcdef") == -EINVAL &&
-	   says("the name is longer than 31 bytes"), "a name of 32 bytes");
-	ok(!pbft_nl_down(&nl, "abcdefghijklmnopqrstuvwxyzabcde"), "one of 31");
+	   error_is("the name is longer than 31 bytes"),
+	   "an instance name of 32 bytes is rejected with an explanation");
+	ok(!pbft_nl_down(&nl, "abcdefghijklmnopqrstuvwxyzabcde"),
+	   "an instance name of 31 bytes is accepted");
 }
 
 int main(void)

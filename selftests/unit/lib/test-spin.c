@@ -28,18 +28,22 @@ int main(void)
 {
 	struct pbft_spin s = { .limit = 50 * US }, never = { 0 };
 
-	ok(!spun(&never, US, 10), "a limit of 0 is no spinning");
-	ok(!spun(&s, 60 * US, 10), "rare work is slept for");
-	ok(spun(&s, 45 * US, 5) == 45 * US, "frequent work finds it awake");
-	ok(spun(&s, 1000 * US, 1) == s.limit, "it spins up to the limit");
-	ok(!spun(&s, 1000 * US, 4), "spinning in vain ends");
-	ok(spun(&s, 8 * US, 2) == 8 * US, "and begins again");
+	ok(!spun(&never, US, 10), "a limit of 0 disables busy-polling");
+	ok(!spun(&s, 60 * US, 10),
+	   "the daemon does not busy-poll if work arrives less often than the limit");
+	ok(spun(&s, 45 * US, 5) == 45 * US, "the daemon busy-polls until frequent work arrives");
+	ok(spun(&s, 1000 * US, 1) == s.limit, "the daemon busy-polls no longer than the limit");
+	ok(!spun(&s, 1000 * US, 4),
+	   "the daemon stops busy-polling after several fruitless attempts");
+	ok(spun(&s, 8 * US, 2) == 8 * US,
+	   "the daemon resumes busy-polling when work is frequent again");
 	pbft_spin_on(&s, now);
 	now += 3000 * US;
 	pbft_spin_on(&s, now);
 	pbft_spin_end(&s, now);
-	ok(!spun(&s, 8 * US, 100), "it leaves the processor to others who want it");
+	ok(!spun(&s, 8 * US, 100), "the daemon stops busy-polling after it was preempted");
 	now += 1000000 * US;
-	ok(spun(&s, 8 * US, 2) == 8 * US, "for a second");
+	ok(spun(&s, 8 * US, 2) == 8 * US,
+	   "the daemon resumes busy-polling a second after it was preempted");
 	return done_testing();
 }

@@ -43,19 +43,22 @@ static bool refused(struct text t, const char *why)
 static void test_encodings(void)
 {
 	ok(becomes(UTF8("\357\273\277a"), "a", 1) && becomes(UTF8("a\357\273\277"), "a\357\273\277", 4) &&
-	   becomes(UTF8(""), "", 0), "a byte-order mark is one at the beginning only");
+	   becomes(UTF8(""), "", 0),
+	   "a byte-order mark is removed only at the beginning of the text");
 	ok(becomes(UTF8("\377\376a\0\t\0\351\0\n\0"), "a\t\303\251\n", 5) &&
-	   becomes(UTF8("\376\377\0a\0\t\0\351\0\n"), "a\t\303\251\n", 5), "UTF-16 of both kinds");
+	   becomes(UTF8("\376\377\0a\0\t\0\351\0\n"), "a\t\303\251\n", 5),
+	   "UTF-16 of both byte orders is converted to UTF-8");
 	ok(becomes(UTF8("\377\376\254\040\075\330\000\336"), "\342\202\254\360\237\230\200", 7),
-	   "characters of three and four bytes");
+	   "UTF-16 is converted to UTF-8 characters of three and four bytes");
 	ok(refused(UTF8("\377\376a\0b"), "damaged") && refused(UTF8("\377\376\075\330"), "damaged") &&
 	   refused(UTF8("\377\376\075\330a\0"), "damaged") &&
-	   refused(UTF8("\377\376\000\336a\0"), "damaged"), "UTF-16 that is cut off or none");
+	   refused(UTF8("\377\376\000\336a\0"), "damaged"),
+	   "truncated or invalid UTF-16 is refused");
 	ok(refused(UTF8("\377\376\0\0a\0\0\0"), "UTF-32") && refused(UTF8("\0\0\376\377\0\0\0a"), "UTF-32"),
-	   "UTF-32 is named");
+	   "UTF-32 is refused with a message that names it");
 	ok(refused(UTF8("a\0b\0\t\0c\0\n\0"), "without a byte-order mark") &&
 	   refused(UTF8("\0a\0b\0\t\0c\0\n"), "without a byte-order mark"),
-	   "so is UTF-16 without a byte-order mark");
+	   "UTF-16 without a byte-order mark is refused with an explanation");
 	ok(becomes(UTF8("k\t\1\0\2\0\3\0\4\0\5\0\n\n"), "k\t\1\0\2\0\3\0\4\0\5\0\n\n", 14) &&
 	   becomes(UTF8("key\0\tvalue\0\n"), "key\0\tvalue\0\n", 12),
 	   "records with NULs in them are not UTF-16");
@@ -77,12 +80,14 @@ static bool lines(const char *text, enum pbft_line_ends ends, const char *want)
 static void test_lines(void)
 {
 	ok(lines("a\nb\n", PBFT_LINES_LF, "a\nb\n") && lines("a", PBFT_LINES_LF, "a") &&
-	   lines("", PBFT_LINES_LF, "") && lines("a\rb\n", PBFT_LINES_LF, "a\rb\n"), "LF");
+	   lines("", PBFT_LINES_LF, "") && lines("a\rb\n", PBFT_LINES_LF, "a\rb\n"),
+	   "LF line ends are detected and kept");
 	ok(lines("a\r\nb\r\n", PBFT_LINES_CRLF, "a\nb\n") && lines("a\r\nb", PBFT_LINES_CRLF, "a\nb") &&
-	   lines("a\r\r\nb\rc\r\n", PBFT_LINES_CRLF, "a\r\nb\rc\n"), "CR LF");
+	   lines("a\r\r\nb\rc\r\n", PBFT_LINES_CRLF, "a\r\nb\rc\n"),
+	   "CR LF line ends are detected and converted to LF");
 	ok(lines("a\rb\r", PBFT_LINES_CR, "a\nb\n") && lines("a\rb", PBFT_LINES_CR, "a\nb") &&
-	   lines("a\r", PBFT_LINES_LF, "a\r"), "CR");
-	ok(lines("a\r\nb\n", PBFT_LINES_MIXED, "a\r\nb\n"), "what is mixed stays as it is");
+	   lines("a\r", PBFT_LINES_LF, "a\r"), "CR line ends are detected and converted to LF");
+	ok(lines("a\r\nb\n", PBFT_LINES_MIXED, "a\r\nb\n"), "mixed line ends are left unchanged");
 }
 
 static bool plain(const char *text, const char *want)
@@ -97,14 +102,17 @@ static bool plain(const char *text, const char *want)
 static void test_plain(void)
 {
 	ok(plain("a\r\nb\rc\n", "a\nb\nc\n"), "all line ends become LF");
-	ok(plain("a\302\240=\342\200\257\343\200\2001\240", "a =  1 "), "blanks of all kinds are spaces");
-	ok(plain("\357\273\277a\342\200\213b\302\255", "ab"), "what has no width is gone");
-	ok(plain("\342\200\234\303\251\303", "\342\200\234\303\251\303"), "all else stays");
+	ok(plain("a\302\240=\342\200\257\343\200\2001\240", "a =  1 "),
+	   "normalization turns all kinds of blanks into spaces");
+	ok(plain("\357\273\277a\342\200\213b\302\255", "ab"),
+	   "normalization removes zero-width characters");
+	ok(plain("\342\200\234\303\251\303", "\342\200\234\303\251\303"),
+	   "normalization keeps all other characters");
 	ok(pbft_text_non_ascii("ab\342\200\234", 5) == 0x201c &&
 		   !pbft_text_non_ascii("ab\342", 2) && pbft_text_non_ascii("\342\200", 2) == 0xe2,
-	   "the first character that is not ASCII");
+	   "the first non-ASCII character of a text is found");
 	ok(pbft_text_is_utf8((u8 *)"a\303\251", 3) && !pbft_text_is_utf8((u8 *)"a\351z", 3) &&
-	   !pbft_text_is_utf8((u8 *)"\300\200", 2), "what is UTF-8 and what is not");
+	   !pbft_text_is_utf8((u8 *)"\300\200", 2), "valid UTF-8 is distinguished from invalid");
 }
 
 static bool trims(const char *text, const char *want)
@@ -118,10 +126,11 @@ static bool trims(const char *text, const char *want)
 
 static void test_trim(void)
 {
-	ok(trims(" a b\t ", "a b") && trims("a", "a") && trims("", "") && trims(" \t", ""), "blanks at both ends");
-	ok(trims("\302\240a\342\200\213 \302\240", "a"), "also those that are no ASCII");
+	ok(trims(" a b\t ", "a b") && trims("a", "a") && trims("", "") && trims(" \t", ""),
+	   "trimming removes blanks at both ends");
+	ok(trims("\302\240a\342\200\213 \302\240", "a"), "trimming removes non-ASCII blanks");
 	ok(trims("\240a\240", "\240a\240") && trims("\303\240", "\303\240") && trims("a\200\200", "a\200\200"),
-	   "but nothing else");
+	   "trimming keeps bytes that are not whole blank characters");
 }
 
 static bool time_is(const char *text, u64 want)
@@ -146,17 +155,18 @@ static void test_times(void)
 	u32 i;
 
 	ok(time_is("1.5s", 1500000000) && time_is("0.25 ms", 250000) && time_is("1.50min", 90000000000) &&
-	   time_is("1.0ns", 1) && time_is("0.000000001s", 1), "parts of a unit");
+	   time_is("1.0ns", 1) && time_is("0.000000001s", 1),
+	   "durations with a fractional part are parsed");
 	for (i = 0; i < ARRAY_SIZE(wrong) && !pbft_time_from_text(&ns, wrong[i]); i++)
 		;
-	if (!ok(i == ARRAY_SIZE(wrong), "what is no time"))
+	if (!ok(i == ARRAY_SIZE(wrong), "malformed durations are rejected"))
 		diag("%s", wrong[i]);
 	ok(seconds_are("0.5", 500000000) && seconds_are("1000", 1000000000000) && seconds_are("500ms", 500000000) &&
-	   seconds_are("0", 0), "seconds without a unit");
+	   seconds_are("0", 0), "a duration in seconds may omit its unit");
 	ok(!pbft_seconds_from_text(&ns, "1001", 1000) && !pbft_seconds_from_text(&ns, "17min", 1000) &&
 	   !pbft_seconds_from_text(&ns, "nan", 1000) && !pbft_seconds_from_text(&ns, "-1", 1000) &&
 	   !pbft_seconds_from_text(&ns, "", 1000) && !pbft_seconds_from_text(&ns, "1 2", 1000),
-	   "too many, or none");
+	   "too large or malformed numbers of seconds are rejected");
 }
 
 int main(void)

@@ -358,11 +358,11 @@ static void test_crash_of_all(void)
 	u32 i;
 
 	ok(make(PBFT_JOURNAL_SYNC), "four replicas with journals start");
-	ok(load(500), "500 operations");
+	ok(load(500), "500 operations are answered");
 	ok(clock_ns(CLOCK_REALTIME) - nodes[0].first_time < 300000 * MS,
-	   "the time of the first one is the time of day");
+	   "the agreed time of the first batch is close to the wall clock");
 	ok(run(votes_left_early) && pbft_counters_get(pbft_replica_core(nodes[0].r))->flush_waits,
-	   "votes leave early, and those that wait are counted");
+	   "early votes are sent, and waits for a flush are counted");
 	view = status(1).view;
 	before = journal(0).stats.records;
 	ok(before > journal(0).stats.syncs, "%llu records took %llu flushes",
@@ -370,12 +370,13 @@ static void test_crash_of_all(void)
 	for (i = 0; i < N; i++)
 		crash(i);
 	/* Restart with genesis, as a boot script would. The journals must override it. */
-	ok(start_all(PBFT_JOURNAL_SYNC, true), "all crash in mid-load and start again");
-	ok(none_forgot(), "none has lost its votes");
-	ok(status(0).view == view && status(3).view == view, "all in the same view");
+	ok(start_all(PBFT_JOURNAL_SYNC, true), "all replicas crash under load and restart");
+	ok(none_forgot(), "no replica has lost its votes in the crash of all");
+	ok(status(0).view == view && status(3).view == view,
+	   "the replicas resume in the view from before the crash");
 	ok(journal(2).replayed && !(journal(2).flags & PBFT_JF_DAMAGED),
 	   "records were replayed");
-	ok(load(100), "work goes on");
+	ok(load(100), "operations are answered after the crash of all replicas");
 	ok(finish_load(), "every operation is answered, all states are equal");
 	/*
 	 * There may be more executions than operations, because this service does not filter
@@ -422,33 +423,39 @@ static void test_torn(void)
 {
 	u64 at;
 
-	ok(load(100) && last_frame(3, &at), "a replica crashes");
+	ok(load(100) && last_frame(3, &at),
+	   "the test finds the last frame of a replica's journal under load");
 	crash(3);
 	/* Damage the last frame, as if a power cut had torn it before it became durable. */
-	ok(overwrite(3, at + 64, 0xa5, 16), "and its last frame is not whole");
-	ok(start(3, false), "it starts");
-	ok(!nodes[3].forgot, "and has kept its votes");
-	ok(load(100) && finish_load(), "work goes on");
+	ok(overwrite(3, at + 64, 0xa5, 16),
+	   "the test tears the last frame of the crashed replica's journal");
+	ok(start(3, false), "a replica starts with a torn last frame");
+	ok(!nodes[3].forgot, "a replica with a torn last frame has kept its votes");
+	ok(load(100) && finish_load(), "all replicas reach the same state after the torn frame");
 }
 
 static void test_damaged(void)
 {
-	ok(load(100), "a replica crashes");
+	ok(load(100), "operations are answered before a journal is damaged");
 	crash(2);
 	ok(overwrite(2, RING_AT + 3 * PBFT_JOURNAL_BLOCK, 0xa5, 4 * PBFT_JOURNAL_BLOCK),
-	   "and loses records that were durable");
-	ok(start(2, true), "it starts with genesis");
-	ok(journal(2).flags & PBFT_JF_DAMAGED, "it knows that its journal is damaged");
-	ok(nodes[2].forgot, "and that it has lost its votes");
-	ok(load(500) && run(none_forgot), "it gets back to voting while work goes on");
-	ok(finish_load(), "and all states are equal");
+	   "the test overwrites durable records of the crashed replica");
+	ok(start(2, true), "a replica with a damaged journal starts with the genesis flag");
+	ok(journal(2).flags & PBFT_JF_DAMAGED, "the replica reports that its journal is damaged");
+	ok(nodes[2].forgot, "a replica with a damaged journal knows that it has lost its votes");
+	ok(load(500) && run(none_forgot),
+	   "a replica with a damaged journal votes again under load");
+	ok(finish_load(), "all replicas reach the same state after the damaged journal");
 	crash(2);
-	ok(start(2, false) && !nodes[2].forgot, "the next crash does it no harm");
+	ok(start(2, false) && !nodes[2].forgot,
+	   "a replica that recovered from a damaged journal keeps its votes in the next crash");
 	crash(1);
 	ok(overwrite(1, 64, 0xa5, 16) && overwrite(1, PBFT_JOURNAL_BLOCK + 64, 0xa5, 16),
-	   "another loses both superblocks");
-	ok(start(1, true) && nodes[1].forgot, "it has lost its votes as well");
-	ok(load(500) && run(none_forgot) && finish_load(), "and recovers");
+	   "the test destroys both superblocks of another replica's journal");
+	ok(start(1, true) && nodes[1].forgot,
+	   "a replica without superblocks starts and knows that it has lost its votes");
+	ok(load(500) && run(none_forgot) && finish_load(),
+	   "a replica without superblocks recovers");
 	end();
 }
 
@@ -484,25 +491,26 @@ static void test_old_copy(void)
 	char kept[sizeof(dir) + 16];
 
 	snprintf(kept, sizeof(kept), "%s/kept", dir);
-	ok(make(PBFT_JOURNAL_SYNC) && load(100), "four new replicas");
+	ok(make(PBFT_JOURNAL_SYNC) && load(100), "a new cluster starts for the rollback test");
 	crash(3);
 	ok(copy(path_of(3), kept) && start(3, false) && load(100) && finish_load(),
-	   "a journal is copied, and work goes on");
+	   "a replica restarts and works after its journal has been copied");
 	/*
 	 * Wait for a few heartbeats, so that STATUS messages tell the peers how many records
 	 * replica 3 has.
 	 */
 	until = nodes[0].head.seq + 4;
-	ok(run(is_there), "some heartbeats");
+	ok(run(is_there), "heartbeats advance the log by four batches");
 	crash(3);
 	ok(!rename(kept, path_of(3)) && start(3, false) && !nodes[3].forgot,
-	   "the copy replaces it, and looks intact");
+	   "a replica starts from an old copy of its journal, which looks intact");
 	ok(run(is_old) && nodes[3].forgot, "the peers detect the rollback");
-	ok(load(500) && run(none_forgot), "its replica gets back to voting while work goes on");
-	ok(finish_load(), "and all states are equal");
+	ok(load(500) && run(none_forgot), "a rolled-back replica votes again under load");
+	ok(finish_load(), "all replicas reach the same state after the rollback");
 	crash(3);
 	ok(start(3, false) && load(100) && finish_load() && !nodes[3].forgot &&
-	   !status(3).asking && !(journal(3).flags & PBFT_JF_OLD), "the next crash does it no harm");
+	   !status(3).asking && !(journal(3).flags & PBFT_JF_OLD),
+	   "a replica that recovered from a rollback keeps its votes in the next crash");
 	end();
 }
 
@@ -510,20 +518,23 @@ static void test_async(void)
 {
 	u32 i;
 
-	ok(make(PBFT_JOURNAL_ASYNC), "four replicas with journals in mode async");
-	ok(load(300) && finish_load(), "300 operations");
+	ok(make(PBFT_JOURNAL_ASYNC), "four replicas start with journals in mode async");
+	ok(load(300) && finish_load(), "300 operations succeed in mode async");
 	for (i = 0; i < N; i++)
 		if (!down(i))
 			ok(false, "replica %u goes down", i);
 	ok(start_all(PBFT_JOURNAL_ASYNC, false) && none_forgot(),
-	   "after an orderly restart none has lost its votes");
-	ok(load(100) && finish_load(), "work goes on");
+	   "in mode async, no replica loses its votes in an orderly restart");
+	ok(load(100) && finish_load(), "operations succeed after the orderly restart");
 	crash(3);
-	ok(start(3, false) && nodes[3].forgot, "after a crash a replica has");
-	ok(load(300) && run(none_forgot), "and recovers");
+	ok(start(3, false) && nodes[3].forgot,
+	   "in mode async, a replica loses its votes in a crash");
+	ok(load(300) && run(none_forgot), "in mode async, a crashed replica recovers");
 	crash(3);
-	ok(start(3, false) && nodes[3].forgot, "after the next one too");
-	ok(load(300) && run(none_forgot) && finish_load(), "and recovers again");
+	ok(start(3, false) && nodes[3].forgot,
+	   "in mode async, a second crash loses the votes again");
+	ok(load(300) && run(none_forgot) && finish_load(),
+	   "in mode async, a replica recovers from a second crash");
 	end();
 }
 
@@ -537,13 +548,15 @@ static void test_compaction(void)
 {
 	u32 i;
 
-	ok(make(PBFT_JOURNAL_SYNC), "four new replicas");
-	ok(run(compacted), "work until the journals were compacted");
-	ok(load(50), "and some more");
+	ok(make(PBFT_JOURNAL_SYNC), "a new cluster starts for the compaction test");
+	ok(run(compacted), "the journals are compacted under load");
+	ok(load(50), "operations are answered after a compaction");
 	for (i = 0; i < N; i++)
 		crash(i);
-	ok(start_all(PBFT_JOURNAL_SYNC, false) && none_forgot(), "all crash and resume");
-	ok(load(100) && finish_load(), "work goes on");
+	ok(start_all(PBFT_JOURNAL_SYNC, false) && none_forgot(),
+	   "all replicas crash and resume from compacted journals with their votes");
+	ok(load(100) && finish_load(),
+	   "operations succeed after the restart from compacted journals");
 	ok(journal(0).stats.used < journal(0).stats.size / 2 + (1 << 20),
 	   "less than about half of the ring is used");
 	end();
@@ -555,19 +568,21 @@ static void test_use(void)
 	enum pbft_journal_prior was;
 	struct stat st;
 
-	ok(make(PBFT_JOURNAL_SYNC), "four new replicas");
+	ok(make(PBFT_JOURNAL_SYNC), "a new cluster starts for the tests of journal ownership");
 	ok(pbft_journal_file_open(path_of(0), PBFT_JOURNAL_MIN, &was, err, sizeof(err)) == -EBUSY,
-	   "a journal serves one replica: %s", err);
+	   "a journal in use cannot be opened again: %s", err);
 	ok(!pbft_journal_file_undo(path_of(0), was) && !stat(path_of(0), &st) &&
-	   st.st_size == PBFT_JOURNAL_MIN, "a replica that was refused it leaves it alone");
+	   st.st_size == PBFT_JOURNAL_MIN,
+	   "the cleanup after a refused open leaves the journal intact");
 	ok(pbft_journal_file_open_ro(path_of(0), err, sizeof(err)) == -EBUSY,
-	   "nor can one read it meanwhile: %s", err);
+	   "a journal in use cannot be opened for reading: %s", err);
 	ok(pbft_journal_file_open(path_of(9), 4096, &was, err, sizeof(err)) == -EINVAL,
-	   "and has a size: %s", err);
+	   "a journal below the minimum size is refused: %s", err);
 	crash(0);
 	crash(1);
 	snprintf(other, sizeof(other), "%s", path_of(1));
-	ok(!rename(other, path_of(0)) && !start(0, true), "and that one only");
+	ok(!rename(other, path_of(0)) && !start(0, true),
+	   "a replica does not start with another replica's journal");
 	close(nodes[0].fd);
 	end();
 }
@@ -588,10 +603,11 @@ static void test_next_epoch(void)
 	ok(make(PBFT_JOURNAL_SYNC), "a cluster runs");
 	cfg = tc.cluster.cfg;
 	ok(!pbft_journal_file_epoch(path_of(0), &epoch, err, sizeof(err)) && epoch == cfg.epoch &&
-	   !pbft_journal_file_fits(path_of(0), &cfg, err, sizeof(err)), "a journal in use is asked");
+	   !pbft_journal_file_fits(path_of(0), &cfg, err, sizeof(err)),
+	   "the epoch and the capacity of a journal in use can be queried");
 	cfg.epoch++;
 	ok(pbft_journal_file_begin(path_of(0), &cfg, NULL, NULL, false, err, sizeof(err)) == -EBUSY,
-	   "but it is not reset");
+	   "a new epoch cannot begin in a journal that is in use");
 	cfg.l = 256;
 	ok(pbft_journal_file_fits(path_of(0), &cfg, err, sizeof(err)) == -ENOSPC, "%s", err);
 	cfg.l = 16;
@@ -608,9 +624,10 @@ static void test_next_epoch(void)
 		good &= !pbft_journal_file_begin(path_of(i), &cfg, &head, &state, i < 3, err,
 						 sizeof(err)) && (i == 2 || start(i, false));
 	}
-	ok(good && none_forgot(), "three begin the next epoch");
+	ok(good && none_forgot(), "three replicas start in the next epoch with their votes");
 	ok(!pbft_client_open(&client, &tc.cluster, TEST_CLIENT, tc.client_keys[0]) && load(20) &&
-	   start(2, false) && finish_load() && nodes[3].head.seq > head.seq, "the log goes on there");
+	   start(2, false) && finish_load() && nodes[3].head.seq > head.seq,
+	   "the log continues in the next epoch, and all four replicas catch up");
 	end();
 }
 
@@ -618,7 +635,7 @@ static void test_next_epoch(void)
  * Give the backups constant input, and return whether they have left view 0. A refused bind serves
  * as input, because it updates the core's clock as any message does.
  */
-static bool pestered_into_next_view(void)
+static bool left_view_under_input(void)
 {
 	u32 i;
 
@@ -631,7 +648,8 @@ static void test_steady_input(void)
 {
 	ok(make(PBFT_JOURNAL_SYNC) && load(1) && finish_load(), "a cluster works");
 	crash(0);
-	ok(run(pestered_into_next_view), "steady input keeps no timer from expiring");
+	ok(run(left_view_under_input),
+	   "steady input does not keep the view-change timer from expiring");
 	end();
 }
 

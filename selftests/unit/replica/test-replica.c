@@ -292,14 +292,15 @@ static void test_agreement(void)
 	 */
 	ok(start_all(4, "Timeout = 60s\nHeartbeat = 100ms\n"),
 	   "four replicas start");
-	ok(submit(1, 10, 20000 * MS), "one operation");
-	ok(submit(500, 100, 60000 * MS), "500 operations");
-	ok(submit(20, 20000, 60000 * MS), "20 operations above the MTU");
-	ok(submit(2, PBFT_OP_MAX, 60000 * MS), "two of the largest");
+	ok(submit(1, 10, 20000 * MS), "one operation succeeds");
+	ok(submit(500, 100, 60000 * MS), "500 operations succeed");
+	ok(submit(20, 20000, 60000 * MS), "20 operations larger than the MTU succeed");
+	ok(submit(2, PBFT_OP_MAX, 60000 * MS), "two operations of the maximum size succeed");
 	ok(run(all_even, 120000 * MS), "all replicas reach the same state");
 	ok(nodes[0].s.ops == 523 && nodes[3].s.ops == 523,
 	   "each operation is executed once");
-	ok(run(stable_in_view_0, 120000 * MS), "in view 0, with a stable checkpoint");
+	ok(run(stable_in_view_0, 120000 * MS),
+	   "the cluster has a stable checkpoint and is still in view 0");
 	ok(pbft_replica_counters(nodes[1].r)->tentative &&
 	   !pbft_replica_counters(nodes[0].r)->tentative,
 	   "replicas that can undo execute before the commit");
@@ -314,11 +315,12 @@ static void test_peer_data(void)
 	   pbft_replica_peer_send(nodes[1].r, 2, big, mtu + 1) == -EMSGSIZE &&
 	   pbft_replica_peer_send(nodes[1].r, 1, big, 1) == -EINVAL &&
 	   pbft_replica_peer_send(nodes[1].r, 4, big, 1) == -EINVAL,
-	   "daemons' datagrams have a size and a destination");
+	   "sending peer data checks the size and the destination");
 	for (i = 0; i < 100 && !nodes[2].peer_len; i++)
 		turn();
 	ok(nodes[2].peer_from == 1 && nodes[2].peer_len == mtu &&
-	   !memcmp(nodes[2].peer_data, "state", 5), "and arrive");
+	   !memcmp(nodes[2].peer_data, "state", 5),
+	   "peer data of the full MTU arrives at its destination");
 }
 
 static struct pbft_replica_stats stats(u32 i)
@@ -334,17 +336,17 @@ static void test_keys(void)
 	struct pbft_replica_stats before = stats(2), after;
 
 	pbft_replica_set_key(nodes[1].r, 1);
-	ok(submit(50, 100, 60000 * MS), "a replica goes to its next keys");
+	ok(submit(50, 100, 60000 * MS), "operations succeed after a replica changes its keys");
 	pbft_replica_set_key(nodes[1].r, 2);
 	ok(submit(50, 100, 60000 * MS) && run(all_even, 120000 * MS),
-	   "and to the ones after that");
+	   "the replicas agree after a second key change");
 	after = stats(2);
 	ok(before.drops[PBFT_DROP_KEY] == after.drops[PBFT_DROP_KEY] &&
 	   before.drops[PBFT_DROP_MAC] == after.drops[PBFT_DROP_MAC],
-	   "and no message is lost");
+	   "no message is dropped because of the key changes");
 }
 
-static void throw_at(u32 i, const void *data, u32 len)
+static void send_raw(u32 i, const void *data, u32 len)
 {
 	const struct pbft_node *n = &tc.cluster.replicas[i];
 	int fd = socket(AF_INET, SOCK_DGRAM, 0);
@@ -373,7 +375,7 @@ static void test_hostile(void)
 					 rand() % 2 ? (u32)rand() % 4 : TEST_CLIENT, 0, 1);
 			h->key_id = rand() % 3;
 		}
-		throw_at(3, junk, len);
+		send_raw(3, junk, len);
 		turn();
 	}
 	for (i = 0; i < 20; i++)
@@ -382,8 +384,8 @@ static void test_hostile(void)
 	ok(after.drops[PBFT_DROP_MAGIC] - before.drops[PBFT_DROP_MAGIC] > 900,
 	   "noise is dropped, and counted by reason");
 	ok(after.drops[PBFT_DROP_MAC] > before.drops[PBFT_DROP_MAC],
-	   "so are forgeries");
-	ok(submit(20, 100, 60000 * MS), "and work goes on");
+	   "forged messages are dropped, and counted as bad MACs");
+	ok(submit(20, 100, 60000 * MS), "operations succeed after noise and forgeries");
 }
 
 static bool view_moved(void)
@@ -406,15 +408,16 @@ static void test_dead_primary(void)
 {
 	stop_all();
 	ok(start_all(4, "Timeout = 300ms\nHeartbeat = 100ms\n") && submit(300, 100, 120000 * MS),
-	   "four less patient replicas work");
+	   "four replicas work with a short timeout");
 	kill_replica(0);
-	ok(submit(100, 100, 120000 * MS), "the primary dies: work goes on");
-	ok(run(view_moved, 120000 * MS), "in another view");
-	ok(run(all_even, 120000 * MS), "the three others agree");
-	ok(start(0, false), "it comes back without any state");
-	ok(submit(300, 100, 120000 * MS), "work goes on");
+	ok(submit(100, 100, 120000 * MS), "operations succeed after the primary dies");
+	ok(run(view_moved, 120000 * MS),
+	   "the replicas have changed the view after the primary died");
+	ok(run(all_even, 120000 * MS), "the three surviving replicas agree");
+	ok(start(0, false), "the former primary restarts without any state");
+	ok(submit(300, 100, 120000 * MS), "operations succeed while the former primary recovers");
 	ok(run(recovered, 120000 * MS),
-	   "it catches up, and votes again when that is safe");
+	   "the former primary catches up and votes again");
 	stop_all();
 }
 
@@ -423,10 +426,10 @@ static void test_equivocation(void)
 	ok(start_all(4, "Timeout = 200ms\n"), "four replicas start");
 	nodes[0].equivocate = true;
 	ok(submit(50, 100, 120000 * MS) && run(view_moved, 120000 * MS),
-	   "a primary that sends two kinds of batches loses its place");
+	   "an equivocating primary is replaced by a view change");
 	nodes[0].equivocate = false;
 	ok(submit(50, 100, 120000 * MS) && run(all_even, 60000 * MS),
-	   "and all agree in the end");
+	   "all replicas agree after the equivocation");
 	stop_all();
 }
 
@@ -445,7 +448,7 @@ static void test_sizes(void)
 	}
 }
 
-static bool heard_wrong_macs(void)
+static bool dropped_wrong_macs(void)
 {
 	return stats(3).drops[PBFT_DROP_MAC] > 10;
 }
@@ -461,9 +464,10 @@ static void test_hmac(void)
 	   run(all_even, 120000 * MS), "four replicas with HMAC-SHA256 agree");
 	kill_replica(3);
 	strcpy(tc.cluster.mac, PBFT_MAC_DEFAULT);
-	ok(start(3, false) && run(heard_wrong_macs, 60000 * MS),
-	   "one with another MAC accepts no peer");
-	ok(submit(20, 100, 60000 * MS), "and is not missed");
+	ok(start(3, false) && run(dropped_wrong_macs, 60000 * MS),
+	   "a replica with another MAC algorithm rejects its peers' messages");
+	ok(submit(20, 100, 60000 * MS),
+	   "the cluster works without the replica that has another MAC algorithm");
 	stop_all();
 }
 
@@ -476,18 +480,19 @@ static void test_refusals(void)
 	test_cluster_make(&tc, 4, "");
 	cfg.private_key = tc.keys[1];
 	ok(pbft_replica_create(&r, &cfg, err, sizeof(err)) == -EKEYREJECTED,
-	   "another's key is refused: %s", err);
+	   "creating a replica with another replica's key fails: %s", err);
 	cfg.self = 9;
 	ok(pbft_replica_create(&r, &cfg, err, sizeof(err)) == -ENOENT,
-	   "an id beyond the cluster: %s", err);
+	   "creating a replica with an id outside the cluster fails: %s", err);
 	cfg.self = 1;
 	strcpy(tc.cluster.mac, "cmac(aes)");
 	ok(pbft_replica_create(&r, &cfg, err, sizeof(err)) == -EOPNOTSUPP,
-	   "a MAC we do not have: %s", err);
+	   "creating a replica with an unsupported MAC fails: %s", err);
 	strcpy(tc.cluster.mac, PBFT_MAC_DEFAULT);
-	ok(!pbft_replica_create(&r, &cfg, err, sizeof(err)), "the right one");
+	ok(!pbft_replica_create(&r, &cfg, err, sizeof(err)),
+	   "a replica is created with a valid configuration");
 	ok(pbft_replica_create(&twice, &cfg, err, sizeof(err)) == -EADDRINUSE,
-	   "an endpoint in use: %s", err);
+	   "creating a replica fails if its endpoint is in use: %s", err);
 	pbft_replica_destroy(r);
 	pbft_cluster_free(&tc.cluster);
 }

@@ -53,7 +53,7 @@ static struct test_cluster tc;
 static struct pbft_replica *replicas[N];
 static struct pbft_transport *transport;
 static struct user users[CLIENTS];
-static bool joins;		/* this kernel supports GSO and GRO */
+static bool has_offload;		/* this kernel supports GSO and GRO */
 
 /* ---- wrapped system calls ---------------------------------------------------------- */
 
@@ -333,18 +333,18 @@ static void test_shared(void)
 {
 	struct pbft_transport_stats st;
 
-	ok(start(true), "three clients on one transport");
+	ok(start(true), "three clients open on one transport");
 	ok(pbft_client_fd(users[0].client) == pbft_transport_fd(transport) &&
 	   pbft_client_fd(users[2].client) == pbft_transport_fd(transport),
-	   "they have one socket");
-	ok(load(OPS, false), "small operations: everybody gets his own answers");
-	ok(load(OPS, true), "and large ones, in fragments");
+	   "clients on one transport share one socket");
+	ok(load(OPS, false), "each client gets its own results for small operations");
+	ok(load(OPS, true), "each client gets its own results for fragmented operations");
 	st = stats();
 	ok(!st.strangers && !replies_bad(0) && !replies_bad(1) && !replies_bad(2),
-	   "nothing went to the wrong one");
-	ok(!drops(), "nor did replicas drop anything");
-	joins = st.gso && st.gro;
-	if (!joins) {
+	   "no datagram went to the wrong client");
+	ok(!drops(), "the replicas dropped no datagram other than late votes");
+	has_offload = st.gso && st.gro;
+	if (!has_offload) {
 		ok(true, "datagrams share packets # SKIP this kernel has no UDP_SEGMENT or UDP_GRO");
 	} else {
 		ok(st.tx_packets < st.tx_datagrams && st.rx_packets < st.rx_datagrams &&
@@ -362,50 +362,54 @@ static void test_plain(void)
 {
 	struct pbft_transport_stats st;
 
-	ok(start(false) && load(OPS, true), "the same with one packet for each datagram");
+	ok(start(false) && load(OPS, true), "operations succeed without GSO and GRO");
 	st = stats();
 	ok(!st.gso && !st.gro && st.tx_packets == st.tx_datagrams &&
 	   st.rx_packets == st.rx_datagrams && !replica_stats(0).rx_joined &&
 	   !replica_stats(0).tx_joined && !replica_stats(0).gso,
-	   "as the counters say");
+	   "without offload, the counters show one packet per datagram");
 	stop();
 }
 
 static void test_old_kernel(void)
 {
 	old_kernel = true;
-	ok(start(true) && load(OPS, true), "the same on a kernel that knows neither option");
+	ok(start(true) && load(OPS, true),
+	   "operations succeed on a kernel without UDP_SEGMENT and UDP_GRO");
 	ok(!stats().gso && !stats().gro && !replica_stats(0).gso && !replica_stats(0).gro,
-	   "and it is notified");
+	   "the statistics show GSO and GRO as off on a kernel that lacks them");
 	old_kernel = false;
 	stop();
 }
 
 static void test_refusal(void)
 {
-	if (!joins) {
+	if (!has_offload) {
 		ok(true, "a kernel that refuses to cut # SKIP this one has no UDP_SEGMENT");
 		return;
 	}
 	refuses = true;
-	ok(start(true) && load(OPS, true), "the same on a kernel that refuses to cut a packet");
+	ok(start(true) && load(OPS, true),
+	   "operations succeed on a kernel that fails every GSO send");
 	ok(replica_stats(0).tx_apart && !replica_stats(0).tx_errors && !drops(),
-	   "whose datagrams went one by one, and none was lost");
-	ok(replica_stats(0).tx_apart < 10, "and it is not asked each time");
+	   "after a failed GSO send, datagrams are sent singly and none is lost");
+	ok(replica_stats(0).tx_apart < 10,
+	   "a replica does not retry GSO for every send after a failure");
 	refuses = false;
 	stop();
 }
 
 static void test_loss(void)
 {
-	ok(start(true), "again");
+	ok(start(true), "a new cluster and its clients start");
 	lose_percent = 25;
-	ok(load(OPS, true), "a quarter of all that comes from replicas is lost: no answer is");
+	ok(load(OPS, true),
+	   "all operations succeed with a quarter of the replicas' datagrams lost");
 	lose_percent = 0;
 	stop();
 }
 
-static void throw(const void *data, u32 len)
+static void send_raw(const void *data, u32 len)
 {
 	struct sockaddr_in to;
 	socklen_t to_len = sizeof(to);
@@ -421,7 +425,7 @@ static void throw(const void *data, u32 len)
  * Send the clients' socket a well-formed reply for @client, from an unknown address and with a MAC
  * of zeros.
  */
-static void throw_reply(u32 client)
+static void forge_reply(u32 client)
 {
 	struct pbft_wire_id id = { 0x5eed, tc.cluster.cfg.epoch, N };
 	u8 msg[sizeof(struct pbft_reply) + PBFT_MAC_LEN] __aligned(8) = { 0 };
@@ -429,10 +433,10 @@ static void throw_reply(u32 client)
 
 	pbft_wire_header(&m->hdr, &id, PBFT_REPLY, sizeof(*m), 1, 0, 1);
 	m->client = cpu_to_le32(client);
-	throw(msg, sizeof(msg));
+	send_raw(msg, sizeof(msg));
 }
 
-static void throw_fragment(u32 offset, u32 client)
+static void forge_fragment(u32 offset, u32 client)
 {
 	struct pbft_wire_id id = { 0x5eed, tc.cluster.cfg.epoch, N };
 	u8 msg[sizeof(struct pbft_fragment) + 512 + PBFT_MAC_LEN] __aligned(8) = { 0 };
@@ -444,7 +448,7 @@ static void throw_fragment(u32 offset, u32 client)
 	m->offset = cpu_to_le32(offset);
 	m->size = cpu_to_le32(512);
 	((struct pbft_reply *)m->data)->client = cpu_to_le32(client);
-	throw(msg, sizeof(msg));
+	send_raw(msg, sizeof(msg));
 }
 
 static void test_foreign(void)
@@ -453,23 +457,25 @@ static void test_foreign(void)
 	u64 bad, before;
 	u32 i;
 
-	ok(start(true) && load(10, false), "again");
+	ok(start(true) && load(10, false), "a new cluster and its clients start");
 	bad = replies_bad(0) + replies_bad(1) + replies_bad(2);
 	before = stats().strangers;
 	for (i = 0; i < 100; i++) {
-		throw(junk, i * 20);
-		throw_reply(TEST_CLIENT + CLIENTS);
-		throw_reply(0);
-		throw_fragment(512, users[0].id);
-		throw_fragment(0, TEST_CLIENT + CLIENTS);
+		send_raw(junk, i * 20);
+		forge_reply(TEST_CLIENT + CLIENTS);
+		forge_reply(0);
+		forge_fragment(512, users[0].id);
+		forge_fragment(0, TEST_CLIENT + CLIENTS);
 		turn();
 	}
-	ok(load(10, true), "noise and others' replies disturb nobody");
-	ok(stats().strangers == before + 500, "and are counted");
-	ok(bad == replies_bad(0) + replies_bad(1) + replies_bad(2), "as nobody's");
+	ok(load(10, true), "noise and replies for unknown clients disturb no client");
+	ok(stats().strangers == before + 500,
+	   "the transport counts noise and foreign replies as from unknown senders");
+	ok(bad == replies_bad(0) + replies_bad(1) + replies_bad(2),
+	   "noise and foreign replies count as no client's bad replies");
 	bad = replies_bad(1);
 	for (i = 0; i < 100; i++) {
-		throw_fragment(0, users[1].id);
+		forge_fragment(0, users[1].id);
 		turn();
 	}
 	/*
@@ -477,7 +483,7 @@ static void test_foreign(void)
 	 * count a further fragment from that address as coming from an unknown sender.
 	 */
 	before = stats().strangers;
-	throw_fragment(512, users[1].id);
+	forge_fragment(512, users[1].id);
 	ok(load(10, true) && replies_bad(1) >= bad + 100 &&
 	   stats().strangers == before + 1, "forged fragments are refused one by one");
 	stop();
@@ -487,17 +493,17 @@ static void test_misdirected(void)
 {
 	u64 bad;
 
-	ok(start(true) && load(10, false), "again");
+	ok(start(true) && load(10, false), "a new cluster and its clients start");
 	bad = replies_bad(1);
 	misdirect_to = users[1].id;
 	ok(load(OPS, true), "a replica that names one client in all replies deceives nobody");
 	misdirect_to = 0;
-	ok(replies_bad(1) > bad, "the one it names finds them not authentic");
+	ok(replies_bad(1) > bad, "the client named in misaddressed replies counts them as bad");
 	stop();
 }
 
 /* Run until all operations of @u, which has its own transport, have completed. */
-static void settle(const struct user *u, struct pbft_transport *own)
+static void await_results(const struct user *u, struct pbft_transport *own)
 {
 	u64 end = now_ns() + PATIENCE;
 
@@ -512,27 +518,27 @@ static void test_same_id(void)
 	struct pbft_transport *other;
 	struct user twin = { .id = users[1].id };
 
-	ok(start(true) && load(10, false), "again");
+	ok(start(true) && load(10, false), "a new cluster and its clients start");
 	ok(pbft_client_open_on(&twin.client, transport, twin.id, tc.client_keys[1]) ==
 	   -EEXIST && pbft_client_strerror(-EEXIST) != strerror(EEXIST),
-	   "a transport has a client once");
-	ok(load(10, false), "and the one it has goes on");
+	   "a client id cannot be opened twice on one transport");
+	ok(load(10, false), "a client keeps working after a refused second open");
 	ok(!pbft_transport_open(&other, &tc.cluster, 0) &&
 	   !pbft_client_open_on(&twin.client, other, twin.id, tc.client_keys[1]),
-	   "on another transport it becomes a sub-client");
+	   "the same client id opens on another transport, as a sub-client");
 	submit(&twin, 8);
-	settle(&twin, other);
-	ok(twin.right == 1, "that gets its answers");
+	await_results(&twin, other);
+	ok(twin.right == 1, "the sub-client gets its result");
 	submit(&users[1], 8);
 	submit(&users[1], 8);
-	settle(&users[1], other);
-	ok(!users[1].failed, "the first user of the key goes on");
+	await_results(&users[1], other);
+	ok(!users[1].failed, "the first user of the key keeps working beside the sub-client");
 	submit(&twin, 8);
-	settle(&twin, other);
-	ok(twin.right == 2, "which does not disturb the newer one");
+	await_results(&twin, other);
+	ok(twin.right == 2, "the first user of the key does not disturb the sub-client");
 	pbft_client_close(users[1].client);
 	users[1].client = NULL;
-	ok(load(10, true), "nor is any other client disturbed");
+	ok(load(10, true), "a sub-client disturbs no other client");
 	pbft_transport_close(other);
 	pbft_client_close(twin.client);
 	stop();
@@ -547,15 +553,15 @@ static void test_clock_went_back(void)
 	struct pbft_transport *other;
 	struct user u = { .id = TEST_CLIENT };
 
-	ok(start(true) && load(10, false), "again");
+	ok(start(true) && load(10, false), "a new cluster and its clients start");
 	clock_went_back = true;
 	ok(!pbft_transport_open(&other, &tc.cluster, 0) &&
 	   !pbft_client_open_on(&u.client, other, u.id, tc.client_keys[0]),
 	   "a client opens after its clock went back");
 	clock_went_back = false;
 	submit(&u, 8);
-	settle(&u, other);
-	ok(u.right == 1, "and begins a session all the same");
+	await_results(&u, other);
+	ok(u.right == 1, "a client whose clock went back still gets a session");
 	pbft_client_close(u.client);
 	pbft_transport_close(other);
 	stop();
@@ -565,25 +571,26 @@ static void test_come_and_go(void)
 {
 	u32 i;
 
-	ok(start(true) && load(10, false), "again");
+	ok(start(true) && load(10, false), "a new cluster and its clients start");
 	for (i = 0; i < 20; i++)
 		submit(&users[0], LARGE);
 	turn();
 	pbft_client_close(users[0].client);
 	users[0].client = NULL;
 	ok(users[0].failed && users[0].last_err == -ECANCELED,
-	   "one closes with work outstanding");
-	ok(load(10, true), "the others go on");
-	ok(open_user(0) && load(10, true), "it comes back, and all do");
+	   "closing a client cancels its outstanding operations");
+	ok(load(10, true), "the other clients keep working after one closes");
+	ok(open_user(0) && load(10, true), "a closed client reopens, and all clients work");
 	pbft_client_close(users[2].client);
-	ok(open_user(2) && load(10, false), "another does, at once");
+	ok(open_user(2) && load(10, false),
+	   "a client closes and reopens at once, and all clients work");
 	pbft_transport_close(transport);
 	ok(load(10, true), "a transport that was closed lives while it has clients");
 	for (i = 0; i < CLIENTS - 1; i++) {
 		pbft_client_close(users[i].client);
 		users[i].client = NULL;
 	}
-	ok(load(10, false), "to the last one");
+	ok(load(10, false), "a closed transport works for its last client");
 	transport = NULL;
 	stop();
 }

@@ -75,16 +75,17 @@ int main(void)
 	put(theirs, "visits", "9");
 	log = install(ours, theirs);
 	ok(!strcmp(log, "pbftd: after batch 2 key \"visits\" is \"8\" here and \"9\" there; keys that differ: 1\n"),
-	   "a value: %s", log);
+	   "the log shows a key whose value differs: %s", log);
 	put(ours, "mine", "\x01\"");
 	put(theirs, "same", "1");
 	log = install(ours, theirs);
 	ok(strstr(log, "after batch 3 key \"mine\" is \"\\x01\\x22\" here and missing there; keys that differ: 1\n"),
-	   "a key that is only here: %s", log);
+	   "the log shows a key that exists only locally: %s", log);
 	put(ours, "same", "1");
 	put(theirs, "visits", NULL);
 	log = install(ours, theirs);
-	ok(strstr(log, "key \"visits\" is \"9\" here and missing there"), "or was deleted there: %s", log);
+	ok(strstr(log, "key \"visits\" is \"9\" here and missing there"),
+	   "the log shows a key that the peers have deleted: %s", log);
 	put(ours, "same", "1");
 	put(theirs, "same", "0123456789012345678901234567890123456789012345678901234567890123456789");
 	put(ours, "long", "0123456789012345678901234567890123456789a123456789");
@@ -93,12 +94,12 @@ int main(void)
 	ok(strstr(log, "keys that differ: 2\n") &&
 	   (strstr(log, "key \"long\" is ...\"0123456789a123456789\" here and ...\"0123456789b123456789\" there") ||
 	    strstr(log, "key \"same\" is \"1\" here and \"0123456789012345678901234567890123456789\"... there")),
-	   "several, and long values: %s", log);
+	   "the log counts several differing keys and shortens long values: %s", log);
 	put(ours, "same", "1");
 	put(theirs, "visits", "1");
 	put(theirs, "visits", "2");
 	log = install(ours, theirs);
-	ok(!log[0], "a state that is later than ours is no difference: %s", log);
+	ok(!log[0], "nothing is logged for a fetched state of a later batch: %s", log);
 	pbft_store_close(ours);
 	pbft_store_close(theirs);
 	return done_testing();

@@ -51,10 +51,10 @@ static void test_32(void)
 	const pid_t parent = getppid();
 
 	ok(call32(20, 0, 0) == getpid() && !call32(37, getpid(), 0) && call32(37, parent, 0) == -EPERM,
-	   "a call of 32-bit programs: signals");
+	   "32-bit calls can signal the process itself but not its parent");
 	ok(call32(359, AF_UNIX, SOCK_STREAM) == -EPERM && call32(102, 1, 0) == -EPERM &&
-	   call32(102, 8, 0) == -EFAULT, "sockets");
-	ok(call32(26, PTRACE_SEIZE, parent) == -EPERM, "ptrace");
+	   call32(102, 8, 0) == -EFAULT, "32-bit calls cannot create a socket");
+	ok(call32(26, PTRACE_SEIZE, parent) == -EPERM, "32-bit calls cannot use ptrace");
 }
 #else
 static bool has_32(void)
@@ -81,17 +81,19 @@ int main(void)
 		return 0;
 	}
 	ok(!kill(getpid(), 0) && !syscall(SYS_tgkill, getpid(), getpid(), 0) && !raise(SIGCHLD),
-	   "signals to itself");
+	   "a confined process can signal itself");
 	ok(refused(kill(parent, 0)) && refused(kill(0, 0)) && refused(kill(-1, 0)) &&
 	   refused(syscall(SYS_tgkill, parent, parent, 0)) && refused(syscall(SYS_tkill, parent, 0)),
-	   "none to others");
+	   "a confined process cannot signal other processes");
 	ok(refused(fcntl(STDOUT_FILENO, F_SETOWN, parent)) && fcntl(STDOUT_FILENO, F_GETFD) >= 0,
-	   "nor by a descriptor that others own");
+	   "a confined process cannot direct signals to another with F_SETOWN");
 	ok(refused(socket(AF_UNIX, SOCK_STREAM, 0)) && refused(socket(AF_INET, SOCK_DGRAM, 0)) &&
-	   !socketpair(AF_UNIX, SOCK_STREAM, 0, pair), "no socket, but a pair of them");
-	ok(refused(ptrace(PTRACE_SEIZE, parent, 0, 0)), "no ptrace");
+	   !socketpair(AF_UNIX, SOCK_STREAM, 0, pair),
+	   "a confined process can create a socket pair but no socket");
+	ok(refused(ptrace(PTRACE_SEIZE, parent, 0, 0)), "a confined process cannot use ptrace");
 	ok(!prlimit(0, RLIMIT_CPU, NULL, &limit) && !prlimit(getpid(), RLIMIT_CPU, NULL, &limit) &&
-	   refused(prlimit(parent, RLIMIT_CPU, NULL, &limit)), "limits of its own only");
+	   refused(prlimit(parent, RLIMIT_CPU, NULL, &limit)),
+	   "a confined process can access only its own resource limits");
 	if (with_32)
 		test_32();
 	return done_testing();

@@ -113,11 +113,12 @@ int main(void)
 	ours.service = &service;
 	theirs.service = &service;
 	pbft_trace_start(&trace, 0, 50);
-	ok(!asked[1], "a state differs before the daemon is bound: nobody is asked");
+	ok(!asked[1], "no peer is asked for checksums before the daemon is bound");
 	pbft_trace_bind(&trace, &ours, &backend);
 	pbft_trace_bind(&peer, &theirs, &other);
 	pbft_trace_start(&trace, 0, 50);
-	ok(!asked[1] && pbft_trace_deadline(&trace) == U64_MAX, "nothing was executed: nobody is asked");
+	ok(!asked[1] && pbft_trace_deadline(&trace) == U64_MAX,
+	   "no peer is asked for checksums if nothing was executed");
 
 	for (seq = 1; seq <= 50; seq++) {
 		execute(&ours, seq, seq == 40 ? "wrong" : "right");
@@ -129,32 +130,37 @@ int main(void)
 	 */
 	ours.snapshots[ours.n_snapshots++] = &wrong;
 	pbft_trace_start(&trace, 0, 50);
-	ok(asked[1] == 1 && asked[2] == 1 && asked[3] == 1 && !asked[0], "all others are asked");
+	ok(asked[1] == 1 && asked[2] == 1 && asked[3] == 1 && !asked[0],
+	   "all peers are asked for checksums after a divergence");
 	capture();
 	for (i = 0; i < 4; i++) {
 		answers(1, 5);
 		answers(2, 0);
 	}
 	log = logged();
-	ok(!log[0] && trace.peers[1].found && trace.peers[2].found, "two that disagree name nothing: %s", log);
+	ok(!log[0] && trace.peers[1].found && trace.peers[2].found,
+	   "no operation is blamed while two peers disagree: %s", log);
 	capture();
 	for (i = 0; i < 4; i++)
 		answers(3, 0);
 	log = logged();
 	ok(strstr(log, "operation 1 of batch 40, client 100, \"op 0\" returned or wrote something else here"),
-	   "two that agree do: %s", log);
-	ok(pbft_trace_deadline(&trace) == U64_MAX, "that is all");
+	   "the divergent operation is logged once two peers agree: %s", log);
+	ok(pbft_trace_deadline(&trace) == U64_MAX, "the search ends once the operation is found");
 	trace.installed = 45;
 	pbft_trace_start(&trace, 0, 50);
-	ok(trace.peers[1].seq == 46, "what a fetched state has replaced is not searched again");
+	ok(trace.peers[1].seq == 46,
+	   "batches that a fetched state has replaced are not searched again");
 
 	/* Execute batch 40 again, correctly. That must discard the traces from there on. */
 	execute(&ours, 40, "right");
-	ok(!pbft_traced_from(&ours, 41, 0, 0) && pbft_traced_from(&ours, 40, 3, 0), "what was executed again counts");
+	ok(!pbft_traced_from(&ours, 41, 0, 0) && pbft_traced_from(&ours, 40, 3, 0),
+	   "executing a batch again discards the checksums of later batches");
 	for (seq = 41; seq <= 6000; seq++)
 		execute(&ours, seq, "right");
 	ok(pbft_traced_from(&ours, 1, 0, 0)->seq == 539 && pbft_traced_from(&ours, 6000, 3, 0) &&
-	   !pbft_traced_from(&ours, 6000, 4, 0), "the oldest ones are forgotten: %llu",
+	   !pbft_traced_from(&ours, 6000, 4, 0),
+	   "the oldest checksums are discarded: the first is now of batch %llu",
 	   (unsigned long long)pbft_traced_from(&ours, 1, 0, 0)->seq);
 	pbft_trace_start(&trace, 0, 6000);
 	capture();
@@ -164,7 +170,7 @@ int main(void)
 		pbft_trace_tick(&trace, i * 1000000000ull);
 	log = logged();
 	ok(!log[0] && pbft_trace_deadline(&trace) == U64_MAX,
-	   "a peer that has discarded them is not asked for ever: %s", log);
+	   "the search ends if the peers have discarded their checksums: %s", log);
 	free(ours.traces);
 	free(theirs.traces);
 	return done_testing();

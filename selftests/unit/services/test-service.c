@@ -90,8 +90,9 @@ static void test_state(void)
 	   "operations of a batch see each other's writes, but not those of a refused one");
 	ok(run("put ab 2;put b 3;del a;get a", 0, "-") && run("del none", 0, ""), "a key is deleted");
 	ok(batch(false, (const char *[]){ "next a" }, 1) == 0 && res.r[0].len == 8 &&
-	   !memcmp(res.buf, "+\2\0\0\0ab2", 2), "the next key");
-	ok(run("next a ab;next c;next b b", 0, "---"), "there is none");
+	   !memcmp(res.buf, "+\2\0\0\0ab2", 2), "a service can ask for the next key");
+	ok(run("next a ab;next c;next b b", 0, "---"),
+	   "a service gets no next key beyond the last key or the given bound");
 }
 
 /*
@@ -118,13 +119,14 @@ static void test_limits(void)
 
 	for (i = 0; i < ARRAY_SIZE(tries); i++)
 		ok(run(tries[i].op, 3, tries[i].why) && st->used == used && run("get x;get b;get many0", 0, "-+3-"),
-		   "refused, and nothing of it stays: %s", tries[i].why);
+		   "an operation over a limit is refused and undone: %s", tries[i].why);
 	ok(run("put " LONG_KEY LONG_KEY LONG_KEY LONG_KEY " 1;large y 60416;del y", 0, "") &&
 	   !batch(false, (const char *[]){ "long 61440" }, 1) && res.r[0].len == 61440,
-	   "what is just not too large is not refused");
+	   "a key, a value and a result of the maximum size are accepted");
 	st->limit = st->used;
 	ok(run("del b;put b 12;put other 1", 3, "there is no room") && run("get b", 0, "+3") &&
-	   run("put b 4;put b 3", 0, ""), "in a full store, too");
+	   run("put b 4;put b 3", 0, ""),
+	   "a full store refuses and undoes an operation that grows it, but allows others");
 	st->limit = 1u << 22;
 	ok(!pbft_store_commit(st) && !pbft_store_verify(st), "the database verifies: %s", st->err);
 }
@@ -136,24 +138,25 @@ static void test_tentative(void)
 
 	ok(!pbft_store_checkpoint(st, &before) && !batch(true, ops, 3) && result_is(2, 0, "+1") &&
 	   !pbft_tentative_rollback(st) && !pbft_store_root(st, &after) && pbft_digest_eq(&before, &after),
-	   "a batch with a refused operation is taken back");
+	   "a tentative batch with a refused operation is rolled back");
 	ok(!batch(true, ops, 3) && !pbft_tentative_suspend(st) && !pbft_tentative_confirm(st) &&
-	   !pbft_store_root(st, &after) && !pbft_tentative_rollback(st), "or set aside, and kept");
+	   !pbft_store_root(st, &after) && !pbft_tentative_rollback(st),
+	   "a tentative batch with a refused operation is suspended and confirmed");
 	ok(!pbft_store_checkpoint(st, &kept) && pbft_digest_eq(&after, &kept) && !pbft_store_verify(st),
-	   "with the digest that it has anyway");
+	   "the checkpoint after the confirmed batch has the expected digest");
 }
 
 static void test_whose(void)
 {
 	pbft_store_close(st);
 	ok(open_as(NULL, "odd") == -EINVAL && strstr(err, "belongs to the service odd, not to kv"),
-	   "the key-value store does not open it: %s", err);
-	ok(!open_as(service, "odd") && run("get b", 0, "+5"), "its own service does");
+	   "the key-value store refuses another service's database: %s", err);
+	ok(!open_as(service, "odd") && run("get b", 0, "+5"), "a service reopens its own database");
 	pbft_store_close(st);
-	ok(!open_as(NULL, "kv"), "a database of the key-value store");
+	ok(!open_as(NULL, "kv"), "the key-value store creates a database");
 	pbft_store_close(st);
 	ok(open_as(service, "kv") == -EINVAL && strstr(err, "belongs to the service kv, not to odd"),
-	   "is not that of another service: %s", err);
+	   "another service refuses the key-value store's database: %s", err);
 	pbft_service_exec_stop(service);
 }
 
@@ -173,9 +176,10 @@ static void test_hello(void)
 
 	for (i = 0; i < ARRAY_SIZE(tries); i++)
 		ok(start(tries[i].args, i == 5 ? 1000 : LONG) && strstr(err, tries[i].why),
-		   "not started: %s", err);
+		   "a service with a failed handshake is not started: %s", err);
 	ok(pbft_service_exec(&service, &none, err, sizeof(err)) == -EINVAL &&
-	   pbft_service_exec(&service, &folder, err, sizeof(err)) == -EACCES, "nor: %s", err);
+	   pbft_service_exec(&service, &folder, err, sizeof(err)) == -EACCES,
+	   "an empty command or a directory is not started as a service: %s", err);
 }
 
 /*
@@ -226,7 +230,7 @@ static void test_failures(void)
 		pbft_service_exec_stop(service);
 	}
 	ok(!start("odd 1", LONG) && !open_as(service, "odd") && run("get f", 0, "-"),
-	   "nothing of such a batch stays");
+	   "a batch in which the service failed leaves no write behind");
 	pbft_store_close(st);
 	pbft_service_exec_stop(service);
 }
@@ -260,7 +264,8 @@ static void test_skip(void)
 	}
 	ok(!pbft_store_skip(st, seq, 3) && !pbft_store_skip(st, seq, 3) && !batch(true, ops, 4) &&
 	   result_is(0, 0, "") && result_is(1, 3, "") && result_is(2, 3, "the operation was skipped") &&
-	   result_is(3, 0, "") && !pbft_tentative_confirm(st) && !pbft_store_root(st, &root), "it is skipped");
+	   result_is(3, 0, "") && !pbft_tentative_confirm(st) && !pbft_store_root(st, &root),
+	   "a skipped operation is refused, and the rest of its batch executes");
 	pbft_store_close(st);		/* loses the batch, which was not committed */
 	if (open_as(service, "odd")) {
 		ok(false, "%s", err);
@@ -269,8 +274,9 @@ static void test_skip(void)
 	ok(st->head.seq == seq - 1 && !batch(true, ops, 4) && !pbft_tentative_rollback(st) &&
 	   !batch(false, ops, 4) && result_is(2, 3, "the operation was skipped") &&
 	   !pbft_store_root(st, &again) && pbft_digest_eq(&root, &again),
-	   "also without the option, after a crash and after an undo: %s", st->err);
-	ok(run("abort;put s 4", 3, "") == false && strstr(st->err, "operation 1 of batch"), "the next one is not");
+	   "a skip persists without the option, after a crash and after an undo: %s", st->err);
+	ok(run("abort;put s 4", 3, "") == false && strstr(st->err, "operation 1 of batch"),
+	   "a skip does not apply to the next batch");
 	pbft_store_close(st);
 	pbft_service_exec_stop(service);
 }

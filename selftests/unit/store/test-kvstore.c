@@ -54,35 +54,36 @@ static void test_operations(void)
 
 	one = test_store("ops", 0);
 	s = run(100, 1, 1, op, pbft_kv_get(op, 512, "a", 1), &d, &n);
-	ok(is(s, d, n, "\1", 1), "GET of what is not there");
+	ok(is(s, d, n, "\1", 1), "GET of a missing key returns not found");
 	s = run(100, 1, 2, op, pbft_kv_put(op, 512, "a", 1, "one", 3), &d, &n);
-	ok(is(s, d, n, "\0", 1), "PUT");
+	ok(is(s, d, n, "\0", 1), "PUT succeeds");
 	s = run(100, 1, 3, op, pbft_kv_get(op, 512, "a", 1), &d, &n);
-	ok(is(s, d, n, "\0\3\0\0\0one", 8), "GET of what was put");
+	ok(is(s, d, n, "\0\3\0\0\0one", 8), "GET returns the stored value");
 	s = run(100, 1, 4, op,
 		pbft_kv_cas(op, 512, "a", 1, "two", 3, true, "x", 1), &d, &n);
 	ok(is(s, d, n, "\2\1\3\0\0\0one", 9), "a refused CAS returns the value");
 	s = run(100, 1, 5, op,
 		pbft_kv_cas(op, 512, "a", 1, "one", 3, true, "two", 3), &d, &n);
-	ok(is(s, d, n, "\0", 1), "CAS with the right old value");
+	ok(is(s, d, n, "\0", 1), "CAS with the right old value succeeds");
 	s = run(100, 1, 6, op,
 		pbft_kv_cas(op, 512, "b", 1, "one", 3, true, "x", 1), &d, &n);
-	ok(is(s, d, n, "\2\0", 2), "CAS on a key that is not there");
+	ok(is(s, d, n, "\2\0", 2), "CAS with an old value fails for a missing key");
 	s = run(100, 1, 7, op,
 		pbft_kv_cas(op, 512, "b", 1, NULL, 0, false, "", 0), &d, &n);
-	ok(is(s, d, n, "\0", 1), "CAS only if absent");
+	ok(is(s, d, n, "\0", 1), "CAS without an old value creates a missing key");
 	s = run(100, 1, 8, op, pbft_kv_list(op, 512, "", 0, "", 0, 1), &d, &n);
-	ok(is(s, d, n, "\0\1\1\0\0\0a\3\0\0\0two", 14), "LIST says there is more");
+	ok(is(s, d, n, "\0\1\1\0\0\0a\3\0\0\0two", 14),
+	   "a LIST that reaches its limit reports that more keys follow");
 	s = run(100, 1, 9, op, pbft_kv_list(op, 512, "", 0, "a", 1, 9), &d, &n);
-	ok(is(s, d, n, "\0\0\1\0\0\0b\0\0\0\0", 11), "LIST goes on behind a key");
+	ok(is(s, d, n, "\0\0\1\0\0\0b\0\0\0\0", 11), "LIST continues after a given key");
 	s = run(100, 1, 10, op, pbft_kv_list(op, 512, "c", 1, "", 0, 9), &d, &n);
-	ok(is(s, d, n, "\0\0", 2), "LIST of nothing");
+	ok(is(s, d, n, "\0\0", 2), "LIST of an unused prefix is empty");
 	s = run(100, 1, 11, op, pbft_kv_delete(op, 512, "a", 1), &d, &n);
-	ok(is(s, d, n, "\0", 1), "DELETE");
+	ok(is(s, d, n, "\0", 1), "DELETE of an existing key succeeds");
 	s = run(100, 1, 12, op, pbft_kv_delete(op, 512, "a", 1), &d, &n);
-	ok(is(s, d, n, "\1", 1), "DELETE of what is gone");
+	ok(is(s, d, n, "\1", 1), "DELETE of a deleted key returns not found");
 	s = run(100, 1, 13, op, pbft_kv_echo(op, 512, 3, 5), &d, &n);
-	ok(is(s, d, n, "\0\0\0\0\0\0", 6), "ECHO");
+	ok(is(s, d, n, "\0\0\0\0\0\0", 6), "ECHO returns a result of the requested length");
 	s = run(100, 1, 14, (const u8 *)"\77", 1, &d, &n);
 	ok(s == PBFT_ST_APP_ERROR && n == 1 && d[0] == PBFT_KV_INVALID,
 	   "a malformed operation is refused, and counts as executed");
@@ -98,29 +99,29 @@ static void test_sessions(void)
 
 	s = run(100, 1, 3, op, pbft_kv_delete(op, 512, "b", 1), &d, &n);
 	ok(is(s, d, n, "\0\3\0\0\0one", 8),
-	   "a repeated t brings the stored reply, whatever it asks");
+	   "a repeated request number gets the stored reply, whatever its operation");
 	s = run(100, 1, 16, op, pbft_kv_get(op, 512, "b", 1), &d, &n);
-	ok(s == PBFT_ST_OUT_OF_ORDER && !n, "a t too high is out of order");
+	ok(s == PBFT_ST_OUT_OF_ORDER && !n, "a request number that skips ahead is out of order");
 	s = run(101, 5, 2, op, pbft_kv_get(op, 512, "b", 1), &d, &n);
-	ok(s == PBFT_ST_OUT_OF_ORDER && !n, "a session begins with t = 1");
+	ok(s == PBFT_ST_OUT_OF_ORDER && !n, "the first request of a session must have number 1");
 	for (t = 15; t < 90; t++)
 		s = run(100, 1, t, op, pbft_kv_put(op, 512, "k", 1, &t, 8), &d, &n);
-	ok(s == PBFT_ST_OK, "many more");
+	ok(s == PBFT_ST_OK, "a session executes more requests than its window holds");
 	s = run(100, 1, 25, op, pbft_kv_get(op, 512, "b", 1), &d, &n);
-	ok(s == PBFT_ST_STALE, "a reply older than the window is gone");
+	ok(s == PBFT_ST_STALE, "a request older than the reply window is stale");
 	s = run(100, 1, 26, op, pbft_kv_get(op, 512, "b", 1), &d, &n);
-	ok(is(s, d, n, "\0", 1), "the oldest in the window is there");
+	ok(is(s, d, n, "\0", 1), "the oldest reply in the window is still stored");
 	s = run(100, 2, 1, op, pbft_kv_get(op, 512, "b", 1), &d, &n);
 	ok(s == PBFT_ST_OK, "a newer session replaces the old one");
 	s = run(100, 1, 90, op, pbft_kv_get(op, 512, "b", 1), &d, &n);
-	ok(s == PBFT_ST_STALE, "the old one is closed");
+	ok(s == PBFT_ST_STALE, "a request of the replaced session is stale");
 	ok(!pbft_store_commit(st) && !pbft_store_verify(st),
 	   "the database verifies: %s", st->err);
 	{
 		struct pbft_log_head far = { .seq = st->head.seq + 2 };
 
 		ok(pbft_store_apply(st, &far, NULL, 0, &res) == -EINVAL,
-		   "a batch that does not follow is refused");
+		   "a batch that skips a sequence number is refused");
 	}
 	pbft_store_close(one);
 }
@@ -128,7 +129,7 @@ static void test_sessions(void)
 /* ---- unordered reads --------------------------------------------------------------- */
 
 /* Execute @op as an unordered read. Returns as pbft_store_read(), which fills in @r and @since. */
-static int look(const u8 *op, int len, struct pbft_result *r, u64 *since)
+static int read_op(const u8 *op, int len, struct pbft_result *r, u64 *since)
 {
 	struct pbft_read read = { .client = 100, .session = 1, .t = 1, .op = op, .op_len = len };
 
@@ -147,35 +148,40 @@ static void test_reads(void)
 	one = test_store("reads", 0);
 	run(100, 1, 1, op, pbft_kv_put(op, 512, "a", 1, "one", 3), &d, &n);
 	run(100, 1, 2, op, pbft_kv_put(op, 512, "b", 1, "two", 3), &d, &n);
-	ok(look(op, pbft_kv_get(op, 512, "a", 1), &r, &since) == 1 &&
-	   is(r.status, r.data, r.len, "\0\3\0\0\0one", 8), "a value, without an order");
-	ok(since == 2, "the first time nobody knows since when");
+	ok(read_op(op, pbft_kv_get(op, 512, "a", 1), &r, &since) == 1 &&
+	   is(r.status, r.data, r.len, "\0\3\0\0\0one", 8), "an unordered read returns the value");
+	ok(since == 2, "the first unordered read is valid only since the current batch");
 	run(100, 1, 3, op, pbft_kv_put(op, 512, "b", 1, "x", 1), &d, &n);
 	run(100, 1, 4, op, pbft_kv_get(op, 512, "a", 1), &d, &n);
-	ok(look(op, pbft_kv_get(op, 512, "a", 1), &r, &since) == 1 && since == 2,
-	   "what was not changed is as old as it was");
-	ok(look(op, pbft_kv_get(op, 512, "b", 1), &r, &since) == 1 && since == 3,
-	   "what was, is as old as its change");
-	ok(look(op, pbft_kv_list(op, 512, "", 0, "", 0, 9), &r, &since) == 1 && since == 3,
-	   "a list is as old as the last change of anything");
+	ok(read_op(op, pbft_kv_get(op, 512, "a", 1), &r, &since) == 1 && since == 2,
+	   "the result for an unchanged key stays valid since the same batch");
+	ok(read_op(op, pbft_kv_get(op, 512, "b", 1), &r, &since) == 1 && since == 3,
+	   "the result for a changed key is valid since its change");
+	ok(read_op(op, pbft_kv_list(op, 512, "", 0, "", 0, 9), &r, &since) == 1 && since == 3,
+	   "the result of a LIST is valid since the last change of any key");
 	run(100, 1, 5, op, pbft_kv_delete(op, 512, "a", 1), &d, &n);
-	ok(look(op, pbft_kv_get(op, 512, "a", 1), &r, &since) == 1 && since == 5 &&
-	   is(r.status, r.data, r.len, "\1", 1), "a key that is gone is gone since then");
-	ok(!look(op, pbft_kv_put(op, 512, "a", 1, "y", 1), &r, &since) &&
-	   !look(op, pbft_kv_delete(op, 512, "b", 1), &r, &since) &&
-	   !look(op, pbft_kv_cas(op, 512, "a", 1, NULL, 0, false, "y", 1), &r, &since) &&
-	   !look(op, 0, &r, &since), "what would change anything has no answer");
+	ok(read_op(op, pbft_kv_get(op, 512, "a", 1), &r, &since) == 1 && since == 5 &&
+	   is(r.status, r.data, r.len, "\1", 1),
+	   "the result for a deleted key is valid since its deletion");
+	ok(!read_op(op, pbft_kv_put(op, 512, "a", 1, "y", 1), &r, &since) &&
+	   !read_op(op, pbft_kv_delete(op, 512, "b", 1), &r, &since) &&
+	   !read_op(op, pbft_kv_cas(op, 512, "a", 1, NULL, 0, false, "y", 1), &r, &since) &&
+	   !read_op(op, 0, &r, &since),
+	   "a write or a malformed operation gets no answer as an unordered read");
 	head = one->head.seq;
-	ok(look(op, pbft_kv_get(op, 512, "b", 1), &r, &since) == 1 &&
+	ok(read_op(op, pbft_kv_get(op, 512, "b", 1), &r, &since) == 1 &&
 	   is(r.status, r.data, r.len, "\0\1\0\0\0x", 6) && one->head.seq == head,
-	   "and has changed nothing");
+	   "writes that are sent as unordered reads change nothing");
 	ok(pbft_store_read(one, &owed, &r, &since) == 1 &&
-	   is(r.status, r.data, r.len, "\0", 1), "a stored result");
+	   is(r.status, r.data, r.len, "\0", 1),
+	   "a lookup returns the stored result of an executed request");
 	owed.t = 6;
-	ok(!pbft_store_read(one, &owed, &r, &since), "none of what was not executed");
+	ok(!pbft_store_read(one, &owed, &r, &since),
+	   "a lookup finds no result for a request that was not executed");
 	owed.session = 2;
 	owed.t = 1;
-	ok(!pbft_store_read(one, &owed, &r, &since), "nor of a session that is to come");
+	ok(!pbft_store_read(one, &owed, &r, &since),
+	   "a lookup finds no result for a future session");
 	ok(!pbft_store_commit(one) && !pbft_store_verify(one), "the database verifies");
 	pbft_store_close(one);
 }
@@ -191,7 +197,7 @@ static void test_determinism(void)
 	test_fill(a, 64, 1);
 	test_fill(b, 64, 7);
 	test_fill(c, 30, 64);
-	ok(!pbft_store_checkpoint(c, &rc), "a checkpoint in between");
+	ok(!pbft_store_checkpoint(c, &rc), "one store takes an additional checkpoint midway");
 	test_fill(c, 64, 64);
 	ok(!pbft_store_checkpoint(a, &ra) && !pbft_store_checkpoint(b, &rb) &&
 	   !pbft_store_checkpoint(c, &rc), "checkpoints are taken");
@@ -214,7 +220,7 @@ static void test_determinism(void)
 	   pbft_digest_eq(&ra, &rb),
 	   "pages changed before a restart are in the next digest");
 	ok(!pbft_store_verify(a) && !pbft_store_verify(b),
-	   "both verify: %s%s", a->err, b->err);
+	   "the restarted and the uninterrupted database both verify: %s%s", a->err, b->err);
 
 	test_fill(a, 128, 3);
 	pbft_store_checkpoint(a, &ra);
@@ -287,7 +293,7 @@ static void test_one_by_one(void)
 	}
 	ok(same && !pbft_store_checkpoint(whole, &a) && !pbft_store_checkpoint(single, &b) &&
 	   pbft_digest_eq(&a, &b),
-	   "a batch does what its requests do one by one (seed %u)", seed);
+	   "a batch has the same effect as its requests executed singly (seed %u)", seed);
 	pbft_store_results_free(&all);
 	pbft_store_results_free(&each);
 	pbft_store_close(whole);
@@ -354,41 +360,44 @@ static void test_refusals(void)
 	struct pbft_store *st;
 
 	refused("a", 0x99, 1, 0, false, "belongs to cluster 0x1234",
-		"another cluster's");
-	refused("a", TEST_CLUSTER, 2, 0, false, "in epoch 1", "another epoch's");
+		"another cluster's database is refused");
+	refused("a", TEST_CLUSTER, 2, 0, false, "in epoch 1",
+		"another epoch's database is refused");
 	refused("a", TEST_CLUSTER, 1, 3, false, "belongs to replica 0",
-		"another replica's");
+		"another replica's database is refused");
 	st = test_store("a", 0);
-	refused("a", TEST_CLUSTER, 1, 0, false, "another pbftd", "one in use");
+	refused("a", TEST_CLUSTER, 1, 0, false, "another pbftd", "a database in use is refused");
 	pbft_store_close(st);
 
 	mkdir(test_path("other"), 0700);
 	write_file(test_path("other/notes.txt"), "mine\n");
 	refused("other", TEST_CLUSTER, 1, 0, false, "a directory of its own",
-		"a directory with other files");
+		"a directory with other files is refused");
 	mkdir(test_path("text"), 0700);
 	write_file(test_path("text/data.mdb"), "this is no database");
-	refused("text", TEST_CLUSTER, 1, 0, false, "damaged", "a text file");
+	refused("text", TEST_CLUSTER, 1, 0, false, "damaged",
+		"a text file is refused as a database");
 
 	ok(!test_open(&st, "a", TEST_CLUSTER, 1, 0, true, err),
-	   "--check passes a good one: %s", err);
+	   "--check passes an intact database: %s", err);
 	pbft_store_close(st);
 	fake_crash("a");
 	ok(!test_open(&st, "a", TEST_CLUSTER, 1, 0, false, err),
-	   "a good one is opened after a crash of the machine: %s", err);
+	   "an intact database is opened after a crash of the machine: %s", err);
 	pbft_store_close(st);
 
 	fake_crash("a");
 	patch_file(test_path("a/data.mdb"), "key/0123", "key/0X23");
 	refused("a", TEST_CLUSTER, 1, 0, false, "damaged",
-		"one that changed, after a crash of the machine");
+		"a corrupted database is refused after a crash of the machine");
 	refused("a", TEST_CLUSTER, 1, 0, true, "damaged",
-		"one that changed, with --check");
+		"a corrupted database is refused with --check");
 	if (truncate(test_path("c/data.mdb"), 16384))
 		diag("not truncated");
-	refused("c", TEST_CLUSTER, 1, 2, true, "damaged", "a truncated one");
+	refused("c", TEST_CLUSTER, 1, 2, true, "damaged", "a truncated database is refused");
 	patch_file(test_path("b/data.mdb"), "PBFTKVDB\1", "PBFTKVDB\7");
-	refused("b", TEST_CLUSTER, 1, 1, false, "format 7", "an unknown format");
+	refused("b", TEST_CLUSTER, 1, 1, false, "format 7",
+		"a database of an unknown format is refused");
 }
 
 /* Create a fresh LMDB environment, with one table if @table is given. */
@@ -431,10 +440,10 @@ static void test_interrupted(void)
 	starts("begun", "a database that has no tables yet is a new one");
 	mkdir(test_path("empty"), 0700);
 	write_file(test_path("empty/data.mdb"), "");
-	starts("empty", "so is an empty file");
+	starts("empty", "an empty file is used as a new database");
 	make_env("foreign", "theirs");
 	refused("foreign", TEST_CLUSTER, 1, 0, false, "not a database of pbftd",
-		"one with somebody else's table is not");
+		"a database with a foreign table is refused");
 }
 
 /* ---- other processes that read --------------------------------------------------- */
@@ -486,7 +495,7 @@ static void test_killed_reader(void)
 		waitpid(pid, NULL, 0);
 	}
 	ok(!pbft_store_checkpoint(st, &root) && !mdb_reader_check(st->env, &dead) && !dead,
-	   "once it is killed, it keeps no pages beyond the next checkpoint");
+	   "a killed reader pins no pages beyond the next checkpoint");
 	pbft_store_close(st);
 }
 

@@ -74,7 +74,7 @@ static void power_cut(const char *name, const char *key)
 	pbft_store_close(st);
 }
 
-static int look(const char *name, char *err)
+static int check_recent(const char *name, char *err)
 {
 	const struct pbft_store_opts opts = {
 		.dir = test_path(name), .cluster = TEST_CLUSTER, .epoch = 1,
@@ -99,11 +99,12 @@ int main(void)
 	pbft_store_close(st);
 	damage("bad", "key/0001");
 
-	ok(!check("good", 0, err), "a good database: %s", err);
-	ok(check("bad", 0, err) == -EIO && strstr(err, "damaged"), "a damaged one: %s", err);
+	ok(!check("good", 0, err), "the precheck passes an intact database: %s", err);
+	ok(check("bad", 0, err) == -EIO && strstr(err, "damaged"),
+	   "the precheck rejects a damaged database: %s", err);
 	signal(SIGCHLD, SIG_IGN);
 	ok(!check("good", 0, err) && check("bad", 0, err) == -EIO,
-	   "the same if our parent ignores SIGCHLD");
+	   "the precheck gives the same verdicts if SIGCHLD is ignored");
 	signal(SIGCHLD, SIG_DFL);
 
 	child_signal = SIGKILL;
@@ -111,20 +112,24 @@ int main(void)
 	   "the checker is killed: the database is not called damaged: %s", err);
 	child_signal = SIGBUS;
 	ok(check("good", 0, err) == -EIO && strstr(err, "damaged"),
-	   "the checker crashes on what it reads: %s", err);
+	   "a checker that dies of SIGBUS means that the database is damaged: %s", err);
 	child_signal = 0;
 
 	child_waits = true;
 	if (pipe(fds) || write(fds[1], "", 1) != 1)
 		diag("no pipe");
-	ok(check("good", fds[0], err) == -EINTR, "on a stop request it does not wait for the end");
-	ok(waitpid(-1, NULL, WNOHANG) < 0 && errno == ECHILD, "and leaves no process behind");
+	ok(check("good", fds[0], err) == -EINTR, "a stop request interrupts the precheck");
+	ok(waitpid(-1, NULL, WNOHANG) < 0 && errno == ECHILD,
+	   "an interrupted precheck leaves no child process");
 	child_waits = false;
 
 	power_cut("last", "large-25");
-	ok(look("last", err) == -EIO, "after a power cut what was written last is read: %s", err);
+	ok(check_recent("last", err) == -EIO,
+	   "after a power cut, the precheck finds damage in recently written data: %s", err);
 	power_cut("first", "large-3");
-	ok(!look("first", err), "and not what was on the disk long before: %s", err);
-	ok(check("first", 0, err) == -EIO, "unless all is to be checked: %s", err);
+	ok(!check_recent("first", err),
+	   "after a power cut, the precheck skips data that was written long before: %s", err);
+	ok(check("first", 0, err) == -EIO,
+	   "a full check finds damage in data that was written long before: %s", err);
 	return done_testing();
 }

@@ -28,17 +28,17 @@ static struct pbft_backend backend = {
 	.ops = &ops, .self = 0, .schedule = { .n = 4, .f = 1 },
 	.voters = { .n = 4, .total = 4, .faults = 1 },
 };
-static struct pbft_announce room;
+static struct pbft_announce limits;
 static struct pbft_store *st;
 
-static void says(u32 peer, u64 bytes)
+static void announce(u32 peer, u64 bytes)
 {
 	const struct pbft_xfer_hdr h = {
 		.magic = cpu_to_le32(PBFT_XFER_MAGIC), .version = PBFT_XFER_VERSION,
 		.type = PBFT_XFER_LIMIT, .seq = cpu_to_le64(bytes),
 	};
 
-	pbft_announce_recv(&room, peer, &h, sizeof(h));
+	pbft_announce_recv(&limits, peer, &h, sizeof(h));
 }
 
 /*
@@ -46,14 +46,14 @@ static void says(u32 peer, u64 bytes)
  */
 static u64 limit(u32 s, u64 one, u64 two, u64 three)
 {
-	says(1, one);
-	says(2, two);
-	says(3, three);
-	pbft_announce_batch(&room, s * SECOND);
+	announce(1, one);
+	announce(2, two);
+	announce(3, three);
+	pbft_announce_batch(&limits, s * SECOND);
 	return st->limit;
 }
 
-static void test_promise(void)
+static void test_capacity(void)
 {
 	static const struct pbft_service_ops other = { .name = "other" };
 
@@ -62,12 +62,14 @@ static void test_promise(void)
 	st->limit = 5000;
 	st->used = 2001;
 	ok(pbft_quota_safe_seq(st, 1000) == 12, "capacity is reported in whole batches");
-	ok(!pbft_quota_safe_seq(st, 0), "not to a module that does not ask");
+	ok(!pbft_quota_safe_seq(st, 0),
+	   "no capacity is reported to a module that gives no batch size");
 	st->used = 5001;
-	ok(!pbft_quota_safe_seq(st, 1000), "nor beyond the limit");
+	ok(!pbft_quota_safe_seq(st, 1000), "no capacity is reported for a store above its limit");
 	st->service = &other;
 	st->limit = 1 << 30;
-	ok(pbft_quota_safe_seq(st, 1000) == 13, "another service may write 256 MiB in a batch");
+	ok(pbft_quota_safe_seq(st, 1000) == 13,
+	   "the capacity for another service assumes 256 MiB of writes per batch");
 }
 
 int main(void)
@@ -77,27 +79,30 @@ int main(void)
 	test_begin();
 	st = test_store("db", 0);
 	st->opts.map_size = 100;
-	pbft_announce_bind(&room, st, &backend);
-	ok(st->limit == 100 && sent == 3 && asked == 3, "alone it goes by its own, and asks");
-	ok(limit(1, 100, 100, 100) == 100, "all allow the same");
-	ok(limit(2, 1, 100, 100) == 100, "one that allows less does not count");
+	pbft_announce_bind(&limits, st, &backend);
+	ok(st->limit == 100 && sent == 3 && asked == 3,
+	   "a newly bound store uses its own limit, and asks its peers for theirs");
+	ok(limit(1, 100, 100, 100) == 100,
+	   "the limit is unchanged if all replicas announce the same");
+	ok(limit(2, 1, 100, 100) == 100, "one peer that announces less cannot lower the limit");
 	ok(limit(3, 1000, 100, 100) == 100 && limit(4, 1000, 1000, 100) == 100,
-	   "more counts when only one does not allow it");
-	ok(limit(5, 1000, 1000, 1000) == 1000, "even if that is ours");
-	ok(limit(6, 50, 50, 1000) == 50, "two that allow less do count");
-	says(1, 100);
-	says(2, 100);
-	pbft_announce_batch(&room, 6 * SECOND + 999);
-	ok(st->limit == 50, "within a second nothing changes");
-	pbft_announce_batch(&room, 7 * SECOND);
-	ok(st->limit == 100, "but in the next");
+	   "two peers that announce more cannot raise the limit");
+	ok(limit(5, 1000, 1000, 1000) == 1000,
+	   "three peers that announce more raise the limit above the local one");
+	ok(limit(6, 50, 50, 1000) == 50, "two peers that announce less lower the limit");
+	announce(1, 100);
+	announce(2, 100);
+	pbft_announce_batch(&limits, 6 * SECOND + 999);
+	ok(st->limit == 50, "the limit does not change twice within one second of agreed time");
+	pbft_announce_batch(&limits, 7 * SECOND);
+	ok(st->limit == 100, "the limit changes in the next second of agreed time");
 	ok(limit(8, 100, 50, 0) == 50, "a silent voter counts as the one that allows least");
 	st->used = 5000;
-	pbft_announce_installed(&room);
-	ok(st->limit >= 5000, "a larger state was fetched, so the others have a higher limit");
-	ok(!pbft_announce_recv(&room, 1, &h, sizeof(h)) && !pbft_announce_recv(&room, 1, &h, 3),
-	   "other messages are not its business");
-	test_promise();
+	pbft_announce_installed(&limits);
+	ok(st->limit >= 5000, "the limit rises to the size of a larger fetched state");
+	ok(!pbft_announce_recv(&limits, 1, &h, sizeof(h)) && !pbft_announce_recv(&limits, 1, &h, 3),
+	   "the handler of limit announcements ignores other and truncated messages");
+	test_capacity();
 	pbft_store_close(st);
 	return done_testing();
 }

@@ -23,7 +23,7 @@ static u32 pick(u32 n)
 	return (rng >> 20) % n;
 }
 
-struct life {
+struct run {
 	struct pbft_store *st, *model;
 	struct pbft_store_results res, want;
 	u64 checkpoint;			/* the last checkpoint; @root is its digest */
@@ -33,7 +33,7 @@ struct life {
 	const char *wrong;		/* the first failure, or NULL */
 };
 
-static void expect(struct life *l, bool good, const char *what)
+static void expect(struct run *l, bool good, const char *what)
 {
 	if (good || l->wrong)
 		return;
@@ -48,7 +48,7 @@ static void expect(struct life *l, bool good, const char *what)
  * Tentatively execute a batch at @seq: if @right, the one that will commit, and otherwise a random
  * one.
  */
-static int try_batch(struct life *l, u64 seq, bool right)
+static int try_batch(struct run *l, u64 seq, bool right)
 {
 	struct pbft_log_head head = { .seq = seq, .time = seq * 1000 };
 	static struct test_batch b, other;
@@ -94,7 +94,7 @@ static void empty(struct pbft_store_results *res)
 
 /* ---- commits and reads while a batch is tentative ---------------------------------- */
 
-static void read_something(struct life *l)
+static void read_something(struct run *l)
 {
 	static const u8 op[] = { 2, 8, 0, 0, 0, 'k', 'e', 'y', '/', '0', '0', '0', '1' };
 	struct pbft_read read = { .client = 100, .session = 1, .t = 1, .op = op,
@@ -106,12 +106,12 @@ static void read_something(struct life *l)
 	       since <= l->st->head.seq, "a read is answered");
 }
 
-static bool same_head(const struct life *l)
+static bool same_head(const struct run *l)
 {
 	return !memcmp(&l->st->head, &l->model->head, sizeof(l->st->head));
 }
 
-static void meddle(struct life *l)
+static void commit_or_read(struct run *l)
 {
 	const u32 what = pick(8);
 
@@ -122,7 +122,7 @@ static void meddle(struct life *l)
 	else if (what == 2)
 		expect(l, !pbft_store_set_generation(l->st, pick(200)), "keys");
 	if (what < 3) {
-		expect(l, same_head(l), "they see the state before the batch");
+		expect(l, same_head(l), "a commit sees the state before the tentative batch");
 		l->aside++;
 	}
 	if (what < 5)
@@ -131,7 +131,7 @@ static void meddle(struct life *l)
 
 /* ---- a random run ------------------------------------------------------------------ */
 
-static void same_state(struct life *l)
+static void same_state(struct run *l)
 {
 	struct pbft_digest a, b;
 
@@ -144,7 +144,7 @@ static void same_state(struct life *l)
  * Simulate a restart: reopen the store, check its last snapshot, and execute again the batches that
  * were not durable.
  */
-static void reopen(struct life *l, const char *name)
+static void reopen(struct run *l, const char *name)
 {
 	struct pbft_snapshot *s;
 	u64 bytes;
@@ -156,14 +156,15 @@ static void reopen(struct life *l, const char *name)
 	expect(l, l->st->head.seq <= l->model->head.seq, "nothing is durable that is not final");
 	expect(l, !l->st->lost[0], "snapshots are present");
 	s = l->checkpoint ? pbft_store_snapshot(l->st, l->checkpoint, &l->root) : NULL;
-	expect(l, s || !l->checkpoint, "the last one, too");
+	expect(l, s || !l->checkpoint, "the last snapshot is present");
 	for (i = 0; s && i < PBFT_TREE_PAGES; i++)
-		expect(l, !pbft_scrub_page(l->st, s, i, &bytes), "and it is what it was");
+		expect(l, !pbft_scrub_page(l->st, s, i, &bytes), "the last snapshot is unchanged");
 	while (!l->wrong && l->st->head.seq < l->model->head.seq)
-		expect(l, !test_apply(l->st, l->st->head.seq + 1, &l->res), "the log's batches");
+		expect(l, !test_apply(l->st, l->st->head.seq + 1, &l->res),
+		       "the lost batches execute again");
 }
 
-static void checkpoint(struct life *l)
+static void checkpoint(struct run *l)
 {
 	struct pbft_digest root;
 
@@ -173,19 +174,20 @@ static void checkpoint(struct life *l)
 	l->checkpoint = l->model->head.seq;
 }
 
-static void one_batch(struct life *l, const char *name)
+static void one_batch(struct run *l, const char *name)
 {
 	const u64 seq = l->model->head.seq + 1;
 	bool tentative = pick(4);
 
 	while (!l->wrong && !pick(3)) {
-		expect(l, !try_batch(l, seq, false), "a batch that will not be");
-		meddle(l);
+		expect(l, !try_batch(l, seq, false),
+		       "a tentative batch that will be undone executes");
+		commit_or_read(l);
 		if (!pick(8)) {
 			reopen(l, name);
 			continue;
 		}
-		expect(l, !pbft_tentative_rollback(l->st), "it is taken back");
+		expect(l, !pbft_tentative_rollback(l->st), "the tentative batch is rolled back");
 		l->back++;
 		if (!pick(4))
 			same_state(l);
@@ -193,17 +195,17 @@ static void one_batch(struct life *l, const char *name)
 	empty(&l->res);
 	empty(&l->want);
 	expect(l, !(tentative ? try_batch(l, seq, true) : test_apply(l->st, seq, &l->res)),
-	       "the batch");
+	       "the batch that commits executes");
 	if (tentative)
-		meddle(l);
+		commit_or_read(l);
 	expect(l, !test_apply(l->model, seq, &l->want) && same_results(&l->res, &l->want),
 	       "the results are the same");
 	l->kept += tentative;
 }
 
-static void live(u64 seed, u64 batches)
+static void random_run(u64 seed, u64 batches)
 {
-	struct life l = { 0 };
+	struct run l = { 0 };
 	char name[2][16];
 
 	rng = seed * 0x9e3779b97f4a7c15ull + 1;
@@ -222,7 +224,7 @@ static void live(u64 seed, u64 batches)
 	       !pbft_store_verify(l.st), "the database verifies");
 	same_state(&l);
 	ok(!l.wrong && l.kept && l.back && l.aside && l.reopened,
-	   "run %llu: %u batches kept, %u taken back, %u set aside, %u restarts",
+	   "run %llu matches the reference: %u kept, %u undone, %u suspended, %u restarts",
 	   (unsigned long long)seed, l.kept, l.back, l.aside, l.reopened);
 	pbft_store_close(l.st);
 	pbft_store_close(l.model);
@@ -255,17 +257,19 @@ static void test_prepare(void)
 		same &= !pbft_store_prehash(early);
 		if (seq == 128)
 			ok(!pbft_store_begin(early) && !pbft_store_begin(late) &&
-			   3 * dirty_pages(early) < dirty_pages(late), "a checkpoint is prepared");
+			   3 * dirty_pages(early) < dirty_pages(late),
+			   "prehashing leaves few dirty pages for the checkpoint");
 		if (seq % 32 == 0)
 			same &= !pbft_store_checkpoint(early, &a) &&
 				!pbft_store_checkpoint(late, &b) && pbft_digest_eq(&a, &b);
 	}
-	ok(same && early->prepared && !pbft_store_commit(early), "and has the same digest");
+	ok(same && early->prepared && !pbft_store_commit(early),
+	   "a store that prehashes gets the same checkpoint digests");
 	pbft_store_close(early);
 	early = test_store("early", 0);
 	ok(!pbft_store_verify(early) && pbft_store_snapshot(early, 128, &b) &&
 	   !pbft_store_root(early, &a) && !pbft_store_root(late, &b) && pbft_digest_eq(&a, &b),
-	   "a store that ends in the middle of that keeps its state and its snapshot");
+	   "a store that is closed during prehashing keeps its state and its snapshot");
 	pbft_store_close(early);
 	pbft_store_close(late);
 }
@@ -276,7 +280,7 @@ int main(void)
 
 	test_begin();
 	for (seed = 1; seed <= 12; seed++)
-		live(seed, 150);
+		random_run(seed, 150);
 	test_prepare();
 	return done_testing();
 }

@@ -23,11 +23,11 @@ int __wrap_mdb_txn_commit(struct MDB_txn *txn);
 
 static u32 commits, die_at;	/* commits so far, and the one at which to exit; 0: never */
 static bool die_before;
-static pid_t mortal;		/* the process that exits at commit die_at; its children do not */
+static pid_t dying_pid;		/* the process that exits at commit die_at; its children do not */
 
 int __wrap_mdb_txn_commit(struct MDB_txn *txn)
 {
-	bool die = getpid() == mortal && ++commits == die_at;
+	bool die = getpid() == dying_pid && ++commits == die_at;
 	int rc;
 
 	if (die && die_before)
@@ -42,7 +42,7 @@ int __wrap_mdb_txn_commit(struct MDB_txn *txn)
 
 enum end { CLOSE, DIE, DIE_IN_BATCH };
 
-struct life {
+struct plan {
 	const char *name;
 	u64 seed, until;
 	u32 often;
@@ -65,14 +65,14 @@ static int open_as(struct pbft_store **st, const char *name, enum pbft_sync sync
 	return pbft_store_open(st, &opts, err, PBFT_ERR_MAX);
 }
 
-static int live(const struct life *l)
+static int run_child(const struct plan *l)
 {
 	char err[PBFT_ERR_MAX];
 	struct pbft_store *st;
 
 	rng = l->seed;
 	commits = 0;
-	mortal = getpid();
+	dying_pid = getpid();
 	die_at = l->die_at;
 	die_before = l->die_before;
 	if (open_as(&st, l->name, l->sync, l->check, false, err)) {
@@ -99,7 +99,7 @@ static int live(const struct life *l)
  * Execute the run @l in a child process. Return its exit status, which is 77 if it died at the
  * planned commit.
  */
-static int run(const struct life *l)
+static int run(const struct plan *l)
 {
 	int status;
 	pid_t pid;
@@ -107,7 +107,7 @@ static int run(const struct life *l)
 	fflush(NULL);
 	pid = fork();
 	if (!pid) {
-		status = live(l);
+		status = run_child(l);
 		fflush(stdout);
 		_exit(status);
 	}
@@ -129,23 +129,24 @@ static void copy_database(const char *from, const char *to)
 static void test_ends(void)
 {
 	prepare(6 * K);
-	ok(!run(&(struct life){ .name = "main", .until = 3 * K + 5 }),
+	ok(!run(&(struct plan){ .name = "main", .until = 3 * K + 5 }),
 	   "a store with three snapshots is closed");
-	ok(!run(&(struct life){ .name = "main", .until = 3 * K + 5 }),
-	   "they are there when it is opened again");
-	ok(!run(&(struct life){ .name = "main", .until = 4 * K + 3, .end = DIE, .often = 2 }),
-	   "execution goes on, and ends without a close");
-	ok(!run(&(struct life){ .name = "main", .until = 4 * K, .end = DIE_IN_BATCH }),
-	   "nothing is missing; it ends between two batches");
-	ok(!run(&(struct life){ .name = "main", .until = 5 * K + 1, .check = true,
+	ok(!run(&(struct plan){ .name = "main", .until = 3 * K + 5 }),
+	   "the snapshots are intact when the store is reopened");
+	ok(!run(&(struct plan){ .name = "main", .until = 4 * K + 3, .end = DIE, .often = 2 }),
+	   "a reopened store executes further batches and exits without closing");
+	ok(!run(&(struct plan){ .name = "main", .until = 4 * K, .end = DIE_IN_BATCH }),
+	   "the snapshots survive an exit without a close");
+	ok(!run(&(struct plan){ .name = "main", .until = 5 * K + 1, .check = true,
 				.sync = PBFT_SYNC_ALWAYS, .end = DIE }),
-	   "the whole database verifies; it goes on, durable at once, and ends");
-	ok(!run(&(struct life){ .name = "main", .until = 6 * K }), "all is there again");
+	   "the database passes a full check after an exit with an uncommitted batch");
+	ok(!run(&(struct plan){ .name = "main", .until = 6 * K }),
+	   "the snapshots survive an exit with sync mode always");
 }
 
 static void test_random(void)
 {
-	struct life l = { .name = "main" };
+	struct plan l = { .name = "main" };
 	u64 at = 6 * K;
 	u32 i, failed = 0;
 
@@ -165,7 +166,7 @@ static void test_random(void)
 			diag("run %u, to %llu, often %u, end %u, sync %u", i,
 			     (unsigned long long)at, l.often, l.end, l.sync);
 	}
-	ok(!failed, "runs of any length, with any end");
+	ok(!failed, "the snapshots survive runs of random length with random kinds of exit");
 }
 
 /*
@@ -178,9 +179,9 @@ static void test_commits(void)
 	u32 i, died = 0, failed = 0;
 
 	prepare(end);
-	run(&(struct life){ .name = "base", .until = begin, .end = DIE, .often = 2 });
+	run(&(struct plan){ .name = "base", .until = begin, .end = DIE, .often = 2 });
 	for (i = 0; !failed; i++) {
-		struct life l = { .name = "killed", .seed = 1, .until = end, .often = 3,
+		struct plan l = { .name = "killed", .seed = 1, .until = end, .often = 3,
 				  .die_at = 1 + i / 2, .die_before = i % 2 };
 		int status;
 
@@ -194,7 +195,8 @@ static void test_commits(void)
 		if (failed)
 			diag("%s commit %u", l.die_before ? "before" : "after", 1 + i / 2);
 	}
-	ok(!failed && died > 8, "killed before and after each of %u commits", died / 2);
+	ok(!failed && died > 8,
+	   "the snapshots survive a kill before and after each of %u commits", died / 2);
 }
 
 /* ---- old formats, damage, installed states and a full database --------------------- */
@@ -235,20 +237,21 @@ static void test_older(void)
 	char err[PBFT_ERR_MAX];
 
 	pbft_store_begin(st);
-	ok(!mdb_drop(st->txn, st->undo.dbi, 1), "a database of an earlier version");
+	ok(!mdb_drop(st->txn, st->undo.dbi, 1),
+	   "the test drops the undo log, as in a database of an earlier version");
 	mdb_txn_commit(st->txn);
 	st->txn = NULL;
 	st->opts.read_only = true;
 	pbft_store_close(st);
 	ok(!open_as(&st, "older", PBFT_SYNC_CHECKPOINT, true, true, err) &&
-	   st->head.seq == 2 * K + 2, "can be read: %s", err);
+	   st->head.seq == 2 * K + 2, "a database without an undo log can be read: %s", err);
 	st = reopen(st, "older");
 	ok(!st->n_snapshots && !st->lost[0] && go(st, 4 * K + 1, 0),
-	   "and used: it has no snapshots, and then makes some");
+	   "a database without an undo log opens without snapshots, and executes batches");
 	pbft_store_commit(st);
 	st = reopen(st, "older");
 	ok(copies_right(st, 3 * K, 4 * K) && st->n_snapshots == 2,
-	   "which outlive the process");
+	   "new snapshots of an upgraded database survive a restart");
 
 	/* Act as the earlier version again, which changes the state but not the undo log. */
 	st->undo.pos.on = false;
@@ -257,10 +260,10 @@ static void test_older(void)
 	st = reopen(st, "older");
 	ok(!st->n_snapshots && strstr(st->lost, "an earlier version"),
 	   "snapshots that an earlier version has invalidated are gone: %s", st->lost);
-	ok(go(st, 6 * K, 0), "the state is not affected");
+	ok(go(st, 6 * K, 0), "execution continues after the snapshots were invalidated");
 	st = reopen(st, "older");
 	ok(!st->lost[0] && copies_right(st, 5 * K, 6 * K) && st->n_snapshots == 2,
-	   "and there are new ones");
+	   "snapshots taken after the invalidation survive a restart");
 	pbft_store_close(st);
 }
 
@@ -308,18 +311,18 @@ static void test_damage(void)
 		u64 left;	/* the first snapshot that survives */
 		const char *text;
 	} cases[] = {
-		{ CUT, 1, 4 * K, "a chunk that is cut off" },
-		{ TABLE, 1, 4 * K, "a change of no table" },
-		{ LENGTH, 1, 4 * K, "a value that is too long" },
-		{ MISSING, 1, 4 * K, "a chunk that is missing" },
-		{ MISSING, 0, 4 * K, "a root that is missing" },
-		{ ROOT, 0, 4 * K, "another root" },
-		{ CUT, 0, 4 * K, "a root that is cut off" },
+		{ CUT, 1, 4 * K, "a truncated chunk" },
+		{ TABLE, 1, 4 * K, "an invalid table number" },
+		{ LENGTH, 1, 4 * K, "an oversized value length" },
+		{ MISSING, 1, 4 * K, "a missing chunk" },
+		{ MISSING, 0, 4 * K, "a missing root digest" },
+		{ ROOT, 0, 4 * K, "a wrong root digest" },
+		{ CUT, 0, 4 * K, "a truncated root digest" },
 		{ KEY, 1, 4 * K, "an invalid key" },
 	};
 	struct pbft_store *st = made("good", 5 * K + 3);
 	char err[PBFT_ERR_MAX];
-	const char *said;
+	const char *reason;
 	u32 i;
 
 	pbft_store_close(st);
@@ -328,19 +331,23 @@ static void test_damage(void)
 		open_as(&st, "bad", PBFT_SYNC_CHECKPOINT, false, false, err);
 		damage(st, cases[i].what, 3 * K, cases[i].part);
 		st = reopen(st, "bad");
-		said = "damaged";
+		reason = "damaged";
 		if (cases[i].what == ROOT)
-			said = "expected state";
-		ok(strstr(st->lost, said) && st->n_snapshots == 2 && st->snapshots[0]->seq == cases[i].left &&
-		   copies_right(st, 4 * K, 5 * K), "%s costs the snapshots before it: %s",
+			reason = "expected state";
+		ok(strstr(st->lost, reason) && st->n_snapshots == 2 &&
+		   st->snapshots[0]->seq == cases[i].left &&
+		   copies_right(st, 4 * K, 5 * K),
+		   "%s in the undo log loses only the snapshots up to it: %s",
 		   cases[i].text, st->lost);
 		pbft_store_close(st);
 		ok(open_as(&st, "bad", PBFT_SYNC_CHECKPOINT, true, false, err) == -EIO &&
-		   strstr(err, "damaged"), "and is refused with --check: %s", err);
+		   strstr(err, "damaged"), "--check refuses a damaged undo log: %s", err);
 		open_as(&st, "bad", PBFT_SYNC_CHECKPOINT, false, false, err);
-		ok(go(st, 6 * K + 1, 0) && !pbft_store_commit(st), "the state goes on");
+		ok(go(st, 6 * K + 1, 0) && !pbft_store_commit(st),
+		   "execution continues despite a damaged undo log");
 		st = reopen(st, "bad");
-		ok(!st->lost[0] && copies_right(st, 4 * K, 6 * K), "and its snapshots");
+		ok(!st->lost[0] && copies_right(st, 4 * K, 6 * K),
+		   "later snapshots are intact after damage to the undo log");
 		pbft_store_close(st);
 	}
 }
@@ -401,27 +408,29 @@ static void test_install(void)
 	head.time = s->seq * 1000;
 	head.chain.b[0] = s->seq;
 	ok(pbft_store_install(st, &s->tree, &head) == -EAGAIN && missing(st, s) == 1 && !st->btree_corrupt,
-	   "a staged page that has spoilt is missing again, and no other");
+	   "a corrupted staged page, and no other, has to be fetched again");
 	ok(st->head.seq == 3 * K + 1 && go(st, 4 * K + 2, 0),
 	   "a state that cannot be installed leaves the old one");
 	pbft_store_commit(st);
 	st = reopen(st, "installed");
-	ok(!st->lost[0] && all_right(st), "and the snapshots");
+	ok(!st->lost[0] && all_right(st), "a failed installation leaves the snapshots intact");
 	pbft_store_unstage(st);
 	pbft_store_update_tree(st);
 	stage(st, s, false);
-	ok(!pbft_store_install(st, &s->tree, &head), "it is installed: %s", st->err);
+	ok(!pbft_store_install(st, &s->tree, &head),
+	   "a correctly staged state is installed: %s", st->err);
 	ok(st->n_snapshots > 4 && copies_right(st, K, 4 * K),
-	   "older snapshots last as long as the process");
+	   "older snapshots stay available after an installation");
 	st = reopen(st, "installed");
 	ok(!st->lost[0] && st->n_snapshots == 1 && copies_right(st, s->seq, s->seq),
-	   "the snapshot of the installed state outlives it");
+	   "only the snapshot of the installed state survives a restart");
 	prepare(s->seq + 2 * K + 1);
-	ok(go(st, s->seq + 2 * K + 1, 2), "the log goes on from there");
+	ok(go(st, s->seq + 2 * K + 1, 2), "execution continues from the installed state");
 	pbft_store_commit(st);
 	st = reopen(st, "installed");
 	ok(!st->lost[0] && st->n_snapshots == 3 &&
-	   copies_right(st, s->seq, s->seq + 2 * K), "with all snapshots unchanged");
+	   copies_right(st, s->seq, s->seq + 2 * K),
+	   "the installed snapshot and later ones survive a restart");
 	pbft_store_close(st);
 }
 
@@ -437,11 +446,11 @@ static void test_numbers(void)
 	st = reopen(st, "numbers");
 	ok(copies_right(st, 2 * K, 5 * K), "a state that is at a checkpoint has its snapshot");
 	ok(!pbft_store_checkpoint(st, &root) && pbft_digest_eq(&root, &roots[5 * K]),
-	   "a checkpoint is asked for again");
-	ok(go(st, 5 * K + 2, 0), "and the state goes on");
+	   "a repeated checkpoint returns the same digest");
+	ok(go(st, 5 * K + 2, 0), "execution continues after a repeated checkpoint");
 	pbft_store_commit(st);
 	st = reopen(st, "numbers");
-	ok(all_right(st), "nothing is lost");
+	ok(all_right(st), "all snapshots survive a restart after a repeated checkpoint");
 
 	s = twin->snapshots[0];
 	prepare(s->seq + K + 1);
@@ -452,18 +461,19 @@ static void test_numbers(void)
 	head.seq = s->seq;
 	head.time = s->seq * 1000;
 	head.chain.b[0] = s->seq;
-	ok(!pbft_store_install(st, &s->tree, &head), "back to an older state: %s", st->err);
+	ok(!pbft_store_install(st, &s->tree, &head),
+	   "an older state can be installed: %s", st->err);
 	st = reopen(st, "numbers2");
 	ok(st->n_snapshots == 1 && copies_right(st, s->seq, s->seq) && st->head.seq == s->seq,
-	   "whose snapshot is then the only one");
+	   "an installed older state has the only snapshot after a restart");
 	pbft_store_close(st);
 
 	st = made("back", 3 * K);
 	st->head.seq = 2 * K + 1;
-	ok(!pbft_store_checkpoint(st, &root), "a state that is not ahead of the last snapshot");
+	ok(!pbft_store_checkpoint(st, &root), "a checkpoint is taken below the last snapshot");
 	st = reopen(st, "back");
 	ok(!st->lost[0] && st->n_snapshots == 1 && st->snapshots[0]->seq == 2 * K + 1,
-	   "replaces all snapshots");
+	   "a checkpoint below the last snapshot replaces all snapshots");
 	pbft_store_close(st);
 
 	st = test_store("many", 0);
@@ -478,7 +488,7 @@ static void test_numbers(void)
 		if (!pbft_digest_eq(&st->snapshots[i]->tree.root.digest,
 				    &roots[st->snapshots[i]->seq]))
 			break;
-	ok(i == st->n_snapshots, "as they were");
+	ok(i == st->n_snapshots, "the kept snapshots have their original digests");
 	pbft_store_close(st);
 }
 
@@ -516,7 +526,8 @@ static void test_full(void)
 		at = st->head.seq;
 		pbft_store_close(st);
 	}
-	ok(right && full > 4, "a database that is full %u times, and finally has space: %s", full,
+	ok(right && full > 4,
+	   "the state and snapshots survive running out of space %u times: %s", full,
 	   err);
 }
 

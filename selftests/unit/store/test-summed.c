@@ -119,7 +119,7 @@ static void test_cost(void)
 	must(other, pbft_wcache_del(other, PBFT_TABLE_KV, "gone", 4));
 	ok(same(root, checkpoint(other)), "the digest does not depend on the history");
 	put(other, 6, 9);
-	ok(!same(root, checkpoint(other)), "but on every value");
+	ok(!same(root, checkpoint(other)), "the digest changes when one value changes");
 
 	put(st, 6, 9);
 	must(st, pbft_store_commit(st));
@@ -136,7 +136,8 @@ static void test_cost(void)
 	expansions = 0;
 	put(st, 0, 0);
 	checkpoint(st);
-	ok(expansions < 50 * CROWD / 2 && !pbft_store_verify(st), "and their log does not grow");
+	ok(expansions < 50 * CROWD / 2 && !pbft_store_verify(st),
+	   "the log of the sums does not grow with the number of checkpoints");
 
 	must(st, pbft_store_begin(st) ?:
 		 pbft_scrub_put(st, st->sums_db, sum_key, 4, wrong_sum, sizeof(wrong_sum)) ?:
@@ -174,16 +175,19 @@ static void test_migration(void)
 	for (u32 i = 0; i < 3; i++)
 		put(all[i], 1, 2);
 	checkpoint(fresh);
-	ok(same(checkpoint(ready), checkpoint(late)), "which does not change its digest");
+	ok(same(checkpoint(ready), checkpoint(late)),
+	   "preparing the migration does not change the digest");
 	for (u32 i = 0; i < 3; i++)
 		decide(all[i]);
 	expansions = 0;
 	root = checkpoint(ready);
-	ok(ready->summed && !expansions, "so that the switch reads no entry");
+	ok(ready->summed && !expansions,
+	   "a prepared replica switches to format 2 without hashing any entry");
 	must(late, pbft_store_commit(late));
 	late = reopen(late, "late");
 	ok(same(root, checkpoint(late)), "a replica that restarts unprepared gets the same digest");
-	ok(same(root, checkpoint(fresh)), "and so does one that began with format 2");
+	ok(same(root, checkpoint(fresh)),
+	   "a replica that began with format 2 gets the same digest as a migrated one");
 	put(ready, 2, 2);
 	checkpoint(ready);
 	ok(!pbft_store_verify(ready) && !pbft_store_verify(late) && late->n_snapshots == 2 &&
@@ -192,10 +196,11 @@ static void test_migration(void)
 	network(ready, behind);
 	ok(fetch(ready, behind, 60000 * MS) && behind->summed && same_state(ready, behind),
 	   "a replica that has missed the switch fetches the new format");
-	ok(pbft_xfer_stats(peers[0].x)->bytes < CROWD * 112 / 2, "but not its values again");
+	ok(pbft_xfer_stats(peers[0].x)->bytes < CROWD * 112 / 2,
+	   "fetching the new format does not transfer the values again");
 	network_end();
 	behind = reopen(behind, "behind");
-	ok(behind->summed && same_state(ready, behind), "and keeps it");
+	ok(behind->summed && same_state(ready, behind), "the fetched format survives a restart");
 	pbft_store_close(late);
 
 	late = store("old", false);
@@ -227,9 +232,11 @@ static void test_transfer(void)
 	must(st, pbft_store_begin(st) ?: pbft_scrub_put(st, st->kv, &crowd[3], 4, "x", 1) ?:
 		 pbft_store_commit(st));
 	network(src, st);
-	ok(fetch(src, st, 60000 * MS) && same_state(src, st), "two changes and a damaged value");
+	ok(fetch(src, st, 60000 * MS) && same_state(src, st),
+	   "a transfer delivers two changes and repairs a damaged value");
 	tell("two changes");
-	ok(pbft_xfer_stats(peers[0].x)->bytes < CROWD * 112 / 10, "cost a fraction of their page");
+	ok(pbft_xfer_stats(peers[0].x)->bytes < CROWD * 112 / 10,
+	   "two changes and a repair transfer only a fraction of their page");
 
 	/*
 	 * Make each peer Byzantine in turn, so that the one that is asked for the page lies at
@@ -240,17 +247,19 @@ static void test_transfer(void)
 		checkpoint(src);
 		network(src, st);
 		mischief[bad] = FALSE_PAGE;
-		ok(fetch(src, st, 60000 * MS) && same_state(src, st), "peer %u is Byzantine", bad);
+		ok(fetch(src, st, 60000 * MS) && same_state(src, st),
+		   "a format 2 state is fetched although peer %u is Byzantine", bad);
 		detected += pbft_xfer_stats(peers[0].x)->bad;
 	}
-	ok(detected, "and is detected");
+	ok(detected, "a false page of format 2 is detected");
 
 	must(st, pbft_store_begin(st) ?: pbft_scrub_put(st, st->kv, &crowd[9], 4, "x", 1));
 	put(st, 9, 9);
 	put(src, 9, 9);
 	ok(!same(checkpoint(st), checkpoint(src)), "a write over a damaged value spoils the sum");
 	network(src, st);
-	ok(fetch(src, st, 60000 * MS) && same_state(src, st), "which a transfer replaces");
+	ok(fetch(src, st, 60000 * MS) && same_state(src, st),
+	   "a state transfer repairs a wrong sum");
 	network_end();
 	put(st, 7, 7);
 	put(src, 7, 7);

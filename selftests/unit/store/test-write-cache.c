@@ -102,8 +102,8 @@ static void test_random(const char *name, bool summed)
 		pbft_store_discard(twin, round);
 	}
 	ok(!wrong, "%s: lookups and scans see every write", name);
-	ok(beside > 20, "also while a checkpoint is being committed");
-	ok(!differ, "whose digest and snapshot are those of its own batch");
+	ok(beside > 20, "most rounds of reads and writes overlap a background checkpoint");
+	ok(!differ, "each background checkpoint has the digest and snapshot of its own batch");
 	set(st, 0, 1 + model[0]);
 	pbft_store_close(st);
 	st = test_store(name, 0);
@@ -149,11 +149,13 @@ static void test_failure(void)
 	ret = pbft_store_checkpoint_start(st) ?:
 	      pbft_store_checkpoint_collect(st, true, &head, &root);
 	setrlimit(RLIMIT_FSIZE, &was);
-	ok(ret < 0 && strstr(st->err, "cannot commit"), "an error of the thread is reported");
-	ok(pbft_store_commit(st) < 0, "and no later batch is committed without its changes");
+	ok(ret < 0 && strstr(st->err, "cannot commit"),
+	   "an error of the checkpoint thread is reported");
+	ok(pbft_store_commit(st) < 0, "no later commit succeeds after a failed checkpoint");
 	pbft_store_close(st);
 	st = test_store("full", 0);
-	ok(!st->head.seq && !pbft_store_verify(st), "the database has the state before it");
+	ok(!st->head.seq && !pbft_store_verify(st),
+	   "the database keeps the state from before the failed checkpoint");
 	pbft_store_close(st);
 }
 

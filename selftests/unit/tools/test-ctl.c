@@ -21,7 +21,7 @@ int __real_main(int argc, char **argv);
 int __wrap_main(int argc, char **argv);
 
 static char dir[] = "/tmp/pbft-ctl-XXXXXX";
-static char said[4096];		/* output of the last pbftctl */
+static char output[4096];		/* output of the last pbftctl */
 
 /* ---- the mock kernel, which replaces the netlink library --------------------------- */
 
@@ -83,7 +83,7 @@ int pbft_nl_get(struct pbft_nl *nl, const char *name, struct pbft_nl_instance **
 	kernel.gets -= runs;
 	in->st.state = runs ? PBFT_STATE_UP : kernel.state;
 	in->st.recovery.state = runs ? PBFT_RECOVERY_RUNNING : kernel.recovery;
-	if (kernel.conf && pbft_cluster_load(&in->cluster, kernel.conf, said, sizeof(said)))
+	if (kernel.conf && pbft_cluster_load(&in->cluster, kernel.conf, output, sizeof(output)))
 		abort();
 	*out = in;
 	return 0;
@@ -183,10 +183,10 @@ static int ctl(const char *const argv[])
 		exit(__real_main(argc, (char **)argv));
 	}
 	waitpid(pid, &status, 0);
-	n = pread(fd, said, sizeof(said) - 1, 0);
-	said[n < 0 ? 0 : n] = 0;
+	n = pread(fd, output, sizeof(output) - 1, 0);
+	output[n < 0 ? 0 : n] = 0;
 	close(fd);
-	diag("%.*s", (int)strcspn(said, "\n"), said);
+	diag("%.*s", (int)strcspn(output, "\n"), output);
 	return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
@@ -205,15 +205,16 @@ static void test_up(void)
 	kernel.up = -ENOENT;
 	ok(ctl(up) == 1 && journal_is(-1), "UP is refused: no journal is left");
 	close(creat(j, 0600));
-	ok(ctl(up) == 1 && journal_is(0), "an empty one stays empty");
+	ok(ctl(up) == 1 && journal_is(0), "a refused UP leaves an empty journal file empty");
 	kernel.keeps = true;
 	ok(ctl(up) == 1 && journal_is(PBFT_JOURNAL_MIN),
-	   "only the answer was lost: the instance has its journal");
+	   "a failed UP keeps the journal if the kernel holds it open");
 	kernel.keeps = false;
-	ok(ctl(up) == 1 && journal_is(PBFT_JOURNAL_MIN), "one that was there stays");
+	ok(ctl(up) == 1 && journal_is(PBFT_JOURNAL_MIN),
+	   "a refused UP keeps a journal that existed before");
 	unlink(j);
 	kernel.up = 0;
-	ok(!ctl(up) && journal_is(PBFT_JOURNAL_MIN), "UP is not refused");
+	ok(!ctl(up) && journal_is(PBFT_JOURNAL_MIN), "a successful UP keeps the new journal");
 	unlink(j);
 	free(j);
 }
@@ -223,14 +224,15 @@ static void test_recover(void)
 	kernel.gets = 2;
 	kernel.state = PBFT_STATE_UP;
 	kernel.recovery = PBFT_RECOVERY_DONE;
-	ok(!ctl(RUN("recover", "x", "--wait")) && strstr(said, "recovery done"),
-	   "a recovery that is waited for");
+	ok(!ctl(RUN("recover", "x", "--wait")) && strstr(output, "recovery done"),
+	   "recover --wait returns when the recovery is done");
 	kernel.state = PBFT_STATE_DOWN;
 	kernel.recovery = PBFT_RECOVERY_NONE;
-	ok(ctl(RUN("recover", "x", "--wait")) == 1 && strstr(said, "the instance went down"),
-	   "ends with the instance");
+	ok(ctl(RUN("recover", "x", "--wait")) == 1 && strstr(output, "the instance went down"),
+	   "recover --wait fails when the instance goes down");
 	kernel.gets = 1000;
-	ok(ctl(RUN("recover", "x", "--wait", "--timeout", "10ms")) == 3, "or with the time");
+	ok(ctl(RUN("recover", "x", "--wait", "--timeout", "10ms")) == 3,
+	   "recover --wait exits with status 3 at its timeout");
 }
 
 /*
@@ -302,13 +304,15 @@ static void test_dry_run(void)
 	for (i = 0; i < ARRAY_SIZE(refused); i++) {
 		snprintf(want, sizeof(want), "%s cannot change while up: bring it down first", refused[i][2]);
 		ok(ctl(RUN("syncconf", "x", changed(conf, refused[i][0], refused[i][1]), "--dry-run")) == 1 &&
-		   strstr(said, want), "%s: refused, also when only tried", refused[i][1]);
+		   strstr(output, want),
+		   "syncconf --dry-run refuses %s while the instance is up", refused[i][1]);
 	}
 	ok(!ctl(RUN("syncconf", "x", changed(conf, "10.0.0.2:7000", "10.0.0.9:7000"), "--dry-run")) &&
-	   !strcmp(said, "~ replica 1\n"), "another's endpoint may change");
+	   !strcmp(output, "~ replica 1\n"),
+	   "syncconf --dry-run allows a change of another replica's endpoint");
 	kernel.state = PBFT_STATE_DOWN;
 	ok(!ctl(RUN("syncconf", "x", changed(conf, "Epoch=2", "Epoch=3"), "--dry-run")),
-	   "while it is down anything may");
+	   "syncconf --dry-run allows a change of the epoch while the instance is down");
 	kernel.conf = NULL;
 	unlink(path_of("new.conf"));
 	unlink(conf);
