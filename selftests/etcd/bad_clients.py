@@ -76,7 +76,7 @@ def refusal(method: str, message: bytes) -> tuple[str, str]:
 
 
 def garbage() -> None:
-    """garbage closes the connection"""
+    """the gateway closes a connection that sends garbage"""
     noise = random.Random(1).randbytes(5000)
     assert until_closed(noise).startswith(b"HTTP/1.1 400")
     assert not until_closed(b"GET /version HTTP/1.1\r\nX: " + b"x" * 200000).count(b"etcdserver")
@@ -178,7 +178,7 @@ def flood() -> None:
 
 
 def bounded() -> None:
-    """the gateway has stayed below 100 MB"""
+    """the peak memory use of the gateway is below 100 MB"""
     status = Path(f"/proc/{sys.argv[2]}/status").read_text("ascii")
     peak = int(re.findall(r"VmHWM:\s*(\d+)", status)[0])
     print("peak:", peak, "KiB")

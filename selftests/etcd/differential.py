@@ -218,7 +218,7 @@ def requests() -> None:
 
 
 def refused_watches() -> None:
-    """so do watches that are compacted, canceled or empty"""
+    """compacted, canceled and empty watches give the same responses as etcd"""
     watches = watch_both(key=b"a", start_revision=1)
     equal(*((r.canceled, r.compact_revision) for r in map(Watch.next, watches)))
     watches += watch_both(key=b"b", range_end=b"a") + watch_both(key=b"a")

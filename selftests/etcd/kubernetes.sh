@@ -81,9 +81,9 @@ check "kubectl creates a namespace" quiet k create namespace demo
 kubectl -n demo get configmaps --watch --output-watch-events \
 	-o 'jsonpath={.type} {.object.metadata.name} {.object.data.origin}{"\n"}' >watch 2>&1 &
 pids="$pids $!"
-check "and 20 objects" configmaps 1 20
-check "it lists them in pages" prints 20 origins
-check "its watch reports them" within 120 watched ADDED 20
+check "kubectl creates 20 objects" configmaps 1 20
+check "kubectl lists the objects in pages" prints 20 origins
+check "a kubectl watch reports the 20 new objects" within 120 watched ADDED 20
 yes genuine | head -c 1000000 >large
 k create secret generic large --from-file=large >/dev/null
 check "an object of 1 MB comes back intact" large_is_intact
@@ -111,7 +111,7 @@ within 60 gone "$apiserver" && within 60 gone "$gateway"
 start_gateway
 start_apiserver --watch-cache=false --etcd-compaction-interval=3s
 # Retry, because a compaction between two pages of a list makes its continuation token expire.
-check "all objects are there, in pages that the replicas serve" within 300 prints 29 origins
+check "kube-apiserver without its cache lists all objects in pages" within 300 prints 29 origins
 check "kube-apiserver compacts the history" within 120 compacted
 check "the large object is intact" large_is_intact
 grep -q genuine seen && ! grep -q forgery seen watch apiserver.log

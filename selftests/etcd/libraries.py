@@ -44,7 +44,7 @@ def etcd3_keys() -> None:
 
 
 def etcd3gw_keys() -> None:
-    """python3-etcd3gw: the same"""
+    """python3-etcd3gw: keys, transactions, leases, locks and the status"""
     client = json_client
     assert client.create("/j/a", "one") and not client.create("/j/a", "again")
     assert client.replace("/j/a", "one", "two")

@@ -25,11 +25,11 @@ pids="$pids $mirror"
 check "make-mirror copies all keys" within 120 same
 old put later 1 >/dev/null && old del plain >/dev/null
 kill_primary
-check "and follows later changes" within 120 same
+check "make-mirror follows later changes after the primary is killed" within 120 same
 kill "$mirror"
 
 # The speed verdict of `etcdctl check perf` depends on the machine's load, so only errors count.
 check "etcdctl check perf runs without errors" performs
 tr '\r' '\n' <report | grep -E 'PASS|FAIL|too' | sed 's/^/# /'
-check "and deletes its keys" same
+check "etcdctl check perf deletes its keys" same
 done_testing

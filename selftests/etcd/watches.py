@@ -9,7 +9,7 @@ server = Server(sys.argv[1])
 
 
 def progress_is_true() -> None:
-    """progress comes after all events up to its revision, and before all later ones"""
+    """a progress notification follows all events up to its revision and precedes later ones"""
     keys = [b"p0", b"p1", b"p2"]
     written: dict[int, bytes] = {}
     for n in range(60):

@@ -45,9 +45,9 @@ static u32 spoil(struct fuzz_in *in, void *data, u32 len, u32 room)
 	return how & 4 ? fuzz_u16(in) % (room + 1) : len;
 }
 
-static void knock(struct fuzz_in *in, struct talk *t, u32 request_len)
+static void query_frontend(struct fuzz_in *in, struct talk *t, u32 request_len)
 {
-	struct pbft_open_answer a = { 0 }, told;
+	struct pbft_open_answer a = { 0 }, got;
 	const struct pbft_digest id = pbft_open_id(&t->r, max_t(u32, request_len, PBFT_OPEN_HEAD));
 	struct pbft_open_response word;
 	u32 len;
@@ -64,12 +64,13 @@ static void knock(struct fuzz_in *in, struct talk *t, u32 request_len)
 	fuzz_check(rc <= (int)len, "%d of %u bytes are answered", rc, len);
 	if (rc <= 0 || memcmp(t->q.reply_key, usual.q.reply_key, sizeof(t->q.reply_key)))
 		return;
-	told = a;
-	len = spoil(in, &told, pbft_open_answer_len(&a), sizeof(told));
-	bytes = exactly(&told, len);
+	got = a;
+	len = spoil(in, &got, pbft_open_answer_len(&a), sizeof(got));
+	bytes = exactly(&got, len);
 	rc = pbft_open_receive(bytes, len, &t->q, &secret, &word);
 	free(bytes);
-	fuzz_check(!rc == (len == pbft_open_answer_len(&a) && !memcmp(&a, &told, len)), "an answer gives %d", rc);
+	fuzz_check(!rc == (len == pbft_open_answer_len(&a) && !memcmp(&a, &got, len)),
+		   "an answer gives %d", rc);
 }
 
 /* Return one digest over the registered clients' keys and values. */
@@ -199,7 +200,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	fuzz_check(!pbft_frontend_copy(frontend.state, st, 0), "%s", st->err);
 	st->tentative.where = PBFT_TENTATIVE_APPLIED;
 	for (u32 i = 0; i < count; i++) {
-		knock(&in, &talks[i], reqs[i].op_len);
+		query_frontend(&in, &talks[i], reqs[i].op_len);
 		free((void *)reqs[i].op);
 	}
 	frontend.state->head = frontend.state->tail;

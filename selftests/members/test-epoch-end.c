@@ -82,11 +82,12 @@ static bool reads(u32 client)
 	return has_result;
 }
 
-static void come_to_know_the_end(void)
+static void agree_on_end(void)
 {
 	make_found(first_file(), 0x3);
 	batch(1, 100, false);
-	ok(status == PBFT_ST_APP_ERROR && !st->members.now, "a false founding is an invalid operation, as ever");
+	ok(status == PBFT_ST_APP_ERROR && !st->members.now,
+	   "a bootstrap certificate without a quorum is refused as an invalid operation");
 	make_found(first_file(), 0xf);
 	batch(2, 100, false);
 	make_change(st->members.now, "rekey", "12");
@@ -96,9 +97,10 @@ static void come_to_know_the_end(void)
 		batch(4 + id, MEMBER_CLIENT(id), id == 3);
 	}
 	ok(safe_seq == 16,
-	   "after the last READY, capacity is reported up to the end, which is beyond any LOGGED batch");
+	   "after the last READY, capacity is reported up to the end of the epoch");
 	pbft_app_undo(app, 7);
-	ok(!pbft_store_members(st) && !pbft_store_epoch_end(st), "a READY that is undone takes the end along");
+	ok(!pbft_store_members(st) && !pbft_store_epoch_end(st),
+	   "undoing the last READY also undoes the end of the epoch");
 	batch(7, MEMBER_CLIENT(3), false);
 }
 
@@ -115,7 +117,7 @@ static void relay_cannot_read(void)
 	ok(pbft_store_read(st, &read, &res, &since) == 1,
 	   "without OpenClients the id of a relay may belong to a registered client");
 	st->opts.open_clients = true;
-	ok(!pbft_store_read(st, &read, &res, &since), "with OpenClients it cannot read");
+	ok(!pbft_store_read(st, &read, &res, &since), "with OpenClients, a relay's id cannot read");
 	pbft_store_close(st);
 }
 
@@ -123,42 +125,44 @@ int main(void)
 {
 	test_begin();
 	start();
-	come_to_know_the_end();
+	agree_on_end();
 	said_len = pbft_kv_put((u8 *)&said, sizeof(said), "a", 1, "b", 1);
 	batch(8, MEMBER_CLIENT(1), false);
 	ok(status == PBFT_ST_APP_ERROR, "a member cannot write as a client does");
 	for (u64 seq = 9; seq < 16; seq++)
 		batch(seq, 100, false);
-	ok(status == PBFT_ST_OK && reads(100), "others are served up to the end");
-	ok(!may_keep, "by the daemon: a cache would answer beyond it");
+	ok(status == PBFT_ST_OK && reads(100), "clients are served up to the end of the epoch");
+	ok(!may_keep, "reads are not cached while the epoch is about to end");
 	batch(16, 100, true);
 	pbft_app_snapshot(app, 16);
-	for (u32 life = 0; life < 2; life++) {
+	for (u32 pass = 0; pass < 2; pass++) {
 		batch(17, 100, false);
 		batch(18, 100, true);
 		pbft_app_undo(app, 18);
 		pbft_app_snapshot(app, 24);
 		ok(answered == 16 && checkpoint == 16 && st->head.seq == 16 && !pbft_app_error(app),
-		   "nothing above it is executed or answered%s", life ? ", after a restart" : "");
-		ok(!reads(100), "and no READ");
+		   "no batch above the end of the epoch is executed or answered%s",
+		   pass ? ", after a restart" : "");
+		ok(!reads(100), "no READ is answered at the end of the epoch");
 		start();
 	}
 	ok(!pbft_store_verify(st) && !pbft_store_set_epoch(st, 2, 0), "the database is sound, and goes to the next epoch");
 	batch(17, 100, false);
-	ok(answered == 17 && safe_seq > 17 && reads(100) && st->members.now->cfg.epoch == 2, "where all goes on");
-	ok(may_keep, "with the cache");
+	ok(answered == 17 && safe_seq > 17 && reads(100) && st->members.now->cfg.epoch == 2,
+	   "batches and reads are served in the next epoch");
+	ok(may_keep, "reads are cached again in the next epoch");
 	ok(!reads(MEMBER_CLIENT(0)) && !reads(MEMBER_CLIENT(4)) && !may_keep,
 	   "neither a voter nor a standby can read as a client does");
 	/* Clear the store's list of changed keys, because a new store lists all keys as changed. */
 	pbft_recent_changes(st);
 	make_change(st->members.now, "revoke 101", "12");
 	batch(18, 100, false);
-	ok(all_changed, "which a change of the members empties");
+	ok(all_changed, "a membership change invalidates the whole read cache");
 	said_len = pbft_kv_put((u8 *)&said, sizeof(said), "a", 1, "c", 1);
 	batch(19, 101, false);
 	ok(status == PBFT_ST_APP_ERROR && !reads(101), "a revoked client neither writes nor reads");
-	ok(!all_changed && !may_keep, "and gets no answer that would let it into the cache");
-	ok(safe_seq == 18, "and gets no LOGGED");
+	ok(!all_changed && !may_keep, "the refused read of a revoked client is not cached");
+	ok(safe_seq == 18, "no capacity for LOGGED replies is reported right after a revocation");
 	pbft_app_destroy(app);
 	pbft_store_close(st);
 	relay_cannot_read();

@@ -106,14 +106,15 @@ static void bootstrap(void)
 	struct pbft_cluster other = *first_file();
 
 	make_found(first_file(), 0x3);
-	ok(!taken(100), "f + 1 voters found nothing");
+	ok(!taken(100), "a bootstrap certificate from f + 1 voters is refused");
 	make_found(first_file(), 0x33);
-	ok(!taken(100), "nor with standbys");
+	ok(!taken(100), "signatures of standbys do not complete a bootstrap certificate");
 	other.approvals = 1;
 	make_found(&other, 0xf);
-	ok(!taken(100), "nor all of them with another file");
+	ok(!taken(100), "a bootstrap certificate for another cluster file is refused");
 	make_found(first_file(), 0xb);
-	ok(taken(100) && !taken(100), "a quorum does, once");
+	ok(taken(100) && !taken(100),
+	   "a bootstrap certificate from a quorum is accepted, but only once");
 }
 
 static void refused(const char *message)
@@ -123,7 +124,8 @@ static void refused(const char *message)
 
 	if (!pbft_change_parse(&ch, (char *)said.body, said_len - PBFT_MEMBERS_HEAD, why))
 		pbft_members_change(&m, &ch, &head, why);
-	if (!ok(strstr(why, message) && !taken(100), "refused: %s", message))
+	if (!ok(strstr(why, message) && !taken(100),
+		"a membership change is refused with: %s", message))
 		diag("%s", why);
 	pbft_change_free(&ch);
 }
@@ -162,7 +164,7 @@ static void wrong_changes(void)
 	refused("another cluster");
 	ok(change("dismiss 3"), "an administrator is dismissed");
 	refused("number 1 is taken");
-	ok(!change("rekey"), "and signs no more");
+	ok(!change("rekey"), "a dismissed administrator's signature no longer counts");
 }
 
 static void readiness(void)
@@ -170,14 +172,17 @@ static void readiness(void)
 	begin("replace 0 4");
 	ok(!ready("0123") && !final_after(30), "a change waits for its new voter");
 	pass(31);
-	ok(!ready("4") && !final_after(10), "a READY counts for a minute");
-	ok(!ready("12") && !final_after(10), "a quorum of the new epoch is not enough");
-	ok(!ready("3") && final_after(5), "one of both is, when the others have had their time");
-	ok(!change("drop"), "then there is no way back");
+	ok(!ready("4") && !final_after(10), "a READY expires after a minute");
+	ok(!ready("12") && !final_after(10),
+	   "READYs from a quorum of the new epoch alone do not make a change final");
+	ok(!ready("3") && final_after(5),
+	   "READYs from quorums of both epochs make a change final after a grace period");
+	ok(!change("drop"), "a final change cannot be dropped");
 	make_ready(&m, 0, 1000, NULL);
-	ok(!taken(MEMBER_CLIENT(0)), "and the next file stays as it is");
+	ok(!taken(MEMBER_CLIENT(0)), "a READY is refused once the change is final");
 	end_epoch();
-	ok(m.now->cfg.epoch == 2 && m.now->replicas[0].serial == 5, "the epoch begins after its end");
+	ok(m.now->cfg.epoch == 2 && m.now->replicas[0].serial == 5,
+	   "the next epoch begins with the new voter after the end of the old one");
 
 	begin("move 3 127.0.0.9:7");
 	ok(!ready("012") && !final_after(30) && ready("3"), "a change waits for a voter that moves");
@@ -185,7 +190,7 @@ static void readiness(void)
 	begin("rekey");
 	pass(601);
 	ok(!m.next, "a change lapses after ten minutes");
-	ok(change("rekey") && ready("0123"), "when all are ready it is final at once");
+	ok(change("rekey") && ready("0123"), "a change is final at once when all voters are ready");
 }
 
 static void false_keys(void)
@@ -196,19 +201,20 @@ static void false_keys(void)
 
 	begin("add 4");
 	make_ready(&m, 1, 1001, NULL);
-	ok(!taken(100) && !taken(MEMBER_CLIENT(2)), "nobody is ready in another's name");
+	ok(!taken(100) && !taken(MEMBER_CLIENT(2)), "a READY in another member's name is refused");
 	pbft_sign_key(r->sign_key, private_key(1000 + '4'));
-	ok(!taken(MEMBER_CLIENT(1)), "or with a SignKey that it does not have");
+	ok(!taken(MEMBER_CLIENT(1)),
+	   "a READY with a SignKey that its sender does not hold is refused");
 	make_ready(&m, 1, 1001, low_order);
-	ok(!taken(MEMBER_CLIENT(1)), "or with a key that the module would refuse");
+	ok(!taken(MEMBER_CLIENT(1)), "a READY with a public key of low order is refused");
 	make_ready(&m, 1, 1001, m.now->clients[0].public_key);
-	ok(!taken(MEMBER_CLIENT(1)), "or with a client's");
+	ok(!taken(MEMBER_CLIENT(1)), "a READY with a client's public key is refused");
 	make_ready(&(struct pbft_members){ .is.next.since = 1 }, 1, 1001, NULL);
-	ok(!taken(MEMBER_CLIENT(1)), "or for an earlier change");
+	ok(!taken(MEMBER_CLIENT(1)), "a READY for an earlier change is refused");
 	pbft_pubkey(victim, private_key(1000 + '4'));
 	make_ready(&m, 1, 1001, victim);
 	ok(taken(MEMBER_CLIENT(1)) && ready("0234"),
-	   "copying a new voter's key does not keep it out");
+	   "a member that copies a new voter's key does not block the change");
 }
 
 static void missing(void)
@@ -223,19 +229,21 @@ static void missing(void)
 	ok(!m.next, "a Byzantine voter, standbys and one mistaken voter vote nobody out");
 	pass(61);
 	miss("12", 0x8);
-	ok(!m.next, "nor does a vote that is a minute old");
+	ok(!m.next, "a vote that a voter is missing expires after a minute");
 	miss("0", 0x8);
 	ok(m.next && !ready("012"), "a quorum begins the replacement, which waits for a standby");
 	miss("1", 0);
-	ok(!m.next, "it ends when the voter is back");
+	ok(!m.next, "a replacement is canceled when the missing voter is back");
 	miss("1", 0x8);
-	ok(ready("0125") && m.next->replicas[3].serial == 6, "the standby that is ready takes the place");
+	ok(ready("0125") && m.next->replicas[3].serial == 6,
+	   "the standby that is ready replaces the missing voter");
 	end_epoch();
 	miss("012", 0x8);
 	ok(!m.next, "there is one replacement in each ReplaceAfter");
 	pass(600);
 	miss("012", 0x8);
-	ok(m.next && change("rekey") && !m.is.next.replaces, "administrators go before the next");
+	ok(m.next && change("rekey") && !m.is.next.replaces,
+	   "an administrators' change overrides a pending automatic replacement");
 }
 
 static void relays_after_replacement(void)
@@ -269,11 +277,14 @@ static void many_clients(void)
 		taken(100);
 		rc = pbft_members_fetch_result(&fetch, &copy, &result, result_len);
 	} while (rc == -EAGAIN);
-	ok(!rc && pieces == 4 && pbft_members_match(&copy, m.bytes), "1000 clients come in pieces of one state");
-	ok(!pbft_members_serves(&m, 1500) && pbft_cluster_client(m.now, 1500), "a revoked client's key lingers");
+	ok(!rc && pieces == 4 && pbft_members_match(&copy, m.bytes),
+	   "a member list with 1000 clients is fetched consistently in pieces");
+	ok(!pbft_members_serves(&m, 1500) && pbft_cluster_client(m.now, 1500),
+	   "a revoked client is not served, but its key is kept at first");
 	for (u32 i = 0; i < 2 * m.now->cfg.l; i++)
 		pass(0);
-	ok(!pbft_members_serves(&m, 1500) && !pbft_cluster_client(m.now, 1500), "for two windows");
+	ok(!pbft_members_serves(&m, 1500) && !pbft_cluster_client(m.now, 1500),
+	   "a revoked client's key is removed after two windows");
 	pbft_members_free(&copy);
 	free(fetch.bytes);
 }
@@ -299,19 +310,23 @@ static void epoch_certs(void)
 	ready("01235");
 	pbft_key_to_text(text, m.bytes);
 	if (!ok(!strcmp(text, "0rEmYBp1mJN62qFsTXvEottQ0THBg7D7G/PKozRn8cI="),
-		"the bytes of the state are those of all releases"))
+		"the encoding of the membership state is the same as in all releases"))
 		diag("%s", text);
 	ours = epoch_cert(8, 0x3);
 	other = epoch_cert(16, 0x4);
 	third = epoch_cert(8, 0x8);
 	sign_all(ours, 0x3);
-	ok(pbft_cert_next_epoch(ours, m.now, &next) == -EBADMSG, "f + 1 close no epoch, however often they sign");
-	ok(pbft_cert_merge(ours, other, m.now) == 0x3, "a signature for another end does not count");
+	ok(pbft_cert_next_epoch(ours, m.now, &next) == -EBADMSG,
+	   "f + 1 signatures do not make an epoch certificate, even if repeated");
+	ok(pbft_cert_merge(ours, other, m.now) == 0x3,
+	   "a signature for a different end of the epoch does not count");
 	ok(pbft_cert_merge(ours, third, m.now) == 0xb && !pbft_cert_next_epoch(ours, m.now, &next) &&
-	   next->cfg.l == 64, "a quorum leads to the next file");
-	ok(!pbft_cert_verify(ours, m.next), "the old keys sign nothing there");
+	   next->cfg.l == 64, "an epoch certificate from a quorum yields the next cluster file");
+	ok(!pbft_cert_verify(ours, m.next),
+	   "an epoch certificate does not verify under the next epoch's keys");
 	ours->text[20] ^= 1;
-	ok(!pbft_cert_verify(ours, m.now), "the file cannot be altered");
+	ok(!pbft_cert_verify(ours, m.now),
+	   "an epoch certificate with an altered cluster file does not verify");
 	pbft_cluster_close(next);
 	free(ours);
 	free(other);

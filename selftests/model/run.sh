@@ -169,7 +169,7 @@ of_fine()
 	finished && states
 }
 
-story()
+show_counterexample()
 {
 	line=$(tests | grep "^$1|") || {
 		echo "run.sh: there is no test $1; see run.sh -t" >&2
@@ -209,7 +209,7 @@ trap 'rm -rf "$T"' EXIT
 trap 'exit 130' INT TERM HUP PIPE
 if [ -n "$show" ]; then
 	long=1
-	story "$show" "$@"
+	show_counterexample "$show" "$@"
 	exit 0
 fi
 

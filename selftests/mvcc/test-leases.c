@@ -49,9 +49,9 @@ static void expiry(void)
 	   "a lease of 30 s expires after %llu ms, whatever the agreed time",
 	   (unsigned long long)(lived / MS));
 	ok(!GET("a", .end = TEXT("c")) && !direct_response->count && direct_response->revision == 4,
-	   "its keys go in one revision");
+	   "the keys of an expired lease are deleted in one revision");
 	ok(CALL(PBFT_MVCC_RENEW, .lease = id) == PBFT_MVCC_LEASE_NOT_FOUND && !mvcc_needs_ticks(direct.st),
-	   "it cannot be renewed, and the ticks stop");
+	   "an expired lease cannot be renewed, and the ticks stop");
 
 	direct_run(3600 * SEC);
 	CALL(PBFT_MVCC_GRANT, .lease = 1, .ttl = 5);
@@ -65,7 +65,7 @@ static void expiry(void)
 	ok(!CALL(PBFT_MVCC_LEASES) && direct_response->n_leases == 9000 &&
 	   direct_response->leases[8999] == 9000, "more leases than one result holds are listed");
 	direct_run(13 * SEC);
-	ok(!direct_records(MVCC_LEASE) && !direct_records(MVCC_DEADLINE), "and all of them expire");
+	ok(!direct_records(MVCC_LEASE) && !direct_records(MVCC_DEADLINE), "all 9000 leases expire");
 	direct_close();
 }
 
@@ -77,15 +77,16 @@ static void byzantine_voters(void)
 	direct.ticking = false;
 	for (u32 i = 0; i < 100; i++)
 		clock = direct_tick(3, U64_MAX);
-	ok(!clock, "one voter cannot move the clock");
+	ok(!clock, "one voter cannot move the lease clock");
 	for (u32 i = 0; i < 100; i++)
 		clock = direct_tick(2, U64_MAX);
-	ok(clock == PBFT_TICK_LEAD, "what it has claimed does not help a later Byzantine voter further");
+	ok(clock == PBFT_TICK_LEAD,
+	   "two voters that are Byzantine in turn move the lease clock by at most the lead");
 	direct.st->opts.epoch++;
 	ok(direct_tick(3, U64_MAX) == clock, "claims of the previous epoch do not count");
 	direct.st->opts.epoch--;
 	ok(direct_execute(OTHER, "\0pbfttk\1\xff\xff\xff\xff\0\0\0\0", 16).left == 1,
-	   "a client cannot tick");
+	   "a client cannot advance the lease clock");
 	direct_close();
 }
 
@@ -184,17 +185,19 @@ static void estimates(void)
 	pbft_ticker_begin(&t, SEC, DIRECT_TIMEOUT, false);
 	pbft_ticker_send(&t, SEC);
 	pbft_ticker_answered(&t, SEC, 5000);
-	ok(pbft_ticker_send(&t, SEC + 250 * MS) == 5250, "an estimate follows the real time");
+	ok(pbft_ticker_send(&t, SEC + 250 * MS) == 5250,
+	   "a voter's estimate of the lease clock follows real time");
 	pbft_ticker_answered(&t, 3 * SEC, 5600);
 	ok(pbft_ticker_send(&t, 3 * SEC) == 5000 + PBFT_TICK_LEAD,
-	   "time that has passed before the clock was seen does not count beyond the lead");
+	   "a late answer advances the estimate by at most the lead");
 	pbft_ticker_answered(&t, 3600 * SEC, 5600);
 	ok(pbft_ticker_send(&t, 3609 * SEC) == 5600,
-	   "after an outage it stands until clients have retransmitted their renewals");
+	   "after an outage, the estimate pauses so that clients can resend their renewals");
 	pbft_ticker_answered(&t, 3609 * SEC, 5600);
-	ok(pbft_ticker_send(&t, 3610 * SEC + 100 * MS) == 5700, "and then goes on");
+	ok(pbft_ticker_send(&t, 3610 * SEC + 100 * MS) == 5700,
+	   "the estimate advances again after the pause");
 	pbft_ticker_begin(&t, SEC, DIRECT_TIMEOUT, true);
-	ok(!pbft_ticker_send(&t, 10 * SEC), "it also stands after a restart with leases");
+	ok(!pbft_ticker_send(&t, 10 * SEC), "the estimate also pauses after a restart with leases");
 }
 
 /* ---- locks ------------------------------------------------------------------------------- */
@@ -249,17 +252,20 @@ static void locks(void)
 	pbft_mvcc_lock_holder(direct.m, TEXT("job"), 0, keep_response, NULL);
 	direct_run(10 * MS);
 	ok(direct_response->n_kvs == 1 && direct_response->kvs->create_revision == first &&
-	   !strcmp(direct_response->kvs->value.data, "a"), "others can find its value and token");
+	   !strcmp(direct_response->kvs->value.data, "a"),
+	   "other clients can find the lock holder's value and token");
 	pbft_mvcc_lock_set_wait(a.lock, 0);
 	pbft_mvcc_lock_set_wait(b.lock, SEC);
 	direct_run(SEC - MS);
-	ok(!a.err && !b.err, "a limit on the wait affects neither the holder nor a contender early");
+	ok(!a.err && !b.err,
+	   "a wait limit does not affect the holder, or a contender before it expires");
 	direct_run(2 * MS);
-	ok(b.err == -EBUSY, "and then ends the contender's wait");
+	ok(b.err == -EBUSY, "a contender's wait ends with EBUSY at its limit");
 	release(&b);
 	ok(!c.token, "a contender that gives up does not pass the lock on");
 	release(&a);
-	ok(c.token > first && !d.token, "a release passes it to the next, with a larger token");
+	ok(c.token > first && !d.token,
+	   "a release passes the lock to the next contender, with a larger token");
 	CALL(PBFT_MVCC_REVOKE, .lease = pbft_mvcc_lock_lease(c.lock));
 	direct_run(10 * MS);
 	ok(c.err == PBFT_MVCC_KEY_NOT_FOUND && d.token, "a holder learns that its lease was revoked");

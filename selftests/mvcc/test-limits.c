@@ -61,11 +61,13 @@ static void large_requests(void)
 	ok(!CALL(PBFT_MVCC_PUT, .key = key, .value = most) && !CALL(PBFT_MVCC_RANGE, .key = key) &&
 	   is_value(direct_response->kvs, bytes, most.len), "the largest key and value are stored");
 	ok(!CALL(PBFT_MVCC_DELETE, PBFT_MVCC_PREV_KV, .key = key) &&
-	   is_value(direct_response->kvs, bytes, most.len), "a deletion returns that value");
+	   is_value(direct_response->kvs, bytes, most.len),
+	   "a deletion returns the largest value as the previous one");
 	before = revision();
 	ok(CALL(PBFT_MVCC_PUT, .key = key, .value = { bytes, most.len + 1 }) == PBFT_MVCC_TOO_LARGE &&
 	   CALL(PBFT_MVCC_PUT, .key = { bytes, key.len + 1 }) == PBFT_MVCC_LONG_KEY &&
-	   CALL(PBFT_MVCC_PUT) == PBFT_MVCC_EMPTY_KEY, "one byte more is refused, and so is no key");
+	   CALL(PBFT_MVCC_PUT) == PBFT_MVCC_EMPTY_KEY,
+	   "an oversized value, an oversized key and an empty key are refused");
 	ok(!CALL(PBFT_MVCC_RANGE, .key = { bytes, 5000 }) && !direct_response->count,
 	   "a key that is too long to exist is not found");
 	for (u32 i = 0; i < ARRAY_SIZE(puts); i++)
@@ -80,7 +82,8 @@ static void large_requests(void)
 	   "a transaction of 1.5 MB that fails at its last put changes nothing");
 	puts[127].lease = 0;
 	ok(!CALL(PBFT_MVCC_TXN, .success = puts, .n_success = 128) && revision() == before + 1 &&
-	   !CALL(PBFT_MVCC_RANGE, ALL) && direct_response->n_kvs == 128, "otherwise it takes one revision");
+	   !CALL(PBFT_MVCC_RANGE, ALL) && direct_response->n_kvs == 128,
+	   "a transaction of 128 puts takes one revision");
 	right = fill("large", 12, 300000, 0) && !GET("large", .end = TEXT("m"));
 	for (u32 i = 0; right && i < 12; i++)
 		right = is_value(&direct_response->kvs[i], bytes + i, 300000);
@@ -161,11 +164,12 @@ static void many_keys(void)
 	   direct.ordered < most / 4, "small requests are packed");
 	ok(PUT("one more", "", .lease = 7) == PBFT_MVCC_LEASE_FULL, "a lease has a limit on its keys");
 	ok(!CALL(PBFT_MVCC_LEASE, PBFT_MVCC_KEYS_ONLY, .lease = 7) && direct_response->n_kvs == most,
-	   "all of them are listed");
+	   "all keys of a full lease are listed");
 	ok(!CALL(PBFT_MVCC_RANGE, ALL, .limit = 3) && direct_response->count == 3 * most &&
 	   direct_response->more && direct_response->n_kvs == 3, "a range with a limit counts all keys");
 	ok(!CALL(PBFT_MVCC_RANGE, PBFT_MVCC_NO_COUNT, ALL, .limit = 3) && direct_response->count == 4 &&
-	   direct_response->more && direct_response->n_kvs == 3, "unless it is told not to");
+	   direct_response->more && direct_response->n_kvs == 3,
+	   "a range with NO_COUNT stops counting after its limit");
 	before = revision();
 	ok(CALL(PBFT_MVCC_DELETE, ALL) == PBFT_MVCC_TOO_MANY_KEYS && revision() == before,
 	   "deleting too many keys is refused");
@@ -184,11 +188,12 @@ static void many_keys(void)
 	}
 	direct_run(NSEC_PER_SEC);
 	ok(done == 3 && revision() == before + 3, "three of the largest deletions succeed");
-	ok(direct.largest_batch < 2 * most * MVCC_WRITE, "but not in one batch");
+	ok(direct.largest_batch < 2 * most * MVCC_WRITE,
+	   "three of the largest deletions are spread over several batches");
 	ok(res && res->n_kvs == 3 * most && res->revision == before &&
 	   is_value(&res->kvs[2 * most + 5], bytes + 5, 20),
-	   "a range that is being read meanwhile stays at its revision");
-	ok(events == most, "a watch gets such a revision whole");
+	   "a range that is read during deletions stays at its revision");
+	ok(events == most, "a watch gets all events of the largest deletion in one update");
 	pbft_mvcc_response_free(res);
 	pbft_mvcc_watch_close(w);
 	direct_close();
@@ -209,11 +214,12 @@ static void full_store(void)
 	ok(PUT(key, "") == PBFT_MVCC_NO_SPACE && direct.st->used <= 200000 && direct.st->used > 199000,
 	   "puts are refused at the store's limit");
 	ok(CALL(PBFT_MVCC_PUT, .key = TEXT("k"), .value = { bytes, 500000 }) == PBFT_MVCC_NO_SPACE &&
-	   !direct_records(MVCC_UPLOAD_PIECE), "and so are uploads");
+	   !direct_records(MVCC_UPLOAD_PIECE), "uploads are refused at the store's limit");
 	direct_run(7 * NSEC_PER_SEC);
-	ok(revision() == before + 1, "a lease still expires");
+	ok(revision() == before + 1, "a lease expires in a full store");
 	ok(!CALL(PBFT_MVCC_DELETE, ALL) && direct_response->count == (count - 1) / 2 &&
-	   direct.st->used > 200000, "keys can still be deleted, although that adds events");
+	   direct.st->used > 200000,
+	   "keys can be deleted in a full store, although that adds events");
 	CALL(PBFT_MVCC_COMPACT, .revision = before + 2);
 	direct_run(13 * NSEC_PER_SEC);
 	ok(!PUT(key, ""), "compaction frees the space");
@@ -268,7 +274,8 @@ static void plain_clients(void)
 	   RESULT_IS(PLAIN(pbft_kv_cas, "a", 1, "", 0, false, "3", 1), "\2\1\1\0\0\0001") &&
 	   RESULT_IS(PLAIN(pbft_kv_cas, "b", 1, "", 0, true, "3", 1), "\2\0") && revision() == 3 &&
 	   RESULT_IS(PLAIN(pbft_kv_cas, "a", 1, "1", 1, true, "2", 1), "\0") &&
-	   RESULT_IS(PLAIN(pbft_kv_cas, "b", 1, "", 0, false, "3", 1), "\0"), "CAS compares");
+	   RESULT_IS(PLAIN(pbft_kv_cas, "b", 1, "", 0, false, "3", 1), "\0"),
+	   "a plain CAS writes only if its comparison holds");
 	ok(RESULT_IS(PLAIN(pbft_kv_delete, "b", 1), "\0") && RESULT_IS(PLAIN(pbft_kv_delete, "b", 1), "\1") &&
 	   RESULT_IS(PLAIN(pbft_kv_get, "b", 1), "\1") && revision() == 6, "DELETE deletes once");
 	ok(RESULT_IS(PLAIN(pbft_kv_list, "", 0, "", 0, 9), "\0\0\1\0\0\0a\1\0\0\0002"),
@@ -278,9 +285,11 @@ static void plain_clients(void)
 	ok(r.left == 5 + PBFT_KV_VALUE_MAX && !memcmp(r.p + 5, bytes, PBFT_KV_VALUE_MAX),
 	   "the largest plain value is returned");
 	CALL(PBFT_MVCC_PUT, .key = TEXT("b"), .value = { bytes, PBFT_KV_VALUE_MAX + 1 });
-	ok(RESULT_IS(PLAIN(pbft_kv_get, "b", 1), "\3\5"), "a larger one is refused with its reason");
+	ok(RESULT_IS(PLAIN(pbft_kv_get, "b", 1), "\3\5"),
+	   "a plain GET of a larger value is refused with the reason");
 	ok(RESULT_IS(PLAIN(pbft_kv_list, "", 0, "", 0, 9), "\0\1\1\0\0\0a\1\0\0\0002") &&
-	   RESULT_IS(PLAIN(pbft_kv_list, "", 0, "a", 1, 9), "\3\5"), "LIST does not skip it in silence");
+	   RESULT_IS(PLAIN(pbft_kv_list, "", 0, "a", 1, 9), "\3\5"),
+	   "a plain LIST stops with an error at a value that is too large");
 	direct_close();
 }
 
@@ -300,7 +309,8 @@ static void overload(void)
 	ok(RESULT_IS(PLAIN(pbft_kv_list, "", 0, "", 0, 9), "\0\0"), "LIST skips many deleted keys");
 	direct.load = (struct pbft_slice){ list, pbft_kv_list(list, sizeof(list), "", 0, "", 0, 9) };
 	direct.load_count = 16;
-	ok(RESULT_IS(PLAIN(pbft_kv_list, "", 0, "", 0, 9), "\3\5"), "but not in a full batch");
+	ok(RESULT_IS(PLAIN(pbft_kv_list, "", 0, "", 0, 9), "\3\5"),
+	   "LIST is refused in a batch whose work limit is used up");
 	CALL(PBFT_MVCC_GRANT, .lease = 7, .ttl = 2);
 	direct_run(3 * NSEC_PER_SEC);
 	ok(!direct_records(MVCC_LEASE), "a lease expires in time although every batch is full");

@@ -310,8 +310,8 @@ static void check_purged(void)
 	ok(direct_records(MVCC_HEAD) == keys && direct_records(MVCC_EVENT) == keys + last &&
 	   direct_records(MVCC_ATTACHED) == leased && direct_records(MVCC_VALUE_PIECE) <= 2 * (keys + 1) &&
 	   !direct_records(MVCC_UPLOAD) && !direct_records(MVCC_UPLOAD_PIECE),
-	   "  compaction leaves only the %u current keys", keys);
-	ok(!pbft_store_verify(direct.st), "  and the database is consistent");
+	   "compaction leaves only the %u current keys", keys);
+	ok(!pbft_store_verify(direct.st), "the database verifies after the compaction");
 }
 
 static void run(const char *name, bool order_reads, u32 steps)

@@ -58,16 +58,18 @@ static void costs(void)
 	ok(!direct.ordered && direct.reads <= 22, "an idle watch polls twice a second, outside the log");
 	reads = direct.reads;
 	head = put_many("other", 3000);
-	ok(direct.reads - reads <= 2 + 3000 / 2000, "writes of other keys do not wake it");
+	ok(direct.reads - reads <= 2 + 3000 / 2000, "writes of other keys do not wake a watch");
 	direct_run(2 * DIRECT_TIMEOUT);
-	ok(pbft_mvcc_watch_revision(w.w) == head && !w.updates, "it still advances past them");
+	ok(pbft_mvcc_watch_revision(w.w) == head && !w.updates,
+	   "a watch's revision advances past writes of other keys");
 	head = put_many("other", 1);
 	pbft_mvcc_watch_sync(w.w, head);
 	direct_run(5 * MS);
-	ok(pbft_mvcc_watch_revision(w.w) == head && w.updates == 1, "and at once when it is asked to");
+	ok(pbft_mvcc_watch_revision(w.w) == head && w.updates == 1,
+	   "a watch's revision advances at once when a sync is requested");
 	put_many("quiet", 1);
 	direct_run(MS);
-	ok(w.events == 1, "a write of its key wakes it at once");
+	ok(w.events == 1, "a write of the watched key wakes a watch at once");
 
 	for (u32 i = 0; i < ARRAY_SIZE(many); i++) {
 		sprintf(key, "k%03u", i);
@@ -135,7 +137,7 @@ static void keys_between(void)
 	ok(z.events == 1 && direct.reads - reads < 8, "a large value between two watches is not fetched");
 	watch(&between, "m", "", revision);
 	direct_run(50 * MS);
-	ok(between.events == 1, "a later watch of its key gets it");
+	ok(between.events == 1, "a later watch of the skipped key gets the large value");
 	pbft_mvcc_watch_close(a.w);
 	pbft_mvcc_watch_close(z.w);
 	pbft_mvcc_watch_close(between.w);
@@ -204,17 +206,19 @@ static void agreement(void)
 	after = put_many("a", 1);
 	put_many("a", 10);
 	batch = direct.st->head.seq;
-	ok(stays(after, batch, "a", "a", false), "and for a client that is behind");
+	ok(stays(after, batch, "a", "a", false),
+	   "replicas at different batches return the same page to a client that is behind");
 	poll_once(&a, after, batch, "a");
 	ok(mvcc_get(&(struct mvcc_reader){ a.bytes + 2, 8, false }, 8) == (u64)after + 11,
-	   "which gets all that it knows to be committed");
+	   "a client that is behind gets all events up to the batch that it names");
 	after = put_many("a", 1);
 	put_many("a", 10);
-	ok(stays(after, direct.st->head.seq, "b", "a", true), "they also agree on an empty page");
+	ok(stays(after, direct.st->head.seq, "b", "a", true),
+	   "replicas at different batches return the same empty page");
 	poll_once(&a, after, direct.st->head.seq + 1, "a");
 	ok(!a.len && a.waits, "a replica that is behind the client's batch waits");
 	poll_once(&a, after + 1000, 0, "a");
-	ok(!a.len && a.waits, "and so does one that is behind its revision");
+	ok(!a.len && a.waits, "a replica that is behind the client's revision waits");
 	direct_close();
 }
 
@@ -236,7 +240,8 @@ static void compaction(void)
 	CALL(PBFT_MVCC_COMPACT, .revision = head);
 	ok(GET("a", .revision = head - 1) == PBFT_MVCC_COMPACTED, "compaction refuses new reads at once");
 	watch(&at, "a", "", head - 1);
-	ok(at.err == PBFT_MVCC_COMPACTED && at.compacted == head && !at.events, "and new watches");
+	ok(at.err == PBFT_MVCC_COMPACTED && at.compacted == head && !at.events,
+	   "compaction refuses new watches of older revisions at once");
 	pbft_mvcc_watch_close(at.w);
 	direct_run(8 * SEC);
 	pbft_mvcc_watch_pause(slow.w, false);
@@ -246,7 +251,7 @@ static void compaction(void)
 	pbft_mvcc_watch_pause(late.w, false);
 	direct_run(5 * MS);
 	ok(late.err == PBFT_MVCC_COMPACTED && late.compacted == head && !late.events && !slow.err,
-	   "after that it ends, without a gap");
+	   "a watch that has not caught up in 10 s ends as compacted, without a gap");
 	watch(&at, "a", "", head);
 	ok(!at.err && at.events == 1, "a deletion at the compacted revision can be watched");
 	pbft_mvcc_watch_close(at.w);
@@ -310,7 +315,8 @@ static void restore(void)
 	watch(&w, "a", "", saved + 1);
 	next = put_many("a", 20) - 19;
 	direct_run(MS);
-	ok(next > saved + U32_MAX && w.events == 20, "one that has not goes on, after a jump in revisions");
+	ok(next > saved + U32_MAX && w.events == 20,
+	   "a watcher within the snapshot continues after a jump in revisions");
 	ok(start_is_refused(saved + 2) && GET("a", .revision = saved + 1) == PBFT_MVCC_COMPACTED &&
 	   !start_is_refused(saved + 1) && !start_is_refused(next),
 	   "the skipped revisions stay refused");

@@ -19,7 +19,7 @@ struct made {
 static const u8 alice[32] = { 8 }, bob[32] = { 16 }, voter[32] = { 24 };
 static struct pbft_frontend frontend = { .lock = PTHREAD_MUTEX_INITIALIZER };
 static u64 agreed = 1700000000 * NSEC_PER_SEC, clock_at;
-static struct pbft_open_answer said;
+static struct pbft_open_answer answer;
 static struct pbft_store *st;
 static u8 op[PBFT_OP_MAX];
 static bool tentative;
@@ -114,7 +114,7 @@ static void fill(u32 count, u64 gap)
 }
 
 /* Submit @m to the frontend, addressed to voter @to. Return its status, or -errno. */
-static int knock(const struct made *m, u32 to)
+static int ask_frontend(const struct made *m, u32 to)
 {
 	struct {
 		struct pbft_open_question q;
@@ -126,22 +126,22 @@ static int knock(const struct made *m, u32 to)
 	int rc;
 
 	memcpy(in.q.id, &m->id, sizeof(m->id));
-	rc = pbft_frontend_answer(&frontend, &in, sizeof(in), clock_at, &said);
-	return rc < 0 ? rc : said.request_status;
+	rc = pbft_frontend_answer(&frontend, &in, sizeof(in), clock_at, &answer);
+	return rc < 0 ? rc : answer.request_status;
 }
 
 static int request_status(const struct made *m)
 {
 	frontend.state->share.paid_until = 0;
 	must(pbft_frontend_copy(frontend.state, st, clock_at) < 0);
-	return knock(m, 0);
+	return ask_frontend(m, 0);
 }
 
 static bool gives(const struct made *m, u8 status, const void *result, u32 len)
 {
 	relay(m);
-	return request_status(m) == PBFT_OPEN_DONE && said.status == status && le16_to_cpu(said.result_len) == len &&
-	       !memcmp(said.result, result, len);
+	return request_status(m) == PBFT_OPEN_DONE && answer.status == status &&
+	       le16_to_cpu(answer.result_len) == len && !memcmp(answer.result, result, len);
 }
 
 static void reopen(const char *name)
@@ -162,16 +162,21 @@ static void test_once(void)
 {
 	struct made done = *put(alice, "a"), late = *put(alice, "b");
 
-	ok(request_status(&done) == PBFT_OPEN_PENDING, "a request waits");
-	ok(apply(RELAY, &done.r, done.len, 2) == 1 && !relay(&done), "it executes once, whoever relays it");
+	ok(request_status(&done) == PBFT_OPEN_PENDING,
+	   "the frontend reports a new request as pending");
+	ok(apply(RELAY, &done.r, done.len, 2) == 1 && !relay(&done),
+	   "an open request executes once, whoever relays it");
 	reopen("first");
-	ok(!relay(&done) && request_status(&done) == PBFT_OPEN_DONE, "also after a restart");
+	ok(!relay(&done) && request_status(&done) == PBFT_OPEN_DONE,
+	   "an open request does not execute again after a restart");
 	fill(PBFT_OPEN_KEPT / 2 - 2, CALM);
-	ok(!relay(&late) && request_status(&late) == PBFT_OPEN_PENDING, "work with an old stamp is worth nothing");
+	ok(!relay(&late) && request_status(&late) == PBFT_OPEN_PENDING,
+	   "a proof of work for an old challenge is not accepted");
 	fill(1, CALM);
-	ok(!relay(work(&late)) && request_status(&late) == PBFT_OPEN_EXPIRED, "a request lapses after 2048 others");
+	ok(!relay(work(&late)) && request_status(&late) == PBFT_OPEN_EXPIRED,
+	   "an open request expires after 2048 other requests");
 	fill(PBFT_OPEN_KEPT / 2, CALM);
-	ok(request_status(&done) == PBFT_OPEN_DONE, "a result is kept for 4096");
+	ok(request_status(&done) == PBFT_OPEN_DONE, "a result is kept for 4096 requests");
 	fill(1, CALM);
 	ok(!relay(work(&done)) && request_status(&done) == PBFT_OPEN_FORGOTTEN,
 	   "a request that has left the table does not execute again");
@@ -196,16 +201,18 @@ static void test_byzantine(void)
 			relay(&m);
 		apply(RELAY, &good.r, i, 1);
 	}
-	ok(!st->used, "nothing executes that is altered or cut short");
+	ok(!st->used, "an altered or truncated request writes nothing");
 	apply(RELAY, op, good.len - PBFT_OPEN_HEAD, 1);
-	ok(!st->used, "a relay has no operations of its own");
-	ok(!apply(100, &good.r, good.len, 1), "a registered client is no relay");
-	ok(gives(&good, PBFT_ST_OK, "", 1), "false copies do not keep the request out");
-	ok(gives(put(NULL, "a"), PBFT_ST_APP_ERROR, "the signature is false", 22), "a false signature is named");
+	ok(!st->used, "a relay cannot execute operations of its own");
+	ok(!apply(100, &good.r, good.len, 1), "a registered client cannot relay open requests");
+	ok(gives(&good, PBFT_ST_OK, "", 1),
+	   "altered copies do not prevent the genuine request from executing");
+	ok(gives(put(NULL, "a"), PBFT_ST_APP_ERROR, "the signature is false", 22),
+	   "a request with a false signature is refused with that reason");
 	i = st->used;
 	st->opts.open_clients = false;
 	apply(RELAY, op, good.len - PBFT_OPEN_HEAD, 1);
-	ok(st->used > i, "without OpenClients a client may have such an id");
+	ok(st->used > i, "without OpenClients, a client with a relay's id can write");
 }
 
 static void test_work(void)
@@ -214,31 +221,32 @@ static void test_work(void)
 
 	agreed += 100 * NSEC_PER_SEC;
 	fill(99, 0);
-	ok(!challenge().bits, "99 requests in a second need no work");
+	ok(!challenge().bits, "99 requests in a second need no proof of work");
 	fill(1, 0);
-	ok(challenge().bits == 12, "the next ones need 12 bits");
+	ok(challenge().bits == 12,
+	   "after 100 requests in a second, the proof of work needs 12 bits");
 	fill(200, 0);
-	ok(challenge().bits == 14, "each further 100 double the work");
+	ok(challenge().bits == 14, "each further 100 requests double the required work");
 	m = *put(alice, "w");
 	while (!pbft_open_has_work(&m.r, &m.id, 13) || pbft_open_has_work(&m.r, &m.id, 14))
 		m.r.nonce = cpu_to_le64(le64_to_cpu(m.r.nonce) + 1);
 	ok(!relay(&m) && !request_status(&m) && !pbft_frontend_next(frontend.state, clock_at),
-	   "half of it passes neither the log nor the frontend");
-	ok(relay(work(&m)), "all of it does");
+	   "a request with half the required work is neither executed nor relayed");
+	ok(relay(work(&m)), "a request with the required work executes");
 	for (u32 i = 0; i < 200; i++)
 		relay(&m);
-	ok(challenge().bits == 14, "what is played back does not raise it");
+	ok(challenge().bits == 14, "replayed requests do not raise the required work");
 	fill(24, 0);
 	agreed += NSEC_PER_SEC;
-	ok(challenge().bits == 14, "25 in a second keep it");
+	ok(challenge().bits == 14, "25 requests in a second keep the required work unchanged");
 	agreed += 2 * NSEC_PER_SEC;
-	ok(challenge().bits == 12, "each quiet second halves it");
+	ok(challenge().bits == 12, "each quiet second halves the required work");
 	agreed += NSEC_PER_SEC;
-	ok(!challenge().bits, "until there is none");
+	ok(!challenge().bits, "the required work falls to zero after enough quiet seconds");
 	request_status(&m);
 	clock_at += 4 * NSEC_PER_SEC;
-	ok(said.challenge.bits == 14 && request_status(&m) && !said.challenge.bits,
-	   "the frontend of an idle cluster knows that");
+	ok(answer.challenge.bits == 14 && request_status(&m) && !answer.challenge.bits,
+	   "the frontend lowers the required work while the cluster is idle");
 }
 
 static void test_confined(void)
@@ -246,16 +254,21 @@ static void test_confined(void)
 	const u64 limit = st->limit, used = st->used;
 	static const char zeros[3000];
 
-	ok(gives(make(bob, pbft_kv_get(op, sizeof(op), "a", 1)), PBFT_ST_OK, "\1", 1), "nobody reads the keys of others");
-	ok(gives(make(bob, pbft_kv_delete(op, sizeof(op), "a", 1)), PBFT_ST_OK, "\1", 1), "nor deletes them");
+	ok(gives(make(bob, pbft_kv_get(op, sizeof(op), "a", 1)), PBFT_ST_OK, "\1", 1),
+	   "an open client cannot read another's keys");
+	ok(gives(make(bob, pbft_kv_delete(op, sizeof(op), "a", 1)), PBFT_ST_OK, "\1", 1),
+	   "an open client cannot delete another's keys");
 	ok(gives(make(alice, pbft_kv_list(op, sizeof(op), "", 0, "a", 1, 9)), PBFT_ST_OK, "\0\0\1\0\0\0w\1\0\0\0v", 12),
-	   "a list has no prefix");
-	ok(gives(make(bob, pbft_kv_get(op, sizeof(op), zeros, 207)), PBFT_ST_APP_ERROR, "\3\3", 2), "a key has 206 bytes");
-	ok(gives(make(bob, pbft_kv_echo(op, sizeof(op), 0, 8192)), PBFT_ST_APP_ERROR, "\3\4", 2), "a result has 8192");
+	   "LIST returns an open client's keys without their namespace prefix");
+	ok(gives(make(bob, pbft_kv_get(op, sizeof(op), zeros, 207)), PBFT_ST_APP_ERROR, "\3\3", 2),
+	   "an open client's key of more than 206 bytes is refused");
+	ok(gives(make(bob, pbft_kv_echo(op, sizeof(op), 0, 8192)), PBFT_ST_APP_ERROR, "\3\4", 2),
+	   "an open client's result of more than 8192 bytes is refused");
 	st->limit = 2 * used;
-	ok(gives(put(bob, "x"), PBFT_ST_APP_ERROR, "\3\1", 2), "open clients fill half of the store");
+	ok(gives(put(bob, "x"), PBFT_ST_APP_ERROR, "\3\1", 2),
+	   "open clients cannot write once the store is half full");
 	apply(100, op, pbft_kv_put(op, sizeof(op), "x", 1, "v", 1), 1);
-	ok(st->used > used, "registered ones the rest");
+	ok(st->used > used, "registered clients can still write when the store is half full");
 	st->limit = limit;
 }
 
@@ -268,24 +281,28 @@ static void test_frontend(void)
 	ok(relay(&m) && request_status(&m) == PBFT_OPEN_PENDING,
 	   "a frontend reveals nothing of a tentative batch");
 	must(pbft_tentative_rollback(st));
-	ok(relay(&m), "what is undone may execute again");
-	ok(relay(put(bob, "t")) && request_status(&m) == PBFT_OPEN_DONE, "the next batch makes it final");
+	ok(relay(&m), "an open request that was undone can execute again");
+	ok(relay(put(bob, "t")) && request_status(&m) == PBFT_OPEN_DONE,
+	   "the frontend reports a tentative request as done after the next batch");
 	tentative = false;
-	ok(knock(&m, 1) == -ENOENT, "a frontend does not answer for another voter");
-	ok(!pbft_frontend_next(frontend.state, clock_at), "what is done is not relayed");
+	ok(ask_frontend(&m, 1) == -ENOENT, "a frontend does not answer for another voter");
+	ok(!pbft_frontend_next(frontend.state, clock_at),
+	   "the frontend does not relay a request that is done");
 	for (u32 i = 0; i < 2 * PBFT_FRONTEND_QUEUE; i++)
 		request_status(make(NULL, 0));
 	while (pbft_frontend_next(frontend.state, clock_at))
 		count++;
-	ok(count == PBFT_FRONTEND_QUEUE, "its queue is bounded");
-	for (count = 0; count < 10000000 && knock(&m, 0) != -EBUSY;)
+	ok(count == PBFT_FRONTEND_QUEUE, "the frontend's queue of requests is bounded");
+	for (count = 0; count < 10000000 && ask_frontend(&m, 0) != -EBUSY;)
 		count++;
-	ok(knock(&m, 0) == -EBUSY, "so is its time");
+	ok(ask_frontend(&m, 0) == -EBUSY,
+	   "the frontend returns EBUSY when its time budget is used up");
 	clock_at = frontend.state->share.paid_until;
-	ok(knock(&m, 0) == PBFT_OPEN_DONE, "later it answers again");
+	ok(ask_frontend(&m, 0) == PBFT_OPEN_DONE,
+	   "the frontend answers again when its time budget has recovered");
 }
 
-static void test_belief(void)
+static void test_acceptance(void)
 {
 	struct pbft_config cfg = { .n = 4, .f = 1, .t_max = 10 };
 	struct pbft_open_responses h = { .voters = 3 };
@@ -294,10 +311,11 @@ static void test_belief(void)
 		h.word[i] = (struct pbft_open_response){ .challenge = challenge(), .request_status = PBFT_OPEN_DONE, .outcome = { { !i } } };
 	ok(pbft_open_accept_status(&cfg, &h, 0) < 0, "two results that differ are not accepted");
 	ok(pbft_open_accept_challenge(&cfg, &h, 0) < 0,
-	   "nor is the challenge of less than a quorum");
+	   "a challenge from less than a quorum is not accepted");
 	h.voters = 7;
-	ok(pbft_open_accept_status(&cfg, &h, 0) == 1 && !pbft_open_accept_challenge(&cfg, &h, 0), "one more decides both");
-	ok(pbft_open_accept_status(&cfg, &h, 10) < 0, "answers count for TimeoutMax");
+	ok(pbft_open_accept_status(&cfg, &h, 0) == 1 && !pbft_open_accept_challenge(&cfg, &h, 0),
+	   "a third answer decides both the result and the challenge");
+	ok(pbft_open_accept_status(&cfg, &h, 10) < 0, "answers expire after TimeoutMax");
 	cfg.read_only = 1;
 	ok(pbft_open_accept_status(&cfg, &h, 0) < 0, "with ReadOnly a result needs a quorum");
 }
@@ -321,7 +339,7 @@ static bool refill_votes(u32 client, u64 refill)
 }
 
 /* Relay @count new requests as @client. Return how many of them entered the request table. */
-static u32 brings(u32 client, u32 count)
+static u32 relay_many(u32 client, u32 count)
 {
 	u32 slots = 0;
 
@@ -352,39 +370,42 @@ static void test_relay_quotas(void)
 	pbft_voters_init(&voters, &file.cfg);
 	reopen("quotas");
 	st->opts.voters = &voters;
-	ok(brings(RELAY, 20) == 20 && !refill_votes(RELAY + 4, 0),
-	   "before a voter's first refill vote there is no bound");
+	ok(relay_many(RELAY, 20) == 20 && !refill_votes(RELAY + 4, 0),
+	   "relaying is unlimited before a voter's first refill vote");
 	must(pbft_store_load_session(st, PBFT_CLIENT_ID_MAX + 4u, &s, &known));
-	ok(s.next == 2, "and no record of one");
+	ok(s.next == 2, "the store keeps no quota record before the first refill vote");
 	st->opts.open_clients = false;
-	ok(refill_votes(RELAY, 0) && brings(RELAY, 20) == 16, "then a relay has 16 requests, also without OpenClients");
+	ok(refill_votes(RELAY, 0) && relay_many(RELAY, 20) == 16,
+	   "after the first refill vote a relay may add 16 requests, even without OpenClients");
 	looked = st->open_requests;
-	brings(RELAY, 1);
+	relay_many(RELAY, 1);
 	refill_votes(RELAY, 1);
 	apply(RELAY, PBFT_OPEN_MAGIC, PBFT_OPEN_EMPTY, 1);
 	ok(st->open_requests == looked,
-	   "the share pays neither for further ones, nor for refill votes and empty operations");
-	ok(brings(RELAY + 1, 1) && st->open_requests == looked + 1,
-	   "it does for a request within a quota");
+	   "requests over quota, refill votes and empty operations are not counted as load");
+	ok(relay_many(RELAY + 1, 1) && st->open_requests == looked + 1,
+	   "a request within its relay's quota is counted as load");
 	reopen("quotas");
 	st->opts.voters = &voters;
-	ok(!brings(RELAY, 1) && !refill_votes(RELAY + 1, 1), "a restart is no refill");
+	ok(!relay_many(RELAY, 1) && !refill_votes(RELAY + 1, 1),
+	   "a restart does not refill the quotas");
 	tentative = true;
-	ok(refill_votes(RELAY + 2, 1), "nor does it lose a refill vote");
+	ok(refill_votes(RELAY + 2, 1), "refill votes survive a restart");
 	must(pbft_tentative_rollback(st));
 	tentative = false;
-	ok(!brings(RELAY, 1), "a refill can be undone");
-	ok(!brings(PBFT_RELAYS, 1) && !brings(RELAY + 4, 1),
+	ok(!relay_many(RELAY, 1), "a refill can be undone");
+	ok(!relay_many(PBFT_RELAYS, 1) && !relay_many(RELAY + 4, 1),
 	   "a client that is not a voter's relay has no quota");
 	st->opts.epoch++;
-	ok(brings(RELAY, 20) == 16, "another epoch is a refill");
+	ok(relay_many(RELAY, 20) == 16, "a new epoch refills the quotas");
 	st->opts.epoch--;
 	st->opts.file = &file;
-	ok(brings(PBFT_RELAYS + 9, 1) && relay_quotas().relay[0].taken == 1, "with administrators a Serial names the voter");
-	ok(!brings(PBFT_RELAYS + 2, 1) && !brings(PBFT_RELAYS + 3, 1),
-	   "and a standby has no quota");
+	ok(relay_many(PBFT_RELAYS + 9, 1) && relay_quotas().relay[0].taken == 1,
+	   "with administrators a Serial names the voter");
+	ok(!relay_many(PBFT_RELAYS + 2, 1) && !relay_many(PBFT_RELAYS + 3, 1),
+	   "a standby or an unknown Serial has no quota");
 	ok(!pbft_store_commit_tree(st) && !pbft_store_verify(st),
-	   "the database is sound with them");
+	   "the database verifies with quota records");
 }
 
 /*
@@ -397,7 +418,8 @@ static void test_damage(void)
 	struct pbft_result res;
 
 	reopen("damaged");
-	ok(!pbft_store_open_result(st, 100, &res) && res.status == PBFT_ST_APP_ERROR, "a result may be missing");
+	ok(!pbft_store_open_result(st, 100, &res) && res.status == PBFT_ST_APP_ERROR,
+	   "a missing result is read as an error, without stopping the daemon");
 	must(pbft_store_save_reply(st, PBFT_CLIENT_ID_MAX + 4u, 1, PBFT_ST_OK, "short", 5));
 	ok(!pbft_store_open_table(st, &b) && !b.table.is.next,
 	   "a damaged request table is read as an empty one");
@@ -412,7 +434,7 @@ int main(void)
 	test_work();
 	test_confined();
 	test_frontend();
-	test_belief();
+	test_acceptance();
 	test_relay_quotas();
 	test_damage();
 	pbft_frontend_close(&frontend);

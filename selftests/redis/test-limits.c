@@ -79,18 +79,19 @@ static void test_watch(void)
 			break;
 	}
 	ok(i == ARRAY_SIZE(changes),
-	   "a watched key that has changed keeps a transaction from being executed: %s",
+	   "a change of a watched key aborts a transaction: %s",
 	   i < ARRAY_SIZE(changes) ? changes[i] : "");
 	r = run(0, marks, len, (const char *const[]){ "GET d", NULL });
-	ok(head_is(&r, 1, 1), "other commands are executed, and report it");
+	ok(head_is(&r, 1, 1),
+	   "commands outside a transaction execute, and report the changed watched key");
 	redis_returns("SET a 1 PX 10", "+OK");
 	len = add_mark(marks, "a");
 	test_now += 11;
 	r = run_atomic(marks, len, "SET d 2");
-	ok(head_is(&r, 1, 0), "a key whose time is over has changed");
+	ok(head_is(&r, 1, 0), "a watched key that expires counts as changed");
 	len = add_mark(marks, "a");
 	r = run_atomic(marks, len, "SET d 2");
-	ok(head_is(&r, 0, 1), "if it was over before it has not");
+	ok(head_is(&r, 0, 1), "a key that had expired before WATCH does not count as changed");
 }
 
 static void test_atomic(void)
@@ -101,7 +102,8 @@ static void test_atomic(void)
 	redis_returns("SET big ~60000", "+OK");
 	r = run_atomic(NULL, 0, "INCR a", "GET big", "GET big");
 	ok(text_is(&r, "ERR the reply has more than 60 KiB: ask for a part of it") &&
-	   redis_returns("GET a", "$1 2"), "a reply that is too large does, and nothing of it stays");
+	   redis_returns("GET a", "$1 2"),
+	   "a reply that is too large aborts a transaction and undoes its writes");
 	r = run(0, NULL, 0,
 		(const char *const[]){ "INCR a", "GET big", "GET big", "INCR a", NULL });
 	ok(head_is(&r, 0, 2) && redis_returns("GET a", "$1 3"),
@@ -136,13 +138,14 @@ static void test_limits(void)
 		   redis_returns("LINSERT m BEFORE ~10000 y",
 				 "-ERR the command writes more than 1 MiB") &&
 		   redis_returns("LINDEX l 0", "$1 x"),
-	   "a large list is not looked through, sent or moved at once");
+	   "commands that would scan, return or move a whole large list are refused");
 	ok(redis_returns("LTRIM l 19990 -1", "+OK") && redis_returns("LLEN l", ":10") &&
 		   redis_returns("DEL l m", ":2"),
-	   "but it is cut");
+	   "a large list can be trimmed and deleted");
 	for (i = 0; i < 2000 && test_db->used > 100; i++)
 		redis_returns("PING", "+PONG");
-	ok(test_db->used < 100, "later operations remove what is left of it, %u here", i);
+	ok(test_db->used < 100,
+	   "later operations free the remains of a deleted list (%u operations)", i);
 	ok(redis_returns("SET ~241 1", "-ERR a key has at most 240 bytes") &&
 		   redis_returns("SET ~240 1", "+OK") &&
 		   redis_returns("HSET h ~241 1", "-ERR a field has at most 240 bytes") &&
@@ -155,12 +158,12 @@ static void test_limits(void)
 				 "-ERR string exceeds maximum allowed size (60416 bytes)") &&
 		   redis_returns("EXISTS m s", ":0") && redis_returns("SET s ~60416", "+OK") &&
 		   redis_returns("HSET h a ~60416", ":1"),
-	   "keys, fields and values have their sizes");
+	   "the size limits of keys, fields and values are enforced");
 	test_db->limit = test_db->used;
 	ok(redis_returns("MSET s 1 t ~60416 u 2",
 			 "-OOM the store is full: there is no room for this value") &&
 		   redis_returns("STRLEN s", ":60416") && redis_returns("DEL s h ~240", ":3"),
-	   "a full store refuses, and deletes");
+	   "a full store refuses writes but allows deletions");
 	test_db->limit = 1u << 26;
 }
 
@@ -178,7 +181,7 @@ static void test_work(void)
 		test_op_add(&op, "WATCH big big2 big big2");
 	r = test_run(op.b, op.len);
 	ok(head_is(&r, 0, 16384 / 59 / 4),
-	   "1000 times WATCH with a large value is more than one operation");
+	   "an operation with 1000 WATCHes of large values is cut short");
 	for (i = 0; i < 2000; i++) {
 		snprintf(line, sizeof(line), "SET %0200u 1", i);
 		if (!redis_returns(line, "+OK"))
@@ -193,12 +196,13 @@ static void test_work(void)
 		test_op_add(&op, line);
 	r = test_run(op.b, op.len);
 	ok(head_is(&r, 0, 2) || head_is(&r, 0, 1),
-	   "so is 200 times SCAN with a pattern that takes long: %u", r.data[1]);
+	   "an operation with 200 SCANs of a slow pattern is cut short after %u", r.data[1]);
 	r = run(0, NULL, 0, (const char *const[]){ "FLUSHALL \"\"", NULL });
-	ok(head_is(&r, 0, 1) && r.len > 200, "FLUSHALL names the key after which to go on");
+	ok(head_is(&r, 0, 1) && r.len > 200,
+	   "a partial FLUSHALL returns the key at which to continue");
 	for (i = 0; i < 40; i++)
 		run(0, NULL, 0, (const char *const[]){ "FLUSHALL \"\"", NULL });
-	ok(redis_returns("DBSIZE", ":0"), "until nothing is left");
+	ok(redis_returns("DBSIZE", ":0"), "repeated FLUSHALLs delete all keys");
 }
 
 /* ---- malformed operations ---- */
@@ -217,15 +221,15 @@ static void test_malformed(void)
 		   malformed("\7\0\0\0\0\0\377\377\377\377", 10) &&
 		   malformed("\7\0\0\0\0\0\1\0\0\0\377\377\377\377", 14) &&
 		   malformed("\7\0\5\0\0\0\1\0\0\0a", 11),
-	   "malformed operations");
+	   "malformed operations are refused");
 	test_op_begin(&op, 0, NULL, 0);
 	test_op_add(&op, "SET a 1");
 	op.b[op.len++] = 0;
 	ok(malformed((char *)op.b, op.len) && redis_returns("EXISTS a", ":0"),
-	   "nothing of them stays");
+	   "a malformed operation writes nothing");
 	ok(redis_returns("SCAN \"\" 0 * \"\"", "-ERR syntax error") &&
 		   redis_returns("SCAN \"\" 1 ~257 \"\"", "-ERR a pattern has at most 256 bytes"),
-	   "SCAN with bad arguments");
+	   "SCAN with bad arguments is refused");
 }
 
 /* ---- key-value operations on the same data ---- */
@@ -245,20 +249,22 @@ static void test_kv(void)
 	redis_returns("SET a 1 EX 100;HSET h f v", "+OK :1");
 	ok(kv_returns(pbft_kv_get(b, sizeof(op.b), "a", 1), 0, "\0\1\0\0\0001", 6) &&
 	   kv_returns(pbft_kv_cas(b, sizeof(op.b), "a", 1, "1", 1, true, "2", 1), 0, "\0", 1) &&
-	   redis_returns("GET a;TTL a", "$1 2 :-1"), "the key-value store has the same strings");
+	   redis_returns("GET a;TTL a", "$1 2 :-1"),
+	   "key-value operations and Redis commands share their strings");
 	ok(kv_returns(pbft_kv_get(b, sizeof(op.b), "h", 1), 3, "\3\2", 2) &&
 		   kv_returns(pbft_kv_cas(b, sizeof(op.b), "h", 1, "", 0, false, "2", 1), 3, "\3\2",
 			      2) &&
 		   kv_returns(pbft_kv_get(b, sizeof(op.b), long_key, 241), 3, "\3\3", 2),
-	   "what it cannot have says why");
+	   "key-value operations on a hash or an oversized key are refused with the reason");
 	ok(kv_returns(pbft_kv_list(b, sizeof(op.b), "", 0, "", 0, 9), 0,
-		      "\0\0\1\0\0\0a\1\0\0\0002\1\0\0\0h\6\0\0\0(hash)", 27), "it lists all keys");
+		      "\0\0\1\0\0\0a\1\0\0\0002\1\0\0\0h\6\0\0\0(hash)", 27),
+	   "a key-value LIST returns keys of all Redis types");
 	ok(kv_returns(pbft_kv_put(b, sizeof(op.b), "h", 1, "1", 1), 0, "\0", 1) &&
 		   redis_returns("TYPE h", "+string") &&
 		   kv_returns(pbft_kv_delete(b, sizeof(op.b), "h", 1), 0, "\0", 1) &&
 		   kv_returns(pbft_kv_delete(b, sizeof(op.b), "h", 1), 0, "\1", 1) &&
 		   redis_returns("DBSIZE", ":1"),
-	   "it replaces and deletes them");
+	   "a key-value PUT replaces a hash, and DELETE removes the key");
 }
 
 static void test_reads(void)
@@ -268,12 +274,13 @@ static void test_reads(void)
 	redis_returns("SET r 1;SET e 1 EX 100", "+OK +OK");
 	test_op_begin(&op, 0, NULL, 0);
 	test_op_add(&op, "GET r");
-	ok(test_read(op.b, op.len, &r) && r.len == 12, "a read without an order");
+	ok(test_read(op.b, op.len, &r) && r.len == 12, "GET is answered as an unordered read");
 	test_op_add(&op, "GET e");
-	ok(!test_read(op.b, op.len, &r), "a key that expires needs the time, and so an order");
+	ok(!test_read(op.b, op.len, &r), "a read of a key with a TTL must be ordered");
 	test_op_begin(&op, 0, NULL, 0);
 	test_op_add(&op, "INCR r");
-	ok(!test_read(op.b, op.len, &r) && redis_returns("GET r", "$1 1"), "so does a write");
+	ok(!test_read(op.b, op.len, &r) && redis_returns("GET r", "$1 1"),
+	   "a write is not executed as an unordered read");
 }
 
 int main(void)

@@ -113,7 +113,7 @@ static void test_random(u32 steps)
 	diag("%u were executed, %u refused", done[PBFT_ST_OK], done[PBFT_ST_APP_ERROR]);
 	ok(i == steps, "%u of %u operations have the same results and states", i, steps);
 	ok(done[PBFT_ST_OK] > steps / 2 && done[PBFT_ST_APP_ERROR] > steps / 100,
-	   "of both kinds there are enough");
+	   "the random run has enough executed and enough refused operations");
 }
 
 static void print_left(void)

@@ -39,7 +39,7 @@ static void parse(const char *data, size_t len, size_t piece, struct buf *out)
 	resp_free(&r);
 }
 
-static bool says(const char *data, size_t len, const char *want)
+static bool parses_to(const char *data, size_t len, const char *want)
 {
 	struct buf out = { 0 };
 	size_t piece;
@@ -55,7 +55,7 @@ static bool says(const char *data, size_t len, const char *want)
 	return good;
 }
 
-#define check(data, want) ok(says(data, sizeof(data) - 1, want), "%s", #data)
+#define check(data, want) ok(parses_to(data, sizeof(data) - 1, want), "%s", #data)
 
 static void test_large(void)
 {
@@ -65,12 +65,13 @@ static void test_large(void)
 	memset(data + len, '$', 100000);
 	len += 100000;
 	len += sprintf(data + len, "\r\nPING\r\n");
-	ok(says(data, len, "too large;PING,;"),
-	   "a value that is too large, and a command behind it");
+	ok(parses_to(data, len, "too large;PING,;"),
+	   "the parser skips a value that is too large, and parses the next command");
 	memset(data, 'x', 20000);
-	ok(says(data, 20000, "too big inline request"), "a line without an end");
+	ok(parses_to(data, 20000, "too big inline request"),
+	   "the parser rejects an overlong inline request");
 	data[0] = '*';
-	ok(says(data, 20000, "too big count string"), "a number without an end");
+	ok(parses_to(data, 20000, "too big count string"), "the parser rejects an overlong count");
 }
 
 /* Random input must not crash the parser or use more memory than one command needs. */
@@ -96,7 +97,7 @@ static void test_random(uint32_t seed)
 			break;
 	}
 	buf_free(&out);
-	ok(i == 20000, "random bytes, seed %u", seed);
+	ok(i == 20000, "the parser survives random input with bounded memory, seed %u", seed);
 }
 
 int main(void)

@@ -17,7 +17,7 @@ static void check_all(const char *name, const struct line *lines, u32 count)
 
 	for (i = 0; i < count; i++)
 		good &= redis_returns(lines[i].command, lines[i].want);
-	ok(good, "%s: %u commands", name, count);
+	ok(good, "%s: %u commands return the expected replies", name, count);
 }
 
 #define check(name, ...) do { \
@@ -158,10 +158,11 @@ static void test_expiry(void)
 	      { "SETEX a -5 1", "-ERR invalid expire time in 'setex' command" },
 	      { "EXPIREAT b 1000000005", ":1" }, { "PEXPIREAT a 1000000005000", ":1" });
 	test_now += 5000;
-	ok(redis_returns("EXISTS a b", ":2"), "the last moment is a part of it");
+	ok(redis_returns("EXISTS a b", ":2"),
+	   "a key still exists in the last millisecond of its TTL");
 	test_now++;
 	ok(redis_returns("GET a", "$-1") && redis_returns("DBSIZE", ":0"),
-	   "then keys are gone, also those that nobody asks for");
+	   "expired keys are removed, including those that are not accessed");
 }
 
 static void fill(u32 count)
@@ -186,7 +187,8 @@ static void test_many_keys(void)
 	      { "SCAN \"\" 9 * hash", "*2 $-1 *0" }, { "SET \"\" 1", "+OK" },
 	      { "SET \\00\\85 1 EX 100", "+OK" },
 	      { "SCAN \\00\\01 1 * \"\"", "*2 $4 key0 *1 $4 key0" }, { "TTL \\00\\85", ":100" });
-	ok(redis_returns("FLUSHALL \"\"", "$-1") && redis_returns("DBSIZE", ":0"), "FLUSHALL");
+	ok(redis_returns("FLUSHALL \"\"", "$-1") && redis_returns("DBSIZE", ":0"),
+	   "FLUSHALL deletes all keys");
 }
 
 int main(void)

@@ -18,7 +18,7 @@ static struct change *parse_machines(char **args, u32 count, u64 *set)
  * Assign the next epoch's ids. Joining machines take those of leaving ones, and any remaining gaps
  * are closed by renumbering.
  */
-static void seat(struct members_draft *d, u32 n, u64 leave, u32 come)
+static void assign_ids(struct members_draft *d, u32 n, u64 leave, u32 come)
 {
 	u32 i, place = 0, fresh = n;
 
@@ -46,7 +46,7 @@ const char *cmd_change(char **args, u32 count)
 		return "change needs a cluster with journals, no Byzantine replica and no other change";
 	if ((who && !parse_set(who, 'm', cfg->n, &leave)) || come >= PBFT_N_MAX - cfg->n)
 		return "change takes machines that leave and a number that come, as in leave=m3 come=1";
-	seat(&d, cfg->n, leave, come);
+	assign_ids(&d, cfg->n, leave, come);
 	d.dead = dead ? leave : 0;
 	cfg->epoch++;
 	cfg->f = pbft_default_faults(cfg);

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include "members.h"
 
-static void seat(struct members_draft *d, struct prng *r, u32 old_n, u64 leave)
+static void shuffle_ids(struct members_draft *d, struct prng *r, u32 old_n, u64 leave)
 {
 	u32 i, j, party = 0;
 
@@ -74,7 +74,7 @@ static bool draw(struct members_draft *d, struct prng *r, const struct sim *old,
 	leavers = mode_fill(&(struct pbft_config){ .n = n }, r, 0, leave);
 	if (mode_weight(was, leavers) > spare)
 		return false;
-	seat(d, r, n, leavers);
+	shuffle_ids(d, r, n, leavers);
 	for (i = 0; i < cfg->n; i++) {
 		u32 p = d->party[i];
 
