@@ -31,16 +31,17 @@ restart()
 
 new_cluster
 start_with_journals --genesis
-check "a value is stored by a clock that is ten years ahead" in_years 10 red
-check "then by one that is right" kv 101 put colour blue
-check "and again" kv 101 put colour green
+check "a client whose clock is ten years ahead stores a value" in_years 10 red
+check "the client stores a value after its clock is corrected" kv 101 put colour blue
+check "the client stores a second value with the corrected clock" kv 101 put colour green
 restart
-check "also when the replicas have restarted, and only the database knows" kv 101 put colour white
-check "a clock that went back to 1975" in_years -50 black
+check "the client with the corrected clock is served after all replicas restart" \
+	kv 101 put colour white
+check "a client whose clock went back 50 years stores a value" in_years -50 black
 [ "$(kv 101 get colour)" = black ]
-ok "what was stored last is there" $?
+ok "get returns the value that was stored last" $?
 printf 'a\t1\nb\t2\nc\t3\n' >table
 restart
 kv 101 -q load table >out && [ "$(kv 101 dump | head -n 3)" = "$(cat table)" ]
-ok "many operations at a time" $?
+ok "the client loads several records at once after another restart" $?
 done_testing

@@ -22,11 +22,13 @@ new_cluster Timeout=60s
 start_all --genesis
 replica3=$pid
 all="$states == ['voting'] * 4 and j['spare'] == 1 and all(r['state_bytes'] for r in j['replicas'])"
-check "cluster: all vote" within 120 holds 0 "$all" ctl cluster ./db.1
-check "a client sees the same" within 120 holds 0 "$all" kv 100 status
-check "moments are ISO 8601, with their offset" within 120 \
+check "pbftctl cluster shows all four replicas as voting" \
+	within 120 holds 0 "$all" ctl cluster ./db.1
+check "pbft-kv status shows all four replicas as voting" within 120 holds 0 "$all" kv 100 status
+check "timestamps are ISO 8601, with their UTC offset" within 120 \
 	holds 0 'j["at"][10] == "T" and j["at"][19:] == "+05:30"' env TZ=IST-5:30 "$bin/pbftctl" cluster ./db.1
-check "doctor finds nothing" within 120 holds 0 'j["findings"] == []' ctl doctor ./db.2 --time 1
+check "doctor finds nothing wrong in a healthy cluster" \
+	within 120 holds 0 'j["findings"] == []' ctl doctor ./db.2 --time 1
 
 "$bin/pbft-bench" -c cluster.conf --keys keys --clients 102 -w put --rate 100 --seconds 600 >bench 2>&1 &
 load=$!
@@ -34,11 +36,13 @@ pids="$pids $load"
 busy='j["rates"]["ops"] and j["phases"]["commit"]["samples"] and j["clients"][0]["id"] == 102'
 check "top: the busy client comes first" within 120 holds 0 "$busy" ctl top ./db.0 --once --interval 300ms
 kv 102 status >/dev/null
-check "its session outlives a status in its name" within 120 holds 0 "$busy" ctl top ./db.0 --once --interval 300ms
-check "top --sort id" holds 0 'j["clients"][0]["id"] == 100' ctl top ./db.0 --once --interval 200ms --sort id
+check "a client's session survives a status query with the same client id" \
+	within 120 holds 0 "$busy" ctl top ./db.0 --once --interval 300ms
+check "top --sort id lists the lowest client id first" \
+	holds 0 'j["clients"][0]["id"] == 100' ctl top ./db.0 --once --interval 200ms --sort id
 ctl top ./db.0 --interval 200ms 2>err | head -n 2 >out
-check "a closed pipe ends it quietly" [ ! -s err ]
-check "a pipe gets no colour" grep -q '^The cluster' out
+check "top exits without an error message when its pipe is closed" [ ! -s err ]
+check "top writes no colour codes to a pipe" grep -q '^The cluster' out
 
 # terminal COLOUR: run pbftctl top on a pseudo-terminal of 80 columns and 19 lines, and check its
 # display
@@ -64,18 +68,20 @@ END
 }
 
 NO_COLOR='' terminal yes
-ok "top fits a terminal, sorts by a key, and leaves it as it was" $?
+ok "top fits a terminal, sorts on a key press, and restores the terminal settings" $?
 NO_COLOR=1 terminal no
-ok "NO_COLOR holds" $?
+ok "top prints no colour if NO_COLOR is set" $?
 kill "$load"
 
 kill -9 "$replica3"
 one="${states}[3] == 'silent' and j['works'] and j['spare'] == 0"
-check "one is killed: no more may fail" within 120 holds 0 "$one" ctl cluster ./db.1
-check "doctor names it" within 120 \
+check "with one replica killed, pbftctl cluster shows that no more may fail" \
+	within 120 holds 0 "$one" ctl cluster ./db.1
+check "doctor names the killed replica" within 120 \
 	holds 4 '[(f["code"], f.get("replica")) for f in j["findings"]] == [("silent", 3)]' ctl doctor ./db.1 --time 1
 ctl down ./db.2
-check "two are gone: a client sees that the cluster is stalled" within 120 \
+check "with two replicas down, pbft-kv status shows that the cluster is stalled" within 120 \
 	holds 3 'j["taking_part"] == 2 and not j["works"]' kv 100 -t 1 status
-check "so does cluster" within 120 holds 5 'j["taking_part"] == 2' ctl cluster ./db.0
+check "with two replicas down, pbftctl cluster shows that only two take part" \
+	within 120 holds 5 'j["taking_part"] == 2' ctl cluster ./db.0
 done_testing

@@ -39,25 +39,27 @@ caught_up
 before=$(on_disk 0)
 check "a running replica is compacted" ctl compact ./db.0
 echo "# $(cat out)"
-check "and takes less than a third of the space" [ "$(on_disk 0)" -lt $((before / 3)) ]
-check "so is one that is being saved" ctl compact ./db.1
+check "the compacted database takes less than a third of its former space" \
+	[ "$(on_disk 0)" -lt $((before / 3)) ]
+check "a replica is compacted while its snapshot is being saved" ctl compact ./db.1
 cat <&3 >>copy
-check "that snapshot is complete" wait $saver
-check "and intact" ctl snapshot verify copy
+check "the snapshot save that overlaps a compaction succeeds" wait $saver
+check "the snapshot saved during a compaction is intact" ctl snapshot verify copy
 kill -INT $load
-check "no client's operation has failed meanwhile" wait $load
-check "no page is damaged" ctl recover ./db.0 --wait
-check "and none had to be repaired" grep -q ' 0 damaged' out
+check "no client operation has failed during the compactions" wait $load
+check "pbftctl recover succeeds on the compacted replica" ctl recover ./db.0 --wait
+check "recovery finds no damaged page after the compaction" grep -q ' 0 damaged' out
 check "the freed pages can be used again" kv 100 -q load big
-check "all records are there" kv 100 -q verify small
+check "all small records survive the compaction" kv 100 -q verify small
 kv 100 -q load shrunk
 for i in $(seq 30); do kv 100 put count "$i"; done
 
 stop_all
 was=$(digest db.2) length=$(stat -c %s db.2/data.mdb)
 check "a stopped replica is compacted" ctl compact ./db.2
-check "its file is shorter" [ "$(stat -c %s db.2/data.mdb)" -lt $((length / 3)) ]
-check "and has the same state" [ "$(digest db.2)" = "${was:-none}" ]
+check "offline compaction shrinks the database file to less than a third" \
+	[ "$(stat -c %s db.2/data.mdb)" -lt $((length / 3)) ]
+check "offline compaction keeps the state digest" [ "$(digest db.2)" = "${was:-none}" ]
 start 2
-check "its daemon accepts it" within 120 grep -q 'at batch [1-9]' log.2
+check "pbftd starts from the compacted database" within 120 grep -q 'at batch [1-9]' log.2
 done_testing

@@ -23,26 +23,32 @@ new_cluster
 for i in 0 1 2 3; do start_one $i --genesis; done
 replica3=$pid
 for i in 0 1 2 3; do check "wait: replica $i starts and executes" ctl wait ./db.$i --seq 1 --timeout 120; done
-check "wait: a timeout has its status" ends 3 timeout wait ./db.0 --seq 999999 --timeout 100ms
-check "only its user may use the socket" [ "$(stat -c %a db.0/control)" = 600 ]
-check "show" prints '^instance db.2: up view' show ./db.2
-check "show, by the socket's own path" prints '"mode": "sync"' show db.2/control --json
+check "wait exits with status 3 on a timeout" \
+	ends 3 timeout wait ./db.0 --seq 999999 --timeout 100ms
+check "only its owner may use the control socket" [ "$(stat -c %a db.0/control)" = 600 ]
+check "show reports a replica that is named by its database directory" \
+	prints '^instance db.2: up view' show ./db.2
+check "show accepts the path of the control socket" prints '"mode": "sync"' show db.2/control --json
 ctl showconf ./db.1
-check "showconf prints the same cluster" \
+check "showconf prints the same cluster as the cluster file" \
 	[ "$("$bin/pbftctl" check out --json)" = "$("$bin/pbftctl" check cluster.conf --json || echo none)" ]
-check "it is reported if no replica runs" ends 1 'no userspace replica runs there' show ./keys
-check "in JSON, too" ends 1 '^{"program":"pbftctl show","error":".*runs there"}$' show ./keys --json
-check "up is refused" ends 1 'up already' up ./db.0
+check "show reports that no replica runs in a directory" \
+	ends 1 'no userspace replica runs there' show ./keys
+check "show --json reports that no replica runs in a directory" \
+	ends 1 '^{"program":"pbftctl show","error":".*runs there"}$' show ./keys --json
+check "up is refused for a running replica" ends 1 'up already' up ./db.0
 
 "$bin/pbftctl" monitor ./db.3 >events 2>&1 &
 monitor=$!
 pids="$pids $monitor"
 check "monitor begins with a snapshot" within 60 grep -q '^snapshot db.3' events
-check "rotate-key" ctl rotate-key ./db.3 5
-check "the others follow" within 60 prints 'replica 3: .* generation 5' show ./db.0
-check "there is no way back" ends 1 'older than 5' rotate-key ./db.3 4
-check "recover" prints 'recovery done, .* 0 damaged, .* key generation 6' recover ./db.3 --wait
-check "monitor reports it" within 60 grep -q '^recovery-ended' events
+check "rotate-key sets a new key generation" ctl rotate-key ./db.3 5
+check "a peer adopts the replica's new key generation" \
+	within 60 prints 'replica 3: .* generation 5' show ./db.0
+check "rotate-key refuses an older key generation" ends 1 'older than 5' rotate-key ./db.3 4
+check "recover finds no damage and advances the key generation" \
+	prints 'recovery done, .* 0 damaged, .* key generation 6' recover ./db.3 --wait
+check "monitor reports the end of the recovery" within 60 grep -q '^recovery-ended' events
 
 # ---- adding a client by syncconf, setconf, reload and SIGHUP ----------------------------
 
@@ -50,32 +56,40 @@ cp cluster.conf old.conf
 "$bin/pbftctl" genkey new.key
 printf '[Client]\nId = 200\nPublicKey = %s\n' "$("$bin/pbftctl" pubkey new.key)" | cat old.conf - >new.conf
 check "syncconf --dry-run names the change" prints '^+ client 200$' syncconf ./db.0 new.conf --dry-run
-check "syncconf makes it" prints '^+ client 200$' syncconf ./db.0 new.conf
-check "setconf" ctl setconf ./db.1 new.conf --key keys/replica-1.key
+check "syncconf adds a client" prints '^+ client 200$' syncconf ./db.0 new.conf
+check "setconf accepts a file with a new client" \
+	ctl setconf ./db.1 new.conf --key keys/replica-1.key
 cp new.conf cluster.conf
-check "reload" prints '^+ client 200$' reload ./db.2
+check "reload adds a client" prints '^+ client 200$' reload ./db.2
 kill -HUP "$replica3"
-for i in 0 1 2 3; do check "replica $i has the client" within 60 prints 'client 200:' show ./db.$i; done
-check "it is served" new_client 120
-check "so is an old one" [ "$(kv 100 get new)" = client ]
+for i in 0 1 2 3; do check "replica $i has the new client" \
+	within 60 prints 'client 200:' show ./db.$i; done
+check "the new client is served" new_client 120
+check "an existing client is still served" [ "$(kv 100 get new)" = client ]
 
 sed 's/^Window.*/Window = 32/' new.conf >cluster.conf
-check "what cannot change is refused" ends 1 'the window cannot change while up' syncconf ./db.0 cluster.conf
+check "syncconf refuses to change the window of a running replica" \
+	ends 1 'the window cannot change while up' syncconf ./db.0 cluster.conf
 mv err real
 ctl syncconf ./db.0 cluster.conf --dry-run
-check "--dry-run says the same" cmp err real
-check "another's key is refused" ends 1 'is replica 1, not 2' setconf ./db.1 new.conf --key keys/replica-2.key
+check "syncconf --dry-run prints the same error as syncconf" cmp err real
+check "setconf refuses the key of another replica" \
+	ends 1 'is replica 1, not 2' setconf ./db.1 new.conf --key keys/replica-2.key
 printf '[Client]\nId = 201\nPublicKey = %s\n' "$(cat keys/replica-2.key)" >>cluster.conf
-check "reload refuses a file that has the private key" ends 1 'client 201 .* private key' reload ./db.2
-check "so does syncconf --dry-run" ends 1 'client 201 .* private key' syncconf ./db.2 cluster.conf --dry-run
+check "reload refuses a cluster file that contains the private key" \
+	ends 1 'client 201 .* private key' reload ./db.2
+check "syncconf --dry-run refuses a cluster file that contains the private key" \
+	ends 1 'client 201 .* private key' syncconf ./db.2 cluster.conf --dry-run
 echo nonsense >cluster.conf
-check "a broken file is refused with its line" ends 1 'cluster.conf.*1' reload ./db.2
+check "reload refuses a malformed cluster file and names the line" \
+	ends 1 'cluster.conf.*1' reload ./db.2
 kill -HUP "$replica3"
-check "after SIGHUP the log says so" within 60 grep -q 'stays as it was: cluster.conf' log.3
+check "after SIGHUP with a malformed file, the log reports that nothing changed" \
+	within 60 grep -q 'stays as it was: cluster.conf' log.3
 cp old.conf cluster.conf
 for i in 0 1 2 3; do check "replica $i removes the client" prints '^- client 200$' reload ./db.$i; done
 new_client 500ms
-check "it has no answer any more" [ $? = 3 ]
+check "the removed client gets no answer" [ $? = 3 ]
 
 # ---- misbehaving connections to the control socket ----------------------------------------
 
@@ -100,18 +114,18 @@ for i in range(200):
     kept.append(s)
 sys.exit(subprocess.call([sys.argv[1], "show", "./db.0"], stdout=subprocess.DEVNULL))
 END
-ok "garbage, half messages and answers that nobody reads hold up nobody" $?
+ok "garbage, partial messages and unread replies do not block the control socket" $?
 
 # ---- shutdown and restart -------------------------------------------------------------------
 
-check "down" ctl down ./db.3
-check "its journal is complete by then" prints '"resumes":true' journal verify j3 --json
-check "the daemon has ended well" wait "$replica3"
-check "so has monitor" wait "$monitor"
-check "the socket is gone" [ ! -e db.3/control ]
+check "down stops a replica" ctl down ./db.3
+check "the journal is complete when down returns" prints '"resumes":true' journal verify j3 --json
+check "the daemon exits with 0 after down" wait "$replica3"
+check "monitor exits with 0 after down" wait "$monitor"
+check "the control socket is removed after down" [ ! -e db.3/control ]
 start_one 3
 ctl wait ./db.3 --active --timeout 120
-check "the generation was stored" prints '"key_id": 6' show ./db.3 --json
+check "the key generation survives a restart" prints '"key_id": 6' show ./db.3 --json
 kill -9 "$pid"
 wait "$pid" 2>/dev/null
 long=$dir/$(printf %0120d 0)
@@ -121,5 +135,6 @@ check "a killed daemon's socket is replaced, however long its path" ctl wait "$l
 ctl down "$long/db.3"
 start_one 3 --control old.conf
 wait "$pid"
-check "--control replaces no file" grep -q 'old.conf: no control socket: File exists' log.3
+check "--control does not replace an existing regular file" \
+	grep -q 'old.conf: no control socket: File exists' log.3
 done_testing

@@ -35,14 +35,16 @@ fi
 
 new_cluster
 ready() { grep -q ready out; }
-check "pbftd" leaves_none "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db db \
-	--genesis
+check "pbftd leaves no core file" \
+	leaves_none "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db db --genesis
 # No cluster runs, so a client has read its key and is waiting once it has opened a socket.
 ready() { [ -s pid ] && find "/proc/$(cat pid)/fd" -lname 'socket:*' | grep -q .; }
-check "pbft-kv" leaves_none "$bin/pbft-kv" -c cluster.conf -i 100 -k keys/client-100.key get key
-check "pbft-bench" leaves_none "$bin/pbft-bench" -c cluster.conf --keys keys --clients 100 -d 60
+check "pbft-kv leaves no core file" \
+	leaves_none "$bin/pbft-kv" -c cluster.conf -i 100 -k keys/client-100.key get key
+check "pbft-bench leaves no core file" \
+	leaves_none "$bin/pbft-bench" -c cluster.conf --keys keys --clients 100 -d 60
 mkfifo fifo
 ready() { [ -s pid ] && find "/proc/$(cat pid)/fd" -lname '*/fifo' | grep -q .; }
 exec 3<>fifo
-check "pbftctl" leaves_none "$bin/pbftctl" pubkey fifo
+check "pbftctl leaves no core file" leaves_none "$bin/pbftctl" pubkey fifo
 done_testing

@@ -39,17 +39,17 @@ caught_up
 within 60 at_least 3 checkpoint 16 || bail "replica 3 has no checkpoint"
 
 damage right-colour wrong-colour
-check "a value is damaged: the replica gets the right one" within 60 repaired
-check "its log reports it" grep -q 'database is damaged' log.3
-check "its status reports it" within 60 at_least 3 pages_damaged 1
-check "and no client has read the damaged one" [ $wrong = 0 ]
+check "a replica repairs a damaged value in its database" within 60 repaired
+check "the replica logs that its database is damaged" grep -q 'database is damaged' log.3
+check "the replica's status counts the damaged page" within 60 at_least 3 pages_damaged 1
+check "no client has read the damaged value" [ $wrong = 0 ]
 kv 100 put other last || bail "no answer"
 
 damage colour co1our
 echo right-colour-of-all >expected
-check "a key is damaged: the replica gets the right one" within 60 repaired
+check "a replica repairs a damaged key in its database" within 60 repaired
 "$bin/pbftd" --dump-records --db db.3 >records
-check "and lists no other" sh -c '! grep -qa co1our records'
+check "the repaired database no longer lists the damaged key" sh -c '! grep -qa co1our records'
 kill "$replica3"
 within 60 gone "$replica3" || bail "replica 3 does not end"
 check "the whole database can be verified" "$bin/pbftd" --dump-head --check --db db.3

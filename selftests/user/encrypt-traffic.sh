@@ -50,10 +50,10 @@ use_paths()
 python3 "$USER_TEST/selftests/user/capture.py" capture &
 pids="$pids $!"
 within 60 flushed begin 2>/dev/null || bail "there is no capture"
-check "all paths work without encryption" use_paths plain
+check "all message paths work without encryption" use_paths plain
 within 60 flushed middle
 for what in key small medium large open; do
-	check "and the capture has plain-$what" captured "plain-$what"
+	check "the unencrypted capture contains plain-$what" captured "plain-$what"
 done
 
 cp cluster.conf before.conf
@@ -62,30 +62,31 @@ seq 200 | sed 's/.*/load-&\tvalue &/' >records
 load() { until [ -e enough ]; do client_conf=load.conf kv 102 -q load records || exit; done; }
 halt TERM 3
 signed on set Encrypt=yes
-check "the change is refused while a voter cannot confirm that it knows Encrypt" \
+check "enabling Encrypt is refused while a voter cannot confirm that it supports it" \
 	says 'replica 3 did not confirm' submit on
 boot 3
 load >load.log 2>&1 &
 loader=$!
 pids="$pids $loader"
-check "with all of them it takes effect" submit on
-check "and the file has it" grep -q '^Encrypt = yes' cluster.conf
+check "enabling Encrypt takes effect when all voters run" submit on
+check "the cluster file has Encrypt = yes after the change" grep -q '^Encrypt = yes' cluster.conf
 touch enough
-check "a load goes on across it" wait $loader
-check "and loses nothing" kv 101 -q verify records
+check "a client keeps loading records while encryption is turned on" wait $loader
+check "no record is lost while encryption is turned on" kv 101 -q verify records
 votes 0 1 2 3 || bail "not all vote in the new epoch"
 
-check "all paths work with encryption" use_paths secret
-check "a replica changes its keys" ctl rotate-key ./db.0 7
+check "all message paths work with encryption" use_paths secret
+check "a replica rotates its keys with encryption on" ctl rotate-key ./db.0 7
 CLOCK_AHEAD=90000 LD_PRELOAD=$wrong_clock kv 103 put ahead secret-ahead
 ok "a client whose clock is a day ahead is served" $?
 change "$(new_machine 4)" || bail "no standby"
 boot 4
 check "a standby replaces a voter" change replace 2 4
-check "and fetches the state" votes 4
+check "the new voter fetches the state and votes" votes 4
 check "a client gets the reports of all replicas" within 120 all_report
 within 60 flushed end
-check "the capture has none of that" sh -c '! grep -a -q -F secret- capture'
+check "the capture contains no key or value that was sent with encryption on" \
+	sh -c '! grep -a -q -F secret- capture'
 
 sed '/^Encrypt/d' cluster.conf >wrong.conf
 python3 "$USER_TEST/selftests/user/capture.py" capture &
@@ -94,10 +95,11 @@ within 60 flushed restarted 2>/dev/null || bail "there is no capture"
 client_conf=wrong.conf seconds=3 kv 100 put key withheld-secret >out 2>&1
 within 60 flushed withheld-end && ! captured withheld-secret
 ok "a client without Encrypt withholds its operation" $?
-check "it is told why it gets no answer" grep -q 'has Encrypt = no' out
-check "the replicas count its datagrams" counts 0 drop_plaintext
-check "and log it" logs 0 'client 100: its cluster file lacks Encrypt = yes'
-check "a client with the file from before follows the change" \
+check "a client without Encrypt reports why it gets no answer" grep -q 'has Encrypt = no' out
+check "a replica counts the plaintext datagrams that it drops" counts 0 drop_plaintext
+check "a replica logs the client that lacks Encrypt" \
+	logs 0 'client 100: its cluster file lacks Encrypt = yes'
+check "a client with the cluster file from before encryption follows the change" \
 	[ "$(client_conf=before.conf kv 101 get ahead)" = secret-ahead ]
 stop_all
 
@@ -107,8 +109,10 @@ sed '/^Encrypt/d' cluster.conf >wrong.conf
 for m in 0 1 2; do start $m --genesis; done
 conf=wrong.conf start 3 --genesis
 check "a cluster works without its replica that lacks Encrypt" kv 100 put first 1
-check "which logs why" logs 3 'it has Encrypt = yes, this one no'
-check "as do the others" logs 0 'replica 3 is rejected: it has Encrypt = no'
-check "and doctor" says 'Replica 3 has Encrypt = no, replica 0 has yes' ctl doctor ./db.0
-check "it has learnt nothing" [ "$(field 3 last_exec)" = 0 ]
+check "the replica that lacks Encrypt logs the mismatch" logs 3 'it has Encrypt = yes, this one no'
+check "a peer logs why it rejects the replica that lacks Encrypt" \
+	logs 0 'replica 3 is rejected: it has Encrypt = no'
+check "doctor reports the replica that lacks Encrypt" \
+	says 'Replica 3 has Encrypt = no, replica 0 has yes' ctl doctor ./db.0
+check "the replica that lacks Encrypt has executed nothing" [ "$(field 3 last_exec)" = 0 ]
 done_testing

@@ -40,34 +40,39 @@ certificate other
 start_cluster --map-size 8M
 check "an address that others can reach needs TLS" refuses 'that needs --tls-cert' -l 0.0.0.0:2379
 check "TLS needs a client CA" refuses 'needs all of' --tls-cert server.crt --tls-key server.key
-check "a key of another certificate" refuses 'other.key: cannot load' --tls-cert server.crt \
+check "a TLS key that belongs to another certificate is refused" \
+	refuses 'other.key: cannot load' --tls-cert server.crt \
 	--tls-key other.key --tls-client-ca ca.crt
-check "a missing file" refuses 'none: .*No such file' --tls-cert server.crt --tls-key server.key \
+check "a missing client CA file is refused" \
+	refuses 'none: .*No such file' --tls-cert server.crt --tls-key server.key \
 	--tls-client-ca none
-check "an invalid time" refuses '"soon" is neither' --auto-compaction-retention soon
-check "etcd's units are taken" refuses 'needs all of' --auto-compaction-retention 1h \
+check "an invalid duration is refused" refuses '"soon" is neither' --auto-compaction-retention soon
+check "durations in etcd's units are accepted" \
+	refuses 'needs all of' --auto-compaction-retention 1h \
 	--watch-progress-notify-interval 5m --tls-key server.key
-check "a port beyond 65535" refuses '99999 is neither' -l 99999
-check "a URL" refuses 'is neither ADDRESS:PORT' -l http://127.0.0.1:2379
+check "a port above 65535 is refused" refuses '99999 is neither' -l 99999
+check "a URL as the listen address is refused" \
+	refuses 'is neither ADDRESS:PORT' -l http://127.0.0.1:2379
 refuses 'in use' -l ./server.key && [ -s server.key ]
-ok "a file that is not a socket is refused, and stays" $?
+ok "a listen path that is not a socket is refused, and the file is kept" $?
 
 start_gateway --tls-cert server.crt --tls-key server.key --tls-client-ca ca.crt -l ./socket
 url=https://$endpoint
 head -c 500000 /dev/zero | tr '\0' x >value
-check "gRPC with a client certificate" prints OK etcdctl --endpoints "$url" --cacert ca.crt \
+check "gRPC works with a client certificate" prints OK etcdctl --endpoints "$url" --cacert ca.crt \
 	--cert client.crt --key client.key --dial-timeout 120s --command-timeout 120s put k <value
 for version in --http1.1 --http2; do
 	get $version --cacert ca.crt --cert client.crt --key client.key -d '{"key": "aw=="}' \
 		"$url/v3/kv/range" | grep -q "eHh4eHg=\"}\],\"count\":\"1\"}"
-	ok "JSON with one, by $version" $?
+	ok "the JSON API works with a client certificate, by $version" $?
 done
-check "no certificate" fails_with curl: get --cacert ca.crt "$url/version"
-check "a certificate of another CA" fails_with curl: get --cacert ca.crt --cert other.crt \
-	--key other.key "$url/version"
-check "no TLS" fails_with curl: get "http://$endpoint/version"
+check "a client without a certificate is refused" \
+	fails_with curl: get --cacert ca.crt "$url/version"
+check "a client with a certificate of another CA is refused" \
+	fails_with curl: get --cacert ca.crt --cert other.crt --key other.key "$url/version"
+check "a client without TLS is refused" fails_with curl: get "http://$endpoint/version"
 get --unix-socket socket http://localhost/metrics >metrics
-check "the Unix socket needs none, and the metrics count the failures" \
+check "the Unix socket needs no TLS, and the metrics count the failed handshakes" \
 	grep -qx 'pbft_etcd_tls_handshakes_failed_total 3' metrics
 
 kill "$gateway"
@@ -95,7 +100,7 @@ cases bad_clients.py "$endpoint" "$gateway"
 overfill() { for _ in $(seq 20); do ctl put k <value || return; done; }
 within 120 fails_with 'etcdserver: mvcc: database space exceeded' overfill >/dev/null
 ok "a full store refuses a put" $?
-check "and has an alarm" prints 'memberID:101 alarm:NOSPACE ' ctl alarm list
+check "a full store raises the alarm NOSPACE" prints 'memberID:101 alarm:NOSPACE ' ctl alarm list
 
 restart_gateway --timeout 1
 get -N -H 'Grpc-Metadata-hasleader: true' -d '{"create_request": {"key": "aw=="}}' \
@@ -105,14 +110,17 @@ within 60 grep -q created watch
 # shellcheck disable=SC2154 # set by start_replica
 kill -STOP "$replica_1" "$replica_2"
 check "without a quorum a put times out" fails_with 'etcdserver: request timed out' ctl put k v
-check "the health check fails" prints 503 get -o out -w '%{http_code}' "http://$endpoint/health"
-check "a watch that requires a leader ends" within 60 grep -q 'etcdserver: no leader' watch
+check "without a quorum the health check fails" \
+	prints 503 get -o out -w '%{http_code}' "http://$endpoint/health"
+check "without a quorum a watch that requires a leader ends" \
+	within 60 grep -q 'etcdserver: no leader' watch
 kill -CONT "$replica_1" "$replica_2"
-check "the gateway recovers" within 120 grep -q 'answers again' gateway.log
+check "the gateway recovers when the quorum is back" within 120 grep -q 'answers again' gateway.log
 
 stop_all
 rm -r db.* journal.*
 start_all
 start_gateway
-check "a cluster of another service" fails_with 'does not run the service mvcc' ctl put k v
+check "the gateway reports that the cluster does not run the service mvcc" \
+	fails_with 'does not run the service mvcc' ctl put k v
 done_testing

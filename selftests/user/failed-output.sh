@@ -19,17 +19,19 @@ start_all --service redis
 all_ready
 for program in pbftctl pbftd pbft-kv pbft-bench pbft-etcd pbft-redis pbft-service \
 	pbft-service-check; do
-	check "$program --help" notices $program --help
-	check "$program --version" notices $program --version
+	check "$program --help fails if its output cannot be written" notices $program --help
+	check "$program --version fails if its output cannot be written" notices $program --version
 done
-check "pbftd --dump-head" notices pbftd --dump-head --db db.0
-check "pbftd --dump-records" notices pbftd --dump-records --backup --db db.0
-check "pbftctl show" notices pbftctl show ./db.0
-check "pbftctl genkey" notices pbftctl genkey
+check "pbftd --dump-head fails if its output cannot be written" notices pbftd --dump-head --db db.0
+check "pbftd --dump-records fails if its output cannot be written" \
+	notices pbftd --dump-records --backup --db db.0
+check "pbftctl show fails if its output cannot be written" notices pbftctl show ./db.0
+check "pbftctl genkey fails if its output cannot be written" notices pbftctl genkey
 export PBFT_CLUSTER=cluster.conf PBFT_KEY=keys/client-100.key
-check "pbft-kv status" notices pbft-kv status
-check "pbft-kv --backup dump" notices pbft-kv --backup dump
-check "pbft-redis --json" notices pbft-redis --json -l ./socket
+check "pbft-kv status fails if its output cannot be written" notices pbft-kv status
+check "pbft-kv --backup dump fails if its output cannot be written" notices pbft-kv --backup dump
+check "pbft-redis --json fails if its output cannot be written" \
+	notices pbft-redis --json -l ./socket
 
 # escapes PROGRAM ARGUMENT...: succeed if the program's error message shows $text with its control
 # characters escaped, and has only printable characters
@@ -43,10 +45,11 @@ escapes()
 }
 kv 100 put "$text" "$text" || bail "put failed"
 check "a value in a conflict is escaped" escapes pbft-kv cas "$text" old new
-check "a key that list cannot print" escapes pbft-kv list
+check "a key that list cannot print is escaped in the error" escapes pbft-kv list
 printf '%s\0other\0' "$text" >pairs
-check "a key that differs" escapes pbft-kv -0 verify pairs
-check "a file name in pbftctl" escapes pbftctl check "$text"
-check "in pbftd's log" escapes pbftd --userspace -c "$text" -k keys/replica-0.key --db none
-check "in its usage error" escapes pbftd --sync "$text"
+check "a key that differs is escaped in the output of verify" escapes pbft-kv -0 verify pairs
+check "a file name is escaped in pbftctl's error" escapes pbftctl check "$text"
+check "a file name is escaped in pbftd's log" \
+	escapes pbftd --userspace -c "$text" -k keys/replica-0.key --db none
+check "an argument is escaped in pbftd's usage error" escapes pbftd --sync "$text"
 done_testing

@@ -16,16 +16,22 @@ else
 fi
 
 rm -r db.1 dir.1/journal
-check "a deleted database" within 60 grep -q 'database db.1/data.mdb was deleted' log.1
-check "a deleted journal" within 60 grep -q 'journal dir.1/journal was deleted' log.1
+check "a replica logs that its database was deleted" \
+	within 60 grep -q 'database db.1/data.mdb was deleted' log.1
+check "a replica logs that its journal was deleted" \
+	within 60 grep -q 'journal dir.1/journal was deleted' log.1
 cp dir.2/journal copy && mv copy dir.2/journal && cp db.2/data.mdb copy && mv copy db.2/data.mdb
-check "a replaced journal" within 60 grep -q 'journal dir.2/journal was replaced' log.2
-check "a replaced database" within 60 grep -q 'database db.2/data.mdb was replaced' log.2
+check "a replica logs that its journal was replaced" \
+	within 60 grep -q 'journal dir.2/journal was replaced' log.2
+check "a replica logs that its database was replaced" \
+	within 60 grep -q 'database db.2/data.mdb was replaced' log.2
 mv dir.3 elsewhere
-check "a directory that was moved" within 60 grep -q 'dir.3/journal was deleted or moved' log.3
+check "a replica logs that the directory of its journal was moved" \
+	within 60 grep -q 'dir.3/journal was deleted or moved' log.3
 mv elsewhere dir.3
-check "and moved back" within 60 grep -q 'is back in its place' log.3
+check "a replica logs that its journal was moved back" \
+	within 60 grep -q 'is back in its place' log.3
 check "the cluster still answers" kv 100 put key value
 [ "$(grep -c 'while in use' log.1)" = 2 ] && ! grep -q 'while in use' log.0
-ok "each loss is reported once, and nothing else is" $?
+ok "each lost file is reported once, and an intact replica reports none" $?
 done_testing

@@ -19,8 +19,8 @@ if ! here true 2>/dev/null; then
 fi
 unset PBFT_CLUSTER PBFT_KEY
 
-# says STATUS TEXT COMMAND...: expect this status, and a line on stderr that contains the text
-says()
+# exits STATUS TEXT COMMAND...: expect this status, and a line on stderr that contains the text
+exits()
 {
 	want=$1 words=$2
 	shift 2
@@ -41,41 +41,45 @@ for tool in "$kv get first" "$bench"; do
 	name=$(basename "${tool%% *}")
 	rm -f $site/*
 	# shellcheck disable=SC2086 # a list of words
-	says 2 'no -c FILE, PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does not exist' $tool
-	ok "$name: no cluster file, and where it was looked for" $?
+	exits 2 'no -c FILE, PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does not exist' \
+		$tool
+	ok "$name: without a cluster file, the error lists the locations tried" $?
 	cp cluster.conf $site
 	# shellcheck disable=SC2086
-	says 2 'no -k FILE.*, PBFT_KEY is not set, and /etc/pbft/client.key does not exist' $tool
-	ok "$name: no key, and where it was looked for" $?
+	exits 2 'no -k FILE.*, PBFT_KEY is not set, and /etc/pbft/client.key does not exist' $tool
+	ok "$name: without a key, the error lists the locations tried" $?
 done
 
 cp keys/client-101.key $site/client.key
-check "pbft-kv without an option" here "$kv" put fruit apple
-check "pbft-kv reads it" [ "$(here "$kv" get fruit)" = apple ]
-check "pbft-bench without an option that names a file" works "$bench" -n 5 --warmup 0 -j result
-check "it is one client" grep -q '"clients": 1,' result
+check "pbft-kv stores a value with the files in /etc/pbft" here "$kv" put fruit apple
+check "pbft-kv reads a value with the files in /etc/pbft" [ "$(here "$kv" get fruit)" = apple ]
+check "pbft-bench runs with the files in /etc/pbft" works "$bench" -n 5 --warmup 0 -j result
+check "pbft-bench runs one client with the default key" grep -q '"clients": 1,' result
 
 cp keys/client-102.key $site/client.key
 PBFT_KEY=keys/client-103.key
 export PBFT_KEY
-check "PBFT_KEY wins over /etc/pbft" works "$kv" -i 103 get fruit
-check "also for pbft-bench" works "$bench" -i 103 -n 5 --warmup 0
-check "-k wins over PBFT_KEY" works "$kv" -i 100 -k keys/client-100.key get fruit
-check "also for pbft-bench" works "$bench" -i 100 -k keys/client-100.key -n 5 --warmup 0
+check "pbft-kv: PBFT_KEY overrides /etc/pbft" works "$kv" -i 103 get fruit
+check "pbft-bench: PBFT_KEY overrides /etc/pbft" works "$bench" -i 103 -n 5 --warmup 0
+check "pbft-kv: -k overrides PBFT_KEY" works "$kv" -i 100 -k keys/client-100.key get fruit
+check "pbft-bench: -k overrides PBFT_KEY" \
+	works "$bench" -i 100 -k keys/client-100.key -n 5 --warmup 0
 from_pipe() { grep . keys/client-100.key | here "$bench" -k /dev/stdin -n 5 --warmup 0 >out; }
 check "pbft-bench reads a key once: it may come from a pipe" from_pipe
-check "and so do --keys and --clients" works "$bench" --keys keys --clients 100-101 -n 5 --warmup 0
-says 2 'client 100 of /etc/pbft/cluster.conf' "$kv" -i 100 get fruit
-ok "an id that is not the key's is refused" $?
+check "pbft-bench: --keys and --clients override PBFT_KEY" \
+	works "$bench" --keys keys --clients 100-101 -n 5 --warmup 0
+exits 2 'client 100 of /etc/pbft/cluster.conf' "$kv" -i 100 get fruit
+ok "an id that does not match the key is refused" $?
 PBFT_KEY=keys/replica-2.key
-says 2 'the key belongs to no client' "$kv" get fruit && says 2 'belongs to no client' "$bench" -n 5
-ok "so is a replica's key" $?
+exits 2 'the key belongs to no client' "$kv" get fruit &&
+	exits 2 'belongs to no client' "$bench" -n 5
+ok "a replica's key is refused as a client key" $?
 "$ctl" genkey unknown.key
 PBFT_KEY=unknown.key
-says 2 'unknown.key and /etc/pbft/cluster.conf: the key belongs to no client' "$kv" get fruit
-ok "and one that the cluster does not know" $?
+exits 2 'unknown.key and /etc/pbft/cluster.conf: the key belongs to no client' "$kv" get fruit
+ok "a key that is not in the cluster file is refused" $?
 PBFT_KEY=
-check "an empty variable counts as unset" works "$kv" get fruit
+check "an empty PBFT_KEY counts as unset" works "$kv" get fruit
 
 echo nonsense >$site/cluster.conf
 PBFT_CLUSTER=cluster.conf
@@ -84,33 +88,33 @@ check "PBFT_CLUSTER wins over /etc/pbft" works "$kv" get fruit
 PBFT_CLUSTER=$site/cluster.conf
 check "-c wins over PBFT_CLUSTER" works "$kv" -c cluster.conf get fruit
 PBFT_CLUSTER=none.conf
-says 2 'PBFT_CLUSTER names none.conf: No such file' "$kv" get fruit
-ok "a variable that names nothing is no reason to take another file" $?
+exits 2 'PBFT_CLUSTER names none.conf: No such file' "$kv" get fruit
+ok "a PBFT_CLUSTER that names a missing file is an error, with no fallback" $?
 unset PBFT_CLUSTER
 
-says 2 'go together' "$bench" --keys keys && says 2 'go together' "$bench" --clients 100
+exits 2 'go together' "$bench" --keys keys && exits 2 'go together' "$bench" --clients 100
 ok "pbft-bench: --keys needs --clients" $?
-says 2 either "$bench" --keys keys --clients 100 -k keys/client-100.key
-ok "pbft-bench: several clients or one" $?
+exits 2 either "$bench" --keys keys --clients 100 -k keys/client-100.key
+ok "pbft-bench: --keys and -k exclude each other" $?
 
 # ---- the default files of pbftctl
 cp cluster.conf $site
 here "$ctl" check | grep -q '^/etc/pbft/cluster.conf: cluster 0x'
-ok "pbftctl check looks at the same file" $?
+ok "pbftctl check reads /etc/pbft/cluster.conf by default" $?
 rm $site/cluster.conf
-says 2 'no CLUSTERFILE, PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does' "$ctl" check
-ok "or lists the places that it tried" $?
+exits 2 'no CLUSTERFILE, PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does' "$ctl" check
+ok "pbftctl check without a cluster file lists the locations tried" $?
 for command in setconf syncconf; do
-	says 2 'no CLUSTERFILE, and /etc/pbft/r.conf does not exist' "$ctl" $command r
-	ok "pbftctl $command: no cluster file of the instance" $?
+	exits 2 'no CLUSTERFILE, and /etc/pbft/r.conf does not exist' "$ctl" $command r
+	ok "pbftctl $command reports that the instance's cluster file is missing" $?
 done
 cp cluster.conf $site/r.conf
-says 2 'no --key FILE, and /etc/pbft/r.key does not exist' "$ctl" setconf r
-ok "pbftctl setconf: no key of the instance" $?
+exits 2 'no --key FILE, and /etc/pbft/r.key does not exist' "$ctl" setconf r
+ok "pbftctl setconf reports that the instance's key file is missing" $?
 cp keys/client-100.key $site/r.key
-says 1 '/etc/pbft/r.conf: the key of /etc/pbft/r.key is that of client 100' "$ctl" setconf r
-ok "pbftctl setconf reads both" $?
+exits 1 '/etc/pbft/r.conf: the key of /etc/pbft/r.key is that of client 100' "$ctl" setconf r
+ok "pbftctl setconf reads the instance's default cluster file and key file" $?
 echo nonsense >$site/r.conf
-says 1 '^pbftctl syncconf: /etc/pbft/r.conf:1: ' "$ctl" syncconf r
-ok "so does pbftctl syncconf" $?
+exits 1 '^pbftctl syncconf: /etc/pbft/r.conf:1: ' "$ctl" syncconf r
+ok "pbftctl syncconf reads the instance's default cluster file" $?
 done_testing

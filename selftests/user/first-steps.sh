@@ -8,6 +8,6 @@ new_cluster
 for i in 3 2 1 0; do start $i --genesis; done
 check "a value is stored" kv 100 put colour red
 kill -9 "$pid"
-check "the primary is killed: the value is there" [ "$(kv 100 get colour)" = red ]
-check "and another one can be stored" kv 101 put colour blue
+check "the value can be read after the primary is killed" [ "$(kv 100 get colour)" = red ]
+check "a new value can be stored after the primary is killed" kv 101 put colour blue
 done_testing

@@ -29,16 +29,16 @@ long=$(seq 1000 | tr '\n' ' ')
 # Check each operation of the foreign client against the running cluster.
 works()
 {
-	check "put" foreign 102 put colour red
+	check "the independent client stores a value" foreign 102 put colour red
 	[ "$(kv 100 get colour)" = red ] && kv 100 put colour blue && [ "$(foreign 102 get colour)" = blue ]
-	ok "it reads what others have written, and they what it has" $?
+	ok "the independent client and pbft-kv read each other's writes" $?
 	status 1 foreign 102 get none && status 1 foreign 102 del none && status 2 foreign 102 cas colour red green &&
 		foreign 102 cas colour blue green && foreign 102 cas new - value && [ "$(kv 100 get colour)" = green ]
-	ok "what is not there, what is in the way, and what is not" $?
+	ok "the independent client handles missing keys, and cas with and without a conflict" $?
 	foreign 102 put long "$long" && [ "$(kv 100 get long)" = "$long" ] && [ "$(foreign 102 get long)" = "$long" ]
-	ok "a value of several datagrams" $?
+	ok "the independent client writes and reads a value of several datagrams" $?
 	[ "$(foreign 102 list '')" = "$(kv 100 list)" ] && [ "$(foreign 102 list lo)" = long ]
-	ok "a list of several pages" $?
+	ok "the independent client lists keys over several pages" $?
 }
 
 check "the example in the documentation is right" \
@@ -47,9 +47,10 @@ new_cluster
 start_all
 works
 kill -9 "$(echo "$pids" | awk '{ print $1 }')"
-check "the primary is killed: the next one is found" foreign 102 put colour white
+check "the independent client finds the new primary after the old one is killed" \
+	foreign 102 put colour white
 [ "$(foreign 102 get colour)" = white ]
-ok "and known from the start" $?
+ok "a new run of the independent client reads the value after the view change" $?
 
 for pid in $pids; do kill "$pid" 2>/dev/null; done
 for pid in $pids; do within 60 gone "$pid" || bail "a replica does not end"; done

@@ -51,17 +51,17 @@ kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
 records 0 150 >table
 check "1.5 MB do not fit into 1 MB" sh -c '! "$@" 2>err' sh "$bin/pbft-kv" -c cluster.conf -i 101 \
 	-k keys/client-101.key -q load table
-check "the client gets the reason" grep -q 'no room' err
-check "no replica has ended" running
-check "what is there can be read" [ "$(kv 102 get first)" = 1 ]
+check "the client reports that the store has no room" grep -q 'no room' err
+check "no replica has exited because the store is full" running
+check "a full store can still be read" [ "$(kv 102 get first)" = 1 ]
 check "all logs report that the store is full" \
 	within 60 all_say 'bytes are used'
-check "one more is refused" refused
-check "a key can be deleted" kv 102 del key7
-check "and another one be stored" kv 102 put new 1
+check "a full store refuses a further write" refused
+check "a key can be deleted from a full store" kv 102 del key7
+check "a key can be stored after the deletion" kv 102 put new 1
 n=0
 while [ $n -lt 8 ]; do kv 102 put new $n || bail "no answer"; n=$((n + 1)); done
-check "all replicas have one state" within 60 alike
+check "all replicas have the same state after the store was full" within 60 alike
 
 # Raise the limit on one replica after the other, while clients continue.
 turn=0
@@ -75,9 +75,9 @@ for p in $pids; do
 	turn=$((turn + 1))
 done
 larger() { kv 103 put turn again && at_least 0 state_limit 4000000 && at_least 3 state_limit 4000000; }
-check "with a higher limit on all" within 60 larger
-check "all of it is stored" kv 101 -q load table
-check "and all replicas have one state again" within 60 alike
+check "the store limit rises once all replicas have a larger --map-size" within 60 larger
+check "1.5 MB are stored under the higher limit" kv 101 -q load table
+check "all replicas have the same state under the higher limit" within 60 alike
 stop_all
 
 rm -rf db.* j.* status.*
@@ -85,10 +85,10 @@ rm -rf db.* j.* status.*
 for i in 0 1; do start $i --genesis; done
 start 3 --genesis --map-size 1M
 kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
-check "one replica allows less than the others: all is stored" kv 101 -q load table
+check "all data is stored although one replica has a smaller --map-size" kv 101 -q load table
 start 2 --genesis
 done_by_all() { kv 100 put other 1 && alike && at_least 3 state_bytes 1500000; }
-check "and it follows them" within 60 done_by_all
+check "the replica with the smaller --map-size reaches the same state" within 60 done_by_all
 stop_all
 
 mkdir disk
@@ -103,9 +103,9 @@ unshare -rm sh -c 'mount -t tmpfs -o size=1M tmpfs disk && exec "$@"' sh "$bin/p
 	-c cluster.conf -k keys/replica-3.key --db disk/db --genesis >log.3 2>&1 &
 pid=$!
 pids="$pids $pid"
-check "one disk is full: the others store all" kv 101 -q load table
-check "its replica ends" within 60 gone $pid
-check "and says why" grep -qi 'no space left' log.3
+check "all data is stored although one replica's disk is full" kv 101 -q load table
+check "the replica with the full disk exits" within 60 gone $pid
+check "the replica with the full disk logs that no space is left" grep -qi 'no space left' log.3
 
 # full OPTION...: start a replica with one of its files on a full disk
 full()
@@ -120,8 +120,8 @@ full()
 	pids="$pids $pid"
 	within 60 grep -qi 'no space left' log.3
 }
-check "no space for a new database" full --db disk/db
-check "for a journal" full --db db.4 --journal disk/journal
-check "for the pidfile" full --db db.5 --pidfile disk/pid
-check "no space for the status file: all report it" full --db db.6 --status disk/status
+check "pbftd reports that there is no space for a new database" full --db disk/db
+check "pbftd reports that there is no space for a journal" full --db db.4 --journal disk/journal
+check "pbftd reports that there is no space for the pidfile" full --db db.5 --pidfile disk/pid
+check "pbftd reports that there is no space for the status file" full --db db.6 --status disk/status
 done_testing

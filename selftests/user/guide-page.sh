@@ -11,7 +11,7 @@ all_follow()
 	for id in 0 1 2 3; do pbftctl wait "./r$id" --seq "$last" || return 1; done
 }
 
-obeyed()
+run_line()
 {
 	case $line in
 	'pbftctl cluster'* | 'pbft-kv status') within 120 typed ;;	# retry during a view change
@@ -21,4 +21,4 @@ obeyed()
 	esac
 }
 
-follow_page operate/guide.rst '700[0-3]|7013|970[0-3]' obeyed
+follow_page operate/guide.rst '700[0-3]|7013|970[0-3]' run_line

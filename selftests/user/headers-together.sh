@@ -26,13 +26,13 @@ service='const struct pbft_service pbft_service = { sizeof(pbft_service), "test"
 both="$service enum pbft_service_kind kind = PBFT_SERVICE_NULL;"
 
 for language in c c++; do
-	check "$language: enum pbft_service with <linux/pbft.h> alone" \
+	check "$language: enum pbft_service compiles with <linux/pbft.h> alone" \
 		compiles $language 'enum pbft_service kind = PBFT_SERVICE_NULL;' linux/pbft.h
-	check "$language: struct pbft_service with <pbft/service.h> alone" \
+	check "$language: struct pbft_service compiles with <pbft/service.h> alone" \
 		exports_service $language "$service" pbft/service.h
-	check "$language: <linux/pbft.h> before <pbft/service.h>" \
+	check "$language: <linux/pbft.h> can be included before <pbft/service.h>" \
 		exports_service $language "$both" linux/pbft.h pbft/service.h
-	check "$language: <pbft/service.h> before <linux/pbft.h>" \
+	check "$language: <pbft/service.h> can be included before <linux/pbft.h>" \
 		exports_service $language "$both" pbft/service.h linux/pbft.h
 done
 done_testing

@@ -28,10 +28,10 @@ cluster_at()
 # shellcheck disable=SC2317 # called by check
 refused() { ! cluster_at "$1" b:1 c:1 d:1 2>out && grep -q "$2" out; }
 check "a mistyped address is not taken for a name" refused 10.0.0:1 "not a numeric"
-check "nor is a hexadecimal one" refused 0x7f000001:1 "not a numeric"
-check "a name with other characters is refused" refused a/b:1 "a host name has"
+check "a hexadecimal address is not taken for a name" refused 0x7f000001:1 "not a numeric"
+check "a host name with invalid characters is refused" refused a/b:1 "a host name has"
 check "names are compared without case" refused B:1 "same Endpoint"
-check "a name in brackets is of IPv6" refused '[a]:1' "different families"
+check "a host name in brackets counts as IPv6" refused '[a]:1' "different families"
 
 # ---- a cluster without administrators, whose replicas have one port and different host names
 cluster_at "r0.test:$port" "r1.test:$port" "r2.test:$port" "r3.test:$port" || bail "genconf failed"
@@ -39,7 +39,7 @@ seconds=1 kv 100 get k 2>out
 check "a client reports a name that does not resolve" grep -q "cannot resolve r0.test" out
 place 1 0 1 2 3
 for m in 0 1 2 3; do boot $m --genesis; done
-check "replicas with names serve" kv 100 put k 1
+check "replicas whose endpoints are host names serve a client" kv 100 put k 1
 all_ready
 ctl syncconf ./db.0 cluster.conf >out 2>&1 && [ ! -s out ]
 ok "syncconf finds nothing to change" $?
@@ -81,18 +81,18 @@ boot 4
 check "a voter moves to a name on the same port, and the standby votes" \
 	change move 1 "r1.test:$((port + 1))" replace 3 4
 halt TERM 2 3
-check "both take part in a quorum" kv 100 put k 3
+check "the moved voter and the former standby take part in a quorum" kv 100 put k 3
 members >out
-check "the members have the names" [ "$(grep -c 'r[14].test:' out)" = 2 ]
+check "the member list shows the host names" [ "$(grep -c 'r[14].test:' out)" = 2 ]
 stop_all
 
 # ---- a replica behind NAT, which listens on another address than its endpoint
 unset LD_PRELOAD
 "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db x --listen r0.test 2>out
-check "--listen takes no name" grep -q "numeric address" out
+check "--listen refuses a host name" grep -q "numeric address" out
 cluster_at "$(address 0)" "$(address 1)" "$(address 2)" "127.0.9.9:$((port + 9))"
 "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db x --listen '[::]' 2>out
-check "nor an address of another family" grep -q "different address families" out
+check "--listen refuses an address of another family" grep -q "different address families" out
 # Add the NAT rule only if the test has its own network namespace, so that the host is not changed.
 echo "no network namespace" >out
 if [ "$(readlink /proc/self/ns/net)" = "$(readlink "/proc/$PPID/ns/net")" ] ||

@@ -43,18 +43,20 @@ init()
 }
 
 few() { ! init '' 0 1 2 && grep -q 'from 4' err && [ ! -e cluster ]; }
-check "init: three machines are too few, and nothing is left" few
-check "init" init '' 0 1 2 3
-check "it chooses an administrator and ReadOnly" \
+check "init refuses three machines and leaves no files" few
+check "init creates a cluster of four machines" init '' 0 1 2 3
+check "init configures an administrator and ReadOnly" \
 	[ "$(grep -c '^\[Admin\]\|^ReadOnly = yes' cluster/cluster.conf)" = 2 ]
-check "only their owner reads the bundles" [ "$(stat -c %a cluster "$(bundle 0)" | xargs)" = '700 600' ]
+check "only their owner can read the bundles" \
+	[ "$(stat -c %a cluster "$(bundle 0)" | xargs)" = '700 600' ]
 again() { ! init '' 0 1 2 3 && grep -q 'new directory' err; }
 check "a second init overwrites nothing" again
 
 head -n -3 "$(bundle 0)" >short
 check "join: a truncated bundle is refused" refuses 'truncated\|damaged' join short --dir none
-check "so is another file" refuses 'not a bundle' join cluster/cluster.conf --dir none
-check "and nothing is installed" [ ! -e none ]
+check "join: a file that is not a bundle is refused" \
+	refuses 'not a bundle' join cluster/cluster.conf --dir none
+check "join: a refused bundle installs nothing" [ ! -e none ]
 sed 's/$/\r/' cluster/clients.bundle >mailed
 check "a client joins, also with a bundle that has CRLF" ctl join mailed --dir c
 
@@ -62,7 +64,8 @@ for i in 0 1 2; do join_machine $i; done
 check "three of four machines wait for the last" logs 0 'waits for replica 3 to join'
 stop 1
 check "another machine's bundle is refused" refuses 'another key' join "$(bundle 2)" --dir m1
-check "and so is a malformed --listen" refuses 'not a numeric' join "$(bundle 1)" --dir m1 --listen :::
+check "join: a malformed --listen is refused" \
+	refuses 'not a numeric' join "$(bundle 1)" --dir m1 --listen :::
 ctl join "$(bundle 1)" --userspace --dir "it's here"
 check "the printed command is quoted" sh -c "set -- $(cat out); test -f \"\$4\""
 check "joining twice is harmless" join_machine 1
@@ -71,27 +74,30 @@ check "the cluster serves" client put greeting hello
 ctl snapshot save m0/r/db early --timeout 120 && ctl init --from early -o unused a b c d
 check "a snapshot right after the start lists the clients" \
 	[ "$(grep -c '^\[Client\]' unused/cluster.conf)" = 2 ]
-check "its service is mvcc" grep -q -e '--service mvcc' command.0
+check "the command that join prints selects the service mvcc" grep -q -e '--service mvcc' command.0
 for i in 0 1 2 3; do votes $i || bail "replica $i does not vote"; done
-check "all began as new" [ "$(grep -l 'the cluster begins' log.? | wc -l)" = 4 ]
+check "all four replicas started as members of a new cluster" \
+	[ "$(grep -l 'the cluster begins' log.? | wc -l)" = 4 ]
 stop 0
 run 0
 check "a restarted replica votes" votes 0
-check "and does not begin again" [ "$(grep -c 'cluster begins\|joined before' log.0)" = 0 ]
+check "a restarted replica does not repeat its first start" \
+	[ "$(grep -c 'cluster begins\|joined before' log.0)" = 0 ]
 
 stop 2
 rm -r m2
 join_machine 2
 check "a bundle that is used again after a lost disk is recognized" logs 2 'has joined before'
-check "that replica does not vote at once" logs 2 'does not vote yet'
-check "but when it has recovered" votes 2
+check "the replica that lost its disk does not vote at once" logs 2 'does not vote yet'
+check "the replica that lost its disk votes when it has recovered" votes 2
 
 check "invite: an unknown voter cannot be replaced" refuses 'no voter' invite "$(machine 4)" --replace 9
-check "invite" ctl invite "$(machine 4)" --replace "$(machine 1)"
+check "invite: a new machine is invited to replace a voter" \
+	ctl invite "$(machine 4)" --replace "$(machine 1)"
 join_machine 4
 check "the new machine votes" votes 4
-check "and the old one is released" ctl wait m1/r/db --released --timeout 120
-check "nothing is lost" [ "$(client get greeting)" = hello ]
+check "the replaced machine is released" ctl wait m1/r/db --released --timeout 120
+check "the stored value survives the replacement of a machine" [ "$(client get greeting)" = hello ]
 
 # ---- disaster recovery ----------------------------------------------------------------------
 
@@ -111,16 +117,18 @@ check "one surviving disk keeps three replicas from starting as new" \
 stop_all
 
 from=rescued
-check "init --from, for another size and fault model" \
+check "init --from creates a cluster of another size and fault model" \
 	init '--from backup -o rescued --set FaultModel=crash' 5 6 7
-check "join needs the snapshot" refuses 'by --restore' join "$(bundle 5)" --dir m5
-check "and no other" refuses 'a different one' join "$(bundle 5)" --dir m5 --restore other
+check "join of a restored cluster requires the snapshot" \
+	refuses 'by --restore' join "$(bundle 5)" --dir m5
+check "join refuses a different snapshot" \
+	refuses 'a different one' join "$(bundle 5)" --dir m5 --restore other
 check "a machine of the old cluster is not overwritten" refuses 'of another cluster' \
 	join "$(bundle 5)" --dir m0 --restore backup
 ctl join "$(bundle 5)" --userspace --dir mixed --restore backup && rm -r mixed/r/db &&
 	ctl snapshot restore other -c rescued/cluster.conf --db mixed/r/db
-check "a database from another snapshot is not kept in silence" refuses 'not restored from' \
-	join "$(bundle 5)" --dir mixed --restore backup
+check "join refuses a database that was restored from another snapshot" \
+	refuses 'not restored from' join "$(bundle 5)" --dir mixed --restore backup
 for i in 5 6 7; do join_machine $i --restore backup; done
 check "the same join can be repeated" ctl join "$(bundle 5)" --userspace --dir m5 --restore backup
 cp rescued/cluster.conf c

@@ -11,7 +11,7 @@ bin=$dir/programs
 
 alive() { for m in 0 1 2 3; do gone "$(cat pid.$m)" || echo $m; done; }
 cut_or_done() { [ "$(alive | wc -l)" -lt 3 ] || gone "$submitter"; }
-whole() { wait "$submitter" && votes 0 1 2 3 && kv 100 cas step $((step - 1)) "$step"; }
+completes() { wait "$submitter" && votes 0 1 2 3 && kv 100 cas step $((step - 1)) "$step"; }
 
 journal_size=16M
 new_cluster Window=16 CheckpointInterval=8 Timeout=500ms
@@ -31,10 +31,11 @@ for step in $(seq 30); do
 	# shellcheck disable=SC2086 # one word a machine
 	halt KILL $left 2>/dev/null
 	for m in 0 1 2 3; do boot $m; done
-	check "after a cut at step $step the epoch begins, all vote, and nothing is lost" whole
+	check "after a crash at step $step the epoch begins, all vote, and nothing is lost" \
+		completes
 done
-check "and so without a cut" whole
+check "without a crash the epoch begins, all vote, and nothing is lost" completes
 # Expect at least 11 steps: two fsync() calls for each of four files, one for the journal, and one
 # key rotation for each of two keys.
-check "no step was left out" [ "$step" -gt 11 ]
+check "a crash was injected at each of at least 11 steps" [ "$step" -gt 11 ]
 done_testing

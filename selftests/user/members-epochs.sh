@@ -36,10 +36,11 @@ pids="$pids $counter"
 bench=$!
 pids="$pids $bench"
 
-check "other parameters make a new epoch" change set Window=48 set CheckpointInterval=12 set Mtu=1200 \
-	'set Mac=hmac(sha256)'
-check "in which all four vote" votes 0 1 2 3
-check "by these parameters" sh -c "'$bin/pbftctl' show ./db.2 --json | grep -q '\"window\": *48'"
+check "a change of parameters begins a new epoch" \
+	change set Window=48 set CheckpointInterval=12 set Mtu=1200 'set Mac=hmac(sha256)'
+check "all four replicas vote in the new epoch" votes 0 1 2 3
+check "a replica uses the new window in the new epoch" \
+	sh -c "'$bin/pbftctl' show ./db.2 --json | grep -q '\"window\": *48'"
 
 python3 - "$port" db.0/members/closing.1 <<'END'
 import socket, sys
@@ -68,38 +69,48 @@ for round in 1 2 3; do
 	check "epoch $((round + 2)) begins without replica 3" change rekey
 done
 [ "$(cat keys/* db.0/members/* | grep -c -a -F "$(cat first.key)")" = 0 ]
-ok "the first key of a voter is gone" $?
+ok "a voter's first private key is in no file after key rotations" $?
 halt TERM 2
 boot 3
-check "the replica that slept through three epochs votes again, while another one is away" votes 3
-check "its vote counts" change rekey
+check "a replica that missed three epochs votes again, while another one is down" votes 3
+check "the returned replica completes the quorum for an epoch change" change rekey
 rm -r db.2 journal.2
 boot 2
-check "one that has lost its disk meanwhile finds itself by its key" votes 2
-check "and did not vote at first" logs 2 'has no record of its votes in epoch'
+check "a replica that has lost its disk finds its id by its key, and votes" votes 2
+check "the replica that lost its disk did not vote at first" \
+	logs 2 'has no record of its votes in epoch'
 cp first.conf fixed.conf
 chmod a-w fixed.conf
 sees() { client_conf=fixed.conf kv 101 status >out && cmp first.conf fixed.conf; }
-check "the status is seen by an old file, which stays if it is not to be written" within 300 sees
-client_conf=first.conf check "a client that slept is served with its first file" kv 101 put woke up
-check "and has the present one afterwards" cmp first.conf cluster.conf
+check "status works with an old, read-only cluster file, and leaves it unchanged" within 300 sees
+client_conf=first.conf check "a client that missed epochs is served with its first cluster file" \
+	kv 101 put woke up
+check "the client's old cluster file is updated to the current one" cmp first.conf cluster.conf
 
-check "three machines are registered" change "$(new_machine 4)" "$(new_machine 5)" "$(new_machine 6)"
+check "three machines are added as standbys" \
+	change "$(new_machine 4)" "$(new_machine 5)" "$(new_machine 6)"
 for m in 4 5 6; do boot $m; done
-check "a standby is released" within 300 ctl wait ./db.4 --released --timeout 1
+check "wait --released succeeds for a standby" within 300 ctl wait ./db.4 --released --timeout 1
 check "four voters become seven" change add 4 add 5 add 6
-check "of which two may be faulty" grep -q '7 voters, 2 may be faulty' out
-check "the new ones find the state" votes 0 1 2 3 4 5 6
-check "and are released no more" says 'timeout; it votes' ctl wait ./db.4 --released --timeout 1ms
-check "only a member can be" says 'needs the --db of a member' ctl wait ./keys --released
-check "and it is in no other state then" says 'no other state' ctl wait ./db.4 --released --voting
-check "three may not leave at once" says 'at most 2 of 7 voters may leave' signed no remove 0 remove 1 remove 2
-check "the first two leave, and another moves" change remove 0 remove 1 move 6 "$(address 8)"
-check "which stand by" logs 0 'are serving requests; this machine is not voting'
-check "and are released" ctl wait ./db.1 --released --timeout 300
+check "two of the seven voters may be faulty" grep -q '7 voters, 2 may be faulty' out
+check "the new voters fetch the state, and all seven vote" votes 0 1 2 3 4 5 6
+check "wait --released times out for a new voter" \
+	says 'timeout; it votes' ctl wait ./db.4 --released --timeout 1ms
+check "wait --released needs the database of a member" \
+	says 'needs the --db of a member' ctl wait ./keys --released
+check "wait --released cannot be combined with another state" \
+	says 'no other state' ctl wait ./db.4 --released --voting
+check "three of seven voters may not leave at once" \
+	says 'at most 2 of 7 voters may leave' signed no remove 0 remove 1 remove 2
+check "two voters leave, and another moves to a new address" \
+	change remove 0 remove 1 move 6 "$(address 8)"
+check "a removed voter logs that it no longer votes" \
+	logs 0 'are serving requests; this machine is not voting'
+check "a removed voter is released" ctl wait ./db.1 --released --timeout 300
 halt TERM 0 1
 votes 2 3 4 5 6 || bail "five voters do not vote"
-check "they are removed, and the third leaves" change forget 5 forget 6 remove "$(id_of 2)"
+check "two former voters are forgotten, and a third voter leaves" \
+	change forget 5 forget 6 remove "$(id_of 2)"
 halt TERM 2
 votes 3 4 5 6 || bail "four voters do not vote"
 
@@ -107,16 +118,17 @@ halt KILL 3
 change "$(new_machine 7)" set ReplaceAfter=3s || bail "no standby"
 boot 7
 replaced() { members | grep -q "voter *$(address 7)"; }
-check "a standby takes the place of the last first machine, which is dead" within 300 replaced
-check "and votes" votes 7
+check "a standby automatically replaces the last original voter, which has crashed" \
+	within 300 replaced
+check "the standby that replaced the crashed voter votes" votes 7
 
 kill $bench
 wait $bench && "$bin/check-history" history >out
-ok "a client with one session had all its answers, in a linear order" $?
+ok "a client with one session got all its replies, and its history is linearizable" $?
 touch enough
 wait $counter
-ok "the client has counted all the time" $?
+ok "a client has incremented its counter through all epochs without a failure" $?
 sed 's/^/# /' count.log
 [ "$(kv 102 get count100)" = "$(cat counted.100)" ] && [ "$(kv 102 list logged/ | wc -l)" = "$(cat counted.100)" ]
-ok "and none of its $(cat counted.100) steps is lost" $?
+ok "none of the client's $(cat counted.100) increments is lost" $?
 done_testing

@@ -29,12 +29,15 @@ run 3 mine
 members >out
 counts visits 1 || bail "no answer: $(tail -n 1 log.0)"
 halt TERM 3
-check "an operation that ends the service everywhere is refused" says 'the operation was skipped' kv 101 call bomb
-check "the logs say why" logs 1 'fails on a quorum'
-check "the cluster goes on, and nothing is lost" counts visits 2
+check "an operation that crashes the service on all running replicas is refused" \
+	says 'the operation was skipped' kv 101 call bomb
+check "the log reports that the operation fails on a quorum" logs 1 'fails on a quorum'
+check "the cluster continues with its state after the refused operation" counts visits 2
 run 3 mine
-check "a replica that comes later follows" within 300 follows
+check "a replica that was down catches up past the refused operation" within 300 follows
 ends_one() { kv 100 call mine >out && grep -q 'unless a quorum.*"mine"' log.3; }
-check "an operation that ends one replica's service is executed by the others" within 300 ends_one
-check "and counts" counts mine $(($(cat out) + 1))
+check "an operation that crashes one replica's service is executed by the others" \
+	within 300 ends_one
+check "the operation that crashed one replica's service has taken effect" \
+	counts mine $(($(cat out) + 1))
 done_testing

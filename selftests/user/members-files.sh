@@ -33,34 +33,37 @@ boot 0
 check "an edit of the cluster file is reported as ineffective" \
 	logs 0 'conf.0 was edited, first at "Pipeline = 2", which has no effect'
 change revoke 101 || bail "no change"
-check "a file that the log has overtaken is reported, with the present one" \
+check "an outdated cluster file is reported, with the path of the current one" \
 	logs 1 'conf.1 is out of date (epoch 1, change 0) and has no effect: the daemon uses db.1/members/'
 
 cp keys/replica-3.key first.key
 { votes 0 1 2 3 && change rekey && votes 0 1 2 3; } || bail "no new epoch"
 cp keys/replica-3.key second.key
 cp first.key keys/replica-3.key
-check "a key file that is put back is reported" logs 3 'keys/replica-3.key no longer has the key'
+check "a key file that is reverted to an old key is reported" \
+	logs 3 'keys/replica-3.key no longer has the key'
 halt KILL 3
 boot 3
 check "the replica comes back with the key that it has saved" votes 3
 cp second.key keys/replica-3.key
-check "which it destroys when the file is right again" within 60 [ ! -e db.3/members/running.key ]
+check "the saved key is deleted when the key file is correct again" \
+	within 60 [ ! -e db.3/members/running.key ]
 rm keys/replica-3.key
 halt TERM 3
 boot 3
-check "a key file that is deleted just before a stop loses nothing either" votes 3
+check "a replica whose key file was deleted just before a stop votes after a restart" votes 3
 cp second.key keys/replica-3.key
 
 halt TERM 2
 occupy 2
 boot 2
-check "a voter that cannot listen says so" logs 2 'does not vote until it can listen there'
+check "a voter logs that it cannot listen on its address" \
+	logs 2 'does not vote until it can listen there'
 kill "$intruder"
-check "and votes when its address is back" votes 2
+check "the voter votes when its address is free again" votes 2
 halt TERM 2
 occupy 2
 boot 2
-check "a voter without its address can be moved" change move 2 "$(address 6)"
-check "and votes at the new one" votes 2
+check "a voter that cannot listen on its address can be moved" change move 2 "$(address 6)"
+check "the moved voter votes at its new address" votes 2
 done_testing

@@ -23,7 +23,7 @@ waits()
 		[ "$(epoch_of cluster.conf)" = 1 ]
 }
 
-check "a ClockSkew in the wrong unit is not even written" says 'is the unit right' \
+check "pbftctl change refuses a ClockSkew in the wrong unit" says 'is the unit right' \
 	signed no set ClockSkew=1us
 check "a change to timeouts too short for a view change stays pending" \
 	waits 0 Timeout set Timeout=90ms set TimeoutMax=90ms
@@ -35,7 +35,8 @@ check "a machine with another service does not become a voter" \
 halt TERM 4
 rm -r db.4
 CLOCK_AHEAD=3600 LD_PRELOAD=$wrong_clock boot 4 --service redis
-check "nor does one with a wrong clock" waits 4 "this machine's clock differs" replace 2 4
+check "a machine with a wrong clock does not become a voter" \
+	waits 4 "this machine's clock differs" replace 2 4
 halt TERM 4
 halt TERM 2
 check "voters do not begin an epoch whose quorum they cannot reach" \
@@ -45,19 +46,22 @@ boot 2 --service redis
 ctl genkey new.key
 signed next admin 1 "$(ctl pubkey new.key)"
 check "a PublicKey in place of a SignKey is refused" says 'must also sign with the new key' submit next
-check "and its holder cannot prove it" says 'belongs to no administrator' \
-	ctl sign next -c cluster.conf -k new.key
+check "the holder of a key given as a PublicKey cannot sign as an administrator" \
+	says 'belongs to no administrator' ctl sign next -c cluster.conf -k new.key
 signed next admin 4 "$(ctl pubkey --sign new.key)"
-check "sign names the missing proof" grep -q 'admin 4 must also sign' out
+check "sign reports that the new administrator must also sign" grep -q 'admin 4 must also sign' out
 cp new.key admin-4.key
 sign next 4 && sign next 2
 check "a new administrator who has signed is accepted" submit next
 signed next dismiss 1 dismiss 3
-check "the signers cannot all leave" says 'an administrator who remains must also sign' submit next
+check "a change that dismisses all of its signers is refused" \
+	says 'an administrator who remains must also sign' submit next
 ctl genkey keys/client-110.key
 signed next client 110 "$(ctl pubkey keys/client-110.key)" revoke 100 revoke 101 revoke 102 revoke 103
-check "nor can all clients that are known to work" says 'revokes all present clients' submit next
+check "a change that revokes all existing clients is refused" \
+	says 'revokes all present clients' submit next
 
-check "timers that work here take effect" change set Timeout=400ms set TimeoutMax=30s set ClockSkew=30s
-check "in a new epoch" [ "$(epoch_of cluster.conf)" = 2 ]
+check "a change to workable timeouts takes effect" \
+	change set Timeout=400ms set TimeoutMax=30s set ClockSkew=30s
+check "the change of timeouts begins a new epoch" [ "$(epoch_of cluster.conf)" = 2 ]
 done_testing

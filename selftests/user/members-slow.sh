@@ -49,16 +49,16 @@ client=$!
 pids="$pids $client"
 for i in 0 1 2; do logs $i 'unless a quorum' || bail "replica $i does not time out"; done
 halt TERM 0 1 2
-check "a quorum that is too slow does not vote against a replica that has executed" no_votes
+check "a slow quorum does not vote to refuse an operation that a replica has executed" no_votes
 for i in 0 1 2; do run $i hangs; done
 within 300 gone $client
 check "with faster services the operation is executed once" [ "$(cat result)" = 1 ]
-check "and the cluster goes on" counts slow 2
+check "the cluster continues after the slow operation" counts slow 2
 
 begin hangs hangs hangs hangs
 check "an operation that hangs on every replica is refused" \
 	says 'the operation was skipped' kv 101 call hang
-check "and nothing is lost" counts visits 2
+check "no state is lost when a hanging operation is refused" counts visits 2
 
 # Construct a crash in the middle of a vote to refuse an operation: the databases are restored from
 # before its batch, which the journals still have. Only replica 0 keeps its vote, as if it had been
@@ -83,10 +83,11 @@ END
 
 cp -a before/db.0 after/db.[123] .
 for i in 0 1 2 3; do run $i fast; done
-check "a replica that has voted does not execute the operation after a restart" \
+check "a replica that voted to refuse an operation does not execute it on restart" \
 	logs 0 'this replica has voted to refuse it'
-check "it refuses the operation when its peers have the certificate" logs 0 'the operation is refused'
-check "and the cluster goes on without the operation" counts bomb 1
+check "the replica refuses the operation when its peers have the certificate" \
+	logs 0 'the operation is refused'
+check "the cluster continues without the refused operation" counts bomb 1
 
 halt KILL 0 1 2 3
 rm -r db.?
@@ -94,6 +95,7 @@ cp -a before/db.? after/journal.? .
 for i in 0 1 2 3; do run $i fast; done
 check "without a certificate the other replicas execute the operation" counts bomb 2
 withdrawn() { kv 100 call visits >out && grep -q 'withdraws its vote' log.0; }
-check "and the replica withdraws its vote once they have a stable checkpoint" within 300 withdrawn
-check "it takes part again" votes 0
+check "the replica withdraws its vote to refuse once its peers have a stable checkpoint" \
+	within 300 withdrawn
+check "the replica takes part again after withdrawing its vote" votes 0
 done_testing

@@ -32,13 +32,14 @@ all_exist()
 new_cluster
 start 0 --genesis --metrics "$port" --journal j0 --journal-size 16M
 for i in 1 2 3; do start $i --genesis; done
-check "the page has operations, times of all phases, and all peers" within 120 complete
-check "it listens on loopback only" [ "$(ss -Hltn "sport = $port" | awk '{ print $4 }')" = "127.0.0.1:$port" ]
-check "alerts, dashboard and manual use no other metrics" all_exist
+check "the metrics page has operations, times of all phases, and all peers" within 120 complete
+check "the metrics server listens on loopback only" \
+	[ "$(ss -Hltn "sport = $port" | awk '{ print $4 }')" = "127.0.0.1:$port" ]
+check "the alerts, dashboard and manual use only metrics that exist" all_exist
 
 get -H 'Accept: application/openmetrics-text; version=1.0.0' "$url/metrics" >open
 if /usr/bin/python3 -c 'import prometheus_client' 2>/dev/null; then
-	check "a strict parser takes it as OpenMetrics" /usr/bin/python3 -c '
+	check "a strict parser accepts the page as OpenMetrics" /usr/bin/python3 -c '
 from prometheus_client.openmetrics.parser import text_string_to_metric_families as parse
 assert {f.name: f.type for f in parse(open("open").read())}["pbft_ops"] == "counter"'
 else
@@ -53,15 +54,15 @@ json.dump({"groups": [{"name": "panels", "rules": rules}]}, sys.stdout)
 END
 ok "the dashboard is JSON" $?
 if command -v promtool >/dev/null; then
-	check "promtool takes the page" quietly promtool check metrics <page
-	check "and the alerts" quietly promtool check rules "$files/alerts.yml"
-	check "and the dashboard's queries" quietly promtool check rules panels.yml
+	check "promtool accepts the metrics page" quietly promtool check metrics <page
+	check "promtool accepts the alerts" quietly promtool check rules "$files/alerts.yml"
+	check "promtool accepts the dashboard's queries" quietly promtool check rules panels.yml
 else
 	skip "promtool" "there is none: scripts/fetch-promtool"
 fi
 
-check "there is no other page" status_is 404 "$url/"
-check "nothing can be written" status_is 405 -X DELETE "$url/metrics"
+check "a path other than /metrics returns 404" status_is 404 "$url/"
+check "a DELETE request returns 405" status_is 405 -X DELETE "$url/metrics"
 python3 - "$port" <<'END'
 import socket, sys, urllib.request
 
@@ -72,10 +73,10 @@ assert b"400 Bad Request" in kept[-2].recv(100)
 page = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 assert b"pbft_view" in page.open(f"http://127.0.0.1:{sys.argv[1]}/metrics").read()
 END
-ok "idle connections, garbage and endless requests hold up nobody" $?
+ok "idle connections, garbage and oversized requests do not block the metrics server" $?
 kill "$pid"
 wait "$pid"
 start 3 --metrics "$port"
 wait "$pid"
-check "a port in use is named" grep -q "cannot listen on 127.0.0.1:$port" log.3
+check "pbftd reports a metrics port that is in use" grep -q "cannot listen on 127.0.0.1:$port" log.3
 done_testing

@@ -74,7 +74,7 @@ check "get reads an earlier revision" is 1 get a --rev 2
 check "range prints revisions, and escapes values" \
 	is "3${tab}a${tab}2
 4${tab}b${tab}two\\twords" range a c
-check "and all fields in JSON" \
+check "range --json prints all fields" \
 	is '{"key":"a","mod_revision":3,"value":"2","create_revision":2,"version":2}' range --json a
 check "a revision in the future is an error" fails 1 future get a --rev 99
 check "an option of another command is refused" fails 2 '--ttl does not go with get' get a --ttl 3
@@ -85,41 +85,42 @@ check "a transaction succeeds" is SUCCESS txn txn
 kv 100 txn <./txn >out
 [ $? -eq 1 ] && [ "$(cat out)" = "FAILURE
 6${tab}a${tab}x y" ]
-ok "the second time it takes the other branch" $?
+ok "a repeated transaction takes its else branch" $?
 printf '\357\273\277value("a") = "x y"\r\n\r\nget "a"\r\n\r\nput z 1\r\n' >txn
-check "the format of etcdctl is taken, with a BOM and CRLF" is "SUCCESS
+check "txn accepts the format of etcdctl, with a BOM and CRLF" is "SUCCESS
 6${tab}a${tab}x y" txn txn
 printf 'if mod(a) = 3\nthen put a x y\n' >txn
-check "a mistake is named with its line" fails 2 'txn, line 2: .*double quotes' txn txn
+check "txn reports a syntax error with its line" fails 2 'txn, line 2: .*double quotes' txn txn
 
 head -c 1572864 /dev/urandom >large
 kv 100 put large --file large && kv 100 get -0 large | cmp - large
 ok "a file of 1.5 MiB is stored and read" $?
 echo >>large
-check "a larger one is refused, with the limit" fails 2 '1.5 MiB' put --file large large
-check "cas reports a conflict with it" fails 1 'conflict: the value is' cas large x y
+check "a file above 1.5 MiB is refused, and the error names the limit" \
+	fails 2 '1.5 MiB' put --file large large
+check "cas reports a conflict with a large value" fails 1 'conflict: the value is' cas large x y
 long=$(printf %0300d 0)
 kv 100 cas "$long" - 1 && kv 100 cas "$long" 1 2 && is 2 get "$long" && kv 100 del "$long"
-ok "and takes a long key" $?
+ok "cas, get and del accept a key of 300 bytes" $?
 printf '%04095d\303\251\n' 0 >text
 kv 100 put text --file text && kv 100 range text | grep -q "0$(printf '\303\251')\\\\n\$" &&
 	kv 100 del text
-ok "a long text is printed with its characters whole" $?
+ok "range prints a long text without splitting a UTF-8 character" $?
 check "a reversed range is refused" fails 2 'ends before it begins' watch z a
-check "list shows its key" is "a
+check "list shows the key of a large value" is "a
 c
 large" list
-check "dump names what it cannot hold" fails 2 'key "large" is left out' dump
+check "dump names the large value that it leaves out" fails 2 'key "large" is left out' dump
 kv 100 del large
 
 lease=$(kv 100 lease grant 600) && kv 100 put --lease "$lease" leased 1
 check "a lease is listed" is "$lease" lease list
 kv 100 lease show "$lease" >out && grep -q 'of 600 s remain' out && grep -qx "${tab}leased" out
-ok "and shown with its keys" $?
-check "dump does not drop it in silence" fails 2 'key "leased" loses its lease' dump
+ok "lease show prints the remaining time and the keys" $?
+check "dump reports that a key loses its lease" fails 2 'key "leased" loses its lease' dump
 kv 100 lease renew "$lease" && kv 100 lease revoke "$lease" && absent leased
-ok "revoking it deletes them" $?
-check "after which it is unknown" fails 1 'does not exist' lease renew "$lease"
+ok "revoking a lease deletes its keys" $?
+check "a revoked lease cannot be renewed" fails 1 'does not exist' lease renew "$lease"
 
 check "lock returns the command's status" fails 7 token lock job -- \
 	sh -c 'echo "token $PBFT_LOCK_TOKEN" >&2; exit 7'
@@ -128,15 +129,16 @@ first=$(sed 's/token //' err)
 background 102 holder elect job me --ttl 2
 holder=$pid
 within 60 lines holder 1 && [ "$(cat holder)" -gt "$first" ]
-ok "the next holder has a larger token" $?
-check "leader prints its value" is me leader job
+ok "the next holder of a lock has a larger fencing token" $?
+check "leader prints the value of the elected candidate" is me leader job
 check "a contender gives up after --wait" fails 1 'not become free' lock job --wait 200ms -- true
-check "and at once with --wait 0" fails 1 'not become free' lock job --wait 0 -- true
+check "a contender gives up at once with --wait 0" \
+	fails 1 'not become free' lock job --wait 0 -- true
 kill -9 $holder
-check "the lock of a killed holder ends, with only the daemons running" \
+check "the lock of a killed holder expires, with only the daemons running" \
 	within 120 no_leader
 [ -z "$(kv 100 lease list)" ]
-ok "and no lease is left" $?
+ok "no lease is left after the killed holder's lock has expired" $?
 
 # ended PID: succeed if the process has exited, even if it is still a zombie.
 ended()
@@ -151,7 +153,7 @@ within 60 lines job 2 && kv 100 lease revoke "$(head -n 1 job)"
 wait $holder
 [ $? -eq 3 ] && grep -q 'lock is lost.*command is stopped' job.err
 ok "a command is stopped when its lock is lost" $?
-check "and so is a descendant that has detached itself and ignores SIGTERM" \
+check "a detached descendant that ignores SIGTERM is stopped when the lock is lost" \
 	ended "$(tail -n 1 job)"
 background 102 orphan lock orphan -- sh -c 'sleep 600 & echo $!; wait'
 within 60 lines orphan 1 && kill -9 "$pid"
@@ -163,7 +165,7 @@ check "the example in C builds" "${CC:-cc}" -o watch -I"$USER_TEST/userspace/inc
 pids="$pids $!"
 within 60 lines example 2 && kv 100 put config/stop '' && within 60 lines example 3 &&
 	[ "$(cut -d ' ' -f 3 example | xargs)" = "config/host config/port config/stop" ]
-ok "and sees its transaction, then a later write" $?
+ok "the example in C sees its transaction, then a later write" $?
 
 # Restart the primary at once, because the Byzantine daemon is already the one tolerated fault.
 kill -9 "$primary"
@@ -175,14 +177,16 @@ within 120 grep -q "^$last${tab}put${tab}last${tab}1" all &&
 	[ "$(cut -f 1 all | uniq | xargs)" = "$(seq 2 "$last" | xargs)" ]
 ok "a watch has seen every revision in order, through a restart of the primary" $?
 kv 100 watch '' --prefix --rev 2 --count "$(wc -l <all)" | cmp - all
-ok "and a new one gets the same events" $?
+ok "a new watch from the first revision gets the same events" $?
 kv 100 compact "$last"
-check "a watch below the compaction says where to go on" fails 1 "goes on at revision $last" \
-	watch a --rev 2
+check "a watch from a compacted revision reports the revision to resume at" \
+	fails 1 "goes on at revision $last" watch a --rev 2
 
 stop_all
 rm -rf db.*
 start_all --service kv
-check "another service is named as the cause" fails 3 'does not run the service mvcc' watch a
-check "and keeps its limits" fails 2 'a value at most 60416' put --file large large
+check "watch reports that the cluster does not run the service mvcc" \
+	fails 3 'does not run the service mvcc' watch a
+check "the service kv keeps its own limit on the size of a value" \
+	fails 2 'a value at most 60416' put --file large large
 done_testing

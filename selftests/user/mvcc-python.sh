@@ -14,7 +14,7 @@ examples=$USER_TEST/userspace/python/examples
 new_cluster ReadOnly=yes Window=32 CheckpointInterval=16
 start_all --service mvcc
 python3 "$USER_TEST/selftests/user/mvcc_python.py" >cases
-ok "the cases run to their end" $?
+ok "mvcc_python.py runs all its cases" $?
 while read -r status name; do
 	ok "$name" "$status"
 done <cases
@@ -23,7 +23,7 @@ done <cases
 delete config/worker put config/schema" ]
 ok "the example sees its own writes" $?
 [ "$(python3 "$examples/coordinate_async.py" | grep -c 'has led')" -eq 3 ]
-ok "and the one for asyncio three leaders" $?
+ok "the asyncio example elects three leaders" $?
 
 # audit NAME SERVICE: start a new cluster with this ledger service, and check the output of
 # auditor.py.
@@ -48,5 +48,5 @@ audit "the ledger in Python" "exec:$examples/ledger.py"
 	"$USER_TEST/Documentation/examples/ledger.c" || bail "the ledger in C does not build"
 audit "the ledger in C" "$dir/ledger.so"
 [ "$(kv 100 follow 000000000001 --count 2 | cut -f 2 | xargs)" = "101 103 20 103 101 5" ]
-ok "pbft-kv follows from a given entry on" $?
+ok "pbft-kv follow starts at a given entry" $?
 done_testing

@@ -27,13 +27,13 @@ sed -i '/^\[Cluster\]/a Epoch = 2' cluster.conf
 for i in 0 1 2 3; do ctl snapshot restore backup -c cluster.conf --db db.$i; done
 for i in 0 1 2 3; do start $i --genesis --service mvcc; done
 
-check "the revision is that of the snapshot" [ "$(kv 100 revision)" = "$saved" ]
+check "the restored revision is that of the snapshot" [ "$(kv 100 revision)" = "$saved" ]
 kv 100 watch a --rev 2 --count 2 | cmp - events
-ok "the history is kept" $?
+ok "a restore keeps the history of a key" $?
 kv 100 get -0 large | cmp - large
-ok "a large value is kept" $?
+ok "a restore keeps a large value" $?
 kv 100 lease show "$lease" | grep -q leased
-ok "a lease is kept with its key" $?
+ok "a restore keeps a lease with its key" $?
 
 for value in 3 4 5; do kv 100 put a $value; done
 check "no revision of the old cluster is used again" \

@@ -30,7 +30,7 @@ def eventually(condition):
 
 
 def transactions(client):
-    """a transaction takes one revision, and its result has each request's"""
+    """a transaction takes one revision, and returns the result of each request"""
     before = client.revision()
     done = client.txn([pbft.version("t/a") == 0, pbft.lease_of("t/a") != 5],
                       [pbft.Put("t/a", "1"), pbft.Put("t/b", b"\0"), pbft.Get("t/", prefix=True)])
@@ -48,7 +48,7 @@ def transactions(client):
 
 
 def large(client):
-    """put, get, cas, list and delete go beyond the plain store's limits"""
+    """put, get, cas, list and delete accept keys and values above the limits of the service kv"""
     key, value = b"big/" + b"k" * 496, os.urandom(1536 * 1024)
     client.put("big/a", "small")
     client.put("big/b", value)
@@ -60,7 +60,7 @@ def large(client):
 
 
 def watching(client):
-    """a watch gets the writes of other threads, also more than it queues, and ends when closed"""
+    """a watch gets other threads' writes, even more than its queue holds, and ends when closed"""
     def write():
         for i in range(12):
             client.txn([], [pbft.Put(f"w/{k:03}", str(i)) for k in range(128)])
@@ -139,7 +139,7 @@ def leases(client):
 
 
 def asynchronous(_):
-    """asyncio has the same, and a cancelled contender leaves the queue"""
+    """the asyncio client has watches, leases and locks; a cancelled contender leaves the queue"""
     async def run():
         async with pbft.AsyncClient(timeout=LONG) as client, client.lease(LONG) as lease:
             async with client.watch("as/", prefix=True) as watch:

@@ -22,11 +22,17 @@ names_it()
 	sed 's/^/# /' err
 	return 1
 }
-check "pbftctl pubkey" names_it pbftctl pubkey keys/client-100.key
-check "pbftctl genconf" names_it pbftctl genconf --replica "$replicas" --keys other
-check "pbftd" names_it pbftd --userspace -c cluster.conf -k keys/replica-0.key --db db --genesis
-check "pbft-kv" names_it pbft-kv -c cluster.conf -k keys/client-100.key get key
-check "pbft-kv --open" names_it pbft-kv -c cluster.conf --open get key
-check "pbft-bench" names_it pbft-bench -c cluster.conf --keys keys --clients 100
-check "pbft-redis" names_it pbft-redis -c cluster.conf -k keys/client-100.key -l ./socket
+check "pbftctl pubkey reports that X25519 is missing" names_it pbftctl pubkey keys/client-100.key
+check "pbftctl genconf reports that X25519 is missing" \
+	names_it pbftctl genconf --replica "$replicas" --keys other
+check "pbftd reports that X25519 is missing" \
+	names_it pbftd --userspace -c cluster.conf -k keys/replica-0.key --db db --genesis
+check "pbft-kv reports that X25519 is missing" \
+	names_it pbft-kv -c cluster.conf -k keys/client-100.key get key
+check "pbft-kv --open reports that X25519 is missing" \
+	names_it pbft-kv -c cluster.conf --open get key
+check "pbft-bench reports that X25519 is missing" \
+	names_it pbft-bench -c cluster.conf --keys keys --clients 100
+check "pbft-redis reports that X25519 is missing" \
+	names_it pbft-redis -c cluster.conf -k keys/client-100.key -l ./socket
 done_testing

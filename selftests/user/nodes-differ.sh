@@ -42,18 +42,19 @@ with Epoch 2
 check "a client with another Epoch is logged" within 60 is_refused 102 Epoch
 with Id 77
 check "a client of another cluster is logged" within 60 is_refused 103 'cluster Id'
-check "each of them once" test "$(grep -c 'dropping messages from client' log.0)" = 3
+check "each misconfigured client is logged once" \
+	test "$(grep -c 'dropping messages from client' log.0)" = 3
 
 "$bin/pbftctl" genkey new.key
 printf '[Replica]\nId = 4\nPublicKey = %s\nEndpoint = 127.0.0.3:%s\n' \
 	"$("$bin/pbftctl" pubkey new.key)" $port | cat cluster.conf - >other.conf
-check "a client with one more replica names that" \
+check "a client whose file has an extra replica reports the mismatch" \
 	within 60 client_names 'this client has 5 replicas, replica . has 4'
 
-check "the others name the endpoint that does not answer" \
+check "a peer logs the endpoint at which a moved replica does not answer" \
 	within 60 logged 0 "replica 3 is running but does not answer at 127.0.0.1:$((port + 3))"
-check "the replica that has moved suspects its Endpoint" within 60 logged 3 Endpoint
-check "no other replica is named" not logged 0 'replica [12] is running'
+check "the moved replica logs that its Endpoint may be wrong" within 60 logged 3 Endpoint
+check "no other replica is logged as unreachable" not logged 0 'replica [12] is running'
 
 kill "$moved"
 within 60 gone "$moved" || bail "replica 3 does not end"

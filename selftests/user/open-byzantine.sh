@@ -49,16 +49,17 @@ new_cluster Window=16 CheckpointInterval=8 OpenClients=yes
 boot_slow 0 1 2
 for _ in $(seq 16); do quiet kv 100 call x; done
 within 300 at_least 0 last_exec 16 || bail "replica 0 does not follow"
-check "relays are silent while other daemons may lack OpenClients" unbounded
+check "relay quotas are not refilled while other daemons may lack OpenClients" unbounded
 check "three voters serve an open client" open
-check "the requests of the fourth one's relay are valid" executes
-check "without rest it gets no more than the share" within_share
-check "the others refill without its vote" within 300 refilled_twice
+check "a request that the Byzantine voter relays is executed" executes
+check "a flood from the Byzantine relay gets no more than the open clients' share" within_share
+check "correct voters refill the relay quotas without the Byzantine voter's vote" \
+	within 300 refilled_twice
 
 "$bin/open-byzantine" cluster.conf keys/replica-3.key 3 1000000000 >/dev/null &
 pids="$pids $!"
-check "a registered client is served beside it" quiet kv 100 call x
-check "and so is an open client" open
+check "a registered client is served during the Byzantine relay's flood" quiet kv 100 call x
+check "an open client is served during the Byzantine relay's flood" open
 stop_all
 rm -rf db.? journal.? conf.?
 
@@ -69,12 +70,13 @@ sed -i 's/^Serial = \([1-4]\)$/Serial = 1\1/; /^Serials = /d' cluster.conf
 grep -q '^Serial = 14$' cluster.conf || bail "the file has no Serial"
 boot_slow 0 1 2 3
 all_ready
-check "with administrators the bound begins before anybody asks" within 300 bounded
+check "with administrators, relay quotas are enforced before the first open request" \
+	within 300 bounded
 check "an open client is served" open
 check "another epoch begins" change rekey
 votes 0 1 2 3 || bail "not all vote"
 halt TERM 3
-check "the relay's requests are valid there" executes
-check "and it gets no more than the share" within_share
-check "quotas are refilled in that epoch" within 300 executes
+check "a request that the Byzantine voter relays is executed in the new epoch" executes
+check "the Byzantine relay gets no more than the open clients' share in the new epoch" within_share
+check "relay quotas are refilled in the new epoch" within 300 executes
 done_testing

@@ -22,9 +22,13 @@ begin_flood()
 	pids="$pids $flood"
 }
 
-# gives_way PID: succeed if a thread of the process has a lower priority than this test, or if the
+# is_niced PID: succeed if a thread of the process has a lower priority than this test, or if the
 # test already has the lowest
-gives_way() { cat "/proc/$1"/task/*/stat | awk -v own="$(nice)" '$19 > own || own == 19 { yes = 1 } END { exit !yes }'; }
+is_niced()
+{
+	cat "/proc/$1"/task/*/stat |
+		awk -v own="$(nice)" '$19 > own || own == 19 { yes = 1 } END { exit !yes }'
+}
 
 seconds=300
 : >out
@@ -32,50 +36,59 @@ ctl genkey alice.key
 key=$(ctl pubkey --sign alice.key)
 new_cluster Window=16 CheckpointInterval=8 OpenClients=yes
 grep -v OpenClients cluster.conf >closed.conf
-check "the line is needed" says 'lacks OpenClients = yes' open -c closed.conf get a
-check "nobody answers" says '0 of 4 voters answer open clients' open -t 100ms get a
-check "an id is for registered clients" says 'not for --open' open -i 100 get a
-check "an operation is short" says 'at most 4096 bytes' open put a "$(printf %05000d 1)"
+check "--open needs OpenClients = yes in the cluster file" \
+	says 'lacks OpenClients = yes' open -c closed.conf get a
+check "an open client reports that no voter answers" \
+	says '0 of 4 voters answer open clients' open -t 100ms get a
+check "--open refuses a client id" says 'not for --open' open -i 100 get a
+check "an open client's operation is limited to 4096 bytes" \
+	says 'at most 4096 bytes' open put a "$(printf %05000d 1)"
 sed 's/^Id = 103$/Id = 2147352577/' cluster.conf >wrong.conf
-check "no client has the id of a relay" says 'are those of voters' open -c wrong.conf get a
+check "a client id in the range of the relays is refused" \
+	says 'are those of voters' open -c wrong.conf get a
 
 for m in 0 1 2 3; do cp closed.conf conf.$m; done
 boot_all
-check "a registered client stores" kv 100 put count secret
+check "a registered client stores a value" kv 100 put count secret
 all_ready
 for m in 0 1 2 3; do
 	halt TERM $m
 	cp cluster.conf conf.$m
 	boot $m
 	all_ready
-	[ $m != 2 ] || check "replicas get the line one by one, and a quorum is enough" open put early 1
+	[ $m != 2 ] || check "an open client is served once a quorum of replicas has OpenClients" \
+		open put early 1
 done
-check "a fresh key is served, and sees nothing of that" says 'no such key' open get count
-check "a key of one's own stores" alice put count 0
-check "registered clients find it under the public key" [ "$(kv 100 get "open/$key/count")" = 0 ]
+check "an open client with a fresh key does not see a registered client's data" \
+	says 'no such key' open get count
+check "an open client with a key file stores a value" alice put count 0
+check "a registered client finds an open client's value under its public key" \
+	[ "$(kv 100 get "open/$key/count")" = 0 ]
 for n in 1 2 3 4 5; do printf 'r%s\t%03000d\n' $n $n; done >records
-check "records are loaded" quiet alice load records
-check "and dumped, page by page" [ "$(alice dump r)" = "$(cat records)" ]
+check "an open client loads records" quiet alice load records
+check "an open client dumps its records, page by page" [ "$(alice dump r)" = "$(cat records)" ]
 ctl showconf ./db.0 >shown
-check "showconf has the line" grep -qx 'OpenClients = yes' shown
-check "and no relays" [ "$(grep -c '^\[Client' shown)" = 4 ]
-check "syncconf does not switch it" says 'OpenClients cannot change' ctl syncconf ./db.0 closed.conf
+check "showconf prints OpenClients = yes" grep -qx 'OpenClients = yes' shown
+check "showconf does not list the relays as clients" [ "$(grep -c '^\[Client' shown)" = 4 ]
+check "syncconf cannot change OpenClients" \
+	says 'OpenClients cannot change' ctl syncconf ./db.0 closed.conf
 head -n -4 shown >fewer.conf
-check "but takes other clients" quiet ctl syncconf ./db.0 fewer.conf
+check "syncconf can change the registered clients while OpenClients is on" \
+	quiet ctl syncconf ./db.0 fewer.conf
 
 begin_flood 40
-check "a registered client watches a flood" within 300 flooded 150
-check "an open client gets through it" count_to 1 2
-check "the listener thread has a lower priority than its replica" within 300 gives_way "$(cat pid.1)"
+check "a registered client lists the writes of a flood of open clients" within 300 flooded 150
+check "an open client is served during a flood" count_to 1 2
+check "the listener thread has a lower priority than its replica" within 300 is_niced "$(cat pid.1)"
 kill "$flood"
 
 halt KILL 0
-check "each operation executes once without the primary" count_to 3 24
+check "each open operation executes once after the primary is killed" count_to 3 24
 boot 0
 all_ready
-check "that replica fetches the request table" ctl wait ./db.0 --voting --synced --timeout 300
+check "the restarted primary catches up and votes" ctl wait ./db.0 --voting --synced --timeout 300
 halt KILL 1
-check "and is one of the quorum" count_to 25 26
+check "the restarted primary is part of the quorum that serves an open client" count_to 25 26
 
 cat >whoami.c <<'END'
 #include <pbft/service.h>
@@ -103,31 +116,37 @@ anew
 sed -i 's/^ReadOnly.*//; s/^OpenClients.*/&\nReadOnly = yes/' cluster.conf
 for m in 0 1; do boot $m --genesis --tentative --service ./whoami.so --record record.$m; done
 boot 2 --genesis --tentative --service exec:./whoami.py
-check "services in C and Python see the key" [ "$(alice -0 call x | base64)" = "$key" ]
-check "and none of a registered client" [ "$(kv 100 call x)" = registered ]
+check "services in C and Python see an open client's public key" \
+	[ "$(alice -0 call x | base64)" = "$key" ]
+check "services see no open key for a registered client" [ "$(kv 100 call x)" = registered ]
 anew
-check "pbft-service-check has it, too" quiet "$bin/pbft-service-check" ./whoami.so record.0
+check "pbft-service-check replays the recorded operations of an open client" \
+	quiet "$bin/pbft-service-check" ./whoami.so record.0
 
 # In 6 seconds the slow service could execute 300 operations. Open clients get an eighth of that,
 # 38, and each of the four voters may have relayed 16 more.
 boot_all --service "$bin/open-slow.so"
 check "a slow service answers an open client" quiet alice call x
-check "a flood gets only a share of its time" [ "$("$bin/open-flood" cluster.conf 24 6)" -le 120 ]
-check "and open clients are served after it" quiet alice call x
+check "a flood of open clients gets only a share of the service's time" \
+	[ "$("$bin/open-flood" cluster.conf 24 6)" -le 120 ]
+check "an open client is served after the flood" quiet alice call x
 anew
 
 cp closed.conf cluster.conf
 found
 boot_all --service redis
-check "administrators switch it on" change set OpenClients=yes
-check "the service of Redis clients has open ones" alice put count 0
+check "administrators turn OpenClients on" change set OpenClients=yes
+check "the service redis serves an open client" alice put count 0
 cp cluster.conf old.conf
 begin_flood 8
 within 300 flooded 1 || bail "no flood"
-check "another epoch begins, in a flood" change rekey
+check "a new epoch begins during a flood" change rekey
 kill "$flood"
-check "an open client follows" alice -c old.conf cas count 0 1
-check "under its public key" [ "$(kv 100 get "open/$key/count")" = 1 ]
-check "administrators switch it off" change set OpenClients=no
-check "and the client learns that" says 'lacks OpenClients = yes' alice -c old.conf get count
+check "an open client with an old cluster file follows the epoch change" \
+	alice -c old.conf cas count 0 1
+check "the open client's value is stored under its public key in the new epoch" \
+	[ "$(kv 100 get "open/$key/count")" = 1 ]
+check "administrators turn OpenClients off" change set OpenClients=no
+check "an open client learns that OpenClients was turned off" \
+	says 'lacks OpenClients = yes' alice -c old.conf get count
 done_testing

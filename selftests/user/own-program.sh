@@ -60,19 +60,19 @@ variables()
 mkdir -p root/opt/include/pbft
 : >root/opt/include/pbft/foreign.h
 files >before
-check "make install" install_ install
+check "make install succeeds" install_ install
 grep -v '^#' "$USER_TEST/selftests/user/libpbft.symbols" >symbols
 exported $lib/libpbft.so.0 -D --with-symbol-versions >now
 check "the shared library exports what libpbft.symbols lists" diff symbols now
 exported $lib/libpbft.a >now
 sed 's/@.*//' symbols >names
-check "the static one has the same functions" diff names now
-check "each is in a manual page" documented
+check "the static library exports the same functions as the shared one" diff names now
+check "each exported function is in a manual page" documented
 check "the library's only variables are two atomic pointers and the locked cache of host names" \
 	[ "$(variables | awk '{ print $NF }' | sort | paste -sd ' ')" = \
 	'gcm_cipher resolver siphash_mac' ]
 for header in client.h cluster.h key.h kv.h open.h; do
-	check "pbft/$header stands alone" alone $header
+	check "pbft/$header compiles by itself" alone $header
 done
 
 # private_headers DIR: print the library's private headers that the sources in userspace/DIR
@@ -91,7 +91,7 @@ done
 
 # ---- building programs against the installed library
 check "the example is built" ${CC:-cc} "$example" $(pkg-config --cflags --libs libpbft) -o put-get
-check "and with the static library" ${CC:-cc} "$example" -o put-get-static \
+check "the example is built with the static library" ${CC:-cc} "$example" -o put-get-static \
 	$(pkg-config --cflags --static --libs libpbft | sed 's/-lpbft/-l:libpbft.a/g')
 cat >hello.cc <<'END'
 #include <pbft/client.h>
@@ -107,7 +107,7 @@ END
 if command -v "${CXX:=c++}" >/dev/null; then
 	check "a C++ program is built" $CXX -std=c++11 -pedantic -Wall -Wextra -Werror hello.cc \
 		$(pkg-config --cflags --libs libpbft) -o hello
-	check "and runs" ./hello
+	check "the C++ program runs" ./hello
 else
 	skip "a C++ program is built" "no $CXX"
 fi
@@ -118,11 +118,11 @@ new_cluster
 start_all
 check "the example stores a value and reads it" \
 	[ "$(./put-get cluster.conf 101 keys/client-101.key world)" = world ]
-check "pbft-kv finds it" [ "$(kv 102 get hello)" = world ]
-check "the static one does the same" \
+check "pbft-kv reads the value that the example stored" [ "$(kv 102 get hello)" = world ]
+check "the statically linked example stores a value and reads it" \
 	[ "$(./put-get-static cluster.conf 101 keys/client-101.key again)" = again ]
 
-check "make uninstall" install_ uninstall
+check "make uninstall succeeds" install_ uninstall
 files >now
-check "removes what was installed and nothing else" diff before now
+check "make uninstall removes what was installed and nothing else" diff before now
 done_testing

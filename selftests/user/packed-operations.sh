@@ -64,12 +64,12 @@ for options in '' '--service mvcc --tentative'; do
 	for n in 0 1 2 3; do run $n --genesis $options; done
 	all_ready
 	check "ordered operations are packed${options:+ with $options}" within 120 packs store
-	check "each counts as an operation" within 60 at_least 0 ops 2000
+	check "each packed operation is counted as an operation" within 60 at_least 0 ops 2000
 	check "reads are packed" within 120 packs reads
-	check "and are not ordered" [ "$reads" -gt 0 ]
+	check "packed reads are answered without ordering" [ "$reads" -gt 0 ]
 	caught_up
 	check "results stay right when the primary is killed" survives_primary
-	check "the replicas agree" no_divergence
+	check "no replica reports a divergence after packed operations" no_divergence
 done
 
 # ---- an external service that crashes at one operation of a packed request
@@ -84,15 +84,15 @@ is_named() { [ -n "$(skip_option)" ]; }
 new
 run_counters --genesis
 all_ready
-check "a service of one's own gets packed operations" within 120 packs counter
+check "an external service executes packed operations" within 120 packs counter
 model counter 2000 1000 bomb &
 load=$!
-check "the log names the operation that crashes it" within 120 is_named
+check "the log names the packed operation that crashes the service" within 120 is_named
 skip=$(skip_option)
 for n in 0 1 2 3; do end KILL $n 2>/dev/null; done
 # shellcheck disable=SC2086 # two words
 run_counters $skip
-check "with $skip only that operation is refused" wait "$load"
+check "with $skip only the crashing operation is refused" wait "$load"
 
 # ---- packing must wait while one replica runs the first release
 
@@ -110,11 +110,11 @@ bin=$today
 unpacked() { model store 5000 && [ "$replies" -gt 9000 ]; }
 check "nothing is packed beside a replica of the first release" unpacked
 caught_up
-check "which computes the same state" no_divergence
+check "no replica diverges beside a replica of the first release" no_divergence
 end TERM 3
 run 3
-check "packing starts after its upgrade" within 120 packs store
-check "the replicas agree" no_divergence
+check "packing starts after the last replica's upgrade" within 120 packs store
+check "no replica diverges after the upgrade" no_divergence
 caught_up
 end TERM 3
 old_refuses()
@@ -122,5 +122,5 @@ old_refuses()
 	! "$old/pbftd" --dump-head --db db.3 >out 2>&1 && grep -q 'format 4' out &&
 		grep -q 'earlier releases can no longer use this database' log.3
 }
-check "the first release then refuses the database, as the log has announced" old_refuses
+check "the first release refuses the upgraded database, as the log has announced" old_refuses
 done_testing

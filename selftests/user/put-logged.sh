@@ -23,7 +23,7 @@ seen()
 
 # These two succeed if a LOGGED reply was sent and received. Callers retry them, because a replica
 # may always send the operation's result instead.
-said() { kv 100 put --logged other 1 && at_least 1 logged 1; }
+logged_sent() { kv 100 put --logged other 1 && at_least 1 logged 1; }
 counted() { bench --clients 102 -w put --key-space 5 -n 20 -j - 2>err | grep -q '"logged": *[1-9]'; }
 
 linearizable()
@@ -47,19 +47,21 @@ seconds=120
 new_cluster Window=32 CheckpointInterval=8 ReadOnly=yes
 run_all --genesis
 check "another client reads what was put with --logged" seen
-check "replicas send LOGGED" within 120 said
+check "a replica sends LOGGED replies" within 120 logged_sent
 check "pbft-bench --logged: writes and reads are linearizable" linearizable
-check "it counts what was done by LOGGED" within 120 counted
-check "cas needs its result" wrong_use kv 100 cas --logged key 8 9
-check "so does the workload get" wrong_use bench --clients 100 -w get
+check "pbft-bench counts the writes that completed with LOGGED replies" within 120 counted
+check "cas refuses --logged, because it needs its result" wrong_use kv 100 cas --logged key 8 9
+check "the workload get refuses --logged" wrong_use bench --clients 100 -w get
 
-check "one more" kv 100 put --logged key last
+check "a put with --logged completes just before all replicas are killed" \
+	kv 100 put --logged key last
 for p in $pids; do kill -9 "$p"; done
 for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
 pids=''
 run_all
-check "it is there after all replicas were killed" [ "$(kv 101 get key)" = last ]
+check "a value put with --logged survives the kill of all replicas" [ "$(kv 101 get key)" = last ]
 
 check "a full database refuses a put with --logged" fill
-check "all that were acknowledged are stored" [ "$(kv 101 list big | wc -l) $stored" = "20 20" ]
+check "all acknowledged --logged writes are stored in the full database" \
+	[ "$(kv 101 list big | wc -l) $stored" = "20 20" ]
 done_testing

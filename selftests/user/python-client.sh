@@ -9,7 +9,7 @@ command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 
 unset MAKEFLAGS MAKELEVEL PBFT_CLUSTER PBFT_KEY
 
 install_() { make -s -C "$USER_TEST" "$1" PREFIX="$dir/opt" >make.log 2>&1 || { cat make.log; false; }; }
-check "make install" install_ install
+check "make install succeeds" install_ install
 export PYTHONPATH="$dir/opt/lib/python3/dist-packages" LD_LIBRARY_PATH="$dir/opt/lib"
 export PYTHONDONTWRITEBYTECODE=1
 
@@ -40,7 +40,7 @@ def fails(kind, words, function, *args, **more):
 
 
 def store():
-    """put, get and delete; text stands for its UTF-8"""
+    """put, get and delete work, and text is encoded as UTF-8"""
     with pbft.Client() as client:
         assert client.id == 100
         client.put("gr\u00fc\u00dfe", "hello")
@@ -54,7 +54,7 @@ def store():
 
 
 def swap():
-    """cas stores only where it finds what is expected"""
+    """cas stores a value only if the old one is as expected"""
     with pbft.Client() as client:
         assert client.cas("swap", None, "1") and not client.cas("swap", None, "2")
         assert client.cas("swap", "1", "2") and not client.cas("swap", "1", "3")
@@ -62,7 +62,7 @@ def swap():
 
 
 def logged():
-    """what is appended is seen, and its result can be fetched"""
+    """a logged or appended operation is visible, and its result can be fetched"""
     async def later():
         async with pbft.AsyncClient() as client:
             await client.put("log", "2", logged=True)
@@ -84,7 +84,7 @@ def logged():
 
 
 def ranges():
-    """list has all pages, in order, from a place on"""
+    """list returns all pages in order, and can start after a key"""
     with pbft.Client() as client:
         names = [b"page/%d" % i for i in range(10, 17)]
         for name in names:
@@ -96,7 +96,7 @@ def ranges():
 
 
 def raw():
-    """call and read take operations as they are"""
+    """call and read send raw operations"""
     with pbft.Client() as client:
         client.put("raw", "bytes")
         assert client.read(b"\2\3\0\0\0raw") == b"\0\5\0\0\0bytes"
@@ -106,7 +106,7 @@ def raw():
 
 
 def arguments():
-    """wrong arguments are named, and change nothing"""
+    """invalid arguments raise errors that state the limit"""
     with pbft.Client() as client:
         fails(ValueError, "1 to 256 bytes, not 0", client.put, "", "")
         fails(ValueError, "1 to 256 bytes, not 257", client.get, "k" * 257)
@@ -122,7 +122,7 @@ def arguments():
 
 
 def files():
-    """files that are missing or no good are named"""
+    """missing or invalid files are named in the error"""
     bad = pbft.ConfigurationError
     fails(bad, "none.conf: No such file", pbft.Client, "none.conf")
     fails(bad, "none.key: cannot read the private key: No such file", pbft.Client, key="none.key")
@@ -156,7 +156,7 @@ def threads():
 
 
 def closing():
-    """a client that is closed says so"""
+    """a closed client raises Canceled"""
     client = pbft.Client()
     client.close()
     client.close()
@@ -177,7 +177,7 @@ def sessions():
 
 
 def many():
-    """asyncio: more operations than fit at a time, in order"""
+    """asyncio: more operations than may be outstanding complete in order"""
     async def work():
         async with pbft.AsyncClient() as client:
             await asyncio.gather(*(client.put("many", str(i)) for i in range(300)))
@@ -199,7 +199,7 @@ def many():
 
 
 def cancel():
-    """asyncio: one is cancelled, the others go on; close ends what is under way"""
+    """asyncio: cancelling one operation spares the others, and close cancels all"""
     async def work():
         client = pbft.AsyncClient()
         tasks = [asyncio.ensure_future(client.put(f"cancel/{i}", "x")) for i in range(100)]
@@ -217,7 +217,7 @@ def cancel():
 
 
 def silence():
-    """without a quorum operations end in time, and say who is silent"""
+    """without a quorum operations time out, and name the silent replicas"""
     began = time.monotonic()
     with pbft.Client(timeout=0.3) as client:
         err = fails(pbft.Timeout, "no messages from", client.put, "late", "x")
@@ -246,7 +246,7 @@ def interrupt():
 
 
 def library():
-    """a library that is not there is named"""
+    """a missing libpbft is named in the error"""
     fails(pbft.ConfigurationError, "libpbft.so.0 cannot be used", pbft.Client)
 
 
@@ -268,7 +268,7 @@ run()
 		ok "$name" "$status"
 	done <out
 	sed 's/^/# /' err
-	[ "$(wc -l <out)" -eq $# ] || ok "all of them ran: $*" 1
+	[ "$(wc -l <out)" -eq $# ] || ok "all Python cases ran: $*" 1
 }
 
 new_cluster ReadOnly=yes Window=16 CheckpointInterval=8
@@ -276,12 +276,12 @@ public=$("$bin/pbftctl" pubkey keys/client-101.key)
 sed "s|$public|$(cat keys/client-101.key)|" cluster.conf >shown.conf
 start_all
 run store swap logged ranges raw arguments files threads closing sessions many cancel
-check "pbft-kv finds what was stored" [ "$(kv 101 get swap)" = 2 ]
+check "pbft-kv reads what the Python client stored" [ "$(kv 101 get swap)" = 2 ]
 for p in $pids; do kill "$p"; done
 for p in $pids; do within 60 gone "$p" || bail "a replica does not end"; done
 run silence interrupt
 LD_LIBRARY_PATH=$dir run library
 
-check "make uninstall" install_ uninstall
-check "nothing of it is left" [ -z "$(find opt ! -type d)" ]
+check "make uninstall succeeds" install_ uninstall
+check "make uninstall leaves no file" [ -z "$(find opt ! -type d)" ]
 done_testing

@@ -65,8 +65,8 @@ run()
 	done
 	all_ready
 }
-# says WANTED CLIENT OPERATION: succeed if the operation returns the result WANTED
-says()
+# returns WANTED CLIENT OPERATION: succeed if the operation returns the result WANTED
+returns()
 {
 	got=$(kv "$2" call "$3" 2>err) && [ "$got" = "$1" ] && return 0
 	echo "# $3: $got $(cat err)"
@@ -103,64 +103,67 @@ alike()
 
 new_cluster
 run ledger --genesis
-says -70 100 'pay 101 70' && says 40 101 'pay 102 30' && says 20 102 'pay 101 10'
+returns -70 100 'pay 101 70' && returns 40 101 'pay 102 30' && returns 20 102 'pay 101 10'
 ok "the ledger moves money" $?
-check "and refuses what is not there" refuses 'account 102 has only 20' 102 'pay 103 21'
-check "of which nothing stays" says 0 102 'pay 103 20'
-check "money for oneself is the same money" says 50 101 'pay 101 7'
-check "what it does not know is refused" refuses 'what is known is: pay WHOM AMOUNT' 101 'pay all'
-check "all replicas have one state" within 120 alike 'pay 101 1'
+check "the ledger refuses a payment above the balance" \
+	refuses 'account 102 has only 20' 102 'pay 103 21'
+check "a refused payment leaves the balance unchanged" returns 0 102 'pay 103 20'
+check "a payment to oneself leaves the balance unchanged" returns 50 101 'pay 101 7'
+check "the ledger refuses a malformed operation" \
+	refuses 'what is known is: pay WHOM AMOUNT' 101 'pay all'
+check "all replicas of the ledger have the same state" within 120 alike 'pay 101 1'
 stop_all
 
 rm -rf db.* status.*
 run keep --genesis
 kv 100 put fruit apple && ! kv 101 put fruit pear 2>err && grep -qx 'pbft-kv: not stored' err &&
 	[ "$(kv 102 get fruit)" = apple ]
-ok "a store that keeps what it has, for clients of the key-value store" $?
+ok "the write-once example serves pbft-kv and refuses to overwrite a key" $?
 ! kv 100 get none 2>err && grep -qx 'pbft-kv: no such key' err
-ok "it knows what it has not" $?
+ok "the write-once example reports a missing key" $?
 ! kv 100 del fruit 2>err && [ "$(kv 102 get fruit)" = apple ]
-ok "and refuses what it cannot do" $?
+ok "the write-once example refuses del" $?
 stop_all
 
 rm -rf db.* status.*
 run mine --genesis
-says '' 100 'put a/1 one' && says '' 100 'put a/2 two' && says '' 100 'put b three'
-ok "a state takes values" $?
-says one 100 'get a/1' && says '' 100 'get a'
-ok "and gives them back" $?
-says 'a/1=one a/2=two b=three' 100 'list' && says 'a/2=two' 100 'list a/ a/1'
-ok "in order, from a place on" $?
-says '' 100 'delete b' && says '' 100 'clear a/' && says '' 100 list
-ok "and deletes them, also in a loop" $?
-check "an operation has a client, a time and a place" says '103 True True' 103 about
-check "Refuse has a text" refuses 'what is nonsense?' 100 nonsense
-check "other exceptions have a name" refuses ValueError 100 'number x'
-says '' 100 'get number' && says 7 100 'number 7' && says 'half done' 100 'get number'
-ok "what was written before stays only without one" $?
+returns '' 100 'put a/1 one' && returns '' 100 'put a/2 two' && returns '' 100 'put b three'
+ok "state.put stores values" $?
+returns one 100 'get a/1' && returns '' 100 'get a'
+ok "state.get returns a stored value, and nothing for a missing key" $?
+returns 'a/1=one a/2=two b=three' 100 'list' && returns 'a/2=two' 100 'list a/ a/1'
+ok "state.list returns keys in order, and can start after a key" $?
+returns '' 100 'delete b' && returns '' 100 'clear a/' && returns '' 100 list
+ok "state.delete removes keys, also during a list" $?
+check "an operation has a client, a time and a batch number" returns '103 True True' 103 about
+check "the text of a Refuse exception reaches the client" refuses 'what is nonsense?' 100 nonsense
+check "another exception is refused with the name of its type" refuses ValueError 100 'number x'
+returns '' 100 'get number' && returns 7 100 'number 7' && returns 'half done' 100 'get number'
+ok "an exception discards the operation's earlier writes" $?
 refuses TypeError 100 wrong && refuses UnicodeDecodeError 100 "$(printf '\377')"
-ok "nothing that a client sends is worse" $?
+ok "a result of the wrong type and invalid UTF-8 only cause a refusal" $?
 refuses 'a value has at most 60416 bytes' 100 'long 60417' &&
-	refuses 'a value has at most 60416 bytes' 100 'long 3000000' && says '' 100 'long 60416'
-ok "a value that is too long" $?
+	refuses 'a value has at most 60416 bytes' 100 'long 3000000' && returns '' 100 'long 60416'
+ok "a value that is too long is refused" $?
 refuses 'a result has at most 61440 bytes' 100 'result 3000000' &&
 	[ "$(kv 100 call 'result 61440' | wc -c)" = 61441 ]
-ok "a result that is too long" $?
-check "a key that is too long" refuses 'a key has 1 to 256 bytes' 100 "get $(printf %0257d 0)"
+ok "a result that is too long is refused" $?
+check "a key that is too long is refused" \
+	refuses 'a key has 1 to 256 bytes' 100 "get $(printf %0257d 0)"
 refuses ValueError 100 'number x'
 caught_up
 within 60 grep -q 'service: ValueError' log.0 && grep -q 'this is no frame' log.0 &&
 	[ "$(grep -c '^pbftd: service: ValueError' log.0)" = 1 ]
-ok "the log has what it prints, and each traceback once" $?
-check "all replicas have one state" within 120 alike 'put k v'
+ok "the log has what the service prints, and each traceback once" $?
+check "all replicas have the same state after the exceptions" within 120 alike 'put k v'
 "$bin/pbft-kv" -c cluster.conf -k keys/client-100.key call deep >out 2>&1 &
 check "a RecursionError ends the replica" within 120 one_gone
 pids="$pids $!"
 grep -q 'the service mine has ended with status 1; it had not answered .*"deep"' "log.$ended" &&
 	grep -q '^pbftd: service: RecursionError' "log.$ended"
-ok "which says why" $?
+ok "the replica logs the RecursionError and the unanswered operation" $?
 stop_all
 python3 -c 'import pty, sys; sys.exit(pty.spawn(["./mine.py"]) >> 8)' >out
 [ $? = 1 ] && grep -q 'mine is a service: pbftd --service exec:./mine.py runs it' out
-ok "started by hand, it explains that pbftd runs it" $?
+ok "a service that is started by hand explains that pbftd runs it" $?
 done_testing

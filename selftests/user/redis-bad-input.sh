@@ -7,9 +7,9 @@
 
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 
-# says STATUS TEXT OPTION...: succeed if pbft-redis with these options prints TEXT and exits with
+# exits STATUS TEXT OPTION...: succeed if pbft-redis with these options prints TEXT and exits with
 # STATUS.
-says()
+exits()
 {
 	want=$1 text=$2
 	shift 2
@@ -45,28 +45,32 @@ print(s.recv(999).decode().strip())' "$@"
 size() { sed -n 's/^VmRSS:[^0-9]*\([0-9]*\).*/\1/p' "/proc/$1/status"; }
 
 new_cluster
-check "an address that others can reach" says 2 'only a loopback address' -l 0.0.0.0:6379
-check "an invalid port" says 2 'neither ADDRESS:PORT nor' -l 127.0.0.1:http
-check "a directory that is not there" says 2 'none/redis.sock: No such file' -l none/redis.sock
-check "a socket's path that is too long" says 2 'must be shorter than 108 bytes' -l "./$(printf %0200d 0)"
-check "another program's key" says 2 'belongs to no client' -k keys/replica-0.key
-check "an argument too many" says 2 'unexpected argument: "put"' put
+check "a listen address that others can reach is refused" \
+	exits 2 'only a loopback address' -l 0.0.0.0:6379
+check "an invalid port is refused" exits 2 'neither ADDRESS:PORT nor' -l 127.0.0.1:http
+check "a socket in a missing directory is refused" \
+	exits 2 'none/redis.sock: No such file' -l none/redis.sock
+check "a socket path that is too long is refused" \
+	exits 2 'must be shorter than 108 bytes' -l "./$(printf %0200d 0)"
+check "a replica's key is refused" exits 2 'belongs to no client' -k keys/replica-0.key
+check "an extra argument is refused" exits 2 'unexpected argument: "put"' put
 
 start_all --service redis
 begin 101
-check "a socket that is in use" says 2 'Address already in use' -l ./redis.sock
-check "bad clients" python3 "$USER_TEST/selftests/redis/bad_clients.py" redis.sock
+check "a socket that is in use is refused" exits 2 'Address already in use' -l ./redis.sock
+check "the gateway copes with misbehaving clients" \
+	python3 "$USER_TEST/selftests/redis/bad_clients.py" redis.sock
 [ "$(size "$pid")" -lt 60000 ]
-ok "they have left nothing behind: $(size "$pid") KiB" $?
+ok "the gateway's memory is small after the misbehaving clients: $(size "$pid") KiB" $?
 
 kill -9 "$pid"
 within 60 gone "$pid"
 begin 101
-ok "a socket that was left behind is used again" $?
+ok "a socket left by a killed gateway is reused" $?
 ask SET a 0 >out
 kv 101 put a 1
 [ "$(ask GET a | tr -d "\r" | tail -n 1)" = 1 ]
-ok "it goes on when pbft-kv uses its key" $?
+ok "the gateway keeps working when pbft-kv uses the same client key" $?
 kill "$pid"
 within 60 gone "$pid"
 
@@ -78,14 +82,14 @@ set -- $pids
 kill -STOP "$2" "$3"
 many() { timeout 60 python3 "$USER_TEST/selftests/redis/waiting_clients.py" redis.sock "$@"; }
 many leave
-check "a cluster that does not answer, and clients that do not wait" many -ERR
+check "without a quorum waiting clients get errors, also after others have left" many -ERR
 kill -CONT "$2" "$3"
-check "it answers again" within 60 many :
+check "the gateway answers again when the quorum is back" within 60 many :
 
 kill "$pid"
 check "pbft-redis exits on a signal" within 60 gone "$pid"
 [ ! -e redis.sock ]
-ok "and takes its socket along" $?
+ok "pbft-redis removes its socket when it exits" $?
 
 for p in $pids; do gone "$p" || kill "$p"; done
 for p in $pids; do within 60 gone "$p"; done
@@ -95,5 +99,5 @@ start_all
 begin 102
 ask GET a >out
 grep -q 'not from the service redis' out
-ok "a cluster with another service: $(cat out)" $?
+ok "the gateway reports a cluster with another service: $(cat out)" $?
 done_testing

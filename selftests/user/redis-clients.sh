@@ -43,7 +43,7 @@ if command -v redis-cli >/dev/null; then
 	[ "$(cli <lines | tr '\n' ' ')" = 'OK %d ' ]
 	ok "redis-cli reads commands from a file" $?
 	[ "$(redis-cli -p "$port" ping)" = PONG ]
-	ok "it finds the port, too" $?
+	ok "redis-cli connects by TCP" $?
 else
 	skip "redis-cli" "there is none: package redis-tools"
 fi
@@ -51,7 +51,7 @@ fi
 if command -v redis-benchmark >/dev/null; then
 	redis-benchmark -s redis.sock -q -n 2000 -c 80 -P 16 -t ping,set,get,incr,mset >out 2>&1 &&
 		! grep -i error out
-	ok "redis-benchmark, with more connections than a client has places" $?
+	ok "redis-benchmark runs with more connections than the gateway has request slots" $?
 else
 	skip "redis-benchmark" "there is none: package redis-tools"
 fi
@@ -60,14 +60,15 @@ for python in python3 /usr/bin/python3 ''; do
 	[ -z "$python" ] || "$python" -c 'import redis' 2>/dev/null && break
 done
 if [ "$python" ]; then
-	check "Python's redis" "$python" "$USER_TEST/selftests/redis/client.py" "$dir/redis.sock"
+	check "Python's redis package works" \
+		"$python" "$USER_TEST/selftests/redis/client.py" "$dir/redis.sock"
 else
 	skip "Python's redis" "there is none: package python3-redis"
 fi
 
 if echo '#include <hiredis/hiredis.h>' | ${CC:-cc} -E - >/dev/null 2>&1; then
 	${CC:-cc} -o hiredis "$USER_TEST/selftests/redis/client.c" -lhiredis && ./hiredis redis.sock
-	ok "hiredis" $?
+	ok "hiredis works" $?
 else
 	skip "hiredis" "there is none: package libhiredis-dev"
 fi
@@ -90,12 +91,12 @@ if command -v redis-cli >/dev/null; then
 	within 60 counted 5 || bail "nobody counts: $(cat replies)"
 	kill -9 "$(cat pid.0)"
 	within 60 counted $(($(kv 101 get count) + 20))
-	ok "the primary is killed: it goes on" $?
+	ok "INCR commands continue after the primary is killed" $?
 	: >enough
 	wait $counting
 	[ "$(cat replies)" = "$(seq "$(wc -l <replies)")" ]
-	ok "and each INCR was executed once" $?
+	ok "each INCR was executed once across the view change" $?
 	run 0
 fi
-check "all have one state afterwards" within 120 alike "$(field 1 checkpoint)"
+check "all replicas have the same state at the end" within 120 alike "$(field 1 checkpoint)"
 done_testing

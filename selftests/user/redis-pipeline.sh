@@ -57,9 +57,10 @@ start_all --service redis
 "$bin/pbft-redis" -c cluster.conf -k keys/client-101.key -l ./redis.sock 2>gateway.log &
 pids="$pids $!"
 within 60 grep -q listening gateway.log || bail "pbft-redis does not listen"
-check "6000 commands with 3 MB of replies" python3 pipeline.py quit
-check "a pipeline that ends with a half-close" python3 pipeline.py shutdown
-check "a protocol error in the middle of one" python3 pipeline.py error
-check "one beyond the limit ends with an error" python3 pipeline.py limit
+check "a pipeline of 6000 commands gets its 3 MB of replies in order" python3 pipeline.py quit
+check "a pipeline that ends with a half-close gets all replies" python3 pipeline.py shutdown
+check "a protocol error inside a pipeline is reported after the earlier replies" \
+	python3 pipeline.py error
+check "a pipeline above the limit of 512 MiB ends with an error" python3 pipeline.py limit
 check "an error reply escapes control characters" python3 pipeline.py escape
 done_testing

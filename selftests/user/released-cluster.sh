@@ -52,8 +52,8 @@ for archive in "$USER_TEST"/selftests/released/cluster-*.tar.xz; do
 	start_stored
 	kv 100 -0 dump >dump.now
 	check "$version: the cluster has all that was stored" cmp dump.expected dump.now
-	check "$version: and stores more" kv 101 put after upgrade
-	check "$version: which can be read" [ "$(kv 102 get after)" = upgrade ]
+	check "$version: the cluster stores a new value" kv 101 put after upgrade
+	check "$version: the new value can be read" [ "$(kv 102 get after)" = upgrade ]
 	stop_stored
 	check "$version: a journal can be verified" "$bin/pbftctl" journal verify j1
 	check "$version: a database can be verified" "$bin/pbftd" --dump-head --check --db db1
@@ -72,7 +72,7 @@ for archive in "$USER_TEST"/selftests/released/limit-*.tar.xz; do
 	check "$version: the cluster has all that was stored" cmp dump.expected dump.now
 	check "$version: a replica takes the limit from its state" \
 		within 60 grep -q 'agreed on a store limit of 1048576 bytes' log.0
-	check "$version: and the store is still full" is_full
+	check "$version: the store is still full" is_full
 	stop_stored
 done
 
@@ -83,7 +83,7 @@ for archive in "$USER_TEST"/selftests/released/service-*.tar.xz; do
 	fi
 	unpack "$archive"
 	start_stored --service exec:./service
-	check "$version: the service goes on with what it had counted" \
+	check "$version: the counter service continues from its stored counts" \
 		[ "$(kv 100 call 'counter 0') $(kv 101 call 'counter 3') $(kv 102 call last)" = '22 23 2' ]
 	stop_stored
 	check "$version: a database can be verified" \
@@ -100,8 +100,9 @@ for archive in "$USER_TEST"/selftests/released/members-*.tar.xz; do
 	cp cluster.conf here.conf
 	start_stored
 	kv 100 -0 dump >dump.now
-	check "$version: its epoch certificates lead a client to all that was stored" cmp dump.expected dump.now
-	check "$version: a change that was signed then holds" \
+	check "$version: a client follows the epoch certificates and reads all stored data" \
+		cmp dump.expected dump.now
+	check "$version: a change that was signed with that release is accepted" \
 		"$bin/pbftctl" submit next -c here.conf -k keys/client-101.key
 	stop_stored
 done
@@ -115,15 +116,15 @@ for archive in "$USER_TEST"/selftests/released/open-*.tar.xz; do
 	"$bin/open-request-table" db1 --quotas >quotas.now
 	check "$version: the quotas are read as they were stored" cmp allowances.expected quotas.now
 	start_stored
-	check "$version: an open client goes on with its keys" \
+	check "$version: an open client can update its stored key" \
 		"$bin/pbft-kv" -q -c here.conf -t 300 --open -k open.key cas count 70 71
 	caught_up
 	stop_stored
 	"$bin/open-request-table" db0 >book.now
-	check "$version: the request table has all its requests, and that one" \
+	check "$version: the request table has all its old requests and the new one" \
 		[ "$(sed '$d' book.now)" = "$(cat book.expected)" ]
 	"$bin/open-request-table" db0 --quotas >quotas.now
-	check "$version: the quotas have counted it" \
+	check "$version: the quotas have counted the new request" \
 		[ "$(counted quotas.now)" -gt "$(counted allowances.expected)" ]
 done
 
@@ -135,11 +136,11 @@ for archive in "$USER_TEST"/selftests/released/mvcc-*.tar.xz; do
 	check "$version: a dump of a database names its lease" grep -q '"kept" loses its lease' err
 	start_stored --service mvcc
 	kv 100 --json watch '' --prefix --rev 30 --count "$(wc -l <events.expected)" >events.now
-	check "$version: its events are there" cmp events.expected events.now
+	check "$version: a watch returns the stored events" cmp events.expected events.now
 	kv 100 --json range key/ --prefix --rev 33 >range.now
-	check "$version: and its old revisions" cmp range.expected range.now
+	check "$version: an old revision can be read" cmp range.expected range.now
 	check "$version: a lease expires" within 300 has_expired
-	check "$version: and the other stays" [ "$(kv 100 get kept)" = 1 ]
+	check "$version: the key of the other lease is kept" [ "$(kv 100 get kept)" = 1 ]
 	stop_stored
 	check "$version: a database can be verified" \
 		"$bin/pbftd" --dump-head --check --db db1 --service mvcc
@@ -166,10 +167,10 @@ has_id() { [ -n "$(id_in saved.json)" ] && [ "$(id_in restored.json)" = "$(id_in
 
 for archive in "$USER_TEST"/selftests/released/snapshot-*.tar.xz; do
 	unpack "$archive"
-	check "$version: the file can be restored" restore db
-	check "$version: it has the id that it had" has_id
+	check "$version: the snapshot can be restored" restore db
+	check "$version: the snapshot's id is unchanged" has_id
 	"$bin/pbftd" --dump-records --check --db db >records.now
-	check "$version: and all its records" cmp records.expected records.now
+	check "$version: the restored database has all records" cmp records.expected records.now
 done
 
 for archive in "$USER_TEST"/selftests/released/origin-*.tar.xz; do
@@ -177,7 +178,8 @@ for archive in "$USER_TEST"/selftests/released/origin-*.tar.xz; do
 	rm -r db3
 	restore db3
 	"$bin/pbftd" --dump-head --db db3 >head.now
-	check "$version: a restore gives the state that it gave then" cmp head.expected head.now
+	check "$version: a restore gives the same state as in that release" \
+		cmp head.expected head.now
 	start_stored
 	kv 100 -0 dump >dump.now
 	check "$version: the cluster has all that was stored" cmp dump.expected dump.now
@@ -200,7 +202,7 @@ for archive in "$USER_TEST"/selftests/released/bundle-*.tar.xz; do
 		pids="$pids $!"
 	done
 	"$bin/pbftctl" join bundles/clients.bundle --dir c >/dev/null
-	check "$(basename "$archive" .tar.xz): its machines form a cluster, which serves its client" \
+	check "$(basename "$archive" .tar.xz): the bundles form a working cluster" \
 		"$bin/pbft-kv" -q -c c/cluster.conf -k c/client.key -t 120 put greeting hello
 	stop_all
 	rm -r "$top/bundle"

@@ -33,5 +33,5 @@ within 60 gone "$diverging" || bail "replica 3 does not end"
 
 start_store
 within 120 has_begun_or_ended
-check "the replica starts again" has_begun
+check "a diverged replica restarts before its repair" has_begun
 done_testing

@@ -64,38 +64,38 @@ run 0 "$old" --genesis
 run 1 "$new" --genesis
 run 2 "$old" --genesis
 run 3 "$new" --genesis
-check "two old replicas and two of today, an old primary" put old-primary
-check "all four follow" together 3
+check "two old and two new replicas serve with an old primary" put old-primary
+check "all four replicas catch up under the old primary" together 3
 both_noted() { "$new/pbftctl" doctor ./db.1 --time 1 >found && [ "$(grep -c '^note .*too old' found)" = 2 ]; }
-check "doctor notes the old ones, and finds nothing wrong" within 120 both_noted
+check "doctor notes the old replicas, and finds nothing wrong" within 120 both_noted
 end KILL 0
-check "the primary is killed: one of today leads, with one old backup" put new-primary
+check "after the old primary is killed, a new one serves with one old backup" put new-primary
 run 0 "$old"
-check "the killed one follows again, still an old one" together 1
+check "the killed old replica catches up after its restart" together 1
 end KILL 1
-check "the next primary is an old one, and needs each of the others" put old-again
+check "after the new primary is killed, an old one serves with the remaining two" put old-again
 run 1 "$new"
-check "and all four follow" together 2
+check "all four replicas catch up after the second view change" together 2
 for r in 0 2; do
 	end TERM $r
-	check "replica $r is stopped for its upgrade" put without-$r
+	check "the cluster serves while replica $r is stopped for its upgrade" put without-$r
 	run $r "$new"
-	check "replica $r goes on as one of today" together 3
+	check "replica $r catches up after its upgrade" together 3
 done
-check "four replicas of today" put upgraded
+check "four upgraded replicas serve" put upgraded
 end TERM 3
 : >out
-check "the first release refuses a journal of today" says 'journal is of a version' \
+check "the first release refuses a journal of the current release" says 'journal is of a version' \
 	"$old/pbftd" --userspace -c cluster.conf \
 	-k keys/replica-3.key --self 3 --db db.3 --journal j3
 run 3 "$new"
-check "and has left it as it was" together 3
+check "the current release still runs with the journal that the first one refused" together 3
 found
 for r in 0 1 2 3; do
 	end TERM $r
 	run $r "$new"
 	votes $r || bail "replica $r does not vote"
 done
-check "with administrators they go to a new epoch" change set Window=32
-check "nothing is lost" same_records
+check "the upgraded cluster gets administrators and begins a new epoch" change set Window=32
+check "no record is lost in the rolling upgrade" same_records
 done_testing

@@ -20,7 +20,7 @@ while True:
 	pids="$pids $!"
 	within 60 [ -S "$1" ] || bail "nobody listens"
 }
-said() { grep -qx -- "$2" "$1.said"; }
+sent() { grep -qx -- "$2" "$1.said"; }
 repeats() { [ "$(grep -cx -- "$2" "$1.said")" -ge "$3" ]; }
 # ends STATUS PID: wait for the process, and succeed if it exits with STATUS
 ends()
@@ -44,38 +44,40 @@ start 1 --genesis
 unwatched=$pid
 unset NOTIFY_SOCKET WATCHDOG_USEC WATCHDOG_PID
 for i in 2 3; do start $i --genesis; done
-check "it is ready: READY=1" within 60 said manager READY=1
-check "that comes first, and alone" [ "$(head -n 1 manager.said)" = READY=1 ]
-check "it says that it votes" within 60 said manager 'STATUS=Takes part'
-check "while it works: WATCHDOG=1, again and again" within 60 repeats manager WATCHDOG=1 5
+check "pbftd sends READY=1 to the service manager" within 60 sent manager READY=1
+check "READY=1 is the first line that the service manager receives" \
+	[ "$(head -n 1 manager.said)" = READY=1 ]
+check "pbftd sends the status that it takes part" within 60 sent manager 'STATUS=Takes part'
+check "pbftd sends WATCHDOG=1 repeatedly" within 60 repeats manager WATCHDOG=1 5
 kv 100 put first 1 || bail "the cluster does not answer"
-check "in a replica that has nothing else to do, too" within 60 repeats manager WATCHDOG=1 10
+check "an idle replica keeps sending WATCHDOG=1" within 60 repeats manager WATCHDOG=1 10
 all_ready
 kill "$watched" "$unwatched"
-ends 0 "$watched" && within 60 said manager STOPPING=1
-ok "it ends: STOPPING=1" $?
-check "which is its last notification" [ "$(tail -n 1 manager.said)" = STOPPING=1 ]
-ends 0 "$unwatched" && within 60 said other STOPPING=1 && said other READY=1 && ! said other WATCHDOG=1
-ok "a watchdog of another process is not its own" $?
+ends 0 "$watched" && within 60 sent manager STOPPING=1
+ok "pbftd sends STOPPING=1 when it shuts down" $?
+check "STOPPING=1 is the last notification" [ "$(tail -n 1 manager.said)" = STOPPING=1 ]
+ends 0 "$unwatched" && within 60 sent other STOPPING=1 && sent other READY=1 &&
+	! sent other WATCHDOG=1
+ok "pbftd sends no WATCHDOG=1 if WATCHDOG_PID names another process" $?
 
 # ---- with --exit-final, status 3 marks the errors that a restart would not fix
 rm log.0
 start 0 --exit-final
 within 60 grep -qs 'replica 0 of' log.0 && kill "$pid" && ends 0 "$pid"
-ok "stopped by a signal: status 0" $?
+ok "--exit-final: a stop by a signal gives status 0" $?
 conf=none.conf
 start 0 --exit-final
-check "no cluster file: status 3" ends 3 "$pid"
+check "--exit-final: a missing cluster file gives status 3" ends 3 "$pid"
 start 0
-check "without --exit-final 1, as ever" ends 1 "$pid"
+check "without --exit-final a missing cluster file gives status 1" ends 1 "$pid"
 conf=''
 sed "s/^Id = 0x.*/Id = 77/" cluster.conf >other.conf
 conf=other.conf
 start 0 --exit-final
-check "a database of another cluster: status 3" ends 3 "$pid"
+check "--exit-final: a database of another cluster gives status 3" ends 3 "$pid"
 conf=''
 start 2 --exit-final --db other.db
-check "its address is in use, which may pass: status 1" ends 1 "$pid"
+check "--exit-final: an address in use, which may be temporary, gives status 1" ends 1 "$pid"
 for p in $pids; do kill "$p"; done 2>/dev/null
 for p in $pids; do within 60 gone "$p" || bail "process $p does not end"; done
 pids=''
@@ -84,9 +86,9 @@ pids=''
 mkdir -p usr etc/pbft lib run
 ln -s "$bin" usr/bin
 install_system() { make -s -C "$USER_TEST" "$1" DESTDIR="${2-}" PREFIX="$dir/usr"; }
-check "make install-system, below DESTDIR" install_system install-system "$dir/root"
+check "make install-system installs below DESTDIR" install_system install-system "$dir/root"
 mv "root$dir/usr"/* usr && [ -d root/etc/pbft ]
-ok "there is a place for the configuration" $?
+ok "make install-system creates /etc/pbft" $?
 units=usr/lib/systemd/system
 
 # The test may have only one user, so a script fakes the key's owner: u.key is not root's.
@@ -97,7 +99,7 @@ chmod +x owners/stat
 sed 's|in /etc/pbft/|in owners/|' $units-generators/pbft-generator | PATH=$dir/owners:$PATH sh -s $units
 userspace=pbft@u.service.d/00-userspace.conf
 grep -qx User=pbft $units/$userspace && [ ! -e $units/pbft@k.service.d ]
-ok "the owner of the key decides where a replica runs" $?
+ok "the owner of the key decides whether a replica runs in the kernel or userspace" $?
 
 # unit NAME KEY: print the value of this setting in the unit file NAME, with continued lines joined
 unit()
@@ -145,28 +147,28 @@ for i in 0 1 2 3; do
 	ends 0 $pid || bail "replica $i does not end"
 done
 for i in 0 1 2 3; do runs $userspace r$i; done
-check "four services are a cluster, after a first start of each alone" kv 100 put fruit apple
+check "four services form a cluster, after a first start of each alone" kv 100 put fruit apple
 check "a service has its status file" within 60 [ -s run/pbft/r3/status ]
 kill "$pid"
 ends 0 "$pid" && runs $userspace r3 && within 60 grep -qs ready log.r3
-ok "it goes on after a restart" $?
+ok "a service becomes ready after a restart" $?
 grep -q 'journal in mode sync: [1-9]' log.r3
-ok "with all of its votes" $?
+ok "the restarted service replays its journal" $?
 chmod 644 etc/pbft/r3.key
 kill "$pid"
 ends 0 "$pid" && runs $userspace r3 && ends 3 "$pid"
-ok "where others may read the key it fails for good" $?
+ok "the userspace unit exits with status 3 if others may read the key" $?
 
 # The kernel module is not available here, so only check how the kernel replica's unit fails.
 # scripts/packaging/test.sh tests that unit with the module.
 runs pbft@.service r3
 ends 3 "$pid" && grep -q /etc/pbft/r3.key log.r3
-ok "so it does for a replica in the kernel" $?
+ok "the kernel unit exits with status 3 if others may read the key" $?
 unit pbft@.service RestartPreventExitStatus | grep -qw 3 &&
 	! grep -q ^Restart $units/$userspace
-ok "after which no unit is started again" $?
+ok "no unit is restarted after status 3" $?
 
 rm -r $units/pbft@u.service.d
 install_system uninstall-system && [ -z "$(find usr/lib usr/share ! -type d)" ]
-ok "make uninstall-system removes it all" $?
+ok "make uninstall-system removes all installed files" $?
 done_testing

@@ -40,10 +40,10 @@ mkdir saved
 for form in utf16 utf16be crlf mac marked blanks; do
 	$form <cluster.conf >saved/cluster.conf
 	(cd saved && "$bin/pbftctl" check cluster.conf) | cmp -s - plain
-	ok "a cluster file, $form" $?
+	ok "a cluster file is read in the form $form" $?
 	$form <keys/client-100.key >saved/key
 	[ "$("$bin/pbftctl" pubkey saved/key)" = "$public" ] && [ "$("$bin/pbftctl" pubkey <saved/key)" = "$public" ]
-	ok "a key, $form" $?
+	ok "a key is read in the form $form" $?
 done
 
 # refused FILE WORD: succeed if pbftctl check refuses the file with a message that contains WORD
@@ -53,11 +53,11 @@ refused()
 	grep -q -- "$2" out || { sed 's/^/# /' out && return 1; }
 }
 sed 's/^Id = \(.*\)/Id = “\1”/' cluster.conf >quotes.conf
-check "a typographic quotation mark is named" refused quotes.conf U+201C
+check "a typographic quotation mark is named in the error" refused quotes.conf U+201C
 iconv -f UTF-8 -t UTF-16LE cluster.conf >unmarked.conf
-check "so is UTF-16 without a byte-order mark" refused unmarked.conf UTF-16
+check "UTF-16 without a byte-order mark is named in the error" refused unmarked.conf UTF-16
 iconv -f UTF-8 -t UTF-32 cluster.conf >wide.conf
-check "and UTF-32" refused wide.conf UTF-32
+check "UTF-32 is named in the error" refused wide.conf UTF-32
 
 start_all
 kv 100 del first
@@ -85,7 +85,7 @@ trailing()
 	if grep -q '	'; then cat table; else sed "s/\$/ $nbsp/" list; fi
 }
 for form in cat utf16 utf16be crlf mac marked trailing; do
-	check "a table and a list of keys, $form" loads $form
+	check "a table and a list of keys are read in the form $form" loads $form
 done
 
 clear_store
@@ -96,7 +96,7 @@ ok "a table in unmarked UTF-16 is refused, and nothing is stored" $?
 utf16 <table | head -c 21 >saved/table
 kv 100 load saved/table >out 2>&1
 [ $? = 2 ] && grep -q UTF-16 out && [ -z "$(kv 100 list)" ]
-ok "so is one that is cut off" $?
+ok "a truncated table in UTF-16 is refused, and nothing is stored" $?
 
 # same FILE [OPTION]: succeed if loading the file and dumping the store reproduces it byte for byte
 same()
@@ -105,7 +105,7 @@ same()
 }
 printf 'a\tends with CR\r\nb\tdoes not\n' >mixed
 same mixed && grep -q 'CR LF' err
-ok "some values end with a CR: it is kept, with a warning" $?
+ok "a CR at the end of only some values is kept, with a warning" $?
 printf 'a\0ends with CR\r\0\357\273\277b\0\377\376\0' >pairs
 check "with -0 every byte is kept" same pairs -0
 printf 'a\t1\r\nb\t2\r\n' | tr '\n' '\0' | tr '\t' '\0' >pairs
@@ -121,11 +121,11 @@ clear_store
 printf 'pear\t1\n' >table2
 printf apple >list
 kv 100 -q load --acked list table2 >out && printf 'apple\npear\n' | cmp -s - list
-ok "a key is appended to a line of its own" $?
+ok "--acked appends a key on a new line if the list lacks a final newline" $?
 crlf <list >list.crlf && cp list.crlf kept
 kv 100 -q load --acked list.crlf table2 >out 2>&1
 [ $? = 2 ] && grep -q 'CR LF' out && cmp -s kept list.crlf
-ok "to a list in another form none is" $?
+ok "--acked refuses to append to a list with CR LF" $?
 printf 'quince\n' >list
 kv 100 -q verify --acked list table2 >out 2>err
 [ $? = 2 ] && grep -q '1 of its keys' err
@@ -136,10 +136,10 @@ ok "a list with both kinds of line ends is verified whole" $?
 
 printf 'Package: a\nArchitecture: all\n \nPackage: b\nArchitecture: all\nText: x\n \n y\n\n  \n' >packages
 kv 100 -q load-dpkg packages | grep -q '^2 of 2' && kv 100 get b:all | grep -qx ' y'
-ok "a line of blanks parts two packages, but not a field" $?
+ok "load-dpkg splits packages at a line of blanks, but not inside a field" $?
 printf 'a\0b\t1\n' >table2
 kv 100 -q load table2 2>&1 | grep -q '1 keys have a NUL'
 ok "a key with a NUL gives a warning" $?
 printf 'Fruit\t\n' | cat - table | kv 100 -q load - 2>&1 | grep -q 'like a title'
-ok "so is a title" $?
+ok "a first line that looks like a title gives a warning" $?
 done_testing

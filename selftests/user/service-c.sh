@@ -44,7 +44,8 @@ for name in counter ledger; do
 done
 if command -v g++ >/dev/null; then
 	printf '#include <pbft/service.h>\nextern "C" const struct pbft_service pbft_service = {0, 0, 0};\n' >plus.cc
-	check "the header is good for C++" g++ -Wall -Wextra -Werror -I "$USER_TEST/userspace/include" -shared \
+	check "the service header compiles as C++" \
+		g++ -Wall -Wextra -Werror -I "$USER_TEST/userspace/include" -shared \
 		-fPIC -o plus.so plus.cc
 fi
 
@@ -60,10 +61,11 @@ for i in 0 1 2 3; do start $i --genesis --service "$dir/ledger.so"; done
 [ "$(call 100 pay 101 50)" = 0 ] && [ "$(call 101 pay 102 20)" = 30 ] && [ "$(call 103 balance 102)" = 20 ]
 ok "the ledger moves money" $?
 check "no account goes below zero" refused 101 'pay 102 31' 'there is not enough'
-check "nor does one get more than a number holds" refused 101 'pay 102 -5' 'this amount cannot be paid'
-check "what is no operation is refused" refused 101 'pay 102' 'pay CLIENT AMOUNT, or balance CLIENT'
+check "the ledger refuses a negative amount" refused 101 'pay 102 -5' 'this amount cannot be paid'
+check "the ledger refuses a malformed operation" \
+	refused 101 'pay 102' 'pay CLIENT AMOUNT, or balance CLIENT'
 [ "$(call 103 balance 101)" = 30 ]
-ok "and moves nothing" $?
+ok "refused payments leave the balance unchanged" $?
 call 103 balance 103 >out
 all_have 8
 # Succeed if all replicas report the same checkpoint digest. The caller retries, because heartbeats
@@ -74,7 +76,7 @@ one_state()
 	[ "$(wc -l <digests)" = 1 ]
 }
 for i in 0 1 2 3; do within 60 at_least $i checkpoint 8 || bail "replica $i has no checkpoint"; done
-check "all replicas come to one state" within 60 one_state
+check "all replicas reach the same state" within 60 one_state
 stop_all
 
 # Write a test service. The first letter of an operation selects the action, and the rest is a key.
@@ -124,11 +126,11 @@ for i in 0 1 2 3; do start $i --genesis --service ./all.so; done
 all_ready
 for key in b ab a abc; do call 100 p$key >out || bail "no answer: $(cat err)"; done
 [ "$(call 100 la)" = 'a=a ab=ab abc=abc ' ] && [ "$(call 100 l)" = 'a=a ab=ab abc=abc b=b ' ] && [ -z "$(call 100 lc)" ]
-ok "keys come in their order" $?
+ok "pbft_next returns keys in order" $?
 call 100 dab >out && call 100 dnone >out && [ "$(call 100 la)" = 'a=a abc=abc ' ]
-ok "one is deleted" $?
+ok "pbft_delete removes a key" $?
 refused 100 fnew 'not this' && [ -z "$(call 100 lnew)" ]
-ok "what refuses and goes on is refused" $?
+ok "pbft_refuse discards the operation's writes" $?
 [ "$(call 101 w)" = '101 1' ]
 ok "an operation knows its client and the time" $?
 check "what a service prints is in the log" \
@@ -137,21 +139,26 @@ check "what a service prints is in the log" \
 # finds the others gone and never reaches this operation.
 "$bin/pbft-kv" -c cluster.conf -k keys/client-102.key call x >out 2>&1 &
 pids="$pids $!"
-check "one that cannot go on says so" within 60 grep -q 'all: execute() has returned 7' log.?
-check "and stops its replica" within 60 grep -q 'the service all has ended with status 1.*"x"' log.?
+check "a service whose execute() fails logs the return value" \
+	within 60 grep -q 'all: execute() has returned 7' log.?
+check "a service whose execute() fails stops its replica" \
+	within 60 grep -q 'the service all has ended with status 1.*"x"' log.?
 stop_all
 
-check "a file that is not there is named" does_not_start ./none.so 'none.so: cannot open'
+check "pbftd reports a service file that does not exist" \
+	does_not_start ./none.so 'none.so: cannot open'
 echo 'int x;' >empty.c
 build empty.c
-check "so is one that is no service" does_not_start ./empty.so 'empty.so: it does not define pbft_service'
+check "pbftd reports a library that does not define pbft_service" \
+	does_not_start ./empty.so 'empty.so: it does not define pbft_service'
 sed 's/"counter"/"Counter"/' "$USER_TEST/Documentation/examples/counter.c" >wrong.c
 build wrong.c
-check "and one with a wrong name" does_not_start ./wrong.so 'the service ./wrong.so has no name of 1 to 15'
+check "pbftd reports a service with an invalid name" \
+	does_not_start ./wrong.so 'the service ./wrong.so has no name of 1 to 15'
 mkdir alone && cp "$bin/pbftd" alone
 ! PATH=/none alone/pbftd --userspace -c cluster.conf -k keys/replica-1.key --db none --service ./counter.so 2>out
 grep -q 'counter.so cannot be started: pbft-service: No such file' out
-ok "so is a missing pbft-service" $?
+ok "pbftd reports that pbft-service is missing" $?
 ! "$bin/pbft-service" 2>out && grep -q 'one argument is needed' out
 ok "pbft-service needs a service" $?
 done_testing

@@ -31,14 +31,14 @@ verdict()
 	return 1
 }
 
-# sin NAME IMPORT EXPRESSION: write a counter service that also stores this nondeterministic Python
-# expression, and check that pbft-service-check names the key that differs
-sin()
+# detects NAME IMPORT EXPRESSION: write a counter service that also stores this nondeterministic
+# Python expression, and check that pbft-service-check names the key that differs
+detects()
 {
 	sed "s/^from sys/import $2\n&/; s/int(old or 0)/int((old.split() or [0])[0])/; s/^        count = .*/&\n        count += b\" %s\" % str($3).encode()/" "$counter" >sin.py
 	chmod +x sin.py
 	verdict exec:./sin.py 1 "^operation 1 of batch [0-9]+, client 100, \"visits\": key \"visits\" is .* in one process and .* in another"
-	ok "$1 found" $?
+	ok "nondeterminism from $1 is detected" $?
 }
 
 new_cluster
@@ -49,17 +49,17 @@ done
 caught_up
 check "a correct service passes" verdict "exec:$counter" 0 '^[4-9] operations in 4 batches: no difference'
 
-sin "the clock is" time 'int(time.time())'
-sin "random numbers are" random 'random.random()'
-sin "a process id is" os 'os.getpid()'
-sin "the environment is" os 'sorted(os.environ.items())'
-sin "the time zone is" time 'time.localtime(0)'
-sin "the working directory is" os 'os.getcwd()'
-sin "the order of a hash table is" time 'set("abcdefghijklmnop")'
-sin "an address is" time 'id(object())'
-sin "the age of a process is" os 'os.times()[4]'
+detects "the clock" time 'int(time.time())'
+detects "random numbers" random 'random.random()'
+detects "a process id" os 'os.getpid()'
+detects "the environment" os 'sorted(os.environ.items())'
+detects "the time zone" time 'time.localtime(0)'
+detects "the working directory" os 'os.getcwd()'
+detects "the order of a hash table" time 'set("abcdefghijklmnop")'
+detects "an address" time 'id(object())'
+detects "the age of a process" os 'os.times()[4]'
 if unshare -u true 2>/dev/null || unshare -rnu true 2>/dev/null; then
-	sin "the host name is" os 'os.uname()[1]'
+	detects "the host name" os 'os.uname()[1]'
 fi
 sed 's/^ask() .*/&\nseen = 0/; s/^        count = .*/        seen += 1\n        count = b"%d" % seen/' "$counter" >memory.py
 chmod +x memory.py
@@ -69,10 +69,14 @@ sed 's/^from sys/import os\n&/; s/b"=.0"/b"=" + bytes(["HOME" in os.environ])/' 
 sed 's/^from sys/import os\n&/; s/count]/b"%d" % os.getpid()]/' "$counter" >result.py
 sed 's/^from sys/import os\n&/; s/len(name)) + name/5) + b"%5d" % (os.getpid() % 99999)/' "$counter" >key.py
 chmod +x refuse.py result.py key.py
-json=1 check "in JSON, too" verdict exec:./refuse.py 1 '^\{"same":false,"what":"operation .*"\}$'
+json=1 check "--json reports a difference" \
+	verdict exec:./refuse.py 1 '^\{"same":false,"what":"operation .*"\}$'
 check "a result that differs is named" verdict exec:./result.py 1 'the result is "[0-9]+" in one process and "[0-9]+" in'
-check "so is an operation that is refused only once" verdict exec:./refuse.py 1 'it is refused in one process only: "1"'
-check "and a key that only one has" verdict exec:./key.py 1 'key " *[0-9]+" is "1" in one process, and left as it was in another'
+check "an operation that only one process refuses is named" \
+	verdict exec:./refuse.py 1 'it is refused in one process only: "1"'
+check "a key that only one process writes is named" \
+	verdict exec:./key.py 1 \
+	'key " *[0-9]+" is "1" in one process, and left as it was in another'
 
 cat >padding.c <<-'END'
 	#include <pbft/service.h>
@@ -99,7 +103,7 @@ cat >padding.c <<-'END'
 END
 for flags in '' -DHEAP; do
 	if ! command -v "${CC:-cc}" >/dev/null; then
-		skip "bytes that were never set" "there is no C compiler"
+		skip "uninitialized bytes" "there is no C compiler"
 		continue
 	fi
 	for right in '' -DRIGHT; do
@@ -107,16 +111,17 @@ for flags in '' -DHEAP; do
 		"${CC:-cc}" $flags $right -O2 -I "$USER_TEST/userspace/include" -shared -fPIC -o "padding$right.so" padding.c ||
 			bail "padding.c is not built"
 	done
-	check "bytes that were never set are found ${flags:-on the stack}" verdict ./padding.so 1 \
+	check "uninitialized bytes are found ${flags:-on the stack}" verdict ./padding.so 1 \
 		'key "visits" is "\\x01.* in one process and "\\x01.* in another'
-	check "and no others" verdict ./padding-DRIGHT.so 0 'no difference'
+	check "a service that initializes its padding passes" \
+		verdict ./padding-DRIGHT.so 0 'no difference'
 done
 
 sed 's/^    while at.*/&\n        assert b"others" not in batch/' "$counter" >bomb.py
 chmod +x bomb.py
-check "an operation that ends the service is named" verdict exec:./bomb.py 1 \
+check "an operation that crashes the service is named" verdict exec:./bomb.py 1 \
 	'has ended with status 1; it had not answered operation 1 of batch [0-9]+, client 100, "others"'
-check "another service than that of the file is refused" \
+check "a service other than the recorded one is refused" \
 	verdict "exec:$USER_TEST/Documentation/examples/lock.py" 2 'record has operations of another service than lock'
 
 stop_all
@@ -125,8 +130,9 @@ run
 [ "$(kv 100 call visits 2>err)" = 4 ] || bail "wrong count: $(cat err)"
 caught_up
 [ "$(wc -c <record)" -gt "$size" ]
-ok "another start goes on in the same file" $?
-json=1 check "which still passes" verdict "exec:$counter" 0 '^\{"same":true,"operations":[0-9]+,"batches":[0-9]+\}$'
+ok "a restarted replica appends to the same record file" $?
+json=1 check "the record file still passes after the restart" \
+	verdict "exec:$counter" 0 '^\{"same":true,"operations":[0-9]+,"batches":[0-9]+\}$'
 stop_all
 rm record
 run
@@ -134,21 +140,25 @@ run
 caught_up
 sed 's/^        put = /        assert count != b"5"\n&/' "$counter" >five.py
 chmod +x five.py
-check "a new file has what was in the state before" verdict exec:./five.py 1 'had not answered operation 1 of batch [0-9]+'
+check "a new record file includes the earlier state" \
+	verdict exec:./five.py 1 'had not answered operation 1 of batch [0-9]+'
 stop_all
 
 head -c -3 record >part
-file=part check "a file that was cut short is good up to there" verdict "exec:$counter" 0 'a part of a batch'
+file=part check "a truncated record file is checked up to its end" \
+	verdict "exec:$counter" 0 'a part of a batch'
 echo text >text
-file=text check "what is no record is refused" verdict "exec:$counter" 2 'text: this file is not a record of operations'
-file=none check "so is what is not there" verdict "exec:$counter" 2 'none: No such file'
-file=/dev/null check "and a device" verdict "exec:$counter" 2 'this file is not a record'
+file=text check "a file that is not a record file is refused" \
+	verdict "exec:$counter" 2 'text: this file is not a record of operations'
+file=none check "a missing record file is refused" verdict "exec:$counter" 2 'none: No such file'
+file=/dev/null check "a device is refused as a record file" \
+	verdict "exec:$counter" 2 'this file is not a record'
 ! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db db.1 --service "exec:$counter" --record text 2>out &&
 	grep -q 'text: this file is not a record of operations' out && [ "$(cat text)" = text ]
-ok "pbftd does not write to another file" $?
+ok "pbftd --record does not write to a file that is not a record file" $?
 ! "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-1.key --db db.1 --record new 2>out && grep -q 'record needs a service of your own' out
-ok "nor record the key-value store" $?
+ok "pbftd --record is refused for the built-in key-value store" $?
 set -- pbft-check-*
 [ ! -e "$1" ]
-ok "nothing is left behind" $?
+ok "pbft-service-check leaves no temporary files" $?
 done_testing

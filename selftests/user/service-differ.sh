@@ -18,9 +18,9 @@ count()
 	done
 }
 
-# told TEXT: send some operations, and succeed if replica 3's log contains TEXT. The operations are
+# logs TEXT: send some operations, and succeed if replica 3's log contains TEXT. The operations are
 # needed because a divergence is detected only at a checkpoint.
-told()
+logs()
 {
 	count 4
 	# Let no replica run ahead, because the search for the operation that diverged covers only
@@ -50,13 +50,15 @@ for wrong in value answer; do
 		kv $client call odd >out 2>err || bail "no answer: $(cat err)"
 	done
 	caught_up
-	check "the first operation with another $wrong is named" within 120 told \
+	check "the first operation with another $wrong is named" within 120 logs \
 		'operation 1 of batch [0-9]*, client 101, "odd" returned or wrote something else here than on the other replicas'
 	if [ $wrong = value ]; then
-		check "and the key" within 60 grep -q 'key "odd" is "[34]" here and "[12]" there; keys that differ: 1$' log.3
+		check "the key that differs is named" \
+			within 60 grep -q \
+			'key "odd" is "[34]" here and "[12]" there; keys that differ: 1$' log.3
 	fi
 	! grep -q 'returned or wrote something else' log.0 log.1 log.2
-	ok "the others log no divergence" $?
+	ok "the correct replicas log no divergence" $?
 	stop_all
 done
 done_testing

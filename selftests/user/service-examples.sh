@@ -24,7 +24,8 @@ try readme/counter.py visits visits
 check "the README's service starts and finds the package" gave 1,2
 
 try "$USER_TEST/userspace/python/examples/ledger.py" 'pay 101 5'
-check "so does an example of the package" grep -qx -e '-\{0,1\}[0-9]\{1,\}' out
+check "an example of the Python package starts and finds the package" \
+	grep -qx -e '-\{0,1\}[0-9]\{1,\}' out
 
 try "$USER_TEST/Documentation/examples/lock.py" 'lock a 600' 'lock a 600' 'lock a 600 2' \
 	'lock a 600 1' 'unlock a 1' 'lock a 600 1' 'lock a 600'

@@ -51,46 +51,49 @@ for i in 0 1 2 3; do
 done
 all_ready
 does '1+1' 2 || bail "no answer: $(tail -n 1 log.0)"
-check "it computes" does 'len("abc")' 3
-check "it reads what is in its folder" does 'open("mine/file").read().strip()' own
-check "it has three descriptors, and one to look" does 'sorted(os.listdir("/proc/self/fd"))' "['0', '1', '2', '3']"
-check "its environment is fixed" does 'sorted(os.environ)' \
+check "a sandboxed service executes an operation" does 'len("abc")' 3
+check "a service can read files in its own directory" does 'open("mine/file").read().strip()' own
+check "a service inherits only the three standard descriptors" \
+	does 'sorted(os.listdir("/proc/self/fd"))' "['0', '1', '2', '3']"
+check "a service has a fixed environment" does 'sorted(os.environ)' \
 	"['LANG', 'PATH', 'PYTHONDONTWRITEBYTECODE', 'PYTHONHASHSEED', 'TZ']"
-check "it writes to its log" does 'print("a word", file=sys.stderr)' None
+check "a service can write to standard error" does 'print("a word", file=sys.stderr)' None
 within 60 grep -q 'a word' log.0
-ok "which is that of pbftd" $?
-check "also as a shell does" does 'subprocess.call("echo another word >>/dev/stderr", shell=True)' 0
+ok "a service's standard error goes to pbftd's log" $?
+check "a service's subprocess can write to /dev/stderr" \
+	does 'subprocess.call("echo another word >>/dev/stderr", shell=True)' 0
 within 60 grep -q 'another word' log.0
-ok "with the same end" $?
+ok "a service's output to /dev/stderr goes to pbftd's log" $?
 does 'print("a\033[2J\0\npbftd: forged", end="", file=sys.stderr, flush=True)' None &&
 	within 60 grep -qx 'pbftd: service: pbftd: forged' log.0 &&
 	grep -qxF 'pbftd: service: a\x1b[2J\x00' log.0
-ok "each of its lines is marked and escaped, also one without a newline" $?
-check "it may print more than a pipe holds" does 'print("x" * 200000, file=sys.stderr)' None
-check "it cannot truncate the log" cannot 'os.ftruncate(2, 0)' OSError
-check "it ends itself, if it likes" does 'os.kill(os.getpid(), 0)' None
+ok "each line of a service's output is prefixed and escaped, even without a newline" $?
+check "a service can print more than a pipe holds" does 'print("x" * 200000, file=sys.stderr)' None
+check "a service cannot truncate the log" cannot 'os.ftruncate(2, 0)' OSError
+check "a service can send a signal to itself" does 'os.kill(os.getpid(), 0)' None
 grep -E 'there is no Landlock|there are no seccomp' log.0 >missing
 if grep -q Landlock missing; then
 	skip "files" "there is no Landlock"
 else
-	check "it does not read what is elsewhere" cannot 'open("elsewhere/file")'
-	check "nor the keys of the replica" cannot 'open("keys/replica-0.key")'
-	check "nor a list of them" cannot 'os.listdir("keys")'
-	check "it writes no file" cannot 'open("mine/file", "a")'
-	check "nor makes one" cannot 'open("/tmp/pbft-service-sandbox", "w")'
-	check "nor removes one" cannot 'os.remove("mine/file")'
-	check "it discards what it likes" does 'open("/dev/null", "w").write("a")' 1
+	check "a service cannot read files outside its directory" cannot 'open("elsewhere/file")'
+	check "a service cannot read the replica's key" cannot 'open("keys/replica-0.key")'
+	check "a service cannot list the directory of keys" cannot 'os.listdir("keys")'
+	check "a service cannot write a file" cannot 'open("mine/file", "a")'
+	check "a service cannot create a file" cannot 'open("/tmp/pbft-service-sandbox", "w")'
+	check "a service cannot remove a file" cannot 'os.remove("mine/file")'
+	check "a service can write to /dev/null" does 'open("/dev/null", "w").write("a")' 1
 fi
 if grep -q seccomp missing; then
 	skip "system calls" "there is no seccomp"
 else
-	check "it opens no socket" cannot 'socket.socket()'
-	check "it has pairs of them, as event loops do" does 'len(socket.socketpair())' 2
+	check "a service cannot open a socket" cannot 'socket.socket()'
+	check "a service can create a socket pair, as event loops do" \
+		does 'len(socket.socketpair())' 2
 	for type in DGRAM RAW; do
-		check "but no pair of type $type, which could send to any path" \
+		check "a service cannot create a $type socket pair, which could send anywhere" \
 			cannot "socket.socketpair(type=socket.SOCK_$type)"
 	done
-	check "it binds no name" cannot 'socket.socketpair()[0].bind("\0name")'
+	check "a service cannot bind a socket" cannot 'socket.socketpair()[0].bind("\0name")'
 	file='"mine/file"' fd='os.open("mine/file", os.O_RDONLY)'
 	for change in "chmod($file, 0o600)" "fchmod($fd, 0o600)" "chown($file, -1, -1)" \
 		"utime($file)" "setxattr($file, 'user.a', b'')" "removexattr($fd, 'user.a')" \
@@ -99,34 +102,38 @@ else
 		'sched_setaffinity(os.getppid(), os.sched_getaffinity(0))'; do
 		check "os.$change is refused" cannot "os.$change"
 	done
-	check "so is FS_IOC_SETFLAGS" cannot "fcntl.ioctl($fd, 0x40086602, bytes(8))"
+	check "FS_IOC_SETFLAGS is refused" cannot "fcntl.ioctl($fd, 0x40086602, bytes(8))"
 	# The system calls 452 and 463 are fchmodat2 and setxattrat, which an old libseccomp does
 	# not know by name.
-	check "so are newer calls of that kind" does \
+	check "fchmodat2 and setxattrat are refused" does \
 		'[ctypes.CDLL(None).syscall(452, -100, b"mine/file", 0o600, 0),
 		ctypes.CDLL(None).syscall(463, -100, b"mine/file", 0, b"user.a", bytes(16), 16)]' \
 		'[-1, -1]'
-	check "it has no shared memory" does 'ctypes.CDLL(None).shmget(0, 1, 0o600)' -1
-	check "it sends no signal to pbftd" cannot 'os.kill(os.getppid(), 0)'
-	check "nor sets its limits" cannot '__import__("resource").prlimit(os.getppid(), 7)'
-	check "nor looks into it" does 'ctypes.CDLL(None).ptrace(16, os.getppid(), 0, 0)' -1
+	check "a service cannot create shared memory" \
+		does 'ctypes.CDLL(None).shmget(0, 1, 0o600)' -1
+	check "a service cannot send a signal to pbftd" cannot 'os.kill(os.getppid(), 0)'
+	check "a service cannot call prlimit on pbftd" \
+		cannot '__import__("resource").prlimit(os.getppid(), 7)'
+	check "a service cannot attach to pbftd with ptrace" \
+		does 'ctypes.CDLL(None).ptrace(16, os.getppid(), 0, 0)' -1
 fi
-check "it gets no more memory than it may have" cannot 'len(bytes(300 << 20))' MemoryError
-check "and less of it" does 'len(bytes(100 << 20))' 104857600
-check "it has no more privileges than that to read" does \
+check "a service cannot allocate more than --service-memory" \
+	cannot 'len(bytes(300 << 20))' MemoryError
+check "a service can allocate memory below its limit" does 'len(bytes(100 << 20))' 104857600
+check "a service has no capability except CAP_DAC_READ_SEARCH" does \
 	'int(open("/proc/self/status").read().split("CapEff:")[1].split()[0], 16) & ~4' 0
 stop_all
 
 for i in 0 1 2 3; do
 	start $i --genesis --service 'exec:python3 mine/service.py' --service-time 2min --service-read "/none:$dir/elsewhere"
 done
-check "a program of an interpreter runs, too, and reads what it is allowed to" \
+check "a service run by an interpreter can read the paths of --service-read" \
 	does 'open("elsewhere/file").read().strip()' secret
 all_ready
 service=$(pgrep -P "$pid")
 kill -9 "$pid"
 [ -n "$service" ] && within 60 gone "$service"
-ok "it ends with pbftd" $?
+ok "a service exits when pbftd is killed" $?
 stop_all
 # A service manager may kill a process for a system call that it does not know, such as Landlock's.
 # manager.py installs such a seccomp filter, and services must still run under it.
@@ -150,7 +157,8 @@ else
 		pids="$pids $!"
 	done
 	check "a service runs where a service manager forbids Landlock" does '1+1' 2
-	check "and the log says so" within 60 grep -q 'there is no Landlock (Operation not permitted)' log.0
+	check "the log reports that Landlock is not permitted" \
+		within 60 grep -q 'there is no Landlock (Operation not permitted)' log.0
 	stop_all
 fi
 cat >no-jit.py <<-'END'

@@ -41,19 +41,22 @@ for mode in '' --tentative; do
 	waits=$!
 	seconds=300 kv 102 call visits >visits.out 2>&1 &
 	also=$!
-	check "an operation ends the service on all replicas that come to it ${mode:-}" within 120 gone_from 2
+	check "an operation that crashes the service stops the replicas that execute it ${mode:-}" \
+		within 120 gone_from 2
 	within 5 all_gone || stop_all
 	for i in 0 1 2 3; do option $i; done >options
 	skip=$(sort -u options)
 	[ "$(wc -l <options)" -ge 2 ] && [ "$(sort -u options | wc -l)" = 1 ]
-	ok "their logs name one option that helps: $skip" $?
+	ok "the replicas' logs name the same option to skip the operation: $skip" $?
 	# shellcheck disable=SC2086 # two words each
 	run $skip $mode
-	check "with it the operation is refused" within 120 gone $waits
-	check "and its client gets an error" grep -q 'refused: the operation was skipped' bomb.out
-	check "and the others go on" within 120 gone $also
+	check "with --skip the client of the crashing operation stops waiting" \
+		within 120 gone $waits
+	check "the client of the skipped operation gets an error" \
+		grep -q 'refused: the operation was skipped' bomb.out
+	check "another waiting client completes after the skip" within 120 gone $also
 	[ "$(cat visits.out)" = 2 ] && [ "$(call visits)" = 3 ]
-	ok "nothing else is lost" $?
+	ok "no other operation is lost by the skip" $?
 
 	caught_up
 	for p in $pids; do kill -9 "$p"; done
@@ -61,8 +64,8 @@ for mode in '' --tentative; do
 	# shellcheck disable=SC2086
 	run $mode
 	[ "$(call visits)" = 4 ]
-	ok "the databases remember it: another start needs no option" $?
-	check "and all have one state" within 120 alike 8
+	ok "the databases remember the skip: another start needs no option" $?
+	check "all replicas have the same state after the skip" within 120 alike 8
 	stop_all
 	# shellcheck disable=SC2086
 	run --skip 1.1 $mode
@@ -80,7 +83,7 @@ for wrong in 4711 4711. .3 0.1 1.0 a.b 1.2.3 1.9999999 -1.1; do
 		taken="$taken $wrong"
 done
 [ -z "$taken" ]
-ok "what names no operation is refused$taken" $?
+ok "malformed arguments of --skip are refused$taken" $?
 refused --skip 1.1 && grep -q 'skip is for a service of your own' out
-ok "the key-value store skips nothing" $?
+ok "--skip is refused for the built-in key-value store" $?
 done_testing

@@ -49,39 +49,48 @@ run 4 0
 check "a service without a version runs" adds 1
 
 halt TERM 3
-check "the new program alone is refused" refused 3 "needs version 0 .* has version 2" 2
-check "so is another service as the next" refused 3 "same name and different versions" 0 other
-check "and a version that is no number" refused 3 "no version from 1" 0 bad
+check "a replica that has only the new version of the service is refused" \
+	refused 3 "needs version 0 .* has version 2" 2
+check "a next service with another name is refused" \
+	refused 3 "same name and different versions" 0 other
+check "a next service whose version is not a number is refused" refused 3 "no version from 1" 0 bad
 run 3 0 2
 restart 2 0 2
 restart 1 0 2
 logs 1 "waits for replica 0"
-check "three of four have the new version, and the old one runs" adds 1
-check "doctor names the fourth" within 120 doctor_has "from version 0 to 2 waits for replica 0"
+check "the old version runs while only three of four voters have the new one" adds 1
+check "doctor names the voter that lacks the new version" \
+	within 120 doctor_has "from version 0 to 2 waits for replica 0"
 restart 1 0
 logs 2 "waits for replicas 0 and 1"
 restart 0 0 2
 logs 2 "waits for replica 1"
-check "an offer can be withdrawn" adds 1
-check "no state has differed so far" [ "$(cat log.[0-3] | grep -c 'digest mismatch')" = 0 ]
+check "the old version still runs after a voter withdraws the new one" adds 1
+check "no state has differed before the switch" \
+	[ "$(cat log.[0-3] | grep -c 'digest mismatch')" = 0 ]
 
 restart 1 0 2
 for m in 0 2 3; do logs $m "has switched to version 2"; done
-check "all switch after the same batch" [ "$(sed -n 's/.*has switched//p' log.[023] | uniq | wc -l)" = 1 ]
+check "replicas switch versions after the same batch" \
+	[ "$(sed -n 's/.*has switched//p' log.[023] | uniq | wc -l)" = 1 ]
 check "the new version runs" adds 1000
-check "on the old state" [ "$(kv 100 call name-1)" = 1001 ]
-check "and no state differs" [ "$(cat log.[0-3] | grep -c 'digest mismatch')" = 0 ]
-check "doctor finds the standby without it" within 120 doctor_has "Replica 4 has version 0"
+check "the new version continues from the old state" [ "$(kv 100 call name-1)" = 1001 ]
+check "no state has differed after the switch" \
+	[ "$(cat log.[0-3] | grep -c 'digest mismatch')" = 0 ]
+check "doctor reports the standby that lacks the new version" \
+	within 120 doctor_has "Replica 4 has version 0"
 signed replace replace 3 4 && wait_s=1 submit replace
-check "which is not ready to vote" logs 4 "version 2 of the service, which this daemon lacks"
+check "the standby that lacks the new version is not ready to vote" \
+	logs 4 "version 2 of the service, which this daemon lacks"
 change drop
 
 halt KILL 3
 for m in 0 1 2; do restart $m 2 3; done
 check "a quorum switches without a voter that is down" logs 2 "has switched to version 3"
-check "and runs that version" adds 1000000
-check "the voter does not execute with its old one" refused 3 "needs version 3" 0 2
+check "version 3 runs after the switch without a voter" adds 1000000
+check "the voter that missed the switch refuses to run its old version" \
+	refused 3 "needs version 3" 0 2
 run 3 2 3
 halt TERM 2
-check "it takes part again with the new one" adds 1000000
+check "the voter that missed the switch takes part again with the new version" adds 1000000
 done_testing

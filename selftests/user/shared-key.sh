@@ -42,11 +42,11 @@ step || bail "the application does not start"
 kv 100 put look 1 && step
 ok "pbft-kv does not disturb an application with the same key" $?
 elsewhere 1 kv 100 put look 2 && step
-ok "nor does it from another machine" $?
+ok "pbft-kv on another machine does not disturb an application with the same key" $?
 lease_ends=$(($(date +%s) + 32))
 
-check "fifty forked workers count exactly" run_case 101 workers
-check "a key has 128 users, and a closed one makes room" run_case 102 limit
+check "fifty forked workers with one key lose no increment" run_case 101 workers
+check "a key has at most 128 users, and closing one admits another" run_case 102 limit
 
 jobs=''
 for m in 1 2 3 4 5 6 7 8; do
@@ -58,13 +58,13 @@ for job in $jobs; do wait "$job" || failed=1; done
 ok "eight machines start with one key at the same moment" $failed
 
 chmod 640 keys/client-103.key admin-1.key
-check "a group may read a client's key" kv 103 put group 1
+check "a group-readable client key is accepted" kv 103 put group 1
 ctl change -c cluster.conf rekey >unsigned
 sign unsigned 1
-check "but not an administrator's" grep -q "others may read" out
+check "a group-readable administrator key is refused" grep -q "others may read" out
 chmod 660 keys/client-103.key
 kv 103 get group 2>out
-check "and may not write it" grep -q "others may read" out
+check "a group-writable client key is refused" grep -q "others may read" out
 chmod 600 keys/client-103.key admin-1.key
 
 cp cluster.conf before.conf
@@ -73,13 +73,13 @@ ctl genkey keys/client-102.key >/dev/null
 check "one change replaces a client's key" change rotate 102 "$(ctl pubkey keys/client-102.key)"
 check "the new key works under the old id" kv 102 put rotated 1
 old_key_fails() { ! "$bin/pbft-kv" -c before.conf -k old.key -t 1 put rotated 2 2>/dev/null; }
-check "the old key does not" within 60 old_key_fails
+check "the replaced client key no longer works" within 60 old_key_fails
 ctl genkey next.key >/dev/null
 signed own rotate 103 "$(ctl pubkey next.key)"
 ! submit own --new-key old.key && grep -q "is not the key" out
 ok "a client that replaces its own key must have the new one" $?
 submit own --new-key next.key && "$bin/pbft-kv" -c cluster.conf -k next.key -t 120 put rotated 3
-ok "and then goes on with it" $?
+ok "a client that has replaced its own key is served with the new one" $?
 
 # The replicas lease each id of a shared key to one machine for 30 seconds. The background client
 # has been idle for longer, so another machine gets its id and replaces its session.

@@ -54,36 +54,46 @@ for shell in bash zsh; do
 		skip "completion in $shell" "there is no $shell"
 		continue
 	fi
-	check "$shell: commands of pbftctl" gives "${commands% }" pbftctl ''
-	check "$shell: instances" gives 'blue red' pbftctl down ''
-	check "$shell: also those of pbftd" gives 'blue red' pbftd -i ''
-	check "$shell: also behind an option with a value" gives 'blue red' pbftctl wait --timeout 5 ''
-	check "$shell: options of a command" gives '--genesis --journal --journal-mode --journal-size' \
-		pbftctl up red ''
-	check "$shell: words that an option takes" gives 'daemon null' pbftctl setconf red x --service ''
-	check "$shell: replicas of the cluster file" gives '0 1 2 3 auto' \
+	check "$shell: completes the commands of pbftctl" gives "${commands% }" pbftctl ''
+	check "$shell: completes instances for pbftctl" gives 'blue red' pbftctl down ''
+	check "$shell: completes instances for pbftd" gives 'blue red' pbftd -i ''
+	check "$shell: completes instances after an option with a value" \
+		gives 'blue red' pbftctl wait --timeout 5 ''
+	check "$shell: completes the options of a command" \
+		gives '--genesis --journal --journal-mode --journal-size' pbftctl up red ''
+	check "$shell: completes the values of an option" \
+		gives 'daemon null' pbftctl setconf red x --service ''
+	check "$shell: completes replica ids for pbftctl" gives '0 1 2 3 auto' \
 		pbftctl setconf red cluster.conf --self ''
-	check "$shell: also for pbftd" gives '0 1 2 3' pbftd -u -c cluster.conf --self ''
-	check "$shell: clients of the cluster file" gives '100 101 102 103' pbft-kv -c cluster.conf -i ''
-	check "$shell: also for pbft-bench" gives '100 101 102 103' pbft-bench -c cluster.conf --clients ''
-	check "$shell: of no cluster file none" gives '' pbft-kv -i ''
+	check "$shell: completes replica ids for pbftd" \
+		gives '0 1 2 3' pbftd -u -c cluster.conf --self ''
+	check "$shell: completes client ids for pbft-kv" \
+		gives '100 101 102 103' pbft-kv -c cluster.conf -i ''
+	check "$shell: completes client ids for pbft-bench" \
+		gives '100 101 102 103' pbft-bench -c cluster.conf --clients ''
+	check "$shell: offers no client ids without a cluster file" gives '' pbft-kv -i ''
 	PBFT_CLUSTER=cluster.conf
-	check "$shell: of the one that the environment names" gives '100 101 102 103' pbft-kv -i ''
+	check "$shell: completes client ids from the file in PBFT_CLUSTER" \
+		gives '100 101 102 103' pbft-kv -i ''
 	PBFT_CLUSTER=none.conf
-	check "$shell: commands of pbft-kv" gives \
+	check "$shell: completes the commands of pbft-kv" gives \
 		"put get del cas list dump load verify load-dpkg verify-dpkg call follow status $mvcc" \
 		pbft-kv -q ''
-	check "$shell: actions of snapshot" gives 'save verify restore' pbftctl snapshot ''
-	check "$shell: the instance to save" gives 'blue red' pbftctl snapshot save ''
-	check "$shell: options of an action" gives '--cluster --db --new-client' \
-		pbftctl snapshot restore file ''
-	check "$shell: services of init" gives 'kv mvcc redis' pbftctl init --service ''
-	check "$shell: a file" gives '' pbftctl check ''
+	check "$shell: completes the actions of snapshot" \
+		gives 'save verify restore' pbftctl snapshot ''
+	check "$shell: completes instances for snapshot save" \
+		gives 'blue red' pbftctl snapshot save ''
+	check "$shell: completes the options of snapshot restore" \
+		gives '--cluster --db --new-client' pbftctl snapshot restore file ''
+	check "$shell: completes the services of init" \
+		gives 'kv mvcc redis' pbftctl init --service ''
+	check "$shell: offers no words where a file name is expected" gives '' pbftctl check ''
 done
 shell=bash
 if command -v bash >/dev/null; then
-	check "bash: what has begun" gives '--key --key-space --keys' pbft-bench --ke
-	check "bash: an option and its value in one word" gives '100 101 102 103' \
+	check "bash: completes a partly typed option" \
+		gives '--key --key-space --keys' pbft-bench --ke
+	check "bash: completes the value in --option=value" gives '100 101 102 103' \
 		pbft-kv --cluster = cluster.conf --id = 10
 fi
 done_testing

@@ -4,16 +4,16 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 
-says() { grep -q -e "$1" log.0; }
+logged() { grep -q -e "$1" log.0; }
 begin()
 {
 	rm -rf db.0 log.0
 	start 0 --genesis --pidfile pidfile
-	within 20 says ready || bail "replica 0 is not ready: $(cat log.0)"
+	within 20 logged ready || bail "replica 0 is not ready: $(cat log.0)"
 }
 
 # Succeed if the daemon exits with status 0, removes its pid file, and logs that it has stopped.
-good_end()
+stops_cleanly()
 {
 	within 10 gone "$pid" || return 1
 	wait "$pid" && [ ! -e pidfile ] && tail -n 1 log.0 | grep -q stopped
@@ -23,27 +23,27 @@ new_cluster
 for signal in QUIT XCPU PWR INT TERM; do
 	begin
 	kill -$signal "$pid"
-	check "SIG$signal: it stops, and says so" good_end
+	check "SIG$signal: pbftd stops cleanly and logs it" stops_cleanly
 done
 
 begin
 for signal in USR1 USR2 ALRM VTALRM PROF IO PIPE RTMIN; do kill -$signal "$pid"; done
 rm -f status.0
-check "signals that mean nothing: it runs on" within 20 [ -s status.0 ]
+check "pbftd keeps running after signals that it does not use" within 20 [ -s status.0 ]
 kill "$pid"
-check "until it is stopped" good_end
+check "pbftd stops cleanly after it has ignored signals" stops_cleanly
 
 begin
 kill -HUP "$pid"
-check "SIGHUP: it reads its cluster file again" within 20 says 'configuration is reloaded'
+check "SIGHUP: pbftd reloads its cluster file" within 20 logged 'configuration is reloaded'
 kill "$pid"
-good_end
+stops_cleanly
 
 export JOURNAL_STREAM=8:123456
 begin
-check "a journal of another process: lines are for people" says '^pbftd: '
+check "pbftd logs plain lines if JOURNAL_STREAM is not its standard error" logged '^pbftd: '
 kill "$pid"
-good_end
+stops_cleanly
 : >log.0
 # pbftd logs in the format of systemd's journal only if JOURNAL_STREAM has the device and inode of
 # its standard error, so name the log file there.
@@ -52,7 +52,8 @@ JOURNAL_STREAM=$stream "$bin/pbftd" --userspace -c cluster.conf \
 	-k keys/replica-0.key --db db.0 >>log.0 2>&1 &
 pid=$!
 pids="$pids $pid"
-check "its own journal: lines begin with priorities" within 20 says '^<6>replica 0'
+check "pbftd logs with priorities if JOURNAL_STREAM is its standard error" \
+	within 20 logged '^<6>replica 0'
 kill "$pid"
 within 10 gone "$pid"
 unset JOURNAL_STREAM
@@ -69,8 +70,8 @@ while [ $n -lt 400 ]; do
 	n=$((n + 1))
 done >table
 kv 100 -q load table 2>/dev/null || bail "the others do not answer"
-check "a limit on the size of files ends it" within 20 gone "$pid"
-check "and it says so" says 'File too large'
+check "pbftd exits when it exceeds the file size limit" within 20 gone "$pid"
+check "pbftd logs that it has exceeded the file size limit" logged 'File too large'
 
 rm -f status.0
 "$bin/pbftd" --userspace -c cluster.conf -k keys/replica-0.key --db closed --status status.0 \
@@ -80,6 +81,8 @@ pids="$pids $pid"
 within 20 [ -s status.0 ] || bail "replica 0 does not start without standard files"
 kill "$pid"
 within 10 gone "$pid"
-check "standard files are closed: no line goes to the database" sh -c '! grep -qa stopped closed/*'
-check "which is whole" "$bin/pbftd" --dump-head --check --db closed
+check "with closed standard descriptors no log line goes into the database" \
+	sh -c '! grep -qa stopped closed/*'
+check "the database is intact after a run with closed standard descriptors" \
+	"$bin/pbftd" --dump-head --check --db closed
 done_testing

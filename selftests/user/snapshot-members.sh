@@ -31,7 +31,7 @@ ctl snapshot save ./db.0 backup || bail "$(cat err)"
 load=$!
 pids="$pids $load"
 within 120 [ -s bench ]
-check "the cluster vouches for the snapshot, to a client whose key is in use" \
+check "the cluster confirms the snapshot to a client whose key is in use" \
 	ctl snapshot verify backup -c client.conf -k keys/client-100.key
 kill -INT $load
 wait $load
@@ -40,16 +40,18 @@ rm -r db.? j.?
 
 sed -i '/^\[Cluster\]/a Epoch = 2' fixed.conf
 no_admins() { ! ctl snapshot restore backup -c fixed.conf --db db.0 && grep -q 'client 101' err; }
-check "a file without administrators may not list the revoked client" no_admins
-check "unless it is named" ctl snapshot restore backup -c fixed.conf --db named --new-client 101
+check "restore refuses a file without administrators that lists a revoked client" no_admins
+check "restore accepts a revoked client that --new-client names" \
+	ctl snapshot restore backup -c fixed.conf --db named --new-client 101
 
 sed -i 's/^Epoch = 1/Epoch = 2/' cluster.conf
 cp cluster.conf client.conf
 for i in 0 1 2 3; do ctl snapshot restore backup -c cluster.conf --db db.$i || bail "$(cat err)"; done
 check "the restore names the client that it leaves out" grep -q 'client 101 is not served' err
 start_four
-check "another client finds its data" [ "$(kv 100 get secret)" = 1 ]
-check "the revoked one is not served" is_refused 101
+check "a client that was not revoked reads its data after the restore" \
+	[ "$(kv 100 get secret)" = 1 ]
+check "the revoked client is not served after the restore" is_refused 101
 rekey()
 {
 	ctl members -c client.conf -k keys/client-103.key &&

@@ -27,10 +27,12 @@ rm -r db.?
 sed -i '/^\[Cluster\]/a Epoch = 2' cluster.conf
 for i in 0 1 2 3; do ctl snapshot restore backup -c cluster.conf --db db.$i || bail "$(cat err)"; done
 start 3 --genesis
-check "another service is refused" within 120 grep -q 'belongs to the service counter' log.3
+check "another service refuses the restored database" \
+	within 120 grep -q 'belongs to the service counter' log.3
 within 120 gone "$pid"
 for i in 0 1 2; do run $i 2; done
 run 3 3
-check "the counter continues" [ "$(kv 100 call visits)" = 4 ]
-check "another version executes nothing" within 120 grep -q 'needs version 2' log.3
+check "the counter continues from the restored state" [ "$(kv 100 call visits)" = 4 ]
+check "another version of the service refuses the restored state" \
+	within 120 grep -q 'needs version 2' log.3
 done_testing

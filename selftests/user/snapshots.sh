@@ -31,14 +31,14 @@ kv 100 load pairs >/dev/null
 kv 100 put last word || bail "the cluster does not answer"
 caught_up
 
-check "save: a running replica of an idle cluster" snap save ./db.1 first
-check "it has the last write" [ "$(value size | sed 's/.* in //')" = '201 records' ]
+check "a running replica of an idle cluster is saved" snap save ./db.1 first
+check "the snapshot includes the last write" [ "$(value size | sed 's/.* in //')" = '201 records' ]
 first_id=$(value snapshot) batch=$(value batch)
-check "only its owner may read the file" [ "$(stat -c %a first)" = 600 ]
+check "only its owner may read the snapshot" [ "$(stat -c %a first)" = 600 ]
 snap verify first
 check "verify prints the same id, and the service" [ "$(value snapshot) $(value service)" = "$first_id kv" ]
 all_have "$batch"
-check "a correct replica vouches for it" vouched first
+check "a correct replica confirms the snapshot" vouched first
 sed 's/^Id *=.*/Id = 0x7/' cluster.conf >other.conf
 check "verify refuses the cluster file of another cluster" \
 	refuses 'describes cluster 0x7$' verify first -c other.conf -k keys/client-103.key
@@ -48,14 +48,15 @@ check "verify refuses the cluster file of another cluster" \
 kv 100 del key7 && kv 100 put key8 changed && kv 100 put added 1 && kv 100 put zz 1 && caught_up
 "$bin/pbftctl" snapshot save ./db.3 - --last-checkpoint 2>/dev/null | snap verify -
 check "another replica gives the same snapshot, through a pipe" [ "$(value snapshot)" = "$first_id" ]
-check "a full disk is an error" refuses 'No space left' save ./db.0 /dev/full --last-checkpoint
+check "save fails on a full disk" refuses 'No space left' save ./db.0 /dev/full --last-checkpoint
 mkdir volume && : >volume/file && ln -s volume/file link
 snap save ./db.0 link --last-checkpoint && [ -L link ] && snap verify volume/file
-ok "a symbolic link is followed, and stays" $?
+ok "save follows a symbolic link and keeps it" $?
 cp first kept
 limited() { (ulimit -f 8 && refuses 'too large' save ./db.0 kept --last-checkpoint); }
-check "so is a limit on the file's size" limited
-check "and the earlier file stays, alone" [ "$(cmp first kept && echo kept*)" = kept ]
+check "save fails at the file size limit" limited
+check "a failed save keeps the earlier file and leaves no other" \
+	[ "$(cmp first kept && echo kept*)" = kept ]
 
 # ---- damaged files --------------------------------------------------------------------------
 
@@ -84,11 +85,11 @@ flips()
 	done
 }
 check "a truncated file is refused, and nothing is created" cuts
-check "so is one with a wrong bit" flips
+check "a snapshot with a flipped bit is refused" flips
 { cat first && echo; } >bad
-check "and one with more bytes" is_refused
-check "the same epoch is refused" refuses 'another Id, or an Epoch above 1' restore first \
-	-c cluster.conf --db new
+check "a snapshot with trailing bytes is refused" is_refused
+check "a restore into the same epoch is refused" \
+	refuses 'another Id, or an Epoch above 1' restore first -c cluster.conf --db new
 check "a database is never overwritten" refuses 'not empty' restore first -c next.conf --db db.0
 
 # Forge a snapshot as a Byzantine machine could: change its time, and recompute its checksum.
@@ -99,14 +100,14 @@ data[32] ^= 1
 data[-32:] = hashlib.sha256(data[:128] + data[-64:-32]).digest()
 open("forged", "wb").write(data)
 END
-check "a forged file is intact" snap verify forged
-check "but nobody vouches for it" refuses 'does not vouch' verify forged -c cluster.conf \
-	-k keys/client-103.key
+check "a forged snapshot with a recomputed checksum passes the offline check" snap verify forged
+check "the cluster does not confirm a forged snapshot" \
+	refuses 'does not vouch' verify forged -c cluster.conf -k keys/client-103.key
 
 # ---- restoring ------------------------------------------------------------------------------
 
 stop_all
-check "save: a stopped replica" snap save ./db.0 second
+check "a stopped replica is saved" snap save ./db.0 second
 records db.0 >before
 cp -r db.0 damaged
 sed -i 's/changed/chanGed/g' damaged/data.mdb
@@ -120,9 +121,11 @@ check "restore: the database has the same records" cmp before after
 for i in 0 1 2 3; do start $i --genesis; done
 odd=$pid
 check "the restored cluster serves the last state" [ "$(kv 100 get key8)" = changed ]
-check "a replica from another snapshot gives up" within 120 gone $odd
-check "and says why" logs 3 'restored from a different snapshot'
-check "so do the others" logs 0 'replica 3 was restored from a different snapshot'
+check "a replica restored from a different snapshot exits" within 120 gone $odd
+check "the replica logs that it was restored from a different snapshot" \
+	logs 3 'restored from a different snapshot'
+check "a peer logs the replica that was restored from a different snapshot" \
+	logs 0 'replica 3 was restored from a different snapshot'
 check "the new cluster can be saved" snap save ./db.0 third
 
 next_epoch 3
@@ -130,6 +133,7 @@ for i in 0 1; do snap restore first -c cluster.conf --db db.$i; done
 for i in 2 3; do snap restore third -c cluster.conf --db db.$i; done
 for i in 0 1 2 3; do start $i --genesis; done
 unanswered() { ! seconds=1 kv 100 get key8 2>/dev/null; }
-check "two against two answer nothing" unanswered
-check "and say so" logs 0 'replica [23] was restored from a different snapshot'
+check "a cluster split evenly between two snapshots answers nothing" unanswered
+check "a replica of the split cluster logs that the snapshots differ" \
+	logs 0 'replica [23] was restored from a different snapshot'
 done_testing

@@ -6,28 +6,32 @@
 . "${0%/*}/lib.sh"
 
 start_again() { for i in 0 1 2 3; do start $i --journal j.$i --journal-size 16M "$@"; done; }
-says() { grep -q -e "$2" "log.$1"; }
+logged() { grep -q -e "$2" "log.$1"; }
 waits_for() { field "$1" waits_for | grep -q -e "$2"; }
 shows() { "$bin/pbftctl" show "./db.$1" | grep -q -e "$2"; }
-client_says() { kv 100 -t 2 put key value 2>&1 | grep -q -e "$1"; }
+client_reports() { kv 100 -t 2 put key value 2>&1 | grep -q -e "$1"; }
 works() { kv 100 put key value 2>/dev/null; }
 
 new_cluster
 start_again
-check "started without --genesis: the log says so" within 60 says 0 'start them with --genesis'
-check "so does the status" within 60 waits_for 0 'no memory'
-check "and show" within 60 shows 0 'start them with --genesis'
-check "and the client" within 60 client_says 'no vote comes from .* --genesis'
-check "no replica says that it is ready" sh -c '! grep -q ready log.?'
+check "new replicas without --genesis: the log recommends --genesis" \
+	within 60 logged 0 'start them with --genesis'
+check "new replicas without --genesis: the status file gives the reason" \
+	within 60 waits_for 0 'no memory'
+check "new replicas without --genesis: pbftctl show recommends --genesis" \
+	within 60 shows 0 'start them with --genesis'
+check "new replicas without --genesis: the client recommends --genesis" \
+	within 60 client_reports 'no vote comes from .* --genesis'
+check "new replicas without --genesis: none logs that it is ready" sh -c '! grep -q ready log.?'
 stop_all
 start_again --genesis
-check "with --genesis, but the journals of the first try: the log says what to remove" \
-	within 60 says 0 'remove their journals (here j.0)'
+check "--genesis with journals of an earlier start: the log says what to remove" \
+	within 60 logged 0 'remove their journals (here j.0)'
 stop_all
 rm -rf j.? db.?
 start_again --genesis
-check "with new journals it works" works
-check "and all are ready" within 60 says 0 ready
+check "the cluster serves with --genesis and new journals" works
+check "a replica logs that it is ready after a start with --genesis" within 60 logged 0 ready
 
 mark=$(wc -l <log.0)
 n=0
@@ -35,12 +39,15 @@ for p in $pids; do
 	n=$((n + 1))
 	[ $n -le 2 ] || kill -9 "$p"
 done
-check "two of four are down: the others name them" within 60 says 0 'replicas 2 and 3;'
-check "so does the status" within 60 waits_for 0 'too few replicas'
+check "two of four replicas are down: the log of a peer names them" \
+	within 60 logged 0 'replicas 2 and 3;'
+check "two of four replicas are down: the status file reports too few replicas" \
+	within 60 waits_for 0 'too few replicas'
 for i in 2 3; do start $i --journal j.$i --journal-size 16M; done
-check "they are back: so says the log" within 60 says 0 'enough replicas are reachable'
-check "and it works" works
-check "in a few lines" [ $(($(wc -l <log.0) - mark)) -lt 40 ]
+check "the log reports when enough replicas are reachable again" \
+	within 60 logged 0 'enough replicas are reachable'
+check "the cluster serves when the two replicas are back" works
+check "the outage takes fewer than 40 lines of the log" [ $(($(wc -l <log.0) - mark)) -lt 40 ]
 n=0
 while [ $n -lt 9 ]; do kv 100 put key $n || bail "no answer"; n=$((n + 1)); done
 within 60 at_least 0 h 8 || bail "replica 0 has no stable checkpoint"
@@ -55,9 +62,10 @@ other()
 	conf=other.conf
 	start 0 --journal j.0
 	conf=''
-	within 60 gone "$pid" && says 0 "another $1:"
+	within 60 gone "$pid" && logged 0 "another $1:"
 }
-check "CheckpointInterval is another than in the journal: the log names it" other CheckpointInterval 5 15
+check "the log names a CheckpointInterval that differs from the journal's" \
+	other CheckpointInterval 5 15
 stop_all
 
 rm -rf db.? status.?
@@ -74,10 +82,11 @@ kill -9 "$replica3"
 within 60 gone "$replica3" || bail "replica 3 does not end"
 rm -rf db.3 status.3
 start 3
-check "a database is lost, and with it the generation of keys: the others report it" within 60 uses 5
-check "and log it" within 60 grep -q 'generation 0 of its keys' log.0 log.1 log.2
+check "a replica that lost its database learns its key generation from its peers" within 60 uses 5
+check "a peer logs that the replica uses an outdated key generation" \
+	within 60 grep -q 'generation 0 of its keys' log.0 log.1 log.2
 follows() { works && at_least 3 last_exec "$(field 0 h)" && at_least 3 last_exec 20; }
-check "the replica follows" within 60 follows
+check "the replica that lost its database catches up" within 60 follows
 stop_all
 
 rm -rf db.? status.?
@@ -99,12 +108,13 @@ while [ $n -lt 12 ] && ! gone $load; do
 	n=$((n + 1))
 done
 kill $load
-check "a replica falls behind $n times in a row: the log says so" within 60 says 3 'behind: '
+check "a replica falls behind $n times in a row: the log says so" within 60 logged 3 'behind: '
 # Compute how often "behind" may have been logged. After five seconds without a state transfer the
 # replica counts as caught up, and may log that message again.
 most=$((1 + ($(date +%s) - began) / 5))
-check "but not each time" [ "$(grep -c 'behind: ' log.3)" -le $((most > 3 ? most : 3)) ]
-check "and says when it has caught up" within 60 says 3 'caught up'
+check "a replica does not log each time that it falls behind" \
+	[ "$(grep -c 'behind: ' log.3)" -le $((most > 3 ? most : 3)) ]
+check "a replica logs when it has caught up" within 60 logged 3 'caught up'
 stop_all
 
 rm -rf db.? status.?
@@ -112,10 +122,12 @@ for i in 0 1 2; do start $i --genesis; done
 export CLOCK_AHEAD=3600 LD_PRELOAD="$wrong_clock"
 start 3 --genesis
 unset LD_PRELOAD
-told() { works && says 3 'clock is 3[56][0-9][0-9] s ahead of'; }
-check "a clock is wrong: the log says by how much" within 60 told
-check "so does the status" within 60 waits_for 3 'refuses to vote'
-check "and show" within 60 shows 3 'refuses to vote'
+offset_logged() { works && logged 3 'clock is 3[56][0-9][0-9] s ahead of'; }
+check "a replica with a wrong clock logs the offset" within 60 offset_logged
+check "the status file of a replica with a wrong clock shows that it refuses to vote" \
+	within 60 waits_for 3 'refuses to vote'
+check "pbftctl show reports that a replica with a wrong clock refuses to vote" \
+	within 60 shows 3 'refuses to vote'
 clock_named() { "$bin/pbftctl" doctor ./db.0 --time 1 | grep -q 'clock of replica 3 is 1.0h ahead'; }
-check "and pbftctl doctor on another replica" within 120 clock_named
+check "pbftctl doctor on a peer reports the wrong clock" within 120 clock_named
 done_testing

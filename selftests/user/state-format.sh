@@ -47,9 +47,9 @@ restart 3 --migrate
 for r in 0 1 2 3; do
 	check "after three have voted, replica $r has format 2" within 120 has_format $r 2
 done
-check "its log reports that" grep -q 'switched to state format 2' log.0
-check "writes continue" write_some 2
-check "no record is lost" [ "$(kv 100 dump | grep -c '^key-')" = 2000 ]
+check "a replica logs the switch to format 2" grep -q 'switched to state format 2' log.0
+check "writes continue after the migration" write_some 2
+check "no record is lost in the migration" [ "$(kv 100 dump | grep -c '^key-')" = 2000 ]
 kv 100 -0 dump >dump.expected
 check "no digest has differed" [ -z "$(grep -l 'digest mismatch' log.?)" ]
 
@@ -57,7 +57,7 @@ stop 3
 rm -r db.3
 start 3 --journal j.3 --journal-size 16M --pidfile pid.3
 check "a replica without a database fetches format 2" within 120 has_format 3 2
-check "and the records are unchanged" has_all
+check "the records are unchanged after the state transfer" has_all
 
 check "a snapshot is saved" "$bin/pbftctl" snapshot save ./db.0 new.snapshot
 stop_all

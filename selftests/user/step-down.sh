@@ -58,12 +58,14 @@ rolling_restart()
 }
 
 new ReadOnly=yes
-check "a backup has nothing to hand over" prints 'replica 0 is already the primary' step-down ./db.2
+check "step-down on a backup changes nothing and names the primary" \
+	prints 'replica 0 is already the primary' step-down ./db.2
 check "a rolling restart delays no client by a tenth of Timeout" rolling_restart
-check "each primary has handed over" [ "$(field 0 view)" = 4 ]
-check "step-down" prints 'replica 1 is now the primary, in view 5' step-down ./db.0
+check "each primary has handed over once in the rolling restart" [ "$(field 0 view)" = 4 ]
+check "step-down makes the next replica the primary" \
+	prints 'replica 1 is now the primary, in view 5' step-down ./db.0
 ctl down ./db.2
-check "the cluster serves" kv 100 put second 2
+check "the cluster serves after a step-down, with one replica stopped" kv 100 put second 2
 refused() { ! ctl step-down ./db.1 && grep -q 'stays the primary.*replica 2' err; }
 check "a primary does not hand over to a stopped replica" refused
 
@@ -80,5 +82,6 @@ new_clients()
 check "a new client does not wait for a result from the stopped replica" new_clients
 
 new Turn=1
-check "the same with proposer rotation" rolling_restart
+check "a rolling restart with proposer rotation delays no client by a tenth of Timeout" \
+	rolling_restart
 done_testing

@@ -43,16 +43,16 @@ restart 0 4M
 restart 1 4M
 check "with one voter down, two larger --map-size do not raise the limit" refused more
 restart 2 4M
-check "three do" within 120 limit_is 4194304 0 1 2
-check "the value is stored" kv 100 put more "$value"
+check "three voters with a larger --map-size raise the limit" within 120 limit_is 4194304 0 1 2
+check "a value is stored under the raised limit" kv 100 put more "$value"
 boot 3 --map-size 1M
-check "a replica with a smaller --map-size follows" within 120 limit_is 4194304 3
+check "a replica with a smaller --map-size adopts the agreed limit" within 120 limit_is 4194304 3
 
 restart 0 1M
 check "two smaller --map-size lower the limit in an idle cluster" within 120 limit_is 1048576 0 1 2 3
 check "the store is full again" refused again
-check "keys can be deleted" deletes
-check "no replica has computed another state" no_mismatch
+check "keys can be deleted from a store above its limit" deletes
+check "no replica has diverged through the changes of the limit" no_mismatch
 
 stop_all
 rm -rf db.* journal.* conf.*
@@ -60,8 +60,8 @@ found
 for i in 0 1 2 3; do boot $i --map-size 1M --genesis; done
 check "a cluster with administrators agrees on the limit" within 120 limit_is 1048576 0 1 2 3
 members >out
-check "it begins a new epoch" change rekey
+check "the cluster with administrators begins a new epoch" change rekey
 for i in 0 1 2; do votes 0 1 2 3 && restart $i 2M; done
-check "and raises the limit there" within 120 limit_is 2097152 0 1 2 3
-check "with one state" no_mismatch
+check "the limit can be raised in the new epoch" within 120 limit_is 2097152 0 1 2 3
+check "no replica has diverged in the new epoch" no_mismatch
 done_testing

@@ -18,12 +18,13 @@ shows()
 	grep -qx -e "$1" out
 }
 
-check "commands from a pipe" try 'put greeting "hello  world"' 'kill 0' 'get greeting' \
+check "make try runs commands from a pipe" \
+	try 'put greeting "hello  world"' 'kill 0' 'get greeting' \
 	'put other 2' 'start 0' status 'get other'
-check "the primary is killed: the value is there, as it was quoted" shows 'hello  world'
-check "and another one can be stored" shows 2
+check "a quoted value is intact after the primary is killed" shows 'hello  world'
+check "a new value can be stored after the primary is killed" shows 2
 check "the killed replica runs again" shows 'replica 0: process .*'
-check "another one is the primary" shows 'replica [123]: .*(primary)'
+check "another replica has become the primary" shows 'replica [123]: .*(primary)'
 if command -v etcdctl >/dev/null; then
 	rm -f out
 	# shellcheck disable=SC2094 # the commands depend on the output
@@ -33,13 +34,13 @@ if command -v etcdctl >/dev/null; then
 		sh -c "$(grep 'etcdctl --' out) --dial-timeout 60s --command-timeout 60s" >answer
 		echo quit
 	} | "$USER_TEST/scripts/try" >out 2>err
-	check "the etcdctl command that it prints works" grep -qx hello answer
+	check "the etcdctl command that make try prints works" grep -qx hello answer
 else
-	skip "the etcdctl command that it prints works" "there is no etcdctl"
+	skip "the etcdctl command that make try prints works" "there is no etcdctl"
 fi
 try 'get nothing'
 check "the exit status is that of the last command" [ $? -eq 1 ]
 try 'kill 9' 'put "half'
-check "what makes no sense is refused" [ $? -eq 2 ]
-check "nothing is left" [ -z "$(find "$dir" -name 'pbft-try*')" ]
+check "a malformed command gives status 2" [ $? -eq 2 ]
+check "make try leaves no temporary files" [ -z "$(find "$dir" -name 'pbft-try*')" ]
 done_testing
