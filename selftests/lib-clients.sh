@@ -34,7 +34,7 @@ null_with_answers()
 	make_conf 4 CheckpointInterval=8 Window=64 Heartbeat=20ms
 	KINDS="n n n x"
 	for id in 0 1 2; do
-		check "replica $id" start_null "$id" --genesis
+		check "replica $id starts with the null service" start_null "$id" --genesis
 	done
 	start_load one 100 300
 	run_tap in_ns 3 nl-answers "$CONF" "$KEYS/replica-3.key" 3 "$@"
@@ -141,27 +141,28 @@ history_suite()
 {
 	check "$1: all operations of the clients are answered" wait_bench
 	cat "$T/$1.history" >>"$T/$NAME.histories"
-	check "$1: what they saw is linearizable" check-history "$T/$NAME.histories"
+	check "$1: the clients' history is linearizable" check-history "$T/$NAME.histories"
 }
 
 # client_suite RECORDS: basic client checks that every kind of cluster must pass
 client_suite()
 {
-	check "put" kv put alpha one
-	check_is "get what was put" "$(kv get alpha)" one
-	check "cas from the right value" kv cas alpha one two
+	check "put stores a value" kv put alpha one
+	check_is "get returns the stored value" "$(kv get alpha)" one
+	check "cas with the right old value succeeds" kv cas alpha one two
 	kv cas alpha one three >/dev/null 2>&1
-	check_is "cas from a wrong value is refused" $? 1
-	check_is "and changes nothing" "$(kv get alpha)" two
-	check "put from another client" kv_as 101 put beta "$(seq 1 400 | tr '\n' ' ')"
-	check_is "both clients see both keys" "$(kv list | tr '\n' ' ')" "alpha beta "
-	check_is "a long value comes back whole" "$(kv get beta)" "$(seq 1 400 | tr '\n' ' ')"
-	check "del" kv del alpha
+	check_is "cas with a wrong old value is refused" $? 1
+	check_is "a refused cas changes nothing" "$(kv get alpha)" two
+	check "another client stores a value" kv_as 101 put beta "$(seq 1 400 | tr '\n' ' ')"
+	check_is "list shows the keys of both clients" "$(kv list | tr '\n' ' ')" "alpha beta "
+	check_is "a long value is read back intact" "$(kv get beta)" "$(seq 1 400 | tr '\n' ' ')"
+	check "del removes a key" kv del alpha
 	kv get alpha >/dev/null 2>&1
-	check_is "what was deleted is not found" $? 1
+	check_is "a deleted key is not found" $? 1
 	records "$T/many.rec" 1 "$1"
-	check "$1 records, pipelined" kv load "$T/many.rec"
-	check "read back and compared" kv_as 101 verify "$T/many.rec"
+	check "$1 records are stored by pipelined requests" kv load "$T/many.rec"
+	check "another client reads and verifies the pipelined records" \
+		kv_as 101 verify "$T/many.rec"
 }
 
 # shared_key: succeed if a running client keeps working after another program has used its key
@@ -217,5 +218,5 @@ same_checkpoint_soon()
 agree_suite()
 {
 	check "the replicas' logs are the same" agree head "$@"
-	check "and so are their states at a checkpoint" agree checkpoint_soon "$@"
+	check "the replicas' states at a checkpoint are the same" agree checkpoint_soon "$@"
 }

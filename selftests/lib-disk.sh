@@ -137,8 +137,8 @@ up_on_disk()
 start_on_disk()
 {
 	KINDS="k k k k"
-	check "a disk" disk_new 3
-	check "in use" disk_on 3
+	check "a disk is created for replica 3" disk_new 3
+	check "the disk of replica 3 is attached" disk_on 3
 	if [ -n "$DISK_FS" ]; then
 		ln -s "$DISKS/m3/db" "$T/$NAME-db3"
 		mkdir "$DISKS/m3/db"
@@ -150,7 +150,7 @@ start_on_disk()
 		kernel_up $id --genesis
 		start_daemon $id
 	done
-	check "a replica on it" up_on_disk 3 --genesis
+	check "replica 3 starts with its journal on the disk" up_on_disk 3 --genesis
 	start_daemon 3
 	wait_all wait_active
 }

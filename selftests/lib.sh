@@ -98,9 +98,9 @@ run_tap()
 		*) diag "$line" ;;
 		esac
 	done <"$T/tap"
-	check_is "and ran all its tests" "$(grep -c '^\(not \)\{0,1\}ok ' "$T/tap")" \
-		"$(sed -n 's/^1\.\.//p' "$T/tap")"
-	grep -q '^not ok ' "$T/tap" || check_is "its exit status" "$code" 0
+	check_is "the test program ran all its planned tests" \
+		"$(grep -c '^\(not \)\{0,1\}ok ' "$T/tap")" "$(sed -n 's/^1\.\.//p' "$T/tap")"
+	grep -q '^not ok ' "$T/tap" || check_is "the test program exits with status 0" "$code" 0
 }
 
 # Abort the test, because the remaining checks cannot run.

@@ -11,5 +11,5 @@ start_cluster k k k k
 client_suite 300
 check "two programs share a key" shared_key
 agree_suite 0 1 2 3
-check "the stable checkpoint moves on" wait_field 0 h -ge 16
-check "nobody changed the view" field_is 3 view -eq 0
+check "the stable checkpoint advances" wait_field 0 h -ge 16
+check "no view change has occurred" field_is 3 view -eq 0

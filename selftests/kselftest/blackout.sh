@@ -135,20 +135,20 @@ blackout()
 	start_load "load$1" $((100 + $1 % 8)) "$RECORDS"
 	at=$((20 + (SEED / 7 + 37 * $1) % 200))
 	check "$1: a load is under way" wait_until acked_reach "load$1" $at
-	check "$1: the power fails everywhere" power_off
+	check "$1: the power fails on all replicas" power_off
 	cp "$T/load$1.acked" "$T/acked"
 	cut=$(wc -l <"$T/acked")
 	[ "$cut" -lt "$RECORDS" ]
-	ok $? "$1: in the middle of it, after $cut records"
+	ok $? "$1: the power failed during the load, after $cut records"
 	check "$1: disks are back $(how "$1")" power_on "$1"
 	for_kind k up_alone
 	check "$1: no replica has lost its votes" not_mute
 	for_kind k plug
 	for_kind k daemon_on
-	check "$1: what was acknowledged is there" read_back "$1"
-	check "$1: the load goes on to its end" wait_load
-	check "$1: and all of it is there" kv_as 109 verify "$T/load$1.rec"
-	check "$1: all have the same log and state" heads
+	check "$1: all acknowledged records survive the power cut" read_back "$1"
+	check "$1: the load completes after the power cut" wait_load
+	check "$1: all records of the load are stored" kv_as 109 verify "$T/load$1.rec"
+	check "$1: all replicas have the same log and state" heads
 	rm "$T/load$1.rec" "$T/load$1.acked"
 	diag "$((k + 1)) of $LOOPS loops, $LOST lost, $DIFFER heads differ"
 }

@@ -20,8 +20,8 @@ cached()
 	done
 }
 
-# asks_anew I: succeed if the next get misses replica I's cache, and a later one hits it
-asks_anew()
+# misses_once I: succeed if the next get misses replica I's cache, and a later one hits it
+misses_once()
 {
 	had=$(counter "$1" reads_cached)
 	[ "$(kv get alpha)" = two ] && [ "$(counter "$1" reads_cached)" -eq "$had" ] &&
@@ -62,44 +62,45 @@ make_conf 4 ReadOnly=yes CheckpointInterval=8 Window=32 Timeout=60s Heartbeat=60
 start_cluster k k k k
 end "$(daemon_pid 3)"
 PBFTD_OPTIONS=--no-cache start_daemon 3
-check "put" kv put alpha one
-check "all have executed the same" wait_until agree head 0 1 2 3
+check "a value is stored" kv put alpha one
+check "all replicas have executed the same batches" wait_until agree head 0 1 2 3
 daemons STOP
 check "the first get is answered from the caches" cached one 0 1 2
 daemons CONT
 check "another key is written" kv put beta one
-check "all have executed the same" wait_until agree head 0 1 2 3
-check "the first is still in the caches" cached one 0 1 2
+check "all replicas have executed the same batches" wait_until agree head 0 1 2 3
+check "the first key is still cached after a write to another key" cached one 0 1 2
 check "the packed gets of a client are answered from the caches" wait_until packed_cached
-check "cached replies to one socket leave together" wait_until joined_from_cache
-check "the key is written" kv put alpha two
-check_is "and the next get sees that" "$(kv get alpha)" two
-check "a logged put" kv put --logged gamma three
-check_is "is seen, too" "$(kv get gamma)" three
+check "cached replies to clients on one socket share a packet" wait_until joined_from_cache
+check "the cached key is overwritten" kv put alpha two
+check_is "the next get returns the new value, not the cached one" "$(kv get alpha)" two
+check "a put with --logged completes" kv put --logged gamma three
+check_is "a get returns the value that was put with --logged" "$(kv get gamma)" three
 
-check "the new value is kept" wait_until cached two 0 1 2
+check "the new value is cached" wait_until cached two 0 1 2
 end "$(daemon_pid 0)"
 start_daemon 0
 wait_field 0 bound = true
-check "all have executed the same" wait_until agree head 0 1 2 3
-check "the read goes to a restarted daemon" asks_anew 0
+check "all replicas have executed the same batches" wait_until agree head 0 1 2 3
+check "the first read after a daemon's restart bypasses the cache" misses_once 0
 
 start_bench mixed 100-103 -n 400 --read-percent 85
 history_suite mixed
 check "the key is in the cache" wait_until cached two 1
-check "a recovery" in_ns 1 pbftctl recover "$NAME"
+check "a recovery of replica 1 starts" in_ns 1 pbftctl recover "$NAME"
 records "$T/more.rec" 1 1
 recovered() { kv load "$T/more.rec" && field_is 1 recovery = "done"; }
-check "ends" wait_until recovered
-check "and the read goes to its daemon again" asks_anew 1
+check "the recovery of replica 1 ends" wait_until recovered
+check "the first read after a recovery bypasses the cache" misses_once 1
 
 for id in 0 1 2; do
 	end "$(daemon_pid $id)"
 	PBFTD_OPTIONS=--tentative start_daemon $id
 done
-check "all have executed the same" wait_until agree head 0 1 2 3
+check "all replicas have executed the same batches" wait_until agree head 0 1 2 3
 had=$(counter 0 reads_cached)
 start_bench tentative 100-103 -n 400 --read-percent 85
 history_suite tentative
-check "the cache has answered among tentative batches" [ "$(counter 0 reads_cached)" -gt "$had" ]
-check_is "nothing is kept with --no-cache" "$(counter 3 reads_cached)" 0
+check "the cache answers reads with tentative execution on" \
+	[ "$(counter 0 reads_cached)" -gt "$had" ]
+check_is "no read is answered from the cache with --no-cache" "$(counter 3 reads_cached)" 0

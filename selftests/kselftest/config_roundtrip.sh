@@ -20,73 +20,79 @@ ctl()
 	in_ns 0 pbftctl "$@"
 }
 
-check "setconf" kernel_setconf 0
+check "setconf creates an instance" kernel_setconf 0
 ctl showconf "$NAME" >"$T/shown.conf"
-check "showconf is a cluster file" pbftctl check "$T/shown.conf"
+check "showconf prints a valid cluster file" pbftctl check "$T/shown.conf"
 canonical "$CONF" >"$T/in"
 canonical "$T/shown.conf" >"$T/out"
 # showconf also prints default settings, so only check that each input line is in its output.
-check "with all that went in" sh -c "! grep -v -x -F -f '$T/out' '$T/in' | grep -v '^Id='"
+check "showconf prints all settings that setconf was given" \
+	sh -c "! grep -v -x -F -f '$T/out' '$T/in' | grep -v '^Id='"
 ctl showconf "$NAME" >/dev/full 2>"$T/err"
-check_is "a file that cannot be written is a failure" $? 1
+check_is "showconf fails if its output cannot be written" $? 1
 check "setconf accepts the output of showconf" ctl setconf again "$T/shown.conf" --key "$KEYS/replica-0.key"
 ctl showconf again >"$T/again.conf"
-check "and the round trip is exact" cmp "$T/shown.conf" "$T/again.conf"
-check "del" ctl del again
+check "the round trip through setconf and showconf is exact" cmp "$T/shown.conf" "$T/again.conf"
+check "del removes an instance" ctl del again
 ctl showconf again >/dev/null 2>"$T/err"
-check_is "what was deleted is not found" $? 1
+check_is "a deleted instance is not found" $? 1
 
-check_is "show: state" "$(KINDS=k field 0 state)" down
-check_is "show: self" "$(KINDS=k field 0 self)" 0
-check_is "show: public key" "$(KINDS=k field 0 public_key)" "$(pbftctl pubkey "$KEYS/replica-0.key")"
-check_is "show: timeout in ns" "$(KINDS=k field 0 timeout)" 700000000
+check_is "show prints the state down" "$(KINDS=k field 0 state)" down
+check_is "show prints the replica's id" "$(KINDS=k field 0 self)" 0
+check_is "show prints the public key" \
+	"$(KINDS=k field 0 public_key)" "$(pbftctl pubkey "$KEYS/replica-0.key")"
+check_is "show prints the timeout in nanoseconds" "$(KINDS=k field 0 timeout)" 700000000
 ctl show "$NAME" >"$T/show"
-check_is "show: four replicas and ten clients" \
+check_is "show lists four replicas and ten clients" \
 	"$(grep -c '^  replica ' "$T/show") $(grep -c '^  client ' "$T/show")" "4 10"
 ctl show "$NAME" --json >"$T/json"
 for id in 0 1 2 3; do
 	private=$(cat "$KEYS/replica-$id.key")
 	if grep -q -F "$private" "$T/json" "$T/show" "$T/shown.conf"; then
-		ok 1 "a private key came out"
+		ok 1 "show or showconf has printed a private key"
 	fi
 done
-check "setconf again, as another replica" ctl setconf "$NAME" "$CONF" --key "$KEYS/replica-2.key"
-check_is "show: self" "$(KINDS=k field 0 self)" 2
+check "setconf reconfigures the instance as another replica" \
+	ctl setconf "$NAME" "$CONF" --key "$KEYS/replica-2.key"
+check_is "show prints the new replica id" "$(KINDS=k field 0 self)" 2
 kernel_setconf 0
 
 # Change the clients and endpoints of a running instance.
-check "up" kernel_up 0 --genesis
+check "up starts the instance" kernel_up 0 --genesis
 sed 's/^Epoch=9$/&\nCheckpointInterval = 8\nWindow = 16/' "$CONF" >"$T/second.conf"
-check "setconf of a second one" ctl setconf second "$T/second.conf" --key "$KEYS/replica-0.key"
-check "whose port is taken" refused "our own endpoint is in use by another socket" \
+check "setconf creates a second instance with the same endpoint" \
+	ctl setconf second "$T/second.conf" --key "$KEYS/replica-0.key"
+check "up is refused if the instance's port is in use" \
+	refused "our own endpoint is in use by another socket" \
 	ctl up second --genesis --journal "$T/second" --journal-size 16M
-check "which leaves no journal" [ ! -e "$T/second" ]
-check "del" ctl del second
+check "the refused up leaves no journal" [ ! -e "$T/second" ]
+check "del removes the second instance" ctl del second
 {
 	grep -v '^Id = 109$' "$CONF" | sed 's/10\.9\.0\.3:/10.9.0.77:/' |
 		awk '/^\[Client\]/ { held = $0; next } held != "" && /^PublicKey/ { held = ""; next } held != "" { print held; held = "" } { print }'
 	printf '[Client]\nId = 200\nPublicKey = %s\n' "$(pbftctl genkey | pbftctl pubkey)"
 } >"$T/new.conf"
-check "the new file is one" pbftctl check "$T/new.conf"
+check "the edited cluster file is valid" pbftctl check "$T/new.conf"
 check_is "syncconf --dry-run prints the changes" "$(ctl syncconf "$NAME" "$T/new.conf" --dry-run | tr '\n' ' ')" \
 	"~ replica 2 - client 109 + client 200 "
-check "and changes nothing" sh -c "ip netns exec ${NS}0 pbftctl showconf $NAME | cmp - '$T/shown.conf'"
-check "syncconf" ctl syncconf "$NAME" "$T/new.conf"
-check_is "a second one finds nothing to do" "$(ctl syncconf "$NAME" "$T/new.conf")" ""
+check "syncconf --dry-run changes nothing" \
+	sh -c "ip netns exec ${NS}0 pbftctl showconf $NAME | cmp - '$T/shown.conf'"
+check "syncconf applies the edited cluster file" ctl syncconf "$NAME" "$T/new.conf"
+check_is "a second syncconf finds nothing to change" "$(ctl syncconf "$NAME" "$T/new.conf")" ""
 check "the instance is still up" ctl wait "$NAME" --active --timeout 10
 ctl show "$NAME" >"$T/show"
 check "show prints the new endpoint" grep -q '10\.9\.0\.77:7000' "$T/show"
-check "and the new client" grep -q 'client 200:' "$T/show"
+check "show prints the new client" grep -q 'client 200:' "$T/show"
 grep -q 'client 109:' "$T/show"
-check_is "and not the one removed" $? 1
+check_is "show no longer prints the removed client" $? 1
 
 # pbftctl wait must report a timeout, and an instance that does not exist.
 ctl wait "$NAME" --seq 1000 --timeout 500ms >/dev/null 2>"$T/err"
-check_is "wait that is not fulfilled ends with status 3" $? 3
-check "and prints the instance's position" grep -q "timeout; it is up view" "$T/err"
+check_is "wait exits with status 3 on a timeout" $? 3
+check "wait prints the instance's state on a timeout" grep -q "timeout; it is up view" "$T/err"
 ctl wait nobody --active --timeout 10 2>"$T/err"
-check_is "wait for what is not there fails" $? 1
-check_is "with the kernel's error message" "$(cat "$T/err")" \
+check_is "wait fails for an instance that does not exist" $? 1
+check_is "wait prints the kernel's error message for a missing instance" "$(cat "$T/err")" \
 	"pbftctl wait: nobody: no instance has the name 'nobody'"
 
 # pbftctl monitor must print the current state, and then the events of down and del.
@@ -95,11 +101,11 @@ monitor=$PID
 check "monitor begins with a snapshot" wait_until grep -q '"event":"snapshot"' "$T/monitor.log"
 ctl down "$NAME"
 ctl del "$NAME"
-check "and reports the down event" wait_until grep -q '"event":"down"' "$T/monitor.log"
-check "and of deletion" wait_until grep -q '"event":"deleted"' "$T/monitor.log"
+check "monitor reports the down event" wait_until grep -q '"event":"down"' "$T/monitor.log"
+check "monitor reports the deleted event" wait_until grep -q '"event":"deleted"' "$T/monitor.log"
 end "$monitor"
 
 # Instances are private to their network namespace.
-check "setconf once more" kernel_setconf 0
+check "setconf creates the instance again" kernel_setconf 0
 add_netns 1
-check_is "another namespace sees none of it" "$(in_ns 1 pbftctl show)" ""
+check_is "an instance is not visible in another network namespace" "$(in_ns 1 pbftctl show)" ""

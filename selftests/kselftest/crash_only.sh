@@ -26,5 +26,5 @@ kernel_up 0
 start_daemon 0
 check "a replica that lost its state votes again" wait_field 0 mute = false
 crash 1
-check "and makes a majority with one other" kv_as 104 put last word
+check "the recovered replica forms a majority with one other" kv_as 104 put last word
 agree_suite 0 2

@@ -38,13 +38,14 @@ while [ $round -le "${ROUNDS:-6}" ]; do
 	id=$((random / 65536 % 2 + round % 2 * 2))
 	if [ $((random / 1048576 % 2)) -eq 0 ]; then
 		end "$(daemon_pid $id)" KILL
-		check "round $round: daemon $id is killed, the others go on" \
+		check "round $round: daemon $id is killed, and the other replicas continue" \
 			goes_on $(((id + 1) % 4))
 		start_daemon $id
-		check "round $round: it is back" wait_field $id bound = true
+		check "round $round: the restarted daemon binds to its instance" \
+			wait_field $id bound = true
 	else
 		kill -STOP "$(daemon_pid $id)"
-		check "round $round: daemon $id does not read, the others go on" \
+		check "round $round: daemon $id is paused, and the other replicas continue" \
 			goes_on $(((id + 1) % 4))
 		kill -CONT "$(daemon_pid $id)"
 	fi
@@ -55,18 +56,19 @@ done
 for id in 0 1 2 3; do
 	kill -STOP "$(daemon_pid $id)"
 done
-check "all of them: execution stops, the log fills up" \
+check "with all daemons paused, batches commit but are not executed" \
 	wait_field 0 last_committed -gt "$(field 0 last_exec)"
 for id in 0 1 2 3; do
 	kill -CONT "$(daemon_pid $id)"
 done
-check "they read again, and all goes on" goes_on 0
+check "the cluster continues when all daemons resume" goes_on 0
 kill -INT "$BENCH"
 history_suite load
 check "no replica stopped" running 0 1 2 3
 agree_suite 0 1 2 3
-check "batches have come by the ring" field_is 0 daemon_ring -gt 0
-check "results have returned by the answer ring" field_is 0 daemon_ring_answers -gt 0
-check "not with --no-ring" field_is 2 daemon_ring -eq 0
-check "nor beyond the limit" field_is 3 daemon_ring -eq 0
-check "which the daemon names" grep "receiving batches by netlink instead of the ring: .*RLIMIT_MEMLOCK" "$T/pbftd-3.log"
+check "daemon 0 has received batches through the ring" field_is 0 daemon_ring -gt 0
+check "daemon 0 has returned results through the answer ring" field_is 0 daemon_ring_answers -gt 0
+check "a daemon with --no-ring does not use the ring" field_is 2 daemon_ring -eq 0
+check "a daemon that cannot lock memory does not use the ring" field_is 3 daemon_ring -eq 0
+check "a daemon that cannot lock memory names RLIMIT_MEMLOCK in its log" \
+	grep "receiving batches by netlink instead of the ring: .*RLIMIT_MEMLOCK" "$T/pbftd-3.log"

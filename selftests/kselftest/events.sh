@@ -9,5 +9,5 @@ need_module
 add_netns 0
 ip -n "${NS}0" addr add 10.9.0.1/24 dev lo
 make_conf 4
-check "setconf" kernel_setconf 0
+check "setconf creates an instance" kernel_setconf 0
 run_tap in_ns 0 nl-events "$NAME"

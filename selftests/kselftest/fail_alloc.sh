@@ -19,7 +19,7 @@ rm "$T/journal"
 control ignore-gfp-wait Y
 KINDS="k k k k"
 for id in 0 1 2 3; do
-	check "replica $id" kernel_setconf "$id" --service null --null-reply 8
+	check "replica $id is configured" kernel_setconf "$id" --service null --null-reply 8
 	check "replica $id is up" kernel_up "$id" --genesis
 done
 wait_all wait_active
@@ -27,8 +27,8 @@ start_load one 100 400
 control times -1
 control interval 1
 control probability 5
-check "load goes on while one allocation in twenty fails" wait_until acked_reach one 100
+check "the load continues while one allocation in twenty fails" wait_until acked_reach one 100
 control probability 0
-check "and ends when none does" wait_load
-check_is "all are acknowledged" "$(acked one)" 400
+check "the load completes when allocations no longer fail" wait_load
+check_is "all records are acknowledged" "$(acked one)" 400
 check "the replicas' logs are the same" agree head 0 1 2 3

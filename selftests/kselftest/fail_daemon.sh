@@ -52,6 +52,6 @@ diag "failed: $((100000 - $(cat $debug/failslab/times)))" \
 	"and $((100000 - $(cat $debug/fail_page_alloc/times)))"
 gone "$(daemon_pid 1)" && start_daemon 1
 check "the load ends without an error" wait_load
-check "all of it is there" kv verify "$T/two.rec"
+check "all records of the load are stored" kv verify "$T/two.rec"
 check "no replica stopped" running 0 1 2 3
 agree_suite 0 1 2 3

@@ -16,4 +16,4 @@ need_module
 make_net 4
 make_conf 4
 start_cluster n n n n
-check "a cluster of it works" kv put alpha one
+check "a cluster works with the module after the failed loads" kv put alpha one

@@ -145,7 +145,7 @@ others()
 # is_back I WHAT: check that replica I catches up and votes again after the fault WHAT.
 is_back()
 {
-	check "$2: it takes part again" while_failing takes_part "$1" \
+	check "$2: the replica catches up and votes again" while_failing takes_part "$1" \
 		"$(field "$(others "$1")" last_exec)"
 	check "$2: no replica has stopped" running 0 1 2 3
 }
@@ -160,7 +160,8 @@ lose_primary()
 	view=$(field 1 view)
 	lost=$((view % 4))
 	link $lost down
-	check "the primary is lost: a later view" while_failing in_later_view "$(others $lost)" "$view"
+	check "the primary is lost: a backup enters a later view" \
+		while_failing in_later_view "$(others $lost)" "$view"
 	link $lost up
 	is_back $lost "the primary is lost"
 }
@@ -169,10 +170,10 @@ lose_primary()
 miss_much()
 {
 	link "$1" down
-	check "replica $1 is cut off for long" while_failing field_is "$(others "$1")" h -gt \
-		$(($(field "$1" last_exec) + 40))
+	check "replica $1 is cut off for more than a log window" \
+		while_failing field_is "$(others "$1")" h -gt $(($(field "$1" last_exec) + 40))
 	link "$1" up
-	is_back "$1" "cut off for long"
+	is_back "$1" "after a long disconnection"
 }
 
 # restart I WHAT: bring replica I up after the fault WHAT while allocations fail, and check that it
@@ -180,7 +181,7 @@ miss_much()
 restart()
 {
 	fail_all $APART softirq worker task
-	check "$2: it comes up" wait_until comes_up "$1"
+	check "$2: the replica comes up" wait_until comes_up "$1"
 	is_back "$1" "$2"
 }
 
@@ -224,9 +225,9 @@ false_client()
 	esac
 }
 
-# unguarded: succeed if an allocation has failed in begin_probation(), where a replica starts to
-# suspect a client. Otherwise send another request with invalid MACs, and fail.
-unguarded()
+# probation_failed: succeed if an allocation has failed in begin_probation(), where a replica starts
+# to suspect a client. Otherwise send another request with invalid MACs, and fail.
+probation_failed()
 {
 	grep -q begin_probation $FAIL/failed && return
 	false_client
@@ -260,7 +261,7 @@ awk -v key="$(pbftctl pubkey "$T/false.key")" -v first=$FALSE_FIRST -v last=$FAL
 	{ print }' "$CONF" >"$T/false.conf"
 KINDS="k k k k"
 for id in 0 1 2 3; do
-	check "replica $id" set_up $id
+	check "replica $id is configured" set_up $id
 	check "replica $id comes up" journal_up $id --genesis
 done
 for_kind k start_daemon
@@ -270,24 +271,25 @@ for id in 0 1 2 3; do
 	background monitor ip netns exec "$NS$id" pbftctl monitor
 	monitors="$monitors $PID"
 done
-check "all can be listened to" wait_until all_watched
+check "a monitor is attached to each replica" wait_until all_watched
 
 printf 'large\t%s\n' "$(head -c 20000 /dev/zero | tr '\0' x)" >"$T/large.rec"
 written=0
-check "nothing else happens" all_fail true
-check "large values" all_fail large_value
-check "clients that read" all_fail readers
-check "a client that two replicas know otherwise" all_fail false_client
-check "suspecting a client fails for lack of memory" while_failing unguarded
-check "which stops none" running 0 1 2 3
-check "a replica recovers" while_failing recovers 0
+check "ordinary writes succeed while allocations fail" all_fail true
+check "large values are stored and read while allocations fail" all_fail large_value
+check "reads and writes stay linearizable while allocations fail" all_fail readers
+check "the cluster serves while allocations fail and two replicas reject a client's MACs" \
+	all_fail false_client
+check "suspecting a client fails for lack of memory" while_failing probation_failed
+check "no replica stops when suspecting a client fails" running 0 1 2 3
+check "a replica completes a recovery while allocations fail" while_failing recovers 0
 lose_primary
 miss_much 2
 crash 1 KILL
 restart 1 "after a crash"
 crash 3 KILL
 rm -rf "$T/$NAME-db3" "$T/j3"
-restart 3 "it has forgotten"
+restart 3 "after the loss of journal and database"
 keep_daemons
 records "$T/all.rec" 1 $written
 check "all $written records are there" kv verify "$T/all.rec"

@@ -35,17 +35,21 @@ up_and_running()
 
 need modinfo rmmod pbftctl
 need_failsites
-check "the module is loaded" each_fails task "rmmod pbft" modprobe pbft
+check "the module loads after each of its allocations has failed once" \
+	each_fails task "rmmod pbft" modprobe pbft
 
 CLIENTS=100
 make_net 1
 make_conf 4 CheckpointInterval=8 Window=16
 KINDS=k
-check "an instance is set up" each_fails task delete kernel_setconf 0
-check "it comes up" each_fails task down journal_up
-check "and goes down" forget
-check "an allocation failure in a worker does not stop it" each_fails worker forget up_and_running
+check "an instance is set up after each allocation has failed once" \
+	each_fails task delete kernel_setconf 0
+check "the instance comes up after each allocation has failed once" each_fails task down journal_up
+check "the instance goes down" forget
+check "an allocation failure in a worker does not stop the instance" \
+	each_fails worker forget up_and_running
 diag "failed: $(wc -l <$FAIL/failed)"
-check "it did in the journal" grep -q "^worker .* kernel_write " $FAIL/failed
+check "an allocation has failed in a worker's write to the journal" \
+	grep -q "^worker .* kernel_write " $FAIL/failed
 delete
 check "the module is unloaded: nothing of it is in use" wait_until rmmod pbft

@@ -44,8 +44,8 @@ in_ns 3 pbftctl del "$NAME"
 end "$(daemon_pid 3)"
 TRAITS=flood
 before=$(field 1 rx_packets)
-check "a replica turns malicious" start_evil 3
-check "its datagrams arrive" wait_field 1 rx_packets -ge $((before + 2000))
+check "a Byzantine replica starts in place of replica 3" start_evil 3
+check "the Byzantine replica's datagrams arrive" wait_field 1 rx_packets -ge $((before + 2000))
 measure faulty-peer
 share "a faulty peer's flood"
 [ "$done" -gt 0 ]

@@ -6,7 +6,7 @@
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../lib-fail.sh"
 
-has_mattered()
+some_failed()
 {
 	read -r times <$FAIL/fragmented && diag "$times allocations were too long" &&
 		[ "$times" -gt 0 ]
@@ -20,8 +20,8 @@ make_conf 4 CheckpointInterval=8 Window=16
 start_cluster k k k k
 records "$T/long.rec" 1 40 50000
 echo 32768 >$FAIL/longest
-check "2 MB in long records" kv load "$T/long.rec"
-check "some had no memory at first" has_mattered
+check "2 MB of long records are stored while memory is fragmented" kv load "$T/long.rec"
+check "some allocations have failed because of the fragmentation" some_failed
 check "every record is there" kv verify "$T/long.rec"
 check "no replica has stopped" running 0 1 2 3
 agree_suite 0 1 2 3

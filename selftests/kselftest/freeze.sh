@@ -15,12 +15,13 @@ check "load is under way" wait_field 1 last_exec -ge 20
 for far in 5 200; do
 	kill -STOP "$(daemon_pid 0)"
 	at=$(field 1 last_exec)
-	check "frozen, the others go on by $far" wait_field 1 last_exec -ge $((at + far))
+	check "with replica 0 frozen, the others execute $far more batches" \
+		wait_field 1 last_exec -ge $((at + far))
 	at=$(field 1 last_exec)
 	kill -CONT "$(daemon_pid 0)"
-	check "thawed, it comes after them" wait_field 0 last_exec -ge "$at"
+	check "replica 0 catches up when it is resumed" wait_field 0 last_exec -ge "$at"
 done
-check "the others have left its view" field_is 1 view -ge 1
+check "the backups have replaced the frozen primary by a view change" field_is 1 view -ge 1
 kill -INT "$BENCH"
 history_suite load
 check "no replica stopped" running 1 2 3

@@ -46,11 +46,12 @@ start_cluster k u k k
 
 echo Y >$OFFLOAD
 load votes 100-103 -n 400 -d 4
-check "votes have shared packets" [ "$SAVED" -gt 30 ]
+check "votes share GSO packets" [ "$SAVED" -gt 30 ]
 load fragments 100-100 -n 120 -d 1 --value-size 20000
-check "so have the fragments of results" [ "$SAVED" -gt 10 ]
+check "the fragments of results share GSO packets" [ "$SAVED" -gt 10 ]
 echo N >$OFFLOAD
 load alone 100-103 -n 200 -d 4 --value-size 3000
-check "none have without offload" [ "$SAVED" -le 5 ]
-check_is "no datagram was cut in the wrong place" "$(fields 0 drop_magic drop_length drop_mac)" "0 0 0"
+check "datagrams do not share packets with offload off" [ "$SAVED" -le 5 ]
+check_is "no GSO packet was segmented at a wrong offset" \
+	"$(fields 0 drop_magic drop_length drop_mac)" "0 0 0"
 agree_suite 0 1 2 3

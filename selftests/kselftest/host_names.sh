@@ -49,11 +49,11 @@ for job in $jobs; do
 	wait "$job"
 	ok $? "one of four programs with one key loads large records"
 done
-check "a fifth reads them" kv verify "$T/4.rec"
+check "a fifth program with the same key verifies the records" kv verify "$T/4.rec"
 
 all_checked()
 {
 	in_ns 0 pbftctl doctor --time 3 -k "$KEYS/client-100.key" >"$T/doctor.log" 2>&1
 	grep -x 'Nothing is wrong\.' "$T/doctor.log"
 }
-check "doctor checks daemons and results" wait_until all_checked
+check "doctor checks daemons and results, and finds nothing wrong" wait_until all_checked

@@ -26,10 +26,10 @@ batches()
 its_vote()
 {
 	in_ns 2 ip link set eth0 down
-	check "$1: its vote counts: without another, puts go on" kv put vote "$1"
-	check_is "$1: and reads" "$(kv get vote)" "$1"
+	check "$1: a put succeeds with a quorum that needs replica 3" kv put vote "$1"
+	check_is "$1: a get succeeds with a quorum that needs replica 3" "$(kv get vote)" "$1"
 	in_ns 2 ip link set eth0 up
-	check "$1: all are active" wait_all wait_active
+	check "$1: all replicas are active" wait_all wait_active
 	agree_suite 0 1 2 3
 }
 
@@ -37,11 +37,11 @@ its_vote()
 resumes()
 {
 	link 3 down
-	check "$1: it comes up" up 3
-	check "$1: it has kept its votes" field_is 3 mute = false
+	check "$1: replica 3 comes up" up 3
+	check "$1: replica 3 has kept its votes" field_is 3 mute = false
 	link 3 up
 	start_daemon 3
-	check "$1: it is active" wait_active 3
+	check "$1: replica 3 is active" wait_active 3
 	agree_suite 0 1 2 3
 	its_vote "$1"
 }
@@ -51,12 +51,12 @@ resumes()
 rejoins()
 {
 	link 3 down
-	check "$1: it comes up" up 3
-	check "$1: as a non-voting replica" field_is 3 mute = true
+	check "$1: replica 3 comes up" up 3
+	check "$1: replica 3 starts as non-voting" field_is 3 mute = true
 	link 3 up
 	start_daemon 3
 	start_load "load$2" "$2" 400
-	check "$1: it gets back to voting by itself" wait_voting 3
+	check "$1: replica 3 resumes voting by itself" wait_voting 3
 	check "$1: the load ends without an error" wait_load
 	agree_suite 0 1 2 3
 	its_vote "$1"
@@ -73,19 +73,21 @@ for id in 0 1 2 3; do
 	start_daemon $id
 done
 wait_all wait_active
-check "records before" batches before 100 50
+check "records are stored with all replicas up" batches before 100 50
 agree_suite 0 1 2 3
 
 crash 3 KILL
 left=$(field 0 last_exec)
-check "replica 3 is away" batches away 101 $((10 * WINDOW + 20))
-check "for ten windows" wait_field 0 h -ge $((left + 10 * WINDOW))
+check "records are stored while replica 3 is down" batches away 101 $((10 * WINDOW + 20))
+check "the stable checkpoint advances by ten windows without replica 3" \
+	wait_field 0 h -ge $((left + 10 * WINDOW))
 resumes "away"
-check "it has what was put meanwhile: the state came over" wait_field 3 last_exec -gt $((left + 10 * WINDOW))
+check "replica 3 has caught up with the ten windows that it missed" \
+	wait_field 3 last_exec -gt $((left + 10 * WINDOW))
 
 crash 3 KILL
 rm -rf "$T/$NAME-db3"
-check "replica 3 is away again" batches again 102 100
+check "records are stored while replica 3 is down again" batches again 102 100
 resumes "its database wiped"
 
 crash 3 KILL

@@ -48,20 +48,20 @@ journal_file()
 resumes()
 {
 	cp "$T/first.log" "$DISKS/log3"
-	check "moment $1, entry $(moment "$1"): the disk is made again" \
+	check "power cut $1, entry $(moment "$1"): the disk is rebuilt" \
 		disk_rebuild 3 -u "$(moment "$1")" -s $((SEED + $1))
-	check "moment $1: pbftctl reads its journal" journal_file
-	check "moment $1: the disk has a file system" disk_on 3
+	check "power cut $1: pbftctl verifies the journal" journal_file
+	check "power cut $1: the disk's file system mounts" disk_on 3
 	link 3 down
-	check "moment $1: the replica comes up" replica_on
-	check "moment $1: it has kept its votes" field_is 3 mute = false
-	check "moment $1: it does not miss anything" field_is 3 damaged = false
+	check "power cut $1: the replica comes up" replica_on
+	check "power cut $1: the replica has kept its votes" field_is 3 mute = false
+	check "power cut $1: the journal is not damaged" field_is 3 damaged = false
 	link 3 up
 	start_daemon 3
-	check "moment $1: its log is the others'" agree head 0 1 2 3
-	check "moment $1: and so is its state" agree checkpoint_soon 0 1 2 3
+	check "power cut $1: all replicas have the same log" agree head 0 1 2 3
+	check "power cut $1: all replicas have the same state" agree checkpoint_soon 0 1 2 3
 	crash 3 KILL
-	check "moment $1: its disk is put away" disk_off 3
+	check "power cut $1: the disk is detached" disk_off 3
 }
 
 diag "SEED=$SEED"
@@ -73,18 +73,18 @@ make_conf 4 CheckpointInterval=8 Window=16 Timeout=2s
 start_on_disk
 records "$T/small.rec" 1 "$RECORDS"
 records "$T/long.rec" 1 "$RECORDS" 16000
-check "records" kv load "$T/small.rec"
-check "enough for a compaction of the journal" kv load "$T/long.rec"
-check "which it has" wait_until compacted 3
-check "its log is the others'" agree head 0 1 2 3
+check "small records are stored" kv load "$T/small.rec"
+check "enough long records are stored to compact the journal" kv load "$T/long.rec"
+check "the journal of replica 3 was compacted" wait_until compacted 3
+check "all replicas have the same log" agree head 0 1 2 3
 crash 3 KILL
-check "the disk is put away" disk_off 3
+check "the disk is detached" disk_off 3
 disk-log list "$DISKS/log3" >"$T/entries"
 mv "$DISKS/log3" "$T/first.log"
 mv "$DISKS/base3" "$T/first.base"
 diag "$(wc -l <"$T/entries") entries, $(grep -c flush "$T/entries") of them flushes"
 
-check "at every write the journal is whole, and has what was durable" \
+check "after a power cut at any write the journal is intact and has all durable records" \
 	journal-crash -s "$SEED" -a "${FIRST:-300}" -e "${EVERY:-16}" 0 $((JOURNAL_MB << 20)) "$T/first.log" "$T/first.base"
 diag "$(cat "$T/check")"
 check "a disk that ignored flushes would be detected" refused "journal-crash: power cut" \

@@ -9,7 +9,7 @@
 
 DISK_FS=yes
 
-told()
+show_and_fail()
 {
 	ip netns exec "${NS}3" pbftctl show "$NAME"
 	false
@@ -20,9 +20,9 @@ told()
 stops()
 {
 	start_load "$1" "$2" 300
-	check "$1: stops the replica" wait_field 3 state = stopped
-	check "$1: and reports why" refused "$3" told
-	check "$1: the others go on" wait_load
+	check "$1: the replica stops" wait_field 3 state = stopped
+	check "$1: show reports why the replica has stopped" refused "$3" show_and_fail
+	check "$1: the other replicas complete the load" wait_load
 	check "$1: every record is there" kv verify "$T/$1.rec"
 }
 
@@ -30,8 +30,9 @@ stops()
 well_again()
 {
 	umount "$DISKS/m3"
-	check "$1: with the disk well again" disk_well 3
-	check "$1: and its file system" mount -t ext4 "/dev/mapper/${NS}f3" "$DISKS/m3"
+	check "$1: the disk is repaired" disk_well 3
+	check "$1: the file system mounts after the repair" \
+		mount -t ext4 "/dev/mapper/${NS}f3" "$DISKS/m3"
 	link 3 down
 	check "$1: the replica comes up" up_on_disk 3
 }
@@ -40,8 +41,8 @@ well_again()
 repaired()
 {
 	well_again "$1"
-	check "$1: it has kept its votes" field_is 3 mute = false
-	check "$1: and misses nothing" field_is 3 damaged = false
+	check "$1: the replica has kept its votes" field_is 3 mute = false
+	check "$1: the journal is not damaged" field_is 3 damaged = false
 	link 3 up
 	start_daemon 3
 	agree_suite 0 1 2 3
@@ -57,12 +58,12 @@ daemon_gone()
 lost_daemon()
 {
 	start_load "$1" "$2" 300 "${4:-}"
-	check "$1: ends the daemon" wait_until daemon_gone
+	check "$1: the daemon exits" wait_until daemon_gone
 	wait "$(daemon_pid 3)"
-	check_is "$1: in good order" $? 1
-	check "$1: and reports why" grep "$3" "$T/pbftd-$NAME-3.log"
-	check "$1: its instance goes on" field_is 3 state = up
-	check "$1: so does the load" wait_load
+	check_is "$1: the daemon's exit status is 1" $? 1
+	check "$1: the daemon logs why it exits" grep "$3" "$T/pbftd-$NAME-3.log"
+	check "$1: the kernel instance stays up" field_is 3 state = up
+	check "$1: the load completes" wait_load
 	check "$1: every record is there" kv verify "$T/$1.rec"
 }
 
@@ -81,7 +82,7 @@ need_disks 300
 make_net 4
 make_conf 4 CheckpointInterval=8 Window=16 Timeout=2s
 start_on_disk
-check "puts go on" kv put before one
+check "a put succeeds before any fault" kv put before one
 
 # ---- I/O errors under the journal ----------------------------------------------------
 
@@ -89,7 +90,7 @@ disk_dead 3
 stops "a dead disk" 100 "the journal failed: "
 crash 3 KILL
 kernel_setconf 3
-check "a dead disk: no replica starts from it" refused "the journal cannot be read" \
+check "a dead disk: the replica refuses to start" refused "the journal cannot be read" \
 	kernel_up 3 --journal "$(journal_of 3)"
 in_ns 3 pbftctl del "$NAME"
 repaired "a dead disk"
@@ -112,31 +113,32 @@ end "$(daemon_pid 3)"
 # Cut the replica off, because the records of a heartbeat could hit the fault before the shutdown
 # does.
 link 3 down
-check "in mode async" kernel_up 3 --journal "$(journal_of 3)" --journal-mode async
+check "the replica comes up with its journal in mode async" \
+	kernel_up 3 --journal "$(journal_of 3)" --journal-mode async
 disk_unwritable 3
-check "a disk that fails at the end: pbftctl down reports it" \
+check "a disk that fails at shutdown: pbftctl down reports the failure" \
 	refused "it is down, but the journal failed: " in_ns 3 pbftctl down "$NAME"
-check_is "a disk that fails at the end: it is down" "$(field 3 state)" down
+check_is "a disk that fails at shutdown: the replica is down" "$(field 3 state)" down
 in_ns 3 pbftctl del "$NAME"
-well_again "a disk that fails at the end"
-check "a disk that fails at the end: the replica has lost its votes" field_is 3 mute = true
+well_again "a disk that fails at shutdown"
+check "a disk that fails at shutdown: the replica has lost its votes" field_is 3 mute = true
 link 3 up
 start_daemon 3
 start_load end 107 300
-check "a disk that fails at the end: it gets back to voting" wait_voting 3
-check "a disk that fails at the end: the load ends without an error" wait_load
+check "a disk that fails at shutdown: the replica resumes voting" wait_voting 3
+check "a disk that fails at shutdown: the load ends without an error" wait_load
 
 # Test a disk that acknowledges writes but drops them. Its replica cannot notice that and may become
 # faulty, but the others must not be misled.
 disk_fault 3 flakey % 0 0 1 1 drop_writes
 start_load dropped 103 300
-check "a disk that drops writes: nobody notices" wait_load
+check "a disk that drops writes: the load completes" wait_load
 crash 3 KILL
-check "a disk that drops writes: the power fails" disk_off 3
-check "a disk that drops writes: its content is unchanged" disk_on 3
+check "a disk that drops writes: the disk is detached, as in a power cut" disk_off 3
+check "a disk that drops writes: the disk is attached again" disk_on 3
 check "a disk that drops writes: the replica comes up" up_on_disk 3
 start_daemon 3
-check "a disk that drops writes: the others are not misled" kv verify "$T/dropped.rec"
+check "a disk that drops writes: the cluster returns all records" kv verify "$T/dropped.rec"
 agree_suite 0 1 2 3
 
 # ---- failing and full disks under the database ---------------------------------------
@@ -151,7 +153,7 @@ database_fault()
 	END
 }
 
-check "a database's disk dies" database_fault
+check "the part of the disk that holds the database starts to fail" database_fault
 lost_daemon "a database on a dead disk" 104 "Input/output error\|Read-only file system"
 crash 3 KILL
 repaired "a database on a dead disk"
@@ -163,7 +165,7 @@ lost_daemon "a database on a full disk" 105 \
 	"cannot .*: \(No space left on device\|Input/output error\)" 16000
 rm "$DISKS/m3/filler" "$DISKS/m3/crumbs"
 start_daemon 3
-check "with free space again it binds" wait_field 3 bound = true
+check "the daemon binds again when the disk has free space" wait_field 3 bound = true
 agree_suite 0 1 2 3
 
 # ---- a journal that does not fit --------------------------------------------------------
@@ -174,15 +176,16 @@ mount -t tmpfs -o size=4M none "$T/small" || bail "no tmpfs"
 kernel_setconf 3
 check "a new journal on a full disk is refused" refused "cannot allocate the journal" \
 	kernel_up 3 --journal "$T/small/j" --journal-size 16M
-check "and leaves nothing" [ ! -e "$T/small/j" ]
+check "the refused journal leaves no file" [ ! -e "$T/small/j" ]
 mount -o remount,size=20M "$T/small"
 link 3 down
-check "with free space it is created" kernel_up 3 --journal "$T/small/j" --journal-size 16M
-check "its replica has lost its votes" field_is 3 mute = true
+check "the journal is created when the disk has free space" \
+	kernel_up 3 --journal "$T/small/j" --journal-size 16M
+check "the replica with the new journal has lost its votes" field_is 3 mute = true
 link 3 up
 start_daemon 3
 start_load last 106 300
-check "and gets back to voting" wait_voting 3
+check "the replica with the new journal resumes voting" wait_voting 3
 check "the load ends without an error" wait_load
 agree_suite 0 1 2 3
 umount -l "$T/small"

@@ -27,13 +27,13 @@ earlier=$(reports)
 for_kind k begin
 for_kind k start_daemon
 wait_all wait_active
-check "journals in their places are not reported" reported 0
+check "intact journals are not reported as deleted" reported 0
 rm "$T/j1"
-check "a deleted journal is" wait_until reported 1
+check "the kernel reports a deleted journal" wait_until reported 1
 : >"$T/other"
 mv "$T/other" "$T/j2"
-check "and a replaced one" wait_until reported 2
-check "each only once" reported 2
+check "the kernel reports a replaced journal" wait_until reported 2
+check "each lost journal is reported only once" reported 2
 rm -r "$T/$NAME-db3"
 check "the daemon reports a deleted database" \
 	wait_until grep -q "data.mdb was deleted" "$T/pbftd-$NAME-3.log"

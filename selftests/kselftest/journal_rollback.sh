@@ -52,25 +52,26 @@ goes_back()
 	stop "$1"
 	cp "$T/j$1" "$T/copy"
 	check "replica $1 resumes from its journal" again "$1"
-	check "and votes" wait_voting "$1"
-	check_is "it has kept its votes" "$(field "$1" old)" false
-	check "it takes part in more" kv put "more$1" yes
+	check "the replica votes after a restart from its current journal" wait_voting "$1"
+	check_is "no rollback is reported for the current journal" "$(field "$1" old)" false
+	check "a put succeeds after the journal was copied" kv put "more$1" yes
 	agree_suite 0 1 2 3
 	# Wait for two heartbeats, so that the replica has told its peers in a STATUS how many
 	# journal records it has. They detect the rollback by that count.
-	check "heartbeats pass" wait_field "$1" last_exec -ge $(($(field "$1" last_exec) + 2))
+	check "the replica executes two more batches" \
+		wait_field "$1" last_exec -ge $(($(field "$1" last_exec) + 2))
 	stop "$1"
 	mv "$T/copy" "$T/j$1"
-	check "it comes up with the earlier copy" again "$1"
-	check "and the rollback is detected" wait_field "$1" old = true
+	check "the replica comes up with the older copy of its journal" again "$1"
+	check "the rollback of the journal is detected" wait_field "$1" old = true
 	start_load "load$1" "$2" 400
-	check "it gets back to voting by itself" wait_voting "$1"
+	check "the rolled-back replica resumes voting by itself" wait_voting "$1"
 	check "the load ends without an error" wait_load
 	agree_suite 0 1 2 3
 	stop "$1"
-	check "it comes up once more" again "$1"
-	check "and votes" wait_voting "$1"
-	check_is "from here on its journal holds all" "$(field "$1" old)" false
+	check "the replica restarts after recovering from the rollback" again "$1"
+	check "the recovered replica votes after the restart" wait_voting "$1"
+	check_is "no rollback is reported after the recovery" "$(field "$1" old)" false
 }
 
 need_module
@@ -81,11 +82,12 @@ for id in 0 1 2 3; do
 	begin $id || bail "replica $id: it does not begin"
 done
 wait_all wait_active
-check "a put" kv put before one
+check "a value is stored before the rollbacks" kv put before one
 
 background monitor ip netns exec "${NS}2" pbftctl monitor "$NAME"
 goes_back 2 100
-check "an event reports it" grep -q "^forgot $NAME: " "$T/monitor.log"
-check "and the kernel's log" sh -c "dmesg | grep -q 'rollback detected: peers have seen votes'"
+check "a netlink event reports the rollback" grep -q "^forgot $NAME: " "$T/monitor.log"
+check "the kernel's log reports the rollback" \
+	sh -c "dmesg | grep -q 'rollback detected: peers have seen votes'"
 goes_back 3 101
-check_is "nothing is lost" "$(kv get before)" one
+check_is "the stored value survives the rollbacks" "$(kv get before)" one

@@ -68,13 +68,13 @@ flips()
 comes_back()
 {
 	link 3 down
-	check "$1: its replica comes up" up_on_disk 3
-	check "$1: as a non-voting replica" field_is 3 mute = true
+	check "$1: the replica comes up" up_on_disk 3
+	check "$1: the replica starts as non-voting" field_is 3 mute = true
 	check "$1: show reports the damage" field_is 3 damaged = true
 	link 3 up
 	start_daemon 3
 	start_load "load$2" "$2" 300
-	check "$1: it gets back to voting" wait_voting 3
+	check "$1: the replica resumes voting" wait_voting 3
 	check "$1: the load ends without an error" wait_load
 	agree_suite 0 1 2 3
 	crash 3
@@ -90,11 +90,11 @@ empty_db()
 {
 	rm -rf "$T/$NAME-db3"
 	start_daemon 3
-	check "$1: an empty database is filled by the others" wait_field 3 bound = true
+	check "$1: the daemon binds with an empty database" wait_field 3 bound = true
 	check "$1: no votes were lost" field_is 3 mute = false
 	agree_suite 0 1 2 3
 	end "$(daemon_pid 3)"
-	check "$1: it is as it should be" pbftd --dump-head --check --db "$T/$NAME-db3"
+	check "$1: the refetched database is intact" pbftd --dump-head --check --db "$T/$NAME-db3"
 }
 
 diag "SEED=$SEED"
@@ -105,8 +105,8 @@ make_net 4
 make_conf 4 CheckpointInterval=8 Window=16 Timeout=2s
 start_on_disk
 records "$T/one.rec" 1 300
-check "records" kv load "$T/one.rec"
-check "and one to look for" kv put needle "straight-needle-in-the-hay"
+check "records are stored" kv load "$T/one.rec"
+check "a value to be damaged later is stored" kv put needle "straight-needle-in-the-hay"
 agree_suite 0 1 2 3
 
 # ---- damaged journals ----------------------------------------------------------------
@@ -114,16 +114,17 @@ agree_suite 0 1 2 3
 crash 3
 journal=$(journal_of 3)
 disk-log copy "$journal" "$T/whole"
-check "$FLIPS bits in turn: none goes unnoticed that matters" flips
+check "$FLIPS bit flips: each that loses records before the journal's tail is detected" flips
 diag "$(cat "$T/check")"
 
 flip "$journal" 20
 link 3 down
 check "a superblock is damaged: the replica comes up" up_on_disk 3
-check "from the other one, with all it knew" field_is 3 mute = false
+check "a superblock is damaged: the replica keeps its votes by the other one" \
+	field_is 3 mute = false
 link 3 up
 start_daemon 3
-check "puts go on" kv put after one
+check "a put succeeds after the damage to a superblock" kv put after one
 agree_suite 0 1 2 3
 crash 3
 # The restart has rewritten the damaged superblock, so both are intact. Now damage both.
@@ -138,23 +139,23 @@ comes_back "a frame in the middle is damaged" 101
 
 # For a while, corrupt one byte of each write to the disk. Then write intact frames, which prove
 # that the damage is not a torn tail. Both need load, because the journal has just been reset.
-check "again" up_on_disk 3
+check "the replica restarts from its new journal" up_on_disk 3
 start_daemon 3
 disk_fault 3 flakey % 0 0 1 5 corrupt_bio_byte 60 w 255 0
 start_load rotten 102 300
-check "what arrives on the disk is not what was written: nobody notices" wait_load
+check "the load completes while the disk silently corrupts writes" wait_load
 agree_suite 0 1 2 3
 disk_well 3
 records "$T/later.rec" 1 20
-check "what arrives after it is" kv load "$T/later.rec"
+check "records are stored after the disk stops corrupting writes" kv load "$T/later.rec"
 agree_suite 0 1 2 3
 crash 3
-comes_back "what arrived on the disk is not what was written" 103
+comes_back "the disk has corrupted writes" 103
 
 # ---- damaged databases ---------------------------------------------------------------
 
 rm -rf "$T/$NAME-db3"
-check "a new database" up_on_disk 3
+check "the replica comes up without its database" up_on_disk 3
 start_daemon 3
 agree_suite 0 1 2 3
 end "$(daemon_pid 3)"
@@ -162,12 +163,13 @@ for at in $(places straight-needle "$T/$NAME-db3/data.mdb"); do
 	flip "$T/$NAME-db3/data.mdb" $((at + 3))
 done
 # Test --check first, because a running daemon would detect and repair the value by itself.
-check "a damaged value: a daemon that checks finds it" \
+check "a damaged value: pbftd --check finds it" \
 	refused "a value does not match its digest" refuses_db --check
 start_daemon 3
-check "one that does not check starts" wait_field 3 bound = true
+check "a damaged value: a daemon without --check starts" wait_field 3 bound = true
 in_ns 1 ip link set eth0 down
-check_is "the others outvote it" "$(kv get needle)" "straight-needle-in-the-hay"
+check_is "a damaged value: the client still reads the correct one" \
+	"$(kv get needle)" "straight-needle-in-the-hay"
 in_ns 1 ip link set eth0 up
 wait_all wait_active
 end "$(daemon_pid 3)"
@@ -176,9 +178,9 @@ empty_db "a damaged value"
 pages=$(($(stat -c %s "$T/$NAME-db3/data.mdb") / BLOCK))
 dd if=/dev/urandom of="$T/$NAME-db3/data.mdb" bs=$BLOCK seek=2 count=$((pages - 2)) conv=notrunc \
 	2>/dev/null
-check "damaged pages: a daemon that checks finds them" refused "$NAME-db3: " refuses_db --check
+check "damaged pages: pbftd --check finds them" refused "$NAME-db3: " refuses_db --check
 empty_db "damaged pages"
 
 dd if=/dev/zero of="$T/$NAME-db3/data.mdb" bs=$BLOCK count=2 conv=notrunc 2>/dev/null
-check "its first pages are gone: that is refused" refused "damaged" refuses_db
-empty_db "its first pages"
+check "a database whose first pages are zeroed is refused" refused "damaged" refuses_db
+empty_db "zeroed first pages"

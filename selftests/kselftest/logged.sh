@@ -28,12 +28,12 @@ make_net 4
 # Window, so that heartbeats do not use up that allowance while the daemons are stopped.
 make_conf 4 ReadOnly=yes CheckpointInterval=64 Window=1024
 start_cluster k k k k
-check "put" kv put alpha one
-check "all daemons have answered" promised
+check "a value is stored" kv put alpha one
+check "all daemons have executed a batch" promised
 daemons STOP
-check "put --logged needs no daemon" kv put --logged alpha two
+check "put --logged completes while all daemons are paused" kv put --logged alpha two
 daemons CONT
-check_is "another client reads it" "$(kv_as 101 get alpha)" two
+check_is "another client reads the value that was put with --logged" "$(kv_as 101 get alpha)" two
 
 start_bench logged 100-103 -n 200 --logged
 history_suite logged

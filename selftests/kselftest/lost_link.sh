@@ -20,8 +20,9 @@ lost_link()
 
 check "load is under way" wait_until acked_reach one 20
 check "the primary and one backup cannot reach each other" lost_link
-check "work goes on, for longer than a log is" wait_load
-check "also there" wait_field 1 last_exec -ge "$(field 2 last_exec)"
+check "a load longer than the log window completes without the link" wait_load
+check "the backup that cannot reach the primary keeps up" \
+	wait_field 1 last_exec -ge "$(field 2 last_exec)"
 for id in 0 1 2 3; do
 	check_is "replica $id is in the view where it began" \
 		"$(fields "$id" view pending view_changes)" "0 false 0"

@@ -7,7 +7,7 @@
 . "$(dirname "$0")/../lib.sh"
 
 need evil-replica check-history pbft-bench
-check "the checker of histories knows good from bad" check-history --self-test
+check "the linearizability checker passes its self-test" check-history --self-test
 diag "SEED=$SEED"
 make_net 4
 
@@ -27,7 +27,8 @@ against()
 	agree_suite 1 2 3
 	end "$(daemon_pid 0)"
 	for attack in $2; do
-		check "$1: it did attack ($attack)" attacked "$attack"
+		check "$1: the Byzantine replica has carried out its attack ($attack)" \
+			attacked "$attack"
 	done
 	for id in 1 2 3; do
 		in_ns "$id" pbftctl del "$NAME"

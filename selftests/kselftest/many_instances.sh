@@ -36,7 +36,7 @@ clusters="1 2 3 4 5 6 7 8"
 for c in $clusters; do
 	use "$c"
 	make_conf 4 CheckpointInterval=16 Window=64
-	check "cluster $c" start_one
+	check "cluster $c starts" start_one
 done
 check_is "there are 32 instances" "$(instances)" 32
 loads=
@@ -48,17 +48,17 @@ for c in $clusters; do
 	loads="$loads $PID"
 done
 for load in $loads; do
-	check "a client of each is served at the same time" wait_until gone "$load"
-	check "and well" wait "$load"
+	check "the client of one of eight concurrent clusters finishes" wait_until gone "$load"
+	check "the client of one of eight concurrent clusters succeeds" wait "$load"
 done
 dropped=$(in_ns c pbftctl show --json | grep -c '"drop_cluster": *[1-9]')
-check_is "no cluster accepted another's messages" "$dropped" 0
+check_is "no instance has dropped a message of another cluster" "$dropped" 0
 for c in 1 3 5 7; do
 	for id in 0 1 2 3; do
 		in_ns c pbftctl del "c$c-$id" || ok 1 "del c$c-$id"
 	done
 done
-check_is "half of them go" "$(instances)" 16
+check_is "16 instances remain after four clusters are deleted" "$(instances)" 16
 use 2
-check "the others stay" in_ns c pbft-kv -c "$CONF" -i 101 -k "$KEYS/client-101.key" -q \
-	-t "$DEADLINE" put alpha one
+check "a remaining cluster still serves" \
+	in_ns c pbft-kv -c "$CONF" -i 101 -k "$KEYS/client-101.key" -q -t "$DEADLINE" put alpha one

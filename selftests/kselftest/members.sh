@@ -55,35 +55,37 @@ pbftctl genkey "$T/admin" >/dev/null
 pbftctl found -c "$CONF" --admin "$T/admin" "$KEYS"/replica-?.key >"$T/founded" || bail "no founding"
 mv "$T/founded" "$CONF"
 for m in 0 1 2 3; do boot $m --genesis; done
-check "seven machines are registered" change "$(standbys 4 5 6 7 8 9 10)"
+check "seven machines are added as standbys" change "$(standbys 4 5 6 7 8 9 10)"
 records "$T/first.rec" 1 50
 check "records are stored" kv load "$T/first.rec"
 start_bench load 101-102 --one-socket --rate 4 --seconds 3000
 
 for m in 4 5 6; do boot $m; done
 check "four voters become seven" change add 4 add 5 add 6 || exit
-check "all of them vote" votes 0 1 2 3 4 5 6
+check "all seven voters vote" votes 0 1 2 3 4 5 6
 cp "$CONF" "$T/sleeper.conf"
 crash 6 KILL
 for m in 0 1 2; do
 	boot $((m + 7))
 	check "machine $m is replaced" change replace $m $((m + 7)) || exit
-	check "its instance is gone" wait_until no_instance $m
+	check "the replaced machine's instance is removed" wait_until no_instance $m
 	end "$(daemon_pid $m)"
 	# shellcheck disable=SC2046 # one word a machine
-	check "the others vote" votes $(seq $((m + 1)) 5) $(seq 7 $((m + 7)))
+	check "the running voters vote after the replacement" \
+		votes $(seq $((m + 1)) 5) $(seq 7 $((m + 7)))
 done
 boot 6
-check "a replica that slept through three epochs comes back with its old file" votes 6
-check "so does a client" in_ns c pbft-kv -c "$T/sleeper.conf" -k "$KEYS/client-103.key" -t "$PATIENCE" \
+check "a replica that missed three epochs votes again, starting from its old file" votes 6
+check "a client that missed three epochs is served with its old file" \
+	in_ns c pbft-kv -c "$T/sleeper.conf" -k "$KEYS/client-103.key" -t "$PATIENCE" \
 	verify "$T/first.rec"
 
 crash 3 KILL
 boot 10
-check "a voter that is missed is to be replaced" change set ReplaceAfter=12s
+check "a change enables the automatic replacement of a failed voter" change set ReplaceAfter=12s
 replaced() { wait_until grep -q 'epoch 6 begins' "$T/pbftd-10.log" && ask members | grep "3  voter *$(endpoint 10)"; }
-check "the standby takes the dead one's place" replaced
-check "and votes" votes 10
+check "the standby replaces the crashed voter" replaced
+check "the former standby votes" votes 10
 kill "$BENCH"
 history_suite load
 check "the first records are there" kv verify "$T/first.rec"

@@ -14,9 +14,9 @@ agree_suite 0 1 2 3
 # Stop the primary, a kernel replica, so that a userspace replica takes over.
 in_ns 0 pbftctl down "$NAME"
 end "$(daemon_pid 0)"
-check "puts go on without the kernel primary" kv put gamma three
+check "a put succeeds after the kernel primary has stopped" kv put gamma three
 for id in 1 2 3; do
 	check "replica $id is in a later view" wait_view "$id" 1
 done
-check_is "the value is there" "$(kv get gamma)" three
+check_is "the value can be read in the new view" "$(kv get gamma)" three
 agree_suite 1 2 3

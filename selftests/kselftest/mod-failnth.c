@@ -143,10 +143,10 @@ int main(int argc, char **argv)
 	}
 	printf("# %d allocations, the last %d of them the module's, %d of these needed\n",
 	       total, own, failed);
-	ok(!wrong && failed, "any allocation of its own may fail");
+	ok(!wrong && failed, "each of the module's own allocations may fail during loading");
 	if (wrong)
 		printf("# allocation %d: %s (%s)\n", nth, wrong, strerror(-err));
-	ok(count_allocations() > 0, "and it is loaded when none does");
+	ok(count_allocations() > 0, "the module loads when no allocation fails");
 	close(fd);
 	return done_testing();
 }

@@ -21,19 +21,19 @@ with()
 	FAMILY=$1 NAME=ip$1
 	label="IPv$1, $2 bytes"
 	make_net 4
-	check "$label: links" set_mtu "$2"
+	check "$label: the MTU of the links is set" set_mtu "$2"
 	make_conf 4 CheckpointInterval=16 Window=64 Timeout=1s "Mtu=$3"
 	start_cluster k k k k
 	big=$(seq 1 9000 | tr '\n' ' ')
-	check "$label: a value of ${#big} bytes" kv put big "$big"
+	check "$label: a value of ${#big} bytes is stored" kv put big "$big"
 	[ "$(kv get big)" = "$big" ]
-	ok $? "$label: and back"
+	ok $? "$label: the large value is read back"
 	records "$T/one.rec" 1 60
-	check "$label: records" kv load "$T/one.rec"
+	check "$label: records are stored" kv load "$T/one.rec"
 	in_ns 0 ip link set eth0 down
-	check "$label: a view change" kv put after one
+	check "$label: a put succeeds after the primary is cut off" kv put after one
 	[ "$(kv get big)" = "$big" ]
-	ok $? "$label: the value is still there"
+	ok $? "$label: the large value survives the view change"
 	for id in 1 2 3; do
 		check_is "$label: replica $id dropped nothing for its length" \
 			"$(field $id drop_length)" 0
@@ -48,11 +48,12 @@ oversized()
 {
 	FAMILY=6 NAME=oversized
 	make_net 4
-	check "oversized: links" set_mtu 9000
+	check "oversized: the MTU of the links is set" set_mtu 9000
 	make_conf 4 Mtu=1400
 	start_cluster n n n n
 	check "a datagram above Mtu is dropped" wait_until is_dropped
-	check_is "for its length, before its header is read" "$(field 0 drop_magic)" 0
+	check_is "the oversized datagram is dropped before its header is read" \
+		"$(field 0 drop_magic)" 0
 	cleanup
 }
 

@@ -37,27 +37,28 @@ has_polled()
 make_net 4
 make_conf 4 ReadOnly=yes CheckpointInterval=8 Window=32
 start_cluster k k u k
-check "put" kv put a 1
+check "a value is stored" kv put a 1
 background watch ip netns exec "${NS}c" pbft-kv -c "$CONF" -k "$KEYS/client-101.key" -t 0 \
 	watch '' --prefix --rev 2
 check "a watch gets the earlier event" wait_until watched '^2.put.a.1$'
-check "idle, it adds nothing to the log" wait_until polls_outside_the_log
-check_is "and the cache does not answer its polls" "$(counter 1 reads_cached)" 0
-check_is "a read" "$(kv get a --rev 2) $(kv get a)" "1 1"
-check "put" kv put a 2
-check_is "the cached answer is dropped" "$(kv get a)" 2
+check "an idle watch adds no operation to the log" wait_until polls_outside_the_log
+check_is "the cache does not answer the polls of a watch" "$(counter 1 reads_cached)" 0
+check_is "a get returns the value, with and without --rev" "$(kv get a --rev 2) $(kv get a)" "1 1"
+check "the key is overwritten" kv put a 2
+check_is "a get returns the new value, not the cached one" "$(kv get a)" 2
 
 head -c 200000 /dev/urandom >"$T/large"
-check "a large value" kv put large --file "$T/large"
+check "a large value is stored" kv put large --file "$T/large"
 kv get -0 large >"$T/back"
-check "is read back" cmp "$T/large" "$T/back"
+check "the large value is read back" cmp "$T/large" "$T/back"
 
 lease=$(kv lease grant 600)
-check "a key with a lease" kv put leased 1 --lease "$lease"
+check "a key is stored with a lease" kv put leased 1 --lease "$lease"
 short=$(kv lease grant 2)
 crash 0
 check "the short lease expires without the primary" \
 	wait_until eval "! kv lease list | grep -q $short"
-check "the other is revoked" kv lease revoke "$lease"
-check "the watch sees that" wait_until watched '^6.delete.leased$'
-check_is "and has missed nothing" "$(cut -f 1 "$T/watch.log" | xargs)" "2 3 4 5 6"
+check "the long lease is revoked" kv lease revoke "$lease"
+check "the watch sees the deletion of the revoked lease's key" \
+	wait_until watched '^6.delete.leased$'
+check_is "the watch has missed no revision" "$(cut -f 1 "$T/watch.log" | xargs)" "2 3 4 5 6"

@@ -22,7 +22,7 @@ under()
 {
 	label=$1
 	shift
-	check "$label" netem "$@"
+	check "netem is configured: $label" netem "$@"
 	start_bench "load$faults" 100-101 -n 100 -d 4
 	history_suite "load$faults"
 	faults=$((faults + 1))
@@ -31,10 +31,10 @@ under()
 faults=1
 under "5 percent lost" loss 5%
 under "20 percent lost" loss 20%
-under "20 percent doubled" duplicate 20%
-under "20 percent overtaken" delay 4ms reorder 20% 50%
-under "all of these" delay 2ms 2ms loss 10% duplicate 10% reorder 20% 50%
-check "it did happen: the qdisc dropped some" \
+under "20 percent duplicated" duplicate 20%
+under "20 percent reordered" delay 4ms reorder 20% 50%
+under "loss, duplication and reordering" delay 2ms 2ms loss 10% duplicate 10% reorder 20% 50%
+check "netem has dropped packets" \
 	sh -c "ip netns exec ${NS}1 tc -s qdisc show dev eth0 | grep -q 'dropped [1-9]'"
 for host in 0 1 2 3 c; do
 	in_ns $host tc qdisc del dev eth0 root

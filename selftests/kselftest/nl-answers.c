@@ -353,12 +353,12 @@ static void check_missed(const char *what, const struct due *lost, const struct 
 
 	ok(err == -ENOTCONN &&
 	   !strcmp(refusal_text, "an earlier answer was lost: bind again"),
-	   "%s is refused, an answer before it was lost", what);
+	   "%s is refused if an earlier answer was lost", what);
 	if (err != -ENOTCONN) {
 		printf("# %d, \"%s\"\n", err, refusal_text);
 		return;
 	}
-	ok(!bind_at(head) && is_well(), "and the daemon binds again and goes on");
+	ok(!bind_at(head) && is_well(), "the daemon binds again after a lost answer and continues");
 }
 
 /* Wait for two consecutive batches with no other request between them, and answer neither. */
@@ -381,14 +381,15 @@ static void test_lost(void)
 {
 	struct due lost, d;
 
-	ok(!two_batches(&lost, &d), "an answer is not sent");
+	ok(!two_batches(&lost, &d),
+	   "two consecutive batches arrive, and the first is left unanswered");
 	check_missed("EXECUTED", &lost, &d);
 	do {
 		if (!is_next(&lost) && lost.seq % cluster.cfg.k && answer(&lost))
 			break;
 	} while (lost.seq % cluster.cfg.k);
 	ok(!next(&d) && d.cmd == PBFT_CMD_CHECKPOINTED && d.seq == lost.seq,
-	   "nor is that before a checkpoint");
+	   "a checkpoint request follows a batch that is left unanswered");
 	check_missed("CHECKPOINTED", &lost, &d);
 }
 
@@ -404,7 +405,8 @@ static void test_bind_twice(void)
 	struct due last, d;
 	int err = is_next(&last) ?: answer(&last), i;
 
-	ok(!err && poll(&p, 1, deadline_s() * 1000) == 1, "a batch is not read");
+	ok(!err && poll(&p, 1, deadline_s() * 1000) == 1,
+	   "a batch is waiting unread on the socket");
 	queue_head = queue_tail;
 	err = pbft_nl_bind(nl, NAME, &last.head, false, &bound);
 	for (i = 1; !err && i <= 3; i++) {
@@ -415,7 +417,7 @@ static void test_bind_twice(void)
 			err = -EPROTO;
 		}
 	}
-	ok(!err, "the socket binds again, and each batch comes once");
+	ok(!err, "after a second BIND on the same socket each batch arrives once");
 }
 
 /* ---- a corrupted ring -------------------------------------------------------------- */
@@ -494,13 +496,14 @@ static void test_ring(void)
 	struct due d;
 
 	ring_size = PBFT_RING_MIN;
-	ok(!is_next(&d) && !answer(&d) && !bind_at(&d.head), "all that once more, with a ring");
+	ok(!is_next(&d) && !answer(&d) && !bind_at(&d.head), "the daemon binds with a ring");
 	test_lost();
 	test_bind_twice();
 	srand48(atol(getenv("SEED") ?: "1"));
-	ok(survives(claim_too_much, "daemon_stalls", 1), "a head beyond the tail does no harm");
+	ok(survives(claim_too_much, "daemon_stalls", 1),
+	   "the kernel survives a ring head beyond the tail");
 	ok(survives(scribble, "daemon_ring", ONCE_AROUND),
-	   "the daemon scribbles: the kernel writes around the ring, and not behind it");
+	   "the kernel stays within a ring that the daemon fills with random data");
 }
 
 /* ---- the answer ring ------------------------------------------------------------- */
@@ -567,16 +570,17 @@ static void test_answer_ring(void)
 	struct due d;
 
 	extensions = true;
-	ok(!is_next(&d) && !answer(&d) && !bind_at(&d.head), "and again, with an answer ring");
+	ok(!is_next(&d) && !answer(&d) && !bind_at(&d.head),
+	   "the daemon binds with an answer ring");
 	ok(is_well() && is_well() && is_well() && nl->ring->answers_tail > ring_size &&
-	   counter("daemon_ring_answers") >= before + 120, "answers go around that ring");
+	   counter("daemon_ring_answers") >= before + 120, "answers wrap around the answer ring");
 	ok(is_taken_unannounced(), "the module takes an answer without a system call");
 	test_lost();
 	test_malformed("a message beyond the tail", 32, 48, 12);
 	test_malformed("a tail beyond the ring", 2 * ring_size, 32, 12);
 	test_malformed("a message without a header", 32, 4, 12);
 	test_malformed("an attribute beyond its message", 32, 32, 200);
-	test_malformed("a short number", 32, 28, 8);
+	test_malformed("a truncated integer attribute", 32, 28, 8);
 }
 
 static void test_failing(void)
@@ -586,7 +590,7 @@ static void test_failing(void)
 	exhaust("CHECKPOINTED", is_checkpoint, QUIET);
 	exhaust("FETCH_PROGRESS", is_progress, QUIET);
 	exhaust("STATE_INSTALLED", has_forgotten, QUIET_INSTALLED);
-	ok(is_well(), "and all is well afterwards");
+	ok(is_well(), "the instance works after the allocation failures");
 }
 
 int main(int argc, char **argv)
@@ -612,7 +616,7 @@ int main(int argc, char **argv)
 		fprintf(stderr, "nl-answers: %s\n", pbft_nl_error(nl));
 		return 1;
 	}
-	ok(!start(true), "a daemon that has lived nowhere is bound");
+	ok(!start(true), "a daemon without state binds to a new instance");
 	if (argc == 5) {
 		test_failing();
 	} else {

@@ -84,14 +84,15 @@ static void test_order(struct pbft_nl *admin, struct pbft_nl *events,
 	char err[256] = "";
 	bool good;
 
-	ok(!pbft_nl_up(admin, name, &genesis), "UP");
+	ok(!pbft_nl_up(admin, name, &genesis), "UP succeeds");
 	ok(!pbft_nl_open(&daemon, err, sizeof(err)) &&
-	   !pbft_nl_bind(daemon, name, &head, false, &bound), "BIND%s", err);
+	   !pbft_nl_bind(daemon, name, &head, false, &bound), "BIND succeeds%s", err);
 	pbft_nl_close(daemon);
-	if (!ok(receive(events, &seen, 3), "the closing of a socket is reported"))
+	if (!ok(receive(events, &seen, 3), "an event reports the closing of the daemon's socket"))
 		diag("%u events", seen.count);
-	ok(!pbft_nl_down(admin, name) && !pbft_nl_del(admin, name), "DOWN, DEL");
-	ok(receive(events, &seen, ARRAY_SIZE(wanted)), "every step is reported");
+	ok(!pbft_nl_down(admin, name) && !pbft_nl_del(admin, name), "DOWN and DEL succeed");
+	ok(receive(events, &seen, ARRAY_SIZE(wanted)),
+	   "an event reports each of UP, BIND, unbinding, DOWN and DEL");
 	good = seen.count == ARRAY_SIZE(wanted);
 	for (u32 i = 0; i < seen.count; i++) {
 		diag("%s, %s", pbft_nl_event_name(seen.event[i]),
@@ -99,9 +100,9 @@ static void test_order(struct pbft_nl *admin, struct pbft_nl *events,
 		good = good && seen.event[i] == wanted[i][0] &&
 		       seen.state[i] == wanted[i][1];
 	}
-	ok(good, "once, in order, with the state it led to");
+	ok(good, "each event arrives once, in order, with the resulting state");
 	ok(!pbft_nl_dispatch(admin, &ops, NULL, 0),
-	   "the socket of administration received none of it");
+	   "a socket that has not subscribed receives no event");
 }
 
 /*
@@ -120,19 +121,19 @@ static void test_overrun(struct pbft_nl *admin, struct pbft_nl *events,
 		if (!rc)
 			rc = pbft_nl_down(admin, name);
 	}
-	ok(!rc, "forty times UP and DOWN");
+	ok(!rc, "UP and DOWN succeed forty times");
 	rc = pbft_nl_events_recv(events, on_event, &seen);
-	if (!ok(rc == -ENOBUFS, "the overrun is noticed: %s",
+	if (!ok(rc == -ENOBUFS, "the subscriber notices the overrun of its socket: %s",
 		rc < 0 ? pbft_nl_error(events) : ""))
 		diag("%d", rc);
 	while ((rc = pbft_nl_events_recv(events, on_event, &seen)) > 0)
 		;
-	ok(!rc, "what is left can be read");
+	ok(!rc, "the remaining events can be read after the overrun");
 	/* Events are sent after the command's answer, so the last DOWN may still arrive. */
 	ok(!pbft_nl_up(admin, name, &genesis) &&
-	   receive_one(events, &seen, PBFT_NL_EV_UP), "and events go on");
+	   receive_one(events, &seen, PBFT_NL_EV_UP), "an UP event arrives after the overrun");
 	ok(!pbft_nl_down(admin, name) &&
-	   receive_one(events, &seen, PBFT_NL_EV_DOWN), "DOWN");
+	   receive_one(events, &seen, PBFT_NL_EV_DOWN), "a DOWN event arrives after the overrun");
 }
 
 int main(int argc, char **argv)
@@ -150,12 +151,13 @@ int main(int argc, char **argv)
 		printf("Bail out! %s\n", err);
 		return 1;
 	}
-	if (!ok(!pbft_nl_get(admin, argv[1], &in), "GET"))
+	if (!ok(!pbft_nl_get(admin, argv[1], &in), "GET finds the instance"))
 		diag("%s", pbft_nl_error(admin));
 	pbft_nl_instance_free(in);
 	test_overrun(admin, events, argv[1]);
 	pbft_nl_close(events);
-	if (!ok(!pbft_nl_events_open(&events, err, sizeof(err)), "subscribe"))
+	if (!ok(!pbft_nl_events_open(&events, err, sizeof(err)),
+		"a new socket subscribes to events"))
 		return 1;
 	test_order(admin, events, argv[1]);
 	pbft_nl_close(events);

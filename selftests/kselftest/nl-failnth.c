@@ -224,7 +224,7 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	exhaust("SET, a new instance", gone, set);
-	exhaust("SET, of what is there", is_down, set);
+	exhaust("SET, an existing instance", is_down, set);
 	exhaust("SET, with fewer clients", is_down, set_fewer);
 	exhaust("UP", is_down, up);
 	exhaust("SET, while up", is_up, set_fewer);
@@ -238,7 +238,8 @@ int main(int argc, char **argv)
 	exhaust("BIND", is_up_for_daemon, bind_daemon);
 	exhaust("PEER_SEND", is_bound, peer_send);
 	service = PBFT_SERVICE_NULL;
-	ok(gone() == 0 && set() == 0 && up() == 0, "and all is well afterwards");
+	ok(gone() == 0 && set() == 0 && up() == 0,
+	   "an instance comes up after the allocation failures");
 	del();
 	pbft_nl_close(nl);
 	pbft_cluster_free(&cluster);

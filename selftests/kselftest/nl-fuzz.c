@@ -295,13 +295,13 @@ static void clean_up(struct pbft_nl *admin)
 			diag("%s", pbft_nl_error(admin));
 	}
 	err = pbft_nl_get(admin, NULL, &list);
-	if (!ok(!err, "what is left can be shown"))
+	if (!ok(!err, "the remaining instances can be listed"))
 		diag("%s", pbft_nl_error(admin));
 	for (in = err ? NULL : list; in; in = in->next)
 		left += in->st.name[0] == 'f' && strlen(in->st.name) == 2;
 	if (!err)
 		pbft_nl_instance_free(list);
-	ok(!left, "and none of the fuzzer's is there");
+	ok(!left, "none of the fuzzer's instances remains");
 }
 
 /* Return the last of the commands that a run must see both accepted and refused. */
@@ -331,9 +331,9 @@ static void report(u64 count, bool shared)
 		}
 	diag("%llu messages, %u answered, %u overruns", (unsigned long long)count, sum,
 	     overruns);
-	ok(!unanswered, "every message framed rightly was answered");
-	ok(!malformed, "what came was well-formed");
-	ok(!leaked, "no key came out");
+	ok(!unanswered, "every correctly framed message was answered");
+	ok(!malformed, "all messages from the kernel were well-formed");
+	ok(!leaked, "no message from the kernel contained a secret key");
 	for (u32 i = PBFT_CMD_SET; i <= last_tried(shared); i++)
 		ok(accepted[i] && refused[i], "%s was accepted and refused",
 		   spec_ops[i - 1].name);
@@ -346,7 +346,7 @@ static void report_cover(void)
 	diag("%u branches taken; %u messages kept; of %u variations %u were new again",
 	     sums.branches, sums.kept, sums.varied, sums.varied_new);
 	ok(sums.kept, "KCOV records the module's branches");
-	ok(sums.varied_new, "coverage led to what was not known");
+	ok(sums.varied_new, "mutations of saved messages have reached new branches");
 }
 
 int main(int argc, char **argv)

@@ -30,7 +30,7 @@ static const struct number too_many[] = {
 };
 
 #define NOBODY(_cmd, ...) \
-	C(#_cmd " of an instance that is not there", _cmd, -ENOENT, \
+	C(#_cmd " of a missing instance", _cmd, -ENOENT, \
 	  "no instance has the name 'nobody'", \
 	  STR(TOP, PBFT_A_NAME, "nobody"), ##__VA_ARGS__), \
 	C(#_cmd " without a name", _cmd, -EINVAL, \
@@ -74,12 +74,12 @@ const struct refusal commands_down[] = {
 
 const struct refusal commands_up[] = {
 	C("UP while up", UP, -EALREADY, "the instance is up already"),
-	C("BIND of an application that has lived, to a new cluster", BIND, -ESTALE,
+	C("BIND of an application with state to a new cluster", BIND, -ESTALE,
 	  "the instance came up as a new cluster, but this application already has state: bring it down, remove its journal, and bring it up without --genesis",
 	  RAW(TOP, PBFT_A_HEAD, lived)),
 	C("RECOVER without a daemon", RECOVER, -ENOTCONN,
 	  "no daemon is bound to this instance, so the state cannot be checked"),
-	C("BIND with a past at the beginning of the log", BIND, -EBADMSG,
+	C("BIND with a non-zero hash chain at sequence number 0", BIND, -EBADMSG,
 	  "the application's log is not this cluster's", RAW(TOP, PBFT_A_HEAD, odd)),
 	{ 0 }
 };
@@ -109,10 +109,10 @@ const struct refusal unprivileged_commands[] = {
 	ANSWER(FETCH_PROGRESS, U64(TOP, PBFT_A_FETCH_DONE, 1),
 	       U64(TOP, PBFT_A_FETCH_TOTAL, 2)),
 	ANSWER(USAGE, RAW(TOP, PBFT_A_USAGE, a_usage)),
-	C("USAGE without any", USAGE, -EINVAL, "PBFT_A_USAGE is missing", U64(TOP, PBFT_A_SEQ, 1)),
-	C("RECOVER once more", RECOVER, -EALREADY, "a recovery is under way already"),
+	C("empty USAGE", USAGE, -EINVAL, "PBFT_A_USAGE is missing", U64(TOP, PBFT_A_SEQ, 1)),
+	C("RECOVER during a recovery", RECOVER, -EALREADY, "a recovery is under way already"),
 	ANSWER(RECOVERY, RAW(TOP, NESTED_RECOVERY, done)),
-	C("RECOVERY without one", RECOVERY, -EINVAL, "PBFT_A_RECOVERY is missing",
+	C("RECOVERY without its attribute", RECOVERY, -EINVAL, "PBFT_A_RECOVERY is missing",
 	  U64(TOP, PBFT_A_SEQ, 1)),
 	C("RECOVERY without a state", RECOVERY, -EINVAL,
 	  "PBFT_RECOVERY_A_STATE is missing", U64(TOP, PBFT_A_SEQ, 1),
@@ -121,7 +121,7 @@ const struct refusal unprivileged_commands[] = {
 	  "invalid page counts: 3 repaired, 2 damaged, 3 checked, 4 in all",
 	  U64(TOP, PBFT_A_SEQ, 1), RAW(TOP, NESTED_RECOVERY, too_many)),
 	ANSWER(READ_DONE, RAW(TOP, PBFT_A_REQUEST, a_read), U64(TOP, PBFT_A_SINCE, 1)),
-	C("READ_DONE without what was asked", READ_DONE, -EINVAL,
+	C("READ_DONE without its request", READ_DONE, -EINVAL,
 	  "PBFT_A_REQUEST and PBFT_A_SINCE are both needed", U64(TOP, PBFT_A_SEQ, 1),
 	  U64(TOP, PBFT_A_SINCE, 1)),
 	C("READ_DONE with half a topic", READ_DONE, -EINVAL, "each topic must have two bytes",
@@ -131,7 +131,7 @@ const struct refusal unprivileged_commands[] = {
 	C("FETCH_PROGRESS without a total", FETCH_PROGRESS, -EINVAL,
 	  "PBFT_A_FETCH_DONE and PBFT_A_FETCH_TOTAL are both needed",
 	  U64(TOP, PBFT_A_SEQ, 1), U64(TOP, PBFT_A_FETCH_DONE, 1)),
-	C("FETCH_PROGRESS of more than there is", FETCH_PROGRESS, -EINVAL,
+	C("FETCH_PROGRESS beyond the total", FETCH_PROGRESS, -EINVAL,
 	  "invalid fetch progress: 3 bytes of 2", U64(TOP, PBFT_A_SEQ, 1),
 	  U64(TOP, PBFT_A_FETCH_DONE, 3), U64(TOP, PBFT_A_FETCH_TOTAL, 2)),
 	C("EXECUTED with an invalid result status", EXECUTED, -EINVAL,
@@ -176,7 +176,7 @@ const struct refusal daemon_commands[] = {
 	C("anything to an instance that has stopped", CHECKPOINTED, -ESHUTDOWN,
 	  "the instance has stopped", U64(TOP, PBFT_A_SEQ, 1),
 	  RAW(TOP, PBFT_A_DIGEST, digest)),
-	C("RECOVER of one that has stopped", RECOVER, -ESHUTDOWN,
+	C("RECOVER of a stopped instance", RECOVER, -ESHUTDOWN,
 	  "the instance has stopped"),
 	{ 0 }
 };

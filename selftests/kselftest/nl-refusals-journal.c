@@ -66,7 +66,7 @@ static void test_descriptors(const char *path)
 	static const char append[] = "the journal must not be open with O_APPEND or O_DIRECT";
 	int fds[2];
 
-	refused("no descriptor of ours", 900, PBFT_JOURNAL_SYNC, -EBADF,
+	refused("a descriptor that is not open", 900, PBFT_JOURNAL_SYNC, -EBADF,
 		"PBFT_A_JOURNAL_FD is not an open file of the caller");
 	if (pipe2(fds, O_CLOEXEC))
 		point(false, "pipe: %s", strerror(errno));
@@ -74,9 +74,9 @@ static void test_descriptors(const char *path)
 	refused("a socket", pbft_nl_fd(fix->nl), PBFT_JOURNAL_SYNC, -EINVAL, kind);
 	refused_file("a directory", "/", O_RDONLY | O_DIRECTORY, -EINVAL, kind);
 	refused_file("a character device", "/dev/null", O_RDWR, -EINVAL, kind);
-	refused_file("a file to read", path, O_RDONLY, -EBADF, rw);
-	refused_file("a file to write", path, O_WRONLY, -EBADF, rw);
-	refused_file("a file to append to", path, O_RDWR | O_APPEND, -EINVAL, append);
+	refused_file("a read-only descriptor", path, O_RDONLY, -EBADF, rw);
+	refused_file("a write-only descriptor", path, O_WRONLY, -EBADF, rw);
+	refused_file("an O_APPEND descriptor", path, O_RDWR | O_APPEND, -EINVAL, append);
 }
 
 static void test_modes(int fd)
@@ -85,7 +85,7 @@ static void test_modes(int fd)
 		"PBFT_A_JOURNAL_FD is missing: the journal's file descriptor");
 	refused("a journal without a mode", fd, PBFT_JOURNAL_NONE, -EINVAL,
 		"journal mode none takes no journal: omit the descriptor");
-	refused("a mode that there is not", fd, 3, -ERANGE,
+	refused("an unknown journal mode", fd, 3, -ERANGE,
 		"the journal's mode: integer out of range");
 }
 
@@ -97,10 +97,10 @@ static void test_in_use(int fd)
 	other.name = "journal-2";
 	fix = &other;
 	point(!send_refusal(&other, &(struct refusal){ .cmd = PBFT_CMD_SET }),
-	      "another instance");
-	refused("the journal of one that is up", fd, PBFT_JOURNAL_SYNC, -EBUSY,
+	      "a second instance is created");
+	refused("the journal of a running instance", fd, PBFT_JOURNAL_SYNC, -EBUSY,
 		"another instance has its journal in this file or device");
-	point(!pbft_nl_del(other.nl, other.name), "it is deleted");
+	point(!pbft_nl_del(other.nl, other.name), "the second instance is deleted");
 	fix = first;
 }
 
@@ -119,12 +119,12 @@ static void test_contents(int fd)
 		"this holds data other than a journal: zero it to use it");
 	if (ftruncate(fd, 0) || ftruncate(fd, 227 << 20))
 		point(false, "ftruncate: %s", strerror(errno));
-	point(!up(fd, U32_MAX), "an empty one of the least size will do, in mode sync");
-	point(up(fd, U32_MAX) == -EALREADY, "but once");
+	point(!up(fd, U32_MAX), "an empty file of the minimum size is accepted in mode sync");
+	point(up(fd, U32_MAX) == -EALREADY, "a second UP with the journal is refused");
 	test_in_use(fd);
-	point(!down(), "and down");
-	point(!up(fd, PBFT_JOURNAL_ASYNC), "the same in mode async");
-	point(!down(), "and down again");
+	point(!down(), "the instance with a sync journal goes down");
+	point(!up(fd, PBFT_JOURNAL_ASYNC), "the same journal is accepted in mode async");
+	point(!down(), "the instance with an async journal goes down");
 	point(!up(-1, PBFT_JOURNAL_NONE) && !down(),
 	   "mode none needs no journal");
 }
@@ -138,11 +138,11 @@ void test_journal(struct fixture *fx)
 	one.name = "journal-1";
 	fix = &one;
 	point(!send_refusal(&one, &(struct refusal){ .cmd = PBFT_CMD_SET }),
-	      "an instance for journals");
+	      "an instance is created for the journal tests");
 	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	test_descriptors(path);
 	test_modes(fd);
 	test_contents(fd);
-	point(!pbft_nl_del(one.nl, one.name), "it is deleted");
+	point(!pbft_nl_del(one.nl, one.name), "the instance of the journal tests is deleted");
 	close(fd);
 }

@@ -89,7 +89,7 @@ void test_raw_keys(struct fixture *fx)
 {
 	int err = set_raw(fx, 1);
 
-	if (!point(!err, "a client with raw keys"))
+	if (!point(!err, "SET accepts a client with raw keys"))
 		remark("%s", pbft_nl_error(fx->nl));
 	was_refused(fx, pbft_nl_set_key(fx->nl, fx->name, 2), -ENOKEY,
 		    "node 100 has no raw key of generation 2", "SET_KEY beyond the raw keys");
@@ -114,8 +114,9 @@ void test_interface(struct fixture *fx)
 		far_links.edits[i] = (struct edit)RAW(i, PBFT_NODE_A_ENDPOINT, far[i]);
 	}
 	err = send_refusal(fx, &far_links);
-	if (!point(!err, "endpoints on a link"))
+	if (!point(!err, "SET accepts link-local endpoints on a missing interface"))
 		remark("%s", pbft_nl_error(fx->nl));
 	was_refused(fx, pbft_nl_up(fx->nl, fx->name, &genesis), -ENODEV,
-		    "the interface of our own endpoint does not exist", "UP without that link");
+		    "the interface of our own endpoint does not exist",
+		    "UP on a missing interface");
 }

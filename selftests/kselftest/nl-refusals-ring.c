@@ -68,12 +68,12 @@ static void test_bad_rings(struct fixture *fx, int bell)
 		const char *text;
 	} bad[] = {
 		{ "an empty ring", { good, 0, bell }, -EINVAL, SIZES },
-		{ "a tiny one", { good, PBFT_RING_MIN / 2, bell }, -EINVAL, SIZES },
-		{ "a huge one", { good, PBFT_RING_MAX * 2, bell }, -EINVAL, SIZES },
+		{ "a tiny ring", { good, PBFT_RING_MIN / 2, bell }, -EINVAL, SIZES },
+		{ "a huge ring", { good, PBFT_RING_MAX * 2, bell }, -EINVAL, SIZES },
 		{ "an odd size", { good, SIZE - 16, bell }, -EINVAL, SIZES },
 		{ "an odd place", { good + 16, SIZE, bell }, -EINVAL, "the ring must be page-aligned" },
-		{ "no bell", { good, SIZE, -1 }, -EBADF, BELL },
-		{ "a socket as bell", { good, SIZE, fx->nl->fd }, -EBADF, BELL },
+		{ "no eventfd", { good, SIZE, -1 }, -EBADF, BELL },
+		{ "a socket as eventfd", { good, SIZE, fx->nl->fd }, -EBADF, BELL },
 		{ "no memory", { 0, SIZE, bell }, -EFAULT, MEMORY },
 		{ "the last addresses", { -SIZE, SIZE, bell }, -EFAULT, MEMORY },
 		{ "too little memory", { cut, SIZE, bell }, -EFAULT, MEMORY },
@@ -86,7 +86,7 @@ static void test_bad_rings(struct fixture *fx, int bell)
 		was_refused(fx, pbft_nl_transact(fx->nl, bind_msg(fx, &bad[i].ring), NULL, NULL),
 			    bad[i].err, bad[i].text, bad[i].what);
 	was_refused(fx, bind_by_write(fx, &(struct pbft_nl_ring){ good, SIZE, bell }), -EPERM,
-		    "a BIND with a ring must be sent with the kernel's address", "by write()");
+		    "a BIND with a ring must be sent with the kernel's address", "BIND by write()");
 }
 
 /* Bind repeatedly, on the same socket and on new ones, with accepted and refused rings. */
@@ -116,9 +116,9 @@ void test_ring(struct fixture *fx)
 
 	test_bad_rings(fx, bell);
 	close(bell);
-	point(!locked_kb(), "none of them is charged");
-	point(bind_often(fx->name), "a good ring is taken, and charged");
+	point(!locked_kb(), "no refused ring leaves memory locked");
+	point(bind_often(fx->name), "a valid ring is accepted and charged as locked memory");
 	for (int tries = 60000; tries && locked_kb(); tries--)
 		usleep(10000);
-	point(!locked_kb(), "the charge ends with the binding");
+	point(!locked_kb(), "a ring's locked memory is released when its binding ends");
 }

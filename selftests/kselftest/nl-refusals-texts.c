@@ -122,6 +122,6 @@ void test_all_texts(void)
 			point(false, "provoked: %s: \"%s\"", t->where, t->format);
 		}
 	}
-	point(provoked > 60, "%u of the source's sentences were provoked, %u excused",
+	point(provoked > 60, "%u of the module's error messages were provoked, %u are exempt",
 	   provoked, other);
 }

@@ -205,10 +205,11 @@ static void test_endpoints(struct fixture *fx)
 	struct sockaddr_in own = endpoint_of(0);
 	int fd;
 
-	must(fx, send_refusal(fx, &elsewhere), "an endpoint elsewhere is accepted");
+	must(fx, send_refusal(fx, &elsewhere),
+	     "SET accepts an endpoint that is not a local address");
 	check_up_fails(fx, "our own endpoint is not an address of this namespace");
 	must(fx, send_refusal(fx, &(struct refusal){ .cmd = PBFT_CMD_SET }),
-	     "and replaced by one that is here");
+	     "SET replaces the endpoint by a local one");
 	fd = socket(AF_INET, SOCK_DGRAM, 0);
 	if (bind(fd, (struct sockaddr *)&own, sizeof(own)))
 		diag("bind: %s", strerror(errno));
@@ -226,25 +227,25 @@ static void test_null_service(struct fixture *fx)
 	struct pbft_nl_bound bound;
 	int err;
 
-	must(fx, pbft_nl_down(fx->nl, fx->name), "DOWN");
-	must(fx, send_refusal(fx, &null_service), "the null service");
-	must(fx, pbft_nl_up(fx->nl, fx->name, &genesis), "UP");
+	must(fx, pbft_nl_down(fx->nl, fx->name), "DOWN succeeds");
+	must(fx, send_refusal(fx, &null_service), "SET selects the null service");
+	must(fx, pbft_nl_up(fx->nl, fx->name, &genesis), "UP succeeds with the null service");
 	err = pbft_nl_bind(fx->nl, fx->name, &head, false, &bound);
 	note_refusal(pbft_nl_error(fx->nl));
 	ok(err == -EINVAL && !strcmp(pbft_nl_error(fx->nl),
 		"this instance runs the null service, which needs no daemon"),
-	   "BIND to it: %s", pbft_nl_error(fx->nl));
+	   "BIND to the null service: %s", pbft_nl_error(fx->nl));
 	err = pbft_nl_recover(fx->nl, fx->name);
 	note_refusal(pbft_nl_error(fx->nl));
 	ok(err == -EINVAL && !strcmp(pbft_nl_error(fx->nl),
 		"this instance runs the null service, which has no state to recover"),
-	   "RECOVER of it: %s", pbft_nl_error(fx->nl));
-	must(fx, pbft_nl_set_key(fx->nl, fx->name, 1), "another generation of keys");
+	   "RECOVER of the null service: %s", pbft_nl_error(fx->nl));
+	must(fx, pbft_nl_set_key(fx->nl, fx->name, 1), "SET_KEY sets a newer key generation");
 	err = pbft_nl_set_key(fx->nl, fx->name, 0);
 	note_refusal(pbft_nl_error(fx->nl));
 	ok(err == -EINVAL && !strcmp(pbft_nl_error(fx->nl),
 		"key generation 0 is older than 1: others would refuse it"),
-	   "SET_KEY to an older one: %s", pbft_nl_error(fx->nl));
+	   "SET_KEY to an older generation: %s", pbft_nl_error(fx->nl));
 }
 
 /*
@@ -259,10 +260,10 @@ static void test_daemon(struct fixture *fx, struct pbft_nl *second)
 	struct pbft_nl_bound bound;
 	int err;
 
-	must(fx, pbft_nl_bind(fx->nl, fx->name, &head, false, &bound), "BIND");
+	must(fx, pbft_nl_bind(fx->nl, fx->name, &head, false, &bound), "BIND succeeds");
 	fx->id = bound.id;
 	fx->nl = second;
-	must(fx, pbft_nl_recover(fx->nl, fx->name), "RECOVER");
+	must(fx, pbft_nl_recover(fx->nl, fx->name), "RECOVER succeeds");
 	run(fx, unprivileged_commands);
 	fx->nl = first;
 	run(fx, daemon_commands);
@@ -270,8 +271,9 @@ static void test_daemon(struct fixture *fx, struct pbft_nl *second)
 	fx->nl = second;
 	must(fx, pbft_nl_down(fx->nl, fx->name), "a stopped instance goes DOWN");
 	err = pbft_nl_dispatch(first, &ops, NULL, 0);
-	ok(err == -ENETDOWN, "its daemon is notified: %s", pbft_nl_error(first));
-	must(fx, pbft_nl_up(fx->nl, fx->name, &genesis), "and UP again");
+	ok(err == -ENETDOWN, "a bound daemon is notified of DOWN: %s", pbft_nl_error(first));
+	must(fx, pbft_nl_up(fx->nl, fx->name, &genesis),
+	     "the instance comes UP again after it has stopped");
 	fx->nl = first;
 }
 
@@ -291,7 +293,7 @@ static void test_secrecy(struct fixture *fx)
 		recv(nl_socket_get_fd(sk), answer, sizeof(answer), 0) : -1;
 	ok(len > 0 && memmem(answer, len, fx->public_key[0], 32) &&
 	   !memmem(answer, len, fx->private_key[0], 32),
-	   "a refusal brings back the message, but no private key");
+	   "a netlink error echoes the request without its private key");
 	nlmsg_free(msg);
 	nl_socket_free(sk);
 }
@@ -317,7 +319,7 @@ static void test_unprivileged(struct fixture *fx)
 	}
 	waitpid(pid, &status, 0);
 	if (!ok(WIFEXITED(status) && !WEXITSTATUS(status),
-		"without CAP_NET_ADMIN: not permitted"))
+		"DEL without CAP_NET_ADMIN is not permitted"))
 		diag("status %x", status);
 }
 
@@ -336,18 +338,20 @@ int main(void)
 		printf("Bail out! %s\n", err);
 		return 1;
 	}
-	run_unchanged(&fx, set_new, "none of these made an instance");
+	run_unchanged(&fx, set_new, "no refused SET has created an instance");
 
 	fx.name = "x";
 	must(&fx, send_refusal(&fx, &(struct refusal){ .cmd = PBFT_CMD_SET }),
-	     "the message they all depart from is accepted");
-	run_unchanged(&fx, set_down, "an instance that is down is as it was");
-	run_unchanged(&fx, commands, "still");
-	run_unchanged(&fx, commands_down, "still");
+	     "the valid SET from which the refused ones are derived is accepted");
+	run_unchanged(&fx, set_down, "refused SETs leave an instance that is down unchanged");
+	run_unchanged(&fx, commands,
+		      "commands refused for their attributes leave the instance unchanged");
+	run_unchanged(&fx, commands_down,
+		      "commands refused while down leave the instance unchanged");
 	test_endpoints(&fx);
-	must(&fx, pbft_nl_up(fx.nl, fx.name, &genesis), "UP");
-	run_unchanged(&fx, set_up, "an instance that is up is as it was");
-	run_unchanged(&fx, commands_up, "still");
+	must(&fx, pbft_nl_up(fx.nl, fx.name, &genesis), "UP succeeds");
+	run_unchanged(&fx, set_up, "refused SETs leave an instance that is up unchanged");
+	run_unchanged(&fx, commands_up, "commands refused while up leave the instance unchanged");
 	test_many(&fx);
 	test_ring(&fx);
 	test_secrecy(&fx);
@@ -356,12 +360,12 @@ int main(void)
 	pbft_nl_use_ring(fx.nl, PBFT_RING_MIN);
 	test_daemon(&fx, second);
 	test_null_service(&fx);
-	must(&fx, pbft_nl_down(fx.nl, fx.name), "DOWN");
+	must(&fx, pbft_nl_down(fx.nl, fx.name), "DOWN succeeds with the null service");
 	test_raw_keys(&fx);
 	test_interface(&fx);
 	test_journal(&fx);
 	test_all_texts();
-	must(&fx, pbft_nl_del(fx.nl, fx.name), "DEL");
+	must(&fx, pbft_nl_del(fx.nl, fx.name), "DEL succeeds");
 	pbft_nl_close(second);
 	pbft_nl_close(fx.nl);
 	return done_testing();

@@ -167,11 +167,12 @@ static void check(int (*child)(void), int wanted, const char *what)
 
 int main(void)
 {
-	check(try_all, ALLOWED, "root: every command is looked at");
+	check(try_all, ALLOWED, "root: no command is refused for lack of permission");
 	check(as_somebody, REFUSED, "an ordinary user: every command is refused");
 	check(as_root_of_both, ALLOWED,
-	      "an ordinary user with user and network namespaces: every command is looked at");
-	check(configure, ALLOWED, "and an instance can be created there, but does not come up");
+	      "a user with own user and network namespaces passes the permission check");
+	check(configure, ALLOWED,
+	      "an instance can be created in a user namespace, but not brought up");
 	check(as_root_of_another, REFUSED,
 	      "root of a user namespace that does not own this one: every command is refused");
 	check(as_root_below, REFUSED,

@@ -48,4 +48,4 @@ for id in 0 1 2 3; do
 	in_ns 3 pbftctl del "f$id" 2>/dev/null
 done
 in_ns 3 pbftctl show >"$T/left" 2>&1
-check_is "nothing of the fuzzers' is left" "$(grep -c '^instance f' "$T/left")" 0
+check_is "no instance of the fuzzers is left" "$(grep -c '^instance f' "$T/left")" 0

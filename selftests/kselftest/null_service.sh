@@ -20,11 +20,11 @@ done
 check_is "show prints the service" "$(field 0 service) $(field 0 null_reply)" "null 101"
 check "a request is answered" kv put alpha one
 # The null service returns only zeros, which pbft-kv decodes as success with an empty value.
-check_is "by zeros" "$(kv get alpha)" ""
+check_is "the null service's result decodes as an empty value" "$(kv get alpha)" ""
 records "$T/many.rec" 1 500
-check "500 requests, pipelined" kv load "$T/many.rec"
+check "500 pipelined requests are answered" kv load "$T/many.rec"
 check "checkpoints become stable" wait_field 1 h -ge 16
 agree_suite 0 1 2 3
 background pbftd ip netns exec "${NS}0" pbftd -i "$NAME" --db "$T/db"
 wait_until gone "$PID"
-check "a daemon is refused" grep -q . "$T/pbftd.log"
+check "a daemon cannot bind to an instance with the null service" grep -q . "$T/pbftd.log"

@@ -28,8 +28,9 @@ make_net 4
 make_conf 4 CheckpointInterval=16 Window=64
 start_cluster k u k u
 one_socket small
-check "small: datagrams shared packets" joined small
-check "small: so did the replies of a kernel replica" field_is 0 tx_replies_joined -gt 0
+check "small values: the clients' datagrams share packets" joined small
+check "small values: the replies of a kernel replica share packets" \
+	field_is 0 tx_replies_joined -gt 0
 one_socket large --value-size 4000
 one_socket plain --no-offload
 agree_suite 0 1 2 3

@@ -23,13 +23,15 @@ boot()
 }
 
 for m in 0 1 2; do boot $m "$CONF"; done
-check "an open client stores" open -k "$T/key" cas greeting - hello
-check_is "and reads" "$(open -k "$T/key" get greeting)" hello
-check "a fresh key does not find it" refused 'no such key' open get greeting
-check_is "a registered client does, by the public key" \
+check "an open client stores a value" open -k "$T/key" cas greeting - hello
+check_is "the open client reads its value" "$(open -k "$T/key" get greeting)" hello
+check "an open client with a fresh key does not find another's value" \
+	refused 'no such key' open get greeting
+check_is "a registered client finds the open client's value under its public key" \
 	"$(kv get "open/$(pbftctl pubkey --sign "$T/key")/greeting")" hello
-check "showconf has the line" has_line
-check "it stays while the replica is up" refused 'OpenClients cannot change' \
+check "showconf prints OpenClients = yes" has_line
+check "OpenClients cannot change while the replica is up" refused 'OpenClients cannot change' \
 	in_ns 1 pbftctl syncconf "$NAME" "$T/closed.conf"
 boot 3 "$T/closed.conf"
-check "a replica without it is named" wait_until shows 1 'replica 3 has OpenClients = '
+check "show names a replica that lacks OpenClients" \
+	wait_until shows 1 'replica 3 has OpenClients = '

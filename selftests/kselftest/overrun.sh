@@ -28,24 +28,24 @@ for id in 0 1 2 3; do
 done
 wait_all wait_active
 singles=0
-check "a message goes out where it came up" wait_until one_by_one
+check "a message goes to an idle daemon directly, without the work item" wait_until one_by_one
 records "$T/one.rec" 1 300
 sed -i "/^[^	]*[05]0	/s/\$/$(head -c 3000 /dev/zero | tr '\0' x)/" "$T/one.rec"
-check "300 records are taken" kv load "$T/one.rec"
-check "sockets were full: delivery waited" field_is 0 daemon_stalls -gt 0
+check "300 records are stored despite slow daemons" kv load "$T/one.rec"
+check "delivery has waited for a full netlink socket" field_is 0 daemon_stalls -gt 0
 diag "replica 0: $(field 0 daemon_stalls) times"
-check "others had to wait for the work item" \
+check "some messages went to the daemon through the work item" \
 	test "$(field 0 daemon_direct)" -lt "$(field 0 daemon_messages)"
-check "all have executed the same" agree head 0 1 2 3
+check "all replicas have executed the same batches" agree head 0 1 2 3
 both=$(fields 3 daemon_ring daemon_messages)
 check "replica 3 has used its ring" test "${both% *}" -gt 0
-check "and its socket" test "${both% *}" -lt "${both#* }"
+check "replica 3 has also used its netlink socket" test "${both% *}" -lt "${both#* }"
 for id in 0 1 2 3; do
 	end "$(daemon_pid $id)"
 	diag "replica $id: $(grep '^repeated' "$T/daemon$id.log")"
-	check_is "replica $id: each operation once" \
+	check_is "replica $id: the daemon has executed each operation once" \
 		"$(grep '^operations' "$T/daemon$id.log")" "operations $((singles + 300))"
-	check_is "replica $id: and the state of replica 0" \
+	check_is "replica $id: the daemon has the state of replica 0" \
 		"$(grep '^state' "$T/daemon$id.log")" "$(grep '^state' "$T/daemon0.log")"
 done
 check "no replica stopped" running 0 1 2 3

@@ -34,8 +34,8 @@ others()
 	echo "0 1 2 3" | sed "s/$1//"
 }
 
-# deafen I: drop all packets to this replica
-deafen()
+# drop_inbound I: drop all packets to this replica
+drop_inbound()
 {
 	for id in $(others "$1"); do
 		cut_off "$id" "$1" || return 1
@@ -54,7 +54,7 @@ halves()
 {
 	cut_off 0 2 3 && cut_off 1 2 3 && cut_off 2 0 1 && cut_off 3 0 1
 }
-check "two halves" halves
+check "the network is partitioned into two halves" halves
 
 # Wait until each replica has sent many more packets, so that its timers have fired many times.
 time_passes()
@@ -73,7 +73,7 @@ largest()
 
 # Wait before sampling the replicas' positions, because messages sent before the partition may still
 # complete a commit or a view change.
-check "what was under way has come to rest" time_passes
+check "messages from before the partition have had time to arrive" time_passes
 at=$(largest last_committed)
 highest=$(largest view)
 for id in 0 1 2 3; do
@@ -85,10 +85,10 @@ put=$PID
 background get ip netns exec "${NS}c" pbft-kv -c "$CONF" -i 104 \
 	-k "$KEYS/client-104.key" -q -t "$PATIENCE" list
 get=$PID
-check "time passes" time_passes
-check_is "nothing was committed meanwhile" "$(largest last_committed)" "$at"
-check "no put was answered" alive "$put"
-check "nor a read, from two replicas that agree" alive "$get"
+check "the replicas keep sending during the partition" time_passes
+check_is "nothing is committed during the partition" "$(largest last_committed)" "$at"
+check "no put is answered during the partition" alive "$put"
+check "no read is answered during the partition, although two replicas agree" alive "$get"
 
 # not_elsewhere I: succeed if replica I is still active in its earlier view, or is in a view change.
 # Both are correct: a replica with a pending operation leaves its view, unless it had long lost
@@ -102,36 +102,36 @@ not_elsewhere()
 	[ "${now#* }" = true ] || [ "$now" = "$was" ]
 }
 for id in 0 1 2 3; do
-	check "replica $id is active in no other view" not_elsewhere $id
+	check "replica $id has not become active in another view" not_elsewhere $id
 done
-check "and none has gone from view to view" test "$(largest view)" -le $((highest + 1))
+check "no replica has changed views repeatedly" test "$(largest view)" -le $((highest + 1))
 diag "neither has a quorum: replica 2 is in view $(field 2 view), pending: $(field 2 pending)"
 heal
-check "together again, work goes on" goes_on 3
+check "execution resumes when the partition heals" goes_on 3
 wait_all wait_active
-check "the put is answered" wait_until gone "$put"
-check "and well" wait "$put"
-check "so is the read" wait_until gone "$get"
-check "and well" wait "$get"
+check "the put from during the partition finishes" wait_until gone "$put"
+check "the put from during the partition succeeds" wait "$put"
+check "the read from during the partition finishes" wait_until gone "$get"
+check "the read from during the partition succeeds" wait "$get"
 
 find_primary 1
 primary=$PRIMARY view=$VIEW
-check "the primary can send, but receives nothing" deafen "$primary"
+check "the primary can send, but receives nothing" drop_inbound "$primary"
 other=$(((primary + 1) % 4))
-check "the others leave its view" wait_view "$other" $((view + 1))
-check "and work goes on" goes_on "$other"
+check "the backups replace a primary that receives nothing" wait_view "$other" $((view + 1))
+check "execution continues without the primary that receives nothing" goes_on "$other"
 heal
-check "it comes back, to their view" wait_view "$primary" $((view + 1))
+check "the primary that received nothing joins the new view" wait_view "$primary" $((view + 1))
 
 find_primary 1
 primary=$PRIMARY view=$VIEW
 # shellcheck disable=SC2046 # a word for each replica
 check "the primary receives, but cannot send to replicas" cut_off "$primary" $(others "$primary")
 other=$(((primary + 1) % 4))
-check "the others leave its view" wait_view "$other" $((view + 1))
-check "and work goes on" goes_on "$other"
+check "the backups replace a primary that cannot send" wait_view "$other" $((view + 1))
+check "execution continues without the primary that cannot send" goes_on "$other"
 heal
-check "it comes back, to their view" wait_view "$primary" $((view + 1))
+check "the primary that could not send joins the new view" wait_view "$primary" $((view + 1))
 
 kill -INT "$BENCH"
 history_suite load

@@ -14,7 +14,7 @@ start_cluster k k k k
 crash 3
 rm -rf "$T/$NAME-db3"
 records "$T/a.rec" 1 800
-check "800 records without the fourth replica" kv load "$T/a.rec"
+check "800 records are stored without the fourth replica" kv load "$T/a.rec"
 
 # Save the JSON and the text output of pbftctl show, and succeed if a transfer is in progress. The
 # daemon is stopped meanwhile, so that the transfer cannot end between the two.
@@ -34,23 +34,25 @@ number()
 	sed -n 's/.*"'"$1"'": *\([0-9]*\).*/\1/p' "$T/show"
 }
 
-check "its link is slow" in_ns 3 tc qdisc replace dev eth0 root netem delay 300ms
-check "it comes back" kernel_setconf 3
-check "as one that has lived before" kernel_up 3
+check "the link of the fourth replica is slowed down" \
+	in_ns 3 tc qdisc replace dev eth0 root netem delay 300ms
+check "the fourth replica is configured again" kernel_setconf 3
+check "the fourth replica comes up without --genesis" kernel_up 3
 start_daemon 3
 background wait ip netns exec "${NS}3" pbftctl wait "$NAME" --synced --voting --progress \
 	--timeout "$PATIENCE"
 WAIT=$PID
-check "how much of the state is here is shown" wait_until fetch_shown
-check "no more than there is" test "$(number fetch_done)" -le "$(number fetch_total)"
-check "in the text output, too" grep -q 'target [0-9]* ([0-9]*% of [0-9]* bytes here)' \
-	"$T/show.log"
+check "show --json prints the progress of the state transfer" wait_until fetch_shown
+check "the fetched bytes do not exceed the total" \
+	test "$(number fetch_done)" -le "$(number fetch_total)"
+check "show prints the progress of the state transfer as text" \
+	grep -q 'target [0-9]* ([0-9]*% of [0-9]* bytes here)' "$T/show.log"
 check "the link is fast again" in_ns 3 tc qdisc del dev eth0 root
-check "wait shows the progress" wait_until gone "$WAIT"
+check "wait --progress finishes after the state transfer" wait_until gone "$WAIT"
 wait "$WAIT"
-check_is "that it is done" $? 0
-check "and was shown a bar" grep -q 'state after [0-9]* \[#* *\]  *[0-9]*% of [0-9]* bytes' \
-	"$T/wait.log"
-check "nothing is shown of a state that is here" sh -c "! ip netns exec ${NS}3 \
+check_is "wait --progress exits with status 0" $? 0
+check "wait --progress has printed a progress bar" \
+	grep -q 'state after [0-9]* \[#* *\]  *[0-9]*% of [0-9]* bytes' "$T/wait.log"
+check "show prints no progress after the state transfer" sh -c "! ip netns exec ${NS}3 \
 	pbftctl show $NAME --json | grep -q fetch_total"
 agree_suite 0 1 2 3

@@ -38,19 +38,19 @@ machine()
 	background "machine$1" ip netns exec "$NS$1" sh "$T/m$1/commands"
 }
 
-check "the page is here" test -r "$PAGE"
+check "install.rst is readable" test -r "$PAGE"
 need_module
 make_net 4
 cd "$T" || exit 1
 block 2 >"$T/genconf"
-check "keys and the cluster file" sh "$T/genconf"
+check "the manual's commands create the keys and the cluster file" sh "$T/genconf"
 for id in 0 1 2 3; do
 	machine $id
 	eval "MACHINE_$id=$PID"
 done
 for id in 0 1 2 3; do
 	eval "wait \$MACHINE_$id"
-	check_is "replica $id is up, and they agree" $? 0
+	check_is "the manual's commands start replica $id" $? 0
 done
 cp keys/client-100.key .
 block 4 >"$T/client"

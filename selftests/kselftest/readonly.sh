@@ -28,14 +28,14 @@ read_unordered()
 make_net 4
 make_conf 4 ReadOnly=yes CheckpointInterval=8 Window=32
 start_cluster k u k u
-check_is "the kernel knows" "$(field 0 read_only)" 1
-check "put" kv put alpha one
+check_is "show reports that ReadOnly is on" "$(field 0 read_only)" 1
+check "a value is stored" kv put alpha one
 before=$(reads 0 2)
 for _ in 1 2 3 4 5; do
-	check_is "get" "$(kv get alpha)" one
+	check_is "get returns the value" "$(kv get alpha)" one
 done
-check "reads were answered without an order" [ "$(reads 0 2)" -gt "$before" ]
-check "and such a read is in no log" wait_until read_unordered
+check "kernel replicas have answered read-only requests" [ "$(reads 0 2)" -gt "$before" ]
+check "a read-only request adds no operation to the log" wait_until read_unordered
 client_suite 100
 
 start_bench calm 100-103 -n 400

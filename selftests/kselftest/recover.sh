@@ -67,21 +67,22 @@ stored()
 
 # ---- requests for a recovery that must wait or be refused ----------------------------
 
-check "nothing was recovered yet" field_is 0 recovery = none
+check "a new replica reports no recovery" field_is 0 recovery = none
 check "the daemon is asked to recover before the first checkpoint" recover 0
-check "not twice at a time" refused "a recovery is under way already" recover 0
-check_is "it waits for a checkpoint that is stable" "$(field 0 recovery)" running
+check "a second recovery is refused while one is under way" \
+	refused "a recovery is under way already" recover 0
+check_is "the recovery waits for a stable checkpoint" "$(field 0 recovery)" running
 end "$(daemon_pid 1)"
 wait_field 1 bound = false
 check "a replica without a daemon cannot recover" refused \
 	"no daemon is bound to this instance, so the state cannot be checked" recover 1
 start_daemon 1
-check "a daemon again" wait_field 1 bound = true
+check "the restarted daemon binds" wait_field 1 bound = true
 
 # ---- damage under load ----------------------------------------------------------------
 
 hay=$(head -c 3000 /dev/zero | tr '\0' .)
-check "a value to be damaged" kv put needle "straight-needle-in-the-hay$hay"
+check "a value to be damaged is stored" kv put needle "straight-needle-in-the-hay$hay"
 background monitor ip netns exec "${NS}3" pbftctl monitor "$NAME"
 wait_until grep -qs ^snapshot "$T/monitor.log"
 records "$T/one.rec" 1 100
@@ -89,81 +90,89 @@ records "$T/one.rec" 1 100
 background load keep_loading
 LOAD=$PID
 check "load is under way" wait_until rounds_reach 1
-check "what waited for a checkpoint is done" wait_kernel 0 --recovered
-check_is "and found nothing" "$(fields 0 recovery pages_checked pages_damaged)" "done 2048 0"
+check "the recovery that waited for a checkpoint completes" wait_kernel 0 --recovered
+check_is "the recovery of an intact replica finds no damage" \
+	"$(fields 0 recovery pages_checked pages_damaged)" "done 2048 0"
 check "the value is in the database" wait_until stored straight-needle 3
-check "a bit of it turns over" damage straight-needle 3
+check "a bit of the value is flipped in the database" damage straight-needle 3
 in_ns 3 pbftctl recover "$NAME" --wait --timeout "$PATIENCE" >"$T/report" 2>&1
-check_is "recovered" $? 0
+check_is "pbftctl recover --wait succeeds on the damaged replica" $? 0
 diag "$(cat "$T/report")"
-check "the report lists what was found" grep -q \
+check "the recovery report lists one damaged and repaired page" grep -q \
 	'^r: recovery done, 2048 of 2048 pages checked at [0-9]*, 1 damaged, 1 repaired, ended [0-9-]*T[0-9:]*[+-]..:.., key generation 1$' \
 	"$T/report"
-check_is "show says so, too" "$(fields 3 recovery recovery_scheduled pages_damaged \
-	pages_repaired)" "done false 1 1"
+check_is "show reports one damaged and repaired page" \
+	"$(fields 3 recovery recovery_scheduled pages_damaged pages_repaired)" "done false 1 1"
 for id in 0 1 2; do
-	check "replica $id has seen its new keys" wait_until knows_generation $id 3 1
-	check "and recovers" recover $id
-	check "to the end" wait_kernel $id --recovered
-	check_is "nothing was damaged" "$(fields $id recovery pages_damaged)" "done 0"
+	check "replica $id has seen the new keys of replica 3" wait_until knows_generation $id 3 1
+	check "a recovery of an intact replica starts" recover $id
+	check "the recovery of an intact replica completes" wait_kernel $id --recovered
+	check_is "the intact replica has found no damage" \
+		"$(fields $id recovery pages_damaged)" "done 0"
 done
 for id in 1 2; do
 	check "replica $id is accepted under its new keys" wait_until knows_generation 3 $id 1
 done
-check "replica 0 under those after them" wait_until knows_generation 3 0 2
+check "replica 0 is accepted under the keys of its second recovery" \
+	wait_until knows_generation 3 0 2
 for id in 0 1 2 3; do
 	check_is "replica $id dropped nothing for a MAC" "$(field $id drop_mac)" 0
 done
-check "load goes on" wait_until rounds_reach $(($(wc -l <"$T/rounds") + 1))
-check "the monitor has reported it" wait_until sh -c "grep -q '^recovery-begun $NAME: ' $T/monitor.log &&
+check "the load continues after the recoveries" \
+	wait_until rounds_reach $(($(wc -l <"$T/rounds") + 1))
+check "the monitor has reported the beginning and end of the recovery" \
+	wait_until sh -c "grep -q '^recovery-begun $NAME: ' $T/monitor.log &&
 	grep -q '^recovery-ended $NAME: ' $T/monitor.log"
 touch "$T/enough"
 check "the load ends without an error" wait_load
-check_is "nobody changed the view" "$(field 0 view)" 0
-check "all of it is there" kv verify "$T/one.rec"
+check_is "no view change has occurred" "$(field 0 view)" 0
+check "all records of the load are stored" kv verify "$T/one.rec"
 agree_suite 0 1 2 3
 # on_record GENERATION: succeed if replica 3's database has stored this key generation.
 on_record()
 {
 	in_ns 3 pbftd --dump-head --db "$T/$NAME-db3" | grep -qx "generation $1"
 }
-check "replica 3 goes to generation 2" in_ns 3 pbftctl rotate-key "$NAME" 2
-check "which its daemon keeps" wait_until on_record 2
+check "replica 3 rotates to key generation 2" in_ns 3 pbftctl rotate-key "$NAME" 2
+check "the daemon stores the new key generation" wait_until on_record 2
 end "$(daemon_pid 3)"
-check "the database is sound" pbftd --dump-head --check --db "$T/$NAME-db3"
+check "the repaired database is intact" pbftd --dump-head --check --db "$T/$NAME-db3"
 
 # ---- the key generation survives a restart of the replica --------------------------------
 
 for generation in 100 200; do
-	check "replica 0 goes to generation $generation" \
+	check "replica 0 rotates to key generation $generation" \
 		in_ns 0 pbftctl rotate-key "$NAME" $generation
-	check "which is accepted" wait_until knows_generation 3 0 $generation
+	check "a peer accepts the new key generation" wait_until knows_generation 3 0 $generation
 done
-check "a recovery goes on from there" recover 0
-check "to its end" wait_kernel 0 --recovered
-check_is "under the next one" "$(field 0 key_id)" 201
-check "which is accepted, too" wait_until knows_generation 3 0 201
+check "a recovery starts at key generation 200" recover 0
+check "the recovery from key generation 200 completes" wait_kernel 0 --recovered
+check_is "the recovery advances to key generation 201" "$(field 0 key_id)" 201
+check "a peer accepts key generation 201" wait_until knows_generation 3 0 201
 crash 3
-check "a replica that is recreated" kernel_setconf 3
-check "comes up" kernel_up 3
-check_is "under the first generation, which nobody accepts" "$(field 3 key_id)" 0
+check "the instance of replica 3 is recreated" kernel_setconf 3
+check "the recreated instance comes up" kernel_up 3
+check_is "the recreated instance starts at key generation 0" "$(field 3 key_id)" 0
 start_daemon 3
-check "its daemon knows which it was" wait_field 3 key_id = 2
+check "the daemon restores the stored key generation" wait_field 3 key_id = 2
 start_load two 102 200
-check "it votes again" wait_voting 3
-check "and accepts replica 0" wait_until knows_generation 3 0 201
-check "and nobody minds" wait_load
+check "the recreated replica votes again" wait_voting 3
+check "the recreated replica accepts the key generation of replica 0" \
+	wait_until knows_generation 3 0 201
+check "the load completes while the recreated replica rejoins" wait_load
 agree_suite 0 1 2 3
 
 # ---- instances that cannot run a recovery --------------------------------------------------
 
 crash 3
-check "a null service" in_ns 3 pbftctl setconf "$NAME" "$CONF" --key "$KEYS/replica-3.key" \
-	--service null
-check "has nothing to recover" refused \
+check "an instance with the null service is configured" \
+	in_ns 3 pbftctl setconf "$NAME" "$CONF" --key "$KEYS/replica-3.key" --service null
+check "a recovery of the null service is refused" refused \
 	"this instance runs the null service, which has no state to recover" recover 3
 in_ns 3 pbftctl del "$NAME"
-check "a replica that is down" kernel_setconf 3
-check "has to come up first" refused "the instance is down: bring it up first" recover 3
-check_is "and wants its arguments right" "$(in_ns 3 pbftctl recover "$NAME" --timeout 3 2>&1 |
+check "an instance is configured and left down" kernel_setconf 3
+check "a recovery of an instance that is down is refused" \
+	refused "the instance is down: bring it up first" recover 3
+check_is "pbftctl recover refuses --timeout without --wait" \
+	"$(in_ns 3 pbftctl recover "$NAME" --timeout 3 2>&1 |
 	head -n 1)" "pbftctl recover: --timeout without --wait"

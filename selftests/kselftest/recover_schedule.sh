@@ -10,8 +10,8 @@ SLOT=${SLOT:-10}	# seconds in each replica's time slot; the recovery period has 
 make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=60s Recovery=$((4 * SLOT))s
 start_cluster k k k u
-check_is "the kernel has it" "$(in_ns 0 pbftctl showconf "$NAME" | sed -n 's/^Recovery = //p')" \
-	"$((4 * SLOT))s"
+check_is "showconf prints the recovery period" \
+	"$(in_ns 0 pbftctl showconf "$NAME" | sed -n 's/^Recovery = //p')" "$((4 * SLOT))s"
 for id in 0 1 2; do
 	background "monitor$id" ip netns exec "$NS$id" pbftctl monitor "$NAME" --json
 done
@@ -33,7 +33,7 @@ all_recovered()
 	done
 }
 
-check "all of them recover in turn" wait_until all_recovered
+check "all replicas complete a scheduled recovery" wait_until all_recovered
 for id in 0 1 2 3; do
 	check "replica $id has new keys" field_is $id key_id -ge 1
 done
@@ -58,7 +58,8 @@ turns()
 
 turns >"$T/turns"
 # shellcheck disable=SC2016 # the program is for awk
-check "each in its own slots" awk '$1 != $2 && $1 != $3 { bad = 1 } END { exit bad || NR < 3 }' "$T/turns"
+check "each kernel replica begins its recoveries in its own time slots" \
+	awk '$1 != $2 && $1 != $3 { bad = 1 } END { exit bad || NR < 3 }' "$T/turns"
 diag "$(cat "$T/turns")"
 
 for id in 0 1 2 3; do
@@ -73,6 +74,6 @@ all_again()
 	done
 }
 
-check "and once more, without requests" wait_until all_again
-check "no view was left for it" field_is 0 view = 0
+check "all replicas begin another recovery in an idle cluster" wait_until all_again
+check "the recoveries have caused no view change" field_is 0 view = 0
 agree_suite 0 1 2 3

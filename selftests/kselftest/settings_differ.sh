@@ -54,26 +54,32 @@ for i in 0 1 2; do
 	fi
 done
 check "three replicas work" kv put alpha one
-check "the fourth has another interval" odd_one CheckpointInterval 32
-check "the others show it" wait_until shows 0 'replica 3 has CheckpointInterval = 32, this one 16'
-check "and so does the replica itself" wait_until shows 3 'has CheckpointInterval = 16, this one 32'
-check "the kernel's log names it" \
+check "replica 3 starts with another CheckpointInterval" odd_one CheckpointInterval 32
+check "show on a peer reports the different CheckpointInterval" \
+	wait_until shows 0 'replica 3 has CheckpointInterval = 32, this one 16'
+check "show on replica 3 reports the different CheckpointInterval" \
+	wait_until shows 3 'has CheckpointInterval = 16, this one 32'
+check "the kernel's log reports the different CheckpointInterval" \
 	wait_until logged 'replica 3 has CheckpointInterval = 32, this one 16'
 in_ns 3 pbftctl wait "$NAME" --synced --timeout 1 2>"$T/err"
-check_is "it is not called synced" $? 3
-check "and wait says why" grep -q 'CheckpointInterval' "$T/err"
-check "the fourth has another epoch" next_one Epoch 9
-check "the kernel's log reports that its messages are dropped" \
+check_is "wait --synced times out on the misconfigured replica" $? 3
+check "wait --synced names the different CheckpointInterval" grep -q 'CheckpointInterval' "$T/err"
+check "replica 3 starts with another Epoch" next_one Epoch 9
+check "the kernel's log reports that messages of the other epoch are dropped" \
 	wait_until logged 'node 3 has epoch 9, this one 1: its messages are dropped'
-check "the fourth has another MAC" next_one Mac 'hmac(sha256)'
-check "log, show and wait of the others name it" names 0 '3 is rejected: it has Mac = hmac(sha256)'
-check "and those of the replica itself" names 3 'Mac = siphash128, this one hmac(sha256)'
+check "replica 3 starts with another Mac" next_one Mac 'hmac(sha256)'
+check "log, show and wait of a peer report the different Mac" \
+	names 0 '3 is rejected: it has Mac = hmac(sha256)'
+check "log, show and wait of replica 3 report the different Mac" \
+	names 3 'Mac = siphash128, this one hmac(sha256)'
 pbftctl genkey "$T/new.key"
-check "the fourth has other members" next_one Epoch 1 \
+check "replica 3 starts with another member list" next_one Epoch 1 \
 	"[Replica]\nId = 4\nPublicKey = $(pbftctl pubkey "$T/new.key")\nEndpoint = $(endpoint 4)\n"
-check "log, show and wait of the others name it" names 0 '3 has other members: 5 replicas, this one 4'
-check "and those of the replica itself" names 3 'other members: 4 replicas, this one 5'
+check "log, show and wait of a peer report the different member list" \
+	names 0 '3 has other members: 5 replicas, this one 4'
+check "log, show and wait of replica 3 report the different member list" \
+	names 3 'other members: 4 replicas, this one 5'
 printf '[Client]\nId = 200\nPublicKey = %s\n' "$(cat "$KEYS/replica-0.key")" | cat "$CONF" - >"$T/leak"
-check "a file that has the private key is not taken over" \
+check "syncconf refuses a cluster file that contains the private key" \
 	refused 'private key' in_ns 0 pbftctl syncconf "$NAME" "$T/leak"
-check "the others still work" kv put alpha two
+check "the other three replicas still serve" kv put alpha two

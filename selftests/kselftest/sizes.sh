@@ -17,20 +17,22 @@ of()
 	# shellcheck disable=SC2046 # a word for each replica
 	start_cluster $(yes "$kind" | head -n "$n")
 	records "$T/one.rec" 1 "$records"
-	check "n = $n: $records records" kv load "$T/one.rec"
+	check "n = $n: $records records are stored" kv load "$T/one.rec"
 	# shellcheck disable=SC2046 # a word for each replica
-	check "n = $n: all replicas executed the same" agree head $(seq 0 $((n - 1)))
+	check "n = $n: all replicas have executed the same batches" agree head $(seq 0 $((n - 1)))
 	id=0
 	while [ $id -lt "$lost" ]; do
 		in_ns $id ip link set eth0 down
 		id=$((id + 1))
 	done
-	check "n = $n: $lost are lost, and $records more go on" kv load "$T/one.rec"
-	check "n = $n: in a later view" wait_view "$lost" "$lost"
+	check "n = $n: with $lost replicas cut off, $records records are stored" \
+		kv load "$T/one.rec"
+	check "n = $n: a remaining replica is in a later view" wait_view "$lost" "$lost"
 	# shellcheck disable=SC2046 # a word for each replica
-	check "n = $n: the others executed the same" agree head $(seq "$lost" $((n - 1)))
+	check "n = $n: the remaining replicas have executed the same batches" \
+		agree head $(seq "$lost" $((n - 1)))
 	# shellcheck disable=SC2046 # a word for each replica
-	check "n = $n: none has stopped" running $(seq 0 $((n - 1)))
+	check "n = $n: no replica has stopped" running $(seq 0 $((n - 1)))
 	cleanup
 }
 

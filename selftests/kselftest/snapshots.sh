@@ -47,10 +47,10 @@ survives()
 {
 	HEAD=$(field 0 last_exec)
 	check "$1: the state is past the last checkpoint" field_is 0 h -lt "$HEAD"
-	check "$1: three daemons end, and start again" restart_daemons 0 1 2
-	check "$1: the fourth one loses its database" lose_database
-	check "$1: it has the others' state again" agree head 0 1 2 3
-	check_is "$1: nothing was ordered meanwhile" "$(field 0 last_exec)" "$HEAD"
+	check "$1: three daemons restart" restart_daemons 0 1 2
+	check "$1: the fourth daemon restarts without its database" lose_database
+	check "$1: the fourth replica fetches the state and catches up" agree head 0 1 2 3
+	check_is "$1: no batch was ordered during the state transfer" "$(field 0 last_exec)" "$HEAD"
 }
 
 make_net 4
@@ -60,16 +60,16 @@ make_conf 4 CheckpointInterval=16 Window=64 Timeout=30s BatchMax=1 Heartbeat=600
 start_cluster k k k k
 # Store more batches than the log holds, so that the state cannot be rebuilt by replaying the log.
 records "$T/a.rec" 1 205
-check "records, and then silence" kv load "$T/a.rec"
-check "all have executed them" agree head 0 1 2 3
+check "more batches are stored than the log holds" kv load "$T/a.rec"
+check "all replicas have executed the records" agree head 0 1 2 3
 survives "stopped"
 
 SYNC=always
-check "daemons that commit every batch" restart_daemons 0 1 2 3
+check "the daemons restart with --sync always" restart_daemons 0 1 2 3
 SIGNAL=KILL
 start_load b 101 30
-check "more records" wait_load
-check "all have executed them" agree head 0 1 2 3
+check "more records are stored" wait_load
+check "all replicas have executed the additional records" agree head 0 1 2 3
 survives "killed"
 check "every record is there" kv verify "$T/a.rec"
 agree_suite 0 1 2 3

@@ -12,21 +12,22 @@ KINDS="k k k k"
 make_net 4
 make_conf 4 CheckpointInterval=16 Window=64 Timeout=300ms Heartbeat=2s
 for id in 3 2; do
-	check "replica $id comes" start_replica "$id" --genesis
+	check "replica $id starts" start_replica "$id" --genesis
 	# Let the replica's timeout of 4.3 s pass. It sends a STATUS to each of three peers every
 	# 0.8 s, so wait for 18 packets.
-	check "and has waited" wait_field "$id" tx_packets -ge 18
-	check_is "without a quorum it stays in its view" "$(field "$id" view_changes)" 0
+	check "the started replica runs for longer than its timeout" \
+		wait_field "$id" tx_packets -ge 18
+	check_is "without a quorum a replica starts no view change" "$(field "$id" view_changes)" 0
 done
-check "replica 1 comes" start_replica 1 --genesis
+check "replica 1 starts" start_replica 1 --genesis
 for id in 3 2 1; do
-	check "three leave the view whose primary is not there, $id" \
+	check "replica $id starts a view change once a quorum runs without the primary" \
 		wait_field "$id" view_changes -ge 1
 done
-check "replica 0 comes" start_replica 0 --genesis
+check "replica 0 starts" start_replica 0 --genesis
 check "a client is served" kv put alpha one
 wait_all wait_active
-check_is "reads too" "$(kv get alpha)" one
+check_is "a get returns the stored value" "$(kv get alpha)" one
 records "$T/one.rec" 1 100
-check "and goes on" kv load "$T/one.rec"
+check "100 more records are stored" kv load "$T/one.rec"
 agree_suite 0 1 2 3

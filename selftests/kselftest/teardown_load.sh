@@ -110,12 +110,13 @@ again()
 	done
 }
 
-check "a cluster under load" load_cluster
-check "an instance is deleted and made again, $((instances / 2)) times" \
+check "a cluster starts under load" load_cluster
+check "an instance is deleted and recreated, $((instances / 2)) times" \
 	again $((instances / 2)) end_instance
 check "an instance is stopped and started, $((instances - instances / 2)) times" \
 	again $((instances - instances / 2)) stop_instance
-check "its namespace is deleted, $namespaces times" again "$namespaces" end_namespace
+check "an instance's namespace is deleted and recreated, $namespaces times" \
+	again "$namespaces" end_namespace
 check "the load goes on" going 20
 check "the module is unloaded under load" end_module
 unload_cluster
@@ -123,14 +124,14 @@ unload_cluster
 round=2
 while [ $round -le "$modules" ]; do
 	need_module
-	check "round $round: a cluster under load" load_cluster
+	check "round $round: a cluster starts under load" load_cluster
 	check "round $round: the module is unloaded" end_module
 	unload_cluster
 	round=$((round + 1))
 done
 
 need_module
-check "a last cluster under load" load_cluster
+check "a last cluster starts under load" load_cluster
 cleanup
-check "all namespaces at once, then the module" wait_until rmmod pbft
+check "the module unloads after all namespaces are deleted at once" wait_until rmmod pbft
 need_module

@@ -49,20 +49,21 @@ tracer backup 1 --client 101
 backup=$PID
 tracer json 0 --client 102 --count 20 --json
 json=$PID
-check_is "the machine's own trace buffer is left alone" "$(cat $TRACING/events/pbft/enable)" 0
+check_is "the global trace buffer is not used" "$(cat $TRACING/events/pbft/enable)" 0
 records "$T/many.rec" 1 20
-check "a client has 20 operations under way" kv_as 102 load "$T/many.rec"
-check "another has one" kv_as 101 put alpha one
+check "client 102 stores 20 pipelined records" kv_as 102 load "$T/many.rec"
+check "client 101 stores one value" kv_as 101 put alpha one
 for pid in $primary $backup $json; do
-	check "a tracer ends by itself" wait "$pid"
+	check "pbftctl trace exits by itself" wait "$pid"
 done
 diag "$(cat "$T/primary.log")"
-check "the primary's phases are in their order" shows primary \
+check "the primary's phases are traced in order" shows primary \
 	'client 101, operation 1: .* request from 101;.* pre-prepare to 1;.* prepare from .* apply;.* executed;.* reply to 101;$'
-check "so are the backup's" shows backup \
+check "the backup's phases are traced in order" shows backup \
 	'replica 1;.* pre-prepare from 0;.* apply;.* executed;.* reply to 101;$'
-check "votes are shown" shows primary ' commit from [12];'
-check_is "other namespaces are not" "$(grep -c ' from 0$\| to 0$' "$T/primary.log")" 0
+check "the trace shows commit votes" shows primary ' commit from [12];'
+check_is "the trace has no events of other namespaces" \
+	"$(grep -c ' from 0$\| to 0$' "$T/primary.log")" 0
 check_is "JSON has each operation once, from its request to its reply" "$(sed -n \
 	's/.*"t":\([0-9]*\),.*"total_ns":\([1-9][0-9]*\),.*"request","from":102.*"ns":\2,"phase":"reply".*/\1/p' \
 	"$T/json.log" | sort -n)" "$(seq 20)"
@@ -71,12 +72,13 @@ tracer killed 0
 end "$PID" KILL
 check_is "SIGKILL stops the tracing" "$(cat "$TRACING/instances/pbftctl-$PID/tracing_on")" 0
 in_ns 0 pbftctl trace "$NAME" --timeout 100ms 2>"$T/err"
-check_is "without an operation the timeout has status 3" $? 3
+check_is "trace exits with status 3 on a timeout without an operation" $? 3
 tracer ended 0
 end "$PID"
-check_is "no buffer is left, also after signals" "$(buffers)" 0
+check_is "no trace buffer is left, even after signals" "$(buffers)" 0
 
 check "an unknown instance is refused" refused "no instance has the name" in_ns 0 pbftctl trace none
-check "a replica is no client" refused "a client's id is 64 to" pbftctl trace "$NAME" --client 3
+check "--client refuses a replica's id" \
+	refused "a client's id is 64 to" pbftctl trace "$NAME" --client 3
 check_is "formats have numbers for constants, as perf needs them" \
 	"$(cat $TRACING/events/pbft/*/format | grep -c '{ PBFT_')" 0

@@ -17,11 +17,11 @@ took_turns()
 make_net 4
 make_conf 4 Turn=1 CheckpointInterval=4 Window=32
 start_cluster k u k u
-check_is "the kernel knows" "$(field 0 turn)" 1
+check_is "show reports the setting Turn" "$(field 0 turn)" 1
 start_bench calm 100-103 -n 200
 history_suite calm
-check "the turn has passed to the kernel" wait_until took_turns 0 2
-check "and to userspace" wait_until took_turns 1 3
+check "a kernel replica has had a turn as proposer" wait_until took_turns 0 2
+check "a userspace replica has had a turn as proposer" wait_until took_turns 1 3
 
 crash 2
 start_bench one_less 100-103 -n 200

@@ -22,22 +22,25 @@ on()
 	"$@"
 }
 
-check "put into a" on a kv put alpha of-a
-check "put into b" on b kv put alpha of-b
-check_is "a has its value" "$(on a kv get alpha)" of-a
-check_is "b has its value" "$(on b kv get alpha)" of-b
-check_is "show lists both" "$(in_ns 0 pbftctl show | grep -c '^instance')" 2
+check "cluster a stores a value" on a kv put alpha of-a
+check "cluster b stores a value" on b kv put alpha of-b
+check_is "cluster a returns its own value" "$(on a kv get alpha)" of-a
+check_is "cluster b returns its own value" "$(on b kv get alpha)" of-b
+check_is "show lists the instances of both clusters" \
+	"$(in_ns 0 pbftctl show | grep -c '^instance')" 2
 
 # Point a client of cluster b at the replicas of cluster a, which must drop its requests.
 on b records "$T/x.rec" 1 1
 sed 's/:7001/:7000/' "$conf_b" >"$T/crossed.conf"
 before=$(on a counter 0 drop_cluster)
 in_ns c pbft-kv -c "$T/crossed.conf" -i 100 -k "$keys_b/client-100.key" -q -t 3 put alpha crossed >/dev/null 2>&1
-check_is "a's replicas do not answer b's client" $? 3
+check_is "the replicas of cluster a do not answer a client of cluster b" $? 3
 after=$(on a counter 0 drop_cluster)
 [ "${after:-0}" -gt "${before:-0}" ]
-ok $? "they counted what they dropped (${before:-none} to ${after:-none})"
-check_is "a is as it was" "$(on a kv get alpha)" of-a
-check "delete a" in_ns 0 pbftctl del a
-check "b goes on" on b kv put beta two
-check_is "show lists one" "$(in_ns 0 pbftctl show | grep -c '^instance')" 1
+ok $? "cluster a counts the dropped messages (${before:-none} to ${after:-none})"
+check_is "the client of cluster b has not changed the value in cluster a" \
+	"$(on a kv get alpha)" of-a
+check "an instance of cluster a is deleted" in_ns 0 pbftctl del a
+check "cluster b still serves after the deletion" on b kv put beta two
+check_is "show lists one instance after the deletion" \
+	"$(in_ns 0 pbftctl show | grep -c '^instance')" 1

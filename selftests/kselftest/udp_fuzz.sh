@@ -21,17 +21,17 @@ background fuzz ip netns exec "${NS}0" udp-fuzz --cluster "$CONF" --replica 0 \
 	--replica-key "$KEYS/replica-0.key" --client 64 --client-key "$KEYS/client-64.key" \
 	--netns "/run/netns/${NS}1" --instance "$NAME" \
 	--seed "$SEED" --count "${FUZZ_COUNT:-3000}"
-check "the fuzzer has sent all of it" wait_until gone "$PID"
+check "the fuzzer finishes" wait_until gone "$PID"
 diag "$(head -n 3 "$T/fuzz.log")"
-check "and ended well" wait "$PID"
+check "the fuzzer exits with status 0" wait "$PID"
 for id in 1 2 3; do
 	diag "replica $id: view $(field "$id" view), batches $(field "$id" batches)," \
 		"dropped for its form $(field "$id" drop_malformed)"
-	check "replica $id dropped some for their form" \
+	check "replica $id has dropped malformed messages" \
 		field_is "$id" drop_malformed -gt 50
 done
 before=$(field 1 last_exec)
-check "clients get on" wait_field 1 last_exec -ge $((before + 50))
+check "batches are still executed after the fuzzing" wait_field 1 last_exec -ge $((before + 50))
 kill -INT "$BENCH"
 history_suite load
 check "no replica stopped" running 1 2 3

@@ -24,12 +24,12 @@ mkdir "$GROUP"
 mount -t cgroup2 none "$GROUP" || bail "no cgroups"
 echo +memory >"$GROUP/cgroup.subtree_control"
 mkdir "$GROUP/pbft"
-check "an instance is made by a member of a group" kernel_setconf 0
+check "an instance is configured" kernel_setconf 0
 # shellcheck disable=SC2016 # the inner shell's
-check "and up" in_ns 0 sh -c 'echo $$ >"$1/cgroup.procs" && exec pbftctl up "$2"' sh \
-	"$GROUP/pbft" "$NAME"
-check "the group is charged for its memory" charged -gt
+check "a process in a cgroup brings the instance up" \
+	in_ns 0 sh -c 'echo $$ >"$1/cgroup.procs" && exec pbftctl up "$2"' sh "$GROUP/pbft" "$NAME"
+check "the cgroup is charged for the instance's memory" charged -gt
 in_ns 0 pbftctl del "$NAME"
-check "as long as it has it" wait_until charged -lt
+check "the cgroup's charge ends when the instance is deleted" wait_until charged -lt
 rmdir "$GROUP/pbft"
 umount "$GROUP"

@@ -19,10 +19,11 @@ make_net 4
 make_conf 5 CheckpointInterval=16 Window=64
 sed -i '/^Id = [123]$/a Weight = 2' "$CONF"
 start_cluster e k k u x
-check "the kernel knows" shows 'a weight of 2 of 8 may be faulty'
+check "show prints the weight that may be faulty" shows 'a weight of 2 of 8 may be faulty'
 start_bench light 100-102 -n 150 -d 2
 history_suite light
 agree_suite 1 2 3
 
 crash 2
-check "without a heavy one there is no quorum" wait_until shows 'a weight of 6 of 8 is needed'
+check "without a replica of weight 2 there is no quorum" \
+	wait_until shows 'a weight of 6 of 8 is needed'
