@@ -81,12 +81,11 @@ check "all replicas have the same state under the higher limit" within 60 alike
 stop_all
 
 rm -rf db.* j.* status.*
-# Replica 2 starts late, so the others decide without its --map-size and before they have voted.
-for i in 0 1; do start $i --genesis; done
+for i in 0 1 2; do start $i --genesis; done
 start 3 --genesis --map-size 1M
 kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
+within 60 grep -q 'agreed on a store limit' log.0 || bail "the voters do not vote on the limit"
 check "all data is stored although one replica has a smaller --map-size" kv 101 -q load table
-start 2 --genesis
 done_by_all() { kv 100 put other 1 && alike && at_least 3 state_bytes 1500000; }
 check "the replica with the smaller --map-size reaches the same state" within 60 done_by_all
 stop_all

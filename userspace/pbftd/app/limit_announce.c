@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Announcements of --map-size between daemons, and warnings when the store or its disk fills up. */
+/*
+ * Tells the other daemons our --map-size, and logs a warning when the store or its disk fills up.
+ */
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
@@ -45,29 +47,49 @@ static void announce_all(struct pbft_announce *r, bool ask)
 			announce(r, i, ask);
 }
 
+static u64 announcers(const struct pbft_announce *r)
+{
+	u64 set = 0;
+
+	for (u32 i = 0; i < r->backend->voters.n; i++)
+		set |= (u64)!!r->allowed[i] << i;
+	return set;
+}
+
 /*
  * Return the store's size limit that applies until votes in the log have decided one: the largest
- * size that all but f voters have announced as allowed. All daemons must assume the same size for a
- * voter that has announced nothing.
+ * size that all but f voters have announced as allowed.
  *
- * If the other voters are able to vote on the limit, such a voter allows any size, as it will when
- * their votes are counted. Otherwise it is assumed to allow the smallest announced size, because
- * daemons that heard from it before a rolling restart with a larger --map-size still remember its
- * old size.
+ * A voter that has announced nothing is assumed to have our --map-size. So if all correct voters
+ * have the same size, neither a lost announcement nor a false one changes the limit. But if a
+ * correct voter cannot vote, it may run an earlier release. Then assume the smallest announced
+ * size, as that release does.
  */
 static u64 announced_limit(const struct pbft_announce *r)
 {
 	const struct pbft_voters *v = &r->backend->voters;
-	u64 allowed[PBFT_N_MAX], least = U64_MAX, heard = 0, assumed;
+	const u64 own = r->allowed[r->backend->self];
+	u64 allowed[PBFT_N_MAX], assumed = own;
 
-	for (u32 i = 0; i < v->n; i++) {
-		least = min(least, r->allowed[i] ?: U64_MAX);
-		heard |= (u64)!!r->allowed[i] << i;
-	}
-	assumed = heard & ~r->can_vote ? least : 0;
+	if (pbft_has_honest(v, announcers(r) & ~r->can_vote))
+		for (u32 i = 0; i < v->n; i++)
+			assumed = min(assumed, r->allowed[i] ?: U64_MAX);
 	for (u32 i = 0; i < v->n; i++)
 		allowed[i] = r->allowed[i] ?: assumed;
-	return pbft_limit_allowed(v, allowed, 0) ?: r->allowed[r->backend->self];
+	return pbft_limit_allowed(v, allowed, 0) ?: own;
+}
+
+u64 pbft_announce_urgent_voters(const struct pbft_announce *r)
+{
+	const u64 set = announcers(r);
+
+	if (!r->began_empty || r->st->limit_replicated || (set & ~r->can_vote) ||
+	    !pbft_is_quorum(&r->backend->voters, set))
+		return 0;
+	for (u32 i = 0; i < r->backend->voters.n; i++)
+		if (r->allowed[i] && r->allowed[i] != r->allowed[r->backend->self])
+			return set;
+	return 0;
 }
 
 static int set_limit(struct pbft_announce *r)
@@ -79,6 +101,7 @@ static int set_limit(struct pbft_announce *r)
 int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pbft_backend *b)
 {
 	*r = (struct pbft_announce){ .st = st, .backend = b, .can_vote = (u64)b->can_vote << b->self };
+	r->began_empty = !st->head.seq;
 	r->allowed[b->self] = st->opts.map_size;
 	r->announced = st->opts.map_size;
 	announce_all(r, true);
@@ -98,6 +121,7 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 		return false;
 	if (peer >= PBFT_N_MAX || !r->backend || peer == r->backend->self)
 		return true;
+	r->changed |= !r->allowed[peer] || (h->level & HAS_KEYS && !(r->has_keys & BIT_ULL(peer)));
 	r->allowed[peer] = le64_to_cpu(h->seq);
 	r->can_vote = assign_bit(r->can_vote, peer, h->level & CAN_VOTE);
 	r->has_keys = assign_bit(r->has_keys, peer, h->level & HAS_KEYS);

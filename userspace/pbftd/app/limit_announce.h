@@ -32,6 +32,9 @@ struct pbft_announce {
 	u64 next;		/* when to repeat our announcement */
 	u32 warned;		/* usage, in percent of the limit, of the last warning */
 	bool disk_warned;		/* a nearly full disk has been logged */
+	bool began_empty;	/* the store had executed no batch when this daemon started */
+	/* A peer has announced itself, or that it has the keys. limit_voter.c clears this. */
+	bool changed;
 };
 
 /*
@@ -43,6 +46,13 @@ int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pb
 int pbft_announce_batch(struct pbft_announce *r, u64 time);
 /* Call after a state transfer has replaced the state. */
 int pbft_announce_installed(struct pbft_announce *r);
+
+/*
+ * If a new cluster's voters have different --map-size, the announced limit depends on which of them
+ * have started, so they must vote before clients fill the store. Return the voters that have
+ * announced their size if that is the case and they can decide the vote, and otherwise 0.
+ */
+u64 pbft_announce_urgent_voters(const struct pbft_announce *r);
 
 /* Handle a peer's announcement of its --map-size. Return false for any other message. */
 bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32 len);

@@ -81,6 +81,9 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	 */
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
+	/* Such a voter cannot run state format 2, and an urgent vote cannot wait for a silent one. */
+	if (r->st->summed || pbft_announce_urgent_voters(r))
+		return true;
 	if (pbft_backend_any_alive(r->backend, others))
 		v->silent_since = 0;
 	else if (!v->silent_since)
@@ -106,13 +109,13 @@ static bool peers_have_keys(struct pbft_limit_voter *v, u64 now)
 {
 	const struct pbft_announce *r = v->announce;
 	const struct pbft_backend *b = r->backend;
+	const u64 awaited = pbft_announce_urgent_voters(r) ?: pbft_all_voters(&b->voters);
 
 	if (!(r->has_keys & BIT_ULL(b->self)) || !pbft_is_quorum(&b->voters, r->has_keys))
 		v->quorum_since = 0;
 	else if (!v->quorum_since)
 		v->quorum_since = now;
-	return v->quorum_since &&
-	       (r->has_keys == pbft_all_voters(&b->voters) || now - v->quorum_since >= IDLE / 2);
+	return v->quorum_since && (!(awaited & ~r->has_keys) || now - v->quorum_since >= IDLE / 2);
 }
 
 static void answered(void *arg, int err, u8 status, const void *result, u32 len)
@@ -331,8 +334,9 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 	struct pbft_limit l;
 	int ticks;
 
-	if (!r || (now < v->due && v->wanted == r->st->wants_cluster_version))
+	if (!r || (now < v->due && v->wanted == r->st->wants_cluster_version && !r->changed))
 		return 0;
+	r->changed = false;
 	/*
 	 * Poll faster just after startup, so that we vote on the size limit as soon as the peers
 	 * have announced that they can.

@@ -1,0 +1,41 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# A new cluster has voters with different --map-size, and one of them starts late. The limit for the
+# first writes must not depend on that voter's size, or on when it starts.
+# shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
+. "${0%/*}/libmembers.sh"
+
+journal_size=256M
+seq 30 | sed "s/\$/\\t$(printf %050000d 0)/" >table
+
+no_mismatch() { ! grep -h 'is another here' log.?; }
+# A daemon logs the agreed limit when it executes the next batch.
+has_voted() { kv 100 put first 1 && grep -q 'agreed on a store limit' log.0; }
+
+for late in 16G 1M; do
+	rm -rf db.* journal.* conf.* keys
+	new_cluster Window=128 CheckpointInterval=64 Heartbeat=1min
+	boot 0 --genesis
+	boot 1 --genesis
+	boot 2 --genesis --map-size 1M
+	kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
+	# A cluster that may be in the middle of an upgrade waits 30 seconds for a silent voter.
+	check "the voters vote on the limit without waiting for a late one ($late)" \
+		within 28 has_voted
+	check "one small --map-size does not keep 1.5 MB from being stored ($late)" \
+		kv 101 -q load table
+
+	# No checkpoint has been taken, so all four now execute the log from its start.
+	halt KILL 0 1 2
+	boot 3 --genesis --map-size $late
+	boot 2 --map-size 1M
+	boot 1
+	boot 0
+	check "all acknowledged records survive a crash and the late voter's start ($late)" \
+		kv 102 -q verify table
+	for n in $(seq 70); do kv 100 del "$n.absent" 2>/dev/null; done
+	caught_up
+	check "no replica has computed a different state ($late)" no_mismatch
+	stop_all
+done
+done_testing
