@@ -77,4 +77,16 @@ check "an epoch that is raised by hand is refused" says 'raised by hand' \
 for m in 0 1 2 3; do boot $m; done
 check "the new client is served after all replicas crash and restart with old files" \
 	kv 110 put after 1
+
+cp cluster.conf old.conf
+signed own revoke 103 rekey
+check "a client cannot submit its own revocation together with a new epoch" \
+	says 'submit it as another client' submit own
+signed own revoke 103
+check "a client that submits its own revocation is told that it succeeded" submit own
+client_conf=old.conf check "a put by a revoked client names the revocation" \
+	says 'this client was revoked' kv 103 put x 1
+printf 'x\t1\n' >table
+client_conf=old.conf check "a load by a revoked client names the revocation" \
+	says 'this client was revoked' kv 103 load table
 done_testing

@@ -60,6 +60,9 @@ ctl genkey keys/client-110.key
 signed next client 110 "$(ctl pubkey keys/client-110.key)" revoke 100 revoke 101 revoke 102 revoke 103
 check "a change that revokes all existing clients is refused" \
 	says 'revokes all present clients' submit next
+signed next revoke 100 revoke 101 revoke 103 rotate 102 "$(ctl pubkey keys/client-110.key)"
+check "a change that leaves only a client with an unproven new key is refused" \
+	says 'or replaces their keys' submit next
 
 check "a change to workable timeouts takes effect" \
 	change set Timeout=400ms set TimeoutMax=30s set ClockSkew=30s

@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "gateway.h"
+#include "lib/ops/revoked.h"
 
 static const char same_client[] =
 	"another program uses the same client id: each needs its own";
@@ -124,6 +125,10 @@ static void refused(struct conn *c, const char *why, int len)
 {
 	char text[256];
 
+	if (pbft_is_revoked_text(why, len)) {
+		failed(c, "ERR " PBFT_REVOKED_TEXT);
+		return;
+	}
 	if (len < 4 || memcmp(why, "ERR ", 4)) {
 		not_redis(c);
 		return;

@@ -8,6 +8,7 @@
 
 #include "lib/util/clock.h"
 #include "lib/certificate/certificate.h"
+#include "lib/ops/revoked.h"
 #include "change.h"
 
 /*
@@ -66,8 +67,6 @@ struct pbft_members {
 /* ---- operations -------------------------------------------------------------------- */
 
 #define PBFT_MEMBERS_MAGIC	"\0pbftop\1"
-/* The result of all operations of a revoked client. */
-#define PBFT_REVOKED_TEXT	"this client was revoked"
 
 /*
  * A membership operation or its result. In an operation @code is an enum pbft_members_type. In a

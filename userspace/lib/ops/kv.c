@@ -7,6 +7,7 @@
  */
 #include <errno.h>
 #include "kv.h"
+#include "revoked.h"
 
 _Static_assert(PBFT_KV_VALUE_MAX == PBFT_OP_MAX - 1024 && PBFT_KV_ECHO_MAX == PBFT_OP_MAX - 16,
 	       "an operation has room for a value, a key and lengths");
@@ -287,5 +288,7 @@ const char *pbft_kv_refusal(const void *result, u32 len)
 		return "the result is longer than an open client may get";
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_MVCC)
 		return "a key, a value or a run of deleted keys exceeds the limits of the key-value operations, and only a client of the service mvcc can read it";
+	if (b && pbft_is_revoked_text(b, len))
+		return PBFT_REVOKED_TEXT;
 	return "the key-value service refused the operation";
 }

@@ -115,10 +115,9 @@ int mvcc_unpack(struct mvcc_reader *packed, struct mvcc_reader *one)
 
 static int code_of(struct mvcc_reader *r, u8 status)
 {
-	const size_t revoked = sizeof(PBFT_REVOKED_TEXT) - 1;
 	u8 magic, code;
 
-	if (status != PBFT_DONE && r->left == revoked && !memcmp(r->p, PBFT_REVOKED_TEXT, revoked))
+	if (status != PBFT_DONE && pbft_is_revoked_text(r->p, r->left))
 		return -EKEYREVOKED;
 	magic = mvcc_get(r, 1);
 	code = mvcc_get(r, 1);

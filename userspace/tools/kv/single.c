@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "lib/cli/output.h"
+#include "lib/ops/revoked.h"
 #include "input.h"
 #include "mvcc.h"
 
@@ -53,6 +54,10 @@ static bool ask_by(call_fn call, struct tool *t, int len, struct answer *a)
 	if (status == PBFT_LOGGED) {
 		a->code = PBFT_KV_OK;
 		return true;
+	}
+	if (status == PBFT_REFUSED && pbft_is_revoked_text(a->data, result_len)) {
+		report_error(PBFT_REVOKED_TEXT);
+		return false;
 	}
 	if (pbft_kv_read_u8(&a->rest, &a->code) || a->code > PBFT_KV_INVALID) {
 		report_error("the cluster's answer is not from the key-value service: does it run another service?");

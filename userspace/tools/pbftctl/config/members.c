@@ -106,8 +106,7 @@ static int call(struct connection *t, u32 len)
 		failed(t->cmd, "timeout: %s", t->waits);
 	else if (rc)
 		failed(t->cmd, "%s", pbft_client_explain(t->client, rc));
-	else if (t->result_len == strlen(PBFT_REVOKED_TEXT) &&
-		 !memcmp(result, PBFT_REVOKED_TEXT, t->result_len))
+	else if (pbft_is_revoked_text(result, t->result_len))
 		return failed(t->cmd, PBFT_REVOKED_TEXT);
 	return rc == -ETIMEDOUT ? EXIT_TIMEOUT : rc ? EXIT_FAILED : 0;
 }
@@ -229,7 +228,7 @@ static int simulate_change(struct connection *t, const struct pbft_change *ch,
 		return rc;
 	if (pbft_members_decode(then, t->m.bytes, t->m.len) ||
 	    pbft_members_change(then, ch, &head, why) ||
-	    lockout_check(ch, &t->proofs, t->m.now, then->now, why) ||
+	    lockout_check(ch, &t->proofs, t->id, t->m.now, then->now, why) ||
 	    supported_check(ch, t->m.now, why))
 		return failed(t->cmd, "refused: %s", why);
 	if (then->now->approvals > max(t->m.now->approvals, lockout_proven(ch, &t->proofs, then->now)))
@@ -328,6 +327,26 @@ static int await_epoch(struct connection *t, const struct pbft_change *ch,
 	return rc;
 }
 
+static bool revokes_submitter(const struct connection *t, const struct pbft_members *then)
+{
+	const struct pbft_node *is = pbft_cluster_client(then->now, t->id);
+
+	return !is || is->removed;
+}
+
+/*
+ * Submit a change that revokes the submitting client. That client cannot read the members
+ * afterwards, so print the simulated outcome.
+ */
+static int submit_own_revocation(struct connection *t, const struct pbft_change *ch,
+				 struct pbft_members *then)
+{
+	if (then->next)
+		return failed(t->cmd, "refused: the change revokes client %u, which then could not wait for the new epoch: submit it as another client",
+			      t->id);
+	return submit_change(t, ch, then) ?: print_members(then);
+}
+
 static int run_submit(const struct command *cmd, int argc, char **argv)
 {
 	struct pbft_members then = { 0 };
@@ -342,6 +361,8 @@ static int run_submit(const struct command *cmd, int argc, char **argv)
 		rc = check_new_key(&t, &then);
 	if (!rc && t.dry_run)
 		rc = print_members(&(struct pbft_members){ .now = then.next ?: then.now });
+	else if (!rc && revokes_submitter(&t, &then))
+		rc = submit_own_revocation(&t, &ch, &then);
 	else if (!rc)
 		rc = (own_key ? submit_own_key(&t, &ch, &then) : submit_change(&t, &ch, &then)) ?:
 		     await_epoch(&t, &ch, &then) ?: print_members(&t.m);
