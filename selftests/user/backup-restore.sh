@@ -73,6 +73,10 @@ check "the output of dump --json is refused if cut inside a record" \
 check "load --backup refuses an empty file" fails 2 truncated kv 100 --backup load /dev/null
 check "load --backup refuses a file that is not a backup" \
 	fails 2 'not a part of a backup' kv 100 --backup load expected
+printf '%s\n' '{"key":"a","value":"\ud800"}' >edited
+check "a JSON record with an unpaired surrogate is refused" fails 2 surrogate kv 100 load edited
+printf '%s\n' '{"key":"a","value":"1","value":"2"}' >edited
+check "a JSON record with a repeated field is refused" fails 2 'field twice' kv 100 load edited
 check "no refused load has stored anything" has /dev/null
 
 { printf '\377\376' && sed 's/$/\r/' backup | iconv -f UTF-8 -t UTF-16LE; } | kv 100 load - >out &&
@@ -94,6 +98,11 @@ ok "verify --acked accepts the last acknowledged value of a key" $?
 kv 100 put k 1
 check "verify --acked rejects a value older than the last acknowledged one" \
 	fails 1 'differs: k' kv 100 --acked acked verify table
+
+printf '%s\n' '{"key":"a:{","value":"\ud83d\ude00\":\\ud800"}' >edited
+kv 100 load edited >out &&
+	[ "$(kv 100 get 'a:{')" = "$(printf '\360\237\230\200":\\ud800')" ] && kv 100 del 'a:{'
+ok "a JSON record with a surrogate pair, escapes and colons is loaded" $?
 
 value=$(printf %060000d 0)
 seq 700 | sed "s/\$/\\t$value/" >large

@@ -48,6 +48,46 @@ static bool bytes_field(struct json_object *o, const char *name, const char *hex
 	return true;
 }
 
+/* Return the code unit of the escape \uXXXX at @p, or 0 if there is no such escape. */
+static u32 code_unit(const u8 *p, const u8 *end)
+{
+	u32 unit = 0;
+
+	if (end - p < 6 || p[0] != '\\' || p[1] != 'u')
+		return 0;
+	for (u32 i = 2; i < 6; i++)
+		unit = unit << 4 | hex_digit(p[i]);
+	return unit;
+}
+
+/*
+ * json-c silently replaces an unpaired surrogate, and keeps only the last of several fields with one
+ * name. If it did so when it parsed the text from @p to @end into @o, return the error message.
+ */
+static const char *lost_in_parsing(const u8 *p, const u8 *end, struct json_object *o)
+{
+	int fields = 0, depth = 0;
+	bool in_string = false;
+
+	for (; p < end; p++) {
+		const u32 unit = code_unit(p, end) & 0xfc00;
+
+		if (unit == 0xd800 && (code_unit(p + 6, end) & 0xfc00) == 0xdc00)
+			p += 11;
+		else if (unit == 0xd800 || unit == 0xdc00)
+			return "has an unpaired surrogate, which is no character: use key_hex or value_hex";
+		else if (*p == '\\')
+			p++;
+		else if (*p == '"')
+			in_string = !in_string;
+		else if (!in_string && *p == ':')
+			fields += depth == 1;
+		else if (!in_string)
+			depth += (*p == '{') - (*p == '}');
+	}
+	return fields > json_object_object_length(o) ? "has the same field twice" : NULL;
+}
+
 /*
  * The next three functions each parse one line. They return NEXT_END for a valid line that is not a
  * record.
@@ -122,6 +162,8 @@ static enum next parse_line(struct records *r, const u8 *line, u32 len, struct r
 		 json_tokener_get_parse_end(parser) != len)
 		next = malformed(r, r->pass.unterminated ? "is incomplete: the file is truncated" :
 							   "is not one JSON object");
+	else if (lost_in_parsing(line, line + len, o))
+		next = malformed(r, lost_in_parsing(line, line + len, o));
 	else if (json_object_object_get(o, "format"))
 		next = parse_header(r, o);
 	else if (json_object_object_get(o, "checksum"))
