@@ -36,8 +36,8 @@ STATIC = "scripts/static.sh"
 CHEAP_STATIC = "kerneldoc", "lua", "layers", "netlink", "mutants"
 LINTERS = "w1", "style_kernel", "style_programs", "style_tests", "shell", "python"
 # `check.py quick` omits these tests because they use much processor time.
-DEAR = ("unit-journal-io", "user-released-cluster", "user-rolling-upgrade", "user-members-cuts",
-        "user-members-epochs", "user-members-slow")
+EXPENSIVE = ("unit-journal-io", "user-released-cluster", "user-rolling-upgrade",
+             "user-members-cuts", "user-members-epochs", "user-members-slow")
 # These kselftests take two thirds of the total time, so they form the step kselftest-long.
 LONG_KSELFTESTS = ("fail_sites", "blackout", "doctor", "journal_crash", "members", "sizes",
                    "journal_fault", "recover_schedule", "journal_device", "journal_rot", "journal",
@@ -172,7 +172,7 @@ def vm_tests() -> dict[str, list[Test]]:
     }
 
 
-def give_way(pid: int, nice: int) -> None:
+def set_autogroup_nice(pid: int, nice: int) -> None:
     """Set the nice value of the process's autogroup. With autogroup scheduling, a process's own
     nice value counts only within its session. The kernel accepts ten such changes a second, so
     retry.
@@ -219,7 +219,7 @@ class Check:
             proc = subprocess.Popen(["nice", "-n", str(test.nice), *test.command], stdout=log,
                                     stdin=subprocess.DEVNULL, stderr=log, start_new_session=True)
         self.running.add(proc.pid)
-        give_way(proc.pid, test.nice)
+        set_autogroup_nice(proc.pid, test.nice)
         guards = [threading.Timer(test.limit, self.stop, (proc.pid,)),
                   threading.Timer(test.limit + GRACE, self.stop, (proc.pid, signal.SIGKILL))]
         for guard in guards:
@@ -282,7 +282,7 @@ def quick_tests() -> list[Test]:
     tests = cpu_tests()
     # Start the tests of selftests/user first, because they mostly wait for timers, and other tests
     # can use the processors meanwhile.
-    short = [test for test in reversed(tests["units"]) if test.name not in DEAR]
+    short = [test for test in reversed(tests["units"]) if test.name not in EXPENSIVE]
     return [Test("static", [STATIC, "checkpatch", "shell", "python", *CHEAP_STATIC], nice=0),
             *short, *tests["scenarios"], *tests["bench-insn"], *tests["sim"]]
 

@@ -266,7 +266,7 @@ static bool delivery_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 	struct pbft_daemon *d = &inst->daemon;
 	struct sk_buff *skb = NULL;
 	bool taken = false, task;
-	u8 word;
+	u8 notification;
 
 	spin_lock_bh(&inst->lock);
 	if (d->ring && task_due(d)) {
@@ -274,14 +274,14 @@ static bool delivery_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 		ring_deliver(inst, true);
 	}
 	task = task_due(d) && (!d->ring || d->announced);
-	word = take_notification(d);
-	if (d->portid && !word && !task_due(d))
+	notification = take_notification(d);
+	if (d->portid && !notification && !task_due(d))
 		skb = skb_dequeue(&d->peer_recv);
-	if (d->portid && (word || task || skb)) {
+	if (d->portid && (notification || task || skb)) {
 		delivery_begin(d, dv);
-		dv->word = word;
+		dv->notification = notification;
 		dv->skb = skb;
-		if (!word && !skb)
+		if (!notification && !skb)
 			task_take(d, dv);
 		taken = true;
 	}
@@ -381,15 +381,15 @@ void pbft_daemon_deliver(struct pbft_instance *inst, struct pbft_delivery *dv)
 
 static int deliver_notification(struct pbft_instance *inst, struct pbft_delivery *dv)
 {
-	int err = deliver(inst, dv, &(struct pbft_message){ .cmd = dv->word });
+	int err = deliver(inst, dv, &(struct pbft_message){ .cmd = dv->notification });
 	struct pbft_daemon *d = &inst->daemon;
 
 	if (!err)
 		return 0;
 	spin_lock_bh(&inst->lock);
 	if (d->generation == dv->generation) {
-		d->revalidate |= dv->word == PBFT_CMD_REVALIDATE;
-		d->rekeyed |= dv->word == PBFT_CMD_REKEYED;
+		d->revalidate |= dv->notification == PBFT_CMD_REVALIDATE;
+		d->rekeyed |= dv->notification == PBFT_CMD_REKEYED;
 	}
 	spin_unlock_bh(&inst->lock);
 	return err;
@@ -463,7 +463,7 @@ static void deliver_work(struct work_struct *work)
 
 	mutex_lock(&inst->deliver_mutex);
 	while (!err && delivery_take(inst, &dv)) {
-		if (dv.word)
+		if (dv.notification)
 			err = deliver_notification(inst, &dv);
 		else
 			err = dv.skb ? deliver_datagram(inst, &dv) :

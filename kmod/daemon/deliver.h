@@ -17,10 +17,8 @@ struct pbft_delivery {
 	u32 generation;		/* daemon.generation when the delivery began */
 	struct sock *sk;	/* holds a reference */
 	bool in_place;		/* sent from softirq, not by the work item */
-	/*
-	 * Notification to send instead of @task: PBFT_CMD_REVALIDATE or PBFT_CMD_REKEYED; 0: none.
-	 */
-	u8 word;
+	/* PBFT_CMD_REVALIDATE or PBFT_CMD_REKEYED, to send instead of @task, or 0. */
+	u8 notification;
 	struct pbft_task task;
 	struct sk_buff *skb;	/* a datagram or READ to send instead of @task */
 };

@@ -216,7 +216,7 @@ class Test:
             ("four machines with host names are set up by init and join", self.set_up),
             ("a rolling restart delays no client by a tenth of Timeout", self.rolling_restart),
             ("a replica returns after a reboot", self.reboot),
-            ("a snapshot is saved, and the cluster vouches for it", self.save),
+            ("a snapshot is saved, and the cluster confirms it", self.save),
             ("three machines are destroyed, and it is restored at new addresses", self.restore),
             ("the old client's key finds all that the snapshot held", self.find_records),
             ("no kernel has warned", self.check_kernels),

@@ -49,7 +49,7 @@ static void query_frontend(struct fuzz_in *in, struct talk *t, u32 request_len)
 {
 	struct pbft_open_answer a = { 0 }, got;
 	const struct pbft_digest id = pbft_open_id(&t->r, max_t(u32, request_len, PBFT_OPEN_HEAD));
-	struct pbft_open_response word;
+	struct pbft_open_response response;
 	u32 len;
 	void *bytes;
 	int rc;
@@ -67,7 +67,7 @@ static void query_frontend(struct fuzz_in *in, struct talk *t, u32 request_len)
 	got = a;
 	len = spoil(in, &got, pbft_open_answer_len(&a), sizeof(got));
 	bytes = exactly(&got, len);
-	rc = pbft_open_receive(bytes, len, &t->q, &secret, &word);
+	rc = pbft_open_receive(bytes, len, &t->q, &secret, &response);
 	free(bytes);
 	fuzz_check(!rc == (len == pbft_open_answer_len(&a) && !memcmp(&a, &got, len)),
 		   "an answer gives %d", rc);

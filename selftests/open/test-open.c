@@ -308,7 +308,7 @@ static void test_acceptance(void)
 	struct pbft_open_responses h = { .voters = 3 };
 
 	for (u32 i = 0; i < 4; i++)
-		h.word[i] = (struct pbft_open_response){ .challenge = challenge(), .request_status = PBFT_OPEN_DONE, .outcome = { { !i } } };
+		h.from[i] = (struct pbft_open_response){ .challenge = challenge(), .request_status = PBFT_OPEN_DONE, .outcome = { { !i } } };
 	ok(pbft_open_accept_status(&cfg, &h, 0) < 0, "two results that differ are not accepted");
 	ok(pbft_open_accept_challenge(&cfg, &h, 0) < 0,
 	   "a challenge from less than a quorum is not accepted");

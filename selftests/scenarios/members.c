@@ -62,15 +62,15 @@ const char *cmd_change(char **args, u32 count)
 /* say MACHINES ready|missing|slander: submit these machines' vote, in one operation of c0. */
 const char *cmd_say(char **args, u32 count)
 {
-	const enum members_vote word = arg_flag(args, count, "ready") ? VOTE_READY :
+	const enum members_vote vote = arg_flag(args, count, "ready") ? VOTE_READY :
 				       arg_flag(args, count, "missing") ? VOTE_MISSING :
 				       arg_flag(args, count, "slander") ? VOTE_SLANDER : VOTE_KINDS;
 	struct kv_op op;
 	u64 set;
 
-	if (!parse_machines(args, count, &set) || word == VOTE_KINDS)
+	if (!parse_machines(args, count, &set) || vote == VOTE_KINDS)
 		return "say takes machines of a change and one of: ready, missing, slander";
-	op = members_op(scene.sim->first, word, set);
+	op = members_op(scene.sim->first, vote, set);
 	scene.sim->first->plan.logged_ppm = 0;
 	scene_issue(&scene.sim->clients[0], &op, 1);
 	return NULL;

@@ -297,7 +297,7 @@ static void falsify(const struct open_client *s, struct pbft_open_response *w)
 
 static void ask(struct open_client *s, struct sim_node *node)
 {
-	struct pbft_open_response *w = &s->heard.word[node->id];
+	struct pbft_open_response *w = &s->heard.from[node->id];
 	struct ledger *l = ledger_of(final_state(node));
 	const struct pbft_open_relay_quotas a = relay_quotas_of(s->sim, l);
 	const u64 time = time_of(s->sim, l);
@@ -371,11 +371,11 @@ static void accept_value(struct open_client *s)
 	const int challenge = pbft_open_accept_challenge(cfg, &s->heard, s->sim->now);
 
 	if (request_status >= 0) {
-		conclude(s, &s->heard.word[request_status]);
+		conclude(s, &s->heard.from[request_status]);
 		return;
 	}
 	if (challenge >= 0)
-		s->challenge = s->heard.word[challenge].challenge;
+		s->challenge = s->heard.from[challenge].challenge;
 	if (challenge >= 0 && s->state == UNSIGNED) {
 		s->id = make(&s->request, s->op, s->challenge.since);
 		s->state = SIGNED;

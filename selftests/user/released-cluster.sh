@@ -120,9 +120,9 @@ for archive in "$USER_TEST"/selftests/released/open-*.tar.xz; do
 		"$bin/pbft-kv" -q -c here.conf -t 300 --open -k open.key cas count 70 71
 	caught_up
 	stop_stored
-	"$bin/open-request-table" db0 >book.now
+	"$bin/open-request-table" db0 >requests.now
 	check "$version: the request table has all its old requests and the new one" \
-		[ "$(sed '$d' book.now)" = "$(cat book.expected)" ]
+		[ "$(sed '$d' requests.now)" = "$(cat book.expected)" ]
 	"$bin/open-request-table" db0 --quotas >quotas.now
 	check "$version: the quotas have counted the new request" \
 		[ "$(counted quotas.now)" -gt "$(counted allowances.expected)" ]

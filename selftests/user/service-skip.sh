@@ -69,7 +69,7 @@ for mode in '' --tentative; do
 	stop_all
 	# shellcheck disable=SC2086
 	run --skip 1.1 $mode
-	[ "$(call visits)" = 5 ] && within 60 grep -q 'batch 1 has been executed here' log.0
+	[ "$(call visits)" = 5 ] && within 60 grep -q 'skip 1.1 has no effect here' log.0
 	ok "a replica warns if asked to skip an operation that it has executed" $?
 	stop_all
 	rm -rf db.* journal.* status.*

@@ -8,7 +8,7 @@ ctl() { "$bin/pbftctl" "$@" >out 2>err; }
 snap() { ctl snapshot "$@"; }
 value() { sed -n "s/^$1  *//p" out; }
 refuses() { pattern=$1 && shift && { snap "$@"; [ $? = 1 ]; } && grep -q -e "$pattern" err; }
-vouched() { snap verify "$1" -c cluster.conf -k keys/client-103.key && grep -q vouches out; }
+confirmed() { snap verify "$1" -c cluster.conf -k keys/client-103.key && grep -q confirms out; }
 records() { "$bin/pbftd" --dump-records --check --db "$1"; }
 logs() { within 120 grep -qs -e "$2" "log.$1"; }
 
@@ -38,7 +38,7 @@ check "only its owner may read the snapshot" [ "$(stat -c %a first)" = 600 ]
 snap verify first
 check "verify prints the same id, and the service" [ "$(value snapshot) $(value service)" = "$first_id kv" ]
 all_have "$batch"
-check "a correct replica confirms the snapshot" vouched first
+check "a correct replica confirms the snapshot" confirmed first
 sed 's/^Id *=.*/Id = 0x7/' cluster.conf >other.conf
 check "verify refuses the cluster file of another cluster" \
 	refuses 'describes cluster 0x7$' verify first -c other.conf -k keys/client-103.key
@@ -102,7 +102,7 @@ open("forged", "wb").write(data)
 END
 check "a forged snapshot with a recomputed checksum passes the offline check" snap verify forged
 check "the cluster does not confirm a forged snapshot" \
-	refuses 'does not vouch' verify forged -c cluster.conf -k keys/client-103.key
+	refuses 'does not confirm' verify forged -c cluster.conf -k keys/client-103.key
 
 # ---- restoring ------------------------------------------------------------------------------
 

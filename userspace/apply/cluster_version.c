@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Raises the cluster version (see cluster_version.h). Each voter offers a version by an ordered
- * operation, and a quorum of offers activates it.
+ * Raises the cluster version (see cluster_version.h). Each voter submits an operation that offers
+ * the version it supports, and a quorum of such offers activates that version.
  */
 #include "cluster_version.h"
 #include "core/base/quorum.h"

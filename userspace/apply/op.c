@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The state as a service sees it: keys and their values. */
+/*
+ * The functions through which a service reads and writes its keys while it executes an operation.
+ */
 #include <errno.h>
 #include "service.h"
 #include "store/cache.h"

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What has changed recently (read.c), and results for the module's read cache (offer.c). */
+/*
+ * Tracks the keys that recent batches have changed (read.c), and sends their new values to the
+ * module's read cache (offer.c).
+ */
 #ifndef PBFT_APPLY_RECENT_H
 #define PBFT_APPLY_RECENT_H
 

@@ -65,7 +65,7 @@ int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number)
 		return err;
 	if (st->head.seq >= seq)
 		pbft_log(LOG_WARNING,
-			 "batch %llu has been executed here already: if its operation %u was not skipped then, skipping it on the other replicas makes the states diverge",
+			 "--skip %llu.%u has no effect here, because this replica has already executed that batch: unless it skipped the operation then, its state will diverge from replicas that skip it",
 			 (unsigned long long)seq, number);
 	if (st->n_skipped == SKIPPED_MAX)	/* the list is full: drop its oldest entry */
 		memmove(st->skipped, st->skipped + 1, --st->n_skipped * sizeof(*st->skipped));

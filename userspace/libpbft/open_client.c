@@ -53,7 +53,7 @@ struct pbft_open_client {
 	enum { UNSIGNED, SOLVING, READY } state;
 	u64 began, ready_at;
 	struct pbft_open_challenge challenge;
-	struct pbft_open_responses heard;
+	struct pbft_open_responses responses;
 	char explained[320];
 };
 
@@ -108,7 +108,7 @@ static int set_cluster(struct pbft_open_client *c, const struct pbft_cluster *cl
 	if (!rc) {
 		swap(c->conns, conns);
 		swap(c->cluster, cluster);
-		c->heard.voters = 0;
+		c->responses.voters = 0;
 	}
 	free_conns(conns, cluster->n_replicas);
 	return rc;
@@ -160,7 +160,7 @@ static int send_query(struct pbft_open_client *c, u32 voter, u64 now)
 	return -EAGAIN;
 }
 
-static int receive_answer(struct conn *l, bool encrypt, struct pbft_open_response *word)
+static int receive_answer(struct conn *l, bool encrypt, struct pbft_open_response *response)
 {
 	u8 *in = encrypt ? (u8 *)&l->encrypted : (u8 *)&l->answer;
 	const u32 room = encrypt ? sizeof(l->encrypted) : sizeof(l->answer);
@@ -171,11 +171,11 @@ static int receive_answer(struct conn *l, bool encrypt, struct pbft_open_respons
 		return n ? -errno : -EPIPE;
 	l->got += n;
 	if (!encrypt)
-		return pbft_open_receive(&l->answer, l->got, &l->question, &l->secret, word);
+		return pbft_open_receive(&l->answer, l->got, &l->question, &l->secret, response);
 	len = pbft_open_decrypt_answer(&l->encrypted, l->got, &l->secret, &l->answer);
 	if (len < 0)
 		return len;
-	rc = pbft_open_receive(&l->answer, len, &l->question, &l->secret, word);
+	rc = pbft_open_receive(&l->answer, len, &l->question, &l->secret, response);
 	return rc == -EAGAIN ? -EBADMSG : rc;
 }
 
@@ -187,7 +187,7 @@ static bool advance_conn(struct pbft_open_client *c, u32 voter, u64 now)
 {
 	const u64 longest = min_t(u64, PAUSE_MAX, c->cluster->cfg.t_max / 2);
 	struct conn *l = &c->conns[voter];
-	struct pbft_open_response word;
+	struct pbft_open_response response;
 	int rc;
 
 	if (l->state == IDLE) {
@@ -199,7 +199,7 @@ static bool advance_conn(struct pbft_open_client *c, u32 voter, u64 now)
 		l->at = now + ANSWER_TIME;
 	}
 	rc = l->fd < 0 ? -ENOTCONN : l->state == SENDING ? send_query(c, voter, now) :
-	     receive_answer(l, c->cluster->encrypt, &word);
+	     receive_answer(l, c->cluster->encrypt, &response);
 	if (rc == -EAGAIN && now < l->at)
 		return false;
 	l->state = IDLE;
@@ -213,9 +213,9 @@ static bool advance_conn(struct pbft_open_client *c, u32 voter, u64 now)
 		l->at = now;
 		return false;
 	}
-	c->heard.voters |= BIT_ULL(voter);
-	word.at = now;
-	c->heard.word[voter] = word;
+	c->responses.voters |= BIT_ULL(voter);
+	response.at = now;
+	c->responses.from[voter] = response;
 	return true;
 }
 
@@ -271,7 +271,7 @@ static int begin(struct pbft_open_client *c, u64 now)
 	c->state = UNSIGNED;
 	c->began = now;
 	c->ready_at = 0;
-	c->heard.voters = 0;
+	c->responses.voters = 0;
 	c->request.since = cpu_to_le64(U64_MAX);
 	c->cert_at = now + c->cluster->cfg.t_base / 4;
 	query_now(c);
@@ -289,7 +289,7 @@ static int sign(struct pbft_open_client *c)
 	if (pbft_sign(r->signature, c->private_key, &what))
 		return -EIO;
 	c->id = pbft_open_id(r, c->len);
-	c->heard.voters = 0;
+	c->responses.voters = 0;
 	c->state = SOLVING;
 	return 0;
 }
@@ -300,10 +300,10 @@ static int sign(struct pbft_open_client *c)
  */
 static int solve_challenge(struct pbft_open_client *c, u64 now)
 {
-	const int voter = pbft_open_accept_challenge(&c->cluster->cfg, &c->heard, now);
+	const int voter = pbft_open_accept_challenge(&c->cluster->cfg, &c->responses, now);
 
 	if (voter >= 0)
-		c->challenge = c->heard.word[voter].challenge;
+		c->challenge = c->responses.from[voter].challenge;
 	else if (c->state == UNSIGNED)
 		return 0;
 	if (c->state == UNSIGNED && sign(c))
@@ -326,7 +326,7 @@ static const struct pbft_open_answer *decided(struct pbft_open_client *c, u64 no
 {
 	for (u32 i = 0; i < c->cluster->n_replicas; i++)
 		if (advance_conn(c, i, now) &&
-		    pbft_open_accept_status(&c->cluster->cfg, &c->heard, now) >= 0)
+		    pbft_open_accept_status(&c->cluster->cfg, &c->responses, now) >= 0)
 			return &c->conns[i].answer;
 	return NULL;
 }
@@ -427,17 +427,17 @@ int pbft_open_client_key(const struct pbft_open_client *c, u8 public_key[32])
 
 static const char *explain_timeout(struct pbft_open_client *c)
 {
-	const u32 heard = hweight64(c->heard.voters), n = c->cluster->n_replicas;
+	const u32 answered = hweight64(c->responses.voters), n = c->cluster->n_replicas;
 
 	if (c->state == UNSIGNED)
 		snprintf(c->explained, sizeof(c->explained),
 			 "no quorum sent its proof-of-work challenge in time, so nothing was executed: %u of %u voters answer open clients%s",
-			 heard, n, heard == n ? "" :
+			 answered, n, answered == n ? "" :
 			 "; each needs OpenClients = yes, pbftd with -c and -k, its port open for TCP, and Encrypt as here");
 	else
 		snprintf(c->explained, sizeof(c->explained),
 			 "no result in time: %u of %u voters have answered, and ask for %u bits of work; the operation may still execute",
-			 heard, n, c->challenge.bits);
+			 answered, n, c->challenge.bits);
 	return c->explained;
 }
 

@@ -119,14 +119,14 @@ static u16 flags_of(const struct pbft_monitor *w, const struct pbft_core *c)
 }
 
 /*
- * Return for how long the application has failed to respond. It owes us the results of each
- * committed batch and, once it has sent a storage usage report, another one in each interval.
+ * Return for how long the application has failed to respond. It must return the results of each
+ * committed batch and, once it has sent a storage usage report, send another in each interval.
  */
 static u64 app_overdue(const struct pbft_monitor *w, u64 now)
 {
-	u64 word = w->usage_at ? age(now, w->usage_at + PBFT_USAGE_INTERVAL) : 0;
+	u64 usage_late = w->usage_at ? age(now, w->usage_at + PBFT_USAGE_INTERVAL) : 0;
 
-	return max(word, age(now, w->executed_at));
+	return max(usage_late, age(now, w->executed_at));
 }
 
 /* The median duration of the last three journal flushes, so that a single slow one is ignored. */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The protocol, one part in each file. The pbft_on_...() handlers store the contents of a message
- * and set triggers. triggers.c then calls the protocol steps that are declared here.
+ * The steps of the protocol, each of which has its own file. A pbft_on_...() handler stores the
+ * contents of a message and records what has changed (triggers.h). triggers.c then calls the steps
+ * that the change may enable.
  */
 #ifndef PBFT_CORE_PROTOCOL_PROTOCOL_H
 #define PBFT_CORE_PROTOCOL_PROTOCOL_H

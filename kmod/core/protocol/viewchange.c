@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Leaving a view (section 4.5 of the paper): when, the VIEW-CHANGE itself, and the acks that
- * let the new primary prove others' VIEW-CHANGEs without signatures.
+ * The start of a view change (section 4.5 of the paper): deciding to leave a view, sending the
+ * VIEW-CHANGE, and the acknowledgements that let the new primary prove other replicas' VIEW-CHANGEs
+ * without signatures.
  */
 #include "core/internal.h"
 

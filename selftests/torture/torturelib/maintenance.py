@@ -81,8 +81,8 @@ def snapshot(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> No
     split = bool(impaired) and any(m.programs != PROGRAMS for m in monitor.members().voters)
     status, text = monitor.pbftctl("snapshot", "verify", "snapshot",
                                    timeout="10s" if split else "600min")
-    monitor.log(text if status else "the cluster vouches for it")
-    if status and "does not vouch" not in text and not (split and status == EXIT_TIMEOUT):
+    monitor.log(text if status else "the cluster confirms it")
+    if status and "does not confirm" not in text and not (split and status == EXIT_TIMEOUT):
         raise Failure(text)
     _check_restore(saved["id"])
     if machine.programs == PROGRAMS:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * HTTP/2 through nghttp2. Each stream is a call, and its flow-control window is the amount of input
- * that the call can buffer.
+ * HTTP/2 through nghttp2. Each stream carries one gRPC or JSON call. Its flow-control window limits
+ * how much input the gateway buffers for that call.
  */
 #include <nghttp2/nghttp2.h>
 #include <stdio.h>

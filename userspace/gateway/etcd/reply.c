@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The output of a call: its requests to the cluster, its replies, and etcd's errors. */
+/*
+ * Submits an etcd client's call to the cluster, and sends the client the response or etcd's error.
+ */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>

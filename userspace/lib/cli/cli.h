@@ -12,16 +12,16 @@
 /* ---- format.c ------------------------------------------------------------------ */
 
 /* A short string that is returned by value, as in printf("%s", duration_text(ns).s). */
-struct word {
+struct short_text {
 	char s[32];
 };
 
 /* Format a value, rounded to about five characters: "1.5ms", "12min"; "3.2G"; "17k". */
-struct word duration_text(u64 ns);
-struct word size_text(u64 bytes);
-struct word count_text(double count);
+struct short_text duration_text(u64 ns);
+struct short_text size_text(u64 bytes);
+struct short_text count_text(double count);
 /* Format a timestamp, in ns since 1970, as ISO 8601 local time with its UTC offset. */
-struct word timestamp_text(u64 ns);
+struct short_text timestamp_text(u64 ns);
 
 enum colour {
 	COLOUR_GOOD = 32,

@@ -12,10 +12,10 @@ struct unit {
 	double next;		/* factor to the next unit; 0: this is the largest */
 };
 
-static struct word scaled(double value, const struct unit *u)
+static struct short_text scaled(double value, const struct unit *u)
 {
 	const struct unit *first = u;
-	struct word w;
+	struct short_text w;
 
 	for (; u->next && value >= u->next - 0.5; u++)
 		value /= u->next;
@@ -23,7 +23,7 @@ static struct word scaled(double value, const struct unit *u)
 	return w;
 }
 
-struct word duration_text(u64 ns)
+struct short_text duration_text(u64 ns)
 {
 	static const struct unit units[] = {
 		{ "us", 1000 }, { "ms", 1000 }, { "s", 60 }, { "min", 60 }, { "h", 24 }, { "d", 0 },
@@ -32,7 +32,7 @@ struct word duration_text(u64 ns)
 	return scaled(ns / 1e3, units);
 }
 
-struct word size_text(u64 bytes)
+struct short_text size_text(u64 bytes)
 {
 	static const struct unit units[] = {
 		{ "B", 1024 }, { "K", 1024 }, { "M", 1024 }, { "G", 1024 }, { "T", 1024 }, { "P", 0 },
@@ -41,17 +41,17 @@ struct word size_text(u64 bytes)
 	return scaled(bytes, units);
 }
 
-struct word count_text(double count)
+struct short_text count_text(double count)
 {
 	static const struct unit units[] = { { "", 1000 }, { "k", 1000 }, { "M", 1000 }, { "G", 0 } };
 
 	return scaled(count, units);
 }
 
-struct word timestamp_text(u64 ns)
+struct short_text timestamp_text(u64 ns)
 {
 	const time_t t = ns / NSEC_PER_SEC;
-	struct word w = { "?" };
+	struct short_text w = { "?" };
 	struct tm tm;
 	size_t len;
 

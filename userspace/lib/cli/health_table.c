@@ -104,7 +104,7 @@ struct json_object *member_json(const struct pbft_health *h, u32 id)
 static void print_member(const struct pbft_health *h, u32 id, int width)
 {
 	const struct pbft_member *m = &h->member[id];
-	const struct word none = { "-" };
+	const struct short_text none = { "-" };
 
 	printf("%2u%c %-*s ", id, m->answered && m->view % h->replicas == id ? '*' : ' ', width,
 	       m->address);

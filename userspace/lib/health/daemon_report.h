@@ -61,7 +61,7 @@ struct pbft_daemon_report {
 	__le64 unresolved;	/* bitmap of the members whose names it cannot resolve */
 	/* Bitmap of the members that have yet to report READY for the pending membership change. */
 	__le64 awaited;
-	__le64 awaited_for;	/* how long the change has waited for the members in @awaited */
+	__le64 awaited_for;	/* ns that the change has waited for the members in @awaited */
 	u8 loss[PBFT_N_MAX];	/* percent of each voter's probes that did not arrive here */
 	/* Why this member is not READY for the pending membership change. */
 	struct pbft_reported_line not_ready;

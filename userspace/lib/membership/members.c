@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The life cycle of a change: administrators sign it or a voter goes missing, the members report
- * READY, and the epoch ends.
+ * The life cycle of a membership change. It begins when administrators sign it, or when the voters
+ * agree that one of them has failed. Each member then submits a READY operation to say that it can
+ * run the new configuration, and when enough have, the epoch ends.
  */
 #include <inttypes.h>
 

@@ -125,30 +125,30 @@ static void read_extack(const struct nlmsghdr *nlh, const struct nlmsghdr *sent,
 	int at = attrs_at(nlh), rem;
 	const struct nlattr *a;
 	const char *name = NULL;
-	char words[256] = "";
+	char message[256] = "";
 	u32 offset;
 
 	nla_for_each_attr(a, (struct nlattr *)((char *)nlmsg_data(nlh) + at),
 			  nlmsg_datalen(nlh) - at, rem) {
 		if (nla_type(a) == NLMSGERR_ATTR_MSG)
-			snprintf(words, sizeof(words), "%.*s", nla_len(a),
+			snprintf(message, sizeof(message), "%.*s", nla_len(a),
 				 (const char *)nla_data(a));
 		else if (nla_type(a) == NLMSGERR_ATTR_OFFS && sent &&
 			 pbft_nl_u32(a, &offset))
 			name = name_at(sent, offset);
 	}
-	if (!words[0])
+	if (!message[0])
 		return;
 	/*
 	 * Netlink's policy checks only the length of PBFT_A_NAME, so a generic error about that
 	 * attribute means that the name is too long.
 	 */
-	if (name == attr_names[PBFT_A_NAME] && is_general(words))
+	if (name == attr_names[PBFT_A_NAME] && is_general(message))
 		snprintf(text, len, "the name is longer than %u bytes", PBFT_NAME_MAX);
-	else if (name && is_general(words))
-		snprintf(text, len, "%s: %s", name, words);
+	else if (name && is_general(message))
+		snprintf(text, len, "%s: %s", name, message);
 	else
-		snprintf(text, len, "%s", words);
+		snprintf(text, len, "%s", message);
 }
 
 int pbft_nl_error_of(const struct nlmsghdr *nlh, const struct nlmsghdr *sent,

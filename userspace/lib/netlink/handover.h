@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * How long a primary that is being stopped keeps running. Both limits are derived from the
- * cluster's Timeout, in ns.
+ * Time limits for a primary that is being stopped and first hands its role to the next replica.
+ * Both are derived from the cluster's Timeout, in ns.
  */
 #ifndef PBFT_LIB_NETLINK_HANDOVER_H
 #define PBFT_LIB_NETLINK_HANDOVER_H

@@ -194,7 +194,7 @@ struct pbft_open_responses {
 		 * that were faulty at different times cannot add up to a quorum.
 		 */
 		u64 at;
-	} word[PBFT_N_MAX];
+	} from[PBFT_N_MAX];
 };
 
 /*

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Decides when an open client accepts the voters' replies. */
+/*
+ * Decides when an open (unregistered) client has enough matching replies from voters to accept
+ * them.
+ */
 #include "core/base/quorum.h"
 #include "open.h"
 
@@ -17,8 +20,8 @@ static int accept_value(const struct pbft_config *cfg, const struct pbft_open_re
 		u64 with = 0;
 
 		for (u64 other = one; other; other &= other - 1)
-			if (now - h->word[__ffs64(other)].at < cfg->t_max &&
-			    same(&h->word[__ffs64(one)], &h->word[__ffs64(other)]))
+			if (now - h->from[__ffs64(other)].at < cfg->t_max &&
+			    same(&h->from[__ffs64(one)], &h->from[__ffs64(other)]))
 				with |= BIT_ULL(__ffs64(other));
 		if (with && enough(cfg, with, quorum))
 			return __ffs64(one);

@@ -43,7 +43,7 @@ void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question 
 }
 
 int pbft_open_receive(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
-		      const struct pbft_mac_key *k, struct pbft_open_response *word)
+		      const struct pbft_mac_key *k, struct pbft_open_response *response)
 {
 	struct pbft_digest d;
 
@@ -56,8 +56,8 @@ int pbft_open_receive(const struct pbft_open_answer *a, u32 len, const struct pb
 	d = exchange_digest(a, q);
 	if (!pbft_mac_ok(k, &d, sizeof(d), a->mac) || a->request_status > PBFT_OPEN_FORGOTTEN)
 		return -EBADMSG;
-	word->challenge = a->challenge;
-	word->request_status = a->request_status;
-	pbft_result_digest(&word->outcome, a->status, a->result, le16_to_cpu(a->result_len));
+	response->challenge = a->challenge;
+	response->request_status = a->request_status;
+	pbft_result_digest(&response->outcome, a->status, a->result, le16_to_cpu(a->result_len));
 	return 0;
 }

@@ -46,9 +46,9 @@ void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question 
 		    const struct pbft_mac_key *k);
 /*
  * Verify the untrusted answer @a to the query @q, of which @len bytes have arrived. Return 0 and
- * fill in *@word, -EAGAIN if the answer is incomplete, or -EBADMSG.
+ * fill in *@response, -EAGAIN if the answer is incomplete, or -EBADMSG.
  */
 int pbft_open_receive(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
-		      const struct pbft_mac_key *k, struct pbft_open_response *word);
+		      const struct pbft_mac_key *k, struct pbft_open_response *response);
 
 #endif /* PBFT_LIB_OPEN_WIRE_H */

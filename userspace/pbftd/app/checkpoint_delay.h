@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Helps a peer whose state transfers keep finishing after the cluster has moved on. We delay our
- * checkpoints briefly, so that no new one becomes stable and the peer's target stays the same.
+ * Helps a peer that cannot catch up, because a newer checkpoint becomes stable during each of its
+ * state transfers. We delay our own checkpoints briefly, so that the one it is fetching remains the
+ * latest.
  */
 #ifndef PBFT_PBFTD_APP_CHECKPOINT_DELAY_H
 #define PBFT_PBFTD_APP_CHECKPOINT_DELAY_H

@@ -60,7 +60,7 @@ struct pbft_xfer_stats {
 	u64 installed;
 	u64 nodes;		/* interior nodes fetched */
 	u64 pages;		/* pages fetched, wholly or in part */
-	u64 indexes;		/* page indexes fetched, to reuse local entries */
+	u64 indexes;		/* lists of a page's entries, fetched to find those we have */
 	u64 pages_kept;		/* pages that were already identical locally */
 	u64 pages_damaged;	/* local pages that were damaged, and replaced */
 	u64 bytes;		/* bytes of tree nodes and pages received */

@@ -77,7 +77,7 @@ static void print_info(FILE *f, const struct pbft_snap_info *info, bool attested
 	fprintf(f, "time     %s\n", info->head.time ? timestamp_text(info->head.time).s : "none");
 	fprintf(f, "saved    %s\ndigest   %s\n", timestamp_text(info->saved).s, root);
 	if (attested)
-		fprintf(f, "A correct replica vouches for this snapshot.\n");
+		fprintf(f, "A correct replica confirms this snapshot.\n");
 }
 
 /* ---- save ------------------------------------------------------------------------------ */
@@ -194,10 +194,10 @@ static int ask_cluster(const struct command *cmd, struct pbft_client *client,
 	int rc = pbft_client_call(client, &op, sizeof(op), timeout, &status, &result, &len);
 
 	if (rc)
-		failed(cmd, "the file is intact, but no replica is known to vouch for it: %s",
+		failed(cmd, "the file is intact, but no replica is known to confirm it: %s",
 		       pbft_client_explain(client, rc));
 	else if (len != sizeof(op) || memcmp(result, &op, len))
-		rc = failed(cmd, "the file is intact, but the cluster does not vouch for it: the state is forged or wrong, or the replicas no longer remember batch %" PRIu64,
+		rc = failed(cmd, "the file is intact, but the cluster does not confirm it: the state is forged or wrong, or the replicas no longer remember batch %" PRIu64,
 			    info->head.seq);
 	free(result);
 	return rc == -ETIMEDOUT ? EXIT_TIMEOUT : rc ? EXIT_FAILED : 0;
@@ -213,7 +213,7 @@ static int attest(const struct command *cmd, const struct pbft_cluster *c, const
 		return failed(cmd, "the snapshot belongs to cluster 0x%" PRIx64 ", but the cluster file describes cluster 0x%" PRIx64,
 			      info->cluster, c->cfg.cluster);
 	if (c->cfg.epoch == info->epoch && info->head.seq % c->cfg.k)
-		return failed(cmd, "the file is intact, but replicas vouch only for checkpoints, and batch %" PRIu64 " is none: save a running replica, or use --last-checkpoint",
+		return failed(cmd, "the file is intact, but replicas confirm only checkpoints, and batch %" PRIu64 " is not one: save a running replica, or use --last-checkpoint",
 			      info->head.seq);
 	rc = open_client(cmd, c, key_path, &client) ?: ask_cluster(cmd, client, info, timeout);
 	pbft_client_close(client);
@@ -323,7 +323,7 @@ static const struct command actions[] = {
 		.args = "FILE [-c CLUSTERFILE] [-k FILE] [--timeout SECONDS]",
 		.summary = "Recompute a snapshot's digest, and describe it.",
 		.help =
-		"With -c or -k, also ask the cluster whether a correct replica vouches for it.\n"
+		"With -c or -k, also ask the cluster whether a correct replica confirms it.\n"
 		"  -c, --cluster FILE  of the cluster that the snapshot was saved from\n"
 		"  -k, --key FILE      the private key of a client\n"
 		"  --timeout SECONDS   for the answer; then exit status 3. Default: " TIMEOUT "\n",

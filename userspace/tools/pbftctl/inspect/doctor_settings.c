@@ -7,10 +7,10 @@
 #define CLOCKS_APART	(5 * NSEC_PER_SEC)	/* synchronized clocks never differ by this much */
 
 /* Format a setting as in the cluster file. */
-static struct word value_of(const struct doctor *d, u32 id, enum pbft_setting which)
+static struct short_text value_of(const struct doctor *d, u32 id, enum pbft_setting which)
 {
 	const u64 value = REPORTED(d->s, id, setting[which]);
-	struct word w;
+	struct short_text w;
 
 	if (which >= PBFT_SET_TIMEOUT)
 		pbft_time_to_text(w.s, value);
