@@ -52,4 +52,11 @@ check "a file name is escaped in pbftctl's error" escapes pbftctl check "$text"
 check "a file name is escaped in pbftd's log" \
 	escapes pbftd --userspace -c "$text" -k keys/replica-0.key --db none
 check "an argument is escaped in pbftd's usage error" escapes pbftd --sync "$text"
+for program in pbftd pbft-kv pbft-bench pbft-etcd pbft-redis pbft-service-check; do
+	check "an unknown option is escaped in the error of $program" escapes $program "--$text"
+done
+
+kv 100 put large "$(printf %050000d 0)" && kv 100 put not-utf-8 "$(printf '\355\240\200')"
+check "a dump reports the full disk even if binary data follows the failed write" \
+	notices pbft-kv --backup dump
 done_testing

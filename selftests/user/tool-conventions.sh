@@ -119,4 +119,16 @@ exits 4 'Bad file' closed kv 100 -q --acked acked load table && [ "$(wc -l <acke
 ok "output to a closed descriptor does not end up in another file" $?
 exits 1 'No space left' full "$bin/pbftctl" check cluster.conf
 ok "pbftctl fails on a full disk" $?
+
+# ---- options that have no effect
+check "pbft-kv warns that put ignores --acked" \
+	exits 0 '--acked has no effect on put' kv 100 --acked unused put a 1
+check "pbftd warns that a dump ignores --tentative" \
+	exits 0 '--tentative has no effect on a dump' \
+	sh -c '"$@" >out' sh "$bin/pbftd" --dump-head --db db.0 --tentative
+for option in --service-time=5 --null-reply=5; do
+	check "pbftd warns that the key-value store ignores $option" \
+		exits 1 "${option%=*} has no effect without" \
+		"$bin/pbftd" -u -c absent.conf -k keys/replica-0.key --db none $option
+done
 done_testing

@@ -100,14 +100,14 @@ static int take_option(struct runtime *rt, const struct program *p, int opt, cha
 	default:
 		if (opt >= OWN_OPTION)
 			return p->take_option(opt, optarg) ? -1 : EXIT_USAGE;
-		wrong_option(argv);
+		wrong_option(opt, argv);
 		return EXIT_USAGE;
 	}
 }
 
 static int parse_options(struct runtime *rt, const struct program *p, int argc, char **argv)
 {
-	static const char letters[] = "l:c:i:k:t:hV";
+	static const char letters[] = ":l:c:i:k:t:hV";
 	int opt, ret;
 
 	find_json(argc, argv, letters, p->options, 'J');

@@ -63,7 +63,11 @@ void report_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
  * the real getopt_long() loop, so that errors in earlier options are also reported in JSON.
  */
 void find_json(int argc, char **argv, const char *letters, const struct option *options, int json);
-void wrong_option(char **argv);		/* report the error for which getopt_long() returned '?' */
+/*
+ * Report the error for which getopt_long() returned @opt, which is '?' or ':'. Its option string
+ * must begin with ':', or it prints the option itself, without escaping control characters.
+ */
+void wrong_option(int opt, char **argv);
 /* Flush standard output. Return false if output was lost; that is reported, except for EPIPE. */
 bool output_complete(void);
 

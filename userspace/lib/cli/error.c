@@ -24,20 +24,24 @@ void find_json(int argc, char **argv, const char *letters, const struct option *
 	int opt;
 
 	snprintf(in_order, sizeof(in_order), "-%s", letters);
-	opterr = 0;
 	while ((opt = getopt_long(argc, argv, in_order, options, NULL)) != -1)
 		wants_json |= opt == json;
-	opterr = !wants_json;
 	optind = 0;
 }
 
-void wrong_option(char **argv)
+void wrong_option(int opt, char **argv)
 {
-	if (opterr)
-		report_error("try %s --help", program_name);
+	const char *last = argv[optind - 1];
+	const char *name = program_name ?: program_invocation_short_name;
+
+	if (opt == ':')
+		report_error("%s needs a value: try %s --help", last, name);
+	else if (!optopt)
+		report_error("unknown option %s: try %s --help", last, name);
+	else if (!strncmp(last, "--", 2) && strchr(last, '='))
+		report_error("no value goes with %s: try %s --help", last, name);
 	else
-		report_error("an option is unknown or lacks its value, near %s: try %s --help",
-			     argv[optind - 1], program_name);
+		report_error("unknown option -%c: try %s --help", optopt, name);
 }
 
 bool output_complete(void)

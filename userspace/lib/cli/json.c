@@ -8,6 +8,7 @@
 
 #include "lib/util/escape.h"
 #include "cli.h"
+#include "output.h"
 
 bool wants_json;
 
@@ -99,6 +100,8 @@ static void print_to(FILE *f, struct json_object *o, int flags)
 void print_json_line(struct json_object *o)
 {
 	print_to(stdout, o, 0);
+	/* Record why a write failed now, because validating the next line's text can change errno. */
+	pbft_output_ok();
 }
 
 void print_json(struct json_object *o)

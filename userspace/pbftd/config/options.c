@@ -362,11 +362,9 @@ static int set_option(struct options *o, int opt, const char *arg)
 	case PBFT_OPT_SERVICE_READ:
 		wrong = pbft_service_option(&o->exec, opt, arg);
 		return wrong ? bad_usage(wrong, arg) : -1;
-	case 'h':
+	default:	/* --help */
 		fputs(usage_text, stdout);
 		return output_complete() ? EXIT_OK : EXIT_FAILED;
-	default:
-		return bad_usage("an option is unknown or lacks its value", NULL);
 	}
 }
 
@@ -427,10 +425,42 @@ static int check_options(const struct options *o)
 	return -1;
 }
 
+/* If the other options leave @opt without effect, return the condition that does so. */
+static const char *without_effect(const struct options *o, int opt)
+{
+	const bool dumps = o->dump_head || o->dump_records;
+
+	switch (opt) {
+	case 'd':
+	case 'v':
+	case OPT_BACKUP:
+	case OPT_CHECK:
+	case OPT_DUMP_HEAD:
+	case OPT_DUMP_RECORDS:
+	case OPT_JSON:
+	case OPT_MAP_SIZE:
+	case OPT_SERVICE:
+		return NULL;
+	case PBFT_OPT_SERVICE_TIME:
+	case PBFT_OPT_SERVICE_MEMORY:
+	case PBFT_OPT_SERVICE_READ:
+		if (!o->exec.service)
+			return "without a service of your own";
+		break;
+	case OPT_NULL_REPLY:
+		if (!o->null_service)
+			return "without --service null";
+		break;
+	}
+	return dumps ? "on a dump" : NULL;
+}
+
 int pbft_options_parse(struct options *o, int argc, char **argv)
 {
+	u64 given = 0;		/* bitmap of indexes into long_options[] */
 	int opt, rc;
 
+	_Static_assert(ARRAY_SIZE(long_options) <= 64, "each option needs a bit in given");
 	if (argc == 2 && !strcmp(argv[1], "--version")) {
 		pbft_print_version("pbftd");
 		return output_complete() ? EXIT_OK : EXIT_FAILED;
@@ -440,8 +470,13 @@ int pbft_options_parse(struct options *o, int argc, char **argv)
 	o->exec = PBFT_RUN_DEFAULTS;
 	o->user.journal_mode = PBFT_JOURNAL_SYNC;
 	o->user.journal_size = PBFT_JOURNAL_SIZE_DEFAULT;
-	while ((opt = getopt_long(argc, argv, "i:uc:k:s:d:vh", long_options,
-				  NULL)) != -1) {
+	while ((opt = getopt_long(argc, argv, ":i:uc:k:s:d:vh", long_options, NULL)) != -1) {
+		if (opt == '?' || opt == ':') {
+			wrong_option(opt, argv);
+			return EXIT_USAGE;
+		}
+		for (u32 i = 0; long_options[i].name; i++)
+			given |= (u64)(long_options[i].val == opt) << i;
 		rc = set_option(o, opt, optarg);
 		if (rc >= 0)
 			return rc;
@@ -449,5 +484,13 @@ int pbft_options_parse(struct options *o, int argc, char **argv)
 	if (optind < argc)
 		return bad_usage("unexpected argument", argv[optind]);
 	o->store.dir = o->db;
-	return check_options(o);
+	rc = check_options(o);
+	for (u32 i = 0; rc < 0 && long_options[i].name; i++) {
+		const char *why = given & BIT_ULL(i) ? without_effect(o, long_options[i].val) : NULL;
+
+		/* This is only a warning, because earlier releases accept these combinations. */
+		if (why)
+			report_error("warning: --%s has no effect %s", long_options[i].name, why);
+	}
+	return rc;
 }

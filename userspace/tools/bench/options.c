@@ -289,7 +289,7 @@ static bool complete(struct config *cfg)
 
 int parse_options(int argc, char **argv, struct config *cfg)
 {
-	static const char letters[] = "c:k:i:w:d:r:s:n:t:I:j:H:hV";
+	static const char letters[] = ":c:k:i:w:d:r:s:n:t:I:j:H:hV";
 	int opt;
 
 	*cfg = (struct config){
@@ -312,8 +312,8 @@ int parse_options(int argc, char **argv, struct config *cfg)
 			pbft_print_version("pbft-bench");
 			return 1;
 		}
-		if (opt == '?')
-			wrong_option(argv);
+		if (opt == '?' || opt == ':')
+			wrong_option(opt, argv);
 		if (!parse_option(opt, optarg, cfg))
 			return 1 + 2;
 	}

@@ -219,7 +219,6 @@ static int parse_option(int opt, char **argv, struct tool *t, struct options *o)
 		return 0;
 	case 'J':
 		wants_json = true;
-		opterr = 0;
 		return 0;
 	case 'q':
 		t->quiet = true;
@@ -231,7 +230,7 @@ static int parse_option(int opt, char **argv, struct tool *t, struct options *o)
 		pbft_print_version("pbft-kv");
 		return 1 + EXIT_DONE;
 	default:
-		wrong_option(argv);
+		wrong_option(opt, argv);
 		return 1 + EXIT_USAGE;
 	}
 }
@@ -259,6 +258,10 @@ static bool check_usage(const struct command *cmd, const struct tool *t, const s
 			report_error("--%s does not go with %s", opt->name, cmd->name);
 	if (misplaced)
 		return false;
+	/* This is only a warning, because earlier releases accept the option with any command. */
+	if (t->acked && cmd->run != cmd_load && cmd->run != cmd_verify &&
+	    cmd->run != cmd_load_dpkg && cmd->run != cmd_verify_dpkg)
+		report_error("warning: --acked has no effect on %s", cmd->name);
 	args += !!t->file;
 	if (args < cmd->min || args > cmd->max)
 		report_error("usage: pbft-kv ... %s %s", cmd->name, t->file ? "--file FILE KEY" : cmd->args);
@@ -336,7 +339,7 @@ static bool run_as_client(struct tool *t, struct options *o, const struct comman
 /* Unless @anywhere is set, options end at the first argument, so later ones may look like options. */
 static int parse_options(int argc, char **argv, bool anywhere, struct tool *t, struct options *o)
 {
-	static const char letters[] = "+c:i:k:t:0qhV";
+	static const char letters[] = "+:c:i:k:t:0qhV";
 	int opt, ret;
 
 	optind = 0;

@@ -247,8 +247,8 @@ static int parse(struct pbft_run_opts *o, int argc, char **argv)
 	const char *wrong;
 	int opt;
 
-	find_json(argc, argv, "h", options, 'J');
-	while ((opt = getopt_long(argc, argv, "h", options, NULL)) != -1) {
+	find_json(argc, argv, ":h", options, 'J');
+	while ((opt = getopt_long(argc, argv, ":h", options, NULL)) != -1) {
 		if (opt == 'J')
 			continue;
 		if (opt == 'h') {
@@ -259,10 +259,13 @@ static int parse(struct pbft_run_opts *o, int argc, char **argv)
 			pbft_print_version("pbft-service-check");
 			return SAME;
 		}
-		wrong = opt == '?' ? "an option is unknown or lacks its value" :
-				     pbft_service_option(o, opt, optarg);
+		if (opt == '?' || opt == ':') {
+			wrong_option(opt, argv);
+			return FAILED;
+		}
+		wrong = pbft_service_option(o, opt, optarg);
 		if (wrong)
-			return bad_usage(wrong, opt == '?' ? NULL : optarg);
+			return bad_usage(wrong, optarg);
 	}
 	if (argc - optind != 2)
 		return bad_usage("a service and a file are needed", NULL);
