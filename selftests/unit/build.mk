@@ -285,7 +285,8 @@ core-units:
 	@echo unit-wire unit-frag unit-decide unit-core unit-core-views unit-core-memory \
 		unit-output-commit unit-client-auth unit-vote-expiry unit-ratelimit unit-settings unit-read unit-tentative unit-restore unit-rollback-check unit-timers unit-early \
 		unit-burst unit-logged unit-journal unit-journal-io unit-journal-capacity unit-journal-use \
-		unit-journal-brief unit-subclients unit-monitor unit-epoch unit-quorum unit-agreed-time unit-torn-compaction
+		unit-journal-brief unit-subclients unit-packed-count \
+		unit-monitor unit-epoch unit-quorum unit-agreed-time unit-torn-compaction
 
 progs += unit-core unit-core-views unit-core-memory unit-output-commit unit-client-auth unit-vote-expiry unit-ratelimit unit-settings unit-read \
 	unit-tentative unit-restore unit-rollback-check unit-timers unit-early
@@ -347,6 +348,11 @@ unit-agreed-time-lib = -lcrypto $(unit-alloc-wrap)
 unit-torn-compaction-src = selftests/unit/core/test-torn-compaction.c selftests/unit/tapes.c \
 	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
 unit-torn-compaction-lib = -lcrypto $(unit-alloc-wrap)
+
+progs += unit-packed-count
+unit-packed-count-src = selftests/unit/core/test-packed-count.c selftests/unit/core-peers.c \
+	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-packed-count-lib = -lcrypto $(unit-alloc-wrap)
 
 progs += unit-subclients
 unit-subclients-src = selftests/unit/core/test-subclients.c selftests/unit/core-peers.c \

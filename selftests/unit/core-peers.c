@@ -287,7 +287,7 @@ static void request_digest(const struct peers_batch *b, u32 i, struct pbft_diges
 {
 	u8 *op = calloc(1, b->op_len + 1);
 
-	pbft_request_digest(d, PEERS_CLIENT, b->session, number(b, i), op, b->op_len);
+	pbft_request_digest(d, PEERS_CLIENT, b->session, number(b, i), b->op ?: op, b->op_len);
 	free(op);
 }
 
@@ -324,6 +324,8 @@ static void put_entry(struct peers *p, const struct peers_batch *b, u32 i,
 			 PEERS_CLIENT, 0, number(b, i));
 	request_body(r, b->session, b->op_len);
 	r->flags = p->flags;
+	if (b->op)
+		memcpy(r->op, b->op, b->op_len);
 }
 
 void peers_batch(struct peers *p, u8 type, u32 from, u64 view, const struct peers_batch *b,

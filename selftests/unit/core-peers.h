@@ -97,6 +97,7 @@ struct peers_batch {
 	/* Request numbers to skip between entries; -1 repeats one request. */
 	u64 skip;
 	u32 count, op_len;
+	const void *op;		/* the operation of each request; NULL: zeros */
 	bool ref;		/* the batch has only the digests of the requests */
 };
 

@@ -99,6 +99,29 @@ static void test_blame(u32 offender, const char *name)
 	peers_stop(&p);
 }
 
+static void test_repeated_blame(void)
+{
+	const struct peers_batch b = peers_one(1, 1);
+	struct pbft_client *owner;
+	struct peers p = { 0 };
+	u32 probation;
+
+	peers_start(&p, true);
+	owner = pbft_client_find(p.core, PEERS_CLIENT);
+	peers_request(&p, SUB(1), 1, 8);
+	nack(&p, 1, SUB(1));
+	nack(&p, 2, SUB(1));
+	ok(!owner->suspected, "an idle user of a suspected key is not suspected yet");
+	peers_endorse(&p, 1, &b);
+	ok(owner->suspected, "an ENDORSE for a user of a suspected key makes that user suspected");
+	probation = owner->probation;
+	owner->key_offences++;
+	peers_endorse(&p, 2, &b);
+	ok(owner->offences == owner->key_offences && owner->probation == probation,
+	   "another offence under the key does not prolong a probation that is in progress");
+	peers_stop(&p);
+}
+
 int main(void)
 {
 	test_ids();
@@ -106,5 +129,6 @@ int main(void)
 	test_lifetime();
 	test_blame(SUB(1), "one of its sub-clients");
 	test_blame(SUB(9), "a sub-client that this replica has never authenticated");
+	test_repeated_blame();
 	return done_testing();
 }
