@@ -38,4 +38,21 @@ for late in 16G 1M; do
 	check "no replica has computed a different state ($late)" no_mismatch
 	stop_all
 done
+
+# Voters with the default --map-size have not voted. One of them is down, and another one restarts
+# with a size that the store already exceeds.
+rm -rf db.* journal.* conf.* keys
+new_cluster Window=16 CheckpointInterval=8
+for m in 0 1 2; do boot $m --genesis; done
+kv 101 -q load table || bail "the cluster does not answer: $(tail -n 1 log.0)"
+for m in 0 1 2; do
+	halt TERM $m
+	size=16G
+	[ $m != 2 ] || size=1M
+	boot $m --map-size $size
+	logs $m ': ready at' || bail "replica $m does not come back"
+done
+writes() { for n in $(seq 40); do seconds=60 kv 100 put "new$n" 1 || return 1; done; }
+check "writes continue after one of three running voters lowers its --map-size" writes
+check "that voter computes the same state as the others" no_mismatch
 done_testing

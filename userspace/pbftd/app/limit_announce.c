@@ -14,6 +14,8 @@
 #define SLOT		NSEC_PER_SEC
 #define ANNOUNCE_EVERY	(10 * NSEC_PER_SEC)
 #define DISK_AMPLE	(1ull << 30)	/* never warn while this much disk space is free */
+/* The voters must vote at once if less than this much of the smallest --map-size is free. */
+#define URGENT_SPACE	(256ull << 20)
 #define ASK_EVERY	NSEC_PER_SEC
 /* Flag in the header's rid field: the sender asks for our --map-size in return. */
 #define ANSWER		1
@@ -57,39 +59,63 @@ static u64 announcers(const struct pbft_announce *r)
 }
 
 /*
+ * Return the --map-size to assume for a voter that has announced nothing. Daemons that have received
+ * the same announcements must assume the same size, and Byzantine voters must not be able to choose
+ * it. So it is the largest size that a correct voter is known to allow, once a quorum has announced
+ * its sizes, and our own size until then.
+ *
+ * If some correct voters cannot vote, the limit is raised by a rolling restart alone. Then assume
+ * the smallest announced size, because daemons that have not been restarted yet still remember the
+ * silent voter's old size.
+ */
+static u64 assumed_size(const struct pbft_announce *r)
+{
+	const struct pbft_voters *v = &r->backend->voters;
+	const u64 heard = announcers(r);
+	u64 least = U64_MAX, confirmed = 0;
+
+	for (u32 i = 0; i < v->n; i++) {
+		u64 allowing = 0;
+
+		for (u32 j = 0; j < v->n; j++)
+			allowing |= (u64)(r->allowed[j] >= r->allowed[i]) << j;
+		if (pbft_has_honest(v, allowing))
+			confirmed = max(confirmed, r->allowed[i]);
+		least = min(least, r->allowed[i] ?: U64_MAX);
+	}
+	if (pbft_has_honest(v, heard & ~r->can_vote))
+		return least;
+	return pbft_is_quorum(v, heard) ? confirmed : r->allowed[r->backend->self];
+}
+
+/*
  * Return the store's size limit that applies until votes in the log have decided one: the largest
  * size that all but f voters have announced as allowed.
- *
- * A voter that has announced nothing is assumed to have our --map-size. So if all correct voters
- * have the same size, neither a lost announcement nor a false one changes the limit. But if a
- * correct voter cannot vote, it may run an earlier release. Then assume the smallest announced
- * size, as that release does.
  */
 static u64 announced_limit(const struct pbft_announce *r)
 {
 	const struct pbft_voters *v = &r->backend->voters;
-	const u64 own = r->allowed[r->backend->self];
-	u64 allowed[PBFT_N_MAX], assumed = own;
+	const u64 assumed = assumed_size(r);
+	u64 allowed[PBFT_N_MAX];
 
-	if (pbft_has_honest(v, announcers(r) & ~r->can_vote))
-		for (u32 i = 0; i < v->n; i++)
-			assumed = min(assumed, r->allowed[i] ?: U64_MAX);
 	for (u32 i = 0; i < v->n; i++)
 		allowed[i] = r->allowed[i] ?: assumed;
-	return pbft_limit_allowed(v, allowed, 0) ?: own;
+	return pbft_limit_allowed(v, allowed, 0) ?: r->allowed[r->backend->self];
 }
 
 u64 pbft_announce_urgent_voters(const struct pbft_announce *r)
 {
-	const u64 set = announcers(r);
+	const u64 heard = announcers(r);
+	u64 least = U64_MAX, most = 0;
 
-	if (!r->began_empty || r->st->limit_replicated || (set & ~r->can_vote) ||
-	    !pbft_is_quorum(&r->backend->voters, set))
+	if (!r->began_empty || r->st->limit_replicated || (heard & ~r->can_vote) ||
+	    !pbft_is_quorum(&r->backend->voters, heard))
 		return 0;
-	for (u32 i = 0; i < r->backend->voters.n; i++)
-		if (r->allowed[i] && r->allowed[i] != r->allowed[r->backend->self])
-			return set;
-	return 0;
+	for (u32 i = 0; i < r->backend->voters.n; i++) {
+		least = min(least, r->allowed[i] ?: U64_MAX);
+		most = max(most, r->allowed[i]);
+	}
+	return least != most && least < r->st->used + URGENT_SPACE ? heard : 0;
 }
 
 static int set_limit(struct pbft_announce *r)
@@ -122,6 +148,9 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 	if (peer >= PBFT_N_MAX || !r->backend || peer == r->backend->self)
 		return true;
 	r->changed |= !r->allowed[peer] || (h->level & HAS_KEYS && !(r->has_keys & BIT_ULL(peer)));
+	/* Replace an assumed size with the real one from the next batch on. */
+	if (!r->allowed[peer])
+		r->slot = 0;
 	r->allowed[peer] = le64_to_cpu(h->seq);
 	r->can_vote = assign_bit(r->can_vote, peer, h->level & CAN_VOTE);
 	r->has_keys = assign_bit(r->has_keys, peer, h->level & HAS_KEYS);

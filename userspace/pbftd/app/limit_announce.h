@@ -49,8 +49,9 @@ int pbft_announce_installed(struct pbft_announce *r);
 
 /*
  * If a new cluster's voters have different --map-size, the announced limit depends on which of them
- * have started, so they must vote before clients fill the store. Return the voters that have
- * announced their size if that is the case and they can decide the vote, and otherwise 0.
+ * have started, so they must vote before the store reaches the smallest size. If that may happen
+ * soon, and the voters that have announced their size can decide the vote, return these voters.
+ * Otherwise return 0.
  */
 u64 pbft_announce_urgent_voters(const struct pbft_announce *r);
 

@@ -205,7 +205,7 @@ static int run_sign(const struct command *cmd, int argc, char **argv)
 		const u32 needed = s.before.approvals - min(s.before.approvals, s.ch.n_signed);
 
 		if (!needed)
-			lockout_check(&s.ch, &s.proofs, 0, &s.before, s.after, lockout);
+			lockout_check(&s.ch, &s.proofs, &s.before, s.after, lockout);
 		(wants_json ? print_as_json : print_change)(&s.ch, needed, lockout);
 	}
 	pbft_change_free(&s.ch);

@@ -73,26 +73,19 @@ u32 lockout_proven(const struct pbft_change *ch, const struct key_proofs *proofs
 	return count;
 }
 
-/*
- * Does a client remain whose key somebody is known to have? A new key counts only for the submitter,
- * because pbftctl submit asks for its private half.
- */
-static bool keeps_a_client(const struct pbft_cluster *before, const struct pbft_cluster *after,
-			   u32 submitter)
+static bool keeps_a_client(const struct pbft_cluster *before, const struct pbft_cluster *after)
 {
 	for (u32 i = 0; i < after->n_clients; i++) {
 		const struct pbft_node *c = &after->clients[i];
-		const struct pbft_node *was = pbft_cluster_client(before, c->id);
 
-		if (!c->removed && !c->relay && c->id < PBFT_MEMBER_IDS && was &&
-		    (!submitter || c->id == submitter ||
-		     !memcmp(c->public_key, was->public_key, sizeof(c->public_key))))
+		if (!c->removed && !c->relay && c->id < PBFT_MEMBER_IDS &&
+		    pbft_cluster_client(before, c->id))
 			return true;
 	}
 	return false;
 }
 
-int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs, u32 submitter,
+int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs,
 		  const struct pbft_cluster *before, const struct pbft_cluster *after, char *why)
 {
 	for (const struct pbft_node *a = after->admins; a < after->admins + after->n_admins; a++)
@@ -101,7 +94,7 @@ int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs,
 					    a->id);
 	if (!lockout_proven(ch, proofs, after))
 		return pbft_refusal(why, "an administrator who remains must also sign, to prove that the cluster can still be changed");
-	if (!keeps_a_client(before, after, submitter))
-		return pbft_refusal(why, "it revokes all present clients or replaces their keys: register the new key first, and submit the rest with it");
+	if (!keeps_a_client(before, after))
+		return pbft_refusal(why, "it revokes all present clients: register the new one first, and submit the revocation with its key");
 	return 0;
 }
