@@ -79,11 +79,10 @@ check "the new client is served after all replicas crash and restart with old fi
 	kv 110 put after 1
 
 cp cluster.conf old.conf
-signed own revoke 103 rekey
-check "a client cannot submit its own revocation together with a new epoch" \
-	says 'submit it as another client' submit own
 signed own revoke 103
-check "a client that submits its own revocation is told that it succeeded" submit own
+check "a client cannot submit its own revocation" says 'as a client that remains' submit own
+check "another client can submit that revocation" \
+	sh -c '"$@" >out' sh "$bin/pbftctl" submit own -c cluster.conf -k keys/client-102.key
 client_conf=old.conf check "a put by a revoked client names the revocation" \
 	says 'this client was revoked' kv 103 put x 1
 printf 'x\t1\n' >table

@@ -62,7 +62,7 @@ check "a change that revokes all existing clients is refused" \
 	says 'revokes all present clients' submit next
 signed next revoke 100 revoke 101 revoke 103 rotate 102 "$(ctl pubkey keys/client-110.key)"
 check "a change that leaves only a client with an unproven new key is refused" \
-	says 'or replaces their keys' submit next
+	says 'as a client that remains' submit next
 
 check "a change to workable timeouts takes effect" \
 	change set Timeout=400ms set TimeoutMax=30s set ClockSkew=30s

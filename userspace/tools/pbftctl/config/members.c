@@ -221,6 +221,7 @@ static int simulate_change(struct connection *t, const struct pbft_change *ch,
 {
 	const struct pbft_log_head head = { .seq = 1, .time = clock_ns(CLOCK_REALTIME) };
 	char why[PBFT_REFUSAL_MAX] = "out of memory";
+	const struct pbft_node *submitter;
 	int rc = fetch(t);
 
 	t->waits[0] = 0;
@@ -228,9 +229,14 @@ static int simulate_change(struct connection *t, const struct pbft_change *ch,
 		return rc;
 	if (pbft_members_decode(then, t->m.bytes, t->m.len) ||
 	    pbft_members_change(then, ch, &head, why) ||
-	    lockout_check(ch, &t->proofs, t->id, t->m.now, then->now, why) ||
+	    lockout_check(ch, &t->proofs, t->m.now, then->now, why) ||
 	    supported_check(ch, t->m.now, why))
 		return failed(t->cmd, "refused: %s", why);
+	/* Only the submitter is known to have its key, so it must remain to submit the next change. */
+	submitter = pbft_cluster_client(then->now, t->id);
+	if (!submitter || submitter->removed)
+		return failed(t->cmd, "refused: the change revokes client %u, which submits it: submit it as a client that remains",
+			      t->id);
 	if (then->now->approvals > max(t->m.now->approvals, lockout_proven(ch, &t->proofs, then->now)))
 		failed(t->cmd, "warning: fewer administrators have signed this change than the next one will need");
 	return 0;
@@ -327,26 +333,6 @@ static int await_epoch(struct connection *t, const struct pbft_change *ch,
 	return rc;
 }
 
-static bool revokes_submitter(const struct connection *t, const struct pbft_members *then)
-{
-	const struct pbft_node *is = pbft_cluster_client(then->now, t->id);
-
-	return !is || is->removed;
-}
-
-/*
- * Submit a change that revokes the submitting client. That client cannot read the members
- * afterwards, so print the simulated outcome.
- */
-static int submit_own_revocation(struct connection *t, const struct pbft_change *ch,
-				 struct pbft_members *then)
-{
-	if (then->next)
-		return failed(t->cmd, "refused: the change revokes client %u, which then could not wait for the new epoch: submit it as another client",
-			      t->id);
-	return submit_change(t, ch, then) ?: print_members(then);
-}
-
 static int run_submit(const struct command *cmd, int argc, char **argv)
 {
 	struct pbft_members then = { 0 };
@@ -361,8 +347,6 @@ static int run_submit(const struct command *cmd, int argc, char **argv)
 		rc = check_new_key(&t, &then);
 	if (!rc && t.dry_run)
 		rc = print_members(&(struct pbft_members){ .now = then.next ?: then.now });
-	else if (!rc && revokes_submitter(&t, &then))
-		rc = submit_own_revocation(&t, &ch, &then);
 	else if (!rc)
 		rc = (own_key ? submit_own_key(&t, &ch, &then) : submit_change(&t, &ch, &then)) ?:
 		     await_epoch(&t, &ch, &then) ?: print_members(&t.m);
