@@ -31,14 +31,17 @@ void find_json(int argc, char **argv, const char *letters, const struct option *
 
 void wrong_option(int opt, char **argv)
 {
-	const char *last = argv[optind - 1];
+	const char *last = argv[optind - 1], *next = argv[optind] ?: "";
+	/* optind stays at a group of short options, such as -xq, until its last letter. */
+	const bool in_group = next[0] == '-' && next[1] != '-' && strchr(next, optopt);
 	const char *name = program_name ?: program_invocation_short_name;
 
 	if (opt == ':')
 		report_error("%s needs a value: try %s --help", last, name);
 	else if (!optopt)
-		report_error("unknown option %s: try %s --help", last, name);
-	else if (!strncmp(last, "--", 2) && strchr(last, '='))
+		report_error("unknown option %s, or an ambiguous abbreviation: try %s --help", last,
+			     name);
+	else if (!in_group && !strncmp(last, "--", 2) && strchr(last, '='))
 		report_error("no value goes with %s: try %s --help", last, name);
 	else
 		report_error("unknown option -%c: try %s --help", optopt, name);
