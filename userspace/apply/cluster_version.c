@@ -52,7 +52,8 @@ int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_voter
 	if (err)
 		return err;
 	/*
-	 * Discard offers of an earlier epoch, because their replica ids may have been reassigned.
+	 * Discard the voters' version proposals from an earlier epoch, because replica ids may have
+	 * been reassigned since.
 	 */
 	if (r.is.epoch != epoch)
 		memset(r.is.offer, 0, sizeof(r.is.offer));

@@ -12,7 +12,8 @@
 
 #include "service.h"
 
-#define PBFT_CLUSTER_VERSION		1	/* the highest version that daemons offer unasked */
+/* Highest version that daemons propose without --migrate. */
+#define PBFT_CLUSTER_VERSION		1
 #define PBFT_CLUSTER_VERSION_MAX	2	/* the highest version that this release knows */
 #define PBFT_CLUSTER_VERSION_MAGIC	"\0pbftcv\1"
 

@@ -78,8 +78,9 @@ void pbft_interval_remove(struct pbft_interval **tree, struct pbft_interval *nod
 }
 
 /*
- * If an interval of the left subtree ends above @key without containing it, that interval begins
- * above @key, and so do all intervals of the right subtree. One path therefore suffices.
+ * Descend to the left if some interval there ends above @key, and else to the right. No
+ * backtracking is needed: if that interval does not contain @key, it begins above @key, and so do
+ * all intervals on the right.
  */
 struct pbft_interval *pbft_interval_find(struct pbft_interval *tree, const void *key, u32 klen)
 {

@@ -10,9 +10,9 @@ static void put_code(struct pbft_op *op, enum pbft_kv_code code)
 }
 
 /*
- * Give the kernel's read cache the result that a GET would return for the key that @op has just
- * stored or deleted. Do so only if kv is the cluster's service, because a service that delegates
- * operations to kv may answer a GET differently.
+ * @op has just stored or deleted a key. Give the kernel's read cache the result of a GET of that
+ * key. Do so only if the cluster runs the kv service itself, because another service that builds on
+ * kv may answer a GET differently.
  */
 static void offer_get(const struct pbft_op *op, const struct pbft_kv_parsed *p, bool stored)
 {

@@ -119,9 +119,11 @@ int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *
 }
 
 /*
- * Is @op a membership operation? Return 1, 0 or -errno. With the key-value store, until the first
- * membership is in the replicated state, only the operation that puts it there counts as one. The
- * others go to the key-value store, which rejects them as it does in older releases.
+ * Is @op a membership operation? Return 1, 0 or -errno.
+ *
+ * The kv service is an exception while the replicated state has no membership yet: only the
+ * operation that stores the first membership counts. Any other goes to the service, which rejects
+ * it as older releases do.
  */
 int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len)
 {

@@ -23,7 +23,7 @@ int pbft_offers_enable(struct pbft_store *st, bool enable)
 	return err;
 }
 
-/* Return the most bytes that the next entry can have for its operation and result. */
+/* Return how many bytes are left for the operation and result of the next read cache entry. */
 static u32 entry_space(const struct pbft_offers *o)
 {
 	const u32 left = sizeof(o->bytes) - o->len;

@@ -19,7 +19,7 @@
  * of their request table.
  */
 #define IDS	(TABLE_META + 1)
-/* The reserved session RESULTS + r stores the results of the requests in row r of that table. */
+/* Session RESULTS + r stores the results for row r of the open clients' request table. */
 #define RESULTS	(TABLE_META + 2)
 
 _Static_assert(ROW * ROW == PBFT_OPEN_KEPT, "the ids must fit into one session");
@@ -151,10 +151,10 @@ bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_
 }
 
 /*
- * May the voter that relayed @req submit another request of an open (unregistered) client? Its
- * quota applies whether or not OpenClients is set. The voters are taken from the replicated
- * membership, or from the cluster file until that exists. If @req is not from a voter's relay, its
- * client id maps to an invalid voter id.
+ * Is the voter that submitted @req within its quota for relaying requests of open (unregistered)
+ * clients? The quota applies even if OpenClients is off. The voter is looked up in the replicated
+ * membership, or in the cluster file if there is none yet. A request that no voter has relayed gets
+ * an invalid voter id.
  */
 static bool check_relay_quota(const struct pbft_store *st, struct pbft_open_relay_quotas *a,
 			      const struct pbft_store_req *req)

@@ -22,7 +22,10 @@ int pbft_store_open_table(struct pbft_store *st, struct pbft_store_open_table *b
 int pbft_store_relay_quotas(struct pbft_store *st, struct pbft_open_relay_quotas *a);
 int pbft_store_open_result(struct pbft_store *st, u32 slot, struct pbft_result *res);
 
-/* An open client's request that a voter's relay has submitted, and its slot in the table. */
+/*
+ * A request that a voter has submitted on behalf of an open (unregistered) client, and its slot in
+ * the table of such requests.
+ */
 struct pbft_relayed {
 	enum pbft_open_entry entry;
 	u32 slot;

@@ -115,8 +115,8 @@ int pbft_packed_read(struct pbft_store *st, struct pbft_op *whole, u8 *out)
 		full = full || records > READ_RECORDS_MAX;
 	}
 	/*
-	 * Cancel any long poll that an operation has asked for, so that one operation without a
-	 * result does not delay the others.
+	 * Do not let an operation turn the packed READ into a long poll, because its waiting would
+	 * delay the results of the other operations.
 	 */
 	if (st->waiters)
 		st->waiters->wanted.kind = PBFT_WAIT_NONE;

@@ -115,9 +115,9 @@ void pbft_recent_batch(struct pbft_store *st)
 }
 
 /*
- * Record that the current read depends on invalidation tag @tag, and return the last batch that
- * changed the tag. If the read has too many tags, its last one becomes ANY, which every write
- * changes.
+ * Record that the current read depends on the keys that hash to @tag. Return the last batch that
+ * wrote such a key. If the read's list of tags is full, replace the last one with ANY, which stands
+ * for all keys.
  */
 static u64 mark_read(struct pbft_recent *r, u16 tag)
 {

@@ -8,7 +8,10 @@
 
 #include "service.h"
 
-/* The invalidation tag that every write changes. Keys hash to the tags below it. */
+/*
+ * An invalidation tag is a hash of a key, and tells the read cache which results a write has made
+ * stale. Keys hash to values below PBFT_RECENT_ANY, which is a tag that every write invalidates.
+ */
 #define PBFT_RECENT_ANY	32767
 
 /* Results to give the module's read cache: a sequence of struct pbft_nl_entry. */
@@ -23,7 +26,10 @@ struct pbft_recent {
 	struct pbft_tags read_tags;	/* invalidation tags that the last read depends on */
 	u16 read_tag_buf[PBFT_TOPICS_MAX];
 
-	/* The invalidation tags that writes have changed since the last pbft_recent_changes(). */
+	/*
+	 * The next fields track which invalidation tags (key hashes) were written since the last
+	 * pbft_recent_changes().
+	 */
 	bool all_changed;
 	u32 writes;
 	u16 written[PBFT_CHANGED_MAX];

@@ -6,7 +6,10 @@
 #include "store/state_record.h"
 #include "version.h"
 
-/* The version is record 1 of PBFT_SESSION_SERVICE, whose record 0 is the service's name. */
+/*
+ * The service's version is stored as record 1 of the reserved session PBFT_SESSION_SERVICE. Record
+ * 0 is the service's name.
+ */
 #define RECORD	1
 
 union record {
@@ -122,7 +125,8 @@ int pbft_store_version_offer(struct pbft_op *op, const struct pbft_voters *voter
 	if (err)
 		return err;
 	/*
-	 * Discard offers of an earlier epoch, because their replica ids may have been reassigned.
+	 * Discard the voters' version proposals from an earlier epoch, because replica ids may have
+	 * been reassigned since.
 	 */
 	if (v.epoch != epoch)
 		memset(v.offer, 0, sizeof(v.offer));

@@ -93,8 +93,8 @@ static bool comparable(const struct audited *op, const struct vote *v, const str
 }
 
 /*
- * Return 1 if more than f replicas agree on a result that contradicts replica @id, 0 if they agree
- * on the result of @id, or -1 if no result has that much support.
+ * Compare the reply of replica @id with the result on which more than f replicas agree. Return 1 if
+ * they differ, 0 if they match, or -1 if there is no such result.
  */
 static int check_vote(const struct pbft_client *c, const struct audited *op, u32 id)
 {

@@ -328,8 +328,8 @@ int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
 }
 
 /*
- * An append completes when the replicas reply LOGGED, which means that its order is final. It
- * always gets a request of its own, because that reply and the ticket apply to a whole request.
+ * An append is an operation that completes as soon as its order is final (a LOGGED reply). It is
+ * never packed with other operations, because that reply and *@ticket refer to a whole request.
  */
 int pbft_client_append(struct pbft_client *c, const void *op, u32 len, u64 timeout,
 		       pbft_done_fn done, void *arg, u64 *ticket)
@@ -351,8 +351,9 @@ int pbft_client_append(struct pbft_client *c, const void *op, u32 len, u64 timeo
 }
 
 /*
- * Fetch the result of an appended operation by sending its REQUEST again to all replicas, without
- * the LOGGED flag. The REQUEST stays in its slot until a newer request reuses the slot.
+ * Fetch the result of an operation that was submitted with the LOGGED flag, which asks only for
+ * confirmation that it is ordered. To do so, resend its REQUEST to all replicas without that flag.
+ * This works until a newer request reuses the REQUEST's slot.
  */
 int pbft_client_result(struct pbft_client *c, u64 ticket, u64 timeout, pbft_done_fn done,
 		       void *arg)

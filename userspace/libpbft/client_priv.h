@@ -37,7 +37,8 @@
 #define PBFT_CLIENT_READS	16	/* most outstanding unordered reads */
 /* The most outstanding operations, counting both ordered ones and unordered reads. */
 #define PBFT_CLIENT_OWED	(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS)
-#define BODIES		2	/* most different full results that are kept for one operation */
+/* Most distinct full results stored per operation, since replicas may disagree. */
+#define BODIES		2
 
 struct bytes {
 	u8 *data;
@@ -71,7 +72,7 @@ enum slot_state {
 	SLOT_FREE,
 	SLOT_QUEUED,	/* not sent yet */
 	SLOT_SENT,
-	SLOT_ORDER,	/* a read that is to be ordered instead */
+	SLOT_ORDER,	/* a read that must be resubmitted as an ordered request */
 };
 
 enum slot_kind {
@@ -103,7 +104,7 @@ struct slot {
 	/* A long poll: replicas may delay their reply until its result changes. */
 	bool waits;
 	bool measures;		/* this read is used to measure the round-trip time */
-	bool sealed;		/* its authenticator is up to date */
+	bool sealed;		/* the MACs in @msg are up to date */
 	/* The transport's batch of outgoing datagrams that may still point into @msg. */
 	u64 batch;
 	/* The replica that is to send the full result, or PBFT_REPLIER_ALL. */
@@ -112,8 +113,8 @@ struct slot {
 	u64 first_sent, last_sent;
 	u64 resend_at;
 	/*
-	 * The sequence number of the last batch that skipped this request because an earlier
-	 * request of the session was missing.
+	 * The last batch that did not execute this request because an earlier request of our
+	 * session was missing.
 	 */
 	u64 out_of_order;
 	u64 asked;		/* for a read, the bitmap of the replicas it was sent to */
@@ -168,7 +169,8 @@ struct follow {
 	 * the configuration that the program passed in is still current.
 	 */
 	struct pbft_cluster *cluster;
-	u64 since;		/* since when the clients have waited without a result, or 0 */
+	/* When the clients began to wait without getting any result, or 0. */
+	u64 since;
 	u64 ask_at, check_at;
 	u32 turn;		/* selects the voters that are asked next whether the epoch ended */
 	struct pbft_cert_fetch ask;
@@ -191,7 +193,8 @@ struct subclient {
 	bool unconfirmed;	/* no quorum of replicas has accepted this id yet */
 	bool must_share;	/* fail instead of replacing another process's session */
 	u32 index, tried;
-	u64 renewed_at;		/* when the lease was last renewed, by a HELLO to all replicas */
+	/* When we last renewed our lease on the id, by a HELLO to all replicas. */
+	u64 renewed_at;
 };
 
 /* A socket, and the clients that share it. */
@@ -204,7 +207,8 @@ struct pbft_transport {
 	int locks;		/* the file whose locks reserve sub-client ids, or -1 */
 	pid_t opener;		/* the process that opened the transport */
 	/*
-	 * Identifies this machine to the replicas, which lease client ids to it; 0: not chosen yet.
+	 * The identifier of this machine. Replicas use it to lease each client id to one
+	 * machine at a time. 0: not chosen yet.
 	 */
 	u64 machine;
 	/* Bitmap of the replicas whose release is too old to let processes share a client key. */
@@ -297,8 +301,8 @@ struct pbft_client {
 	u64 next_t;
 	u64 last_sent_t;	/* highest t that was ever sent */
 	/*
-	 * Subtracted from a request's number t before it is sent, because on the wire the requests
-	 * of each session are numbered from 1.
+	 * Subtract this from a request's number t to get its number on the wire, where each session
+	 * starts at 1.
 	 */
 	u64 t_offset;
 	u64 next_op;		/* the number of the next ordered operation */
@@ -355,7 +359,8 @@ struct pbft_client {
 	/* The session number in the last HELLO. It identifies that HELLO in the HELLO-ACKs. */
 	u64 hello_session;
 	u64 hello_first_sent;		/* when the last HELLO was first sent */
-	u64 replaced;		/* bitmap of the replicas that know a newer session */
+	/* Bitmap of the replicas that know a newer session of this client. */
+	u64 replaced;
 	/* The subset of @replaced that reported that another machine has leased this client id. */
 	u64 busy;
 	/*
@@ -384,7 +389,7 @@ static inline struct slot *slot_of(struct pbft_client *c, u64 t)
 	return &c->slots[t % PBFT_CLIENT_WINDOW];
 }
 
-/* Return the number that the request or read in slot @s has in messages. */
+/* Return the request number t that messages carry for the request or read in slot @s. */
 static inline u64 pbft_wire_number(const struct pbft_client *c, const struct slot *s)
 {
 	return s >= c->slots && s < c->slots + PBFT_CLIENT_WINDOW ? s->t - c->t_offset : s->t;
@@ -516,12 +521,12 @@ void pbft_client_restart(struct pbft_client *c, u64 now);
  */
 void pbft_client_replaced(struct pbft_client *c, u64 now);
 /*
- * Retry with a higher session number. Call this once it is known that the newer session that the
- * replicas reported does not belong to another running program.
+ * Retry with a higher session number. Call this only when no other running program can own the
+ * newer session that the replicas have reported.
  */
 void pbft_client_id_confirmed(struct pbft_client *c, u64 now);
 
-/* Continue in a new session. No operation that still lacks a result may have been sent. */
+/* Start a new session. Call this only if none of the pending operations has been sent yet. */
 void pbft_client_new_session(struct pbft_client *c, u64 now);
 
 /* subclient.c */

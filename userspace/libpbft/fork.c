@@ -89,8 +89,8 @@ static bool reopen(struct pbft_transport *t)
 	if (t->follow)
 		pbft_cert_fetch_end(&t->follow->ask);
 	/*
-	 * The locks on sub-client ids belong to the open file description, so the other process
-	 * keeps them when we close our descriptor.
+	 * Closing our copy of the descriptor does not release the other process's locks on
+	 * sub-client ids, because they are open file description locks.
 	 */
 	if (t->locks >= 0)
 		close(t->locks);

@@ -24,7 +24,7 @@
 struct conn {
 	int fd;
 	enum { IDLE, SENDING, RECEIVING } state;
-	/* If IDLE, when to send the next query; else when this one times out. */
+	/* In state IDLE, when to send the next query. In other states, when the query times out. */
 	u64 at;
 	struct pbft_mac_key secret;
 	struct pbft_open_question question;
@@ -319,8 +319,8 @@ static int solve_challenge(struct pbft_open_client *c, u64 now)
 }
 
 /*
- * Poll the voters, and return the answer that enough of them agree on, or NULL. That is always the
- * answer that has just arrived, because before it there were not enough matching ones.
+ * Poll the connections to the voters. Return an answer as soon as it completes a sufficient set of
+ * matching answers, or else NULL.
  */
 static const struct pbft_open_answer *decided(struct pbft_open_client *c, u64 now)
 {

@@ -142,9 +142,9 @@ static void unpacked(struct pbft_client *c, u32 index, u8 status, const void *re
 }
 
 /*
- * Complete an operation whose result had to be fetched separately, after checking that result
- * against its digest. They differ if the session has ended or the key was revoked in the meantime,
- * and the operation then fails with -ESTALE.
+ * Complete an operation whose result did not fit in the reply and was fetched separately. If the
+ * result does not match the digest from that reply, fail with -ESTALE. This happens if the session
+ * has ended or the client's key was revoked in the meantime.
  */
 static void fetched(struct pbft_client *c, u32 index, u8 status, const void *result, u32 len)
 {

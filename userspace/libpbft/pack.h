@@ -10,7 +10,7 @@
 #include "client_priv.h"
 #include "core/base/packed.h"
 
-/* An operation that is held in struct packer, so that it can share a request with others. */
+/* One operation that waits in struct packer to be sent in a single request with others. */
 struct part {
 	struct callback callback;
 	struct bytes op;
@@ -30,7 +30,7 @@ struct packer {
 
 	/* Ordered operation number n is stored at index n % PBFT_PACKED_MAX. */
 	struct parts ordered;
-	/* The operations from this number up to c->next_op are not in a request yet. */
+	/* Operations numbered from here up to c->next_op still wait to be packed into a request. */
 	u64 first_queued;
 	/*
 	 * Bitmap of the operations whose results did not fit in the reply, and are still to be
@@ -54,8 +54,8 @@ struct packer {
 
 /* parts.c */
 /*
- * Called when an operation is submitted while another is queued. Return the packer, or NULL if the
- * client does not pack yet.
+ * Call this when an operation is submitted while another is queued, so that both could share a
+ * request. Return the client's struct packer, or NULL if the client cannot pack them yet.
  */
 struct packer *pbft_packer_needed(struct pbft_client *c);
 void pbft_packer_free(struct packer *k);

@@ -19,9 +19,9 @@
 /* A client sends its first READS_TO_ALL reads to all replicas. */
 #define READS_TO_ALL	256
 /*
- * The least time that the client waits for its chosen quorum before it sends a read to the other
- * replicas. A shorter timer would make the kernel reprogram the hardware timer at each sleep, which
- * costs more than a datagram.
+ * A read first goes to one quorum only. The client waits at least this long before it asks the
+ * other replicas too. A shorter timer would make the kernel reprogram the hardware timer at each
+ * sleep, which costs more than sending a datagram.
  */
 #define QUORUM_WAIT	(10 * NSEC_PER_MSEC)
 /* The chosen quorum is slow if it takes twice the usual round-trip time of a read, plus this. */
@@ -197,9 +197,9 @@ static void record_quorum(struct pbft_client *c, const struct slot *s, u64 quoru
 /* ---- accepting a result --------------------------------------------------- */
 
 /*
- * Return the replicas that gave the same result as @v, and for which that result was valid after
- * batch at->seq. Equal results are not enough, because a value may have changed and changed back
- * between two replies, and another client may have seen the value in between.
+ * Return the replicas whose result equals that of @v and was valid just after batch at->seq. Equal
+ * results alone do not suffice: a value may change and change back between two replies, and another
+ * client may see it in between.
  */
 static u64 agreeing(const struct pbft_client *c, const struct slot *s,
 		    const struct vote *v, const struct vote *at)
@@ -270,8 +270,8 @@ static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 /*
  * Handle a reply to a long poll, a read that replicas may leave unanswered for up to half of
  * Timeout. Once a correct replica has answered, the others should follow soon, so shorten the
- * read's timeout. Byzantine replicas alone can neither shorten it nor falsify c->batch, the last
- * committed batch.
+ * read's timeout. Also update c->batch, the last batch known to be committed. Both steps need f + 1
+ * replies, so that Byzantine replicas alone cannot cause them.
  */
 static void waiting_read_voted(struct pbft_client *c, struct slot *s, bool agreed, u64 now)
 {
@@ -301,8 +301,9 @@ void pbft_client_read_voted(struct pbft_client *c, struct slot *s, u64 now)
 	if (best >= c->voters.quorum) {
 		body = pbft_client_find_body(s, &v->digest);
 		/*
-		 * Have the read ordered if the replica that was to send the full result has
-		 * answered with something else, because it will not answer again.
+		 * A quorum agrees on a digest, but the replica chosen to send the full result has
+		 * answered differently. It will not answer again, so resubmit the read as an
+		 * ordered request.
 		 */
 		if (!body && s->votes[s->replier].given)
 			fall_back_to_order(c, s, now);

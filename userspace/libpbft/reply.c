@@ -24,11 +24,10 @@
 /* ---- authentication ------------------------------------------------- */
 
 /*
- * Is generation @key_id of this replica's key acceptable? A replica may change its generation at
- * any time, and names it in the header. The client derives the key of a later generation and keeps
- * it only if the MAC verifies. It also keeps the previous key, for packets in flight. Older keys
- * are rejected, because their messages come from before the replica's recovery or from someone who
- * stole its keys.
+ * May replica @p authenticate a message with key generation @key_id? A replica may switch to a
+ * later generation at any time. We then derive the new key, and keep it if the MAC verifies. The
+ * previous key stays valid briefly, for packets in flight. Older keys are rejected, because they
+ * may have been stolen before the replica's proactive recovery.
  */
 static bool follows(struct peer *p, u8 key_id, u64 now)
 {
@@ -498,10 +497,10 @@ static void on_replaced(struct pbft_client *c, u32 sender, bool busy, u64 now)
 	if (!pbft_has_honest(&c->voters, c->replaced))
 		return;
 	/*
-	 * Decide whether it is unsafe to retry with a higher session number. It is if requests have
-	 * been sent, because they may have executed before the other session began. It also is if
-	 * our session was once the newest, because then another program has taken over the client
-	 * id.
+	 * Set c->begun if a retry with a higher session number would be unsafe. There are two
+	 * cases. Requests that we have sent may have executed before the other session began. Or
+	 * our session was once the newest, which means that another program has taken over the
+	 * client id.
 	 */
 	c->begun |=
 		c->first_unsent > c->t_offset + 1 || (c->newest && c->newest < c->hello_session);

@@ -11,7 +11,7 @@
 
 #include "client_priv.h"
 
-/* Clock values are reduced below this, so that higher session numbers always remain available. */
+/* Session numbers taken from the clock stay below this, so that a higher one always exists. */
 #define CLOCK_END	(1ull << 62)
 
 /*
@@ -102,11 +102,12 @@ void pbft_client_id_confirmed(struct pbft_client *c, u64 now)
 }
 
 /*
- * The replicas report a newer session of this client. Retry with a higher session number, but only
- * if none of our requests can have executed. A request that was sent once and then reported stale
- * has not executed. A retransmitted one may have executed the first time, before another program
- * took over the client id. The replicas would then have received that program's HELLO, so the
- * client asks them before it retries.
+ * Handle the replicas' report that they know a newer session of this client. Retry with a higher
+ * session number only if none of our requests can have executed.
+ *
+ * A request that was sent only once and was reported stale has not executed. A retransmitted one
+ * may have executed before another program took over the client id. In that case first ask the
+ * replicas, by a HELLO, whether there is such a program.
  */
 void pbft_client_replaced(struct pbft_client *c, u64 now)
 {

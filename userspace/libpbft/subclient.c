@@ -149,8 +149,8 @@ bool pbft_subclient_move(struct pbft_client *c, u64 now)
 /* ---- falling back for replicas whose release lacks sub-clients -------------------------- */
 
 /*
- * Fall back to the registered id without a lease, as clients of earlier releases use it. Of several
- * processes with this key, the one with the newest session then displaces the others.
+ * Stop using a sub-client id, and use the client's registered id as earlier releases do. If several
+ * processes share this key, the one with the newest session then locks out the others.
  */
 static void stop_sharing(struct pbft_client *c, u64 now)
 {

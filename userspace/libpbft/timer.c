@@ -71,8 +71,8 @@ u64 pbft_client_timeout(struct pbft_client *c)
 }
 
 /*
- * Called when enough replicas have answered, but not the one that was to send the full result. That
- * replica may be down, so retransmit sooner if the client still uses its long initial timeout.
+ * Call this when enough replicas have answered, but the one chosen to send the full result has not.
+ * It may be down, so retransmit early if the timeout is still the long initial one.
  */
 void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -230,11 +230,10 @@ static void repeat_hello(struct pbft_client *c, u64 now)
 }
 
 /*
- * A replica that has restarted does not know the client's address, and so sends no replies. No
- * request times out as long as the other replicas suffice, but requests would when a second replica
- * restarts. So send HELLO to each replica that has been silent while others answered, at intervals
- * that grow with the silence. A slow replica's reply to one operation may arrive only during the
- * next operation, so a gap of up to two round trips does not count as silence.
+ * Send a HELLO to each replica that has been silent while others answered, at growing intervals. It
+ * may have restarted and forgotten our address. That goes unnoticed while the other replicas
+ * suffice, but requests would time out once a second one restarts. A gap of up to two round trips
+ * does not count as silence, because a slow replica may reply only during the next operation.
  */
 static void hello_to_silent(struct pbft_client *c, u64 now)
 {
@@ -299,14 +298,14 @@ u64 pbft_client_held_until(const struct pbft_client *c)
 	u64 t_base = c->cluster->cfg.t_base;
 
 	/*
-	 * Wait until a quorum has accepted our sub-client id, because replicas of earlier releases
-	 * would drop requests from such an id.
+	 * Processes that share a key each use their own sub-client id. Send no request until a
+	 * quorum has accepted ours, because replicas of earlier releases would drop it.
 	 */
 	if (c->sub.unconfirmed)
 		return U64_MAX;
 	/*
-	 * The replicas seem to have another Encrypt setting. Keep holding the requests, so that
-	 * they are not sent in plaintext to a cluster that encrypts.
+	 * No replica answers, and their Encrypt setting seems to differ from ours. Do not send the
+	 * requests, because they might go in plaintext to a cluster that expects encryption.
 	 */
 	if (c->transport->other_encrypt && pbft_client_silent(c) == all_replicas(c))
 		return U64_MAX;

@@ -336,8 +336,8 @@ void pbft_transport_detach(struct pbft_client *c)
 	list_del(&c->entry);
 	list_del_init(&c->active);
 	/*
-	 * Release the lock on the sub-client id only in the process that opened the transport and
-	 * still owns it, because after fork() another process shares the locks.
+	 * After fork(), both processes share the file lock that reserves our sub-client id. So
+	 * release it only if this process opened the transport and no other has taken it over.
 	 */
 	if (!--t->count && t->closing)
 		free_transport(t);

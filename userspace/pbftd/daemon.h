@@ -35,7 +35,7 @@ struct daemon {
 	/* A previous run may have executed and answered the batches up to this one. */
 	u64 executed;
 	bool no_tentative;	/* tentative execution is off, because the service has failed */
-	bool ready;		/* the daemon has logged that its replica votes */
+	bool ready;		/* we have logged that the replica has started to vote */
 	struct pbft_watchdog watchdog;
 	struct pbft_file_watch files;
 	struct pbft_reclaim reclaim;

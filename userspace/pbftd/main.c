@@ -202,8 +202,9 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 }
 
 /*
- * Wait briefly for the backend without polling signals and administrators, because more work
- * usually follows. The next timer is due in @ns. Return false if the caller must do a full wait.
+ * Wait briefly for the replica alone, ignoring signals and administrators' commands, because more
+ * work usually follows soon. The next timer is due in @ns. Return false if the caller must wait on
+ * all descriptors instead.
  */
 static bool idle_wait(struct daemon *d, u64 ns)
 {

@@ -232,10 +232,9 @@ static int open_replica(struct daemon *d)
 }
 
 /*
- * Open a member of a cluster with administrators. A voter that cannot listen on its address runs
- * like a standby instead of failing, because the membership change that gives it a new address
- * needs its READY operation. It learns of that change as a client, which needs no particular
- * address.
+ * Start as a member of a cluster that has administrators. A voter that cannot listen on its address
+ * does not exit, but runs like a standby and follows the membership as a client. It can then
+ * confirm (by a READY operation) the membership change that gives it a new address.
  */
 static int open_member(struct daemon *d, struct pbft_node_config *p)
 {

@@ -41,8 +41,9 @@ struct pbft_attest_op pbft_attest_op(u64 seq, const struct pbft_digest *id);
 void pbft_attest_record(const struct pbft_store *st, const struct pbft_log_head *head,
 			const struct pbft_digest *root);
 /*
- * The last @count results in @res are those of @reqs. Where a request asks about a checkpoint that
- * this replica has recorded, replace its result, a refusal, with the confirmation.
+ * Answer clients' queries whether a snapshot is one of our checkpoints. Execution has refused all
+ * such queries, so replace the refusal with a confirmation where we know that checkpoint. The
+ * results of @reqs are the last @count in @res.
  */
 void pbft_attest_answer(const struct pbft_store *st, const struct pbft_store_req *reqs, u32 count,
 			struct pbft_store_results *res);

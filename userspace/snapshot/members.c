@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Decides which clients a restored cluster serves. The state does not remember revoked clients for
- * long, so a cluster file from before a revocation would bring them back. A cluster file that
- * shares a key or its cluster id with the saved cluster may therefore list only clients that the
- * snapshot serves, unless the operator names the others.
+ * Checks the clients in the cluster file of a restore, so that an outdated file cannot bring back a
+ * revoked client. The check applies if the file shares a key or its cluster id with the saved
+ * cluster. Each client in the file must then be one that the saved cluster served, or one that the
+ * operator names explicitly.
  */
 #include <errno.h>
 

@@ -186,9 +186,9 @@ static int verify_recent(struct pbft_store *st)
 }
 
 /*
- * Set *@crashed if the machine may have crashed during the last run. LMDB flushes at every commit,
- * but a disk may acknowledge a flush that it has not done. A machine crash then leaves a mix of old
- * and new pages. A crash of only the daemon is harmless.
+ * Set *@crashed if the whole machine may have crashed during the last run. The database may then be
+ * a mix of old and new pages, because a disk may acknowledge a flush that it has not done. A crash
+ * of the daemon alone is harmless.
  */
 static int machine_crashed(struct pbft_store *st, bool *crashed)
 {

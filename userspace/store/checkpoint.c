@@ -68,8 +68,9 @@ static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
 }
 
 /*
- * Return how many level 2 nodes of the Merkle tree should by now have been hashed in advance of the
- * next checkpoint. The checkpoint interval is the distance between the last two snapshots.
+ * Hashing for a checkpoint is spread over the AHEAD batches before it. Return how many level 2
+ * nodes of the Merkle tree should be hashed by now. The next checkpoint is predicted from the
+ * distance between the last two snapshots.
  */
 static u32 mids_due(const struct pbft_store *st)
 {

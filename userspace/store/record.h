@@ -101,8 +101,8 @@ struct pbft_leaf_key {
 };
 
 /*
- * The value of a key's entry in the page index (st->leaf) in state format 1. Format 2 ignores these
- * values and writes empty ones, as both formats do for sessions.
+ * The value of a key's entry in the page index (st->leaf) in state format 1. In format 2, and for
+ * client sessions in both formats, index entries are written with empty values.
  */
 struct pbft_leaf {
 	u8 vhash[PBFT_DIGEST_LEN];
@@ -237,8 +237,8 @@ int pbft_store_save_reply(struct pbft_store *st, u32 client, u64 t, u8 status, c
 			  u32 len);
 int pbft_store_drop_replies(struct pbft_store *st, u32 client);
 /*
- * Execute a read-only request (apply/batch.c). Return 1 with the result, which has been the same
- * since batch *@since, 0 if the request gets no answer, or -errno.
+ * Execute a read-only request (apply/batch.c). Return 1 with the result in @res, 0 if the request
+ * gets no answer, or -errno. The result has been unchanged since batch *@since.
  */
 int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 			    struct pbft_store_results *res, u64 *since);

@@ -251,8 +251,8 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 	for (i = 0; !rc && !err && i < max; i++) {
 		if (!ascends(w, &k)) {
 			/*
-			 * The keys are out of order. Report the page of the last good key as not
-			 * repaired, because the damaged page cannot be identified.
+			 * The keys are out of order, and we cannot tell which page is damaged.
+			 * Report unrepaired damage in the page of the last good key.
 			 */
 			bad(arg, entry_page(w->table, w->key, w->klen), false);
 			rc = MDB_NOTFOUND;

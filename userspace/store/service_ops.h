@@ -64,9 +64,9 @@ struct pbft_service_ops {
 	 */
 	bool (*crashed)(const struct pbft_service_ops *s);
 	/*
-	 * Optional, for a service with a lease clock. The daemons submit ticks, the operations that
-	 * advance this clock, while needs_ticks() returns 1. The result of a tick is the clock, as
-	 * 8 bytes.
+	 * Optional, for a service with a replicated clock for leases. While needs_ticks() returns
+	 * 1, the daemons submit operations called ticks, which advance that clock. tick() executes
+	 * one, and its result is the clock's value in 8 bytes.
 	 */
 	int (*needs_ticks)(struct pbft_store *st);
 	int (*tick)(struct pbft_op *op, const struct pbft_tick *tick);

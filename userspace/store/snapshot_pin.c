@@ -11,7 +11,7 @@
 
 #define PIN_IDLE	(3 * NSEC_PER_SEC)
 #define PIN_TIME	(60 * NSEC_PER_SEC)
-/* Keeping a snapshot for a peer may grow the database file to this plus 3 * st->used. */
+/* A snapshot is kept for a peer only while the database file is within PIN_BYTES + 3 * st->used. */
 #define PIN_BYTES	(64ull << 20)
 
 static u64 file_bytes(const struct pbft_store *st)

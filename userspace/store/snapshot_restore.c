@@ -24,7 +24,7 @@ struct pbft_undo_index {
 	struct undo_entry *c;	/* sorted by table, then key, then order */
 };
 
-/* ---- looking up ----------------------------------------------------------------- */
+/* ---- looking up a record in a restored snapshot --------------------------------- */
 
 static const u8 *rec_value(const struct pbft_undo_rec *r)
 {

@@ -12,7 +12,7 @@
 #include "tree/merkle.h"
 
 enum pbft_sync {
-	PBFT_SYNC_CHECKPOINT,	/* changes are committed, and so durable, at checkpoints */
+	PBFT_SYNC_CHECKPOINT,	/* changes are committed to disk only at checkpoints */
 	PBFT_SYNC_ALWAYS,	/* changes are also committed before results are returned */
 };
 
@@ -25,7 +25,9 @@ struct pbft_store_opts {
 	u32 epoch, self;	/* @self is PBFT_N_MAX on a non-voting member */
 	/* Accept a database of an earlier epoch, which pbft_store_set_epoch() updates later. */
 	bool follows;
-	/* Cluster file from which the replicated membership may be initialized, or NULL. */
+	/*
+	 * The cluster file that may become the first membership in the replicated state, or NULL.
+	 */
 	const struct pbft_cluster *file;
 	/*
 	 * The next four fields come from the cluster file. They apply until the membership is
@@ -35,7 +37,10 @@ struct pbft_store_opts {
 	const struct pbft_voters *voters;	/* may be NULL */
 	/* A registered client has an id that is reserved for votes on the size limit. */
 	bool uses_limit_ids;
-	/* A registered client has an id that is reserved for processes which share one key. */
+	/*
+	 * Some ordinary client is registered under an id that is reserved for sub-clients, the
+	 * processes that share one client key.
+	 */
 	bool uses_subclient_ids;
 	enum pbft_sync sync;
 	/* Limit on the bytes of keys and values that this replica votes for. */
@@ -44,7 +49,7 @@ struct pbft_store_opts {
 	bool check;		/* verify the whole database before using it */
 	bool read_only;
 	bool summed;		/* a new database gets state format 2 */
-	bool migrate;		/* vote for state format 2 */
+	bool migrate;		/* propose to the other voters to switch to state format 2 */
 	bool background;	/* a thread may commit the checkpoints */
 	bool no_snapshots;		/* do not rebuild snapshots from the undo log */
 	int stop_fd;		/* when it is readable, @check is aborted with -EINTR; 0: none */
@@ -84,7 +89,7 @@ struct pbft_snapshot {
 	u64 seq;
 	struct pbft_view view;
 	struct pbft_tree tree;
-	u64 asked_at;		/* when a peer last requested a part of it; 0: never */
+	u64 asked_at;		/* when a peer last fetched a part of this snapshot; 0: never */
 };
 
 #define PBFT_PINS	8
@@ -159,8 +164,8 @@ struct pbft_tentative_batch {
 		PBFT_TENTATIVE_SUSPENDED,
 	} where;
 	/*
-	 * The values of st->head and st->used to switch to: those before the batch while it is
-	 * APPLIED, and those after it while it is SUSPENDED.
+	 * Saved values of st->head and st->used. While the tentative batch is APPLIED, they are
+	 * those from before it. While it is SUSPENDED, they are those from after it.
 	 */
 	struct pbft_log_head head;
 	u64 used;
@@ -217,13 +222,14 @@ struct pbft_store {
 	struct pbft_recent *recent;
 	struct pbft_store_results read_result;	/* buffer for the result of the last read */
 	/*
-	 * Read-only requests that wait for the state to change. NULL if waiting is not supported.
+	 * Read-only requests that wait for the state to change (long polls). NULL if unsupported.
 	 */
 	struct pbft_waiters *waiters;
 	/* Units of work that the service has done in the current batch. */
 	u64 batch_work;
 	bool batch_ticked;		/* this batch has already updated the lease clock */
-	struct pbft_skipped *skipped;	/* operations given to --skip; NULL: not loaded yet */
+	/* Operations to refuse because of pbftd --skip; NULL: not loaded yet. */
+	struct pbft_skipped *skipped;
 	u32 n_skipped;
 	/* The membership, as of the last batch or pbft_store_members(). */
 	struct pbft_members members;
@@ -243,8 +249,8 @@ struct pbft_store {
 	bool staged[PBFT_TREE_PAGES];
 	struct pbft_tree_node stage_node[PBFT_TREE_PAGES];
 	/*
-	 * Fetched pages that are held in memory until they are installed, each followed by its
-	 * index.
+	 * Pages that state transfer has fetched but not installed yet. Each buffer holds the
+	 * encoded page, followed by the page's index.
 	 */
 	u8 *held[PBFT_TREE_PAGES];
 	u64 held_bytes;
@@ -255,7 +261,8 @@ struct pbft_store {
 	 * 1. This flag is local, and not part of the replicated state.
 	 */
 	bool wants_cluster_version;
-	bool limit_replicated;	/* @limit was decided by votes in the log (apply/limit.c) */
+	/* The voters have agreed on @limit through the log (apply/limit.c). */
+	bool limit_replicated;
 	u64 limit_falls_at;	/* batch at which a lower @limit takes effect; 0: none */
 	u32 installs;		/* number of fetched states installed */
 	/*

@@ -37,8 +37,8 @@ int pbft_store_members(struct pbft_store *st);
 /* Return the last batch of our epoch according to st->members, or 0 if it is not known. */
 u64 pbft_store_epoch_end(const struct pbft_store *st);
 /*
- * Return the last batch for which clients may be promised in advance that their requests will
- * execute (a LOGGED reply), given that the store is sure to have space up to batch @safe_seq.
+ * A LOGGED reply promises a client that its request will execute. Return the last batch for which
+ * that promise is safe, given that the store has space for all batches up to @safe_seq.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq);
 
@@ -168,9 +168,9 @@ int pbft_quota_uncharge(struct pbft_store *st, const u8 *key, u32 klen);
 /* Recompute st->used after the state was loaded or replaced. */
 int pbft_store_compute_usage(struct pbft_store *st);
 /*
- * Return the last batch up to which the store is sure to stay within its size limit, given that no
- * batch exceeds @batch_limit bytes. Return 0 if that is unknown. Call this before executing a
- * batch, because the space that a tentative batch frees is taken again if the batch is rolled back.
+ * Return the last batch that is sure to fit within the store's size limit, assuming that no batch
+ * exceeds @batch_limit bytes. Return 0 if that is unknown. Call this before executing a batch, not
+ * after, because space freed by a tentative batch is lost again on rollback.
  */
 u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit);
 
@@ -316,8 +316,9 @@ void pbft_store_reset_staged(struct pbft_store *st);
 /* Delete the staged pages, because the state transfer that fetched them was abandoned. */
 int pbft_store_unstage(struct pbft_store *st);
 /*
- * Does the local state, or a fetched copy that is not installed yet, have @page as @want describes
- * it? A dirty local page never matches, so call pbft_store_update_tree() first.
+ * Do we already have @page with the contents that @want describes, either in the local state or
+ * fetched but not installed yet? Call pbft_store_update_tree() first, because a local page with an
+ * outdated digest never matches.
  */
 bool pbft_store_has_page(const struct pbft_store *st, u32 page,
 			 const struct pbft_tree_node *want);

@@ -16,9 +16,9 @@
 #define LOG_MAX		(128u << 10)
 #define CHUNK		102		/* changes per log record, so that it fills one LMDB page */
 /*
- * Thresholds on a page's size in bytes. When the table "sums" is rewritten, it gets the homomorphic
- * hashes of the pages above STORE_MAY. A page above STORE_MUST without a stored hash triggers a
- * rewrite.
+ * Page sizes in bytes that decide which pages' homomorphic hashes are saved in the database table
+ * "sums". A rewrite of that table saves the hash of every page larger than STORE_MAY. The table is
+ * rewritten when a page larger than STORE_MUST has no saved hash.
  */
 #define STORE_MAY	2048
 #define STORE_MUST	8192
@@ -37,8 +37,11 @@ struct pbft_sums {
 };
 
 /*
- * A page's homomorphic hash in the table "sums", whose key is the page number as be32. The table's
- * other records log changes; their key is PAGES plus the number of changes logged before them.
+ * A record of the table "sums" that holds one page's homomorphic hash. Its key is the page number
+ * as be32.
+ *
+ * The table also has a log of later changes. A log record's key is PAGES plus the number of changes
+ * logged before it.
  */
 struct sum_rec {
 	__le64 size, index;

@@ -79,7 +79,7 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	if (err) {
 		const u64 resume = mvcc_get(r, 8);
 
-		/* Remember the revision, so that a watch that starts later polls from there. */
+		/* Older history is compacted, so later watches must start at @resume or after. */
 		if (err == PBFT_MVCC_COMPACTED)
 			t->m->revision = max(t->m->revision, resume);
 		mvcc_watches_deliver(f, err, resume);

@@ -52,7 +52,7 @@ struct pbft_mvcc {
 	u32 in_flight[MVCC_MODES];
 	bool blocked;		/* @client cannot take another operation for now */
 	struct list_head tasks;
-	u64 timer_at;		/* no task's timer is earlier */
+	u64 timer_at;		/* lower bound on the expiry times of the timers in @tasks */
 	int called;		/* number of user callbacks that have run during this poll */
 	bool polling, closing;
 	u64 revision;		/* the highest revision that any result has reported */
@@ -173,7 +173,7 @@ struct mvcc_call {
 	void *arg;
 
 	struct list_head waiting;	/* in m->wait_to_upload */
-	int slot;			/* its index in m->uploading, or -1 */
+	int slot;			/* this call's index in m->uploading, or -1 */
 	size_t uploaded;		/* bytes of @encoded that are queued or sent */
 
 	/* If set, only the keys for which this returns true go into the response. */
@@ -252,7 +252,7 @@ struct mvcc_follower {
 	u32 flags;
 	u64 after;		/* this poll fetches the events after this revision */
 	u64 through;		/* this poll's events extend at least to this revision */
-	struct mvcc_pos at;	/* where the events that have arrived so far end */
+	struct mvcc_pos at;	/* history position up to which events have arrived */
 	u64 sent_at;
 	/*
 	 * The number of the newest watch that may use this poll's events. A watch that was created

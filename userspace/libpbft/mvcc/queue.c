@@ -328,8 +328,8 @@ void pbft_mvcc_set_memory_limit(struct pbft_mvcc *m, size_t bytes)
 }
 
 /*
- * The struct pbft_client will still call back for the operations in flight, so each struct flight
- * is freed later by its callback.
+ * This does not free the struct flight of an outstanding operation. The underlying pbft_client will
+ * still run that operation's callback, which frees it.
  */
 void pbft_mvcc_close(struct pbft_mvcc *m)
 {

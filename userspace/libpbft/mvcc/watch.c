@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Watches. A follower (follower.c) is a long poll that fetches one page of events, and any number
- * of watches share a few followers. One rule ensures that each event is delivered exactly once. A
- * page that has all events of a key range in the revisions (after, upto] goes to a watch only if
- * the watch's keys lie in that range and after < next <= upto. The watch gets the events from
- * revision next on, and next becomes upto + 1. So it affects only efficiency which follower serves
- * a watch, whether the watch is catching up or up to date.
+ * Watches. Many watches share a few long polls, called followers (follower.c). Each poll returns a
+ * page: all events of a key range in the revisions (after, upto].
+ *
+ * One rule ensures that a watch gets each event exactly once. Let next be the first revision that
+ * the watch still needs. A page goes to the watch only if it covers the watch's keys and after <
+ * next <= upto. The watch gets the events from next on, and next becomes upto + 1. The choice of
+ * follower for a watch therefore affects only efficiency.
  */
 #include "priv.h"
 
@@ -71,9 +72,11 @@ static bool lacks_follower(const struct pbft_mvcc *m, const struct pbft_mvcc_wat
 }
 
 /*
- * Set up the long poll @f for the watches that no running poll serves, or return false if there are
- * none. If they are at very different revisions, serve those nearest to the present. The poll's key
- * range spans all watches, so that a watch that catches up can then share one poll with the others.
+ * Set up the long poll @f for the watches that no running poll serves. Return false if there are
+ * none. If their revisions are far apart, @f serves only those at the newest revisions.
+ *
+ * The key range of @f covers all watches, so that a lagging watch can join @f once it has caught
+ * up.
  */
 static bool plan(struct pbft_mvcc *m, struct mvcc_follower *f, bool widen)
 {

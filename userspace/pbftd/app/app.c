@@ -148,8 +148,8 @@ void pbft_app_destroy(struct pbft_app *app)
 }
 
 /*
- * Before binding to the backend again, roll back a tentative batch, commit the others, and drop
- * their unsent results, which the new binding does not expect.
+ * Prepare to attach to the replica again: roll back any tentative batch, and commit the other
+ * executed batches. Drop their unsent results, because the replica will not expect them.
  */
 static int reset_for_bind(struct pbft_app *app)
 {
@@ -177,7 +177,10 @@ static int reset_for_bind(struct pbft_app *app)
 	return 0;
 }
 
-/* Set up state transfer and recovery, or pass on the @mtu, which may change with each binding. */
+/*
+ * Create the state transfer and proactive recovery objects. If they exist, only update the @mtu,
+ * which may change whenever we attach to the replica again.
+ */
 static int prepare_transfer(struct pbft_app *app, u32 mtu)
 {
 	if (app->xfer)

@@ -22,9 +22,9 @@ struct pbft_app *pbft_app_create(struct pbft_store *st, u32 null_reply);
 void pbft_app_destroy(struct pbft_app *app);
 
 /*
- * Bind to @b at the state's current sequence number. This also replaces a lost binding, whose
- * unanswered work is discarded. Return 0, -ENETDOWN if the caller should retry later, or another
- * -errno with the message in pbft_app_error().
+ * Attach to the replica behind @b, and resume from the last executed batch. If we were attached
+ * before, results not sent yet are discarded. Return 0, -ENETDOWN if the caller should retry later,
+ * or another -errno with the message in pbft_app_error().
  */
 int pbft_app_bind(struct pbft_app *app, struct pbft_backend *b);
 
@@ -46,7 +46,7 @@ void pbft_app_fetch_state(struct pbft_app *app, const struct pbft_log_head *head
 			  const struct pbft_digest *root, u64 peers);
 void pbft_app_revalidate(struct pbft_app *app);
 void pbft_app_rekeyed(struct pbft_app *app);
-/* Tell @peer that we drop its messages because its keys are older than @generation. */
+/* Tell @peer that we drop its messages because its session keys are older than @generation. */
 void pbft_app_outdated(struct pbft_app *app, u32 peer, u8 generation);
 void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 			u32 len);

@@ -55,7 +55,8 @@ struct pbft_app {
 	struct app_group groups[2], *open;
 	/* A committed group's results are being sent; new batches go to @open. */
 	bool answering;
-	struct app_fetch fetch;	/* state transfer to start once all results are sent */
+	/* A state transfer that starts once the replica has been sent all pending results. */
+	struct app_fetch fetch;
 	u64 progress_at;	/* time of the last transfer progress report */
 	struct pbft_announce announce;
 	struct pbft_time_budget open_share;
@@ -100,8 +101,8 @@ static inline void check_backend(struct pbft_app *app, int rc)
 }
 
 /*
- * Is it time to report the checkpoints that we have delayed to let a peer catch up? The delay also
- * ends early when we need a state transfer ourselves.
+ * We delay our checkpoints while a peer catches up. Return true if that delay must end, because its
+ * time is up or because we need a state transfer ourselves.
  */
 static inline bool delay_expired(const struct pbft_app *app)
 {

@@ -115,8 +115,8 @@ struct pbft_backend {
 	bool open_clients;	/* the cluster has OpenClients; valid after bind() */
 	struct pbft_voters voters;	/* valid after bind() */
 	/*
-	 * Set by bind() if a registered client has an id that is reserved for votes on the store's
-	 * size limit.
+	 * Set by bind() if an ordinary client is registered under one of the client ids that voters
+	 * use to vote on the store's size limit.
 	 */
 	bool uses_limit_ids;
 	/*
@@ -146,7 +146,8 @@ struct pbft_backend {
 	 */
 	bool (*peer_recv)(void *arg, u32 peer, const void *data, u32 len);
 	void *peer_recv_arg;
-	bool lost;		/* the binding was lost: call bind() again */
+	/* The daemon is no longer attached to its replica, and must call bind() again. */
+	bool lost;
 	char err[PBFT_ERR_MAX];
 };
 

@@ -158,10 +158,10 @@ static bool has_relayed(const struct pbft_store_req *reqs, u32 count)
 }
 
 /*
- * Execute a batch. If it has an operation of an open (unregistered) client, charge the whole
- * batch's time to the open clients' time budget, because a service may execute the operations
- * together. Operations that exceeded the quota of the voter that relayed them cause no charge,
- * because a Byzantine replica could send any number of them to keep the budget exhausted.
+ * Execute a batch. If it has any operation of an open (unregistered) client, charge the time of the
+ * whole batch to the open clients' time budget, because a service may execute all operations
+ * together. Ignore operations that exceeded their relaying voter's quota, because a Byzantine
+ * replica could use those to keep the budget exhausted.
  */
 static int execute(struct pbft_app *app, const struct pbft_log_head *head,
 		   const struct pbft_store_req *reqs, u32 count, bool tentative)

@@ -14,7 +14,9 @@ bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, cons
 		return false;
 	if (now < w->ignore_until || w->until)
 		return true;
-	/* Keep the delay well below Timeout, so that no backup starts a view change. */
+	/*
+	 * Delay our checkpoints by much less than Timeout, so that no backup starts a view change.
+	 */
 	ns = min_t(u64, b->timeout / 3, WAIT_MAX);
 	ns = min_t(u64, ns, le64_to_cpu(h->seq));
 	w->until = now + ns;

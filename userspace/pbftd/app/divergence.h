@@ -12,7 +12,8 @@
 struct pbft_trace {
 	struct pbft_store *st;
 	struct pbft_backend *backend;
-	u64 installed;		/* batch of the last fetched state; the search starts after it */
+	/* Last batch installed by state transfer; only later ones are compared. */
+	u64 installed;
 	u64 until;		/* batch at which the digests differ; 0: no search is running */
 	u64 next;		/* when to ask the peers again */
 	u32 tries;
@@ -27,7 +28,10 @@ struct pbft_trace {
 void pbft_trace_bind(struct pbft_trace *t, struct pbft_store *st, struct pbft_backend *b);
 /* Start searching for the operation that made our state after batch @seq differ from the peers'. */
 void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq);
-/* Handle a peer's request for, or reply with, checksums. Return false for any other message. */
+/*
+ * Handle a peer's request for the checksums of executed operations, or its reply with them. Return
+ * false for any other message.
+ */
 bool pbft_trace_recv(struct pbft_trace *t, u32 peer, const void *data, u32 len);
 void pbft_trace_tick(struct pbft_trace *t, u64 now);
 u64 pbft_trace_deadline(const struct pbft_trace *t);	/* U64_MAX: none */

@@ -66,7 +66,7 @@ int pbft_generation_record(struct pbft_generation *g, bool *done)
 
 	*done = !read_generation(g->b);
 	if (!*done)
-		return 0;	/* the caller retries */
+		return 0;	/* *@done is false, so the caller tries again later */
 	now = g->b->generation;
 	rc = pbft_store_generation(g->st, &last);
 	if (rc && rc != -ENOENT)

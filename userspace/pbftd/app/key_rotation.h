@@ -23,7 +23,10 @@ int pbft_generation_bind(struct pbft_generation *g, struct pbft_store *st,
 			 struct pbft_backend *b);
 /* Advance our session keys to the next generation. */
 int pbft_generation_rotate(struct pbft_generation *g);
-/* Store the key generation that an administrator has set. Retry unless *@done is set. */
+/*
+ * Store the replica's current key generation, after an administrator has changed it. If the
+ * generation cannot be read now, *@done is false and the caller must retry.
+ */
 int pbft_generation_record(struct pbft_generation *g, bool *done);
 /* Tell @peer that we drop its messages, because it has used the later key @generation before. */
 void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation);

@@ -33,7 +33,10 @@ struct pbft_announce {
 	u32 warned;		/* usage, in percent of the limit, of the last warning */
 	bool disk_warned;		/* a nearly full disk has been logged */
 	bool began_empty;	/* the store had executed no batch when this daemon started */
-	/* A peer has announced itself, or that it has the keys. limit_voter.c clears this. */
+	/*
+	 * Set when a peer first announces itself, or reports that it has the keys needed to vote on
+	 * the store's size limit. limit_voter.c clears it.
+	 */
 	bool changed;
 };
 

@@ -16,8 +16,8 @@
 #define IDLE		NSEC_PER_SEC
 #define BUSY		(100 * NSEC_PER_MSEC)
 /*
- * Interval at which we give our replica the keys of the voters' reserved client ids again, because
- * pbftctl syncconf removes them from the module.
+ * How often to reinstall the keys of the reserved clients through which voters vote on the size
+ * limit. This is repeated because pbftctl syncconf removes those keys from the module.
  */
 #define REINSTALL	(10 * NSEC_PER_SEC)
 /* After this much silence, a voter is considered down and is no longer waited for. */
@@ -75,9 +75,9 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	const u64 others = pbft_all_voters(voters) & ~r->can_vote;
 
 	/*
-	 * A voter of an earlier release cannot vote on the size limit. Votes in the log prove that
-	 * there is no such voter only if they are from the current epoch, because a new epoch may
-	 * add one.
+	 * A voter of an earlier release cannot vote on the size limit. Size limit votes in the log
+	 * show that there is no such voter. They count only if they are from the current epoch,
+	 * because each new epoch may add voters.
 	 */
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
@@ -218,8 +218,8 @@ static void offer_cluster_version(struct pbft_limit_voter *v)
 }
 
 /*
- * Precompute the page hashes for state format 2 as soon as any voter proposes it, because a quorum
- * may switch without us. Return 1 if we propose it too, 0 if not or not yet, or -errno.
+ * As soon as any voter proposes state format 2, precompute its page hashes, because a quorum may
+ * switch without our vote. Return 1 if we propose the switch too, 0 if not, or -errno.
  */
 static int offers_migration(struct pbft_limit_voter *v, const struct pbft_cluster_version *is,
 			    u64 now)

@@ -22,23 +22,24 @@ struct pbft_limit_voter {
 	bool voting, voted, failed;
 	bool wanted;			/* the last value seen of st->wants_cluster_version */
 	u64 raising;			/* the cluster version that we propose, or 0 */
-	/* The replicated state has recorded our proposal of @raising. */
+	/* Our proposal of cluster version @raising is recorded in the replicated state. */
 	bool offered;
 	/* The voters that we last logged as delaying the migration to state format 2. */
 	u64 logged_lacking;
 	struct pbft_ticker ticker;
 	struct pbft_upgrade upgrade;	/* our proposal of a new service version */
 	/*
-	 * When we last gave our replica the keys of the reserved client ids under which the voters
-	 * vote on the store's size limit.
+	 * When we last installed the voting clients' keys in our replica. Voters use these reserved
+	 * clients to vote on the store's size limit.
 	 */
 	u64 installed_at;
 	/*
-	 * Since when no replica has heard from the voters that cannot vote on the size limit, such
-	 * as those of an older release. 0 while one of them is alive.
+	 * Since when all voters that cannot vote on the size limit, such as those of an older
+	 * release, have been unreachable. 0 if any of them is reachable.
 	 */
 	u64 silent_since;
-	u64 quorum_since;		/* since when a quorum can authenticate our votes, or 0 */
+	/* Since when a quorum has had the keys to verify our votes, or 0. */
+	u64 quorum_since;
 	u64 began, due;
 };
 

@@ -89,7 +89,10 @@ static void count(struct pbft_origin_check *c, u32 peer, bool same)
 			 "a quorum of replicas reports being restored from the same snapshot: execution begins");
 		c->waits = false;
 		c->passed = true;
-		/* Bind again, so that the batches dropped during this check are redelivered. */
+		/*
+		 * Attach to the replica again, so that it redelivers the batches that we dropped
+		 * during this check.
+		 */
 		b->lost = true;
 	} else if (pbft_is_quorum(&b->voters, pbft_all_voters(&b->voters) & ~c->other)) {
 		c->fail_at = 0;

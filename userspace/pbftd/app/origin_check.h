@@ -14,7 +14,8 @@
 struct pbft_origin_check {
 	struct pbft_store *st;
 	struct pbft_backend *backend;
-	bool waits;		/* the check is running, so no batch may be executed */
+	/* No batch may execute until we know that peers restored the same snapshot. */
+	bool waits;
 	bool passed;
 	u64 same, other;	/* peers restored from the same or from another snapshot */
 	u64 reported;		/* peers already logged as restored differently */
@@ -24,8 +25,8 @@ struct pbft_origin_check {
 
 /*
  * These functions check that a quorum was restored from the same snapshot as we were. They return
- * 0, or -errno with a message in st->err. When the check passes it sets backend->lost, so that the
- * daemon binds again and receives the batches that it dropped meanwhile.
+ * 0, or -errno with a message in st->err. Batches are dropped until the check passes. It then sets
+ * backend->lost, so that the daemon attaches to the replica again and receives those batches.
  */
 int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 			   struct pbft_backend *b);

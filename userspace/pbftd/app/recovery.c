@@ -321,8 +321,8 @@ static void found_stray(void *arg, u32 page, bool repaired)
 	mark_damaged(r, page);
 	if (repaired) {
 		/*
-		 * The stray record, which the page's index did not list, has been removed. If the
-		 * page has other damage too, it counts as repaired only when that is fixed.
+		 * A record that was missing from the page's index has been removed. Count the page
+		 * as repaired, unless it has other damage that still awaits repair.
 		 */
 		r->report.repaired += !known;
 	} else if (!test_bit(page, r->lost)) {

@@ -42,9 +42,9 @@ u64 pbft_ticker_send(struct pbft_ticker *t, u64 now)
 }
 
 /*
- * Handle the reply to our submitted estimate, which has the new lease @clock. Advance the estimate
- * before storing @clock in t->seen, so that the previous clock value still caps how much of the
- * elapsed time is added.
+ * Handle the reply to our estimate of the lease clock. The reply has the new agreed value, @clock.
+ * Call advance() before updating t->seen, so that the old agreed value still limits how far our
+ * estimate advances.
  */
 void pbft_ticker_answered(struct pbft_ticker *t, u64 now, u64 clock)
 {

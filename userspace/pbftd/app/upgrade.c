@@ -2,7 +2,7 @@
 #include "lib/log/log.h"
 #include "upgrade.h"
 
-#define DOWN_TIMEOUTS	30	/* Timeouts of silence after which a voter is considered down */
+#define DOWN_TIMEOUTS	30	/* a voter is considered down after this many Timeouts of silence */
 
 static void log_switch(struct pbft_upgrade *u, const struct pbft_store *st,
 		       const struct pbft_version *v)

@@ -11,12 +11,15 @@
 
 /* This voter's part in switching to a new version of the service. Initially all zero. */
 struct pbft_upgrade {
-	/* The version that we want to vote for, with PBFT_OFFER flags; 0: none. */
+	/* The service version that this voter wants to propose, with PBFT_OFFER flags; 0: none. */
 	u64 offer;
 	/* @offer differs from our proposal in the replicated state, so it must be submitted. */
 	bool differs;
 	bool pending;		/* some voter proposes a version, or we are about to */
-	/* When the voters that lack our new version all became silent; 0 if one is alive. */
+	/*
+	 * Since when all voters that lack our new service version have been unreachable. 0 if any
+	 * of them is reachable.
+	 */
 	u64 silent_since;
 	u64 logged_since, logged_lacking;
 	bool has_logged;

@@ -58,7 +58,7 @@ static int post_failed(struct kernel *k, const char *what, int rc)
 	return nl_failed(k, what, rc);
 }
 
-/* ---- from the kernel ------------------------------------------------------------ */
+/* ---- messages from the kernel module -------------------------------------------- */
 
 static void head_from_nl(struct pbft_log_head *head, const struct pbft_nl_head *nl)
 {
@@ -260,8 +260,9 @@ static int bind_with(struct kernel *k, const struct pbft_nl_head *head, u32 ring
 	pbft_nl_use_extensions(k->nl, true);
 	rc = pbft_nl_bind(k->nl, k->name, head, k->b.tentative, &k->bound);
 	/*
-	 * On these errors, retry without the extensions such as the answer ring: an older module
-	 * may lack them, or RLIMIT_MEMLOCK may suffice for one ring only.
+	 * On these errors, bind again without optional features such as the shared ring for
+	 * results. An older module may lack them, or RLIMIT_MEMLOCK may be too low for a second
+	 * ring.
 	 */
 	if (rc != -EINVAL && rc != -EDQUOT)
 		return rc;

@@ -9,7 +9,7 @@
 #include "lib/crypto/crypto.h"
 #include "lib/log/log.h"
 
-/* ---- from the replica --------------------------------------------------------- */
+/* ---- callbacks from the replica ----------------------------------------------- */
 
 static void on_apply(void *arg, const struct pbft_log_head *head,
 		     struct pbft_batch *batch, bool tentative)
@@ -96,7 +96,7 @@ static const struct pbft_replica_ops replica_ops = {
 	.event = on_event,
 };
 
-/* ---- to the replica ------------------------------------------------------------ */
+/* ---- calls from the daemon to the replica ---------------------------------------- */
 
 static int refused(struct user *u, const char *what, u64 seq, int rc)
 {
@@ -108,8 +108,8 @@ static int refused(struct user *u, const char *what, u64 seq, int rc)
 }
 
 /*
- * Has --genesis marked a journal that existed before as that of a new replica? If the start then
- * fails, the operator must remove that journal, because we remove only one that we have created.
+ * Did --genesis mark an existing journal as that of a replica that has never voted? If the start
+ * then fails, the operator must remove that journal, because we only remove one that we created.
  */
 static bool genesis_marked_old_journal(const struct user *u)
 {

@@ -181,8 +181,8 @@ static int replace_cluster(struct user *u, struct pbft_cluster *c, char *err, si
 		return rc;
 	}
 	/*
-	 * Keep the reserved client ids under which voters vote on the store's size limit. If this
-	 * fails, the daemon adds them later by pbft_user_add_limit_clients().
+	 * Voters vote on the store's size limit under reserved client ids. Carry those ids over to
+	 * the new configuration. If that fails, pbft_user_add_limit_clients() adds them later.
 	 */
 	if (u->cluster->limit_clients)
 		pbft_cluster_add_limit_clients(c);

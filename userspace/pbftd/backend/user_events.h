@@ -11,7 +11,11 @@ struct pbft_notify {
 	const struct pbft_replica *replica;
 	u64 checked_at;
 	u64 logged_at;		/* when peers with outdated keys were last notified */
-	u64 evidence, outdated;	/* peers already logged as contradictory, or as using old keys */
+	/*
+	 * Bitmaps of the peers that we have logged for contradicting themselves, and for using old
+	 * keys.
+	 */
+	u64 evidence, outdated;
 };
 
 void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *event);

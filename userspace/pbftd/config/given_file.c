@@ -18,8 +18,8 @@ static const char *first_difference(const char *text, const char *other)
 }
 
 /*
- * Return @c as text, for comparing cluster files. Leave out revoked clients, because the cluster
- * later drops them from its file without giving that file a new change number.
+ * Return @c as text, for comparing cluster files. Leave out revoked clients, because they are
+ * eventually dropped from the agreed file, and that must not count as a difference.
  */
 static char *text_without_revoked(const struct pbft_cluster *c)
 {

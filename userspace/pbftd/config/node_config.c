@@ -83,8 +83,8 @@ static int is_member_key(struct pbft_node_config *p, const u8 key[32])
 }
 
 /*
- * Load our private key. If an earlier run has saved running.key because the key file was
- * overwritten, use that instead, unless the key file holds a member's key.
+ * Load our private key from the key file. If that file was overwritten while an earlier daemon ran,
+ * that daemon saved its key in running.key. Use this copy if the key file holds no member's key.
  */
 static int load_key(struct pbft_node_config *p)
 {

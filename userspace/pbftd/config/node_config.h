@@ -67,8 +67,8 @@ int pbft_node_listen(struct pbft_node_config *p, const struct pbft_cluster *c,
 		     const struct pbft_node *node, struct sockaddr_storage *addr);
 int pbft_node_release(struct pbft_node_config *p, bool released);
 /*
- * Store the certificate @s, which we have signed, where peers can fetch it. It is not synced,
- * because we sign it again after a power cut.
+ * Store the certificate @s, which we have signed, where peers can fetch it. The file is not synced
+ * to disk, because we can sign @s again after a power cut.
  */
 int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s);
 /* Store @s durably. It is a complete certificate, or a vote that we must not forget. */
@@ -78,8 +78,8 @@ void pbft_node_withdraw(struct pbft_node_config *p, struct pbft_cert_id cert_id)
 int pbft_node_load_cert(struct pbft_node_config *p, struct pbft_cert_id cert_id,
 			struct pbft_cert **s);
 /*
- * If the file @name holds a vote or report about a failing operation, set *@cert_id to its id in
- * this epoch and return true.
+ * Is @name the file of a vote or report about an operation that makes the service fail? If so, set
+ * *@cert_id to the id of that vote or report in the current epoch.
  */
 bool pbft_node_cert_id_of(const struct pbft_node_config *p, const char *name,
 			  struct pbft_cert_id *cert_id);

@@ -14,12 +14,12 @@
 #define CHECK_INTERVAL	(20 * NSEC_PER_MSEC)
 #define SHOW_WAITING	(200 * NSEC_PER_MSEC)
 
-/* ---- operations: each builds @op and returns its length, or 0 if none is needed --------- */
+/* ---- building operations: each function returns the length of @op, or 0 if none is due ---- */
 
 /*
- * Build the operation that puts the cluster's first membership, its initial cluster file, into the
- * log. Wait until every running voter has signed that file, because a voter that was started
- * without the file would execute the operation differently.
+ * Build the operation that records the initial cluster file in the log as the first membership.
+ * Wait until every running voter has signed that file, because a voter that was started without the
+ * file would execute the operation differently.
  */
 static u32 make_found(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
@@ -172,8 +172,8 @@ static int open_client(struct pbft_member_client *sp, const struct pbft_node_con
 }
 
 /*
- * When the set of stalled voters or the pending membership change has changed, submit our
- * operations at once instead of waiting for their next periodic repetition.
+ * If the set of stalled voters or the pending membership change is not what we last saw, submit our
+ * membership operations at once instead of at their next periodic retry.
  */
 static void reschedule_on_change(struct pbft_manager *s, u64 now)
 {

@@ -44,9 +44,9 @@ static int no_memory(struct pbft_node_config *p)
 /* ---- votes of earlier runs ------------------------------------------------------------- */
 
 /*
- * If the file @name holds our vote to refuse an operation, record that operation in st->withheld,
- * unless that has a later one. Only the latest vote can be undecided, because a replica stops
- * executing at an operation whose vote is undecided.
+ * If the file @name holds our vote to skip an operation, record that operation in st->withheld so
+ * that we do not execute it. Keep only the latest such operation. Earlier votes are all decided,
+ * because a replica does not execute past an operation whose vote is undecided.
  */
 static int load_vote(struct pbft_node_config *p, struct pbft_store *st, const char *name)
 {

@@ -27,11 +27,13 @@ struct pbft_failure_vote {
 	} tally[PBFT_FAILURE_KINDS];
 	/* Our service failed by crashing, as opposed to running out of time or memory. */
 	bool crashed;
-	bool reported;		/* we have published that our service fails */
-	bool bound;		/* we have durably voted to skip the operation */
+	/* We have told the peers that our service fails at this operation. */
+	bool reported;
+	/* Our vote to skip the failing operation is on disk, and is final. */
+	bool bound;
 	/*
-	 * A correct peer had a stable checkpoint at or after the batch at which our service fails,
-	 * before we began the current round of asking the peers for their votes.
+	 * The cluster has got past the batch at which our service fails: a correct peer had a
+	 * stable checkpoint at or after it, before our current round of asking for votes began.
 	 */
 	bool passed;
 	u64 round_at;

@@ -31,7 +31,7 @@ void pbft_manager_end(struct pbft_manager *s)
 	       sizeof(*s) - offsetof(struct pbft_manager, st));
 }
 
-/* ---- following the log ----------------------------------------------------------------- */
+/* ---- tracking the agreed membership ---------------------------------------------------- */
 
 static int store_failed(struct pbft_manager *s, int rc)
 {
@@ -95,9 +95,9 @@ static int update_replica(struct pbft_manager *s)
 }
 
 /*
- * Adopt the cluster file that was agreed in the log. Commit the state first. Otherwise a crash
- * could make us replay the operation that put the first cluster file into the log, which fails once
- * we have a later file.
+ * Adopt the cluster file that was agreed in the log, but commit the state first. Otherwise, after a
+ * crash, we might replay the operation that recorded the first cluster file. That operation fails
+ * once our own cluster file is a later one.
  */
 static int apply_changes(struct pbft_manager *s)
 {
@@ -176,8 +176,8 @@ static const struct pbft_digest *root_to_sign(const struct pbft_manager *s)
 }
 
 /*
- * Return how often to ask the peers for the certificate that ends this epoch. A replica that makes
- * progress asks rarely, because it will ask anyway when it reaches the epoch's end and signs.
+ * Return the interval at which to ask the peers for the certificate that ends this epoch. It is
+ * long while we execute batches, because we ask anyway once we reach the epoch's last batch.
  */
 static u64 cert_poll_interval(struct pbft_manager *s, u64 now)
 {
@@ -212,10 +212,9 @@ static int close_epoch(struct pbft_manager *s, u64 now)
 }
 
 /*
- * Can the cluster do without this machine? That is so if it is no longer a member. It is also so
- * for a standby that has learned the membership, because that takes an ordered request, which shows
- * that the voters work without it. A standby may still be needed while a membership change is
- * pending.
+ * Can this machine be shut down without harming the cluster? Yes if it is no longer a member. Also
+ * yes for a standby that has read the membership: that read is an ordered request, so the voters
+ * evidently work without it. But a standby must stay while a membership change is pending.
  */
 static bool is_released(const struct pbft_manager *s)
 {

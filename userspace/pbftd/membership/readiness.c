@@ -11,7 +11,7 @@
 #include "apply/service.h"
 
 #define ASK_EVERY	(200 * NSEC_PER_MSEC)
-/* A new Timeout must be at least this many times the latency of our fastest operation. */
+/* A new Timeout setting must be at least MARGIN times our lowest measured request latency. */
 #define MARGIN		4
 /* Lowest TimeoutMax allowed, because a process may wait this long for a CPU. */
 #define TIMEOUT_MAX_MIN	(100 * NSEC_PER_MSEC)
@@ -83,8 +83,8 @@ static int check_timers(const struct pbft_readiness *r, struct pbft_node_config 
 	const struct pbft_config *was = &p->cluster->cfg, *cfg = &next->cfg;
 	const u64 delay = MARGIN * r->round_trip;
 	/*
-	 * Count our clock's offset from the agreed time twice, because the clocks of two backups
-	 * may be off in opposite directions.
+	 * The lowest ClockSkew setting that we accept. Our clock's offset from the batch timestamps
+	 * counts twice, because two backups' clocks may be off in opposite directions.
 	 */
 	const u64 skew = delay + 2 * r->clock_offset;
 	const u64 t_max = max_t(u64, MARGIN * delay, TIMEOUT_MAX_MIN);
@@ -155,7 +155,7 @@ static int check_endpoints(const struct pbft_readiness *r, struct pbft_node_conf
 	return 0;
 }
 
-/* ---- what a new voter needs --------------------------------------------------------------- */
+/* ---- checking that we meet the requirements for a new voter ------------------------------ */
 
 static bool has_version(const struct pbft_store *st, u32 version)
 {
@@ -186,8 +186,8 @@ static void receive_requirements(struct pbft_readiness *r, const struct pbft_cer
 	for_each_replica(id, signers) {
 		r->state_bytes[id] = le64_to_cpu(s->seq);
 		/*
-		 * Compare each time that a voter reports with our clock only once, when it is new,
-		 * because the difference would grow as our clock advances.
+		 * Skip a clock reading of this voter that we have seen before. Our clock has
+		 * advanced since, so comparing the two again would overstate their difference.
 		 */
 		if (r->clock[id] == le64_to_cpu(s->time))
 			continue;

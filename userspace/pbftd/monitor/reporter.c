@@ -104,7 +104,10 @@ static void receive_standby_report(struct pbft_reporter *r, const struct pbft_ce
 	struct pbft_cluster *all = malloc(sizeof(*all));
 	u64 signers = 0;
 
-	/* pbft_cert_signers() accepts only voters, so pass it a copy in which standbys vote too. */
+	/*
+	 * pbft_cert_signers() checks only voters' signatures. To check those of standbys too, give
+	 * it a copy of the cluster in which every member is a voter.
+	 */
 	if (all) {
 		*all = *c;
 		all->n_replicas = pbft_cluster_members(c);

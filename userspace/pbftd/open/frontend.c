@@ -9,7 +9,7 @@
 /* Dequeued requests count as in flight until this long after the last one was dequeued. */
 #define RECENT_TIME	(NSEC_PER_SEC / 4)
 
-/* ---- the copy of the request table ----------------------------------------------------- */
+/* ---- the listener's copy of the open clients' request table ---------------------------- */
 
 static const void *id_at(struct pbft_open_table *b, u32 slot)
 {
@@ -76,7 +76,7 @@ int pbft_frontend_copy(struct pbft_frontend_state *h, struct pbft_store *st, u64
 	return tentative;
 }
 
-/* ---- the queue ------------------------------------------------------------------------- */
+/* ---- open clients' requests that wait to be submitted ---------------------------------- */
 
 /* Is the request @id queued or in flight already? A client repeats its request with each query. */
 static bool is_queued(const struct pbft_frontend_state *h, const struct pbft_digest *id, u64 now)

@@ -25,7 +25,11 @@ struct pbft_relay_client {
 	u64 seq;		/* last batch whose results the listener has been given */
 	u64 first_seq;		/* the last executed batch at pbft_relay_begin() */
 	u64 sent;		/* requests charged to our quota, counting those in flight */
-	u64 refill_voted;		/* we have voted for all quota refills below this number */
+	/*
+	 * Voters vote to refill their quotas of relayed requests, and the refills are numbered. We
+	 * have voted for all refills below this number.
+	 */
+	u64 refill_voted;
 	u64 submitted_at;		/* when we last submitted a request or a quota vote */
 	u64 paced;		/* earliest time at which the rate limit lets us submit */
 	u64 due;

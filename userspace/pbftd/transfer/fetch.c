@@ -71,7 +71,7 @@ void pbft_xfer_destroy(struct pbft_xfer *x)
 	free(x);
 }
 
-/* ---- what is missing -------------------------------------------------------- */
+/* ---- finding the tree nodes that we still lack ------------------------------ */
 
 static bool busy(const struct pbft_xfer *x, u32 level, u32 index)
 {
@@ -253,9 +253,9 @@ static void reset_peer_backoff(struct pbft_xfer *x)
 }
 
 /*
- * If we fall behind again after each of several short transfers, then the cluster fills a log
- * window faster than any transfer can complete. In that case ask the peers to delay their
- * checkpoints until this transfer and the next one have finished.
+ * If we are still behind after several short transfers, the cluster reaches new checkpoints faster
+ * than we can fetch them. In that case ask the peers to delay their checkpoints until this transfer
+ * and the next one have finished.
  */
 static void ask_to_wait(struct pbft_xfer *x, u64 now)
 {
@@ -291,8 +291,8 @@ static int switch_target(struct pbft_xfer *x, u64 now)
 	x->target.root.digest = x->newer.root;
 	x->stats.fetches++;
 	/*
-	 * If we must fetch a checkpoint that is not ahead of our state, that state is wrong. So
-	 * verify each local page again before reusing it.
+	 * We are told to fetch a checkpoint that we have already reached, so our own state must be
+	 * wrong. Verify each local page again before reusing it.
 	 */
 	if (x->head.seq <= x->st->head.seq)
 		memset(x->st->sound, 0, sizeof(x->st->sound));
@@ -366,8 +366,8 @@ int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 	x->newer = (struct xfer_target){ *head, *root, peers };
 	x->overtaken = true;
 	/*
-	 * Abandon the running state transfer, unless the checkpoint that it fetches is newer than
-	 * our state and older than the newly requested one, so that it is a useful interim step.
+	 * Let the running transfer finish only if it is a step towards the new target: its
+	 * checkpoint must be newer than our state and older than the one now requested.
 	 */
 	if (x->head.seq >= head->seq || x->head.seq <= x->st->head.seq)
 		x->active = false;
@@ -500,7 +500,10 @@ bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p)
 		for (i = 0; i < pbft_tree_count(level); i++)
 			if (!x->known[level][i])
 				return false;
-	/* Report the newest requested checkpoint, because an older one is only an interim step. */
+	/*
+	 * If a newer checkpoint has been requested during this transfer, report its sequence
+	 * number, because the transfer will continue to that checkpoint.
+	 */
 	*p = (struct pbft_xfer_progress){ .seq = x->overtaken ? x->newer.head.seq : x->head.seq };
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
 		p->total += x->target.page[i].size;

@@ -40,7 +40,7 @@ struct pbft_xfer_hdr {
 	__le64 seq;		/* the requested state is the one after this batch */
 	__le64 offset;
 	__le32 len;		/* GET: bytes wanted; DATA: bytes in @data */
-	__le16 more_max;	/* DATA: the largest @more that the sender honours */
+	__le16 more_max;	/* DATA: the highest @more that the sender accepts in a GET */
 	__le16 rest;		/* DATA: ms to pause before requesting another tree node */
 	u8 data[];		/* GET: root digest; DATA: bytes */
 } __packed __aligned(8);
@@ -64,7 +64,8 @@ struct pbft_xfer_stats {
 	u64 pages_kept;		/* pages that were already identical locally */
 	u64 pages_damaged;	/* local pages that were damaged, and replaced */
 	u64 bytes;		/* bytes of tree nodes and pages received */
-	u64 bytes_kept;		/* bytes of fetched pages taken from local data */
+	/* Bytes of fetched pages that were copied from local data instead. */
+	u64 bytes_kept;
 	u64 timeouts;
 	u64 bad;		/* answers that failed verification */
 	u64 unexpected;		/* malformed or unsolicited datagrams */
@@ -86,7 +87,7 @@ struct pbft_xfer;
 /* Set up state transfer with datagrams of up to @mtu >= 512 bytes. Return NULL without memory. */
 struct pbft_xfer *pbft_xfer_create(struct pbft_store *st, u32 mtu,
 				   const struct pbft_xfer_ops *ops, void *arg);
-/* Set the voters' weights, which are used to decide whether most peers lack a state. */
+/* Set the voters' weights. They decide whether most peers lack the state that we are fetching. */
 void pbft_xfer_set_voters(struct pbft_xfer *x, const struct pbft_voters *v);
 /* Change the largest datagram size. Return 0 or -ENOMEM. */
 int pbft_xfer_set_mtu(struct pbft_xfer *x, u32 mtu);

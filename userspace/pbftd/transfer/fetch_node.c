@@ -13,8 +13,8 @@
 #define PEER_PAUSE	(500 * NSEC_PER_MSEC)	/* initial backoff for a peer that gives no data */
 #define PROBE_MIN	(5 * NSEC_PER_MSEC)
 /*
- * Retransmit before the timeout only for tree nodes that lack at most this many chunks, because
- * repeating larger requests is costly.
+ * Requests for a tree node are retransmitted early, before their timeout, only if at most this many
+ * chunks are missing. Repeating larger requests would be costly.
  */
 #define PROBE_CHUNKS	4
 #define PROBES		4
@@ -46,7 +46,7 @@ void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j)
 	memset(j, 0, sizeof(*j));
 }
 
-/* ---- asking ---------------------------------------------------------------- */
+/* ---- requesting chunks from peers ------------------------------------------ */
 
 static u32 chunk_len(const struct pbft_xfer *x, const struct xfer_job *j, u32 chunk)
 {
@@ -276,9 +276,9 @@ static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 }
 
 /*
- * Decide what to fetch first for @page. If it is large and may share entries with local data, begin
- * with its sketch (sketch.h) or its index of value digests, which show the parts that we lack. An
- * index is of no use for repairing a damaged page, because our value digests may be wrong.
+ * Decide what to fetch first for @page. If the page is large and we may have some of its entries,
+ * first fetch a summary that shows which ones we lack: its sketch (sketch.h) or its index of value
+ * digests. Never use the index to repair a damaged page, because our own digests may be wrong.
  */
 static u8 first_level(const struct pbft_xfer *x, u32 page)
 {
@@ -555,8 +555,9 @@ static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 }
 
 /*
- * Fetch a node again after it failed verification. Also fetch the chunks that we filled in from
- * local data as a peer's sketch (sketch.h) directed, because the sketch may be wrong.
+ * Fetch a tree node again after it failed verification. This time also fetch the chunks that we had
+ * copied from local data. A peer's unverified summary of the page (sketch.h) told us to copy them,
+ * and it may be wrong.
  */
 static void reject(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {

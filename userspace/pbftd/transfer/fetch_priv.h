@@ -8,9 +8,12 @@
 
 #define XFER_TIMEOUT	(200 * NSEC_PER_MSEC)	/* shortest retransmission timeout */
 #define XFER_JOBS	64	/* most Merkle tree nodes being fetched at once, one job each */
-/* While the buffers of the nodes being fetched exceed this, at most XFER_JOBS_MIN are fetched. */
+/* While the running fetches buffer more bytes than this, only XFER_JOBS_MIN of them may run. */
 #define XFER_JOB_BYTES	(16ull << 20)
-/* This many nodes may always be fetched at once, so that one slow peer cannot block a transfer. */
+/*
+ * Up to this many tree nodes may always be fetched in parallel, so that one slow peer cannot block
+ * a transfer.
+ */
 #define XFER_JOBS_MIN	4
 #define XFER_WINDOW_MIN	32	/* bounds of the congestion window, in chunks */
 #define XFER_WINDOW_MAX	512
@@ -31,7 +34,10 @@ struct xfer_job {
 	u32 index;
 	u32 rid;
 	u32 peer;
-	/* Parts of the page were copied from local data that matched a peer's sketch (sketch.h). */
+	/*
+	 * We filled in parts of the page from local data, guided by a peer's summary of it
+	 * (sketch.h).
+	 */
 	bool sketched;
 	u32 sketch_peer;	/* the peer that sent the sketch */
 	u32 timeouts;		/* consecutive timeouts */
@@ -46,7 +52,7 @@ struct xfer_job {
 	u64 since;		/* when any peer was last asked for this node */
 	u8 *buf;
 	u8 *state;		/* per chunk, an enum xfer_chunk */
-	u16 *part;		/* per chunk, the bytes received */
+	u16 *part;		/* for each chunk, the number of bytes received so far */
 };
 
 struct xfer_cached {
@@ -59,8 +65,8 @@ struct xfer_cached {
 };
 
 /*
- * A peer's rate limits, as virtual times: each request advances them by its cost, and they may run
- * ahead of the clock only by a fixed credit.
+ * Rate limits for serving one peer. Each field is a virtual clock that a request advances by its
+ * cost. It may run ahead of the real time only by a fixed burst allowance.
  */
 struct xfer_budget {
 	u64 requests, encoding;
@@ -72,7 +78,8 @@ struct xfer_pace {
 	u64 checked_at;
 	bool busy;		/* clients are so active that serving peers is throttled */
 	/*
-	 * Virtual time that serving peers advances. They must pause while it is far ahead of now.
+	 * A virtual clock that advances with the time that we spend on serving peers. While it is
+	 * far ahead of the real time, we ask the peers to pause.
 	 */
 	u64 used;
 	/*
@@ -114,9 +121,7 @@ struct pbft_xfer {
 	u64 moved_at;		/* when this transfer began, or a node last arrived */
 	u64 begun_at;
 	u64 installed;		/* sequence number of the last installed state */
-	/*
-	 * Number of consecutive short state transfers after which we were still behind the cluster.
-	 */
+	/* How many short state transfers in a row have ended with this replica still lagging. */
 	u32 late;
 	u32 here[PBFT_TREE_MIDS];	/* bitmap of the pages that need not be fetched */
 	u8 more[PBFT_N_MAX];	/* most additional chunks per request that each peer sends */
@@ -124,11 +129,11 @@ struct pbft_xfer {
 	u64 absent_until[PBFT_N_MAX];
 	u8 strikes[PBFT_N_MAX];	/* consecutive failures of each peer */
 	u32 last_peer, last_rid;
-	u64 retry;		/* when to retry after no peer was eligible */
+	u64 retry;		/* when to try again, if no peer could be asked */
 	u32 inflight, window;	/* chunks in flight, and their limit, which shrinks on loss */
 	u64 shrunk_at;		/* when the window was last reduced */
 	u32 asked[PBFT_N_MAX];	/* chunks in flight from each peer */
-	u32 choice;		/* number of eligible peers at the last selection */
+	u32 choice;		/* number of usable peers, among which @window is shared */
 	u64 rto;		/* retransmission timeout in ns; adapts to loss */
 	u64 rtt;		/* smoothed delay of a node's first chunk; 0: not measured */
 	u64 lost_at;		/* when a request last had to be repeated; 0: never */

@@ -15,8 +15,8 @@
 #define REQUEST_COST	(NSEC_PER_SEC / 60000)
 #define REQUEST_CREDIT	(100 * NSEC_PER_MSEC)
 /*
- * Charge a peer this multiple of the time spent encoding pages for it, so that it gets at most 1/4
- * of our time.
+ * The time spent on encoding pages for a peer counts this many times against its rate limit, so
+ * that one peer gets at most 1/4 of our time.
  */
 #define ENCODE_COST	4
 #define ENCODE_CREDIT	(1000 * NSEC_PER_MSEC)

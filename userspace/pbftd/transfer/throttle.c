@@ -11,7 +11,7 @@
 #include "fetch_priv.h"
 
 #define SHARE		16	/* serving peers takes at most 1/SHARE of a busy daemon's time */
-/* Serving peers may exceed 1/SHARE of the time by this much in a burst. */
+/* Burst allowance: serving peers may exceed its 1/SHARE of our time by this much. */
 #define CREDIT		(20 * NSEC_PER_MSEC)
 /*
  * The least CPU time, in ns, that serving one chunk to a peer is assumed to cost. The measured time
@@ -23,8 +23,8 @@
 #define BUSY_GAP	(50 * NSEC_PER_MSEC)
 #define PAUSE_MAX	(XFER_STALL / 4)
 /*
- * We honour peers' requests to pause only while we fetch our first PAUSE_TARGETS checkpoints. One
- * would not do, because peers may discard the first checkpoint before we request it.
+ * We honour peers' requests to pause only while fetching the first PAUSE_TARGETS checkpoints. A
+ * value of 1 would be too low, because peers may discard the first checkpoint before we ask for it.
  */
 #define PAUSE_TARGETS	2
 #define PAUSE_RESET_TIME	(30 * NSEC_PER_SEC)

@@ -18,8 +18,8 @@ bool pbft_is_command(const char *service);
 /* Return the name by which messages call a service that runs in its own process. */
 const char *pbft_command_name(const char *service);
 /*
- * Return a suffix for the error message of a failed exec. For a C library it names the loader
- * pbft-service, which is the program that failed to start. For exec:COMMAND it is "".
+ * Return text to append to the error message when @service cannot be started. If @service is a C
+ * library, the text names pbft-service, the program that loads it. For exec:COMMAND it is "".
  */
 const char *pbft_command_lacks(const char *service);
 /*

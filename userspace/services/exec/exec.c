@@ -37,9 +37,9 @@ static struct exec *to_exec(const struct pbft_service_ops *ops)
 /* ---- error messages ----------------------------------------------------------------- */
 
 /*
- * Write to st->err that the service failed before it answered @op. A service may buffer its
- * answers, so it may really have failed at a later operation. Only restarting it and passing the
- * operations one by one identifies that operation.
+ * Set st->err to say that the service failed before it answered @op. The real cause may be a later
+ * operation, because a service may buffer its answers. To find that operation, the service must be
+ * restarted and given one operation at a time.
  */
 static int failed(const struct exec *x, const struct pbft_op *op)
 {

@@ -103,7 +103,10 @@ static void add(struct pbft_recording *r, const void *frame, size_t len)
 	r->fd = -1;
 }
 
-/* Write a frame that holds the length-prefixed @key, or VERSION if @key is NULL, and then @more. */
+/*
+ * Record a frame of type @kind that holds @key with its length, and then the bytes at @more. If
+ * @key is NULL, VERSION takes its place.
+ */
 static void add_frame(struct pbft_recording *r, char kind, const void *key, u32 klen,
 		      const void *more, u32 len)
 {

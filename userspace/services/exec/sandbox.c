@@ -44,9 +44,9 @@ static void set_caps(void)
 }
 
 /*
- * Keep the service from gaining capabilities. A program that root executes gets those of the
- * bounding and inheritable sets. If these sets cannot be cleared, drop our own capabilities
- * instead, because under no_new_privs the program gets no more than this process has.
+ * Keep the service from gaining capabilities. When root executes a program, it gets all
+ * capabilities in the bounding and inheritable sets, so clear those sets. If that fails, drop our
+ * own capabilities, because under no_new_privs the program cannot get more than we have.
  */
 static void drop_privileges(void)
 {

@@ -32,9 +32,10 @@ static int advance(struct mvcc *m, const struct pbft_tick *tick)
 	if (t.epoch != tick->epoch)
 		t = (struct ticks){ .epoch = tick->epoch };
 	/*
-	 * Cap the estimate, because no correct voter leads the clock by more than PBFT_TICK_LEAD.
-	 * Without the cap, far-future estimates from voters that were Byzantine at different times
-	 * could accumulate until more than f of them advance the clock.
+	 * Cap the voter's clock estimate at PBFT_TICK_LEAD ahead of the lease clock, which a
+	 * correct voter never exceeds. Estimates are stored, so without the cap, voters that were
+	 * Byzantine at different times could leave f + 1 far-future estimates, and the clock would
+	 * jump.
 	 */
 	time = min(tick->time, m->meta.clock + PBFT_TICK_LEAD);
 	t.time[tick->voter] = max(t.time[tick->voter], time);

@@ -9,7 +9,8 @@
 #include "mvcc.h"
 
 #define RELEASE_DELAY	10000		/* grace period for readers, in ms of the lease clock */
-#define PURGE_EVERY	16		/* writes trigger a purge once in this many revisions */
+/* Writes purge compacted history once every this many revisions. */
+#define PURGE_EVERY	16
 #define PURGE_BYTES	(4u << 20)	/* most bytes of values to purge at a time */
 
 void mvcc_release(struct mvcc *m)
@@ -65,8 +66,8 @@ static int erase_event(struct mvcc *m, struct mvcc_pos pos, u64 *bytes)
 }
 
 /*
- * Erase the version that @e has replaced, and @e itself if it is a deletion, because no reader
- * needs them any more.
+ * Erase the version of the key that event @e has overwritten. If @e is a deletion, erase @e too.
+ * After compaction no reader needs them.
  */
 static int purge_event(struct mvcc *m, const struct mvcc_event *e, u64 *bytes)
 {

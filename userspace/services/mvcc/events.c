@@ -18,8 +18,8 @@
  */
 #define SHORTCUT_MIN	64
 /*
- * A reply to a watcher ends when the values that were left out of it for their size total this many
- * bytes, because the client fetches them separately and holds all of them in memory.
+ * End a watch reply once the large values omitted from it add up to this many bytes. The client
+ * fetches those values separately, and must hold all of them in memory.
  */
 #define OMITTED_MAX	(16 * 1024 * 1024)
 
@@ -130,8 +130,9 @@ static int is_quiet(struct mvcc *m, const struct poll *p)
 }
 
 /*
- * Set p->end for a reply that has no events, without scanning them. A binary search finds the first
- * event after both p->revision and p->batch, which is where scan_events() would have stopped.
+ * Set p->end for a reply without events in the watched range. Instead of scanning the history, do a
+ * binary search for the first event after both p->revision and p->batch. scan_events() would have
+ * stopped there too.
  */
 static int skip_due_events(struct mvcc *m, struct poll *p)
 {
@@ -191,8 +192,8 @@ static int check_start(struct mvcc *m, const struct poll *p, u64 *resume)
 	if (p->from.rev < m->meta.released)
 		return PBFT_MVCC_COMPACTED;
 	/*
-	 * A client watches only from revisions that it has seen, so a position beyond our newest
-	 * revision must date from before the cluster was restored from a snapshot.
+	 * A client watches only from revisions that it has seen. If it asks for one beyond our
+	 * newest, the cluster must have been restored from an older snapshot since then.
 	 */
 	*resume = m->revision;
 	if (mvcc_before((struct mvcc_pos){ m->revision + 1, 0 }, p->from))

@@ -91,9 +91,9 @@ int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 }
 
 /*
- * Step back through the key's events until *@v is its last version before history position @at. If
- * an event on the way is missing, the key did not exist then, because the only linked events that
- * compaction purges are deletions.
+ * Follow the chain of the key's earlier versions until *@v is the last one before history position
+ * @at. A missing link means that the key did not exist then, because compaction purges a version
+ * that is still linked only if it is a deletion.
  */
 int mvcc_rewind(struct mvcc *m, struct mvcc_version *v, struct mvcc_pos at)
 {
@@ -277,9 +277,10 @@ int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume)
 	if (err)
 		return err == -ENOENT ? mvcc_damaged(m) : err;
 	/*
-	 * If the next event is later than @revision, then @revision was skipped when the cluster
-	 * was restored from a snapshot. Still accept the last revision of that gap, because for a
-	 * watch that starts right after the gap, callers check its start revision minus one.
+	 * Restoring a cluster from a snapshot leaves a gap in the revisions. If the next event is
+	 * later than @revision, then @revision is in such a gap. Accept only the gap's last
+	 * revision, because a watch that starts right after the gap is checked with its start
+	 * revision minus one.
 	 */
 	*resume = e.v.pos.rev;
 	return e.v.pos.rev > revision + 1 ? PBFT_MVCC_COMPACTED : 0;

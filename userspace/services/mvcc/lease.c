@@ -6,7 +6,7 @@
  */
 #include "mvcc.h"
 
-/* mvcc_expire_leases() ends no further lease once it has deleted this many keys. */
+/* One call of mvcc_expire_leases() stops expiring leases once it has deleted this many keys. */
 #define EXPIRE_KEYS	1024
 
 struct lease {
@@ -101,8 +101,8 @@ static int start_ttl(struct mvcc *m, u64 id, struct lease *l)
 }
 
 /*
- * Choose an unused lease id. Ids are at least the agreed time, so that a cluster that was restored
- * from a snapshot does not repeat the ids of the old cluster.
+ * Choose an unused lease id. It is never less than the batch's timestamp, so that a cluster
+ * restored from a snapshot does not reuse ids that the old cluster gave out.
  */
 static int choose_id(struct mvcc *m, u64 *id)
 {
@@ -210,8 +210,8 @@ int mvcc_expire_leases(struct mvcc *m)
 /* ---- listing ------------------------------------------------------------------------------- */
 
 /*
- * Append a flag for whether more keys follow, and then the record keys from @from on, without their
- * first @prefix bytes.
+ * Append to the result a flag that says whether the list was cut short, and then the keys of the
+ * records from @from on. Each key is written without its first @prefix bytes.
  */
 static int write_keys(struct mvcc *m, const struct mvcc_key *from, u32 prefix)
 {

@@ -15,7 +15,8 @@
 
 extern const struct pbft_service_ops pbft_service_mvcc;
 
-#define MVCC_ORDER	66	/* internal: the read must be ordered; never sent to a client */
+/* Internal error code: the client must resubmit this read as an ordered request. */
+#define MVCC_ORDER	66
 
 /*
  * The type of a record, which is the first byte of its key. The comments list the rest of the key,
@@ -31,7 +32,8 @@ enum mvcc_record {
 	MVCC_UPLOAD_PIECE = 'P',	/* client id, upload slot, piece number */
 	MVCC_TICKS = 'T',
 	MVCC_UPLOAD = 'U',	/* client id, upload slot */
-	MVCC_VALUE_PIECE = 'V',	/* position of the event, piece number of its value */
+	/* Key: history position of the write, number of a piece of its value. */
+	MVCC_VALUE_PIECE = 'V',
 };
 
 /*
@@ -43,13 +45,15 @@ struct mvcc_meta {
 	/* Reads and watches that are already in progress are refused below this revision. */
 	u64 released;
 	/*
-	 * A pending raise of @released: it becomes @releasing (0: none) at lease time @release_at.
+	 * When the lease clock reaches @release_at, @released is raised to @releasing (0: no raise
+	 * is pending).
 	 */
 	u64 releasing, release_at;
 	u64 purged_rev, purged_index;	/* history position of the next event to purge */
 	u64 clock;
 	u64 last_lease;		/* the last lease id that the service has generated */
-	u64 restored;		/* number of snapshot restores before the last event was written */
+	/* How often the cluster had been restored from a snapshot as of the last write. */
+	u64 restored;
 };
 
 /* One operation that is being executed. */
@@ -170,7 +174,7 @@ int mvcc_append(struct mvcc *m, struct pbft_slice key, const struct mvcc_version
 		const struct pbft_slice *value, u64 lease);
 /* Complete the current revision. Do nothing if no event was appended since the last call. */
 void mvcc_commit(struct mvcc *m);
-/* Return the current revision, including the one being written before mvcc_commit(). */
+/* Return the current revision. It includes writes that still await mvcc_commit(). */
 u64 mvcc_revision(const struct mvcc *m);
 /*
  * A cluster that is restored from a snapshot skips the revisions that the original cluster may have

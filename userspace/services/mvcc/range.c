@@ -136,8 +136,8 @@ int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
 }
 
 /*
- * Check that our history has reached @pos. If not, give no answer to a read-only request, which
- * other replicas can answer, and refuse an ordered one.
+ * Check that our history has reached position @pos. If not, refuse an ordered request. Leave a
+ * read-only request unanswered, because other replicas may be able to answer it.
  */
 static int check_reached(struct mvcc *m, struct mvcc_pos pos)
 {

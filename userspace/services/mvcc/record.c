@@ -7,9 +7,9 @@
 #define NUMBERS_MAX	(1 + PBFT_N_MAX)
 
 /*
- * Limits in units of work, so that a batch executes well within the cluster's Timeout. Once a batch
- * has done BATCH_WORK, its remaining requests may do only SMALL_WORK each instead of REQUEST_WORK,
- * and the clients of larger ones have to retry.
+ * Work limits that keep a batch's execution well within the cluster's Timeout. A request may do
+ * REQUEST_WORK units of work. Once its batch has done BATCH_WORK, it may do only SMALL_WORK, and
+ * its client must retry if it needs more.
  */
 #define REQUEST_WORK	(1u << 20)
 #define BATCH_WORK	(1u << 18)

@@ -109,7 +109,10 @@ static struct mvcc_pos current_position(const struct mvcc *m)
 static int write_page(struct run *run, const struct mvcc_entry *e, struct mvcc_pos at)
 {
 	const struct mvcc_query q = { e->range, at, e->flags & MVCC_RANGE_FLAGS, e->limit };
-	/* Reserve result space for this entry, the later ones and the enclosing transactions. */
+	/*
+	 * Reserve space in the result for this request, for the requests after it, and for the
+	 * transactions that enclose it.
+	 */
 	const u32 entries = 1 + run->rq->count - e->end + PBFT_MVCC_DEPTH_MAX;
 
 	mvcc_put_pos(run->m->out, at);

@@ -97,9 +97,9 @@ static int put_pair(struct redis *r, const MDB_val *name, const MDB_val *value)
 }
 
 /*
- * Set *@stale if the key has expired, so that LIST omits it. Once the work budget is used up, no
- * key counts as expired, because an operation must do bounded work and clients rely on getting at
- * least one key.
+ * Set *@stale if the key has expired, so that LIST omits it. Once the work budget is used up,
+ * report no key as expired. LIST then stops skipping keys, so its work is bounded and it still
+ * returns at least one key, which clients rely on.
  */
 static int is_stale(struct redis *r, const MDB_val *name, bool *stale)
 {

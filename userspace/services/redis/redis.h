@@ -30,8 +30,8 @@ enum redis_stop_reason {
 };
 
 /*
- * An operation may visit at most this many records, which bounds scans of unknown length. Each KiB
- * that it processes counts as another record.
+ * An operation may visit at most this many records, so that no scan runs for too long. Each KiB of
+ * data that the operation processes counts as one more record.
  */
 #define REDIS_WORK_MAX	16384
 

@@ -53,8 +53,8 @@ struct names {
 };
 
 /*
- * Collect up to REMOVE_MAX record names with @prefix. If @before is set, they are entries of the
- * expiry index, and only those that expire before that time are taken.
+ * Collect up to REMOVE_MAX record names that start with @prefix. A nonzero @before means that
+ * @prefix selects the expiry index; then collect only entries that expire before that time.
  */
 static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, struct names *n)
 {

@@ -74,7 +74,10 @@ static int replace_pages(struct pbft_install *in)
 
 	if (err)
 		return pbft_store_fail(st, "read the staged pages", err);
-	/* Ignore the value digests in the old page index, unless both states have format 1. */
+	/*
+	 * Only state format 1 keeps value digests in the page index. Ignore the old ones if the old
+	 * or the new state has format 2.
+	 */
 	in->before.summed = in->was_summed || st->summed;
 	in->old_bytes = leaf_bytes(st->txn, st->kv) + leaf_bytes(st->txn, st->leaf);
 	err = pbft_install_merge(in);

@@ -77,9 +77,9 @@ static int repair_kv(const struct repair *r, const struct pbft_page_entry *e)
 		return err;
 	index.right |= r->st->summed && index.at_head;
 	/*
-	 * Skip an entry that was written or deleted since the snapshot, because the peer's copy of
-	 * it is out of date. A write has changed the value or the entry in the page index (the
-	 * leaf), and a delete has removed both.
+	 * Skip a key that was written or deleted after the snapshot, because the peer's copy is out
+	 * of date. After a write, its value or its page index entry differs from the snapshot's.
+	 * After a delete, both are gone.
 	 */
 	if (!r->whole && (!value.same || !index.same ||
 			  (!value.at_head && !index.at_head)))

@@ -10,7 +10,8 @@
 struct table {
 	MDB_dbi dbi;
 	u32 space;
-	u32 klen;		/* leading bytes of a key that the page index lists; 0: all */
+	/* Length of the key prefix that the page index stores; 0: the whole key. */
+	u32 klen;
 };
 
 /* Does the page index list the entry that the record @k belongs to? Return 1, 0 or -errno. */

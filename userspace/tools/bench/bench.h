@@ -41,7 +41,7 @@ struct config {
 	double rate;
 	u64 timeout;		/* ns, for one operation */
 	bool sequential;	/* keys are used in order */
-	bool logged;		/* a write is done when its order is final, before it executes */
+	bool logged;		/* count a write as done once it is ordered, before it executes */
 	bool one_socket;	/* all clients share one socket */
 	bool no_offload;	/* disable GSO and GRO */
 };
@@ -89,7 +89,7 @@ struct bench {
 	u64 run;
 	u64 measure_start, measure_end;
 	u64 issued, completed;	/* operations that count for the measurement */
-	/* Operations that were done when their order was final (--logged). */
+	/* Number of operations that completed as soon as they were ordered (--logged). */
 	u64 logged;
 	u64 errors, errors_warmup;
 	bool explained;		/* the cause of the first failure has been printed */

@@ -16,7 +16,7 @@ struct key_entry {
 	/* Records with this key that the second pass over the input has read. */
 	u64 seen;
 	u64 answered;		/* records that have been compared with the cluster's value */
-	bool found, matched;	/* whether any comparison found the key, or matched its value */
+	bool found, matched;	/* the cluster had the key; its value matched a record's */
 };
 
 struct key_table {

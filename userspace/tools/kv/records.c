@@ -256,8 +256,9 @@ static bool unify_lines(struct input *in, bool tabs)
 }
 
 /*
- * Is the file JSON? A key may begin with '{' too, so also check that the separator of the other
- * formats is missing near the start: a NUL, or a tab in the first non-empty line.
+ * Is the file JSON? A leading '{' is not enough, because a key may begin with it too. So the start
+ * of the file must also contain no NUL, and its first non-empty line no tab, since those separate
+ * key and value in the other formats.
  */
 static bool is_json(struct records *r)
 {

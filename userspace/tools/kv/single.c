@@ -288,8 +288,8 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 			return EXIT_USAGE;
 		good = ask(t, len, &a);
 		/*
-		 * Continue with mvcc requests if a record is too large for LIST, or if this is a
-		 * dump of the service mvcc, which must report the leases that LIST omits.
+		 * Switch from LIST to mvcc requests in two cases: a record is too large for LIST,
+		 * or we are dumping the service mvcc, whose leases LIST does not show.
 		 */
 		if (a.needs_mvcc || (good && values && !last_len && runs_mvcc(t, t->timeout))) {
 			free(a.data);

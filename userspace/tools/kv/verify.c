@@ -19,13 +19,13 @@ struct verify {
 	struct records records, acked;
 	struct key_table table;	/* its fd is -1 if no counters are needed */
 	u64 candidates;
-	u64 unknown;		/* acknowledged keys that no record has */
+	u64 unknown;		/* number of keys in the --acked file that are not in the input */
 	u64 keys, missing, wrong;
 };
 
 /*
- * Return how many of a key's records may hold its current value. They are its last ones in the
- * file.
+ * The input may have several records for a key. Return how many of the last ones may hold its
+ * stored value: the last acknowledged record and all after it.
  */
 static u64 candidates(const struct verify *v, const struct key_entry *e)
 {

@@ -20,8 +20,8 @@ struct inspection {
 	u64 records, frames;
 	bool any;
 	/*
-	 * The last record of the two that say whether the journal has all of the replica's votes:
-	 * PBFT_REC_REMEMBERS or PBFT_REC_FORGOT.
+	 * Whether the journal has all of the replica's votes: PBFT_REC_REMEMBERS (yes) or
+	 * PBFT_REC_FORGOT (no), whichever record came last.
 	 */
 	u8 memory;
 };

@@ -32,7 +32,8 @@ struct connection {
 	struct key_proofs proofs;
 	struct pbft_members_op op, *result;
 	u32 result_len;
-	char waits[400];		/* the last reason for waiting that was printed */
+	/* Last printed reason why the membership change is waiting. */
+	char waits[400];
 };
 
 static int open_client(struct connection *t)
@@ -264,7 +265,10 @@ static bool replaces_own_key(const struct connection *t, const struct pbft_membe
 	return was && is && memcmp(was->public_key, is->public_key, sizeof(is->public_key));
 }
 
-/* Require the new private key, so that a mistyped public key cannot lock the client out. */
+/*
+ * The change replaces the key of the client that submits it. Require the matching private key
+ * (--new-key), so that a mistyped public key cannot lock that client out.
+ */
 static int check_new_key(const struct connection *t, const struct pbft_members *then)
 {
 	u8 key[32], public_key[32];

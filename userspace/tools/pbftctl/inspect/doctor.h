@@ -10,13 +10,13 @@
 #include "tools/pbftctl/common/probe.h"
 
 enum severity {
-	PROBLEM,		/* it keeps a replica or the cluster from working */
+	PROBLEM,		/* the finding keeps a replica or the cluster from working */
 	WARNING,		/* it will become a problem, or costs performance */
 	NOTE,			/* nothing is wrong */
 	SEVERITIES
 };
 
-/* The replica id of a finding that is about no single replica. */
+/* Used in place of a replica id for a finding that concerns the whole cluster. */
 #define WHOLE_CLUSTER	PBFT_N_MAX
 
 struct doctor {
@@ -81,9 +81,7 @@ void doctor_services(struct doctor *d);		/* services and states that must agree 
 /* Packet loss, TCP, standbys and membership changes. */
 void doctor_members(struct doctor *d);
 void doctor_results(struct doctor *d);		/* what a client gets from each replica */
-/*
- * Report the daemons' last logged warnings and errors. @wrong is set if there are other findings.
- */
+/* Report the daemons' last logged warnings and errors. @wrong: other checks found a problem. */
 void doctor_logs(struct doctor *d, bool wrong);
 
 #endif /* PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H */

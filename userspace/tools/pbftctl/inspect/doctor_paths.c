@@ -132,7 +132,7 @@ static void check_large_datagrams(struct doctor *d, u32 id)
 	const u64 mtu = REPORTED(d->s, id, setting[PBFT_SET_MTU]);
 	u64 from = 0;
 
-	/* Skip senders whose Mtu differs from that of @id, because that is another finding. */
+	/* Skip senders whose Mtu setting differs from that of @id. That is reported separately. */
 	for_each_replica(i, REPORTED(d->s, id, small_only) & d->answered)
 		from |= (u64)(REPORTED(d->s, i, setting[PBFT_SET_MTU]) == mtu) << i;
 	if (from)

@@ -119,10 +119,7 @@ static void states(struct doctor *d)
 		if (ago && ago < 2 * d->v->in->cluster.cfg.t_max)
 			d->diverged |= BIT_ULL(id);
 	}
-	/*
-	 * Skip a replica that is still repairing its state, because another check reports its flag
-	 * PBFT_RPF_REPAIRING.
-	 */
+	/* Skip a replica that is still repairing its state, because another check reports that. */
 	for_each_replica(id, d->diverged)
 		if (!pbft_reports_flag(d->s, id, PBFT_RPF_REPAIRING))
 			finding(d, PROBLEM, "state-differs", id,

@@ -4,7 +4,7 @@
 
 #include "top.h"
 
-#define FIXED_ROWS	(9 + PBFT_PHASES)	/* all rows except those of nodes */
+#define FIXED_ROWS	(9 + PBFT_PHASES)	/* screen rows other than the one for each node */
 
 static u64 samples(const struct pbft_nl_times *t)
 {

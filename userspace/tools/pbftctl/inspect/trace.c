@@ -28,7 +28,7 @@ enum phase { REQUEST, PRE_PREPARE, PREPARE, COMMIT, TENTATIVE, UNDO, APPLY, EXEC
 static const struct {
 	const char *name;
 	const char *event;
-	const char *word;	/* the event's first word; NULL: any */
+	const char *word;	/* required first word of the trace event's text; NULL: any */
 } phases[] = {
 	[REQUEST] = { "request", "pbft_operation", "from" },
 	[PRE_PREPARE] = { "pre-prepare", "pbft_pre_prepare" },
@@ -134,10 +134,10 @@ static bool find_path(struct trace *tr, const struct step *reply)
 		tr->path[tr->n_path++] = s;
 	}
 	/*
-	 * If the first step is our own PRE-PREPARE, the trace has no REQUEST for this operation. In
-	 * the trace's first second, skip the operation, because its REQUEST may have arrived before
-	 * tracing began. After that, show it: another replica has forwarded the request in a RELAY
-	 * message.
+	 * If the first step is our own PRE-PREPARE, the trace has no REQUEST for this operation.
+	 * During the first second of tracing, the REQUEST may simply have come before we started,
+	 * so skip the operation. Later it means that another replica forwarded the request (RELAY),
+	 * so show it.
 	 */
 	first = tr->path[0];
 	if (first->phase == PRE_PREPARE && first->way && !strcmp(first->way, "to"))

@@ -265,9 +265,9 @@ static int restore(const struct join *j, const char *db)
 }
 
 /*
- * Write the nonce by which the other voters can confirm that this is the voter's first start. Skip
- * that if the directory "members" is not empty, because then a daemon has started before, or an
- * earlier join has written the nonce.
+ * Write a random nonce, with which the other voters can confirm that this voter has never run
+ * before. Do nothing if the directory "members" is not empty, because then a daemon has already run
+ * here or an earlier join has written the nonce.
  */
 static int mark_first_start(const struct join *j)
 {
