@@ -14,8 +14,8 @@
 /* ---- the buffer for a batch's results ------------------------------------- */
 
 /*
- * Reserve space at buf + len for two results of the maximum size: that of the request, and a
- * scratch area for each of its packed operations.
+ * Make room in @res for two results of the maximum size. One is the request's result. The other is
+ * scratch space for executing the operations of a packed request.
  */
 static int results_reserve(struct pbft_store_results *res)
 {

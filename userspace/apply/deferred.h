@@ -11,8 +11,9 @@
 #include "service.h"
 
 /*
- * Can we store deferred results for @client? They go into a reserved session whose id is derived
- * from the client's. A few client ids have no such session, and may not send packed requests.
+ * Can we store results for @client that do not fit in the reply to a packed request? They go into a
+ * reserved session whose id is derived from the client's id. A few client ids have no such session,
+ * and so may not send packed requests.
  */
 bool pbft_can_defer(u32 client);
 

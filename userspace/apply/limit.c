@@ -75,9 +75,9 @@ u64 pbft_limit_allowed(const struct pbft_voters *v, const u64 *vote, u64 absent)
 }
 
 /*
- * Recompute the size limit from the votes. It rises to what all but f voters have voted for, and
- * falls when more than f have voted for less. Both bounds lie between the votes of correct voters,
- * so Byzantine ones cannot move it.
+ * Recompute the store's size limit from the votes. Raise it to the size that all but f voters
+ * allow. Lower it when more than f voters have voted for less. Either way the new limit lies
+ * between the votes of correct voters, so Byzantine voters cannot choose it.
  */
 static void tally(struct pbft_limit *l, const struct pbft_voters *v, u64 seq)
 {

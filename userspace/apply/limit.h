@@ -12,9 +12,9 @@
 #define PBFT_LIMIT_MAGIC	"\0pbftlm\1"
 
 /*
- * A lower limit applies this many batches after the vote that decides it. Replicas may already have
- * sent LOGGED replies, which promise space in the store, for batches up to an eighth of the largest
- * log window ahead.
+ * A lowered size limit takes effect this many batches after the deciding vote. The delay honours
+ * LOGGED replies, which promise clients space in the store for batches up to 1/8 of the largest log
+ * window (1024) ahead.
  */
 #define PBFT_LIMIT_DELAY	(1024 / 8 + 2)
 

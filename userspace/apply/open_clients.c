@@ -139,9 +139,10 @@ int pbft_store_open_save_result(struct pbft_store *st, u32 slot, const struct pb
 /* ---- executing the requests of open clients ------------------------------- */
 
 /*
- * Is @req an open client's request that a voter has relayed into the log? For a correct voter the
- * answer does not depend on the setting OpenClients, so that replicas can enable it one by one.
- * Without that setting, an id in the relays' range may belong to a registered client.
+ * Is @req a request of an open (unregistered) client that a voter has relayed? A correct voter's
+ * request is recognized whether or not OpenClients is set, so that replicas can enable that setting
+ * one at a time. The client id alone decides only if it is set, because otherwise a registered
+ * client may have such an id.
  */
 bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req)
 {

@@ -37,7 +37,9 @@ struct pbft_recent {
 	struct pbft_tags changes;
 
 	bool offering;		/* we collect entries for the module's read cache */
-	/* Discard the cache entries in @of_writes: the membership changed. */
+	/*
+	 * Set when the membership changes: the read cache entries in @of_writes must be discarded.
+	 */
 	bool offers_void;
 	u16 last_tag;		/* invalidation tag of the key that was written last */
 	/*
@@ -66,8 +68,8 @@ void pbft_offer_write_end(const struct pbft_op *op, const struct pbft_kv_writer 
 void pbft_offer_read(const struct pbft_op *op);
 
 /*
- * Return the cache entries for the keys written since the last call if the state is that after
- * batch @seq, and otherwise none. They are valid until the next batch.
+ * Return the read cache entries for the keys written since the last call. Return none unless @seq
+ * is the last executed batch. The entries are valid until the next batch.
  */
 struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq);
 /* Return the cache entries of the last packed READ, which are valid until the next READ. */

@@ -18,8 +18,8 @@
  */
 #define PBFT_OFFER		BIT_ULL(32)
 /*
- * Set in an offer (a vote for a service version) if its sender believes that all voters that have
- * not voted for that version are down.
+ * A flag in a vote for a service version. It says that, as far as the sender can tell, every voter
+ * that has not voted for that version is down.
  */
 #define PBFT_OFFER_QUORUM	BIT_ULL(33)
 

@@ -38,7 +38,8 @@ struct pbft_waiters {
 	struct pbft_interval *ranges;	/* the key ranges of the reads in @keys */
 	struct list_head woken;
 	u32 count;
-	u64 seq;		/* last executed batch when we last woke the reads in @batch */
+	/* The batch after which we last woke the reads in the list @batch. */
+	u64 seq;
 	struct pbft_wait_range wanted;	/* what the read that is being executed wants to wait for */
 };
 

@@ -87,7 +87,8 @@ static bool comparable(const struct audited *op, const struct vote *v, const str
 	if (op->type == PBFT_READ_REPLY)
 		return w->since <= seq && seq <= w->seq;
 	/*
-	 * Tentative replies are comparable too if they are for the same view and sequence number.
+	 * A tentative reply can be compared only with a reply for the same view and sequence
+	 * number.
 	 */
 	return (!v->tentative && !w->tentative) || (v->view == w->view && v->seq == w->seq);
 }
@@ -110,7 +111,10 @@ static int check_vote(const struct pbft_client *c, const struct audited *op, u32
 		for (u32 j = 0; w->given && j < c->n; j++)
 			same |= (u64)(comparable(op, v, &op->votes[j], seq) &&
 				      pbft_digest_eq(&op->votes[j].digest, &w->digest)) << j;
-		/* Require a majority, so that two groups of equal size do not accuse each other. */
+		/*
+		 * Treat a result as correct only if a majority sent it. Otherwise two groups of
+		 * equal size would each show the other to be wrong.
+		 */
 		if (pbft_is_quorum(&c->voters, same) || (pbft_has_survivor(&c->voters, same) &&
 		    2 * pbft_weight(&c->voters, same) > c->voters.total))
 			return !pbft_digest_eq(&v->digest, &w->digest);

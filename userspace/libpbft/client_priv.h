@@ -118,7 +118,7 @@ struct slot {
 	 */
 	u64 out_of_order;
 	u64 asked;		/* for a read, the bitmap of the replicas it was sent to */
-	/* Number of the first of the program's operations in this request. */
+	/* The number of the first application operation that this request carries. */
 	u64 op;
 	u64 parts;		/* for SLOT_PACKED, the bitmap of its operations (pack.h) */
 	struct callback callback;
@@ -227,7 +227,8 @@ struct pbft_transport {
 	struct list_head active;	/* clients with pending work */
 	/* The event loop's current iteration has emptied the socket. */
 	bool rx_drained;
-	u64 check_at;		/* earliest deadline of the clients that are not in @active */
+	/* Earliest timer among the clients that are not on the list @active. */
+	u64 check_at;
 	u64 last_session;
 	u32 hash_mask;
 	struct pbft_client **by_id, **by_hello;
@@ -440,9 +441,9 @@ static inline bool has_expired(const struct callback *callback, u64 now)
 }
 
 /*
- * A replica's reply counts for TimeoutMax unless the replica repeats it. Otherwise a faulty
- * replica could be repaired, another one could fail and send the same wrong reply, and so on
- * until f + 1 replies match, although at most f replicas were faulty at any time.
+ * A replica's reply counts only for TimeoutMax after it last arrived. If replies never expired,
+ * replicas that are faulty one after the other could together supply f + 1 matching wrong replies,
+ * although at most f were faulty at any time.
  */
 static inline bool still_counts(const struct pbft_client *c, u64 received_at, u64 now)
 {

@@ -59,8 +59,8 @@ void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
 	if (!q || m->kind != PBFT_REPORT_ANSWER || head->seq != q->seq)
 		return;
 	/*
-	 * @now is not wall-clock time, so clock_ahead has an arbitrary offset. That is harmless,
-	 * because only the differences between the replicas' clocks are used.
+	 * @now is monotonic time while m->clock is wall-clock time, so clock_ahead is off by a
+	 * constant. That is harmless, because it is only compared between replicas.
 	 */
 	q->reports.seen[head->sender] = (struct pbft_seen){
 		.is = { .authentic = true, .delay = now - q->asked,

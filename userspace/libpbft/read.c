@@ -13,7 +13,10 @@
 
 #include "pack.h"
 
-/* After an unordered read has timed out, or has been refused, reads are ordered for this long. */
+/*
+ * How long all reads are sent as ordered requests after an unordered read has timed out (SILENT_NS)
+ * or has been refused (REFUSED_NS).
+ */
 #define SILENT_NS	(5 * NSEC_PER_SEC)
 #define REFUSED_NS	NSEC_PER_SEC
 /* A client sends its first READS_TO_ALL reads to all replicas. */
@@ -24,7 +27,10 @@
  * sleep, which costs more than sending a datagram.
  */
 #define QUORUM_WAIT	(10 * NSEC_PER_MSEC)
-/* The chosen quorum is slow if it takes twice the usual round-trip time of a read, plus this. */
+/*
+ * The quorum that we send reads to counts as slow if a read takes longer than twice the usual
+ * round-trip time plus QUORUM_SLACK.
+ */
 #define QUORUM_SLACK	NSEC_PER_MSEC
 
 struct slot *pbft_client_free_read(struct pbft_client *c)
@@ -236,9 +242,9 @@ static u32 best_agreement(const struct pbft_client *c, const struct slot *s,
 		if (!v->given || v->status == PBFT_ST_ORDER)
 			continue;
 		/*
-		 * Each reply is valid for a range of batches. If some ranges intersect, the
-		 * intersection contains the last batch of one of them, so it is enough to try each
-		 * reply's last batch.
+		 * Each reply is valid for a range of batches, and we need a batch that lies in many
+		 * ranges. Trying only the last batch of each reply suffices, because an
+		 * intersection of ranges ends where one of them ends.
 		 */
 		count = pbft_weight(&c->voters, agreeing(c, s, v, v));
 		if (count > best) {

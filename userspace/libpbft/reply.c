@@ -363,7 +363,7 @@ static void try_decide(struct pbft_client *c, struct slot *s,
 		if (body)
 			decided(c, s, v, body, now);
 		else if (!try_logged(c, s, now) && !s->to_all && s->resend_at > soon)
-			/* Retransmit if the full result has not come by then. */
+			/* Only the full result is missing. Retransmit early if it does not come. */
 			s->resend_at = soon;
 	}
 }
@@ -484,9 +484,9 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
 }
 
 /*
- * Handle a HELLO-ACK in which a replica reports a newer session of this client, so that it will
- * send no more replies in ours. Act only when f + 1 replicas report that in answer to the same
- * HELLO, because then at least one of them is correct.
+ * Handle a HELLO-ACK in which a replica reports a newer session of this client. That replica will
+ * send no more replies to our session. Act only when f + 1 replicas report this in answer to the
+ * same HELLO, so that at least one of them is correct.
  */
 static void on_replaced(struct pbft_client *c, u32 sender, bool busy, u64 now)
 {

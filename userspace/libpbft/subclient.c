@@ -89,9 +89,10 @@ void pbft_subclient_release(struct pbft_client *c)
 /* ---- choosing an id --------------------------------------------------------------------- */
 
 /*
- * Lock the next id that is free on this machine, or return false. Try the registered id first,
- * because replicas of every release accept it. Then start at an index that depends on the machine,
- * so that machines rarely compete, and each reuses the sessions that it left behind.
+ * Lock the next client id that is free on this machine, or return false. Try the registered id
+ * first, because replicas of every release accept it. Then try sub-client ids, starting at one
+ * derived from the machine's id. Machines thus rarely compete for an id, and each reuses its own
+ * old sessions.
  */
 static bool lock_next_index(struct pbft_client *c)
 {
@@ -198,9 +199,9 @@ void pbft_subclient_unanswered(struct pbft_client *c, u64 now)
 }
 
 /*
- * Renew the lease on the client's id if that is due. An idle client's lease expires, and another
- * machine may then take its id. After a long pause the client therefore holds its next request back
- * until the replicas have answered, because it can switch ids only while nothing is in flight.
+ * Renew the lease on the client's id if that is due. After a long idle period the lease may have
+ * expired, and another machine may have taken the id. In that case hold back requests until the
+ * replicas answer, because we can switch to another id only while no request is in flight.
  */
 void pbft_subclient_renew(struct pbft_client *c, u64 now)
 {

@@ -101,9 +101,9 @@ void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now)
 	u32 bytes = slot_bytes(c, s);
 
 	/*
-	 * Do not measure a retransmitted request, because the reply may be for either copy (Karn's
-	 * rule). Nor measure one that waited for another's retransmission, because its time
-	 * includes the timeout.
+	 * Take no round-trip sample from a retransmitted request, because the reply may be for
+	 * either copy (Karn's rule). Also take none if another request was retransmitted meanwhile,
+	 * because ours may have waited for it.
 	 */
 	if (!s->to_all && s->first_sent > c->resent_at)
 		measured(c, now - s->first_sent);
@@ -289,9 +289,9 @@ void pbft_client_hold(struct pbft_client *c, u64 now)
 }
 
 /*
- * Return until when requests are held back for missing HELLO-ACKs. Once f + 1 replicas have
- * answered, wait only briefly, because the others may be down. With fewer, wait longer, because no
- * request could get a result anyway, and a replica may still report a newer session.
+ * Return until when requests are held back while we wait for HELLO-ACKs. Once f + 1 replicas have
+ * answered, wait only briefly, because the others may be down. Before that, wait longer: no request
+ * could complete anyway, and a replica may yet report a newer session.
  */
 u64 pbft_client_held_until(const struct pbft_client *c)
 {

@@ -24,7 +24,8 @@
 #define STATUS_INTERVAL	(250 * NSEC_PER_MSEC)
 #define BIND_INTERVAL	(200 * NSEC_PER_MSEC)	/* between attempts to bind to the backend */
 #define SIGNAL_INTERVAL	(10 * NSEC_PER_MSEC)
-#define BUSY		16	/* after this many messages in one poll, do not sleep */
+/* After this many messages in one poll, poll again without sleeping. */
+#define BUSY		16
 /*
  * When the service fails at a batch, wait this many times the cluster's Timeout for the peers to
  * reach that batch too.
@@ -382,8 +383,8 @@ static int run_failure_vote(struct daemon *d)
 	pbft_log(LOG_WARNING, "the service has failed at an operation; this replica will exit unless a quorum reports the same failure (all voters, if the service ran out of time or memory): %s",
 		 d->err);
 	/*
-	 * If tentative execution is on, restart without it, because the failing batch may never
-	 * commit.
+	 * If tentative execution was on, restart without it. The batch that failed may never
+	 * commit, and then need not be executed at all.
 	 */
 	d->no_tentative = d->backend->tentative;
 	d->executed = max(d->executed, at->head.seq - 1);

@@ -355,9 +355,7 @@ static void close_state(struct daemon *d)
 	pbft_service_exec_stop(d->o.store.next_service);
 	d->o.store.service = NULL;
 	d->o.store.next_service = NULL;
-	/*
-	 * Do not resume --record later, so that the recorded input ends where the service failed.
-	 */
+	/* Stop --record for good, so that the recording ends where the service failed. */
 	d->o.exec.record = NULL;
 }
 

@@ -211,7 +211,7 @@ static int sum_entry(struct pbft_store *st, const struct pbft_view *v,
 	return 0;
 }
 
-/* Compute @page's Merkle tree node: in state format 2 if @summed, whatever the format of @v. */
+/* Compute the Merkle tree node of @page. Use state format 2 if @summed, even if @v has format 1. */
 static int compute(struct pbft_store *st, const struct pbft_view *v, u32 page, bool summed,
 		   struct pbft_tree_node *out)
 {

@@ -158,7 +158,7 @@ static int is_indexed(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table
 	return err == -ENOENT ? 0 : err ? err : 1;
 }
 
-/* Commit and begin a new transaction, so that a failed repair does not abort executed batches. */
+/* Give the repair its own transaction, so that aborting it does not discard executed batches. */
 static int own_txn(struct pbft_store *st)
 {
 	return pbft_store_commit(st) ?: pbft_store_begin(st);

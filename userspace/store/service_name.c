@@ -12,9 +12,9 @@
 #define NAME	"service"	/* key in the meta table */
 
 /*
- * The reserved session that holds the service's name as part of the replicated state. States of
- * different services therefore have different digests, and a replica notices when it fetches the
- * wrong one.
+ * The reserved session that stores the service's name in the replicated state. With the name
+ * included, states of different services have different digests, so a replica notices if it fetches
+ * the state of another service.
  */
 #define MARK	PBFT_SESSION_SERVICE
 

@@ -74,8 +74,8 @@ struct pbft_voters;
 struct pbft_waiters;
 
 /*
- * A read-only view of the state. It shows what @txn sees or, if @past is set, an earlier state,
- * which is obtained by applying the undo records in @past from number @since on.
+ * A read-only view of the state. If @past is NULL, it shows what @txn sees. Otherwise it shows an
+ * earlier state: what @txn sees, rolled back by the undo records in @past from number @since on.
  */
 struct pbft_view {
 	MDB_txn *txn;
@@ -205,8 +205,8 @@ struct pbft_store {
 	struct pbft_sums *sums;		/* homomorphic page hashes; NULL: not loaded */
 	DECLARE_BITMAP(dirty, PBFT_TREE_PAGES);
 	/*
-	 * Number of level 2 nodes of @tree whose pages pbft_store_prehash() has hashed ahead of the
-	 * next checkpoint. The digests of their parents may be out of date.
+	 * Progress of pbft_store_prehash() towards the next checkpoint: the number of level 2 nodes
+	 * of @tree whose pages it has hashed. The digests above those nodes may be out of date.
 	 */
 	u32 prepared;
 	DECLARE_BITMAP(sound, PBFT_TREE_PAGES);	/* pages that this process has verified */
@@ -266,8 +266,8 @@ struct pbft_store {
 	u64 limit_falls_at;	/* batch at which a lower @limit takes effect; 0: none */
 	u32 installs;		/* number of fetched states installed */
 	/*
-	 * Number of requests of open (unregistered) clients that this process has examined, except
-	 * those that exceeded the quota of the voter that relayed them.
+	 * How many requests of open (unregistered) clients this process has examined. Requests
+	 * beyond the relaying voter's quota are not counted.
 	 */
 	u32 open_requests;
 	bool refused;		/* a write was refused because it would exceed @limit */

@@ -130,8 +130,8 @@ struct pbft_traced {
 };
 
 /*
- * Return the checksum record of the first operation at or after @number of batch @seq, or the
- * record @skip entries later. Return NULL if there is none, or it is no longer kept.
+ * Find the checksum record of the first operation at or after operation @number of batch @seq.
+ * Return the record @skip places after that one, or NULL if it does not exist or has been dropped.
  */
 const struct pbft_traced *pbft_traced_from(struct pbft_store *st, u64 seq, u32 number, u32 skip);
 

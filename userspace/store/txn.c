@@ -49,8 +49,9 @@ static int begin_txn(struct pbft_store *st, bool read_only, MDB_txn **txn)
 }
 
 /*
- * Return the write transaction if one is open, or else a read transaction. The latter may predate a
- * background commit, which is safe because the cache still holds the records of that commit.
+ * Return the write transaction if one is open, or else a read transaction. The read transaction may
+ * miss the latest background commit. That is safe, because the write-back cache still holds that
+ * commit's records.
  */
 int pbft_store_read_txn(struct pbft_store *st, MDB_txn **txn)
 {

@@ -245,7 +245,10 @@ static void answer(const struct submitted *s, int err, const struct pbft_mvcc_re
 	else if (err && call->method->service)
 		call_fail(call, err);
 	else if (!call->finished)
-		/* After an error only a page like /health gets here, and reports the NULL @res. */
+		/*
+		 * After an error, only a plain HTTP page such as /health gets here. Its handler
+		 * reports the failure when it sees that @res is NULL.
+		 */
 		call->reply(call, res);
 }
 

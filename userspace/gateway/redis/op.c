@@ -234,8 +234,9 @@ void op_send(struct conn *c, answer_fn answer)
 }
 
 /*
- * The event loop calls this on every pass, because an operation that has timed out occupies the
- * request window until the cluster decides it, and no callback reports when that happens.
+ * Submit the operations that wait for room in the client's request window. The event loop calls
+ * this on every pass, because room can appear without any callback: an operation that has timed out
+ * keeps its place until the cluster answers it.
  */
 void op_send_waiting(struct gateway *f)
 {

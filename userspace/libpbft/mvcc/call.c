@@ -20,9 +20,9 @@ void pbft_mvcc_response_free(struct pbft_mvcc_response *response)
 }
 
 /*
- * Release the call's upload slot, of which a client has MVCC_UPLOADS, and give it to the next
- * waiting call. That call starts its upload from its timer, so that none of its callbacks runs
- * inside this function.
+ * A client can run MVCC_UPLOADS uploads at a time, each in a slot. Release the slot of @c, and give
+ * it to the next waiting call. That call starts later, from its timer, so that none of its
+ * callbacks runs inside this function.
  */
 static void release_slot(struct mvcc_call *c)
 {

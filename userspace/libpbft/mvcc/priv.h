@@ -283,9 +283,9 @@ struct mvcc_watches {
  */
 void mvcc_follower_start(struct mvcc_follower *f, struct pbft_mvcc *m, u64 not_before);
 /*
- * Pass the events that @f has fetched, which are complete up to revision f->at.rev - 1, or else the
- * error @err, to the watches. With PBFT_MVCC_COMPACTED, @resume is the oldest revision that can be
- * watched.
+ * Give the watches the events that the long poll @f has fetched, or the error @err. The events are
+ * complete up to revision f->at.rev - 1. If @err is PBFT_MVCC_COMPACTED, @resume is the oldest
+ * revision that can still be watched.
  */
 void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume);
 /* Return true if no watch covers @key, so that @f may drop its event and not fetch its value. */

@@ -12,8 +12,8 @@
 #define HEAD		2	/* bytes of MVCC_MAGIC and the opcode */
 #define PACKED_MAX	(16 * 1024)
 /*
- * A lower bound on the encoded size of one comparison or request in a transaction. It lets pack()
- * enforce PBFT_MVCC_ENTRIES_MAX by counting bytes, without decoding the requests.
+ * The least number of bytes that one comparison or request of a transaction takes when encoded.
+ * With it, pack() can bound their number by PBFT_MVCC_ENTRIES_MAX without decoding them.
  */
 #define ENTRY_MIN	5
 

@@ -68,7 +68,7 @@ struct pbft_app {
 	struct pbft_recovery *recovery;
 	bool recover;		/* an administrator has requested a proactive recovery */
 	bool rekeyed;		/* an administrator has changed the key generation */
-	u64 recovery_at;	/* when we last reported on a recovery, and the state reported */
+	u64 recovery_at;	/* time of our last report on proactive recovery */
 	u32 recovery_state;
 	u8 *null_reply;
 	u64 null_seq;		/* last batch executed by the null service */

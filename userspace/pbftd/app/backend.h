@@ -120,8 +120,8 @@ struct pbft_backend {
 	 */
 	bool uses_limit_ids;
 	/*
-	 * Set by bind() if a registered client has an id that is reserved for processes which share
-	 * one key (sub-clients).
+	 * Set by bind() if an ordinary client is registered under an id that is reserved for
+	 * sub-clients, the processes that share one client key.
 	 */
 	bool uses_subclient_ids;
 	bool can_vote;		/* set before bind() if we can vote on the store's size limit */

@@ -21,9 +21,9 @@ bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, cons
 	ns = min_t(u64, ns, le64_to_cpu(h->seq));
 	w->until = now + ns;
 	/*
-	 * Ignore further requests to delay our checkpoints for a while, so that delays take only a
-	 * small share of the time. The factor n - 1 is needed because a Byzantine peer could ask
-	 * each replica in turn.
+	 * Ignore further requests for a delay for a while, so that delays take at most 1/WAIT_SHARE
+	 * of the time. Multiply by n - 1, because a Byzantine peer could ask each of the other
+	 * replicas in turn.
 	 */
 	w->ignore_until = now + ns * WAIT_SHARE * (b->schedule.n - 1);
 	return true;

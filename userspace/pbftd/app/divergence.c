@@ -68,7 +68,7 @@ void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq)
 	ask_all(t, now);
 }
 
-/* ---- answers ------------------------------------------------------------------------- */
+/* ---- answering peers' requests for checksums ----------------------------------------- */
 
 static void answer(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *question)
 {

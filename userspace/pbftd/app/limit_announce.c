@@ -20,8 +20,8 @@
 /* Flag in the header's rid field: the sender asks for our --map-size in return. */
 #define ANSWER		1
 /*
- * What the sender announces about itself, as flags in the message header's level field. Earlier
- * releases leave that field zero and ignore it.
+ * Flags by which a daemon announces its capabilities. They are sent in the header's field "level",
+ * which earlier releases leave zero and ignore.
  */
 #define CAN_VOTE	1
 #define HAS_KEYS	2

@@ -22,9 +22,9 @@ struct pbft_announce {
 	u64 can_vote;		/* voters whose daemons can vote on the size limit */
 	u64 has_keys;		/* voters whose replicas have the keys to verify size limit votes */
 	/*
-	 * Voters that propose a new service version or cluster version. Such proposals are sent
-	 * under the same client ids as votes on the size limit, so all replicas then need the keys
-	 * of those ids.
+	 * Bitmap of the voters that propose a new service version or cluster version. They submit
+	 * those proposals under the client ids reserved for size limit votes, so every replica must
+	 * then have the keys for those ids.
 	 */
 	u64 offering;
 	u64 logged;		/* the agreed size limit that was last written to the log file */

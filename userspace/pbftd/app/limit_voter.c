@@ -253,10 +253,9 @@ static void log_migration(struct pbft_limit_voter *v, u64 lacking)
 }
 
 /*
- * Decide which cluster version to propose. Propose version 1 only when every voter has announced
- * that it can vote on the store's size limit, which implies that it supports version 1. Wait even
- * for a silent voter, because if it runs an earlier release, it would compute a wrong state after
- * the switch.
+ * Decide which cluster version to propose. Version 1 needs the support of every voter, which a
+ * voter shows by announcing that it can vote on the size limit. Wait even for a voter that is down.
+ * It may run an earlier release, and would then compute a wrong state after the switch.
  */
 static int update_cluster_version(struct pbft_limit_voter *v, u64 now)
 {

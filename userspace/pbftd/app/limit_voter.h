@@ -20,7 +20,8 @@ struct pbft_limit_voter {
 	struct pbft_nl_instance *instance;	/* owns the cluster config that @client uses */
 	struct pbft_client *client;
 	bool voting, voted, failed;
-	bool wanted;			/* the last value seen of st->wants_cluster_version */
+	/* A client has asked for packing (last seen st->wants_cluster_version). */
+	bool wanted;
 	u64 raising;			/* the cluster version that we propose, or 0 */
 	/* Our proposal of cluster version @raising is recorded in the replicated state. */
 	bool offered;

@@ -8,7 +8,10 @@
 #include "app_internal.h"
 #include "apply/recent.h"
 
-/* Send pending results first, because a read must not see batches whose results are unsent. */
+/*
+ * May a read execute now? It must not see a batch whose results have not been sent, so try to send
+ * those first.
+ */
 static bool can_read(struct pbft_app *app)
 {
 	pbft_app_flush(app);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A voter's estimate of the lease clock. Leases never expire early because the estimate obeys two
- * rules: it advances no faster than real time unless it jumps to a value that the clock has had,
- * and it never leads the last such value by more than PBFT_TICK_LEAD. The proof is in
- * Documentation/internals/mvcc.rst.
+ * A voter's estimate of the lease clock, the replicated time against which leases expire. Two rules
+ * ensure that no lease expires early. The estimate advances no faster than real time, except to
+ * catch up with the lease clock. And it is never more than PBFT_TICK_LEAD ahead of the last known
+ * value of that clock. The proof is in Documentation/internals/mvcc.rst.
  */
 #include "lib/util/clock.h"
 #include "store/service_ops.h"

@@ -127,8 +127,8 @@ static int set_cluster(struct pbft_control *c, struct pbft_cluster *wanted)
 	int rc;
 
 	/*
-	 * Keep this replica's own entry if it has a host name, because @wanted came in a netlink
-	 * message, which carries only addresses.
+	 * If this replica is configured by host name, keep its current entry. @wanted has no host
+	 * names, because netlink messages carry only addresses.
 	 */
 	if (self->host[0])
 		wanted->replicas[self->id] = *self;

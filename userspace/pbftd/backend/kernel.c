@@ -13,7 +13,10 @@
 
 /* Most kernel messages to handle in one pass of the event loop before their results are sent. */
 #define DISPATCH_MAX	64
-/* Size of the ring shared with the kernel: several default batches, yet it fits a CPU cache. */
+/*
+ * Size of the ring shared with the kernel. It holds several batches of the default size, and still
+ * fits in a CPU cache.
+ */
 #define RING_SIZE	(256 * 1024)
 
 struct kernel {
@@ -176,7 +179,7 @@ static const struct pbft_nl_daemon_ops daemon_ops = {
 	.refused = on_refused,
 };
 
-/* ---- to the kernel ---------------------------------------------------------------- */
+/* ---- requests to the kernel module ------------------------------------------------ */
 
 /* Read the instance's identity and the settings that the application needs. */
 static int identify(struct kernel *k, struct pbft_backend *who, char *err,

@@ -104,8 +104,8 @@ static u32 make_missing(struct pbft_manager *s, struct pbft_members_op *op, u64 
 }
 
 /*
- * Submit no-op PAD operations until the log reaches the epoch's last batch, because an idle cluster
- * would get there only slowly, by heartbeats.
+ * Submit no-op operations (PAD) to fill the log up to the epoch's last batch. An idle cluster would
+ * get there only slowly, with its empty heartbeat batches.
  */
 static u32 make_pad(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
@@ -166,7 +166,10 @@ static int open_client(struct pbft_member_client *sp, const struct pbft_node_con
 
 	if (rc || sp->client)
 		return rc;
-	/* Keep the client from following the cluster into the next epoch, where our key changes. */
+	/*
+	 * Clearing n_admins keeps this client from switching to the next epoch by itself. It must
+	 * not, because our key changes there.
+	 */
 	sp->cluster->n_admins = 0;
 	return pbft_client_open(&sp->client, sp->cluster, PBFT_MEMBER_IDS + p->self->serial, p->key);
 }

@@ -93,9 +93,9 @@ static int begin_journal(struct pbft_node_config *p, struct pbft_store *st, cons
 }
 
 /*
- * Enter the epoch of @next. A voter gets a fresh journal that lets it vote at once only if it is
- * sure not to have voted in that epoch: it still has both its current and its next key, or it has a
- * journal of the current epoch that has lost no records.
+ * Enter the epoch of @next. A voter gets a fresh journal, and so may vote at once, only if it
+ * cannot have voted in that epoch yet. Either of two things proves that: it has not switched to its
+ * next key yet, or it has a complete journal of the current epoch.
  */
 static int enter_next_epoch(struct pbft_node_config *p, struct pbft_store *st,
 			    const struct pbft_cert *s, const struct pbft_cluster *next)

@@ -202,9 +202,10 @@ static bool peers_have_passed(struct pbft_failure_vote *v)
 }
 
 /*
- * Have the other replicas executed the operation that failed here? They have if a later checkpoint
- * is stable and a quorum has since answered without a certificate to skip it. If they had skipped
- * it, more than f correct peers would hold that certificate, and one would have sent it.
+ * Have the other replicas executed the operation that failed here? Yes if a later checkpoint is
+ * stable, and a quorum has answered us since then without sending a certificate to skip the
+ * operation. Had they skipped it, more than f correct peers would have that certificate, and one of
+ * them would be in the quorum.
  */
 static bool others_have_executed(struct pbft_failure_vote *v)
 {

@@ -121,7 +121,7 @@ static int apply_changes(struct pbft_manager *s)
 	return pbft_listener_open(&s->listeners, p, p->cluster) ?: update_replica(s);
 }
 
-/* ---- signing --------------------------------------------------------------------------- */
+/* ---- signing the certificates that begin and end epochs --------------------------------- */
 
 static int collect_bootstrap_cert(struct pbft_manager *s, u64 now)
 {
@@ -158,8 +158,8 @@ static int publish_requirements(struct pbft_manager *s, u64 now)
 }
 
 /*
- * Return the digest of the epoch's last state if we have yet to sign it, or else NULL. We may have
- * to sign twice, because a state transfer replaces that state if it turns out to be wrong.
+ * Return the state digest at the end of the epoch if we still have to sign it, or else NULL. We may
+ * sign a second digest if our state turns out to be wrong and a state transfer replaces it.
  */
 static const struct pbft_digest *root_to_sign(const struct pbft_manager *s)
 {

@@ -252,8 +252,8 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 }
 
 /*
- * Test whether the kernel module accepts the configuration @next. A voter's running instance has
- * already shown that, unless the setting Mac or Encrypt changes.
+ * Test whether the kernel module accepts the configuration @next. A voter with a running instance
+ * needs the test only if the setting Mac or Encrypt changes.
  */
 static int check_module(struct pbft_readiness *r, struct pbft_node_config *p,
 			const struct pbft_cluster *next)

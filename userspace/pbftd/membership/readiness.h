@@ -15,7 +15,8 @@ struct pbft_readiness {
 	/* Probes the endpoints of the next epoch's voters. */
 	struct pbft_cert_fetch endpoints;
 	struct pbft_cert_fetch requirements;	/* asks the voters what a new voter needs */
-	u64 other_version;	/* voters whose version of the service this daemon lacks */
+	/* Voters that run a service version which this daemon does not have. */
+	u64 other_version;
 	u32 version;		/* the service version that the voters in @other_version run */
 	u64 answered, other_service;	/* voters that replied; those that run another service */
 	u64 state_bytes[PBFT_N_MAX], clock_error[PBFT_N_MAX];

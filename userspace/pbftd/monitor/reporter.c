@@ -82,7 +82,7 @@ static u8 loss_of(const struct pbft_probes *p)
 	return sent < p->count + LOST_MIN ? 0 : (sent - p->count) * 100 / sent;
 }
 
-/* ---- TCP and standbys ------------------------------------------------------------------- */
+/* ---- checking TCP connections, and the reports of standbys ------------------------------ */
 
 static void to_hex(char *text, const void *data, size_t len)
 {
@@ -192,8 +192,8 @@ static void check_tcp(struct pbft_reporter *r, u64 now, u64 interval)
 }
 
 /*
- * Publish a standby's health report. Anybody can fetch it, so it omits log lines from the time when
- * this member was a voter, which may quote the state.
+ * Publish a standby's health report. Anybody can fetch it, so leave out what this member logged
+ * while it was a voter, because those lines may contain clients' data.
  */
 static void publish(struct pbft_reporter *r, u64 now)
 {
@@ -225,7 +225,7 @@ static void publish(struct pbft_reporter *r, u64 now)
 	free(s);
 }
 
-/* ---- between voters --------------------------------------------------------------------- */
+/* ---- exchanging reports between voters -------------------------------------------------- */
 
 static void own_report(struct pbft_reporter *r, struct pbft_daemon_report *report, u64 now)
 {

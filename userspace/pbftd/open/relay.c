@@ -4,7 +4,7 @@
 #include "relay.h"
 
 #define WINDOW	16			/* most operations in flight */
-#define GAP	(4 * NSEC_PER_MSEC)	/* average time between operations */
+#define GAP	(4 * NSEC_PER_MSEC)	/* rate limit: average time between our submissions */
 /* Retry after this long if the listener thread holds the frontend's lock. */
 #define LOCKED	NSEC_PER_MSEC
 #define TICK	NSEC_PER_SEC
@@ -77,9 +77,9 @@ static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state 
 }
 
 /*
- * Vote to refill the quotas that limit how many open clients' requests each voter may submit. First
- * use what is left of our quota for queued requests, because otherwise a Byzantine replica could
- * use up every refill before we get any of it.
+ * Each voter may submit only a quota of open clients' requests. Vote to refill these quotas, but
+ * only after spending the rest of ours on queued requests. Otherwise a Byzantine replica could use
+ * up every refill before we get our share.
  */
 static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
@@ -112,9 +112,9 @@ static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_f
 }
 
 /*
- * Each voter may submit only a quota of open clients' requests. Raise r->sent, our count of those,
- * to @taken, the count in the replicated state. If we have been idle, first reset our local counts,
- * because our last vote to refill the quotas may have been based on a batch that was rolled back.
+ * Update r->sent, our count of the requests charged to our relay quota, from @taken, the count in
+ * the replicated state. If we have been idle, first reset our local counters. They may be too high,
+ * because our last vote for a refill may have been based on a batch that was rolled back.
  */
 static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 {

@@ -22,9 +22,10 @@ struct pbft_relay_client {
 	u32 id;
 	u32 window;		/* current limit on operations in flight */
 	bool ended;
-	u64 seq;		/* last batch whose results the listener has been given */
+	u64 seq;		/* the TCP listener thread has the results up to this batch */
 	u64 first_seq;		/* the last executed batch at pbft_relay_begin() */
-	u64 sent;		/* requests charged to our quota, counting those in flight */
+	/* Requests counted against our relay quota, including those in flight. */
+	u64 sent;
 	/*
 	 * Voters vote to refill their quotas of relayed requests, and the refills are numbered. We
 	 * have voted for all refills below this number.

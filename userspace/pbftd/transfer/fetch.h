@@ -60,7 +60,8 @@ struct pbft_xfer_stats {
 	u64 installed;
 	u64 nodes;		/* interior nodes fetched */
 	u64 pages;		/* pages fetched, wholly or in part */
-	u64 indexes;		/* lists of a page's entries, fetched to find those we have */
+	/* How often we fetched a page's list of keys first, to learn which values we lack. */
+	u64 indexes;
 	u64 pages_kept;		/* pages that were already identical locally */
 	u64 pages_damaged;	/* local pages that were damaged, and replaced */
 	u64 bytes;		/* bytes of tree nodes and pages received */

@@ -417,7 +417,7 @@ static void stop_others(struct pbft_xfer *x, const struct xfer_job *j, u64 now)
 	}
 }
 
-/* ---- answers ------------------------------------------------------------------ */
+/* ---- handling peers' answers -------------------------------------------------- */
 
 struct xfer_job *pbft_xfer_job_find(struct pbft_xfer *x, u32 peer,
 				    const struct pbft_xfer_hdr *h)

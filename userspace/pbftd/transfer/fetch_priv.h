@@ -57,7 +57,8 @@ struct xfer_job {
 
 struct xfer_cached {
 	struct pbft_digest root;	/* root digest of the state that the page belongs to */
-	bool given;		/* its last byte was sent, so it is probably not needed again */
+	/* The page was sent completely, so it is probably not needed again. */
+	bool given;
 	u64 used, len;
 	u32 page;
 	u8 level;		/* whether @buf is the page, its index or its sketch */
@@ -135,7 +136,8 @@ struct pbft_xfer {
 	u32 asked[PBFT_N_MAX];	/* chunks in flight from each peer */
 	u32 choice;		/* number of usable peers, among which @window is shared */
 	u64 rto;		/* retransmission timeout in ns; adapts to loss */
-	u64 rtt;		/* smoothed delay of a node's first chunk; 0: not measured */
+	/* Smoothed time from requesting a tree node to its first chunk; 0: unknown. */
+	u64 rtt;
 	u64 lost_at;		/* when a request last had to be repeated; 0: never */
 	u64 job_bytes;
 	u32 staged;		/* fetched pages written since the last commit */

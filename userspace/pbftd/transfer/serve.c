@@ -59,9 +59,9 @@ void pbft_xfer_cache_free(struct pbft_xfer *x)
 }
 
 /*
- * Should the cached page @a be evicted before @b? Pages that were sent completely go first. If they
- * did not, a new page could evict one that is still being fetched, whose next chunk would evict
- * another, and every page would be encoded repeatedly.
+ * Should the cached page @a be evicted before @b? Evict pages that were sent completely first.
+ * Otherwise pages that peers are still fetching could keep evicting each other, and each would be
+ * encoded again and again.
  */
 static bool evicts_before(const struct xfer_cached *a, const struct xfer_cached *b)
 {

@@ -203,8 +203,8 @@ void pbft_recording_open_key(struct pbft_recording *r, const u8 *key)
 }
 
 /*
- * Remember that the value which @key had before the recording began is recorded or overwritten, so
- * that later reads need not record it. Return true if that was known already.
+ * Mark @key as known, so that later reads of it are not recorded as initial state. A key is known
+ * once its initial value has been recorded or overwritten. Return true if it was marked already.
  */
 static bool test_and_set_known(struct pbft_recording *r, const u8 *key, u32 klen)
 {

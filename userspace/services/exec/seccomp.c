@@ -163,8 +163,9 @@ static void add(struct filter *f, u32 action, const struct rule *r)
 
 /*
  * Refuse the system call @name if its first argument is neither 0 nor @pid. A libseccomp rule can
- * test an argument only once, so add one rule per bit. Any other value either has a bit that @pid
- * lacks, or has one set bit of @pid but not the next one, counted cyclically.
+ * test an argument only once, so this takes one rule per bit. If the bit is clear in @pid, refuse
+ * values that have it set. If it is set in @pid, refuse values that have it but lack the next set
+ * bit of @pid, wrapping around. Only 0 and @pid pass all these rules.
  */
 static void refuse_other_pids(struct filter *f, const char *name, u32 pid)
 {

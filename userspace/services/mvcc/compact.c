@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Compaction has three stages, so that it neither stalls a batch nor breaks readers in progress.
- * The COMPACT operation only makes the service refuse new reads below its revision. RELEASE_DELAY
- * later that revision is released: watches and paged reads that are in progress below it are
- * refused too. Updates of the lease clock and writes then purge the old versions, a bounded number
- * at a time.
+ *
+ * First, the COMPACT operation makes the service refuse new reads below its revision. After
+ * RELEASE_DELAY, watches and paged reads that are still below that revision are refused too.
+ * Finally, later writes and updates of the lease clock purge the old versions, a few at a time.
  */
 #include "mvcc.h"
 

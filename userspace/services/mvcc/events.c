@@ -26,7 +26,7 @@
 struct poll {
 	u32 flags;
 	struct mvcc_pos from;
-	u64 revision, batch;	/* the reply must cover the events up to this revision or batch */
+	u64 revision, batch;	/* report at least the events up to this revision and this batch */
 	struct mvcc_range range;
 
 	struct mvcc_pos end;	/* history position at which the reply ends */

@@ -184,8 +184,9 @@ int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft
 /* ---- new events ---------------------------------------------------------------------- */
 
 /*
- * Find the target of the jump link (the skip pointer to an older event of the same key) for the
- * event that follows @old. *@jump is zero if there is no target or it was purged.
+ * Besides its predecessor, each event links to an older event of the same key, as in a skip list.
+ * Find that older event for the event that follows @old. *@jump is zero if there is none, or if it
+ * was purged.
  */
 static int find_jump(struct mvcc *m, const struct mvcc_version *old, struct mvcc_pos *jump)
 {

@@ -61,8 +61,8 @@ static int cas(struct mvcc *m, struct pbft_slice key, const struct mvcc_version 
 }
 
 /*
- * Execute a LIST. Its result cannot end at a deleted key, because the client continues after the
- * last key that it received. A LIST that meets too many deleted keys in a row is therefore refused.
+ * Execute a LIST. Refuse it if it meets too many deleted keys in a row. It cannot just stop there,
+ * because the client resumes after the last key that it received, and would make no progress.
  */
 static int list(struct mvcc *m, const struct pbft_kv_parsed *p)
 {

@@ -23,17 +23,16 @@ extern const struct pbft_service_ops pbft_service_mvcc;
  * in which numbers are big endian.
  */
 enum mvcc_record {
-	MVCC_ATTACHED = 'A',	/* lease id, key that is attached to the lease */
-	MVCC_DEADLINE = 'D',	/* deadline, id of the lease that expires then */
-	MVCC_EVENT = 'E',	/* position of the event in the history */
-	MVCC_HEAD = 'K',	/* key whose newest version the record describes */
-	MVCC_LEASE = 'L',	/* lease id */
+	MVCC_ATTACHED = 'A',	/* followed by a lease id and a key attached to that lease */
+	MVCC_DEADLINE = 'D',	/* followed by a deadline and the id of a lease that expires then */
+	MVCC_EVENT = 'E',	/* followed by the event's position in the history */
+	MVCC_HEAD = 'K',	/* followed by a user's key; describes its newest version */
+	MVCC_LEASE = 'L',	/* followed by the lease id */
 	MVCC_META = 'M',
-	MVCC_UPLOAD_PIECE = 'P',	/* client id, upload slot, piece number */
+	MVCC_UPLOAD_PIECE = 'P',	/* followed by client id, upload slot and piece number */
 	MVCC_TICKS = 'T',
-	MVCC_UPLOAD = 'U',	/* client id, upload slot */
-	/* Key: history position of the write, number of a piece of its value. */
-	MVCC_VALUE_PIECE = 'V',
+	MVCC_UPLOAD = 'U',	/* followed by client id and upload slot */
+	MVCC_VALUE_PIECE = 'V',	/* followed by an event's position and a piece number */
 };
 
 /*
@@ -79,7 +78,7 @@ struct mvcc {
 #define MVCC_STEP	1	/* cost of stepping to the next record */
 #define MVCC_SEEK	8	/* cost of looking up a record */
 #define MVCC_WRITE	32	/* cost of writing an event */
-#define MVCC_PAGE_WORK	16384	/* work that one operation may spend on scanning for results */
+#define MVCC_PAGE_WORK	16384	/* work units that an operation may spend on scanning */
 
 /* ---- records (record.c) ------------------------------------------------------------ */
 
@@ -134,7 +133,7 @@ struct mvcc_version {
 	/* The key's create revision and version number; both are 0 if the key does not exist. */
 	u64 create, version;
 	u64 lease;
-	u64 depth;		/* number of events of this key up to this version; 0 if none */
+	u64 depth;		/* length of the key's history up to this version; 0 if none */
 	u32 vlen;
 };
 

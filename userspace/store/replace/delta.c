@@ -55,7 +55,7 @@ struct base {
 	u8 *buf;
 	struct pbft_kv_reader r;
 	struct pbft_page_entry prev, at;
-	bool have;		/* @at is valid */
+	bool have;		/* @at holds the current entry */
 };
 
 static void base_next(struct base *b, u32 page)

@@ -23,8 +23,8 @@ struct stream {
 	struct pbft_page_entry old, new, prev;
 	struct pbft_kv_reader reader;
 	/*
-	 * If the page is held in memory, this points to the entry for @new in the page's index,
-	 * which has the value's digest. Otherwise it is NULL.
+	 * The index entry of the fetched entry @new, which has the digest of its value. NULL unless
+	 * the fetched page is held in memory.
 	 */
 	const u8 *index;
 };

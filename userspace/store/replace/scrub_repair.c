@@ -25,7 +25,10 @@ static bool val_eq(const MDB_val *v, const void *data, size_t len)
 	return v->mv_size == len && !memcmp(v->mv_data, data, len);
 }
 
-/* How one record in the current state (the head) compares with the snapshot and the peer's copy. */
+/*
+ * Compares three versions of one record: the current one (at the head of the log), the one in our
+ * snapshot, and the peer's.
+ */
 struct record {
 	bool in_snapshot, at_head;
 	bool right;		/* the record's current value equals that in the peer's copy */
@@ -300,7 +303,8 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 		return ret;
 	r.whole = unchanged(st, s, page);
 	/*
-	 * Drop a page hash that was precomputed for state format 2, as it may include the damage.
+	 * If we have precomputed this page's hash for state format 2, drop it, because it may have
+	 * been computed from damaged data.
 	 */
 	if (!st->summed)
 		pbft_sums_invalidate(st, page);

@@ -281,7 +281,10 @@ static struct timespec poll_timeout(const struct bench *b, u64 now, u64 scan_at)
 	if (b->cfg.rate && b->phase != PHASE_DRAIN) {
 		due = b->arrivals_start +
 		      (u64)(b->arrivals * (NSEC_PER_SEC / b->cfg.rate));
-		/* Ignore an operation that is overdue, because it waits for a free client. */
+		/*
+		 * Wake up when the next operation is due. If it is overdue already, it is waiting
+		 * for a free client, and no timer is needed.
+		 */
 		if (due > now && due < until)
 			until = due;
 	}

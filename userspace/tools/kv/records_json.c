@@ -61,8 +61,9 @@ static u32 code_unit(const u8 *p, const u8 *end)
 }
 
 /*
- * json-c silently replaces an unpaired surrogate, and keeps only the last of several fields with one
- * name. If it did so when it parsed the text from @p to @end into @o, return the error message.
+ * json-c loses data silently in two cases: it replaces an unpaired surrogate, and it keeps only the
+ * last of several fields with one name. Return an error message if either happened when it parsed
+ * the text from @p to @end into @o.
  */
 static const char *lost_in_parsing(const u8 *p, const u8 *end, struct json_object *o)
 {

@@ -14,8 +14,7 @@
 #define POLL_MS		5
 
 /*
- * Does @ch set Encrypt? The value does not matter, because an earlier release refuses the key
- * itself.
+ * Does the change @ch set Encrypt, to any value? Earlier releases refuse even the setting's name.
  */
 static bool sets_encrypt(const struct pbft_change *ch)
 {

@@ -8,7 +8,7 @@
 #include "lib/netlink/control_socket.h"
 #include "lib/util/file.h"
 
-/* Default --time; longer than PBFT_OVERDUE, so that a stall shows. */
+/* The default of --time. It exceeds PBFT_OVERDUE, so that a stalled replica is noticed. */
 #define TIME_DEFAULT	(5 * NSEC_PER_SEC)
 /* Seconds to wait for the local replica's answer, before reporting that it hangs. */
 #define CONTROL_TIMEOUT	8
