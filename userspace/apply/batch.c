@@ -183,9 +183,9 @@ static int handler_of(struct pbft_store *st, const struct pbft_log_head *head,
 }
 
 /*
- * Would @r raise the number of its client's packed operations in this batch above
- * PBFT_CLIENT_WINDOW? A correct client never has more outstanding. The limit keeps a Byzantine
- * client from putting more work into a batch by packing than it could with separate requests.
+ * Would request @r give its client more than PBFT_CLIENT_WINDOW packed operations in this batch? A
+ * correct client never has that many outstanding. The limit keeps a Byzantine client from using
+ * packing to put extra work into a batch.
  */
 static bool exceeds_window(const struct plan *p, const struct planned_request *r)
 {
@@ -273,7 +273,10 @@ static int execute_req(struct pbft_execution *x, const struct pbft_store_req *re
 		return err;
 	if (r->relayed.entry != PBFT_OPEN_IGNORED) {
 		err = pbft_store_open_save_result(st, r->relayed.slot, &op);
-		/* The open client reads its result from the request table. */
+		/*
+		 * Send an empty result to the relaying voter. The open client gets the real one
+		 * from the table of open clients' requests.
+		 */
 		op.result.len = 0;
 	}
 	if (!err)

@@ -20,8 +20,8 @@ int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_versio
 
 	*v = r.is;
 	/*
-	 * Report at least version 1 if the service has leases or the state is in format 2, because
-	 * releases of version 0 support neither, so no voter can be running one.
+	 * A service with leases, or state format 2, implies at least cluster version 1. Releases
+	 * that know only version 0 support neither, so no voter can be running such a release.
 	 */
 	if (pbft_service_of(st)->tick || st->summed)
 		v->active = max_t(u64, v->active, 1);

@@ -45,8 +45,8 @@ struct pbft_limit {
 };
 
 /*
- * Return the largest of @vote[] that all but f voters allow, or 0. A voter that has not voted
- * counts as allowing nothing if it is in @absent, and as allowing any size otherwise.
+ * Return the largest size in @vote[] that all but f voters allow, or 0. A voter that has not voted
+ * counts as allowing any size, or no size at all if it is in the bitmap @absent.
  */
 u64 pbft_limit_allowed(const struct pbft_voters *v, const u64 *vote, u64 absent);
 
@@ -57,8 +57,8 @@ int pbft_store_limit(struct pbft_store *st, struct pbft_limit *l);
 /* Set st->limit for the next batch, if the state has a limit. */
 int pbft_store_limit_load(struct pbft_store *st);
 /*
- * Execute what a voter has submitted under its reserved client id: a vote on the size limit, an
- * offer of a version, or an advance of the lease clock.
+ * Execute an operation that a voter's daemon has submitted under its reserved client id. It is a
+ * vote on the size limit, a vote for a new version, or an update of the lease clock.
  */
 int pbft_store_limit_execute(struct pbft_op *op);
 

@@ -102,9 +102,9 @@ u64 pbft_store_epoch_end(const struct pbft_store *st)
 }
 
 /*
- * Return the last batch for which we may promise clients, by LOGGED replies, that their operations
- * will execute. That is @safe_seq, but no later than the epoch's end or a batch that revokes a
- * client, because the core sends such replies to any client whose key it still has.
+ * A LOGGED reply promises a client that its operation will execute. Return the last batch for which
+ * that is safe: @safe_seq, but no later than the epoch's end or a batch that revokes a client. The
+ * core would otherwise make that promise to a revoked client whose key it still has.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
 {
@@ -138,10 +138,10 @@ int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len)
 }
 
 /*
- * A machine whose release does not support the cluster version must not become a voter. From
- * version 1 on, its READY operation therefore ends with one more byte: the highest version that it
- * supports. If that is too low, refuse @op, naming the version needed, and return 1. Otherwise
- * remove the byte and return 0. Return -errno on failure.
+ * Keep a machine whose release lacks the current cluster version from becoming a voter. From
+ * version 1 on, the READY operation by which it declares itself ready ends with an extra byte: the
+ * highest version that it supports. If that is too low, refuse @op, name the version needed, and
+ * return 1. Otherwise strip the byte and return 0. Return -errno on failure.
  */
 static int check_version(struct pbft_op *op)
 {

@@ -38,8 +38,8 @@ int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value
 	if (ret <= 0)
 		return ret;
 	/*
-	 * Count the sizes of both the new entry and the replaced one as written. The replaced entry
-	 * had size + used - st->used bytes.
+	 * Count both the new entry and the one that it replaces as written bytes. The state has
+	 * grown by st->used - used, so the old entry's size is @size minus that growth.
 	 */
 	op->written += 2 * size + used - st->used;
 	if (wrote_too_much(op))

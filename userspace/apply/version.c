@@ -97,10 +97,10 @@ bool pbft_is_version_offer(const struct pbft_op *op)
 }
 
 /*
- * Do the offers suffice to switch to the service version in @offer? A voter that lacks the new
- * version stops at the switch, so either all voters must offer it, or a quorum must offer it and
- * report the other voters as down. A quorum has correct members, so Byzantine voters cannot force a
- * switch.
+ * Do the votes suffice to switch to the service version in @offer? A voter that lacks the new
+ * version stops at the switch. So either all voters must vote for it, or a quorum must vote for it
+ * and also report that the other voters are down. A quorum includes correct voters, so Byzantine
+ * ones cannot force a switch.
  */
 static bool is_decided(const struct pbft_version *v, const struct pbft_voters *voters, u64 offer)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The version of an external service as a part of the replicated state. A daemon may have two
- * programs, and executes each batch with the one whose version the state names. Voters offer their
- * second version in the log, and the offers decide after which batch the state switches to that
- * version.
+ * The version of an external service, as part of the replicated state. A daemon may be given two
+ * programs, the current version and the next. It executes each batch with the one that the state
+ * names. Voters vote for the next version through the log, and these votes (offers) decide the
+ * batch after which all switch to it.
  */
 #ifndef PBFT_APPLY_VERSION_H
 #define PBFT_APPLY_VERSION_H

@@ -138,8 +138,8 @@ void pbft_audit_end(struct pbft_client *c, struct pbft_audit_result *result)
 			result->compared[id] += wrong >= 0;
 			result->wrong[id] += wrong > 0;
 			/*
-			 * Excuse one wrong read, which may have seen a tentative batch that was
-			 * rolled back.
+			 * One wrong read result does not prove a replica faulty, because the read
+			 * may have seen a tentative batch that was rolled back.
 			 */
 			if (wrong > 0 && (op->type == PBFT_REPLY || ++wrong_reads[id] > 1))
 				result->proven |= BIT_ULL(id);

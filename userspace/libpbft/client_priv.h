@@ -105,7 +105,10 @@ struct slot {
 	bool waits;
 	bool measures;		/* this read is used to measure the round-trip time */
 	bool sealed;		/* the MACs in @msg are up to date */
-	/* The transport's batch of outgoing datagrams that may still point into @msg. */
+	/*
+	 * Number of the last batch of outgoing datagrams that used @msg. That batch must be sent
+	 * before @msg changes.
+	 */
 	u64 batch;
 	/* The replica that is to send the full result, or PBFT_REPLIER_ALL. */
 	u8 replier;
@@ -144,7 +147,10 @@ struct peer {
 	u64 view;		/* the view that it last reported */
 	u64 view_at;		/* when it reported that view; 0: never */
 	u64 seen_at;		/* when its last message arrived, whether verified or not */
-	/* Do not ask it for full results until this time; 0: it has not failed to send one. */
+	/*
+	 * Do not ask this replica for full results before this time, because it failed to send one.
+	 * 0 if it has not.
+	 */
 	u64 avoid_until;
 	bool heard;
 	u64 asked;		/* when we sent the first HELLO that it has not answered, or 0 */
@@ -283,8 +289,8 @@ struct pbft_client {
 	u8 public_key[32];
 	u8 private_key[32];	/* kept only to derive the keys of later epochs */
 	/*
-	 * If not 0, the -errno for which this client cannot continue, for example because the new
-	 * epoch does not list it.
+	 * 0, or the -errno that has stopped this client for good, for example because the new epoch
+	 * no longer lists it.
 	 */
 	int left_behind;
 	u64 session;
@@ -362,11 +368,14 @@ struct pbft_client {
 	u64 hello_first_sent;		/* when the last HELLO was first sent */
 	/* Bitmap of the replicas that know a newer session of this client. */
 	u64 replaced;
-	/* The subset of @replaced that reported that another machine has leased this client id. */
+	/*
+	 * Bitmap of the replicas in @replaced which add that another machine has leased our client
+	 * id.
+	 */
 	u64 busy;
 	/*
-	 * The value of @hello_session when f + 1 replicas confirmed that they know no newer session
-	 * of this client, or 0 if they have not yet.
+	 * The session number of the last HELLO to which f + 1 replicas replied that they know no
+	 * newer session of this client; 0 if there was none.
 	 */
 	u64 newest;
 	u64 newest_at;		/* when the replicas confirmed @newest */
@@ -481,7 +490,10 @@ static inline void client_activate(struct pbft_client *c)
 }
 
 /* client.c */
-/* Size the per-replica arrays for @n replicas, which may discard votes. Return 0 or -ENOMEM. */
+/*
+ * Resize the per-replica arrays for @n replicas. Replies received so far may be lost. Return 0 or
+ * -ENOMEM.
+ */
 int pbft_client_reserve(struct pbft_client *c, u32 n);
 /* Derive the keys for the replicas of the transport's cluster. Returns as pbft_client_open(). */
 int pbft_client_derive_keys(struct pbft_client *c, const u8 private_key[32]);

@@ -47,8 +47,8 @@ static void move_client(struct pbft_client *c, u64 now)
 	c->read_quorum = 0;
 	c->backoff = 0;
 	/*
-	 * Restart only a client that has keys for the new epoch. For any other, move() later fails
-	 * its operations.
+	 * Resend the requests only if we could derive keys for the new epoch. If not, move() fails
+	 * this client's operations later.
 	 */
 	if (!rc)
 		pbft_client_restart(c, now);

@@ -13,9 +13,9 @@
 #define RESULT_BYTES	(16 * 1024)
 
 /*
- * Two kinds of client never pack. A voter's relay for open clients does not, because each of its
- * operations counts against a quota. A client under audit does not, because the audit compares
- * replies one by one.
+ * Two kinds of client never pack several operations into one request. One is a voter that relays
+ * open clients' requests, because each of its operations counts against a quota. The other is a
+ * client that audits the replicas (audit.h), because it compares replies one by one.
  */
 struct packer *pbft_packer_needed(struct pbft_client *c)
 {

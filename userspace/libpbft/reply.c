@@ -105,9 +105,9 @@ static bool authentic(struct pbft_client *c, const void *data,
 }
 
 /*
- * Record the view that @sender reports, and adopt the highest view that f + 1 replicas have
- * reached, because a correct replica is among them. So f Byzantine replicas can neither raise nor
- * lower our view, as they could if we took the median of the f + 1 replies to one request.
+ * Record the view that @sender reports. Adopt the highest view that f + 1 replicas have reached,
+ * since one of them is correct. Byzantine replicas can thus neither raise nor lower our view. They
+ * could if we used the median of the f + 1 replies to one request.
  */
 static void update_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
 {
@@ -272,10 +272,9 @@ bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s)
 }
 
 /*
- * Handle the report of f + 1 replicas that they skipped the request in @s because an earlier
- * request of the session was missing. Retransmit, in order, the requests that were last sent no
- * later than the skipped one. A request that was sent after it has already been retransmitted
- * because of the same loss.
+ * f + 1 replicas report that they skipped the request in @s, because an earlier request of the
+ * session was missing. Retransmit the outstanding requests in order. Leave out those last sent
+ * after the skipped one, because they have already been retransmitted for this loss.
  */
 static void out_of_order(struct pbft_client *c, struct slot *s, u64 seq, u64 now)
 {

@@ -36,9 +36,9 @@ static u64 random_below(struct pbft_client *c, u64 limit)
 }
 
 /*
- * Return the upper limit of the retransmission timeout. It is below the setting TimeoutMax, after
- * which the client discards replies, so that the replies already received still count after a
- * retransmission.
+ * Return the maximum retransmission timeout. The client discards replies that are older than the
+ * setting TimeoutMax, so the timeout stays below that. Replies from before a retransmission then
+ * still count.
  */
 static u64 timeout_max(const struct pbft_client *c)
 {
@@ -193,9 +193,9 @@ void pbft_client_hello_acked(struct pbft_client *c, u32 replica, u64 now)
 }
 
 /*
- * Return when the next HELLO is due. A replica that has just started drops messages for a moment,
- * so while requests wait for HELLO-ACKs, the HELLO is repeated soon, and then after a third of the
- * time elapsed so far.
+ * Return when the next HELLO is due. While requests wait for HELLO-ACKs, repeat it quickly, because
+ * a replica that has just started drops messages for a moment. The pause then grows to a third of
+ * the time spent waiting.
  */
 u64 pbft_client_hello_due(const struct pbft_client *c)
 {

@@ -365,10 +365,10 @@ static int run_standby(struct daemon *d)
 }
 
 /*
- * Our service has failed at an operation. Wait for the voters to agree to refuse that operation.
- * The replica keeps running meanwhile, because its peers may need it to reach that batch. The
- * deadline allows for two service timeouts, because a peer retries a hanging service once before it
- * reports the failure. The wait also ends if the others begin a later epoch.
+ * Our service has failed at an operation. Wait for the voters to agree to skip it. Keep the replica
+ * running meanwhile, because the peers may need it in order to reach that batch. The deadline
+ * includes two service timeouts, because a peer retries a hanging service once before it reports
+ * the failure. Also stop waiting if the others begin a later epoch.
  */
 static int run_failure_vote(struct daemon *d)
 {
@@ -403,7 +403,7 @@ static int run_failure_vote(struct daemon *d)
 	if (rc == PBFT_FAILURE_REFUSE) {
 		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas at the same operation: the operation is refused, and execution continues");
 		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
-		/* Pass only this operation to skip, because the database lists the earlier ones. */
+		/* Skip just this operation. The database remembers those skipped earlier. */
 		d->o.n_skip = 1;
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
 		pbft_log(LOG_NOTICE, "the other replicas have executed the operation at which the service failed here: this one withdraws its vote to refuse it, and executes it again");

@@ -112,9 +112,9 @@ static int start_services(struct daemon *d)
 }
 
 /*
- * Fail at startup if this daemon lacks the service version that its state requires, because it
- * would otherwise appear to start and then exit at its first batch. Do not fail if the state is
- * old, because a state transfer may replace it with one for our version.
+ * Fail at startup if this daemon lacks the service version that its state requires. It would
+ * otherwise seem to start, and then exit at its first batch. A state older than 30 seconds is
+ * tolerated, because a state transfer may replace it with one that needs our version.
  */
 static int check_version(struct daemon *d)
 {

@@ -17,7 +17,10 @@
 #define FORMAT_KV	1	/* key-value store; the only format of the first releases */
 #define FORMAT_SERVICE	2	/* another service, whose name the database records */
 #define FORMAT_SUMMED	3	/* state format 2; records the service's name unless it is kv */
-/* State format 1 with cluster version 1; records the service's name unless it is kv. */
+/*
+ * Database format for state format 1 with cluster version 1. It records the service's name, unless
+ * that is kv.
+ */
 #define FORMAT_VERSIONED 4
 /* Bytes of address space that open_env() maps in addition to eight times --map-size. */
 #define SPACE_MORE	((size_t)64 << 30)
@@ -412,7 +415,8 @@ static int load(struct pbft_store *st)
 		      load_stage(st);
 	st->committed = st->head.seq;
 	/*
-	 * Skip the state's size in read-only tools, because computing it may read the whole index.
+	 * Read-only tools do not compute the state's size, because that may read the whole page
+	 * index.
 	 */
 	if (!err && !fresh && (st->opts.cluster || !st->opts.read_only))
 		err = pbft_store_compute_usage(st);

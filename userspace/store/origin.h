@@ -15,9 +15,9 @@ struct pbft_origin {
 	u64 restores;		/* number of restores in this state's history */
 	struct pbft_digest snapshot;	/* id of the snapshot that was restored */
 	/*
-	 * Identifies this restore, and is the same on all replicas of the restored cluster. It
-	 * differs from the saved state's origin id, and between two restores of one snapshot into
-	 * different clusters or epochs.
+	 * A unique id of this restore, equal on all replicas of the restored cluster. Restoring the
+	 * same snapshot into another cluster or epoch gives another id, and so does every later
+	 * restore.
 	 */
 	struct pbft_digest id;
 };

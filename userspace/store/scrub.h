@@ -37,8 +37,8 @@ int pbft_scrub_del(struct pbft_store *st, MDB_dbi dbi, const void *key, size_t k
 bool pbft_scrub_tree(const struct pbft_snapshot *s);
 
 /*
- * Check the entries of @page in the view @v (NULL: the open transaction) against the digest @want.
- * This is pbft_scrub_page() without the check of the page digest that the database stores.
+ * Check the entries of @page against the digest @want, reading them from the view @v (NULL: the
+ * open transaction). Unlike pbft_scrub_page(), this ignores the page digest stored in the database.
  */
 int pbft_scrub_entries(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		       const struct pbft_tree_node *want, u64 *bytes);

@@ -20,7 +20,7 @@ struct pbft_store_opts {
 	const char *dir;
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */
 	const struct pbft_service_ops *next_service;	/* another version of @service, or NULL */
-	bool any_version;	/* use @service even if the state needs another version */
+	bool any_version;	/* run @service even if the state requires another version of it */
 	u64 cluster;		/* cluster id; 0 accepts any, and requires @read_only */
 	u32 epoch, self;	/* @self is PBFT_N_MAX on a non-voting member */
 	/* Accept a database of an earlier epoch, which pbft_store_set_epoch() updates later. */
@@ -58,7 +58,7 @@ struct pbft_store_opts {
 /* The subdirectory of the database with the membership files: see pbftd/config/node_config.h. */
 #define PBFT_MEMBERS_DIR	"members"
 #define PBFT_STORE_MAP_DEFAULT	(16ull << 30)
-#define PBFT_SNAPSHOTS_MAX	40	/* more than the checkpoints in a log window (L / K) */
+#define PBFT_SNAPSHOTS_MAX	40	/* more than the number of checkpoints in a log window */
 #define PBFT_ERR_MAX		448
 #define PBFT_STATE_KEY_MAX	509	/* LMDB's 511, less the index's 2-byte page number prefix */
 

@@ -26,7 +26,7 @@ static void undo_key(u8 key[PBFT_UNDO_KEY], u64 seq, u32 part)
 	pbft_be32(key + 8, part);
 }
 
-/* ---- collecting ---------------------------------------------------------------- */
+/* ---- collecting undo records --------------------------------------------------- */
 
 int pbft_changes_add(struct pbft_store *st, struct pbft_changes *c, enum pbft_table table,
 		     const MDB_val *key, const MDB_val *val)

@@ -255,9 +255,9 @@ struct mvcc_follower {
 	struct mvcc_pos at;	/* history position up to which events have arrived */
 	u64 sent_at;
 	/*
-	 * The number of the newest watch that may use this poll's events. A watch that was created
-	 * later could miss events, because the poll drops those whose keys no existing watch
-	 * covers.
+	 * This poll drops the events that no watch wants. This is the number of the newest watch at
+	 * the first such drop, or U64_MAX. Later watches could miss events, so they must not use
+	 * this poll.
 	 */
 	u64 newest_watch;
 	bool idle;		/* the long poll returned at once, and without events */

@@ -115,10 +115,9 @@ static bool plan(struct pbft_mvcc *m, struct mvcc_follower *f, bool widen)
 }
 
 /*
- * Start followers (long polls for events) for the watches that have none. There are only four
- * followers, and a long poll cannot be cancelled, so a few new watches could occupy them all. To
- * prevent that, the third follower covers all keys, which leaves the fourth free for watches that
- * must catch up on old events.
+ * Start long polls for events (followers) for the watches that have none. At most four can run, and
+ * none can be cancelled, so a few new watches could use them all up. The third one therefore covers
+ * all keys. That keeps the fourth free for watches that must catch up on old events.
  */
 static void start_followers(struct mvcc_task *t, u64 now)
 {
@@ -190,8 +189,8 @@ static void deliver_page(const struct mvcc_follower *f, struct pbft_mvcc_watch *
 }
 
 /*
- * Report to watch @w that @f could not fetch its page of events. If the events were compacted or
- * too large, a watch that has already passed them is not affected.
+ * Tell watch @w that the long poll @f has failed with @err. If the cause is compacted or oversized
+ * events, do nothing for a watch that is already past those events.
  */
 static void deliver_error(const struct mvcc_follower *f, struct pbft_mvcc_watch *w, int err,
 			  u64 resume)

@@ -132,7 +132,10 @@ struct pbft_backend {
 	 * Set by bind() if the kernel caches read results, and so must be told which keys change.
 	 */
 	bool caches;
-	/* The kernel's cache also accepts the new values of written keys, and multi-key results. */
+	/*
+	 * The kernel's read cache also accepts entries in advance: for keys that were just written,
+	 * and for each operation of a packed READ.
+	 */
 	bool takes_entries;
 	struct pbft_cache_hints hints;	/* for the read cache; set before each result is sent */
 	bool tentative;		/* set before bind() to allow tentative execution */

@@ -171,7 +171,7 @@ bool pbft_trace_recv(struct pbft_trace *t, u32 peer, const void *data, u32 len)
 	return true;
 }
 
-/* ---- retries --------------------------------------------------------------------------- */
+/* ---- repeating unanswered requests for checksums --------------------------------------- */
 
 void pbft_trace_tick(struct pbft_trace *t, u64 now)
 {

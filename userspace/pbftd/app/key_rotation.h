@@ -28,7 +28,10 @@ int pbft_generation_rotate(struct pbft_generation *g);
  * generation cannot be read now, *@done is false and the caller must retry.
  */
 int pbft_generation_record(struct pbft_generation *g, bool *done);
-/* Tell @peer that we drop its messages, because it has used the later key @generation before. */
+/*
+ * Tell @peer that we drop its messages because its keys are outdated: we have already seen it use
+ * the later key @generation.
+ */
 void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation);
 /*
  * Handle a peer's report of the key generation that we should use. *@ours is set if the message was

@@ -17,7 +17,7 @@
 /* The voters must vote at once if less than this much of the smallest --map-size is free. */
 #define URGENT_SPACE	(256ull << 20)
 #define ASK_EVERY	NSEC_PER_SEC
-/* Flag in the header's rid field: the sender asks for our --map-size in return. */
+/* A flag in the header's rid field. It asks the receiver to answer with its own --map-size. */
 #define ANSWER		1
 /*
  * Flags by which a daemon announces its capabilities. They are sent in the header's field "level",

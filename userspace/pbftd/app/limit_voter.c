@@ -28,8 +28,8 @@
  */
 #define PREPARE_STEP	(2 * NSEC_PER_MSEC)
 /*
- * If an update of the lease clock (a tick) gets no reply within this many Timeouts, the next one is
- * sent from a new client session.
+ * If our operation that advances the lease clock gets no reply within this many Timeouts, we start
+ * a new client session for the next one.
  */
 #define TICK_TIMEOUTS	20
 
@@ -81,7 +81,10 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	 */
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
-	/* Such a voter cannot run state format 2, and an urgent vote cannot wait for a silent one. */
+	/*
+	 * No voter of an earlier release can remain once the state has format 2. And if the vote is
+	 * urgent, we cannot wait for a voter that does not answer.
+	 */
 	if (r->st->summed || pbft_announce_urgent_voters(r))
 		return true;
 	if (pbft_backend_any_alive(r->backend, others))
@@ -136,10 +139,7 @@ static int open_client(struct pbft_limit_voter *v)
 	if (!v->instance)
 		return -ENOMEM;
 	c = &v->instance->cluster;
-	/*
-	 * Clear the administrators, which keeps the client from following the cluster into the next
-	 * epoch.
-	 */
+	/* With n_admins cleared, this client does not switch to the next epoch by itself. */
 	c->n_admins = 0;
 	return pbft_cluster_add_limit_clients(c) ?:
 	       pbft_client_open(&v->client, c, pbft_limit_id(b->epoch, b->self), v->key);
@@ -346,8 +346,9 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 	if (v->failed)
 		close_client(v);
 	/*
-	 * If our service has a lease clock, skip the check that all voters understand votes on the
-	 * store's size limit. The releases that do not understand them cannot run such a service.
+	 * Normally we first check that all voters can vote on the store's size limit. Skip that if
+	 * our service has a lease clock, because releases that cannot vote cannot run such a
+	 * service either.
 	 */
 	has_clock = pbft_service_of(r->st)->tick;
 	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?:

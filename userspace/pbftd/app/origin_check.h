@@ -20,7 +20,7 @@ struct pbft_origin_check {
 	u64 same, other;	/* peers restored from the same or from another snapshot */
 	u64 reported;		/* peers already logged as restored differently */
 	u64 ask_at;
-	u64 fail_at;		/* when to exit because too many peers restored another snapshot; or 0 */
+	u64 fail_at;		/* when to exit, if too many peers have another snapshot */
 };
 
 /*

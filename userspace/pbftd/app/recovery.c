@@ -56,7 +56,8 @@ struct pbft_recovery {
 	DECLARE_BITMAP(bad, PBFT_TREE_PAGES);	/* pages found damaged */
 	DECLARE_BITMAP(todo, PBFT_TREE_PAGES);	/* damaged pages that await repair */
 	DECLARE_BITMAP(lost, PBFT_TREE_PAGES);	/* damaged pages that cannot be repaired */
-	u64 after[PBFT_TREE_PAGES];	/* per page: retry only with a snapshot after this batch */
+	/* For each page: check it again only in a snapshot that is newer than this batch. */
+	u64 after[PBFT_TREE_PAGES];
 };
 
 struct pbft_recovery *pbft_recovery_create(struct pbft_store *st,

@@ -12,12 +12,13 @@
 
 struct pbft_schedule {
 	u64 interval;		/* ns in which each replica recovers once; 0: never */
-	u32 n, f, self;		/* f is nonzero if @interval is nonzero */
+	u32 n, f, self;		/* @f replicas recover at a time; at least 1 if @interval is set */
 };
 
 /*
- * Build the recovery schedule of replica @self. With weighted voters, the number of replicas that
- * recover together is the largest k such that any k may fail together, but at least 1.
+ * Build the proactive recovery schedule of replica @self. Replicas recover in groups of f. With
+ * weighted voters, f is the largest number of voters that may fail whatever their weights, but at
+ * least 1.
  */
 static inline struct pbft_schedule pbft_schedule_of(const struct pbft_voters *v, u32 self, u64 interval)
 {

@@ -10,10 +10,9 @@
 #include "ticker.h"
 
 /*
- * If the operation that submits our estimate of the lease clock gets no reply for OUTAGE times the
- * cluster's Timeout, the cluster was unavailable. We then stop advancing the estimate for GRACE
- * Timeouts. Clients retransmit within eight Timeouts, so their renewals arrive before their leases
- * expire.
+ * Outage handling, in multiples of the cluster's Timeout. If our update of the lease clock gets no
+ * reply for OUTAGE, the cluster was unavailable, and we pause our estimate of that clock for GRACE.
+ * Clients retransmit within 8 Timeouts, so they can renew their leases before these expire.
  */
 #define OUTAGE	3
 #define GRACE	10

@@ -43,8 +43,8 @@ static int put(struct pbft_node_config *p, const char *path, const void *data, s
 }
 
 /*
- * Derive the signing key from @key. Callers keep the result, so that a later libcrypto failure
- * cannot make a member's key look like a non-member's.
+ * Derive the signing key from @key. Callers store the result instead of deriving it on each use.
+ * Otherwise a later libcrypto failure could make us conclude that we are not a member.
  */
 static int derive_sign_key(struct pbft_node_config *p, u8 sign_key[32], const u8 key[32])
 {
@@ -120,8 +120,8 @@ static int load_next_key(struct pbft_node_config *p)
 }
 
 /*
- * Was the Epoch in @given raised by hand? An epoch that was agreed in the log has new keys, so a
- * higher Epoch with only known keys is an edit. Switching to it would destroy the journal.
+ * Did somebody raise Epoch in the cluster file @given by hand? A genuine new epoch has new keys, so
+ * a higher Epoch with only the old keys must be an edit. Switching to it would destroy the journal.
  */
 static bool is_edited(const struct pbft_cluster *given, const struct pbft_cluster *own)
 {
@@ -132,9 +132,9 @@ static bool is_edited(const struct pbft_cluster *given, const struct pbft_cluste
 }
 
 /*
- * Choose between the cluster file stored with the database and the one given by -c, which an
- * administrator may have replaced with that of a later epoch. A member that has prepared a key for
- * the next epoch keeps the stored file, and enters that epoch through the epoch certificate.
+ * Choose between the cluster file stored with the database and the one given by -c. The stored one
+ * wins, unless the -c file is of another cluster or a later epoch. If we already have a key for
+ * that epoch, we still keep the stored file, and enter the epoch by its certificate.
  */
 static int load_own(struct pbft_node_config *p)
 {

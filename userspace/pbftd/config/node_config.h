@@ -41,7 +41,7 @@ struct pbft_node_config {
 		bool differs;
 		u64 check_at;
 	} key_file;
-	/* The last stored certificate; it need not be verified again. */
+	/* The id of the certificate that we stored last, which need not be verified again. */
 	struct pbft_cert_id held;
 	char err[PBFT_ERR_MAX];
 };

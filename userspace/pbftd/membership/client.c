@@ -43,9 +43,9 @@ static u32 not_ready(struct pbft_manager *s, const char *why)
 }
 
 /*
- * Called while this member's readiness checks for the next epoch have not passed. The checks wait
- * for replies from peers, so log the reason only if it persists. If they need to measure an
- * operation's latency, build a no-op (PAD) in @op for that.
+ * Handle the case that this member has not yet verified that the next epoch can work. Its checks
+ * wait for replies from peers, so log the reason only if it persists. If the checks need a latency
+ * measurement, build a no-op (PAD) in @op for that.
  */
 static u32 not_ready_yet(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {

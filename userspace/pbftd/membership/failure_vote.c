@@ -140,9 +140,9 @@ int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config
 	if (rc)
 		return rc;
 	/*
-	 * If the service failed only for lack of time or memory, it may have executed this batch
-	 * before our restart, and a client may have the result. In that case we must not report the
-	 * failure.
+	 * Report the failure to the peers, unless a client may already have the operation's result.
+	 * That is possible if the service only ran out of time or memory, and we may have executed
+	 * this batch before our restart.
 	 */
 	v->reported = v->crashed || v->bound || at->head.seq > executed;
 	if (v->reported)

@@ -10,7 +10,10 @@
 #define ACTIVE		(1500 * NSEC_PER_MSEC)
 #define ASK_EVERY	(200 * NSEC_PER_MSEC)
 #define ANSWER_EVERY	(50 * NSEC_PER_MSEC)	/* least time between two answers to one peer */
-/* Interval between loss probes with four voters. It grows with the square of their number. */
+/*
+ * Interval between the probes that measure packet loss, in a cluster of four voters. It grows with
+ * the square of the number of voters.
+ */
 #define PROBE_EVERY	(20 * NSEC_PER_MSEC)
 #define PROBES_MIN	20			/* fewer probes are too few to measure loss */
 /* Report packet loss only if this many probes are missing; fewer may be chance or reordering. */
@@ -210,8 +213,8 @@ static void publish(struct pbft_reporter *r, u64 now)
 	memset(report.state, 0, sizeof(report.state));
 	memset(report.loss, PBFT_LOSS_UNKNOWN, sizeof(report.loss));
 	/*
-	 * To report which voters we reach by TCP, reuse the results of the membership manager,
-	 * which asks all members for the epoch certificate every second.
+	 * Report which voters we cannot reach by TCP. No separate test is needed, because the
+	 * membership manager already connects to all members every second.
 	 */
 	if (now - r->began > PBFT_OVERDUE) {
 		report.flags |= cpu_to_le32(PBFT_DF_TCP_CHECKED);

@@ -6,7 +6,7 @@
 
 /* The last RECENT dequeued requests count as in flight, so that their duplicates are dropped. */
 #define RECENT		16
-/* Dequeued requests count as in flight until this long after the last one was dequeued. */
+/* The recently dequeued requests stop counting as in flight this long after the last dequeue. */
 #define RECENT_TIME	(NSEC_PER_SEC / 4)
 
 /* ---- the listener's copy of the open clients' request table ---------------------------- */
@@ -119,7 +119,7 @@ const struct pbft_queued *pbft_frontend_next(struct pbft_frontend_state *h, u64 
 	return NULL;
 }
 
-/* ---- queries --------------------------------------------------------------------------- */
+/* ---- answering open clients' queries --------------------------------------------------- */
 
 static const struct pbft_mac_key *secret_of(struct pbft_frontend_state *h, const u8 reply_key[32])
 {

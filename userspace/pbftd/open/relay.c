@@ -57,9 +57,9 @@ static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 }
 
 /*
- * Submit the open clients' queued requests, within this voter's quota and its limit on operations
- * in flight. An operation's cost is known only after it has executed, so that limit drops to one
- * whenever the open clients have exceeded their time budget.
+ * Submit the queued requests of open clients, within our quota and with at most r->window in
+ * flight. While open clients are over their time budget, that window is 1, because an operation's
+ * cost is known only after it has executed.
  */
 static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
@@ -98,10 +98,10 @@ static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state 
 }
 
 /*
- * May we submit the requests of open (unregistered) clients yet? Replicas that lack the setting
- * OpenClients reject such a request, and a replica that waits in vain for it to execute starts a
- * view change. So submit nothing until the log shows that the other replicas have the setting, or
- * until an open client sends us a query.
+ * May we submit requests of open (unregistered) clients yet? Replicas without the setting
+ * OpenClients reject such a request, and a replica that then waits in vain for its execution starts
+ * a view change. So wait until the log shows that the others have the setting, or until an open
+ * client actually contacts us.
  */
 static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_frontend_state *h,
 			  const struct pbft_store_open_table *b)
@@ -126,9 +126,9 @@ static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 }
 
 /*
- * Update the listener's copy of the open clients' request table, and submit queued requests. If a
- * tentative batch holds such requests, also submit an empty operation, because the next batch makes
- * their results final.
+ * Update the TCP listener's copy of the open clients' request table, and submit queued requests. If
+ * such requests were executed only tentatively, also submit an empty operation. It causes another
+ * batch, which makes their results final.
  */
 static int service_frontend(struct pbft_relay_client *r, struct pbft_frontend_state *h, u64 now)
 {
@@ -189,10 +189,7 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend
 		return rc;
 	}
 	r->id = pbft_cluster_relay(r->cluster, p->self->id);
-	/*
-	 * Clear the administrators, which keeps the client from following the cluster into the next
-	 * epoch.
-	 */
+	/* With n_admins cleared, this client does not switch to the next epoch by itself. */
 	r->cluster->n_admins = 0;
 	r->config = p;
 	r->st = st;

@@ -304,9 +304,9 @@ static int switch_target(struct pbft_xfer *x, u64 now)
 }
 
 /*
- * Should we abandon the checkpoint being fetched for a newer one? Restarting at every checkpoint of
- * a busy cluster would never finish, so we switch only if the transfer has stalled, or if most
- * peers lack the checkpoint or are silent. A single Byzantine peer can therefore neither force nor
+ * Should we abandon the checkpoint that we are fetching for a newer one? In a busy cluster,
+ * switching at every new checkpoint would never finish. So switch only if the transfer has stalled,
+ * or if most peers lack our checkpoint or are silent. One Byzantine peer can then neither force nor
  * prevent a switch.
  */
 static bool should_switch_target(const struct pbft_xfer *x, u64 now)

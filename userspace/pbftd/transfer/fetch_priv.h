@@ -84,8 +84,8 @@ struct xfer_pace {
 	 */
 	u64 used;
 	/*
-	 * Busy peers may ask us to pause a state transfer. We comply while fetching this many more
-	 * checkpoints, including the current one.
+	 * A busy peer may ask us to pause a state transfer. This is the number of checkpoints,
+	 * including the current one, during whose transfer we will still do so.
 	 */
 	u32 pause_targets;
 	u64 pause_until[PBFT_N_MAX];
@@ -125,7 +125,8 @@ struct pbft_xfer {
 	/* How many short state transfers in a row have ended with this replica still lagging. */
 	u32 late;
 	u32 here[PBFT_TREE_MIDS];	/* bitmap of the pages that need not be fetched */
-	u8 more[PBFT_N_MAX];	/* most additional chunks per request that each peer sends */
+	/* For each peer, how many chunks beyond the first it sends for one request. */
+	u8 more[PBFT_N_MAX];
 	u64 silent;		/* peers that timed out and have not answered since */
 	u64 absent_until[PBFT_N_MAX];
 	u8 strikes[PBFT_N_MAX];	/* consecutive failures of each peer */

@@ -6,8 +6,8 @@
 
 #define GROUP_BYTES	2048
 /*
- * A sketch has one slot for every SLOT_BYTES of the page, and each group of entries needs a slot.
- * The value is below GROUP_BYTES, so that the slots rarely run out.
+ * A page's sketch has room for one group of entries per SLOT_BYTES of the page. That is less than a
+ * typical group (GROUP_BYTES), so that the sketch rarely fills up.
  */
 #define SLOT_BYTES	1536
 #define SLOTS_MORE	8

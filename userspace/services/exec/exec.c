@@ -397,8 +397,8 @@ static int restart(const struct pbft_service_ops *ops)
 }
 
 /*
- * Did the service crash by itself? Running out of memory looks like any other exit, so with a
- * memory limit below the default no exit counts as a crash.
+ * Did the service crash, as opposed to running out of time or memory? Running out of memory looks
+ * like any other exit. So if the memory limit is below the default, never report a crash.
  */
 static bool crashed(const struct pbft_service_ops *ops)
 {

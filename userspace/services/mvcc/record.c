@@ -144,9 +144,9 @@ int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 	m->next.rev = m->revision + 1;
 	m->restored = origin.restores;
 	/*
-	 * After a restore from a snapshot, skip all revisions that the original cluster can have
-	 * reached. Use at least the time in microseconds, so that the new revisions also exceed
-	 * those of an earlier cluster restored from the same snapshot.
+	 * After a restore from a snapshot, jump past every revision that the original cluster can
+	 * have reached. Jump at least to the current time in microseconds, to also get past any
+	 * earlier cluster that was restored from the same snapshot.
 	 */
 	if (m->restored != m->meta.restored)
 		m->next.rev = max(m->revision + (1ull << 32), op->time / 1000);

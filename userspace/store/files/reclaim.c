@@ -26,10 +26,10 @@ static int note_reader(const char *line, void *oldest)
 }
 
 /*
- * Set in @pages the LMDB pages from @first on that LMDB itself could overwrite in the next
- * transaction. These were freed before the last commit and before the oldest open read transaction,
- * so no snapshot, no reader in another process and neither of LMDB's meta pages refers to them.
- * That stays true, because we are the only writer and later readers begin at the last commit.
+ * Mark in @pages the free LMDB pages, from number @first on, that LMDB itself could reuse in its
+ * next transaction. They were freed before the last commit and before the oldest open read
+ * transaction began, so no snapshot, reader or meta page refers to them. They stay unused, because
+ * we are the only writer and new readers start at the last commit.
  */
 static int find_free(struct pbft_store *st, u64 first, unsigned long *pages)
 {

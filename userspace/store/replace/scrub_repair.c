@@ -219,9 +219,9 @@ static int next_leaf(struct pbft_store *st, u32 page, struct pbft_leaf_key *k)
 }
 
 /*
- * Remove the index entries, and their records, that the certified page @data lacks. An entry whose
- * key hashes to another page is always wrong, but its record is kept, because that may belong to
- * the other page.
+ * Remove the entries of the page's index that the peer's verified copy @data lacks, together with
+ * their records. If such a key hashes to another page, remove only the index entry, because the
+ * record may rightly belong to that other page.
  */
 static int drop_extra(const struct repair *r, const void *data, u64 len)
 {

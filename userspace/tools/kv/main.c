@@ -336,7 +336,7 @@ static bool run_as_client(struct tool *t, struct options *o, const struct comman
 	return false;
 }
 
-/* Unless @anywhere is set, options end at the first argument, so later ones may look like options. */
+/* Parse the options. Unless @anywhere is set, stop at the first word that is not an option. */
 static int parse_options(int argc, char **argv, bool anywhere, struct tool *t, struct options *o)
 {
 	static const char letters[] = "+:c:i:k:t:0qhV";
@@ -352,9 +352,9 @@ static int parse_options(int argc, char **argv, bool anywhere, struct tool *t, s
 }
 
 /*
- * Should options also be parsed after the command's arguments? Commands for registered clients only
- * (cmd->registered) always allow that. The others take keys and values, which may begin with "--",
- * so they allow it only if there would otherwise be too many arguments.
+ * May options follow the command's arguments? Always, for the commands that need a registered
+ * client. The other commands take keys and values, which may themselves begin with "--". For them
+ * such a word is an option only if there would otherwise be too many arguments.
  */
 static bool has_late_options(const struct command *cmd, int argc, char **argv)
 {

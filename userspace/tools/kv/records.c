@@ -43,8 +43,8 @@ enum next records_found(struct records *r, struct record *out, const u8 *key, si
 /* ---- formats -------------------------------------------------------- */
 
 /*
- * Is this line empty? A line of only spaces and tabs, as a spreadsheet may leave, counts as empty,
- * unless it begins with spaces and then has a tab: those spaces are a record's key.
+ * Is this line empty? A line of only spaces and tabs counts as empty, because spreadsheets leave
+ * such lines. The exception is spaces followed by a tab, where the spaces are a record's key.
  */
 static bool empty(const u8 *p, size_t len)
 {

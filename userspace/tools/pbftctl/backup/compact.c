@@ -12,9 +12,9 @@
 
 #define POLL_MS		50
 /*
- * The number of checkpoints to wait for before compacting, so that the space of deleted values is
- * free. A deleted value stays in the two checkpoints that a daemon keeps, and then in the daemon's
- * undo log, whose pages become free another two checkpoints later.
+ * How many checkpoints to wait for before compacting. Deleted values take that long to free their
+ * space. They first stay in the daemon's last two checkpoints, and then in its undo log, whose
+ * pages become free another two checkpoints later.
  */
 #define CHECKPOINTS	6
 #define CHECKPOINTS_NS	(20 * NSEC_PER_SEC)

@@ -149,9 +149,9 @@ static const char *skip_reason(const struct doctor *d)
 	if (!d->v->health.works)
 		return "the cluster is stalled";
 	/*
-	 * Without -k, use the default client key only if all daemons have sent a report, which
-	 * earlier releases do not. With an earlier release, connecting would end the session of any
-	 * application that uses the same key.
+	 * Use the default client key (no -k) only if every daemon has sent a report, which shows
+	 * that none is of an earlier release. On an earlier release, connecting would end the
+	 * session of any application that uses the same key.
 	 */
 	if (!d->key_path && (!d->daemons || d->answered & ~d->reported))
 		return "they need -k FILE, with a client key that no application uses";
