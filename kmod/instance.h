@@ -43,7 +43,8 @@ struct pbft_net {
 	struct mutex mutex;
 	struct xarray instances;	/* indexed by instance id; may also be read under RCU */
 	u32 next_id;
-	u32 generation;		/* changes with instances or nodes, to flag inconsistent dumps */
+	/* Changes whenever instances or nodes do, so that netlink dumps can detect it. */
+	u32 generation;
 	struct pbft_instance *hidden;	/* instances to free at namespace exit: see main.c */
 };
 
@@ -102,18 +103,22 @@ struct pbft_daemon {
 	 * it from its socket.
 	 */
 	bool announced;
-	bool urgent;		/* wake the daemon at once: the ring holds more than just APPLYs */
+	/* The ring holds a message other than a batch, so wake the daemon at once. */
+	bool urgent;
 	struct pbft_task *task;	/* circular queue of tasks; its size is a power of two */
 	u32 mask, head, tail;	/* size of the @task queue - 1, and its free-running indices */
-	bool answered;		/* the daemon has answered a batch, so its BIND is complete */
-	/* Since the lock was taken, something may have become ready to send. */
+	/* The daemon has executed a batch, which shows that it has finished binding. */
+	bool answered;
+	/* Since inst->lock was taken, a message for the daemon may have become ready to send. */
 	bool added;
 	/* The first queued message is being sent from softirq, not by @work. */
 	bool in_place;
 	u32 unanswered;		/* batches sent to the daemon and not yet answered */
 	u64 sent;		/* last batch sent to the daemon and not undone */
-	u64 undone;		/* an undone batch whose results we still expect; 0: none */
-	struct pbft_fetch_progress progress;	/* of a state transfer; total 0: not reported */
+	/* A batch that was undone before the daemon returned its results; 0: none. */
+	u64 undone;
+	/* State transfer progress; total is 0 if the daemon has reported none. */
+	struct pbft_fetch_progress progress;
 	bool revalidate;	/* the daemon must be told to start a proactive recovery */
 	bool rekeyed;		/* the daemon must be told that our keys have changed */
 	struct pbft_recovery_report recovery;
@@ -138,16 +143,19 @@ struct pbft_tx {
 
 /* Messages that wait to be sent together (tx/gso.c). Protected by inst->lock. */
 struct pbft_gso_queue {
-	/* Our votes for sequence numbers up to this one are queued; later ones are sent at once. */
+	/*
+	 * Our votes up to this sequence number are queued, to share a GSO packet. Later ones are
+	 * sent at once.
+	 */
 	u64 until;
 	bool due;		/* @flush_work is queued */
 	/*
-	 * The READ that is being processed has the same source port as the previous READ, of
-	 * another client. The two probably share a socket, so their replies are queued to leave
+	 * The READ being processed comes from the same port as the previous READ, but from another
+	 * client. The two clients probably share a socket, so their replies are queued and sent
 	 * together.
 	 */
 	bool shared_socket;
-	__be16 read_port;	/* source port and client of the last READ */
+	__be16 read_port;	/* UDP source port of the last READ, which came from @read_client */
 	u32 read_client;
 	u32 count;
 	struct pbft_tx waiting[PBFT_GSO_QUEUE_MAX];
@@ -186,8 +194,8 @@ struct pbft_instance {
 	unsigned long warned_unknown;
 	unsigned long mismatch_logged;	/* a bit for each peer whose settings mismatch was logged */
 	/*
-	 * Limits on how many dropped datagrams we tell the health monitor about: [1] REPORTs, [0]
-	 * others.
+	 * Rate limits for telling the health monitor about dropped datagrams. Index 1 is for health
+	 * REPORTs, and index 0 for all other messages.
 	 */
 	struct ratelimit_state refused[2];
 	struct pbft_monitor *monitor;	/* the health monitor; @lock protects its contents */
@@ -195,7 +203,10 @@ struct pbft_instance {
 	spinlock_t lock;
 	struct pbft_core *core;	/* NULL while the instance is down */
 	bool stopped;		/* the core has stopped itself; its status has the reason */
-	/* Lets receivers drop late votes early. Written under @lock, and read without it. */
+	/*
+	 * How far the core has prepared and committed, so that the receive path can drop
+	 * superfluous votes without taking @lock. Written under @lock.
+	 */
 	struct pbft_vote_marks vote_marks;
 	u64 now;		/* when pbft_lock_core() was last called */
 	u64 armed;		/* expiry time of the timer; 0: not armed */
@@ -235,8 +246,8 @@ struct pbft_instance *pbft_instance_find(struct net *net, const char *name);
 struct pbft_nodes *pbft_instance_swap_nodes(struct pbft_instance *inst,
 					    struct pbft_nodes *nodes);
 /*
- * Update a running core to the table @nodes: add the clients that are new, and remove those that
- * are gone. Return 0, or -errno with nothing changed.
+ * Bring the running core's clients in line with the node table @nodes, by adding and removing
+ * clients. Return 0, or -errno with nothing changed.
  */
 int pbft_instance_change_clients(struct pbft_instance *inst,
 				 struct pbft_nodes *nodes);
@@ -280,8 +291,9 @@ void pbft_unlock_and_act(struct pbft_instance *inst);
 void pbft_event_now(struct pbft_instance *inst, enum pbft_nl_event event);
 
 /*
- * step.c passes each output for the application to one of the next three functions, under
- * inst->lock. The first queues it for the daemon; pbft_null_do() runs it in the null service.
+ * step.c calls one of the next three functions, under inst->lock, for each output of the core that
+ * is meant for the application. pbft_task_add() queues the output for the daemon. pbft_null_do()
+ * passes it to the built-in null service.
  */
 void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 		   struct pbft_out *out);
@@ -316,9 +328,9 @@ bool pbft_key_should_learn(struct pbft_peer *peer, u8 id);
 /* Like pbft_key_should_learn(), but check only the rate limit on deriving keys for @peer. */
 bool pbft_key_may_try(struct pbft_peer *peer);
 /*
- * Derive generation @id of @peer's receive key, and install it if @mac is valid for @msg under it.
- * Pass a NULL @msg if a datagram of that generation has already been decrypted. Return true if the
- * key was installed.
+ * Derive generation @id of the key for receiving from @peer. Install it if it verifies @mac for
+ * @msg, and return true if it was installed. With a NULL @msg nothing is verified; pass that if a
+ * datagram of this generation has already been decrypted.
  */
 bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 		    const void *msg, u32 len, const u8 *mac);

@@ -46,8 +46,8 @@ static void __net_exit net_pre_exit(struct net *net)
 }
 
 /*
- * Free the instances that net_pre_exit() has unpublished. We registered pernet device operations,
- * so the namespace's devices are removed only after our sockets and routes are gone.
+ * Free the instances that net_pre_exit() has unpublished. We register as a pernet device, so this
+ * closes our sockets and routes before the namespace's network devices are removed.
  */
 static void __net_exit net_exit(struct net *net)
 {

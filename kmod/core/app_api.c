@@ -59,8 +59,8 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	/* the previous application may have died before it fetched the state, so ask again */
 	c->fetch_asked = false;
 	/*
-	 * End a state transfer whose target the application has already reached. A transfer that
-	 * repairs a damaged state must continue, whatever the position of that state.
+	 * End the state transfer if the application has already reached its target. But a transfer
+	 * that repairs a damaged state must go on, however far that state has advanced.
 	 */
 	if (c->fetching && !c->repairing && head->seq >= c->fetch.seq)
 		c->fetching = false;
@@ -144,7 +144,7 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	if (!c->bound || !c->fetching || seq > c->fetch.seq)
 		return -EINVAL;
 	if (seq < c->fetch.seq)
-		return 0;	/* we have asked for a newer checkpoint since */
+		return 0;	/* outdated: we have since asked for a newer checkpoint */
 	if (!pbft_digest_eq(app, &c->fetch.app))
 		return -EINVAL;
 	c->fetching = false;
@@ -169,9 +169,9 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	pbft_event(c, PBFT_EV_SYNCED, seq, 0);
 	pbft_own_checkpoint(c, seq, app, &c->executed);
 	/*
-	 * The installed checkpoint may lie beyond our window. Replies wait until its journal record
-	 * is durable, so that after a restart we know how new a state clients may have seen
-	 * (read.c).
+	 * The installed checkpoint may lie beyond our log window. Hold back replies until its
+	 * journal record is durable. After a restart, the journal then tells us the newest state
+	 * that clients may have seen (read.c).
 	 */
 	c->window_at = c->persists;
 	pbft_trigger(c, PBFT_TRIGGER_APPLICATION);

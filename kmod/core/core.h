@@ -54,8 +54,8 @@ struct pbft_config {
 	u64 t_heartbeat;	/* an idle primary orders a null batch this often */
 	u64 t_resend;		/* minimum interval between retransmissions to one peer */
 	/*
-	 * Minimum interval between the view changes that we start so that a recovering peer can
-	 * vote again.
+	 * A peer that has lost its state may need a view change before it can vote again. This is
+	 * the minimum interval between the view changes that we start for that purpose.
 	 */
 	u64 t_rejoin;
 	/* A batch's timestamp may differ from our clock by this many ns; 0: no limit. */
@@ -71,7 +71,10 @@ struct pbft_config {
 	 */
 	u32 turn;
 	u32 crash_only;		/* 1: no replica is Byzantine, so n >= 2f + 1 is enough */
-	/* voting weight by replica id, where 0 stands for 1; f is measured in weight too */
+	/*
+	 * Each replica's voting weight, by id; 0 means weight 1. With weights, @f is a total weight
+	 * too.
+	 */
 	u32 weight[PBFT_N_MAX];
 };
 
@@ -119,7 +122,10 @@ void pbft_core_destroy(struct pbft_core *core);
 int pbft_client_add(struct pbft_core *core, u32 id);	/* -EEXIST, -ENOSPC, -ENOMEM */
 void pbft_client_del(struct pbft_core *core, u32 id);
 
-/* Set wall clock minus monotonic clock, in ns. The primary derives batch times from it. */
+/*
+ * Tell the core the difference wall clock - monotonic clock, in ns. The primary needs it for the
+ * timestamps of batches.
+ */
 void pbft_set_wall_offset(struct pbft_core *core, s64 offset);
 
 /* A position in the log. For an application: the last batch that its state includes. */
@@ -195,7 +201,7 @@ struct pbft_verdict {
 /* A message that has passed pbft_wire_check() and whose sender the host has authenticated. */
 struct pbft_packet {
 	const void *data;	/* 8-byte aligned */
-	u32 len;		/* authentication included */
+	u32 len;		/* bytes at @data, including the MAC or authenticator */
 	struct pbft_head head;
 	/*
 	 * The buffer that begins with @data. Required for the message types that the core keeps:
@@ -276,9 +282,9 @@ void pbft_force_checkpoint(struct pbft_core *core, u64 now);
 void pbft_tick(struct pbft_core *core, u64 now);
 
 /*
- * The time at which the host should next call pbft_tick(). It always lies after the last call into
- * the core, so the host must keep the earliest deadline since its last tick. Otherwise steady input
- * would postpone all timers forever.
+ * Return the time at which the host should next call pbft_tick(). Each call into the core may move
+ * this time later. So the host must remember the earliest value since its last pbft_tick(), or
+ * steady input would postpone all timers forever.
  */
 u64 pbft_next_deadline(const struct pbft_core *core);
 
@@ -337,8 +343,8 @@ void pbft_allow_logged(struct pbft_core *core, u64 room);
 bool pbft_app_awaited(const struct pbft_core *core);
 
 /*
- * A LOGGED reply tells a client that its request is committed, before it executes. Return how many
- * batches such replies may run ahead of execution, with window @l.
+ * Return the most batches by which LOGGED replies may run ahead of execution, for a log window of
+ * @l. Such a reply tells a client that its request is committed, before it executes.
  */
 static inline u32 pbft_logged_lead(u32 l)
 {
@@ -454,7 +460,8 @@ enum pbft_out_type {
 	PBFT_OUT_APPLY,		/* execute @batch (NULL: a null batch) at head.seq */
 	PBFT_OUT_SNAPSHOT,	/* digest the state after head.seq, and keep a snapshot of it */
 	PBFT_OUT_DISCARD,	/* snapshots before head.seq are no longer needed */
-	PBFT_OUT_FETCH_STATE,	/* fetch state @digest at head.seq from the peers in @to */
+	/* Fetch the state at head.seq, with digest @digest, from the peers in @to. */
+	PBFT_OUT_FETCH_STATE,
 	PBFT_OUT_PERSIST,	/* append this record to the journal */
 	PBFT_OUT_EVENT,
 	/* Run the read that pbft_out_read() decodes. The host may drop this output. */
@@ -465,28 +472,30 @@ enum pbft_out_type {
 
 enum pbft_persist {
 	PBFT_REC_PRE_PREPARED,	/* we pre-prepared a batch (set Q): head.seq, view, digest */
-	PBFT_REC_PREPARED,	/* we prepared a batch (set P): head.seq, view, digest */
+	/* A batch became prepared (the paper's set P): head.seq, view, digest. */
+	PBFT_REC_PREPARED,
 	PBFT_REC_VIEW_CHANGE,	/* we began a change to @view; buf: our VIEW-CHANGE or NULL */
 	PBFT_REC_NEW_VIEW,	/* we entered @view; buf: the NEW-VIEW, or a RELAY of it */
-	PBFT_REC_CHECKPOINT,	/* we took a checkpoint at @head; @digest is its state's */
+	PBFT_REC_CHECKPOINT,	/* we took a checkpoint at @head, with state digest @digest */
 	/* A view or epoch starts from checkpoint (head.seq, digest), whose state we do not have. */
 	PBFT_REC_BASE,
-	PBFT_REC_STABLE,	/* the checkpoint at head is stable; digest of its state */
+	PBFT_REC_STABLE,	/* the checkpoint at @head, with state digest @digest, is stable */
 	/*
 	 * A NEW-VIEW raised our low water mark to head.seq, and we have no proof yet that this
 	 * checkpoint is stable.
 	 */
 	PBFT_REC_RAISED,
-	PBFT_REC_REMEMBERS,	/* so far the journal lacks none of our votes */
+	PBFT_REC_REMEMBERS,	/* says that so far none of our votes is missing from the journal */
 	PBFT_REC_FORGOT,	/* some earlier votes are missing from the journal */
 	/*
-	 * In @view we may send votes up to head.seq before their records are durable. A record with
-	 * head.seq 0 marks a clean shutdown, at which none of those records was lost.
+	 * Permits early votes: in @view, we may send votes up to head.seq before their journal
+	 * records are durable. If head.seq is 0, this record instead marks a clean shutdown, in
+	 * which no vote was lost.
 	 */
 	PBFT_REC_EARLY,
 	/*
-	 * A crash may have lost our votes in @view, from the sequence number that is stored in
-	 * head.time up to head.seq.
+	 * A crash may have lost our votes in @view for a range of sequence numbers. The range
+	 * begins at head.time (which is not a time here) and ends at head.seq.
 	 */
 	PBFT_REC_LOST,
 	PBFT_REC_MAX
@@ -509,9 +518,10 @@ enum pbft_event {
 
 struct pbft_out {
 	u8 type;		/* enum pbft_out_type */
-	u8 auth;		/* SEND: the enum pbft_auth that the host must append to buf */
-	u8 code;		/* enum pbft_persist or pbft_event */
-	bool again;		/* PERSIST: repeats an earlier record, for compaction */
+	u8 auth;		/* SEND: how the host must authenticate @buf (enum pbft_auth) */
+	u8 code;		/* PERSIST: enum pbft_persist; EVENT: enum pbft_event */
+	/* PERSIST: a copy of an earlier record, made by journal compaction. */
+	bool again;
 	u32 client;		/* SEND: client id, or 0 for replicas; READ: the client */
 	/*
 	 * The host must hold this output back until the core's first @after PERSIST records are
@@ -580,7 +590,8 @@ struct pbft_counters {
 	u64 state_fetches;
 	u64 evidence;
 	u64 out_dropped;	/* SENDs dropped: no memory, or the outbox was full */
-	u64 held;		/* PRE-PREPAREs that waited for requests or endorsements */
+	/* PRE-PREPAREs that waited for their requests to arrive or be attested. */
+	u64 held;
 	u64 clock_refused;	/* PRE-PREPAREs refused for a timestamp too far from our clock */
 	u64 reads;		/* READs answered from the current state, without ordering */
 	u64 reads_refused;	/* READs that the client must resubmit for ordering */
@@ -631,8 +642,8 @@ struct pbft_status {
 void pbft_status_get(const struct pbft_core *core, struct pbft_status *st);
 
 /*
- * The proposer rotation interval, cfg.turn, takes four bits in the flags of a STATUS (from bit
- * PBFT_STF_TURN) and of a REPORT (from bit PBFT_RPF_TURN).
+ * The largest value of cfg.turn, the proposer rotation interval. It is sent in four bits of the
+ * flags of a STATUS (from bit PBFT_STF_TURN) and of a REPORT (from bit PBFT_RPF_TURN).
  */
 #define PBFT_TURN_MAX	15
 #define PBFT_STF_TURN	4

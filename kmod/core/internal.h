@@ -52,7 +52,10 @@ struct pbft_core {
 	const char *reason;
 	u64 nonce;		/* nonce of the last query that we sent to peers */
 
-	/* Events that handlers have flagged, and on which triggers.c will run protocol steps. */
+	/*
+	 * Message handlers set @triggers to say what has changed. triggers.c turns those bits into
+	 * protocol steps to run.
+	 */
 	u32 triggers;		/* bits of enum pbft_trigger */
 	u32 due;		/* bits of enum due: protocol steps that have yet to run */
 	/*
@@ -69,16 +72,26 @@ struct pbft_core {
 	bool pending;		/* we have left the previous view and await the NEW-VIEW */
 	u64 low;		/* the checkpoint from which @view starts */
 	struct pbft_vc_rec *vc;		/* [n], each replica's latest VIEW-CHANGE */
-	/* [n], each replica's VIEW-CHANGE for our view, if vc[] holds a later one from it. */
+	/*
+	 * One entry per replica. When a replica's VIEW-CHANGE for a later view takes its place in
+	 * vc[], its VIEW-CHANGE for our view moves here.
+	 */
 	struct pbft_vc_rec *vc_kept;
 	/* VIEW-CHANGE-ACKs, indexed by [sender of the VIEW-CHANGE][sender of the ack]. */
 	struct pbft_ack_rec *acks;
 	struct pbft_nv_rec nv;		/* NEW-VIEW that is being checked */
 	struct pbft_nv_rec nv_in;	/* NEW-VIEW of the view that we entered last */
-	/* We have pre-prepared the batches that the NEW-VIEW @nv_in lists up to this number. */
+	/*
+	 * The current NEW-VIEW (@nv_in) lists batches to propose again. We have pre-prepared them
+	 * up to this sequence number.
+	 */
 	u64 nv_done;
-	u64 nv_max;		/* the last sequence number that nv_in decides */
-	/* We built nv_in as the primary, and send it once we have pre-prepared all its batches. */
+	/* The last sequence number for which the current NEW-VIEW lists a batch. */
+	u64 nv_max;
+	/*
+	 * As the new primary we have built the NEW-VIEW (@nv_in) but not sent it yet. We first have
+	 * to pre-prepare all its batches.
+	 */
 	bool nv_unsent;
 	u64 vc_timer;		/* when the view-change timer started; 0: it is stopped */
 	u64 vc_resend;
@@ -115,9 +128,7 @@ struct pbft_core {
 	u32 want_count;
 	/* All batches up to here are committed, and we have their contents. */
 	u64 last_committed;
-	/*
-	 * Number of journal records that must be durable to cover our votes up to last_committed.
-	 */
+	/* Once this many journal records are durable, so are all our votes up to last_committed. */
 	u64 committed_after;
 	u64 commit_progress;	/* when last_committed or h last moved */
 
@@ -126,8 +137,8 @@ struct pbft_core {
 	/* [ck_ring][n], each replica's CHECKPOINT messages within (h, h + L]. */
 	struct pbft_ck_claim *claims;
 	/*
-	 * [2][n], each replica's highest CHECKPOINT above the window, and the highest one there
-	 * that it has flagged as stable.
+	 * CHECKPOINT messages above our log window, as a [2][n] array. For each replica we keep its
+	 * highest one, and the highest one that it has flagged as stable.
 	 */
 	struct pbft_ck_claim *claims_high;
 	struct pbft_ck_own *own;	/* our checkpoints, in ascending order */
@@ -143,8 +154,9 @@ struct pbft_core {
 	struct pbft_log_head delivered;	/* last batch passed to the application */
 	struct pbft_log_head executed;	/* last batch that the application has executed */
 	/*
-	 * The last batch for which the application returned results. It exceeds executed.seq if we
-	 * ignored results, because the log had already dropped their batch or the state is damaged.
+	 * The last batch for which the application returned results. It can exceed executed.seq,
+	 * because we ignore results if their batch has left the log or the application's state is
+	 * damaged.
 	 */
 	u64 answered;
 	struct pbft_tentative ahead;
@@ -154,12 +166,12 @@ struct pbft_core {
 	bool repairing;		/* the transfer replaces a damaged state */
 	bool fetch_asked;	/* we have emitted PBFT_OUT_FETCH_STATE for this transfer */
 	/*
-	 * When we requested the state transfer, and how long it may take before we switch to a
-	 * newer checkpoint.
+	 * When the state transfer began, and how long it may run before we fetch a newer checkpoint
+	 * instead.
 	 */
 	u64 fetch_since, fetch_timeout;
 	struct pbft_ck_claim fetch;
-	/* Since when peers have had a checkpoint that is ahead of our log; 0: they have none. */
+	/* When we first saw that peers have a checkpoint ahead of our log; 0: they have none. */
 	u64 behind_since;
 
 	/* Clients and their requests: clients.c, request_queue.c, reply.c */
@@ -178,9 +190,9 @@ struct pbft_core {
 	struct {
 		u64 room;	/* the application has storage space for all batches up to here */
 		u64 asked;	/* last batch with a request that asks for a LOGGED reply */
-		u64 looked;	/* batches up to here need no further LOGGED replies */
+		u64 looked;	/* we have sent all due LOGGED replies for the batches up to here */
 		/*
-		 * All clients of the batches up to here have a reply, so executing them is not
+		 * Up to this batch all clients have already been answered, so execution is not
 		 * urgent. This is only a hint.
 		 */
 		u64 all_replied;
@@ -215,17 +227,22 @@ struct pbft_core {
 	struct pbft_early early;
 	struct pbft_estimation estimation;
 	struct pbft_rollback_state rollback;
-	/* Journal records ever emitted, not counting compaction's repeats. */
-	u64 records;
-	u64 persists;		/* PERSIST outputs since this core was created, repeats included */
 	/*
-	 * Value of @persists at the record that last moved our window. Replies to clients wait
-	 * until that record is durable.
+	 * How many journal records this replica has ever emitted. Copies made by journal compaction
+	 * do not count.
+	 */
+	u64 records;
+	/* Journal records emitted since this core was created, including compaction's copies. */
+	u64 persists;
+	/*
+	 * The number (see @persists) of the journal record that last moved our log window. Replies
+	 * to clients wait until that record is durable.
 	 */
 	u64 window_at;
 	bool restoring;		/* replaying the journal: outputs are suppressed */
 	bool again;		/* compaction is repeating the live records: pbft_persist_all() */
-	bool remembers;		/* during replay: the records so far hold all of our votes */
+	/* During journal replay: none of our votes is missing from the records so far. */
+	bool remembers;
 	bool restored_state;	/* during replay: a record has changed the protocol state */
 	bool skip_copy;		/* during replay: skip the records that compaction repeated */
 
@@ -263,8 +280,9 @@ static inline void pbft_trigger_request(struct pbft_core *c)
 }
 
 /*
- * The application has executed a batch. Set the trigger only if something waits for that: a READ,
- * or a LOGGED reply (sent on commit), because those may run only a few batches ahead of execution.
+ * The application has executed a batch. Set the trigger only if something waits for execution. That
+ * is either a delayed READ, or a reply on commit (LOGGED), which may be sent only a few batches
+ * ahead of execution.
  */
 static inline void pbft_trigger_executed(struct pbft_core *c)
 {

@@ -29,8 +29,9 @@ static struct pbft_client *oldest_waiting(const struct pbft_core *c)
 }
 
 /*
- * Is our own application behind, and so the likely cause of a timeout? Then we do not suspect the
- * primary. Return false once the application has been silent, or a client has waited, for t_max.
+ * Does our own application lag behind the committed batches? Then it is the likely cause of a
+ * timeout, and we do not suspect the primary. This excuse ends once the application has been silent
+ * for t_max, or a client has waited that long.
  */
 static bool app_is_behind(const struct pbft_core *c)
 {
@@ -51,25 +52,27 @@ static u64 view_deadline(const struct pbft_core *c)
 		return c->now;
 	if (c->pending) {
 		/*
-		 * Use the base timeout if the new primary is non-voting, because it cannot lead the
-		 * view.
+		 * If the new primary has lost its state and may not vote, it cannot start the view.
+		 * So wait only for the base timeout.
 		 */
 		if (c->peers[c->primary].mute)
 			t = c->cfg.t_base;
 		return c->vc_timer ? c->vc_timer + t : U64_MAX;
 	}
 	/*
-	 * During a state transfer we set no deadline, because we cannot tell whether clients are
-	 * being served, and the primary may be waiting only for our next checkpoint. Replicas that
-	 * have the state may suspect the primary, and we follow them. With a full window no primary
-	 * can order anything, so we give it the maximum timeout.
+	 * Set no deadline during a state transfer. We cannot tell whether clients are being served,
+	 * and the primary may only be waiting for our next checkpoint. If it is faulty, up-to-date
+	 * replicas start a view change and we join them.
+	 *
+	 * While the log window is full, no primary could order anything, so use the maximum
+	 * timeout.
 	 */
 	if (c->fetching || window_full(c))
 		return c->fetching || !cl || !c->bound ? U64_MAX : cl->wait_since + c->cfg.t_max;
 	/*
-	 * Request timers run only while an application is bound. Without one nothing executes here
-	 * under any primary, and after a restart the log does not advance. Replicas that have an
-	 * application may suspect the primary, and we follow f + 1 of them.
+	 * Request timers run only while an application is bound. Without one, requests cannot
+	 * execute here, so a timeout would not be the primary's fault. If other replicas suspect
+	 * the primary, we still join the view change once f + 1 ask for it.
 	 */
 	if (cl && c->bound)
 		at = min(at, cl->wait_since + t);
@@ -83,8 +86,8 @@ static u64 view_deadline(const struct pbft_core *c)
 }
 
 /*
- * Stop the view-change timer once the new view has ordered a new batch or has nothing to order.
- * Stable batches count as ordered, even if we do not have them yet.
+ * Stop the view-change timer once the new view has committed a new batch or has nothing left to
+ * order. Batches up to the stable checkpoint count as committed, even if we do not have them yet.
  */
 static void check_view_settled(struct pbft_core *c)
 {
@@ -154,10 +157,11 @@ static u64 status_interval(const struct pbft_core *c)
 }
 
 /*
- * Return when to send our next STATUS, which is soon if we know that we lag. If we have dropped a
- * vote that was ahead of our view or window, we repeat the STATUS with intervals that double. One
- * STATUS is not enough, because the voter does not retransmit at once, and we may have to drop its
- * vote again.
+ * Return when to send our next STATUS. That is soon if we know that we lag.
+ *
+ * After we have dropped a vote that was ahead of our view or window, send STATUS repeatedly, at
+ * doubling intervals. A single one is not enough, because the vote's sender does not retransmit at
+ * once, and we may have to drop the vote again.
  */
 static u64 status_due(const struct pbft_core *c)
 {

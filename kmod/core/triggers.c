@@ -21,7 +21,7 @@ enum due {
 	DUE_STABLE,	/* raise the low water mark if a checkpoint is stable */
 	DUE_LEAVE,	/* leave the view if we or f + 1 others want to */
 	DUE_NEW_VIEW,	/* build a NEW-VIEW, or check and enter one */
-	DUE_ESTIMATION,	/* vote again if our lost votes can no longer matter */
+	DUE_ESTIMATION,	/* after a loss of state: check whether we may vote again */
 	DUE_ENTRIES,	/* pre-prepare the batches that the NEW-VIEW lists */
 	DUE_HELD,	/* retry the PRE-PREPAREs that we could not accept yet */
 	DUE_COMMITTED,	/* advance last_committed and the clients' sessions */
@@ -56,8 +56,9 @@ static const u16 follows[PBFT_TRIGGER_MAX] = {
 };
 
 /*
- * While a restarted replica asks its peers whether its journal is outdated, it behaves as if it
- * were not up yet. Only these steps, which serve its application, run; the others stay due.
+ * After a restart, a replica first asks its peers whether its journal is outdated (the rollback
+ * check). Meanwhile it runs only these steps, which serve its own application. All other steps wait
+ * until the check ends.
  */
 #define ROLLBACK_CHECK_STEPS	(DUE(COMMITTED) | DUE(BEHIND) | DUE(DELIVER))
 

@@ -17,8 +17,8 @@ enum pbft_trigger {
 	PBFT_TRIGGER_NEW_VIEW,	/* a NEW-VIEW arrived, or a VIEW-CHANGE-ACK */
 	PBFT_TRIGGER_ENTERED,	/* a view has begun */
 	/*
-	 * After a state loss, we have estimated from which checkpoint and view on we may vote
-	 * again.
+	 * We have lost our state, and have now determined the checkpoint and view from which we may
+	 * vote again.
 	 */
 	PBFT_TRIGGER_ESTIMATE,
 	PBFT_TRIGGER_REQUEST,	/* a client request or an ENDORSE arrived */
@@ -28,7 +28,8 @@ enum pbft_trigger {
 	PBFT_TRIGGER_WANT,		/* a batch is missing and must be fetched */
 	PBFT_TRIGGER_PREPARED,	/* a batch is prepared and may execute tentatively */
 	PBFT_TRIGGER_COMMITTED,	/* a digest is committed, or its batch arrived */
-	PBFT_TRIGGER_LOGGED_OP,	/* a request that wants a reply on commit is committed */
+	/* A request committed whose client wants a reply before execution. */
+	PBFT_TRIGGER_LOGGED_OP,
 	PBFT_TRIGGER_EXECUTED,	/* the application executed a batch */
 	PBFT_TRIGGER_APPLICATION,	/* an application bound, or installed a state */
 	PBFT_TRIGGER_TIME,		/* the host has called pbft_tick() */

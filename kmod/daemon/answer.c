@@ -50,10 +50,10 @@ int pbft_answer_apply(struct pbft_instance *inst, const struct pbft_answer *a)
 }
 
 /*
- * Does this answer skip a batch? Generic netlink drops a message that it has no memory for, and the
- * daemon may send the next one before it sees the error. Such a gap is not the daemon's fault: it
- * has executed its batches correctly, and reports its position when it binds again. READ_DONE is
- * not checked, because its state may include a batch that has been undone since.
+ * Has the daemon's answer for an earlier batch been lost? Generic netlink drops a message if it is
+ * out of memory, and the daemon may send the next one before it sees that error. Such a gap is not
+ * the daemon's fault, and is mended when it binds again. Answers to READs are not checked, because
+ * their @seq may be a batch that has been undone since.
  */
 bool pbft_answer_follows_lost(const struct pbft_daemon *d, u8 cmd, u64 seq)
 {
@@ -168,8 +168,9 @@ static bool decode(struct pbft_answer *a, struct pbft_ring_answer *m, u32 len)
 }
 
 /*
- * Apply the daemon's next answer from the ring. An invalid answer is left in the ring. The daemon
- * then sends PBFT_CMD_ANSWERS to have the ring drained, and we report the error in our reply.
+ * Apply the daemon's next answer from the shared ring. An invalid answer stays in the ring. The
+ * daemon notices that and asks us to drain the ring (PBFT_CMD_ANSWERS), and our reply to that
+ * command reports the error.
  */
 u32 pbft_answer_take(struct pbft_instance *inst)
 {

@@ -10,7 +10,7 @@
 struct pbft_answer {
 	u8 cmd;
 	u64 seq;
-	const struct pbft_result *results;	/* READ_DONE has one result, or NULL */
+	const struct pbft_result *results;	/* for a READ: one result, or NULL */
 	u32 count;
 	u64 room;
 	struct pbft_read read;
@@ -34,7 +34,10 @@ void pbft_read_decode(const struct nlattr *attr, struct pbft_read *read);
 
 /* Pass @a to the read cache and the core. Return 0, or -errno after stopping the instance. */
 int pbft_answer_apply(struct pbft_instance *inst, const struct pbft_answer *a);
-/* Does the answer @cmd for batch @seq show that an earlier one was lost? */
+/*
+ * The daemon has sent command @cmd with its answer for batch @seq. Does this show that its answer
+ * for an earlier batch was lost?
+ */
 bool pbft_answer_follows_lost(const struct pbft_daemon *d, u8 cmd, u64 seq);
 /*
  * Apply the next answer in the ring. Return its size, or 0 if there is none. The core's outbox must

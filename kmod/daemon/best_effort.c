@@ -10,8 +10,8 @@
 #include "lib/genl.h"
 
 /*
- * Limit on one peer's queued datagrams. A state transfer sends many short ones, so more of those
- * are allowed.
+ * How many datagrams from one peer may wait for our daemon. The limit is higher for short
+ * datagrams, because a state transfer sends many of them.
  */
 #define PEER_RECV_MAX(len)	((len) > 2048 ? 64 : 512)
 /* Limit on queued READs, which bounds how much a flood of them can delay ordered requests. */

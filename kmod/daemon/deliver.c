@@ -39,7 +39,10 @@
  * batches.
  */
 #define RING_READS_MAX	(32 * 1024)
-/* Another daemon's datagram enters the ring only while the ring holds fewer bytes than this. */
+/*
+ * A datagram from another replica's daemon is added to our daemon's shared-memory ring only while
+ * the ring holds fewer bytes than this.
+ */
 #define RING_PEERS_MAX	(128 * 1024)
 
 /* ---- the queue of tasks (the core's outputs for the daemon), under inst->lock ---- */
@@ -67,8 +70,8 @@ void pbft_tasks_purge(struct pbft_daemon *d)
 }
 
 /*
- * Return the last queued task if a new one of @type makes it obsolete, or NULL. Only the newest
- * DISCARD or FETCH_STATE matters.
+ * Return the last queued task if a new task of @type would make it obsolete, or NULL. Of several
+ * requests to discard snapshots, or to fetch a state, only the newest matters.
  */
 static struct pbft_task *superseded(struct pbft_daemon *d, u8 type)
 {
@@ -108,8 +111,8 @@ void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 }
 
 /*
- * May the first queued task be sent to the daemon now? At most APPLY_CREDIT batches may be
- * unanswered.
+ * May the oldest queued task (a request of the core to the daemon) be sent now? The daemon may have
+ * at most APPLY_CREDIT unanswered batches.
  */
 static bool task_due(struct pbft_daemon *d)
 {
@@ -200,8 +203,8 @@ static void ring_fill(struct pbft_instance *inst)
 }
 
 /*
- * Fill the ring and wake the daemon. The wakeup is delayed for batches that no client waits for, so
- * that the daemon executes several of them together.
+ * Copy the queued messages into the daemon's ring, and wake the daemon. If no client is waiting for
+ * the batches, delay the wake-up, so that the daemon executes several together.
  */
 static void ring_deliver(struct pbft_instance *inst, bool at_once)
 {
@@ -408,8 +411,8 @@ void pbft_daemon_rekeyed(struct pbft_instance *inst)
 }
 
 /*
- * Release the queue quota that the dequeued @skb used: its peer's, or that of READs. Return true if
- * it is a READ.
+ * @skb has left the daemon's queue, so stop counting it against its limit: that of the peer that
+ * sent it, or that of READs. Return true if it is a READ.
  */
 static bool uncharge(struct pbft_daemon *d, struct sk_buff *skb)
 {
@@ -480,7 +483,8 @@ static void deliver_work(struct work_struct *work)
 }
 
 /*
- * Put @m into the daemon's ring, unless that holds @most bytes or @m would overtake a queued task.
+ * Put message @m into the daemon's shared ring. Return false instead if the ring already holds
+ * @most bytes, or if @m would overtake a queued request of the core.
  */
 static bool ring_put_best_effort(struct pbft_instance *inst, const struct pbft_message *m, u32 most)
 {
@@ -518,9 +522,9 @@ void pbft_daemon_answered(struct pbft_instance *inst, u64 seq)
 	struct pbft_daemon *d = &inst->daemon;
 
 	/*
-	 * An answer shows that the daemon has completed BIND. Until then nothing is sent from
-	 * softirq, because in a small socket it could take the space of BIND's acknowledgment, and
-	 * the socket would report ENOBUFS.
+	 * Any answer shows that the daemon has completed BIND, so we may now send to it from
+	 * softirq. Doing that earlier could fill a small socket before BIND's acknowledgment
+	 * arrives, and the socket would report ENOBUFS.
 	 */
 	d->answered = true;
 	if (d->unanswered)

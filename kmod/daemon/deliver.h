@@ -24,9 +24,10 @@ struct pbft_delivery {
 };
 
 /*
- * Call this under inst->lock, after the core's outbox is drained. Return true if there is a task
- * that the caller should send to the daemon itself, without the work item. It must then call
- * pbft_daemon_deliver() after unlocking, and keep bottom halves disabled in between.
+ * Decide whether the caller should send the next queued message to the daemon directly, bypassing
+ * the work item. If so, fill in @dv and return true. The caller must then unlock and call
+ * pbft_daemon_deliver(), with bottom halves disabled throughout. Call this under inst->lock, after
+ * draining the core's outbox.
  */
 bool pbft_daemon_take(struct pbft_instance *inst, struct pbft_delivery *dv);
 void pbft_daemon_deliver(struct pbft_instance *inst, struct pbft_delivery *dv);
@@ -36,7 +37,10 @@ void pbft_daemon_answered(struct pbft_instance *inst, u64 seq);
 /* Notify the daemon, if one is bound, that our key generation has changed. */
 void pbft_daemon_rekeyed(struct pbft_instance *inst);
 
-/* Control block of an skb in peer_recv: the peer that it is charged to, or NULL for a READ. */
+/*
+ * Control block of an skb that is queued for the daemon. @peer is the replica whose quota the skb
+ * counts against, or NULL for a client's READ.
+ */
 struct peer_recv_cb {
 	struct pbft_peer *peer;
 };

@@ -194,9 +194,9 @@ void pbft_ring_close(struct pbft_ring *ring)
 }
 
 /*
- * Pin the daemon's ring without taking faults, because the daemon may control the fault handler and
- * could block other commands. Reject file-backed pages, because their file system would not know of
- * our writes.
+ * Pin the pages of the daemon's ring. Do not take page faults, because the daemon may control the
+ * fault handler and so could block other netlink commands. Reject file-backed pages, because their
+ * file system would not notice our writes.
  */
 static bool pin(struct pbft_ring *ring, u64 address)
 {
@@ -250,8 +250,9 @@ static int check(const struct pbft_nl_ring *nl, struct sk_buff *skb, struct genl
 		return pbft_refuse(info->extack, attr, -EOPNOTSUPP,
 				   "this processor's aliasing caches do not allow a ring");
 	/*
-	 * Require an explicit destination address, because a program can be tricked into a plain
-	 * write() to this socket, and would then expose its memory.
+	 * Accept a ring only if BIND was sent to an explicit destination address. A program can be
+	 * tricked into a plain write() to this socket, and must not thereby share its memory with
+	 * us.
 	 */
 	if (!(NETLINK_CB(skb).flags & NETLINK_SKB_DST) || !current->mm)
 		return pbft_refuse(info->extack, attr, -EPERM,

@@ -39,7 +39,10 @@ void *pbft_ring_reserve(struct pbft_ring *ring, u32 len);
 void pbft_ring_publish(struct pbft_ring *ring, u32 len);
 /* Tell the daemon to read the next message from its socket. Return false if the ring is full. */
 bool pbft_ring_announce(struct pbft_ring *ring);
-/* Wake the daemon for what was published: at once, or within some milliseconds. */
+/*
+ * Wake the daemon so that it reads the published messages. Unless @at_once is set, the wake-up may
+ * be delayed by some milliseconds.
+ */
 void pbft_ring_wake(struct pbft_ring *ring, bool at_once);
 
 bool pbft_ring_has_answers(const struct pbft_ring *ring);

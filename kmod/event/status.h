@@ -11,7 +11,7 @@ struct pbft_state_now {
 	bool genesis;
 	struct pbft_status st;	/* the core's status; all zero while the instance is down */
 	struct pbft_difference differs;	/* setting is NULL if no mismatch is known */
-	struct pbft_fetch_progress progress;	/* of the state transfer; total 0: not reported */
+	struct pbft_fetch_progress progress;	/* state transfer progress; total 0: unknown */
 	struct pbft_recovery_report recovery;
 };
 

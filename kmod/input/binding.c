@@ -96,8 +96,8 @@ void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed)
 		return;
 	core = pbft_lock_core(inst, &now);
 	/*
-	 * If a closed socket is the reason, check that the bound socket is the dead one, because a
-	 * new daemon may have bound with the same port id meanwhile.
+	 * If we are unbinding because a socket was closed, check that it is the bound one. A new
+	 * daemon may have bound with the same port id meanwhile.
 	 */
 	if (core && inst->daemon.portid == portid &&
 	    (!closed || sock_flag(inst->daemon.sk, SOCK_DEAD))) {

@@ -9,8 +9,8 @@
 #include "tx/send.h"
 
 /*
- * Move the messages that can share a GSO packet with @tx[0] right behind it. Return how many share
- * it, @tx[0] included.
+ * Reorder @tx so that the messages that can share a GSO packet with tx[0] directly follow it.
+ * Return the size of that group, including tx[0].
  */
 static u32 group_for_gso(struct pbft_tx *tx, u32 count)
 {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The lifecycle of instances. Bringing one up creates its resources, the socket last. Bringing it
- * down or deleting it goes the other way, and each step stops the users of what the next one frees.
- * First the core is detached under the lock, so that nothing calls it any more. Then the socket is
- * closed, so that no packet arrives. Then the timer and the work items are waited for, the
- * journal's last, and the journal is closed. Finally the memory is freed.
+ * The lifecycle of instances. Bringing an instance up creates its resources, and the socket last.
+ *
+ * Bringing it down or deleting it works in reverse, and stops all users of a resource before
+ * freeing it. First detach the core under the lock, so that nothing calls it any more. Then close
+ * the socket, so that no packet arrives. Then wait for the timer and the work items, the journal's
+ * last, and close the journal. Finally free the memory.
  */
 #include <linux/ktime.h>
 #include <linux/random.h>

@@ -31,8 +31,9 @@ u64 pbft_disk_file_size(const struct file *file)
 /* ---- input and output ------------------------------------------------------------ */
 
 /*
- * -ENOMEM is transient and not a fault of the device, so treat it like slow I/O. If result @n of
- * the I/O that began at @since should be retried, wait for memory and return true.
+ * Should an I/O operation that returned @n be retried? Yes after -ENOMEM, which is transient and
+ * not a fault of the device, unless NOMEM_TIMEOUT has passed since jiffy @since. Wait for free
+ * memory before returning true.
  */
 static bool retry_nomem(ssize_t n, unsigned long since)
 {

@@ -115,8 +115,8 @@ static void finish_work(struct work_struct *work)
 }
 
 /*
- * Complete the journal at shutdown. Use a work item, because the calling task may have been killed
- * and then cannot write.
+ * Write the journal's final records at shutdown. A work item does the writing, because the calling
+ * task may have a fatal signal pending, which would make its writes fail.
  */
 static const char *finish(struct pbft_disk *disk, const struct pbft_core *core)
 {

@@ -27,8 +27,8 @@
 #define PAGES_MAX	(DIV_ROUND_UP(PBFT_MTU_MAX, PAGE_SIZE) + 1)
 
 /*
- * Does the kernel have CIPHER_SIMD? Cached, because asking for a missing one runs modprobe each
- * time.
+ * Does the kernel have CIPHER_SIMD? The answer is cached, because every lookup of a missing cipher
+ * runs modprobe.
  */
 static bool have_simd;
 
@@ -124,7 +124,7 @@ static int run(const struct pbft_traffic *t, struct scatterlist *sg, u32 len, co
 	       bool encrypt)
 {
 	struct crypto_aead *tfm = t->simd && may_use_simd() ? t->simd : t->tfm;
-	u8 iv[16] __aligned(16) = {};	/* some drivers put their block counter behind the nonce */
+	u8 iv[16] __aligned(16) = {};	/* the nonce, and space for a driver's block counter */
 	struct aead_request on_stack, *req = &on_stack;
 	int err;
 

@@ -13,7 +13,7 @@ struct pbft_traffic {
 	u32 period;
 	struct crypto_aead *tfm;	/* usable in any context */
 	struct crypto_aead *simd;	/* faster, but needs may_use_simd(); or NULL */
-	/* The inputs from which nonces are derived. Only keys that encrypt have them. */
+	/* Nonces are derived from these two fields. They are set only in keys for sending. */
 	siphash_key_t nonce_key;
 	atomic_t counter;
 	struct rcu_work free_work;

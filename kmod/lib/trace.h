@@ -126,7 +126,10 @@ PBFT_TRACE_MESSAGE(pbft_view_change);
 PBFT_TRACE_MESSAGE(pbft_new_view);
 PBFT_TRACE_MESSAGE(pbft_other);
 
-/* Fires when a REQUEST comes in or a REPLY goes out. @hdr may begin a whole message of any type. */
+/*
+ * Fires when a REQUEST comes in or a REPLY goes out. Callers may pass the header of any message,
+ * because the condition filters out the other types.
+ */
 TRACE_EVENT_CONDITION(pbft_operation,
 	TP_PROTO(const struct pbft_instance *inst, bool out, const struct pbft_hdr *hdr),
 	TP_ARGS(inst, out, hdr),

@@ -47,9 +47,10 @@ static int journal_get(struct genl_info *info, struct pbft_up *up)
 }
 
 /*
- * UP is restricted to the initial user namespace for two reasons. Clients' messages are kept in
- * memory that is not charged to any control group. And going down waits for the journal, whose
- * owner can stall it, as with FUSE, while others wait for the namespace to be destroyed.
+ * Only the initial user namespace may bring an instance up, for two reasons. First, clients'
+ * messages use memory that is not charged to any control group. Second, stopping an instance waits
+ * for its journal file, which the file's owner can stall, for example with FUSE. That would block
+ * everyone who waits for the namespace to be destroyed.
  */
 static int refuse_up(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {

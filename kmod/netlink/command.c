@@ -80,7 +80,10 @@ static void answer(struct deferred_cmd *l, int err)
 {
 	if (!err && !(l->info.nlhdr->nlmsg_flags & NLM_F_ACK))
 		return;
-	/* netlink_ack() sends from skb->sk, so set it briefly, without charging that socket */
+	/*
+	 * netlink_ack() sends its reply from skb->sk, so point that at the kernel's socket for this
+	 * call only. The skb is not charged to that socket.
+	 */
 	l->skb->sk = l->kernel;
 	netlink_ack(l->skb, (struct nlmsghdr *)l->info.nlhdr, err, &l->extack);
 	l->skb->sk = NULL;
@@ -130,7 +133,10 @@ static struct deferred_cmd *deferred_new(struct sk_buff *skb, struct genl_info *
 	return l;
 }
 
-/* Run and answer the command outside of generic netlink. Return false if that is impossible. */
+/*
+ * Arrange for the command to run and be answered later, after the generic netlink handler has
+ * returned. Return false if it cannot be deferred.
+ */
 static bool run_deferred(struct sk_buff *skb, struct genl_info *info,
 			 const struct pbft_command *command)
 {

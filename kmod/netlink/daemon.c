@@ -102,8 +102,9 @@ static int bind(struct sk_buff *skb, struct genl_info *info,
 	}
 	mutex_unlock(&inst->deliver_mutex);
 	/*
-	 * Unbind again if another thread has closed the socket, because its release notifier may
-	 * have run before we bound. The barrier orders the binding before the check.
+	 * Undo the binding if another thread has closed the socket meanwhile. The socket's release
+	 * notifier may have run too early to see the binding. The barrier orders the binding before
+	 * this check.
 	 */
 	smp_mb();
 	if (!err && sock_flag(NETLINK_CB(skb).sk, SOCK_DEAD))
@@ -172,7 +173,7 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		pbft_monitor_usage(inst->monitor, now, a->usage);
 		return 0;
 	case PBFT_CMD_RECOVERY:
-		pbft_cache_invalidate(cache);	/* a recovery may have changed the state */
+		pbft_cache_invalidate(cache);	/* the daemon may have repaired its state */
 		pbft_recovery_report(inst, core, a->recovery);
 		err = 0;
 		break;
@@ -184,9 +185,9 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 }
 
 /*
- * Was a message of the daemon lost before its answer @a? The daemon sends PBFT_CMD_ANSWERS, which
- * makes us drain its answer ring, before it sends an answer through the socket. So if the ring
- * still holds answers, that PBFT_CMD_ANSWERS was lost.
+ * Was a message from the daemon lost before its answer @a? The daemon answers through a shared ring
+ * or through its socket. Before it uses the socket, it sends PBFT_CMD_ANSWERS to make us drain the
+ * ring. So if the ring still holds answers, that command was lost.
  */
 static bool follows_lost(const struct pbft_daemon *d, const struct answer *a)
 {
@@ -197,7 +198,7 @@ static bool follows_lost(const struct pbft_daemon *d, const struct answer *a)
 /* Apply an answer, which must come from the socket that is bound to the instance. */
 static int answer(struct genl_info *info, const struct answer *a)
 {
-	/* ANSWERS does not accept PBFT_A_SEQ, so its attrs array is too short to index by it. */
+	/* PBFT_CMD_ANSWERS has no PBFT_A_SEQ, and its attrs array is too short for that index. */
 	const struct nlattr *seq = a->cmd == PBFT_CMD_ANSWERS ? NULL : info->attrs[PBFT_A_SEQ];
 	struct pbft_instance *inst;
 	struct pbft_core *core;
@@ -244,7 +245,10 @@ static int answer(struct genl_info *info, const struct answer *a)
 			   "unexpected answer from the daemon: the instance stops");
 }
 
-/* Parse what all answers have: the instance's id and, except in ANSWERS, a sequence number. */
+/*
+ * Parse the attributes that every answer of the daemon has: the instance's id and, except in
+ * PBFT_CMD_ANSWERS, a sequence number.
+ */
 static int answer_head(struct genl_info *info, u8 cmd, struct answer *a)
 {
 	if (!info->attrs[PBFT_A_ID])

@@ -173,7 +173,7 @@ int pbft_genl_get(struct sk_buff *skb, struct genl_info *info)
 /* The position at which a dump resumes, kept in cb->ctx. */
 struct dump_at {
 	unsigned long id;	/* id of the current instance */
-	unsigned long next;	/* id of its next node */
+	unsigned long next;	/* id of the next node to dump from that instance */
 	bool only;		/* the request named an instance, so dump no other */
 	bool nodes;		/* the instance's status has been sent, and its nodes come next */
 	bool begun;		/* false in the first call, which holds generic netlink's lock */
@@ -272,9 +272,10 @@ static int dump_one(struct sk_buff *skb, struct netlink_callback *cb,
 }
 
 /*
- * Take pbft_net.mutex for one part of a dump. Its holder may be waiting for a disk. The first part
- * of a dump is built under the generic netlink lock (see command.c), and later parts while the
- * receiver reads. So the first part only tries the mutex, and is empty if that fails.
+ * Take pbft_net.mutex to build one part of a dump. The mutex may be held for long, while its holder
+ * waits for a disk. The first part is built under the generic netlink lock (see command.c), so it
+ * only tries the mutex, and stays empty if that fails. Later parts are built in the reader's recv()
+ * call, and may block.
  */
 static bool dump_lock(struct pbft_net *pn, struct dump_at *at)
 {

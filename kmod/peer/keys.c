@@ -180,7 +180,10 @@ int pbft_peer_derive(struct pbft_peer *peer, const struct pbft_identity *id,
 	memcpy(peer->public_key, public_key, PBFT_KEY_LEN);
 	peer->derived = true;
 
-	/* The peer is not published yet. After a failure, the keys set so far are freed with it. */
+	/*
+	 * Nobody else can see the peer yet, so this needs no lock. After a failure, freeing the
+	 * peer also frees the keys set so far.
+	 */
 	key = pbft_derive_key(peer, id, tx_id, true);
 	if (IS_ERR(key))
 		return PTR_ERR(key);

@@ -59,9 +59,13 @@ struct pbft_peer {
 	struct pbft_key __rcu *tx[2];
 	u8 rx_gen;		/* newest key generation in an authentic message from it */
 	bool rx_known;		/* at least one authentic message has been seen */
-	bool rx_moved;		/* rx_gen has risen: derive the key of the generation after it */
+	/* @rx_gen has risen, so the next generation's key must be derived. */
+	bool rx_moved;
 	bool period_ended;	/* its encryption keys have expired: see traffic.c */
-	/* Jiffies before which we derive no unexpected key for it. */
+	/*
+	 * Rate limit: until this time in jiffies, we derive no key for an unexpected key generation
+	 * of this peer.
+	 */
 	unsigned long learn_after;
 
 	bool derived;		/* keys are derived from @shared; otherwise they are raw */
@@ -150,16 +154,19 @@ struct pbft_traffic *pbft_derive_traffic(const struct pbft_peer *peer,
  */
 int pbft_derive_slot(const struct pbft_peer *peer, const struct pbft_identity *id,
 		     struct pbft_key *key, u32 period, bool tx);
-/* Call pbft_derive_slot() for the present period and, unless @tx, also for the next one. */
+/*
+ * Derive the encryption keys of @key for the current time period. For a receive key (!@tx), also
+ * derive those of the next period.
+ */
 int pbft_derive_current(const struct pbft_peer *peer, const struct pbft_identity *id,
 			struct pbft_key *key, bool tx);
 
 /* Return the key of generation @id, or NULL. Under RCU. */
 struct pbft_key *pbft_key_find(struct pbft_key __rcu * const slots[2], u8 id);
 /*
- * Put @key into a slot: that of its generation, a free one, or the one that
- * does not hold generation @keep. Return the key that was there; it may be freed
- * after a grace period. Under key_mutex.
+ * Store @key in one of the two @slots. Prefer the slot that holds the same key generation, then a
+ * free slot, then the slot that does not hold generation @keep. Return the replaced key, which may
+ * be freed after an RCU grace period. Under key_mutex.
  */
 struct pbft_key *pbft_key_install(struct pbft_key __rcu *slots[2],
 				  struct pbft_key *key, u8 keep);

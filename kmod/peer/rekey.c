@@ -165,7 +165,7 @@ void pbft_rekey_stop(struct pbft_instance *inst)
 	cancel_delayed_work_sync(&inst->key_work);
 }
 
-/* Make sure that we can send to @peer under generation @id. */
+/* Derive the key of generation @id for sending to @peer, unless we already have it. */
 static int prepare_tx(struct pbft_instance *inst, struct pbft_peer *peer, u8 id)
 {
 	struct pbft_key *key;

@@ -72,8 +72,9 @@ enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx)
 	if (!key)
 		return PBFT_DROP_KEY;
 	/*
-	 * With encryption, decryption has already authenticated the datagram, so verify only
-	 * authenticators, which other replicas may relay.
+	 * Successful decryption already authenticates a datagram, so an encrypted message needs no
+	 * single MAC. An authenticator (one MAC per replica) is still verified, because other
+	 * replicas may relay that message.
 	 */
 	if (!inst->conf.self.encrypt || pbft_wire_auth(rx->head.type) != PBFT_AUTH_MAC) {
 		if (!mac_ok(inst, key, rx->data, &rx->head))
@@ -164,7 +165,8 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	core = pbft_lock_core(inst, &now);
 	if (core) {
 		pbft_monitor_received(inst->monitor, now, rx->head.sender);
-		pbft_burst_begin(core);	/* batch requests until input/burst.c ends the burst */
+		/* Let the core collect requests into one batch, until input/burst.c ends that. */
+		pbft_burst_begin(core);
 		if (rx->head.type == PBFT_READ && rx->skb)
 			pbft_gso_read_from(inst, rx->head.sender, udp_hdr(rx->skb)->source);
 	}

@@ -55,7 +55,8 @@ enum pbft_drop pbft_rx_decrypt(struct pbft_instance *inst, struct pbft_rx *rx, b
 enum pbft_queued {
 	PBFT_QUEUED_CHECKED,	/* already authenticated */
 	PBFT_QUEUED_WHOLE,	/* reassembled from authentic fragments */
-	PBFT_QUEUED_UNKNOWN_KEY,	/* the MAC key that it names must be derived first */
+	/* We must first derive the key generation that its MAC uses. */
+	PBFT_QUEUED_UNKNOWN_KEY,
 	PBFT_QUEUED_ENCRYPTED,	/* its decryption key must be derived first */
 };
 
@@ -64,13 +65,17 @@ struct pbft_queue_item {
 	struct pbft_peer *peer;		/* the sender; holds a reference */
 	struct pbft_buf *buf;
 	u32 charge;			/* bytes charged to the sender's quota */
-	struct pbft_head head;		/* valid if the header was parsed before queueing */
+	/* The message's header; valid only if it was parsed before queueing. */
+	struct pbft_head head;
 	union pbft_addr from;		/* source address, for PBFT_QUEUED_ENCRYPTED */
 	u8 how;				/* enum pbft_queued */
 };
 
 void pbft_queue_init(struct pbft_instance *inst);
-/* Queue a message, charged to rx->peer. It is copied unless rx->buf holds it. Any context. */
+/*
+ * Queue a message for the receive work item, and count it against the quota of its sender,
+ * rx->peer. The message is copied unless rx->buf already holds it. Any context.
+ */
 enum pbft_drop pbft_queue_add(struct pbft_instance *inst,
 			      const struct pbft_rx *rx, enum pbft_queued how);
 /* Dequeue the oldest item, or return NULL. The caller frees it with pbft_queue_item_free(). */

@@ -28,7 +28,8 @@
 struct pbft_crypt_trailer {
 	u8 tag[PBFT_TAG_LEN];
 	u8 nonce[PBFT_NONCE_LEN];
-	__le32 receiver;	/* id of the registered node whose key decrypts the datagram */
+	/* Node id of the receiver; a sub-client uses its registered client's id. */
+	__le32 receiver;
 } __packed;
 
 /*
@@ -57,8 +58,8 @@ static inline u32 pbft_period(u64 seconds)
 }
 
 /*
- * Change @k, the derivation input for a MAC key, into the input for the encryption key or nonce key
- * of time period @period. @label selects which of the two.
+ * @k holds the input from which a MAC key is derived. Modify it so that it yields a key for time
+ * period @period instead: the encryption key or the nonce key, depending on @label.
  */
 void pbft_crypt_kdf(struct pbft_kdf *k, const char *label, u32 period);
 
@@ -75,9 +76,10 @@ u32 pbft_crypt_begin(void *msg, u32 len, u32 period, u32 counter);
 struct pbft_crypt_trailer *pbft_crypt_set_nonce(void *msg, u32 len, u64 hash, u32 receiver);
 
 /*
- * Write @hash, the SipHash of the message's @len bytes under the nonce key, into the MAC field of a
- * message that is sent in fragments. No receiver verifies it, but pbft_frag_id() needs a value
- * there that depends on the whole message.
+ * Store @hash in the MAC field of a message that will be sent in fragments. @hash is the SipHash of
+ * the message's @len bytes under the nonce key. No receiver verifies it. It is there because
+ * pbft_frag_id() takes the fragments' id from that field, and the id must depend on the whole
+ * message.
  */
 static inline void pbft_crypt_mark(void *msg, u32 len, u64 hash)
 {

@@ -36,9 +36,10 @@ struct entry {
 	u32 permit;
 	u32 op_len;
 	u8 tags;
-	/* The daemon offered this result, and nobody has read it yet. */
+	/* The daemon cached this result in advance, and no client has read it yet. */
 	bool unread;
-	bool unpacks;			/* the permitted client may be served packed READs too */
+	/* In a client's permit: its READs of several operations may be served too. */
+	bool unpacks;
 	bool digested;			/* @digest is valid; it is computed on the first hit */
 	u16 tag[PBFT_TOPICS_MAX];
 	u8 bytes[];			/* the operation, followed by its result */
@@ -48,16 +49,17 @@ struct pbft_cache {
 	u64 seq;
 	u64 tick;
 	/*
-	 * Value of @tick, a logical clock, at the last invalidation of everything, and of each tag.
+	 * The time, by the logical clock @tick, at which the whole cache was last invalidated, and
+	 * at which each tag was.
 	 */
 	u64 all_changed, changed[TAGS];
 	u32 bytes, unread_bytes;
 	struct list_head by_use;	/* least recently used first */
-	/* results that the daemon offered and nobody has read, oldest first */
+	/* results that the daemon cached in advance and no client has read yet, oldest first */
 	struct list_head unread;
 	struct pbft_siphash_key secret;
 	struct entry *bucket[BUCKETS];
-	struct pbft_result packed;	/* result of the last packed READ */
+	struct pbft_result packed;	/* result of the last multi-operation READ */
 	u8 packed_bytes[PBFT_OP_MAX];
 };
 
@@ -65,7 +67,10 @@ struct pbft_cache {
 
 _Static_assert(sizeof(struct entry) + PBFT_CACHE_ENTRY_MAX <= 4096, "an entry needs one page at most");
 
-/* The size to charge for an entry: an upper bound of what the allocator rounds it up to. */
+/*
+ * Return the bytes that an entry counts against the cache's size. This is an upper bound on the
+ * allocator's rounded-up size.
+ */
 static u32 size_of(u32 op_len, u32 result_len)
 {
 	u32 size = 128;
@@ -184,9 +189,9 @@ void pbft_cache_invalidate(struct pbft_cache *c)
 }
 
 /*
- * Advance the cache to batch @seq, which changed the tags in @changed. Invalidate everything unless
- * @seq is the next batch, because after the daemon has undone a tentative batch it reports the same
- * number again, without the tags that the undone batch had changed.
+ * Advance the cache to batch @seq, and invalidate the results that depend on the tags in @changed.
+ * If @seq is not the next batch, invalidate everything. That happens when the daemon has undone a
+ * tentative batch: it then reports the same number again, but not what the undo has changed.
  */
 void pbft_cache_advance(struct pbft_cache *c, u64 seq, const struct pbft_tags *changed)
 {
@@ -347,9 +352,9 @@ bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 }
 
 /*
- * Answer @read from the cache. The core refuses that while clients have seen the results of a
- * tentative batch. The READ then goes to the daemon, because that batch may have committed by the
- * time that the daemon answers.
+ * Answer @read from the cache, or return false to have the daemon answer it. The cache cannot be
+ * used while clients have seen results of a batch that is not committed yet. That batch may well
+ * have committed by the time that the daemon answers.
  */
 bool pbft_cache_answer(struct pbft_cache *c, struct pbft_core *core, u64 now,
 		       const struct pbft_read *read)

@@ -29,8 +29,9 @@ struct pbft_entries {
 /* The hints for the cache that the daemon sends along with an answer. */
 struct pbft_cache_hints {
 	/*
-	 * For a READ: the result's invalidation tags, or NULL if it must not be cached. For a
-	 * batch: the changed tags, or NULL if everything may have changed.
+	 * Tags are hashes of keys, and tell the cache which results a write makes stale. For a
+	 * READ, these are the keys that its result depends on; NULL: do not cache it. For a batch,
+	 * they are the keys that it has changed; NULL: anything may have changed.
 	 */
 	const struct pbft_tags *tags;
 	struct pbft_entries entries;
@@ -52,12 +53,15 @@ void pbft_cache_advance(struct pbft_cache *c, u64 seq, const struct pbft_tags *c
 /* Invalidate all entries, without changing the batch number. */
 void pbft_cache_invalidate(struct pbft_cache *c);
 /*
- * Cache @ans until one of @tags changes. Any client for which the daemon has given a cacheable
- * answer may be served from it.
+ * Cache the answer @ans to @read until one of its invalidation tags, @tags, changes. The cache
+ * serves it to any client that has had a cacheable answer from the daemon.
  */
 void pbft_cache_insert(struct pbft_cache *c, const struct pbft_read *read,
 		       const struct pbft_read_answer *ans, const struct pbft_tags *tags);
-/* Cache the well-formed results in @entries, unless the cache is at a batch other than @seq. */
+/*
+ * Add the results in @entries, which are valid as of batch @seq, to the cache. Skip malformed ones.
+ * Do nothing if the cache is at a different batch.
+ */
 void pbft_cache_fill(struct pbft_cache *c, u64 seq, const struct pbft_entries *entries);
 /* Look up the cached answer to @read, which may be packed. *@ans is valid until the next call. */
 bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,

@@ -122,7 +122,7 @@ static void handle_output(struct pbft_instance *inst, struct pbft_core *core, u6
 	case PBFT_OUT_EVENT:
 		handle_core_event(inst, core, out);
 		break;
-	case PBFT_OUT_PERSIST:	/* a record gets here only after it has been written */
+	case PBFT_OUT_PERSIST:	/* nothing to do: it is already in the journal */
 		break;
 	default:
 		trace_pbft_task(inst, out->type, out->head.seq);

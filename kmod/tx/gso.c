@@ -56,10 +56,10 @@ struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out 
 }
 
 /*
- * Should the core now propose the requests that it has collected since pbft_burst_begin()? Not
- * while the daemon executes batches that clients wait for, because more batches would only queue
- * behind them, and not while the journal is behind. The daemon and the journal each call into the
- * core when they have caught up, which repeats this check.
+ * Since pbft_burst_begin() the core has been collecting requests for one batch. Should it propose
+ * them now? It keeps waiting while the journal is behind, or while the daemon executes batches that
+ * clients wait for, because a new batch would only queue behind those. This check runs again when
+ * the daemon or the journal has caught up.
  */
 bool pbft_burst_is_over(struct pbft_instance *inst)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Replies of one length to one address pass the network stack as one GSO packet, which wakes their
- * receiver once. They may be for one client with several outstanding requests, or for clients that
- * share a socket. A reply may thus overtake others, which clients have to expect anyway.
+ * Sends replies that have the same length and destination address as one GSO packet, so that the
+ * receiver wakes only once. This helps a client with several outstanding requests, and clients that
+ * share a socket. It can reorder replies, which clients must tolerate anyway.
  */
 #include "replies.h"
 #include "send.h"

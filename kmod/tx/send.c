@@ -190,8 +190,9 @@ static void send_fragments(const struct route *r, struct pbft_peer *peer,
 }
 
 /*
- * Copy the message as the receiver will reassemble it. An authenticator is filled in here, whereas
- * the caller appends a single MAC for each destination.
+ * Return a copy of the message with space for @auth bytes of authentication. If that is an
+ * authenticator (one MAC per replica), fill it in. A single MAC is left to the caller, because it
+ * differs for each destination.
  */
 static struct pbft_buf *whole_message(const struct route *r,
 				      const struct pbft_tx *tx, u32 auth)
@@ -234,7 +235,10 @@ static void send_one(const struct route *r, struct pbft_peer *peer,
 		send_small(r, peer, tx, NULL, auth);
 		return;
 	}
-	/* The message fits into one datagram. The copy @whole only supplies its authenticator. */
+	/*
+	 * The message fits into one datagram, so send the original. Only its authenticator is taken
+	 * from the copy in @whole.
+	 */
 	if (whole->len <= datagram_max(r->inst)) {
 		send_small(r, peer, tx, whole->data + len, auth);
 		return;

@@ -42,16 +42,19 @@ enum pbft_cmd {
 	PBFT_CMD_SET_KEY,	/* send with keys of generation PBFT_A_KEY_ID from now on */
 	/* From the daemon to the kernel. Each comment lists the command's attributes. */
 	PBFT_CMD_BIND,		/* PBFT_A_HEAD: the application's last batch; PBFT_A_TENTATIVE */
-	PBFT_CMD_EXECUTED,	/* PBFT_A_SEQ, PBFT_A_RESULT..., PBFT_A_ROOM */
-	PBFT_CMD_CHECKPOINTED,	/* PBFT_A_SEQ, PBFT_A_DIGEST */
-	PBFT_CMD_STATE_INSTALLED,	/* PBFT_A_SEQ, PBFT_A_DIGEST */
-	PBFT_CMD_PEER_SEND,	/* PBFT_A_PEER_ID, PBFT_A_DATA, split by PBFT_A_PEER_MTU */
+	PBFT_CMD_EXECUTED,	/* results of batch PBFT_A_SEQ: PBFT_A_RESULT..., PBFT_A_ROOM */
+	PBFT_CMD_CHECKPOINTED,	/* the snapshot at PBFT_A_SEQ has digest PBFT_A_DIGEST */
+	PBFT_CMD_STATE_INSTALLED,	/* a fetched state is in place: PBFT_A_SEQ, PBFT_A_DIGEST */
+	/*
+	 * Send PBFT_A_DATA to the daemon of PBFT_A_PEER_ID, in datagrams of PBFT_A_PEER_MTU bytes.
+	 */
+	PBFT_CMD_PEER_SEND,
 	/* From the kernel to the daemon. */
 	PBFT_CMD_APPLY,		/* PBFT_A_HEAD (including this batch), PBFT_A_REQUEST... */
-	PBFT_CMD_SNAPSHOT,	/* PBFT_A_SEQ */
-	PBFT_CMD_DISCARD,	/* PBFT_A_SEQ */
-	PBFT_CMD_FETCH_STATE,	/* PBFT_A_HEAD, PBFT_A_DIGEST, PBFT_A_PEERS */
-	PBFT_CMD_PEER_RECV,	/* PBFT_A_PEER_ID, PBFT_A_DATA */
+	PBFT_CMD_SNAPSHOT,	/* snapshot the state after batch PBFT_A_SEQ */
+	PBFT_CMD_DISCARD,	/* discard old snapshots: PBFT_A_SEQ */
+	PBFT_CMD_FETCH_STATE,	/* fetch state PBFT_A_DIGEST at PBFT_A_HEAD from PBFT_A_PEERS */
+	PBFT_CMD_PEER_RECV,	/* datagram PBFT_A_DATA from the daemon of PBFT_A_PEER_ID */
 	/* Multicast to the group "events". */
 	/*
 	 * Has PBFT_A_EVENT and the instance's status. For PBFT_NL_EV_EVIDENCE, PBFT_A_PEER_ID is
@@ -91,7 +94,7 @@ enum pbft_cmd {
 	PBFT_CMD_USAGE,
 	/* administration: hand over to the next primary; set PBFT_A_LEAVING if DOWN will follow */
 	PBFT_CMD_STEP_DOWN,
-	/* administration: ask for null batches up to the next checkpoint */
+	/* administration: force a checkpoint, by filling the log with null batches */
 	PBFT_CMD_HASTEN,
 	/* daemon to kernel: read the answers that instance PBFT_A_ID has in shared memory */
 	PBFT_CMD_ANSWERS,
@@ -107,12 +110,12 @@ enum pbft_attr {
 	PBFT_A_ID,		/* u32: the instance's id; the daemon gets it in BIND's reply */
 
 	/* configuration: PBFT_CMD_SET, and reported by GET */
-	PBFT_A_CLUSTER,		/* u64 */
-	PBFT_A_EPOCH,		/* u32 */
+	PBFT_A_CLUSTER,		/* u64: the cluster's id */
+	PBFT_A_EPOCH,		/* u32: the membership epoch */
 	PBFT_A_FAULTS,		/* u32: f, the number of faults to tolerate */
 	PBFT_A_SELF,		/* u32: our replica id */
 	PBFT_A_PRIVATE_KEY,	/* 32 bytes; write-only */
-	PBFT_A_PUBLIC_KEY,	/* 32 bytes: of PBFT_A_PRIVATE_KEY; GET only */
+	PBFT_A_PUBLIC_KEY,	/* 32 bytes, GET only: public key of PBFT_A_PRIVATE_KEY */
 	PBFT_A_MAC,		/* string: "siphash128" (default), or a crypto API name */
 	PBFT_A_MTU,		/* u32: bytes of UDP payload */
 	PBFT_A_CHECKPOINT_INTERVAL,	/* u32: K, in batches */
@@ -130,7 +133,7 @@ enum pbft_attr {
 	PBFT_A_REPLICA,		/* nested, repeated: PBFT_NODE_A_*; ids 0..n-1, each once */
 	PBFT_A_CLIENT,		/* nested, repeated: PBFT_NODE_A_* */
 	PBFT_A_SERVICE,		/* u32: enum pbft_service_kind */
-	PBFT_A_NULL_REPLY,	/* u32: bytes of the null service's results */
+	PBFT_A_NULL_REPLY,	/* u32: result size in bytes for PBFT_SERVICE_NULL */
 	PBFT_A_GENESIS,		/* flag, UP: this cluster has never run before */
 
 	/* status: GET, EVENT */
@@ -145,8 +148,8 @@ enum pbft_attr {
 	PBFT_A_CHECKPOINT,	/* u64: this replica's latest checkpoint */
 	PBFT_A_CHECKPOINT_DIGEST,	/* 32 bytes: state digest at PBFT_A_CHECKPOINT */
 	PBFT_A_FETCH_TARGET,	/* u64: the checkpoint that a state transfer is fetching */
-	PBFT_A_RECOVER_POINT,	/* u64: a recovering replica votes once this is stable */
-	PBFT_A_RECOVER_VIEW,	/* u64: the lowest view in which it may then vote */
+	PBFT_A_RECOVER_POINT,	/* u64: a recovering replica awaits this stable checkpoint */
+	PBFT_A_RECOVER_VIEW,	/* u64: the lowest view in which a recovering replica may vote */
 	PBFT_A_PENDING,		/* u32: number of pending client requests */
 	PBFT_A_MEMORY,		/* u64: bytes of requests and batches held */
 	PBFT_A_COUNTER,		/* nested, repeated: PBFT_COUNTER_A_* */
@@ -180,7 +183,10 @@ enum pbft_attr {
 	PBFT_A_READ_ONLY,	/* u32, configuration: 1: answer READs; equal on all nodes */
 	PBFT_A_SINCE,		/* u64: a READ's result has been the same since this batch */
 
-	/* flag; BIND: the daemon can undo a batch; APPLY: this one may have to be undone */
+	/*
+	 * Flag. In BIND, the daemon can undo a batch. In APPLY, this batch is not committed yet and
+	 * may have to be undone.
+	 */
 	PBFT_A_TENTATIVE,
 
 	/* string, status: a setting that all replicas must share and in which a peer differs */
@@ -189,7 +195,7 @@ enum pbft_attr {
 	/* health reports: SURVEY and USAGE */
 	PBFT_A_SEEN,		/* struct pbft_nl_seen and a REPORT; one for each replica, by id */
 	PBFT_A_TIMES,		/* struct pbft_nl_times; one for each of enum pbft_nl_phase */
-	PBFT_A_USAGE,		/* struct pbft_nl_usage */
+	PBFT_A_USAGE,		/* struct pbft_nl_usage: the daemon's storage usage */
 
 	/* for LOGGED replies, which tell a client that its request is committed and will execute */
 	/* u32, BIND's reply: the most bytes in a batch; also shows that PBFT_A_ROOM is supported */
@@ -197,12 +203,19 @@ enum pbft_attr {
 	/* u64, EXECUTED: the daemon has storage space for all batches up to this one */
 	PBFT_A_ROOM,
 
-	PBFT_A_RING,		/* struct pbft_nl_ring, BIND: send to the daemon by shared memory */
+	PBFT_A_RING,		/* struct pbft_nl_ring, in BIND: memory shared with the daemon */
 	PBFT_A_PASSIVE,		/* flag, SURVEY: do not send a new health query */
 
-	PBFT_A_TURN,		/* u32, configuration: checkpoint intervals per proposer; 0: off */
+	/*
+	 * u32, configuration: checkpoint intervals until the next replica becomes proposer; 0: no
+	 * rotation.
+	 */
+	PBFT_A_TURN,
 	PBFT_A_CRASH_ONLY,	/* u32, configuration: 1: crash faults only, not Byzantine */
-	/* 64 u32, configuration and SURVEY: voting weight by replica id; 0 stands for 1 */
+	/*
+	 * Array of 64 u32, in the configuration and in SURVEY: each replica's voting weight,
+	 * indexed by its id. The value 0 means weight 1.
+	 */
 	PBFT_A_WEIGHTS,
 
 	/* the kernel's cache of the results of READs */
@@ -211,11 +224,14 @@ enum pbft_attr {
 	 * supported
 	 */
 	PBFT_A_CACHE,
-	/* u16 each, READ_DONE: tags for the parts of the state that the result depends on. */
+	/*
+	 * Array of u16, in READ_DONE: cache invalidation tags, which stand for the parts of the
+	 * state that the result depends on.
+	 */
 	PBFT_A_TOPICS,
 	/*
-	 * u16 each, EXECUTED: tags for the parts of the state that the batch changed, which
-	 * invalidate cached results.
+	 * Array of u16, in EXECUTED: tags that stand for the parts of the state that the batch has
+	 * changed. Cached results with one of these tags become invalid.
 	 */
 	PBFT_A_CHANGED,
 
@@ -223,9 +239,15 @@ enum pbft_attr {
 
 	/* A module that supports one of the next three attributes supports all three. */
 	PBFT_A_JOURNAL_VERSION,	/* u32, BIND: the latest journal format that the daemon reads */
-	/* flag, BIND: a second ring, for the daemon's answers, follows the PBFT_A_RING in memory */
+	/*
+	 * Flag in BIND: the daemon writes its answers to a second shared-memory ring, which lies
+	 * right after the ring of PBFT_A_RING.
+	 */
 	PBFT_A_ANSWER_RING,
-	/* struct pbft_nl_entry each, EXECUTED, READ_DONE: results to cache before a client asks */
+	/*
+	 * Array of struct pbft_nl_entry, in EXECUTED and READ_DONE: results that the module should
+	 * cache before any client reads them.
+	 */
 	PBFT_A_ENTRIES,
 
 	PBFT_A_ENCRYPT,		/* u32, configuration: 1: datagrams are encrypted */
@@ -286,7 +308,7 @@ enum pbft_recovery_attr {
 	PBFT_RECOVERY_A_SCHEDULED,	/* flag: started by the schedule, not on request */
 	PBFT_RECOVERY_A_SEQ,	/* u64: the checkpoint that the recovery reached; status only */
 	PBFT_RECOVERY_A_TOTAL,	/* u32: pages of the state */
-	PBFT_RECOVERY_A_CHECKED,	/* u32: pages checked */
+	PBFT_RECOVERY_A_CHECKED,	/* u32: pages of the state checked so far */
 	PBFT_RECOVERY_A_DAMAGED,	/* u32: checked pages that were damaged */
 	PBFT_RECOVERY_A_REPAIRED,	/* u32: damaged pages that were repaired */
 	PBFT_RECOVERY_A_ENDED,	/* u64: when it ended, in ns since 1970; status only */
@@ -298,12 +320,12 @@ enum pbft_recovery_attr {
 enum pbft_recovery_state {
 	PBFT_RECOVERY_NONE,	/* no recovery has run since the instance was created */
 	PBFT_RECOVERY_RUNNING,
-	PBFT_RECOVERY_DONE,	/* ran to completion, whatever it found */
+	PBFT_RECOVERY_DONE,	/* it completed, whether or not it found damage */
 	PBFT_RECOVERY_GIVEN_UP,	/* timed out, or the daemon unbound */
 };
 
 enum pbft_journal_mode {
-	PBFT_JOURNAL_NONE,	/* any restart loses the replica's votes */
+	PBFT_JOURNAL_NONE,	/* no journal: any restart loses the replica's votes */
 	PBFT_JOURNAL_ASYNC,	/* a crash loses the votes; a clean shutdown does not */
 	PBFT_JOURNAL_SYNC,	/* the votes survive a crash */
 };
@@ -311,7 +333,7 @@ enum pbft_journal_mode {
 #define PBFT_JF_TORN	(1U << 0)	/* the journal ended in an incomplete write */
 #define PBFT_JF_DAMAGED	(1U << 1)	/* the journal had lost records, and was reset */
 #define PBFT_JF_FAILED	(1U << 2)	/* journal I/O failed, so the instance has stopped */
-#define PBFT_JF_OLD	(1U << 3)	/* the journal was an old copy: peers had seen more */
+#define PBFT_JF_OLD	(1U << 3)	/* peers have seen votes that the journal lacks */
 
 enum pbft_service_kind {
 	PBFT_SERVICE_DAEMON,	/* an application binds by netlink */
@@ -380,7 +402,8 @@ struct pbft_nl_request {
 };
 
 /*
- * In a READ, which then has no operation: return the stored result of operation t of the session.
+ * Flag of a READ that carries no operation. It asks the daemon for the stored result of the
+ * session's operation t.
  */
 #define PBFT_RF_STORED		(1U << 0)
 
@@ -389,8 +412,8 @@ struct pbft_nl_result {
 	__u8 data[];
 };
 
-#define PBFT_TOPICS_MAX		4	/* most tags in PBFT_A_TOPICS */
-#define PBFT_CHANGED_MAX	1024	/* most tags in PBFT_A_CHANGED */
+#define PBFT_TOPICS_MAX		4	/* most cache invalidation tags in PBFT_A_TOPICS */
+#define PBFT_CHANGED_MAX	1024	/* most cache invalidation tags in PBFT_A_CHANGED */
 #define PBFT_ENTRIES_MAX	49152	/* most bytes in PBFT_A_ENTRIES */
 
 /*
@@ -418,7 +441,7 @@ struct pbft_nl_entry {
  * Shared memory for messages to the daemon: see "The ring" in Documentation/internals/netlink.rst.
  */
 struct pbft_nl_ring {
-	__u64 address;		/* of a zeroed, page-aligned struct pbft_ring_memory */
+	__u64 address;		/* address of a zeroed, page-aligned struct pbft_ring_memory */
 	__u32 size;		/* bytes in messages[]: a power of two, PBFT_RING_MIN to _MAX */
 	__u32 bell;		/* the caller's eventfd, which the kernel signals to wake it */
 };
@@ -443,7 +466,8 @@ struct pbft_nl_seen {
 	__u64 age;		/* ns since the REPORT arrived; all bits set: none has */
 	__u64 delay;		/* ns from our query to the arrival of the REPORT */
 	__s64 clock_ahead;	/* ns by which the replica's clock is ahead of ours */
-	__u32 epoch;		/* epoch in the last datagram that we dropped from this replica */
+	/* Membership epoch of this replica's last datagram that we dropped. */
+	__u32 epoch;
 	/*
 	 * Why we last dropped a datagram from this replica; 0 if we have dropped none since its
 	 * last authentic message.
@@ -455,8 +479,8 @@ struct pbft_nl_seen {
 
 enum pbft_nl_phase {
 	PBFT_PHASE_PREPARE,	/* from a batch's PRE-PREPARE until it is prepared */
-	PBFT_PHASE_COMMIT,	/* from prepared until committed */
-	PBFT_PHASE_EXECUTE,	/* from committed until the application has answered */
+	PBFT_PHASE_COMMIT,	/* from the time a batch is prepared until it commits */
+	PBFT_PHASE_EXECUTE,	/* from a batch's commit until the application has executed it */
 	PBFT_PHASE_FLUSH,	/* one flush of the journal */
 	PBFT_PHASES
 };
@@ -466,8 +490,8 @@ enum pbft_nl_phase {
 struct pbft_nl_times {
 	__u64 sum;		/* sum of all samples, in ns */
 	/*
-	 * Histogram of the samples. Each counts in the first bucket i for which it is at most 2^i
-	 * microseconds. The last bucket is unbounded.
+	 * Histogram of the samples. A sample counts in the first bucket i whose limit, 2^i
+	 * microseconds, it does not exceed. The last bucket has no limit.
 	 */
 	__u64 count[PBFT_TIMES_BUCKETS];
 };

@@ -56,9 +56,9 @@ bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch
 }
 
 /*
- * The membership change became final in batch @c. The epoch ends at a checkpoint at least
- * pbft_logged_lead() batches later, because a replica that has not executed @c yet may already have
- * promised clients, in LOGGED replies, that those batches will execute.
+ * The membership change became final in batch @c. End the epoch at a checkpoint at least
+ * pbft_logged_lead() batches after @c. Replicas may promise clients that many batches ahead that
+ * their requests will execute, and those promises must be kept.
  */
 u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k)
 {
@@ -80,7 +80,8 @@ bool pbft_epoch_executes(u64 end, u64 seq)
 }
 
 /*
- * Refuse reads at the epoch's last batch, @end, because the next epoch may have changed the state.
+ * Refuse reads once the state has reached the epoch's last batch, @end. The next epoch may already
+ * have executed writes that this state lacks.
  */
 bool pbft_epoch_reads(u64 end, u64 seq)
 {
@@ -112,9 +113,8 @@ u32 pbft_epoch_records(const struct pbft_wire_id *id, const struct pbft_epoch_st
 	out[2] = out[1];
 	out[2].code = PBFT_REC_CHECKPOINT;
 	/*
-	 * A replica without the state still records the starting checkpoint, because a view change
-	 * needs f + 1 replicas to list that checkpoint, and possibly only one replica has its
-	 * state.
+	 * Record the epoch's first checkpoint even if we lack its state. A view change needs f + 1
+	 * replicas to list that checkpoint, and perhaps only one has the state.
 	 */
 	if (!start->has_state) {
 		out[2].code = PBFT_REC_BASE;

@@ -53,16 +53,15 @@ bool pbft_epoch_executes(u64 end, u64 seq);
 /* May the application answer a READ from the state after batch @seq? */
 bool pbft_epoch_reads(u64 end, u64 seq);
 /*
- * May the daemon replace its undamaged state, at batch @at, by fetching the state at @target? By
- * the time that it sees the core's request, the daemon may have executed and signed the epoch's
- * last batch, @end. It must not replace that final state by an older one. The core asks for a newer
- * state after a while.
+ * May the daemon, whose undamaged state is at batch @at, fetch the state at @target as the core
+ * asks? It may not if it has meanwhile executed and signed the epoch's last batch, @end, and
+ * @target is older. After a refusal the core eventually asks for a newer state.
  */
 bool pbft_epoch_fetches(u64 end, u64 at, u64 target);
 /*
- * Limit @room, the last batch for which the application has storage space, to the epoch's last
- * batch @end, because later batches never execute. The result is the argument for
- * pbft_allow_logged().
+ * Return the last batch whose clients may get a reply before execution (see pbft_allow_logged()).
+ * @room is the last batch for which the application has storage space. It is capped at @end, the
+ * epoch's last batch, because later batches never execute.
  */
 u64 pbft_epoch_logged_limit(u64 end, u64 room);
 

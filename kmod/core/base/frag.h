@@ -42,10 +42,12 @@ u32 pbft_frag_size(u32 mtu);
 u32 pbft_frag_count(u32 mtu, u32 len);
 
 /*
- * The id of a complete message, authentication included. A retransmission has the same id, so that
- * fragments of both can be combined. The id needs no hashing, because a message ends in MACs over
- * all of it, and only the sender can make those collide. It uses the last two MACs, because the
- * sender's own entry in an authenticator is empty.
+ * Return the id that all fragments of @msg carry. @msg includes its authentication. A
+ * retransmission gets the same id, so that fragments of both transmissions can be combined.
+ *
+ * The id is taken from the MACs at the end of the message. They cover all of it, and only the
+ * sender can make them collide. Two MACs are used, because one may be the sender's own entry in an
+ * authenticator, which is empty.
  */
 #define PBFT_FRAG_ID_FROM	(2u * PBFT_MAC_LEN)
 u64 pbft_frag_id(const void *msg, u32 len);

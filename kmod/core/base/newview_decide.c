@@ -41,10 +41,12 @@ static const struct pbft_vc_pq *find_q(const struct pbft_view_change *vc,
 }
 
 /*
- * Return a view v for which this VIEW-CHANGE shows that nothing committed at @seq in any view
- * before v, or -1 if there is none. There are two such cases. Its sender has pre-prepared two
- * digests at @seq, and v is the view of the older one. Or its sender reports that a crash lost its
- * votes in view v (see struct pbft_vc_lost).
+ * Return a view v such that, according to this VIEW-CHANGE, nothing committed at @seq before v.
+ * Return -1 if it implies no such view.
+ *
+ * If its sender has pre-prepared two digests at @seq, v is the view of the older one. If its sender
+ * lost its votes of some view in a crash (struct pbft_vc_lost), v is that view. If both apply, the
+ * later view is returned.
  */
 static s64 alt_view(const struct pbft_view_change *vc, u64 seq)
 {
@@ -173,10 +175,12 @@ static u64 member(const struct pbft_vcset *s, u32 i)
 }
 
 /*
- * The replicas in @hold list the same digest for checkpoint @seq. Do the VIEW-CHANGEs in @s show
- * that this digest is the stable one? A sender whose low water mark h equals @seq lists the stable
- * digest, whereas one with a lower h may have a damaged state. Only older releases may omit the
- * digest of their h.
+ * The replicas in @hold list the same digest for checkpoint @seq. Do the VIEW-CHANGEs in @s prove
+ * that this digest is the stable one?
+ *
+ * Only senders whose low water mark equals @seq know the stable digest. One with a lower mark may
+ * list that of a damaged state. Older releases may omit the digest at their mark. If no sender
+ * lists it, it is enough that f + 1 marks have reached @seq.
  */
 static bool base_stable(const struct pbft_vcset *s, u64 seq, u64 hold)
 {
@@ -207,7 +211,10 @@ static bool base_ok(const struct pbft_vcset *s, u64 seq,
 	for (i = 0; i < s->count; i++) {
 		const struct pbft_vc_c *cs = pbft_vc_cs(s->vc[i]);
 
-		/* this sender's log reaches back to @seq, whether or not it lists the checkpoint */
+		/*
+		 * count each sender whose low water mark is at most @seq, even if it does not list
+		 * this checkpoint
+		 */
 		if (le64_to_cpu(s->vc[i]->h) <= seq)
 			reach |= member(s, i);
 		for (j = 0; j < le32_to_cpu(s->vc[i]->c_count); j++)
@@ -244,8 +251,8 @@ bool pbft_decide_base(const struct pbft_vcset *s, u64 *seq,
 /* ---- deciding the batch at one sequence number ---------------------------- */
 
 /*
- * Does this VIEW-CHANGE report on @seq? It does if its sender's low water mark is below @seq. Sn is
- * the set of such VIEW-CHANGEs.
+ * Does this VIEW-CHANGE say anything about @seq? It does if its sender's low water mark is below
+ * @seq. The "sn" in the name stands for the set of such VIEW-CHANGEs.
  */
 static bool in_sn(const struct pbft_view_change *vc, u64 seq)
 {
@@ -253,7 +260,8 @@ static bool in_sn(const struct pbft_view_change *vc, u64 seq)
 }
 
 /*
- * Condition A1 of the paper: a quorum prepared nothing at @seq after @view, and only @d in @view.
+ * Condition A1 of the paper: no replica of some quorum has prepared anything that conflicts with
+ * (@d, @view) at @seq, that is, any batch in a later view or another digest in @view.
  */
 static bool cond_a1(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d, u64 view)
@@ -277,8 +285,9 @@ static bool cond_a1(const struct pbft_vcset *s, u64 seq,
 }
 
 /*
- * Condition A2 of the paper: f + 1 different VIEW-CHANGEs each report that @d was pre-prepared in
- * @view or later, or show that nothing committed at @seq before @view (see alt_view()).
+ * Condition A2 of the paper: f + 1 VIEW-CHANGEs support digest @d at @seq. A VIEW-CHANGE does so if
+ * it lists @d as pre-prepared in @view or later. It also does if it shows that nothing committed at
+ * @seq before @view (see alt_view()).
  */
 static bool cond_a2(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d, u64 view)
@@ -303,8 +312,8 @@ static bool cond_a2(const struct pbft_vcset *s, u64 seq,
 }
 
 /*
- * Return the (f + 1)-th largest alt_view() in @s. A correct replica has reported at least that
- * view, so a batch prepared at @seq in a lower view cannot have committed.
+ * Return a view before which no batch can have committed at @seq. Each VIEW-CHANGE in @s implies
+ * such a view (alt_view()). Take the (f + 1)-th largest, so that a correct replica backs it.
  */
 static s64 alt_bound(const struct pbft_vcset *s, u64 seq)
 {

@@ -37,8 +37,10 @@ bool pbft_decide_base(const struct pbft_vcset *s, u64 *seq,
 
 enum pbft_decision {
 	PBFT_UNDECIDED,
-	PBFT_DECIDE_NULL,	/* condition B: nothing can have committed */
-	PBFT_DECIDE_BATCH,	/* conditions A1 and A2 hold for the digest */
+	/* Propose a null batch: no batch can have committed (the paper's condition B). */
+	PBFT_DECIDE_NULL,
+	/* Propose the batch with this digest (the paper's conditions A1 and A2 hold). */
+	PBFT_DECIDE_BATCH,
 };
 
 /**
@@ -55,14 +57,17 @@ enum pbft_decision pbft_decide(const struct pbft_vcset *s, u64 seq,
 					    bool endorsed),
 			       void *arg, struct pbft_digest *out);
 
-/* Does a VIEW-CHANGE in @s list @d as prepared at @seq, in a view for which A1 and A2 hold? */
+/*
+ * May the new view propose digest @d at @seq? It may if a VIEW-CHANGE in @s lists @d as prepared,
+ * in a view for which the paper's conditions A1 and A2 hold.
+ */
 bool pbft_decide_supports(const struct pbft_vcset *s, u64 seq,
 			  const struct pbft_digest *d);
 
 /*
- * Do f + 1 VIEW-CHANGEs list @d as pre-prepared (in Q) at @seq, so that at least one correct
- * replica found its requests authentic? Unlike in condition A2, a VIEW-CHANGE that lists only other
- * digests does not count.
+ * Do f + 1 VIEW-CHANGEs list digest @d as pre-prepared at @seq? Then at least one correct replica
+ * has authenticated the batch's requests. This is stricter than condition A2, which also counts
+ * some VIEW-CHANGEs that list only other digests.
  */
 bool pbft_decide_endorsed(const struct pbft_vcset *s, u64 seq,
 			  const struct pbft_digest *d);

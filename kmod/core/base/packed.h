@@ -33,12 +33,15 @@ struct pbft_packed_op {
 /* A packed result is a sequence of these. Consecutive equal results must share one entry. */
 struct pbft_packed_result {
 	u8 status;		/* PBFT_ST_OK, PBFT_ST_APP_ERROR or one of those below */
-	u8 count;		/* operations that have this result */
+	u8 count;		/* how many operations share this result */
 	__le16 len;
 	u8 result[];
 } __packed;
 
-/* Status in a packed READ's result: the client must send this operation again, unpacked. */
+/*
+ * The status of one operation in a READ that carries several (a packed READ). It tells the client
+ * to send that operation again in a message of its own.
+ */
 #define PBFT_PACKED_ALONE	0x80
 /*
  * Status in a packed REQUEST's result: this operation's result did not fit, and the entry holds its
@@ -121,7 +124,10 @@ struct pbft_packed_writer {
 	struct pbft_packed_result *last;
 };
 
-/* Does a result of @len bytes fit, leaving space for a digest of each of the @later results? */
+/*
+ * Does a result of @len bytes fit into the packed reply? Space must remain for at least a digest of
+ * each of the @later results that follow it.
+ */
 static inline bool pbft_packed_fits(const struct pbft_packed_writer *w, u32 len, u32 later)
 {
 	const u32 header = sizeof(struct pbft_packed_result);

@@ -29,13 +29,16 @@ const struct pbft_voters *pbft_voters_init(struct pbft_voters *v, const struct p
 
 /* The default of cfg->f: the most weight that may fail under its fault model and weights. */
 u32 pbft_default_faults(const struct pbft_config *cfg);
-/* The largest number of members of @set whose total weight is at most @weight. */
+/* Return how many members of @set, at most, fit within a total voting weight of @weight. */
 u32 pbft_most_within(const struct pbft_voters *v, u64 set, u32 weight);
-/* The largest k such that any k members of @set weigh at most @weight. */
+/*
+ * Return the largest k for which every choice of k members of @set has a total voting weight of at
+ * most @weight.
+ */
 u32 pbft_any_within(const struct pbft_voters *v, u64 set, u32 weight);
 /*
- * The (f + 1)-th largest @value[id] in @set, so that a correct replica has at least that value. 0
- * if there is none.
+ * Return the (f + 1)-th largest @value[id] among the replicas in @set, or 0 if there are too few.
+ * At least one correct replica has that value or a larger one.
  */
 u64 pbft_honest_bound(const struct pbft_voters *v, u64 set, const u64 *value);
 
@@ -69,7 +72,10 @@ static inline bool pbft_is_quorum(const struct pbft_voters *v, u64 set)
 	return pbft_weight(v, set) >= v->quorum;
 }
 
-/* Is at least one member of @set not Byzantine, so that what all of them report is true? */
+/*
+ * Does @set contain at least one replica that is not Byzantine? Then anything that all its members
+ * report is true.
+ */
 static inline bool pbft_has_honest(const struct pbft_voters *v, u64 set)
 {
 	return pbft_weight(v, set) > v->byzantine;
@@ -82,8 +88,8 @@ static inline bool pbft_has_survivor(const struct pbft_voters *v, u64 set)
 }
 
 /*
- * Does @set share an honest replica with every quorum? If a quorum has q replicas, @set needs n - q
- * + f + 1.
+ * Does @set share at least one non-Byzantine replica with every quorum? With quorums of size q,
+ * that takes (n - q) + (f + 1) replicas.
  */
 static inline bool pbft_meets_quorums(const struct pbft_voters *v, u64 set)
 {

@@ -9,7 +9,8 @@
 
 #include "types.h"
 
-#define PBFT_RELAYS	0x7ffe0000u	/* a relay's client id is this plus its voter's Serial */
+/* A voter submits open clients' requests as client PBFT_RELAYS + its serial number. */
+#define PBFT_RELAYS	0x7ffe0000u
 
 static inline bool pbft_is_relay(u32 client)
 {

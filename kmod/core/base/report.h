@@ -10,10 +10,11 @@
 #include "wire.h"
 
 enum pbft_report_kind {
-	PBFT_REPORT_QUERY = 1,	/* asks for an ANSWER, and makes the receiver ASK its peers */
-	PBFT_REPORT_ASK,	/* asks for an ANSWER, but the receiver does not ask its peers */
-	PBFT_REPORT_ANSWER,	/* its seq echoes that of the QUERY or ASK */
-	PBFT_REPORT_LARGE,	/* padded to the Mtu to test the path; sent before each query */
+	PBFT_REPORT_QUERY = 1,	/* requests a report, and makes the receiver query its peers too */
+	PBFT_REPORT_ASK,	/* requests a report, without further queries by the receiver */
+	PBFT_REPORT_ANSWER,	/* the requested report; its seq echoes that of the request */
+	/* Tests the network path with a full-MTU datagram before each query. */
+	PBFT_REPORT_LARGE,
 };
 
 #define PBFT_RPF_VOTES		0x001
@@ -66,14 +67,15 @@ struct pbft_report {
 	__le64 since_commit;		/* time since the last commit */
 	__le64 waits;		/* for how long the sender's application has not responded */
 	__le64 flush;		/* typical duration of a journal flush */
-	__le64 flushing;	/* duration of the flush in progress so far */
+	__le64 flushing;	/* how long the current journal flush has been running */
 	__le64 h, committed, executed;
 	/* Storage usage; all three are unknown if state_limit is 0. */
 	__le64 state_bytes, state_limit, disk_free;
 	/* Sets of replicas, with one bit for each id. */
 	__le64 unanswered;	/* peers that do not answer the sender's health queries */
 	__le64 refused;		/* peers whose messages the sender rejects */
-	__le64 small_only;	/* peers whose small messages arrive, but not those of full Mtu */
+	/* Peers whose small messages arrive, while those of full MTU size are lost. */
+	__le64 small_only;
 	__le64 older;		/* peers that run a release without REPORT */
 	__le64 faulty;		/* peers that have equivocated recently */
 	/* checksums of public keys, from pbft_key_checksum(); 0 if raw keys are configured */

@@ -13,21 +13,23 @@
 #include "wire.h"
 
 #define PBFT_SUBCLIENTS		0x78000000u
-/* Client ids per key; index 0 is the registered client itself. */
+/* How many client ids share one key: the registered client (index 0) and its sub-clients. */
 #define PBFT_KEY_USERS		128u
 #define PBFT_OWNER_MAX		0x7ffffu
 
 /*
- * The view field of a HELLO names the sender's machine. While that machine holds the lease on a
- * client id, replicas refuse other machines with PBFT_HELLO_BUSY as the seq of the HELLO-ACK. Each
- * HELLO renews the lease. Machine 0 takes no lease and ignores those of others. Leases only keep
- * processes from replacing each other's sessions; exactly-once execution does not depend on them.
+ * A client id is leased to one machine at a time. A HELLO carries its sender's machine id in the
+ * view field, and renews that machine's lease. Replicas refuse other machines with a HELLO-ACK
+ * whose seq is PBFT_HELLO_BUSY. Machine id 0 takes no lease and ignores existing ones.
+ *
+ * Leases only keep processes from replacing each other's sessions. Exactly-once execution does not
+ * depend on them.
  */
 #define PBFT_LEASE_NS		30000000000ULL
 #define PBFT_HELLO_BUSY		((u64)S64_MAX)
 /*
- * A client sends a HELLO with this session number and a machine id to detect old replicas. Releases
- * that support sub-clients ignore such a HELLO, and older ones answer it.
+ * A client detects replicas that lack sub-client support by a HELLO with this session number and a
+ * machine id. Only such older replicas answer it.
  */
 #define PBFT_HELLO_PROBE	1
 

@@ -37,16 +37,18 @@ enum pbft_type {
 	PBFT_RELAY,		/* forwards another node's message with its authenticator */
 	PBFT_QUERY_STABLE,
 	PBFT_REPLY_STABLE,
-	PBFT_REJOIN,		/* asks peers to advance the log, so the sender may vote again */
+	PBFT_REJOIN,		/* a replica that lost its state asks peers to advance the log */
 	PBFT_NACK,		/* names clients whose MACs are invalid at the sender */
-	PBFT_ENDORSE,		/* attests that a client's request had a valid MAC at the sender */
+	/* Tells peers that a client's request had a valid MAC for the sender. */
+	PBFT_ENDORSE,
 	PBFT_FRAGMENT,		/* a piece of a message above the MTU */
 	PBFT_PEER_DATA,		/* daemon to daemon; the core never sees it */
 	PBFT_HELLO,		/* client -> replica: announces the client's address */
 	PBFT_HELLO_ACK,
 	PBFT_READ,		/* client -> replica: a read that is not ordered */
 	PBFT_READ_REPLY,
-	PBFT_HEARD,		/* tells a peer the highest journal record count seen from it */
+	/* Tells a peer the highest count of journal records that it has reported to us. */
+	PBFT_HEARD,
 	PBFT_PREPARE_EARLY,	/* a PREPARE sent before its journal record is durable */
 	PBFT_REPORT,		/* replica health, for operators: report.h */
 	PBFT_TYPE_MAX = PBFT_REPORT,
@@ -105,13 +107,16 @@ struct pbft_reply {
 	__le32 client;
 	u8 status;		/* enum pbft_reply_status */
 	u8 flags;		/* PBFT_REPLY_* */
-	/* READ-REPLY: the result was unchanged for this many batches before seq. REPLY: 0. */
+	/*
+	 * In a READ-REPLY: the read would have had the same result during this many batches before
+	 * seq. In a REPLY: 0.
+	 */
 	__le16 same;
 	__le64 session;
 	__le64 t;
 	struct pbft_digest result_digest;	/* pbft_result_digest() */
 	__le32 result_len;	/* bytes in @result: full_len, or 0 if only the digest is sent */
-	__le32 full_len;	/* length of the result that result_digest covers */
+	__le32 full_len;	/* bytes of the whole result, even if only its digest is sent */
 	u8 result[];
 } __packed __aligned(8);
 
@@ -188,9 +193,11 @@ struct pbft_checkpoint {
 	struct pbft_hdr hdr;
 	/* pbft_checkpoint_digest() of seq and the next three fields */
 	struct pbft_digest digest;
-	struct pbft_digest app;		/* digest of the application's state, sessions included */
+	/* Digest of the application's state, including the client sessions. */
+	struct pbft_digest app;
 	struct pbft_digest chain;	/* hash chain over batches 1..seq */
-	__le64 time;		/* agreed time after batch seq */
+	/* The timestamp that all replicas have agreed on, as of batch seq. */
+	__le64 time;
 	__le32 flags;		/* PBFT_CK_STABLE: the checkpoint is stable at the sender */
 	__le32 reserved;
 } __packed __aligned(8);
@@ -210,8 +217,8 @@ struct pbft_vc_pq {
 } __packed __aligned(8);
 
 /*
- * An entry of a VIEW-CHANGE: a crash may have lost the sender's votes in @view, from sequence
- * number @from on. None of these sequence numbers had committed in an earlier view.
+ * An entry of a VIEW-CHANGE. It says that the sender may have lost, in a crash, its votes in @view
+ * from sequence number @from on. None of those sequence numbers had committed in an earlier view.
  */
 struct pbft_vc_lost {
 	__le64 from;
@@ -240,7 +247,8 @@ struct pbft_vc_ack {
 	struct pbft_hdr hdr;
 	__le32 origin;		/* the sender of the acknowledged VIEW-CHANGE */
 	__le32 reserved;
-	struct pbft_digest digest;	/* pbft_vc_digest() */
+	/* Digest of the acknowledged VIEW-CHANGE: pbft_vc_digest(). */
+	struct pbft_digest digest;
 } __packed __aligned(8);
 
 struct pbft_nv_v {
@@ -262,7 +270,10 @@ struct pbft_new_view {
 	u8 body[];		/* struct pbft_nv_v V[], struct pbft_digest X[] */
 } __packed __aligned(8);
 
-/* STATUS. The header holds the sender's view, and the seq up to which it has committed all. */
+/*
+ * STATUS. The header holds the sender's view. Its seq says that the sender has committed all
+ * batches up to that sequence number.
+ */
 struct pbft_status_msg {
 	struct pbft_hdr hdr;
 	__le64 h;		/* the sender's low water mark */
@@ -289,7 +300,7 @@ struct pbft_status_msg {
 #define PBFT_STF_HAVE_NEW_VIEW	0x02
 #define PBFT_STF_MUTE		0x04	/* the sender is recovering and does not vote */
 #define PBFT_STF_EARLY		0x08	/* the sender supports PREPARE-EARLY */
-/* The sender has proof that its checkpoint h is stable. */
+/* The sender has proof that the checkpoint at its low water mark is stable. */
 #define PBFT_STF_PROVEN		0x40000000
 #define PBFT_STF_LEAVING	0x80000000	/* the sender is about to stop: see handover.c */
 /*
@@ -332,9 +343,9 @@ struct pbft_query_stable {
 	__le64 nonce;
 } __packed __aligned(8);
 
-/* The sender has lost its state; answered by REPLY-STABLE. */
+/* The sender has lost its state and asks for peers' checkpoints. They answer with REPLY-STABLE. */
 #define PBFT_QUERY_ESTIMATE	0
-/* The sender checks its journal for a rollback; answered by HEARD. */
+/* The sender asks whether its journal is outdated. Peers answer with a HEARD message. */
 #define PBFT_QUERY_HEARD	1
 
 /* REPLY-STABLE. The header holds the replier's view and, as seq, its last checkpoint. */
@@ -391,7 +402,10 @@ struct pbft_endorse {
 
 struct pbft_fragment {
 	struct pbft_hdr hdr;
-	/* derived from the message's bytes, so that fragments of retransmissions can be combined */
+	/*
+	 * The same in all fragments of a message. It is derived from the message's bytes, so that
+	 * fragments of retransmissions can be combined.
+	 */
 	__le64 id;
 	__le32 total;		/* bytes of the whole message, authentication included */
 	__le32 offset;		/* a multiple of the fragment size */
@@ -420,7 +434,10 @@ struct pbft_hello_ack {
 	__le64 session;		/* echoes the session of the HELLO */
 } __packed __aligned(8);
 
-/* As the seq of a HELLO-ACK: the client has a newer session, so this one gets no more replies. */
+/*
+ * Value of a HELLO-ACK's seq field: the client has started a newer session, so this session gets no
+ * more replies.
+ */
 #define PBFT_HELLO_REPLACED	0
 
 /* The fields of a well-formed header, in host byte order. */
@@ -510,9 +527,11 @@ void pbft_result_digest(struct pbft_digest *out, u8 status, const void *result,
 #define PBFT_COPY_STEP	16
 
 /*
- * Hash the client MACs in a batch, which tell apart copies of the batch that have the same digest.
- * Pass the authenticators of its requests in order, at most PBFT_COPY_STEP in each call, with
- * @first set in the first call. The leading bytes of the result are the struct pbft_copy.
+ * Add @count requests' authenticators to the running hash @copy. The hash tells apart copies of a
+ * batch that have the same digest but different client MACs.
+ *
+ * Pass the authenticators in batch order, at most PBFT_COPY_STEP per call, and set @first in the
+ * first call. The leading bytes of the final hash form a struct pbft_copy.
  */
 void pbft_copy_next(struct pbft_digest *copy, bool first, const struct pbft_iov *macs, u32 count);
 

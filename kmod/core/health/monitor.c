@@ -76,7 +76,10 @@ void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *c)
 		if (c->view == w->view)
 			record_latency(&w->times[w->phase], now - w->phase_at);
 		w->phase_at = now;
-		/* after the last phase, skip batches proposed meanwhile, whose start we missed */
+		/*
+		 * The sampled batch has finished its last phase. Do not sample the batches that
+		 * were proposed meanwhile, because we missed their start.
+		 */
 		if (++w->phase == PBFT_PHASE_FLUSH)
 			w->seq = c->max_seen;
 	}

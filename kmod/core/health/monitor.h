@@ -28,16 +28,19 @@ struct pbft_host_info {
 
 struct pbft_monitor_peer {
 	u64 heard;		/* time of the peer's last authentic message */
-	u64 refused;		/* time of its last rejected message; 0 after an authentic one */
-	u64 hinted;		/* when we last answered a query from it that failed our checks */
+	/* When we last rejected a message from it; an authentic one resets this to 0. */
+	u64 refused;
+	/* When we last answered a health query from it that we had rejected. */
+	u64 hinted;
 	u64 faulty;		/* when it last equivocated */
 	u64 answered;		/* when its last REPORT arrived; 0: never */
 	u64 question;		/* when we sent the last health query that this peer answered */
-	u32 unanswered;		/* queries that we have sent it since @question */
+	/* Health queries that we have sent it since the last one that it answered. */
+	u32 unanswered;
 	/*
-	 * Health queries received from this peer since its last REPORT that was padded to the Mtu.
-	 * The peer sends a padded REPORT before each query, so a high count means that large
-	 * datagrams are lost.
+	 * How many health queries this peer has sent us since its last full-MTU test datagram
+	 * arrived. It sends one before each query, so a high count means that the network loses
+	 * large datagrams.
 	 */
 	u32 small;
 	struct pbft_nl_seen seen;
@@ -68,7 +71,7 @@ struct pbft_monitor {
 
 	/* The monitor samples one batch at a time and times its phases. */
 	u64 seq, view;
-	u32 phase;		/* enum pbft_nl_phase; PBFT_PHASE_FLUSH: no batch is sampled */
+	u32 phase;		/* the sampled batch's phase; PBFT_PHASE_FLUSH: none is sampled */
 	u64 phase_at;
 	u64 flush_at;		/* start of the journal flush in progress; 0: none */
 	u64 flush[3];		/* durations of the last three journal flushes */
@@ -96,8 +99,8 @@ static inline void pbft_monitor_received(struct pbft_monitor *w, u64 now, u32 se
 }
 
 /*
- * Is @drop a reason that may mean that the sender is misconfigured? A datagram that is dropped for
- * such a reason has a complete header.
+ * Does drop reason @drop suggest that the sender is misconfigured? If so, the dropped datagram is
+ * known to have a complete header.
  */
 static inline bool pbft_monitor_tracks(enum pbft_drop drop)
 {
@@ -119,8 +122,8 @@ enum pbft_nl_event pbft_event_of_core(u8 code);
 /* ---- report.c: exchanging REPORTs with peers ------------------------------ */
 
 /*
- * REPORTs that the host must send, with one MAC each, and then release. The caller passes the
- * struct in empty, and it may stay empty.
+ * Returns health REPORTs to the host, which must send each with one MAC and then release it. The
+ * caller passes in an empty struct, which stays empty if there is nothing to send.
  */
 struct pbft_reports {
 	/* Goes to the node that sent the query; for a client, to the query's source address. */

@@ -12,11 +12,11 @@
 #define ASK_EVERY	(100 * MS)
 #define QUERY_DURATION	(3000 * MS)	/* results of queries are stale after this */
 /*
- * A rejected sender is reported for this long. A client that gets no replies repeats its HELLO
- * every 10 s, so it stays in the report.
+ * How long our health report lists a sender whose messages we rejected. An unanswered client
+ * repeats its HELLO every 10 s, which keeps it listed.
  */
 #define REFUSED_FOR	(15000 * MS)
-/* A fault is reported after this many queries in a row fail. */
+/* We report a problem with a peer after this many health queries in a row have failed. */
 #define MISSES		4
 
 _Static_assert(sizeof(struct pbft_report) + PBFT_MAC_LEN <= PBFT_MTU_MIN, "a report must fit into one datagram");
@@ -95,7 +95,10 @@ static void put_peers(struct pbft_report *m, const struct pbft_monitor *w,
 			m->refused |= bit;
 		if (asking && p->small >= MISSES)
 			m->small_only |= bit;
-		/* a peer whose STATUS does not offer PREPARE-EARLY is also too old for REPORT */
+		/*
+		 * Detect a peer that is too old to send REPORTs: such releases also lack early
+		 * votes, which its STATUS shows.
+		 */
 		if (c->peers[i].status_at && !c->peers[i].early)
 			m->older |= bit;
 		if (within(now, p->faulty, c->cfg.t_max))
@@ -119,8 +122,9 @@ static u16 flags_of(const struct pbft_monitor *w, const struct pbft_core *c)
 }
 
 /*
- * Return for how long the application has failed to respond. It must return the results of each
- * committed batch and, once it has sent a storage usage report, send another in each interval.
+ * Return for how long the application has been unresponsive. It owes us the results of each
+ * committed batch. Once it has reported its storage usage, it also owes us a new report in every
+ * PBFT_USAGE_INTERVAL.
  */
 static u64 app_overdue(const struct pbft_monitor *w, u64 now)
 {
@@ -180,7 +184,10 @@ static struct pbft_buf *build_report(struct pbft_monitor *w, const struct pbft_c
 	return buf;
 }
 
-/* ---- sending health queries ----------------------------------------------- */
+/*
+ * A health query carries its send time plus this random salt in its seq field, so that answers to
+ * queries from before a restart do not match.
+ */
 
 /* A query's seq is its time plus this salt, so that answers from before a restart do not match. */
 static u64 salt(const struct pbft_monitor *w)
@@ -223,7 +230,7 @@ static void store_report(struct pbft_monitor *w, const struct pbft_core *c, u64 
 		p->question = asked;
 		p->unanswered = 0;
 	} else if (p->unanswered < MISSES) {
-		return;		/* a forgeable report must not replace an authentic one */
+		return;		/* do not let an unauthenticated report replace an authentic one */
 	}
 	p->report = *m;
 	p->answered = now;
@@ -253,9 +260,9 @@ void pbft_report_recv(struct pbft_monitor *w, const struct pbft_core *c, u64 now
 }
 
 /*
- * Two replicas that reject each other's messages still exchange REPORTs between their configured
- * addresses. Such a REPORT cannot be authenticated, but it shows an operator which setting or key
- * differs.
+ * Handle a datagram that we dropped for reason @drop. It may be a health REPORT. Two replicas that
+ * reject each other's messages still exchange those, between their configured addresses. Such a
+ * REPORT cannot be authenticated, but it shows an operator which setting or key differs.
  */
 void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *c, u64 now,
 			 const struct pbft_hdr *h, u32 len, enum pbft_drop drop,

@@ -66,9 +66,10 @@ int pbft_journal_flush(struct pbft_journal *j)
 }
 
 /*
- * Call this before appending @out. If @out is the first new record after the records that a
- * compaction has copied, and the ring is nearly full, free the old records now. The ring can be
- * that full if a power cut interrupted an earlier compaction.
+ * Call this before appending record @out. It finishes a compaction early if the ring is nearly
+ * full, which can happen after a power cut interrupted an earlier compaction. The old records are
+ * freed as soon as all live ones have been copied, that is, when @out is the first new record after
+ * the copies.
  */
 static int end_copy(struct pbft_journal *j, const struct pbft_out *out)
 {
@@ -156,9 +157,10 @@ int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce)
 	j->mark = 0;
 	j->used = sizeof(struct frame_disk);
 	/*
-	 * The new journal may overwrite the frames which show that records were lost, so first
-	 * invalidate the superblocks. Then write the FORGOT record before the new superblocks, so
-	 * that no crash leaves a journal that looks as if the replica had never voted.
+	 * The order matters if we crash. First invalidate the superblocks, because the new journal
+	 * may overwrite the frames that show that records were lost. Then write the FORGOT record,
+	 * and only then the new superblocks. Otherwise the journal could look as if the replica had
+	 * never voted.
 	 */
 	err = pbft_super_invalidate(j) ?: pbft_journal_append(j, &forgot) ?: pbft_journal_sync(j);
 	return err ?: pbft_super_write_both(j);
@@ -184,8 +186,9 @@ static int open_earlier(struct pbft_journal *j, const struct pbft_wire_id *next,
 }
 
 /*
- * Write the first frame of a new epoch's journal to the block before the old journal's frames.
- * Compaction keeps that block free, so the old journal stays intact until a superblock changes.
+ * Write the first frame of a new epoch's journal. It goes into the block just before the old
+ * journal's frames, which compaction keeps free. So the old journal stays intact until we write a
+ * superblock.
  */
 static int write_first(struct pbft_journal *j, const struct pbft_epoch_start *start, u64 bytes,
 		       const u8 *nonce)

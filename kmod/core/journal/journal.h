@@ -134,8 +134,8 @@ int pbft_journal_replay(struct pbft_journal *j,
 int pbft_journal_upgrade(struct pbft_journal *j, u32 version);
 
 /*
- * Replace the journal with a new one that records only that earlier votes are lost (FORGOT).
- * Return: 0 or -errno.
+ * Replace the journal with a new one. Its only record, PBFT_REC_FORGOT, says that the replica has
+ * lost its earlier votes. Return: 0 or -errno.
  */
 int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce);
 
@@ -170,8 +170,8 @@ int pbft_journal_flush(struct pbft_journal *j);
 int pbft_journal_sync(struct pbft_journal *j);
 
 /*
- * True if half of the ring is used. The caller then compacts: pbft_journal_mark(),
- * pbft_persist_all().
+ * Is half of the ring used? The caller should then compact the journal, by calling
+ * pbft_journal_mark() and then pbft_persist_all().
  */
 bool pbft_journal_wants_compaction(const struct pbft_journal *j);
 /* Flush, and mark the start of a compaction: the caller appends all live records next. */

@@ -11,12 +11,12 @@
 #define FRAME_MAGIC	0x4d524650u		/* "PFRM" */
 /* "PFRB": a frame whose digest omits clients' operations. */
 #define FRAME_MAGIC_BRIEF 0x42524650u
-/* A client's operation of fewer bytes is never omitted from a frame's digest (frame.c). */
+/* Client operations shorter than this many bytes are always covered by a frame's digest. */
 #define FRAME_OMIT_MIN	64
 #define VERSION_FIRST	2
 /*
- * A superblock generation that is a multiple of this marks a new epoch's journal that has never
- * been opened. Such a journal cannot have lost records, so replay skips the search for them.
+ * If a superblock's generation is a multiple of this value, the journal was created for a new epoch
+ * and has never been opened. It cannot have lost records, so replay does not search for any.
  */
 #define UNOPENED	BIT_ULL(32)
 #define RING_AT		(2ull * PBFT_JOURNAL_BLOCK)
@@ -51,8 +51,8 @@ struct frame_disk {
 
 #define FRAME_MAX	ALIGN(sizeof(struct frame_disk) + PBFT_RECORD_MAX, PBFT_JOURNAL_BLOCK)
 /*
- * The most byte ranges that a frame's digest covers: its header, and those between omitted
- * operations.
+ * A frame's digest skips large client operations, so it covers several separate byte ranges. This
+ * is the maximum number of those ranges, including the frame's header.
  */
 #define FRAME_PIECES	(2 + FRAME_MAX / (sizeof(struct pbft_entry) + \
 					  sizeof(struct pbft_request) + FRAME_OMIT_MIN))

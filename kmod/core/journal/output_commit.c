@@ -79,9 +79,9 @@ bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 	bool lossy = out->type == PBFT_OUT_SEND;
 
 	/*
-	 * Drop a SEND once less than 3/8 of the ring is free. That space is reserved for outputs
-	 * that must not be lost: one call into the core can fill 1/8 of the ring with them, and
-	 * pbft_persist_all() 1/4.
+	 * Drop a SEND once less than 3/8 of the ring is free. The rest is reserved for outputs that
+	 * must not be lost: 1/8 for those of one call into the core, and 1/4 for a journal
+	 * compaction (pbft_persist_all()).
 	 */
 	if (!room || (lossy && room < g->cap / 8 * 3)) {
 		pbft_out_release(out);
@@ -103,7 +103,10 @@ bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 	return true;
 }
 
-/* A SEND without a buffer marks an entry that was cancelled or released out of order. */
+/*
+ * Is this queue entry unused? An entry that was cancelled or released out of order is turned into a
+ * SEND without a buffer.
+ */
 static bool is_void(const struct pbft_out *o)
 {
 	return o->type == PBFT_OUT_SEND && !o->buf;

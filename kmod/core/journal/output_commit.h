@@ -20,11 +20,11 @@ struct pbft_output_queue {
 	struct pbft_out *ring;
 	u32 cap;
 	struct pbft_wire_id id;
-	u64 bytes;		/* size of the queued journal records, not counting compaction's */
+	u64 bytes;		/* bytes of queued records, except copies made by compaction */
 	u64 bytes_max;
 	/* Free-running ring indices. None of them exceeds @tail. */
 	u64 head;		/* oldest output not yet released */
-	u64 taken;		/* the journal writer has taken all PERSISTs before this entry */
+	u64 taken;		/* the writer has taken all journal records before this index */
 	/*
 	 * No entry before this one is an output for the application or a client, so the search for
 	 * the next such output starts here.

@@ -56,10 +56,10 @@ static int frame_next(struct pbft_journal *j)
  * find several such copies after the old records. This tracks where the first and the last begin.
  */
 struct copies {
-	bool open;		/* no new record has followed the copy that begins at @first */
+	bool open;		/* the copy at @first may be partial: no new record follows it */
 	u64 first, last;
 	struct pbft_digest first_chain, last_chain;
-	u64 whole;		/* start of a complete copy, which new records follow; 0: none */
+	u64 whole;		/* where a copy begins that is known to be complete; 0: none */
 	struct pbft_digest whole_chain;
 };
 
@@ -75,8 +75,9 @@ static void track_copy(const struct pbft_journal *j, struct copies *c,
 		return;
 	}
 	/*
-	 * A compaction's copy of the live records begins a frame, with a REMEMBERS or FORGOT
-	 * record. The journal's first record looks the same, but is not a copy.
+	 * Is this where compaction began to copy the live records? Such a copy starts a new frame,
+	 * and its first record is REMEMBERS or FORGOT. The journal's very first record looks the
+	 * same, but is not a copy.
 	 */
 	if (!begins_frame || j->end == j->start ||
 	    (rec->code != PBFT_REC_REMEMBERS && rec->code != PBFT_REC_FORGOT))
@@ -132,9 +133,10 @@ static int frame_records(struct pbft_journal *j,
 }
 
 /*
- * Return -EUCLEAN if the device has lost synced writes. The evidence is a frame beyond the end of
- * the chain, written when more was durable than we can read. Frames from earlier passes over the
- * ring lie there too, but have lower positions.
+ * Return -EUCLEAN if the device has lost writes that were synced. Each frame records how much of
+ * the journal was durable when it was written. So search beyond the last readable frame for one
+ * that records more than we could read. Old frames from earlier passes over the ring do not match,
+ * because their positions are lower.
  */
 static int lost_records(struct pbft_journal *j)
 {
@@ -156,10 +158,12 @@ static int lost_records(struct pbft_journal *j)
 }
 
 /*
- * Follow the chain of frames to its end. Without @fn, only set j->synced to the position that the
- * last frame records as durable. With @fn, pass each record to it, and rewrite the frames beyond
- * j->synced. They may exist only in the page cache, because after a failed writeback the kernel
- * marks a page clean, and a later sync succeeds.
+ * Follow the chain of frames to its end. If @fn is NULL, only set j->synced to the position that
+ * the last frame records as durable.
+ *
+ * Otherwise pass each record to @fn, and write the frames beyond j->synced again. They may exist
+ * only in the page cache. After a failed writeback the kernel marks a page clean, so a sync alone
+ * would not write them.
  */
 static int walk_chain(struct pbft_journal *j, int (*fn)(void *arg, const struct pbft_record *rec),
 		      void *arg, struct copies *copies, const char **why)
@@ -195,8 +199,8 @@ int pbft_journal_replay(struct pbft_journal *j,
 			const char **why)
 {
 	/*
-	 * The journal of a new epoch that was never opened cannot have lost records. Skip the
-	 * search for them, because clients would wait while the whole device is read.
+	 * A journal that was created for a new epoch and never opened cannot have lost records.
+	 * Skip the search for lost records, because it reads the whole device while clients wait.
 	 */
 	const bool unopened = !(j->generation % UNOPENED);
 	struct copies copies = { .open = false };

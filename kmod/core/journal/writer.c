@@ -320,9 +320,9 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 		return -ENOMEM;
 	d->shown.size = d->journal.size;
 	/*
-	 * If the journal was damaged, or is asynchronous and so may lose votes, first write a
-	 * FORGOT record. Otherwise a crash could leave an empty journal, which would pass for that
-	 * of a new cluster.
+	 * If the journal was damaged, or is asynchronous, first write a FORGOT record, which says
+	 * that votes may be missing. Without it a crash could leave an empty journal, and the
+	 * replica would believe that it has never voted.
 	 */
 	*why = "the journal cannot be written";
 	if (core->cfg.early)
@@ -330,8 +330,8 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 	if (!err && (d->damage || d->async))
 		err = append_marker(d, PBFT_REC_FORGOT);
 	/*
-	 * Count the marker records that the writer added itself, because replay counts them too,
-	 * and the record count that we report to peers must be the same after a restart.
+	 * Add the records that this writer appended on its own to the core's record count. Replay
+	 * will count them, and the count that we report to peers must be the same after a restart.
 	 */
 	core->records += d->notes;
 	return err;
@@ -345,7 +345,8 @@ int pbft_durable_down(struct pbft_durable *d, bool remembers)
 		err = append_marker(d, PBFT_REC_REMEMBERS);
 	else if (!err && d->journal.version >= PBFT_JOURNAL_EARLY)
 		/*
-		 * An EARLY record with seq 0 marks a clean shutdown: all our votes are journaled.
+		 * Mark a clean shutdown, by an EARLY record with sequence number 0. It says that
+		 * all our votes are in the journal.
 		 */
 		err = append_marker(d, PBFT_REC_EARLY);
 	return err ? err : pbft_journal_sync(&d->journal);

@@ -35,13 +35,13 @@ struct pbft_durable {
 	/* these settings do not change while the replica is up */
 	struct pbft_durable_host host;
 	bool async;
-	const char *damage;	/* the damage for which the journal was reset; NULL: none */
+	const char *damage;	/* why the journal was found damaged and reset; NULL: it was not */
 	struct pbft_config cfg;	/* the settings with which the journal must have been written */
 
 	/* The latest format that all programs which open the journal can read; 0: unknown. */
 	u32 readable;		/* the host may change this field at any time */
 
-	/* under the host's lock */
+	/* The host's lock, which serializes calls into the core, protects the next fields. */
 	struct pbft_output_queue outq;
 	bool failed;		/* the journal has failed, so all outputs but events are dropped */
 	struct pbft_journal_stats shown;
@@ -132,7 +132,7 @@ const char *pbft_durable_flush(struct pbft_durable *d);
  */
 int pbft_durable_append(struct pbft_durable *d);	/* write all waiting records */
 int pbft_durable_sync(struct pbft_durable *d);		/* make the written records durable */
-/* Release the outputs that waited. */
+/* Release the queued outputs that were waiting for journal records to become durable. */
 void pbft_durable_release(struct pbft_durable *d);
 /* Start a compaction to free space in the journal. The next flush writes its records. */
 void pbft_durable_compact(struct pbft_durable *d);

@@ -17,10 +17,13 @@
  */
 #include "core/internal.h"
 
-#define PROBATION_FIRST	8	/* operations for which a client first stays suspected */
+#define PROBATION_FIRST	8	/* a first suspicion of bad MACs lasts for this many operations */
 #define PROBATION_MAX	65536
 #define VIEWS_WAITED_MAX	2
-/* A client's count of view changes is reset after this many times t_max without another one. */
+/*
+ * Forget how many view changes a client has caused once it has caused none for this many times
+ * t_max.
+ */
 #define EXPIRY_WINDOW	60
 
 static void begin_probation(struct pbft_core *c, struct pbft_client *cl)
@@ -63,9 +66,9 @@ static void suspect_client(struct pbft_core *c, struct pbft_client *cl)
 }
 
 /*
- * Find the client that an ENDORSE names. Allocate an unknown sub-client (subclient.h) only if a
- * user of its key has been suspected, so that a Byzantine replica cannot make us allocate all of
- * them.
+ * Find the client that an ENDORSE names. If it is an unknown sub-client (subclient.h), create it
+ * only if a client with the same key has been suspected of bad MACs. Otherwise a Byzantine replica
+ * could make us allocate all sub-clients.
  */
 static struct pbft_client *endorsed_client(struct pbft_core *c, u32 id)
 {
@@ -80,12 +83,16 @@ static struct pbft_client *endorsed_client(struct pbft_core *c, u32 id)
 	return cl;
 }
 
-/* The request timer of @cl has ended this view. If that keeps happening, suspect it of bad MACs. */
+/*
+ * A request of @cl has timed out and so ended this view. If that keeps happening, suspect the
+ * client of sending MACs that are valid only at some replicas.
+ */
 static void blamed(struct pbft_core *c, struct pbft_client *cl)
 {
 	/*
-	 * Reset views_waited only after a long time without a timeout, and not when a request
-	 * executes, because a faulty client can mix valid requests with its bad ones.
+	 * Reset the count of view changes that this client has caused, but only after a long time
+	 * without a timeout. An executed request must not reset it, because a faulty client can mix
+	 * valid requests with its bad ones.
 	 */
 	if (!pbft_within(c, cl->expired, EXPIRY_WINDOW * c->cfg.t_max))
 		cl->views_waited = 0;
@@ -179,9 +186,9 @@ static void send_endorse(struct pbft_core *c, u32 client, u64 session, u64 t,
 }
 
 /*
- * The sender of this NACK cannot authenticate some requests of a batch. It may have lost our
- * ENDORSE messages for them, or attributed those to another request with the same number. So send
- * ENDORSE again for each listed request whose MAC is valid here.
+ * A peer reports in a NACK that it cannot authenticate some requests of a batch. For each of them
+ * whose MAC is valid for us, say so again with an ENDORSE. The peer may have lost our first
+ * ENDORSE, or matched it to another request with the same number.
  */
 static void answer_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 {
@@ -216,9 +223,9 @@ void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 }
 
 /*
- * Send the proposer an ENDORSE for @msg, a request that a peer has relayed and that has a valid MAC
- * here. We have executed and answered it, so it is not pending here. But other replicas may lack
- * the result, and the proposer may need our ENDORSE to order it again for them.
+ * A peer has relayed request @msg, which we have already executed and answered. Tell the proposer
+ * with an ENDORSE that its MAC is valid for us. Other replicas may lack the result, and the
+ * proposer may need our ENDORSE to order the request again for them.
  */
 void pbft_endorse_answered(struct pbft_core *c, const struct pbft_request *msg)
 {
@@ -233,10 +240,10 @@ void pbft_endorse_answered(struct pbft_core *c, const struct pbft_request *msg)
 }
 
 /*
- * If @cl is suspected of bad MACs, tell all replicas by an ENDORSE that its request @p is authentic
- * here, and ask for their ENDORSEs. With @pass_on also relay the request: it came from the client,
- * so the others may not have it. A relayed request is never relayed again, because it would
- * circulate forever.
+ * If client @cl is suspected of bad MACs, tell all replicas that its request @p is authentic for us
+ * (ENDORSE), and ask whether it is for them. If @pass_on is set, the request came straight from the
+ * client, so relay it too, in case the others lack it. A relayed request is not relayed again, or
+ * it would circulate forever.
  */
 void pbft_endorse_suspected(struct pbft_core *c, struct pbft_client *cl,
 			    struct pbft_pending *p, bool pass_on)
@@ -261,9 +268,9 @@ void pbft_endorse_suspected(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * Record that replica @by has endorsed a request in each batch that contains it and waits to be
- * accepted. The client's own endorsement table is not enough, because a different request with the
- * same number can overwrite the entry there.
+ * Replica @by attests that a request has a valid MAC. Record that in every batch that contains the
+ * request and that we could not accept yet. The client's table of endorsements is not enough,
+ * because a different request with the same number can overwrite its entry.
  */
 static void endorse_held(struct pbft_core *c, const struct pbft_endorse *m, u32 by)
 {

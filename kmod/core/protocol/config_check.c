@@ -14,8 +14,9 @@ struct setting {
 };
 
 /*
- * CheckpointInterval K is sent as K - 1, and Window L as L / K. The latter is never 0, so it shows
- * that the STATUS carries settings at all. The other settings are sent unchanged.
+ * The settings that a STATUS carries in its flags. CheckpointInterval K is encoded as K - 1, and
+ * Window L as L / K. The others are sent unchanged. L / K is never 0, so 0 there means that the
+ * sender reports no settings.
  */
 static const struct setting settings[] = {
 	{ "CheckpointInterval", PBFT_STF_K, 10 },
@@ -54,8 +55,8 @@ static u64 value(u32 flags, const struct setting *s)
 }
 
 /*
- * Do the @flags of a STATUS carry setting @s? Only Faults can be missing: with weighted replicas
- * its value may not fit into its bits, and is then sent as 0.
+ * Does a STATUS with these @flags report setting @s? Only the setting Faults can be absent. With
+ * weighted replicas its value may be too large for its bits, and it is then sent as 0.
  */
 static bool is_reported(u32 flags, const struct setting *s)
 {

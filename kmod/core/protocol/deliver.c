@@ -14,10 +14,10 @@ static void count_ops(struct pbft_core *c, const struct pbft_batch *b)
 }
 
 /*
- * Does the commit of @s show that the base timeout is long enough again? The view must have ordered
- * requests before, the batch must have committed within half of the base timeout, and no request
- * may have waited longer. So a starved client keeps the timeouts growing, however promptly others
- * are served (protocol.rst, "Timers").
+ * Did slot @s commit so quickly that the base timeout is evidently long enough? It must have
+ * committed within half of that timeout, in a view that has ordered requests before. Also, no
+ * pending request may have waited longer than that. So the timeout keeps growing while one client
+ * starves, however fast the others are served (protocol.rst, "Timers").
  */
 static bool committed_promptly(struct pbft_core *c, const struct pbft_slot *s)
 {
@@ -37,9 +37,9 @@ static bool committed_promptly(struct pbft_core *c, const struct pbft_slot *s)
 }
 
 /*
- * Does the commit of @s reset the view-change timeout to its base value? It does if
- * committed_promptly() holds, if the view has now ordered a checkpoint interval of batches, or if
- * @s is a null batch and the view has lasted for the maximum timeout.
+ * Should the commit of slot @s reset the view-change timeout to its base value? Yes in three cases:
+ * the batch committed promptly, or the view has now ordered a whole checkpoint interval of batches,
+ * or @s is a null batch and the view has lasted for the maximum timeout.
  */
 static bool resets_backoff(struct pbft_core *c, const struct pbft_slot *s)
 {

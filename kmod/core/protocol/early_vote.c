@@ -15,7 +15,10 @@
  */
 #include "core/internal.h"
 
-/* An EARLY journal record allows early votes for at least this many sequence numbers. */
+/*
+ * Each EARLY journal record lets us send votes before they are durable, for at least this many
+ * sequence numbers.
+ */
 #define AHEAD	64
 
 /* ---- sending votes before they are durable -------------------------------- */
@@ -40,9 +43,10 @@ bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 }
 
 /*
- * Return how many journal records must be durable before we may send our vote at @seq ahead of its
- * own record. They include an EARLY record whose range covers @seq. The next such record is emitted
- * before the current range runs out, so that it can share another record's flush.
+ * Return how many journal records must be durable before we may send our vote at @seq early, that
+ * is, before the vote's own record is durable. One of them is the EARLY record that permits early
+ * votes for a range that includes @seq. We emit the next EARLY record before that range is used up,
+ * so that it needs no flush of its own.
  */
 static u64 allowed_after(struct pbft_core *c, u64 seq)
 {
@@ -59,10 +63,12 @@ static u64 allowed_after(struct pbft_core *c, u64 seq)
 }
 
 /*
- * Like allowed_after(), but a vote in the last checkpoint interval of our log window also waits for
- * the journal record that moved the window. This keeps the vote from overtaking our CHECKPOINT
- * message, which waits for the journal too. A peer that needs that CHECKPOINT to move its own
- * window would drop the vote.
+ * Return how many journal records must be durable before we send a vote at @seq early, that is,
+ * before its own record is durable.
+ *
+ * A vote in the last checkpoint interval of our log window also waits for the record that moved the
+ * window. Our CHECKPOINT message waits for the journal too, and the vote must not overtake it. A
+ * peer that needs that CHECKPOINT to move its own window would drop the vote.
  */
 u64 pbft_early_after(struct pbft_core *c, u64 seq)
 {
@@ -75,7 +81,10 @@ void pbft_early_set_support(struct pbft_core *c, u32 peer, bool knows)
 {
 	struct pbft_known_peer *p = &c->peers[peer];
 
-	/* the peer has just started, so tell it soon that we accept PREPARE-EARLY too */
+	/*
+	 * The peer has just started and supports early votes, which are sent before they are
+	 * durable. Send our STATUS soon, to tell it that we do too.
+	 */
 	if (c->cfg.early && knows && !p->early)
 		c->status_soon = true;
 	c->early.unsupported += (p->early - knows) * c->voters.weight[peer];
@@ -114,7 +123,10 @@ static void add_lost(struct pbft_core *c, struct pbft_lost lost)
 		i++;
 	for (j = i; j < e->lost_count; j++)
 		lost.to = max(lost.to, e->lost[j].to);
-	/* only a safeguard: once lost[] is full we send no more votes before they are durable */
+	/*
+	 * This clamp is only a safeguard. lost[] should not overflow, because once it is full, all
+	 * our votes wait for the journal and none can be lost.
+	 */
 	i = min_t(u32, i, PBFT_LOST_MAX - 1);
 	e->lost[i] = lost;
 	e->lost_count = i + 1;
@@ -156,7 +168,10 @@ int pbft_early_restore(struct pbft_core *c, const struct pbft_record *rec)
 	if (rec->view > c->view || rec->head.seq > S64_MAX)
 		return -EBADMSG;
 	if (rec->code == PBFT_REC_EARLY) {
-		/* an EARLY record with seq 0 marks a clean shutdown, which lost no votes */
+		/*
+		 * An EARLY journal record with sequence number 0 marks a clean shutdown, in which
+		 * no votes were lost.
+		 */
 		if (!lost.to)
 			c->early.to = 0;
 		else if (lost.view == c->view)

@@ -22,9 +22,9 @@
 #define REJOIN_VIEWS	3
 #define REJOIN_SLOWEST	360
 /*
- * A recovering peer's REJOIN may ask for a view at most this far ahead of ours. The peer asks for
- * its estimate of the current view plus 2, and that estimate is at most one above the view that the
- * correct replicas of a quorum are in.
+ * How far ahead of our view a recovering peer may ask to go (REJOIN). The peer asks for its
+ * estimate of the current view plus 2, and that estimate may be one above the view of a quorum's
+ * correct replicas.
  */
 #define REJOIN_AHEAD	3
 
@@ -86,9 +86,9 @@ static void send_rejoin(struct pbft_core *c, u64 point, u64 view)
 }
 
 /*
- * Ask the proposer for null batches up to the next checkpoint. We use a REJOIN message for that,
- * although we are not recovering. The low water mark in our message is below the requested
- * checkpoint, so peers only order null batches and do not change views.
+ * Ask the proposer to fill the log with null batches up to the next checkpoint. This borrows the
+ * REJOIN message of recovering replicas. It causes no view change, because the low water mark in
+ * our message is below the requested checkpoint.
  */
 void pbft_request_checkpoint(struct pbft_core *c)
 {
@@ -191,8 +191,9 @@ void pbft_on_reply_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 	if (!checkpoint_estimate(c, &ck) || !view_estimate(c, &view))
 		return;
 	/*
-	 * Each estimate is a safe bound by itself. The first may be inflated by a Byzantine
-	 * replica's answer, so a lower one from more answers replaces it.
+	 * We have estimated up to which checkpoint and view we may have voted. Every such estimate
+	 * is a safe bound, so keep the lowest. An early one may have been inflated by a Byzantine
+	 * replica's answer.
 	 */
 	if (!c->estimation.estimated) {
 		c->estimation.estimated = true;
@@ -244,9 +245,9 @@ void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 /* ---- helping a recovering peer -------------------------------------------- */
 
 /*
- * Return the longest time that a recovering peer must wait before it may ask for view changes
- * again. It is long enough for a view to make progress even if all other replicas use up their
- * quotas of view changes one after another.
+ * A recovering peer may request only a few view changes per interval, and that interval grows.
+ * Return its maximum length. It leaves a view time to make progress even if all other replicas use
+ * up their view changes one after another.
  */
 static u64 slowest(const struct pbft_core *c)
 {
@@ -260,8 +261,11 @@ static u64 slowest(const struct pbft_core *c)
  *
  * While the peer keeps asking, each interval is twice as long as the one before, up to slowest().
  * So a faulty replica causes less and less disruption, while a correct one gets at once what a
- * recovery needs. The length is reset when the peer has not asked for two intervals, and also for
- * longer than it takes to time out f + 1 views: those of f faulty primaries and its own.
+ * recovery needs.
+ *
+ * The interval is reset once the peer has stopped asking for long enough. That is two intervals, or
+ * twice the time that f + 1 views take to time out, whichever is longer. Those are the views of f
+ * faulty primaries and the peer's own.
  */
 static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 {
@@ -277,10 +281,10 @@ static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 }
 
 /*
- * Fill the log with null batches up to @point, if the quota of the recovering peer @p allows it.
- * One recovery needs at most two log windows of null batches, however long it lasts, because the
- * peer keeps asking for the same @point. So we renew the quota only when the peer wants more than
- * it was granted.
+ * The recovering peer @p may vote again only once the log reaches @point, so fill the log with null
+ * batches up to there. A quota limits this. One recovery needs at most two log windows of null
+ * batches, because the peer keeps asking for the same @point. So the quota is renewed only when the
+ * peer asks for more than it was granted.
  */
 static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 {
@@ -305,9 +309,9 @@ static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 }
 
 /*
- * Start a view change for the recovering peer @p, if its quota allows it. We leave only a view that
- * we have entered, and only for the next one. So whenever a correct replica is in view w, the
- * correct replicas of a quorum are in w - 1 or later, which view_estimate() relies on.
+ * Start a view change for the recovering peer @p, if its quota allows it. We move by only one view,
+ * and only from a view that we have entered. view_estimate() relies on the consequence: if a
+ * correct replica is in view w, the correct members of some quorum are in view w - 1 or later.
  */
 static void grant(struct pbft_core *c, struct pbft_known_peer *p)
 {
@@ -332,8 +336,9 @@ void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt)
 }
 
 /*
- * A peer that was the only one to send a VIEW-CHANGE cannot return to our view. It may be correct,
- * but cannot take part until we change views too, so we do that after a while.
+ * Handle a peer that waits to enter a later view than ours. A replica that has sent a VIEW-CHANGE
+ * cannot return to the old view, even if nobody joins it. It may be correct, so after a while we
+ * change views too, to let it take part again.
  */
 void pbft_follow_peer_view(struct pbft_core *c, u32 from, u64 view, bool pending)
 {

@@ -35,7 +35,10 @@ static void send_fetch(struct pbft_core *c, struct pbft_slot *s)
 
 	s->want_asked = c->now;
 	c->cnt.fetches++;
-	/* every third time ask all peers, because all those that voted for it may be Byzantine */
+	/*
+	 * on every third attempt ask all peers, because those that voted for the batch may all be
+	 * Byzantine
+	 */
 	if (!who || s->want_turn % 3 == 0) {
 		who = pbft_others(c);
 	} else {

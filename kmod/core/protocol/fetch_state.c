@@ -3,10 +3,10 @@
 #include "core/internal.h"
 
 /*
- * Switch a state transfer that takes too long to the newer checkpoint @best, because the state that
- * we are fetching may no longer exist. Peers drop snapshots a window below their stable checkpoint,
- * and they may have lost a state since they sent its CHECKPOINT. An idle cluster has no newer
- * checkpoint, so we ask for one.
+ * If a state transfer takes too long, fetch the newer checkpoint @best instead. The old state may
+ * no longer exist, because peers drop snapshots one log window below their stable checkpoint, and
+ * may also lose them. If there is no newer checkpoint, as in an idle cluster, ask the cluster to
+ * make one.
  */
 static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 {
@@ -23,8 +23,9 @@ static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 }
 
 /*
- * Do we lack batches from before this epoch? In view 0, a checkpoint whose state we do not hold can
- * only be the one at which the epoch starts, and no replica's log has the batches before it.
+ * Do we lack batches from before this epoch? Then only a state transfer helps, because no replica's
+ * log has them. We do if we are in view 0 and lack the state of our first checkpoint, which can
+ * only be the one at which the epoch starts.
  */
 static bool before_epoch(const struct pbft_core *c)
 {

@@ -42,10 +42,10 @@ static u64 remaining_voters(const struct pbft_core *c)
 }
 
 /*
- * Should we leave the view now, because its proposer is stopping? A view that has not begun yet is
- * skipped only after a quorum has sent VIEW-CHANGEs for it, as with a timeout, because estimation.c
- * relies on no correct replica running ahead of a quorum. We also stay if the replicas that keep
- * running form no quorum, because no later view could work either.
+ * Should we leave the view now, because its proposer has announced that it is stopping? Not if the
+ * remaining replicas form no quorum, because no later view could work either. And if the view has
+ * not begun yet, wait until a quorum has sent VIEW-CHANGEs for it, because estimation.c relies on
+ * no correct replica running ahead of a quorum.
  */
 bool pbft_proposer_left(const struct pbft_core *c)
 {

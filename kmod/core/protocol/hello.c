@@ -39,8 +39,8 @@ void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt)
 	if (!cl)
 		return;
 	/*
-	 * refuse an old session here too, because the host may have missed the newer session's
-	 * HELLO
+	 * Refuse a HELLO of an old session. The host checks that too, but it may have missed the
+	 * newer session's HELLO.
 	 */
 	seq = le64_to_cpu(m->session) < cl->session ? PBFT_HELLO_REPLACED : pkt->head.seq;
 	buf = pbft_msg(c, PBFT_HELLO_ACK, sizeof(struct pbft_hello_ack), c->view, seq);

@@ -20,7 +20,7 @@ struct pbft_hello_state {
 enum pbft_hello_verdict {
 	PBFT_HELLO_IS_NEWEST,	/* update the client's address; the core answers */
 	PBFT_HELLO_IS_LATE,	/* reordered or replayed: ignore it */
-	PBFT_HELLO_IS_REPLACED,	/* of an older session: answer by pbft_hello_refuse() */
+	PBFT_HELLO_IS_REPLACED,	/* it is from an older session: answer with pbft_hello_refuse() */
 	PBFT_HELLO_IS_BUSY,	/* another machine uses this client id: refuse the HELLO */
 };
 

@@ -8,12 +8,16 @@
  */
 #include "core/internal.h"
 
-/* Wake the application once this many batches await execution, since a READ may wait for them. */
+/*
+ * Wake the application once this many batches await execution, because READs may be blocked until
+ * they have executed.
+ */
 #define GATHER_MAX	8u
 
 /*
- * Return the last batch whose clients may get LOGGED replies now, before it executes. It is only a
- * few batches ahead of execution, because a READ must wait for all such batches.
+ * Return the last batch whose clients may now be told that their requests are committed (LOGGED),
+ * ahead of execution. Keep that lead to a few batches, because READs must wait until all of them
+ * have executed.
  */
 static u64 logged_limit(const struct pbft_core *c)
 {
@@ -121,8 +125,9 @@ static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batc
 }
 
 /*
- * Send the results of batch @b, except to clients that need only a LOGGED reply. An error result is
- * always sent, because the client does not count it as LOGGED and may still need replies.
+ * Send the results of the executed batch @b. Skip clients that asked only for confirmation of the
+ * commit (a LOGGED reply). Errors are always sent, because a client does not count an error as such
+ * a confirmation, and may still need more replies.
  */
 void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
 			  const struct pbft_result *res)

@@ -91,26 +91,31 @@ static bool items_authentic(const struct pbft_batch *b)
 	return true;
 }
 
-/* Selects the batch to fetch, among the missing ones that could decide a sequence number. */
+/*
+ * State of the search for a batch to fetch. The candidates are batches that we lack and that the
+ * new view might have to propose at one sequence number.
+ */
 struct missing_batch {
 	struct pbft_core *c;
 	/* Digest of the best batch to fetch so far; NULL: no batch is missing. */
 	const struct pbft_digest *d;
 	/*
-	 * Priority of @d: 3 if f + 1 VIEW-CHANGEs list it as pre-prepared, 2 if it is being fetched
-	 * and has time left, 1 if it follows the digest that is being fetched, otherwise 0.
+	 * How strongly we prefer to fetch @d. 3: f + 1 VIEW-CHANGEs list it as pre-prepared. 2: we
+	 * are already fetching it, and that has not timed out. 1: it is next in turn after the
+	 * digest that we are fetching. 0: any other.
 	 */
 	u32 rank;
-	bool next;	/* the previous candidate is the one being fetched */
+	bool next;	/* the digest that we examined last is the one being fetched */
 };
 
 /*
- * Choose which missing batch to fetch. Conditions A1 and A2 (newview_decide.c) can hold for several
- * digests, including one that a Byzantine replica has invented. If f + 1 VIEW-CHANGEs list a digest
- * as pre-prepared, a correct replica has the batch, so it will arrive and no other digest may
- * displace it. Otherwise we fetch each digest in turn, for a share of the view's timeout. With
- * quorums of q there are at most n - q + 1 digests, because a quorum supports the one with the
- * lowest view, and the replicas that list the others are not in that quorum.
+ * Choose which missing batch to fetch. Several digests may qualify for the new view (conditions A1
+ * and A2 in newview_decide.c), and a Byzantine replica may have invented some. Always prefer one
+ * that f + 1 VIEW-CHANGEs list as pre-prepared, because a correct replica has that batch.
+ *
+ * If there is none, fetch each digest in turn, for an equal share of the view's timeout. There are
+ * at most n - q + 1 digests, where q is the quorum size. That is because a quorum supports the one
+ * with the lowest view, and only replicas outside it can list the others.
  */
 static void rank_missing(struct missing_batch *l, const struct pbft_slot *s,
 			 const struct pbft_digest *d, bool endorsed)
@@ -134,16 +139,18 @@ static void rank_missing(struct missing_batch *l, const struct pbft_slot *s,
 }
 
 /*
- * Condition A3 of the paper: may we, the new primary, propose @d at @seq? The NEW-VIEW counts as
- * our PRE-PREPARE of every batch in it. So we must be able to record each as pre-prepared (in Q) at
- * once: it is in our window, and we have the batch. If we could not, a backup could prepare it with
- * the help of f Byzantine replicas, while fewer than f + 1 correct replicas could list it in the
- * next view change, and no view would ever begin again.
+ * Condition A3 of the paper: may we, the new primary, propose digest @d at @seq?
  *
- * @endorsed: f + 1 VIEW-CHANGEs list the digest as pre-prepared, so a correct replica has
- * authenticated the batch and serves it on request. Without that, we must have pre-prepared it, or
- * check its requests and its timestamp now. Sequence numbers that are stable here need no record in
- * Q, because the next view will start from a checkpoint that covers them.
+ * The NEW-VIEW counts as our PRE-PREPARE of each batch that it lists, so we must be able to record
+ * the batch as pre-prepared at once. For that we need the batch, and @seq must be in our window.
+ * Without our record, a backup could prepare the batch with the help of f Byzantine replicas. Fewer
+ * than f + 1 correct replicas could then list it in the next view change, and no view would ever
+ * begin again. A sequence number that is stable here needs no record, because the next view starts
+ * from a checkpoint that covers it.
+ *
+ * @endorsed says that f + 1 VIEW-CHANGEs list @d as pre-prepared. Then a correct replica has
+ * authenticated the batch and will send it on request. If not, we must have pre-prepared it
+ * earlier, or check its requests and timestamp now.
  */
 static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool endorsed)
 {
@@ -168,7 +175,8 @@ static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool endo
 	if (pbft_time_ahead(c, b))
 		return false;
 	/*
-	 * fetch the batch again, because another replica's copy may have MACs that are valid here
+	 * fetch the batch again, because another replica's copy may have client MACs that are valid
+	 * for us
 	 */
 	if (!items_authentic(b))
 		rank_missing(l, s, d, false);
@@ -291,7 +299,10 @@ static void try_build(struct pbft_core *c)
 
 /* ---- checking a NEW-VIEW as a backup -------------------------------------- */
 
-/* The replicas whose VIEW-CHANGE the NEW-VIEW names, but which we lack or cannot verify yet. */
+/*
+ * Return the replicas whose VIEW-CHANGE the NEW-VIEW is based on, but which we have not received or
+ * cannot verify yet.
+ */
 static u64 missing_vcs(struct pbft_core *c)
 {
 	const struct pbft_new_view *m = c->nv.nv;
@@ -337,7 +348,10 @@ static bool well_formed(const struct pbft_core *c, const struct pbft_new_view *m
 	return pbft_is_quorum(&c->voters, members);
 }
 
-/* Do the starting checkpoint and all digests in NEW-VIEW @m follow from its VIEW-CHANGEs, @s? */
+/*
+ * Is NEW-VIEW @m correct? Its starting checkpoint and all its digests must follow from @s, the
+ * VIEW-CHANGEs on which it is based.
+ */
 static bool justified(const struct pbft_core *c, const struct pbft_vcset *s,
 		      const struct pbft_new_view *m)
 {
@@ -391,8 +405,9 @@ static void try_check(struct pbft_core *c)
 		if (missing_vcs(c))
 			return;
 		/*
-		 * Wait until the VIEW-CHANGEs that the NEW-VIEW names have made us leave our view,
-		 * so that we send our own VIEW-CHANGE before we enter the new one.
+		 * Do not enter the new view before we have left the old one, because we must send
+		 * our own VIEW-CHANGE first. The VIEW-CHANGEs on which the NEW-VIEW is based will
+		 * make us leave it.
 		 */
 		if (c->nv.view > c->view || !c->pending)
 			return;
@@ -455,7 +470,7 @@ int pbft_new_view_restore(struct pbft_core *c, struct pbft_buf *buf)
 	    !well_formed(c, m))
 		return -EBADMSG;
 	if (view == c->view && !c->pending)
-		return 0;	/* compaction repeated this record, and we are in its view */
+		return 0;	/* a copy made by journal compaction: we are already in this view */
 	if (view > c->view)
 		pbft_leave_view(c, view);
 	pbft_nv_release(&c->nv);
@@ -463,6 +478,6 @@ int pbft_new_view_restore(struct pbft_core *c, struct pbft_buf *buf)
 	c->nv.nv = m;
 	c->nv.len = buf->len;
 	c->nv.view = view;
-	enter(c, 0);	/* leave h alone, because a separate record restores it */
+	enter(c, 0);	/* keep the low water mark: another journal record restores it */
 	return 0;
 }

@@ -6,15 +6,16 @@
 #include "core/internal.h"
 
 /*
- * May we pre-prepare batch @b, which the NEW-VIEW lists? Conditions A1 and A2 (newview_decide.c)
- * can hold for a batch with forged requests that only a Byzantine replica lists, because A2 also
- * counts replicas that pre-prepared two other digests. So a correct replica must have authenticated
- * the requests: one of f + 1 whose VIEW-CHANGEs list the batch as pre-prepared, this replica, or
- * one of f backups that prepare it now.
+ * May we pre-prepare batch @b, which the NEW-VIEW lists? Being listed is not enough. A Byzantine
+ * replica can get a batch with forged requests past conditions A1 and A2 (newview_decide.c),
+ * because A2 also counts replicas that pre-prepared two other digests.
  *
- * The time of such a batch may be forged too, so we check it unless f + 1 VIEW-CHANGEs list the
- * batch. There is no lower bound, because a batch that was really proposed may be arbitrarily old
- * by now.
+ * So a correct replica must have authenticated the requests. That is certain if we have done so
+ * ourselves, if f + 1 VIEW-CHANGEs list the batch as pre-prepared, or if f backups prepare it now.
+ *
+ * The batch's timestamp may be forged too, so unless f + 1 VIEW-CHANGEs list the batch, check that
+ * it is not in the future. It may be arbitrarily old, because a genuine batch may have been
+ * proposed long ago.
  */
 static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 			    struct pbft_batch *b)
@@ -31,9 +32,10 @@ static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 }
 
 /*
- * The NEW-VIEW names a different batch than the one committed here. That is impossible after a
- * quorum of COMMITs in an earlier view. It is possible if the batch committed in this view, because
- * a faulty primary may have two justified NEW-VIEWs, or in a later view, if we lag.
+ * The NEW-VIEW names a different batch than the one that we have committed in slot @s. Stop the
+ * replica if ours committed in an earlier view, because that takes more than f faults. The other
+ * cases can happen: a faulty primary may build two valid NEW-VIEWs for this view, or we may lag and
+ * have learned of a commit in a later view.
  */
 static void contradicted(struct pbft_core *c, const struct pbft_slot *s)
 {
@@ -66,9 +68,9 @@ static void accept_entries(struct pbft_core *c, const struct pbft_new_view *m)
 			pbft_want(c, s, d, true);
 		} else if (b && !entry_acceptable(c, s, b)) {
 			/*
-			 * We cannot accept our copy of the batch, so fetch another. Its client MACs
-			 * may be valid here, or our clock may have reached the batch's timestamp by
-			 * then.
+			 * We cannot accept our copy of the batch, so fetch another copy. That one
+			 * may have client MACs that are valid for us. And if the batch's timestamp
+			 * was too far ahead, our clock may have caught up by then.
 			 */
 			pbft_want(c, s, d, false);
 		} else {

@@ -48,7 +48,10 @@ static u64 matching(u64 seen, const struct pbft_digest *votes, const struct pbft
 	return ok;
 }
 
-/* Is the PREPARE-EARLY of @from for a copy of the batch with the same client MACs as ours? */
+/*
+ * Replica @from sent its PREPARE early, with a hash of the client MACs in its copy of the batch.
+ * Does our copy have the same MACs?
+ */
 static bool same_copy(struct pbft_slot *s, u32 from)
 {
 	return !memcmp(&s->prep_copy[from], pbft_slot_copy(s), sizeof(struct pbft_copy));
@@ -103,10 +106,12 @@ static void advance_prepared(struct pbft_core *c)
 }
 
 /*
- * Does a quorum accept the timestamp of the slot's batch? In the crash-fault model no other batch
- * can be prepared at this sequence number, so PREPAREs serve only to check the timestamp, which
- * later views do not check again. A peer whose clock is known to allow the timestamp need not vote.
- * Batches from a NEW-VIEW were prepared before, and need no check.
+ * Does a quorum accept the timestamp of the slot's batch? In the crash-fault model that is all that
+ * PREPAREs are needed for, because no other batch can be prepared at this sequence number. The
+ * check must happen now, because later views do not repeat it.
+ *
+ * A peer counts without voting if we know that its clock allows the timestamp. Batches from a
+ * NEW-VIEW need no check, because they were prepared before.
  */
 static bool time_confirmed(const struct pbft_core *c, const struct pbft_slot *s)
 {
@@ -173,7 +178,10 @@ static inline bool from_proposer(const struct pbft_core *c, const struct pbft_pa
 	return !c->pending && pkt->head.sender == pbft_proposer(c, pkt->head.seq);
 }
 
-/* The slot in which this vote counts. NULL: it is for another view, or outside the window. */
+/*
+ * Return the log slot for the PREPARE or COMMIT in @pkt, or NULL if the message is for another view
+ * or outside the log window.
+ */
 static struct pbft_slot *vote_slot(struct pbft_core *c,
 				   const struct pbft_packet *pkt)
 {
@@ -208,8 +216,9 @@ static inline bool record_vote(struct pbft_core *c, u32 from, u64 *seen, u64 *ol
 }
 
 /*
- * Record a PREPARE. Return true if it is new, or if it replaces the sender's PREPARE-EARLY, which
- * counted only if our copy of the batch had the same client MACs as the sender's.
+ * Record a PREPARE, and return true if it is new. It also counts as new if it replaces the sender's
+ * PREPARE-EARLY (sent before it was durable). That one counted only if our copies of the batch had
+ * the same client MACs.
  */
 static bool record_prepare(struct pbft_core *c, struct pbft_slot *s, u32 from,
 			   const struct pbft_digest *d)
@@ -359,8 +368,8 @@ static bool time_ok(const struct pbft_core *c, const struct pbft_batch *b)
 }
 
 /*
- * Have f other backups prepared @d? Then they and the proposer include a correct replica that found
- * the batch authentic.
+ * Have f other backups sent a PREPARE for @d? Together with the proposer they are f + 1 replicas,
+ * so at least one correct replica has authenticated the batch's requests.
  */
 static bool others_prepared(const struct pbft_core *c, const struct pbft_slot *s,
 			    const struct pbft_digest *d)

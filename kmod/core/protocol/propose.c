@@ -3,8 +3,8 @@
 #include "core/internal.h"
 
 /*
- * With proposer rotation, update c->proposer. The next replica takes over when all sequence numbers
- * of the current one are pre-prepared or committed here.
+ * Update c->proposer, for clusters whose replicas take turns to propose. The next replica's turn
+ * begins once we have pre-prepared or committed all sequence numbers of the current turn.
  */
 static void rotate_proposer(struct pbft_core *c)
 {
@@ -53,7 +53,10 @@ static u64 in_flight(const struct pbft_core *c)
 	return c->next_seq - 1 > done ? c->next_seq - 1 - done : 0;
 }
 
-/* The bytes that a request takes in a batch when it is inline, as it always is in a BATCH. */
+/*
+ * Return the bytes that request @p takes in a batch that carries it in full (inline). A BATCH
+ * message always carries its requests in full.
+ */
 static u32 whole_size(const struct pbft_pending *p)
 {
 	return sizeof(struct pbft_entry) + ALIGN(p->msg_len, 8);
@@ -86,7 +89,10 @@ static u32 pick(struct pbft_core *c)
 		struct pbft_pending *p = pbft_pending_find(cl, cl->prop_session,
 							   cl->prop_next);
 
-		/* the journal must hold the whole batch, including requests that are not inline */
+		/*
+		 * Stop when the batch is full. The second limit also counts requests that the
+		 * PRE-PREPARE names only by digest, because the journal stores them in full.
+		 */
 		if (bytes && (bytes + entry_size(c, p) > c->cfg.batch_bytes ||
 			      total + whole_size(p) > most))
 			break;
@@ -103,7 +109,10 @@ static u32 pick(struct pbft_core *c)
 	return bytes;
 }
 
-/* Building the batch failed, so queue the picked clients again. */
+/*
+ * Building the batch failed, so make the requests that were picked for it available for the next
+ * proposal.
+ */
 static void unpick(struct pbft_core *c)
 {
 	u32 i;

@@ -22,8 +22,8 @@ void pbft_on_prepare(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_prepare_early(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_commit(struct pbft_core *c, const struct pbft_packet *pkt);
 /*
- * Pre-prepare batch @d in our view, from a PRE-PREPARE or a NEW-VIEW, and vote for it. @pre_prepare
- * is the proposer's own message, to be sent once the journal allows it, or NULL.
+ * Pre-prepare the batch with digest @d in our view, and vote for it. If we are its proposer,
+ * @pre_prepare is our PRE-PREPARE, which is sent once the journal allows it. Otherwise it is NULL.
  */
 void pbft_accept(struct pbft_core *c, struct pbft_slot *s, const struct pbft_digest *d,
 		 struct pbft_batch *batch, struct pbft_buf *pre_prepare);
@@ -42,7 +42,10 @@ void pbft_deliver(struct pbft_core *c);
 /* tentative.c: one batch is executed before it is committed */
 /* Pass the next prepared batch to the application. Call only if c->ahead.allowed is set. */
 void pbft_tentative_next(struct pbft_core *c);
-/* Did the tentative batch commit in @s? Undo it if not. Call only if c->ahead.seq is set. */
+/*
+ * Is the batch that committed in slot @s the one that we executed tentatively? If not, undo the
+ * tentative batch. Call only while there is one (c->ahead.seq is set).
+ */
 bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s);
 int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *results, u32 count);
 
@@ -136,8 +139,8 @@ void pbft_reply_resend(struct pbft_core *c, u32 client, const struct pbft_buf *k
 void pbft_reply_to(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq,
 		   const struct pbft_result *res);
 /*
- * Like pbft_reply_to(), but only cache @reply and update the client's state, without sending. Takes
- * over the reference to @reply, which is NULL if it could not be allocated.
+ * Record that request @it has executed: cache @reply and update the client's state, but send
+ * nothing. Takes over the reference to @reply, which is NULL if it could not be allocated.
  */
 void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq, u8 status,
 		  struct pbft_buf *reply);
@@ -153,7 +156,10 @@ void pbft_send_logged(struct pbft_core *c);
 /* Handle a retransmitted request that is committed here but not yet executed. */
 void pbft_logged_resend(struct pbft_core *c, struct pbft_client *cl,
 			const struct pbft_request *msg);
-/* Like pbft_reply_to() for a whole batch, but skip the clients that already have a LOGGED reply. */
+/*
+ * Send the results of batch @b to its clients, except to those that only wanted confirmation of the
+ * commit (a LOGGED reply) and already have it.
+ */
 void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
 			  const struct pbft_result *res);
 
@@ -164,8 +170,9 @@ void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl, const struct pb
 void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 			const struct pbft_read_answer *ans);
 /*
- * Refuse READs until the application has again executed all that clients may have seen from us.
- * Call this before its state is replaced, by a new binding or a fetched state.
+ * Call this before the application's state is replaced, by a new binding or a state transfer. The
+ * new state may be older. So READs are refused until the application has executed all batches that
+ * our earlier replies may have revealed.
  */
 void pbft_read_floor_raise(struct pbft_core *c);
 

@@ -14,7 +14,10 @@
  */
 #include "core/internal.h"
 
-/* Is slot @r free or too old? A client waits for the answer to a read only for the base timeout. */
+/*
+ * Is the pending-read slot @r unused or expired? It expires after the base timeout, because its
+ * client waits no longer than that.
+ */
 static bool read_expired(const struct pbft_core *c, const struct pbft_pending_read *r)
 {
 	return !pbft_within(c, r->since, c->cfg.t_base);
@@ -91,10 +94,12 @@ void pbft_out_read(const struct pbft_out *out, struct pbft_read *read)
 /* ---- when READs may be answered ------------------------------------------- */
 
 /*
- * Raise read_floor, the batch that must be executed before READs are answered, to the last batch
- * whose results we may have sent to clients. After a restart we know only a bound: one window
- * beyond the last checkpoint in the journal. For a replica that has lost its state, may_read() uses
- * the bound from the estimation protocol instead.
+ * READs are answered only once batch read_floor has executed. Raise it to the last batch whose
+ * results we may have sent to clients.
+ *
+ * After a restart we do not know that batch, so use an upper bound: one log window beyond the
+ * journal's last checkpoint. If the replica has lost its state, may_read() uses the bound that it
+ * has obtained from its peers.
  */
 void pbft_read_floor_raise(struct pbft_core *c)
 {
@@ -113,8 +118,8 @@ static bool may_read(const struct pbft_core *c)
 }
 
 /*
- * May we answer a READ from the state after batch @seq? Not while clients have results of a
- * tentative batch, because the state without that batch is older than what they have seen.
+ * May we answer a READ from the state after batch @seq? Not if we have sent clients the results of
+ * a tentatively executed batch, because they have then seen a newer state.
  */
 bool pbft_reads_from(const struct pbft_core *c, u64 seq)
 {
@@ -215,9 +220,9 @@ void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt)
 /* ---- replies from stored results ------------------------------------------- */
 
 /*
- * Ask the application for the stored result of request @p. The client may need our reply to
- * complete its quorum, but we may never execute the operation, because it is part of a fetched
- * state or was executed before a restart.
+ * Ask the application for the stored result of request @p, because the client may need our reply
+ * for its quorum. We may never execute this operation ourselves: it may be part of a fetched state,
+ * or have executed before a restart.
  */
 void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl,
 		    const struct pbft_pending *p)
@@ -246,8 +251,9 @@ static void reply_stored(struct pbft_core *c, struct pbft_client *cl, u64 sessio
 	it.msg = p->msg;
 	pbft_reply_to(c, &it, c->executed.seq, res);
 	/*
-	 * Restore cl->unsure, which pbft_reply_to() has cleared, because a stored result does not
-	 * show whether later operations of the session have executed too.
+	 * pbft_reply_to() has cleared cl->unsure, which says that later operations of this client
+	 * may have executed without our knowledge. Restore it, because one stored result does not
+	 * rule that out.
 	 */
 	if (cl->session == session)
 		cl->unsure = unsure;

@@ -133,15 +133,16 @@ void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq
 	pbft_client_renewed(c, cl, it->session);
 	triggers = executed && pbft_committed_behind(cl, it->session, it->t);
 	served = executed && advance(cl, it->session, it->t) && triggers;
-	/* remove the request from the pending table, unless its commit has done so, as is usual */
+	/* remove the request from the pending table; usually its commit has done that already */
 	p = cl->pend_count ? pbft_pending_find(cl, it->session, it->t) : NULL;
 	if (p) {
 		served = served || p == pbft_client_owed(c, cl);
 		pbft_pending_remove(c, cl, p);
 	}
 	/*
-	 * A repeated or out-of-order request does not restart the client's timer, because a faulty
-	 * primary could order such requests forever and never the one that is waiting.
+	 * Restart the client's request timer only if it has made progress. Repeated or out-of-order
+	 * requests do not count, because a faulty primary could order those forever and never the
+	 * one that is waiting.
 	 */
 	if (served)
 		pbft_client_served(c, cl);

@@ -36,9 +36,9 @@ void pbft_clients_relay_overdue(struct pbft_core *c)
 }
 
 /*
- * Forward request @p to the new proposer if we have recently stepped down on request. Clients keep
- * sending to us alone until a reply shows them the new view, and would otherwise have to wait for
- * their retransmission timeout.
+ * If we have just handed the proposer role to another replica, forward request @p to it. Clients
+ * send only to us until a reply shows them the new view, so without this they would wait for their
+ * retransmission timeout.
  */
 static void pass_to_successor(struct pbft_core *c, struct pbft_pending *p)
 {
@@ -46,7 +46,10 @@ static void pass_to_successor(struct pbft_core *c, struct pbft_pending *p)
 		relay_to_primary(c, p);
 }
 
-/* A view has begun after we stepped down. Forward the requests that we did not order. */
+/*
+ * We gave up the proposer role, and the next view has begun. Forward the requests that we did not
+ * order to the new proposer.
+ */
 void pbft_clients_hand_over(struct pbft_core *c)
 {
 	struct pbft_client *cl;
@@ -64,15 +67,17 @@ void pbft_clients_hand_over(struct pbft_core *c)
 }
 
 /*
- * The client has retransmitted @p to all replicas. Forward it, because the primary may lack it, and
- * look up its result, in case it has executed without our seeing it.
+ * The client has retransmitted request @p to all replicas. Forward it, because the primary may lack
+ * it. Also look for a stored result, because the request may have executed without this core seeing
+ * it.
  */
 static void on_retransmit(struct pbft_core *c, struct pbft_client *cl,
 			  struct pbft_pending *p)
 {
 	/*
-	 * With ReadOnly or in the crash model, the client may need a reply from every live replica,
-	 * so ask the application whether it has stored a result.
+	 * With the ReadOnly setting or in the crash-fault model, the client may need a reply from
+	 * every live replica. So ask the application whether it has a stored result for this
+	 * request.
 	 */
 	if (c->cfg.read_only || c->cfg.crash_only)
 		pbft_read_owed(c, cl, p);
@@ -157,9 +162,11 @@ static bool has_slot(const struct pbft_client *cl, const struct pbft_request *ms
 }
 
 /*
- * Make space for @msg in the client's window, by dropping pending requests that are executed and
- * wait only for a repeated reply. If we do not know the session's position, drop those that are a
- * whole window older than @msg. They can only be replays, because the client has their results.
+ * Make space for @msg in the client's window of pending requests. Drop requests that have executed
+ * and only wait for their reply to be resent.
+ *
+ * If we do not know which have executed, drop those that are a whole window older than @msg. The
+ * client already has their results, so they can only be replays.
  */
 static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 			const struct pbft_request *msg)
@@ -168,9 +175,8 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 	bool known = done;
 
 	/*
-	 * Evict no pending request for @msg if its client is suspected of bad MACs and too few
-	 * replicas have reported @msg as authentic, because the client may have sent it to us
-	 * alone.
+	 * If the client is suspected of bad MACs, it may have sent @msg to us alone. Then @msg may
+	 * evict other requests only once enough replicas report it as authentic.
 	 */
 	if (!known && cl->suspected && !pbft_endorsed(c, msg))
 		return;
@@ -185,13 +191,13 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * Evict pending requests that @msg supersedes. Return: true if there is a slot for @msg.
+ * Evict the pending requests that @msg supersedes. Return: true if there is a slot for @msg.
  *
- * A client that begins a new session no longer waits for requests of an older one. But a client
- * that is suspected of bad MACs may have sent the pending requests to us alone: ones of a newer
- * session, or a different request with the same number. So a request that f + 1 replicas report as
- * authentic supersedes them, unless the client already has a pending request that the primary must
- * order.
+ * Normally a new session supersedes the requests of older ones. A client that is suspected of bad
+ * MACs is different, because it may have sent its pending requests to us alone. They may be of a
+ * newer session than @msg, or have the same number. So @msg also supersedes them if f + 1 replicas
+ * report it as authentic. But nothing is superseded while that client has a request that the
+ * primary must order.
  */
 static bool make_slot(struct pbft_core *c, struct pbft_client *cl,
 		      const struct pbft_request *msg)
@@ -211,9 +217,9 @@ static bool make_slot(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * @msg is so old that no replica keeps its result, so the client or backup that still waits for it
- * has lost its state. The proposer orders it again, so that it is answered with PBFT_ST_STALE.
- * Return: true if the request should become pending for that purpose.
+ * Handle a request that is so old that no replica keeps its result. Whoever still waits for it, a
+ * client or a backup, must have lost its state. The proposer orders the request again, so that it
+ * gets the answer PBFT_ST_STALE. Return: true if @msg should be queued for that.
  */
 static bool admit_outdated(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_request *msg, bool relayed)
@@ -254,9 +260,11 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 	}
 	p = &cl->pending[t % PBFT_CLIENT_WINDOW];
 	if (p->buf) {
-		/* keep the first request with this number, even if the client sends another */
+		/* a duplicate: keep the first request with this number, even if this one differs */
 		c->cnt.requests_dup++;
-		/* restart the client's timer if it was stopped for causing too many view changes */
+		/*
+		 * restart the client's request timer, if we stopped it after too many view changes
+		 */
 		if (list_empty(&cl->wait_node))
 			pbft_client_wait(c, cl);
 		if (relayed)

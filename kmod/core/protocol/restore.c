@@ -163,12 +163,13 @@ static int restore_checkpoint(struct pbft_core *c, const struct pbft_record *rec
 }
 
 /*
- * Must replay skip @rec? Compaction appends a copy of all live records, which begins with a
- * REMEMBERS or FORGOT record. We skip that copy if earlier records have restored the state, because
- * a crash may have cut it short, and applying only a part of it is unsafe. Its LOST records would
- * clear the range in which we may have sent votes before they were durable, and its CHECKPOINT
- * records would end the repair of a damaged state. Only later records of the copy restore that
- * range and that repair.
+ * Must journal replay skip @rec? Compaction appends a copy of all live records, which begins with a
+ * REMEMBERS or FORGOT record. If the original records have already restored the state, we skip that
+ * copy, because a crash may have cut it short.
+ *
+ * Applying a partial copy is unsafe, because its early records erase state that only its later
+ * records restore. Its LOST records clear the range of votes that we may have sent before they were
+ * durable. Its CHECKPOINT records end the repair of a damaged application state.
  */
 static bool redundant(struct pbft_core *c, const struct pbft_record *rec)
 {
@@ -226,8 +227,8 @@ void pbft_restored(struct pbft_core *c, u64 now)
 		return;
 	}
 	/*
-	 * Start the rollback check first, so that the record count that it compares with peers
-	 * excludes the record of lost votes that pbft_early_ended() may add.
+	 * Start the rollback check first. It takes the journal record count that we compare with
+	 * our peers', and that count must not include the record that pbft_early_ended() may add.
 	 */
 	pbft_rollback_check_start(c);
 	pbft_early_ended(c);
@@ -245,7 +246,7 @@ static void persist_q(struct pbft_core *c, const struct pbft_slot *s)
 	const struct pbft_qent *sorted[PBFT_Q_RING];
 	u32 i, j, n = 0;
 
-	/* sort by view, so that replay adds the entries to Q in their original order */
+	/* sort the slot's pre-prepared digests by view, so that replay restores their order */
 	for (i = 0; i < PBFT_Q_RING; i++) {
 		if (!s->q[i].used)
 			continue;

@@ -21,9 +21,10 @@
 /* ---- record counts in STATUS ---------------------------------------------- */
 
 /*
- * Return the journal record count for our STATUS, or 0 to report none. We report none while our
- * view is not in the journal, because after a restart peers would take the lower view for a
- * rollback. We also report none if we already know that we have lost our state.
+ * Return the journal record count to put in our STATUS, or 0 to report none. Report none while the
+ * journal lacks our current view. After a restart we would be in a lower view, and peers would
+ * conclude that our journal was rolled back. Also report none if we know that we have lost our
+ * state.
  */
 u64 pbft_rollback_check_records(const struct pbft_core *c)
 {
@@ -52,10 +53,10 @@ static void send_heard(struct pbft_core *c, u32 to, u64 nonce)
 }
 
 /*
- * Keep the highest view and record count that the peer has reported, even in an old STATUS. If the
- * peer reports a later view than ours, store our own view, which is still a true lower bound.
- * Otherwise a peer that once lied about its view would be reported as rolled back forever, even
- * after it has recovered.
+ * Remember the highest view and journal record count that peer @from has ever reported.
+ *
+ * Cap the view at our own, which is still a true lower bound. Without the cap, a peer that once
+ * lied about its view would seem to have lost journal records forever, even after it has recovered.
  */
 void pbft_rollback_check_update(struct pbft_core *c, u32 from, u64 view, u64 records)
 {
@@ -69,8 +70,8 @@ void pbft_rollback_check_update(struct pbft_core *c, u32 from, u64 view, u64 rec
 }
 
 /*
- * Tell a peer that its view and record count are lower than it reported before, because it may not
- * know that it was rolled back.
+ * If peer @to reports a lower view or journal record count than before, tell it so. Its journal has
+ * been rolled back, and it may not know.
  */
 void pbft_rollback_check_notify(struct pbft_core *c, u32 to, u64 view, u64 records)
 {
@@ -153,7 +154,10 @@ void pbft_rollback_check_tick(struct pbft_core *c)
 
 /* ---- resuming after the check has passed ---------------------------------- */
 
-/* Rebuild our votes of the current view in slot @s from its P and Q entries in the journal. */
+/*
+ * Rebuild our votes of the current view in slot @s, from the prepared and pre-prepared entries that
+ * journal replay has restored.
+ */
 static void resume_slot(struct pbft_core *c, struct pbft_slot *s)
 {
 	struct pbft_qent *e = NULL;
@@ -234,7 +238,10 @@ static void on_rollback(struct pbft_core *c)
 	memset(&c->rollback, 0, sizeof(c->rollback));
 	pbft_persist(c, PBFT_REC_FORGOT, 0, 0, NULL, NULL, NULL);
 	pbft_event(c, PBFT_EV_FORGOT, c->h, 0);
-	/* drop the votes of this view, because peers may have seen us leave it */
+	/*
+	 * Drop our votes of this view. The lost records may include a VIEW-CHANGE, in which case
+	 * peers have seen us leave the view.
+	 */
 	for (i = 0; i < c->ring; i++)
 		if (c->slots[i].seq)
 			pbft_slot_leave_view(c, &c->slots[i]);
@@ -246,9 +253,8 @@ static void on_rollback(struct pbft_core *c)
 }
 
 /*
- * Has the peer seen us report more journal records than we have? During the rollback check we do
- * not vote, but we may take a checkpoint. That adds a record, so compare with the count at the
- * start of the check.
+ * Has the peer seen us report more journal records than we have? While the rollback check runs,
+ * compare with our count at its start, because a checkpoint may have added a record since.
  */
 static bool peer_saw_more(const struct pbft_core *c, const struct pbft_packet *pkt)
 {
@@ -259,9 +265,10 @@ static bool peer_saw_more(const struct pbft_core *c, const struct pbft_packet *p
 }
 
 /*
- * The rollback check passes when a quorum, this replica included, has answered and fewer than f + 1
- * peers report a rollback. A peer that reports one may be Byzantine, or may be the only one that
- * saw our lost votes. So in that case wait for the remaining peers, up to the base timeout.
+ * Has the rollback check shown that our journal is up to date? It has once a quorum, including us,
+ * has answered and fewer than f + 1 peers say that we have lost records. If any peer says so, wait
+ * up to the base timeout for the remaining peers. That peer may be Byzantine, but it may also be
+ * the only one that saw our lost votes.
  */
 static bool confirmed(const struct pbft_core *c)
 {

@@ -130,8 +130,8 @@ static void send_own_vc(struct pbft_core *c, u32 to)
 }
 
 /*
- * Relay the VIEW-CHANGEs of the replicas in @set, each with our ack. Prefer the one that the
- * NEW-VIEW names to the one received last.
+ * Relay to the requester the VIEW-CHANGEs of the replicas in @set, each with our ack. If we have
+ * two from one replica, send the one on which the NEW-VIEW is based.
  */
 static void send_vcs(struct pbft_core *c, const struct requester *a, u64 set)
 {
@@ -300,9 +300,10 @@ static void answer_committed(struct pbft_core *c, const struct requester *a)
 }
 
 /*
- * Does the peer need our CHECKPOINT at the peer's low water mark h? If it took h from a NEW-VIEW,
- * it needs CHECKPOINTs for h to fetch that state or to detect that its own is damaged. Older
- * releases never set PBFT_STF_PROVEN, so they always get it.
+ * Should we resend our CHECKPOINT for the peer's low water mark? A peer that took that mark from a
+ * NEW-VIEW has no proof of it. It needs CHECKPOINTs to fetch that state, or to detect that its own
+ * is damaged. Peers of older releases never report having proof (PBFT_STF_PROVEN), so they always
+ * get ours.
  */
 static bool needs_claim_at_h(const struct pbft_core *c, const struct requester *a)
 {
@@ -338,7 +339,10 @@ static bool due(struct pbft_core *c, u32 from, u64 nonce)
 
 	if (pbft_within(c, p->status_at, c->cfg.t_resend))
 		return false;
-	/* the peer's clock may have been set back, so reject old nonces for a limited time only */
+	/*
+	 * Reject a replayed STATUS, whose nonce is not higher than the last. But do so for a
+	 * limited time only, because the nonce is the peer's clock, which may have been set back.
+	 */
 	if (nonce <= p->status_nonce &&
 	    pbft_within(c, p->status_at, 8 * c->cfg.t_status))
 		return false;
@@ -347,15 +351,16 @@ static bool due(struct pbft_core *c, u32 from, u64 nonce)
 	return true;
 }
 
-/* Forget the COMMITTED messages of @from. It sends them again in response to our next STATUS. */
+/*
+ * Forget which batches replica @from has reported as committed (COMMITTED messages). It reports
+ * them again in response to our next STATUS.
+ */
 static void proofs_end(struct pbft_core *c, u32 from)
 {
 	struct pbft_slot *s;
 	u64 seq = c->last_committed;
 
-	/*
-	 * skip sequence numbers below the log, where last_committed may be during a state transfer
-	 */
+	/* during a state transfer, last_committed may be older than the log's first slot */
 	if (seq + c->cfg.l < c->h)
 		seq = c->h - c->cfg.l;
 	while (++seq <= pbft_high(c)) {
@@ -388,17 +393,17 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	c->peers[a.id].mute = le32_to_cpu(m->flags) & PBFT_STF_MUTE;
 	c->peers[a.id].view = a.view;
 	/*
-	 * Clear the peer's leaving flag even if this STATUS has a lower nonce than the last,
-	 * because the peer's clock may have been set back.
+	 * If the peer no longer says that it is stopping, believe that even if this STATUS looks
+	 * older than the last. Its nonce is the peer's clock, which may have been set back.
 	 */
 	c->peers[a.id].leaving &= leaving;
 	pbft_early_set_support(c, a.id, le32_to_cpu(m->flags) & PBFT_STF_EARLY);
 	pbft_settings_note(c, a.id, le32_to_cpu(m->flags));
 	pbft_rollback_check_notify(c, a.id, a.view, le64_to_cpu(m->records));
 	/*
-	 * Drop the sender's earlier CHECKPOINT, VIEW-CHANGE and COMMITTED messages, as far as this
-	 * STATUS does not confirm them. If we kept them, the false messages of a replica that has
-	 * since been repaired would add up with those of the next faulty replica.
+	 * Drop the sender's earlier CHECKPOINT, VIEW-CHANGE and COMMITTED messages, except those
+	 * that this STATUS confirms. The sender may have been faulty and since repaired. Its old
+	 * false messages must not combine with those of a replica that fails later.
 	 */
 	pbft_claims_limit(c, a.id, max(a.seq, a.h), a.h);
 	pbft_vc_limit(c, a.id, a.view);

@@ -115,8 +115,9 @@ static void answer_final(struct pbft_core *c, struct pbft_tentative *a)
 }
 
 /*
- * @s is committed and is the next batch for the application, which has a tentative batch. Return:
- * true if they are the same. Otherwise the tentative batch is undone.
+ * The application has a tentative batch, and slot @s has now committed at the same sequence number.
+ * If the two batches are the same, return true. If they differ, undo the tentative batch and return
+ * false.
  */
 bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s)
 {

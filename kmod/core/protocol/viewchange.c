@@ -140,7 +140,10 @@ static void send_view_change(struct pbft_core *c)
 	c->vc_resend = c->now;
 }
 
-/* Acknowledge the VIEW-CHANGE of @origin for our view, or for the one we are changing to. */
+/*
+ * Send a VIEW-CHANGE-ACK to the replicas in @to. It confirms that replica @origin has sent a
+ * VIEW-CHANGE for our view, which may be one that we are still changing to.
+ */
 void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
 {
 	const struct pbft_vc_rec *rec = pbft_vc_of(c, origin, c->view);
@@ -162,9 +165,9 @@ void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
 }
 
 /*
- * Return the (f + 1)-th largest view in the other replicas' VIEW-CHANGEs, because a correct replica
- * wants at least that view. The smallest of f + 1 views ahead of ours would not do, because one
- * faulty replica could influence it.
+ * Return the (f + 1)-th largest view in the other replicas' VIEW-CHANGEs. At least one correct
+ * replica wants that view or a later one. Taking the smallest of any f + 1 views ahead of ours
+ * would let a single faulty replica influence the result.
  */
 static u64 wanted_by_others(const struct pbft_core *c)
 {
@@ -204,9 +207,9 @@ void pbft_try_view_change(struct pbft_core *c)
 /* ---- others' VIEW-CHANGEs -------------------------------------------------- */
 
 /*
- * The VIEW-CHANGE of replica @origin for a view has arrived again. We keep the first one, and a
- * different one is evidence of a fault. Only a copy from @origin itself, not a relayed one,
- * postpones its expiry.
+ * We already have a VIEW-CHANGE of replica @origin for this view, and another has arrived. Keep the
+ * first. If the two differ, that proves @origin faulty. A duplicate postpones the expiry of the
+ * first, but only if @origin sent it directly.
  */
 static void repeated(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
 		     const struct pbft_digest *dv, bool by_itself)
@@ -218,8 +221,8 @@ static void repeated(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
 }
 
 /*
- * Does a recent STATUS of replica @origin show a view before @view? Then we ignore its VIEW-CHANGE
- * that another replica has relayed, because @origin may have sent it while it was faulty.
+ * Did replica @origin recently report, in a STATUS, a view before @view? Then ignore a relayed
+ * VIEW-CHANGE of it for @view, which it may have sent while it was faulty.
  */
 static bool denied(const struct pbft_core *c, u32 origin, u64 view)
 {
@@ -262,7 +265,7 @@ void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body,
 		repeated(c, known, origin, &dv, from == origin);
 		return;
 	}
-	/* the current proposer has left our view, so follow it */
+	/* the current proposer has sent a VIEW-CHANGE itself, so leave the view too */
 	if (!c->pending && view > c->view && from == origin && origin == c->proposer)
 		pbft_request_view(c, c->view + 1);
 }

@@ -28,8 +28,8 @@ static void end_votes(const struct pbft_core *c, struct pbft_slot *s, u64 prep, 
 }
 
 /*
- * Drop the ENDORSEs of the replicas in @who from the batch that waits to be accepted in this slot.
- * Our next NACK makes those replicas send them again.
+ * The slot may hold a batch whose requests we could not authenticate yet. Forget that the replicas
+ * in @who have attested those requests (ENDORSE). They do so again in response to our next NACK.
  */
 static void end_endorsed(struct pbft_slot *s, u64 who)
 {
@@ -40,8 +40,8 @@ static void end_endorsed(struct pbft_slot *s, u64 who)
 }
 
 /*
- * Does the NEW-VIEW of our view name this VIEW-CHANGE? Such a one does not expire: we accepted it
- * while it was fresh, and replicas that enter the view later need our ack for it.
+ * Is this one of the VIEW-CHANGEs on which our view's NEW-VIEW is based? Then it never expires. We
+ * accepted it while it was fresh, and replicas that enter the view later need our ack for it.
  */
 static bool backs_new_view(const struct pbft_core *c, u32 origin, const struct pbft_vc_rec *rec)
 {
@@ -89,9 +89,9 @@ static void age_view_changes(struct pbft_core *c, bool all)
 }
 
 /*
- * A NEW-VIEW that we have not verified yet expires like a vote, because it is its primary's vote
- * and names the votes of others. Drop it if @whole is set. Otherwise only require its VIEW-CHANGEs
- * to be verified again. Peers retransmit what we then lack.
+ * Expire the NEW-VIEW that we have received but not verified yet. It is its primary's vote and
+ * refers to the votes of others, so it ages like they do. If @whole is set, drop it. If not, keep
+ * it, but verify its VIEW-CHANGEs again. Peers retransmit whatever we then lack.
  */
 static void end_new_view(struct pbft_core *c, bool whole)
 {
@@ -121,7 +121,8 @@ void pbft_votes_age(struct pbft_core *c)
 	end_new_view(c, all || c->nv.old);
 	c->nv.old = true;
 	/*
-	 * the answers to our recovery queries expire too; we repeat the queries until enough arrive
+	 * Peers' answers to our queries after a restart expire too. We repeat those queries until
+	 * we have enough answers.
 	 */
 	pbft_estimation_discard(c, ~0ULL);
 	c->rollback.answered = 0;

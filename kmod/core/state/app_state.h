@@ -19,15 +19,16 @@ struct pbft_tentative {
 		struct pbft_buf *reply;	/* the REPLY to this request; NULL if out of memory */
 	} answers[PBFT_BATCH_MAX];
 	/*
-	 * A batch that we undid before the application reported its results, which we must still
-	 * receive and discard; 0: none.
+	 * The sequence number of a batch that we undid before the application reported its results.
+	 * Those results will still arrive and must be discarded. 0: none.
 	 */
 	u64 owed;
 };
 
 /*
- * Pass @batch to the application as @type, APPLY or TENTATIVE. @head is the log position after it.
- * The host holds the output back until @after journal records are durable: see pbft_slot_after().
+ * Ask the application to execute @batch. @type is PBFT_OUT_APPLY or PBFT_OUT_TENTATIVE, and @head
+ * is the log position after the batch. The host delays the request until @after journal records are
+ * durable: see pbft_slot_after().
  */
 void pbft_apply(struct pbft_core *c, u8 type, const struct pbft_log_head *head,
 		const struct pbft_digest *d, struct pbft_batch *batch, u64 after);

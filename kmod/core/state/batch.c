@@ -192,8 +192,8 @@ bool pbft_batch_valid(const struct pbft_batch *b)
 		if (!it->session || !it->t)
 			return false;
 		/*
-		 * the factor 97 keeps consecutive client ids and request numbers, the usual case,
-		 * from hashing to the same bit
+		 * multiply by 97, so that consecutive client ids and request numbers, the usual
+		 * case, hash to different bits
 		 */
 		if (__test_and_set_bit((it->client + 97 * it->t) % MARKS, marks) &&
 		    repeats(b, i))

@@ -13,7 +13,10 @@ struct pbft_batch_item {
 	u64 t;
 	struct pbft_buf *buf;		/* holds msg, if the batch's own buffer does not */
 	bool authentic;			/* the request had a valid MAC at this replica */
-	/* Replicas that attested this request by an ENDORSE while we could not accept the batch. */
+	/*
+	 * Replicas that reported a valid MAC for this request (ENDORSE) while the batch was waiting
+	 * to be accepted.
+	 */
 	u64 endorsers;
 };
 
@@ -23,7 +26,8 @@ struct pbft_batch {
 	u64 time;		/* the timestamp that the proposer gave the batch */
 	u32 count;
 	u32 missing;		/* number of items whose request has not arrived */
-	bool sealed;		/* all requests are inline, with MACs that are valid here */
+	/* The batch carries all its requests in full, each with a MAC that is valid for us. */
+	bool sealed;
 	bool copied;		/* @copy, the hash of the client MACs, has been computed */
 	struct pbft_copy copy;
 	struct pbft_digest digest;

@@ -75,10 +75,11 @@ static u64 claimers(const struct pbft_core *c, u64 seq, const struct pbft_digest
 }
 
 /*
- * May we fetch the state of checkpoint @cl, because it is correct and available? We may if f + 1
- * replicas sent matching CHECKPOINTs, or if it is stable. For the checkpoint from which a view
- * starts, one CHECKPOINT is enough, because the other holders may have lost the state since, and no
- * replica votes below that checkpoint any more.
+ * May we fetch the state of checkpoint @cl? It must be correct and available, which it is if it is
+ * stable or if f + 1 replicas sent matching CHECKPOINTs.
+ *
+ * If a view starts from @cl, one CHECKPOINT is enough. The other holders may have lost that state,
+ * and we cannot do without it, because no replica votes below it any more.
  */
 static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
 {
@@ -89,8 +90,8 @@ static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
 }
 
 /*
- * Find the best checkpoint to fetch. If the CHECKPOINTs of peers certify none, use our own stable
- * checkpoint, because peers do not send CHECKPOINTs for that one again.
+ * Find the best checkpoint to fetch. If peers' CHECKPOINT messages prove none, fall back to our own
+ * stable checkpoint, for which peers do not resend them.
  */
 bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best)
 {
@@ -274,7 +275,7 @@ void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim)
 
 	if (e.seq < c->h)
 		return;
-	/* a checkpoint that was journaled after our state was found damaged ends the repair */
+	/* If our state was damaged, this later checkpoint shows that the repair had finished. */
 	if (c->repairing) {
 		c->repairing = false;
 		c->fetching = false;
@@ -287,8 +288,8 @@ void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim)
 /* ---- stable checkpoints and the low water mark ---------------------------- */
 
 /*
- * After h has risen, move the CHECKPOINTs that were above the window, and are now in it, to their
- * slots.
+ * The low water mark has risen. Move the CHECKPOINT messages that the log window now covers from
+ * claims_high[] to their regular slots.
  */
 static void move_high_claims(struct pbft_core *c)
 {
@@ -306,9 +307,9 @@ static void move_high_claims(struct pbft_core *c)
 }
 
 /*
- * Our state differs from the stable checkpoint @proof, so stop using it and fetch a replacement.
- * Retract our later checkpoints and our cached replies, because they would make us act like a
- * faulty replica, and f others may be faulty by now.
+ * Our application's state differs from the stable checkpoint @proof, so stop using it and fetch a
+ * correct one. Also discard our later checkpoints and cached replies. They come from the wrong
+ * state, so sending them would make us one more faulty replica.
  */
 static void discard_diverged(struct pbft_core *c, const struct pbft_ck_claim *proof)
 {
@@ -348,7 +349,10 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 	if (seq <= old) {
 		if (seq < old || !proof)
 			return;
-		/* we took h from a NEW-VIEW, and only now have the proof that it is stable */
+		/*
+		 * A NEW-VIEW had already raised our low water mark to here. Only now do we have
+		 * proof that this checkpoint is stable.
+		 */
 		if (c->stable.seq != seq) {
 			c->stable = *proof;
 			persist_h(c);
@@ -374,7 +378,8 @@ void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proo
 	c->cnt.stable++;
 	persist_h(c);
 	/*
-	 * the application keeps snapshots for one window below h, because peers may be fetching one
+	 * Let the application discard old snapshots. It keeps those of the last L sequence numbers,
+	 * because a peer may still be fetching one.
 	 */
 	if (seq > c->cfg.l)
 		pbft_emit_task(c, PBFT_OUT_DISCARD, seq - c->cfg.l);
@@ -399,10 +404,11 @@ void pbft_claim_count(struct pbft_core *c)
 /* ---- storing CHECKPOINT messages ------------------------------------------ */
 
 /*
- * Store a CHECKPOINT of replica @from. Its latest one counts, even if it contradicts an earlier
- * one, because the replica may have repaired its state. A quorum has f + 1 correct replicas at any
- * time. So a Byzantine replica gains no more by changing its CHECKPOINT than by sending different
- * ones to different replicas.
+ * Store a CHECKPOINT from replica @from. It replaces an earlier one even if the digests differ,
+ * because the replica may have repaired its state.
+ *
+ * This is safe, because every quorum still contains f + 1 correct replicas. A Byzantine replica
+ * that changes its CHECKPOINT gains no more than by sending different ones to different replicas.
  */
 static void add_claim(struct pbft_core *c, u32 from, const struct pbft_ck_claim *claim)
 {
@@ -484,7 +490,7 @@ void pbft_own_checkpoint(struct pbft_core *c, u64 seq,
 	own_add(c, &e);
 	persist_own(c, &e);
 	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, pbft_checkpoint_message(c, &e));
-	/* drop our earlier CHECKPOINT for @seq, which may have been of a damaged state */
+	/* drop our earlier CHECKPOINT for @seq, because our state may have been damaged then */
 	mine = claim_of(c, seq, c->self);
 	if (mine)
 		mine->seq = 0;

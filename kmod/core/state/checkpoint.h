@@ -26,8 +26,8 @@ struct pbft_ck_own {
 };
 
 /*
- * Drop the CHECKPOINTs of @from that contradict its STATUS, which says that it has committed up to
- * @done and that its stable checkpoint is @h.
+ * Replica @from reports in its STATUS that it has committed up to @done, and that @h is its stable
+ * checkpoint. Drop its CHECKPOINT messages that contradict this.
  */
 void pbft_claims_limit(struct pbft_core *c, u32 from, u64 done, u64 h);
 /* Forget the CHECKPOINT messages that replica @from has sent above our low water mark. */
@@ -45,12 +45,16 @@ struct pbft_ck_own *pbft_own_find(struct pbft_core *c, u64 seq);
  * although the application's snapshot of it is gone.
  */
 void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim);
-/* Add the checkpoint from which an accepted NEW-VIEW starts to those that our VIEW-CHANGEs list. */
+/*
+ * An accepted NEW-VIEW starts from checkpoint (@seq, @d). Record it, so that our later VIEW-CHANGEs
+ * list it too.
+ */
 void pbft_add_base(struct pbft_core *c, u64 seq, const struct pbft_digest *d);
 struct pbft_buf *pbft_checkpoint_message(struct pbft_core *c, const struct pbft_ck_own *own);
 
 /*
- * Raise the low water mark to @seq. @proof is the stable checkpoint; NULL if a NEW-VIEW gave @seq.
+ * Raise the low water mark to @seq. @proof is the stable checkpoint at @seq. It is NULL if we know
+ * @seq only from a NEW-VIEW.
  */
 void pbft_raise_h(struct pbft_core *c, u64 seq, const struct pbft_ck_claim *proof);
 void pbft_persist_checkpoints(struct pbft_core *c);

@@ -59,7 +59,7 @@ int pbft_client_add(struct pbft_core *c, u32 id)
 	if (c->client_count >= c->cfg.clients_max)
 		return -ENOSPC;
 	if (cl)
-		pbft_client_del(c, id);	/* the id was in use as another client's sub-client */
+		pbft_client_del(c, id);	/* a sub-client of another client had this id */
 	if (!create(c, id, NULL))
 		return -ENOMEM;
 	c->client_count++;

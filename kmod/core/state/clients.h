@@ -19,15 +19,16 @@ struct pbft_pending {
 	u32 msg_len;
 	u64 t;
 	u64 arrived;
-	u64 relayed;		/* when we last forwarded it to other replicas; 0: never */
-	u64 endorsed;		/* when we last sent an ENDORSE for it: see client_auth.c */
-	bool authentic;		/* its MAC is valid here; if not, f + 1 peers attested it */
+	/* When we last forwarded this request to other replicas; 0: never. */
+	u64 relayed;
+	u64 endorsed;		/* when we last told peers (ENDORSE) that its MAC is valid for us */
+	bool authentic;		/* we verified its MAC; false: only f + 1 peers did */
 	struct pbft_digest digest;
 };
 
 /*
- * The latest ENDORSE (a report that a request's MAC is valid) from one replica, for one slot of a
- * client's window.
+ * One replica's latest report (ENDORSE) that a client's request has a valid MAC. There is one for
+ * each slot of the client's request window.
  */
 struct pbft_endorsement {
 	u64 session, t;
@@ -35,17 +36,20 @@ struct pbft_endorsement {
 	struct pbft_digest digest;
 };
 
-/* An outstanding query to the application: a READ, or the stored result of an operation. */
+/*
+ * A query that the application has yet to answer. It is a client's READ, or a lookup of the stored
+ * result of an executed operation.
+ */
 struct pbft_pending_read {
-	u64 since;		/* when we received or began this query; 0: this slot is free */
+	u64 since;		/* when the READ or lookup began; 0: this slot is free */
 	u64 session, t;
 	bool owed;		/* not a READ: a lookup of the stored result of operation @t */
 	u8 replier;
-	/* The remaining fields are for a READ that waits until batch @floor has been executed. */
+	/* The remaining fields are used while a READ is delayed until batch @floor has executed. */
 	u32 client;
 	u64 floor;
 	struct pbft_buf *held;	/* the waiting READ message; NULL: it does not wait */
-	struct list_head node;	/* on core->held_reads */
+	struct list_head node;	/* entry in core->held_reads, the list of delayed READs */
 };
 
 #define PBFT_READINGS	16	/* most outstanding reads for each client */
@@ -64,20 +68,24 @@ struct pbft_client {
 	 */
 	u64 session, next;
 	bool unsure;		/* later operations may have executed without this core seeing it */
-	/* The client's session position after all committed batches: see committed_sessions.c. */
+	/*
+	 * The client's session and next operation number once all committed batches have executed.
+	 * Valid if @committed_known is set: see committed_sessions.c.
+	 */
 	bool committed_known;
 	struct pbft_session committed_session;
 	/*
-	 * We send LOGGED replies, which promise that an operation will execute, only from this
-	 * operation on. Earlier ones of this session may have executed already, with an error.
+	 * The client's first operation that may get a LOGGED reply, which promises that it will
+	 * execute. Earlier operations of this session may already have executed and failed.
 	 */
 	struct pbft_session fresh;
 	/*
-	 * The LOGGED replies (sent on commit, before execution) of the last W = PBFT_CLIENT_WINDOW
-	 * committed operations. Operation t uses slot and bit t % W.
+	 * Tracks the replies that are sent on commit, before execution (LOGGED), for the client's
+	 * last PBFT_CLIENT_WINDOW committed operations. Operation t has index t %
+	 * PBFT_CLIENT_WINDOW in both fields.
 	 */
-	u64 logged_at[PBFT_CLIENT_WINDOW];	/* batch of operation t; 0: LOGGED not requested */
-	u64 sent;		/* a set bit: the operation's LOGGED reply has been sent */
+	u64 logged_at[PBFT_CLIENT_WINDOW];	/* its batch; 0: it wants no LOGGED reply */
+	u64 sent;		/* bitmap of the operations whose LOGGED reply has been sent */
 	/* Pending requests, all of one session. Request t uses slot t % PBFT_CLIENT_WINDOW. */
 	u64 pend_session;
 	u32 pend_count;
@@ -88,8 +96,8 @@ struct pbft_client {
 	u64 wait_since;
 	u64 reminded;		/* when we last forwarded an overdue request to the primary */
 	/*
-	 * When we last proposed an executed request of this client again, for a node that missed
-	 * it.
+	 * When we last proposed one of this client's executed requests again, because a replica had
+	 * missed its execution.
 	 */
 	u64 repeated;
 	struct pbft_budget repeats;	/* rate limit on resent replies: ratelimit.c */
@@ -108,19 +116,24 @@ struct pbft_client {
 	 */
 	bool suspected;
 	u64 nacked_by;		/* replicas that reported (NACK) invalid MACs of this client */
-	u64 nacked_since;	/* start of the period in which nacked_by is collected */
+	u64 nacked_since;	/* when we began to collect the reports in @nacked_by */
 	/* View changes that this client's request timer has caused. */
 	u32 views_waited;
 	u64 expired;		/* when this client's request timer last caused a view change */
-	u64 expired_view;	/* the last view that this client's request timer ended */
+	/* The last view that we left because a request of this client timed out. */
+	u64 expired_view;
 	/*
-	 * The proposer of expired_view, as a bit in a set of replicas. 0 once the client has been
-	 * served.
+	 * The replica that was proposer when this client's request last timed out, as a one-bit
+	 * mask. It is cleared once the client has been served.
 	 */
 	u64 suspect;
-	/* In a registered client: how often it or one of its sub-clients has become suspected. */
+	/*
+	 * How often this client or one of its sub-clients has been suspected of bad MACs. Only a
+	 * registered client keeps this count.
+	 */
 	u32 key_offences;
-	u32 offences;		/* owner->key_offences when this client was last suspected */
+	/* Value of owner->key_offences when this client last became suspected. */
+	u32 offences;
 	/*
 	 * For how many operations the client stays suspected of bad MACs. It doubles each time that
 	 * the client becomes suspected.
@@ -128,7 +141,8 @@ struct pbft_client {
 	u32 probation;
 	u32 probation_left;
 	/*
-	 * ENDORSEs of its requests: [replica][t % PBFT_CLIENT_WINDOW]. A replica's row may be NULL.
+	 * The ENDORSE messages by which replicas attest this client's requests. Request t is at
+	 * [replica][t % PBFT_CLIENT_WINDOW]. A replica's row may be NULL.
 	 */
 	struct pbft_endorsement **endorsements;
 	struct pbft_pending_read *readings;	/* its outstanding reads; allocated on first use */
@@ -148,12 +162,15 @@ void pbft_client_renewed(struct pbft_core *c, struct pbft_client *cl, u64 sessio
 /* Free the endorsements of the client's requests. */
 void pbft_endorsements_free(const struct pbft_core *c, struct pbft_client *cl);
 /*
- * Complete @b from the pending requests: supply those that it lacks, and mark as authentic those
- * that arrived separately.
+ * Fill in the requests that batch @b lacks from those that clients have sent us directly. Also mark
+ * a request of @b as authentic if we have received it directly.
  */
 void pbft_batch_fill(struct pbft_core *c, struct pbft_batch *b);
 
-/* Take READ @r off core->held_reads, where it waits for a batch to execute, if it is there. */
+/*
+ * Remove READ @r from core->held_reads, the list of READs that wait for a batch to execute. Do
+ * nothing if it is not on that list.
+ */
 void pbft_read_unhold(struct pbft_core *c, struct pbft_pending_read *r);
 
 /* Return our cached REPLY to request @t of @session, or NULL if we do not have it. */
@@ -167,7 +184,10 @@ void pbft_replies_drop(struct pbft_core *c);	/* empty the reply caches of all cl
 /* Record that replica @by could authenticate this request of a suspected client. */
 void pbft_endorse_request(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 			  const struct pbft_digest *d, u32 by);
-/* Discard all ENDORSE and NACK messages that replica @by has sent. */
+/*
+ * Forget all that replica @by has reported about the validity of clients' MACs (its ENDORSE and
+ * NACK messages).
+ */
 void pbft_endorse_end(struct pbft_core *c, u32 by);
 /* Is the client suspected of bad MACs, and do f + 1 replicas report this request as authentic? */
 bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg);
@@ -212,17 +232,23 @@ void pbft_clients_rescan(struct pbft_core *c);
 void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch);
 void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq);
 void pbft_committed_reset(struct pbft_core *c);
-/* Return the committed batch that holds operation @t, if that asked for a LOGGED reply; else 0. */
+/*
+ * If operation @t of @session is committed and asked for a reply on commit (LOGGED), return the
+ * sequence number of its batch. Otherwise return 0.
+ */
 u64 pbft_committed_batch_of(const struct pbft_client *cl, u64 session, u64 t);
 
-/* Is operation @t of @session later than all of the client's operations known as committed? */
+/*
+ * Is operation @t of @session newer than all operations of this client that we know to be
+ * committed?
+ */
 static inline bool pbft_committed_behind(const struct pbft_client *cl, u64 session, u64 t)
 {
 	return !cl->committed_known || session > cl->committed_session.session ||
 	       (session == cl->committed_session.session && t >= cl->committed_session.next);
 }
 
-/* The number of the client's next operation in @session, or 0 if we do not know it. */
+/* Return the number of the client's next operation in @session, or 0 if it is unknown. */
 static inline u64 pbft_committed_next(const struct pbft_client *cl, u64 session)
 {
 	u64 next = cl->session == session ? cl->next : 0;

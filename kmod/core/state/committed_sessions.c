@@ -62,7 +62,10 @@ static void take(struct pbft_core *c, struct pbft_client *cl, const struct pbft_
 	ordered(c, cl, it);
 }
 
-/* Advance the clients' session positions by @batch. It and all earlier ones must be committed. */
+/*
+ * Advance the next operation number of each client that has a request in @batch. That batch and all
+ * earlier ones must be committed.
+ */
 void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch)
 {
 	u32 i;
@@ -76,12 +79,12 @@ void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch)
 }
 
 /*
- * Set the client's session position from an operation that the application executed in batch @seq,
- * then rescan the later batches that are already committed.
+ * The application has executed the client's operation @t in batch @seq. Take t + 1 as the client's
+ * next operation, and advance that over the later batches that are already committed.
  *
- * The operation may have been a retransmission. In that case the session is really up to
- * PBFT_CLIENT_WINDOW operations further, and the application may have refused some of those for
- * lack of space. So we must not promise their success by a LOGGED reply.
+ * Operation @t may have been a retransmission. Then up to PBFT_CLIENT_WINDOW later operations have
+ * already executed, and some may have failed for lack of space. So those operations get no LOGGED
+ * reply, which would promise their success.
  */
 void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq)
 {
@@ -103,9 +106,9 @@ void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 sessi
 }
 
 /*
- * Mark each client's next operation number after the committed batches as unknown, because batches
- * were skipped or the application's state was damaged. The number that we last saw remains a lower
- * bound.
+ * Forget which operation each client has next after the committed batches. That is necessary when
+ * we have skipped batches or the application's state was damaged. The last operation number that we
+ * saw remains valid as a lower bound.
  */
 void pbft_committed_reset(struct pbft_core *c)
 {

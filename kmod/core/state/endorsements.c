@@ -104,9 +104,9 @@ bool pbft_item_endorsed(struct pbft_core *c, const struct pbft_batch_item *it,
 }
 
 /*
- * May this client's request timer cause a view change now? Only faulty primaries neglect a correct
- * client, and at most f of them follow one another. So a client that has caused more than f view
- * changes must wait before it can cause another: first for the largest timeout, then twice as long
+ * May a timeout of this client's request cause a view change now? A correct client needs at most f
+ * view changes in a row, because only faulty primaries ignore it. So a client that has caused more
+ * must wait before the next one. It first waits for the maximum timeout, and then twice as long
  * each time.
  */
 bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl)

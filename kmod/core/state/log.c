@@ -51,7 +51,10 @@ void pbft_slot_unhold(struct pbft_core *c, struct pbft_slot *s)
 	c->held_count--;
 }
 
-/* Drop the slot's votes, which count in one view only. P, Q and the committed batch are kept. */
+/*
+ * Drop the slot's votes, which count in one view only. Keep what we have prepared and pre-prepared
+ * (the paper's P and Q), and the committed batch.
+ */
 void pbft_slot_leave_view(struct pbft_core *c, struct pbft_slot *s)
 {
 	pbft_slot_unhold(c, s);
@@ -198,8 +201,8 @@ void pbft_want(struct pbft_core *c, struct pbft_slot *s, const struct pbft_diges
 	if (!s->want)
 		c->want_count++;
 	/*
-	 * Go back to asking the first peer only if the digest is new, so that another attempt to
-	 * fetch the same batch asks a different peer.
+	 * want_turn selects the peer to ask. Reset it only for a new digest, so that a retry for
+	 * the same batch asks a different peer.
 	 */
 	if (!pbft_digest_eq(&s->want_d, d))
 		s->want_turn = 0;
@@ -268,10 +271,12 @@ bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s)
 }
 
 /*
- * Recompute last_committed for an application whose state ends with batch @seq. It may move back:
- * after our restart, batches count as committed if the previous application had executed them, even
- * though our log lacks them. The new application may need them, so they are fetched from peers. If
- * no peer has them any more, a state transfer follows: see fetch_state.c.
+ * Recompute last_committed for an application whose state ends with batch @seq.
+ *
+ * The value can decrease. After our restart, we count the batches that the application had executed
+ * as committed, although our log lacks them. An application with an older state needs those
+ * batches, so we fetch them from peers. If no peer has them any more, a state transfer follows: see
+ * fetch_state.c.
  */
 void pbft_committed_from(struct pbft_core *c, u64 seq)
 {

@@ -21,7 +21,8 @@ struct pbft_slot {
 	bool pp;		/* we have accepted a PRE-PREPARE, for @batch with digest @d */
 	bool voted;		/* we have sent our PREPARE or, as proposer, our PRE-PREPARE */
 	bool prepared;		/* matching PREPAREs and the PRE-PREPARE form a quorum */
-	bool held;		/* held_batch is from a PRE-PREPARE that we cannot accept yet */
+	/* We have a PRE-PREPARE that we cannot accept yet; its batch is @held_batch. */
+	bool held;
 	/* These flags say which of the later fields are valid. They are here to avoid padding. */
 	bool p_set, committed, delivered, want;
 	u64 nacked;		/* when we last reported (NACK) invalid MACs in held_batch */
@@ -30,17 +31,21 @@ struct pbft_slot {
 	u64 pp_received_at;		/* when the primary last sent its PRE-PREPARE */
 	u64 prep_seen, prep_ok;	/* replicas that sent a PREPARE, and those that match d */
 	u64 commit_seen, commit_ok;
-	/* Senders of old PREPAREs and COMMITs, which vote_expiry.c drops in its next scan. */
+	/*
+	 * Replicas whose PREPARE or COMMIT is about to expire. The next scan in vote_expiry.c drops
+	 * those votes.
+	 */
 	u64 prep_old, commit_old;
-	u64 prep_early;		/* senders of a PREPARE-EARLY, whose vote is not durable yet */
+	/* Replicas that sent their PREPARE before it was durable (PREPARE-EARLY). */
+	u64 prep_early;
 	struct pbft_copy *prep_copy;	/* [n]: the hash of client MACs in each PREPARE-EARLY */
 	struct pbft_digest *prep, *commit;	/* [n]: the digest in each replica's vote */
 	struct pbft_digest held_d;
 	struct pbft_batch *held_batch;
 
-	/* State that survives view changes: the paper's P and Q. */
+	/* What survives view changes: the prepared digest (P) and the pre-prepared ones (Q). */
 	u64 p_view;		/* view in which p_d was prepared; valid if p_set */
-	u64 p_at;		/* number of our PREPARED journal record; 0: replayed, so durable */
+	u64 p_at;		/* number of p_d's journal record; 0: known to be durable */
 	struct pbft_digest p_d;
 	struct pbft_qent q[PBFT_Q_RING];
 
@@ -83,7 +88,7 @@ void pbft_q_add(struct pbft_slot *s, const struct pbft_digest *d, u64 view,
  * hash the copy that we voted for, which is stored in s->q.
  */
 const struct pbft_copy *pbft_slot_copy(struct pbft_slot *s);
-/* Return the complete batch with digest @d from any field of the slot, or NULL. */
+/* Return the batch with digest @d if slot @s holds it with all its requests, or NULL. */
 struct pbft_batch *pbft_slot_body(const struct pbft_slot *s, const struct pbft_digest *d);
 /*
  * Start fetching the batch with digest @d. Without @at_once the first FETCH is delayed, because the
@@ -102,9 +107,9 @@ void pbft_slot_commit(struct pbft_core *c, struct pbft_slot *s, const struct pbf
 /* Attach the committed batch to the slot if it has arrived by now. */
 void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s);
 /*
- * Return how many journal records must be durable before the slot's batch is executed or answered,
- * so that a crash cannot undo our own vote. These are the records up to its PREPARED record. If we
- * have not prepared the batch in this view, they are all records so far.
+ * Return how many journal records must be durable before we execute or answer the slot's batch, so
+ * that a crash cannot undo our vote for it. If we prepared the batch in this view, that is all
+ * records up to its PREPARED record. If not, it is all records so far.
  */
 u64 pbft_slot_after(const struct pbft_core *c, const struct pbft_slot *s);
 /* Is the slot committed, and do we have its batch? @s may be NULL. */

@@ -20,10 +20,11 @@ bool pbft_out_has_space(const struct pbft_core *c);
 /* Allocate a message of @len bytes and fill in its header. Return NULL if out of memory. */
 struct pbft_buf *pbft_msg(struct pbft_core *c, u8 type, u32 len, u64 view, u64 seq);
 /*
- * The send functions take over the reference on @buf. NULL counts as a lost message. The output of
- * pbft_send() is held back until all journal records so far are durable. A reply to a client is
- * held back only for the record that last moved our log window (see read.c), because its batch has
- * already waited for the journal.
+ * The send functions take over the reference on @buf. If @buf is NULL, the message counts as lost.
+ *
+ * pbft_send() sends once all journal records so far are durable. A reply to a client need not wait
+ * that long, because its batch has already waited for the journal. It waits only for the record
+ * that last moved our log window (see read.c).
  */
 void pbft_send(struct pbft_core *c, u64 to, u8 auth, struct pbft_buf *buf);
 /* The next two functions send as soon as the first @after journal records are durable. */

@@ -13,7 +13,7 @@ struct pbft_quota {
 	 */
 	u64 interval;
 	u64 from;		/* start of the current interval */
-	u64 asked;		/* when the peer last asked */
+	u64 asked;		/* when the peer last asked for null batches or a view change */
 };
 
 struct pbft_known_peer {
@@ -30,19 +30,20 @@ struct pbft_known_peer {
 	bool mute;		/* it reports that it has lost its state and does not vote */
 	bool leaving;		/* it has announced that it is stopping */
 	bool early;		/* it supports votes sent before they are durable: early_vote.c */
-	u64 max_view;		/* highest view in a STATUS that had a journal record count */
+	/* The highest view in which the peer has reported its journal record count. */
+	u64 max_view;
 	u64 max_records;	/* its highest journal record count in max_view */
 	struct pbft_quota padding;
 	/*
-	 * The peer may ask for null batches up to this sequence number, in the current interval of
-	 * its quota @padding.
+	 * In the current interval of its quota @padding, the peer may have the log filled with null
+	 * batches up to this sequence number.
 	 */
 	u64 pad_limit;
 	struct pbft_quota rejoin;
 	u64 rejoin_view;	/* our view when the peer last asked for a view change */
 	/*
-	 * Number of views in which the peer has asked for a view change, in the current interval of
-	 * its quota @rejoin.
+	 * In how many views the peer has asked for a view change, during the current interval of
+	 * the rate limit @rejoin.
 	 */
 	u32 rejoin_views;
 	u64 ahead_view;		/* a view beyond ours that the peer is waiting to enter */
@@ -61,8 +62,8 @@ bool pbft_client_budget_take(struct pbft_core *c, struct pbft_client *cl, u32 by
 bool pbft_time_ahead(const struct pbft_core *c, const struct pbft_batch *b);
 void pbft_clock_record(struct pbft_core *c, u32 from, u64 clock);
 /*
- * Return the peers whose clocks are known to be at most ClockSkew behind the timestamp of @b. All
- * replicas are returned for the null batch (@b is NULL).
+ * Return the bitmap of the peers whose clocks we know to lag the timestamp of batch @b by at most
+ * ClockSkew. For the null batch (@b is NULL), return all replicas.
  */
 u64 pbft_clocks_allow(const struct pbft_core *c, const struct pbft_batch *b);
 

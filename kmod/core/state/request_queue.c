@@ -19,10 +19,10 @@ static struct pbft_pending *first_eligible(struct pbft_core *c,
 }
 
 /*
- * Return the first request that the primary must order for this client, or NULL. That excludes
- * requests that are executed and wait only for a reply, and those that only some replicas could
- * authenticate. It includes a request whose predecessors are missing: the primary orders it after a
- * while, and the application answers that it is out of order.
+ * Return the client's first request that the primary is obliged to order, or NULL. Skip requests
+ * that have already executed, and those that too few replicas could authenticate. A request counts
+ * even if its predecessors are missing. The primary orders it after a while, and the application
+ * then rejects it as out of order.
  */
 struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -44,10 +44,10 @@ void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl)
 }
 
 /*
- * The client's request timer caused a view change, and the client has now been served. If the old
- * proposer has sent nothing since, not even its VIEW-CHANGE, then the proposer was at fault, and
- * that view change does not count against the client. A faulty client cannot exploit this, because
- * it cannot silence a correct replica.
+ * A timeout of this client's request caused a view change, and the client has now been served. If
+ * the old proposer has been silent ever since, the fault was the proposer's, so do not count that
+ * view change against the client. A faulty client cannot exploit this, because it cannot silence a
+ * correct replica.
  */
 static void clear_blame(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -97,7 +97,10 @@ void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
 		cl->prop_next = next ? next : 1;
 		cl->prop_session = cl->pend_session;
 	}
-	/* skip requests that have executed, unless they are pending in order to be ordered again */
+	/*
+	 * Skip requests that have executed, except those that are queued to be ordered a second
+	 * time.
+	 */
 	while (cl->session == cl->prop_session && cl->prop_next < cl->next &&
 	       !pbft_pending_find(cl, cl->prop_session, cl->prop_next))
 		cl->prop_next++;
@@ -176,7 +179,10 @@ void pbft_clients_new_view(struct pbft_core *c)
 	}
 }
 
-/* Rebuild the client queues after a state transfer. Call pbft_committed_reset() first. */
+/*
+ * Rebuild the queues of clients with pending requests after a state transfer. Call
+ * pbft_committed_reset() first.
+ */
 void pbft_clients_reset(struct pbft_core *c)
 {
 	struct pbft_client *cl;
@@ -191,9 +197,9 @@ void pbft_clients_reset(struct pbft_core *c)
 }
 
 /*
- * Queue for proposal the clients that have pending requests but none in flight. Start at whichever
- * request number is pending, because we may not know the client's next number, for example after a
- * restart.
+ * Queue for proposal each client that has pending requests but none in flight. Propose whichever of
+ * its requests is pending, even if earlier ones seem to be missing. We may not know which number is
+ * next, for example after a restart.
  */
 void pbft_clients_rescan(struct pbft_core *c)
 {

@@ -14,7 +14,8 @@ struct pbft_estimation {
 	bool active;		/* the replica has lost its state and may not vote yet */
 	bool estimated;
 	u64 nonce;
-	u64 point;		/* the replica may vote once this checkpoint is stable */
+	/* Checkpoint that must be stable before the replica may vote again. */
+	u64 point;
 	u64 min_view;		/* the lowest view in which the replica may vote again */
 	u64 heard;		/* peers that have answered our QUERY-STABLE */
 	u64 c[PBFT_N_MAX];	/* for each peer: the lowest checkpoint that it reported */
@@ -28,20 +29,25 @@ struct pbft_rollback_state {
 	u64 nonce;		/* nonce of the current query to peers */
 	u64 since;		/* when the query was first sent */
 	u64 asked;		/* when the query was last sent */
-	u64 records;		/* our journal record count when the query was first sent */
+	u64 records;		/* how many journal records we had when we first sent the query */
 	u64 answered;		/* peers that answered */
-	u64 queried;		/* peers to which we resent the query since its last broadcast */
-	u64 denied;		/* peers that saw us report more journal records than we have */
+	/* Peers that started after our last broadcast of the query, and got it again. */
+	u64 queried;
+	/* Peers that say we once had more journal records than we have now. */
+	u64 denied;
 };
 
-/* Votes sent before they are durable, and those that a crash may have lost: early_vote.c. */
+/*
+ * Early votes are sent before their journal records are durable (early_vote.c). This struct tracks
+ * which votes may be sent early, and which ones a crash may have lost.
+ */
 struct pbft_early {
 	/*
-	 * Once journal record number @at (an EARLY record) is durable, we may send votes up to
-	 * sequence number @to before their own records are.
+	 * Our latest EARLY journal record has number @at. Once it is durable, our votes up to
+	 * sequence number @to may be sent without waiting for their own records.
 	 */
 	u64 to, at;
-	u64 was_to, was_at;	/* the same for the previous EARLY record */
+	u64 was_to, was_at;	/* @to and @at of the previous EARLY record */
 	/*
 	 * The last journal record that decides whether and in which view we may vote. Even an early
 	 * vote waits until it is durable.
@@ -52,18 +58,19 @@ struct pbft_early {
 	 * votes that we sent there.
 	 */
 	u64 silent;
-	u32 unsupported;	/* weight of the peers that do not support early votes */
+	u32 unsupported;	/* voting weight of the peers without support for early votes */
 	u32 lost_count;
 	struct pbft_lost {
 		u64 from, to, view;
-	} lost[PBFT_LOST_MAX];	/* ranges of possibly lost votes, sorted by from and by view */
+	/* Ranges of our votes that a crash may have lost, sorted by @from and by @view. */
+	} lost[PBFT_LOST_MAX];
 };
 
 /* ---- early_vote.c --------------------------------------------------------- */
 
-/* May a crash have lost a vote of ours at @seq in our view? */
+/* Might we have voted at @seq in the current view, and lost the record of that vote in a crash? */
 bool pbft_vote_lost(const struct pbft_core *c, u64 seq);
-/* May our vote for this batch at @seq be sent before it is durable? */
+/* May we send our vote for batch @b at @seq before the vote's journal record is durable? */
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b);
 /*
  * Return how many journal records must be durable before we may send a vote at @seq without waiting
@@ -84,14 +91,20 @@ void pbft_lost_prune(struct pbft_core *c);
 
 /* ---- estimation.c: recovery of a replica that has lost its state ---------- */
 
-/* May we vote in @view? A recovering replica follows the log, executes and replies, but may not. */
+/*
+ * May we vote in @view? A replica that has lost its state may not vote for a while, although it
+ * still follows the log, executes batches and replies.
+ */
 bool pbft_may_vote_in(const struct pbft_core *c, u64 view);
 bool pbft_may_vote(const struct pbft_core *c);		/* pbft_may_vote_in() for our view */
 void pbft_estimation_start(struct pbft_core *c);
 void pbft_estimation_tick(struct pbft_core *c);
-/* End the estimation protocol if voting is safe again. */
+/* A replica that has lost its state resumes voting here, once that is safe. */
 void pbft_estimation_check(struct pbft_core *c);
-/* Discard the REPLY-STABLE answers of the replicas in @who, so that they are queried again. */
+/*
+ * Discard the checkpoints and views that the replicas in @who have reported (REPLY-STABLE), so that
+ * we query them again.
+ */
 void pbft_estimation_discard(struct pbft_core *c, u64 who);
 /* Ask the primary to pad an idle log up to the next checkpoint. */
 void pbft_request_checkpoint(struct pbft_core *c);
@@ -107,7 +120,8 @@ u64 pbft_rollback_check_records(const struct pbft_core *c);
 /* Note that @from has reported @records journal records in @view. */
 void pbft_rollback_check_update(struct pbft_core *c, u32 from, u64 view, u64 records);
 /*
- * Warn peer @to by a HEARD if its view and journal record count are lower than it reported before.
+ * Peer @to reports @view and @records journal records. If that is less than it reported before, it
+ * has lost records, so warn it with a HEARD message.
  */
 void pbft_rollback_check_notify(struct pbft_core *c, u32 to, u64 view, u64 records);
 /* Restart the timers after a period in which the replica was inactive. */

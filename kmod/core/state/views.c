@@ -103,8 +103,9 @@ void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *b
 }
 
 /*
- * Replica @from has just reported that it is in @view, so drop its VIEW-CHANGE and acks for later
- * views. Those for our view, or for the one we are changing to, are kept: see pbft_vc_store().
+ * Replica @from has just reported that it is in @view, so drop the VIEW-CHANGE and VIEW-CHANGE-ACKs
+ * that it sent for later views. Keep its messages for our own view, which may be one that we are
+ * still changing to: see pbft_vc_store().
  */
 void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view)
 {
@@ -147,8 +148,8 @@ u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pb
 }
 
 /*
- * The new primary may use the VIEW-CHANGE of @origin only if 2f + 1 replicas attest it, so that the
- * correct ones among them are enough to prove it to a backup.
+ * The new primary may use the VIEW-CHANGE of @origin only if 2f + 1 replicas attest it. At least f
+ * + 1 of them are then correct, which is enough to convince any backup.
  */
 bool pbft_vc_certified(const struct pbft_core *c, u32 origin)
 {

@@ -8,7 +8,7 @@
 
 /* A VIEW-CHANGE with its authenticator, somewhere inside a buffer. */
 struct pbft_vc_body {
-	struct pbft_buf *buf;	/* NULL: none */
+	struct pbft_buf *buf;	/* the buffer that holds the VIEW-CHANGE; NULL: there is none */
 	const struct pbft_view_change *vc;
 	u32 len;
 };
@@ -28,7 +28,7 @@ struct pbft_ack_rec {
 };
 
 struct pbft_nv_rec {
-	struct pbft_buf *buf;	/* holds nv; NULL: none */
+	struct pbft_buf *buf;	/* the buffer that holds the NEW-VIEW @nv; NULL: there is none */
 	const struct pbft_new_view *nv;
 	u32 len;		/* length of nv; includes the authenticator if a peer sent it */
 	u64 view;
@@ -54,8 +54,8 @@ void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *b
 /* Replica @from reports that it is in @view, so drop its VIEW-CHANGE and acks for later views. */
 void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view);
 /*
- * The replicas that attest that @origin's VIEW-CHANGE has digest @dv: the primary of @view, and the
- * senders of matching acks.
+ * Return the replicas that attest that the VIEW-CHANGE from @origin has digest @dv. These are the
+ * primary of @view and all replicas that sent a matching VIEW-CHANGE-ACK.
  */
 u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pbft_digest *dv);
 /*
