@@ -110,7 +110,10 @@ int pbft_replica_down(struct pbft_replica *r)
 	if (d->durable.failed)
 		return -EIO;
 	rc = pbft_durable_down(&d->durable, pbft_knows_own_votes(r->core));
-	/* Drop all further outputs, because the journal now says that it holds all our votes. */
+	/*
+	 * Drop all further outputs. The journal now states that it holds all our votes, so we must
+	 * not send any more.
+	 */
 	d->durable.failed = true;
 	return rc;
 }

@@ -264,7 +264,7 @@ struct proof {
 	const void *data;
 	u32 len;
 	const u8 *mac;
-	void *datagram;		/* is decrypted in place, if @crypt is set */
+	void *datagram;		/* the datagram to decrypt in place; used only if @crypt is set */
 	const struct pbft_crypt_head *crypt;
 };
 
@@ -276,9 +276,9 @@ static bool verify_with_key(struct rep_peer *p, const struct rep_key *k, const s
 }
 
 /*
- * Note for diagnostics whether replica @p really uses the old key generation @key_id, as it does
- * after losing its database. The check runs at most once a second, because anybody can send such a
- * header.
+ * A message that claims to be from replica @p uses the outdated key generation @key_id. That
+ * happens if @p has lost its database. Verify the message and, if it is authentic, note this for
+ * diagnostics. Do so at most once a second, because anybody can send such a header.
  */
 static void check_outdated_key(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
 			       const struct proof *proof)
@@ -309,8 +309,9 @@ static enum pbft_drop learn(struct pbft_replica *r, struct rep_peer *p, u8 key_i
 		return PBFT_DROP_KEY;
 	}
 	/*
-	 * Verify an AEAD tag before deriving the MAC key, which it does not need. So a forged
-	 * datagram costs one key derivation, with or without encryption.
+	 * For an encrypted datagram, verify the AEAD tag first, and derive the MAC key only if it
+	 * is valid. So a forged datagram costs us just one key derivation, as it does without
+	 * encryption.
 	 */
 	if (proof->crypt && !verify_with_key(p, NULL, proof))
 		return PBFT_DROP_MAC;

@@ -47,8 +47,9 @@ static enum pbft_drop check(struct pbft_replica *r, struct arrival *m)
 	if (!m->from)
 		return PBFT_DROP_SENDER;
 	/*
-	 * With encryption, decryption has already authenticated the datagram, so verify only
-	 * authenticators, which other replicas may relay.
+	 * Successful decryption already authenticates a datagram, so an encrypted message needs no
+	 * single MAC. An authenticator (one MAC per replica) is still verified, because other
+	 * replicas may relay that message.
 	 */
 	if (r->encrypt && pbft_wire_auth(m->head.type) == PBFT_AUTH_MAC)
 		return PBFT_OK;

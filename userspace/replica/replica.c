@@ -85,7 +85,7 @@ static void handle_output(struct pbft_replica *r, struct pbft_out *out)
 	case PBFT_OUT_READ:
 		handle_read(r, out);
 		break;
-	case PBFT_OUT_PERSIST:	/* a record gets here only after it has been written */
+	case PBFT_OUT_PERSIST:	/* nothing to do: it is already in the journal */
 		break;
 	}
 	pbft_out_release(out);

@@ -72,7 +72,8 @@ struct pbft_replica_config {
 
 struct pbft_replica_stats {
 	u64 rx_packets, rx_bytes, tx_packets, tx_bytes;
-	u64 drops[PBFT_DROP_MAX];	/* by reason; [PBFT_OK]: accepted */
+	/* Datagrams dropped, by reason; drops[PBFT_OK] counts the accepted ones. */
+	u64 drops[PBFT_DROP_MAX];
 	u64 inner_bad;		/* embedded requests whose MAC for us was invalid */
 	u64 tx_errors;		/* datagrams the socket did not take */
 	u64 tx_no_address;	/* replies dropped because the client sent no HELLO */
@@ -167,7 +168,7 @@ void pbft_replica_usage(struct pbft_replica *r, const struct pbft_nl_usage *usag
 
 /* Authenticate what we send under key generation @key_id from now on. */
 int pbft_replica_set_key(struct pbft_replica *r, u8 key_id);
-/* As pbft_force_checkpoint() and pbft_step_down() in core.h. */
+/* Wrappers for pbft_force_checkpoint() and pbft_step_down(), which core.h describes. */
 void pbft_replica_force_checkpoint(struct pbft_replica *r);
 int pbft_replica_step_down(struct pbft_replica *r, bool leaving);
 /* Stop permanently. @reason is a message for the operator; it is not copied. */

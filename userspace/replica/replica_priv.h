@@ -43,8 +43,9 @@ struct rep_peer {
 	struct pbft_hello_state last_hello;	/* a client's newest HELLO, which set @addr */
 	struct pbft_reasm *reasm;	/* allocated with the first fragment */
 	/*
-	 * This is one of several processes that share a client's key (core/base/subclient.h). It
-	 * uses only the four fields above, and that client's keys.
+	 * This peer is a sub-client, one of several processes that share a registered client's key
+	 * (core/base/subclient.h). Only the four fields above are valid, and the keys are the
+	 * registered client's.
 	 */
 	bool is_sub;
 	struct rep_peer **subs;	/* a client's sub-clients by index; allocated on first use */
@@ -83,14 +84,16 @@ struct pbft_replica {
 	u64 busy_poll;
 	bool offload;		/* use GSO and GRO */
 	u64 now;		/* time of this event-loop iteration */
-	u64 tick_at;		/* the core's earliest deadline since its last tick; 0: none */
+	/* When to call pbft_tick() next: the earliest deadline since the last call; 0: none. */
+	u64 tick_at;
 	u64 wall_at;		/* when the wall clock was last read */
 	struct pbft_monitor *monitor;
 	u64 live_timeout;		/* ns within which every live replica sends a message */
 	bool in_poll;		/* sends are queued until the end of the iteration */
 	bool draining;
 	/*
-	 * A reply that a request is committed (LOGGED) was queued since the last batch was applied.
+	 * Since the last batch was applied, we have queued a LOGGED reply, which tells a client
+	 * that its request is committed.
 	 */
 	bool sent_logged;
 	bool applied;		/* a batch was applied since the last ops->flush() */
@@ -113,9 +116,9 @@ struct rep_peer *rep_peer(struct pbft_replica *r, u32 id);
 /* Return the node whose keys @id uses: itself or, for a sub-client, its registered client. */
 struct rep_peer *rep_peer_of_sender(struct pbft_replica *r, u32 id);
 /*
- * Return the struct that has the address and reassembly slots of node @id: @p itself, or one of the
- * sub-clients that share its keys. Return NULL if that sub-client does not exist. Set @create only
- * after a message of @id has been authenticated.
+ * Return the peer struct of sender @id, which holds its address and reassembly slots. That is @p
+ * itself, or one of the sub-clients that share @p's keys. Return NULL if there is no such
+ * sub-client. Set @create only after a message from @id has been authenticated.
  */
 struct rep_peer *rep_sub(struct rep_peer *p, u32 id, bool create);
 /* Return the key for messages to @p, or NULL if its public key is invalid. */

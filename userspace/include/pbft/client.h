@@ -171,9 +171,10 @@ int pbft_client_read(struct pbft_client *client, const void *op, uint32_t len,
 		     uint64_t timeout, pbft_done_fn done, void *arg);
 
 /*
- * Like pbft_client_read(), for a long poll: an operation that the replicas may hold back for up to
- * half of Timeout while it has nothing to return, such as pbft_kv_follow(). If the operation has to
- * be ordered it does not wait, so pause before repeating one that has returned nothing early.
+ * Like pbft_client_read(), but for an operation that waits for new data, such as pbft_kv_follow().
+ * While there is none, the replicas may delay the answer for up to half of the cluster's Timeout.
+ * If the read has to be ordered, it returns without waiting. So after a quick, empty result, pause
+ * before you poll again.
  */
 int pbft_client_long_poll(struct pbft_client *client, const void *op, uint32_t len,
 			  uint64_t timeout, pbft_done_fn done, void *arg);
@@ -253,12 +254,13 @@ struct pbft_transport_stats {
 	bool gso, gro;			/* UDP offloads in use */
 	uint64_t tx_calls, tx_packets, tx_datagrams;
 	uint64_t rx_calls, rx_packets, rx_datagrams;
-	uint64_t strangers;		/* datagrams received that were for none of the clients */
+	/* Received datagrams that matched none of the transport's clients. */
+	uint64_t strangers;
 };
 
 /*
- * Fill in @size bytes. The structures may grow at their end: a program gets the fields that
- * it was built with, and zeroes for those that the library lacks. Return 0.
+ * Copy @size bytes of statistics to @stats; pass sizeof(*stats). Later releases may append fields
+ * to the struct. Fields that this library does not know are zeroed. Return 0.
  */
 int pbft_client_get_stats(const struct pbft_client *client, struct pbft_client_stats *stats,
 			  size_t size);

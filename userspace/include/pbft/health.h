@@ -43,12 +43,12 @@ struct pbft_member {
 
 struct pbft_health {
 	uint32_t replicas, quorum;	/* quorum: size of the smallest quorum */
-	uint32_t taking_part;	/* replicas that are VOTING or HEARD */
+	uint32_t taking_part;	/* replicas in state PBFT_MEMBER_VOTING or PBFT_MEMBER_HEARD */
 	uint32_t works;		/* nonzero if a quorum takes part and batches are committed */
 	uint32_t spare;		/* number of further failures that are tolerated */
 	/*
-	 * Like the first three fields, but summing each replica's Weight. Quorums are determined by
-	 * weight.
+	 * The total voting weight of all replicas, of a quorum, and of the replicas that take part.
+	 * Quorums are determined by weight, not by number.
 	 */
 	uint32_t weight_total, weight_quorum, weight_taking_part;
 	uint32_t reserved[4];

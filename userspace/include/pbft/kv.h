@@ -48,7 +48,7 @@ enum pbft_kv_code {
 	PBFT_KV_OK = 0,
 	PBFT_KV_NOT_FOUND = 1,
 	PBFT_KV_CONFLICT = 2,	/* CAS: the current value differs */
-	PBFT_KV_INVALID = 3,	/* the operation is malformed, or an enum pbft_kv_why follows */
+	PBFT_KV_INVALID = 3,	/* rejected; an enum pbft_kv_why follows unless it was malformed */
 };
 
 enum pbft_kv_why {
@@ -77,10 +77,10 @@ int pbft_kv_list(void *out, size_t cap, const void *prefix, uint32_t plen,
 int pbft_kv_echo(void *out, size_t cap, uint32_t payload_len, uint32_t reply_len);
 
 /*
- * Encode an operation, for pbft_client_long_poll(), that follows the entries that a custom service
- * publishes. Its result has the format of a LIST result, and holds the entries whose names sort
- * after @from. The operation waits while there are none. A service that publishes nothing receives
- * it as an ordinary operation.
+ * Encode an operation that reads the named entries that a custom service publishes. Submit it with
+ * pbft_client_long_poll(). It waits until there are entries whose names sort after @from, and
+ * returns them in the format of a LIST result. If the service publishes nothing, it receives this
+ * as an ordinary operation.
  */
 int pbft_kv_follow(void *out, size_t cap, const void *from, uint32_t flen);
 

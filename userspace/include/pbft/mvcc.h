@@ -45,9 +45,9 @@ enum pbft_mvcc_error {
 	PBFT_MVCC_TOO_MANY_OPS,		/* exceeds PBFT_MVCC_LIST_MAX, _ENTRIES_MAX or _DEPTH_MAX */
 	/* The request exceeds PBFT_MVCC_KEYS_MAX, or would examine a million keys. */
 	PBFT_MVCC_TOO_MANY_KEYS,
-	/* One path through a transaction puts a key, and also puts or deletes it elsewhere. */
+	/* A transaction could put a key twice, or both put and delete it, in one execution. */
 	PBFT_MVCC_DUPLICATE_KEY,
-	PBFT_MVCC_KEY_NOT_FOUND,	/* PBFT_MVCC_IGNORE_* needs an existing key */
+	PBFT_MVCC_KEY_NOT_FOUND,	/* a PUT with PBFT_MVCC_IGNORE_* found no such key */
 	PBFT_MVCC_COMPACTED,
 	PBFT_MVCC_FUTURE_REVISION,
 	PBFT_MVCC_NO_SPACE,
@@ -104,14 +104,14 @@ struct pbft_mvcc_kv {
  */
 enum pbft_mvcc_type {
 	PBFT_MVCC_RANGE = 1,	/* key, end, revision, limit, flags, the sort and filter fields */
-	PBFT_MVCC_PUT,		/* key, value, lease, flags */
-	PBFT_MVCC_DELETE,	/* key, end, flags */
-	PBFT_MVCC_TXN,		/* compares, success, failure */
-	PBFT_MVCC_COMPACT,	/* revision: discard the history before it */
-	PBFT_MVCC_GRANT,	/* ttl, lease (0: the service chooses the id) */
-	PBFT_MVCC_RENEW,	/* lease: restart its TTL */
-	PBFT_MVCC_REVOKE,	/* lease: end it, and delete its keys */
-	PBFT_MVCC_LEASE,	/* lease, flags: get the lease's remaining time */
+	PBFT_MVCC_PUT,		/* uses the request's fields key, value, lease and flags */
+	PBFT_MVCC_DELETE,	/* uses the request's fields key, end and flags */
+	PBFT_MVCC_TXN,		/* uses the request's fields compares, success and failure */
+	PBFT_MVCC_COMPACT,	/* discard the history before @revision */
+	PBFT_MVCC_GRANT,	/* create a lease with @ttl and id @lease (0: any free id) */
+	PBFT_MVCC_RENEW,	/* restart the TTL of @lease */
+	PBFT_MVCC_REVOKE,	/* end @lease, and delete its keys */
+	PBFT_MVCC_LEASE,	/* get the remaining time of @lease; uses @flags */
 	PBFT_MVCC_LEASES,	/* list the ids of all leases */
 	PBFT_MVCC_STATUS,	/* get the current and compacted revisions, and the size */
 };
@@ -177,7 +177,10 @@ struct pbft_mvcc_response {
 	 * keys deleted.
 	 */
 	int64_t count;
-	/* RANGE: the keys; PUT, DELETE: the replaced versions; LEASE: its keys, without metadata. */
+	/*
+	 * The keys that the request returns. For RANGE, the keys in the range. For PUT and DELETE,
+	 * the versions that were replaced. For LEASE, the lease's keys, without metadata.
+	 */
 	struct pbft_mvcc_kv *kvs;
 	size_t n_kvs;
 	struct pbft_mvcc_response *responses;	/* TXN: responses of the branch that ran */
@@ -281,15 +284,15 @@ void pbft_mvcc_watch_close(struct pbft_mvcc_watch *watch);
 /* A paused watch gets no events and buffers none. It catches up when it is resumed. */
 void pbft_mvcc_watch_pause(struct pbft_mvcc_watch *watch, bool paused);
 /*
- * Return the revision up to which all events have been delivered; 0 before the first update. It may
- * lag behind while only other keys change. For a watch that starts at a future revision it is the
- * revision before that.
+ * Return the revision up to which all of the watch's events have been delivered, or 0 before the
+ * first update. It may lag behind the store's revision while only unwatched keys change. A watch
+ * that starts at a future revision returns the one before its start.
  */
 int64_t pbft_mvcc_watch_revision(const struct pbft_mvcc_watch *watch);
 /*
- * Have the watch's callback called, even without events, as soon as the watch reaches @revision.
- * The cluster must already have reported @revision in some response. There is no such call if
- * pbft_mvcc_watch_revision() has reached @revision already.
+ * Ask for a call of the watch's callback as soon as the watch reaches @revision, even if there are
+ * no events. @revision must be one that the cluster has already reported in some response. If the
+ * watch has already reached it, no such call is made.
  */
 void pbft_mvcc_watch_sync(struct pbft_mvcc_watch *watch, int64_t revision);
 
@@ -337,14 +340,16 @@ void pbft_mvcc_lock_set_wait(struct pbft_mvcc_lock *lock, uint64_t wait);
  */
 int64_t pbft_mvcc_lock_lease(const struct pbft_mvcc_lock *lock);
 /*
- * Free @lock, and revoke its lease as pbft_mvcc_submit() would. If that fails, the lock ends with
- * its TTL. Return 0, or PBFT_MVCC_LEASE_NOT_FOUND without calling @done if there is no lease yet.
+ * Free @lock, and submit a request that revokes its lease; @timeout and @done are as for
+ * pbft_mvcc_submit(). If that request fails, the lock is released when its TTL expires. Return 0,
+ * or PBFT_MVCC_LEASE_NOT_FOUND without calling @done if there is no lease yet.
  */
 int pbft_mvcc_lock_close(struct pbft_mvcc_lock *lock, uint64_t timeout, pbft_mvcc_done_fn done,
 			 void *arg);
 /*
- * Find the holder of the lock @name, as pbft_mvcc_submit() would. The response has no key if the
- * lock is free. Otherwise the key has the holder's value, and its token as create_revision.
+ * Submit a request that finds the holder of the lock @name; otherwise like pbft_mvcc_submit(). If
+ * the lock is free, the response has no key. If not, it has one key, whose value is the holder's
+ * value and whose create_revision is the holder's token.
  */
 int pbft_mvcc_lock_holder(struct pbft_mvcc *mvcc, struct pbft_slice name, uint64_t timeout,
 			  pbft_mvcc_done_fn done, void *arg);

@@ -123,7 +123,10 @@ u64 pbft_cert_merge(struct pbft_cert *s, const struct pbft_cert *other,
 
 	for_each_signature(sig, s)
 		signers |= BIT_ULL(sig->signer);
-	/* Ignore a failure, because the caller asks again for the signatures that are missing. */
+	/*
+	 * Add the valid signatures of @other to @s. A failure is harmless, because the caller asks
+	 * again for missing signatures.
+	 */
 	count(other, &d, c, &signers, s);
 	return signers;
 }

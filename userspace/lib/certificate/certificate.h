@@ -16,25 +16,26 @@ enum pbft_cert_kind {
 	/* Starts the cluster's membership. The digest is that of the cluster file. */
 	PBFT_CERT_BOOTSTRAP,
 	/*
-	 * Ends an epoch. The digest is that of its last state; the text is the next cluster file.
+	 * Ends an epoch. Its digest is that of the epoch's final state, and its text is the next
+	 * epoch's cluster file.
 	 */
 	PBFT_CERT_EPOCH,
 	/*
 	 * The next four kinds report that the service has failed while executing one operation
 	 * (pbftd/membership/failure_vote.c).
 	 */
-	PBFT_FAILURE,		/* a vote to refuse the operation; needs a quorum */
+	PBFT_FAILURE,		/* a vote to refuse the failing operation; needs a quorum */
 	PBFT_FAILURE_UNANIMOUS,	/* a vote to refuse the operation; needs all voters */
-	PBFT_CRASH_REPORT,	/* the service exits on its own at the operation */
-	PBFT_RESOURCE_REPORT,	/* the service runs out of time or memory at the operation */
+	PBFT_CRASH_REPORT,	/* the service exits on its own during the operation */
+	PBFT_RESOURCE_REPORT,	/* the operation exhausts the service's time or memory */
 	/*
-	 * What a daemon needs and supports (requirements.h). The text is the name of its service,
-	 * and seq is the size of its state.
+	 * Tells other members which service version and features a daemon has (requirements.h). The
+	 * text is the name of its service, and seq is the size of its state.
 	 */
 	PBFT_REQUIREMENTS,
 	/*
-	 * The text lists, for each voter, the nonce that pbftctl join drew when it installed that
-	 * voter (pbftd/first_start.h).
+	 * Its text lists one random nonce for each voter, which "pbftctl join" generated when it
+	 * installed that voter (pbftd/first_start.h).
 	 */
 	PBFT_CERT_JOIN,
 	PBFT_STANDBY_REPORT,	/* the text is a struct pbft_daemon_report in hexadecimal */
@@ -64,7 +65,10 @@ struct pbft_cert {
 	/* The signatures cover everything from this field to the end of the text. */
 	__le32 text_len;
 	struct pbft_cert_id cert_id;
-	/* In an epoch certificate, @seq, @time and @chain give the end of the log. Otherwise 0. */
+	/*
+	 * In the certificate that ends an epoch, @seq, @time and @chain describe the epoch's last
+	 * batch. In all others they are 0.
+	 */
 	__le64 seq, time;
 	u8 chain[PBFT_DIGEST_LEN];
 	u8 digest[PBFT_DIGEST_LEN];

@@ -44,7 +44,7 @@ void dump_incomplete(struct dump *d, const void *key, u32 klen, const char *why)
 /* Call after the last record. Return false if the dump is incomplete, which has been reported. */
 bool dump_end(struct dump *d);
 
-/* Reasons for dump_incomplete(), for the service redis. */
+/* Why a key of the Redis service cannot be dumped in full; passed to dump_incomplete(). */
 #define DUMP_REDIS_HASH		"is left out: a dump cannot hold a Redis hash"
 #define DUMP_REDIS_LIST		"is left out: a dump cannot hold a Redis list"
 #define DUMP_REDIS_EXPIRY	"loses its expiry time: a dump cannot hold one"

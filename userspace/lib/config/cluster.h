@@ -64,9 +64,9 @@
 #define PBFT_MEMBER_IDS	0x7fff0000u
 
 /*
- * Each voter votes on the store's size limit through a dedicated client, whose id is in the range
- * that starts here. The id changes with the epoch, so that a Byzantine voter cannot corrupt the
- * session of the machine that replaces it.
+ * Each voter votes on the store's size limit through a client of its own. The ids of these clients
+ * start here. They change with each epoch, so that a Byzantine voter cannot corrupt the client
+ * session of its successor.
  */
 #define PBFT_LIMIT_IDS	0x7ffd0000u
 
@@ -204,16 +204,17 @@ const struct pbft_node *pbft_cluster_member_of_client(const struct pbft_cluster 
 /* Count the registered clients, excluding revoked ones and those that the daemons use. */
 u32 pbft_cluster_clients(const struct pbft_cluster *c);
 /*
- * Return true if @c has the clients through which the members' daemons submit operations. A replica
- * does not report [Admin] sections, but these clients exist only if its cluster file has one. So
- * this tells whether a configuration that was read from a replica has administrators.
+ * Does @c have the implicit clients through which the members' daemons submit operations? They
+ * exist only if the cluster file has an [Admin] section. A running replica does not report such
+ * sections, so this is how to tell whether its cluster has administrators.
  */
 bool pbft_cluster_has_member_clients(const struct pbft_cluster *c);
-/* Return the client id under which voter @id relays for open clients. */
+/* Return the client id under which voter @id submits the requests of unregistered clients. */
 u32 pbft_cluster_relay(const struct pbft_cluster *c, u32 id);
 /*
- * For a configuration that was read by netlink, which does not carry OpenClients: mark the clients
- * through which voters relay for open clients, and set c->open_clients if there are any.
+ * Netlink does not report the OpenClients setting, so infer it for a configuration that was read
+ * from a replica. Mark the clients through which voters submit unregistered clients' requests, and
+ * set c->open_clients if there are any.
  */
 void pbft_cluster_find_relays(struct pbft_cluster *c);
 /* Has a registered client taken an id that is reserved for votes on the store's size limit? */
@@ -236,8 +237,8 @@ bool pbft_cluster_allows_limit_clients(const struct pbft_cluster *c);
  */
 int pbft_cluster_add_limit_clients(struct pbft_cluster *c);
 /*
- * Remove the clients of pbft_cluster_add_limit_clients() from a configuration that was read from a
- * replica, so that it can be compared with a cluster file.
+ * Remove the implicit clients that pbft_cluster_add_limit_clients() has added. A cluster file does
+ * not list them, so do this before comparing a replica's running configuration with the file.
  */
 void pbft_cluster_hide_limit_clients(struct pbft_cluster *c);
 /* Compare two struct pbft_node by id, for qsort(). */
@@ -246,8 +247,9 @@ int pbft_node_by_id(const void *a, const void *b);
 #define PBFT_LIVE_TEXT	"a file with an [Admin] is read when pbftd starts, and changed by pbftctl change"
 
 /*
- * Check that none of the PublicKeys that @new adds to @old is by mistake the private key of replica
- * @self. Unlike pbft_cluster_hides(), this does not need that private key.
+ * Check that nobody has pasted the private key of replica @self as a PublicKey into the new cluster
+ * file. Only keys that are in @new but not in @old are checked. Unlike pbft_cluster_hides(), this
+ * works without knowing that private key.
  */
 int pbft_cluster_still_hides(const struct pbft_cluster *old, const struct pbft_cluster *new,
 			     u32 self, char *err, size_t errlen);

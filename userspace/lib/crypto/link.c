@@ -8,9 +8,9 @@
 #include "link.h"
 
 /*
- * Indexes into a link's cache of receive keys, rx[]. The first two slots hold keys that have
- * decrypted a datagram. Keys change with each period of time, and the next three slots are for the
- * previous, current and next period by our clock. The last slot is for any other key.
+ * Layout of rx[], a link's cache of receive keys. The first two slots hold keys that have
+ * successfully decrypted a datagram. The three from RX_NEAR hold the keys for the previous, current
+ * and next time period, by our clock. RX_OTHER holds any other key.
  */
 enum { RX_NEAR = 2, RX_OTHER = RX_NEAR + 3 };
 
@@ -72,7 +72,10 @@ static bool derive(struct pbft_link *l, struct pbft_kdf *kdf, struct pbft_traffi
 	return ok;
 }
 
-/* Fetch SipHash from libcrypto once for the process, for the reasons given in cipher.h. */
+/*
+ * Fetch SipHash from libcrypto only once per process, because each fetch takes a global lock and
+ * can crash OpenSSL 3.0 if an allocation fails.
+ */
 static EVP_MAC *siphash_algorithm(void)
 {
 	void *cached = atomic_load(&siphash_mac), *fetched;

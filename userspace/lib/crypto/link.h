@@ -35,8 +35,8 @@ struct pbft_link {
 	 */
 	struct pbft_traffic_key rx[PBFT_LINK_RX_KEYS];
 	/*
-	 * For rate limiting: how many keys of an unexpected generation or period were derived
-	 * during the second @trials_at.
+	 * Rate limit on deriving keys for an unexpected key generation or time period. @trials
+	 * counts the derivations within one second, and @trials_at is that second.
 	 */
 	u32 trials;
 	time_t trials_at;

@@ -20,7 +20,7 @@
 #define PBFT_DF_FILES_GONE	(1u << 4)	/* its open database or journal was deleted */
 #define PBFT_DF_KEY_LOST	(1u << 5)	/* the key file lacks the key that is in use */
 #define PBFT_DF_KEY_EXPOSED	(1u << 6)	/* others may read the key file */
-/* The daemon cannot write a file that it will have to update later. */
+/* The daemon lacks write access to a file that it will have to update later. */
 #define PBFT_DF_READ_ONLY	(1u << 7)
 #define PBFT_DF_CONF_BROKEN	(1u << 8)	/* its cluster file is missing or invalid */
 /* The daemon's cluster file differs from the running configuration. */
@@ -61,19 +61,19 @@ struct pbft_daemon_report {
 	__le64 unresolved;	/* bitmap of the members whose names it cannot resolve */
 	/* Bitmap of the members that have yet to report READY for the pending membership change. */
 	__le64 awaited;
-	__le64 awaited_for;	/* ns that the change has waited for the members in @awaited */
+	__le64 awaited_for;	/* how long, in ns, the membership change has waited for @awaited */
 	u8 loss[PBFT_N_MAX];	/* percent of each voter's probes that did not arrive here */
-	/* Why this member is not READY for the pending membership change. */
+	/* Why this member is not ready for the pending membership change. */
 	struct pbft_reported_line not_ready;
-	struct pbft_reported_line last_exit;	/* the error with which its last run ended */
-	struct pbft_reported_line log;		/* its last warning, or a recent error */
+	struct pbft_reported_line last_exit;	/* the error with which the daemon last exited */
+	struct pbft_reported_line log;		/* the daemon's last warning, or a recent error */
 } __packed;
 
 /* The reports of all members, which the local daemon sends to whoever connects to its socket. */
 struct pbft_daemon_health {
 	u32 size;		/* size of this struct in bytes */
 	u32 voters, members;
-	/* True if ReplaceAfter is set, so standbys replace missing voters. */
+	/* True if standbys automatically replace unreachable voters (the ReplaceAfter setting). */
 	u32 replaces;
 	struct {
 		u64 age;	/* time since the report arrived; U64_MAX: there is none */

@@ -18,7 +18,7 @@
 struct pbft_health_query {
 	/* The number of replicas, and the id of the asking replica or client. */
 	u32 n, self;
-	u32 weight[PBFT_N_MAX];	/* the replicas' weights, as the asking node has them */
+	u32 weight[PBFT_N_MAX];	/* the replicas' voting weights, as configured on the asking node */
 	struct pbft_seen seen[PBFT_N_MAX];
 	struct pbft_nl_times times[PBFT_PHASES];
 };
@@ -81,7 +81,10 @@ u64 pbft_health_rx_age(const struct pbft_health_query *s, u32 by, u32 id);
 bool pbft_health_receives(const struct pbft_health_query *s, u32 by, u32 id);
 /* Return the bitmap of the other replicas that have recently received a message from @id. */
 u64 pbft_health_receivers(const struct pbft_health_query *s, u32 id);
-/* Return the other replicas whose REPORTs list @id in the bitmap field at offset @at. */
+/*
+ * Return the other replicas that name replica @id in one bitmap field of their REPORTs. @at is that
+ * field's offset: see REPORTED_AT().
+ */
 u64 pbft_health_reporters(const struct pbft_health_query *s, size_t at, u32 id);
 /*
  * Return a replica whose REPORT has the most common value in the field at offset @at. At least one

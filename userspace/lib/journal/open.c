@@ -107,7 +107,10 @@ static int use_check(int fd, const char *path, char *err, size_t errlen)
 	return rc == 1 ? 0 : -EMEDIUMTYPE;
 }
 
-/* Lock the journal, and allocate it if it is empty, as after an interrupted creation. */
+/*
+ * Lock the journal file. If it is empty, because it is new or its creation was interrupted, also
+ * allocate its space.
+ */
 static int prepare(int fd, const char *path, u64 size, bool made,
 		   enum pbft_journal_prior *was, char *err, size_t errlen)
 {
@@ -205,8 +208,8 @@ int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_prior *
 		return -EINVAL;
 	}
 	/*
-	 * Retry if another process removed the journal, after its own failed start, as we opened
-	 * it.
+	 * A process whose start fails removes the journal that it has created. Retry if that
+	 * happened while we were opening the file.
 	 */
 	do
 		rc = try_open(path, size, was, err, errlen);

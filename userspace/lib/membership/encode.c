@@ -32,9 +32,9 @@ static void set_encoding(struct pbft_members *m, void *bytes, u32 len)
 }
 
 /*
- * Encode @m, and then replace it by what the encoding decodes to, as a restarted replica would.
- * This is needed because members.c modifies @m in place, while only the cluster file's parser
- * derives fields such as the relay clients.
+ * Encode @m, and then decode it again into @m, as a restarted replica would. This refreshes the
+ * derived fields, such as the implicit clients. Only the cluster file's parser computes those, so
+ * they are stale after members.c has modified @m.
  */
 int pbft_members_encode(struct pbft_members *m)
 {

@@ -10,14 +10,14 @@
 #include "members.h"
 
 /*
- * Once enough members are READY for the next epoch, wait this many times the cluster's Timeout for
- * the others.
+ * Once enough members have reported that they are prepared for the next epoch, the others get a
+ * grace period. It lasts this many times the cluster's Timeout setting.
  */
 #define GRACE	5
 /*
- * The minimum time between two votes of a member. Each vote changes the membership, which restarts
- * clients' downloads of it (SHOW). Without this limit a Byzantine member could keep them from ever
- * finishing.
+ * The minimum time between two votes of a member. Each vote changes the stored membership, which
+ * forces clients that are downloading it to start again. Without this limit a Byzantine member
+ * could keep them from ever finishing.
  */
 #define VOTE_GAP	NSEC_PER_SEC
 
@@ -86,9 +86,9 @@ static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time
 /* ---- deciding when a pending change takes effect ------------------------------------- */
 
 /*
- * Return the voters of @next that must report READY: those that are new or have a new endpoint. If
- * the change enables encryption, all must, because a voter whose daemon or module lacks encryption
- * would be cut off.
+ * Return the voters of the next epoch that must report that they are ready before the membership
+ * can change. These are the new ones and those with a new endpoint. If the change enables
+ * encryption, it is all of them, because one that lacks support for it would be cut off.
  */
 static u64 untried(const struct pbft_cluster *next, const struct pbft_cluster *now)
 {
@@ -116,9 +116,9 @@ static bool enough_ready(const struct pbft_members *m, u64 ready)
 }
 
 /*
- * Can the pending membership change be made final? Once enough members have reported READY, the
- * others still get a grace period. That is because a member announces its new key in its READY, and
- * keeps its old key without one.
+ * Can the pending membership change be made final? Each member reports with a READY operation that
+ * it is prepared for the change. Once enough have, the others still get a grace period, because
+ * READY also announces a member's new key. A member that sends none keeps its old key.
  */
 static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 {
@@ -134,8 +134,8 @@ static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 }
 
 /*
- * Let the standby with the lowest id in @ready replace the missing voter in the next epoch. Return
- * true if that makes the membership change final; otherwise undo the replacement.
+ * Try to replace the missing voter, in the next epoch, by the lowest-numbered standby in the bitmap
+ * @ready. If the membership change is then final, return true. If not, undo the replacement.
  */
 static bool is_replaced(struct pbft_members *m, u64 ready, u64 time)
 {
@@ -196,8 +196,8 @@ static int advance(struct pbft_members *m, const struct pbft_log_head *head)
 }
 
 /*
- * May the client that was revoked at batch @removed be dropped at batch @seq? Its key is kept for 2
- * * Window batches, in case its requests must be verified again.
+ * May the client that was revoked at batch @removed be deleted at batch @seq? Its key is kept for
+ * two log windows, in case its requests must be verified again.
  */
 static bool has_lingered(const struct pbft_cluster *c, u64 removed, u64 seq)
 {
@@ -270,10 +270,12 @@ int pbft_members_change(struct pbft_members *m, const struct pbft_change *ch,
 }
 
 /*
- * Store the keys that a member announces in its READY in the next epoch's configuration. A faulty
- * member may copy another member's new PublicKey before that member's READY is ordered. Duplicate
- * PublicKeys are allowed, so that this cannot lock the correct member out. A SignKey cannot be
- * copied, because @r->proof must be signed with it.
+ * A member announces its new keys when it reports that it is ready for the next epoch. Store them
+ * in that epoch's configuration.
+ *
+ * Duplicate PublicKeys are allowed. A faulty member could otherwise lock out a correct one, by
+ * announcing that member's new key first. A SignKey cannot be copied like that, because @r->proof
+ * must be signed with it.
  */
 static int take_keys(struct pbft_members *m, const struct pbft_members_ready *r)
 {

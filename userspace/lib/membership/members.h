@@ -12,36 +12,42 @@
 #include "change.h"
 
 /*
- * How long a member's vote stays valid. A member votes that it is READY for a change, or that some
- * voters are MISSING.
+ * How long a member's vote stays valid. A vote says either that the member is ready for a
+ * membership change, or that it cannot reach certain voters.
  */
 #define PBFT_MEMBER_VOTE_TTL		(60 * NSEC_PER_SEC)
-#define PBFT_CHANGE_TTL	(600 * NSEC_PER_SEC)	/* lifetime of a pending change */
+#define PBFT_CHANGE_TTL	(600 * NSEC_PER_SEC)	/* a pending membership change expires after this */
 #define PBFT_MEMBERS_MAX	(2u << 20)		/* most bytes of the encoded membership */
 
 /*
- * The votes and the progress of a pending change. They are stored in this layout, with 8 bytes per
- * number. Times are the timestamps of batches, and 0 means never.
+ * The members' votes on a membership change, and the progress of that change. The struct is stored
+ * as it is, with 8 bytes per number. Times are batch timestamps, and 0 means never.
  */
 struct pbft_members_state {
-	u64 replaced_at;		/* when a missing voter was last replaced */
+	u64 replaced_at;		/* when a standby last replaced an unreachable voter */
 	u64 misses[PBFT_N_MAX];		/* for each voter, the voters that it reports as missing */
 	u64 missed_at[PBFT_N_MAX];	/* for each voter, when it made that report */
-	struct {			/* the pending change; all 0 if there is none */
+	struct {			/* the pending membership change; all 0 if there is none */
 		u64 since;
 		/*
 		 * If the change replaces a missing voter automatically, that voter's id plus 1. It
 		 * is 0 for a change that administrators have signed.
 		 */
 		u64 replaces;
-		/* When each member reported READY, indexed by its id in this epoch. */
+		/*
+		 * When each member reported that it is ready for the membership change, indexed by
+		 * its id in this epoch.
+		 */
 		u64 ready_at[PBFT_N_MAX];
 		/*
 		 * When enough members had reported that they are READY for the next epoch. The
 		 * grace period for the remaining members starts then.
 		 */
 		u64 enough_at;
-		/* The last batch of this epoch, or 0 while the change can still be cancelled. */
+		/*
+		 * The last batch of this epoch. It is 0 as long as the membership change can be
+		 * cancelled.
+		 */
 		u64 end;
 	} next;
 };
@@ -54,8 +60,8 @@ struct pbft_members {
 	struct pbft_cluster *now, *next;
 	struct pbft_members_state is;
 	/*
-	 * The batch of the oldest revocation among the revoked clients that @now still lists; 0: it
-	 * lists none.
+	 * The batch in which the oldest of the revoked clients that are still in @now was revoked.
+	 * 0: there is none.
 	 */
 	u64 first_removed;
 	bool changed;			/* modified since @bytes was encoded */
@@ -81,7 +87,7 @@ struct pbft_members_op {
 #define PBFT_MEMBERS_HEAD	offsetof(struct pbft_members_op, body)
 
 enum pbft_members_type {
-	PBFT_MEMBERS_PAD,	/* no body; it only fills a batch */
+	PBFT_MEMBERS_PAD,	/* a no-op without a body, submitted only to advance the log */
 	PBFT_MEMBERS_BOOTSTRAP,	/* the body is a bootstrap certificate */
 	PBFT_MEMBERS_CHANGE,	/* the body is the text of the change */
 	PBFT_MEMBERS_READY,
@@ -90,7 +96,7 @@ enum pbft_members_type {
 };
 
 struct pbft_members_ready {
-	__le64 since;		/* when the pending change began, which identifies it */
+	__le64 since;		/* start time of the pending membership change, used as its id */
 	__le32 serial;
 	u8 public_key[32], sign_key[32];
 	u8 proof[PBFT_SIGNATURE_LEN];	/* signs the preceding fields with @sign_key */
@@ -102,9 +108,11 @@ struct pbft_members_missing {
 } __packed;
 
 /*
- * The body of SHOW, which downloads the encoded membership in pieces. A request has the digest of
- * the client's copy, and in @at the offset to read from. A reply has the current digest, in @at the
- * total length, and the bytes from the requested offset.
+ * The body of the SHOW operation, which downloads the encoded membership in pieces.
+ *
+ * In a request, @digest is that of the client's copy, and @at is the offset to read from. In a
+ * reply, @digest is that of the current membership, @at is its total length, and the requested
+ * bytes follow.
  */
 struct pbft_members_show {
 	u8 digest[PBFT_DIGEST_LEN];
@@ -125,9 +133,13 @@ int pbft_members_ready(struct pbft_members *m, u32 client, const struct pbft_mem
 int pbft_members_missing(struct pbft_members *m, u32 client, const struct pbft_members_missing *w,
 			 const struct pbft_log_head *head);
 /*
- * These return bitmaps, by this epoch's ids: the members that should report READY for the pending
- * change, the members whose READY has not expired at @time, and the voters that a quorum reports as
- * missing.
+ * Each function returns a bitmap of members, by their ids in this epoch.
+ *
+ * _awaited(): the members that must report that they are ready for the pending membership change.
+ *
+ * _reported(): the members that have done so, and whose report is still valid at @time.
+ *
+ * _missed(): the voters that a quorum reports as unreachable.
  */
 u64 pbft_members_awaited(const struct pbft_members *m);
 u64 pbft_members_reported(const struct pbft_members *m, u64 time);
@@ -181,8 +193,9 @@ struct pbft_members_fetch {
 u32 pbft_members_fetch_op(const struct pbft_members_fetch *f, const struct pbft_members *m,
 			  struct pbft_members_op *op);
 /*
- * Process the result of a SHOW. Return 0 if @m is up to date, -EAGAIN if another SHOW is needed,
- * -ENODATA if the log has no membership yet, or an error of pbft_members_decode().
+ * Process the result of a SHOW operation, which downloads one piece of the membership. Return 0 if
+ * @m is up to date, -EAGAIN if another piece is needed, -ENODATA if the log has no membership yet,
+ * or an error of pbft_members_decode().
  */
 int pbft_members_fetch_result(struct pbft_members_fetch *f, struct pbft_members *m,
 			      const struct pbft_members_op *result, u32 len);

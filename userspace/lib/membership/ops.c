@@ -81,8 +81,9 @@ static int change(struct pbft_members *m, const void *text, u32 len, const struc
 }
 
 /*
- * Answer a SHOW with the requested piece of the encoded membership, or with no data if the client's
- * copy is current. Return the length of @out.
+ * Answer a client that downloads the membership (a SHOW operation). Write the requested piece of
+ * the encoded membership to @out, or no data if the client's copy is current. Return the length of
+ * @out.
  */
 static int show(const struct pbft_members *m, const struct pbft_members_show *asked,
 		struct pbft_members_show *out)

@@ -10,8 +10,8 @@
 #include "change.h"
 
 /*
- * An epoch ends at a common multiple of the old and the new checkpoint interval. Their least common
- * multiple may be at most PADDING_MAX, which bounds the number of batches until the epoch can end.
+ * An epoch must end at a sequence number that is a multiple of both the old and the new checkpoint
+ * interval. This limit on their least common multiple bounds the wait for such a sequence number.
  */
 #define PADDING_MAX	4096
 
@@ -19,8 +19,9 @@ struct draft {
 	struct pbft_cluster *c;
 	u64 seq;
 	/*
-	 * Maps each member id that the change uses to that member's serial, its permanent number,
-	 * because steps renumber the members. New standbys are appended.
+	 * The steps of a membership change name members by their old ids, but also renumber them.
+	 * So serial[] maps each old id to the member's permanent serial number. New standbys are
+	 * appended.
 	 */
 	u32 n_ids, serial[PBFT_N_MAX];
 	bool faults_set;
@@ -58,9 +59,10 @@ bool pbft_key_usable(const u8 public_key[32])
 		{ 0xaeb8413b7c7aebe0, 0x6ac49ff1fae35616, 0xfdb1329ceb8d09da, 0x00b8495f16056286 },
 		{ 0x248c50a3bc959c5f, 0x5bef839c55b1d0b1, 0x868e1c58c45c4404, 0x57119fd0dd4e22d8 },
 		{ -20ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },	/* p - 1 */
-		/* P = 2^255 - 19, equivalent to 0. */
+		/* The Curve25519 prime p = 2^255 - 19, which is 0 modulo p. */
 		{ -19ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },
-		{ -18ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },	/* p + 1, equivalent to 1 */
+		/* P + 1, which is 1 modulo the Curve25519 prime p. */
+		{ -18ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },
 	};
 	u64 u[4];
 

@@ -30,9 +30,9 @@ static void header_put(struct pbft_nl *nl, struct nlmsghdr *nlh, u8 cmd)
 }
 
 /*
- * Tell the kernel to consume the answer ring. It consumes a limited number of bytes for each
- * PBFT_CMD_ANSWERS, so repeat the command. If it consumes nothing, it has found an error, which it
- * returns for the next such command, so stop after two attempts without progress.
+ * Make the kernel read our answers from the shared ring. Each PBFT_CMD_ANSWERS makes it read only a
+ * limited number of bytes, so repeat the command. Stop after two attempts without progress. The
+ * kernel has then found an invalid answer, and reports that in reply to the second attempt.
  */
 static int announce_answers(struct pbft_nl *nl)
 {

@@ -39,7 +39,7 @@ struct pbft_nl_setup {
 	const struct pbft_cluster *cluster;
 	u32 self;
 	const u8 *private_key;		/* 32 bytes; NULL: keep the current key */
-	u32 service;			/* enum pbft_service */
+	u32 service;			/* enum pbft_service_kind */
 	u32 null_reply;			/* reply size in bytes, for PBFT_SERVICE_NULL */
 	const struct sockaddr_storage *listen;	/* NULL: listen at this replica's Endpoint */
 };
@@ -164,7 +164,10 @@ const char *pbft_nl_event_name(u32 event);	/* "new-view", ... */
 
 struct pbft_nl_bound {
 	u32 id;				/* the instance's id, for the functions below */
-	/* Most bytes in a batch; 0 from an older module, which does not know PBFT_A_ROOM. */
+	/*
+	 * The most bytes in a batch. It is 0 if the module is too old to report it, and the daemon
+	 * must then not send PBFT_A_ROOM.
+	 */
 	u32 batch_limit;
 	/*
 	 * Size of the module's cache of read results, in bytes. If it is 0, the daemon must not
@@ -181,9 +184,9 @@ struct pbft_nl_bound {
  */
 void pbft_nl_use_ring(struct pbft_nl *nl, u32 size);
 /*
- * Make later calls of pbft_nl_bind() announce our journal format, add a shared-memory ring for the
- * daemon's answers, and let the daemon send entries to the module's read cache. An older module
- * refuses such a binding with -EINVAL.
+ * Enable or disable three newer features in later calls of pbft_nl_bind(). The daemon announces its
+ * journal format, answers through a shared-memory ring, and may send entries to the module's read
+ * cache. An older module refuses such a BIND with -EINVAL.
  */
 void pbft_nl_use_extensions(struct pbft_nl *nl, bool use);
 /* Is a message from the kernel waiting in the shared ring? This makes no system call. */

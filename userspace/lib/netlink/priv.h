@@ -32,7 +32,10 @@ struct pbft_nl {
 	size_t cap;			/* bytes that @buf has for each datagram */
 	struct nl_stash *stash;		/* messages that arrived while a reply was awaited */
 	struct nl_stash **stash_tail;
-	/* The commands sent, by sequence number, so that we can tell which one an error rejects. */
+	/*
+	 * The commands that we sent, indexed by netlink sequence number. They tell us which command
+	 * an error reply refers to.
+	 */
 	u8 posted[NL_POSTED];
 	/* Memory shared with the kernel; NULL: only the socket is used. */
 	struct nl_ring *ring;
@@ -66,8 +69,8 @@ int pbft_nl_transact(struct pbft_nl *nl, struct nl_msg *msg, nl_message_fn fn,
 		     void *arg);
 int pbft_nl_post(struct pbft_nl *nl, struct nl_msg *msg);
 /*
- * Send a datagram of complete netlink messages. Return 0 or -errno. Pass that to pbft_nl_sent(),
- * which stores the error message and returns it unchanged.
+ * pbft_nl_send_datagram() sends a datagram of complete netlink messages, and returns 0 or -errno.
+ * pbft_nl_sent() stores the error message for such a result @rc, and returns @rc.
  */
 int pbft_nl_send_datagram(struct pbft_nl *nl, const void *data, size_t len);
 int pbft_nl_sent(struct pbft_nl *nl, int rc);
@@ -115,7 +118,10 @@ int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl
 int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
 int pbft_nl_health_put(struct nl_msg *msg, const struct pbft_health_query *s);
-/* May a SET command omit the @without newest cluster settings, for a module that lacks them? */
+/*
+ * An older module does not know the newest cluster settings. May a SET command for @c leave out the
+ * last @without of them?
+ */
 bool pbft_nl_may_omit(const struct pbft_cluster *c, size_t without);
 
 /* Copy the value of attribute @a. Return false if it has the wrong length. */

@@ -23,8 +23,8 @@ struct nl_ring {
 	 */
 	int fd;
 	/*
-	 * @waited: pbft_nl_ring_wait() has run since the last pbft_nl_ring_woken(). @socket: it
-	 * found the netlink socket readable.
+	 * @waited is set if pbft_nl_ring_wait() has run since the last pbft_nl_ring_woken().
+	 * @socket is set if that wait found the netlink socket readable.
 	 */
 	bool waited, socket;
 };

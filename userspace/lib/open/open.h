@@ -14,7 +14,7 @@
 #include "core/base/quorum.h"
 #include "lib/crypto/sign.h"
 
-/* ---- request.c ------------------------------------------------------------------------- */
+/* ---- request.c: the signed requests of open clients ------------------------------------ */
 
 /* Begins every operation that a voter submits for open clients. The magic alone is a no-op. */
 #define PBFT_OPEN_MAGIC	"\0pbftoc\1"
@@ -63,8 +63,8 @@ struct pbft_open_rule {
 	u32 load;
 	u32 least;		/* the lowest difficulty in bits, if any work is required */
 	/*
-	 * Durations in ns. The difficulty is adjusted once per @step. The challenge gets a new
-	 * stamp once per @round, and a stamp is valid for two rounds.
+	 * Both in ns. The difficulty of the proof of work is adjusted once per @step. The challenge
+	 * changes once per @round, and each stays valid for two rounds.
 	 */
 	u64 step, round;
 };
@@ -78,20 +78,22 @@ extern const struct pbft_open_rule pbft_open_rule;
  */
 struct pbft_open_state {
 	/*
-	 * Requests are numbered as they are admitted. These are the first number and the next one.
+	 * The table numbers the requests that it admits. @first is the number of its first request,
+	 * and @next is the number that the next one gets.
 	 */
 	u64 first, next;
 	/*
-	 * The two proof-of-work stamps that are accepted. They are the start times of the current
-	 * and the previous round (pbft_open_rule.round).
+	 * The stamps of the two proof-of-work challenges that are valid now. A stamp is the time at
+	 * which its challenge began (see pbft_open_rule.round).
 	 */
 	u64 stamp[2];
 	u64 step_at, load, bits;
 };
 
 /*
- * The table of recent requests, which keeps one from executing twice. The caller stores each
- * request's id and result in slot (number % rule->kept), and @id_at returns the id in a slot.
+ * The table of recent requests, which prevents a request from executing twice. Requests are
+ * numbered as they are admitted. The caller stores each one's id and result in slot (number %
+ * rule->kept), and the callback @id_at reads the id back from a slot.
  */
 struct pbft_open_table {
 	const struct pbft_open_rule *rule;
@@ -134,19 +136,25 @@ int pbft_open_admit(struct pbft_open_table *b, const struct pbft_open_request *r
 
 /* ---- relay_quota.c: limits the requests that each voter submits for open clients ------- */
 
-/* Requests that each voter's relay may submit until the voters agree to refill the quotas. */
+/*
+ * How many requests a voter may submit for open (unregistered) clients. After that it must wait
+ * until the voters agree to refill the quotas.
+ */
 #define PBFT_OPEN_QUOTA	16
 
-/* The operation by which a voter votes to refill the quotas of all relays. */
+/*
+ * Each voter has a quota of requests that it may submit for open clients. With this operation it
+ * votes to refill the quotas of all voters.
+ */
 struct pbft_open_refill_vote {
 	char magic[PBFT_OPEN_EMPTY];
 	__le64 refill;		/* which refill the vote is for, counted from 0 */
 } __packed;
 
 /*
- * How many open clients' requests each voter has relayed. This is part of the replicated state. It
- * is all zero until the first vote to refill the quotas, and until then requests are neither
- * counted nor limited.
+ * How many requests each voter has submitted on behalf of open (unregistered) clients. This is part
+ * of the replicated state. It stays all zero, and no quota applies, until a voter first votes to
+ * refill the quotas.
  */
 struct pbft_open_relay_quotas {
 	u64 refills;		/* how often the relays' request quotas have been refilled */
@@ -164,14 +172,15 @@ struct pbft_open_refill_vote pbft_open_refill_vote(u64 refill);
 /* Call this before any other use of @a. It refills the quotas if @epoch is a new epoch. */
 void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch);
 /*
- * Count an operation against the quota of @voter's relay, or as its vote for a refill. @voter need
- * not be a valid id. Return false if the operation must be ignored.
+ * Voter @voter has submitted @op, which is an open client's request or a vote to refill the quotas.
+ * Count it against the voter's quota, or count the vote. @voter may be invalid. Return false if the
+ * operation must be ignored.
  */
 bool pbft_open_allows(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter,
 		      const void *op, u32 len);
 /*
- * Does the quota of voter @self allow it to submit another request? @sent is the number of
- * requests that the voter has submitted: those already counted in @a, plus those still in flight.
+ * May voter @self submit another request for an open (unregistered) client without exceeding its
+ * quota? @sent is how many it has submitted, both those counted in @a and those still in flight.
  */
 bool pbft_open_may_send(const struct pbft_open_relay_quotas *a, u32 self, u64 sent);
 /*

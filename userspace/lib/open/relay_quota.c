@@ -25,10 +25,11 @@ void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch)
 }
 
 /*
- * Count the vote of @voter to refill the relays' request quotas. A refill needs a quorum, because
- * that shares a correct voter with the quorum of each checkpoint. Such a voter has executed the
- * requests and knows how long they took, unlike one that has only fetched the state. The first
- * refill only turns the limit on, so a single vote is enough for it.
+ * Count the vote of @voter to refill the voters' quotas of open clients' requests.
+ *
+ * A refill needs a quorum, so that it includes a correct voter that has really executed those
+ * requests and knows how long they took. A voter that has only fetched the state does not know
+ * that. The first refill only turns the limit on, so a single vote is enough for it.
  */
 static void refill_vote(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter,
 			u64 refill)

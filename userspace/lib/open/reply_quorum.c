@@ -35,8 +35,8 @@ static bool same_challenge(const struct pbft_open_response *a, const struct pbft
 }
 
 /*
- * Accepting a challenge needs a quorum, because a smaller set could consist of the Byzantine voters
- * and a correct voter that lags far behind.
+ * The client accepts a proof-of-work challenge only from a quorum. A smaller set could consist of
+ * the Byzantine voters and one correct voter that lags far behind.
  */
 int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_responses *h,
 			       u64 now)

@@ -18,8 +18,8 @@ static u64 steps_until(const struct pbft_open_table *b, u64 time)
 }
 
 /*
- * Return the difficulty of the proof of work at @time, in bits. It falls by one bit for each
- * interval of rule->step that had less than a quarter of rule->load requests.
+ * Return the difficulty of the proof of work at @time, in bits. It falls by one bit after each
+ * quiet interval, that is, a period of rule->step with fewer than rule->load / 4 requests.
  */
 static u32 bits_at(const struct pbft_open_table *b, u64 time)
 {
@@ -51,9 +51,9 @@ static void count(struct pbft_open_table *b, u64 time)
 }
 
 /*
- * Return the proof-of-work challenge for a new request. The table numbers the requests that it
- * admits. The challenge's @since is the next such number, rounded down so that voters at different
- * batches issue the same challenge.
+ * Return the proof-of-work challenge for a new request. Its @since is the number that the table
+ * will give to the next request. That is rounded down, so that voters issue the same challenge even
+ * if some lag by a few batches.
  */
 struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, u64 time)
 {
@@ -68,8 +68,9 @@ struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, 
 
 /*
  * Look up the request @id. The table numbers the requests that it admits, and remembers the last
- * rule->kept of them. It admits a request only while the next number is in [@since, @since + kept /
- * 2). So by the time that it forgets a request, it would no longer admit a replay of it.
+ * rule->kept of them. A request carries a number, @since, and is admitted only while the table's
+ * next number is in [@since, @since + kept / 2). So once the table has forgotten a request, a
+ * replay of it is too old to be admitted.
  */
 enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id,
 				       u64 since, u32 *place)
@@ -121,8 +122,9 @@ static void begin(struct pbft_open_table *b, u64 time)
 }
 
 /*
- * The signature is verified last, so that each verification has been paid for by a proof of work. A
- * request counts as load even if its signature is invalid.
+ * Check request @r and, if it is acceptable, give it a slot in the table. The costly signature
+ * check comes last, so that a client cannot cause one without a proof of work. A request counts
+ * towards the load even if its signature is invalid.
  */
 int pbft_open_admit(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id, u32 *place)

@@ -19,7 +19,7 @@ struct pbft_open_question {
 	__le16 voter;
 	__le16 request_len;
 	u8 reply_key[32];	/* the client's X25519 public key, to authenticate the answer */
-	__le64 since;		/* with @id, identifies the request being queried */
+	__le64 since;		/* @since and @id identify the request that is queried */
 	u8 id[PBFT_DIGEST_LEN];
 } __packed;
 

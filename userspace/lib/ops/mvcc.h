@@ -27,13 +27,17 @@ enum mvcc_opcode {
 };
 
 /* Result codes in addition to enum pbft_mvcc_error. On these the client library retries. */
-#define MVCC_BUSY	64	/* the batch has used up its budget of work */
+#define MVCC_BUSY	64	/* the batch has reached its limit on work: try again */
 #define MVCC_NO_UPLOAD	65	/* the upload has expired */
 
-#define MVCC_PIECE	(56 * 1024)	/* bytes of a piece of a value or an upload */
+/* Large values are read and uploaded in pieces of this many bytes. */
+#define MVCC_PIECE	(56 * 1024)
 #define MVCC_UPLOADS	4		/* concurrent uploads per client */
 #define MVCC_PACK_MAX	64		/* requests in one MVCC_OP_REQUESTS */
-/* Range bounds are cut to this length. No key is as long, so the cut does not change the range. */
+/*
+ * The bounds of a key range are truncated to this many bytes. All keys are shorter, so the range
+ * still contains the same keys.
+ */
 #define MVCC_BOUND_MAX	(PBFT_MVCC_KEY_MAX + 1)
 
 /* The flags of a range request that are sent to the service. Sorting is left to the client. */
@@ -44,7 +48,8 @@ enum mvcc_opcode {
 /* The results of a range request come in pages. This tells whether another page follows. */
 enum mvcc_page_end {
 	MVCC_PAGE_LAST,
-	MVCC_PAGE_MORE,		/* the page ends with the key at which the range continues */
+	/* More keys follow; the page ends with the key at which to continue. */
+	MVCC_PAGE_MORE,
 	/* The result had no space left for this range, so it was not read. */
 	MVCC_PAGE_UNREAD,
 };

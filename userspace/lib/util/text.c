@@ -196,7 +196,7 @@ void pbft_text_normalize(char *text)
 			out += len;
 		}
 	}
-	/* The text has shrunk, so erase what is left behind its end, which may be part of a key. */
+	/* The text has become shorter. Erase the leftover bytes, which may hold part of a key. */
 	explicit_bzero(out, text + (end - (const u8 *)text) - out);
 }
 

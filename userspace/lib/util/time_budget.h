@@ -5,7 +5,8 @@
 
 #include "clock.h"
 
-#define PBFT_BUDGET_RATIO	8		/* the work may take 1/8 of the time */
+/* Budgeted work may use at most 1/8 of the elapsed time. */
+#define PBFT_BUDGET_RATIO	8
 #define PBFT_BUDGET_SPAN	NSEC_PER_SEC	/* the span over which usage is averaged */
 /*
  * The longest time for which the budget can hold work back. Without this limit, a daemon that was
@@ -15,8 +16,8 @@
 
 struct pbft_time_budget {
 	/*
-	 * When the work done so far will be paid off. Each ns of work moves this time by
-	 * PBFT_BUDGET_RATIO ns.
+	 * The time at which the work done so far no longer counts against the budget. Each ns of
+	 * work postpones it by PBFT_BUDGET_RATIO ns.
 	 */
 	u64 paid_until;
 };

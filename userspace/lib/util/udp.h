@@ -17,7 +17,7 @@
 #include "core/base/types.h"
 
 struct pbft_udp_stats {
-	u64 calls;		/* system calls */
+	u64 calls;		/* number of send or receive system calls */
 	/* Packets passed to or from the kernel; each has one or more datagrams. */
 	u64 packets;
 	u64 datagrams, bytes;
@@ -44,7 +44,8 @@ struct pbft_udp_packet {
 	socklen_t to_len;
 	u32 size, bytes, count;
 	u32 first, last;
-	bool closed;		/* the last datagram is short, so none may be added */
+	/* Its last datagram is shorter than @size, so GSO allows no further one. */
+	bool closed;
 };
 
 struct pbft_udp_tx {
@@ -55,7 +56,7 @@ struct pbft_udp_tx {
 	 * After the kernel has refused a GSO packet: how many more datagrams to send without GSO.
 	 */
 	u32 hold;
-	u32 room;		/* most datagrams in a batch */
+	u32 room;		/* most datagrams that can be queued for sending together */
 	u32 count, packets;	/* datagrams and packets in the current batch */
 	struct pbft_udp_datagram *datagram;
 	struct pbft_udp_packet *packet;
@@ -100,7 +101,7 @@ void pbft_udp_tx_send(struct pbft_udp_tx *tx);
 struct pbft_udp_rx {
 	int fd;
 	bool gro;		/* UDP_GRO is on, so a packet may hold several datagrams */
-	u32 room;		/* most packets per call */
+	u32 room;		/* most packets that one system call receives */
 	u32 used;		/* packets received by the last call */
 	u32 mtu, size;
 	struct mmsghdr *msg;
