@@ -84,8 +84,8 @@ void pbft_part_finish(struct pbft_client *c, struct parts *set, u32 index, int e
 }
 
 /*
- * Report -ETIMEDOUT for the operations in @set that have expired. They keep their indexes until the
- * replicas have answered their request.
+ * Report -ETIMEDOUT for the operations in @set that have expired. Each keeps its slot in set->part[]
+ * until the request that carries it is answered.
  */
 static void expire(struct pbft_client *c, struct parts *set, u64 now)
 {

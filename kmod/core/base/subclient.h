@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Sub-clients let many processes use one client key. Each registered client with a small id, the
- * owner, implies 127 further client ids. A sub-client authenticates with its owner's MAC keys, but
+ * Sub-clients let many processes use one client key. Each registered client with an id up to
+ * PBFT_OWNER_MAX owns 127 sub-client ids. A sub-client authenticates with its owner's MAC keys, but
  * has its own address, session and window. Replicas create its state when it is first used.
  *
- * An id of this range that is registered itself is an ordinary client.
+ * If the cluster file registers a sub-client id, that id is an ordinary client instead.
  */
 #ifndef PBFT_CORE_BASE_SUBCLIENT_H
 #define PBFT_CORE_BASE_SUBCLIENT_H

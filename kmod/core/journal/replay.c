@@ -75,9 +75,9 @@ static void track_copy(const struct pbft_journal *j, struct copies *c,
 		return;
 	}
 	/*
-	 * Is this where compaction began to copy the live records? Such a copy starts a new frame,
-	 * and its first record is REMEMBERS or FORGOT. The journal's very first record looks the
-	 * same, but is not a copy.
+	 * Return unless a compaction began to copy the live records here. Such a copy starts a new
+	 * frame with a record of one of the two types below. The journal itself starts in the same
+	 * way, so exclude its first record.
 	 */
 	if (!begins_frame || j->end == j->start ||
 	    (rec->code != PBFT_REC_REMEMBERS && rec->code != PBFT_REC_FORGOT))

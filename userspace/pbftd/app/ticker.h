@@ -24,8 +24,9 @@ struct pbft_ticker {
 };
 
 /*
- * Start estimating the lease clock. If the state has @leases, do not advance the estimate at first,
- * because the leases' holders may have been unable to renew them while we were down.
+ * Start estimating the lease clock. @timeout is the cluster's Timeout, and @leases says whether any
+ * lease exists. If so, the estimate is frozen for a grace period of several Timeouts, so that holders
+ * can renew the leases that they could not renew while we were down.
  */
 void pbft_ticker_begin(struct pbft_ticker *t, u64 now, u64 timeout, bool leases);
 /* Return the estimate of the lease clock to submit now, in ms, and record that it was sent. */

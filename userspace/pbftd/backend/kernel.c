@@ -289,7 +289,7 @@ static int bind_best(struct kernel *k, const struct pbft_nl_head *head)
 		 rc == -EINVAL ? "this module does not support a ring" : pbft_nl_error(k->nl));
 	rc = bind_with(k, head, 0);
 	if (!rc && !k->no_ring_logged) {
-		pbft_log(LOG_NOTICE, "instance %s: receiving batches by netlink instead of the ring: %s", k->name, why);
+		pbft_log(LOG_NOTICE, "instance %s: receiving batches by netlink, which is slower, because the ring buffer shared with the module cannot be set up: %s", k->name, why);
 		k->no_ring_logged = true;
 	}
 	return rc;

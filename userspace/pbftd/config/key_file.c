@@ -42,7 +42,7 @@ static int save_key(struct pbft_node_config *p)
 	if (p->key_file.differs)
 		return rc;
 	if (!pbft_has_admins(p) || !p->own)
-		pbft_log(LOG_WARNING, "the key file %s no longer has the key that this replica uses: its next start will fail unless the cluster file changes too",
+		pbft_log(LOG_WARNING, "the key file %s no longer has the key that this replica uses: its next start will fail unless you restore the key file, or put the new public key into the cluster file",
 			 path);
 	else if (rc)
 		pbft_log(LOG_ERR, "the key file %s no longer has the key that this replica uses, and no copy could be saved, so the key will be lost when the daemon exits: %s",

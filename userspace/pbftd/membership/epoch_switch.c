@@ -156,7 +156,7 @@ static int reset_stale_journal(struct pbft_node_config *p)
 	    epoch >= cfg.epoch)
 		return 0;
 	cfg.self = p->self->id;
-	pbft_log(LOG_WARNING, "this replica has no record of its votes in epoch %u, because its journal is of an earlier one; not voting until it has recovered",
+	pbft_log(LOG_WARNING, "this replica has no record of its votes in epoch %u, because its journal belongs to an earlier epoch; not voting until it has recovered",
 		 cfg.epoch);
 	return pbft_instance_down(p, false) ?:
 	       pbft_journal_file_begin(path, &cfg, NULL, NULL, false, p->err, sizeof(p->err));

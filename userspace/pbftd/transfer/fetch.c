@@ -346,7 +346,7 @@ int pbft_xfer_advance(struct pbft_xfer *x, u64 now)
 		return pbft_xfer_advance(x, now);
 	if (err != -EAGAIN)
 		return err;
-	/* The installation has found corrupted pages, fetched or local, so fetch those again. */
+	/* finish() has found corrupted pages in the new state. Fetch them from the peers. */
 	err = plan(x, now, &missing);
 	if (!err && !missing)
 		x->retry = now + XFER_TIMEOUT;

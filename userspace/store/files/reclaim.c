@@ -71,7 +71,7 @@ static int punch(struct pbft_store *st, u64 offset, u64 len)
 	if (!fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset, len))
 		return 0;
 	snprintf(st->err, sizeof(st->err),
-		 "%s: the file system cannot deallocate a part of the database (%s): stop the replica, and compact it then",
+		 "%s: cannot free unused space while the replica runs, because the file system cannot punch holes (%s): stop the replica, then run pbftctl compact again",
 		 st->opts.dir, strerror(errno));
 	return -EOPNOTSUPP;
 }
