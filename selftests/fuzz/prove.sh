@@ -225,7 +225,7 @@ model()
 {
 	harness=wire beside=
 	[ "$2" != crypt ] || harness=crypt beside=kmod/core/base/wire.c
-	cd "$top" && nice -n 10 timeout "$LIMIT" "$CBMC" "$here/prove-$harness.c" "$1" $beside \
+	cd "$top" && nice -n 10 timeout --foreground "$LIMIT" "$CBMC" "$here/prove-$harness.c" "$1" $beside \
 		-DTYPE="$2" -DLEN_MAX="$3" -DN_MAX="$4" -DCOUNT_MAX="$5" --unwind "$6" \
 		${7:+--unwindset "$7"} -Ikmod -Ikmod/core/base -Ikmod/shared \
 		-Iuserspace/include -Iuapi --unwinding-assertions \
