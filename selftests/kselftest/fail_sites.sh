@@ -229,7 +229,8 @@ false_client()
 # to suspect a client. Otherwise send another request with invalid MACs, and fail.
 probation_failed()
 {
-	grep -q begin_probation $FAIL/failed && return
+	# Some kernel configurations inline that function into its only caller.
+	grep -q 'begin_probation\|pbft_suspect_inherit' $FAIL/failed && return
 	false_client
 	return 1
 }
