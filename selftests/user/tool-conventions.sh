@@ -120,6 +120,11 @@ ok "output to a closed descriptor does not end up in another file" $?
 exits 1 'No space left' full "$bin/pbftctl" check cluster.conf
 ok "pbftctl fails on a full disk" $?
 
+# ---- wrong options
+check "an ambiguous abbreviation is not called unknown" exits 2 'is ambiguous' "$bin/pbftd" --dump
+check "an unknown letter in a group of options is named" \
+	exits 2 'unknown option -x' "$bin/pbft-kv" --timeout=5 -xq get a
+
 # ---- options that have no effect
 check "pbft-kv warns that put ignores --acked" \
 	exits 0 '--acked has no effect on put' kv 100 --acked unused put a 1

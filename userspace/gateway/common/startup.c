@@ -100,7 +100,7 @@ static int take_option(struct runtime *rt, const struct program *p, int opt, cha
 	default:
 		if (opt >= OWN_OPTION)
 			return p->take_option(opt, optarg) ? -1 : EXIT_USAGE;
-		wrong_option(opt, argv);
+		wrong_option(opt, argv, p->options);
 		return EXIT_USAGE;
 	}
 }

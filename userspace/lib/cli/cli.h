@@ -67,7 +67,7 @@ void find_json(int argc, char **argv, const char *letters, const struct option *
  * Report the error for which getopt_long() returned @opt, which is '?' or ':'. Its option string
  * must begin with ':', or it prints the option itself, without escaping control characters.
  */
-void wrong_option(int opt, char **argv);
+void wrong_option(int opt, char **argv, const struct option *options);
 /* Flush standard output. Return false if output was lost; that is reported, except for EPIPE. */
 bool output_complete(void);
 

@@ -29,7 +29,16 @@ void find_json(int argc, char **argv, const char *letters, const struct option *
 	optind = 0;
 }
 
-void wrong_option(int opt, char **argv)
+/* Is @arg an abbreviation of any of @options? */
+static bool abbreviates(const char *arg, const struct option *options)
+{
+	for (; options->name; options++)
+		if (!strncmp(options->name, arg + 2, strcspn(arg + 2, "=")))
+			return true;
+	return false;
+}
+
+void wrong_option(int opt, char **argv, const struct option *options)
 {
 	const char *last = argv[optind - 1], *next = argv[optind] ?: "";
 	/* optind stays at a group of short options, such as -xq, until its last letter. */
@@ -38,9 +47,10 @@ void wrong_option(int opt, char **argv)
 
 	if (opt == ':')
 		report_error("%s needs a value: try %s --help", last, name);
+	else if (!optopt && abbreviates(last, options))
+		report_error("the abbreviation %s is ambiguous: try %s --help", last, name);
 	else if (!optopt)
-		report_error("unknown option %s, or an ambiguous abbreviation: try %s --help", last,
-			     name);
+		report_error("unknown option %s: try %s --help", last, name);
 	else if (!in_group && !strncmp(last, "--", 2) && strchr(last, '='))
 		report_error("no value goes with %s: try %s --help", last, name);
 	else

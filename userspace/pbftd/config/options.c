@@ -472,7 +472,7 @@ int pbft_options_parse(struct options *o, int argc, char **argv)
 	o->user.journal_size = PBFT_JOURNAL_SIZE_DEFAULT;
 	while ((opt = getopt_long(argc, argv, ":i:uc:k:s:d:vh", long_options, NULL)) != -1) {
 		if (opt == '?' || opt == ':') {
-			wrong_option(opt, argv);
+			wrong_option(opt, argv, long_options);
 			return EXIT_USAGE;
 		}
 		for (u32 i = 0; long_options[i].name; i++)

@@ -313,7 +313,7 @@ int parse_options(int argc, char **argv, struct config *cfg)
 			return 1;
 		}
 		if (opt == '?' || opt == ':')
-			wrong_option(opt, argv);
+			wrong_option(opt, argv, options);
 		if (!parse_option(opt, optarg, cfg))
 			return 1 + 2;
 	}

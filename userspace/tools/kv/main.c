@@ -230,7 +230,7 @@ static int parse_option(int opt, char **argv, struct tool *t, struct options *o)
 		pbft_print_version("pbft-kv");
 		return 1 + EXIT_DONE;
 	default:
-		wrong_option(opt, argv);
+		wrong_option(opt, argv, long_options);
 		return 1 + EXIT_USAGE;
 	}
 }

@@ -260,7 +260,7 @@ static int parse(struct pbft_run_opts *o, int argc, char **argv)
 			return SAME;
 		}
 		if (opt == '?' || opt == ':') {
-			wrong_option(opt, argv);
+			wrong_option(opt, argv, options);
 			return FAILED;
 		}
 		wrong = pbft_service_option(o, opt, optarg);
