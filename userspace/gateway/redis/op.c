@@ -10,7 +10,6 @@
 #include <time.h>
 
 #include "gateway.h"
-#include "lib/ops/revoked.h"
 
 static const char same_client[] =
 	"another program uses the same client id: each needs its own";

@@ -25,6 +25,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -83,6 +84,14 @@ int pbft_kv_echo(void *out, size_t cap, uint32_t payload_len, uint32_t reply_len
  * as an ordinary operation.
  */
 int pbft_kv_follow(void *out, size_t cap, const void *from, uint32_t flen);
+
+/* The result with which replicas refuse every operation of a revoked client, in any service. */
+#define PBFT_REVOKED_TEXT	"this client was revoked"
+
+static inline bool pbft_is_revoked_text(const void *result, size_t len)
+{
+	return len == strlen(PBFT_REVOKED_TEXT) && !memcmp(result, PBFT_REVOKED_TEXT, len);
+}
 
 /* Return the reason for a result whose code is PBFT_KV_INVALID, as an error message. */
 const char *pbft_kv_refusal(const void *result, uint32_t len);

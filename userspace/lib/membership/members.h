@@ -6,9 +6,10 @@
 #ifndef PBFT_LIB_MEMBERSHIP_MEMBERS_H
 #define PBFT_LIB_MEMBERSHIP_MEMBERS_H
 
+#include <pbft/kv.h>
+
 #include "lib/util/clock.h"
 #include "lib/certificate/certificate.h"
-#include "lib/ops/revoked.h"
 #include "change.h"
 
 /*

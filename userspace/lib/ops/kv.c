@@ -7,7 +7,6 @@
  */
 #include <errno.h>
 #include "kv.h"
-#include "revoked.h"
 
 _Static_assert(PBFT_KV_VALUE_MAX == PBFT_OP_MAX - 1024 && PBFT_KV_ECHO_MAX == PBFT_OP_MAX - 16,
 	       "an operation has room for a value, a key and lengths");

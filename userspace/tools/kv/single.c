@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "lib/cli/output.h"
-#include "lib/ops/revoked.h"
 #include "input.h"
 #include "mvcc.h"
 
