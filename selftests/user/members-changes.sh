@@ -55,6 +55,8 @@ client_conf=old.conf check "the revoked client gets an error" says 'this client 
 check "a replayed change is refused" says 'number 1 is taken' submit one
 check "a change whose number another change has taken is refused" \
 	says 'number 1 is taken' submit rival
+ctl change -c cluster.conf set Window=128 set Window=256 >twice 2>out
+check "pbftctl change warns of a parameter that is set twice" grep -q 'Window=128 has no effect' out
 check "pbftctl change refuses to write an invalid change" \
 	says 'the window must be a multiple' signed no set Window=17
 check "syncconf cannot restore a revoked client" \

@@ -32,6 +32,17 @@ int load_change(const struct command *cmd, struct pbft_change *ch, struct key_pr
 	return rc ? failed(cmd, "%s: %s", path, err) : 0;
 }
 
+/* Warn if a step sets a parameter that an earlier step has set. Replicas accept such a change. */
+static void warn_of_overrides(const struct command *cmd, const struct pbft_change *ch)
+{
+	for (const struct pbft_step *a = ch->steps; a < ch->steps + ch->n_steps; a++)
+		for (const struct pbft_step *b = a + 1; b < ch->steps + ch->n_steps; b++)
+			if (a->kind == b->kind && !strcmp(a->kind->name, "set") &&
+			    !strncmp(a->arg[0], b->arg[0], strcspn(a->arg[0], "=") + 1))
+				failed(cmd, "warning: set %s has no effect, because set %s follows it",
+				       a->arg[0], b->arg[0]);
+}
+
 /*
  * Check the change by applying it to a local copy of @c. *@after is the cluster after the steps
  * that need no new epoch. The caller frees it with pbft_cluster_close().
@@ -48,6 +59,7 @@ static int validate_change(const struct command *cmd, const struct pbft_change *
 	if (pbft_change_apply(ch, c, 1, &now, &next, why))
 		return failed(cmd, "%s", why);
 	*after = now;
+	warn_of_overrides(cmd, ch);
 	if (next && next->cfg.clock_skew && next->cfg.clock_skew <
 	    min_t(u64, NSEC_PER_MSEC, c->cfg.clock_skew ?: U64_MAX))
 		rc = failed(cmd, "with a ClockSkew below 1ms no batch would be accepted: is the unit right?");
