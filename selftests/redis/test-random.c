@@ -2,7 +2,7 @@
 /*
  * Executes random operations, some malformed, on two databases, one of which also undoes and
  * repeats batches. Both must reach the same replies and state, and be empty once all keys are
- * deleted. SEED=N repeats a run, and STEPS=N sets its length.
+ * deleted. SEED=N repeats a run, and OPERATIONS=N sets its length.
  */
 #include <stdio.h>
 #include <time.h>
@@ -158,7 +158,7 @@ static void test_nothing_left(void)
 
 int main(void)
 {
-	const char *seed = getenv("SEED"), *steps = getenv("STEPS");
+	const char *seed = getenv("SEED"), *steps = getenv("OPERATIONS");
 	const u32 s = seed ? strtoul(seed, NULL, 0) : (unsigned long)time(NULL);
 
 	diag("SEED=%u", s);
