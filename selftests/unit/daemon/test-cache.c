@@ -382,6 +382,8 @@ static void test_first_read(void)
 
 static void test_many_writes(void)
 {
+	/* Execute one batch first, because the first batch after an undo reports no tags. */
+	batch(false, 0);
 	read_some();
 	pbft_app_flush(app);
 	for (u32 i = 0; i < AHEAD; i++)
