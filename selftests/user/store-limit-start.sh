@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# A new cluster has voters with different --map-size, and one of them starts late. The limit for the
-# first writes must not depend on that voter's size, or on when it starts.
+# The store's limit before the voters have voted on it. It must not depend on when a voter starts,
+# or on the --map-size with which a voter restarts.
 # shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
 . "${0%/*}/libmembers.sh"
 
@@ -11,7 +11,10 @@ seq 30 | sed "s/\$/\\t$(printf %050000d 0)/" >table
 no_mismatch() { ! grep -h 'is another here' log.?; }
 # A daemon logs the agreed limit when it executes the next batch.
 has_voted() { kv 100 put first 1 && grep -q 'agreed on a store limit' log.0; }
+is_full() { ! kv 100 put "more$((more += 1))" 1 2>err && grep -q full err; }
+more=0
 
+# A new cluster has voters with different --map-size, and one of them starts late.
 for late in 16G 1M; do
 	rm -rf db.* journal.* conf.* keys
 	new_cluster Window=128 CheckpointInterval=64 Heartbeat=1min
@@ -55,4 +58,27 @@ done
 writes() { for n in $(seq 40); do seconds=60 kv 100 put "new$n" 1 || return 1; done; }
 check "writes continue after one of three running voters lowers its --map-size" writes
 check "that voter computes the same state as the others" no_mismatch
+stop_all
+
+# All voters crash before their first checkpoint, and restart with a size that the store exceeds.
+# They must execute the log again under the limit that applied the first time.
+for format in 1 2; do
+	rm -rf db.* journal.* conf.* keys
+	new_cluster Window=128 CheckpointInterval=64 Heartbeat=1min StateFormat=$format
+	for m in 0 1 2 3; do boot $m --genesis; done
+	kv 101 -q load table || bail "the cluster does not answer: $(tail -n 1 log.0)"
+	halt KILL 0 1 2 3
+	for m in 0 1 2 3; do boot $m --map-size 1M; done
+	check "acknowledged records survive a restart with a smaller --map-size (format $format)" \
+		kv 102 -q verify table
+	check "the smaller --map-size applies after the vote (format $format)" within 120 is_full
+	stop_all
+done
+
+# No earlier release can run state format 2, so a daemon's own size never applies there.
+rm -rf db.* journal.* conf.* status.* keys
+new_cluster StateFormat=2
+boot 0 --genesis --map-size 1M
+check "in state format 2, the limit before the vote is the default" \
+	within 60 at_least 0 state_limit $((16 << 30))
 done_testing

@@ -65,6 +65,30 @@ u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit)
 		   st->limit_falls_at ? st->limit_falls_at - 1 : U64_MAX);
 }
 
+/* Key of the local record that pbft_store_set_announced_size() writes. */
+#define ANNOUNCED "announced size"
+
+int pbft_store_announced_size(struct pbft_store *st, u64 *bytes)
+{
+	__le64 value = 0;
+	MDB_val v;
+	const int err = pbft_store_get(st, st->txn, st->meta, ANNOUNCED, strlen(ANNOUNCED), &v);
+
+	if (!err && v.mv_size == sizeof(value))
+		memcpy(&value, v.mv_data, sizeof(value));
+	*bytes = le64_to_cpu(value);
+	return err == -ENOENT ? 0 : err;
+}
+
+int pbft_store_set_announced_size(struct pbft_store *st, u64 bytes)
+{
+	const __le64 value = cpu_to_le64(bytes);
+
+	return pbft_store_begin(st) ?:
+	       pbft_store_put(st, st->meta, ANNOUNCED, strlen(ANNOUNCED), &value, sizeof(value)) ?:
+	       pbft_store_commit(st);
+}
+
 int pbft_store_compute_usage(struct pbft_store *st)
 {
 	struct pbft_tree_node node;

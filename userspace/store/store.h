@@ -173,6 +173,13 @@ int pbft_store_compute_usage(struct pbft_store *st);
  * after, because space freed by a tentative batch is lost again on rollback.
  */
 u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit);
+/*
+ * Get the size limit that this database's daemon last announced to its peers, or 0 if none is
+ * recorded. The record is local and not part of the state. Return 0, or -errno with st->err.
+ */
+int pbft_store_announced_size(struct pbft_store *st, u64 *bytes);
+/* Record the announced size limit. It is durable on return. */
+int pbft_store_set_announced_size(struct pbft_store *st, u64 bytes);
 
 /* ---- checkpoints (checkpoint.c) ------------------------------------------ */
 

@@ -315,7 +315,7 @@ void pbft_app_tick(struct pbft_app *app, u64 now)
 	recover(app, now);
 	if (failed(app) || app->backend->lost)
 		return;
-	pbft_announce_tick(&app->announce, now);
+	check_store(app, pbft_announce_tick(&app->announce, now));
 	pbft_trace_tick(&app->trace, now);
 	check_store(app, pbft_origin_check_tick(&app->origin, now));
 	check_store(app, pbft_store_prehash(app->st));

@@ -207,7 +207,7 @@ void pbft_app_apply(struct pbft_app *app, const struct pbft_log_head *head,
 	check_store(app, pbft_announce_batch(&app->announce, head->time));
 	if (failed(app))
 		return;
-	a->safe_seq = pbft_quota_safe_seq(app->st, app->backend->batch_limit);
+	a->safe_seq = pbft_announce_safe_seq(&app->announce);
 	check_store(app, execute(app, head, reqs, count, tentative));
 	if (!failed(app))
 		pbft_attest_answer(app->st, reqs, count, &app->open->results);

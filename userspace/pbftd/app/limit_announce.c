@@ -6,6 +6,7 @@
 #include <sys/statvfs.h>
 
 #include "lib/util/clock.h"
+#include "lib/health/query.h"
 #include "lib/log/log.h"
 #include "limit_announce.h"
 #include "apply/limit.h"
@@ -20,21 +21,28 @@
 /* A flag in the header's rid field. It asks the receiver to answer with its own --map-size. */
 #define ANSWER		1
 /*
- * Flags by which a daemon announces its capabilities. They are sent in the header's field "level",
- * which earlier releases leave zero and ignore.
+ * Flags for the bitmaps of the same names in struct pbft_announce. They are sent in the header's
+ * field "level", which earlier releases leave zero and ignore.
  */
 #define CAN_VOTE	1
 #define HAS_KEYS	2
 #define OFFERING	4
+#define RESIZING	8
 
+/*
+ * Send our size in two fields. @offset never changes through a vote, because a peer that lags behind
+ * still needs it for the batches before that vote. Earlier releases read only @seq and know no votes,
+ * so after the vote they get our --map-size, which is the closest to the agreed limit.
+ */
 static void announce(const struct pbft_announce *r, u32 peer, bool ask)
 {
-	const u64 self = BIT_ULL(r->backend->self);
+	const u64 self = BIT_ULL(r->backend->self), size = r->allowed[r->backend->self];
 	const struct pbft_xfer_hdr h = {
 		PBFT_XFER_OF(PBFT_XFER_LIMIT), .rid = cpu_to_le32(ask ? ANSWER : 0),
 		.level = (r->can_vote & self ? CAN_VOTE : 0) | (r->has_keys & self ? HAS_KEYS : 0) |
-			 (r->offering & self ? OFFERING : 0),
-		.seq = cpu_to_le64(r->allowed[r->backend->self]),
+			 (r->offering & self ? OFFERING : 0) | (r->resizing & self ? RESIZING : 0),
+		.seq = cpu_to_le64(r->st->limit_replicated ? r->st->opts.map_size : size),
+		.offset = cpu_to_le64(size),
 	};
 
 	r->backend->ops->peer_send(r->backend, peer, &h, sizeof(h));
@@ -58,6 +66,24 @@ static u64 announcers(const struct pbft_announce *r)
 	return set;
 }
 
+static u64 smallest_size(const struct pbft_announce *r)
+{
+	u64 least = U64_MAX;
+
+	for (u32 i = 0; i < r->backend->voters.n; i++)
+		least = min(least, r->allowed[i] ?: U64_MAX);
+	return least;
+}
+
+/*
+ * Is a vote impossible, because more than f voters have announced that they cannot vote? Such
+ * voters run an earlier release, or lack the options -c and -k.
+ */
+static bool too_few_can_vote(const struct pbft_announce *r)
+{
+	return pbft_has_honest(&r->backend->voters, announcers(r) & ~r->can_vote);
+}
+
 /*
  * Return the --map-size to assume for a voter that has announced nothing. Daemons that have received
  * the same announcements must assume the same size, and Byzantine voters must not be able to choose
@@ -71,9 +97,12 @@ static u64 announcers(const struct pbft_announce *r)
 static u64 assumed_size(const struct pbft_announce *r)
 {
 	const struct pbft_voters *v = &r->backend->voters;
-	const u64 heard = announcers(r);
-	u64 least = U64_MAX, confirmed = 0;
+	u64 confirmed = 0;
 
+	if (too_few_can_vote(r))
+		return smallest_size(r);
+	if (!pbft_is_quorum(v, announcers(r)))
+		return r->allowed[r->backend->self];
 	for (u32 i = 0; i < v->n; i++) {
 		u64 allowing = 0;
 
@@ -81,11 +110,8 @@ static u64 assumed_size(const struct pbft_announce *r)
 			allowing |= (u64)(r->allowed[j] >= r->allowed[i]) << j;
 		if (pbft_has_honest(v, allowing))
 			confirmed = max(confirmed, r->allowed[i]);
-		least = min(least, r->allowed[i] ?: U64_MAX);
 	}
-	if (pbft_has_honest(v, heard & ~r->can_vote))
-		return least;
-	return pbft_is_quorum(v, heard) ? confirmed : r->allowed[r->backend->self];
+	return confirmed;
 }
 
 /*
@@ -105,16 +131,14 @@ static u64 announced_limit(const struct pbft_announce *r)
 
 u64 pbft_announce_urgent_voters(const struct pbft_announce *r)
 {
-	const u64 heard = announcers(r);
-	u64 least = U64_MAX, most = 0;
+	const u64 heard = announcers(r), least = smallest_size(r);
+	u64 most = 0;
 
 	if (!r->began_empty || r->st->limit_replicated || (heard & ~r->can_vote) ||
 	    !pbft_is_quorum(&r->backend->voters, heard))
 		return 0;
-	for (u32 i = 0; i < r->backend->voters.n; i++) {
-		least = min(least, r->allowed[i] ?: U64_MAX);
+	for (u32 i = 0; i < r->backend->voters.n; i++)
 		most = max(most, r->allowed[i]);
-	}
 	return least != most && least < r->st->used + URGENT_SPACE ? heard : 0;
 }
 
@@ -124,19 +148,72 @@ static int set_limit(struct pbft_announce *r)
 	return pbft_store_limit_load(r->st);
 }
 
-int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pbft_backend *b)
-{
-	*r = (struct pbft_announce){ .st = st, .backend = b, .can_vote = (u64)b->can_vote << b->self };
-	r->began_empty = !st->head.seq;
-	r->allowed[b->self] = st->opts.map_size;
-	r->announced = st->opts.map_size;
-	announce_all(r, true);
-	return set_limit(r);
-}
-
 static u64 assign_bit(u64 set, u32 id, bool in)
 {
 	return (set & ~BIT_ULL(id)) | (u64)in << id;
+}
+
+static void set_own_size(struct pbft_announce *r, u64 bytes)
+{
+	const u32 self = r->backend->self;
+
+	r->allowed[self] = bytes;
+	r->resizing = assign_bit(r->resizing, self, bytes != r->st->opts.map_size);
+}
+
+/*
+ * Return the size to announce at startup, given the one @recorded in the database, if any.
+ *
+ * The size is the recorded one, so that a restart with another --map-size changes no result, not
+ * even of a batch that is executed again after a crash. The new --map-size is then only our vote.
+ * A new database records its --map-size, for compatibility with earlier releases. If these cannot
+ * run the cluster, it records the default instead, which is the same on all replicas.
+ */
+static u64 initial_size(const struct pbft_announce *r, u64 recorded)
+{
+	const struct pbft_store *st = r->st;
+
+	if (!r->backend->can_vote)
+		return st->opts.map_size;
+	if (recorded)
+		return recorded;
+	return st->summed || pbft_service_of(st)->tick ? PBFT_STORE_MAP_DEFAULT : st->opts.map_size;
+}
+
+int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pbft_backend *b)
+{
+	u64 recorded;
+	int err = pbft_store_limit_load(st) ?: pbft_store_announced_size(st, &recorded);
+
+	if (err)
+		return err;
+	*r = (struct pbft_announce){ .st = st, .backend = b, .can_vote = (u64)b->can_vote << b->self };
+	r->began_empty = !st->head.seq;
+	r->announced = initial_size(r, recorded);
+	set_own_size(r, r->announced);
+	if (r->announced != recorded)
+		err = pbft_store_set_announced_size(st, r->announced);
+	if (r->resizing && !st->limit_replicated)
+		pbft_log(LOG_INFO, "--map-size %zu takes effect when the voters have voted on the store limit; until then this daemon allows %llu bytes",
+			 st->opts.map_size, (unsigned long long)r->announced);
+	announce_all(r, true);
+	return err ?: set_limit(r);
+}
+
+/*
+ * Start to announce our changed --map-size if the voters cannot vote, because announcements are then
+ * the only way to change the limit.
+ */
+static int update_own_size(struct pbft_announce *r)
+{
+	struct pbft_store *st = r->st;
+
+	if (!(r->resizing & BIT_ULL(r->backend->self)) || st->limit_replicated ||
+	    !too_few_can_vote(r))
+		return 0;
+	set_own_size(r, st->opts.map_size);
+	announce_all(r, false);
+	return pbft_store_set_announced_size(st, st->opts.map_size);
 }
 
 bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32 len)
@@ -147,14 +224,16 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 		return false;
 	if (peer >= PBFT_N_MAX || !r->backend || peer == r->backend->self)
 		return true;
-	r->changed |= !r->allowed[peer] || (h->level & HAS_KEYS && !(r->has_keys & BIT_ULL(peer)));
+	r->changed |= !r->allowed[peer] || (h->level & HAS_KEYS && !(r->has_keys & BIT_ULL(peer))) ||
+		      (h->level & RESIZING && !(r->resizing & BIT_ULL(peer)));
 	/* Replace an assumed size with the real one from the next batch on. */
 	if (!r->allowed[peer])
 		r->slot = 0;
-	r->allowed[peer] = le64_to_cpu(h->seq);
+	r->allowed[peer] = le64_to_cpu(h->offset ?: h->seq);
 	r->can_vote = assign_bit(r->can_vote, peer, h->level & CAN_VOTE);
 	r->has_keys = assign_bit(r->has_keys, peer, h->level & HAS_KEYS);
 	r->offering = assign_bit(r->offering, peer, h->level & OFFERING);
+	r->resizing = assign_bit(r->resizing, peer, h->level & RESIZING);
 	if (le32_to_cpu(h->rid) & ANSWER)
 		announce(r, peer, false);
 	return true;
@@ -194,6 +273,14 @@ int pbft_announce_batch(struct pbft_announce *r, u64 time)
 	return set_limit(r);
 }
 
+u64 pbft_announce_safe_seq(const struct pbft_announce *r)
+{
+	/* The first vote applies from the next batch on, and may set a lower limit. */
+	if (r->resizing && !r->st->limit_replicated)
+		return 0;
+	return pbft_quota_safe_seq(r->st, r->backend->batch_limit);
+}
+
 int pbft_announce_installed(struct pbft_announce *r)
 {
 	u64 *own = &r->allowed[r->backend->self];
@@ -223,6 +310,7 @@ static void check_usage(struct pbft_announce *r)
 	const struct pbft_store *st = r->st;
 	const u32 percent = st->used / (st->limit / 100 + 1);
 	const u32 level = st->refused ? 100 : percent >= 95 ? 95 : percent >= 80 ? 80 : 0;
+	const u64 unable = st->limit_replicated ? 0 : announcers(r) & ~r->can_vote;
 
 	if (level > r->warned) {
 		pbft_log(LOG_WARNING, "%s: %llu of %llu bytes are used: %s; restart one replica after the other with a larger --map-size",
@@ -233,6 +321,9 @@ static void check_usage(struct pbft_announce *r)
 		if (!st->limit_replicated && !r->backend->can_vote)
 			pbft_log(LOG_WARNING,
 				 "this daemon cannot vote on the store limit: it needs -c and -k, and a Mac algorithm that clients support");
+		else if (unable && !too_few_can_vote(r))
+			pbft_log(LOG_WARNING, "the vote on a larger store limit waits for %s: each voter must run this release, with -c and -k",
+				 REPLICAS(unable));
 		r->warned = level;
 	} else if (percent < 75) {
 		r->warned = 0;
@@ -261,14 +352,15 @@ static void check_disk(struct pbft_announce *r)
 	}
 }
 
-void pbft_announce_tick(struct pbft_announce *r, u64 now)
+int pbft_announce_tick(struct pbft_announce *r, u64 now)
 {
 	log_limit(r);
 	check_usage(r);
-	if (now < r->next)
-		return;
-	check_disk(r);
-	if (r->next)
-		announce_all(r, false);
-	r->next = now + ANNOUNCE_EVERY;
+	if (now >= r->next) {
+		check_disk(r);
+		if (r->next)
+			announce_all(r, false);
+		r->next = now + ANNOUNCE_EVERY;
+	}
+	return update_own_size(r);
 }

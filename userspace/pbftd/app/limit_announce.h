@@ -3,8 +3,9 @@
  * Daemons announce to each other their --map-size, and whether they can vote on the store's size
  * limit in the log (limit_voter.c). Until such votes have decided a limit, each daemon derives it
  * from the announcements, as earlier releases do: it is the largest size that all but f voters
- * allow, and is updated once per second of agreed time. A replica with a smaller --map-size can
- * follow the others, because its database maps more address space than that (store/open.c).
+ * allow, and is updated once per second of agreed time. A daemon that can vote keeps announcing the
+ * same size across restarts, so that only a vote changes the limit. A replica with a smaller
+ * --map-size can follow the others, because its database maps more address space (store/open.c).
  */
 #ifndef PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
 #define PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
@@ -15,7 +16,7 @@
 struct pbft_announce {
 	struct pbft_store *st;
 	struct pbft_backend *backend;
-	u64 allowed[PBFT_N_MAX];	/* each voter's --map-size in bytes; 0: not announced */
+	u64 allowed[PBFT_N_MAX];	/* the size in bytes that each voter has announced, or 0 */
 	u64 announced;		/* the store's size limit according to @allowed */
 	/* The last batch's timestamp in seconds. @announced is recomputed when this changes. */
 	u64 slot;
@@ -27,6 +28,7 @@ struct pbft_announce {
 	 * then have the keys for those ids.
 	 */
 	u64 offering;
+	u64 resizing;		/* voters whose --map-size differs from the size that they announce */
 	u64 logged;		/* the agreed size limit that was last written to the log file */
 	u64 ask_at;		/* earliest time to query the peers again */
 	u64 next;		/* when to repeat our announcement */
@@ -34,8 +36,8 @@ struct pbft_announce {
 	bool disk_warned;		/* a nearly full disk has been logged */
 	bool began_empty;	/* the store had executed no batch when this daemon started */
 	/*
-	 * Set when a peer first announces itself, or reports that it has the keys needed to vote on
-	 * the store's size limit. limit_voter.c clears it.
+	 * Set when a peer first announces itself, asks for a vote on the store's size limit, or
+	 * reports that it has the keys for that vote. limit_voter.c clears it.
 	 */
 	bool changed;
 };
@@ -49,6 +51,8 @@ int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pb
 int pbft_announce_batch(struct pbft_announce *r, u64 time);
 /* Call after a state transfer has replaced the state. */
 int pbft_announce_installed(struct pbft_announce *r);
+/* Like pbft_quota_safe_seq(), but return 0 while a first vote on the size limit is expected. */
+u64 pbft_announce_safe_seq(const struct pbft_announce *r);
 
 /*
  * If a new cluster's voters have different --map-size, the announced limit depends on which of them
@@ -65,7 +69,10 @@ void pbft_announce_ask(struct pbft_announce *r, u64 now);
 /* Announce whether our replica has the keys to authenticate votes on the size limit. */
 void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys);
 void pbft_announce_set_offering(struct pbft_announce *r, bool offering);
-/* Announce our --map-size periodically, and log a warning when space runs low. */
-void pbft_announce_tick(struct pbft_announce *r, u64 now);
+/*
+ * Repeat our announcement periodically, and log a warning when space runs low. Return 0, or -errno
+ * with a message in st->err.
+ */
+int pbft_announce_tick(struct pbft_announce *r, u64 now);
 
 #endif /* PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H */

@@ -65,7 +65,7 @@ static bool needs_votes(const struct pbft_announce *r, const struct pbft_limit *
 	for (u32 id = 0; id < r->backend->voters.n; id++)
 		if (r->allowed[id] && r->allowed[id] != PBFT_STORE_MAP_DEFAULT)
 			return true;
-	return l->epoch || r->offering || r->st->used > PBFT_STORE_MAP_DEFAULT / 4;
+	return l->epoch || r->offering || r->resizing || r->st->used > PBFT_STORE_MAP_DEFAULT / 4;
 }
 
 static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l, u64 now)

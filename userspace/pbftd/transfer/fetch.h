@@ -21,7 +21,7 @@ enum pbft_xfer_type {
 	PBFT_XFER_GET = 1,	/* requests part of a tree node's encoding */
 	PBFT_XFER_DATA,
 	PBFT_XFER_NONE,		/* the sender does not have the requested state */
-	PBFT_XFER_LIMIT,		/* seq: the sender's --map-size (app/limit_announce.c) */
+	PBFT_XFER_LIMIT,		/* the size that the sender allows (app/limit_announce.c) */
 	PBFT_XFER_KEYS,		/* index: the receiver's key generation (app/key_rotation.c) */
 	PBFT_XFER_TRACE,	/* operation checksums from batch seq on (app/divergence.c) */
 	PBFT_XFER_WAIT,		/* asks to delay checkpoints by seq ns (app/checkpoint_delay.c) */
