@@ -46,7 +46,10 @@ void pbft_disk_flush(struct pbft_instance *inst)
 
 static void log_failure(const struct pbft_disk *disk, const char *why)
 {
-	pr_err("instance %s: %s (error %d)\n", disk->inst->name, why, -disk->durable.io_err);
+	if (disk->durable.io_err)
+		pr_err("instance %s: %s (error %d)\n", disk->inst->name, why, -disk->durable.io_err);
+	else
+		pr_err("instance %s: %s\n", disk->inst->name, why);
 }
 
 /*
