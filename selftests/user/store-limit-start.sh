@@ -75,6 +75,24 @@ for format in 1 2; do
 	stop_all
 done
 
+# The voters lose their databases in turn, and each restarts with a size that the store exceeds.
+# Each executes its journal from the start, and must do so under the size that the others began with.
+rm -rf db.* journal.* conf.* status.* keys
+new_cluster Window=128 CheckpointInterval=64 Heartbeat=1min
+for m in 0 1 2 3; do boot $m --genesis; done
+kv 101 -q load table || bail "the cluster does not answer: $(tail -n 1 log.0)"
+for m in 3 2 1; do
+	halt TERM $m
+	rm -r db.$m status.$m
+	boot $m --map-size 1M
+	within 120 has_voted || bail "the voters do not vote on the limit"
+	caught_up
+done
+for _ in $(seq 70); do kv 100 put first 1 || bail "the cluster has stalled"; done
+caught_up
+check "voters with a new database and a smaller --map-size compute the same state" no_mismatch
+stop_all
+
 # No earlier release can run state format 2, so a daemon's own size never applies there.
 rm -rf db.* journal.* conf.* status.* keys
 new_cluster StateFormat=2

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tells the other daemons our --map-size, and logs a warning when the store or its disk fills up.
+ * Announces to the other daemons the store size that we allow, and logs a warning when the store or
+ * its disk fills up.
  */
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#include "lib/util/clock.h"
 #include "lib/health/query.h"
 #include "lib/log/log.h"
+#include "lib/util/clock.h"
 #include "limit_announce.h"
 #include "apply/limit.h"
 #include "pbftd/transfer/fetch.h"
@@ -30,13 +31,15 @@
 #define RESIZING	8
 
 /*
- * Send our size in two fields. @offset never changes through a vote, because a peer that lags behind
- * still needs it for the batches before that vote. Earlier releases read only @seq and know no votes,
- * so after the vote they get our --map-size, which is the closest to the agreed limit.
+ * Announce to @peer the store size that we allow. The field "offset" always has the size that
+ * applied before the vote on the limit, because a lagging peer still executes the batches before
+ * that vote. Earlier releases read only the field "seq", and cannot count votes. After the vote we
+ * therefore put our --map-size there, as the best approximation of the agreed limit.
  */
 static void announce(const struct pbft_announce *r, u32 peer, bool ask)
 {
-	const u64 self = BIT_ULL(r->backend->self), size = r->allowed[r->backend->self];
+	const u64 self = BIT_ULL(r->backend->self);
+	const u64 size = r->learning ? 0 : r->allowed[r->backend->self];
 	const struct pbft_xfer_hdr h = {
 		PBFT_XFER_OF(PBFT_XFER_LIMIT), .rid = cpu_to_le32(ask ? ANSWER : 0),
 		.level = (r->can_vote & self ? CAN_VOTE : 0) | (r->has_keys & self ? HAS_KEYS : 0) |
@@ -85,14 +88,13 @@ static bool too_few_can_vote(const struct pbft_announce *r)
 }
 
 /*
- * Return the --map-size to assume for a voter that has announced nothing. Daemons that have received
- * the same announcements must assume the same size, and Byzantine voters must not be able to choose
- * it. So it is the largest size that a correct voter is known to allow, once a quorum has announced
- * its sizes, and our own size until then.
+ * Return the size to assume for a voter that has announced nothing. Normally this is the largest
+ * size that more than f voters allow, so that Byzantine voters cannot choose it. Until a quorum has
+ * announced its sizes, it is our own size.
  *
- * If some correct voters cannot vote, the limit is raised by a rolling restart alone. Then assume
- * the smallest announced size, because daemons that have not been restarted yet still remember the
- * silent voter's old size.
+ * If too few voters can vote, an operator raises the limit by restarting the daemons in turn. Those
+ * not yet restarted remember the silent voter's old, smaller size. To agree with them, a restarted
+ * daemon assumes the smallest announced size.
  */
 static u64 assumed_size(const struct pbft_announce *r)
 {
@@ -161,59 +163,99 @@ static void set_own_size(struct pbft_announce *r, u64 bytes)
 	r->resizing = assign_bit(r->resizing, self, bytes != r->st->opts.map_size);
 }
 
+/* Earlier releases know neither state format 2 nor any service that has a lease clock. */
+static bool excludes_earlier_releases(const struct pbft_store *st)
+{
+	return st->summed || pbft_service_of(st)->tick;
+}
+
 /*
- * Return the size to announce at startup, given the one @recorded in the database, if any.
+ * Return the size to announce at startup, or 0 if we must learn it from the peers. @recorded is the
+ * size that the database has recorded, or 0.
  *
- * The size is the recorded one, so that a restart with another --map-size changes no result, not
- * even of a batch that is executed again after a crash. The new --map-size is then only our vote.
- * A new database records its --map-size, for compatibility with earlier releases. If these cannot
- * run the cluster, it records the default instead, which is the same on all replicas.
+ * A recorded size is kept, so that a restart with another --map-size changes no result, not even
+ * that of a batch which is executed again after a crash. The new --map-size is then only our vote.
  */
 static u64 initial_size(const struct pbft_announce *r, u64 recorded)
 {
-	const struct pbft_store *st = r->st;
-
 	if (!r->backend->can_vote)
-		return st->opts.map_size;
+		return r->st->opts.map_size;
 	if (recorded)
 		return recorded;
-	return st->summed || pbft_service_of(st)->tick ? PBFT_STORE_MAP_DEFAULT : st->opts.map_size;
+	if (excludes_earlier_releases(r->st))
+		return PBFT_STORE_MAP_DEFAULT;
+	/* An empty database in an existing cluster must use the size that the others began with. */
+	if (r->began_empty && !r->backend->stall_log.start.genesis)
+		return 0;
+	return r->st->opts.map_size;
 }
 
 int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pbft_backend *b)
 {
-	u64 recorded;
+	u64 recorded, size;
 	int err = pbft_store_limit_load(st) ?: pbft_store_announced_size(st, &recorded);
 
 	if (err)
 		return err;
 	*r = (struct pbft_announce){ .st = st, .backend = b, .can_vote = (u64)b->can_vote << b->self };
 	r->began_empty = !st->head.seq;
-	r->announced = initial_size(r, recorded);
+	size = initial_size(r, recorded);
+	r->learning = !size;
+	r->announced = size ?: st->opts.map_size;
 	set_own_size(r, r->announced);
-	if (r->announced != recorded)
-		err = pbft_store_set_announced_size(st, r->announced);
-	if (r->resizing && !st->limit_replicated)
-		pbft_log(LOG_INFO, "--map-size %zu takes effect when the voters have voted on the store limit; until then this daemon allows %llu bytes",
-			 st->opts.map_size, (unsigned long long)r->announced);
+	if (size != recorded)
+		err = pbft_store_set_announced_size(st, size);
 	announce_all(r, true);
 	return err ?: set_limit(r);
 }
 
 /*
- * Start to announce our changed --map-size if the voters cannot vote, because announcements are then
- * the only way to change the limit.
+ * Return a size that more than f peers have announced, so that at least one of them is correct.
+ * Return 0 if we must wait for more announcements. Return our --map-size if there will be no such
+ * size, because the peers' sizes differ, or because too many peers have lost their databases too.
+ */
+static u64 size_of_peers(const struct pbft_announce *r)
+{
+	const struct pbft_voters *v = &r->backend->voters;
+	const u64 peers = announcers(r) & ~BIT_ULL(r->backend->self);
+	/* A daemon that can vote but announces no size has an empty database, as we have. */
+	const u64 may_know = pbft_all_voters(v) & (peers | ~r->can_vote);
+
+	for_each_replica(i, peers) {
+		u64 same = 0;
+
+		for_each_replica(j, peers)
+			same |= (u64)(r->allowed[j] == r->allowed[i]) << j;
+		if (pbft_has_honest(v, same))
+			return r->allowed[i];
+	}
+	if (announcers(r) == pbft_all_voters(v) || !pbft_has_honest(v, may_know))
+		return r->st->opts.map_size;
+	return 0;
+}
+
+/*
+ * Change the size that we announce, in two cases. We have learned it from the peers. Or our
+ * --map-size has changed and too few voters can vote, so that only announcements can change the
+ * limit.
  */
 static int update_own_size(struct pbft_announce *r)
 {
-	struct pbft_store *st = r->st;
+	const bool resizing = r->resizing & BIT_ULL(r->backend->self);
+	u64 size = 0;
 
-	if (!(r->resizing & BIT_ULL(r->backend->self)) || st->limit_replicated ||
-	    !too_few_can_vote(r))
+	if (r->learning)
+		size = size_of_peers(r);
+	else if (resizing && !r->st->limit_replicated && too_few_can_vote(r))
+		size = r->st->opts.map_size;
+	if (!size)
 		return 0;
-	set_own_size(r, st->opts.map_size);
+	r->learning = false;
+	r->changed = true;
+	r->slot = 0;
+	set_own_size(r, size);
 	announce_all(r, false);
-	return pbft_store_set_announced_size(st, st->opts.map_size);
+	return pbft_store_set_announced_size(r->st, size);
 }
 
 bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32 len)
@@ -229,7 +271,7 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 	/* Replace an assumed size with the real one from the next batch on. */
 	if (!r->allowed[peer])
 		r->slot = 0;
-	r->allowed[peer] = le64_to_cpu(h->offset ?: h->seq);
+	r->allowed[peer] = le64_to_cpu(h->level & CAN_VOTE ? h->offset : h->seq);
 	r->can_vote = assign_bit(r->can_vote, peer, h->level & CAN_VOTE);
 	r->has_keys = assign_bit(r->has_keys, peer, h->level & HAS_KEYS);
 	r->offering = assign_bit(r->offering, peer, h->level & OFFERING);
@@ -275,10 +317,13 @@ int pbft_announce_batch(struct pbft_announce *r, u64 time)
 
 u64 pbft_announce_safe_seq(const struct pbft_announce *r)
 {
+	const struct pbft_backend *b = r->backend;
+
 	/* The first vote applies from the next batch on, and may set a lower limit. */
-	if (r->resizing && !r->st->limit_replicated)
+	if (!r->st->limit_replicated &&
+	    (r->resizing & BIT_ULL(b->self) || pbft_has_honest(&b->voters, r->resizing)))
 		return 0;
-	return pbft_quota_safe_seq(r->st, r->backend->batch_limit);
+	return pbft_quota_safe_seq(r->st, b->batch_limit);
 }
 
 int pbft_announce_installed(struct pbft_announce *r)
@@ -310,7 +355,6 @@ static void check_usage(struct pbft_announce *r)
 	const struct pbft_store *st = r->st;
 	const u32 percent = st->used / (st->limit / 100 + 1);
 	const u32 level = st->refused ? 100 : percent >= 95 ? 95 : percent >= 80 ? 80 : 0;
-	const u64 unable = st->limit_replicated ? 0 : announcers(r) & ~r->can_vote;
 
 	if (level > r->warned) {
 		pbft_log(LOG_WARNING, "%s: %llu of %llu bytes are used: %s; restart one replica after the other with a larger --map-size",
@@ -321,9 +365,6 @@ static void check_usage(struct pbft_announce *r)
 		if (!st->limit_replicated && !r->backend->can_vote)
 			pbft_log(LOG_WARNING,
 				 "this daemon cannot vote on the store limit: it needs -c and -k, and a Mac algorithm that clients support");
-		else if (unable && !too_few_can_vote(r))
-			pbft_log(LOG_WARNING, "the vote on a larger store limit waits for %s: each voter must run this release, with -c and -k",
-				 REPLICAS(unable));
 		r->warned = level;
 	} else if (percent < 75) {
 		r->warned = 0;

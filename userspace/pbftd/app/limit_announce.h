@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Daemons announce to each other their --map-size, and whether they can vote on the store's size
+ * Daemons announce to each other a store size, and whether they can vote on the store's size
  * limit in the log (limit_voter.c). Until such votes have decided a limit, each daemon derives it
  * from the announcements, as earlier releases do: it is the largest size that all but f voters
  * allow, and is updated once per second of agreed time. A daemon that can vote keeps announcing the
@@ -28,16 +28,17 @@ struct pbft_announce {
 	 * then have the keys for those ids.
 	 */
 	u64 offering;
-	u64 resizing;		/* voters whose --map-size differs from the size that they announce */
+	u64 resizing;		/* voters whose --map-size differs from their announced size */
 	u64 logged;		/* the agreed size limit that was last written to the log file */
 	u64 ask_at;		/* earliest time to query the peers again */
 	u64 next;		/* when to repeat our announcement */
 	u32 warned;		/* usage, in percent of the limit, of the last warning */
 	bool disk_warned;		/* a nearly full disk has been logged */
+	bool learning;		/* we announce no size, because we must learn it from the peers */
 	bool began_empty;	/* the store had executed no batch when this daemon started */
 	/*
-	 * Set when a peer first announces itself, asks for a vote on the store's size limit, or
-	 * reports that it has the keys for that vote. limit_voter.c clears it.
+	 * Set when a peer first announces itself, or enters @resizing or @has_keys, so that
+	 * limit_voter.c checks at once whether to vote. That file clears it.
 	 */
 	bool changed;
 };

@@ -94,6 +94,20 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	return v->silent_since && now - v->silent_since >= SILENT;
 }
 
+/* Tell the operator which voters keep our changed --map-size from taking effect. */
+static void log_pending_size(struct pbft_limit_voter *v, const struct pbft_limit *l, u64 now)
+{
+	const struct pbft_announce *r = v->announce;
+	const u64 unable = pbft_all_voters(&r->backend->voters) & ~r->can_vote;
+
+	if (l->bytes || !(r->resizing & BIT_ULL(r->backend->self)) || now - v->began < IDLE)
+		return;
+	if (unable && unable != v->logged_unable)
+		pbft_log(LOG_WARNING, "--map-size has no effect until the voters vote on the store limit, which waits for %s: each voter must run this release, with -c and -k",
+			 REPLICAS(unable));
+	v->logged_unable = unable;
+}
+
 static void install_keys(struct pbft_limit_voter *v, u64 now)
 {
 	struct pbft_backend *b = v->announce->backend;
@@ -353,10 +367,13 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 	has_clock = pbft_service_of(r->st)->tick;
 	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?:
 		update_cluster_version(v, now) ?: has_to_tick(v, now);
-	if (ticks < 0 ||
-	    !(has_clock || v->raising || v->client ||
-	      (needs_votes(r, &l) && all_can_vote(v, &l, now))))
-		return min(ticks, 0);
+	if (ticks < 0)
+		return ticks;
+	if (!(has_clock || v->raising || v->client ||
+	      (needs_votes(r, &l) && all_can_vote(v, &l, now)))) {
+		log_pending_size(v, &l, now);
+		return 0;
+	}
 	install_keys(v, now);
 	votes = !v->voting && needs_votes(r, &l) && (has_to_vote(v, &l) || v->upgrade.differs);
 	raises = !v->voting && v->raising && !v->offered;
