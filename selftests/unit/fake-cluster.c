@@ -143,7 +143,7 @@ static void flush(struct fake *fk)
 static void send_message(struct fake *fk, u32 replica, void *msg, u32 len)
 {
 	struct fake_replica *r = &fk->r[replica];
-	u32 mtu = fk->cluster.mtu, i, count, part;
+	u32 mtu = fk->cluster.mtu, i, count, part, lost;
 	struct pbft_hdr *h = msg;
 	u8 frag[PBFT_MTU_DEFAULT] __aligned(8);
 	u64 id;
@@ -160,7 +160,11 @@ static void send_message(struct fake *fk, u32 replica, void *msg, u32 len)
 		return;
 	}
 	id = pbft_frag_id(msg, len);
+	/* Hash the counter, so that successive copies of a reply lack different fragments. */
+	lost = fk->lose_fragment ? (++fk->fragmented * 2654435761u >> 16) % count : count;
 	for (i = 0; i < count; i++) {
+		if (i == lost)
+			continue;
 		part = pbft_frag_build(frag, mtu, &fk->wire, replica, msg, len, id, i);
 		((struct pbft_hdr *)frag)->key_id = r->key_id;
 		pbft_mac(&r->tx, frag, part, frag + part);

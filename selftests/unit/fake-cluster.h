@@ -83,6 +83,7 @@ struct fake {
 	bool only_primary;	/* backups ignore requests */
 	bool refuse_older;	/* reject HELLOs, and ignore REQUESTs, of an older session */
 	bool stale_older;	/* answer STALE to REQUESTs of an older session */
+	bool lose_fragment;	/* every transmission of a fragmented reply lacks one fragment */
 	bool long_reads;	/* only the designated replier sends a READ's result */
 	/* Pad results to this length; 0: a result is "r:" followed by the operation. */
 	u32 result_len;
@@ -92,6 +93,7 @@ struct fake {
 	u64 session, next, seq, highest_held;
 	struct pbft_buf *held[PBFT_CLIENT_WINDOW];
 	u32 executed;
+	u32 fragmented;		/* transmissions of fragmented replies so far */
 
 	struct fake_reply queue[FAKE_QUEUE];
 	u32 queued;

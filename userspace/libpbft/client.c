@@ -37,7 +37,9 @@ static int open_peer(struct pbft_client *c, u32 i, const u8 private_key[32])
 static void clear_peers(struct pbft_client *c)
 {
 	for (u32 i = 0; i < c->room; i++) {
-		pbft_reasm_free(&c->peers[i].reasm);
+		for (u32 j = 0; c->peers[i].reasm && j < REASM_TABLES; j++)
+			pbft_reasm_free(&c->peers[i].reasm[j]);
+		free(c->peers[i].reasm);
 		pbft_link_free(&c->peers[i].link);
 		explicit_bzero(&c->peers[i], sizeof(c->peers[i]));
 	}

@@ -39,6 +39,12 @@
 #define PBFT_CLIENT_OWED	(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS)
 /* Most distinct full results stored per operation, since replicas may disagree. */
 #define BODIES		2
+/*
+ * Reassembly tables for each replica, of which a reply's fragment id selects one. A single table
+ * has fewer slots than a client has outstanding operations. Under packet loss their retransmitted
+ * replies would evict each other in turn, and none would ever be completed.
+ */
+#define REASM_TABLES	16
 
 struct bytes {
 	u8 *data;
@@ -154,7 +160,7 @@ struct peer {
 	u64 avoid_until;
 	bool heard;
 	u64 asked;		/* when we sent the first HELLO that it has not answered, or 0 */
-	struct pbft_reasm reasm;
+	struct pbft_reasm *reasm;	/* REASM_TABLES of them; NULL until a fragment arrives */
 };
 
 struct address {

@@ -534,12 +534,17 @@ static bool handle_fragment(struct pbft_client *c, const struct pbft_fragment *m
 	struct pbft_head inner;
 	enum pbft_drop drop;
 	struct pbft_buf *buf;
+	struct peer *p;
 	bool good;
 
 	if (!authentic(c, m, head, now))
 		return false;
 	pbft_transport_owner(c, head->sender, le64_to_cpu(m->id));
-	buf = pbft_reasm_add(&c->peers[head->sender].reasm, m, REPLY_MAX, &drop);
+	p = &c->peers[head->sender];
+	p->reasm = p->reasm ?: calloc(REASM_TABLES, sizeof(*p->reasm));
+	if (!p->reasm)
+		return false;
+	buf = pbft_reasm_add(&p->reasm[le64_to_cpu(m->id) % REASM_TABLES], m, REPLY_MAX, &drop);
 	if (!buf)
 		return drop == PBFT_OK;
 	good = pbft_wire_check(&c->wire, buf->data, buf->len, &inner) == PBFT_OK &&

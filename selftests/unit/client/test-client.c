@@ -529,6 +529,16 @@ static u32 run_window(u32 count)
 	return good;
 }
 
+static void test_incomplete_replies(void)
+{
+	start();
+	fk.result_len = 4000;
+	fk.lose_fragment = true;
+	ok(run_window(24) == 24,
+	   "many large replies are reassembled at once, although every copy lacks a fragment");
+	finish();
+}
+
 static void test_window(void)
 {
 	struct op op = { 0 };
@@ -688,6 +698,7 @@ int main(void)
 	test_views();
 	test_fragments();
 	test_large_window();
+	test_incomplete_replies();
 	test_window();
 	test_out_of_order();
 	test_stale();
