@@ -137,6 +137,13 @@ static void flush(struct fake *fk)
 	fk->queued = 0;
 }
 
+/* Return which of a message's @count fragments to drop this time, or @count for none. */
+static u32 fragment_to_lose(struct fake *fk, u32 count)
+{
+	/* Hash the counter, so that successive copies of a message lack different fragments. */
+	return fk->lose_fragment ? (++fk->fragmented * 2654435761u >> 16) % count : count;
+}
+
 /*
  * Append the MAC to @msg, which must have room for it, and queue it, in fragments if it is large.
  */
@@ -160,8 +167,7 @@ static void send_message(struct fake *fk, u32 replica, void *msg, u32 len)
 		return;
 	}
 	id = pbft_frag_id(msg, len);
-	/* Hash the counter, so that successive copies of a reply lack different fragments. */
-	lost = fk->lose_fragment ? (++fk->fragmented * 2654435761u >> 16) % count : count;
+	lost = fragment_to_lose(fk, count);
 	for (i = 0; i < count; i++) {
 		if (i == lost)
 			continue;
@@ -397,6 +403,7 @@ static void take_fragment(struct fake *fk, u32 replica,
 			  const struct pbft_head *head)
 {
 	struct fake_replica *r = &fk->r[replica];
+	const u32 size = le32_to_cpu(m->size);
 	struct pbft_head inner;
 	enum pbft_drop drop;
 	struct pbft_buf *buf;
@@ -406,6 +413,10 @@ static void take_fragment(struct fake *fk, u32 replica,
 		r->malformed++;
 		return;
 	}
+	if (!m->offset)
+		r->lost_fragment = fragment_to_lose(fk, DIV_ROUND_UP(le32_to_cpu(m->total), size));
+	if (le32_to_cpu(m->offset) / size == r->lost_fragment)
+		return;
 	buf = pbft_reasm_add(&r->reasm, m, PBFT_MSG_MAX, &drop);
 	if (!buf)
 		return;

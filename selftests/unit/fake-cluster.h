@@ -38,6 +38,7 @@ struct fake_replica {
 	u8 private_key[32], public_key[32];
 	struct pbft_mac_key rx, tx;
 	struct pbft_reasm reasm;
+	u32 lost_fragment;	/* index of the fragment to drop from the current request */
 	struct sockaddr_storage client;
 	socklen_t client_len;
 	u64 hello_seq, greeted;	/* number and session of the last HELLO received */
@@ -83,7 +84,7 @@ struct fake {
 	bool only_primary;	/* backups ignore requests */
 	bool refuse_older;	/* reject HELLOs, and ignore REQUESTs, of an older session */
 	bool stale_older;	/* answer STALE to REQUESTs of an older session */
-	bool lose_fragment;	/* every transmission of a fragmented reply lacks one fragment */
+	bool lose_fragment;	/* every copy of a fragmented message lacks one fragment */
 	bool long_reads;	/* only the designated replier sends a READ's result */
 	/* Pad results to this length; 0: a result is "r:" followed by the operation. */
 	u32 result_len;
@@ -93,7 +94,7 @@ struct fake {
 	u64 session, next, seq, highest_held;
 	struct pbft_buf *held[PBFT_CLIENT_WINDOW];
 	u32 executed;
-	u32 fragmented;		/* transmissions of fragmented replies so far */
+	u32 fragmented;		/* copies of fragmented messages so far */
 
 	struct fake_reply queue[FAKE_QUEUE];
 	u32 queued;

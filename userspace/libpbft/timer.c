@@ -151,10 +151,25 @@ static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 	pbft_client_transmit(c, s, now);
 }
 
+/*
+ * A replica reassembles only PBFT_REASM_SLOTS of our requests at a time. If we kept retransmitting
+ * more, they would evict each other before their lost fragments arrived. So after its first
+ * retransmission, a fragmented request waits until it is among the oldest ones. Call this for each
+ * sent request in order; *@fragmented counts the fragmented ones.
+ */
+static bool must_wait_for_reassembly(const struct pbft_client *c, const struct slot *s,
+				     u32 *fragmented)
+{
+	if (slot_bytes(c, s) <= pbft_cluster_msg_max(c->cluster))
+		return false;
+	return ++*fragmented > PBFT_REASM_SLOTS && s->to_all;
+}
+
 /* Handle all expired timers. Callbacks may submit operations meanwhile. */
 void pbft_client_expire(struct pbft_client *c, u64 now)
 {
 	u64 t, end = c->next_t;
+	u32 fragmented = 0;
 
 	c->listened = true;
 	if (c->reading)
@@ -162,8 +177,14 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 	for (t = c->oldest; t < end; t++) {
 		struct slot *s = slot_of(c, t);
 
-		if (s->t == t && s->state == SLOT_SENT && now >= s->resend_at)
-			retransmit(c, s, now);
+		if (s->t == t && s->state == SLOT_SENT) {
+			const bool must_wait = must_wait_for_reassembly(c, s, &fragmented);
+
+			if (now >= s->resend_at && must_wait)
+				s->resend_at = now + pbft_client_timeout(c);
+			else if (now >= s->resend_at)
+				retransmit(c, s, now);
+		}
 		if (s->t == t && s->state != SLOT_FREE && has_expired(&s->callback, now))
 			pbft_slot_finish(c, s, -ETIMEDOUT, 0, NULL, 0);
 	}

@@ -490,22 +490,36 @@ static void test_fragments(void)
 	finish();
 }
 
-static void test_large_window(void)
+/* Submit @count operations of @len bytes at once. Return whether all get the right result. */
+static bool all_succeed(u32 count, u32 len)
 {
-	static u8 big[20000];
-	struct op ops[40] = { { 0 } };
+	struct op ops[PBFT_CLIENT_WINDOW] = { { 0 } };
+	static u8 bytes[20000];
 	u32 i, good = 0;
 
-	start();
-	for (i = 0; i < ARRAY_SIZE(ops); i++)
-		pbft_client_submit(client, big, sizeof(big), 0, op_done, &ops[i]);
-	turns(ops, ARRAY_SIZE(ops), PATIENCE);
-	for (i = 0; i < ARRAY_SIZE(ops); i++) {
-		good += result_is(&ops[i], big, sizeof(big));
+	for (i = 0; i < count; i++)
+		pbft_client_submit(client, bytes, len, 0, op_done, &ops[i]);
+	turns(ops, count, PATIENCE);
+	finish();
+	for (i = 0; i < count; i++) {
+		good += result_is(&ops[i], bytes, len);
 		free(ops[i].result);
 	}
-	ok(good == ARRAY_SIZE(ops), "forty concurrent large operations succeed");
-	finish();
+	return good == count;
+}
+
+static void test_large_window(void)
+{
+	start();
+	ok(all_succeed(40, 20000), "forty concurrent large operations succeed");
+	start();
+	fk.lose_fragment = true;
+	fk.result_len = 4000;
+	ok(all_succeed(24, 10), "many large replies arrive, although every copy lacks a fragment");
+	start();
+	fk.lose_fragment = true;
+	fk.result_len = 10;
+	ok(all_succeed(16, 4000), "many large requests arrive, although every copy lacks a fragment");
 }
 
 /* ---- many outstanding operations --------------------------------------------------- */
@@ -527,16 +541,6 @@ static u32 run_window(u32 count)
 		free(ops[i].result);
 	}
 	return good;
-}
-
-static void test_incomplete_replies(void)
-{
-	start();
-	fk.result_len = 4000;
-	fk.lose_fragment = true;
-	ok(run_window(24) == 24,
-	   "many large replies are reassembled at once, although every copy lacks a fragment");
-	finish();
 }
 
 static void test_window(void)
@@ -698,7 +702,6 @@ int main(void)
 	test_views();
 	test_fragments();
 	test_large_window();
-	test_incomplete_replies();
 	test_window();
 	test_out_of_order();
 	test_stale();
