@@ -51,10 +51,10 @@ profile='linux-perf'
 tracing='linux-perf bpftrace'
 # The fuzzers need clang's sanitizers, and the model checker is spin. The tests use g++ for
 # libpbft's headers, zsh for shell completion, Redis and etcd clients for the gateways, tshark for
-# the dissector, and curl and the Prometheus client for the metrics.
+# the dissector, nftables for NAT, and curl and the Prometheus client for the metrics.
 check="$build $kmod $vm $static $install $deb $bench $docs $torture libclang-rt-dev spin g++ zsh
 	redis-tools python3-redis libhiredis-dev tshark curl python3-prometheus-client
-	etcd-client python3-etcd3 python3-etcd3gw python3-h2"
+	etcd-client python3-etcd3 python3-etcd3gw python3-h2 nftables"
 
 usage()
 {
