@@ -12,6 +12,11 @@ union record {
 	u64 number[sizeof(struct pbft_cluster_version) / sizeof(u64)];
 };
 
+bool pbft_store_excludes_earlier_releases(const struct pbft_store *st)
+{
+	return pbft_service_of(st)->tick || st->summed;
+}
+
 int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_version *v)
 {
 	union record r;
@@ -19,11 +24,7 @@ int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_versio
 					       r.number, ARRAY_SIZE(r.number));
 
 	*v = r.is;
-	/*
-	 * A service with leases, or state format 2, implies at least cluster version 1. Releases
-	 * that know only version 0 support neither, so no voter can be running such a release.
-	 */
-	if (pbft_service_of(st)->tick || st->summed)
+	if (pbft_store_excludes_earlier_releases(st))
 		v->active = max_t(u64, v->active, 1);
 	return err;
 }

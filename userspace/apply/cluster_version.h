@@ -30,6 +30,12 @@ struct pbft_cluster_version {
 };
 
 /*
+ * Does the store have a service with leases, or state format 2? Releases that know only cluster
+ * version 0 support neither, so no voter can then be running such a release.
+ */
+bool pbft_store_excludes_earlier_releases(const struct pbft_store *st);
+
+/*
  * Read the cluster version, or execute a voter's offer. Both return 0, or -errno and set st->err.
  */
 int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_version *v);

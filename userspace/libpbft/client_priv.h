@@ -40,9 +40,9 @@
 /* Most distinct full results stored per operation, since replicas may disagree. */
 #define BODIES		2
 /*
- * Reassembly tables for each replica, of which a reply's fragment id selects one. A single table
- * has fewer slots than a client has outstanding operations. Under packet loss their retransmitted
- * replies would evict each other in turn, and none would ever be completed.
+ * The number of tables in which a client reassembles one replica's fragmented replies. The fragment
+ * id selects the table. One table would hold too few replies: under packet loss, each retransmitted
+ * reply would evict another incomplete one, and none would be completed.
  */
 #define REASM_TABLES	16
 

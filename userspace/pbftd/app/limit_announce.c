@@ -10,6 +10,7 @@
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
 #include "limit_announce.h"
+#include "apply/cluster_version.h"
 #include "apply/limit.h"
 #include "pbftd/transfer/fetch.h"
 
@@ -19,7 +20,7 @@
 /* The voters must vote at once if less than this much of the smallest --map-size is free. */
 #define URGENT_SPACE	(256ull << 20)
 #define ASK_EVERY	NSEC_PER_SEC
-/* A flag in the header's rid field. It asks the receiver to answer with its own --map-size. */
+/* A flag in the header's rid field. It asks the receiver to announce its own size. */
 #define ANSWER		1
 /*
  * Flags for the bitmaps of the same names in struct pbft_announce. They are sent in the header's
@@ -163,12 +164,6 @@ static void set_own_size(struct pbft_announce *r, u64 bytes)
 	r->resizing = assign_bit(r->resizing, self, bytes != r->st->opts.map_size);
 }
 
-/* Earlier releases know neither state format 2 nor any service that has a lease clock. */
-static bool excludes_earlier_releases(const struct pbft_store *st)
-{
-	return st->summed || pbft_service_of(st)->tick;
-}
-
 /*
  * Return the size to announce at startup, or 0 if we must learn it from the peers. @recorded is the
  * size that the database has recorded, or 0.
@@ -182,7 +177,7 @@ static u64 initial_size(const struct pbft_announce *r, u64 recorded)
 		return r->st->opts.map_size;
 	if (recorded)
 		return recorded;
-	if (excludes_earlier_releases(r->st))
+	if (pbft_store_excludes_earlier_releases(r->st))
 		return PBFT_STORE_MAP_DEFAULT;
 	/* An empty database in an existing cluster must use the size that the others began with. */
 	if (r->began_empty && !r->backend->stall_log.start.genesis)
@@ -193,7 +188,7 @@ static u64 initial_size(const struct pbft_announce *r, u64 recorded)
 int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pbft_backend *b)
 {
 	u64 recorded, size;
-	int err = pbft_store_limit_load(st) ?: pbft_store_announced_size(st, &recorded);
+	int err = pbft_store_announced_size(st, &recorded);
 
 	if (err)
 		return err;
@@ -205,8 +200,9 @@ int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pb
 	set_own_size(r, r->announced);
 	if (size != recorded)
 		err = pbft_store_set_announced_size(st, size);
+	err = err ?: set_limit(r);
 	announce_all(r, true);
-	return err ?: set_limit(r);
+	return err;
 }
 
 /*
@@ -235,9 +231,9 @@ static u64 size_of_peers(const struct pbft_announce *r)
 }
 
 /*
- * Change the size that we announce, in two cases. We have learned it from the peers. Or our
- * --map-size has changed and too few voters can vote, so that only announcements can change the
- * limit.
+ * A daemon that started with an empty database begins to announce the size of its peers once it
+ * knows that size. A daemon whose --map-size has changed begins to announce the new value if too
+ * few voters can vote, because only announcements can then change the limit.
  */
 static int update_own_size(struct pbft_announce *r)
 {
