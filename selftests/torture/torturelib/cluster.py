@@ -111,7 +111,8 @@ class Cluster:
         """Update self.members from the output of pbftctl members --json."""
         at = {machine.endpoint: machine for machine in self.machines}
         listed = sorted(answer["members"], key=lambda member: int(member["id"]))
+        # A voter that its peers have reported has the role "missing", but still counts as a voter.
         self.members = Members(answer["epoch"], answer["faults"],
-                               [at[m["endpoint"]] for m in listed if m["role"] == "voter"],
-                               [at[m["endpoint"]] for m in listed if m["role"] != "voter"],
+                               [at[m["endpoint"]] for m in listed if m["role"] != "standby"],
+                               [at[m["endpoint"]] for m in listed if m["role"] == "standby"],
                                {at[m["endpoint"]]: m.get("weight", 1) for m in listed})
