@@ -50,6 +50,11 @@ unit-client-first-src = selftests/unit/client/test-client-first.c selftests/unit
 	userspace/lib/cli/output.c $(libpbft-client-src)
 unit-client-first-lib = $(libpbft-client-lib) -Wl,--wrap=clock_gettime
 
+progs += unit-client-loss
+unit-client-loss-src = selftests/unit/client/test-client-loss.c selftests/unit/fake-cluster.c \
+	$(libpbft-client-src)
+unit-client-loss-lib = $(libpbft-client-lib) -Wl,--wrap=clock_gettime
+
 progs += unit-client-read
 unit-client-read-src = selftests/unit/client/test-client-read.c selftests/unit/fake-cluster.c \
 	$(libpbft-client-src)

@@ -229,6 +229,7 @@ static void queue(struct pbft_client *c, struct slot *s)
 {
 	s->state = SLOT_QUEUED;
 	s->callback.owed = false;
+	s->early_resends = 0;
 	s->body[0].used = false;
 	s->body[1].used = false;
 	memset(s->votes, 0, c->n * sizeof(*s->votes));

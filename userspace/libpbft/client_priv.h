@@ -103,10 +103,12 @@ struct slot {
 	u8 state;		/* enum slot_state */
 	u8 kind;		/* enum slot_kind */
 	/*
-	 * Set on retransmission: send the request to all replicas, and ask each for the full
-	 * result.
+	 * Set on retransmission: send the request to all replicas. If its MACs are computed again,
+	 * it also asks each replica for the full result.
 	 */
 	bool to_all;
+	bool resends_early;	/* a partial answer has moved @resend_at forward */
+	u8 early_resends;	/* how often that has happened to this request */
 	/* A long poll: replicas may delay their reply until its result changes. */
 	bool waits;
 	bool measures;		/* this read is used to measure the round-trip time */
@@ -444,6 +446,12 @@ static inline u32 slot_bytes(const struct pbft_client *c, const struct slot *s)
 	return s->msg.len + c->n * PBFT_MAC_LEN;
 }
 
+/* Does the request in @s ask only one replica for the full result? */
+static inline bool slot_has_replier(const struct slot *s)
+{
+	return s->replier != PBFT_REPLIER_ALL;
+}
+
 /* Return when an operation with @timeout expires, or 0 (never) if @timeout is 0 or overflows. */
 static inline u64 expires_at(u64 now, u64 timeout)
 {
@@ -687,6 +695,7 @@ u64 pbft_client_held_until(const struct pbft_client *c);
 u64 pbft_client_hello_due(const struct pbft_client *c);
 u64 pbft_client_timeout(struct pbft_client *c);
 void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now);
+void pbft_client_partly_answered(const struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_pump(struct pbft_client *c, u64 now);
 void pbft_client_expire(struct pbft_client *c, u64 now);
 void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now);

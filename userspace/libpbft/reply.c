@@ -361,7 +361,7 @@ static void try_decide(struct pbft_client *c, struct slot *s,
 		body = pbft_client_find_body(s, &v->digest);
 		if (body)
 			decided(c, s, v, body, now);
-		else if (!try_logged(c, s, now) && !s->to_all && s->resend_at > soon)
+		else if (!try_logged(c, s, now) && slot_has_replier(s) && s->resend_at > soon)
 			/* Only the full result is missing. Retransmit early if it does not come. */
 			s->resend_at = soon;
 	}
@@ -423,8 +423,9 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 	memcpy(&v->digest, &m->result_digest, sizeof(v->digest));
 	if (!(m->flags & PBFT_REPLY_DIGEST_ONLY) && m->status != PBFT_ST_LOGGED)
 		keep_body(c, s, m, head->sender);
+	pbft_client_partly_answered(c, s, now);
 	try_decide(c, s, v, now);
-	if (!c->srtt && s->state == SLOT_SENT && !s->to_all && pbft_client_lacks_body(c, s))
+	if (!c->srtt && s->state == SLOT_SENT && slot_has_replier(s) && pbft_client_lacks_body(c, s))
 		pbft_client_await_body(c, s, now);
 }
 
@@ -545,8 +546,14 @@ static bool handle_fragment(struct pbft_client *c, const struct pbft_fragment *m
 	if (!p->reasm)
 		return false;
 	buf = pbft_reasm_add(&p->reasm[le64_to_cpu(m->id) % REASM_TABLES], m, REPLY_MAX, &drop);
-	if (!buf)
+	if (!buf) {
+		/* A fragment does not name its request, so assume that it is for the oldest one. */
+		struct slot *oldest = slot_of(c, c->oldest);
+
+		if (oldest->state == SLOT_SENT)
+			pbft_client_partly_answered(c, oldest, now);
 		return drop == PBFT_OK;
+	}
 	good = pbft_wire_check(&c->wire, buf->data, buf->len, &inner) == PBFT_OK &&
 	       inner.sender == head->sender &&
 	       (inner.type == PBFT_REPLY || inner.type == PBFT_READ_REPLY) &&

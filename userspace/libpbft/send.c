@@ -213,6 +213,7 @@ void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now)
 		transmit_fragments(c, to, s->msg.data, len);
 	}
 	s->last_sent = now;
+	s->resends_early = false;
 	s->resend_at = now + pbft_client_timeout(c);
 }
 

@@ -14,6 +14,7 @@
 #define WINDOW_MIN	(16 * 1024)
 #define WINDOW_MAX	(1024 * 1024)
 #define BACKOFF_MAX	16
+#define EARLY_MAX	8	/* most early retransmissions of one request */
 #define HELLO_INTERVAL	(10 * NSEC_PER_SEC)
 
 void pbft_client_timer_init(struct pbft_client *c, u64 now)
@@ -47,14 +48,21 @@ static u64 timeout_max(const struct pbft_client *c)
 	return min(t_max - t_max / 4, 8 * c->cluster->cfg.t_base);
 }
 
+static u64 timeout_min(const struct pbft_client *c)
+{
+	return max_t(u64, c->cluster->cfg.t_base / 32, MIN_TIMEOUT);
+}
+
+/* Return the retransmission timeout without backoff. */
+static u64 timeout_base(const struct pbft_client *c)
+{
+	return c->srtt ? max(c->srtt + 4 * c->rttvar, timeout_min(c)) : c->cluster->cfg.t_base;
+}
+
 static u64 timeout_now(const struct pbft_client *c)
 {
-	u64 base = c->cluster->cfg.t_base, least = base / 32, t = base;
+	const u64 t = timeout_base(c);
 
-	if (least < MIN_TIMEOUT)
-		least = MIN_TIMEOUT;
-	if (c->srtt)
-		t = max(c->srtt + 4 * c->rttvar, least);
 	if (t >= timeout_max(c) >> c->backoff)
 		return timeout_max(c);
 	return t << c->backoff;
@@ -76,10 +84,27 @@ u64 pbft_client_timeout(struct pbft_client *c)
  */
 void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now)
 {
-	const u64 soon = max_t(u64, c->cluster->cfg.t_base / 32, MIN_TIMEOUT);
-
 	if (!c->srtt)
-		s->resend_at = min(s->resend_at, now + soon);
+		s->resend_at = min(s->resend_at, now + timeout_min(c));
+}
+
+/*
+ * Call this when a reply to the request in @s arrives, or a fragment of one. The request has then
+ * executed, and the rest of the answer is either in transit or lost. So ignore the backoff, and
+ * retransmit once nothing more has arrived for one base timeout. The number of such retransmissions
+ * is limited, because a Byzantine replica can reply at any time.
+ */
+void pbft_client_partly_answered(const struct pbft_client *c, struct slot *s, u64 now)
+{
+	const u64 base = timeout_base(c);
+
+	if (!s->resends_early) {
+		if (s->resend_at < now + 2 * base || s->early_resends == EARLY_MAX)
+			return;
+		s->resends_early = true;
+		s->early_resends++;
+	}
+	s->resend_at = min(now + base, s->last_sent + timeout_max(c));
 }
 
 static void measured(struct pbft_client *c, u64 rtt)
@@ -128,14 +153,30 @@ static void back_off(struct pbft_client *c, u64 now)
 	pbft_client_hello(c, all_replicas(c));
 }
 
+static bool is_fragmented(const struct pbft_client *c, const struct slot *s)
+{
+	return slot_bytes(c, s) > pbft_cluster_msg_max(c->cluster);
+}
+
+static bool has_reply(const struct pbft_client *c, const struct slot *s)
+{
+	for (u32 i = 0; i < c->n; i++)
+		if (s->votes[i].given)
+			return true;
+	return false;
+}
+
 /*
  * Retransmit a request to all replicas, and ask each for the full result. Do not back off if only
  * the full result is missing, because then only the replica that was to send it has failed.
+ *
+ * Asking all replicas changes the request's bytes. A fragmented request therefore stays unchanged
+ * until a replica has answered it, so that its fragments complete those of the earlier copies.
  */
 static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 {
 	pbft_client_expire_votes(c, s, now);
-	if (!s->to_all && pbft_client_lacks_body(c, s)) {
+	if (slot_has_replier(s) && pbft_client_lacks_body(c, s)) {
 		c->peers[s->replier].avoid_until = now + AVOID_NS;
 	} else {
 		back_off(c, now);
@@ -144,10 +185,9 @@ static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 	}
 	c->stats.retransmits++;
 	c->resent = true;
-	if (!s->to_all) {
-		s->to_all = true;
+	s->to_all = true;
+	if (slot_has_replier(s) && (!is_fragmented(c, s) || has_reply(c, s)))
 		s->sealed = false;
-	}
 	pbft_client_transmit(c, s, now);
 }
 
@@ -160,9 +200,7 @@ static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 static bool must_wait_for_reassembly(const struct pbft_client *c, const struct slot *s,
 				     u32 *fragmented)
 {
-	if (slot_bytes(c, s) <= pbft_cluster_msg_max(c->cluster))
-		return false;
-	return ++*fragmented > PBFT_REASM_SLOTS && s->to_all;
+	return is_fragmented(c, s) && ++*fragmented > PBFT_REASM_SLOTS && s->to_all;
 }
 
 /* Handle all expired timers. Callbacks may submit operations meanwhile. */

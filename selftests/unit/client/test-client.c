@@ -454,74 +454,6 @@ static void test_views(void)
 	finish();
 }
 
-/* ---- large messages ------------------------------------------------- */
-
-static void test_fragments(void)
-{
-	static u8 big[PBFT_OP_MAX];
-	struct op op = { 0 };
-	u32 i;
-
-	for (i = 0; i < sizeof(big); i++)
-		big[i] = i * 7 + i / 251;
-	start();
-	fk.result_len = PBFT_OP_MAX;
-	pbft_client_submit(client, big, sizeof(big), 0, op_done, &op);
-	turns(&op, 1, PATIENCE);
-	ok(result_is(&op, big, sizeof(big)),
-	   "the largest operation succeeds with the largest result");
-	ok(fk.r[0].fragments && fk.r[3].fragments && !sum_malformed(),
-	   "the client sends a large operation in fragments to every replica");
-	free(op.result);
-	finish();
-
-	start();
-	memset(&op, 0, sizeof(op));
-	fk.result_len = 5000;
-	for (i = 0; i < FAKE_N; i++)
-		fk.r[i].lose_datagrams = 3;
-	pbft_client_submit(client, big, 20000, 0, op_done, &op);
-	turns(&op, 1, PATIENCE);
-	ok(result_is(&op, big, 20000),
-	   "a large operation succeeds although some fragments are lost");
-	free(op.result);
-	ok(pbft_client_submit(client, big, PBFT_OP_MAX + 1, 0, op_done, &op) ==
-	   -EMSGSIZE, "an operation above the limit is refused");
-	finish();
-}
-
-/* Submit @count operations of @len bytes at once. Return whether all get the right result. */
-static bool all_succeed(u32 count, u32 len)
-{
-	struct op ops[PBFT_CLIENT_WINDOW] = { { 0 } };
-	static u8 bytes[20000];
-	u32 i, good = 0;
-
-	for (i = 0; i < count; i++)
-		pbft_client_submit(client, bytes, len, 0, op_done, &ops[i]);
-	turns(ops, count, PATIENCE);
-	finish();
-	for (i = 0; i < count; i++) {
-		good += result_is(&ops[i], bytes, len);
-		free(ops[i].result);
-	}
-	return good == count;
-}
-
-static void test_large_window(void)
-{
-	start();
-	ok(all_succeed(40, 20000), "forty concurrent large operations succeed");
-	start();
-	fk.lose_fragment = true;
-	fk.result_len = 4000;
-	ok(all_succeed(24, 10), "many large replies arrive, although every copy lacks a fragment");
-	start();
-	fk.lose_fragment = true;
-	fk.result_len = 10;
-	ok(all_succeed(16, 4000), "many large requests arrive, although every copy lacks a fragment");
-}
-
 /* ---- many outstanding operations --------------------------------------------------- */
 
 static u32 run_window(u32 count)
@@ -700,8 +632,6 @@ int main(void)
 	test_loss();
 	test_timeout();
 	test_views();
-	test_fragments();
-	test_large_window();
 	test_window();
 	test_out_of_order();
 	test_stale();

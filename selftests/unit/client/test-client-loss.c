@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Fragmented requests and replies, and how soon the client recovers from lost datagrams. The clock
+ * is simulated, so the machine's load has no effect.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "../fake-cluster.h"
+#include "libpbft/client.h"
+#include "lib/util/clock.h"
+#include "../tap.h"
+
+#define SEC	NSEC_PER_SEC
+#define T_BASE	SEC
+
+int __real_clock_gettime(clockid_t clock, struct timespec *ts);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
+
+static struct fake fk;
+static struct pbft_client *client;
+static u64 clock_now = 1000 * SEC;
+static u8 operation[PBFT_OP_MAX + 1];
+static u32 operation_len, outstanding, wrong;
+
+int __wrap_clock_gettime(clockid_t clock, struct timespec *ts)
+{
+	if (clock != CLOCK_MONOTONIC)
+		return __real_clock_gettime(clock, ts);
+	ts->tv_sec = clock_now / SEC;
+	ts->tv_nsec = clock_now % SEC;
+	return 0;
+}
+
+static void op_done(void *arg, int err, u8 status, const void *result, u32 len)
+{
+	static u8 want[PBFT_OP_MAX + 64];
+
+	outstanding--;
+	wrong += err || status || len != fake_result(&fk, operation, operation_len, want) ||
+		 memcmp(result, want, len);
+}
+
+static void submit(u32 count, u32 len)
+{
+	operation_len = len;
+	for (outstanding = 0; outstanding < count; outstanding++)
+		if (pbft_client_submit(client, operation, len, 0, op_done, NULL))
+			abort();
+}
+
+/* Exchange messages for a millisecond. Datagrams on loopback arrive as soon as they are sent. */
+static void exchange(void)
+{
+	for (u32 i = 0; i < 10; i++) {
+		pbft_client_poll(client, 0);
+		clock_now += NSEC_PER_MSEC / 10;
+		fake_serve(&fk);
+	}
+}
+
+static void advance_to_deadline(void)
+{
+	clock_now = max(clock_now, pbft_client_deadline(client));
+}
+
+/* Run for at most @limit. Return whether all operations have completed with the right result. */
+static bool completes_within(u64 limit)
+{
+	const u64 end = clock_now + limit;
+
+	for (exchange(); outstanding && pbft_client_deadline(client) < end; exchange())
+		advance_to_deadline();
+	return !outstanding && !wrong;
+}
+
+static bool succeeds(u32 count, u32 len)
+{
+	submit(count, len);
+	return completes_within(600 * SEC);
+}
+
+static u64 retransmits(void)
+{
+	struct pbft_client_stats st;
+
+	pbft_client_stats(client, &st);
+	return st.retransmits;
+}
+
+/* Open a client, and let it measure the round-trip time. */
+static void start(void)
+{
+	wrong = 0;
+	fake_init(&fk, false, PBFT_MAC_DEFAULT);
+	fk.cluster.cfg.t_base = T_BASE;
+	fk.cluster.cfg.t_max = 60 * T_BASE;
+	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private) ||
+	    !succeeds(1, 1))
+		abort();
+}
+
+static void finish(void)
+{
+	pbft_client_close(client);
+	fake_exit(&fk);
+}
+
+static void set_silent(u32 replicas)
+{
+	for (u32 i = 0; i < FAKE_N; i++)
+		fk.r[i].way = replicas >> i & 1 ? FAKE_SILENT : 0;
+}
+
+/* Run until the client has retransmitted once more. */
+static void await_retransmission(void)
+{
+	for (u64 before = retransmits(); retransmits() == before; exchange())
+		advance_to_deadline();
+}
+
+/* Submit an operation that no replica answers until the client's timeout has reached its maximum. */
+static void submit_and_back_off(void)
+{
+	set_silent(0xf);
+	submit(1, 10);
+	completes_within(60 * SEC);
+	await_retransmission();
+}
+
+static void test_largest(void)
+{
+	u32 malformed = 0;
+
+	start();
+	fk.result_len = PBFT_OP_MAX;
+	ok(succeeds(1, PBFT_OP_MAX), "the largest operation succeeds with the largest result");
+	for (u32 i = 0; i < FAKE_N; i++)
+		malformed += fk.r[i].malformed;
+	ok(fk.r[0].fragments && fk.r[3].fragments && !malformed,
+	   "the client sends a large operation in fragments to every replica");
+	ok(pbft_client_submit(client, operation, PBFT_OP_MAX + 1, 0, op_done, NULL) == -EMSGSIZE,
+	   "an operation above the limit is refused");
+	ok(succeeds(40, 20000), "forty concurrent large operations succeed");
+	finish();
+}
+
+static void test_lost_fragments(void)
+{
+	start();
+	fk.result_len = 5000;
+	for (u32 i = 0; i < FAKE_N; i++)
+		fk.r[i].lose_datagrams = 3;
+	ok(succeeds(1, 20000), "a large operation succeeds although some fragments are lost");
+	fk.lose_fragment = true;
+	fk.result_len = 4000;
+	ok(succeeds(24, 10), "many large replies arrive, although every copy lacks a fragment");
+	fk.result_len = 10;
+	ok(succeeds(16, 4000), "many large requests arrive, although every copy lacks a fragment");
+	finish();
+
+	start();
+	fk.lose_fragment = true;
+	fk.result_len = 10;
+	ok(succeeds(1, 20000) && retransmits() == 1,
+	   "the first retransmission of a large request completes the first copy");
+	finish();
+
+	for (u32 silent = 0; silent < FAKE_N; silent++) {
+		start();
+		set_silent(BIT(silent));
+		fk.lose_fragment = true;
+		ok(succeeds(1, 20000),
+		   "a large request gets its large result although replica %u is silent", silent);
+		finish();
+	}
+}
+
+static void test_partial_answers(void)
+{
+	u64 before;
+
+	start();
+	fk.result_len = 20000;
+	submit_and_back_off();
+	set_silent(0);
+	fk.lose_fragment = true;
+	await_retransmission();
+	ok(outstanding && completes_within(T_BASE),
+	   "fragments of a reply make a client that has backed off retransmit early");
+	finish();
+
+	start();
+	submit_and_back_off();
+	set_silent(0xe);
+	await_retransmission();
+	set_silent(0);
+	ok(outstanding && completes_within(T_BASE),
+	   "one replica's reply makes a client that has backed off retransmit early");
+	finish();
+
+	start();
+	submit_and_back_off();
+	set_silent(0xe);
+	completes_within(60 * SEC);
+	before = retransmits();
+	completes_within(80 * SEC);
+	ok(retransmits() - before <= 10,
+	   "one replica that always answers cannot keep the client from backing off");
+	finish();
+}
+
+int main(void)
+{
+	for (u32 i = 0; i < sizeof(operation); i++)
+		operation[i] = i * 7 + i / 251;
+	test_largest();
+	test_lost_fragments();
+	test_partial_answers();
+	return done_testing();
+}
