@@ -180,8 +180,9 @@ static int walk_chain(struct pbft_journal *j, int (*fn)(void *arg, const struct 
 			return size;
 		if (!fn)
 			j->synced = le64_to_cpu(f->synced);
-		*why = "the journal holds a record that this replica cannot have written";
 		err = fn ? frame_records(j, fn, arg, copies) : 0;
+		*why = err == -ENOMEM ? "out of memory while replaying the journal" :
+		       "the journal holds a record that this replica cannot have written";
 		if (err)
 			return err;
 		*why = "the journal cannot be written";

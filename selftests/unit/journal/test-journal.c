@@ -407,12 +407,21 @@ static void ends(int want, u64 count, const char *what)
 	pbft_journal_close(&j);
 }
 
+static int no_memory(void *arg, const struct pbft_record *rec)
+{
+	return -ENOMEM;
+}
+
 static void test_refused_record(void)
 {
+	const char *why = "";
 	struct pbft_journal j;
 
 	journals_begin(&j);
 	journals_append_sync(&j, 0, 5);
+	pbft_journal_close(&j);
+	ok(!journals_open(&j, NULL) && pbft_journal_replay(&j, no_memory, NULL, &why) == -ENOMEM &&
+	   strstr(why, "out of memory"), "replay does not blame the journal if memory runs out");
 	pbft_journal_close(&j);
 	ends(-EILSEQ, 2, "replay stops with the error that its callback returns");
 	/*
