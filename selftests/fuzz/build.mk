@@ -28,7 +28,8 @@ fuzz-client-lib := $(libpbft-client-lib) $(addprefix -Wl$(fuzz-comma)--wrap=,rec
 
 fuzz-config-src := $(fuzz-common) $(libpbft-client-src)
 fuzz-config-lib := $(libpbft-client-lib)
-fuzz-crypt-src := $(fuzz-common) $(addprefix userspace/lib/crypto/,aead.c crypto.c hash.c link.c) \
+fuzz-crypt-src := $(fuzz-common) $(addprefix userspace/lib/crypto/,aead.c crypto.c hash.c link.c \
+	provider.c siphash64.c) \
 	userspace/lib/open/encrypted.c $(addprefix kmod/,shared/crypt.c shared/siphash.c \
 	core/base/digest.c core/base/wire.c)
 fuzz-crypt-lib := -lcrypto

@@ -1,19 +1,29 @@
 // SPDX-License-Identifier: GPL-2.0
-#include "aead.h"
-#include "cipher.h"
+#include <openssl/core_names.h>
+#include <openssl/params.h>
 
-static struct pbft_cipher_cache gcm_cipher;
+#include "aead.h"
+#include "provider.h"
+
+static struct pbft_algorithm_cache gcm = {
+	.operation = OSSL_OP_CIPHER,
+	.name = "AES-256-GCM",
+	.needed = BIT(OSSL_FUNC_CIPHER_NEWCTX) | BIT(OSSL_FUNC_CIPHER_FREECTX) |
+		  BIT(OSSL_FUNC_CIPHER_ENCRYPT_INIT) | BIT(OSSL_FUNC_CIPHER_DECRYPT_INIT) |
+		  BIT(OSSL_FUNC_CIPHER_UPDATE) | BIT(OSSL_FUNC_CIPHER_FINAL) |
+		  BIT(OSSL_FUNC_CIPHER_GET_CTX_PARAMS),
+};
+
+/* One of the provider's functions. The algorithm has been fetched if any context exists. */
+#define FN(name, ID)	OSSL_FUNC_cipher_##name(&gcm.fetched->fn[OSSL_FUNC_CIPHER_##ID])
 
 bool pbft_aead_set_key(struct pbft_aead *a, const u8 key[PBFT_KEY_LEN])
 {
-	/*
-	 * If @cipher is NULL, EVP_EncryptInit_ex() keeps the cipher of an existing context, and
-	 * fails for a new context.
-	 */
-	const EVP_CIPHER *cipher = a->ctx ? NULL : pbft_cipher(&gcm_cipher, "AES-256-GCM");
+	const struct pbft_algorithm *algorithm = pbft_algorithm_fetch(&gcm);
 
-	a->ctx = a->ctx ?: EVP_CIPHER_CTX_new();
-	if (a->ctx && EVP_EncryptInit_ex(a->ctx, cipher, NULL, key, NULL) == 1)
+	if (algorithm && !a->ctx)
+		a->ctx = FN(newctx, NEWCTX)(algorithm->provider_ctx);
+	if (a->ctx && FN(encrypt_init, ENCRYPT_INIT)(a->ctx, key, PBFT_KEY_LEN, NULL, 0, NULL))
 		return true;
 	pbft_aead_free(a);
 	return false;
@@ -21,36 +31,42 @@ bool pbft_aead_set_key(struct pbft_aead *a, const u8 key[PBFT_KEY_LEN])
 
 void pbft_aead_free(struct pbft_aead *a)
 {
-	EVP_CIPHER_CTX_free(a->ctx);
+	if (a->ctx)
+		FN(freectx, FREECTX)(a->ctx);
 	a->ctx = NULL;
 }
 
-static bool run(EVP_CIPHER_CTX *ctx, const u8 *nonce, const void *ad, u32 ad_len, void *text,
-		u32 len, bool encrypt)
+/* Process one message. When decrypting, the last step verifies the tag. */
+static bool run(void *ctx, const void *ad, u32 ad_len, void *text, u32 len)
 {
-	int n;
+	size_t n;
 
-	return EVP_CipherInit_ex(ctx, NULL, NULL, NULL, nonce, encrypt) == 1 &&
-	       EVP_CipherUpdate(ctx, NULL, &n, ad, ad_len) == 1 &&
-	       EVP_CipherUpdate(ctx, text, &n, text, len) == 1;
+	return FN(update, UPDATE)(ctx, NULL, &n, ad_len, ad, ad_len) &&
+	       FN(update, UPDATE)(ctx, text, &n, len, text, len) &&
+	       FN(final, FINAL)(ctx, text, &n, 0);
 }
 
 bool pbft_aead_encrypt(struct pbft_aead *a, const u8 nonce[PBFT_NONCE_LEN], const void *ad,
 		       u32 ad_len, void *text, u32 len, u8 tag[PBFT_TAG_LEN])
 {
-	int n;
+	OSSL_PARAM params[] = {
+		OSSL_PARAM_octet_string(OSSL_CIPHER_PARAM_AEAD_TAG, tag, PBFT_TAG_LEN),
+		OSSL_PARAM_END
+	};
 
-	return run(a->ctx, nonce, ad, ad_len, text, len, true) &&
-	       EVP_CipherFinal_ex(a->ctx, text, &n) == 1 &&
-	       EVP_CIPHER_CTX_ctrl(a->ctx, EVP_CTRL_AEAD_GET_TAG, PBFT_TAG_LEN, tag) == 1;
+	return FN(encrypt_init, ENCRYPT_INIT)(a->ctx, NULL, 0, nonce, PBFT_NONCE_LEN, NULL) &&
+	       run(a->ctx, ad, ad_len, text, len) &&
+	       FN(get_ctx_params, GET_CTX_PARAMS)(a->ctx, params);
 }
 
 bool pbft_aead_decrypt(struct pbft_aead *a, const u8 nonce[PBFT_NONCE_LEN], const void *ad,
 		       u32 ad_len, void *text, u32 len, const u8 tag[PBFT_TAG_LEN])
 {
-	int n;
+	const OSSL_PARAM params[] = {
+		OSSL_PARAM_octet_string(OSSL_CIPHER_PARAM_AEAD_TAG, (void *)tag, PBFT_TAG_LEN),
+		OSSL_PARAM_END
+	};
 
-	return run(a->ctx, nonce, ad, ad_len, text, len, false) &&
-	       EVP_CIPHER_CTX_ctrl(a->ctx, EVP_CTRL_AEAD_SET_TAG, PBFT_TAG_LEN, (void *)tag) == 1 &&
-	       EVP_CipherFinal_ex(a->ctx, text, &n) == 1;
+	return FN(decrypt_init, DECRYPT_INIT)(a->ctx, NULL, 0, nonce, PBFT_NONCE_LEN, params) &&
+	       run(a->ctx, ad, ad_len, text, len);
 }

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-#include <stdatomic.h>
 #include <sys/random.h>
-
-#include <openssl/core_names.h>
-#include <openssl/evp.h>
 
 #include "link.h"
 
@@ -15,8 +11,6 @@
 enum { RX_NEAR = 2, RX_OTHER = RX_NEAR + 3 };
 
 _Static_assert(RX_OTHER + 1 == PBFT_LINK_RX_KEYS, "every slot has a purpose");
-
-static void *_Atomic siphash_mac;
 
 void pbft_link_reseed(struct pbft_link *l)
 {
@@ -44,7 +38,7 @@ void pbft_link_init(struct pbft_link *l, const struct pbft_pair_id *id, const u8
 
 void pbft_link_free(struct pbft_link *l)
 {
-	EVP_MAC_CTX_free(l->siphash);
+	pbft_siphash64_free(&l->nonce_hash);
 	pbft_aead_free(&l->tx.aead);
 	for (u32 i = 0; i < PBFT_LINK_RX_KEYS; i++)
 		pbft_aead_free(&l->rx[i].aead);
@@ -72,58 +66,23 @@ static bool derive(struct pbft_link *l, struct pbft_kdf *kdf, struct pbft_traffi
 	return ok;
 }
 
-/*
- * Fetch SipHash from libcrypto only once per process, because each fetch takes a global lock and
- * can crash OpenSSL 3.0 if an allocation fails.
- */
-static EVP_MAC *siphash_algorithm(void)
-{
-	void *cached = atomic_load(&siphash_mac), *fetched;
-
-	if (cached)
-		return cached;
-	fetched = EVP_MAC_fetch(NULL, OSSL_MAC_NAME_SIPHASH, NULL);
-	if (atomic_compare_exchange_strong(&siphash_mac, &cached, fetched))
-		return fetched;
-	EVP_MAC_free(fetched);
-	return cached;
-}
-
-static bool have_siphash(struct pbft_link *l)
-{
-	size_t size = sizeof(u64);
-	const OSSL_PARAM params[] = {
-		OSSL_PARAM_size_t(OSSL_MAC_PARAM_SIZE, &size), OSSL_PARAM_END
-	};
-	EVP_MAC *mac = siphash_algorithm();
-
-	if (mac && !l->siphash)
-		l->siphash = EVP_MAC_CTX_new(mac);
-	return l->siphash && EVP_MAC_CTX_set_params(l->siphash, params) == 1;
-}
-
 static bool have_tx(struct pbft_link *l, u8 key_id, u32 period)
 {
+	u8 key[PBFT_KEY_LEN];
+	bool ok;
+
 	if (likely(matches(&l->tx, key_id, period)))
 		return true;
-	if (!have_siphash(l) || !derive(l, &l->kdf_tx, &l->tx, key_id, period))
+	if (!derive(l, &l->kdf_tx, &l->tx, key_id, period))
 		return false;
 	pbft_crypt_kdf(&l->kdf_tx, PBFT_KDF_NONCE, period);
-	pbft_hmac(l->nonce_key, l->shared, &l->kdf_tx, sizeof(l->kdf_tx));
-	return true;
-}
-
-static bool siphash(struct pbft_link *l, const void *data, u32 len, u64 *hash)
-{
-	__le64 out;
-	size_t got;
-
-	if (EVP_MAC_init(l->siphash, l->nonce_key, PBFT_NONCE_KEY_LEN, NULL) != 1 ||
-	    EVP_MAC_update(l->siphash, data, len) != 1 ||
-	    EVP_MAC_final(l->siphash, (u8 *)&out, &got, sizeof(out)) != 1)
-		return false;
-	*hash = le64_to_cpu(out);
-	return true;
+	pbft_hmac(key, l->shared, &l->kdf_tx, sizeof(l->kdf_tx));
+	ok = pbft_siphash64_set_key(&l->nonce_hash, key);
+	explicit_bzero(key, sizeof(key));
+	/* Drop the traffic key as well, so that the next call derives both keys again. */
+	if (!ok)
+		pbft_aead_free(&l->tx.aead);
+	return ok;
 }
 
 bool pbft_link_encrypt(struct pbft_link *l, u32 period, void *msg, u32 len)
@@ -133,7 +92,8 @@ bool pbft_link_encrypt(struct pbft_link *l, u32 period, void *msg, u32 len)
 	u64 hash;
 
 	if (!have_tx(l, h->key_id, period) ||
-	    !siphash(l, msg, pbft_crypt_begin(msg, len, period, l->counter++), &hash))
+	    !pbft_siphash64(&l->nonce_hash, msg, pbft_crypt_begin(msg, len, period, l->counter++),
+			    &hash))
 		return false;
 	t = pbft_crypt_set_nonce(msg, len, hash, le32_to_cpu(l->kdf_tx.to));
 	return pbft_aead_encrypt(&l->tx.aead, t->nonce, h, sizeof(*h), h + 1, len - sizeof(*h),
@@ -144,7 +104,8 @@ bool pbft_link_mark(struct pbft_link *l, u32 period, void *msg, u32 len)
 {
 	u64 hash;
 
-	if (!have_tx(l, ((struct pbft_hdr *)msg)->key_id, period) || !siphash(l, msg, len, &hash))
+	if (!have_tx(l, ((struct pbft_hdr *)msg)->key_id, period) ||
+	    !pbft_siphash64(&l->nonce_hash, msg, len, &hash))
 		return false;
 	pbft_crypt_mark(msg, len, hash);
 	return true;

@@ -11,6 +11,7 @@
 
 #include "aead.h"
 #include "crypto.h"
+#include "siphash64.h"
 
 #define PBFT_LINK_RX_KEYS	6
 /* Most keys derived per second for an unexpected key generation or period. */
@@ -26,8 +27,7 @@ struct pbft_link {
 	u8 shared[32];
 	struct pbft_kdf kdf_tx, kdf_rx;
 	struct pbft_traffic_key tx;
-	u8 nonce_key[PBFT_KEY_LEN];
-	void *siphash;
+	struct pbft_siphash64 nonce_hash;
 	u32 counter;
 	/*
 	 * The cache of keys for decrypting. The first two entries have each decrypted an authentic

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Direct calls to the provider that implements an algorithm of libcrypto: see provider-cipher(7)
+ * and provider-mac(7). The EVP functions wrap the same calls, but look up parameters by name for
+ * every message. For a short datagram that takes almost as long as the encryption itself.
+ */
+#ifndef PBFT_LIB_CRYPTO_PROVIDER_H
+#define PBFT_LIB_CRYPTO_PROVIDER_H
+
+#include <openssl/core_dispatch.h>
+#include <openssl/types.h>
+#include <stdatomic.h>
+
+/* The functions of one algorithm, indexed by their ids, such as OSSL_FUNC_CIPHER_UPDATE. */
+struct pbft_algorithm {
+	/* One of these is set. Its reference prevents libcrypto from unloading the provider. */
+	EVP_CIPHER *cipher;
+	EVP_MAC *mac;
+	void *provider_ctx;
+	OSSL_DISPATCH fn[16];
+};
+
+/*
+ * Names an algorithm, and keeps it once it has been fetched. Each fetch takes a global lock, and
+ * can crash OpenSSL 3.0 if an allocation fails.
+ */
+struct pbft_algorithm_cache {
+	int operation;		/* OSSL_OP_CIPHER or OSSL_OP_MAC */
+	const char *name;
+	unsigned int needed;	/* bitmap of the ids of the functions that the caller uses */
+	struct pbft_algorithm *_Atomic fetched;
+};
+
+/*
+ * Return the algorithm that libcrypto's configuration selects for this name, or NULL if libcrypto
+ * lacks it or has no memory. Any thread may call this.
+ */
+const struct pbft_algorithm *pbft_algorithm_fetch(struct pbft_algorithm_cache *cache);
+
+#endif /* PBFT_LIB_CRYPTO_PROVIDER_H */
