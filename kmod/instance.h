@@ -188,8 +188,8 @@ struct pbft_instance {
 	u32 scratch_size;
 	struct pbft_replay *replay;	/* filter for replayed datagrams; only with encryption */
 	/*
-	 * Warnings that were already logged. Bit 0: a node has another cluster id or epoch. Bit 1:
-	 * a node has another Encrypt setting.
+	 * Warnings that were already logged. Bit 0: a node's cluster id or epoch differs from ours.
+	 * Bit 1: a node's Encrypt setting differs from ours.
 	 */
 	unsigned long warned_unknown;
 	unsigned long mismatch_logged;	/* a bit for each peer whose settings mismatch was logged */

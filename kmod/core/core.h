@@ -66,8 +66,8 @@ struct pbft_config {
 	 */
 	u32 read_only;
 	/*
-	 * The right to propose passes to the next replica after this many checkpoint intervals; 0:
-	 * the primary always proposes.
+	 * Proposer rotation: the next replica takes over sending PRE-PREPAREs after this many
+	 * checkpoint intervals; 0: the primary always proposes.
 	 */
 	u32 turn;
 	u32 crash_only;		/* 1: no replica is Byzantine, so n >= 2f + 1 is enough */
@@ -123,8 +123,8 @@ int pbft_client_add(struct pbft_core *core, u32 id);	/* -EEXIST, -ENOSPC, -ENOME
 void pbft_client_del(struct pbft_core *core, u32 id);
 
 /*
- * Tell the core the difference wall clock - monotonic clock, in ns. The primary needs it for the
- * timestamps of batches.
+ * Tell the core the offset of the wall clock (wall clock minus monotonic clock), in ns. The primary
+ * needs it for the timestamps of batches.
  */
 void pbft_set_wall_offset(struct pbft_core *core, s64 offset);
 
@@ -163,10 +163,11 @@ int pbft_restore(struct pbft_core *core, const struct pbft_record *rec);
  * @core: restored by pbft_restore()
  * @now: ns
  *
- * The journal may be an old copy, so the replica first runs the rollback check. It resumes in the
- * same view with the same votes once a quorum, itself included, has confirmed that it cast no other
- * votes. If the journal does not end marked as complete, or peers have seen votes that it lacks,
- * the replica treats its state as lost and runs the estimation protocol.
+ * The journal may be an old copy, so the replica first asks its peers whether they have seen later
+ * votes (the rollback check, protocol/rollback_check.c). It resumes in the same view with the same
+ * votes once a quorum, itself included, has confirmed that it cast no other votes. If the journal
+ * is not marked as complete at its end, or lacks votes that peers have seen, the replica treats its
+ * state as lost (protocol/estimation.c).
  */
 void pbft_restored(struct pbft_core *core, u64 now);
 
@@ -296,9 +297,9 @@ u64 pbft_next_deadline(const struct pbft_core *core);
  * @now: ns
  * @head: the last batch that the application's state includes
  *
- * Batches after head->seq follow as PBFT_OUT_APPLY, after a SNAPSHOT if head->seq is a checkpoint.
- * All earlier APPLY and SNAPSHOT outputs that are still unanswered are cancelled. The core does not
- * rely on the application still having its earlier snapshots.
+ * The core then emits PBFT_OUT_SNAPSHOT if head->seq is a checkpoint, and PBFT_OUT_APPLY for each
+ * later batch. Earlier outputs of these two types that are still unanswered are cancelled. The core
+ * does not rely on the application still having its earlier snapshots.
  *
  * Return: 0; -EEXIST: already bound; -ESTALE: the core was started with genesis, but the
  * application has executed batches before; -EBADMSG: the log has a different hash chain at
@@ -313,9 +314,9 @@ void pbft_unbind(struct pbft_core *core);
  *
  * Until it is unbound, the application receives a batch by PBFT_OUT_TENTATIVE as soon as the batch
  * is prepared and all earlier ones are committed. Clients then get their results one message delay
- * earlier. The batch becomes final when APPLY, TENTATIVE, SNAPSHOT or FETCH_STATE follows, and UNDO
- * rolls it back. Until then the application must not persist it: after a restart it must bind with
- * the state before that batch.
+ * earlier. PBFT_OUT_UNDO rolls the batch back. It becomes final with the next PBFT_OUT_APPLY,
+ * PBFT_OUT_TENTATIVE, PBFT_OUT_SNAPSHOT or PBFT_OUT_FETCH_STATE. The application must not persist
+ * the batch before it is final: after a restart it must bind with the state before that batch.
  */
 void pbft_allow_tentative(struct pbft_core *core);
 
@@ -336,9 +337,9 @@ void pbft_allow_logged(struct pbft_core *core, u64 room);
  * pbft_app_awaited() - should the application execute its batches at once?
  * @core: the replica
  *
- * Return: false if few batches are outstanding, all their clients have been sent LOGGED, and no
- * READ is waiting. The host may then delay waking the application by a few milliseconds. Any input
- * may change the result.
+ * Return: false if few batches are outstanding, all their clients have been sent LOGGED replies,
+ * and no READ is waiting. The host may then delay waking the application by a few milliseconds. Any
+ * input may change the result.
  */
 bool pbft_app_awaited(const struct pbft_core *core);
 
@@ -365,7 +366,8 @@ struct pbft_result {
  * @count: requests in it
  * @results: one for each request of the batch, in order
  *
- * Call this once for each APPLY and TENTATIVE, in their order, even if the batch is to be undone.
+ * Call this once for each PBFT_OUT_APPLY and PBFT_OUT_TENTATIVE, in their order, even if the batch
+ * is to be undone.
  * Return: 0; -EINVAL for any other call, in which case the host must call pbft_stop().
  */
 int pbft_executed(struct pbft_core *core, u64 now, u64 seq,
@@ -466,7 +468,7 @@ enum pbft_out_type {
 	PBFT_OUT_EVENT,
 	/* Run the read that pbft_out_read() decodes. The host may drop this output. */
 	PBFT_OUT_READ,
-	PBFT_OUT_TENTATIVE,	/* as APPLY, but it may have to be undone */
+	PBFT_OUT_TENTATIVE,	/* like PBFT_OUT_APPLY, but the batch may have to be undone */
 	PBFT_OUT_UNDO,		/* roll back the last, tentative batch, at head.seq */
 };
 
@@ -512,25 +514,29 @@ enum pbft_event {
 	PBFT_EV_EVIDENCE,	/* replica @client has sent contradictory messages */
 	PBFT_EV_FORGOT,		/* rollback: peers saw votes that the journal lacks */
 	PBFT_EV_STOPPED,	/* the replica has stopped; pbft_status.reason says why */
-	PBFT_EV_DIFFERS,	/* replica @client has other settings: pbft_differs() */
+	PBFT_EV_DIFFERS,	/* a setting of replica @client differs: pbft_differs() */
 	PBFT_EV_MAX
 };
 
 struct pbft_out {
 	u8 type;		/* enum pbft_out_type */
-	u8 auth;		/* SEND: how the host must authenticate @buf (enum pbft_auth) */
-	u8 code;		/* PERSIST: enum pbft_persist; EVENT: enum pbft_event */
-	/* PERSIST: a copy of an earlier record, made by journal compaction. */
+	u8 auth;		/* PBFT_OUT_SEND: how to authenticate @buf (enum pbft_auth) */
+	/* For PBFT_OUT_PERSIST an enum pbft_persist, for PBFT_OUT_EVENT an enum pbft_event. */
+	u8 code;
+	/* PBFT_OUT_PERSIST: this is a copy of an earlier record, made by journal compaction. */
 	bool again;
-	u32 client;		/* SEND: client id, or 0 for replicas; READ: the client */
+	/* The client of PBFT_OUT_SEND (0: send to replicas) or of PBFT_OUT_READ. */
+	u32 client;
 	/*
-	 * The host must hold this output back until the core's first @after PERSIST records are
+	 * The host must hold this output back until the core's first @after journal records are
 	 * durable.
 	 */
 	u64 after;
-	u64 to;			/* SEND, FETCH_STATE: set of replicas, never self */
+	/* PBFT_OUT_SEND, PBFT_OUT_FETCH_STATE: a set of replicas, which never includes us. */
+	u64 to;
 	u64 view;
-	struct pbft_log_head head;	/* APPLY, TENTATIVE: the position after this batch */
+	/* PBFT_OUT_APPLY, PBFT_OUT_TENTATIVE: the log position after this batch. */
+	struct pbft_log_head head;
 	struct pbft_digest digest;
 	struct pbft_buf *buf;	/* the host takes over this reference */
 	struct pbft_batch *batch;	/* the host takes over this reference */
@@ -555,8 +561,8 @@ static inline bool pbft_is_vote(const struct pbft_out *out)
  * @max: maximum number of outputs to take
  *
  * After each input, call this until it returns 0 before releasing the lock, and act on the outputs
- * afterwards. SENDs may be lost or reordered. APPLY, SNAPSHOT and FETCH_STATE must reach the
- * application in order, or not at all after an unbind.
+ * afterwards. Messages (PBFT_OUT_SEND) may be lost or reordered. PBFT_OUT_APPLY, PBFT_OUT_SNAPSHOT
+ * and PBFT_OUT_FETCH_STATE must reach the application in order, or not at all after an unbind.
  */
 unsigned int pbft_ready(struct pbft_core *core, struct pbft_out *out,
 			unsigned int max);
@@ -589,8 +595,10 @@ struct pbft_counters {
 	u64 proofs;		/* batches committed because f + 1 peers sent COMMITTED */
 	u64 state_fetches;
 	u64 evidence;
-	u64 out_dropped;	/* SENDs dropped: no memory, or the outbox was full */
-	/* PRE-PREPAREs that waited for their requests to arrive or be attested. */
+	u64 out_dropped;	/* messages not sent: no memory, or the outbox was full */
+	/*
+	 * PRE-PREPAREs that waited for their requests to arrive, or for peers to authenticate them.
+	 */
 	u64 held;
 	u64 clock_refused;	/* PRE-PREPAREs refused for a timestamp too far from our clock */
 	u64 reads;		/* READs answered from the current state, without ordering */

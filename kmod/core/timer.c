@@ -14,7 +14,8 @@ static bool window_full(const struct pbft_core *c)
 
 /*
  * Have we recently received messages from a quorum, so that a view change can succeed? A replica
- * that is cut off, or up before the others, would leave the view alone and could not return.
+ * that is cut off, or up before the others, would be the only one to leave the view, and could not
+ * return to it.
  */
 static bool quorum_reachable(const struct pbft_core *c)
 {
@@ -30,7 +31,7 @@ static struct pbft_client *oldest_waiting(const struct pbft_core *c)
 
 /*
  * Does our own application lag behind the committed batches? Then it is the likely cause of a
- * timeout, and we do not suspect the primary. This excuse ends once the application has been silent
+ * timeout, and we do not suspect the primary. This holds only until the application has been silent
  * for t_max, or a client has waited that long.
  */
 static bool app_is_behind(const struct pbft_core *c)

@@ -10,10 +10,11 @@
  * daemon that binds again. Datagrams and READs (best_effort.c) never delay tasks. The notifications
  * REVALIDATE and REKEYED do not come from the core, and are sent at once.
  *
- * The head of the queue has one owner at a time: the work item, unless daemon.in_place is set. That
- * flag changes under the instance's lock, and is set only when there is a single task, so that the
- * work item cannot be holding one. Code that finds it set leaves the queue alone, and the code that
- * clears it wakes the work item for the tasks queued meanwhile.
+ * The head of the queue has one owner at a time: the softirq that is sending it while
+ * daemon.in_place is set, and otherwise the work item. That flag changes under the instance's lock,
+ * and is set only when there is a single task, so that the work item cannot be holding one. Code
+ * that finds it set leaves the queue alone, and the code that clears it wakes the work item for the
+ * tasks queued meanwhile.
  *
  * A daemon with a ring receives tasks, READs and datagrams through it, written under the lock. Only
  * a task that is too large for the ring is left to the work item, while daemon.announced is set.

@@ -90,13 +90,13 @@ static inline bool pbft_daemon_is(const struct pbft_instance *inst, u32 portid)
 
 /*
  * Ask the daemon for a proactive recovery. Return 0, -ENETDOWN, -ESHUTDOWN if the instance has
- * stopped, -ENOTCONN if no daemon is bound, or -EALREADY if a recovery is running.
+ * stopped, -ENOTCONN if no daemon is bound, or -EALREADY if one is already running.
  */
 int pbft_recovery_request(struct pbft_instance *inst);
-/* Under inst->lock: record the progress that the daemon reports for its recovery. */
+/* Under inst->lock: record the progress that the daemon reports for its proactive recovery. */
 void pbft_recovery_report(struct pbft_instance *inst, struct pbft_core *core,
 			  const struct pbft_recovery_report *r);
-/* Under inst->lock: the daemon is unbinding, so mark a running recovery as given up. */
+/* Under inst->lock: the daemon is unbinding, so mark a running proactive recovery as given up. */
 void pbft_recovery_lost(struct pbft_instance *inst, struct pbft_core *core);
 
 #endif /* PBFT_DAEMON_DELIVER_H */

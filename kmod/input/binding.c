@@ -113,8 +113,8 @@ int pbft_daemon_init(struct pbft_instance *inst)
 {
 	/*
 	 * Size the daemon's queue for the worst case. The core emits no batch beyond its window,
-	 * but a state transfer may move the window once while the daemon is slow, and SNAPSHOT and
-	 * DISCARD messages lie between the batches.
+	 * but a state transfer may move the window once while the daemon is slow, and the queue
+	 * also holds PBFT_OUT_SNAPSHOT and PBFT_OUT_DISCARD between the batches.
 	 */
 	u32 places = roundup_pow_of_two(4 * inst->conf.core.l + 64);
 	struct pbft_daemon *d = &inst->daemon;

@@ -57,8 +57,8 @@ int pbft_recovery_request(struct pbft_instance *inst)
 		err = -EALREADY;
 	if (!err) {
 		/*
-		 * mark the recovery as running before the daemon reports it, because the caller may
-		 * poll the status at once
+		 * mark the proactive recovery as running before the daemon reports it, because the
+		 * caller may poll the status at once
 		 */
 		pbft_recovery_report(inst, core, &begun);
 		d->revalidate = true;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Handles messages from the daemon: BIND, execution results, state digests, the progress of a state
- * transfer or recovery, and datagrams for other daemons. If the daemon sends an invalid answer, its
- * state can no longer be trusted, so the instance stops and reports the reason.
+ * transfer or proactive recovery, and datagrams for other daemons. If the daemon sends an invalid
+ * answer, its state can no longer be trusted, so the instance stops and reports the reason.
  */
 #include <linux/slab.h>
 #include "daemon/answer.h"
@@ -458,7 +458,7 @@ static u32 number(const struct nlattr *attr)
 	return attr ? nla_get_u32(attr) : 0;
 }
 
-/* Parse the daemon's report on a recovery. The netlink policy has validated each attribute. */
+/* Parse a report on a proactive recovery. The netlink policy has validated each attribute. */
 static int recovery_parse(struct genl_info *info, struct pbft_recovery_report *r)
 {
 	struct nlattr *nest = info->attrs[PBFT_A_RECOVERY];

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Key generations. A node that rotates its keys switches to the next generation between two
- * messages, and receivers already have that key. They follow only on authentic messages and only
- * forwards, and drop the old generation after a grace period for messages in flight. A receiver
- * that has had no message from a node yet accepts any generation in the first one.
+ * messages, and receivers already have that key. A receiver switches only on an authentic message
+ * and only to a newer generation, and drops the old generation after a grace period for messages in
+ * flight. A receiver that has had no message from a node yet accepts any generation in the first
+ * one.
  */
 #include <linux/err.h>
 #include "instance.h"

@@ -165,7 +165,9 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	core = pbft_lock_core(inst, &now);
 	if (core) {
 		pbft_monitor_received(inst->monitor, now, rx->head.sender);
-		/* Let the core collect requests into one batch, until input/burst.c ends that. */
+		/*
+		 * Let the core collect requests for one batch, until input/burst.c ends the burst.
+		 */
 		pbft_burst_begin(core);
 		if (rx->head.type == PBFT_READ && rx->skb)
 			pbft_gso_read_from(inst, rx->head.sender, udp_hdr(rx->skb)->source);

@@ -10,8 +10,8 @@
  * The daemon may refuse a client that the core still knows. So the cache serves a client only if it
  * holds a special entry for that client, a permit. A client gets its permit when the daemon gives
  * it a cacheable answer, or names it in a result that the daemon offers unasked (PBFT_A_ENTRIES).
- * Only a permit of the second kind is valid for packed READs, because only a daemon that offers
- * results supports packing.
+ * Only a permit from an offered result also covers packed READs (several operations in one),
+ * because only a daemon that offers results supports packing.
  *
  * The offered results are mostly values that were just written. Until they are read they may fill
  * only half of the cache, so that a stream of writes does not evict the results that are in use.

@@ -3,8 +3,8 @@
  * The replay filter: a hash table of the AEAD tags of recently accepted datagrams. Tags are
  * pseudorandom, so one word of a tag selects the bucket and another is stored. A bucket evicts its
  * oldest entry first. A fresh datagram is mistaken for a replay with probability 2^-30. A node with
- * a key can choose its own tags. It can thus evict entries, or have a datagram dropped that it has
- * seen on its way, both of which the network can achieve too.
+ * a key can choose its own tags. It can thus evict entries, or make us drop a datagram that it has
+ * seen in transit. That is no worse than a network that duplicates or loses datagrams.
  *
  * CPUs share the table without a lock. A race loses an entry, which only passes a replay on to the
  * protocol, as for a datagram that the filter has forgotten.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * GSO batches: messages of one length to the same replicas pass the network stack as one packet.
+ * With GSO, messages of equal length to the same replicas pass through the network stack as one
+ * packet.
  *
  * Such messages occur only while several batches are in flight. During that time, PRE-PREPAREs and
  * votes are queued for a bottom-half work item. It runs when the softirq has processed the

@@ -5,7 +5,7 @@
 
 #include "instance.h"
 
-/* Under inst->lock: return a queue slot for this SEND, or NULL if it must be sent at once. */
+/* Under inst->lock: return a queue slot for message @out, or NULL if it must be sent at once. */
 struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out);
 /* Under inst->lock: the core is about to get a READ of @client from the source port @port. */
 void pbft_gso_read_from(struct pbft_instance *inst, u32 client, __be16 port);

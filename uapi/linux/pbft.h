@@ -66,12 +66,15 @@ enum pbft_cmd {
 	 * PBFT_A_SEQ, PBFT_A_FETCH_DONE and PBFT_A_FETCH_TOTAL.
 	 */
 	PBFT_CMD_FETCH_PROGRESS,
-	/* administration: ask the daemon to rotate its keys and verify its state */
+	/*
+	 * administration: start a proactive recovery (the daemon rotates keys, verifies its state)
+	 */
 	PBFT_CMD_RECOVER,
-	/* kernel to daemon: start the recovery that PBFT_CMD_RECOVER has requested */
+	/* kernel to daemon: start the proactive recovery that PBFT_CMD_RECOVER has requested */
 	PBFT_CMD_REVALIDATE,
 	/*
-	 * daemon to kernel: progress of a recovery, which GET reports; PBFT_A_SEQ, PBFT_A_RECOVERY
+	 * daemon to kernel: the progress of a proactive recovery, which GET then reports. Has
+	 * PBFT_A_SEQ and PBFT_A_RECOVERY.
 	 */
 	PBFT_CMD_RECOVERY,
 	/* kernel to daemon: answer PBFT_A_REQUEST from the current state, without ordering it */
@@ -148,8 +151,10 @@ enum pbft_attr {
 	PBFT_A_CHECKPOINT,	/* u64: this replica's latest checkpoint */
 	PBFT_A_CHECKPOINT_DIGEST,	/* 32 bytes: state digest at PBFT_A_CHECKPOINT */
 	PBFT_A_FETCH_TARGET,	/* u64: the checkpoint that a state transfer is fetching */
-	PBFT_A_RECOVER_POINT,	/* u64: a recovering replica awaits this stable checkpoint */
-	PBFT_A_RECOVER_VIEW,	/* u64: the lowest view in which a recovering replica may vote */
+	/* u64: a replica that lost its state may vote again once this checkpoint is stable. */
+	PBFT_A_RECOVER_POINT,
+	/* u64: the lowest view in which a replica that lost its state may vote again. */
+	PBFT_A_RECOVER_VIEW,
 	PBFT_A_PENDING,		/* u32: number of pending client requests */
 	PBFT_A_MEMORY,		/* u64: bytes of requests and batches held */
 	PBFT_A_COUNTER,		/* nested, repeated: PBFT_COUNTER_A_* */
@@ -318,7 +323,7 @@ enum pbft_recovery_attr {
 };
 
 enum pbft_recovery_state {
-	PBFT_RECOVERY_NONE,	/* no recovery has run since the instance was created */
+	PBFT_RECOVERY_NONE,	/* no proactive recovery since the instance was created */
 	PBFT_RECOVERY_RUNNING,
 	PBFT_RECOVERY_DONE,	/* it completed, whether or not it found damage */
 	PBFT_RECOVERY_GIVEN_UP,	/* timed out, or the daemon unbound */
@@ -466,11 +471,11 @@ struct pbft_nl_seen {
 	__u64 age;		/* ns since the REPORT arrived; all bits set: none has */
 	__u64 delay;		/* ns from our query to the arrival of the REPORT */
 	__s64 clock_ahead;	/* ns by which the replica's clock is ahead of ours */
-	/* Membership epoch of this replica's last datagram that we dropped. */
+	/* Membership epoch in the last datagram from the other replica that we dropped. */
 	__u32 epoch;
 	/*
-	 * Why we last dropped a datagram from this replica; 0 if we have dropped none since its
-	 * last authentic message.
+	 * Why we last dropped a datagram from the other replica; 0 if we have dropped none since
+	 * its last authentic message.
 	 */
 	__u8 refused;
 	__u8 authentic;		/* 0: the REPORT failed authentication, and may be forged */

@@ -57,8 +57,9 @@ bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch
 
 /*
  * The membership change became final in batch @c. End the epoch at a checkpoint at least
- * pbft_logged_lead() batches after @c. Replicas may promise clients that many batches ahead that
- * their requests will execute, and those promises must be kept.
+ * pbft_logged_lead() batches after @c. Replicas send LOGGED replies, which promise that a request
+ * will execute, up to that many batches ahead of execution, so those batches must still belong to
+ * the epoch.
  */
 u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k)
 {

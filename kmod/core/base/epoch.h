@@ -20,8 +20,8 @@ struct pbft_epoch_side {
 };
 
 /*
- * The total weight of the voters that one membership change may remove. The limit ensures that a
- * correct replica remains that has the old epoch's final state and has signed it.
+ * Return the largest total weight of voters that one membership change may remove. Within this
+ * limit, at least one remaining correct replica has the old epoch's final state and has signed it.
  */
 u32 pbft_epoch_may_leave(const struct pbft_config *cfg);
 /* May one membership change remove all the voters in @leavers? See pbft_epoch_may_leave(). */
@@ -53,14 +53,15 @@ bool pbft_epoch_executes(u64 end, u64 seq);
 /* May the application answer a READ from the state after batch @seq? */
 bool pbft_epoch_reads(u64 end, u64 seq);
 /*
- * May the daemon, whose undamaged state is at batch @at, fetch the state at @target as the core
- * asks? It may not if it has meanwhile executed and signed the epoch's last batch, @end, and
- * @target is older. After a refusal the core eventually asks for a newer state.
+ * The core asks the daemon to fetch the state at batch @target. May the daemon do so, if its own
+ * undamaged state is at batch @at? It must refuse if it has already executed and signed the epoch's
+ * last batch, @end, and @target is older than @end. After a refusal the core eventually asks for a
+ * newer state.
  */
 bool pbft_epoch_fetches(u64 end, u64 at, u64 target);
 /*
  * Return the last batch whose clients may get a reply before execution (see pbft_allow_logged()).
- * @room is the last batch for which the application has storage space. It is capped at @end, the
+ * That is @room, the last batch for which the application has storage space, but at most @end, the
  * epoch's last batch, because later batches never execute.
  */
 u64 pbft_epoch_logged_limit(u64 end, u64 room);

@@ -46,8 +46,8 @@ u32 pbft_frag_count(u32 mtu, u32 len);
  * retransmission gets the same id, so that fragments of both transmissions can be combined.
  *
  * The id is taken from the MACs at the end of the message. They cover all of it, and only the
- * sender can make them collide. Two MACs are used, because one may be the sender's own entry in an
- * authenticator, which is empty.
+ * sender can make them collide. Two MACs are used, because in an authenticator one of them may be
+ * the sender's own entry, which is empty.
  */
 #define PBFT_FRAG_ID_FROM	(2u * PBFT_MAC_LEN)
 u64 pbft_frag_id(const void *msg, u32 len);

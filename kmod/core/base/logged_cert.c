@@ -3,9 +3,9 @@
 #include "logged_cert.h"
 
 /*
- * A reply that refuses the operation does not count. Otherwise Byzantine replicas could combine
- * their LOGGED replies with a correct replica's "out of space" error to make the client believe
- * that the operation succeeds.
+ * A reply that reports an error does not count as a promise that the operation will execute.
+ * Otherwise Byzantine replicas could combine their LOGGED replies with a correct replica's "out of
+ * space" error to make the client believe that the operation succeeds.
  */
 static bool is_accepted(const struct pbft_timed_vote *w)
 {

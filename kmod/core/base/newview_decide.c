@@ -178,9 +178,10 @@ static u64 member(const struct pbft_vcset *s, u32 i)
  * The replicas in @hold list the same digest for checkpoint @seq. Do the VIEW-CHANGEs in @s prove
  * that this digest is the stable one?
  *
- * Only senders whose low water mark equals @seq know the stable digest. One with a lower mark may
- * list that of a damaged state. Older releases may omit the digest at their mark. If no sender
- * lists it, it is enough that f + 1 marks have reached @seq.
+ * Only senders whose low water mark equals @seq know the stable digest. A sender with a lower mark
+ * may list the digest of a damaged state. Older releases may omit the digest at their own mark. So
+ * if no sender with its mark at @seq lists a digest for @seq, it is enough that the marks of f + 1
+ * senders have reached @seq.
  */
 static bool base_stable(const struct pbft_vcset *s, u64 seq, u64 hold)
 {
@@ -260,8 +261,9 @@ static bool in_sn(const struct pbft_view_change *vc, u64 seq)
 }
 
 /*
- * Condition A1 of the paper: no replica of some quorum has prepared anything that conflicts with
- * (@d, @view) at @seq, that is, any batch in a later view or another digest in @view.
+ * Condition A1 of the paper: there is a quorum in which no replica has prepared anything that
+ * conflicts with (@d, @view) at @seq, that is, any batch in a later view or another digest in
+ * @view.
  */
 static bool cond_a1(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d, u64 view)

@@ -15,7 +15,7 @@ struct pbft_vcset {
 	const struct pbft_voters *voters;
 	u32 k, l;
 	u32 count;
-	/* All valid, and each from a different replica. */
+	/* The VIEW-CHANGEs. All are valid, and each is from a different replica. */
 	const struct pbft_view_change *vc[PBFT_N_MAX];
 };
 
@@ -24,7 +24,7 @@ struct pbft_vcset {
  *
  * All its arrays must be sorted and of bounded length, and name only views below the new one. The
  * prepared (P) and pre-prepared (Q) entries must lie within (h, h + L]. A sequence number has at
- * most one P entry, which needs a matching Q entry, and PBFT_Q_RING distinct Q entries.
+ * most PBFT_Q_RING distinct Q entries and at most one P entry, which must match a Q entry.
  */
 bool pbft_vc_valid(const struct pbft_view_change *vc, u32 k, u32 l);
 

@@ -104,7 +104,7 @@ static inline u32 pbft_packed_check(const void *op, u32 len)
 	return len ? 0 : p->count;
 }
 
-/* Return how many of its client's operations a request stands for. This is only for statistics. */
+/* Return the number of operations in request @m (several if it is packed), for statistics. */
 static inline u32 pbft_request_ops(const struct pbft_request *m)
 {
 	const u32 len = le32_to_cpu(m->op_len);

@@ -29,7 +29,7 @@ const struct pbft_voters *pbft_voters_init(struct pbft_voters *v, const struct p
 
 /* The default of cfg->f: the most weight that may fail under its fault model and weights. */
 u32 pbft_default_faults(const struct pbft_config *cfg);
-/* Return how many members of @set, at most, fit within a total voting weight of @weight. */
+/* Return the size of the largest subset of @set whose total voting weight is at most @weight. */
 u32 pbft_most_within(const struct pbft_voters *v, u64 set, u32 weight);
 /*
  * Return the largest k for which every choice of k members of @set has a total voting weight of at

@@ -30,7 +30,7 @@ enum pbft_report_kind {
 #define PBFT_RPF_WEIGHTED	0x400	/* replica_keys includes pbft_weight_checksum() */
 #define PBFT_RPF_OPEN		0x800	/* the cluster file enables OpenClients */
 
-/* Settings from the cluster file. The first two count its replica and client sections. */
+/* Settings from the cluster file. The first two are the numbers of replicas and of clients. */
 enum pbft_setting {
 	PBFT_SET_REPLICAS,
 	PBFT_SET_CLIENTS,

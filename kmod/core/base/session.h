@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Client sessions: exactly once, in the client's own order.
+ * Client sessions ensure that each operation executes exactly once, in the client's own order.
  *
  * Pure functions on one client's record. The record belongs to the application
  * state: it is stored, digested and transferred with it, in the transaction

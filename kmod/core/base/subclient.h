@@ -28,8 +28,8 @@
 #define PBFT_LEASE_NS		30000000000ULL
 #define PBFT_HELLO_BUSY		((u64)S64_MAX)
 /*
- * A client detects replicas that lack sub-client support by a HELLO with this session number and a
- * machine id. Only such older replicas answer it.
+ * To detect replicas of older releases, which lack sub-client support, a client sends a HELLO with
+ * this session number and a machine id. Only those replicas answer it.
  */
 #define PBFT_HELLO_PROBE	1
 

@@ -47,7 +47,9 @@ enum pbft_type {
 	PBFT_HELLO_ACK,
 	PBFT_READ,		/* client -> replica: a read that is not ordered */
 	PBFT_READ_REPLY,
-	/* Tells a peer the highest count of journal records that it has reported to us. */
+	/*
+	 * Tells a peer the highest journal record count that it has reported: see rollback_check.c.
+	 */
 	PBFT_HEARD,
 	PBFT_PREPARE_EARLY,	/* a PREPARE sent before its journal record is durable */
 	PBFT_REPORT,		/* replica health, for operators: report.h */

@@ -30,12 +30,12 @@ struct pbft_monitor_peer {
 	u64 heard;		/* time of the peer's last authentic message */
 	/* When we last rejected a message from it; an authentic one resets this to 0. */
 	u64 refused;
-	/* When we last answered a health query from it that we had rejected. */
+	/* When we last sent this peer our REPORT although we had rejected its health query. */
 	u64 hinted;
-	u64 faulty;		/* when it last equivocated */
+	u64 faulty;		/* when this peer last sent contradictory messages */
 	u64 answered;		/* when its last REPORT arrived; 0: never */
 	u64 question;		/* when we sent the last health query that this peer answered */
-	/* Health queries that we have sent it since the last one that it answered. */
+	/* Health queries that we have sent to this peer since its last answer. */
 	u32 unanswered;
 	/*
 	 * How many health queries this peer has sent us since its last full-MTU test datagram

@@ -184,11 +184,6 @@ static struct pbft_buf *build_report(struct pbft_monitor *w, const struct pbft_c
 	return buf;
 }
 
-/*
- * A health query carries its send time plus this random salt in its seq field, so that answers to
- * queries from before a restart do not match.
- */
-
 /* A query's seq is its time plus this salt, so that answers from before a restart do not match. */
 static u64 salt(const struct pbft_monitor *w)
 {
@@ -260,8 +255,8 @@ void pbft_report_recv(struct pbft_monitor *w, const struct pbft_core *c, u64 now
 }
 
 /*
- * Handle a datagram that we dropped for reason @drop. It may be a health REPORT. Two replicas that
- * reject each other's messages still exchange those, between their configured addresses. Such a
+ * Handle a datagram that we dropped for reason @drop. It may be a health REPORT: two replicas that
+ * reject each other's messages still exchange REPORTs, between their configured addresses. Such a
  * REPORT cannot be authenticated, but it shows an operator which setting or key differs.
  */
 void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *c, u64 now,

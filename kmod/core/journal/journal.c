@@ -20,9 +20,9 @@ u64 pbft_journal_backlog(const struct pbft_config *cfg)
 }
 
 /*
- * Size the journal for the worst case: half of the ring is used, and the most records allowed
- * (pbft_journal_backlog()) wait to be written. While they are written, as many arrive again. Then
- * compaction copies all pre-prepared batches, up to PBFT_Q_RING for each sequence number.
+ * Size the journal for the worst case: half of the ring is used, and a full backlog of records
+ * (pbft_journal_backlog()) waits to be written. While it is written, a second full backlog arrives.
+ * Then compaction copies all pre-prepared batches, up to PBFT_Q_RING for each sequence number.
  */
 u64 pbft_journal_need(const struct pbft_config *cfg)
 {
@@ -158,9 +158,9 @@ int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce)
 	j->used = sizeof(struct frame_disk);
 	/*
 	 * The order matters if we crash. First invalidate the superblocks, because the new journal
-	 * may overwrite the frames that show that records were lost. Then write the FORGOT record,
-	 * and only then the new superblocks. Otherwise the journal could look as if the replica had
-	 * never voted.
+	 * may overwrite the frames that show that records were lost. Then write PBFT_REC_FORGOT,
+	 * which says that votes are missing, and only then the new superblocks. Otherwise the
+	 * journal could look as if the replica had never voted.
 	 */
 	err = pbft_super_invalidate(j) ?: pbft_journal_append(j, &forgot) ?: pbft_journal_sync(j);
 	return err ?: pbft_super_write_both(j);

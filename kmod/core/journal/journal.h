@@ -12,9 +12,10 @@
  * that would cross the end of the ring is written at its start instead. The superblock gives the
  * position at which replay begins.
  *
- * The chain ends where writing stopped. Each frame records how much was durable when it was
- * written. If a frame beyond the end records a later position, the device has lost acknowledged
- * writes, and some votes are missing from the journal.
+ * The chain ends where writing stopped. Each frame records up to which position the journal was
+ * durable when that frame was written. If a frame beyond the end of the chain records a position
+ * after that end, the device has lost acknowledged writes, and some votes are missing from the
+ * journal.
  *
  * Old records are not removed individually. When half of the ring is used, compaction writes all
  * live records again (pbft_persist_all()), and replay begins there from then on.
@@ -150,8 +151,8 @@ int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce);
  * @why: set to an error message on failure
  *
  * A power cut leaves either the old journal or the new one. A journal of this epoch or a later one
- * is left unchanged. A journal with damaged superblocks may have been of such an epoch, so its
- * replacement records FORGOT.
+ * is left unchanged. A journal with damaged superblocks may have belonged to such an epoch, so its
+ * replacement records that votes may be missing (PBFT_REC_FORGOT).
  *
  * Return: 0; -EINVAL: @start is not a checkpoint; or as pbft_journal_open().
  */
@@ -160,9 +161,9 @@ int pbft_journal_begin(const struct pbft_config *cfg, const struct pbft_epoch_st
 		       const char **why);
 
 /*
- * Append a PERSIST. It is written when its frame is full or by pbft_journal_flush(), and is durable
- * after pbft_journal_sync(). Return: 0; -ENOSPC: the ring is full; or an I/O error, after which
- * nothing more may be written.
+ * Append the record in @out, a PBFT_OUT_PERSIST. It is written when its frame is full or by
+ * pbft_journal_flush(), and is durable after pbft_journal_sync(). Return: 0; -ENOSPC: the ring is
+ * full; or an I/O error, after which nothing more may be written.
  */
 int pbft_journal_append(struct pbft_journal *j, const struct pbft_out *out);
 int pbft_journal_flush(struct pbft_journal *j);

@@ -39,9 +39,9 @@ static u32 counted_bytes(const struct pbft_output_queue *g, const struct pbft_ou
 }
 
 /*
- * Can the journal flush for this record be deferred? PRE_PREPARED and EARLY records belong to votes
- * that may be sent before they are durable (early_vote.c). They are flushed when a later output
- * depends on them.
+ * Can the journal flush for this record be deferred? PBFT_REC_PRE_PREPARED and PBFT_REC_EARLY
+ * belong to votes that may be sent before they are durable (early_vote.c). They are flushed when a
+ * later output depends on them.
  */
 static bool can_wait(const struct pbft_out *out)
 {
@@ -79,9 +79,9 @@ bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 	bool lossy = out->type == PBFT_OUT_SEND;
 
 	/*
-	 * Drop a SEND once less than 3/8 of the ring is free. The rest is reserved for outputs that
-	 * must not be lost: 1/8 for those of one call into the core, and 1/4 for a journal
-	 * compaction (pbft_persist_all()).
+	 * Drop an outgoing message (PBFT_OUT_SEND) once less than 3/8 of the ring is free. The rest
+	 * is reserved for outputs that must not be lost: 1/8 for those of one call into the core,
+	 * and 1/4 for a journal compaction (pbft_persist_all()).
 	 */
 	if (!room || (lossy && room < g->cap / 8 * 3)) {
 		pbft_out_release(out);
@@ -105,7 +105,7 @@ bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out)
 
 /*
  * Is this queue entry unused? An entry that was cancelled or released out of order is turned into a
- * SEND without a buffer.
+ * PBFT_OUT_SEND without a buffer.
  */
 static bool is_void(const struct pbft_out *o)
 {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The output-commit queue holds back the core's outputs in hosts that have a journal. Each output
- * states how many PERSISTs must be durable before it is released (pbft_out.after). So no COMMIT,
- * delivery or reply depends on anything that a crash could undo, although the core counts its own
- * votes at once. A PRE-PREPARE or PREPARE waits for its own record or, as an early vote, only for
- * the EARLY record that covers it (early_vote.c).
+ * states how many journal records must be durable before it is released (pbft_out.after). So no
+ * COMMIT, delivery or reply depends on anything that a crash could undo, although the core counts
+ * its own votes at once. A PRE-PREPARE or PREPARE either waits for its own record, or is sent
+ * early: then it waits only for the PBFT_REC_EARLY record that permits this (early_vote.c).
  *
  * An output that waits for nothing is released at once. The others are released in order, except
  * that outputs for the application or a client may overtake messages to other replicas.
@@ -53,22 +53,23 @@ void pbft_output_queue_exit(struct pbft_output_queue *g);
  */
 bool pbft_output_queue_open(const struct pbft_output_queue *g);
 
-/* May @out, just taken from the core, bypass the queue? A PERSIST never may. */
+/* May @out, just taken from the core, bypass the queue? A PBFT_OUT_PERSIST never may. */
 bool pbft_output_queue_may_skip(struct pbft_output_queue *g, const struct pbft_out *out);
 /*
- * Queue @out and take over its references. A SEND may be dropped if the queue is too full. Return
- * false if any other output was dropped; the instance must then stop.
+ * Queue @out and take over its references. A PBFT_OUT_SEND may be dropped if the queue is too full.
+ * Return false if any other output was dropped; the instance must then stop.
  */
 bool pbft_output_queue_put(struct pbft_output_queue *g, struct pbft_out *out);
 /*
- * Dequeue the next output that may be released, and pass its references to the caller. PERSISTs are
- * returned too, once they are durable. Return false if there is none.
+ * Dequeue the next output that may be released, and pass its references to the caller. Journal
+ * records (PBFT_OUT_PERSIST) are returned too, once they are durable. Return false if there is
+ * none.
  */
 bool pbft_output_queue_next(struct pbft_output_queue *g, struct pbft_out *out);
 
 /*
- * Take the next PERSISTs to write, in order, with new references for the caller. Return how many.
- * Pass *@upto to pbft_output_queue_durable() once they are durable.
+ * Take the next journal records (PBFT_OUT_PERSIST) to write, in order, with new references for the
+ * caller. Return how many. Pass *@upto to pbft_output_queue_durable() once they are durable.
  */
 u32 pbft_output_queue_take(struct pbft_output_queue *g, struct pbft_out *outs, u32 max, u64 *upto);
 void pbft_output_queue_durable(struct pbft_output_queue *g, u64 upto);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Encodes the core's PERSIST outputs as journal records, and decodes them for pbft_restore(). */
+/* Encodes PBFT_OUT_PERSIST outputs as journal records, and decodes them for pbft_restore(). */
 #include "core/internal.h"
 #include "record.h"
 

@@ -25,7 +25,7 @@ struct pbft_record_disk {
 #define PBFT_RECORD_MAX	(sizeof(struct pbft_record_disk) + PBFT_MSG_MAX + \
 			 PBFT_N_MAX * PBFT_MAC_LEN)
 
-/* Return the encoded size in bytes of the PERSIST output @out. No lock is needed. */
+/* Return the encoded size in bytes of @out, a PBFT_OUT_PERSIST. No lock is needed. */
 u32 pbft_record_size(const struct pbft_wire_id *id, const struct pbft_out *out);
 
 /* Write the record of @out, pbft_record_size() bytes, to @dst for replica @self. No lock needed. */

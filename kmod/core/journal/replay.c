@@ -75,8 +75,8 @@ static void track_copy(const struct pbft_journal *j, struct copies *c,
 		return;
 	}
 	/*
-	 * Return unless a compaction began to copy the live records here. Such a copy starts a new
-	 * frame with a record of one of the two types below. The journal itself starts in the same
+	 * Only the first record of a compaction's copy is of interest. Such a copy starts a new
+	 * frame with PBFT_REC_REMEMBERS or PBFT_REC_FORGOT. The journal itself starts in the same
 	 * way, so exclude its first record.
 	 */
 	if (!begins_frame || j->end == j->start ||
@@ -134,9 +134,9 @@ static int frame_records(struct pbft_journal *j,
 
 /*
  * Return -EUCLEAN if the device has lost writes that were synced. Each frame records how much of
- * the journal was durable when it was written. So search beyond the last readable frame for one
- * that records more than we could read. Old frames from earlier passes over the ring do not match,
- * because their positions are lower.
+ * the journal was durable when it was written. So search beyond the last readable frame for a frame
+ * whose durable position lies beyond what we could read. Old frames from earlier passes over the
+ * ring do not match, because their positions are lower.
  */
 static int lost_records(struct pbft_journal *j)
 {

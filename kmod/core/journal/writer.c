@@ -320,7 +320,7 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 		return -ENOMEM;
 	d->shown.size = d->journal.size;
 	/*
-	 * If the journal was damaged, or is asynchronous, first write a FORGOT record, which says
+	 * If the journal was damaged, or is asynchronous, first write PBFT_REC_FORGOT, which says
 	 * that votes may be missing. Without it a crash could leave an empty journal, and the
 	 * replica would believe that it has never voted.
 	 */
@@ -345,8 +345,8 @@ int pbft_durable_down(struct pbft_durable *d, bool remembers)
 		err = append_marker(d, PBFT_REC_REMEMBERS);
 	else if (!err && d->journal.version >= PBFT_JOURNAL_EARLY)
 		/*
-		 * Mark a clean shutdown, by an EARLY record with sequence number 0. It says that
-		 * all our votes are in the journal.
+		 * Mark a clean shutdown, by a PBFT_REC_EARLY record with sequence number 0. It says
+		 * that all our votes are in the journal.
 		 */
 		err = append_marker(d, PBFT_REC_EARLY);
 	return err ? err : pbft_journal_sync(&d->journal);

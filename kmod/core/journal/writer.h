@@ -8,10 +8,10 @@
  * record falls as the load rises.
  *
  * Without @async, no output is released before the records that it depends on are durable. With
- * @async, only records are queued, and a crash may lose records that other replicas rely on. So the
- * writer marks the journal as incomplete at startup, and only pbft_durable_down() clears that mark.
- * Without @async only early votes (early_vote.c) can be lost, and pbft_durable_down() records that
- * none was.
+ * @async, outputs do not wait for the journal, and a crash may lose records that other replicas
+ * rely on. So the writer marks the journal as incomplete at startup, and only pbft_durable_down()
+ * clears that mark. Without @async a crash can lose only the votes that are sent before they are
+ * durable (early_vote.c), and pbft_durable_down() records that none was lost.
  */
 #ifndef PBFT_CORE_JOURNAL_WRITER_H
 #define PBFT_CORE_JOURNAL_WRITER_H

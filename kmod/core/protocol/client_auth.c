@@ -6,14 +6,14 @@
  * the correct primary is blamed (the "big MAC attack", Clement et al., NSDI 2009). Or it gives them
  * to one backup only. Then the primary cannot order the request that this backup waits for, and is
  * blamed again. So a backup that cannot authenticate a batch names the responsible clients in a
- * NACK. A client becomes suspected if f + 1 replicas have named it, or if its request has outlasted
- * two views.
+ * NACK. A client becomes suspected of sending bad MACs if f + 1 replicas have named it, or if its
+ * request has outlasted two views.
  *
- * A request of a suspected client counts only when 2f + 1 replicas report that they could
- * authenticate it (ENDORSE). Only then does the primary propose it, and do backups wait for it.
- * Endorsements from f + 1 replicas substitute for a MAC that is invalid here. The client is trusted
- * again after a number of operations that doubles each time. A correct client of correct primaries
- * is never suspected.
+ * The primary proposes a request of such a client, and backups start their timers for it, only once
+ * 2f + 1 replicas have reported (ENDORSE) that they could authenticate it. A replica whose own MAC
+ * in the request is invalid accepts f + 1 ENDORSEs instead. The client is trusted again after a
+ * number of operations, which doubles with each new suspicion. As long as the primaries are
+ * correct, a correct client is never suspected.
  */
 #include "core/internal.h"
 
@@ -21,8 +21,8 @@
 #define PROBATION_MAX	65536
 #define VIEWS_WAITED_MAX	2
 /*
- * Forget how many view changes a client has caused once it has caused none for this many times
- * t_max.
+ * Reset the count of view changes that a client has caused after EXPIRY_WINDOW * t_max without
+ * another one.
  */
 #define EXPIRY_WINDOW	60
 
@@ -49,7 +49,7 @@ static void begin_probation(struct pbft_core *c, struct pbft_client *cl)
 /*
  * Suspect @cl of sending bad MACs, because a client that shares its key has become suspected. All
  * users of a key share the blame, or a faulty client could repeat its attack under each of its
- * sub-client ids. Each of them becomes suspected with its next request.
+ * sub-client ids. Each of those ids becomes suspected when its next request arrives.
  */
 void pbft_suspect_inherit(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -304,8 +304,8 @@ void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt)
 	if (cl->suspected) {
 		pbft_endorse_request(c, cl, session, t, &m->digest, pkt->head.sender);
 		/*
-		 * the client's request timer runs only while one of its requests has enough
-		 * ENDORSEs
+		 * the request timer of a client that is suspected of bad MACs runs only while one
+		 * of its requests has enough ENDORSEs
 		 */
 		if (list_empty(&cl->wait_node) || !pbft_client_owed(c, cl))
 			pbft_client_wait(c, cl);

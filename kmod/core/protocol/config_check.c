@@ -15,8 +15,8 @@ struct setting {
 
 /*
  * The settings that a STATUS carries in its flags. CheckpointInterval K is encoded as K - 1, and
- * Window L as L / K. The others are sent unchanged. L / K is never 0, so 0 there means that the
- * sender reports no settings.
+ * Window L as L / K. The others are sent unchanged. L / K is never 0, so a 0 in that field means
+ * that the sender reports no settings.
  */
 static const struct setting settings[] = {
 	{ "CheckpointInterval", PBFT_STF_K, 10 },

@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Early votes are sent before they are durable, so that an operation waits for one flush, that of
- * its COMMIT, instead of three. Documentation/internals/protocol.rst, "One flush", shows why this
- * is safe and live.
+ * Early votes are PRE-PREPAREs and PREPAREs that are sent before their journal records are durable.
+ * An operation then waits for one journal flush, before the COMMIT, instead of three.
+ * Documentation/internals/protocol.rst, "One flush", shows why this is safe and live.
  *
  * A crash may lose the records of such votes. So a replica first records up to which sequence
- * number it may vote early (EARLY). If it finds that record after a restart, it does not vote in
- * that range in that view, and if it is the primary it leaves the view. Its VIEW-CHANGEs list the
- * range (LOST) until a stable checkpoint covers it.
+ * number it may vote early (PBFT_REC_EARLY). If it finds that record after a crash, it casts no
+ * further votes in that range for the rest of the view, and if it is the primary it leaves the
+ * view. Its VIEW-CHANGEs list the range (struct pbft_vc_lost) until a stable checkpoint covers it.
  *
- * An early PREPARE counts only at replicas that have the same copy of the batch, with the same
- * client MACs. So a replica that has a certificate holds a copy that its voters can authenticate
- * again if they have lost their votes.
+ * A replica may hold a prepared certificate although the replicas that sent the PREPAREs in it have
+ * since lost those votes in a crash. To vote for the batch in the next view, they must fetch it and
+ * verify the clients' MACs again. But a batch's digest does not cover those MACs, so copies of one
+ * batch can differ in them. Therefore an early PREPARE includes a hash of the MACs, and a receiver
+ * counts it only if its own copy has the same MACs. The holder of a certificate thus always has a
+ * copy that the senders of the PREPAREs can authenticate.
  */
 #include "core/internal.h"
 
@@ -25,7 +28,8 @@
 
 /*
  * May our vote for batch @b be sent before its journal record is durable? Never for sequence
- * numbers that the NEW-VIEW decides, or for requests that only other replicas have authenticated.
+ * numbers that the NEW-VIEW decides, and never for a batch with a request that only other replicas
+ * have authenticated.
  */
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 {
@@ -82,8 +86,8 @@ void pbft_early_set_support(struct pbft_core *c, u32 peer, bool knows)
 	struct pbft_known_peer *p = &c->peers[peer];
 
 	/*
-	 * The peer has just started and supports early votes, which are sent before they are
-	 * durable. Send our STATUS soon, to tell it that we do too.
+	 * The peer has just started and supports early votes (sent before they are durable). Send
+	 * our STATUS soon, to tell it that we support them too.
 	 */
 	if (c->cfg.early && knows && !p->early)
 		c->status_soon = true;

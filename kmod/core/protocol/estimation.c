@@ -11,20 +11,23 @@
  *		replica has sent no VIEW-CHANGE for a view above V_M + 1
  *
  * The replica votes above H_M in views above V_M + 1, once H_M is stable. Until then it follows the
- * log, executes, replies to clients and takes checkpoints, because those state facts and are not
- * votes. Its peers help: the primary pads the log to H_M with null batches, and replicas in a lower
- * view change to the next one. This help is limited in extent and rate, which bounds the harm that
- * a faulty replica can do by asking for it.
+ * log, executes, replies to clients and takes checkpoints, because none of these actions is a vote.
+ * Its peers help: the primary pads the log to H_M with null batches, and replicas in a lower view
+ * change to the next one. This help is limited in extent and rate, which bounds the harm that a
+ * faulty replica can do by asking for it.
  */
 #include "core/internal.h"
 
-/* View changes that one recovering peer may cause per interval. One recovery needs no more. */
+/*
+ * A peer that has lost its state asks for view changes (REJOIN), so that it may vote again. It may
+ * cause this many in each interval of its quota, which is enough for one recovery.
+ */
 #define REJOIN_VIEWS	3
 #define REJOIN_SLOWEST	360
 /*
- * How far ahead of our view a recovering peer may ask to go (REJOIN). The peer asks for its
- * estimate of the current view plus 2, and that estimate may be one above the view of a quorum's
- * correct replicas.
+ * How many views ahead of ours a peer that has lost its state may ask to go (REJOIN). The peer asks
+ * for its estimate of the current view plus 2, and that estimate may be one above the view of a
+ * quorum's correct replicas.
  */
 #define REJOIN_AHEAD	3
 
@@ -86,9 +89,9 @@ static void send_rejoin(struct pbft_core *c, u64 point, u64 view)
 }
 
 /*
- * Ask the proposer to fill the log with null batches up to the next checkpoint. This borrows the
- * REJOIN message of recovering replicas. It causes no view change, because the low water mark in
- * our message is below the requested checkpoint.
+ * Ask the proposer to fill the log with null batches up to the next checkpoint. This reuses REJOIN,
+ * the message by which a replica that has lost its state asks for null batches. It causes no view
+ * change, because the low water mark in our message is below the requested checkpoint.
  */
 void pbft_request_checkpoint(struct pbft_core *c)
 {
@@ -245,9 +248,9 @@ void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 /* ---- helping a recovering peer -------------------------------------------- */
 
 /*
- * A recovering peer may request only a few view changes per interval, and that interval grows.
- * Return its maximum length. It leaves a view time to make progress even if all other replicas use
- * up their view changes one after another.
+ * A peer that has lost its state may request only a few view changes per interval, and the interval
+ * grows. Return the maximum length of that interval. It is long enough for some view to make
+ * progress even if all other replicas use up their view changes one after another.
  */
 static u64 slowest(const struct pbft_core *c)
 {
@@ -256,12 +259,12 @@ static u64 slowest(const struct pbft_core *c)
 }
 
 /*
- * A recovering peer gets a limited number of view changes or null batches in each interval of time.
- * Return true if a new interval begins now.
+ * A peer that has lost its state gets a limited number of view changes or null batches in each
+ * interval of time. Return true if a new interval begins now.
  *
  * While the peer keeps asking, each interval is twice as long as the one before, up to slowest().
- * So a faulty replica causes less and less disruption, while a correct one gets at once what a
- * recovery needs.
+ * So a faulty replica causes less and less disruption, while a correct one immediately gets all
+ * that it needs to vote again.
  *
  * The interval is reset once the peer has stopped asking for long enough. That is two intervals, or
  * twice the time that f + 1 views take to time out, whichever is longer. Those are the views of f
@@ -281,10 +284,10 @@ static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 }
 
 /*
- * The recovering peer @p may vote again only once the log reaches @point, so fill the log with null
- * batches up to there. A quota limits this. One recovery needs at most two log windows of null
- * batches, because the peer keeps asking for the same @point. So the quota is renewed only when the
- * peer asks for more than it was granted.
+ * Peer @p has lost its state and may vote again only once the log reaches @point, so fill the log
+ * with null batches up to there. A quota limits this. One recovery needs at most two log windows of
+ * null batches, because the peer keeps asking for the same @point. So the quota is renewed only
+ * when the peer asks for more than it was granted.
  */
 static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 {
@@ -294,7 +297,7 @@ static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 		c->pad_until = max(c->pad_until, point);
 }
 
-/* Count a recovering peer's request for a view change against its limit, REJOIN_VIEWS. */
+/* Count a view change that @p requests after losing its state against the limit REJOIN_VIEWS. */
 static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 {
 	if (renew_quota(c, &p->rejoin)) {
@@ -309,9 +312,10 @@ static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 }
 
 /*
- * Start a view change for the recovering peer @p, if its quota allows it. We move by only one view,
- * and only from a view that we have entered. view_estimate() relies on the consequence: if a
- * correct replica is in view w, the correct members of some quorum are in view w - 1 or later.
+ * Start a view change so that peer @p, which has lost its state, may vote again, if its quota of
+ * view changes allows it. We move by only one view, and only from a view that we have entered.
+ * view_estimate() relies on the consequence: if a correct replica is in view w, the correct members
+ * of some quorum are in view w - 1 or later.
  */
 static void grant(struct pbft_core *c, struct pbft_known_peer *p)
 {

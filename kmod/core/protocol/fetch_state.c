@@ -23,9 +23,9 @@ static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 }
 
 /*
- * Do we lack batches from before this epoch? Then only a state transfer helps, because no replica's
- * log has them. We do if we are in view 0 and lack the state of our first checkpoint, which can
- * only be the one at which the epoch starts.
+ * Do we lack batches from before this epoch? That is the case if we are in view 0 and lack the
+ * state of our first checkpoint, which can only be the one at which the epoch starts. Only a state
+ * transfer helps then, because no replica's log has those batches.
  */
 static bool before_epoch(const struct pbft_core *c)
 {
@@ -33,9 +33,9 @@ static bool before_epoch(const struct pbft_core *c)
 }
 
 /*
- * Start a state transfer to a checkpoint that enough peers attest, in two cases: it is a window
- * ahead of us, so peers no longer keep the batches in between, or it is ahead of us and nothing has
- * committed here for a while.
+ * Start a state transfer to a checkpoint that enough peers attest, in two cases. Either the
+ * checkpoint is a whole log window ahead of us, so peers no longer keep the batches in between. Or
+ * it is ahead of us at all, and we have committed nothing for a while.
  */
 void pbft_check_behind(struct pbft_core *c)
 {

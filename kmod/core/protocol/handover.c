@@ -4,8 +4,8 @@
  * view, and the others follow it at once. A replica that is about to stop also sets LEAVING in its
  * STATUS, so that nobody waits for it when it would next have to propose.
  *
- * Either way a replica gives up only its own right to propose. A Byzantine replica can do that
- * anyway, by staying silent, and delays the cluster for longer if it does.
+ * Either way a replica gives up only its own right to propose. So a Byzantine replica gains
+ * nothing: it could also just stay silent, which delays the cluster for longer.
  */
 #include "core/internal.h"
 

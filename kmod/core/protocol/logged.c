@@ -4,7 +4,8 @@
  * answered as soon as its request commits, before the application has seen it, because the client's
  * session position (committed_sessions.c) shows that the operation will execute.
  *
- * A replica may always omit LOGGED. It then sends the result, which the client counts as well.
+ * A replica may always omit a LOGGED reply. It then sends the normal reply after execution, which
+ * the client counts towards the same quorum.
  */
 #include "core/internal.h"
 

@@ -2,10 +2,10 @@
 /*
  * NEW-VIEW: the new primary builds it, backups check it, and all enter the view.
  *
- * V is the set of VIEW-CHANGEs that a NEW-VIEW names. A backup accepts one of them if it has
- * authenticated it itself, or if f + 1 other replicas attest its digest: the primary by naming it,
- * and f by acks. It must authenticate the primary's own VIEW-CHANGE itself. It validates a NEW-VIEW
- * against V alone, once it has all of V.
+ * V is the set of VIEW-CHANGEs that a NEW-VIEW names. A backup accepts a VIEW-CHANGE in V if it can
+ * verify its MAC, or if f + 1 other replicas attest its digest: the primary by naming it in the
+ * NEW-VIEW, and f others by VIEW-CHANGE-ACKs. For the primary's own VIEW-CHANGE only a valid MAC
+ * counts. Once the backup has all of V, it validates the NEW-VIEW against V alone.
  */
 #include "core/internal.h"
 
@@ -59,7 +59,7 @@ static void enter(struct pbft_core *c, u64 h)
 	 * Raise the low water mark only to @h, which f + 1 replicas report as stable. Do not raise
 	 * it to the checkpoint from which the view starts, which has only a weak certificate. A
 	 * faulty replica in that certificate could later deny the checkpoint. A later view could
-	 * then start neither from it nor, because of our raised mark, from a lower one.
+	 * then not start from that checkpoint, and our raised mark would rule out all lower ones.
 	 *
 	 * In the crash model a single VIEW-CHANGE decides which digest is stable at its sender's
 	 * low water mark. So there we raise the mark only once we have proof that the checkpoint is

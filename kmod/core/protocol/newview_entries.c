@@ -33,9 +33,9 @@ static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 
 /*
  * The NEW-VIEW names a different batch than the one that we have committed in slot @s. Stop the
- * replica if ours committed in an earlier view, because that takes more than f faults. The other
- * cases can happen: a faulty primary may build two valid NEW-VIEWs for this view, or we may lag and
- * have learned of a commit in a later view.
+ * replica if our batch committed in an earlier view, which is impossible with at most f faults. A
+ * commit in this view or a later one is no such proof: a faulty primary may build two valid
+ * NEW-VIEWs for this view, or we may lag and have learned of a commit in a later view.
  */
 static void contradicted(struct pbft_core *c, const struct pbft_slot *s)
 {
@@ -90,8 +90,9 @@ static void accept_entries(struct pbft_core *c, const struct pbft_new_view *m)
 
 /*
  * The NEW-VIEW is the primary's vote for the batches that it lists, so the primary sends it only
- * after it has pre-prepared them all and those records are durable. Otherwise a crash could erase
- * them from its next VIEW-CHANGE, where the following view may need them.
+ * after it has pre-prepared them all and those records are durable. Otherwise, after a crash, its
+ * next VIEW-CHANGE could omit those batches, although the following view may depend on their being
+ * listed.
  */
 void pbft_accept_entries(struct pbft_core *c)
 {

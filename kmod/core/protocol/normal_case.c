@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The three phases (Castro and Liskov 2002, section 4.3): PRE-PREPARE, PREPARE, COMMIT, in the
- * current view. Votes count in one view only. Their outcome survives a view change in P, Q and the
- * committed slots.
+ * current view. Votes count in one view only. Only their outcome survives a view change: the
+ * prepared (P) and pre-prepared (Q) digests, and the committed batches.
  */
 #include "core/internal.h"
 
@@ -110,8 +110,9 @@ static void advance_prepared(struct pbft_core *c)
  * PREPAREs are needed for, because no other batch can be prepared at this sequence number. The
  * check must happen now, because later views do not repeat it.
  *
- * A peer counts without voting if we know that its clock allows the timestamp. Batches from a
- * NEW-VIEW need no check, because they were prepared before.
+ * A peer counts towards that quorum even without a vote, if its last reported clock shows that it
+ * would accept the timestamp. Batches from a NEW-VIEW need no check, because they were prepared
+ * before.
  */
 static bool time_confirmed(const struct pbft_core *c, const struct pbft_slot *s)
 {
@@ -217,8 +218,8 @@ static inline bool record_vote(struct pbft_core *c, u32 from, u64 *seen, u64 *ol
 
 /*
  * Record a PREPARE, and return true if it is new. It also counts as new if it replaces the sender's
- * PREPARE-EARLY (sent before it was durable). That one counted only if our copies of the batch had
- * the same client MACs.
+ * PREPARE-EARLY (sent before it was durable). The PREPARE-EARLY counted only if the sender's copy
+ * of the batch had the same client MACs as ours, whereas a PREPARE has no such condition.
  */
 static bool record_prepare(struct pbft_core *c, struct pbft_slot *s, u32 from,
 			   const struct pbft_digest *d)

@@ -236,8 +236,9 @@ bool pbft_propose_null(struct pbft_core *c)
 
 /*
  * Propose while fewer batches are in flight than the pipeline allows. Requests that arrive
- * meanwhile accumulate, so batches grow with the load and no timer is needed. While the host has
- * more input ready (pbft_burst_begin()), we also wait for that, unless no batch is in flight.
+ * meanwhile accumulate, so batches grow with the load and no timer is needed. If a batch is in
+ * flight and the host has more input ready (pbft_burst_begin()), we also wait until that input is
+ * processed.
  */
 void pbft_propose(struct pbft_core *c)
 {

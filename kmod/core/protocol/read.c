@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The read-only path (protocol.rst, "Reads"). A READ is answered from the current state, without
- * being ordered. A client accepts q matching replies. While this path is enabled, clients wait for
- * q replies to ordered operations too, so that any q replicas include a correct one that knows
- * everything a client has seen.
+ * being ordered. A client accepts a quorum of matching replies. While this path is enabled, clients
+ * wait for a quorum of replies to ordered operations too, so that every quorum includes a correct
+ * replica that knows everything a client has seen.
  *
- * That holds only if no correct replica answers from a state older than one it has replied from.
- * But an application's state can regress: its database may be older after a crash, or be replaced
- * by a fetched state. READs are then refused until it has executed everything that earlier replies
- * may have revealed.
+ * That holds only if a correct replica never answers a READ from a state that is older than its
+ * earlier replies. But an application's state can regress: its database may be older after a crash,
+ * or be replaced by a fetched state. READs are then refused until it has executed everything that
+ * earlier replies may have revealed.
  *
- * A LOGGED reply reveals a batch before it executes, so READs are held until it has executed.
+ * A LOGGED reply tells a client that its write is committed before the batch has executed
+ * (logged.c). So READs are held until that batch has executed.
  */
 #include "core/internal.h"
 

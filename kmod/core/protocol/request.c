@@ -193,11 +193,11 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 /*
  * Evict the pending requests that @msg supersedes. Return: true if there is a slot for @msg.
  *
- * Normally a new session supersedes the requests of older ones. A client that is suspected of bad
- * MACs is different, because it may have sent its pending requests to us alone. They may be of a
- * newer session than @msg, or have the same number. So @msg also supersedes them if f + 1 replicas
- * report it as authentic. But nothing is superseded while that client has a request that the
- * primary must order.
+ * Normally a new session supersedes the requests of older ones. But a client that is suspected of
+ * bad MACs (client_auth.c) may have sent its pending requests to us alone, and they may belong to a
+ * newer session than @msg or have the same number. So @msg also supersedes those if f + 1 replicas
+ * report @msg as authentic. While such a client has a request that the primary must order, none of
+ * its requests is superseded.
  */
 static bool make_slot(struct pbft_core *c, struct pbft_client *cl,
 		      const struct pbft_request *msg)
@@ -217,9 +217,9 @@ static bool make_slot(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * Handle a request that is so old that no replica keeps its result. Whoever still waits for it, a
- * client or a backup, must have lost its state. The proposer orders the request again, so that it
- * gets the answer PBFT_ST_STALE. Return: true if @msg should be queued for that.
+ * Handle a request that is so old that no replica keeps its result. A client or backup that still
+ * waits for such a request must have lost its own state. The proposer orders the request again, so
+ * that it gets the answer PBFT_ST_STALE. Return: true if @msg should be queued for that.
  */
 static bool admit_outdated(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_request *msg, bool relayed)

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Journal replay and compaction. Replaying the records in order restores the replica's votes (see
- * Documentation/internals/journal.rst). It learns everything else again from its peers: their
- * votes, the bodies of their VIEW-CHANGEs, and what is committed. Compaction does the reverse: it
- * emits all live records again, so that older ones can be freed.
+ * Documentation/internals/journal.rst). The replica learns everything else again from its peers:
+ * their votes, the bodies of their VIEW-CHANGEs, and what is committed. Compaction does the
+ * reverse: it emits all live records again, so that older ones can be freed.
  *
  * Records may occur twice, because a journal whose compaction was interrupted by a power cut is
  * replayed from its previous start. The copy is skipped in that case.
@@ -163,13 +163,13 @@ static int restore_checkpoint(struct pbft_core *c, const struct pbft_record *rec
 }
 
 /*
- * Must journal replay skip @rec? Compaction appends a copy of all live records, which begins with a
- * REMEMBERS or FORGOT record. If the original records have already restored the state, we skip that
- * copy, because a crash may have cut it short.
+ * Must journal replay skip @rec? Compaction appends a copy of all live records, which begins with
+ * PBFT_REC_REMEMBERS or PBFT_REC_FORGOT. If the original records have already restored the state,
+ * we skip that copy, because a crash may have cut it short.
  *
- * Applying a partial copy is unsafe, because its early records erase state that only its later
- * records restore. Its LOST records clear the range of votes that we may have sent before they were
- * durable. Its CHECKPOINT records end the repair of a damaged application state.
+ * Applying a partial copy is unsafe, because its first records erase state that only its later
+ * records restore. PBFT_REC_LOST clears the range of votes that we may have sent before they were
+ * durable, and PBFT_REC_CHECKPOINT ends the repair of a damaged application state.
  */
 static bool redundant(struct pbft_core *c, const struct pbft_record *rec)
 {

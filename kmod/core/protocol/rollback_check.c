@@ -21,10 +21,10 @@
 /* ---- record counts in STATUS ---------------------------------------------- */
 
 /*
- * Return the journal record count to put in our STATUS, or 0 to report none. Report none while the
- * journal lacks our current view. After a restart we would be in a lower view, and peers would
- * conclude that our journal was rolled back. Also report none if we know that we have lost our
- * state.
+ * Return the journal record count to put in our STATUS, or 0 to report none. Report none until the
+ * journal has recorded our current view. Otherwise a restart could put us in a lower view than we
+ * reported, and peers would conclude that our journal was rolled back. Also report none if we know
+ * that we have lost our state.
  */
 u64 pbft_rollback_check_records(const struct pbft_core *c)
 {

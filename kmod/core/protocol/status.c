@@ -301,9 +301,9 @@ static void answer_committed(struct pbft_core *c, const struct requester *a)
 
 /*
  * Should we resend our CHECKPOINT for the peer's low water mark? A peer that took that mark from a
- * NEW-VIEW has no proof of it. It needs CHECKPOINTs to fetch that state, or to detect that its own
- * is damaged. Peers of older releases never report having proof (PBFT_STF_PROVEN), so they always
- * get ours.
+ * NEW-VIEW has no proof that the checkpoint is stable. It needs CHECKPOINTs to fetch that state, or
+ * to detect that its own state is damaged. Peers of older releases never report having proof
+ * (PBFT_STF_PROVEN), so they always get ours.
  */
 static bool needs_claim_at_h(const struct pbft_core *c, const struct requester *a)
 {

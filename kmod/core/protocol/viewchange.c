@@ -221,8 +221,8 @@ static void repeated(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
 }
 
 /*
- * Did replica @origin recently report, in a STATUS, a view before @view? Then ignore a relayed
- * VIEW-CHANGE of it for @view, which it may have sent while it was faulty.
+ * Did a recent STATUS of replica @origin report a view before @view? Then we ignore a relayed
+ * VIEW-CHANGE from @origin for @view, because @origin may have sent it while it was faulty.
  */
 static bool denied(const struct pbft_core *c, u32 origin, u64 view)
 {

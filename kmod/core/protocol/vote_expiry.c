@@ -8,8 +8,9 @@
  * authenticated it. Correct replicas retransmit a vote for as long as our STATUS shows that we lack
  * it.
  *
- * Votes that have their own timestamp are checked when they are counted, by pbft_vote_fresh(). This
- * file scans the others twice in T_max, and drops those that it finds a second time.
+ * Votes that have their own timestamp are checked when they are counted, by pbft_vote_fresh(). For
+ * all other votes this file runs a scan every T_max / 2, and drops each vote that the previous scan
+ * has already seen.
  */
 #include "core/internal.h"
 

@@ -41,7 +41,7 @@ bool pbft_results_ok(const struct pbft_batch *batch, const struct pbft_result *r
 
 void pbft_tentative_clear(struct pbft_tentative *a);
 void pbft_tentative_undo(struct pbft_core *c);
-/* Forget the tentative batch without an UNDO, because the application has unbound. */
+/* Forget the tentative batch without PBFT_OUT_UNDO, because the application has unbound. */
 void pbft_tentative_discard(struct pbft_core *c);
 
 /* Start a state transfer to the certified checkpoint @target. */

@@ -2,13 +2,13 @@
 /*
  * Checkpoints (section 4.3 of the paper): our own, the low water mark h, and the CHECKPOINT
  * messages of all replicas, which the code calls claims. A checkpoint is stable if a quorum of
- * CHECKPOINTs match, or if f + 1 replicas report that they have that proof. f + 1 matching
- * CHECKPOINTs are enough to fetch the state, because one of them is from a correct replica.
+ * CHECKPOINTs match, or if f + 1 replicas report it as stable. f + 1 matching CHECKPOINTs are
+ * enough to fetch the state, because one of them is from a correct replica.
  *
  * Within the window there is one slot for each sender and checkpoint. Above the window each sender
  * has only two slots, which bounds what it can make us store. One holds the highest checkpoint that
- * it reports as stable, which can move our window. The other holds its highest CHECKPOINT, because
- * that checkpoint may be unable to become stable until we have fetched it.
+ * it reports as stable, which can move our window. The other holds its highest CHECKPOINT, stable
+ * or not, because the quorum for that checkpoint may need us to fetch its state first.
  */
 #include "core/internal.h"
 
@@ -91,7 +91,7 @@ static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
 
 /*
  * Find the best checkpoint to fetch. If peers' CHECKPOINT messages prove none, fall back to our own
- * stable checkpoint, for which peers do not resend them.
+ * stable checkpoint, because peers do not resend their CHECKPOINTs for that one.
  */
 bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best)
 {

@@ -181,7 +181,7 @@ void pbft_replies_drop(struct pbft_core *c);	/* empty the reply caches of all cl
 
 /* ---- endorsements.c: peers' reports that a request's MAC is valid --------- */
 
-/* Record that replica @by could authenticate this request of a suspected client. */
+/* Record that replica @by could authenticate this request of a client suspected of bad MACs. */
 void pbft_endorse_request(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 			  const struct pbft_digest *d, u32 by);
 /*

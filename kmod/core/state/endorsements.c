@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Counts the replicas that could authenticate each request of a suspected client. client_auth.c
- * explains when a client is suspected.
+ * Endorsements. A faulty client can send requests whose MACs are valid at some replicas only. Once
+ * a client is suspected of that (see protocol/client_auth.c), each replica announces in an ENDORSE
+ * message which of its requests it could authenticate. This file stores and counts the ENDORSEs.
  */
 #include "core/internal.h"
 
@@ -12,9 +13,9 @@ static struct pbft_endorsement *endorsement_of(const struct pbft_client *cl, u64
 }
 
 /*
- * Each replica has its own slot for each request number. So neither a replica, nor a different
- * request that the client sends to some replicas, can displace the endorsements of others. If out
- * of memory, the endorsement is dropped like a lost message.
+ * Each replica has its own slot for each request number. So one replica's ENDORSE never displaces
+ * another's, even if the client has sent them different requests with the same number. If out of
+ * memory, the endorsement is dropped like a lost message.
  */
 void pbft_endorse_request(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 			  const struct pbft_digest *d, u32 by)
@@ -32,7 +33,7 @@ void pbft_endorse_request(struct pbft_core *c, struct pbft_client *cl, u64 sessi
 	e->heard = c->now;
 }
 
-/* Which replicas could authenticate this request of a suspected client? */
+/* Return the replicas that have reported a valid MAC (ENDORSE) for this request of @cl. */
 static u64 endorsements(const struct pbft_core *c, const struct pbft_client *cl, u64 session,
 			u64 t, const struct pbft_digest *d)
 {
@@ -83,7 +84,8 @@ bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg)
 
 /*
  * The request of a client that is suspected of bad MACs is ordered only after 2f + 1 replicas have
- * sent ENDORSE for it, so that every replica can still collect f + 1 if f of them fail.
+ * sent ENDORSE for it, so that every replica can still collect f + 1 ENDORSEs if f of their senders
+ * fail.
  */
 bool pbft_pending_eligible(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_pending *p)

@@ -4,10 +4,11 @@
  * window in which votes are cast. The lower half is kept for replicas, and for our own
  * application, that lag by less than a window.
  *
- * P and Q (protocol.rst, "What a replica remembers"): P is the digest that was prepared in
- * the latest view. Q is a ring of pre-prepared digests, each with the latest view in which it
- * was. A new digest replaces the one with the lowest view, but never P's. So the second
- * highest view, on which decisions rely, is what it would be if all digests were kept.
+ * P and Q (protocol.rst, "What a replica remembers"): P is the digest that was prepared in the
+ * latest view. Q is a ring of pre-prepared digests, each with the latest view in which it was
+ * pre-prepared. A new digest replaces the one with the lowest view, but never the digest in P. So
+ * Q's second highest view, on which the NEW-VIEW decision relies, is the same as if all digests
+ * were kept.
  */
 #include "core/internal.h"
 

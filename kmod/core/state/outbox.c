@@ -45,7 +45,7 @@ struct pbft_out *pbft_emit(struct pbft_core *c, u8 type)
 		return NULL;
 	}
 	out = &c->outbox[out_index(c, c->out_len++)];
-	/* a SEND, the most common output, uses neither head nor digest, so do not zero them */
+	/* PBFT_OUT_SEND, the most common output, uses neither head nor digest: do not zero them */
 	if (type != PBFT_OUT_SEND) {
 		memset(out, 0, sizeof(*out));
 		out->type = type;

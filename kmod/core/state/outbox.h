@@ -10,11 +10,11 @@ void pbft_outbox_exit(struct pbft_core *c);
 
 /*
  * Append a zeroed output of @type to the outbox. The host holds it back until all journal records
- * so far are durable, unless the caller lowers its after field. Fill it in before emitting anything
+ * so far are durable, unless the caller lowers pbft_out.after. Fill it in before emitting anything
  * else. Return NULL if the outbox is full, or during journal replay, which emits nothing.
  */
 struct pbft_out *pbft_emit(struct pbft_core *c, u8 type);
-/* Does the outbox have space for an output that may be dropped, such as a SEND? */
+/* Does the outbox have space for an output that may be dropped, such as PBFT_OUT_SEND? */
 bool pbft_out_has_space(const struct pbft_core *c);
 
 /* Allocate a message of @len bytes and fill in its header. Return NULL if out of memory. */
@@ -37,7 +37,7 @@ static inline void pbft_send_client(struct pbft_core *c, u32 client, struct pbft
 }
 
 void pbft_event(struct pbft_core *c, u8 code, u64 seq, u32 who);
-/* Emit a SNAPSHOT, DISCARD or UNDO for the application. It waits for no journal record. */
+/* Emit PBFT_OUT_SNAPSHOT, PBFT_OUT_DISCARD or PBFT_OUT_UNDO, without waiting for the journal. */
 void pbft_emit_task(struct pbft_core *c, u8 type, u64 seq);
 void pbft_persist(struct pbft_core *c, u8 code, u64 seq, u64 view,
 		  const struct pbft_digest *d, struct pbft_batch *batch,

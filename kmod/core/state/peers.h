@@ -5,7 +5,10 @@
 
 #include "clients.h"
 
-/* Limits how often a recovering peer can ask for null batches or view changes: estimation.c. */
+/*
+ * A peer that has lost its state asks for null batches and view changes, so that it may vote again
+ * (estimation.c). This quota limits how often it gets them.
+ */
 struct pbft_quota {
 	/*
 	 * Length in ns of the interval to which the limit applies. It doubles while the peer keeps

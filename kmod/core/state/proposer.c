@@ -2,8 +2,8 @@
 /*
  * Proposer rotation (see Documentation/internals/protocol.rst). Without cfg.turn the primary always
  * proposes. With it the primary proposes first in its view, followed in round-robin order by the
- * replicas whose VIEW-CHANGEs the NEW-VIEW names. A dead replica is not among those, so it costs
- * only one view change.
+ * replicas whose VIEW-CHANGEs the NEW-VIEW names. A dead replica is not among those, so it causes
+ * one view change instead of one in every round.
  */
 #include "core/internal.h"
 

@@ -54,8 +54,8 @@ struct pbft_early {
 	 */
 	u64 base_persist;
 	/*
-	 * We do not vote up to this sequence number in our view, because a crash may have lost
-	 * votes that we sent there.
+	 * In the current view we vote only above this sequence number, because a crash may have
+	 * lost the records of votes that we sent up to it.
 	 */
 	u64 silent;
 	u32 unsupported;	/* voting weight of the peers without support for early votes */
