@@ -43,9 +43,9 @@ int pbft_answer_apply(struct pbft_instance *inst, const struct pbft_answer *a)
 
 	trace_pbft_answer(inst, a->cmd, a->seq, err);
 	if (err && batch)
-		pbft_stop(inst->core, "the daemon answered a batch that was not its next, or with a wrong number of results");
+		pbft_stop(inst->core, "the daemon reported the results of a batch out of order, or a wrong number of results");
 	else if (err)
-		pbft_stop(inst->core, "the daemon answered a read with a result that is newer than its state");
+		pbft_stop(inst->core, "the daemon's answer to a read is invalid: it claims a result from a batch that the daemon has not executed");
 	return err;
 }
 

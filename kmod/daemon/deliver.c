@@ -97,7 +97,7 @@ void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 	task = superseded(d, out->type);
 	if (!task) {
 		if (d->tail - d->head > d->mask) {
-			pbft_stop(core, "more tasks for the daemon than the window allows");
+			pbft_stop(core, "internal error: the queue of batches and other tasks for the daemon overflowed");
 			return;
 		}
 		task = queue_at(d, d->tail++);

@@ -69,5 +69,5 @@ void pbft_null_do(struct pbft_instance *inst, struct pbft_core *core, u64 now,
 		break;
 	}
 	if (err)
-		pbft_stop(core, "the null service and the core disagree");
+		pbft_stop(core, "internal error: the protocol core rejected an answer of the built-in null service");
 }

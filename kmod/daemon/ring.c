@@ -223,7 +223,7 @@ static int attach(struct pbft_ring *ring, const struct pbft_nl_ring *nl, struct 
 	ring->bell = eventfd_ctx_fdget(nl->bell);
 	if (IS_ERR(ring->bell))
 		return pbft_refuse(info->extack, attr, -EBADF,
-				   "the ring's bell is not an eventfd of the caller");
+				   "the ring's wake-up descriptor (bell) is not an eventfd of the caller");
 	if (account_locked_vm(current->mm, ring->pages, true))
 		return pbft_refuse(info->extack, attr, -EDQUOT,
 				   "the ring is larger than RLIMIT_MEMLOCK allows (ulimit -l)");
@@ -231,7 +231,7 @@ static int attach(struct pbft_ring *ring, const struct pbft_nl_ring *nl, struct 
 	mmgrab(ring->mm);
 	if (!pin(ring, nl->address))
 		return pbft_refuse(info->extack, attr, -EFAULT,
-				   "the ring must be private, writable memory that is present");
+				   "the ring must be private, writable memory whose pages are already faulted in");
 	ring->shared = vmap(ring->page, ring->pages, VM_MAP, PAGE_KERNEL);
 	if (!ring->shared)
 		return no_memory(info);
@@ -256,7 +256,7 @@ static int check(const struct pbft_nl_ring *nl, struct sk_buff *skb, struct genl
 	 */
 	if (!(NETLINK_CB(skb).flags & NETLINK_SKB_DST) || !current->mm)
 		return pbft_refuse(info->extack, attr, -EPERM,
-				   "a BIND with a ring must be sent with the kernel's address");
+				   "a BIND with a ring needs an explicit destination address: use sendto(), not write()");
 	if (!is_power_of_2(nl->size) || nl->size < PBFT_RING_MIN || nl->size > PBFT_RING_MAX)
 		return pbft_refuse(info->extack, attr, -EINVAL,
 				   "the ring's size must be a power of two from %u to %u",

@@ -26,7 +26,7 @@ void pbft_disk_outdated(struct pbft_instance *inst)
 {
 	if (inst->disk)
 		inst->disk->old = true;
-	pr_warn("instance %s: rollback detected: peers have seen votes that this replica has no record of; not voting until it has recovered\n",
+	pr_warn("instance %s: rollback detected: peers have seen votes that this replica has no record of; it does not vote until it can no longer contradict them\n",
 		inst->name);
 }
 
@@ -97,7 +97,7 @@ int pbft_disk_start(struct pbft_disk *disk, struct pbft_core *core,
 		    const char **why)
 {
 	if (disk->durable.damage)
-		pr_warn("instance %s: %s: the journal was reset; this replica has lost its votes and does not vote until it has recovered\n",
+		pr_warn("instance %s: damaged journal was reset (%s); this replica has lost its earlier votes, and does not vote until it can no longer contradict them\n",
 			disk->inst->name, disk->durable.damage);
 	return pbft_durable_start(&disk->durable, core, why);
 }
@@ -147,7 +147,7 @@ const char *pbft_disk_close(struct pbft_instance *inst, const struct pbft_core *
 		return NULL;
 	cancel_work_sync(&disk->work);
 	if (core && clean)
-		why = disk->durable.failed ? "the journal had failed before" : finish(disk, core);
+		why = disk->durable.failed ? "the journal had already failed" : finish(disk, core);
 	inst->disk = NULL;
 	pbft_durable_close(&disk->durable);
 	pbft_disk_file_close(disk);

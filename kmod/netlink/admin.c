@@ -38,7 +38,7 @@ static int journal_get(struct genl_info *info, struct pbft_up *up)
 				   "PBFT_A_JOURNAL_FD is missing: the journal's file descriptor");
 	if (up->mode == PBFT_JOURNAL_NONE)
 		return pbft_refuse(info->extack, mode, -EINVAL,
-				   "journal mode none takes no journal: omit the descriptor");
+				   "a journal file descriptor was given, but the journal mode is PBFT_JOURNAL_NONE");
 	up->journal = fget(nla_get_u32(fd));
 	if (!up->journal)
 		return pbft_refuse(info->extack, fd, -EBADF,
@@ -138,7 +138,7 @@ static int do_recover(struct sk_buff *skb, struct genl_info *info, struct pbft_i
 				   "no daemon is bound to this instance, so the state cannot be checked");
 	case -EALREADY:
 		return pbft_refuse(info->extack, NULL, err,
-				   "a recovery is under way already");
+				   "a proactive recovery is already running");
 	}
 	return err;
 }

@@ -32,7 +32,7 @@ static int refuse_bind(struct genl_info *info, int err)
 				   "the instance came up as a new cluster, but this application already has state: bring it down, remove its journal, and bring it up without --genesis");
 	case -EBADMSG:
 		return pbft_refuse(info->extack, head, err,
-				   "the application's log is not this cluster's");
+				   "the application's state belongs to another cluster: its hash chain differs from that of the replicated log");
 	}
 	return pbft_refuse(info->extack, NULL, err, "the core refuses the application (error %d)",
 			   -err);
@@ -287,7 +287,7 @@ static int hints_parse(struct genl_info *info, u16 type, struct pbft_answer *a)
 	if (!attr)
 		return 0;
 	if (nla_len(attr) % sizeof(u16))
-		return pbft_refuse(info->extack, attr, -EINVAL, "each topic must have two bytes");
+		return pbft_refuse(info->extack, attr, -EINVAL, "the list of cache invalidation tags has an odd length: each tag has two bytes");
 	a->tags = (struct pbft_tags){ nla_data(attr), nla_len(attr) / sizeof(u16) };
 	return 0;
 }
@@ -553,7 +553,7 @@ static int peer_send(struct genl_info *info, struct pbft_instance *inst)
 				   each, pbft_peer_mtu(inst));
 	if (len > each * PBFT_PEER_SEND_MAX)
 		return pbft_refuse(info->extack, cut, -E2BIG,
-				   "%u bytes are more than %u datagrams of %u",
+				   "%u bytes do not fit into the maximum of %u datagrams of %u bytes",
 				   len, PBFT_PEER_SEND_MAX, each);
 	err = pbft_tx_peer_data(inst, nla_get_u32(id), nla_data(data), len, each);
 	switch (err) {

@@ -155,7 +155,7 @@ static int get(struct sk_buff *skb, struct genl_info *info, struct pbft_instance
 	    nodes_put(msg, inst, &next, false)) {
 		nlmsg_free(msg);
 		return pbft_refuse(info->extack, NULL, -EMSGSIZE,
-				   "the answer does not fit into one message: dump it");
+				   "the reply does not fit into one message: repeat the request with NLM_F_DUMP");
 	}
 	genlmsg_end(msg, hdr);
 	return genlmsg_reply(msg, info);

@@ -51,7 +51,7 @@ static int cipher_check(struct pbft_setup *s)
 	int err = attr && s->conf.self.encrypt ? pbft_aead_check() : 0;
 
 	if (err == -ENOMEM)
-		return pbft_refuse(s->info->extack, attr, err, "no memory for a traffic key");
+		return pbft_refuse(s->info->extack, attr, err, "no memory for an encryption key");
 	if (err)
 		return pbft_refuse(s->info->extack, attr, err,
 				   "this kernel lacks gcm(aes): see CONFIG_CRYPTO_GCM");
@@ -69,7 +69,7 @@ static int setup_identity(struct pbft_setup *s, bool nodes_given)
 		s->inst->conf.key_id == s->conf.key_id;
 	if (!nodes_given && s->inst && !s->same_identity)
 		return pbft_refuse(s->info->extack, NULL, -EINVAL,
-				   "a setting that keys are derived from has changed: give all nodes again");
+				   "a setting from which keys are derived has changed, so the request must list all nodes again");
 	return 0;
 }
 

@@ -67,7 +67,7 @@ static int endpoint_parse(struct pbft_setup *s, struct node_spec *node)
 
 	if (!node->replica)
 		return attr ? pbft_refuse(extack, attr, -EINVAL,
-					  "client %u: its address comes from its HELLO only",
+					  "client %u must have no endpoint: its address is learned from its HELLO",
 					  node->id) : 0;
 	if (!attr)
 		return pbft_refuse(extack, node->attr, -EINVAL,
@@ -136,11 +136,11 @@ static int keys_check(struct pbft_setup *s, const struct node_spec *node)
 
 	if (tx != rx)
 		return pbft_refuse(extack, node->attr, -EINVAL,
-				   "%s %u: raw keys go in pairs, one for each direction",
+				   "%s %u: two raw keys are needed, one for each direction",
 				   kind(node), node->id);
 	if (tx && node->a[PBFT_NODE_A_PUBLIC_KEY])
 		return pbft_refuse(extack, node->attr, -EINVAL,
-				   "%s %u: a public key or raw keys, not both",
+				   "%s %u: give either a public key or raw keys, not both",
 				   kind(node), node->id);
 	if (node->a[PBFT_NODE_A_PUBLIC_KEY] && !s->conf.self.has_key)
 		return pbft_refuse(extack, node->attr, -ENOKEY,
@@ -272,12 +272,12 @@ static int node_parse(struct pbft_setup *s, const struct nlattr *attr,
 	node->id = nla_get_u32(node->a[PBFT_NODE_A_ID]);
 	if (node->replica && node->id >= s->conf.core.n)
 		return pbft_refuse(extack, node->a[PBFT_NODE_A_ID], -ERANGE,
-				   "replica %u: %u replicas have the ids 0 to %u",
+				   "replica %u: id out of range: with %u replicas, ids are 0 to %u",
 				   node->id, s->conf.core.n, s->conf.core.n - 1);
 	if (!node->replica && (node->id < PBFT_CLIENT_ID_MIN ||
 			       node->id > PBFT_CLIENT_ID_MAX))
 		return pbft_refuse(extack, node->a[PBFT_NODE_A_ID], -ERANGE,
-				   "client %u: clients' ids are %u to %u",
+				   "client %u: id out of range: client ids are %u to %u",
 				   node->id, PBFT_CLIENT_ID_MIN,
 				   PBFT_CLIENT_ID_MAX);
 	return endpoint_parse(s, node) ?: keys_check(s, node);
@@ -342,7 +342,7 @@ static int endpoints_check(struct pbft_setup *s)
 	k = i;
 	if (k < s->nodes->n)
 		return pbft_refuse(extack, NULL, -EAFNOSUPPORT,
-				   "replica %u: all endpoints must be of our own address family",
+				   "replica %u: its endpoint's address family differs from the local replica's",
 				   k);
 	return 0;
 }

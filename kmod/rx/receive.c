@@ -417,17 +417,17 @@ static void log_unknown(struct pbft_instance *inst, const struct pbft_rx *rx,
 		pbft_tx_notice(inst, &addr, &notice);
 	if ((drop == PBFT_DROP_PLAINTEXT || drop == PBFT_DROP_ENCRYPTED) &&
 	    !test_and_set_bit(1, &inst->warned_unknown))
-		pr_warn("instance %s: node %u has Encrypt = %s, unlike this one: its messages are dropped, because all nodes must have the same setting\n",
+		pr_warn("instance %s: encryption mismatch: node %u has Encrypt = %s, unlike this replica: its messages are dropped, because all nodes must have the same setting\n",
 			inst->name, le32_to_cpu(h->sender),
 			drop == PBFT_DROP_ENCRYPTED ? "yes" : "no");
 	if ((drop != PBFT_DROP_EPOCH && drop != PBFT_DROP_CLUSTER) ||
 	    test_and_set_bit(0, &inst->warned_unknown))
 		return;
 	if (drop == PBFT_DROP_EPOCH)
-		pr_warn("instance %s: node %u has epoch %u, this one %u: its messages are dropped, because all nodes must have the same epoch\n",
+		pr_warn("instance %s: epoch mismatch: node %u has epoch %u, but this replica has epoch %u: its messages are dropped, because all nodes must have the same epoch\n",
 			inst->name, le32_to_cpu(h->sender), le32_to_cpu(h->epoch), inst->wire.epoch);
 	else
-		pr_warn("instance %s: node %u belongs to cluster %#llx, this one to %#llx: its messages are dropped\n",
+		pr_warn("instance %s: cluster id mismatch: node %u belongs to cluster %#llx, but this replica belongs to cluster %#llx: its messages are dropped\n",
 			inst->name, le32_to_cpu(h->sender), le64_to_cpu(h->cluster),
 			inst->wire.cluster);
 }

@@ -44,18 +44,18 @@ static const char *open_error(int err)
 {
 	switch (err) {
 	case -EADDRINUSE:
-		return "our own endpoint is in use by another socket";
+		return "the local replica's endpoint is in use by another socket";
 	case -EADDRNOTAVAIL:
-		return "our own endpoint is not an address of this namespace";
+		return "the local replica's endpoint is not an address in this network namespace";
 	case -EAFNOSUPPORT:
 	case -EPFNOSUPPORT:
-		return "this kernel lacks the address family of our own endpoint";
+		return "this kernel lacks the address family of the local replica's endpoint";
 	case -ENODEV:
-		return "the interface of our own endpoint does not exist";
+		return "the network interface of the local replica's endpoint does not exist";
 	case -ENOMEM:
 		return "no memory for the socket";
 	}
-	return "the socket for our own endpoint cannot be opened";
+	return "the socket for the local replica's endpoint cannot be opened";
 }
 
 int pbft_socket_open(struct pbft_instance *inst, const char **why)

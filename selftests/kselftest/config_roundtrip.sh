@@ -63,7 +63,7 @@ sed 's/^Epoch=9$/&\nCheckpointInterval = 8\nWindow = 16/' "$CONF" >"$T/second.co
 check "setconf creates a second instance with the same endpoint" \
 	ctl setconf second "$T/second.conf" --key "$KEYS/replica-0.key"
 check "up is refused if the instance's port is in use" \
-	refused "our own endpoint is in use by another socket" \
+	refused "the local replica's endpoint is in use by another socket" \
 	ctl up second --genesis --journal "$T/second" --journal-size 16M
 check "the refused up leaves no journal" [ ! -e "$T/second" ]
 check "del removes the second instance" ctl del second

@@ -96,7 +96,7 @@ in_ns 3 pbftctl del "$NAME"
 repaired "a dead disk"
 
 disk_unwritable 3
-stops "a disk that cannot be written" 101 "the journal failed: what was written could not be made durable"
+stops "a disk that cannot be written" 101 "the journal failed: written records could not be made durable"
 crash 3 KILL
 repaired "a disk that cannot be written"
 

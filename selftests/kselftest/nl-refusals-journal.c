@@ -84,7 +84,7 @@ static void test_modes(int fd)
 	refused("a mode without a journal", -1, PBFT_JOURNAL_SYNC, -EINVAL,
 		"PBFT_A_JOURNAL_FD is missing: the journal's file descriptor");
 	refused("a journal without a mode", fd, PBFT_JOURNAL_NONE, -EINVAL,
-		"journal mode none takes no journal: omit the descriptor");
+		"a journal file descriptor was given, but the journal mode is PBFT_JOURNAL_NONE");
 	refused("an unknown journal mode", fd, 3, -ERANGE,
 		"the journal's mode: integer out of range");
 }
@@ -112,11 +112,11 @@ static void test_contents(int fd)
 	if (ftruncate(fd, 226 << 20))
 		point(false, "ftruncate: %s", strerror(errno));
 	refused("a file that is too small", fd, U32_MAX, -ENOSPC,
-		"the journal is too small: it needs at least 16 MB, and 14 windows of the largest batches; remove the file and give a larger --journal-size");
+		"the journal is too small: it needs at least 16 MB, and at least 14 times the log window times the largest batch size; remove the file and give a larger --journal-size");
 	if (ftruncate(fd, 227 << 20) || pwrite(fd, text, 8, 0) != 8)
 		point(false, "write: %s", strerror(errno));
 	refused("a file with something else in it", fd, U32_MAX, -EMEDIUMTYPE,
-		"this holds data other than a journal: zero it to use it");
+		"the file or device holds data other than a journal: to use it as a journal, overwrite it with zeros");
 	if (ftruncate(fd, 0) || ftruncate(fd, 227 << 20))
 		point(false, "ftruncate: %s", strerror(errno));
 	point(!up(fd, U32_MAX), "an empty file of the minimum size is accepted in mode sync");

@@ -117,6 +117,6 @@ void test_interface(struct fixture *fx)
 	if (!point(!err, "SET accepts link-local endpoints on a missing interface"))
 		remark("%s", pbft_nl_error(fx->nl));
 	was_refused(fx, pbft_nl_up(fx->nl, fx->name, &genesis), -ENODEV,
-		    "the interface of our own endpoint does not exist",
+		    "the network interface of the local replica's endpoint does not exist",
 		    "UP on a missing interface");
 }

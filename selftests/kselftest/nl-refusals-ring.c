@@ -10,8 +10,8 @@
 
 #define SIZE	65536
 #define SIZES	"the ring's size must be a power of two from 4096 to 4194304"
-#define MEMORY	"the ring must be private, writable memory that is present"
-#define BELL	"the ring's bell is not an eventfd of the caller"
+#define MEMORY	"the ring must be private, writable memory whose pages are already faulted in"
+#define BELL	"the ring's wake-up descriptor (bell) is not an eventfd of the caller"
 
 static const struct pbft_nl_head head;
 
@@ -86,7 +86,7 @@ static void test_bad_rings(struct fixture *fx, int bell)
 		was_refused(fx, pbft_nl_transact(fx->nl, bind_msg(fx, &bad[i].ring), NULL, NULL),
 			    bad[i].err, bad[i].text, bad[i].what);
 	was_refused(fx, bind_by_write(fx, &(struct pbft_nl_ring){ good, SIZE, bell }), -EPERM,
-		    "a BIND with a ring must be sent with the kernel's address", "BIND by write()");
+		    "a BIND with a ring needs an explicit destination address: use sendto(), not write()", "BIND by write()");
 }
 
 /* Bind repeatedly, on the same socket and on new ones, with accepted and refused rings. */

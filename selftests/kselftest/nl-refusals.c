@@ -207,13 +207,13 @@ static void test_endpoints(struct fixture *fx)
 
 	must(fx, send_refusal(fx, &elsewhere),
 	     "SET accepts an endpoint that is not a local address");
-	check_up_fails(fx, "our own endpoint is not an address of this namespace");
+	check_up_fails(fx, "the local replica's endpoint is not an address in this network namespace");
 	must(fx, send_refusal(fx, &(struct refusal){ .cmd = PBFT_CMD_SET }),
 	     "SET replaces the endpoint by a local one");
 	fd = socket(AF_INET, SOCK_DGRAM, 0);
 	if (bind(fd, (struct sockaddr *)&own, sizeof(own)))
 		diag("bind: %s", strerror(errno));
-	check_up_fails(fx, "our own endpoint is in use by another socket");
+	check_up_fails(fx, "the local replica's endpoint is in use by another socket");
 	close(fd);
 }
 

@@ -70,7 +70,7 @@ stored()
 check "a new replica reports no recovery" field_is 0 recovery = none
 check "the daemon is asked to recover before the first checkpoint" recover 0
 check "a second recovery is refused while one is under way" \
-	refused "a recovery is under way already" recover 0
+	refused "a proactive recovery is already running" recover 0
 check_is "the recovery waits for a stable checkpoint" "$(field 0 recovery)" running
 end "$(daemon_pid 1)"
 wait_field 1 bound = false

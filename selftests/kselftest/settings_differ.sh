@@ -60,13 +60,15 @@ check "show on a peer reports the different CheckpointInterval" \
 check "show on replica 3 reports the different CheckpointInterval" \
 	wait_until shows 3 'has CheckpointInterval = 16, this one 32'
 check "the kernel's log reports the different CheckpointInterval" \
-	wait_until logged 'replica 3 has CheckpointInterval = 32, this one 16'
+	wait_until logged \
+	'settings mismatch: replica 3 has CheckpointInterval = 32, but this replica has 16'
 in_ns 3 pbftctl wait "$NAME" --synced --timeout 1 2>"$T/err"
 check_is "wait --synced times out on the misconfigured replica" $? 3
 check "wait --synced names the different CheckpointInterval" grep -q 'CheckpointInterval' "$T/err"
 check "replica 3 starts with another Epoch" next_one Epoch 9
 check "the kernel's log reports that messages of the other epoch are dropped" \
-	wait_until logged 'node 3 has epoch 9, this one 1: its messages are dropped'
+	wait_until logged \
+	'epoch mismatch: node 3 has epoch 9, but this replica has epoch 1: its messages are dropped'
 check "replica 3 starts with another Mac" next_one Mac 'hmac(sha256)'
 check "log, show and wait of a peer report the different Mac" \
 	names 0 '3 is rejected: it has Mac = hmac(sha256)'

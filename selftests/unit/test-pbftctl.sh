@@ -178,7 +178,7 @@ run 1 journal dump j && line_is err "pbftctl journal: j: there is no journal her
 ok "journal dump reports a blank file" $?
 echo something else | dd of=j conv=notrunc 2>/dev/null
 run 1 journal verify j &&
-	line_is err "pbftctl journal: j: this is not a journal, or both its superblocks are damaged"
+	line_is err "pbftctl journal: j: the file or device holds no journal, or both its superblocks are damaged"
 ok "journal verify reports a file with foreign data" $?
 truncate -s 100 j
 run 1 journal verify j && line_is err "pbftctl journal: j: this is too short to be a journal"

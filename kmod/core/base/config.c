@@ -37,8 +37,8 @@ static const char *check_faults(const struct pbft_voters *v, bool crash_only)
 	if (v->faults && v->total > 2ULL * v->faults + v->byzantine)
 		return NULL;
 	if (pbft_weighted(v))
-		return crash_only ? "faults must be at least 1, and less than half of the weight" :
-		       "faults must be at least 1, and less than a third of the weight";
+		return crash_only ? "faults must be at least 1, and less than half of the replicas' total weight" :
+		       "faults must be at least 1, and less than a third of the replicas' total weight";
 	return crash_only ? "faults must be at least 1, and replicas at least 2 * faults + 1" :
 	       "faults must be at least 1, and replicas at least 3 * faults + 1";
 }
@@ -73,14 +73,14 @@ const char *pbft_config_check(const struct pbft_config *cfg)
 	if (wrong)
 		return wrong;
 	if (cfg->self >= cfg->n)
-		return "our own replica id must be one of the cluster's";
+		return "the local replica id must be less than the number of replicas";
 	if (!cfg->k || cfg->k > 1024)
 		return "the checkpoint interval must be from 1 to 1024";
 	if (cfg->l > 1024 || cfg->l % cfg->k || cfg->l < 2 * cfg->k ||
 	    cfg->l > 32 * cfg->k)
-		return "the window must be a multiple of the checkpoint interval, 2 to 32 times it, at most 1024";
+		return "the window must be a multiple of the checkpoint interval, from 2 to 32 intervals long, and at most 1024 (settings Window and CheckpointInterval)";
 	if (!cfg->pipeline || cfg->pipeline > cfg->l)
-		return "the pipeline must be from 1 to the window";
+		return "the pipeline depth must be at least 1 and at most the window (settings Pipeline and Window)";
 	if (!cfg->batch_max || cfg->batch_max > PBFT_BATCH_MAX)
 		return "the batch limit must be from 1 to 256 requests";
 	if (cfg->batch_bytes < 1024 || cfg->batch_bytes > 256 * 1024)
@@ -92,7 +92,7 @@ const char *pbft_config_check(const struct pbft_config *cfg)
 	if (cfg->t_base < MS || cfg->t_base > 3600 * SEC)
 		return "the timeout must be from 1 ms to 1 h";
 	if (cfg->t_max < cfg->t_base || cfg->t_max > 24 * 3600 * SEC)
-		return "the largest timeout must be from the first timeout to 24 h";
+		return "the largest timeout must be at least the initial timeout and at most 24 h (settings TimeoutMax and Timeout)";
 	if (cfg->t_status < MS || cfg->t_status > 60 * SEC)
 		return "the status interval must be from 1 ms to 60 s";
 	if (cfg->t_heartbeat < MS || cfg->t_heartbeat > 600 * SEC)
@@ -106,6 +106,6 @@ const char *pbft_config_check(const struct pbft_config *cfg)
 	if (cfg->read_only > 1)
 		return "the read-only path must be on (1) or off (0)";
 	if (cfg->turn > PBFT_TURN_MAX)
-		return "a turn must be at most 15 checkpoint intervals";
+		return "a replica's turn as proposer must be at most 15 checkpoint intervals (setting Turn)";
 	return NULL;
 }

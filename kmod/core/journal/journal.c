@@ -217,7 +217,7 @@ int pbft_journal_begin(const struct pbft_config *cfg, const struct pbft_epoch_st
 	struct pbft_journal j = { .frame = NULL };
 	int err;
 
-	*why = "an epoch must begin at one of its checkpoints";
+	*why = "the epoch's starting sequence number must be a positive multiple of its checkpoint interval";
 	if (start && (!start->head.seq || start->head.seq % cfg->k))
 		return -EINVAL;
 	*why = TOO_SMALL;

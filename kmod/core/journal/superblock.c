@@ -92,7 +92,7 @@ static int super_check(struct pbft_journal *j, const struct super_disk *s, u64 b
 	j->version = le32_to_cpu(s->version);
 	if (j->version < VERSION_FIRST || j->version > PBFT_JOURNAL_LATEST)
 		return -EMEDIUMTYPE;
-	*why = "the journal is truncated: it is larger than its file or device";
+	*why = "the journal is truncated: its file or device is smaller than the size in its superblock";
 	if (!le64_to_cpu(s->size) || le64_to_cpu(s->size) % PBFT_JOURNAL_BLOCK ||
 	    le64_to_cpu(s->size) > bytes - RING_AT)
 		return -EBADMSG;
@@ -143,7 +143,7 @@ static int super_find(struct pbft_journal *j, u64 bytes, u64 need, const u8 *non
 		return super_check(j, s, bytes, need, why);
 	if (!blank(j->frame) || !blank(j->frame + PBFT_JOURNAL_BLOCK)) {
 		s = (const void *)j->frame;
-		*why = "this holds data other than a journal: zero it to use it";
+		*why = "the file or device holds data other than a journal: to use it as a journal, overwrite it with zeros";
 		if (le64_to_cpu(s->magic) != SUPER_MAGIC)
 			return -EMEDIUMTYPE;
 		*why = "both superblocks of the journal are damaged";
@@ -194,7 +194,7 @@ static int peek(const struct pbft_journal_io *io, u8 *blocks, struct pbft_wire_i
 	*why = "there is no journal here";
 	if (blank(blocks) && blank(blocks + PBFT_JOURNAL_BLOCK))
 		return -ENODATA;
-	*why = "this is not a journal, or both its superblocks are damaged";
+	*why = "the file or device holds no journal, or both its superblocks are damaged";
 	s = super_choose(blocks);
 	if (!s)
 		return -EBADMSG;

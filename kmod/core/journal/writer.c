@@ -20,7 +20,7 @@ bool pbft_durable_enqueue(struct pbft_durable *d, struct pbft_core *core, struct
 		return false;
 	core->cnt.flush_waits += pbft_is_vote(out);
 	if (!pbft_output_queue_put(&d->outq, out))
-		pbft_stop(core, "more output is queued for the journal than the window allows");
+		pbft_stop(core, "internal error: more output is queued behind journal writes than the output-commit queue can hold");
 	return true;
 }
 
@@ -112,10 +112,10 @@ const char *pbft_durable_failure(const struct pbft_durable *d, int err)
 {
 	if (!d->io_err)
 		return err == -ENOSPC ?
-		       "the journal failed: it is full, a larger one is needed" :
+		       "the journal failed: it is full, and a larger one is needed" :
 		       "the journal failed: a record could not be written";
 	if (d->io_sync)
-		return "the journal failed: what was written could not be made durable";
+		return "the journal failed: written records could not be made durable";
 	switch (d->io_err) {
 	case -ENOSPC:
 	case -EDQUOT:
@@ -262,15 +262,15 @@ static const char *record_mismatch(const struct pbft_config *cfg, const struct p
 	case PBFT_REC_STABLE:
 	case PBFT_REC_RAISED:
 		if (rec->head.seq % cfg->k)
-			return "the journal was written with another CheckpointInterval: put back the value that it had, or begin a new Epoch";
+			return "the journal was written with a different CheckpointInterval setting: restore the previous value in the cluster file, or begin a new epoch";
 		break;
 	case PBFT_REC_PRE_PREPARED:
 	case PBFT_REC_PREPARED:
 		if (rec->head.seq > h + cfg->l)
-			return "the journal was written with another Window: put back the value that it had, or begin a new Epoch";
+			return "the journal was written with a different Window setting: restore the previous value in the cluster file, or begin a new epoch";
 		break;
 	}
-	return "the journal was written with another configuration (CheckpointInterval, Window): put back the value that it had, or begin a new Epoch";
+	return "the journal was written with a different configuration: restore the previous CheckpointInterval and Window settings in the cluster file, or begin a new epoch";
 }
 
 struct replay_ctx {

@@ -41,7 +41,7 @@ struct pbft_out *pbft_emit(struct pbft_core *c, u8 type)
 	if (!room || (type == PBFT_OUT_SEND && room <= c->out_reserve)) {
 		c->cnt.out_dropped++;
 		if (!room && type != PBFT_OUT_SEND && type != PBFT_OUT_EVENT && !c->stopped)
-			pbft_invariant_failed(c, "the outbox overflowed");
+			pbft_invariant_failed(c, "internal error: the protocol core's output queue overflowed");
 		return NULL;
 	}
 	out = &c->outbox[out_index(c, c->out_len++)];

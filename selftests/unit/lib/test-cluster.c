@@ -171,7 +171,7 @@ static const struct {
 	{ HEAD "Recovery = never\n" REPLICAS,
 	  "f:3: Recovery = never: not a time such as 500ms (ns, us, ms, s, min)" },
 	{ "\n" HEAD "Window = 100\n" REPLICAS,
-	  "f:2: the window must be a multiple of the checkpoint interval, 2 to 32 times it, at most 1024" },
+	  "f:2: the window must be a multiple of the checkpoint interval, from 2 to 32 intervals long, and at most 1024 (settings Window and CheckpointInterval)" },
 };
 
 static void test_refusals(void)
