@@ -136,5 +136,5 @@ ctl down "$long/db.3"
 start_one 3 --control old.conf
 wait "$pid"
 check "--control does not replace an existing regular file" \
-	grep -q 'old.conf: no control socket: File exists' log.3
+	grep -q 'old.conf: cannot create the control socket: File exists' log.3
 done_testing

@@ -58,7 +58,7 @@ for m in 2 3; do boot $m 3>&-; done
 printf 'moved\t2\n' >&3
 exec 3>&-
 check "a running client finds the cluster at its new addresses" wait $loader
-check "the daemon logs the new address" logs 0 "replica 3, r3.test, is at 127.0.2.4:$port"
+check "the daemon logs the new address" logs 0 "replica 3, r3.test, resolves to 127.0.2.4:$port"
 
 halt TERM 2 3
 sed 's/^127.0.2.4 /127.0.3.4 /' hosts >moved && cat moved >hosts

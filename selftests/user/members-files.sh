@@ -31,7 +31,7 @@ halt TERM 0
 sed -i 's/^Pipeline = .*/Pipeline = 2/' conf.0
 boot 0
 check "an edit of the cluster file is reported as ineffective" \
-	logs 0 'conf.0 was edited, first at "Pipeline = 2", which has no effect'
+	logs 0 'conf.0 was edited (first changed line: "Pipeline = 2"), but edits have no effect'
 change revoke 101 || bail "no change"
 check "an outdated cluster file is reported, with the path of the current one" \
 	logs 1 'conf.1 is out of date (epoch 1, change 0) and has no effect: the daemon uses db.1/members/'

@@ -69,7 +69,7 @@ mkdir before after
 cp -a db.? before
 for i in 0 1 2 3; do run $i crashes; done
 says 'the operation was skipped' kv 101 call bomb || bail "the operation is not refused"
-for i in 0 1 2 3; do logs $i 'the operation is refused'; done
+for i in 0 1 2 3; do logs $i 'the replicas skip the operation'; done
 halt KILL 0 1 2 3
 mv db.? after
 cp journal.? after
@@ -84,9 +84,9 @@ END
 cp -a before/db.0 after/db.[123] .
 for i in 0 1 2 3; do run $i fast; done
 check "a replica that voted to refuse an operation does not execute it on restart" \
-	logs 0 'this replica has voted to refuse it'
+	logs 0 'this replica has voted to skip it'
 check "the replica refuses the operation when its peers have the certificate" \
-	logs 0 'the operation is refused'
+	logs 0 'the replicas skip the operation'
 check "the cluster continues without the refused operation" counts bomb 1
 
 halt KILL 0 1 2 3

@@ -61,5 +61,5 @@ within 60 gone "$moved" || bail "replica 3 does not end"
 with Timeout 3s
 conf=other.conf start 3
 check "a setting that may differ is logged" \
-	within 60 logged 0 'replica 3 has Timeout = 3s, this one 1s'
+	within 60 logged 0 'replica 3 has Timeout = 3s, but this replica has 1s'
 done_testing

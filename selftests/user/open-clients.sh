@@ -45,7 +45,7 @@ check "an open client's operation is limited to 4096 bytes" \
 	says 'at most 4096 bytes' open put a "$(printf %05000d 1)"
 sed 's/^Id = 103$/Id = 2147352577/' cluster.conf >wrong.conf
 check "a client id in the range of the relays is refused" \
-	says 'are those of voters' open -c wrong.conf get a
+	says 'are reserved for voters' open -c wrong.conf get a
 
 for m in 0 1 2 3; do cp closed.conf conf.$m; done
 boot_all

@@ -84,12 +84,12 @@ sed 's/+ 1)/+ 2)/' "$USER_TEST/Documentation/examples/counter.py" >wrong.py
 chmod +x wrong.py
 run 3
 start 1 --journal counter.1 --service exec:./wrong.py
-counted() { call visits >out && grep -q 'another here than on the other replicas' log.1; }
+counted() { call visits >out && grep -q 'state at batch [0-9]* differs from that of the other replicas' log.1; }
 check "a replica that counts differently detects it" within 120 counted
 check "the diverged replica logs which key differs" within 60 grep -qE \
-	'after batch [0-9]+ key "(visits|other)" is "[0-9]+" here and "[0-9]+" there; keys that differ: [12]' log.1
+	'after batch [0-9]+: key "(visits|other)" is "[0-9]+" on this replica and "[0-9]+" on the others; keys that differ: [12]' log.1
 check "the diverged replica logs which operation caused the difference" within 60 grep -qE \
-	'operation 1 of batch [0-9]+, client 100, "(visits|other)" returned or wrote something else here' log.1
+	'operation 1 of batch [0-9]+, client 100: the result or the writes differ from those on the other replicas; the operation is "(visits|other)"' log.1
 check "the diverged replica reaches the state of the others" \
 	within 120 alike "$(field 0 checkpoint)"
 

@@ -154,7 +154,7 @@ check "pbftd reports a library that does not define pbft_service" \
 sed 's/"counter"/"Counter"/' "$USER_TEST/Documentation/examples/counter.c" >wrong.c
 build wrong.c
 check "pbftd reports a service with an invalid name" \
-	does_not_start ./wrong.so 'the service ./wrong.so has no name of 1 to 15'
+	does_not_start ./wrong.so 'the service ./wrong.so has an invalid or reserved name: a name has 1 to 15'
 mkdir alone && cp "$bin/pbftd" alone
 ! PATH=/none alone/pbftd --userspace -c cluster.conf -k keys/replica-1.key --db none --service ./counter.so 2>out
 grep -q 'counter.so cannot be started: pbft-service: No such file' out

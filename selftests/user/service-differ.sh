@@ -51,13 +51,13 @@ for wrong in value answer; do
 	done
 	caught_up
 	check "the first operation with another $wrong is named" within 120 logs \
-		'operation 1 of batch [0-9]*, client 101, "odd" returned or wrote something else here than on the other replicas'
+		'operation 1 of batch [0-9]*, client 101: the result or the writes differ from those on the other replicas; the operation is "odd"'
 	if [ $wrong = value ]; then
 		check "the key that differs is named" \
 			within 60 grep -q \
-			'key "odd" is "[34]" here and "[12]" there; keys that differ: 1$' log.3
+			'key "odd" is "[34]" on this replica and "[12]" on the others; keys that differ: 1$' log.3
 	fi
-	! grep -q 'returned or wrote something else' log.0 log.1 log.2
+	! grep -q 'this replica diverged at operation' log.0 log.1 log.2
 	ok "the correct replicas log no divergence" $?
 	stop_all
 done

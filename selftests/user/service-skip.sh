@@ -24,7 +24,7 @@ gone_from()
 	[ "$n" -ge "$1" ]
 }
 all_gone() { gone_from 4; }
-option() { sed -n 's/.*; if all replicas end so, start each with \(--skip [0-9]*\.[0-9]*\)$/\1/p' "log.$1"; }
+option() { sed -n 's/.*; if all replicas exit with this error, start each with \(--skip [0-9]*\.[0-9]*\)$/\1/p' "log.$1"; }
 
 # Write a counter service that crashes at the operations "bomb" and "mine". It sends its results
 # only at the end of a batch, so it crashes before it has answered any operation of that batch.

@@ -8,7 +8,7 @@
 journal_size=256M
 seq 30 | sed "s/\$/\\t$(printf %050000d 0)/" >table
 
-no_mismatch() { ! grep -h 'is another here' log.?; }
+no_mismatch() { ! grep -h 'state digest mismatch' log.?; }
 # A daemon logs the agreed limit when it executes the next batch.
 has_voted() { kv 100 put first 1 && grep -q 'agreed on a store limit' log.0; }
 is_full() { ! kv 100 put "more$((more += 1))" 1 2>err && grep -q full err; }

@@ -28,7 +28,7 @@ restart()
 
 refused() { ! kv 100 put "$1" "$value" 2>err && grep -q full err; }
 deletes() { for n in $(seq 20); do kv 101 del "key$n" || return 1; done; }
-no_mismatch() { ! grep -h 'is another here' logs log.?; }
+no_mismatch() { ! grep -h 'state digest mismatch' logs log.?; }
 
 new_cluster Window=16 CheckpointInterval=8 Timeout=500ms
 for i in 0 1 2 3; do boot $i --map-size 1M --genesis; done

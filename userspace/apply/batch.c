@@ -133,7 +133,7 @@ static int check_withheld(struct pbft_store *st, const struct pbft_log_head *hea
 	if (st->withheld.seq != head->seq || st->withheld.number != number)
 		return 0;
 	snprintf(st->err, sizeof(st->err),
-		 "operation %u of batch %llu is not executed, because this replica has voted to refuse it and the vote is undecided",
+		 "operation %u of batch %llu is not executed, because this replica has voted to skip it and the vote is undecided",
 		 number, (unsigned long long)head->seq);
 	st->failed = (struct pbft_failed){ *head, number, false };
 	return -ECANCELED;
@@ -378,7 +378,7 @@ int pbft_store_apply(struct pbft_store *st, const struct pbft_log_head *head,
 	}
 	if (head->seq != st->head.seq + 1) {
 		snprintf(st->err, sizeof(st->err),
-			 "%s: batch %llu does not follow the state at %llu",
+			 "%s: batch %llu does not follow the last executed batch, %llu",
 			 st->opts.dir, (unsigned long long)head->seq,
 			 (unsigned long long)st->head.seq);
 		return -EINVAL;

@@ -82,6 +82,6 @@ int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number)
 
 	if (err || !is_listed(st, seq, number))
 		return err;
-	pbft_log(LOG_NOTICE, "operation %u of batch %llu is skipped, as the operator has requested: it is refused instead of executed", number, (unsigned long long)seq);
+	pbft_log(LOG_NOTICE, "operation %u of batch %llu is skipped, because of --skip or a vote of the replicas: it is not executed, and its client gets an error", number, (unsigned long long)seq);
 	return 1;
 }

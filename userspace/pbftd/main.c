@@ -79,7 +79,7 @@ static void reload(struct daemon *d)
 	if (!d->backend)
 		pbft_log(LOG_NOTICE, "SIGHUP has no effect: " PBFT_LIVE_TEXT);
 	else if (!d->backend->ops->reload)
-		pbft_log(LOG_NOTICE, "SIGHUP has no effect, because the kernel has the configuration: see pbftctl reload");
+		pbft_log(LOG_NOTICE, "SIGHUP has no effect, because the replica is configured in the kernel: use pbftctl reload to reread the cluster file");
 	else if (d->backend->ops->reload(d->backend, err, sizeof(err)))
 		pbft_log(LOG_WARNING, "cannot reload the cluster file, the configuration stays as it was: %s", err);
 }
@@ -380,7 +380,7 @@ static int run_failure_vote(struct daemon *d)
 	bool stop = false;
 	int rc;
 
-	pbft_log(LOG_WARNING, "the service has failed at an operation; this replica will exit unless a quorum reports the same failure (all voters, if the service ran out of time or memory): %s",
+	pbft_log(LOG_WARNING, "the service has failed at an operation, so this replica will exit unless a quorum reports the same failure and skips the operation. After a timeout or a lack of memory, all voters must report it. The failure: %s",
 		 d->err);
 	/*
 	 * If tentative execution was on, restart without it. The batch that failed may never
@@ -401,12 +401,12 @@ static int run_failure_vote(struct daemon *d)
 	}
 	pbft_failure_vote_end(&vote);
 	if (rc == PBFT_FAILURE_REFUSE) {
-		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas at the same operation: the operation is refused, and execution continues");
+		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas at the same operation: the replicas skip the operation, its client gets an error, and execution continues");
 		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
 		/* Skip just this operation. The database remembers those skipped earlier. */
 		d->o.n_skip = 1;
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
-		pbft_log(LOG_NOTICE, "the other replicas have executed the operation at which the service failed here: this one withdraws its vote to refuse it, and executes it again");
+		pbft_log(LOG_NOTICE, "the other replicas have executed the operation at which the service failed here: this replica withdraws its vote to skip the operation, and executes it again");
 	}
 	if (stop)
 		return 0;

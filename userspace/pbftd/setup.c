@@ -287,7 +287,7 @@ static int serve_open_clients(struct daemon *d)
 	if (!d->backend->open_clients)
 		return 0;
 	if (!d->store || !pbft_is_voter(p) || !p->cluster->open_clients) {
-		pbft_log(LOG_WARNING, "the cluster file sets OpenClients, but this replica cannot serve open (unregistered) clients: start pbftd with -c, -k and --db");
+		pbft_log(LOG_WARNING, "the cluster file sets OpenClients, but this replica cannot serve open (unregistered) clients: start pbftd with the cluster file (-c), the key (-k) and --db");
 		return 0;
 	}
 	return pbft_config_error(d, pbft_listener_open(listeners, p, p->cluster) ?:
@@ -301,7 +301,7 @@ int pbft_daemon_bound(struct daemon *d)
 		pbft_limit_voter_begin(&d->limit_voter, pbft_app_limit(d->app),
 				       d->manager.config.key);
 	else if (d->store && d->store->service && d->store->service->tick)
-		pbft_log(LOG_WARNING, "this daemon cannot submit the clock ticks that expire leases, because it was started without -c and -k, or the cluster lacks a client slot for each voter; unless more than f voters submit ticks, leases never expire and compaction frees no space");
+		pbft_log(LOG_WARNING, "this daemon cannot submit the clock ticks that expire leases, because it cannot act as a client: it needs the cluster file (-c), the key (-k), a Mac algorithm that clients support, and a free client slot for each voter; unless more than f voters submit ticks, leases never expire and compaction frees no space");
 	return pbft_config_error(d, pbft_first_start_done(&d->manager.config)) ?:
 	       serve_open_clients(d);
 }

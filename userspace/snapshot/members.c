@@ -89,7 +89,7 @@ int pbft_restored_members(struct pbft_members *m, const struct pbft_snap_info *i
 	for (u32 i = 0; !rc && old && i < o->cluster->n_admins; i++)
 		if (!pbft_cluster_admin(old, o->cluster->admins[i].sign_key))
 			warn(o, "administrator", o->cluster->admins[i].id,
-			     "was none when the snapshot was saved, and is one now");
+			     "was not an administrator when the snapshot was saved, and is one now");
 	if (!rc && o->cluster->n_admins && pbft_members_encode(m))
 		rc = pbft_snap_fail(err, -ENOMEM, "out of memory for the members");
 	if (rc || !o->cluster->n_admins)

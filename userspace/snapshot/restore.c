@@ -215,7 +215,7 @@ static int record(struct pbft_snap_consumer *c, const struct pbft_snap_entry *en
 	}
 	if (e->klen > PBFT_LEAF_KEY_MAX - 2 || e->vlen > PBFT_KV_VALUE_MAX)
 		return pbft_snap_fail(r->err, -EBADMSG,
-				      "the snapshot has a key of %u bytes with a value of %u, which is more than this release stores",
+				      "the snapshot has a key of %u bytes with a value of %u bytes, which is more than this release stores",
 				      e->klen, e->vlen);
 	rc = put_pair(r->st, entry);
 	r->uncommitted += 2 * e->klen + e->vlen + PAIR_OVERHEAD;

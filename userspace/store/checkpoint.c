@@ -23,7 +23,7 @@
 static void mark_damaged(struct pbft_store *st, u32 page, struct pbft_tree_node *node)
 {
 	if (!test_bit(page, st->damaged))
-		pbft_log(LOG_ERR, "%s: this replica's state is wrong until the damaged part has been fetched from the other replicas", st->err);
+		pbft_log(LOG_ERR, "%s; this replica's state is wrong until the damaged part has been fetched from the other replicas", st->err);
 	__set_bit(page, st->damaged);
 	st->err[0] = 0;
 	memset(node, 0, sizeof(*node));

@@ -18,7 +18,7 @@ static int mark_versioned(struct pbft_store *st)
 
 	if (ret > 0)
 		pbft_log(LOG_NOTICE,
-			 "the cluster version is now 1: clients may now pack their operations; earlier releases can no longer use this database");
+			 "the cluster version is now 1: clients may now pack several operations into one request; earlier releases can no longer use this database");
 	return min(ret, 0);
 }
 

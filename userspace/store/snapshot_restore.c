@@ -438,7 +438,7 @@ static int restore_snapshots(struct restore *re)
 	if (!re->n)
 		return 0;
 	if (re->head != st->head.seq) {
-		log_lost(st, "an earlier version of pbftd has changed the state since",
+		log_lost(st, "an earlier version of pbftd has changed the state since they were taken",
 			 false);
 		return 0;
 	}

@@ -96,7 +96,7 @@ int main(void)
 	s.weight[1] = 0;
 	s.seen[1].report.refused = cpu_to_le64(1);
 	s.seen[2].report.refused = cpu_to_le64(1);
-	ok(replica_reports("rejected by replicas 1 and 2", NULL) && client_reports("others refuse replica 0"),
+	ok(replica_reports("rejected by replicas 1 and 2", NULL) && client_reports("other replicas reject the messages of replica 0"),
 	   "a replica that two peers reject is diagnosed as rejected");
 
 	all_well();

@@ -74,17 +74,17 @@ int main(void)
 	put(ours, "visits", "8");
 	put(theirs, "visits", "9");
 	log = install(ours, theirs);
-	ok(!strcmp(log, "pbftd: after batch 2 key \"visits\" is \"8\" here and \"9\" there; keys that differ: 1\n"),
+	ok(!strcmp(log, "pbftd: state divergence after batch 2: key \"visits\" is \"8\" on this replica and \"9\" on the others; keys that differ: 1\n"),
 	   "the log shows a key whose value differs: %s", log);
 	put(ours, "mine", "\x01\"");
 	put(theirs, "same", "1");
 	log = install(ours, theirs);
-	ok(strstr(log, "after batch 3 key \"mine\" is \"\\x01\\x22\" here and missing there; keys that differ: 1\n"),
+	ok(strstr(log, "after batch 3: key \"mine\" is \"\\x01\\x22\" on this replica and missing on the others; keys that differ: 1\n"),
 	   "the log shows a key that exists only locally: %s", log);
 	put(ours, "same", "1");
 	put(theirs, "visits", NULL);
 	log = install(ours, theirs);
-	ok(strstr(log, "key \"visits\" is \"9\" here and missing there"),
+	ok(strstr(log, "key \"visits\" is \"9\" on this replica and missing on the others"),
 	   "the log shows a key that the peers have deleted: %s", log);
 	put(ours, "same", "1");
 	put(theirs, "same", "0123456789012345678901234567890123456789012345678901234567890123456789");
@@ -92,8 +92,8 @@ int main(void)
 	put(theirs, "long", "0123456789012345678901234567890123456789b123456789");
 	log = install(ours, theirs);
 	ok(strstr(log, "keys that differ: 2\n") &&
-	   (strstr(log, "key \"long\" is ...\"0123456789a123456789\" here and ...\"0123456789b123456789\" there") ||
-	    strstr(log, "key \"same\" is \"1\" here and \"0123456789012345678901234567890123456789\"... there")),
+	   (strstr(log, "key \"long\" is ...\"0123456789a123456789\" on this replica and ...\"0123456789b123456789\" on the others") ||
+	    strstr(log, "key \"same\" is \"1\" on this replica and \"0123456789012345678901234567890123456789\"... on the others")),
 	   "the log counts several differing keys and shortens long values: %s", log);
 	put(ours, "same", "1");
 	put(theirs, "visits", "1");

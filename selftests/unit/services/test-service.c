@@ -166,8 +166,9 @@ static void test_hello(void)
 		const char *args, *why;
 	} tries[] = {
 		{ "odd 2", "speaks version 2 of the protocol, this program version 1" },
-		{ "kv 1", "has no name of" }, { "Odd 1", "has no name of" },
-		{ "sixteen-letters- 1", "has no name of" },
+		{ "kv 1", "has an invalid or reserved name" },
+		{ "Odd 1", "has an invalid or reserved name" },
+		{ "sixteen-letters- 1", "has an invalid or reserved name" },
 		{ "odd", "has ended with status 1" }, { "mute", "has not answered for 1 s" },
 	};
 	const struct pbft_run_opts none = { .service = "exec: ", .timeout = 1000, .memory = 1u << 30 };
@@ -252,7 +253,7 @@ static void test_skip(void)
 		return;
 	}
 	seq = st->head.seq + 1;
-	snprintf(option, sizeof(option), "operation 3 of batch %llu, client 102, \"abort\"; if all replicas end so, start each with --skip %llu.3",
+	snprintf(option, sizeof(option), "operation 3 of batch %llu, client 102, \"abort\"; if all replicas exit with this error, start each with --skip %llu.3",
 		 (unsigned long long)seq, (unsigned long long)seq);
 	ok(batch(false, ops, 4) && strstr(st->err, option), "%s", st->err);
 	pbft_store_close(st);

@@ -244,7 +244,7 @@ void pbft_cluster_hide_limit_clients(struct pbft_cluster *c);
 /* Compare two struct pbft_node by id, for qsort(). */
 int pbft_node_by_id(const void *a, const void *b);
 
-#define PBFT_LIVE_TEXT	"a file with an [Admin] is read when pbftd starts, and changed by pbftctl change"
+#define PBFT_LIVE_TEXT	"a cluster file with an [Admin] section is read when pbftd starts and is never reloaded; use pbftctl change to reconfigure the running cluster"
 
 /*
  * Check that nobody has pasted the private key of replica @self as a PublicKey into the new cluster

@@ -104,7 +104,7 @@ int pbft_cluster_hides(const struct pbft_cluster *c, const u8 private_key[32], c
 	if (!node)
 		return 0;
 	snprintf(err, err ? errlen : 0,
-		 "the PublicKey of %s %u is the same as this private key: if it is the private one, everybody with the file has it, so make a new pair",
+		 "the PublicKey of %s %u is the same as this private key: if the private key was pasted there, everybody who has the cluster file knows it, so make a new key pair",
 		 node->id < PBFT_CLIENT_ID_MIN ? "replica" : "client", node->id);
 	return -EKEYREJECTED;
 }

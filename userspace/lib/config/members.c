@@ -12,10 +12,10 @@ static const u8 no_key[32];
 static int check_fixed(const struct pbft_cluster *c, char *err, size_t errlen)
 {
 	if (c->n_standbys || c->approvals || c->replace_after || c->change || c->serials)
-		return wrong("Voters, Approvals, ReplaceAfter, Change and Serials need an [Admin]");
+		return wrong("Voters, Approvals, ReplaceAfter, Change and Serials need an [Admin] section");
 	for (u32 i = 0; i < c->n_clients; i++)
 		if (c->clients[i].removed)
-			return wrong("client %u: Removed needs an [Admin]", c->clients[i].id);
+			return wrong("client %u: Removed needs an [Admin] section", c->clients[i].id);
 	return 0;
 }
 
@@ -49,7 +49,7 @@ static int check_members(struct pbft_cluster *c, char *err, size_t errlen)
 		const u32 id = c->clients[i].id;
 
 		if (id >= PBFT_MEMBER_IDS)
-			return wrong("client %u: the ids from %u on are those of members", id, PBFT_MEMBER_IDS);
+			return wrong("client %u: the ids from %u on are reserved for members", id, PBFT_MEMBER_IDS);
 	}
 	return 0;
 }
@@ -79,7 +79,7 @@ static int complete_members(struct pbft_cluster *c, char *err, size_t errlen)
 	if (!c->n_admins)
 		return check_fixed(c, err, errlen);
 	if (!pbft_mac_by_name(&mac, c->mac))
-		return wrong("with an [Admin], daemons act as clients, which support only " PBFT_MAC_NAMES);
+		return wrong("with an [Admin] section, daemons act as clients, which support only " PBFT_MAC_NAMES);
 	if (c->replace_after && c->replace_after / 4 < max(c->cfg.t_base, c->cfg.t_heartbeat))
 		return wrong("ReplaceAfter must be 0, or at least four times Timeout and Heartbeat");
 	if (c->n_clients + pbft_cluster_members(c) > PBFT_CLUSTER_CLIENTS_MAX)
@@ -108,7 +108,7 @@ static int add_relays(struct pbft_cluster *c, char *err, size_t errlen)
 			     PBFT_CLUSTER_CLIENTS_MAX);
 	for (u32 i = 0; i < c->n_clients; i++)
 		if (pbft_is_relay(c->clients[i].id))
-			return wrong("client %u: with OpenClients, the ids from %u to %u are those of voters",
+			return wrong("client %u: with OpenClients, the ids from %u to %u are reserved for voters",
 				     c->clients[i].id, PBFT_RELAYS, PBFT_MEMBER_IDS - 1);
 	for (u32 i = 0; i < c->n_replicas; i++) {
 		struct pbft_node *relay = &c->clients[c->n_clients++];

@@ -48,7 +48,7 @@ static void not_authentic(const struct pbft_health_query *s, u32 id, char *text)
 		put_text(text, "replica %u is rejected: it has Mac = %s, this one %s" MUST_MATCH,
 			 id, REPORTED_TEXT(s, id, mac), REPORTED_TEXT(s, s->self, mac));
 	else if (hint && REPORTED(s, id, replica_keys) != OURS(s, replica_keys))
-		put_text(text, "replica %u is rejected: it has other members, with another PublicKey for itself or for this one" MUST_MATCH,
+		put_text(text, "replica %u is rejected: it has other members: its cluster file lists a different PublicKey for itself or for this replica" MUST_MATCH,
 			 id);
 	else
 		put_text(text, "replica %u is rejected: its messages are not authentic; it uses a different Mac, its key or ours does not match the cluster file, or it has this Endpoint for another replica",
@@ -127,7 +127,7 @@ static bool compare(const struct pbft_health_query *s, u32 id, u32 than, const c
 	if (!keys_known(s, id, than) ||
 	    REPORTED(s, id, replica_keys) == REPORTED(s, than, replica_keys))
 		return false;
-	put_text(text, "replica %u has other members: a replica's %s is not as %s has it" MUST_MATCH, id,
+	put_text(text, "replica %u has other members: a replica's %s differs from what %s has" MUST_MATCH, id,
 		 pbft_health_sum_fields(s, id, than), name);
 	return true;
 }
@@ -229,7 +229,7 @@ static enum pbft_diagnosis_kind diagnose_stall(const struct pbft_health_query *s
 	for_each_replica(i, known)
 		refusing |= (REPORTED(s, i, refused) >> s->self & 1) << i;
 	if (pbft_has_honest(&v, refusing)) {
-		snprintf(text, size, "is rejected by %s: it uses an old generation of its keys, as after the loss of its database. Run pbftctl rotate-key here, with the generation that pbftctl show prints for it there",
+		snprintf(text, size, "is rejected by %s: it uses an old generation of its keys, probably because it has lost its database. Run pbftctl rotate-key here, with the generation that pbftctl show prints for it there",
 			 REPLICAS(refusing));
 		return PBFT_DIAG_REJECTED;
 	}
@@ -280,7 +280,7 @@ void pbft_diagnose_cluster(const struct pbft_health_query *s, FILE *f)
 	print_cause(f, "no daemon serves", unbound, "start pbftd there");
 	print_cause(f, "no vote comes from", mute, old ? "a replica that has lost its state needs the others to recover" :
 		    "if this cluster has never run, end all replicas, remove their journals, and " GENESIS);
-	print_cause(f, "others refuse", shunned, "compare Mac, Epoch and keys in the cluster files");
+	print_cause(f, "other replicas reject the messages of", shunned, "compare Mac, Epoch and keys in the cluster files");
 	snprintf(name, sizeof(name), "replica %u", first);
 	for_each_replica(i, answered) {
 		if (compare(s, i, first, name, text))

@@ -118,7 +118,7 @@ static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
 	    app->open->results.len > GROUP_BYTES)
 		pbft_app_flush(app);
 	if (app->open->count == GROUP_MAX) {
-		fail(app, "more batches than one window arrived while results were being sent");
+		fail(app, "internal error: more than a log window of batches arrived while the daemon was sending results");
 		return NULL;
 	}
 	a = &app->open->answers[app->open->count];
@@ -273,7 +273,7 @@ void pbft_app_snapshot(struct pbft_app *app, u64 seq)
 	if (failed(app))
 		return;
 	if (app->st->head.seq != seq) {
-		fail(app, "a snapshot was requested at a sequence number that differs from the state's");
+		fail(app, "internal error: a checkpoint was requested for a batch that is not the last executed one");
 		return;
 	}
 	check_store(app, pbft_store_checkpoint_start(app->st));

@@ -82,7 +82,7 @@ static void log_settings(struct pbft_mismatch *m, const struct pbft_health_query
 			continue;
 		m->settings[id] |= BIT(i);
 		pbft_log(LOG_NOTICE,
-			 "replica %u has %s = %s, this one %s: different values of this setting can cause needless view changes",
+			 "replica %u has %s = %s, but this replica has %s: different values of this setting can cause needless view changes",
 			 id, pbft_setting_name(i), value_text(theirs, s, id, i),
 			 value_text(ours, s, s->self, i));
 	}

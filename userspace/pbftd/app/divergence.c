@@ -101,7 +101,7 @@ static void log_divergence(struct pbft_trace *t, const struct pbft_trace_peer *p
 	char text[PBFT_SHOWN];
 
 	if (e)
-		pbft_log(LOG_WARNING, "operation %u of batch %llu, client %u, %s returned or wrote something else here than on the other replicas",
+		pbft_log(LOG_WARNING, "this replica diverged at operation %u of batch %llu, client %u: the result or the writes differ from those on the other replicas; the operation is %s",
 			 e->number, (unsigned long long)e->seq, e->client,
 			 pbft_show_bytes(text, e->text, e->len, 0));
 	t->until = 0;

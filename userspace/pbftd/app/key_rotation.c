@@ -14,7 +14,7 @@ static int read_generation(struct pbft_backend *b)
 static void use_generation(struct pbft_backend *b, u8 generation)
 {
 	if (b->ops->set_key(b, generation))
-		pbft_log(LOG_WARNING, "key rotation failed, still using generation %u: %s",
+		pbft_log(LOG_WARNING, "key rotation failed, so the session keys of generation %u stay in use: %s",
 			 b->generation, b->err);
 	else
 		b->generation = generation;

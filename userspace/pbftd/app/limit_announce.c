@@ -342,7 +342,7 @@ static void log_limit(struct pbft_announce *r)
 	if (!st->limit_replicated || st->limit == r->logged)
 		return;
 	r->logged = st->limit;
-	pbft_log(LOG_INFO, "the voters have agreed on a store limit of %llu bytes; --map-size is %zu here",
+	pbft_log(LOG_INFO, "the voters have agreed on a store limit of %llu bytes; this daemon's --map-size is %zu bytes",
 		 (unsigned long long)st->limit, st->opts.map_size);
 }
 
@@ -360,7 +360,7 @@ static void check_usage(struct pbft_announce *r)
 					"the store is nearly full");
 		if (!st->limit_replicated && !r->backend->can_vote)
 			pbft_log(LOG_WARNING,
-				 "this daemon cannot vote on the store limit: it needs -c and -k, and a Mac algorithm that clients support");
+				 "this daemon cannot vote on the store limit: start it with the cluster file (-c) and the key (-k), and set Mac in the cluster file to an algorithm that clients support");
 		r->warned = level;
 	} else if (percent < 75) {
 		r->warned = 0;

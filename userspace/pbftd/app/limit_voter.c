@@ -103,7 +103,7 @@ static void log_pending_size(struct pbft_limit_voter *v, const struct pbft_limit
 	if (l->bytes || !(r->resizing & BIT_ULL(r->backend->self)) || now - v->began < IDLE)
 		return;
 	if (unable && unable != v->logged_unable)
-		pbft_log(LOG_WARNING, "--map-size has no effect until the voters vote on the store limit, which waits for %s: each voter must run this release, with -c and -k",
+		pbft_log(LOG_WARNING, "the new --map-size has no effect yet: the vote on the store limit waits for %s; every voter must run this release of pbftd, started with the cluster file (-c) and its key (-k)",
 			 REPLICAS(unable));
 	v->logged_unable = unable;
 }
@@ -261,7 +261,7 @@ static int offers_migration(struct pbft_limit_voter *v, const struct pbft_cluste
 static void log_migration(struct pbft_limit_voter *v, u64 lacking)
 {
 	if (lacking && lacking != v->logged_lacking)
-		pbft_log(LOG_INFO, "the migration to state format 2 waits for %s: each voter must run this release, with -c and -k",
+		pbft_log(LOG_INFO, "the migration to state format 2 waits for %s: every voter must run this release of pbftd, started with the cluster file (-c) and its key (-k)",
 			 REPLICAS(lacking));
 	v->logged_lacking = lacking;
 }

@@ -71,10 +71,10 @@ static void report(struct pbft_origin_check *c, u32 peer, const struct pbft_orig
 		pbft_log(LOG_WARNING, "replica %u was not restored from a snapshot, but this one was (snapshot %08x): the two cannot work together until that replica has the restored state",
 			 peer, short_id(&ours->snapshot));
 	else if (pbft_digest_eq(&m->snapshot, &ours->snapshot))
-		pbft_log(LOG_ERR, "replica %u was restored from the same snapshot with different members or clients: the two replicas cannot work together until they have the same",
+		pbft_log(LOG_ERR, "replica %u was restored from the same snapshot with different members or clients: the two replicas cannot work together until both are restored with the same cluster file",
 			 peer);
 	else
-		pbft_log(LOG_ERR, "replica %u was restored from a different snapshot, %08x, than this one, %08x: they do not work together",
+		pbft_log(LOG_ERR, "replica %u was restored from a different snapshot (%08x) than this replica (%08x): the two cannot work together until both are restored from the same snapshot",
 			 peer, short_id(&m->snapshot), short_id(&ours->snapshot));
 }
 
@@ -139,7 +139,7 @@ int pbft_origin_check_tick(struct pbft_origin_check *c, u64 now)
 	rc = pbft_store_origin(c->st, &ours);
 	if (!rc && c->fail_at && now >= c->fail_at) {
 		snprintf(c->st->err, sizeof(c->st->err),
-			 "the state differs from that of %.200s, so no quorum can have snapshot %08x: restore all replicas from one snapshot with one cluster file",
+			 "the state differs from that of %.200s, so no quorum can agree on snapshot %08x, from which this replica was restored: restore all replicas from one snapshot with one cluster file",
 			 REPLICAS(c->other), short_id(&ours.snapshot));
 		rc = -ESTALE;
 	}

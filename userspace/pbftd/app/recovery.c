@@ -139,10 +139,10 @@ static void end(struct pbft_recovery *r, u32 state)
 	r->next = U64_MAX;
 	r->report.state = state;
 	if (p->damaged > p->repaired)
-		pbft_log(LOG_ERR, "recovery: %u of %u damaged pages are not repaired: move the database away and start with an empty one, so that the state is fetched from the other replicas",
+		pbft_log(LOG_ERR, "proactive recovery: %u of %u damaged pages are not repaired: move the database away and start with an empty one, so that the state is fetched from the other replicas",
 			 p->damaged - p->repaired, p->damaged);
 	pbft_log(state == PBFT_RECOVERY_DONE ? LOG_NOTICE : LOG_WARNING,
-		 "recovery %s: %u of %u pages checked, %u damaged, %u repaired",
+		 "proactive recovery %s: %u of %u pages checked, %u damaged, %u repaired",
 		 state == PBFT_RECOVERY_DONE ? "done" : "given up", p->checked,
 		 p->total, p->damaged, p->repaired);
 	r->ops->report(r->arg, &r->report);
@@ -157,7 +157,7 @@ int pbft_recovery_start(struct pbft_recovery *r, u64 now, bool scheduled)
 	err = r->ops->rotate(r->arg);
 	if (err)
 		return err;
-	pbft_log(LOG_NOTICE, "proactive recovery begins%s", scheduled ? ", by schedule" : "");
+	pbft_log(LOG_NOTICE, "proactive recovery begins%s", scheduled ? ", as scheduled" : "");
 	pbft_scrub_drop_cache(r->st);
 	r->report.scheduled = scheduled;
 	begin(r, now);

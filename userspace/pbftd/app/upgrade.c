@@ -46,7 +46,7 @@ int pbft_upgrade_update(struct pbft_upgrade *u, struct pbft_store *st, struct pb
 			   << id;
 	}
 	if (u->offer && lacking && lacking != u->logged_lacking)
-		pbft_log(LOG_INFO, "version %u of the service %s is loaded on this replica; the switch waits for %s",
+		pbft_log(LOG_INFO, "version %u of the service %s is loaded on this replica; the switch waits for %s to load it too",
 			 next->version, next->name, REPLICAS(lacking));
 	u->logged_lacking = lacking;
 	if (u->offer && others_are_down(u, b, lacking, now))

@@ -310,7 +310,7 @@ int pbft_control_open(struct pbft_control **out, const char *path, struct pbft_b
 		rc = pbft_server_open(&c->server);
 	}
 	if (rc) {
-		snprintf(err, errlen, "%s: no control socket: %s", path, strerror(-rc));
+		snprintf(err, errlen, "%s: cannot create the control socket: %s", path, strerror(-rc));
 		free(c);
 		return rc;
 	}

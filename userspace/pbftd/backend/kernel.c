@@ -312,7 +312,7 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	b->hints = (struct pbft_cache_hints){ 0 };
 	/* A module that reports no batch_limit is of the first release, which lacks GSO too. */
 	k->no_gso = b->link.no_offload || !b->batch_limit;
-	return nl_failed(k, "cannot bind", rc);
+	return nl_failed(k, "cannot bind the daemon to the instance", rc);
 }
 
 static int kernel_executed(struct pbft_backend *b, u64 seq,
@@ -373,7 +373,7 @@ static int kernel_recovery(struct pbft_backend *b, const struct pbft_recovery_re
 	const struct pbft_nl_recovery nl = pbft_recovery_to_nl(r);
 	struct kernel *k = to_kernel(b);
 
-	return post_failed(k, "cannot report the progress of the recovery",
+	return post_failed(k, "cannot report the progress of the proactive recovery",
 			   pbft_nl_recovery(k->nl, k->bound.id, &nl));
 }
 
@@ -520,7 +520,7 @@ static int dispatch_tasks(struct kernel *k)
 		return 0;
 	}
 	if (n < 0)
-		return nl_failed(k, "the binding is lost", n);
+		return nl_failed(k, "the daemon's binding to the instance is lost", n);
 	pbft_app_flush(b->app);
 	return b->err[0] ? -EPROTO : n;
 }

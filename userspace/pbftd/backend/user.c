@@ -137,7 +137,7 @@ static int user_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 				"");
 	else if (rc == -EBADMSG)
 		snprintf(b->err, sizeof(b->err),
-			 "the state at batch %llu does not match this cluster's log",
+			 "the database's state at batch %llu does not match this cluster's replicated log",
 			 (unsigned long long)head->seq);
 	else
 		refused(u, "the state at", head->seq, rc);
@@ -248,7 +248,7 @@ static int user_poll(struct pbft_backend *b)
 	int n = pbft_replica_poll(to_user(b)->replica, 0);
 
 	if (n < 0)
-		snprintf(b->err, sizeof(b->err), "the socket failed: %s",
+		snprintf(b->err, sizeof(b->err), "the replica's UDP socket failed: %s",
 			 strerror(-n));
 	return n;
 }
@@ -283,7 +283,7 @@ static int user_down(struct pbft_backend *b)
 
 	pbft_control_event(to_user(b)->control, PBFT_NL_EV_DOWN, 0);
 	if (rc)
-		snprintf(b->err, sizeof(b->err), "the journal could not be completed: %s",
+		snprintf(b->err, sizeof(b->err), "the journal could not be written completely at shutdown: %s",
 			 strerror(-rc));
 	return rc;
 }

@@ -38,7 +38,7 @@ void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *ev)
 		pbft_log(LOG_NOTICE, "recovered: this replica is taking part in votes again");
 		break;
 	case PBFT_EV_FORGOT:
-		pbft_log(LOG_WARNING, "rollback detected: peers have seen votes that this replica has no record of, as after restoring an old copy of its journal or memory; not voting until it has recovered");
+		pbft_log(LOG_WARNING, "rollback detected: peers have seen votes that this replica has no record of, probably because an old copy of its journal or memory was restored; not voting until it has recovered");
 		break;
 	case PBFT_EV_EVIDENCE:
 		evidence(t, ev->client);
@@ -66,7 +66,7 @@ static void check_peer_keys(struct pbft_notify *t, u64 now, struct pbft_app *app
 
 	for (i = 0; i < PBFT_N_MAX; i++)
 		if (fresh & BIT_ULL(i))
-			pbft_log(LOG_WARNING, "replica %u is rejected: it uses generation %u of its keys, and has used %u before, as after the loss of its database. It has been sent the newer generation; if it does not rejoin, start it with --generation %u",
+			pbft_log(LOG_WARNING, "replica %u is rejected: it uses generation %u of its keys, but has used generation %u before, so it has probably lost its database. It has been told the newer generation; if it does not rejoin, start it with --generation %u",
 				 i, signs->old_generation[i], signs->generation[i],
 				 signs->generation[i]);
 	t->outdated = signs->outdated;

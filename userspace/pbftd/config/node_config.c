@@ -52,7 +52,7 @@ static int derive_sign_key(struct pbft_node_config *p, u8 sign_key[32], const u8
 
 	if (rc)
 		snprintf(p->err, sizeof(p->err),
-			 "cannot derive the SignKey: libcrypto lacks Ed25519 or memory");
+			 "cannot derive the SignKey: libcrypto lacks Ed25519, or is out of memory");
 	return rc;
 }
 
@@ -182,7 +182,7 @@ static int find_self(struct pbft_node_config *p)
 	if (!pbft_has_admins(p)) {
 		p->self = node;
 		return u->self >= 0 || pbft_is_voter(p) ? 0 :
-		       refuse(p, -EKEYREJECTED, "%s: the key is not one of a replica in %s", u->key_path,
+		       refuse(p, -EKEYREJECTED, "%s: the key does not belong to any replica in %s", u->key_path,
 			      u->cluster_path);
 	}
 	if (derive_sign_key(p, p->sign_key, p->key))
@@ -192,7 +192,7 @@ static int find_self(struct pbft_node_config *p)
 		return refuse(p, -EKEYREJECTED, "%s: no replica has the SignKey of %s: pbftctl pubkey --sign prints it",
 			      u->cluster_path, u->key_path);
 	if (!u->journal)
-		return refuse(p, -EINVAL, "a cluster with an [Admin] needs --journal: each epoch begins there");
+		return refuse(p, -EINVAL, "a cluster file with an [Admin] section needs --journal, because the journal records the start of each epoch");
 	return 0;
 }
 

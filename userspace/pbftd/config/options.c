@@ -373,7 +373,7 @@ static int check_options(const struct options *o)
 	const struct pbft_user_opts *u = &o->user;
 
 	if (o->dump_head && o->dump_records)
-		return bad_usage("either --dump-head or --dump-records", NULL);
+		return bad_usage("give either --dump-head or --dump-records, not both", NULL);
 	if (o->backup && !o->dump_records)
 		return bad_usage("--backup goes with --dump-records", NULL);
 	if (o->dump_head || o->dump_records)
@@ -381,7 +381,7 @@ static int check_options(const struct options *o)
 	if (wants_json)
 		return bad_usage("--json goes with --dump-head or --dump-records", NULL);
 	if (!!o->instance == o->userspace)
-		return bad_usage("either -i NAME or --userspace", NULL);
+		return bad_usage("give either -i NAME or --userspace", NULL);
 	if (o->userspace && (!u->cluster_path || !u->key_path))
 		return bad_usage("--userspace needs -c FILE and -k FILE", NULL);
 	if (u->key_path && o->journal_option && !u->journal &&
@@ -394,10 +394,10 @@ static int check_options(const struct options *o)
 	if (o->instance && (!u->cluster_path || !u->key_path) &&
 	    (u->cluster_path || u->key_path || u->self >= 0 || u->genesis || u->journal ||
 	     o->journal_option || u->lax_key || u->listen.ss_family))
-		return bad_usage("-i NAME has its configuration, keys and journal in the kernel: see pbftctl, or give both -c and -k",
+		return bad_usage("with -i NAME, the configuration, keys and journal are in the kernel: see pbftctl, or give both the cluster file (-c) and the key (-k)",
 				 NULL);
 	if (o->instance && (u->busy_poll || u->generation || o->status || o->control))
-		return bad_usage("-i NAME has its socket, keys and status in the kernel: see pbftctl",
+		return bad_usage("--busy-poll, --generation, --status and --control need --userspace: with -i NAME, the socket, keys and status are in the kernel; see pbftctl",
 				 NULL);
 	if (o->userspace && (o->link.no_ring || o->link.spin != PBFT_SPIN_DEFAULT))
 		return bad_usage("--no-ring and --spin are for an instance in the kernel: see --busy-poll",
@@ -415,12 +415,12 @@ static int check_options(const struct options *o)
 		return bad_usage("--next-service and --service must both be exec:COMMAND or a path such as ./counter.so",
 				 NULL);
 	if (o->next_exec.service && !u->key_path)
-		return bad_usage("--next-service needs -c and -k, because the daemon votes for the switch",
+		return bad_usage("--next-service needs -c and -k (the cluster file and the key), because the daemon votes for the switch",
 				 NULL);
 	if (o->n_skip && !o->exec.service)
 		return bad_usage("--skip is for a service of your own: see --service", NULL);
 	if (o->null_service == !!o->db)
-		return bad_usage(o->db ? "--service null has no state: no --db" :
+		return bad_usage(o->db ? "--service null has no state: omit --db" :
 					 "--db is missing", NULL);
 	return -1;
 }

@@ -65,7 +65,7 @@ static void log_change(struct pbft_addresses *a, const struct pbft_node *node)
 	const u64 bit = BIT_ULL(node->id);
 
 	if (why && !(a->unresolved & bit))
-		pbft_log(LOG_WARNING, "cannot resolve %s, the name of replica %u: %s; %s", node->host,
+		pbft_log(LOG_WARNING, "cannot resolve %s, the host name of replica %u: %s; %s", node->host,
 			 node->id, why, known ? "its last address stays in use" :
 						"nothing is sent to it until the name resolves");
 	a->unresolved = why ? a->unresolved | bit : a->unresolved & ~bit;
@@ -73,7 +73,7 @@ static void log_change(struct pbft_addresses *a, const struct pbft_node *node)
 		return;
 	a->logged[node->id] = addr;
 	pbft_endpoint_to_text(text, &addr);
-	pbft_log(LOG_INFO, "replica %u, %s, is at %s", node->id, node->host, text);
+	pbft_log(LOG_INFO, "the host name of replica %u, %s, resolves to %s", node->id, node->host, text);
 }
 
 void pbft_addresses_tick(struct pbft_addresses *a, const struct pbft_node_config *p,

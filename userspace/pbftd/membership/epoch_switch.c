@@ -21,7 +21,7 @@ static int have_journal(struct pbft_node_config *p)
 	int fd;
 
 	if (!u->journal) {
-		snprintf(p->err, sizeof(p->err), "there is no --journal");
+		snprintf(p->err, sizeof(p->err), "pbftd was started without --journal");
 		return -EINVAL;
 	}
 	if (!stat(u->journal, &sb) && (sb.st_size || !S_ISREG(sb.st_mode)))
@@ -117,7 +117,7 @@ static int enter_next_epoch(struct pbft_node_config *p, struct pbft_store *st,
 	if (!rc)
 		pbft_log(LOG_NOTICE, "epoch %u begins after batch %llu: %u replicas, %s%s",
 			 next->cfg.epoch, (unsigned long long)le64_to_cpu(s->seq), next->cfg.n,
-			 SURVIVED(&next->cfg), then ? "; this one has a new key" : "; this one keeps its key");
+			 SURVIVED(&next->cfg), then ? "; this replica has a new key" : "; this replica keeps its key");
 	return rc;
 }
 

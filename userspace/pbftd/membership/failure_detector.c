@@ -39,9 +39,9 @@ void pbft_detect_failures(struct pbft_manager *s, u64 now)
 	}
 	if (missing & ~r->missing)
 		pbft_log(LOG_WARNING,
-			 "reporting voters as missing, because they have made no progress for ReplaceAfter: %s%s",
+			 "reporting %s to the cluster as missing: no progress for the time set by ReplaceAfter in the cluster file%s",
 			 pbft_replicas_to_text(names, missing),
-			 s->config.cluster->n_standbys ? "" : "; there is no standby");
+			 s->config.cluster->n_standbys ? "" : "; there is no standby to take over");
 	r->missing = missing;
 	r->called_at = now;
 	r->seq = s->st->head.seq;

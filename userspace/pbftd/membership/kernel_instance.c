@@ -24,7 +24,7 @@ static int get_state(struct pbft_node_config *p, struct pbft_nl *nl, u32 *state)
 	*state = in ? in->st.state : PBFT_STATE_DOWN;
 	rc = refused(p, nl, rc == -ENOENT ? 0 : rc);
 	if (*state != PBFT_STATE_DOWN && in->cluster.cfg.cluster != p->cluster->cfg.cluster) {
-		snprintf(p->err, sizeof(p->err), "instance %s is up, and of another cluster", p->o->instance);
+		snprintf(p->err, sizeof(p->err), "instance %s is up, and belongs to another cluster", p->o->instance);
 		rc = -ESTALE;
 	}
 	pbft_nl_instance_free(in);

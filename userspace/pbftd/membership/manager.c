@@ -110,7 +110,7 @@ static int apply_changes(struct pbft_manager *s)
 		return 0;
 	if (!p->own || c->change != p->cluster->change)
 		pbft_log(LOG_NOTICE,
-			 "the members are in the log now, and no longer come from the local file: using the agreed cluster file of epoch %u, change %u",
+			 "using the cluster file that the replicas have agreed on (epoch %u, change %u) instead of the local file, because the members are in the log of replicated operations now",
 			 c->cfg.epoch, c->change);
 	rc = store_failed(s, pbft_store_commit(s->st)) ?: pbft_node_adopt(p, c);
 	s->st->opts.file = p->cluster;
@@ -227,7 +227,7 @@ static int without_config(struct pbft_manager *s)
 {
 	if (!s->st || !s->st->members.now)
 		return 0;
-	pbft_log(LOG_WARNING, "the cluster has administrators, but this replica cannot apply their membership changes: start pbftd with -c, -k and --journal");
+	pbft_log(LOG_WARNING, "the cluster has administrators, but this replica cannot apply their membership changes: start pbftd with the cluster file (-c), the key (-k) and --journal");
 	s->st = NULL;
 	return 0;
 }

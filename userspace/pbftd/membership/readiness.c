@@ -92,7 +92,7 @@ static int check_timers(const struct pbft_readiness *r, struct pbft_node_config 
 	if (!pbft_readiness_needs_probe(p->cluster, next))
 		return 0;
 	if (!r->round_trip)
-		return not_ready(p, "no operation has been answered, so the new timers cannot be checked");
+		return not_ready(p, "no operation has been answered, so the new timeouts cannot be checked against the measured latency");
 	if (cfg->t_base < was->t_base && cfg->t_base < delay)
 		return not_ready(p, "Timeout is too short: an operation takes %.3g ms here, so it must be at least %.3g ms",
 				 MS(r->round_trip), MS(delay));
@@ -148,10 +148,10 @@ static int check_endpoints(const struct pbft_readiness *r, struct pbft_node_conf
 	const u64 reached = r->endpoints.reached & pbft_all_voters(v);
 
 	if (!pbft_is_quorum(v, reached))
-		return not_ready(p, "no quorum answers by TCP at the endpoints of that epoch; silent: %s",
+		return not_ready(p, "no quorum answers by TCP at the endpoints of that epoch; no answer from %s",
 				 REPLICAS(pbft_all_voters(v) & ~reached));
 	if (next->cfg.t_base > TIMEOUT_LONG && !(reached & 1))
-		return not_ready(p, "its first primary, replica 0, does not answer, and Timeout is above a minute");
+		return not_ready(p, "its first primary, replica 0, does not answer, and a view change would take too long because Timeout is above a minute");
 	return 0;
 }
 
@@ -239,7 +239,7 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 				 (unsigned long long)bytes >> 20, st->opts.dir,
 				 (unsigned long long)fs.f_bavail * fs.f_frsize >> 20);
 	if (clock_is_off(r, v, r->clock_is_current, next->cfg.clock_skew))
-		return not_ready(p, "this machine's clock differs from the voters' by %llu s, which is more than ClockSkew",
+		return not_ready(p, "this machine's clock differs from the voters' by %llu s, which is more than ClockSkew in the cluster file allows",
 				 (unsigned long long)(clock_error / NSEC_PER_SEC));
 	/*
 	 * The fresh clock readings agree with ours. If adding the older ones shows a difference,

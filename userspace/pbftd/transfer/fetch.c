@@ -111,7 +111,7 @@ static int stage_empty(struct pbft_xfer *x, u32 page)
 
 	if (pbft_page_verify(page, want, NULL, 0)) {
 		snprintf(x->st->err, sizeof(x->st->err),
-			 "the certified state is malformed: page %u is empty but does not have that digest",
+			 "the certified state is malformed: page %u has size 0, but not the digest of an empty page",
 			 page);
 		return -EIO;
 	}

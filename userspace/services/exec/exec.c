@@ -59,7 +59,7 @@ static int failed(const struct exec *x, const struct pbft_op *op)
 		 i < op->len ? "..." : "");
 	if (x->restart && len < (int)sizeof(op->st->err))
 		snprintf(op->st->err + len, sizeof(op->st->err) - len,
-			 "; if all replicas end so, start each with --skip %llu.%u",
+			 "; if all replicas exit with this error, start each with --skip %llu.%u",
 			 (unsigned long long)x->seq, op->number);
 	return PBFT_SERVICE_FAILED;
 }
@@ -324,7 +324,7 @@ static int parse_name(struct exec *x, const u8 *text, u32 size)
 
 	if (!name_fits(text, len)) {
 		snprintf(x->run.why, sizeof(x->run.why),
-			 "has no name of 1 to 15 letters a to z, digits and hyphens, or a reserved one");
+			 "has an invalid or reserved name: a name has 1 to 15 letters a to z, digits and hyphens");
 	} else if (!parse_version(&version, text + len, size - len)) {
 		snprintf(x->run.why, sizeof(x->run.why),
 			 "has no version from 1 to 999999999 after the @ in its name");
@@ -352,7 +352,7 @@ static int parse_name_and_prefix(struct exec *x, const u8 *text, u32 size)
 		return parse_name(x, text, size);
 	if (!plen || plen > PREFIX_MAX || text[len] || memchr(text + len + 1, 0, plen)) {
 		snprintf(x->run.why, sizeof(x->run.why),
-			 "has no prefix of 1 to %u bytes, none of them zero, for its published entries",
+			 "has an invalid key prefix for its published entries: a prefix has 1 to %u bytes, none of them zero",
 			 PREFIX_MAX);
 		return -EPROTO;
 	}

@@ -79,12 +79,12 @@ void pbft_sandbox(char *const *argv, const char *readable, const char *modules)
 	err = pbft_limit_files(argv, readable, modules, &signals);
 	if (err)
 		pbft_log(LOG_WARNING,
-			 "there is no Landlock (%s): the service can read and write the files of its user",
+			 "the service's sandbox is incomplete, because there is no Landlock (%s): the service can read and write the files of its user",
 			 strerror(-err));
 	drop_privileges();
 	err = pbft_limit_syscalls(!signals);
 	if (err)
 		pbft_log(LOG_WARNING,
-			 "there are no seccomp filters (%s): the service can reach the network and other processes",
+			 "the service's sandbox is incomplete, because there are no seccomp filters (%s): the service can reach the network and other processes",
 			 strerror(-err));
 }

@@ -47,7 +47,7 @@ static void record_difference(struct difference *d, const struct pbft_page_entry
 		pbft_show_bytes(mine, here->value, here->vlen, at);
 	if (there)
 		pbft_show_bytes(theirs, there->value, there->vlen, at);
-	snprintf(d->text, sizeof(d->text), "key %s is %s here and %s there",
+	snprintf(d->text, sizeof(d->text), "key %s is %s on this replica and %s on the others",
 		 pbft_show_bytes(key, any->key, any->klen, 0), mine, theirs);
 }
 
@@ -101,6 +101,6 @@ void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *ta
 	}
 	memcpy(st->err, err, sizeof(err));
 	if (d.keys)
-		pbft_log(LOG_WARNING, "after batch %llu %s; keys that differ: %u", (unsigned long long)seq,
-			 d.text, d.keys);
+		pbft_log(LOG_WARNING, "state divergence after batch %llu: %s; keys that differ: %u",
+			 (unsigned long long)seq, d.text, d.keys);
 }
