@@ -274,8 +274,9 @@ static int execute_req(struct pbft_execution *x, const struct pbft_store_req *re
 	if (r->relayed.entry != PBFT_OPEN_IGNORED) {
 		err = pbft_store_open_save_result(st, r->relayed.slot, &op);
 		/*
-		 * Send an empty result to the relaying voter. The open client gets the real one
-		 * from the table of open clients' requests.
+		 * Send an empty result to the voter that submitted this request for an open
+		 * (unregistered) client. The open client gets the real one from the table of open
+		 * clients' requests.
 		 */
 		op.result.len = 0;
 	}

@@ -12,9 +12,10 @@
 #define PBFT_LIMIT_MAGIC	"\0pbftlm\1"
 
 /*
- * A lowered size limit takes effect this many batches after the deciding vote. The delay honours
- * LOGGED replies, which promise clients space in the store for batches up to 1/8 of the largest log
- * window (1024) ahead.
+ * A lowered size limit takes effect this many batches after the deciding vote. A LOGGED reply
+ * promises a client that its operation will execute, and so that the store has space for it. Such a
+ * promise may cover batches up to 1/8 of the largest log window (1024) ahead, and the delay keeps
+ * it valid.
  */
 #define PBFT_LIMIT_DELAY	(1024 / 8 + 2)
 

@@ -121,9 +121,9 @@ int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *
 /*
  * Is @op a membership operation? Return 1, 0 or -errno.
  *
- * The kv service is an exception while the replicated state has no membership yet: only the
- * operation that stores the first membership counts. Any other goes to the service, which rejects
- * it as older releases do.
+ * If the service is kv and the replicated state has no membership yet, return 1 only for the
+ * operation that stores the first membership. All other membership operations then go to the
+ * service, which rejects them as older releases do.
  */
 int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len)
 {

@@ -139,10 +139,11 @@ int pbft_store_open_save_result(struct pbft_store *st, u32 slot, const struct pb
 /* ---- executing the requests of open clients ------------------------------- */
 
 /*
- * Is @req a request of an open (unregistered) client that a voter has relayed? A correct voter's
- * request is recognized whether or not OpenClients is set, so that replicas can enable that setting
- * one at a time. The client id alone decides only if it is set, because otherwise a registered
- * client may have such an id.
+ * Has a voter submitted (relayed) @req on behalf of an open (unregistered) client? Voters do so
+ * under reserved client ids. If OpenClients is set, such an id is proof enough. Otherwise a
+ * registered client may have that id, so the operation must also have the format of a relayed one.
+ * A correct voter's request is thus recognized with either setting, and replicas can enable
+ * OpenClients one at a time.
  */
 bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req)
 {
@@ -152,10 +153,10 @@ bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_
 }
 
 /*
- * Is the voter that submitted @req within its quota for relaying requests of open (unregistered)
- * clients? The quota applies even if OpenClients is off. The voter is looked up in the replicated
- * membership, or in the cluster file if there is none yet. A request that no voter has relayed gets
- * an invalid voter id.
+ * Each voter may submit only a quota of requests on behalf of open (unregistered) clients, even if
+ * OpenClients is off. Is the voter that submitted @req within its quota? The voter is looked up in
+ * the replicated membership, or in the cluster file if there is no membership yet. If the client id
+ * belongs to no member, an invalid voter id is used.
  */
 static bool check_relay_quota(const struct pbft_store *st, struct pbft_open_relay_quotas *a,
 			      const struct pbft_store_req *req)

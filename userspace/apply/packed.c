@@ -39,7 +39,7 @@ int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req)
 /*
  * Execute one operation of a packed request, but limit how much the batch may grow the state.
  * Replicas may already have promised clients (by LOGGED replies) that later batches will fit into
- * the store. That promise assumes that no batch adds more than a batch of unpacked requests can.
+ * the store. That promise assumes that a batch adds no more bytes than it could without packing.
  */
 static int execute_within_quota(struct pbft_execution *x, const struct pbft_planned *p,
 				struct pbft_op *op, u8 *out)

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Operations that are refused without calling the service, because they would crash it on every
- * replica (pbftd --skip). The refusal is part of the state, so a replica must refuse the operation
- * again whenever it repeats the batch: after a crash, after returning to a checkpoint, or after a
- * tentative execution. The database therefore records the operation, outside the state, before the
- * batch is executed. A replica that fetches a later state gets the refusal with it.
+ * replica. The operator names them with pbftd --skip, or the replicas agree on them
+ * (pbftd/membership/failure_vote.c). The refusal is part of the state, so a replica must refuse the
+ * operation again whenever it repeats the batch: after a crash, after returning to a checkpoint, or
+ * after a tentative execution. The database therefore records the operation, outside the state,
+ * before the batch is executed. A replica that fetches a later state gets the refusal with it.
  */
 #include <errno.h>
 #include <stdio.h>

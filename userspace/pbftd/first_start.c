@@ -98,9 +98,9 @@ static int load_list(struct first_start *f)
 }
 
 /*
- * Return the voters that we still wait for. These are the voters whose join nonce we lack, because
- * they need us to confirm it. If this is our first join, they also include the voters that have not
- * confirmed our nonce.
+ * Return the voters that we still wait for. We wait for each voter whose join nonce we lack,
+ * because that voter cannot start until we confirm its nonce. If this is our first join, we also
+ * wait for each voter that has not confirmed our nonce.
  */
 static u64 awaited(const struct first_start *f)
 {

@@ -113,8 +113,9 @@ static int start_services(struct daemon *d)
 
 /*
  * Fail at startup if this daemon lacks the service version that its state requires. It would
- * otherwise seem to start, and then exit at its first batch. A state older than 30 seconds is
- * tolerated, because a state transfer may replace it with one that needs our version.
+ * otherwise seem to start, and then exit at its first batch. Do not fail if the state's last batch
+ * is more than 30 seconds old, because a state transfer may then bring a newer state, which needs
+ * the version that we have.
  */
 static int check_version(struct daemon *d)
 {

@@ -38,9 +38,9 @@ static int store_failed(struct writer *w, int rc)
 }
 
 /*
- * Write the snapshot file out as it grows, because one large fsync at the end would stall the
- * replica's journal on the same disk. Drop written data from the page cache, so that it does not
- * evict the database. On a pipe the calls fail harmlessly.
+ * Flush the snapshot file to the disk as it grows, because one large fsync at the end would stall
+ * the replica's journal on the same disk. Drop written data from the page cache, so that it does
+ * not evict the database. On a pipe the calls fail harmlessly.
  */
 static void write_back(struct writer *w)
 {

@@ -138,8 +138,8 @@ static u32 entry_page(enum pbft_scrub_table table, const u8 *key, u32 klen)
 
 /*
  * Does the page index in @txn list the entry @key? For a snapshot that was restored from the undo
- * log, @txn sees a later state, but its entries and its index still agree with each other. Return
- * 1, 0 or -errno.
+ * log, @txn sees a later state. That does no harm, because the entries and the index of that state
+ * also agree with each other. Return 1, 0 or -errno.
  */
 static int is_indexed(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table table,
 		      const u8 *key, u32 klen)

@@ -35,7 +35,10 @@ struct pbft_store_opts {
 	 */
 	bool open_clients;
 	const struct pbft_voters *voters;	/* may be NULL */
-	/* A registered client has an id that is reserved for votes on the size limit. */
+	/*
+	 * A registered client has an id that is reserved for the voters' votes on the store's size
+	 * limit.
+	 */
 	bool uses_limit_ids;
 	/*
 	 * Some ordinary client is registered under an id that is reserved for sub-clients, the
@@ -228,7 +231,7 @@ struct pbft_store {
 	/* Units of work that the service has done in the current batch. */
 	u64 batch_work;
 	bool batch_ticked;		/* this batch has already updated the lease clock */
-	/* Operations to refuse because of pbftd --skip; NULL: not loaded yet. */
+	/* Operations that must not be executed (apply/skip.c); NULL: not loaded yet. */
 	struct pbft_skipped *skipped;
 	u32 n_skipped;
 	/* The membership, as of the last batch or pbft_store_members(). */
@@ -266,8 +269,8 @@ struct pbft_store {
 	u64 limit_falls_at;	/* batch at which a lower @limit takes effect; 0: none */
 	u32 installs;		/* number of fetched states installed */
 	/*
-	 * How many requests of open (unregistered) clients this process has examined. Requests
-	 * beyond the relaying voter's quota are not counted.
+	 * How many requests of open (unregistered) clients this process has examined. Each voter
+	 * may submit only a quota of such requests; those beyond it are not counted.
 	 */
 	u32 open_requests;
 	bool refused;		/* a write was refused because it would exceed @limit */

@@ -115,8 +115,9 @@ int pbft_store_commit(struct pbft_store *st);
 int pbft_store_flush(struct pbft_store *st);
 
 /*
- * Refuse operation @number of batch @seq whenever it is executed. All replicas must do the same.
- * The setting is durable on return. Return 0, or -errno with st->err.
+ * Skip operation @number of batch @seq, and refuse it to its client, whenever that batch is
+ * executed. All replicas must do the same. The setting is durable on return. Return 0, or -errno
+ * with st->err.
  */
 int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number);
 

@@ -129,12 +129,17 @@ struct pbft_cluster {
 	/* True if @clients includes the clients through which voters vote on the store's limit. */
 	bool limit_clients;
 
-	/* If this is 0, the membership is static and the next six fields are 0. */
+	/*
+	 * The number of administrators. If it is 0, the membership is static and the next six
+	 * fields are 0.
+	 */
 	u32 n_admins;
 	struct pbft_node admins[PBFT_ADMINS_MAX];
 	u32 approvals;
 	u32 n_standbys;
-	/* The number of the last membership change, and the last serial given to a member. */
+	/*
+	 * The number of the last membership change, and the last serial number given to a member.
+	 */
 	u32 change, serials;
 	/* A standby replaces a voter that has been missing for this long, in ns; 0: never. */
 	u64 replace_after;

@@ -233,7 +233,8 @@ static bool is_taken(const struct sockaddr_storage *addr, u64 known, u32 id)
 
 /*
  * Rank how reliable the address of @node is: 0 if it is numeric, 1 for a name that resolves, and 2
- * for a name that no longer does. If two voters have the same address, the lower rank keeps it.
+ * for a name that no longer does. If two voters have the same address, the one with the lower rank
+ * keeps it.
  */
 static u32 rank_of(const struct pbft_node *node)
 {

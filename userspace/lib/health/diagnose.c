@@ -160,7 +160,10 @@ static bool clocks_apart(const struct pbft_health_query *s, u32 a, u32 b, char *
 	return true;
 }
 
-/* The clock of @id is wrong if it disagrees with more than f of @others. */
+/*
+ * The clock of @id is wrong if it disagrees with the clocks of more than f of the replicas in
+ * @others.
+ */
 static bool clock_wrong(const struct pbft_health_query *s, u32 id, u64 others, char *text)
 {
 	u64 weight = 0;

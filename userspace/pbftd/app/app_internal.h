@@ -3,7 +3,7 @@
  * The state of the application layer, shared by app.c, batches.c and reads.c.
  *
  * After the first error the application executes and answers nothing, so the cluster sees a crashed
- * replica. The log retains the batches that it missed.
+ * replica. The replicated log retains the batches that the application has missed.
  */
 #ifndef PBFT_PBFTD_APP_APP_INTERNAL_H
 #define PBFT_PBFTD_APP_APP_INTERNAL_H
@@ -119,7 +119,10 @@ static inline bool is_held(const struct pbft_app *app)
 	return app->origin.waits || (app->origin.passed && app->backend->lost);
 }
 
-/* Read results are not cached during a proactive recovery, which repairs pages between batches. */
+/*
+ * Read results are not cached during a proactive recovery, because it may repair the state between
+ * two batches.
+ */
 static inline bool may_cache(const struct pbft_app *app)
 {
 	return app->recovery_state != PBFT_RECOVERY_RUNNING;

@@ -71,7 +71,7 @@ struct pbft_backend_ops {
 	bool (*query_health)(struct pbft_backend *b, struct pbft_health_query *s, bool ask);
 	/* Optional: reload the cluster file. If it is rejected, @err has the reason. */
 	int (*reload)(struct pbft_backend *b, char *err, size_t errlen);
-	/* Optional: apply the client list of @c, which was agreed in the log. */
+	/* Optional: apply the client list of @c, which was agreed in the replicated log. */
 	int (*set)(struct pbft_backend *b, const struct pbft_cluster *c, char *err, size_t errlen);
 
 	/*

@@ -158,10 +158,13 @@ static bool has_relayed(const struct pbft_store_req *reqs, u32 count)
 }
 
 /*
- * Execute a batch. If it has any operation of an open (unregistered) client, charge the time of the
- * whole batch to the open clients' time budget, because a service may execute all operations
- * together. Ignore operations that exceeded their relaying voter's quota, because a Byzantine
- * replica could use those to keep the budget exhausted.
+ * Execute a batch. Open (unregistered) clients may use only a share of our execution time. If the
+ * batch has an operation of such a client, charge the whole batch to that share, because a service
+ * may execute all its operations together.
+ *
+ * These operations reach the log through a voter, which may submit only a quota of them. Those
+ * beyond the quota are not executed and cause no charge. Otherwise a Byzantine voter could keep the
+ * share used up.
  */
 static int execute(struct pbft_app *app, const struct pbft_log_head *head,
 		   const struct pbft_store_req *reqs, u32 count, bool tentative)

@@ -51,7 +51,10 @@ void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq)
 	const struct pbft_traced *e;
 	u32 i;
 
-	/* Do nothing before pbft_trace_bind(): a transfer may be requested while we bind. */
+	/*
+	 * Do nothing before pbft_trace_bind(): a state transfer may be requested while the daemon
+	 * is still attaching to its replica.
+	 */
 	if (!t->st || t->until == seq)
 		return;
 	e = pbft_traced_from(t->st, t->installed + 1, 0, 0);
@@ -133,8 +136,8 @@ static void compare(struct pbft_trace *t, u32 peer, const struct answer_entry *e
 
 		/*
 		 * Ignore checksums from before the operation that we asked this peer for, because
-		 * they answer an earlier query. Later ones are accepted, because the peer may have
-		 * dropped its old checksums.
+		 * they answer an earlier query. Checksums that start after that operation are
+		 * accepted, because the peer may have dropped its old checksums.
 		 */
 		if (seq < p->seq || (seq == p->seq && number < p->number))
 			return;

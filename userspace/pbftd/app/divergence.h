@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * When our state digest differs from that of the other replicas, ask them for the checksums of
- * their recent operations, and log the first operation whose outcome was different here.
+ * their recent operations, and log the first operation whose result or writes differ on this
+ * replica.
  */
 #ifndef PBFT_PBFTD_APP_DIVERGENCE_H
 #define PBFT_PBFTD_APP_DIVERGENCE_H

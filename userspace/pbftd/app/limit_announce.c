@@ -17,7 +17,10 @@
 #define SLOT		NSEC_PER_SEC
 #define ANNOUNCE_EVERY	(10 * NSEC_PER_SEC)
 #define DISK_AMPLE	(1ull << 30)	/* never warn while this much disk space is free */
-/* The voters must vote at once if less than this much of the smallest --map-size is free. */
+/*
+ * The vote on the store's size limit is urgent once the store is within this many bytes of the
+ * voters' smallest --map-size.
+ */
 #define URGENT_SPACE	(256ull << 20)
 #define ASK_EVERY	NSEC_PER_SEC
 /* A flag in the header's rid field. It asks the receiver to announce its own size. */
@@ -32,10 +35,13 @@
 #define RESIZING	8
 
 /*
- * Announce to @peer the store size that we allow. The field "offset" always has the size that
- * applied before the vote on the limit, because a lagging peer still executes the batches before
- * that vote. Earlier releases read only the field "seq", and cannot count votes. After the vote we
- * therefore put our --map-size there, as the best approximation of the agreed limit.
+ * Announce to @peer the store size that we allow. The message carries two sizes.
+ *
+ * The field "offset" has the size that we allowed before the voters voted on the limit, because a
+ * lagging peer needs it to execute the batches before that vote.
+ *
+ * The field "seq" is for earlier releases, which read no other field and cannot count votes. After
+ * the vote it has our --map-size, as the best approximation of the agreed limit.
  */
 static void announce(const struct pbft_announce *r, u32 peer, bool ask)
 {
@@ -80,8 +86,9 @@ static u64 smallest_size(const struct pbft_announce *r)
 }
 
 /*
- * Is a vote impossible, because more than f voters have announced that they cannot vote? Such
- * voters run an earlier release, or lack the options -c and -k.
+ * Is a vote on the size limit impossible, because more than f voters have announced that they
+ * cannot vote? Such voters run an earlier release, or were started without the cluster file (-c)
+ * and the key (-k).
  */
 static bool too_few_can_vote(const struct pbft_announce *r)
 {
@@ -91,11 +98,12 @@ static bool too_few_can_vote(const struct pbft_announce *r)
 /*
  * Return the size to assume for a voter that has announced nothing. Normally this is the largest
  * size that more than f voters allow, so that Byzantine voters cannot choose it. Until a quorum has
- * announced its sizes, it is our own size.
+ * announced sizes, assume our own size.
  *
- * If too few voters can vote, an operator raises the limit by restarting the daemons in turn. Those
- * not yet restarted remember the silent voter's old, smaller size. To agree with them, a restarted
- * daemon assumes the smallest announced size.
+ * If too few voters can vote on the limit, assume the smallest announced size instead. An operator
+ * then raises the limit by restarting the daemons in turn with a larger --map-size. The daemons not
+ * yet restarted remember the old, smaller size of a voter that is down, and a restarted daemon must
+ * compute the same limit as they do.
  */
 static u64 assumed_size(const struct pbft_announce *r)
 {
@@ -169,7 +177,8 @@ static void set_own_size(struct pbft_announce *r, u64 bytes)
  * size that the database has recorded, or 0.
  *
  * A recorded size is kept, so that a restart with another --map-size changes no result, not even
- * that of a batch which is executed again after a crash. The new --map-size is then only our vote.
+ * that of a batch which is executed again after a crash. The new --map-size then takes effect only
+ * through our vote on the limit.
  */
 static u64 initial_size(const struct pbft_announce *r, u64 recorded)
 {
@@ -264,7 +273,7 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 		return true;
 	r->changed |= !r->allowed[peer] || (h->level & HAS_KEYS && !(r->has_keys & BIT_ULL(peer))) ||
 		      (h->level & RESIZING && !(r->resizing & BIT_ULL(peer)));
-	/* Replace an assumed size with the real one from the next batch on. */
+	/* We had to assume a size for this peer. Use the announced one from the next batch on. */
 	if (!r->allowed[peer])
 		r->slot = 0;
 	r->allowed[peer] = le64_to_cpu(h->level & CAN_VOTE ? h->offset : h->seq);
@@ -315,7 +324,10 @@ u64 pbft_announce_safe_seq(const struct pbft_announce *r)
 {
 	const struct pbft_backend *b = r->backend;
 
-	/* The first vote applies from the next batch on, and may set a lower limit. */
+	/*
+	 * Promise no space while the first vote on the size limit is expected, because that vote
+	 * may lower the limit from the very next batch on.
+	 */
 	if (!r->st->limit_replicated &&
 	    (r->resizing & BIT_ULL(b->self) || pbft_has_honest(&b->voters, r->resizing)))
 		return 0;

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Daemons announce to each other a store size, and whether they can vote on the store's size
- * limit in the log (limit_voter.c). Until such votes have decided a limit, each daemon derives it
- * from the announcements, as earlier releases do: it is the largest size that all but f voters
- * allow, and is updated once per second of agreed time. A daemon that can vote keeps announcing the
- * same size across restarts, so that only a vote changes the limit. A replica with a smaller
- * --map-size can follow the others, because its database maps more address space (store/open.c).
+ * Each daemon announces to the others the store size that it allows, and whether it can vote on the
+ * store's size limit through the log (limit_voter.c).
+ *
+ * Until such votes have decided a limit, each daemon derives the limit from the announcements, as
+ * earlier releases do. It is the largest size that all but f voters allow, and is updated once per
+ * second of the batches' timestamps.
+ *
+ * A daemon that can vote announces the same size across restarts, so that only a vote changes the
+ * limit. A replica whose --map-size is below the limit still works, because its database maps more
+ * address space than that (store/open.c).
  */
 #ifndef PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
 #define PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
@@ -56,10 +60,10 @@ int pbft_announce_installed(struct pbft_announce *r);
 u64 pbft_announce_safe_seq(const struct pbft_announce *r);
 
 /*
- * If a new cluster's voters have different --map-size, the announced limit depends on which of them
- * have started, so they must vote before the store reaches the smallest size. If that may happen
- * soon, and the voters that have announced their size can decide the vote, return these voters.
- * Otherwise return 0.
+ * Return the voters that have announced their size if the vote on the size limit is urgent and they
+ * suffice to decide it, or else 0. The vote is urgent if the voters' --map-size differ and the
+ * store may soon reach the smallest one. Without a vote, the limit would then depend on which
+ * voters have started.
  */
 u64 pbft_announce_urgent_voters(const struct pbft_announce *r);
 

@@ -75,9 +75,9 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	const u64 others = pbft_all_voters(voters) & ~r->can_vote;
 
 	/*
-	 * A voter of an earlier release cannot vote on the size limit. Size limit votes in the log
-	 * show that there is no such voter. They count only if they are from the current epoch,
-	 * because each new epoch may add voters.
+	 * Voters of an earlier release cannot vote on the size limit. If the log already has such
+	 * votes from the current epoch, then there is no such voter. Votes from an earlier epoch
+	 * prove nothing, because each new epoch may add voters.
 	 */
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
@@ -153,7 +153,7 @@ static int open_client(struct pbft_limit_voter *v)
 	if (!v->instance)
 		return -ENOMEM;
 	c = &v->instance->cluster;
-	/* With n_admins cleared, this client does not switch to the next epoch by itself. */
+	/* Clear n_admins, so that this client does not follow the cluster to its next epoch. */
 	c->n_admins = 0;
 	return pbft_cluster_add_limit_clients(c) ?:
 	       pbft_client_open(&v->client, c, pbft_limit_id(b->epoch, b->self), v->key);
@@ -180,8 +180,9 @@ static void vote(struct pbft_limit_voter *v)
 }
 
 /*
- * Vote if the state does not record our --map-size yet. Also vote repeatedly while a lower limit is
- * pending, so that an idle cluster reaches the batch from which that limit applies.
+ * Vote on the size limit if the replicated state does not record our --map-size yet. Also vote
+ * repeatedly while a lower limit is pending, so that an idle cluster reaches the batch from which
+ * that limit applies.
  */
 static bool has_to_vote(const struct pbft_limit_voter *v, const struct pbft_limit *l)
 {
@@ -360,9 +361,9 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 	if (v->failed)
 		close_client(v);
 	/*
-	 * Normally we first check that all voters can vote on the store's size limit. Skip that if
-	 * our service has a lease clock, because releases that cannot vote cannot run such a
-	 * service either.
+	 * Before we submit anything, we normally check that all voters run a release that can vote
+	 * on the store's size limit. A service with a lease clock needs no such check, because the
+	 * earlier releases cannot run it at all.
 	 */
 	has_clock = pbft_service_of(r->st)->tick;
 	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?:

@@ -20,7 +20,10 @@ struct pbft_limit_voter {
 	struct pbft_nl_instance *instance;	/* owns the cluster config that @client uses */
 	struct pbft_client *client;
 	bool voting, voted, failed;
-	/* A client has asked for packing (last seen st->wants_cluster_version). */
+	/*
+	 * A client has asked to pack several operations into one request. This is our copy of
+	 * st->wants_cluster_version.
+	 */
 	bool wanted;
 	u64 raising;			/* the cluster version that we propose, or 0 */
 	/* Our proposal of cluster version @raising is recorded in the replicated state. */

@@ -22,7 +22,7 @@
 #define STEP_STRAYS	256
 #define POLL_INTERVAL	(100 * NSEC_PER_MSEC)	/* while waiting for a snapshot or a page */
 #define FETCH_MAX	(10000 * NSEC_PER_MSEC)	/* longest wait for one page from the peers */
-/* A recovery gives up after this long without progress. */
+/* A proactive recovery gives up after this long without progress. */
 #define STALL_TIMEOUT	(300000 * NSEC_PER_MSEC)
 
 enum phase {

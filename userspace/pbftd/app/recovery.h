@@ -25,7 +25,7 @@ struct pbft_recovery_ops {
 	u64 (*stable)(void *arg);
 	/* Advance to the next key generation. Return 0, or the store's error. */
 	int (*rotate)(void *arg);
-	/* Called whenever the recovery's progress has changed. */
+	/* Called whenever the proactive recovery's progress has changed. */
 	void (*report)(void *arg, const struct pbft_recovery_report *r);
 };
 
@@ -42,28 +42,31 @@ void pbft_recovery_bind(struct pbft_recovery *r, struct pbft_xfer *x,
 
 /* The functions below return 0, or a fatal store error with the message in pbft_store.err. */
 
-/* Start a recovery, unless one is running. */
+/* Start a proactive recovery, unless one is running. */
 int pbft_recovery_start(struct pbft_recovery *r, u64 now, bool scheduled);
 /*
- * Start or abandon a recovery as the schedule requires. Call when all ordered batches are executed.
- * @wall is the local wall clock in ns since the Unix epoch.
+ * Start or abandon a proactive recovery as the schedule requires. Call when all ordered batches are
+ * executed. @wall is the local wall clock in ns since the Unix epoch.
  */
 int pbft_recovery_clock(struct pbft_recovery *r, u64 now, u64 wall);
-/* Run the next step of a running recovery, if that step is due. */
+/* Run the next step of a running proactive recovery, if that step is due. */
 int pbft_recovery_tick(struct pbft_recovery *r, u64 now);
 /* Repair a damaged page with the copy that was fetched from a peer and verified. */
 int pbft_recovery_page(struct pbft_recovery *r, u64 now, u32 page, const void *data,
 		       u64 len);
 u64 pbft_recovery_deadline(const struct pbft_recovery *r);	/* U64_MAX: none */
 
-/* Restart a running recovery from the first page, because a state transfer replaces the state. */
+/*
+ * Restart a running proactive recovery from the first page, because a state transfer replaces the
+ * state.
+ */
 void pbft_recovery_restart(struct pbft_recovery *r, u64 now);
 /*
  * Call when the state has jumped to another log position, as after a state transfer. The jump in
- * agreed time does not trigger a scheduled recovery.
+ * agreed time does not trigger a scheduled proactive recovery.
  */
 void pbft_recovery_moved(struct pbft_recovery *r);
-/* Abandon the running recovery. */
+/* Abandon the running proactive recovery. */
 void pbft_recovery_abort(struct pbft_recovery *r);
 
 const struct pbft_recovery_report *pbft_recovery_report(const struct pbft_recovery *r);

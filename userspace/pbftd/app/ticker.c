@@ -42,8 +42,8 @@ u64 pbft_ticker_send(struct pbft_ticker *t, u64 now)
 
 /*
  * Handle the reply to our estimate of the lease clock. The reply has the new agreed value, @clock.
- * Call advance() before updating t->seen, so that the old agreed value still limits how far our
- * estimate advances.
+ * advance() must run before t->seen is updated, so that the old agreed value still limits how far
+ * our estimate advances.
  */
 void pbft_ticker_answered(struct pbft_ticker *t, u64 now, u64 clock)
 {

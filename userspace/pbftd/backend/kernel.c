@@ -98,7 +98,10 @@ static void on_read(void *arg, u32 id, const struct pbft_read *read)
 	pbft_app_read(((struct kernel *)arg)->b.app, read);
 }
 
-/* Send pending results before the checkpoint is computed, unless they must be durable first. */
+/*
+ * Send pending results now, so that they do not wait for the checkpoint, unless they must be
+ * durable first.
+ */
 static void on_snapshot(void *arg, u32 id, u64 seq)
 {
 	struct kernel *k = arg;

@@ -108,8 +108,9 @@ static int refused(struct user *u, const char *what, u64 seq, int rc)
 }
 
 /*
- * Did --genesis mark an existing journal as that of a replica that has never voted? If the start
- * then fails, the operator must remove that journal, because we only remove one that we created.
+ * Did --genesis write "this replica has never voted" into a journal that existed before this start?
+ * If the start then fails, the operator must remove that journal, because we remove only a journal
+ * that we have created.
  */
 static bool genesis_marked_old_journal(const struct user *u)
 {

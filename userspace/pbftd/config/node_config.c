@@ -132,9 +132,9 @@ static bool is_edited(const struct pbft_cluster *given, const struct pbft_cluste
 }
 
 /*
- * Choose between the cluster file stored with the database and the one given by -c. The stored one
- * wins, unless the -c file is of another cluster or a later epoch. If we already have a key for
- * that epoch, we still keep the stored file, and enter the epoch by its certificate.
+ * Choose between the cluster file stored with the database and the one given by -c. Use the -c file
+ * only if it belongs to another cluster, or to a later epoch for which we have prepared no key. If
+ * we have prepared that key, we keep the stored file and enter the epoch through its certificate.
  */
 static int load_own(struct pbft_node_config *p)
 {

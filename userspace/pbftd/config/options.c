@@ -425,7 +425,7 @@ static int check_options(const struct options *o)
 	return -1;
 }
 
-/* If the other options leave @opt without effect, return the condition that does so. */
+/* If @opt has no effect with the other options, return the reason as text for a warning. */
 static const char *without_effect(const struct options *o, int opt)
 {
 	const bool dumps = o->dump_head || o->dump_records;

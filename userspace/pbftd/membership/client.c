@@ -141,8 +141,9 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	if (!err && pbft_is_members_op(result, len) && ((const struct pbft_members_op *)result)->code)
 		sp->due[sp->type] = now_ns() + RETRY_INTERVAL;
 	/*
-	 * Earlier releases refuse a READY operation that includes our highest cluster version, so
-	 * we add the version only after a refusal has asked for it.
+	 * The replicas have refused our READY operation because it lacks the highest cluster
+	 * version that we support, so repeat it with that version. We omit the version at first,
+	 * because earlier releases refuse a READY that has it.
 	 */
 	if (!err && sp->type == PBFT_MEMBERS_READY && len > PBFT_MEMBERS_HEAD && !sp->names_version) {
 		sp->names_version = true;
@@ -167,8 +168,8 @@ static int open_client(struct pbft_member_client *sp, const struct pbft_node_con
 	if (rc || sp->client)
 		return rc;
 	/*
-	 * Clearing n_admins keeps this client from switching to the next epoch by itself. It must
-	 * not, because our key changes there.
+	 * Clear n_admins, so that this client does not follow the cluster to its next epoch, in
+	 * which we have a different key.
 	 */
 	sp->cluster->n_admins = 0;
 	return pbft_client_open(&sp->client, sp->cluster, PBFT_MEMBER_IDS + p->self->serial, p->key);

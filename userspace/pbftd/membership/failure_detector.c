@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Detects voters that make no progress. Time counts only while our own state advances. */
+/*
+ * Detects voters that make no progress. A voter's time without progress counts only while our own
+ * replica executes batches.
+ */
 #include "lib/log/log.h"
 #include "manager.h"
 

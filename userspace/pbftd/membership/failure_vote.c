@@ -141,8 +141,8 @@ int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config
 		return rc;
 	/*
 	 * Report the failure to the peers, unless a client may already have the operation's result.
-	 * That is possible if the service only ran out of time or memory, and we may have executed
-	 * this batch before our restart.
+	 * A client may have it if we may have executed this batch before our restart, and the
+	 * service has now only run out of time or memory.
 	 */
 	v->reported = v->crashed || v->bound || at->head.seq > executed;
 	if (v->reported)

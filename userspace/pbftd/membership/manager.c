@@ -95,9 +95,9 @@ static int update_replica(struct pbft_manager *s)
 }
 
 /*
- * Adopt the cluster file that was agreed in the log, but commit the state first. Otherwise, after a
- * crash, we might replay the operation that recorded the first cluster file. That operation fails
- * once our own cluster file is a later one.
+ * Adopt the cluster file that was agreed in the log. Commit the state first, so that a crash cannot
+ * make us execute again the operation that recorded the first cluster file. That operation would
+ * then fail, because our own cluster file would be a later one.
  */
 static int apply_changes(struct pbft_manager *s)
 {
@@ -213,8 +213,8 @@ static int close_epoch(struct pbft_manager *s, u64 now)
 
 /*
  * Can this machine be shut down without harming the cluster? Yes if it is no longer a member. Also
- * yes for a standby that has read the membership: that read is an ordered request, so the voters
- * evidently work without it. But a standby must stay while a membership change is pending.
+ * yes if it is a standby, no membership change is pending, and it has read the membership from the
+ * voters. That read is an ordered request, so it proves that the voters work without this machine.
  */
 static bool is_released(const struct pbft_manager *s)
 {

@@ -242,9 +242,9 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 		return not_ready(p, "this machine's clock differs from the voters' by %llu s, which is more than ClockSkew in the cluster file allows",
 				 (unsigned long long)(clock_error / NSEC_PER_SEC));
 	/*
-	 * The fresh clock readings agree with ours. If adding the older ones shows a difference,
-	 * wait, because those may merely be out of date. A voter publishes a fresh reading only
-	 * after it has executed the membership change.
+	 * The voters' fresh clock readings agree with our clock. If the check fails once their
+	 * older readings are included, wait, because those may merely be out of date. A voter
+	 * publishes a fresh reading only after it has executed the membership change.
 	 */
 	if (clock_is_off(r, v, r->answered, next->cfg.clock_skew))
 		return not_ready(p, "too few voters have reported their current time");

@@ -57,9 +57,9 @@ static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 }
 
 /*
- * Submit the queued requests of open clients, within our quota and with at most r->window in
- * flight. While open clients are over their time budget, that window is 1, because an operation's
- * cost is known only after it has executed.
+ * Submit the queued requests of open clients, as far as this voter's quota of such requests allows,
+ * and with at most r->window in flight. While open clients exceed their share of the execution
+ * time, that window is 1, because an operation's cost is known only after it has executed.
  */
 static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
@@ -77,9 +77,9 @@ static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state 
 }
 
 /*
- * Each voter may submit only a quota of open clients' requests. Vote to refill these quotas, but
- * only after spending the rest of ours on queued requests. Otherwise a Byzantine replica could use
- * up every refill before we get our share.
+ * Each voter may submit only a quota of open clients' requests. The voters refill all quotas
+ * together, by a vote. Cast our vote only after we have spent the rest of our own quota on queued
+ * requests. Otherwise a Byzantine replica could use up every refill before we get our share.
  */
 static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
@@ -112,9 +112,10 @@ static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_f
 }
 
 /*
- * Update r->sent, our count of the requests charged to our relay quota, from @taken, the count in
- * the replicated state. If we have been idle, first reset our local counters. They may be too high,
- * because our last vote for a refill may have been based on a batch that was rolled back.
+ * Update r->sent, our count of the open clients' requests that we have submitted against our quota.
+ * @taken is the same count in the replicated state. If we have been idle, first reset our local
+ * counters. They may be too high, because our last vote to refill the quotas may have been based on
+ * a batch that was rolled back.
  */
 static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 {
@@ -189,7 +190,7 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend
 		return rc;
 	}
 	r->id = pbft_cluster_relay(r->cluster, p->self->id);
-	/* With n_admins cleared, this client does not switch to the next epoch by itself. */
+	/* Clear n_admins, so that this client does not follow the cluster to its next epoch. */
 	r->cluster->n_admins = 0;
 	r->config = p;
 	r->st = st;

@@ -24,7 +24,10 @@ struct pbft_relay_client {
 	bool ended;
 	u64 seq;		/* the TCP listener thread has the results up to this batch */
 	u64 first_seq;		/* the last executed batch at pbft_relay_begin() */
-	/* Requests counted against our relay quota, including those in flight. */
+	/*
+	 * Each voter may submit only a quota of open clients' requests. This many count against
+	 * ours, including those in flight.
+	 */
 	u64 sent;
 	/*
 	 * Voters vote to refill their quotas of relayed requests, and the refills are numbered. We

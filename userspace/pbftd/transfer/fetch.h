@@ -131,7 +131,10 @@ int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
 int pbft_xfer_tick(struct pbft_xfer *x, u64 now);
 u64 pbft_xfer_deadline(const struct pbft_xfer *x);	/* U64_MAX: none */
 bool pbft_xfer_active(const struct pbft_xfer *x);
-/* Count one batch or read for clients. While there are many, serving peers is throttled. */
+/*
+ * Count one batch or read for clients. While clients keep us busy, we serve peers' state transfers
+ * more slowly.
+ */
 void pbft_xfer_account_work(struct pbft_xfer *x);
 /* Drop the snapshots before @seq, except those that a peer is still fetching. */
 void pbft_xfer_discard(struct pbft_xfer *x, u64 now, u64 seq);

@@ -278,7 +278,8 @@ static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 /*
  * Decide what to fetch first for @page. If the page is large and we may have some of its entries,
  * first fetch a summary that shows which ones we lack: its sketch (sketch.h) or its index of value
- * digests. Never use the index to repair a damaged page, because our own digests may be wrong.
+ * digests. When repairing a damaged page, never use the index, because it is compared with our own
+ * value digests, which may be wrong.
  */
 static u8 first_level(const struct pbft_xfer *x, u32 page)
 {

@@ -85,7 +85,7 @@ struct xfer_pace {
 	u64 used;
 	/*
 	 * A busy peer may ask us to pause a state transfer. This is the number of checkpoints,
-	 * including the current one, during whose transfer we will still do so.
+	 * including the current one, during whose transfer we will still honour such requests.
 	 */
 	u32 pause_targets;
 	u64 pause_until[PBFT_N_MAX];

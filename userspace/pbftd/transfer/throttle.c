@@ -2,7 +2,7 @@
 /*
  * Throttles state transfer so that clients have priority. A daemon that is busy with clients spends
  * a fixed share of its time on serving peers that fetch its state, and beyond that asks them to
- * pause. It neither drops nor queues their requests for this purpose.
+ * pause. Throttling never drops or queues a peer's request.
  *
  * The fetching replica honours pauses only while it fetches the bulk of a state. It fetches later
  * changes at full speed, because it must outpace the writes. A Byzantine peer can pause only the

@@ -398,7 +398,8 @@ static int restart(const struct pbft_service_ops *ops)
 
 /*
  * Did the service crash, as opposed to running out of time or memory? Running out of memory looks
- * like any other exit. So if the memory limit is below the default, never report a crash.
+ * like any other exit. So never report a crash if the memory limit is below the default, because
+ * that limit may be the cause.
  */
 static bool crashed(const struct pbft_service_ops *ops)
 {

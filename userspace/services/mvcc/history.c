@@ -92,8 +92,8 @@ int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 
 /*
  * Follow the chain of the key's earlier versions until *@v is the last one before history position
- * @at. A missing link means that the key did not exist then, because compaction purges a version
- * that is still linked only if it is a deletion.
+ * @at. If a linked version is missing, the key did not exist at @at, because the only versions that
+ * compaction purges while they are still needed are deletions.
  */
 int mvcc_rewind(struct mvcc *m, struct mvcc_version *v, struct mvcc_pos at)
 {

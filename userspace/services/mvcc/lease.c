@@ -88,8 +88,9 @@ static void write_lease(struct mvcc *m, u64 id, s64 remaining, u64 ttl)
 }
 
 /*
- * Set and store the deadline of a granted or renewed lease. Add PBFT_TICK_LEAD, because correct
- * voters may already be that far ahead of the lease clock, and the lease must not expire early.
+ * Set and store the deadline of a granted or renewed lease. Add PBFT_TICK_LEAD, because the correct
+ * voters' estimates of the lease clock may already be that far ahead of it, and the lease must not
+ * expire early.
  */
 static int start_ttl(struct mvcc *m, u64 id, struct lease *l)
 {

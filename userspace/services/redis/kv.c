@@ -26,7 +26,10 @@ static int put(struct redis *r, const struct pbft_kv_parsed *p, struct redis_key
 {
 	const int ret = redis_store(r, k, p->value, p->vlen, 0);
 
-	/* A single value cannot exceed the write limit, so STOP means that the store is full. */
+	/*
+	 * A single value cannot exceed the write limit, so the return code STOP means that the
+	 * store is full.
+	 */
 	if (ret == STOP)
 		return refuse(r, PBFT_KV_FULL);
 	code(r, PBFT_KV_OK);

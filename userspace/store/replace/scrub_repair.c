@@ -3,9 +3,8 @@
  * Repairs a damaged page from a peer's copy, which was verified against a certified checkpoint. The
  * snapshot in which the damage was found is older than the current state, and the repair must write
  * what the current state would have without the damage. If the page has not changed since the
- * snapshot, it is restored completely. Otherwise an entry is repaired only if it is still exactly
- * as in the snapshot, including the damage, because a later write has already replaced any other
- * entry.
+ * snapshot, it is restored completely. Otherwise only the entries that are still exactly as in the
+ * snapshot, damage included, are repaired. Later writes have already replaced the others.
  */
 #include <errno.h>
 #include <stdlib.h>
