@@ -354,9 +354,9 @@ int pbft_client_append(struct pbft_client *c, const void *op, u32 len, u64 timeo
 }
 
 /*
- * Fetch the result of an operation that was submitted with the LOGGED flag, which asks only for
- * confirmation that it is ordered. To do so, resend its REQUEST to all replicas without that flag.
- * This works until a newer request reuses the REQUEST's slot.
+ * Fetch the result of an operation from pbft_client_append(). Its REQUEST had the LOGGED flag,
+ * which asks only for confirmation that it is ordered, so resend it to all replicas without that
+ * flag. This works until a newer request reuses the REQUEST's slot.
  */
 int pbft_client_result(struct pbft_client *c, u64 ticket, u64 timeout, pbft_done_fn done,
 		       void *arg)

@@ -103,12 +103,12 @@ struct slot {
 	u8 state;		/* enum slot_state */
 	u8 kind;		/* enum slot_kind */
 	/*
-	 * Set on retransmission: send the request to all replicas. If its MACs are computed again,
-	 * it also asks each replica for the full result.
+	 * Set on retransmission: send the request to all replicas. If the request is also
+	 * authenticated anew (@sealed is cleared), it asks each replica for the full result.
 	 */
 	bool to_all;
-	bool resends_early;	/* a partial answer has moved @resend_at forward */
-	u8 early_resends;	/* how often that has happened to this request */
+	bool resends_early;	/* a partial answer has made @resend_at earlier */
+	u8 early_resends;	/* how often @resends_early has been set */
 	/* A long poll: replicas may delay their reply until its result changes. */
 	bool waits;
 	bool measures;		/* this read is used to measure the round-trip time */
@@ -124,8 +124,8 @@ struct slot {
 	u64 first_sent, last_sent;
 	u64 resend_at;
 	/*
-	 * The last batch that did not execute this request because an earlier request of our
-	 * session was missing.
+	 * The last batch in which the replicas skipped this request, because an earlier request of
+	 * our session was missing.
 	 */
 	u64 out_of_order;
 	u64 asked;		/* for a read, the bitmap of the replicas it was sent to */
@@ -145,7 +145,8 @@ struct rx_key {
 struct peer {
 	struct pbft_mac_key tx;
 	/*
-	 * Keys for verifying its messages: [0] of its latest key generation, [1] of the one before.
+	 * Keys for verifying this replica's messages: [0] for its latest key generation, and [1]
+	 * for the previous one.
 	 */
 	struct rx_key rx[2];
 	u64 rx_old_until;
@@ -156,8 +157,8 @@ struct peer {
 	u64 view_at;		/* when it reported that view; 0: never */
 	u64 seen_at;		/* when its last message arrived, whether verified or not */
 	/*
-	 * Do not ask this replica for full results before this time, because it failed to send one.
-	 * 0 if it has not.
+	 * This replica has failed to send a full result, so do not ask it for another before this
+	 * time. 0: no such failure.
 	 */
 	u64 avoid_until;
 	bool heard;
@@ -197,8 +198,8 @@ struct fork_guard {
 };
 
 /*
- * Processes that share a client key each use an id of their own, a sub-client, which they lease
- * from the replicas. This is the state of that id. See subclient.c.
+ * Processes that share a client key each use an id of their own, a sub-client id, which they lease
+ * from the replicas. This struct tracks how one client obtains and keeps its id. See subclient.c.
  */
 struct subclient {
 	/* If false, the client always uses its registered id, and leases none. */
@@ -260,8 +261,8 @@ struct pbft_transport {
 	u8 *encrypted;
 	size_t encrypted_len;
 	/*
-	 * Bitmap of the replicas whose datagrams suggest another Encrypt setting. Not
-	 * authenticated.
+	 * Bitmap of the replicas whose Encrypt setting seems to differ from ours, judging by
+	 * unauthenticated datagrams.
 	 */
 	u64 other_encrypt;
 	struct pbft_hello hello;
@@ -316,8 +317,8 @@ struct pbft_client {
 	u64 next_t;
 	u64 last_sent_t;	/* highest t that was ever sent */
 	/*
-	 * Subtract this from a request's number t to get its number on the wire, where each session
-	 * starts at 1.
+	 * Subtract this from a request's number t to get its number in messages. There, the numbers
+	 * of each session start at 1.
 	 */
 	u64 t_offset;
 	u64 next_op;		/* the number of the next ordered operation */
@@ -377,8 +378,8 @@ struct pbft_client {
 	/* Bitmap of the replicas that know a newer session of this client. */
 	u64 replaced;
 	/*
-	 * Bitmap of the replicas in @replaced which add that another machine has leased our client
-	 * id.
+	 * Bitmap of the replicas in @replaced that also report that another machine has leased our
+	 * client id.
 	 */
 	u64 busy;
 	/*

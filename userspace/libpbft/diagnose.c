@@ -60,7 +60,8 @@ void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
 		return;
 	/*
 	 * @now is monotonic time while m->clock is wall-clock time, so clock_ahead is off by a
-	 * constant. That is harmless, because it is only compared between replicas.
+	 * constant. That is harmless, because only the differences between the replicas' values are
+	 * used.
 	 */
 	q->reports.seen[head->sender] = (struct pbft_seen){
 		.is = { .authentic = true, .delay = now - q->asked,

@@ -4,10 +4,10 @@
  *
  * Both copies would give the same session and request number to different operations, and the
  * replicas would answer the second with the cached result of the first. The transport therefore
- * counts its uses twice: in its own memory, which fork() copies, and in a shared page, which it
- * does not. The first process to use the transport after fork() advances both counters and keeps
- * the transport; in every other process the counters differ from then on. Comparing process ids
- * instead would break programs that open a client and then daemonize.
+ * counts its uses twice: in private memory, which fork() copies, and in a page that stays shared
+ * after fork(). The first process to use the transport after fork() advances both counters and
+ * keeps the transport; in every other process the counters differ from then on. Comparing process
+ * ids instead would break programs that open a client and then daemonize.
  *
  * In every other process, the operations from before fork() first fail with -ESTALE. That process
  * then continues with a socket and sub-clients of its own.

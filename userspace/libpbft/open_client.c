@@ -35,7 +35,7 @@ struct conn {
 
 struct pbft_open_client {
 	const struct pbft_cluster *cluster;
-	/* After an epoch change, the same as @cluster, which we then own and must free. */
+	/* NULL until the first epoch change. Then it equals @cluster, and we must free it. */
 	struct pbft_cluster *later;
 	struct pbft_cert_fetch epoch_cert;
 	u64 cert_at;

@@ -14,11 +14,17 @@
 struct part {
 	struct callback callback;
 	struct bytes op;
-	/* Digest of its result, if that was too large and must be fetched. */
+	/*
+	 * Digest of the operation's result, if the result was too large for the reply and must be
+	 * fetched separately.
+	 */
 	struct pbft_digest deferred;
 };
 
-/* A set of held operations, either ordered ones or reads. @used is the bitmap of @part in use. */
+/*
+ * The ordered operations, or the reads, that the packer holds. @used is the bitmap of the entries
+ * of @part that are in use.
+ */
 struct parts {
 	struct part part[PBFT_PACKED_MAX];
 	u64 used;

@@ -13,9 +13,10 @@
 #define RESULT_BYTES	(16 * 1024)
 
 /*
- * Two kinds of client never pack several operations into one request. One is a voter that relays
- * open clients' requests, because each of its operations counts against a quota. The other is a
- * client that audits the replicas (audit.h), because it compares replies one by one.
+ * Two kinds of client never pack several operations into one request. One is the client through
+ * which a voter submits the requests of open (unregistered) clients, because each of its operations
+ * counts against a quota (lib/open/relay_quota.c). The other is a client that audits the replicas
+ * (audit.h), because it compares replies one by one.
  */
 struct packer *pbft_packer_needed(struct pbft_client *c)
 {

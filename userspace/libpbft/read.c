@@ -257,8 +257,8 @@ static u32 best_agreement(const struct pbft_client *c, const struct slot *s,
 
 /*
  * Give up on an unordered read, and have it ordered instead. If a quorum agrees on the digest and
- * only the full result is missing, avoid for a while the replica that was to send it. If no quorum
- * agrees, order all reads for a while, unless this one is a long poll.
+ * only the full result is missing, do not ask the replica that was to send it for full results for
+ * a while. If no quorum agrees, order all reads for a while, unless this one is a long poll.
  */
 static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 {

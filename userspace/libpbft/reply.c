@@ -8,8 +8,9 @@
  * 2002, section 4.1). Only one replica has to send the result itself, because any result that
  * matches the digest will do.
  *
- * An operation may ask only for the reply LOGGED, which says that its order is final. It is then
- * also decided by the rule of pbft_accept_logged().
+ * An operation from pbft_client_append() needs no result, but only replies with the status LOGGED,
+ * which say that its order is final. pbft_accept_logged() decides when enough of those have
+ * arrived.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -106,8 +107,8 @@ static bool authentic(struct pbft_client *c, const void *data,
 
 /*
  * Record the view that @sender reports. Adopt the highest view that f + 1 replicas have reached,
- * since one of them is correct. Byzantine replicas can thus neither raise nor lower our view. They
- * could if we used the median of the f + 1 replies to one request.
+ * since one of them is correct. Byzantine replicas can thus neither raise nor lower our view, as
+ * they could if we used the median of the f + 1 replies to one request.
  */
 static void update_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
 {
@@ -232,8 +233,8 @@ static bool enough_votes(const struct pbft_client *c, u64 who, u8 status)
 	if (!executed)
 		return pbft_has_honest(&c->voters, who);
 	/*
-	 * Even if replicas can only crash, one reply is not enough, because results may still
-	 * differ: one replica may have more free space than the others, or a damaged database.
+	 * Even with FaultModel = crash, one reply is not enough, because results may still differ:
+	 * one replica may have more free space than the others, or a damaged database.
 	 */
 	return c->cluster->cfg.read_only ? pbft_is_quorum(&c->voters, who) :
 					   pbft_has_survivor(&c->voters, who);
@@ -497,10 +498,10 @@ static void on_replaced(struct pbft_client *c, u32 sender, bool busy, u64 now)
 	if (!pbft_has_honest(&c->voters, c->replaced))
 		return;
 	/*
-	 * Set c->begun if a retry with a higher session number would be unsafe. There are two
-	 * cases. Requests that we have sent may have executed before the other session began. Or
-	 * our session was once the newest, which means that another program has taken over the
-	 * client id.
+	 * Set c->begun if a retry with a higher session number would be unsafe. It is unsafe if
+	 * requests that we have sent may have executed before the other session began. It is also
+	 * unsafe if our session was once the newest, because then another program has taken over
+	 * the client id.
 	 */
 	c->begun |=
 		c->first_unsent > c->t_offset + 1 || (c->newest && c->newest < c->hello_session);

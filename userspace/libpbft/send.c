@@ -108,8 +108,8 @@ void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u3
 
 /*
  * Choose the replica in @among that is to send the full result. The choice rotates, so that large
- * results load all replicas equally. A replica that has failed to send one is skipped, except for
- * an occasional request that tests whether it is back.
+ * results load all replicas equally. A replica that has failed to send a full result is skipped,
+ * except for an occasional request that tests whether it is back.
  */
 static u8 choose_replier(struct pbft_client *c, const struct slot *s, u64 among, u64 now)
 {
@@ -153,7 +153,7 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 	/* Large operations are not inlined in the batch, so every replica needs the request. */
 	if (s->to_all || op_len > c->cluster->cfg.inline_max)
 		return all_replicas(c);
-	/* If the cluster rotates its proposer (Turn), any replica may be the next to propose. */
+	/* With the setting Turn, the replicas propose in rotation, so any of them may be next. */
 	if (c->cluster->cfg.turn)
 		return all_replicas(c);
 	/* If the primary does not answer us, the backups must forward the request or replace it. */
@@ -285,8 +285,8 @@ void pbft_client_resend_hello(struct pbft_client *c, u64 to)
 
 /*
  * Ask the replicas in @to, by a special HELLO, whether their release is too old to let processes
- * share a key. Its sequence number comes from the wall clock, so that it increases across all
- * processes, because such a replica ignores a HELLO whose number is not new.
+ * share a key. An old replica ignores a HELLO unless its sequence number is higher than all earlier
+ * ones, so take the number from the wall clock, which increases across all processes.
  */
 void pbft_client_probe(struct pbft_client *c, u64 to)
 {

@@ -80,7 +80,7 @@ u64 pbft_client_timeout(struct pbft_client *c)
 
 /*
  * Call this when enough replicas have answered, but the one chosen to send the full result has not.
- * It may be down, so retransmit early if the timeout is still the long initial one.
+ * That replica may be down, so retransmit early if the timeout is still the long initial one.
  */
 void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -170,8 +170,9 @@ static bool has_reply(const struct pbft_client *c, const struct slot *s)
  * Retransmit a request to all replicas, and ask each for the full result. Do not back off if only
  * the full result is missing, because then only the replica that was to send it has failed.
  *
- * Asking all replicas changes the request's bytes. A fragmented request therefore stays unchanged
- * until a replica has answered it, so that its fragments complete those of the earlier copies.
+ * Asking every replica for the full result changes the request's bytes. A fragmented request
+ * therefore stays unchanged until a replica has answered it, so that its fragments complete those
+ * of the earlier copies.
  */
 static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -290,9 +291,10 @@ static void repeat_hello(struct pbft_client *c, u64 now)
 
 /*
  * Send a HELLO to each replica that has been silent while others answered, at growing intervals. It
- * may have restarted and forgotten our address. That goes unnoticed while the other replicas
- * suffice, but requests would time out once a second one restarts. A gap of up to two round trips
- * does not count as silence, because a slow replica may reply only during the next operation.
+ * may have restarted and forgotten our address. That goes unnoticed while the other replicas'
+ * replies suffice, but requests would time out once a second replica restarts. A gap of up to two
+ * round trips does not count as silence, because a slow replica may reply only during the next
+ * operation.
  */
 static void hello_to_silent(struct pbft_client *c, u64 now)
 {

@@ -22,7 +22,10 @@
 #define RX_ROUNDS	16	/* most receive calls before the timers get a turn */
 #define WAIT_MS		10	/* how long to wait for space in a full socket buffer */
 
-/* Socket buffer bytes, and datagrams per receive and send call, for one client and for several. */
+/*
+ * The socket's buffer size, and the most datagrams per receive call and per send call. A transport
+ * with one client uses the values ALONE_*, and one with several clients uses SHARED_*.
+ */
 #define ALONE_BYTES	(1024 * 1024)
 #define ALONE_RX	16
 #define ALONE_TX	64
@@ -204,8 +207,8 @@ int pbft_transport_create(struct pbft_transport **transport,
 
 /*
  * Switch the transport to the cluster @next. The socket is kept, because programs poll its
- * descriptor. It still fits, because a membership change never changes the cluster's address
- * family.
+ * descriptor. It can reach the new members, because a membership change never changes the cluster's
+ * address family.
  */
 int pbft_transport_set_cluster(struct pbft_transport *t, const struct pbft_cluster *next)
 {
@@ -429,7 +432,7 @@ struct arrival {
 
 /*
  * Return true if a datagram is well-formed, according to the result @drop of checking it. If it
- * shows that a replica has another Encrypt setting, record that for error messages.
+ * shows that a replica's Encrypt setting differs from ours, record that for error messages.
  */
 static bool well_formed(struct pbft_transport *t, const struct pbft_hdr *h, enum pbft_drop drop)
 {
@@ -596,7 +599,8 @@ int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called)
 		run_iteration(t, now);
 		count = *called;
 		/*
-		 * Return if clients were freed, because *@called may have belonged to one of them.
+		 * Return also if closed clients were freed, because @called may point into one of
+		 * them.
 		 */
 		if (pbft_transport_sweep(t) || count || now >= end)
 			return count;

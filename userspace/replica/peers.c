@@ -2,9 +2,9 @@
 /*
  * The other nodes of the cluster: lookup by id, and the keys shared with them.
  *
- * A node may advance its key generation between any two messages. The replica follows only on a
- * verified message, and only forwards. The previous generation stays valid briefly, for
- * messages in flight.
+ * A node may advance its key generation between any two messages. The replica adopts the new
+ * generation only after it has verified a message under it, and never returns to an older one. The
+ * previous generation stays valid briefly, for messages in flight.
  */
 #include <errno.h>
 #include "lib/config/resolve.h"
@@ -141,7 +141,7 @@ int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c)
 	return 0;
 }
 
-/* Remove from the core the clients that cluster file @c has and cluster file @but does not. */
+/* Remove from the core each client that is in the cluster @c but not in the cluster @but. */
 static void clients_del(struct pbft_replica *r, const struct pbft_cluster *c,
 			const struct pbft_cluster *but)
 {

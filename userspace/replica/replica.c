@@ -369,7 +369,8 @@ int pbft_replica_create(struct pbft_replica **out,
 	}
 	*out = r;
 	/*
-	 * Write the first journal records, so that a restart after a crash finds that we have run.
+	 * Write the first journal records, so that after a crash the replica can tell from its
+	 * journal that it has run before.
 	 */
 	flush(r);
 	return 0;

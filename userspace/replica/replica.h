@@ -20,8 +20,9 @@ struct pbft_replica;
 
 /*
  * pbft_replica_poll() and pbft_replica_bind() run these callbacks. A callback may call
- * pbft_replica_executed(), _checkpointed(), _state_installed() and _peer_send() at once or
- * later. A NULL member is skipped, but an application that binds needs the first four.
+ * pbft_replica_executed(), _checkpointed(), _state_installed() and _peer_send() at once or later. A
+ * NULL member is skipped, but an application that calls pbft_replica_bind() must set the first four
+ * members.
  */
 struct pbft_replica_ops {
 	/*

@@ -34,7 +34,7 @@ struct rep_peer {
 	u64 rx_old_until;
 	struct pbft_link *link;	/* encryption state, if enabled; set up with @shared */
 	u64 received;		/* authentic messages received from it */
-	/* When we last dropped its message for using an old key generation. */
+	/* When we last dropped a message of this node because it used an old key generation. */
 	u64 outdated;
 	u64 old_checked_at;		/* when we last verified a message under an old key */
 	u8 old_generation;
@@ -44,8 +44,8 @@ struct rep_peer {
 	struct pbft_reasm *reasm;	/* allocated with the first fragment */
 	/*
 	 * This peer is a sub-client, one of several processes that share a registered client's key
-	 * (core/base/subclient.h). Only the four fields above are valid, and the keys are the
-	 * registered client's.
+	 * (core/base/subclient.h). It uses only @addr, @addr_len, @last_hello and @reasm; the keys
+	 * are those of the registered client.
 	 */
 	bool is_sub;
 	struct rep_peer **subs;	/* a client's sub-clients by index; allocated on first use */
@@ -138,7 +138,7 @@ enum pbft_drop rep_decrypt(struct pbft_replica *r, struct rep_peer *p, void *dat
 /* send.c */
 int rep_tx_init(struct pbft_replica *r);
 void rep_tx_free(struct pbft_replica *r);
-/* Queue the datagrams for the core's SEND output @out. The caller keeps its references. */
+/* Queue the datagrams for the core's PBFT_OUT_SEND output @out. The caller keeps its references. */
 void rep_send(struct pbft_replica *r, const struct pbft_out *out);
 /* Send a message with a single MAC to one node. */
 void rep_send_to(struct pbft_replica *r, struct rep_peer *p, struct pbft_buf *msg);

@@ -65,7 +65,10 @@ static void *reserve(struct pbft_replica *r, u32 bytes)
 	return p;
 }
 
-/* Queue a datagram to @p that consists of @head and @tail. @held is put after it has been sent. */
+/*
+ * Queue a datagram to @p that consists of @head and @tail. The reference to @held is dropped after
+ * the datagram has been sent.
+ */
 static void queue(struct pbft_replica *r, struct rep_peer *p, const void *head,
 		  u32 head_len, const void *tail, u32 tail_len,
 		  struct pbft_buf *held)

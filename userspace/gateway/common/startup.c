@@ -40,7 +40,10 @@ static void setup_signals(void)
 	signal(SIGPIPE, SIG_IGN);
 }
 
-/* Raise the descriptor limit, and return how many connections fit in it with 32 to spare. */
+/*
+ * Raise the descriptor limit, and return how many connections it allows, with 32 descriptors left
+ * for other uses.
+ */
 static uint32_t conns_max(void)
 {
 	struct rlimit lim;

@@ -90,7 +90,7 @@ struct gateway {
 
 	struct list_head conns;
 	struct list_head ready;		/* connections that conn_run_ready() must serve */
-	struct list_head starved;	/* connections whose requests wait for @weight to fall */
+	struct list_head starved;	/* connections whose requests wait until @weight is lower */
 	u32 n_conns, conns_max;
 	/* Estimated number of values in the responses to all executing requests (method.weigh). */
 	u32 weight;
@@ -154,8 +154,8 @@ struct conn {
 	struct list_head wait_large;	/* calls that wait to buffer more than SMALL_INPUT */
 	u32 executing, weight, large, watchers;
 	/*
-	 * Bytes that the calls buffer in total, and the response bytes among them that are not sent
-	 * yet.
+	 * @buffered counts all bytes that the connection's calls buffer. @unread is the part of it
+	 * that consists of responses not sent yet.
 	 */
 	size_t buffered, unread;
 	bool throttled;			/* a call is paused until @unread falls */

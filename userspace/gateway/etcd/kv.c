@@ -57,8 +57,8 @@ static int from_delete(struct pbft_mvcc_request *rq, const Pb__Delete *m)
 }
 
 /*
- * Translate one comparison of an etcd transaction. If its operand is of another kind than the field
- * that it compares (the target), the operand counts as zero or empty.
+ * Translate one comparison of an etcd transaction. If the type of its operand does not match the
+ * field that is compared (the target), the operand counts as zero or empty.
  */
 static int from_condition(struct pbft_mvcc_compare *c, const Pb__Condition *m)
 {

@@ -175,7 +175,8 @@ int main(int argc, char **argv)
 		return ret;
 #ifdef M_MMAP_THRESHOLD
 	/*
-	 * Fix the mmap threshold, so that glibc returns the memory of large messages to the system.
+	 * Set a constant mmap threshold, so that glibc returns the memory of large messages to the
+	 * system.
 	 */
 	mallopt(M_MMAP_THRESHOLD, MIB / 4);
 #endif

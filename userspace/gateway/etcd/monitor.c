@@ -69,8 +69,8 @@ static void compact(struct gateway *g, u64 now)
 }
 
 /*
- * Log an outage, and fail the streams that require a leader, so that their clients can try another
- * endpoint.
+ * Log an outage of the cluster. Fail the streams that were opened with etcd's option "require
+ * leader", so that their clients can try another endpoint.
  */
 static void report_outage(struct gateway *g)
 {

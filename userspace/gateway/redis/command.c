@@ -107,8 +107,8 @@ static bool arity_ok(const struct conn *c, int arity)
 }
 
 /*
- * Return true if an error reply may be sent now, because no earlier command awaits its reply. In
- * that case also mark an open MULTI as failed.
+ * Return true if an error reply may be sent now. Replies must stay in order, so that is the case
+ * only if no earlier command awaits its reply. If so, also mark an open MULTI as failed.
  */
 static bool may_refuse(struct conn *c)
 {

@@ -105,7 +105,7 @@ void op_answered(struct conn *c, const struct answer *a)
 {
 	buf_add(&c->out, a->data, a->len);
 	if (a->done < c->n && a->done && drop_commands(c, a->done))
-		/* The replicas executed only some commands before a limit, so resend the rest. */
+		/* The replicas reached a limit after some of the commands, so resend the rest. */
 		op_send(c, op_answered);
 	else
 		c->n = 0;

@@ -3,9 +3,10 @@
  * libpbft: a client of a PBFT cluster. See pbft_client(3).
  *
  * The client pipelines authenticated requests, retransmits them with back-off and follows view
- * changes. It accepts a result when f + 1 replies match. It needs a quorum instead if the
- * cluster has ReadOnly, or if the replicas reply tentatively, before the operation is committed
- * (pbftd --tentative). A reply counts for TimeoutMax unless the replica repeats it.
+ * changes. It accepts a result when f + 1 replies match. It needs a quorum instead if the cluster
+ * file has ReadOnly = yes, or if the replicas reply tentatively, before the operation is committed
+ * (pbftd --tentative). A reply expires after the cluster's TimeoutMax, unless the replica repeats
+ * it.
  *
  * Only one thread at a time may use a struct pbft_client, or a struct pbft_transport and all
  * its clients. The library uses no signals, and starts threads only to resolve the host names of
@@ -52,9 +53,9 @@ struct pbft_client;
  * restarts. The clock may be wrong: if the cluster already knows a later session
  * when this one begins, the client chooses a higher number.
  *
- * Up to 128 clients, in any processes and on any machines, may use one id and key at a time.
- * Each has its own session. With replicas that lack this feature, the session that begins last
- * wins, and what the other one has outstanding ends with -ESTALE.
+ * Up to 128 clients, in any processes and on any machines, may use one id and key at a time. Each
+ * has its own session. If the replicas' release lacks this feature, a new session replaces the
+ * earlier one, whose outstanding operations then fail with -ESTALE.
  *
  * Return 0 or -errno; -ENOENT: @id is not in the cluster; -EKEYREJECTED: the
  * key is not the one in the cluster file, or a replica's public key is invalid;
@@ -108,8 +109,8 @@ int pbft_client_open_on(struct pbft_client **client, struct pbft_transport *tran
 
 /*
  * Like the pbft_client_*() functions of the same names, for all clients of @transport at once.
- * pbft_client_poll() on one of these clients also does the work of all, but waits for a
- * callback of that client.
+ * pbft_client_poll() on one of these clients also does the work of all of them, but it waits until
+ * a callback of that one client has run.
  */
 int pbft_transport_fd(const struct pbft_transport *transport);
 uint64_t pbft_transport_deadline(const struct pbft_transport *transport);
@@ -162,9 +163,9 @@ int pbft_client_submit(struct pbft_client *client, const void *op, uint32_t len,
 		       uint64_t timeout, pbft_done_fn done, void *arg);
 
 /*
- * Like pbft_client_submit(), for an operation that changes nothing. If the cluster has
- * ReadOnly, the replicas answer from their current states without ordering the operation; it is
- * ordered only if their answers differ. The read sees every operation that completed, for any
+ * Like pbft_client_submit(), for an operation that changes nothing. If the cluster file has
+ * ReadOnly = yes, the replicas answer from their current states without ordering the operation; it
+ * is ordered only if their answers differ. The read sees every operation that completed, for any
  * client, before this call. It may or may not see operations that are still outstanding.
  */
 int pbft_client_read(struct pbft_client *client, const void *op, uint32_t len,
@@ -191,9 +192,9 @@ int pbft_client_long_poll(struct pbft_client *client, const void *op, uint32_t l
  * @arg: passed to @done
  * @ticket: NULL, or set to a handle with which pbft_client_result() fetches the result later
  *
- * The replicas answer when the order is final, before their services have executed the operation.
- * It then executes once, and every later operation or read of any client sees it. The service
- * may still refuse it, but not for lack of space.
+ * The replicas answer as soon as the operation is committed, before their services have executed
+ * it. The operation then executes once, and every later operation or read of any client sees it.
+ * The service may still refuse it, but not for lack of space.
  *
  * Return as pbft_client_submit().
  */

@@ -266,16 +266,16 @@ struct pbft_mvcc_update {
 	size_t n_events;
 };
 
-/* A watch's callback. An error is its last call, and the watch must still be closed. */
+/* A watch's callback. After an error it is not called again, but the watch must still be closed. */
 typedef void (*pbft_mvcc_watch_fn)(void *arg, int err, const struct pbft_mvcc_update *update);
 
 struct pbft_mvcc_watch;
 
 /*
- * Deliver every event of the range from revision @start on, or after the current revision if
- * @start is 0, once and in order. @flags is 0 or PBFT_MVCC_PREV_KV. A watch waits through outages.
- * It ends with PBFT_MVCC_COMPACTED if the events that it needs are gone, which includes a history
- * that a restored cluster does not have. Return 0 or an error.
+ * Deliver every event of the range from revision @start on, or after the current revision if @start
+ * is 0, once and in order. @flags is 0 or PBFT_MVCC_PREV_KV. A watch waits through outages. It ends
+ * with PBFT_MVCC_COMPACTED if the events that it needs have been compacted, or were lost when the
+ * cluster was restored from a backup. Return 0 or an error.
  */
 int pbft_mvcc_watch_open(struct pbft_mvcc_watch **watch, struct pbft_mvcc *mvcc,
 			 struct pbft_slice key, struct pbft_slice end, int64_t start, uint32_t flags,
@@ -285,8 +285,8 @@ void pbft_mvcc_watch_close(struct pbft_mvcc_watch *watch);
 void pbft_mvcc_watch_pause(struct pbft_mvcc_watch *watch, bool paused);
 /*
  * Return the revision up to which all of the watch's events have been delivered, or 0 before the
- * first update. It may lag behind the store's revision while only unwatched keys change. A watch
- * that starts at a future revision returns the one before its start.
+ * first update. It may lag behind the store's revision while only unwatched keys change. For a
+ * watch that starts at a future revision, return its start revision minus 1.
  */
 int64_t pbft_mvcc_watch_revision(const struct pbft_mvcc_watch *watch);
 /*
@@ -300,7 +300,7 @@ void pbft_mvcc_watch_sync(struct pbft_mvcc_watch *watch, int64_t revision);
 
 /*
  * Called after each renewal: the lease lasts at least until CLOCK_MONOTONIC time @until, unless it
- * is revoked. An error, such as PBFT_MVCC_LEASE_NOT_FOUND, is the last call.
+ * is revoked. After an error, such as PBFT_MVCC_LEASE_NOT_FOUND, it is not called again.
  */
 typedef void (*pbft_mvcc_keepalive_fn)(void *arg, int err, uint64_t until);
 
@@ -313,10 +313,10 @@ int pbft_mvcc_keepalive_open(struct pbft_mvcc_keepalive **keepalive, struct pbft
 void pbft_mvcc_keepalive_close(struct pbft_mvcc_keepalive *keepalive);
 
 /*
- * Called with 0 when the lock is acquired. @token is larger than that of every earlier holder.
- * An error is the last call, and means that the lock is not held, or no longer: its lease has ended
- * (PBFT_MVCC_LEASE_NOT_FOUND), its key was deleted (PBFT_MVCC_KEY_NOT_FOUND), or the lease could not
- * be renewed in time (-ETIMEDOUT).
+ * Called with 0 when the lock is acquired. @token is a fencing token, larger than that of every
+ * earlier holder. After an error the callback is not called again. An error means that the lock was
+ * not acquired or has been lost: its lease has ended (PBFT_MVCC_LEASE_NOT_FOUND), its key was
+ * deleted (PBFT_MVCC_KEY_NOT_FOUND), or the lease could not be renewed in time (-ETIMEDOUT).
  */
 typedef void (*pbft_mvcc_lock_fn)(void *arg, int err, int64_t token);
 
@@ -336,7 +336,8 @@ int pbft_mvcc_lock_open(struct pbft_mvcc_lock **lock, struct pbft_mvcc *mvcc,
  */
 void pbft_mvcc_lock_set_wait(struct pbft_mvcc_lock *lock, uint64_t wait);
 /*
- * Return the lock's lease, or 0 before it is granted. Keys put under it are deleted with the lock.
+ * Return the lock's lease, or 0 before it is granted. Keys that are attached to this lease are
+ * deleted when the lock is released.
  */
 int64_t pbft_mvcc_lock_lease(const struct pbft_mvcc_lock *lock);
 /*

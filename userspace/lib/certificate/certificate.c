@@ -92,8 +92,8 @@ const struct pbft_cert *pbft_cert_parse(const void *data, size_t len, struct pbf
 
 /*
  * Add the voters whose signatures in @s are valid for @d to *@signers, and the signatures to @keep
- * unless it is NULL. A correct daemon never sends an invalid signature, so the first one ends the
- * search. Return 0 or -ENOMEM.
+ * unless it is NULL. A correct daemon never sends an invalid signature, so stop at the first
+ * invalid one. Return 0 or -ENOMEM.
  */
 static int count(const struct pbft_cert *s, const struct pbft_digest *d,
 		 const struct pbft_cluster *c, u64 *signers, struct pbft_cert *keep)
@@ -145,8 +145,8 @@ int pbft_cert_verify(const struct pbft_cert *s, const struct pbft_cluster *c)
 	u64 signers;
 
 	/*
-	 * A single signature is never a quorum, so save the cost of verifying it. While an epoch
-	 * ends, daemons often send certificates that have only their own signature so far.
+	 * A single signature is never a quorum, so do not spend time on verifying it. While an
+	 * epoch ends, daemons often send certificates that have only their own signature so far.
 	 */
 	if ((le32_to_cpu(s->len) - unsigned_len(s)) / sizeof(struct pbft_signature) < 2)
 		return 0;

@@ -13,7 +13,10 @@
 #define PBFT_CERT_MAX	(1u << 20)	/* most bytes in a certificate */
 
 enum pbft_cert_kind {
-	/* Starts the cluster's membership. The digest is that of the cluster file. */
+	/*
+	 * Puts the first cluster file into the replicated state, as the initial membership. The
+	 * digest is that of the cluster file.
+	 */
 	PBFT_CERT_BOOTSTRAP,
 	/*
 	 * Ends an epoch. Its digest is that of the epoch's final state, and its text is the next
@@ -34,8 +37,9 @@ enum pbft_cert_kind {
 	 */
 	PBFT_REQUIREMENTS,
 	/*
-	 * Its text lists one random nonce for each voter, which "pbftctl join" generated when it
-	 * installed that voter (pbftd/first_start.h).
+	 * Lets the voters of a new cluster confirm that none of them has run before
+	 * (pbftd/first_start.h). Its text lists one random nonce for each voter, which "pbftctl
+	 * join" generated when it installed that voter.
 	 */
 	PBFT_CERT_JOIN,
 	PBFT_STANDBY_REPORT,	/* the text is a struct pbft_daemon_report in hexadecimal */

@@ -27,7 +27,7 @@ struct pbft_step_kind {
 	const char *name;
 	u32 n_args;
 	const char *args;	/* the names of its arguments, for error messages */
-	/* Its effect in words, for people; $1 stands for the first argument. */
+	/* Describes the step's effect to the administrator; $1 stands for the first argument. */
 	const char *means;
 };
 

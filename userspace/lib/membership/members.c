@@ -2,7 +2,7 @@
 /*
  * The life cycle of a membership change. It begins when administrators sign it, or when the voters
  * agree that one of them has failed. Each member then submits a READY operation to say that it can
- * run the new configuration, and when enough have, the epoch ends.
+ * run the new configuration. When enough members have done so, the epoch ends.
  */
 #include <inttypes.h>
 
@@ -88,7 +88,8 @@ static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time
 /*
  * Return the voters of the next epoch that must report that they are ready before the membership
  * can change. These are the new ones and those with a new endpoint. If the change enables
- * encryption, it is all of them, because one that lacks support for it would be cut off.
+ * encryption, all voters must report, because a voter that does not support encryption would be cut
+ * off.
  */
 static u64 untried(const struct pbft_cluster *next, const struct pbft_cluster *now)
 {
@@ -134,8 +135,9 @@ static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 }
 
 /*
- * Try to replace the missing voter, in the next epoch, by the lowest-numbered standby in the bitmap
- * @ready. If the membership change is then final, return true. If not, undo the replacement.
+ * A quorum has reported a voter as unreachable. Try to replace it, in the next epoch, by the
+ * lowest-numbered standby in the bitmap @ready. If the membership change is then final, return
+ * true. If not, undo the replacement.
  */
 static bool is_replaced(struct pbft_members *m, u64 ready, u64 time)
 {
@@ -196,8 +198,8 @@ static int advance(struct pbft_members *m, const struct pbft_log_head *head)
 }
 
 /*
- * May the client that was revoked at batch @removed be deleted at batch @seq? Its key is kept for
- * two log windows, in case its requests must be verified again.
+ * May the client that was revoked at batch @removed be deleted at batch @seq? Its key is kept for 2
+ * * Window batches, in case its requests must be verified again.
  */
 static bool has_lingered(const struct pbft_cluster *c, u64 removed, u64 seq)
 {
@@ -244,8 +246,8 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 	if (drops && !m->next)
 		return pbft_refusal(why, "no change is pending, so there is none to drop");
 	/*
-	 * Only one signed change may be pending. It does override the automatic replacement of a
-	 * missing voter, which starts again afterwards.
+	 * Only one signed change may be pending. But a signed change may cancel the pending
+	 * automatic replacement of an unreachable voter; that replacement starts again afterwards.
 	 */
 	if (!drops && m->next && !m->is.next.replaces)
 		return pbft_refusal(why, "change %u is still pending: the step drop cancels it", m->now->change);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The membership, which is part of the replicated state, and the operations on it
- * (Documentation/operate/members.rst). It depends only on the log and its agreed time.
+ * (Documentation/operate/members.rst). The membership depends only on the replicated log and the
+ * timestamps of its batches.
  */
 #ifndef PBFT_LIB_MEMBERSHIP_MEMBERS_H
 #define PBFT_LIB_MEMBERSHIP_MEMBERS_H
@@ -26,13 +27,13 @@
  */
 struct pbft_members_state {
 	u64 replaced_at;		/* when a standby last replaced an unreachable voter */
-	u64 misses[PBFT_N_MAX];		/* for each voter, the voters that it reports as missing */
+	u64 misses[PBFT_N_MAX];		/* for each voter, the voters that it cannot reach */
 	u64 missed_at[PBFT_N_MAX];	/* for each voter, when it made that report */
 	struct {			/* the pending membership change; all 0 if there is none */
 		u64 since;
 		/*
-		 * If the change replaces a missing voter automatically, that voter's id plus 1. It
-		 * is 0 for a change that administrators have signed.
+		 * If the change replaces an unreachable voter automatically, that voter's id plus
+		 * 1. It is 0 for a change that administrators have signed.
 		 */
 		u64 replaces;
 		/*
@@ -61,8 +62,8 @@ struct pbft_members {
 	struct pbft_cluster *now, *next;
 	struct pbft_members_state is;
 	/*
-	 * The batch in which the oldest of the revoked clients that are still in @now was revoked.
-	 * 0: there is none.
+	 * A revoked client stays in @now for a while. This is the batch of the earliest such
+	 * revocation, or 0 if @now has no revoked client.
 	 */
 	u64 first_removed;
 	bool changed;			/* modified since @bytes was encoded */

@@ -61,7 +61,7 @@ bool pbft_key_usable(const u8 public_key[32])
 		{ -20ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },	/* p - 1 */
 		/* The Curve25519 prime p = 2^255 - 19, which is 0 modulo p. */
 		{ -19ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },
-		/* P + 1, which is 1 modulo the Curve25519 prime p. */
+		/* p + 1, which is 1 modulo the Curve25519 prime p. */
 		{ -18ULL, U64_MAX, U64_MAX, U64_MAX >> 1 },
 	};
 	u64 u[4];
@@ -400,8 +400,9 @@ static bool needs_epoch(const struct pbft_step *step)
 }
 
 /*
- * Return f for the new configuration @is. If the old configuration @was had the largest f that its
- * size allowed, use the largest f again. Otherwise keep f, as far as the new size allows.
+ * Return f, the number of tolerated faults, for the new configuration @is. If the old configuration
+ * @was had the largest f that its size allowed, use the largest f again. Otherwise keep f, as far
+ * as the new size allows.
  */
 static u32 faults(const struct pbft_config *was, const struct pbft_config *is)
 {

@@ -6,7 +6,10 @@
 #include <stdbool.h>
 
 #define PBFT_CONTROL_FILE	"control"	/* in the directory of the database */
-/* A file in the database's directory that exists while the cluster does not need this machine. */
+/*
+ * The daemon creates this file in the database's directory while the cluster does not need this
+ * machine. "pbftctl wait --released" waits for it.
+ */
 #define PBFT_RELEASED_FILE	"members/released"
 #define PBFT_CONTROL_FAMILY	0x10		/* nlmsg_type of messages on the control socket */
 

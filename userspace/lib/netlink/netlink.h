@@ -119,8 +119,8 @@ struct pbft_nl_counter *pbft_nl_counter_add(struct pbft_nl_counters *cs);
 struct pbft_nl_peer {
 	u32 id;
 	/*
-	 * The key generation of its last authentic message. Only set if keys are derived from key
-	 * pairs.
+	 * The key generation of this node's last authentic message. Only set if keys are derived
+	 * from key pairs.
 	 */
 	u8 key_id;
 	struct pbft_nl_counters counters;
@@ -166,7 +166,7 @@ struct pbft_nl_bound {
 	u32 id;				/* the instance's id, for the functions below */
 	/*
 	 * The most bytes in a batch. It is 0 if the module is too old to report it, and the daemon
-	 * must then not send PBFT_A_ROOM.
+	 * must then not send PBFT_A_ROOM (see @room_until of pbft_nl_executed()).
 	 */
 	u32 batch_limit;
 	/*

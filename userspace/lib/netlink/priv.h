@@ -23,8 +23,8 @@ struct pbft_nl {
 	int fd;
 	int family;
 	/*
-	 * @fd is a userspace replica's control socket, not the descriptor of the netlink socket
-	 * @sk.
+	 * Set if @fd is the control socket of a userspace replica. Otherwise @fd is the descriptor
+	 * of the netlink socket @sk.
 	 */
 	bool control;
 	/* Space for NL_RECV_BATCH datagrams. Only the pages that are used are ever touched. */

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Open clients, which nobody has registered (Documentation/operate/open-clients.rst): their
- * requests, the rules for executing them, and when a client accepts a reply. A voter's relay is the
- * client through which its daemon has their requests ordered. This code uses no clock, socket or
- * database.
+ * Open clients are clients whose keys are not in the cluster file
+ * (Documentation/operate/open-clients.rst). This header defines their requests, the rules for
+ * executing them, and when such a client accepts a reply. An open client sends its request to a
+ * voter's daemon. The daemon submits the request for ordering through a client of its own, which is
+ * called the voter's relay. This code uses no clock, socket or database.
  */
 #ifndef PBFT_LIB_OPEN_OPEN_H
 #define PBFT_LIB_OPEN_OPEN_H
@@ -157,7 +158,7 @@ struct pbft_open_refill_vote {
  * refill the quotas.
  */
 struct pbft_open_relay_quotas {
-	u64 refills;		/* how often the relays' request quotas have been refilled */
+	u64 refills;		/* how often the voters' quotas have been refilled */
 	u64 epoch;		/* the epoch whose voters the fields below refer to */
 	/* Bitmap of the voters that have voted for the next refill. */
 	u64 refill_votes;
@@ -169,7 +170,10 @@ struct pbft_open_relay_quotas {
 };
 
 struct pbft_open_refill_vote pbft_open_refill_vote(u64 refill);
-/* Call this before any other use of @a. It refills the quotas if @epoch is a new epoch. */
+/*
+ * Call this before any other use of @a. If @epoch is a new epoch, it refills each voter's quota of
+ * requests for open clients.
+ */
 void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch);
 /*
  * Voter @voter has submitted @op, which is an open client's request or a vote to refill the quotas.
@@ -184,8 +188,8 @@ bool pbft_open_allows(struct pbft_open_relay_quotas *a, const struct pbft_voters
  */
 bool pbft_open_may_send(const struct pbft_open_relay_quotas *a, u32 self, u64 sent);
 /*
- * Should voter @self vote now to refill the relays' request quotas? It should if a refill is due
- * and it has not voted yet.
+ * Should voter @self vote now to refill the quotas of requests that voters may submit for open
+ * clients? It should if a refill is due and it has not voted yet.
  */
 bool pbft_open_wants_refill_vote(const struct pbft_open_relay_quotas *a, u32 self);
 

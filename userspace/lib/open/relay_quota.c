@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Limits how many requests each voter's relay may submit for open clients. Replicas cannot agree on
+ * Limits how many requests each voter may submit (relay) for open clients. Replicas cannot agree on
  * how long an operation takes, so they count requests against a quota. Each voter decides by its
  * own clock when to vote for refilling the quotas.
  */
@@ -27,9 +27,9 @@ void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch)
 /*
  * Count the vote of @voter to refill the voters' quotas of open clients' requests.
  *
- * A refill needs a quorum, so that it includes a correct voter that has really executed those
- * requests and knows how long they took. A voter that has only fetched the state does not know
- * that. The first refill only turns the limit on, so a single vote is enough for it.
+ * A refill needs the votes of a quorum, so that one of them is from a correct voter that has really
+ * executed those requests and knows how long they took. A voter that has only fetched the state
+ * does not know that. The first refill only turns the limit on, so a single vote is enough for it.
  */
 static void refill_vote(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter,
 			u64 refill)
@@ -57,7 +57,7 @@ bool pbft_open_allows(struct pbft_open_relay_quotas *a, const struct pbft_voters
 	return voter < v->n && a->relay[voter].taken++ - a->relay[voter].base < PBFT_OPEN_QUOTA;
 }
 
-/* ---- local decisions of a correct voter's relay ---------------------------------------- */
+/* ---- local decisions of a correct voter that submits requests for open clients --------- */
 
 bool pbft_open_may_send(const struct pbft_open_relay_quotas *a, u32 self, u64 sent)
 {

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Decides which requests of open clients execute, based only on the log and its agreed time. */
+/*
+ * Decides which requests of open clients execute, based only on the replicated log and the
+ * timestamps of its batches.
+ */
 #include "open.h"
 
 const struct pbft_open_rule pbft_open_rule = {
@@ -123,8 +126,8 @@ static void begin(struct pbft_open_table *b, u64 time)
 
 /*
  * Check request @r and, if it is acceptable, give it a slot in the table. The costly signature
- * check comes last, so that a client cannot cause one without a proof of work. A request counts
- * towards the load even if its signature is invalid.
+ * check comes last, so that a client cannot make the replicas verify a signature without a proof of
+ * work. A request counts towards the load even if its signature is invalid.
  */
 int pbft_open_admit(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id, u32 *place)

@@ -54,7 +54,10 @@ enum mvcc_page_end {
 	MVCC_PAGE_UNREAD,
 };
 
-/* An event's position in the history. The state "at" a position includes all earlier events. */
+/*
+ * An event's position in the history. A read at this position sees the effect of all earlier
+ * events.
+ */
 struct mvcc_pos {
 	u64 rev;
 	u32 index;

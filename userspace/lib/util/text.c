@@ -56,7 +56,8 @@ static u8 *from_utf16(u8 *out, const u8 *p, size_t len, bool big)
 }
 
 /*
- * Guess whether a file without a byte-order mark is UTF-16, in which every other byte is mostly 0.
+ * Guess whether a file without a byte-order mark is UTF-16. In such a file, every second byte is
+ * usually 0.
  */
 static bool like_utf16(const u8 *p, size_t len)
 {

@@ -2,7 +2,7 @@
 /*
  * Batched datagram I/O; see udp.h.
  *
- * Support for GSO and GRO is probed on the socket, but that is not sufficient. If the route's
+ * Support for GSO and GRO is probed on the socket, but sending may fail even so. If the route's
  * device cannot compute checksums, or a datagram exceeds its MTU, the kernel refuses a GSO packet
  * although it would send the single datagrams. Such a packet is resent as single datagrams, and GSO
  * is turned off for a while.

@@ -12,7 +12,7 @@
 #define NAME_MAX_LEN	(PBFT_MVCC_KEY_MAX - 1 - 16)
 
 struct pbft_mvcc_lock {
-	/* Its timer fails the lock if the lease is not renewed in time, or at @give_up. */
+	/* This task's timer fails the lock if the lease is not renewed in time, or at @give_up. */
 	struct mvcc_task task;
 	struct mvcc_call *call;
 	struct pbft_mvcc_keepalive *keepalive;

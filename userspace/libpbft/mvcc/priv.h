@@ -160,7 +160,7 @@ struct mvcc_pages {
 };
 
 struct mvcc_call {
-	/* Must be first, because pbft_mvcc_response_free() casts it to the call. */
+	/* Must be first, because pbft_mvcc_response_free() casts it to struct mvcc_call. */
 	struct pbft_mvcc_response response;
 	struct mvcc_task task;
 	struct mvcc_arena arena;	/* holds the response's data */
@@ -219,7 +219,8 @@ struct pbft_mvcc_watch {
 	struct list_head node;	/* in watches->list, once the watch is created */
 	struct mvcc_bound key, end;
 	/*
-	 * The watched keys. It points into @key and @end, and has an explicit end even for one key.
+	 * The range of watched keys. It points into @key and @end, and has an explicit end even for
+	 * a single key.
 	 */
 	struct mvcc_range range;
 	u32 flags;
@@ -255,9 +256,9 @@ struct mvcc_follower {
 	struct mvcc_pos at;	/* history position up to which events have arrived */
 	u64 sent_at;
 	/*
-	 * This poll drops the events that no watch wants. This is the number of the newest watch at
-	 * the first such drop, or U64_MAX. Later watches could miss events, so they must not use
-	 * this poll.
+	 * A poll drops the events that no watch wants, so a watch that is created after such a drop
+	 * must not use this poll. This field is the number of the newest watch at the time of the
+	 * first drop, or U64_MAX if nothing has been dropped.
 	 */
 	u64 newest_watch;
 	bool idle;		/* the long poll returned at once, and without events */
@@ -268,7 +269,7 @@ struct mvcc_follower {
 };
 
 struct mvcc_watches {
-	/* Its timer starts polls for the watches that no current poll serves. */
+	/* This task's timer starts long polls for the watches that no current poll serves. */
 	struct mvcc_task task;
 	struct list_head list;
 	struct mvcc_follower follower[MVCC_POLLS];

@@ -13,7 +13,8 @@
 #define PACKED_MAX	(16 * 1024)
 /*
  * The least number of bytes that one comparison or request of a transaction takes when encoded.
- * With it, pack() can bound their number by PBFT_MVCC_ENTRIES_MAX without decoding them.
+ * pack() uses it to keep an operation within PBFT_MVCC_ENTRIES_MAX such entries, without decoding
+ * them.
  */
 #define ENTRY_MIN	5
 

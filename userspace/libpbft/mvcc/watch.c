@@ -39,7 +39,7 @@ static bool is_live(const struct pbft_mvcc_watch *w)
 	return !w->paused && !w->ended && !w->closed;
 }
 
-/* Can the events that @f fetches be delivered to watch @w, without any that it needs missing? */
+/* Can the long poll @f serve watch @w, so that @w misses no event? */
 static bool fits(const struct mvcc_follower *f, const struct pbft_mvcc_watch *w)
 {
 	return is_live(w) && f->after < w->next && !(w->flags & ~f->flags) &&
@@ -115,9 +115,10 @@ static bool plan(struct pbft_mvcc *m, struct mvcc_follower *f, bool widen)
 }
 
 /*
- * Start long polls for events (followers) for the watches that have none. At most four can run, and
- * none can be cancelled, so a few new watches could use them all up. The third one therefore covers
- * all keys. That keeps the fourth free for watches that must catch up on old events.
+ * Start long polls for events (followers) for the watches that have none. At most four polls can
+ * run, and none can be cancelled, so a few new watches could use them all up. The third poll
+ * therefore covers all keys, so that it also serves watches that are opened later. That keeps the
+ * fourth poll free for watches that must catch up on old events.
  */
 static void start_followers(struct mvcc_task *t, u64 now)
 {

@@ -44,7 +44,8 @@ enum next records_found(struct records *r, struct record *out, const u8 *key, si
 
 /*
  * Is this line empty? A line of only spaces and tabs counts as empty, because spreadsheets leave
- * such lines. The exception is spaces followed by a tab, where the spaces are a record's key.
+ * such lines. But if the line begins with spaces that a tab follows, it is a record whose key is
+ * those spaces.
  */
 static bool empty(const u8 *p, size_t len)
 {
@@ -256,9 +257,9 @@ static bool unify_lines(struct input *in, bool tabs)
 }
 
 /*
- * Is the file JSON? A leading '{' is not enough, because a key may begin with it too. So the start
- * of the file must also contain no NUL, and its first non-empty line no tab, since those separate
- * key and value in the other formats.
+ * Is the file JSON? A leading '{' is not enough, because a key may begin with it too. The other
+ * formats separate key and value by a NUL or a tab. So the file counts as JSON only if its start
+ * has no NUL and its first non-empty line has no tab.
  */
 static bool is_json(struct records *r)
 {

@@ -35,8 +35,8 @@ static u64 candidates(const struct verify *v, const struct key_entry *e)
 }
 
 /*
- * Look up in v->table a @key that was read from the --acked file. Blanks or a CR around the key,
- * which an editor may have left, are ignored unless an input record has exactly that key.
+ * Look up in v->table a @key that was read from the --acked file. If no input record has exactly
+ * this key, try again without the blanks or CR that an editor may have left around it.
  */
 static bool get_acked(struct verify *v, struct record key, struct key_entry *e)
 {

@@ -90,8 +90,8 @@ static u32 diff(const struct pbft_cluster *old, const struct pbft_cluster *new)
 }
 
 /*
- * Replace the host names in @c by addresses, because the module knows only those. If the replica
- * listens on another address than its Endpoint, keep that address.
+ * Replace the host names in @c by addresses, because the module knows only those. If the replica's
+ * listening address differs from its Endpoint, keep the listening address.
  */
 static void to_addresses(const struct command *cmd, struct pbft_cluster *c,
 			 const struct pbft_nl_instance *in, bool keep_listen)
@@ -138,8 +138,9 @@ static int sync_to(const struct command *cmd, const char *name, struct pbft_clus
 		rc = failed(cmd, "%s: %s", name, err);
 	} else if (diff(&in->cluster, c)) {
 		/*
-		 * Check here whether the change is allowed if the module cannot: in a dry run, and
-		 * if OpenClients changes, because the module does not know that setting.
+		 * Normally the module checks whether the change is allowed. Check it here instead
+		 * in a dry run, and if OpenClients changes, because the module does not know that
+		 * setting.
 		 */
 		if ((dry_run || in->cluster.open_clients != c->open_clients) &&
 		    in->st.state != PBFT_STATE_DOWN &&

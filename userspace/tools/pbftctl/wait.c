@@ -111,8 +111,9 @@ static void print_timeout(const struct wanted *w, const struct pbft_nl_status *s
 }
 
 /*
- * Does this replica have the same configuration as its peers? Its status compares only some
- * settings, so use a health query, which also compares the rest and the members.
+ * Does this replica have the same configuration as its peers? The replica's status reports
+ * differences in only some settings, so use a health query, which also compares the other settings
+ * and the members.
  */
 static bool configs_match(struct wanted *w, const struct pbft_nl_instance *in)
 {

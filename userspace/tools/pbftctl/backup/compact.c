@@ -78,9 +78,9 @@ static int ask_daemon(struct database *db, int dir, u64 deadline)
 	if (fd < 0)
 		return failed(db->cmd, "%s: %s", db->dir, strerror(errno));
 	/*
-	 * The file that we have created asks the daemon to compact. Give it to the directory's
-	 * owner, because the daemon may run as that user and must be able to write an error message
-	 * into it.
+	 * We have created a file whose presence asks the daemon to compact. Make the directory's
+	 * owner own it, because the daemon may run as that user and must be able to write an error
+	 * message into it.
 	 */
 	if (!geteuid() && !fstat(dir, &sb) && fchown(fd, sb.st_uid, sb.st_gid))
 		rc = failed(db->cmd, "%s: %s", db->dir, strerror(errno));

@@ -79,7 +79,7 @@ static u64 modified_at(const struct database *db)
 
 /*
  * Finding the last checkpoint is expensive, because it sorts the whole undo log. So check again
- * only when the file's mtime has changed, and, because that is coarse, once per ASK_INTERVAL.
+ * only when the file's mtime has changed. The mtime is coarse, so also check once per ASK_INTERVAL.
  */
 int await_checkpoint(struct database *db, u64 deadline)
 {

@@ -233,7 +233,10 @@ static int simulate_change(struct connection *t, const struct pbft_change *ch,
 	    lockout_check(ch, &t->proofs, t->m.now, then->now, why) ||
 	    supported_check(ch, t->m.now, why))
 		return failed(t->cmd, "refused: %s", why);
-	/* Only the submitter is known to have its key, so it must remain to submit the next change. */
+	/*
+	 * The change must not revoke the client that submits it. That is the only client whose key
+	 * is known to be available for submitting the next change.
+	 */
 	submitter = pbft_cluster_client(then->now, t->id);
 	if (!submitter || submitter->removed)
 		return failed(t->cmd, "refused: the change revokes client %u, which submits it: submit it as a client that remains",

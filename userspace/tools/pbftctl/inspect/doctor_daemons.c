@@ -114,8 +114,8 @@ void doctor_daemons(struct doctor *d)
 }
 
 /*
- * Report the last line that each daemon has logged. Warnings are common and usually no longer
- * apply, so they are shown only for a member that has another finding.
+ * Report the last warning or error that each daemon has logged. Warnings are common and usually no
+ * longer apply, so they are shown only for a member that has another finding.
  */
 void doctor_logs(struct doctor *d, bool wrong)
 {

@@ -26,8 +26,8 @@ static u64 largest_agreeing(const struct doctor *d, u64 who, size_t at, size_t s
 }
 
 /*
- * Report each member that runs another service than most do. Return the bitmap of the members that
- * run the most common service.
+ * Report each member that runs a different service from most members. Return the bitmap of the
+ * members that run the most common service.
  */
 static u64 names(struct doctor *d)
 {

@@ -204,8 +204,8 @@ static void print_list(const struct pbft_nl_instance *in, const char *name)
 
 	for (; in; in = in->next) {
 		/*
-		 * Request new health reports only if no daemon is attached, because a daemon does
-		 * so itself.
+		 * Request new health reports only if no daemon is attached, because an attached
+		 * daemon requests them itself.
 		 */
 		query_stall_reason(name ?: in->st.name, &in->st, !(in->st.flags & PBFT_F_BOUND),
 				   &why);

@@ -136,8 +136,8 @@ static bool find_path(struct trace *tr, const struct step *reply)
 	/*
 	 * If the first step is our own PRE-PREPARE, the trace has no REQUEST for this operation.
 	 * During the first second of tracing, the REQUEST may simply have come before we started,
-	 * so skip the operation. Later it means that another replica forwarded the request (RELAY),
-	 * so show it.
+	 * so skip the operation. After that second, a missing REQUEST means that another replica
+	 * forwarded the request (RELAY), so show the operation.
 	 */
 	first = tr->path[0];
 	if (first->phase == PRE_PREPARE && first->way && !strcmp(first->way, "to"))

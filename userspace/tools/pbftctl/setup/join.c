@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl join: installs a bundle, and starts the replica as a systemd service. It never decides
- * that the replica has not voted before, because the bundle may have been used already. The daemon
- * asks the other voters that (pbftd/first_start.h). Every step keeps what an earlier join has left,
- * so the command can be repeated after an error.
+ * pbftctl join: installs a bundle, and starts the replica as a systemd service. The bundle may have
+ * been used already, so this command cannot know whether the replica has voted before. The daemon
+ * finds that out from the other voters (pbftd/first_start.h). Every step keeps what an earlier join
+ * has left, so the command can be repeated after an error.
  */
 #include <pwd.h>
 #include <signal.h>
@@ -30,7 +30,7 @@ struct join {
 	bool userspace;
 	struct bundle b;
 	bool later_epoch;	/* the installed cluster file is newer than the bundle's */
-	uid_t uid;		/* the user that the daemon runs as; -1: the same as we */
+	uid_t uid;		/* the user that the daemon runs as; -1: our own user */
 	gid_t gid;
 	char conf[DIR_MAX + 64], key[DIR_MAX + 64], state[DIR_MAX + 64];
 };
