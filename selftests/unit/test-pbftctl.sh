@@ -69,7 +69,7 @@ ok "pubkey reports a closed standard input" $?
 timeout 20 "$ctl" genkey 2>err | timeout 20 "$ctl" pubkey >out && [ ! -s err ] && ! cmp -s out a.pub
 ok "genkey | pubkey, another key each time, no warning for a pipe" $?
 timeout 20 "$ctl" genkey >open.key 2>err
-line_is err "pbftctl genkey: warning: others may read this file"
+line_is err "pbftctl genkey: warning: others may read the file to which the private key is written"
 ok "genkey warns when its output is a file that others may read" $?
 # The test vector of RFC 7748, section 6.1: the private key 0x77..2a and its public key.
 echo 'dwdtCnMYpX08FsFyUbJmRd9ML4frwJkqsXf7pR25LCo=' >rfc.key
@@ -107,7 +107,7 @@ run 1 genconf --replica $reps --keys none --set Mac=md5 && [ ! -e none ] &&
 	line_is err "pbftctl genconf: the new cluster file:3: Mac = md5: neither siphash128 nor hmac(...), cmac(...) or blake2..."
 ok "genconf refuses an unknown MAC algorithm" $?
 run 0 genconf --replica $reps --keys cmac --set "Mac=cmac(aes)" &&
-	line_is err "pbftctl genconf: warning: only replicas in the kernel may have Mac = cmac(aes); clients and others have siphash128 and hmac(sha256)" &&
+	line_is err "pbftctl genconf: warning: only replicas in the kernel may have Mac = cmac(aes); clients and userspace replicas support only siphash128 and hmac(sha256)" &&
 	cp out cmac.conf && run 0 check cmac.conf && grep -q warning err
 ok "genconf and check warn of a MAC that clients do not support" $?
 run 2 genconf --replica 0:10.0.0.1 --keys none && run 2 genconf --replica $reps --keys none --clients 9-8
@@ -164,7 +164,7 @@ run 2 up x --journal-mode sync && run 2 up x --journal j --journal-mode fast &&
 	run 2 up x --journal j --journal-mode none &&
 	run 2 up x --journal j --journal-size 15M &&
 	run 2 up x --journal j --journal-size 64MB &&
-	line_is err "pbftctl up: --journal-size 64MB: not a size such as 64M or 1G, and 16M at least" &&
+	line_is err "pbftctl up: --journal-size 64MB: not a size of at least 16M, such as 64M or 1G" &&
 	run 2 up x --journal-size 64M &&
 	[ ! -e j ]
 ok "up refuses malformed journal options, and makes no file" $?
@@ -191,7 +191,7 @@ sed -n 's/^  \([a-z-]*\) .*/\1/p' out >commands
 run 2 help nothing && line_is err "pbftctl: unknown command nothing"
 ok "help reports an unknown command" $?
 run 2 up x -zy && line_is err "pbftctl up: unknown option -z" &&
-	run 2 up x --genesis=s && line_is err "pbftctl up: no value goes with --genesis=s" &&
+	run 2 up x --genesis=s && line_is err "pbftctl up: --genesis=s: this option takes no value" &&
 	run 2 up x --new && line_is err "pbftctl up: unknown option --new"
 ok "an unknown option is named" $?
 all=0

@@ -41,12 +41,12 @@ for tool in "$kv get first" "$bench"; do
 	name=$(basename "${tool%% *}")
 	rm -f $site/*
 	# shellcheck disable=SC2086 # a list of words
-	exits 2 'no -c FILE, PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does not exist' \
+	exits 2 ': -c FILE was not given, PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does not exist' \
 		$tool
 	ok "$name: without a cluster file, the error lists the locations tried" $?
 	cp cluster.conf $site
 	# shellcheck disable=SC2086
-	exits 2 'no -k FILE.*, PBFT_KEY is not set, and /etc/pbft/client.key does not exist' $tool
+	exits 2 ': -k FILE.* was not given, PBFT_KEY is not set, and /etc/pbft/client.key does not exist' $tool
 	ok "$name: without a key, the error lists the locations tried" $?
 done
 
@@ -76,7 +76,7 @@ exits 2 'the key belongs to no client' "$kv" get fruit &&
 ok "a replica's key is refused as a client key" $?
 "$ctl" genkey unknown.key
 PBFT_KEY=unknown.key
-exits 2 'unknown.key and /etc/pbft/cluster.conf: the key belongs to no client' "$kv" get fruit
+exits 2 'unknown.key, cluster file /etc/pbft/cluster.conf: the key belongs to no client' "$kv" get fruit
 ok "a key that is not in the cluster file is refused" $?
 PBFT_KEY=
 check "an empty PBFT_KEY counts as unset" works "$kv" get fruit
@@ -102,14 +102,14 @@ cp cluster.conf $site
 here "$ctl" check | grep -q '^/etc/pbft/cluster.conf: cluster 0x'
 ok "pbftctl check reads /etc/pbft/cluster.conf by default" $?
 rm $site/cluster.conf
-exits 2 'no CLUSTERFILE, PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does' "$ctl" check
+exits 2 'CLUSTERFILE was not given, PBFT_CLUSTER is not set, and /etc/pbft/cluster.conf does' "$ctl" check
 ok "pbftctl check without a cluster file lists the locations tried" $?
 for command in setconf syncconf; do
-	exits 2 'no CLUSTERFILE, and /etc/pbft/r.conf does not exist' "$ctl" $command r
+	exits 2 'missing CLUSTERFILE, and the default file /etc/pbft/r.conf does not exist' "$ctl" $command r
 	ok "pbftctl $command reports that the instance's cluster file is missing" $?
 done
 cp cluster.conf $site/r.conf
-exits 2 'no --key FILE, and /etc/pbft/r.key does not exist' "$ctl" setconf r
+exits 2 'missing --key FILE, and the default file /etc/pbft/r.key does not exist' "$ctl" setconf r
 ok "pbftctl setconf reports that the instance's key file is missing" $?
 cp keys/client-100.key $site/r.key
 exits 1 '/etc/pbft/r.conf: the key of /etc/pbft/r.key is that of client 100' "$ctl" setconf r

@@ -17,7 +17,7 @@ check "syncconf cannot enable membership changes" \
 	says 'is read when pbftd starts' ctl syncconf ./db.0 cluster.conf
 check "a daemon with administrators needs a journal" says 'needs --journal' \
 	"$bin/pbftd" -u -c cluster.conf -k keys/replica-0.key --db none
-unfounded() { ctl members -c cluster.conf -k keys/client-103.key --timeout 1 2>&1 | grep -q 'not in the log yet'; }
+unfounded() { ctl members -c cluster.conf -k keys/client-103.key --timeout 1 2>&1 | grep -q 'not in the replicated log yet'; }
 for m in 0 1 2 3; do
 	[ $m != 2 ] || check "two daemons with the new file cannot put the membership in the log" \
 		within 120 unfounded
@@ -34,11 +34,11 @@ check "four daemons with the new file put the membership in the log" \
 cp cluster.conf old.conf
 ctl change -c cluster.conf client 110 "$(ctl pubkey keys/client-110.key)" revoke 101 >one
 signed rival rekey
-check "an unsigned change is refused" says 'it has 0 of the 2 signatures' submit one
+check "an unsigned change is refused" says 'the change has 0 of the 2 signatures' submit one
 sign one 2 && sign one 2
 check "the signer is shown what the change does" grep -q 'client 101 is revoked' out
 check "a change with one of two required signatures is refused" \
-	says 'it has 1 of the 2 signatures' submit one
+	says 'the change has 1 of the 2 signatures' submit one
 check "a client cannot sign" says 'belongs to no administrator' \
 	ctl sign one -c cluster.conf -k keys/client-100.key
 sign one 3

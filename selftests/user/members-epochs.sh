@@ -95,7 +95,7 @@ check "four voters become seven" change add 4 add 5 add 6
 check "two of the seven voters may be faulty" grep -q '7 voters, 2 may be faulty' out
 check "the new voters fetch the state, and all seven vote" votes 0 1 2 3 4 5 6
 check "wait --released times out for a new voter" \
-	says 'timeout; it votes' ctl wait ./db.4 --released --timeout 1ms
+	says 'timeout; the machine is not released' ctl wait ./db.4 --released --timeout 1ms
 check "wait --released needs the database of a member" \
 	says 'needs the --db of a member' ctl wait ./keys --released
 check "wait --released cannot be combined with another state" \

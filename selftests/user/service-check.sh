@@ -122,7 +122,7 @@ chmod +x bomb.py
 check "an operation that crashes the service is named" verdict exec:./bomb.py 1 \
 	'has ended with status 1; it had not answered operation 1 of batch [0-9]+, client 100, "others"'
 check "a service other than the recorded one is refused" \
-	verdict "exec:$USER_TEST/Documentation/examples/lock.py" 2 'record has operations of another service than lock'
+	verdict "exec:$USER_TEST/Documentation/examples/lock.py" 2 'record has operations of a service other than lock'
 
 stop_all
 size=$(wc -c <record)

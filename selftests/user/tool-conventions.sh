@@ -41,7 +41,7 @@ check "genconf -o writes the cluster file" genconf --keys new -o new.conf
 cp new.conf kept.conf
 "$bin/pbftctl" check new.conf >out && [ "$(stat -c %a new.conf)" = 644 ] && [ "$(ls new.conf*)" = new.conf ]
 ok "genconf -o writes a valid, world-readable file and no temporary file" $?
-exits 1 'new.conf: there is such a file' genconf --keys other --output new.conf &&
+exits 1 'new.conf: the file already exists' genconf --keys other --output new.conf &&
 	cmp -s new.conf kept.conf && [ ! -e other ]
 ok "genconf -o refuses an existing file, and then creates no keys" $?
 exits 1 'File exists' genconf --keys new -o new.conf --force && cmp -s new.conf kept.conf

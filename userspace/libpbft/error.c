@@ -13,7 +13,7 @@ const char *pbft_client_strerror(int err)
 	case -ENOENT:
 		return "this client is not in the cluster file";
 	case -EEXIST:
-		return "this transport has a client of this id already";
+		return "this transport already has a client with this id";
 	case -EKEYREJECTED:
 		return "the private key is not this client's, or a replica's public key is not a Curve25519 key";
 	case -EPROTONOSUPPORT:
@@ -27,7 +27,7 @@ const char *pbft_client_strerror(int err)
 	case -ESTALE:
 		return "the cluster knows a newer session of this client: another program runs as the same client";
 	case -EUSERS:
-		return "128 clients use this key already";
+		return "128 clients use this key already, which is the limit";
 	case -ECANCELED:
 		return "canceled; the operation may still execute";
 	case -EMSGSIZE:
@@ -76,7 +76,7 @@ static void explain_timeout(const struct pbft_client *c, FILE *f)
 		}
 	}
 	if (c->transport->other_encrypt & pbft_client_silent(c))
-		fprintf(f, "; this client has Encrypt = %s, unlike %s: all nodes must have the same",
+		fprintf(f, "; this client has Encrypt = %s, unlike %s: all nodes must have the same setting",
 			c->cluster->encrypt ? "yes" : "no",
 			REPLICAS(c->transport->other_encrypt & pbft_client_silent(c)));
 	fputs("; the operation may still execute", f);
@@ -88,7 +88,7 @@ const char *pbft_client_explain(struct pbft_client *c, int err)
 	FILE *f;
 
 	if (c && err == -ESTALE && c->transport->guard.lost)
-		return "another process has used this client since fork(), and completes the operations from before it";
+		return "another process has used this client since fork(), and only that process gets the results of operations submitted before the fork";
 	if (!c || err != -ETIMEDOUT)
 		return pbft_client_strerror(err);
 	f = fmemopen(c->explained, sizeof(c->explained) - 1, "w");

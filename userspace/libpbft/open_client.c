@@ -433,10 +433,10 @@ static const char *explain_timeout(struct pbft_open_client *c)
 		snprintf(c->explained, sizeof(c->explained),
 			 "no quorum sent its proof-of-work challenge in time, so nothing was executed: %u of %u voters answer open clients%s",
 			 answered, n, answered == n ? "" :
-			 "; each needs OpenClients = yes, pbftd with -c and -k, its port open for TCP, and Encrypt as here");
+			 "; each voter needs OpenClients = yes, a pbftd that was given the cluster file (-c) and its key (-k), its port open for TCP, and the same Encrypt setting as this client");
 	else
 		snprintf(c->explained, sizeof(c->explained),
-			 "no result in time: %u of %u voters have answered, and ask for %u bits of work; the operation may still execute",
+			 "no result in time: %u of %u voters have answered, and ask for %u bits of work (proof-of-work difficulty); the operation may still execute",
 			 answered, n, c->challenge.bits);
 	return c->explained;
 }
@@ -445,7 +445,7 @@ const char *pbft_open_client_explain(struct pbft_open_client *c, int err)
 {
 	switch (err) {
 	case -EACCES:
-		return "the cluster takes no open clients: its file lacks OpenClients = yes";
+		return "the cluster takes no open clients: the cluster file lacks OpenClients = yes";
 	case -EMSGSIZE:
 		return "an operation of an open client has at most 4096 bytes";
 	case -ESTALE:

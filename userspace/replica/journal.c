@@ -51,7 +51,7 @@ static int watched_sync(void *fd)
 
 static int fresh(u8 nonce[PBFT_JOURNAL_NONCE], const char **why)
 {
-	*why = "there are no random numbers";
+	*why = "cannot get random numbers from the kernel";
 	return getrandom(nonce, PBFT_JOURNAL_NONCE, 0) == PBFT_JOURNAL_NONCE ? 0 : -EIO;
 }
 

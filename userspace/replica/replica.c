@@ -200,7 +200,7 @@ static int check_key(struct pbft_replica *r, const struct pbft_node *self,
 	int rc = pbft_pubkey(r->public_key, r->private_key);
 
 	if (rc) {
-		snprintf(err, errlen, "the private key cannot be used");
+		snprintf(err, errlen, "cannot derive the public key from the private key");
 		return rc;
 	}
 	if (memcmp(r->public_key, self->public_key, sizeof(r->public_key))) {
@@ -225,7 +225,7 @@ static int make_core(struct pbft_replica *r, const struct pbft_replica_config *c
 	core.journal = cfg->journal_mode != PBFT_JOURNAL_NONE;
 	core.early = cfg->journal_mode == PBFT_JOURNAL_SYNC;
 	if (getrandom(&core.random, sizeof(core.random), 0) != sizeof(core.random)) {
-		snprintf(err, errlen, "there are no random numbers");
+		snprintf(err, errlen, "cannot get random numbers from the kernel");
 		return -EIO;
 	}
 	r->core = pbft_core_create(&core, r->now);
@@ -316,7 +316,7 @@ static int create(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	}
 	if (!pbft_mac_by_name(&r->mac, c->mac)) {
 		snprintf(err, errlen,
-			 "the userspace replica has no MAC \"%s\", only " PBFT_MAC_NAMES,
+			 "the userspace replica does not support the MAC \"%s\", only " PBFT_MAC_NAMES,
 			 c->mac);
 		return -EOPNOTSUPP;
 	}

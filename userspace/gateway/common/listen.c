@@ -57,7 +57,7 @@ static socklen_t parse(const char *where, const char *remote_refusal, union addr
 		strcpy(host, "127.0.0.1");
 	/* Check the port ourselves, because getaddrinfo() would reduce it modulo 65536. */
 	if (!*port || strtoul(port, NULL, 10) > 65535 || getaddrinfo(host, port, &hints, &found)) {
-		snprintf(err, errlen, "%s is neither ADDRESS:PORT nor the path of a socket", where);
+		snprintf(err, errlen, "the listen address \"%s\" is neither ADDRESS:PORT nor the path of a socket", where);
 		return 0;
 	}
 	len = found->ai_addrlen;

@@ -67,7 +67,7 @@ static int take_option(struct runtime *rt, const struct program *p, int opt, cha
 	switch (opt) {
 	case 'l':
 		if (rt->n_where == LISTEN_MAX) {
-			report_error("at most %d addresses may be given", LISTEN_MAX);
+			report_error("--listen may be given at most %d times", LISTEN_MAX);
 			return EXIT_USAGE;
 		}
 		rt->where[rt->n_where++] = optarg;
@@ -154,12 +154,12 @@ static bool open_client(struct runtime *rt, const uint8_t key[32])
 		return false;
 	}
 	if (!rt->id && pbft_find_client(rt->cluster, key, &rt->id, err, sizeof(err))) {
-		report_error("%s and %s: %s", rt->key_file, rt->cluster_file, err);
+		report_error("key file %s, cluster file %s: %s", rt->key_file, rt->cluster_file, err);
 		return false;
 	}
 	ret = pbft_client_open(&rt->client, rt->cluster, rt->id, key);
 	if (ret)
-		report_error("client %u of %s: %s", rt->id, rt->cluster_file,
+		report_error("cannot open client %u of %s: %s", rt->id, rt->cluster_file,
 			     pbft_client_strerror(ret));
 	return !ret;
 }

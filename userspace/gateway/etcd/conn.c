@@ -252,7 +252,7 @@ static bool evict(struct gateway *g, u64 since)
 	}
 	if (most < SMALL_INPUT)
 		return false;
-	report_error("closing a connection that holds %zu KiB of unread responses or incomplete requests, because all connections hold %zu MiB",
+	report_error("closing a connection that holds %zu KiB of unread responses or incomplete requests, to free memory: all connections together hold %zu MiB",
 		     most >> 10, g->buffered >> 20);
 	g->evicted++;
 	drop(worst);

@@ -25,7 +25,7 @@ void monitor_result(struct gateway *g, int err, s64 revision)
 	if (err < 0)
 		return;
 	if (err == PBFT_MVCC_OTHER_SERVICE && !g->wrong_service)
-		report_error("%s: all requests fail", pbft_mvcc_strerror(err));
+		report_error("all requests fail: %s", pbft_mvcc_strerror(err));
 	if (g->no_leader)
 		report_error("the cluster answers again");
 	g->wrong_service = err == PBFT_MVCC_OTHER_SERVICE;

@@ -200,6 +200,6 @@ bool command_take(struct conn *c)
 		return true;
 	if (c->n)
 		return false;	/* the command must wait for the next operation */
-	reply_error(c, "ERR a command has at most 60 KiB, with what is watched");
+	reply_error(c, "ERR a command has at most 60 KiB, including the watched keys");
 	return true;
 }

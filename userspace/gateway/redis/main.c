@@ -59,7 +59,7 @@ int main(int argc, char **argv)
 	if (ret >= 0)
 		return ret;
 	ret = EXIT_USAGE;
-	if (runtime_open(&rt, "there is no password, so only a loopback address is allowed")) {
+	if (runtime_open(&rt, "pbft-redis has no password authentication, so only a loopback address is allowed")) {
 		f.client = rt.client;
 		f.timeout = rt.timeout;
 		f.epoll = rt.epoll;

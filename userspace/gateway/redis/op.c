@@ -12,7 +12,7 @@
 #include "gateway.h"
 
 static const char same_client[] =
-	"another program uses the same client id: each needs its own";
+	"another program uses the same client id: give each program its own id and key";
 
 uint64_t op_now(void)
 {

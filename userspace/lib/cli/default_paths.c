@@ -17,13 +17,13 @@ static const char *find(const char *what, const char *given, const char *option,
 	if (named && *named) {
 		if (!access(named, F_OK))
 			return named;
-		snprintf(err, errlen, "%s names %s: %s", variable, named, strerror(errno));
+		snprintf(err, errlen, "the environment variable %s names %s: %s", variable, named, strerror(errno));
 		return NULL;
 	}
 	/* If the file exists but is unreadable, the code that opens it reports the error. */
 	if (!access(path, F_OK) || (errno != ENOENT && errno != ENOTDIR))
 		return path;
-	snprintf(err, errlen, "no %s: there is no %s, %s is not set, and %s does not exist", what,
+	snprintf(err, errlen, "no %s: %s was not given, %s is not set, and %s does not exist", what,
 		 option, variable, path);
 	return NULL;
 }
@@ -47,7 +47,7 @@ int pbft_find_client(const struct pbft_cluster *c, const uint8_t private_key[32]
 	int rc = pbft_key_public(public_key, private_key);
 
 	if (rc) {
-		snprintf(err, errlen, "cannot derive its public key: %s", strerror(-rc));
+		snprintf(err, errlen, "cannot derive the public key from the private key: %s", strerror(-rc));
 		return rc;
 	}
 	rc = pbft_cluster_client_id(c, public_key, id);

@@ -63,7 +63,7 @@ static const char *record_problem(const struct dump *d, const u8 *key, u32 klen,
 	    (value && (memchr(key, '\t', klen) || memchr(value, '\n', vlen))))
 		return "is left out: its record contains a tab or newline; use -0";
 	if (value && !d->written && begins_with_bom(key, klen))
-		return "is left out: load would take its start for a byte-order mark; use -0";
+		return "is left out: pbft-kv load would mistake its first bytes for a byte-order mark; use -0";
 	return NULL;
 }
 
@@ -97,7 +97,7 @@ bool dump_end(struct dump *d)
 	char hex[2 * sizeof(d->sum.sha256) + 1];
 
 	if (d->format == DUMP_LINES && d->written && d->written == d->ending_with_cr) {
-		report_error("every value ends with a CR: an empty last line keeps load from taking them for line ends; to avoid it use -0");
+		report_error("every value ends with a CR, so the dump ends with an empty line, which keeps pbft-kv load from removing the CRs as line ends; use -0 to avoid that line");
 		putchar('\n');
 	}
 	if (d->incomplete) {

@@ -52,7 +52,7 @@ void wrong_option(int opt, char **argv, const struct option *options)
 	else if (!optopt)
 		report_error("unknown option %s: try %s --help", last, name);
 	else if (!in_group && !strncmp(last, "--", 2) && strchr(last, '='))
-		report_error("no value goes with %s: try %s --help", last, name);
+		report_error("%s: this option takes no value; try %s --help", last, name);
 	else
 		report_error("unknown option -%c: try %s --help", optopt, name);
 }

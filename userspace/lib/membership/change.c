@@ -20,7 +20,7 @@ static int split(char *words, const char *text, size_t len, char *why)
 			continue;
 		}
 		if (c < ' ' || c > '~')
-			return pbft_refusal(why, "byte 0x%02x is not allowed: outside of comments a change is ASCII", c);
+			return pbft_refusal(why, "byte 0x%02x is not allowed: a change must be ASCII, except in comments", c);
 		*words++ = c;
 		within = true;
 	}
@@ -51,7 +51,7 @@ static int parse_step(struct pbft_step *step, const char **at, char *why)
 	for (u32 i = 0; i < step->kind->n_args; i++) {
 		step->arg[i] = next(at);
 		if (!*step->arg[i])
-			return pbft_refusal(why, "%s takes %s", name, step->kind->args);
+			return pbft_refusal(why, "the step %s takes %s", name, step->kind->args);
 	}
 	return 0;
 }
@@ -62,7 +62,7 @@ static int parse_signatures(struct pbft_change *ch, const char *at, char *why)
 		typeof(*ch->signature) *s = &ch->signature[ch->n_signed];
 
 		if (ch->n_signed == PBFT_ADMINS_MAX)
-			return pbft_refusal(why, "it has more than %u signatures", PBFT_ADMINS_MAX);
+			return pbft_refusal(why, "the change has more than %u signatures", PBFT_ADMINS_MAX);
 		if (!numbered(&at, "signed", &s->admin) || !pbft_key_from_text(s->b, next(&at)) ||
 		    !pbft_key_from_text(s->b + 32, next(&at)))
 			return pbft_refusal(why, "signature %u is damaged, or a step follows the signatures",

@@ -238,10 +238,10 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 	for (u32 i = 0; i < ch->n_steps; i++)
 		drops |= ch->steps[i].kind == pbft_step_kind("drop");
 	if (ch->n_signed < m->now->approvals)
-		return pbft_refusal(why, "it has %u of the %u signatures that it needs", ch->n_signed,
+		return pbft_refusal(why, "the change has %u of the %u signatures that it needs", ch->n_signed,
 				    m->now->approvals);
 	if (m->is.next.end)
-		return pbft_refusal(why, "epoch %u is ending with batch %" PRIu64 ", and that is final",
+		return pbft_refusal(why, "epoch %u is ending with batch %" PRIu64 ", and that is final: wait for the next epoch",
 				    m->now->cfg.epoch, m->is.next.end);
 	if (drops && !m->next)
 		return pbft_refusal(why, "no change is pending, so there is none to drop");
@@ -250,7 +250,7 @@ static int may_begin(const struct pbft_members *m, const struct pbft_change *ch,
 	 * automatic replacement of an unreachable voter; that replacement starts again afterwards.
 	 */
 	if (!drops && m->next && !m->is.next.replaces)
-		return pbft_refusal(why, "change %u is still pending: the step drop cancels it", m->now->change);
+		return pbft_refusal(why, "change %u is still pending: wait for it, or cancel it with \"pbftctl change drop\"", m->now->change);
 	return 0;
 }
 

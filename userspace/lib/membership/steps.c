@@ -157,10 +157,10 @@ static int step_client(struct draft *d, const char *const *arg)
 		return -EINVAL;
 	old = find(c->clients, c->n_clients, node.id);
 	if (node.id >= PBFT_MEMBER_IDS)
-		return pbft_refusal(d->why, "the ids from %u on are those of members", PBFT_MEMBER_IDS);
+		return pbft_refusal(d->why, "client ids from %u on are reserved for the members' daemons", PBFT_MEMBER_IDS);
 	if (old)
 		return pbft_refusal(d->why, "client %u %s", node.id, !old->removed ? "is registered already" :
-				    "was revoked recently: its id can be reused two windows after that");
+				    "was revoked recently: its id can be reused 2 * Window batches after the revocation");
 	if (new_public_key(d, arg[1], node.public_key))
 		return -EINVAL;
 	all = reallocarray(c->clients, c->n_clients + 1, sizeof(*all));
@@ -211,7 +211,7 @@ static int step_standby(struct draft *d, const char *const *arg)
 	struct pbft_node node = { .id = pbft_cluster_members(d->c), .serial = d->c->serials + 1 };
 
 	if (d->n_ids == PBFT_N_MAX)
-		return pbft_refusal(d->why, "voters and standbys together are at most %u", PBFT_N_MAX);
+		return pbft_refusal(d->why, "a cluster has at most %u voters and standbys together", PBFT_N_MAX);
 	if (endpoint(d, arg[0], &node) || new_public_key(d, arg[1], node.public_key) ||
 	    key(d, arg[2], node.sign_key))
 		return -EINVAL;
@@ -251,7 +251,7 @@ static int step_admin(struct draft *d, const char *const *arg)
 		return -EINVAL;
 	old = find(d->c->admins, d->c->n_admins, node.id);
 	if (!old && d->c->n_admins == PBFT_ADMINS_MAX)
-		return pbft_refusal(d->why, "more than %u administrators", PBFT_ADMINS_MAX);
+		return pbft_refusal(d->why, "a cluster cannot have more than %u administrators", PBFT_ADMINS_MAX);
 	*(old ?: &d->c->admins[d->c->n_admins++]) = node;
 	return 0;
 }
@@ -267,7 +267,7 @@ static int step_dismiss(struct draft *d, const char *const *arg)
 	if (!node)
 		return pbft_refusal(d->why, "there is no admin %u", id);
 	if (d->c->n_admins == 1)
-		return pbft_refusal(d->why, "admin %u is the last one", id);
+		return pbft_refusal(d->why, "admin %u is the last one, and cannot be dismissed", id);
 	*node = d->c->admins[--d->c->n_admins];
 	return 0;
 }
@@ -288,10 +288,10 @@ static int step_set(struct draft *d, const char *const *arg)
 	char name[32];
 
 	if (!value)
-		return pbft_refusal(d->why, "set takes KEY=VALUE, such as Window=128");
+		return pbft_refusal(d->why, "the step set takes KEY=VALUE, such as Window=128");
 	for (size_t i = 0; i < ARRAY_SIZE(follow); i++)
 		if (sets(arg[0], follow[i]))
-			return pbft_refusal(d->why, "%s cannot be set", follow[i]);
+			return pbft_refusal(d->why, "%s cannot be set with the step set", follow[i]);
 	snprintf(name, sizeof(name), "%.*s", (int)(value - arg[0]), arg[0]);
 	d->faults_set |= sets(arg[0], "Faults");
 	return pbft_cluster_set(d->c, name, value + 1, d->why, PBFT_REFUSAL_MAX);
@@ -326,7 +326,7 @@ static int step_remove(struct draft *d, const char *const *arg)
 	if (member(d, arg[0], VOTER, &voter))
 		return -EINVAL;
 	if (d->c->n_replicas <= least)
-		return pbft_refusal(d->why, "a cluster has at least %u voters", least);
+		return pbft_refusal(d->why, "a cluster needs at least %u voters", least);
 	pbft_cluster_swap(d->c, --d->c->n_replicas, voter);
 	weight[voter] = weight[d->c->n_replicas];
 	weight[d->c->n_replicas] = 0;

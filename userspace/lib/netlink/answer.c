@@ -160,7 +160,7 @@ static int begin(struct pbft_nl *nl, struct writer *w, u8 cmd, u32 id, u64 seq,
 
 	for (u32 i = 0; i < count; i++) {
 		if (results[i].len > PBFT_OP_MAX)
-			return pbft_nl_fail(nl, -EMSGSIZE, "a result of %u bytes, more than %u",
+			return pbft_nl_fail(nl, -EMSGSIZE, "a result of %u bytes exceeds the limit of %u bytes",
 					    results[i].len, PBFT_OP_MAX);
 		size += NLA_HDRLEN + sizeof(struct pbft_nl_result) + NLA_ALIGN(results[i].len);
 	}

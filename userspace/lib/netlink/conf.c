@@ -20,7 +20,7 @@ static int set(struct pbft_nl *nl, const char *name,
 		explicit_bzero(nlmsg_hdr(msg), nlmsg_hdr(msg)->nlmsg_len);
 		nlmsg_free(msg);
 		return pbft_nl_fail(nl, -EMSGSIZE,
-				    "the configuration does not fit in a message");
+				    "the configuration does not fit in a netlink message");
 	}
 	nlmsg_get(msg);
 	rc = pbft_nl_transact(nl, msg, NULL, NULL);
@@ -160,7 +160,7 @@ static int on_instance(void *arg, struct nlmsghdr *nlh)
 		return pbft_nl_fail(ga->nl, rc, "out of memory");
 	if (rc)
 		return pbft_nl_fail(ga->nl, rc,
-				    "the kernel sent a malformed instance");
+				    "the kernel sent a malformed instance description");
 	in->cluster.cfg.self = in->st.self;
 	in->cluster.cfg.genesis = in->st.flags & PBFT_F_GENESIS;
 	return 0;

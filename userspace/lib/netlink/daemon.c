@@ -62,7 +62,7 @@ static int put_ring(struct nl_msg *msg, struct bind_arg *ba)
 
 	ba->ring = pbft_nl_ring_new(named.size, ba->nl->extensions, ba->nl->fd);
 	if (!ba->ring)
-		return pbft_nl_fail(ba->nl, -errno, "cannot make a ring: %s", strerror(errno));
+		return pbft_nl_fail(ba->nl, -errno, "cannot create the ring that is shared with the kernel: %s", strerror(errno));
 	named.address = (uintptr_t)ba->ring->shared;
 	named.bell = ba->ring->bell;
 	nla_put(msg, PBFT_A_RING, sizeof(named), &named);
@@ -199,7 +199,7 @@ int pbft_nl_peer_send_gso(struct pbft_nl *nl, u32 id, u32 peer, const void *data
 	if (nla_put(msg, PBFT_A_DATA, len, data)) {
 		nlmsg_free(msg);
 		return pbft_nl_fail(nl, -EMSGSIZE,
-				    "%u bytes for a peer do not fit in a message",
+				    "cannot send %u bytes to a peer: they do not fit in a netlink message",
 				    len);
 	}
 	return pbft_nl_post(nl, msg);
@@ -412,7 +412,7 @@ static int on_message(void *arg, struct nlmsghdr *nlh)
 
 static int ring_damaged(struct pbft_nl *nl)
 {
-	return pbft_nl_fail(nl, -EBADMSG, "the shared ring is corrupt");
+	return pbft_nl_fail(nl, -EBADMSG, "the ring that is shared with the kernel is corrupt");
 }
 
 /*

@@ -17,7 +17,7 @@ const char *pbft_nl_plain_error(int err)
 	case -EPERM:
 		return "not permitted: this needs CAP_NET_ADMIN";
 	case -EMSGSIZE:
-		return "the message is too long for the socket";
+		return "the netlink message is too long for the socket";
 	default:
 		return strerror(-err);
 	}
@@ -55,7 +55,7 @@ static const char *const attr_names[PBFT_A_MAX + 1] = {
 	[PBFT_A_NULL_REPLY] = "the null service's reply size",
 	[PBFT_A_KEY_ID] = "the key generation",
 	[PBFT_A_HEAD] = "the application's log position",
-	[PBFT_A_RING] = "the ring",
+	[PBFT_A_RING] = "the shared-memory ring",
 	[PBFT_A_SEQ] = "the sequence number",
 	[PBFT_A_DIGEST] = "the digest",
 	[PBFT_A_RESULT] = "a result",
@@ -63,7 +63,7 @@ static const char *const attr_names[PBFT_A_MAX + 1] = {
 	[PBFT_A_DATA] = "the data",
 	[PBFT_A_JOURNAL_FD] = "the journal's descriptor",
 	[PBFT_A_JOURNAL_MODE] = "the journal's mode",
-	[PBFT_A_RECOVERY] = "the recovery",
+	[PBFT_A_RECOVERY] = "the proactive recovery's status",
 };
 
 static bool is_general(const char *text)

@@ -35,7 +35,7 @@ static int on_health(void *arg, struct nlmsghdr *nlh)
 		else if (nla_type(a) == PBFT_A_TIMES && phases < PBFT_PHASES)
 			good &= copy_attr(&s->times[phases++], sizeof(s->times[0]), a);
 	}
-	return good ? 0 : pbft_nl_fail(sa->nl, -EBADMSG, "its health report is malformed");
+	return good ? 0 : pbft_nl_fail(sa->nl, -EBADMSG, "the replica's health report is malformed");
 }
 
 int pbft_nl_health_query(struct pbft_nl *nl, const char *name, struct pbft_health_query *s,
@@ -50,9 +50,9 @@ int pbft_nl_health_query(struct pbft_nl *nl, const char *name, struct pbft_healt
 		nla_put_flag(msg, PBFT_A_PASSIVE);
 	rc = msg ? pbft_nl_transact(nl, msg, on_health, &sa) : -ENOMEM;
 	if (rc == -EOPNOTSUPP)
-		return pbft_nl_fail(nl, rc, "the module is older than this program: load the new one");
+		return pbft_nl_fail(nl, rc, "the module is older than this program: load the module of the same release");
 	if (!rc && s->self >= s->n)
-		return pbft_nl_fail(nl, -EBADMSG, "its health report is malformed");
+		return pbft_nl_fail(nl, -EBADMSG, "the replica's health report is malformed");
 	return rc;
 }
 

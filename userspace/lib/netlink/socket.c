@@ -85,7 +85,7 @@ static int resolve(struct pbft_nl *nl)
 	rc = genl_connect(nl->sk);
 	if (rc < 0)
 		return pbft_nl_fail(nl, -EPROTONOSUPPORT,
-				    "no generic netlink here: %s",
+				    "cannot open a generic netlink socket: %s",
 				    nl_geterror(rc));
 	nl->family = genl_ctrl_resolve(nl->sk, PBFT_GENL_NAME);
 	/*
@@ -277,11 +277,11 @@ static int received(struct pbft_nl *nl, ssize_t n)
 {
 	if (n < 0 && errno == ENOBUFS)
 		return pbft_nl_fail(nl, -ENOBUFS,
-				    "the socket overran: messages were lost");
+				    "the netlink socket's receive buffer overflowed: messages were lost");
 	if (n < 0 && errno == ENETDOWN)
 		return pbft_nl_fail(nl, -ENETDOWN, "the instance went down");
 	if (n < 0)
-		return pbft_nl_fail(nl, -errno, "receiving: %s",
+		return pbft_nl_fail(nl, -errno, "cannot receive a netlink message: %s",
 				    strerror(errno));
 	return n;
 }
@@ -289,7 +289,7 @@ static int received(struct pbft_nl *nl, ssize_t n)
 static int too_long(struct pbft_nl *nl, size_t len)
 {
 	return pbft_nl_fail(nl, -EMSGSIZE,
-			    "a message of %zu bytes from the kernel, more than %zu",
+			    "a message of %zu bytes from the kernel exceeds the receive buffer of %zu bytes",
 			    len, nl->cap);
 }
 

@@ -282,9 +282,9 @@ const char *pbft_kv_refusal(const void *result, u32 len)
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_TYPE)
 		return "the key holds a hash or list, which only Redis clients can read";
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_LONG)
-		return "the key is longer than this service takes";
+		return "the key is longer than this service allows";
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_LARGE)
-		return "the result is longer than an open client may get";
+		return "the result is longer than an unregistered (open) client may get";
 	if (b && len == 2 && b[0] == PBFT_KV_INVALID && b[1] == PBFT_KV_MVCC)
 		return "a key, a value or a run of deleted keys exceeds the limits of the key-value operations, and only a client of the service mvcc can read it";
 	if (b && pbft_is_revoked_text(b, len))

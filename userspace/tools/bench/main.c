@@ -70,7 +70,7 @@ static bool find_client(struct bench *b)
 	if (!id)
 		ret = pbft_find_client(b->cluster, b->key, &id, err, sizeof(err));
 	if (ret)
-		report_error("%s and %s: %s", b->cfg.key, b->cfg.cluster, err);
+		report_error("key file %s, cluster file %s: %s", b->cfg.key, b->cfg.cluster, err);
 	b->cfg.first = id;
 	b->cfg.last = id;
 	return !ret;
@@ -85,7 +85,7 @@ static bool open_client(struct bench *b, struct bench_client *c, u32 id)
 	c->id = id;
 	c->ops = calloc(b->cfg.depth, sizeof(*c->ops));
 	if (!c->ops || getrandom(&c->rng, sizeof(c->rng), 0) != sizeof(c->rng)) {
-		report_error("client %u: out of memory or random numbers", id);
+		report_error("cannot set up client %u: out of memory, or no random numbers are available", id);
 		return false;
 	}
 	if (!key_of(b, id, key))
@@ -95,7 +95,7 @@ static bool open_client(struct bench *b, struct bench_client *c, u32 id)
 		pbft_client_open(&c->client, b->cluster, id, key);
 	explicit_bzero(key, sizeof(key));
 	if (ret)
-		report_error("client %u of %s: %s", id, b->cfg.cluster,
+		report_error("cannot open client %u of %s: %s", id, b->cfg.cluster,
 			     pbft_client_strerror(ret));
 	return !ret;
 }
@@ -109,7 +109,7 @@ static bool open_transport(struct bench *b)
 		return true;
 	ret = pbft_transport_open(&b->transport, b->cluster, flags);
 	if (ret)
-		report_error("a socket for the clients of %s: %s", b->cfg.cluster,
+		report_error("cannot open a socket for the clients of %s: %s", b->cfg.cluster,
 			     pbft_client_strerror(ret));
 	return !ret;
 }

@@ -175,7 +175,7 @@ static bool workload(const char *text, struct config *cfg)
 	if (cfg->workload != LOAD_ECHO)
 		return true;
 	if (!strchr(text, '/')) {
-		report_error("there is no workload \"%s\": REQUEST/REPLY bytes, put, get or mix", text);
+		report_error("there is no workload \"%s\": use put, get, mix, or the request and reply sizes in bytes, such as 0/4096", text);
 		return false;
 	}
 	copy = strdup(text);
@@ -253,11 +253,11 @@ static bool find_files(struct config *cfg)
 	char err[512];
 
 	if (!cfg->keys != !cfg->first) {
-		report_error("--keys and --clients go together: the keys' directory and client ids");
+		report_error("--keys and --clients go together: give both the directory of the keys and the client ids");
 		return false;
 	}
 	if (cfg->keys && (cfg->key || cfg->id)) {
-		report_error("either --keys and --clients, or -k and -i for one client");
+		report_error("give either --keys and --clients for several clients, or -k and -i for one client");
 		return false;
 	}
 	cfg->cluster = pbft_find_cluster(cfg->cluster, "-c FILE", err, sizeof(err));
@@ -275,13 +275,13 @@ static bool complete(struct config *cfg)
 	if (cfg->history && cfg->workload == LOAD_ECHO)
 		report_error("--history needs the workload put, get or mix");
 	else if (cfg->logged && cfg->workload == LOAD_GET)
-		report_error("--logged does not go with the workload get: it needs its results");
+		report_error("--logged does not go with the workload get: a get must wait for its result");
 	else if (!cfg->ops && !cfg->seconds)
 		report_error("nothing to measure: --seconds is 0 and there is no --ops");
 	else if (cfg->interval && cfg->interval < 1000000)
 		report_error("--interval must be at least a millisecond");
 	else if (cfg->no_offload && !cfg->one_socket)
-		report_error("--no-offload needs --one-socket: clients with a socket of their own have none");
+		report_error("--no-offload needs --one-socket: it applies only to a shared socket");
 	else
 		return find_files(cfg);
 	return false;

@@ -29,7 +29,7 @@ static const char *temporary_dir(void)
 
 void report_temporary_file(void)
 {
-	report_error("cannot use a temporary file in %s: %s; TMPDIR names another directory",
+	report_error("cannot use a temporary file in %s: %s; set TMPDIR to use another directory",
 		     temporary_dir(), strerror(errno));
 }
 

@@ -287,7 +287,7 @@ static bool read_files(struct tool *t, struct options *o)
 	else if (pbft_cluster_hides(t->cluster, t->key, err, sizeof(err)))
 		report_error("%s: %s", o->cluster, err);
 	else if (!t->id && pbft_find_client(t->cluster, t->key, &t->id, err, sizeof(err)))
-		report_error("%s and %s: %s", o->key, o->cluster, err);
+		report_error("key file %s, cluster file %s: %s", o->key, o->cluster, err);
 	else
 		return true;
 	return false;
@@ -300,7 +300,7 @@ static bool open_client(struct tool *t, const struct options *o)
 
 	explicit_bzero(t->key, sizeof(t->key));
 	if (ret)
-		report_error("client %u of %s: %s", t->id, o->cluster, pbft_client_strerror(ret));
+		report_error("cannot open client %u of %s: %s", t->id, o->cluster, pbft_client_strerror(ret));
 	return !ret;
 }
 
@@ -327,12 +327,12 @@ static bool run_as_client(struct tool *t, struct options *o, const struct comman
 	if (!o->open)
 		return read_files(t, o) && (cmd->run == cmd_status || open_client(t, o));
 	if (cmd->registered || o->given[strspn(o->given, "F")]) {
-		report_error("this use of %s is for registered clients, not for --open", cmd->name);
+		report_error("the command %s, as given, is for registered clients, not for --open", cmd->name);
 		return false;
 	}
 	if (!t->id && !t->logged && cmd->run != cmd_status)
 		return run_as_open_client(t, o);
-	report_error("--id, --logged and status are for registered clients, not for --open");
+	report_error("--id, --logged and the command status are for registered clients, not for --open");
 	return false;
 }
 

@@ -62,7 +62,7 @@ bool take_range(const struct tool *t, int argc, char **argv, struct pbft_mvcc_re
 	else if (argc > 1)
 		rq->end = pbft_slice_of(argv[1]);
 	if (!rq->key.len)
-		report_error("the key is empty; with --prefix, that stands for all keys");
+		report_error("the key is empty; to select all keys, add --prefix");
 	else if (argc > 1 && argv[1][0] && strcmp(argv[0], argv[1]) > 0)
 		report_error("the range ends before it begins");
 	else
@@ -77,7 +77,7 @@ bool take_lease(const char *text, s64 *id)
 	*id = strtoull(text, NULL, 16);
 	if (digits && digits <= 16 && !text[digits] && *id)
 		return true;
-	report_error("the lease \"%s\" is not an id as lease grant prints it: 1 to 16 hexadecimal digits",
+	report_error("the lease \"%s\" is not an id: give the 1 to 16 hexadecimal digits that \"lease grant\" has printed",
 		     text);
 	return false;
 }

@@ -169,23 +169,23 @@ static void report_warnings(const struct records *r, const struct warnings *d)
 	const char *path = r->in.path;
 
 	if (d->quotes == r->count)
-		report_error("%s: all keys and values are taken with their quotation marks", path);
+		report_error("%s: all keys and values are in quotation marks, which are kept as part of the data", path);
 	if (d->blank_keys)
-		report_error("%s: %llu keys begin or end with a blank, and are taken with it", path,
+		report_error("%s: %llu keys begin or end with a blank, which is kept as part of the key", path,
 			     d->blank_keys);
 	if (d->blank_values == r->count)
-		report_error("%s: all values are taken with the blank at their end", path);
+		report_error("%s: all values end with a blank, which is kept as part of the value", path);
 	else if (d->tabs == r->count && r->count > 1)
-		report_error("%s: all lines have more than two columns: the further ones are taken as a part of the value",
+		report_error("%s: all lines have more than two columns: the extra columns become part of the value",
 			     path);
 	if (d->bare == 1 && r->count > 2 && d->first_bare)
-		report_error("%s: the first line has no value, like a title, and is taken as a record",
+		report_error("%s: the first line has no value, like a title, but is read as a record",
 			     path);
 	if (d->nuls)
-		report_error("%s: %llu keys have a NUL, and no command line can name them", path,
+		report_error("%s: %llu keys have a NUL, so they cannot be given on a command line", path,
 			     d->nuls);
 	if (d->foreign)
-		report_error("%s: %llu records are not UTF-8, and are taken as they are", path,
+		report_error("%s: %llu records are not UTF-8; their bytes are used unchanged", path,
 			     d->foreign);
 	if (r->pass.unterminated)
 		report_error("%s: the last line has no line end: if this is a dump, it is truncated",
@@ -248,10 +248,10 @@ static bool unify_lines(struct input *in, bool tabs)
 	if (ends == PBFT_LINES_CR && tabs && !all_have_tabs(in))
 		ends = PBFT_LINES_LF;
 	if (ends == PBFT_LINES_MIXED)
-		report_error("%s: some lines end with CR LF, others with LF: the CRs are taken for a part of the text",
+		report_error("%s: some lines end with CR LF, others with LF: the CRs are kept as part of the data",
 			     in->path);
 	if (ends == PBFT_LINES_CR)
-		report_error("%s: the lines end with CR", in->path);
+		report_error("%s: the lines end with CR, which is treated as a newline", in->path);
 	return input_rewind(in) &&
 	       (ends == PBFT_LINES_LF || ends == PBFT_LINES_MIXED || input_unify_lines(in, ends));
 }
@@ -311,7 +311,7 @@ bool records_may_append(const char *path, bool nul, bool *cut)
 	       (nul || (input_head(&in, head, sizeof(head)) >= 0 && input_line_ends(&in, &ends)));
 	*cut = good && !fseeko(in.file, -1, SEEK_END) && getc(in.file) != (nul ? '\0' : '\n');
 	if (good && ((head[0] >= 0xfe && (head[0] ^ head[1]) == 1) || ends == PBFT_LINES_CRLF)) {
-		report_error("%s: this list is UTF-16, or its lines end with CR LF: begin a new one",
+		report_error("%s: cannot append to this --acked file, because it is UTF-16 or its lines end with CR LF: use a new file",
 			     path);
 		good = false;
 	}

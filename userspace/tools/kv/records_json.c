@@ -76,7 +76,7 @@ static const char *lost_in_parsing(const u8 *p, const u8 *end, struct json_objec
 		if (unit == 0xd800 && (code_unit(p + 6, end) & 0xfc00) == 0xdc00)
 			p += 11;
 		else if (unit == 0xd800 || unit == 0xdc00)
-			return "has an unpaired surrogate, which is no character: use key_hex or value_hex";
+			return "has an unpaired surrogate, which is not a valid character: use key_hex or value_hex";
 		else if (*p == '\\')
 			p++;
 		else if (*p == '"')

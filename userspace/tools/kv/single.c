@@ -246,7 +246,7 @@ static bool parse_page(struct answer *a, struct page *page)
 		if (!parse_string(a, &r.key, &r.klen) || !parse_string(a, &r.value, &r.vlen))
 			return false;
 		if (r.klen > PBFT_KV_KEY_MAX || page->count == PAGE_RECORDS) {
-			report_error("the key-value service gave too long a key, or too many");
+			report_error("the key-value service returned a key that is too long, or more keys than were requested");
 			return false;
 		}
 		page->records[page->count] = r;

@@ -99,7 +99,7 @@ static bool parse_token(struct parser *p, const char *stops, const char *missing
 		const int byte = c == '\\' ? parse_escape(p) : c;
 
 		if (!c || byte < 0)
-			return refuse(p, c ? "an escape is none of \\n, \\r, \\t, \\\\, \\\" and \\xNN" :
+			return refuse(p, c ? "an escape must be one of \\n, \\r, \\t, \\\\, \\\" and \\xNN" :
 					     "a closing quotation mark is missing");
 		out[s->len++] = byte;
 	}
@@ -118,7 +118,7 @@ static bool parse_integer(struct parser *p, int base, s64 *number)
 	errno = 0;
 	*number = base == 16 ? (s64)strtoull(text, &end, base) : strtoll(text, &end, base);
 	return (s.len && end == text + s.len && !errno) ||
-	       refuse(p, base == 16 ? "a lease is a hexadecimal id" : "this field is compared with a number");
+	       refuse(p, base == 16 ? "a lease is a hexadecimal id" : "this field must be compared with a number");
 }
 
 static bool parse_compare(struct parser *p, struct pbft_mvcc_compare *c)
@@ -144,7 +144,7 @@ static bool parse_compare(struct parser *p, struct pbft_mvcc_compare *c)
 	while (c->relation < ARRAY_SIZE(relations) && !skip(p, relations[c->relation]))
 		c->relation++;
 	if (c->relation == ARRAY_SIZE(relations) || (*p->at == '=' && c->relation != PBFT_MVCC_EQUAL))
-		return refuse(p, "the relation is none of =, !=, < and >");
+		return refuse(p, "the relation must be one of =, !=, < and >");
 	p->at += *p->at == '=';
 	if (c->field == PBFT_MVCC_VALUE)
 		return parse_token(p, BLANKS, "the value is missing; an empty one is \"\"", &c->value);
@@ -198,7 +198,7 @@ static bool parse_line(struct parser *p)
 	if (p->section == IF ? !parse_compare(p, &p->compares[n]) :
 	    !parse_request(p, &p->requests[p->section - 1][n], p->ends[p->section - 1][n]))
 		return false;
-	return at_end(p) || refuse(p, "the line goes on; put a key or value with blanks in double quotes");
+	return at_end(p) || refuse(p, "there is extra text at the end of the line; put a key or value with blanks in double quotes");
 }
 
 static bool parse(struct parser *p, char *text, size_t len)

@@ -93,7 +93,7 @@ static bool count_candidates(struct verify *v)
 	 * But fail if none of its keys is in this input, because nothing would be verified.
 	 */
 	if (v->unknown)
-		report_error("%s: %llu of its keys are in no record of this file, and are not verified",
+		report_error("%s: %llu of its keys are in no record of the input file, and are not verified",
 			     list, (unsigned long long)v->unknown);
 	return v->candidates || !v->unknown;
 }
@@ -143,7 +143,7 @@ static void record_outcome(struct verify *v, const struct pending *item, bool fo
 		report_error("%s: %s", found ? "differs" : "missing",
 			     pbft_escaped(item->key, item->klen));
 	else if (v->missing + v->wrong == REPORT_MAX + 1)
-		report_error("and more, not shown");
+		report_error("more keys are missing or differ, but are not shown");
 }
 
 static bool verify_result(struct pipeline *p, const struct pending *item, u8 code,

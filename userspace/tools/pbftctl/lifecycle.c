@@ -21,7 +21,7 @@ static int check_journal(const struct command *cmd, struct journal_args *a,
 		return misused(cmd, "--journal-mode %s: neither none, async nor sync",
 			       a->mode);
 	if (a->size && pbft_journal_size_from_text(&a->bytes, a->size))
-		return misused(cmd, "--journal-size %s: not a size such as 64M or 1G, and 16M at least",
+		return misused(cmd, "--journal-size %s: not a size of at least 16M, such as 64M or 1G",
 			       a->size);
 	if (!a->path && (up->journal_mode != PBFT_JOURNAL_NONE || a->size))
 		return misused(cmd, "--journal is missing: give the path of the journal");

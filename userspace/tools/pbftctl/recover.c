@@ -29,10 +29,10 @@ static int report(const struct command *cmd, struct pbft_nl *nl, const char *nam
 		printf(", key generation %u\n", in->st.key_id);
 	}
 	if (r->damaged > r->repaired)
-		rc = failed(cmd, "%s: %u damaged pages are not repaired: move the database away and start the daemon with an empty one, the other replicas have the state",
+		rc = failed(cmd, "%s: %u damaged pages are not repaired: move the database away and start the daemon with an empty one; it then fetches the state from the other replicas",
 			    name, r->damaged - r->repaired);
 	else if (r->state != PBFT_RECOVERY_DONE)
-		rc = failed(cmd, "%s: the recovery was given up: its slot ended, or the daemon did", name);
+		rc = failed(cmd, "%s: the recovery was given up: its time slot ended, or the daemon exited", name);
 	pbft_nl_instance_free(in);
 	return rc;
 }

@@ -20,7 +20,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		if (wants_json)
 			print_json(cluster_json(&in->cluster));
 		else if (pbft_cluster_has_member_clients(&in->cluster))
-			rc = failed(cmd, "%s has administrators: its file is members/cluster.conf in its database", name);
+			rc = failed(cmd, "%s: the cluster has administrators, so read its cluster file instead: members/cluster.conf in the database's directory", name);
 		else
 			pbft_cluster_print(stdout, &in->cluster);
 		pbft_nl_instance_free(in);

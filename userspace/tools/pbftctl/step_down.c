@@ -87,7 +87,7 @@ static int step_down(const struct command *cmd, struct pbft_nl *nl, const char *
 			   deadline ?: now_ns() + TIMEOUTS * in->cluster.cfg.t_base);
 	if (rc != -ETIMEDOUT)
 		return rc ? set_failed(cmd, nl, name) : report(cmd, nl, name, true);
-	failed(cmd, "%s: timeout; it has stepped down, but the next view has not begun", name);
+	failed(cmd, "%s: timeout; the replica has stepped down, but the next view has not begun", name);
 	return EXIT_TIMEOUT;
 }
 

@@ -162,7 +162,7 @@ static int sync_file(const struct command *cmd, const char *name, const char *pa
 	int rc;
 
 	path = path ?: instance_file(cmd, name, "conf", cmd == &cmd_reload ?
-				     "cluster file in the kernel (syncconf takes any)" : "CLUSTERFILE");
+				     "cluster file (\"pbftctl syncconf\" takes its path)" : "CLUSTERFILE");
 	if (!path)
 		return EXIT_USAGE;
 	if (load_cluster(cmd, &c, path))

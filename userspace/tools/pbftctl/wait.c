@@ -238,7 +238,7 @@ static int parse(struct wanted *w, int argc, char **argv)
 	if (!w->active && !w->voting && !w->synced && !w->recovered &&
 	    !w->has_view && !w->has_seq && !w->has_stable)
 		return w->released ? 0 : misused(w->cmd, "nothing to wait for");
-	return w->released ? misused(w->cmd, "--released goes with no other state: no replica runs then") : 0;
+	return w->released ? misused(w->cmd, "--released goes with no other state, because a released machine runs no replica") : 0;
 }
 
 /*
@@ -258,7 +258,7 @@ static int wait_released(const struct wanted *w)
 			return failed(w->cmd, "%s: %s; --released needs the --db of a member, in a cluster with administrators",
 				      dir, strerror(errno));
 		if (w->deadline && now_ns() >= w->deadline) {
-			failed(w->cmd, "%s: timeout; it votes, a change waits, or its daemon has no answer from the voters",
+			failed(w->cmd, "%s: timeout; the machine is not released: it is still a voter, a membership change is pending, or its daemon has no answer from the voters",
 			       w->name);
 			return EXIT_TIMEOUT;
 		}

@@ -78,7 +78,7 @@ static int load_state(struct check *c, const char *path)
 		c->batches += f.kind == 'B';
 		if (f.kind == 'R' && (f.len < 4 || f.len - 4 != strlen(c->first.ops->name) ||
 				      memcmp(f.data + 4, c->first.ops->name, f.len - 4))) {
-			snprintf(c->what, sizeof(c->what), "%s has operations of another service than %s", path,
+			snprintf(c->what, sizeof(c->what), "%s has operations of a service other than %s", path,
 				 c->first.ops->name);
 			return fail(c->what);
 		}

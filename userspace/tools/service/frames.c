@@ -28,7 +28,7 @@ void frames_begin(void)
 	from = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
 	to = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3);
 	if (from < 0 || to < 0 || pipe(none))
-		err(1, "standard input and output");
+		err(1, "cannot take over standard input and output");
 	dup2(none[0], STDIN_FILENO);
 	dup2(STDERR_FILENO, STDOUT_FILENO);
 	close(none[0]);

@@ -290,7 +290,7 @@ int main(int argc, char **argv)
 	if (argc != 2 || argv[1][0] == '-')
 		errx(2, "one argument is needed: a service, FILE.so");
 	if (isatty(STDIN_FILENO))
-		errx(2, "pbftd starts this program: pbftd --service %s", argv[1]);
+		errx(2, "only pbftd starts this program; run pbftd --service %s", argv[1]);
 	frames_begin();
 	load(argv[1]);
 	hello();

@@ -25,7 +25,7 @@ int find_database(struct database *db, const struct command *cmd, const char *na
 		return failed(cmd, "%s: %s%s", db->dir, strerror(errno), path ? "" :
 			      "; name the database by its path, such as ./db, or by --db");
 	if (!S_ISDIR(sb.st_mode))
-		return failed(cmd, "%s is not the directory of a database: give that by --db", db->dir);
+		return failed(cmd, "%s is not the directory of a database: name the database with --db DIR", db->dir);
 	return 0;
 }
 

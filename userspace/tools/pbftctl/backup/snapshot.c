@@ -120,7 +120,7 @@ static int save(struct database *db, struct output_file *out, bool last, u64 dea
 	} while (!rc && early && running);
 	progress_end();
 	if (!rc && early)
-		print_warning("the cluster's members are not in its state yet, so the snapshot does not list its clients");
+		print_warning("the cluster's membership is not in the replicated state yet, so the snapshot does not list its clients");
 	if (rc == EXIT_TIMEOUT)
 		failed(db->cmd, "%s: timeout; the replica reaches no new checkpoint. Stop it and save its last state, or use --last-checkpoint",
 		       db->dir);
@@ -287,7 +287,7 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 		 parse_clients(cmd, &clients, ids);
 
 	if (!rc && !o.dir)
-		rc = misused(cmd, "--db is missing: the directory of the new database");
+		rc = misused(cmd, "--db is missing: give the directory of the new database");
 	o.n_new_clients = clients.count;
 	signal(SIGXFSZ, SIG_IGN);
 	rc = rc ?: find_cluster(cmd, &c, cluster) ?: open_snapshot(cmd, path, &f);
@@ -352,7 +352,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		return actions[i].run(&actions[i], argc - 1, argv + 1);
 	}
 	return parse_args(cmd, min(argc, 2), argv, NULL, 0, &action, 1, 1) ?:
-	       misused(cmd, "%s is none of save, verify and restore", action);
+	       misused(cmd, "unknown action \"%s\": use save, verify or restore", action);
 }
 
 const struct command cmd_snapshot = {

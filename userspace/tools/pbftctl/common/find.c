@@ -96,7 +96,7 @@ int get_all(const struct command *cmd, struct pbft_nl_instance **list)
 		return *list ? 0 : no_module(cmd, err, rc);
 	}
 	if (pbft_nl_get(nl, NULL, list))
-		rc = set_failed(cmd, nl, "all instances");
+		rc = set_failed(cmd, nl, "cannot list the instances");
 	else
 		get_services(list);
 	pbft_nl_close(nl);

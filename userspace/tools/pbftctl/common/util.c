@@ -69,7 +69,7 @@ static int parse_opt(const struct command *cmd, const struct opt *o,
 		return 0;
 	}
 	if (*o->value)
-		return misused(cmd, "--%s stands twice", o->name);
+		return misused(cmd, "--%s is given twice", o->name);
 	*o->value = arg;
 	return 0;
 }
@@ -107,7 +107,7 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 		if (c == '?' && optopt > 0 && optopt < 256)
 			return misused(cmd, "unknown option -%c", optopt);
 		if (c == '?')
-			return misused(cmd, "%s %s", optopt ? "no value goes with" : "unknown option",
+			return misused(cmd, optopt ? "%s: this option takes no value" : "unknown option %s",
 				       argv[optind - 1]);
 		for (i = 0; c < 256 && i < n_opts; i++)
 			if (opts[i].letter == c)
@@ -165,7 +165,7 @@ const char *instance_file(const struct command *cmd, const char *name, const cha
 	char *path;
 
 	if (strchr(name, '/')) {
-		misused(cmd, "there is no %s", what);
+		misused(cmd, "missing %s", what);
 		return NULL;
 	}
 	if (asprintf(&path, PBFT_CONF_DIR "/%s.%s", name, ending) < 0) {
@@ -174,7 +174,7 @@ const char *instance_file(const struct command *cmd, const char *name, const cha
 	}
 	if (!access(path, F_OK) || (errno != ENOENT && errno != ENOTDIR))
 		return path;
-	misused(cmd, "there is no %s, and %s does not exist", what, path);
+	misused(cmd, "missing %s, and the default file %s does not exist", what, path);
 	free(path);
 	return NULL;
 }
@@ -184,7 +184,7 @@ void warn_unknown_mac(const struct command *cmd, const struct pbft_cluster *c)
 	enum pbft_mac_kind kind;
 
 	if (!pbft_mac_by_name(&kind, c->mac))
-		failed(cmd, "warning: only replicas in the kernel may have Mac = %s; clients and others have "
+		failed(cmd, "warning: only replicas in the kernel may have Mac = %s; clients and userspace replicas support only "
 		       PBFT_MAC_NAMES, c->mac);
 }
 
@@ -210,7 +210,7 @@ static int load_key_by(typeof(pbft_key_load) *load, const struct command *cmd, u
 		return failed(cmd, "%s", err);
 	rc = pbft_pubkey(public_key, private_key);
 	if (rc)
-		return failed(cmd, "%s: cannot derive its public key: %s", path,
+		return failed(cmd, "%s: cannot derive the public key from this private key: %s", path,
 			      strerror(-rc));
 	return 0;
 }
@@ -286,7 +286,7 @@ int sync_keys(const struct command *cmd, const char *path)
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 
 	if (fd < 0 || syncfs(fd))
-		return failed(cmd, "%s: cannot be made durable: %s", path,
+		return failed(cmd, "%s: cannot be synced to disk: %s", path,
 			      strerror(errno));
 	close(fd);
 	return 0;

@@ -14,7 +14,7 @@
 int find_founded(const struct command *cmd, struct pbft_cluster *c, const char *path)
 {
 	return find_cluster(cmd, c, path) ?: c->n_admins ? 0 :
-	       failed(cmd, "the cluster file has no [Admin], so its members are fixed: see pbftctl found");
+	       failed(cmd, "the cluster file has no [Admin] section, so the membership cannot be changed: add administrators with \"pbftctl found\"");
 }
 
 int load_change(const struct command *cmd, struct pbft_change *ch, struct key_proofs *proofs,
@@ -39,7 +39,7 @@ static void warn_of_overrides(const struct command *cmd, const struct pbft_chang
 		for (const struct pbft_step *b = a + 1; b < ch->steps + ch->n_steps; b++)
 			if (a->kind == b->kind && !strcmp(a->kind->name, "set") &&
 			    !strncmp(a->arg[0], b->arg[0], strcspn(a->arg[0], "=") + 1))
-				failed(cmd, "warning: set %s has no effect, because set %s follows it",
+				failed(cmd, "warning: the step set %s has no effect, because the later step set %s overrides it",
 				       a->arg[0], b->arg[0]);
 }
 
@@ -55,7 +55,7 @@ static int validate_change(const struct command *cmd, const struct pbft_change *
 	int rc = 0;
 
 	if (pbft_change_verify(ch, c, why))
-		return failed(cmd, "%s, by the cluster file; pbftctl members brings that up to date", why);
+		return failed(cmd, "%s, according to the cluster file; if that file is out of date, \"pbftctl members\" updates it", why);
 	if (pbft_change_apply(ch, c, 1, &now, &next, why))
 		return failed(cmd, "%s", why);
 	*after = now;
@@ -129,7 +129,7 @@ static int add_signature(struct signing *s, const u8 key[32])
 		if (!admin)
 			return failed(s->cmd, "the key belongs to no administrator in the cluster file or in the change");
 		return key_proofs_add(&s->proofs, ch, admin->id, key) ?
-		       failed(s->cmd, "the proof of the new key cannot be added") : 0;
+		       failed(s->cmd, "cannot add the signature that proves possession of the new administrator key") : 0;
 	}
 	for (u32 i = 0; i < ch->n_signed; i++)
 		if (ch->signature[i].admin == admin->id)

@@ -10,7 +10,7 @@ static void warn_heavy_voters(const struct pbft_voters *v)
 {
 	for (u32 i = 0; i < v->n; i++)
 		if (pbft_has_survivor(v, BIT_ULL(i)))
-			fprintf(stderr, "pbftctl check: the cluster does not survive the failure of replica %u: it weighs %u, and Faults is %u\n",
+			fprintf(stderr, "pbftctl check: the cluster does not survive the failure of replica %u: it weighs %u, and Faults (the weight that may fail) is %u\n",
 				i, v->weight[i], v->faults);
 }
 

@@ -10,7 +10,7 @@ static int sign_key(const struct command *cmd, const char *word, struct pbft_nod
 
 	if (pbft_key_from_text(node->sign_key, word))
 		return memcmp(node->sign_key, node->public_key, sizeof(key)) ? 0 :
-		       failed(cmd, "%s is a PublicKey: pbftctl pubkey --sign prints the SignKey", word);
+		       failed(cmd, "%s is a PublicKey, but a SignKey is needed: pbftctl pubkey --sign prints it", word);
 	rc = load_key(cmd, key, public_key, word);
 	if (!rc && replica && memcmp(public_key, node->public_key, sizeof(key)))
 		rc = failed(cmd, "%s is not the key of replica %u", word, node->id);

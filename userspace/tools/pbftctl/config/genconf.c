@@ -124,7 +124,7 @@ static int make_keys(struct genconf *g)
 		int rc = pbft_genkey(g->nodes[i].private_key);
 
 		if (rc)
-			return failed(g->cmd, "no random numbers: %s",
+			return failed(g->cmd, "cannot get random numbers: %s",
 				      strerror(-rc));
 	}
 	return 0;
@@ -140,7 +140,7 @@ static int print_nodes(struct genconf *g, FILE *f)
 		int rc = pbft_pubkey(public_key, n->private_key);
 
 		if (rc)
-			return failed(g->cmd, "no public key: %s",
+			return failed(g->cmd, "cannot derive a public key: %s",
 				      rc == -ENOPKG ? PBFT_NO_X25519_TEXT : strerror(-rc));
 		pbft_key_to_text(text, public_key);
 		fprintf(f, "\n[%s]\nId = %u\nPublicKey = %s\n",
@@ -171,7 +171,7 @@ static int make_text(struct genconf *g)
 	} else {
 		while (!rc && !id)
 			if (getrandom(&id, sizeof(id), 0) != sizeof(id))
-				rc = failed(g->cmd, "no random numbers: %s",
+				rc = failed(g->cmd, "cannot get random numbers: %s",
 					    strerror(errno));
 		fprintf(f, "Id = 0x%016" PRIx64 "\n", id);
 	}
@@ -286,7 +286,7 @@ static int write_text(const struct genconf *g)
 static int generate(struct genconf *g)
 {
 	if (g->output && !g->force && !access(g->output, F_OK))
-		return failed(g->cmd, "%s: there is such a file already; --force replaces it", g->output);
+		return failed(g->cmd, "%s: the file already exists; --force replaces it", g->output);
 	if (parse_replicas(g) || (g->weights && parse_weights(g)) || (g->clients && parse_clients(g)))
 		return EXIT_USAGE;
 	progress_begin("making keys");

@@ -18,14 +18,14 @@ static int run(const struct command *cmd, int argc, char **argv)
 		return EXIT_USAGE;
 	rc = pbft_genkey(key);
 	if (rc)
-		return failed(cmd, "no random numbers: %s", strerror(-rc));
+		return failed(cmd, "cannot get random numbers: %s", strerror(-rc));
 	if (path) {
 		rc = write_key_file(cmd, path, key);
 		if (!rc)
 			rc = sync_keys(cmd, path);
 	} else {
 		if (!fstat(1, &st) && S_ISREG(st.st_mode) && (st.st_mode & 077))
-			failed(cmd, "warning: others may read this file");
+			failed(cmd, "warning: others may read the file to which the private key is written");
 		pbft_key_to_text(text, key);
 		printf(wants_json ? "{\"private_key\":\"%s\"}\n" : "%s\n", text);
 		explicit_bzero(text, sizeof(text));

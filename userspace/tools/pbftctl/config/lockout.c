@@ -90,11 +90,11 @@ int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs,
 {
 	for (const struct pbft_node *a = after->admins; a < after->admins + after->n_admins; a++)
 		if (!pbft_cluster_admin(before, a->sign_key) && !has_signed(ch, proofs, a))
-			return pbft_refusal(why, "admin %u must also sign with the new key, to prove that it has it; its SignKey is what pbftctl pubkey --sign prints",
+			return pbft_refusal(why, "admin %u must also sign with the new key, to prove possession of it; the SignKey in the change must be the output of pbftctl pubkey --sign",
 					    a->id);
 	if (!lockout_proven(ch, proofs, after))
 		return pbft_refusal(why, "an administrator who remains must also sign, to prove that the cluster can still be changed");
 	if (!keeps_a_client(before, after))
-		return pbft_refusal(why, "it revokes all present clients: register the new one first, and submit the revocation with its key");
+		return pbft_refusal(why, "the change revokes all present clients: register the new client first, and submit the revocation with that client's key");
 	return 0;
 }

@@ -121,11 +121,11 @@ static int fetch(struct connection *t)
 		     pbft_members_fetch_result(&t->fetch, &t->m, t->result, t->result_len);
 		if (rc == -ENODATA) {
 			snprintf(t->waits, sizeof(t->waits),
-				 "the members are not in the log yet: start each daemon with this cluster file, and open the replicas' ports for TCP");
+				 "the membership is not in the replicated log yet: start each daemon with this cluster file, and open the replicas' ports for TCP");
 			poll(NULL, 0, PAUSE_MS);
 		}
 	} while (rc == -EAGAIN || rc == -ENODATA);
-	return rc < 0 ? failed(t->cmd, "the members cannot be read: %s", strerror(-rc)) : rc;
+	return rc < 0 ? failed(t->cmd, "cannot read the membership from the cluster: %s", strerror(-rc)) : rc;
 }
 
 /* Describe the change in progress, or return an empty string. */
@@ -327,7 +327,7 @@ static int await_epoch(struct connection *t, const struct pbft_change *ch,
 	snprintf(t->waits, sizeof(t->waits), "change %" PRIu64 " is accepted", ch->number);
 	while (!(rc = fetch(t)) && then->next && m->now->cfg.epoch == ch->epoch) {
 		if (!m->next || m->is.next.replaces || m->now->change != ch->number)
-			return failed(t->cmd, "change %" PRIu64 " was dropped, or has lapsed", ch->number);
+			return failed(t->cmd, "change %" PRIu64 " was dropped, or has expired", ch->number);
 		if (!wants_json && strcmp(t->waits, describe_pending(m)))
 			puts(describe_pending(m));
 		fflush(stdout);
@@ -336,7 +336,7 @@ static int await_epoch(struct connection *t, const struct pbft_change *ch,
 	}
 	if (!rc && then->next &&
 	    (m->now->change != ch->number || pbft_cluster_only(m->now, then->next)))
-		return failed(t->cmd, "the members have changed in another way since: see pbftctl members");
+		return failed(t->cmd, "another membership change has taken effect meanwhile: see pbftctl members");
 	return rc;
 }
 
@@ -401,7 +401,7 @@ static int sign_alone(struct connection *t, struct pbft_change *ch, const char *
 		return rc;
 	admin = pbft_cluster_admin(t->m.now, sign_key);
 	if (!admin)
-		return failed(t->cmd, "%s is the key of no administrator", path);
+		return failed(t->cmd, "%s is not the key of an administrator", path);
 	ch->signature[ch->n_signed++].admin = admin->id;
 	return 0;
 }

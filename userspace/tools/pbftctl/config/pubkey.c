@@ -29,7 +29,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	rc = (sign ? pbft_sign_key : pbft_pubkey)(public_key, key);
 	explicit_bzero(key, sizeof(key));
 	if (rc)
-		return failed(cmd, "cannot derive its public key: %s", strerror(-rc));
+		return failed(cmd, "cannot derive the public key from the private key: %s", strerror(-rc));
 	pbft_key_to_text(text, public_key);
 	printf(wants_json ? "{\"public_key\":\"%s\"}\n" : "%s\n", text);
 	return EXIT_OK;

@@ -66,6 +66,6 @@ int supported_check(const struct pbft_change *ch, const struct pbft_cluster *now
 	able = query_voters(now, voters, &answered);
 	if (able == voters)
 		return 0;
-	return pbft_refusal(why, "every voter must run a release that knows Encrypt, and %s did not confirm that: upgrade and start pbftd there, or replace the machine first",
+	return pbft_refusal(why, "every voter must run a release that knows the setting Encrypt, and %s did not confirm that: upgrade and start pbftd there, or replace the machine first",
 			    REPLICAS(voters & ~able));
 }

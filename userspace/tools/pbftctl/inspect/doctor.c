@@ -178,7 +178,7 @@ static void print_last_error(const struct command *cmd, const char *name)
 		 PBFT_STATE_DIR "/%s/db/" PBFT_LAST_ERROR_FILE, name);
 	if (pbft_file_read(path, 4096, &data, &len))
 		return;
-	failed(cmd, "its daemon has ended with an error: %s",
+	failed(cmd, "the replica's daemon has ended with an error: %s",
 	       pbft_health_text(text, (char *)data, min(len, sizeof(text) - 1)));
 	free(data);
 }

@@ -91,7 +91,7 @@ static int watch(struct monitor *m, struct pbft_nl *nl, struct pbft_nl *events)
 		if (ready < 0 && errno != EINTR)
 			return failed(m->cmd, "poll: %s", strerror(errno));
 		if (!ready) {
-			failed(m->cmd, "events were lost, a new snapshot follows");
+			failed(m->cmd, "events were lost, so the current status is printed again");
 			lost = false;
 			rc = snapshot(m, nl);
 			continue;

@@ -112,7 +112,7 @@ static int take_sample(struct top *t)
 	t->in = in;
 	t->at = now;
 	memcpy(t->times, t->v.s.times, sizeof(t->times));
-	return in ? 0 : failed(t->v.cmd, "%s is gone", t->v.name);
+	return in ? 0 : failed(t->v.cmd, "the instance %s is gone", t->v.name);
 }
 
 /* ---- the terminal ---------------------------------------------------------------- */

@@ -41,7 +41,7 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 	int len, rc;
 
 	if (!access(path, F_OK))
-		return failed(cmd, "%s: there is such a file already", path);
+		return failed(cmd, "%s: the file already exists", path);
 	if (pbft_cluster_parse(&c, path, b->cluster_text, err, sizeof(err)))
 		return failed(cmd, "%s", err);
 	checksum(sum, b, &c);
@@ -148,7 +148,7 @@ int derive_keys(const struct command *cmd, struct new_key *k)
 	const int rc = pbft_pubkey(public_key, k->key) ?: pbft_sign_key(sign_key, k->key);
 
 	if (rc)
-		return failed(cmd, "no public key: %s",
+		return failed(cmd, "cannot derive a public key: %s",
 			      rc == -ENOPKG ? PBFT_NO_X25519_TEXT : strerror(-rc));
 	pbft_key_to_text(k->public_key, public_key);
 	pbft_key_to_text(k->sign_key, sign_key);
@@ -159,5 +159,5 @@ int make_key(const struct command *cmd, struct new_key *k)
 {
 	const int rc = pbft_genkey(k->key);
 
-	return rc ? failed(cmd, "no random numbers: %s", strerror(-rc)) : derive_keys(cmd, k);
+	return rc ? failed(cmd, "cannot get random numbers: %s", strerror(-rc)) : derive_keys(cmd, k);
 }

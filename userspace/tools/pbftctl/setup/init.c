@@ -127,7 +127,7 @@ static int make_cluster(struct init *in)
 		rc = make_key(in->cmd, &in->machine[i].key);
 	while (!rc && !id)
 		if (getentropy(&id, sizeof(id)))
-			rc = failed(in->cmd, "no random numbers: %s", strerror(errno));
+			rc = failed(in->cmd, "cannot get random numbers: %s", strerror(errno));
 	if (rc)
 		return rc;
 	f = open_memstream(&text, &len);

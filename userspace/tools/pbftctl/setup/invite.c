@@ -99,10 +99,10 @@ static int register_standby(struct invite *v, struct admin_session *s)
 	if (node && node->id >= admin_cluster(s)->n_replicas && !access(v->bundle, F_OK))
 		return 0;
 	if (node)
-		return failed(v->cmd, "%s is the endpoint of member %u: give the new machine another name or port, or forget that member first",
+		return failed(v->cmd, "%s is the endpoint of member %u: give the new machine another name or port, or first remove that member with \"pbftctl change forget\"",
 			      v->endpoint, node->id);
 	if (!access(v->bundle, F_OK))
-		return failed(v->cmd, "%s: there is such a file already", v->bundle);
+		return failed(v->cmd, "%s: the file already exists", v->bundle);
 	rc = make_key(v->cmd, &v->key) ?:
 	     submit_step(v, s, "standby %s %s %s", v->endpoint, v->key.public_key, v->key.sign_key);
 	if (rc)
@@ -126,7 +126,7 @@ static int invite(struct invite *v, struct admin_session *s)
 		return rc;
 	node = member_at(admin_cluster(s), v->endpoint);
 	if (!node)
-		return failed(v->cmd, "the cluster has another endpoint than %s for the standby: see pbftctl members",
+		return failed(v->cmd, "the standby's endpoint in the cluster differs from %s: see pbftctl members",
 			      v->endpoint);
 	return v->add ? submit_step(v, s, "add %u", node->id) :
 			submit_step(v, s, "replace %" PRIu64 " %u", voter, node->id);

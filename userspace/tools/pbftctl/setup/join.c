@@ -142,9 +142,9 @@ static int check_files(struct join *j)
 	if (same)
 		return 0;
 	if (!replica)
-		return failed(j->cmd, "%s is of another cluster: move it and %s away, or use --dir",
+		return failed(j->cmd, "%s is a file of another cluster: move it and %s away, or use --dir",
 			      j->conf, j->key);
-	return failed(j->cmd, "%s is of another cluster: stop that replica and move this file, %s and %s away, or use --name",
+	return failed(j->cmd, "%s is a file of another cluster: stop that replica and move this file, %s and %s away, or use --name",
 		      j->conf, j->key, j->state);
 }
 
@@ -279,7 +279,7 @@ static int mark_first_start(const struct join *j)
 	if (j->b.role != BUNDLE_VOTER || (rmdir(dir.s) && errno != ENOENT))
 		return 0;
 	if (getentropy(nonce, sizeof(nonce)))
-		return failed(j->cmd, "no random numbers: %s", strerror(errno));
+		return failed(j->cmd, "cannot get random numbers: %s", strerror(errno));
 	hex_text(text, nonce, sizeof(nonce));
 	return make_dir(j, dir.s, 0700) ?: chown_to_daemon(j, dir.s) ?:
 	       put_file(j, marker.s, text, 0600) ?: chown_to_daemon(j, marker.s);
