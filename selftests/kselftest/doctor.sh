@@ -179,7 +179,7 @@ names "doctor reports a client with a wrong key" "Client 101 is refused by .*its
 end "$PID"
 kv_as 101 get first >/dev/null
 pbftctl syncconf "$T/$NAME-db2" "$T/client.conf" >/dev/null
-names "doctor reports a replica with a different client list" "Replica 2 has other clients"
+names "doctor reports a replica with a different client list" "clients or client keys of replica 2 differ"
 pbftctl reload "$T/$NAME-db2" >/dev/null
 healthy
 

@@ -121,7 +121,7 @@ const char *pbft_durable_failure(const struct pbft_durable *d, int err)
 	case -EDQUOT:
 		return "the journal failed: no space left where its file is stored";
 	case -EFBIG:
-		return "the journal failed: it exceeds the limit on the size of files (ulimit -f)";
+		return "the journal failed: it exceeds the file size limit (ulimit -f)";
 	case -EIO:
 		return "the journal failed: input/output error";
 	case -ENOMEM:

@@ -196,7 +196,7 @@ static int do_recover(struct pbft_control *c)
 	if (!pbft_app_recovery(app))
 		return refuse(c, -EINVAL, "this replica runs the null service, which has no state to recover");
 	if (pbft_app_recovery(app)->state == PBFT_RECOVERY_RUNNING)
-		return refuse(c, -EALREADY, "a recovery is under way already");
+		return refuse(c, -EALREADY, "a proactive recovery is already running");
 	pbft_app_revalidate(app);
 	return run_app_now(c, app);
 }

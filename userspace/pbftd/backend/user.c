@@ -357,7 +357,7 @@ static void log_journal(const struct user *u)
 	pbft_log(LOG_INFO, "journal in mode %s: %llu records replayed",
 		 pbft_journal_mode_name(j.mode), (unsigned long long)j.replayed);
 	if (j.flags & PBFT_JF_DAMAGED)
-		pbft_log(LOG_WARNING, "the journal had lost records and was reset; this replica has lost its state and does not vote until it has recovered");
+		pbft_log(LOG_WARNING, "the journal had lost records and was reset; this replica has lost its earlier votes, and does not vote until it can no longer contradict them");
 }
 
 int pbft_backend_user(struct pbft_backend **out, const struct pbft_user_opts *opts,

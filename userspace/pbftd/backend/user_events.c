@@ -38,7 +38,7 @@ void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *ev)
 		pbft_log(LOG_NOTICE, "recovered: this replica is taking part in votes again");
 		break;
 	case PBFT_EV_FORGOT:
-		pbft_log(LOG_WARNING, "rollback detected: peers have seen votes that this replica has no record of, probably because an old copy of its journal or memory was restored; not voting until it has recovered");
+		pbft_log(LOG_WARNING, "rollback detected: peers have seen votes that this replica has no record of, probably because an old copy of its journal or memory was restored; it does not vote until it can no longer contradict them");
 		break;
 	case PBFT_EV_EVIDENCE:
 		evidence(t, ev->client);

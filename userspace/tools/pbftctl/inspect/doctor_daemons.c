@@ -63,7 +63,7 @@ static const struct {
 	  "Save a snapshot. Then restart the affected replicas one at a time." },
 	{ PBFT_DF_NO_CONFIG, PROBLEM, "no-config",
 	  "runs without the cluster file and key that administrators and open clients need",
-	  "Start pbftd there with -c, -k and --journal." },
+	  "Start pbftd there with --cluster, --key and --journal." },
 	{ PBFT_DF_KEY_LOST, WARNING, "key-file",
 	  "has a key file that no longer holds the key in use",
 	  "Read its log, and put the key back before the next restart." },

@@ -136,7 +136,7 @@ static void check_standbys(struct doctor *d)
 	}
 	if (s->replaces && s->members == s->voters)
 		finding(d, NOTE, "standby", WHOLE_CLUSTER,
-			"The cluster has ReplaceAfter, but no standby.\nAdd one, or no failed voter can be replaced.");
+			"ReplaceAfter is set, but the cluster has no standby.\nAdd one, or no failed voter can be replaced.");
 }
 
 /* ---- membership changes ----------------------------------------------------------------- */
@@ -149,7 +149,7 @@ static void check_membership(struct doctor *d)
 	if (daemon_has(d, d->s->self, PBFT_DF_ADMINS) && !daemons_with(d, PBFT_DF_FOUNDED) &&
 	    le64_to_cpu(ours->uptime) > 2 * PBFT_OVERDUE)
 		finding(d, PROBLEM, "not-founded", WHOLE_CLUSTER,
-			"The cluster file has administrators, but the members are not in the log, so no change is possible.\nA quorum of daemons must have the same file, and reach each other by TCP.");
+			"The cluster file has administrators, but the replicas have not agreed on the first membership, so no change is possible.\nA quorum of daemons must have the same file, and reach each other by TCP.");
 	for_each_replica(id, waited > PBFT_OVERDUE ? le64_to_cpu(ours->awaited) : 0) {
 		const struct pbft_reported_line *why = &DAEMON(d, id)->not_ready;
 		const bool reported = d->reported & BIT_ULL(id);

@@ -102,7 +102,7 @@ static void check_non_voting(struct doctor *d)
 				i, duration_text(REPORTED(d->s, i, since)).s);
 	else if (furthest)
 		finding(d, PROBLEM, "forgotten", WHOLE_CLUSTER,
-			"%s have lost the record of their votes, and are too many to recover.\nStart them with their journals, or see \"Disaster\" in the guide.",
+			"%s have lost the record of their votes, and are too many to recover.\nStart them with their journals, or see \"Disaster recovery\" in the manual.",
 			REPLICAS(mute));
 	else
 		finding(d, PROBLEM, "genesis", WHOLE_CLUSTER,

@@ -62,7 +62,7 @@ static void members(struct doctor *d, u32 id)
 	if (REPORTED(s, usual, own_key) &&
 	    REPORTED(s, id, client_keys) != REPORTED(s, usual, client_keys))
 		finding(d, WARNING, "clients", id,
-			"Replica %u has other clients or keys of clients than replica %u: it has %s, that one %s.\nGive all replicas the same cluster file, and run pbftctl reload.",
+			"The clients or client keys of replica %u differ from those of replica %u: the first has %s, the second %s.\nGive all replicas the same cluster file, and run pbftctl reload.",
 			id, usual, value_of(d, id, PBFT_SET_CLIENTS).s,
 			value_of(d, usual, PBFT_SET_CLIENTS).s);
 }
