@@ -23,7 +23,7 @@ bool pbft_aead_set_key(struct pbft_aead *a, const u8 key[PBFT_KEY_LEN])
 
 	if (algorithm && !a->ctx)
 		a->ctx = FN(newctx, NEWCTX)(algorithm->provider_ctx);
-	if (a->ctx && FN(encrypt_init, ENCRYPT_INIT)(a->ctx, key, PBFT_KEY_LEN, NULL, 0, NULL))
+	if (a->ctx && FN(encrypt_init, ENCRYPT_INIT)(a->ctx, key, PBFT_KEY_LEN, NULL, 0, NULL) == 1)
 		return true;
 	pbft_aead_free(a);
 	return false;
@@ -41,9 +41,9 @@ static bool run(void *ctx, const void *ad, u32 ad_len, void *text, u32 len)
 {
 	size_t n;
 
-	return FN(update, UPDATE)(ctx, NULL, &n, ad_len, ad, ad_len) &&
-	       FN(update, UPDATE)(ctx, text, &n, len, text, len) &&
-	       FN(final, FINAL)(ctx, text, &n, 0);
+	return FN(update, UPDATE)(ctx, NULL, &n, ad_len, ad, ad_len) == 1 &&
+	       FN(update, UPDATE)(ctx, text, &n, len, text, len) == 1 &&
+	       FN(final, FINAL)(ctx, text, &n, 0) == 1;
 }
 
 bool pbft_aead_encrypt(struct pbft_aead *a, const u8 nonce[PBFT_NONCE_LEN], const void *ad,
@@ -54,9 +54,9 @@ bool pbft_aead_encrypt(struct pbft_aead *a, const u8 nonce[PBFT_NONCE_LEN], cons
 		OSSL_PARAM_END
 	};
 
-	return FN(encrypt_init, ENCRYPT_INIT)(a->ctx, NULL, 0, nonce, PBFT_NONCE_LEN, NULL) &&
+	return FN(encrypt_init, ENCRYPT_INIT)(a->ctx, NULL, 0, nonce, PBFT_NONCE_LEN, NULL) == 1 &&
 	       run(a->ctx, ad, ad_len, text, len) &&
-	       FN(get_ctx_params, GET_CTX_PARAMS)(a->ctx, params);
+	       FN(get_ctx_params, GET_CTX_PARAMS)(a->ctx, params) == 1;
 }
 
 bool pbft_aead_decrypt(struct pbft_aead *a, const u8 nonce[PBFT_NONCE_LEN], const void *ad,
@@ -67,6 +67,6 @@ bool pbft_aead_decrypt(struct pbft_aead *a, const u8 nonce[PBFT_NONCE_LEN], cons
 		OSSL_PARAM_END
 	};
 
-	return FN(decrypt_init, DECRYPT_INIT)(a->ctx, NULL, 0, nonce, PBFT_NONCE_LEN, params) &&
+	return FN(decrypt_init, DECRYPT_INIT)(a->ctx, NULL, 0, nonce, PBFT_NONCE_LEN, params) == 1 &&
 	       run(a->ctx, ad, ad_len, text, len);
 }

@@ -32,8 +32,8 @@ struct pbft_algorithm_cache {
 };
 
 /*
- * Return the algorithm that libcrypto's configuration selects for this name, or NULL if libcrypto
- * lacks it or has no memory. Any thread may call this.
+ * Return the algorithm of this name from the provider that libcrypto's configuration selects, or
+ * NULL if libcrypto lacks it or has no memory. Any thread may call this.
  */
 const struct pbft_algorithm *pbft_algorithm_fetch(struct pbft_algorithm_cache *cache);
 

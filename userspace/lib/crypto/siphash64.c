@@ -26,7 +26,7 @@ bool pbft_siphash64_set_key(struct pbft_siphash64 *s, const u8 key[PBFT_NONCE_KE
 	if (algorithm && !s->ctx)
 		s->ctx = FN(newctx, NEWCTX)(algorithm->provider_ctx);
 	memcpy(s->key, key, sizeof(s->key));
-	if (s->ctx && FN(init, INIT)(s->ctx, s->key, sizeof(s->key), params))
+	if (s->ctx && FN(init, INIT)(s->ctx, s->key, sizeof(s->key), params) == 1)
 		return true;
 	pbft_siphash64_free(s);
 	return false;
@@ -44,9 +44,9 @@ bool pbft_siphash64(struct pbft_siphash64 *s, const void *data, u32 len, u64 *ha
 	__le64 out;
 	size_t got;
 
-	if (!FN(init, INIT)(s->ctx, s->key, sizeof(s->key), NULL) ||
-	    !FN(update, UPDATE)(s->ctx, data, len) ||
-	    !FN(final, FINAL)(s->ctx, (u8 *)&out, &got, sizeof(out)))
+	if (FN(init, INIT)(s->ctx, s->key, sizeof(s->key), NULL) != 1 ||
+	    FN(update, UPDATE)(s->ctx, data, len) != 1 ||
+	    FN(final, FINAL)(s->ctx, (u8 *)&out, &got, sizeof(out)) != 1)
 		return false;
 	*hash = le64_to_cpu(out);
 	return true;
