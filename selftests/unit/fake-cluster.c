@@ -110,6 +110,7 @@ u32 fake_result(const struct fake *fk, const void *op, u32 len, u8 *out)
 static void enqueue(struct fake *fk, u32 replica, const void *data, u32 len)
 {
 	struct fake_reply *e = &fk->queue[fk->queued];
+	struct fake_replica *r = &fk->r[replica];
 
 	if (fk->queued == FAKE_QUEUE)
 		return;
@@ -118,6 +119,10 @@ static void enqueue(struct fake *fk, u32 replica, const void *data, u32 len)
 	e->data = malloc(len);
 	memcpy(e->data, data, len);
 	fk->queued++;
+	if (r->way & FAKE_REPEATS && len <= sizeof(r->last)) {
+		memcpy(r->last, e->data, len);
+		r->last_len = len;
+	}
 }
 
 static void flush(struct fake *fk)
@@ -468,6 +473,8 @@ void fake_serve(struct fake *fk)
 	u32 i;
 
 	for (i = 0; i < FAKE_N; i++) {
+		if (fk->r[i].way & FAKE_REPEATS && fk->r[i].last_len)
+			enqueue(fk, i, fk->r[i].last, fk->r[i].last_len);
 		for (;;) {
 			socklen_t from_len = sizeof(from);
 			ssize_t len = recvfrom(fk->r[i].fd, data, sizeof(data), 0,

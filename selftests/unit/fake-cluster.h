@@ -31,6 +31,7 @@ enum fake_way {
 	/* Sends only the result's digest, even if it is asked for the full result. */
 	FAKE_DIGEST_ONLY = 1 << 12,
 	FAKE_ONCE = 1 << 13,		/* silent after one reply */
+	FAKE_REPEATS = 1 << 14,		/* repeats its last datagram in every fake_serve() */
 };
 
 struct fake_replica {
@@ -39,6 +40,8 @@ struct fake_replica {
 	struct pbft_mac_key rx, tx;
 	struct pbft_reasm reasm;
 	u32 lost_fragment;	/* index of the fragment to drop from the current request */
+	u8 last[PBFT_MTU_DEFAULT];	/* the datagram for FAKE_REPEATS */
+	u32 last_len;
 	struct sockaddr_storage client;
 	socklen_t client_len;
 	u64 hello_seq, greeted;	/* number and session of the last HELLO received */

@@ -230,6 +230,7 @@ static void queue(struct pbft_client *c, struct slot *s)
 	s->state = SLOT_QUEUED;
 	s->callback.owed = false;
 	s->early_resends = 0;
+	s->unchanged_resends = 0;
 	s->body[0].used = false;
 	s->body[1].used = false;
 	memset(s->votes, 0, c->n * sizeof(*s->votes));
@@ -461,8 +462,8 @@ u64 pbft_client_deadline(const struct pbft_client *c)
 	for (t = c->oldest; t < c->next_t; t++) {
 		const struct slot *s = &c->slots[t % PBFT_CLIENT_WINDOW];
 
-		if (s->state == SLOT_SENT && s->resend_at < at)
-			at = s->resend_at;
+		if (s->state == SLOT_SENT)
+			at = min(at, slot_resend_due(s));
 		if (s->state != SLOT_FREE && s->callback.owed && s->callback.expires)
 			at = min(at, s->callback.expires);
 	}

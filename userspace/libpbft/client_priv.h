@@ -107,8 +107,8 @@ struct slot {
 	 * authenticated anew (@sealed is cleared), it asks each replica for the full result.
 	 */
 	bool to_all;
-	bool resends_early;	/* a partial answer has made @resend_at earlier */
-	u8 early_resends;	/* how often @resends_early has been set */
+	u8 early_resends;	/* how many of its transmissions have had a @resend_early_at */
+	u8 unchanged_resends;	/* retransmissions that still named a single replier */
 	/* A long poll: replicas may delay their reply until its result changes. */
 	bool waits;
 	bool measures;		/* this read is used to measure the round-trip time */
@@ -123,6 +123,7 @@ struct slot {
 	struct bytes msg;	/* the REQUEST; len counts header and body */
 	u64 first_sent, last_sent;
 	u64 resend_at;
+	u64 resend_early_at;	/* a second deadline, set by a partial answer; 0: none */
 	/*
 	 * The last batch in which the replicas skipped this request, because an earlier request of
 	 * our session was missing.
@@ -447,6 +448,11 @@ static inline u32 slot_bytes(const struct pbft_client *c, const struct slot *s)
 	return s->msg.len + c->n * PBFT_MAC_LEN;
 }
 
+static inline u64 slot_resend_due(const struct slot *s)
+{
+	return s->resend_early_at ? min(s->resend_early_at, s->resend_at) : s->resend_at;
+}
+
 /* Does the request in @s ask only one replica for the full result? */
 static inline bool slot_has_replier(const struct slot *s)
 {
@@ -695,6 +701,7 @@ void pbft_client_hold(struct pbft_client *c, u64 now);
 u64 pbft_client_held_until(const struct pbft_client *c);
 u64 pbft_client_hello_due(const struct pbft_client *c);
 u64 pbft_client_timeout(struct pbft_client *c);
+void pbft_client_restart_timer(struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_partly_answered(const struct pbft_client *c, struct slot *s, u64 now);
 void pbft_client_pump(struct pbft_client *c, u64 now);

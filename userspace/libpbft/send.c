@@ -213,8 +213,7 @@ void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now)
 		transmit_fragments(c, to, s->msg.data, len);
 	}
 	s->last_sent = now;
-	s->resends_early = false;
-	s->resend_at = now + pbft_client_timeout(c);
+	pbft_client_restart_timer(c, s, now);
 }
 
 /* Replicas never forward a READ, so each copy carries one MAC instead of an authenticator. */

@@ -14,6 +14,7 @@
 #define WINDOW_MIN	(16 * 1024)
 #define WINDOW_MAX	(1024 * 1024)
 #define BACKOFF_MAX	16
+#define UNCHANGED_MAX	2	/* see retransmit() */
 #define EARLY_MAX	8	/* most early retransmissions of one request */
 #define HELLO_INTERVAL	(10 * NSEC_PER_SEC)
 
@@ -78,6 +79,12 @@ u64 pbft_client_timeout(struct pbft_client *c)
 	return t + random_below(c, t / 8);
 }
 
+void pbft_client_restart_timer(struct pbft_client *c, struct slot *s, u64 now)
+{
+	s->resend_at = now + pbft_client_timeout(c);
+	s->resend_early_at = 0;
+}
+
 /*
  * Call this when enough replicas have answered, but the one chosen to send the full result has not.
  * That replica may be down, so retransmit early if the timeout is still the long initial one.
@@ -89,22 +96,21 @@ void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now
 }
 
 /*
- * Call this when a reply to the request in @s arrives, or a fragment of one. The request has then
- * executed, and the rest of the answer is either in transit or lost. So ignore the backoff, and
- * retransmit once nothing more has arrived for one base timeout. The number of such retransmissions
- * is limited, because a Byzantine replica can reply at any time.
+ * Call this when a reply to the request in @s arrives, or a fragment that may belong to one. The
+ * rest of the answer is then probably in transit or lost. So ignore the backoff, and retransmit
+ * once nothing more has arrived for one base timeout. A Byzantine replica can reply at any time, so
+ * this never delays the regular retransmission, and happens only EARLY_MAX times for a request.
  */
 void pbft_client_partly_answered(const struct pbft_client *c, struct slot *s, u64 now)
 {
 	const u64 base = timeout_base(c);
 
-	if (!s->resends_early) {
+	if (!s->resend_early_at) {
 		if (s->resend_at < now + 2 * base || s->early_resends == EARLY_MAX)
 			return;
-		s->resends_early = true;
 		s->early_resends++;
 	}
-	s->resend_at = min(now + base, s->last_sent + timeout_max(c));
+	s->resend_early_at = now + base;
 }
 
 static void measured(struct pbft_client *c, u64 rtt)
@@ -170,9 +176,10 @@ static bool has_reply(const struct pbft_client *c, const struct slot *s)
  * Retransmit a request to all replicas, and ask each for the full result. Do not back off if only
  * the full result is missing, because then only the replica that was to send it has failed.
  *
- * Asking every replica for the full result changes the request's bytes. A fragmented request
- * therefore stays unchanged until a replica has answered it, so that its fragments complete those
- * of the earlier copies.
+ * Asking every replica for the full result changes the request's bytes. An unanswered fragmented
+ * request therefore stays unchanged for UNCHANGED_MAX retransmissions, so that its fragments
+ * complete those of the earlier copies. It must change after that, because replicas recognize a
+ * retransmission by PBFT_REPLIER_ALL, and only then relay it to the primary at once.
  */
 static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -187,7 +194,8 @@ static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 	c->stats.retransmits++;
 	c->resent = true;
 	s->to_all = true;
-	if (slot_has_replier(s) && (!is_fragmented(c, s) || has_reply(c, s)))
+	if (slot_has_replier(s) &&
+	    (!is_fragmented(c, s) || has_reply(c, s) || ++s->unchanged_resends > UNCHANGED_MAX))
 		s->sealed = false;
 	pbft_client_transmit(c, s, now);
 }
@@ -219,9 +227,9 @@ void pbft_client_expire(struct pbft_client *c, u64 now)
 		if (s->t == t && s->state == SLOT_SENT) {
 			const bool must_wait = must_wait_for_reassembly(c, s, &fragmented);
 
-			if (now >= s->resend_at && must_wait)
-				s->resend_at = now + pbft_client_timeout(c);
-			else if (now >= s->resend_at)
+			if (now >= slot_resend_due(s) && must_wait)
+				pbft_client_restart_timer(c, s, now);
+			else if (now >= slot_resend_due(s))
 				retransmit(c, s, now);
 		}
 		if (s->t == t && s->state != SLOT_FREE && has_expired(&s->callback, now))

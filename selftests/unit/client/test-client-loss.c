@@ -168,6 +168,13 @@ static void test_lost_fragments(void)
 	   "the first retransmission of a large request completes the first copy");
 	finish();
 
+	start();
+	set_silent(0xf);
+	submit(1, 20000);
+	completes_within(T_BASE);
+	ok(fk.r[1].to_all, "an unanswered large request is soon marked as a retransmission");
+	finish();
+
 	for (u32 silent = 0; silent < FAKE_N; silent++) {
 		start();
 		set_silent(BIT(silent));
@@ -209,6 +216,15 @@ static void test_partial_answers(void)
 	completes_within(80 * SEC);
 	ok(retransmits() - before <= 10,
 	   "one replica that always answers cannot keep the client from backing off");
+	finish();
+
+	start();
+	set_silent(0x7);
+	fk.r[3].way = FAKE_REPEATS;
+	submit(1, 10);
+	for (const u64 end = clock_now + T_BASE; clock_now < end;)
+		exchange();
+	ok(retransmits() >= 4, "a replica that repeats its reply cannot delay retransmissions");
 	finish();
 }
 
