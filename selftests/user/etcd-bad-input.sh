@@ -50,7 +50,7 @@ check "an invalid duration is refused" refuses '"soon" is neither' --auto-compac
 check "durations in etcd's units are accepted" \
 	refuses 'needs all of' --auto-compaction-retention 1h \
 	--watch-progress-notify-interval 5m --tls-key server.key
-check "a port above 65535 is refused" refuses '99999 is neither' -l 99999
+check "a port above 65535 is refused" refuses '"99999" is neither' -l 99999
 check "a URL as the listen address is refused" \
 	refuses 'is neither ADDRESS:PORT' -l http://127.0.0.1:2379
 refuses 'in use' -l ./server.key && [ -s server.key ]

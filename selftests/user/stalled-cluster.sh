@@ -62,7 +62,7 @@ other()
 	conf=other.conf
 	start 0 --journal j.0
 	conf=''
-	within 60 gone "$pid" && logged 0 "another $1:"
+	within 60 gone "$pid" && logged 0 "a different $1 setting:"
 }
 check "the log names a CheckpointInterval that differs from the journal's" \
 	other CheckpointInterval 5 15

@@ -14,7 +14,8 @@ limit_is()
 	bytes=$1
 	shift
 	for m; do
-		grep 'agreed on a store limit' "log.$m" | tail -n 1 | grep -q " $bytes bytes" || return 1
+		grep 'agreed on a store limit' "log.$m" | tail -n 1 | grep -q "of $bytes bytes" ||
+			return 1
 	done
 }
 

@@ -475,8 +475,9 @@ int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 	*since = op.immutable ? 0 : op.since;
 	/*
 	 * Do not cache long polls, because the module's read cache would answer them at once and
-	 * their clients would spin. A READ that packs several operations is cached as separate
-	 * entries instead (offer.c).
+	 * their clients would spin. @follows marks a long poll, and mvcc marks its watches with
+	 * op.immutable. A READ that packs several operations is cached as separate entries instead
+	 * (offer.c).
 	 */
 	if (op.immutable || follows || packed)
 		pbft_recent_uncached(st);

@@ -22,7 +22,10 @@ static int damaged(struct pbft_store *st)
 	return pbft_store_damaged(st, "the list of members cannot be read");
 }
 
-/* Get piece @t, counted from 1, of the encoded membership, which is split over stored replies. */
+/*
+ * Get piece @t, counted from 1, of the encoded membership. Each piece is stored as if it were a
+ * reply of the reserved session RECORD.
+ */
 static int get_chunk(struct pbft_store *st, u64 t, MDB_val *v)
 {
 	const size_t head = sizeof(struct pbft_reply_rec);

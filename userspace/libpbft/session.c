@@ -15,8 +15,9 @@
 #define CLOCK_END	(1ull << 62)
 
 /*
- * A session number is the wall clock plus one of these offsets; each retry uses the next. Offset 0
- * is tried twice, because another machine's clock may be ahead by less than a round trip.
+ * A session number is the wall clock plus one of these offsets. Each retry reads the clock again
+ * and uses the next offset. The first retry still adds 0: if the competing session came from a
+ * clock that is only slightly ahead, ours has passed it during the round trip.
  */
 static const u64 ahead[] = {
 	0, 0, 1ull << 36, 1ull << 40, 1ull << 44, 1ull << 48, 1ull << 52, 1ull << 56,

@@ -380,7 +380,7 @@ static int run_failure_vote(struct daemon *d)
 	bool stop = false;
 	int rc;
 
-	pbft_log(LOG_WARNING, "the service has failed at an operation, so this replica will exit unless a quorum reports the same failure and skips the operation. After a timeout or a lack of memory, all voters must report it. The failure: %s",
+	pbft_log(LOG_WARNING, "the service has failed at an operation, so this replica will exit unless a quorum reports the same failure and skips the operation: %s. If the service ran out of time or memory, skipping needs all voters",
 		 d->err);
 	/*
 	 * If tentative execution was on, restart without it. The batch that failed may never

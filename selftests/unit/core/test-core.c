@@ -667,7 +667,7 @@ static bool stopped_by_outbox(void)
 {
 	struct pbft_status st = peers_status(&p);
 
-	return st.stopped && strstr(st.reason, "outbox");
+	return st.stopped && strstr(st.reason, "output queue overflowed");
 }
 
 static void test_outbox(void)

@@ -26,8 +26,9 @@
 /* A flag in the header's rid field. It asks the receiver to announce its own size. */
 #define ANSWER		1
 /*
- * Flags for the bitmaps of the same names in struct pbft_announce. They are sent in the header's
- * field "level", which earlier releases leave zero and ignore.
+ * Each flag says that the sender's own bit is set in the bitmap of that name in struct
+ * pbft_announce. The flags are sent in the header's field "level", which earlier releases leave
+ * zero and ignore.
  */
 #define CAN_VOTE	1
 #define HAS_KEYS	2

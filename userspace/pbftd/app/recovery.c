@@ -411,7 +411,8 @@ static int step_repair(struct pbft_recovery *r, u64 now, const struct pbft_snaps
 			r->next = now + POLL_INTERVAL;
 			return 0;
 		}
-	end(r, PBFT_RECOVERY_DONE);	/* the remaining damage cannot be repaired */
+	/* No page awaits repair, so the recovery is over. end() logs any unrepaired damage. */
+	end(r, PBFT_RECOVERY_DONE);
 	return 0;
 }
 

@@ -157,7 +157,7 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 		sp->due[PBFT_MEMBERS_SHOW] = 0;
 	if (!err && first)
 		pbft_log(LOG_INFO,
-			 "the voters of epoch %u are serving requests; this machine is not voting",
+			 "fetched the current membership from the voters of epoch %u; this machine is not voting",
 			 s->members.now->cfg.epoch);
 }
 

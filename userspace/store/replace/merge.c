@@ -139,9 +139,9 @@ static int write_summed(struct pbft_install *in, struct stream *s, const u8 *dig
 }
 
 /*
- * Write the stream's next fetched entry. A page that was staged on disk may have been corrupted
- * since it was verified. In that case hash the value again, so that the root digest reveals any
- * change.
+ * Write the stream's next fetched entry. If its page is in memory, s->index has the value's
+ * verified digest. A page that was staged on disk may have been corrupted since it was verified, so
+ * its values are hashed again, and the root digest reveals any change.
  */
 static int write_new(struct pbft_install *in, struct stream *s)
 {
