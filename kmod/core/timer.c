@@ -31,8 +31,8 @@ static struct pbft_client *oldest_waiting(const struct pbft_core *c)
 
 /*
  * Does our own application lag behind the committed batches? Then it is the likely cause of a
- * timeout, and we do not suspect the primary. This holds only until the application has been silent
- * for t_max, or a client has waited that long.
+ * timeout, and we do not suspect the primary. We stop making this allowance once the application
+ * has been silent for t_max (TimeoutMax), or a client has waited that long.
  */
 static bool app_is_behind(const struct pbft_core *c)
 {
@@ -98,7 +98,9 @@ static void check_view_settled(struct pbft_core *c)
 		c->vc_timer = 0;
 }
 
-/* Resend our VIEW-CHANGE in case it was lost, or build it if there was no memory before. */
+/*
+ * Resend our VIEW-CHANGE in case it was lost, or build it if an earlier attempt ran out of memory.
+ */
 static void repeat_view_change(struct pbft_core *c)
 {
 	const struct pbft_vc_rec *own = &c->vc[c->self];

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The kernel's part of proactive recovery: it asks the daemon for one, records its progress, and
- * allows only one at a time. The daemon does the rest: it rotates the keys with SET_KEY once the
- * new generation is durable, and verifies its state. The core is not involved.
+ * The kernel's part of proactive recovery: it asks the daemon to start a recovery, records its
+ * progress, and allows only one at a time. The daemon does the rest: it stores the next key
+ * generation durably, switches the module to it with SET_KEY, and verifies its state. The core is
+ * not involved.
  */
 #include <linux/ktime.h>
 #include "daemon/deliver.h"

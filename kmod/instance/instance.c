@@ -4,8 +4,8 @@
  *
  * Bringing it down or deleting it works in reverse, and stops all users of a resource before
  * freeing it. First detach the core under the lock, so that nothing calls it any more. Then close
- * the socket, so that no packet arrives. Then wait for the timer and the work items, the journal's
- * last, and close the journal. Finally free the memory.
+ * the socket, so that no packet arrives. Then wait for the timer and the work items, ending with
+ * the journal's work item, and close the journal. Finally free the memory.
  */
 #include <linux/ktime.h>
 #include <linux/random.h>
@@ -247,8 +247,9 @@ static void journal_leave(void *arg)
 }
 
 /*
- * Create a core from the journal. If the journal is empty, the replica starts as @up requests. If
- * it has lost records, the replica starts as one that has lost its state.
+ * Create a core from the journal. If the journal is empty, up->genesis says whether the replica is
+ * new or has lost its state. If the journal has lost records, the replica always starts as one that
+ * has lost its state.
  */
 static int core_restore(struct pbft_instance *inst, const struct pbft_up *up,
 			struct pbft_core **core, const char **why)
@@ -398,8 +399,9 @@ int pbft_instance_up(struct pbft_instance *inst, const struct pbft_up *up,
 		goto out_stop;
 	}
 	/*
-	 * make the first journal records durable before we receive, so that a restart after a crash
-	 * finds that the replica has run
+	 * Make the first journal records durable before we open the socket. After a crash the
+	 * journal must show that this replica has run, or it could restart as a new replica that
+	 * has never voted.
 	 */
 	pbft_disk_flush(inst);
 	pbft_nodes_reset_routes(pbft_instance_nodes(inst));

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* What every sender of a message in the generic netlink family needs. */
+/* Definitions for all files that send messages of the module's generic netlink family. */
 #ifndef PBFT_LIB_GENL_H
 #define PBFT_LIB_GENL_H
 

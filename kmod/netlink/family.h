@@ -20,7 +20,10 @@ struct pbft_command {
 	bool waits;	/* may wait for disk I/O */
 };
 
-/* Run @command, now or deferred (command.c). The calling netlink handler must return our result. */
+/*
+ * Run @command, either now or just before the sender returns to userspace (see command.c). The
+ * calling netlink handler must return this function's result.
+ */
 int pbft_genl_command(struct sk_buff *skb, struct genl_info *info,
 		    const struct pbft_command *command);
 

@@ -3,16 +3,16 @@
  * With GSO, messages of equal length to the same replicas pass through the network stack as one
  * packet.
  *
- * Such messages occur only while several batches are in flight. During that time, PRE-PREPAREs and
- * votes are queued for a bottom-half work item. It runs when the softirq has processed the
- * datagrams that had already arrived, or at once outside of a softirq. So nothing waits for a
- * future datagram.
+ * Several such messages are ready together only while several batches are in flight. During that
+ * time, PRE-PREPAREs and votes are queued for a bottom-half work item. It runs when the softirq has
+ * processed the datagrams that had already arrived, or at once outside of a softirq. So nothing
+ * waits for a future datagram.
  *
  * Replies from the read cache to clients that share a socket wait for that work item too, so that
  * they can leave together (replies.c).
  *
- * The same work item calls pbft_burst_end(), so that the requests among those datagrams share a
- * batch.
+ * The primary also delays its next batch at least until that work item calls pbft_burst_end(), so
+ * that all requests that arrived in one softirq share a batch.
  */
 #include "journal/journal.h"
 #include "gso.h"

@@ -17,7 +17,10 @@
 #define PBFT_CLUSTER_VERSION_MAX	2	/* the highest version that this release knows */
 #define PBFT_CLUSTER_VERSION_MAGIC	"\0pbftcv\1"
 
-/* The operation by which a voter votes for @version, once all voters have said they support it. */
+/*
+ * The operation by which a voter votes for @version. A correct voter votes for version 1 only once
+ * all voters have said that they support it, and for version 2 only once version 1 is active.
+ */
 struct pbft_cluster_version_offer {
 	char magic[8];
 	__le64 version;

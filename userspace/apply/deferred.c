@@ -22,8 +22,9 @@ int pbft_deferred_put(const struct pbft_op *op, u32 index)
 	int err = pbft_store_load_session(op->st, session, &s, &known);
 
 	/*
-	 * The result is stored as reply @index of a session, whose replies must have no gaps. So
-	 * fill any missing lower indexes with empty errors first.
+	 * The result is stored as reply @index of a reserved session that holds this client's
+	 * deferred results. A session's replies must have no gaps, so fill any missing lower
+	 * indexes with empty errors first.
 	 */
 	for (u64 i = s.next ? s.next - 1 : 0; !err && i < index; i++)
 		err = pbft_state_put(op->st, session, i, PBFT_ST_APP_ERROR, "", 0);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The request table has the ids and results of the recent requests of open (unregistered) clients.
- * Like the membership, it is stored in the replies of reserved sessions, so that it is digested,
- * undone and transferred with the rest of the state. Its slots are grouped in rows.
+ * Like the membership, it is stored as if it were the saved replies of client sessions, under
+ * reserved session ids. It is thus digested, undone and transferred with the rest of the state. Its
+ * slots are grouped in rows, each with as many slots as a session has replies.
  */
 #include "open_clients.h"
 #include "store/state_record.h"
@@ -37,7 +38,10 @@ union table_meta {
 _Static_assert(sizeof(union table_meta) == 10 * sizeof(u64),
 	       "this layout is part of the stored state");
 
-/* How many more requests each voter may relay. Stored little endian, without trailing zeros. */
+/*
+ * The counts of relayed requests, from which each voter's remaining quota follows. Stored little
+ * endian, without trailing zeros.
+ */
 union relay_quotas {
 	struct pbft_open_relay_quotas are;
 	u64 number[PBFT_STATE_NUMBERS_MAX];

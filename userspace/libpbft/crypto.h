@@ -1,3 +1,3 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Programs of the first release include this header under this name. */
+/* For compatibility: programs written for the first release include the header by this path. */
 #include "lib/crypto/crypto.h"

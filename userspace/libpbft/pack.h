@@ -83,9 +83,10 @@ bool pbft_pack_add(struct pbft_client *c, const struct part *p, u32 size);
 typedef void pbft_unpacked_fn(struct pbft_client *c, u32 index, u8 status, const void *result,
 			      u32 len);
 /*
- * Split the @result of a packed request, and call @fn for each operation in the bitmap @mask, in
- * the order of their indexes from @first on. If @result does not hold one result for each
- * operation, return false without calling @fn. This function modifies @result.
+ * Split the @result of a packed request, and call @fn for each operation whose index is in the
+ * bitmap @mask. The calls start at index @first and wrap around at PBFT_PACKED_MAX. If @result does
+ * not hold one result for each operation, return false without calling @fn. This function modifies
+ * @result.
  */
 bool pbft_unpack(struct pbft_client *c, u64 mask, u32 first, void *result, u32 len,
 		 pbft_unpacked_fn *fn);
@@ -105,8 +106,8 @@ int pbft_pack_flush(struct pbft_client *c);
 void pbft_pack_pump(struct pbft_client *c, u64 now);
 bool pbft_pack_is_due(const struct pbft_client *c);
 /*
- * Handle the result of a request that the packing code has sent, that is, of any kind but
- * SLOT_OPERATION.
+ * Handle the result of a request that the packing code has sent: packed operations, the fetch of a
+ * result that did not fit in its reply, or the query whether the cluster supports packing.
  */
 void pbft_pack_finished(struct pbft_client *c, const struct slot *s, int err, u8 status,
 			const void *result, u32 len);
@@ -118,8 +119,9 @@ int pbft_pack_read(struct pbft_client *c, const void *op, u32 len, const struct 
 void pbft_pack_read_pump(struct pbft_client *c, u64 now);
 bool pbft_pack_read_is_due(const struct pbft_client *c);
 /*
- * Handle the outcome of a packed READ, whose reads are in the bitmap @parts: it has a result, it
- * has failed and must be ordered instead, or the replicas have refused it.
+ * Handle the outcome of a packed READ, whose reads are in the bitmap @parts. Call _done() if it has
+ * a result, _failed() if its reads must be retried as ordered operations, and _refused() if the
+ * replicas have refused it.
  */
 void pbft_pack_read_done(struct pbft_client *c, u64 parts, u8 status, const struct body *body);
 void pbft_pack_read_failed(struct pbft_client *c, u64 parts);

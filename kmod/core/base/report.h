@@ -13,7 +13,10 @@ enum pbft_report_kind {
 	PBFT_REPORT_QUERY = 1,	/* requests a report, and makes the receiver query its peers too */
 	PBFT_REPORT_ASK,	/* requests a report, without further queries by the receiver */
 	PBFT_REPORT_ANSWER,	/* the requested report; its seq echoes that of the request */
-	/* Tests the network path with a full-MTU datagram before each query. */
+	/*
+	 * A report padded to the full MTU. It precedes each query, to test whether the network
+	 * delivers large datagrams.
+	 */
 	PBFT_REPORT_LARGE,
 };
 
@@ -24,7 +27,7 @@ enum pbft_report_kind {
 #define PBFT_RPF_BOUND		0x010	/* an application is bound to the replica */
 #define PBFT_RPF_FETCHING	0x020
 #define PBFT_RPF_REPAIRING	0x040	/* a state transfer replaces the replica's damaged state */
-#define PBFT_RPF_DURABLE	0x080	/* the replica's journal is in mode sync */
+#define PBFT_RPF_DURABLE	0x080	/* the replica's journal is synchronous (mode sync) */
 #define PBFT_RPF_KERNEL		0x100
 #define PBFT_RPF_CRASH_ONLY	0x200
 #define PBFT_RPF_WEIGHTED	0x400	/* replica_keys includes pbft_weight_checksum() */

@@ -88,8 +88,9 @@ static inline bool pbft_output_queue_records(const struct pbft_output_queue *g)
 
 /*
  * Should the unwritten records be flushed now? Yes if an output waits for them, or if many have
- * accumulated. No output waits for the record of a PREPARE that was sent early (early_vote.c).
- * Deferring that record keeps the disk idle, so the flush for the COMMIT can start at once.
+ * accumulated. No output waits for the record of a PREPARE that was sent before it was durable
+ * (early_vote.c). Not flushing that record on its own keeps the disk idle, so that the next flush,
+ * for which the COMMIT waits, can start at once.
  */
 static inline bool pbft_output_queue_waits(const struct pbft_output_queue *g)
 {

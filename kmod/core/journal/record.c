@@ -24,8 +24,9 @@ const char *pbft_record_name(u8 code)
 }
 
 /*
- * Return the length of the message in the record of @out, and point *@msg to it. For a RELAY that
- * is the inner message. For a batch *@msg is NULL, because the caller must serialize it.
+ * Return the length of the message in the record of @out, and point *@msg to it. For a RELAY, which
+ * forwards another node's message, that is the forwarded message. For a batch *@msg is NULL,
+ * because the caller must serialize it.
  */
 static u32 message_of(const struct pbft_wire_id *id, const struct pbft_out *out,
 		      const void **msg)

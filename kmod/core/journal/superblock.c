@@ -9,7 +9,10 @@ static void super_digest(const struct super_disk *s, struct pbft_digest *out)
 	pbft_hash(out, &iov, 1);
 }
 
-/* Write and sync the next superblock. It is built in j->frame, which must hold no records. */
+/*
+ * The journal has two superblocks, which are written in turn. Overwrite the older one, and sync it.
+ * The new contents are built in the buffer j->frame, which must hold no records.
+ */
 int pbft_super_write(struct pbft_journal *j)
 {
 	struct super_disk *s = (void *)j->frame;
@@ -35,7 +38,10 @@ int pbft_super_write(struct pbft_journal *j)
 	return err ?: j->io.sync(j->io.arg);
 }
 
-/* Seed the hash chain with the nonce, so that frames of another journal never link to it. */
+/*
+ * Each frame (a block of records) is linked to the previous one by a hash. Start that chain from
+ * the journal's nonce, so that a frame left over from another journal never fits in.
+ */
 void pbft_journal_seed(struct pbft_journal *j, const u8 *nonce)
 {
 	struct pbft_iov iov = { nonce, PBFT_JOURNAL_NONCE };

@@ -227,8 +227,9 @@ void pbft_restored(struct pbft_core *c, u64 now)
 		return;
 	}
 	/*
-	 * Start the rollback check first. It takes the journal record count that we compare with
-	 * our peers', and that count must not include the record that pbft_early_ended() may add.
+	 * The rollback check detects an outdated journal by comparing our number of journal records
+	 * with the number that peers last saw from us. Start it first, because that number must not
+	 * include the record that pbft_early_ended() may add.
 	 */
 	pbft_rollback_check_start(c);
 	pbft_early_ended(c);

@@ -29,11 +29,15 @@ struct pbft_known_peer {
 	u64 heard;		/* when we last received a message from the peer */
 	u8 key_id;		/* the key generation that the peer is using */
 	u64 view;		/* the view in its last STATUS */
-	u32 settings;		/* the settings in its last STATUS: see config_check.c */
+	u32 settings;		/* the cluster settings in its last STATUS (config_check.c) */
 	bool mute;		/* it reports that it has lost its state and does not vote */
 	bool leaving;		/* it has announced that it is stopping */
 	bool early;		/* it supports votes sent before they are durable: early_vote.c */
-	/* The highest view in which the peer has reported its journal record count. */
+	/*
+	 * Each STATUS has the peer's view and its number of journal records. We keep the highest
+	 * such pair, so that we can tell the peer if it restarts from an outdated journal
+	 * (rollback_check.c).
+	 */
 	u64 max_view;
 	u64 max_records;	/* its highest journal record count in max_view */
 	struct pbft_quota padding;

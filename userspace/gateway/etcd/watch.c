@@ -305,8 +305,9 @@ void watch_tick(struct gateway *g, u64 now)
 }
 
 /*
- * Continue a client's progress request with the cluster's current revision. The gateway's cached
- * revision would not do, because the client may have seen a newer one through another gateway.
+ * Called with the cluster's current revision, which we have read for a client's progress request.
+ * The gateway's cached revision would not do, because the client may have seen a newer one through
+ * another gateway.
  */
 static void progress_read(struct call *call, const struct pbft_mvcc_response *res)
 {

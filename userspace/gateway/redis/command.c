@@ -28,11 +28,11 @@ bool command_is(struct conn *c, uint32_t i, const char *word)
 
 struct command {
 	const char *name;
-	int arity;		/* number of arguments with the name; -N means at least N */
+	int arity;		/* counts the command's name too; -N means at least N */
 	void (*run)(struct conn *c);
 	enum within_multi {
 		REFUSED,
-		QUEUED,		/* queued until EXEC, because the replicas implement it too */
+		QUEUED,		/* queued until EXEC, at which the replicas execute it */
 		AT_ONCE,
 	} within;
 };
@@ -199,7 +199,7 @@ bool command_take(struct conn *c)
 	if (op_add(c, &c->resp.command, !r->reads))
 		return true;
 	if (c->n)
-		return false;	/* the command must wait for the next operation */
+		return false;	/* it does not fit in this request: retry with the next */
 	reply_error(c, "ERR a command has at most 60 KiB, including the watched keys");
 	return true;
 }

@@ -54,7 +54,7 @@ enum pbft_kv_code {
 
 enum pbft_kv_why {
 	PBFT_KV_FULL = 1,	/* the store has no space for the value */
-	PBFT_KV_TYPE = 2,	/* the key holds a hash or list of Redis clients */
+	PBFT_KV_TYPE = 2,	/* the key holds a hash or list that a Redis client wrote */
 	PBFT_KV_LONG = 3,	/* the key exceeds this service's limit */
 	PBFT_KV_LARGE = 4,	/* the result is larger than unregistered clients may get */
 	PBFT_KV_MVCC = 5,	/* key or value too large for this API: use <pbft/mvcc.h> */
@@ -78,10 +78,10 @@ int pbft_kv_list(void *out, size_t cap, const void *prefix, uint32_t plen,
 int pbft_kv_echo(void *out, size_t cap, uint32_t payload_len, uint32_t reply_len);
 
 /*
- * Encode an operation that reads the named entries that a custom service publishes. Submit it with
- * pbft_client_long_poll(). It waits until there are entries whose names sort after @from, and
- * returns them in the format of a LIST result. If the service publishes nothing, it receives this
- * as an ordinary operation.
+ * A custom service may publish a list of named entries. Encode an operation that waits until there
+ * are entries whose names sort after @from, and returns them in the format of a LIST result. Submit
+ * it with pbft_client_long_poll(). A service that publishes nothing receives it as an ordinary
+ * operation.
  */
 int pbft_kv_follow(void *out, size_t cap, const void *from, uint32_t flen);
 

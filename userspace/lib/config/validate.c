@@ -90,8 +90,9 @@ static int check_keys(struct parser *p)
 		const struct entry *a = sorted[i - 1], *b = sorted[i];
 
 		/*
-		 * After the first epoch two replicas may have the same PublicKey, because members
-		 * choose their own keys and a faulty member may copy another's.
+		 * If administrators manage the membership, two replicas may have the same PublicKey
+		 * after the first epoch, because members then choose their own keys and a faulty
+		 * member may copy another's.
 		 */
 		if (p->c->n_admins && p->c->cfg.epoch > 1 && a->is == SEC_REPLICA && b->is == a->is)
 			continue;
@@ -172,8 +173,9 @@ static int take_nodes(struct parser *p)
 			    "%u clients, more than %u", c->n_clients,
 			    PBFT_CLUSTER_CLIENTS_MAX);
 	/*
-	 * Leave space for two implicit clients per replica: one for its daemon's own operations,
-	 * and one for those of open clients.
+	 * Leave space for two implicit clients per replica: one through which its daemon submits
+	 * its own operations, and one through which it submits those of open (unregistered)
+	 * clients. n_entries already includes n_replicas once.
 	 */
 	c->clients = calloc(p->n_entries + c->n_replicas, sizeof(*c->clients));
 	if (!c->clients)

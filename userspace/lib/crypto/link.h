@@ -14,7 +14,10 @@
 #include "siphash64.h"
 
 #define PBFT_LINK_RX_KEYS	6
-/* Most keys derived per second for an unexpected key generation or period. */
+/*
+ * Most decryption keys derived per second for datagrams that name an unexpected key generation or
+ * time period. Such datagrams may be forged.
+ */
 #define PBFT_LINK_TRIALS	256
 
 struct pbft_traffic_key {
@@ -62,8 +65,9 @@ void pbft_link_reseed(struct pbft_link *l);
  */
 bool pbft_link_encrypt(struct pbft_link *l, u32 period, void *msg, u32 len);
 /*
- * Write a keyed hash of @msg into its MAC field. A message that is sent in fragments needs this,
- * because the id of its fragments is taken from that field. Return false if libcrypto fails.
+ * Write a keyed hash of @msg into the MAC field after its @len bytes, which an encrypted message
+ * does not otherwise use. A message that is sent in fragments needs this, because the id that its
+ * fragments share is taken from that field. Return false if libcrypto fails.
  */
 bool pbft_link_mark(struct pbft_link *l, u32 period, void *msg, u32 len);
 /*

@@ -12,7 +12,10 @@ static struct pbft_algorithm_cache siphash = {
 		  BIT(OSSL_FUNC_MAC_UPDATE) | BIT(OSSL_FUNC_MAC_FINAL),
 };
 
-/* One of the provider's functions. The algorithm has been fetched if any context exists. */
+/*
+ * Look up a function of OpenSSL's SipHash provider. This needs siphash.fetched, which is always set
+ * once a MAC context exists.
+ */
 #define FN(name, ID)	OSSL_FUNC_mac_##name(&siphash.fetched->fn[OSSL_FUNC_MAC_##ID])
 
 bool pbft_siphash64_set_key(struct pbft_siphash64 *s, const u8 key[PBFT_NONCE_KEY_LEN])

@@ -19,9 +19,10 @@ struct draft {
 	struct pbft_cluster *c;
 	u64 seq;
 	/*
-	 * The steps of a membership change name members by their old ids, but also renumber them.
-	 * So serial[] maps each old id to the member's permanent serial number. New standbys are
-	 * appended.
+	 * The steps of a membership change name members by the ids that they had before the change,
+	 * but applying a step may renumber the members. So serial[] maps each old id to the
+	 * member's serial number, which never changes. A standby that the change adds gets the next
+	 * free index.
 	 */
 	u32 n_ids, serial[PBFT_N_MAX];
 	bool faults_set;
@@ -223,9 +224,9 @@ static int step_standby(struct draft *d, const char *const *arg)
 }
 
 /*
- * Remove a standby, and the client through which its daemon submits operations. A revoked client is
- * normally kept for a while, but this one is dropped at once, because a faulty standby may have
- * copied another member's key.
+ * Remove a standby, and the client through which its daemon submits operations. A revoked client
+ * normally stays listed for a while, but this one is dropped at once. It has the standby's key,
+ * which a faulty standby may have copied from another member.
  */
 static int step_forget(struct draft *d, const char *const *arg)
 {

@@ -17,7 +17,10 @@
 
 /* ---- request.c: the signed requests of open clients ------------------------------------ */
 
-/* Begins every operation that a voter submits for open clients. The magic alone is a no-op. */
+/*
+ * The first bytes of every operation that a voter submits for open (unregistered) clients. An
+ * operation that has only these PBFT_OPEN_EMPTY bytes is a no-op.
+ */
 #define PBFT_OPEN_MAGIC	"\0pbftoc\1"
 #define PBFT_OPEN_EMPTY	8
 
@@ -62,7 +65,8 @@ struct pbft_open_rule {
 	u32 kept;		/* capacity of the table in requests; a multiple of 8 */
 	/* If this many requests arrive within one @step, the required proof of work doubles. */
 	u32 load;
-	u32 least;		/* the lowest difficulty in bits, if any work is required */
+	/* The lowest difficulty of the proof of work, in bits, other than no work at all. */
+	u32 least;
 	/*
 	 * Both in ns. The difficulty of the proof of work is adjusted once per @step. The challenge
 	 * changes once per @round, and each stays valid for two rounds.
@@ -128,9 +132,9 @@ enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct p
 bool pbft_open_admissible(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len,
 			  u64 time, struct pbft_digest *id);
 /*
- * Decide whether the request @r, which a voter has submitted for an open client, executes. Unless
- * it is ignored, the caller stores *@id in slot *@place. Return enum pbft_open_entry, or -ENOMEM,
- * after which the caller must discard @b.
+ * Decide whether to execute the request @r, which a voter has submitted for an open client. Return
+ * enum pbft_open_entry, or -ENOMEM, after which the caller must discard @b. Unless the result is
+ * PBFT_OPEN_IGNORED, the caller stores the request's id, *@id, in slot *@place of the table.
  */
 int pbft_open_admit(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id, u32 *place);
@@ -203,8 +207,9 @@ struct pbft_open_responses {
 		u8 request_status;
 		struct pbft_digest outcome;	/* digest of the operation's status and result */
 		/*
-		 * When the reply arrived. It expires after TimeoutMax, so that replies of voters
-		 * that were faulty at different times cannot add up to a quorum.
+		 * When the reply arrived. It expires after TimeoutMax. The fault bound holds only
+		 * at any one time, so without an expiry the false replies of voters that were
+		 * faulty at different times could add up to a quorum.
 		 */
 		u64 at;
 	} from[PBFT_N_MAX];

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Limits how many requests each voter may submit (relay) for open clients. Replicas cannot agree on
- * how long an operation takes, so they count requests against a quota. Each voter decides by its
- * own clock when to vote for refilling the quotas.
+ * Limits how many requests each voter may submit (relay) for open clients, so that they take only a
+ * share of the execution time. Replicas cannot agree on how long an operation takes, so they count
+ * requests against a quota instead. Each voter measures the time by its own clock, and decides from
+ * that when to vote for refilling the quotas.
  */
 #include "open.h"
 
@@ -27,9 +28,10 @@ void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch)
 /*
  * Count the vote of @voter to refill the voters' quotas of open clients' requests.
  *
- * A refill needs the votes of a quorum, so that one of them is from a correct voter that has really
- * executed those requests and knows how long they took. A voter that has only fetched the state
- * does not know that. The first refill only turns the limit on, so a single vote is enough for it.
+ * A correct voter times its vote by how long the requests since the last refill took to execute. It
+ * does not know that if it has skipped them by a state transfer. So a refill needs the votes of a
+ * quorum, which includes a correct voter that has really executed them. The first refill only turns
+ * the limit on, so a single vote is enough for it.
  */
 static void refill_vote(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter,
 			u64 refill)

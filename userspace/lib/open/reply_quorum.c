@@ -51,8 +51,9 @@ static bool same_status(const struct pbft_open_response *a, const struct pbft_op
 }
 
 /*
- * If the cluster has ReadOnly = yes, a quorum must agree on the request's status, so that any later
- * read reaches a correct voter that has executed the request.
+ * Normally f + 1 voters must agree on the request's status. With ReadOnly = yes a quorum must,
+ * because reads are then not ordered: the quorum that answers a later read must include a correct
+ * voter that has executed the request.
  */
 int pbft_open_accept_status(const struct pbft_config *cfg, const struct pbft_open_responses *h,
 			    u64 now)

@@ -7,7 +7,10 @@
 
 #include "core/base/types.h"
 
-/* Begins the operation of pbft_kv_follow(). These 8 bytes are followed by an entry's name. */
+/*
+ * The first 8 bytes of the operation that pbft_kv_follow() (pbft/kv.h) encodes. Its argument @from,
+ * the name of an entry, comes next.
+ */
 #define PBFT_FOLLOW_MAGIC	"\0pbftfo\1"
 
 /* A decoded operation whose lengths have been checked. Its pointers point into the encoded one. */

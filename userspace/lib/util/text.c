@@ -205,7 +205,10 @@ static bool is_invisible(const u8 *p, size_t left, size_t *len)
 {
 	u32 c = pbft_text_char(p, left, len);
 
-	/* A lone invalid byte may be part of binary data, so it is not a space. */
+	/*
+	 * A byte that is not valid UTF-8 (*len is 1) may be binary data, so it never counts as a
+	 * Unicode space.
+	 */
 	return c == ' ' || c == '\t' || (*len > 1 && (is_blank(c) || is_zero_width(c)));
 }
 

@@ -9,13 +9,16 @@
 #include <linux/types.h>
 
 /*
- * Convert UTF-8 or UTF-16 with a byte-order mark to UTF-8 without one, and leave other data
- * unchanged. *@data is malloc'd, has *@len bytes, and may be replaced. Return NULL, or an error
- * message of the form "is ...".
+ * If *@data starts with a UTF-8 or UTF-16 byte-order mark, convert it to UTF-8 without the mark.
+ * Leave other data unchanged. *@data is malloc'd, has *@len bytes, and may be replaced. Return
+ * NULL, or an error message of the form "is ...", to be printed after the file's name.
  */
 const char *pbft_text_utf8(u8 **data, size_t *len);
 
-/* The line-end convention of a file of records, whose values may themselves end with a CR. */
+/*
+ * The line-end convention of a file with one record per line. It is determined for the whole file,
+ * because a CR before one LF may be the last byte of a record's value.
+ */
 enum pbft_line_ends {
 	PBFT_LINES_LF,		/* lines end with LF, or there is one line without an end */
 	PBFT_LINES_CRLF,	/* every line ends with CRLF */

@@ -125,27 +125,38 @@ struct pbft_backend {
 	 */
 	bool uses_subclient_ids;
 	bool can_vote;		/* set before bind() if we can vote on the store's size limit */
-	u32 batch_limit;	/* most bytes in a batch, set by bind(); 0: @safe_seq is unused */
-	/* Set before executed(): the last batch for which the store is sure to have space. */
+	/*
+	 * The most bytes in a batch, set by bind(). It is needed to compute @safe_seq, and is 0 if
+	 * the replica does not use @safe_seq.
+	 */
+	u32 batch_limit;
+	/*
+	 * Set before executed(): the last batch for which the store is sure to have space. Up to
+	 * that batch, the replica may promise clients in LOGGED replies that their ordered
+	 * operations will execute.
+	 */
 	u64 safe_seq;
 	/*
 	 * Set by bind() if the kernel caches read results, and so must be told which keys change.
 	 */
 	bool caches;
 	/*
-	 * The kernel's read cache also accepts entries in advance: for keys that were just written,
-	 * and for each operation of a packed READ.
+	 * The kernel's read cache also accepts results that no READ has asked for on their own: the
+	 * values of keys that were just written, and the result of each operation in a READ that
+	 * packs several.
 	 */
 	bool takes_entries;
 	struct pbft_cache_hints hints;	/* for the read cache; set before each result is sent */
-	bool tentative;		/* set before bind() to allow tentative execution */
+	/* Set before bind() to allow the execution of batches that are not committed yet. */
+	bool tentative;
 	struct pbft_link_opts link;	/* set before bind() */
 	bool changed;		/* an event occurred, so the status file should be updated */
 	bool mute;		/* kernel backend: the replica does not vote yet */
 	struct pbft_stall_log stall_log;
 	u64 diverged_at;	/* when our state last differed from the peers'; 0: never */
 	/*
-	 * Optional: called first for each datagram from a peer's daemon. Return true to consume it.
+	 * Optional: sees each datagram from a peer's daemon before the application does. It returns
+	 * true if it has consumed the datagram.
 	 */
 	bool (*peer_recv)(void *arg, u32 peer, const void *data, u32 len);
 	void *peer_recv_arg;

@@ -27,9 +27,9 @@ struct pbft_mismatch {
 /* Log rejected clients and differing settings that the health query @s shows. */
 void pbft_mismatch_check(struct pbft_mismatch *m, const struct pbft_health_query *s, u64 now);
 /*
- * Count the peers that are alive but have not answered our last health query, which was sent @age
- * ns ago. Call once per query. Return true if there are any, so that the next query should follow
- * soon.
+ * Update m->ignored for the peers that are alive but have not answered our last health query, which
+ * was sent @age ns ago. Call once per query. Return true if there are such peers; the caller should
+ * then send the next query soon.
  */
 bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
 			   const struct pbft_health_query *s, u64 age);

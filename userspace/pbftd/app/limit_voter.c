@@ -75,15 +75,18 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	const u64 others = pbft_all_voters(voters) & ~r->can_vote;
 
 	/*
-	 * Voters of an earlier release cannot vote on the size limit. If the log already has such
-	 * votes from the current epoch, then there is no such voter. Votes from an earlier epoch
-	 * prove nothing, because each new epoch may add voters.
+	 * @others are the voters that have not announced that they can vote on the size limit. They
+	 * may run an earlier release. We need not wait for them if another daemon has already
+	 * passed this check. That is so if the log has size limit votes from the current epoch, or
+	 * if a correct voter has installed the keys that verify such votes. Votes from an earlier
+	 * epoch prove nothing, because each new epoch may add voters.
 	 */
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
 	/*
-	 * No voter of an earlier release can remain once the state has format 2. And if the vote is
-	 * urgent, we cannot wait for a voter that does not answer.
+	 * Earlier releases do not support state format 2, so no voter can be running one once the
+	 * state has that format. And we cannot wait for a silent voter if the store may soon reach
+	 * the smallest of the voters' --map-size values.
 	 */
 	if (r->st->summed || pbft_announce_urgent_voters(r))
 		return true;
@@ -153,7 +156,10 @@ static int open_client(struct pbft_limit_voter *v)
 	if (!v->instance)
 		return -ENOMEM;
 	c = &v->instance->cluster;
-	/* Clear n_admins, so that this client does not follow the cluster to its next epoch. */
+	/*
+	 * A client follows the cluster into its next epoch only if the cluster has administrators.
+	 * This client must not, because its id belongs to this epoch, so clear n_admins.
+	 */
 	c->n_admins = 0;
 	return pbft_cluster_add_limit_clients(c) ?:
 	       pbft_client_open(&v->client, c, pbft_limit_id(b->epoch, b->self), v->key);
@@ -268,9 +274,10 @@ static void log_migration(struct pbft_limit_voter *v, u64 lacking)
 }
 
 /*
- * Decide which cluster version to propose. Version 1 needs the support of every voter, which a
- * voter shows by announcing that it can vote on the size limit. Wait even for a voter that is down.
- * It may run an earlier release, and would then compute a wrong state after the switch.
+ * Decide which cluster version to propose. Version 1 (packed operations) needs the support of every
+ * voter. Releases that can vote on the size limit support it, so a voter's announcement that it can
+ * vote counts as support. Wait even for a voter that is down. It may run an earlier release, and
+ * would then compute a wrong state after the switch.
  */
 static int update_cluster_version(struct pbft_limit_voter *v, u64 now)
 {
@@ -363,7 +370,8 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 	/*
 	 * Before we submit anything, we normally check that all voters run a release that can vote
 	 * on the store's size limit. A service with a lease clock needs no such check, because the
-	 * earlier releases cannot run it at all.
+	 * earlier releases cannot run it at all. Nor is the check needed if we are proposing a
+	 * cluster version, or if our client is already open.
 	 */
 	has_clock = pbft_service_of(r->st)->tick;
 	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?:

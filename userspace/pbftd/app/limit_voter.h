@@ -34,8 +34,8 @@ struct pbft_limit_voter {
 	struct pbft_ticker ticker;
 	struct pbft_upgrade upgrade;	/* our proposal of a new service version */
 	/*
-	 * When we last installed the voting clients' keys in our replica. Voters use these reserved
-	 * clients to vote on the store's size limit.
+	 * When we last gave our replica the keys of the reserved clients through which voters vote
+	 * on the store's size limit.
 	 */
 	u64 installed_at;
 	/*
@@ -52,9 +52,9 @@ void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *an
 			    const u8 key[32]);
 void pbft_limit_voter_end(struct pbft_limit_voter *v);
 /*
- * Submit the votes and lease clock updates that are due. Call in every iteration of the event loop
- * and by the deadline, and set v->due to 0 first if the descriptor is readable. Return 0, or -errno
- * with a message in the store's err.
+ * Submit the votes and lease clock updates that are due. Call this in every iteration of the event
+ * loop, and no later than v->due. If pbft_limit_voter_fd() is readable, set v->due to 0 before the
+ * call. Return 0, or -errno with a message in the store's err.
  */
 int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now);
 

@@ -25,8 +25,8 @@ struct pbft_ticker {
 
 /*
  * Start estimating the lease clock. @timeout is the cluster's Timeout, and @leases says whether any
- * lease exists. If so, the estimate is frozen for a grace period of several Timeouts, so that holders
- * can renew the leases that they could not renew while we were down.
+ * lease exists. If so, the estimate is frozen for a grace period of several Timeouts, so that
+ * holders can renew the leases that they could not renew while we were down.
  */
 void pbft_ticker_begin(struct pbft_ticker *t, u64 now, u64 timeout, bool leases);
 /* Return the estimate of the lease clock to submit now, in ms, and record that it was sent. */

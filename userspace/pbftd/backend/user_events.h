@@ -10,7 +10,8 @@ struct pbft_app;
 struct pbft_notify {
 	const struct pbft_replica *replica;
 	u64 checked_at;
-	u64 logged_at;		/* when peers with outdated keys were last notified */
+	/* When we last told the peers in @outdated which key generation they must use. */
+	u64 logged_at;
 	/*
 	 * Bitmaps of the peers that we have logged for contradicting themselves, and for using old
 	 * keys.

@@ -133,8 +133,10 @@ static bool is_edited(const struct pbft_cluster *given, const struct pbft_cluste
 
 /*
  * Choose between the cluster file stored with the database and the one given by -c. Use the -c file
- * only if it belongs to another cluster, or to a later epoch for which we have prepared no key. If
- * we have prepared that key, we keep the stored file and enter the epoch through its certificate.
+ * only if it belongs to another cluster or to a later epoch. As an exception, keep the stored file
+ * if the -c file is just one epoch ahead and we have already generated our key for that epoch
+ * (next.key). We then enter that epoch in the normal way, through the certificate of the membership
+ * change.
  */
 static int load_own(struct pbft_node_config *p)
 {
@@ -160,8 +162,8 @@ static int load_own(struct pbft_node_config *p)
 	pbft_cluster_close(own);
 	pbft_given_file_check(p);
 	/*
-	 * If the new cluster file lists our prepared next key, this member has missed several
-	 * epochs since it generated that key, so switch to it now.
+	 * We may have generated a key for the next epoch (next.key) and then missed several epochs.
+	 * If the -c file that we have chosen lists that key, switch to it now.
 	 */
 	if (!p->own && p->has_next && pbft_cluster_member(p->cluster, p->next_sign_key))
 		return pbft_node_rotate_key(p);
@@ -311,7 +313,10 @@ int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s)
 {
 	const struct path path = path_of(p->dir, s->cert_id);
 
-	/* Forget which certificate is stored and verified, because @s may overwrite it. */
+	/*
+	 * p->held names the stored certificate that need not be verified again. Clear it, because
+	 * @s may overwrite that certificate's file.
+	 */
 	memset(&p->held, 0, sizeof(p->held));
 	return failed(p, path.s,
 		      have_dir(p) ?: pbft_file_replace_nosync(path.s, s, le32_to_cpu(s->len)));

@@ -8,9 +8,13 @@
 /* The state of resolving the peers' host names. Initially all zero. */
 struct pbft_addresses {
 	u64 due;
-	u64 changes;			/* pbft_resolver_changes() at the replica's last update */
+	/* The value of pbft_resolver_changes() when we last gave the replica new addresses. */
+	u64 changes;
 	u64 unresolved;			/* voters whose failed lookup has been logged */
-	/* The cluster file as last read, in a cluster without administrators; or NULL. */
+	/*
+	 * The cluster file as last read, or NULL. In a cluster without administrators we read the
+	 * file again whenever it is modified, because pbftctl reload does not tell the daemon.
+	 */
 	struct pbft_cluster *reread;
 	struct timespec modified;
 	struct sockaddr_storage logged[PBFT_N_MAX];

@@ -113,7 +113,10 @@ static struct xfer_cached *add_cached(struct pbft_xfer *x, const struct pbft_sna
 	struct xfer_cached *c, new = { .root = *root, .page = page, .level = level };
 
 	if (level == PBFT_TREE_SKETCH_LEVEL) {
-		/* Cache the encoded page too, because the peer will request its chunks next. */
+		/*
+		 * A page's sketch (a short summary, see sketch.h) is computed from the encoded
+		 * page. Cache that too, because the peer will request its chunks next.
+		 */
 		c = find_cached(x, root, PBFT_TREE_PAGE_LEVEL, page) ?:
 		    add_cached(x, s, PBFT_TREE_PAGE_LEVEL, page);
 		new.buf = c ? pbft_sketch_make(root, c->buf, c->len) : NULL;
@@ -147,8 +150,10 @@ static u64 encode_credit(const struct pbft_snapshot *s)
 }
 
 /*
- * Return a snapshot's encoded page, index or sketch. It is cached because a large one is requested
- * in many chunks. Return NULL if it is damaged or @peer has exceeded its encoding budget.
+ * Return an encoded page of snapshot @s or, depending on @level, the page's index (its keys and
+ * value digests) or its sketch (sketch.h). The result is cached, because a large one is requested
+ * in many chunks. Return NULL if the page is damaged or @peer has exceeded its budget of encoding
+ * time.
  */
 static struct xfer_cached *cached_page(struct pbft_xfer *x, u64 now, u32 peer,
 				       const struct pbft_snapshot *s, u8 level, u32 page)

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Determines the program that executes operations. pbft-service loads a service written in C. */
+/*
+ * Determines the program that executes a service's operations. For a service written in C that is
+ * pbft-service, which loads the service as a shared library.
+ */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

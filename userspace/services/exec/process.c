@@ -24,7 +24,10 @@
 #include "sandbox.h"
 #include "perturb_env.h"
 
-/* A frame length of this size or more means that the service has printed text to stdout. */
+/*
+ * No frame is this long. Such a length results if the service prints text to stdout, and four
+ * characters of it are read as a frame's length.
+ */
 #define NO_FRAME	(256u << 20)
 #define EXIT_POLLS	100		/* how many times to wait 10 ms for the service to exit */
 

@@ -44,8 +44,8 @@ static void find_mapping(struct pbft_store *st, struct pbft_mapping *map)
 }
 
 /*
- * Map the file again instead of using MADV_DONTNEED. That also frees the page tables, so that
- * repeated calls do not become slower.
+ * Drop the pages by mapping the file again at the same address. Unlike MADV_DONTNEED, that also
+ * frees the page tables, so that repeated calls do not become slower.
  */
 int pbft_store_unmap_pages(struct pbft_store *st, struct pbft_mapping *map)
 {

@@ -116,7 +116,8 @@ static int write_copy(struct pbft_store *st, int dir)
 }
 
 /*
- * Detect readers in other processes, because a reader of the old file would share LMDB's lock file
+ * Callback of mdb_reader_list(): set *@found if another process reads the database. The database
+ * file must not be replaced then, because that reader of the old file would share LMDB's lock file
  * with a daemon that uses the new file.
  */
 static int has_reader(const char *line, void *found)

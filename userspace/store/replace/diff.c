@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * When a state transfer replaces a diverged state of the same batch, log the keys that differ while
- * both states are available, to help the service's author find the cause.
+ * If our state at some batch has diverged from the peers', a state transfer replaces it with their
+ * state at that batch. Log the keys that differ while both states are available, to help the
+ * service's author find the cause.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +19,8 @@ struct difference {
 };
 
 /*
- * Return our snapshot at @seq, or NULL. If we have one and fetched @seq anyway, ours has diverged.
+ * Return our snapshot at @seq, or NULL. A state transfer fetches the state at a batch for which we
+ * have a snapshot only if ours has diverged.
  */
 static const struct pbft_snapshot *snapshot_at(const struct pbft_store *st, u64 seq)
 {

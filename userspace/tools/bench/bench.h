@@ -79,7 +79,7 @@ enum phase {
 struct bench {
 	struct config cfg;
 	struct pbft_cluster *cluster;
-	u8 key[32];		/* private key of the single client, without cfg.keys */
+	u8 key[32];		/* private key of the single client, if cfg.keys is NULL */
 	/* The shared socket; NULL: each client has its own. */
 	struct pbft_transport *transport;
 	struct bench_client *clients;
@@ -89,7 +89,7 @@ struct bench {
 	u64 run;
 	u64 measure_start, measure_end;
 	u64 issued, completed;	/* operations that count for the measurement */
-	/* Number of operations that completed as soon as they were ordered (--logged). */
+	/* With --logged: number of writes counted as done once ordered, before they executed. */
 	u64 logged;
 	u64 errors, errors_warmup;
 	bool explained;		/* the cause of the first failure has been printed */

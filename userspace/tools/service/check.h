@@ -41,7 +41,10 @@ struct batch {
  */
 bool batch_parse(struct batch *b, const struct pbft_frame *f, struct pbft_recorded rest);
 
-/* One of the two runs: a service with its own state. */
+/*
+ * The check executes all operations twice. A side is one of the two runs: an instance of the
+ * service with its own state.
+ */
 struct side {
 	struct pbft_run_opts opts;
 	const struct pbft_service_ops *ops;

@@ -23,8 +23,9 @@ int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
  */
 int await_checkpoint(struct database *db, u64 deadline);
 /*
- * Set *@lacks if the database should contain the cluster's membership but does not yet. A new
- * cluster with administrators stores it only after some seconds.
+ * Set *@lacks if the database should contain the cluster's membership but does not yet. A cluster
+ * with administrators keeps its membership in the replicated state, but a new one writes it there
+ * only some seconds after it starts.
  */
 int lacks_members(struct database *db, bool *lacks);
 
