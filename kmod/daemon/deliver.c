@@ -139,8 +139,9 @@ static void task_arrived(struct pbft_daemon *d)
 {
 	if (queue_at(d, d->head)->type == PBFT_OUT_UNDO) {
 		/*
-		 * The undone batch was sent last, and the daemon answers in order. So if any batch
-		 * is unanswered, the results of the undone batch are still to come.
+		 * This task undoes a tentative batch, which is the last batch that we sent. The
+		 * daemon answers in order, so if any batch is unanswered, that one is too. Remember
+		 * it in d->undone, because its results will still arrive.
 		 */
 		d->undone = d->unanswered ? d->sent : 0;
 		d->sent--;
@@ -204,8 +205,9 @@ static void ring_fill(struct pbft_instance *inst)
 }
 
 /*
- * Copy the queued messages into the daemon's ring, and wake the daemon. If no client is waiting for
- * the batches, delay the wake-up, so that the daemon executes several together.
+ * Copy the queued messages into the daemon's ring, and wake the daemon. The wake-up is delayed if
+ * the new messages are all batches and no client waits for their results (@at_once is false), so
+ * that the daemon executes several batches together.
  */
 static void ring_deliver(struct pbft_instance *inst, bool at_once)
 {
@@ -249,7 +251,10 @@ static void task_take(struct pbft_daemon *d, struct pbft_delivery *dv)
 	task_count_sent(d, &dv->task);
 }
 
-/* Return the pending notification for the daemon (REVALIDATE or REKEYED) and clear it; 0: none. */
+/*
+ * Return a pending notification for the daemon and clear it, or return 0 if there is none. It is
+ * REVALIDATE (start a proactive recovery) or REKEYED (our key generation has changed).
+ */
 static u8 take_notification(struct pbft_daemon *d)
 {
 	bool *due = d->revalidate ? &d->revalidate : &d->rekeyed;
@@ -314,8 +319,9 @@ static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
 	if (dv->in_place) {
 		d->in_place = false;
 		/*
-		 * Wake the work item for any tasks that were queued while we sent from softirq.
-		 * They may be for a daemon that has bound since.
+		 * Wake the work item for any tasks that were queued while we sent from softirq. Do
+		 * so even if our daemon has unbound meanwhile, because the tasks may be for a new
+		 * one.
 		 */
 		if (!queue_empty(d))
 			queue_delayed_work(pbft_wq, &d->work, 0);

@@ -33,7 +33,10 @@ void pbft_ring_close(struct pbft_ring *ring);
 bool pbft_ring_fits(const struct pbft_ring *ring, size_t len);
 /* Bytes that the daemon has not consumed. The daemon can falsify this, so do not trust it. */
 u32 pbft_ring_used(const struct pbft_ring *ring);
-/* Reserve @len bytes, which the caller must write but never read. NULL: the ring is full. */
+/*
+ * Reserve @len bytes in the ring, or return NULL if it is full. The caller must write them but
+ * never read them, because the daemon can change this memory at any time.
+ */
 void *pbft_ring_reserve(struct pbft_ring *ring, u32 len);
 /* Make the first @len bytes of the reservation visible to the daemon. */
 void pbft_ring_publish(struct pbft_ring *ring, u32 len);

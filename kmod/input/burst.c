@@ -54,7 +54,10 @@ static void flush_queue(struct pbft_compat_bh_work *work)
 	memcpy(tx, inst->gso_queue.waiting, count * sizeof(*tx));
 	inst->gso_queue.count = 0;
 	inst->gso_queue.due = false;
-	/* Requeue this work if more requests arrived on another CPU. */
+	/*
+	 * Schedule this work again if the core has further requests to propose, which another CPU
+	 * may have received meanwhile.
+	 */
 	pbft_gso_schedule(inst);
 	spin_unlock(&inst->lock);
 

@@ -17,7 +17,10 @@
 static DEFINE_MUTEX(media_mutex);
 static LIST_HEAD(media);
 
-/* Identify @file by an inode that all device nodes of a device, and all links to a file, share. */
+/*
+ * Return the inode that identifies the storage behind @file. It is the same for all device nodes of
+ * one block device, and for all links to one file.
+ */
 static const struct inode *file_io_inode(const struct file *file)
 {
 	return file->f_mapping->host;

@@ -27,7 +27,8 @@ struct piece {
 static DEFINE_SPINLOCK(lock);
 static LIST_HEAD(unused);
 static unsigned int unused_count;
-static size_t missing;		/* size of the block to allocate next; 0: none */
+/* Size of the block that the worker is to add to the reserve next; 0: none. */
+static size_t missing;
 
 static void free_pieces(struct list_head *list)
 {

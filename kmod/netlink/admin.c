@@ -185,7 +185,8 @@ static int nl_up(struct sk_buff *skb, struct genl_info *info)
 	static const struct pbft_command refuse = { .run = refuse_up };
 
 	/*
-	 * use netlink_capable(), which also checks who opened the socket, in case it was passed on
+	 * Use netlink_capable(), which requires the capability of both the sender and the process
+	 * that opened the socket, because the descriptor may have been passed to another process.
 	 */
 	return pbft_genl_command(skb, info, netlink_capable(skb, CAP_NET_ADMIN) ? &up : &refuse);
 }

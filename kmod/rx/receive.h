@@ -9,7 +9,10 @@
 
 /* Bind the socket and start receiving. Return 0, or -errno with an error message in *@why. */
 int pbft_socket_open(struct pbft_instance *inst, const char **why);
-/* Unpublish the socket. Return true if there was one; close it after a grace period. */
+/*
+ * Hide the socket from new senders and receivers. Return true if it was not hidden yet. It may be
+ * closed only after an RCU grace period.
+ */
 bool pbft_socket_hide(struct pbft_instance *inst);
 /* Close the socket, after waiting until no receiver or sender uses it. May sleep. */
 void pbft_socket_close(struct pbft_instance *inst);
@@ -44,9 +47,9 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx);
 /* ---- decrypt.c ------------------------------------------------------------------ */
 
 /*
- * Decrypt the datagram in place, and update @rx to describe the plaintext message. If the key is
- * missing, the datagram is unchanged, and *@learn is set if the work item may derive that key.
- * Under RCU.
+ * Decrypt the datagram in place, and update @rx to describe the plaintext message. If we have not
+ * derived the datagram's key yet, the datagram is unchanged. *@learn is then set if it may be
+ * queued for the receive work item, which derives keys in process context. Under RCU.
  */
 enum pbft_drop pbft_rx_decrypt(struct pbft_instance *inst, struct pbft_rx *rx, bool *learn);
 
@@ -55,7 +58,7 @@ enum pbft_drop pbft_rx_decrypt(struct pbft_instance *inst, struct pbft_rx *rx, b
 enum pbft_queued {
 	PBFT_QUEUED_CHECKED,	/* already authenticated */
 	PBFT_QUEUED_WHOLE,	/* reassembled from authentic fragments */
-	/* We must first derive the key generation that its MAC uses. */
+	/* Its MAC uses a key generation whose key we must derive first. */
 	PBFT_QUEUED_UNKNOWN_KEY,
 	PBFT_QUEUED_ENCRYPTED,	/* its decryption key must be derived first */
 };

@@ -137,8 +137,9 @@ static void handle_output(struct pbft_instance *inst, struct pbft_core *core, u6
 }
 
 /*
- * Drain the core's outbox, and the outputs that no longer wait for the journal. The null service
- * answers at once, which may produce more outputs, so loop until there are none.
+ * Drain the core's outbox, and the outputs that no longer wait for the journal. The null service,
+ * which runs inside the module, answers a batch at once. That may produce more outputs, so loop
+ * until there are none.
  */
 static void drain_outbox(struct pbft_instance *inst, struct pbft_core *core,
 			 u64 now, struct send_list *sends)
@@ -185,8 +186,9 @@ static void update_timer(struct pbft_instance *inst, u64 now)
 	u64 deadline = pbft_next_deadline(inst->core);
 
 	/*
-	 * Do not arm the timer while too many records wait for the journal. The journal's work item
-	 * calls this function again when it has caught up.
+	 * Do not arm the timer if the instance has stopped, during hibernation, or while too many
+	 * records wait for the journal. In the last case, the journal's work item calls this
+	 * function again when it has caught up.
 	 */
 	if (inst->stopped || !pbft_disk_ready(inst) || READ_ONCE(pbft_asleep))
 		return;

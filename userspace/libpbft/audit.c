@@ -76,8 +76,9 @@ void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
 }
 
 /*
- * Must the replies @v and @w have the same result if both replicas are correct? For a read, they
- * must if both are valid in the state after batch @seq.
+ * Must the replies @v and @w have the same result if both replicas are correct? A reply to a read
+ * is valid for a range of batches. Two such replies must agree if both ranges include batch @seq,
+ * which the caller has already checked for @v.
  */
 static bool comparable(const struct audited *op, const struct vote *v, const struct vote *w,
 		       u64 seq)
@@ -94,8 +95,8 @@ static bool comparable(const struct audited *op, const struct vote *v, const str
 }
 
 /*
- * Compare the reply of replica @id with the result on which more than f replicas agree. Return 1 if
- * they differ, 0 if they match, or -1 if there is no such result.
+ * Compare the reply of replica @id with the result that a quorum, or a majority of more than f
+ * replicas, has sent. Return 1 if they differ, 0 if they match, or -1 if there is no such result.
  */
 static int check_vote(const struct pbft_client *c, const struct audited *op, u32 id)
 {

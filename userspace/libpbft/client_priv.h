@@ -103,12 +103,16 @@ struct slot {
 	u8 state;		/* enum slot_state */
 	u8 kind;		/* enum slot_kind */
 	/*
-	 * Set on retransmission: send the request to all replicas. If the request is also
-	 * authenticated anew (@sealed is cleared), it asks each replica for the full result.
+	 * Set on retransmission: send the request to all replicas. If @sealed is cleared too, the
+	 * request gets new MACs and is changed to ask every replica for the full result.
 	 */
 	bool to_all;
-	u8 early_resends;	/* how many of its transmissions have had a @resend_early_at */
-	u8 unchanged_resends;	/* retransmissions that still named a single replier */
+	u8 early_resends;	/* how often @resend_early_at was armed; at most EARLY_MAX */
+	/*
+	 * Retransmissions of a fragmented request that left it unchanged, still asking one replica
+	 * for the full result, so that their fragments can be combined with earlier ones.
+	 */
+	u8 unchanged_resends;
 	/* A long poll: replicas may delay their reply until its result changes. */
 	bool waits;
 	bool measures;		/* this read is used to measure the round-trip time */
@@ -123,7 +127,11 @@ struct slot {
 	struct bytes msg;	/* the REQUEST; len counts header and body */
 	u64 first_sent, last_sent;
 	u64 resend_at;
-	u64 resend_early_at;	/* a second deadline, set by a partial answer; 0: none */
+	/*
+	 * A second retransmission time besides @resend_at, or 0. It is set when some replies or
+	 * fragments have arrived, because the rest are then probably in transit or lost.
+	 */
+	u64 resend_early_at;
 	/*
 	 * The last batch in which the replicas skipped this request, because an earlier request of
 	 * our session was missing.
@@ -188,7 +196,8 @@ struct follow {
 	/* When the clients began to wait without getting any result, or 0. */
 	u64 since;
 	u64 ask_at, check_at;
-	u32 turn;		/* selects the voters that are asked next whether the epoch ended */
+	/* Rotates through the voters, to choose whom to ask next whether the epoch has ended. */
+	u32 turn;
 	struct pbft_cert_fetch ask;
 };
 
@@ -207,7 +216,11 @@ struct subclient {
 	bool enabled;
 	bool locked;		/* we hold this machine's lock on sub-client number @index */
 	bool unconfirmed;	/* no quorum of replicas has accepted this id yet */
-	bool must_share;	/* fail instead of replacing another process's session */
+	/*
+	 * If no sub-client id can be used, fail instead of falling back to the registered id, which
+	 * would replace another process's session.
+	 */
+	bool must_share;
 	u32 index, tried;
 	/* When we last renewed our lease on the id, by a HELLO to all replicas. */
 	u64 renewed_at;
@@ -270,7 +283,11 @@ struct pbft_transport {
 	/* Space for TX_FRAGS outgoing fragments of one MTU each. It is allocated on first use. */
 	u8 *frag;
 	u32 frags;
-	u64 fragmented;		/* requests sent in fragments; counted only if !@shared */
+	/*
+	 * Number of requests sent in fragments. A transport that is not @shared enables GSO only
+	 * after several of them.
+	 */
+	u64 fragmented;
 	struct pbft_udp_rx rx;
 	u64 strangers;		/* count of received datagrams that were for none of the clients */
 	/*
@@ -351,7 +368,10 @@ struct pbft_client {
 	/* Send reads to all replicas until this time, because @read_quorum was slow. */
 	u64 read_all_until;
 	u64 read_rtt;		/* smoothed round-trip time of reads that were sent to all */
-	/* The last committed batch, according to the replies to the last long poll. */
+	/*
+	 * The last committed batch, according to the replies to the last long poll (a read whose
+	 * replies the replicas may delay until its result changes).
+	 */
 	u64 batch;
 	/*
 	 * Until this time, reads are ordered like writes, because recent unordered reads have
@@ -555,8 +575,8 @@ void pbft_client_restart(struct pbft_client *c, u64 now);
  */
 void pbft_client_replaced(struct pbft_client *c, u64 now);
 /*
- * Retry with a higher session number. Call this only when no other running program can own the
- * newer session that the replicas have reported.
+ * The replicas have reported a newer session of this client, so retry with a higher session number.
+ * Call this only if that session cannot belong to another running program.
  */
 void pbft_client_id_confirmed(struct pbft_client *c, u64 now);
 
@@ -584,9 +604,9 @@ void pbft_subclient_renew(struct pbft_client *c, u64 now);
 int pbft_fork_guard_init(struct fork_guard *g);
 void pbft_fork_guard_free(struct fork_guard *g);
 /*
- * Call this before numbering a request, sending or receiving. If another process has used the
- * transport since fork(), the calling process gets a new socket and new sessions. Return false if
- * that is not possible.
+ * Call this before numbering a request, sending or receiving. After fork(), parent and child have
+ * copies of one transport. If the other process has used its copy since, the calling process gets a
+ * new socket and new sessions. Return false if that is not possible.
  */
 bool pbft_transport_claim(struct pbft_transport *t);
 

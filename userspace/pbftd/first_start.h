@@ -18,8 +18,9 @@
 
 /*
  * If pbftctl join has just installed this replica, ask the other voters whether it has joined
- * before, and set *@genesis if it has not. Our TCP listener must be running. Return 0, -EINTR when
- * @stop_fd becomes readable, or -errno with a message in p->err.
+ * before. If it has not, set *@genesis, which lets it start as a replica that has never voted. Our
+ * TCP listener must be running. Return 0, -EINTR when @stop_fd becomes readable, or -errno with a
+ * message in p->err.
  */
 int pbft_first_start(struct pbft_node_config *p, int stop_fd, struct pbft_watchdog *watchdog,
 		     bool *genesis);

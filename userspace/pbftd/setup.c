@@ -167,8 +167,9 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 		rc = pbft_config_error(d, pbft_failure_votes_load(p, d->store));
 	if (!rc && !d->executed && !(u->genesis && !d->store->head.seq))
 		/*
-		 * Every checkpoint is durable, so the previous run can have executed at most one
-		 * checkpoint interval beyond the stored state.
+		 * The previous run may have executed batches that the stored state lacks. It made
+		 * every checkpoint durable, so they end at most one checkpoint interval after that
+		 * state.
 		 */
 		d->executed = d->store->head.seq + p->cluster->cfg.k;
 	if (!rc && p->self)
@@ -356,7 +357,10 @@ static void close_state(struct daemon *d)
 	pbft_service_exec_stop(d->o.store.next_service);
 	d->o.store.service = NULL;
 	d->o.store.next_service = NULL;
-	/* Stop --record for good, so that the recording ends where the service failed. */
+	/*
+	 * The service is started again only after a failure. Do not record its input (--record)
+	 * then, so that the recording ends at the failure.
+	 */
 	d->o.exec.record = NULL;
 }
 

@@ -24,7 +24,8 @@ struct pbft_snap_info {
 	char service[PBFT_SERVICE_NAME_MAX + 1];
 	/* Number of the service's keys, and their size as counted against the store's limit. */
 	u64 pairs, bytes;
-	bool summed;			/* @root is computed in state format 2 */
+	/* @root is computed with homomorphic hashes (state format 2) */
+	bool summed;
 	struct pbft_digest root;	/* the state digest */
 	struct pbft_digest id;		/* see pbft_state_id() */
 	/* @origin and @members are set only when a file is read, not when it is saved. */

@@ -106,8 +106,9 @@ static int prepare_mid(struct pbft_store *st, u32 mid)
 int pbft_store_prehash(struct pbft_store *st)
 {
 	/*
-	 * If no write transaction is open, the background thread will take the next checkpoint, so
-	 * leave the hashing of pages to it.
+	 * A checkpoint runs in the background thread, if that is enabled, only when no write
+	 * transaction is open. So with that thread, hash in advance only if one is open already.
+	 * Otherwise leave the hashing to the thread.
 	 */
 	const bool ours = st->opts.background ? !!st->txn : !pbft_store_idle(st);
 	const u32 due = ours && st->tentative.where == PBFT_TENTATIVE_NONE ? mids_due(st) : 0;

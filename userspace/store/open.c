@@ -16,10 +16,14 @@
 #define FORMAT_MAGIC	"PBFTKVDB"
 #define FORMAT_KV	1	/* key-value store; the only format of the first releases */
 #define FORMAT_SERVICE	2	/* another service, whose name the database records */
-#define FORMAT_SUMMED	3	/* state format 2; records the service's name unless it is kv */
 /*
- * Database format for state format 1 with cluster version 1. It records the service's name, unless
- * that is kv.
+ * Database format for state format 2, whose state digest uses homomorphic hashes (format.h). It
+ * records the service's name, unless that is kv.
+ */
+#define FORMAT_SUMMED	3
+/*
+ * Database format for a cluster that has risen to cluster version 1 but still computes its state
+ * digest in state format 1 (format.h). It records the service's name, unless that is kv.
  */
 #define FORMAT_VERSIONED 4
 /* Bytes of address space that open_env() maps in addition to eight times --map-size. */

@@ -137,9 +137,11 @@ static u32 entry_page(enum pbft_scrub_table table, const u8 *key, u32 klen)
 }
 
 /*
- * Does the page index in @txn list the entry @key? For a snapshot that was restored from the undo
- * log, @txn sees a later state. That does no harm, because the entries and the index of that state
- * also agree with each other. Return 1, 0 or -errno.
+ * Does the page index in @txn list the entry @key? Return 1, 0 or -errno.
+ *
+ * If the snapshot being checked was restored from the undo log after a restart, its @txn sees a
+ * later state than the snapshot's. That does no harm, because we only compare entries with the
+ * index, and the two must agree in every state.
  */
 static int is_indexed(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table table,
 		      const u8 *key, u32 klen)
@@ -228,7 +230,10 @@ static int walk_entry(struct pbft_store *st, const struct pbft_snapshot *s,
 	if (ret)
 		return ret;
 	ret = drop_stray(st, w->table, w->key, w->klen);
-	/* Do not treat -EIO as fatal, because the damage may include LMDB's own structures. */
+	/*
+	 * -EIO means that the stray record could not be deleted, perhaps because LMDB's own
+	 * structures are damaged. Report that as unrepaired damage instead of failing the scrub.
+	 */
 	if (ret < 0 && ret != -EIO)
 		return ret;
 	bad(arg, entry_page(w->table, w->key, w->klen), ret > 0);

@@ -37,8 +37,9 @@ int pbft_store_members(struct pbft_store *st);
 /* Return the last batch of our epoch according to st->members, or 0 if it is not known. */
 u64 pbft_store_epoch_end(const struct pbft_store *st);
 /*
- * A LOGGED reply promises a client that its request will execute. Return the last batch for which
- * that promise is safe, given that the store has space for all batches up to @safe_seq.
+ * A LOGGED reply promises a client, before execution, that its request will execute. Return the
+ * last batch for which that promise is safe. That is @safe_seq, the last batch for which the store
+ * has space, but no later than the epoch's end or a batch that revokes a client.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq);
 
@@ -190,8 +191,8 @@ int pbft_store_set_announced_size(struct pbft_store *st, u64 bytes);
  */
 int pbft_store_checkpoint(struct pbft_store *st, struct pbft_digest *root);
 /*
- * Like pbft_store_checkpoint(), but take no snapshot in memory. The undo log keeps the snapshots
- * from batch @oldest on.
+ * Like pbft_store_checkpoint(), but take no snapshot in memory. The undo log, from which snapshots
+ * are restored after a restart, keeps what is needed for those from batch @oldest on.
  */
 int pbft_store_write_checkpoint(struct pbft_store *st, u64 oldest);
 /*
@@ -252,7 +253,10 @@ void pbft_background_free(struct pbft_store *st);
  */
 struct pbft_snapshot *pbft_store_peer_snapshot(struct pbft_store *st, u64 now, u64 seq,
 					       const struct pbft_digest *root);
-/* Keep @s open if a peer is fetching it. Return true if so, in which case the store owns it. */
+/*
+ * Keep the snapshot @s open, instead of discarding it, if a peer is fetching it. Return true if it
+ * was kept; the store then closes it later.
+ */
 bool pbft_store_pin(struct pbft_store *st, struct pbft_snapshot *s, u64 now);
 /* Close the snapshots that pbft_store_pin() has kept for too long, or all if @now is U64_MAX. */
 void pbft_store_unpin(struct pbft_store *st, u64 now);
@@ -291,7 +295,10 @@ int pbft_page_prefill(struct pbft_store *st, u32 page,
 /* Compute the digest and sizes of @page by reading all its entries. */
 int pbft_page_compute(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		      struct pbft_tree_node *out);
-/* Compute the Merkle tree node of a changed page. In state format 2 this takes constant time. */
+/*
+ * Compute the Merkle tree node of a changed page. This takes constant time in state format 2, where
+ * the page's hash is updated incrementally (sums.h).
+ */
 int pbft_page_current(struct pbft_store *st, u32 page, struct pbft_tree_node *out);
 
 /* ---- fetched states (stage.c, replace/install.c) ---------------------------- */
@@ -307,8 +314,9 @@ int pbft_store_commit_tree(struct pbft_store *st);
 int pbft_store_stage(struct pbft_store *st, u32 page,
 		     const struct pbft_tree_node *node, const void *data);
 /*
- * Keep a fetched page, which @sum has just verified, in memory until pbft_store_install(). Return
- * true if the store has taken over the malloc'd *@data, or false if its memory budget is used up.
+ * Keep a fetched page in memory until pbft_store_install(). @sum holds the results of the page's
+ * verification, which has just succeeded. Return true if the store has taken over the malloc'd
+ * *@data, or false if its memory budget is used up.
  */
 bool pbft_store_stage_in_memory(struct pbft_store *st, u32 page, const struct pbft_tree_node *node,
 				u8 **data, const struct pbft_page_sum *sum);

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Keeps the homomorphic hashes ("sums") of the pages in memory, and also in the table "sums" so
- * that they survive a restart.
+ * Keeps the homomorphic hashes ("sums") of the Merkle tree's pages in memory, and also in the table
+ * "sums" so that they survive a restart.
  *
- * A sum has 2 KiB, so storing each changed one would cost a commit as much as the keys do. The
- * table therefore has the sums of an earlier time, followed by a log of the entries that were added
- * and removed since. It is rewritten when the log has become long. The sums of small pages are not
- * stored at all, because they are quickly computed.
+ * A sum takes 2 KiB, so writing every changed sum would cost a commit as much as writing the
+ * changed keys. The table therefore holds the sums of an earlier time, followed by a log of the
+ * entries that were added and removed since. It is rewritten when the log has become long. The sums
+ * of small pages are not stored at all, because they are quickly computed.
  */
 #include <errno.h>
 #include "sums.h"

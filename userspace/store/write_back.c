@@ -78,7 +78,10 @@ int pbft_write_back(struct pbft_store *st, enum pbft_table table, MDB_val *key, 
 	w.old = rc ? NULL : &old;
 	if (is_same(w.old, val))
 		return 0;
-	/* A reply belongs to its session's page, and both keys begin with the client id. */
+	/*
+	 * Find the record's Merkle tree page. A client's session and its stored replies are in the
+	 * same page, which is chosen by the client id at the start of their keys.
+	 */
 	w.page = table == PBFT_TABLE_KV ?
 			 pbft_tree_page_of(PBFT_SPACE_KV, key->mv_data, key->mv_size) :
 			 pbft_tree_page_of(PBFT_SPACE_SESSION, key->mv_data, sizeof(u32));

@@ -27,13 +27,14 @@ u32 pbft_epoch_may_leave(const struct pbft_config *cfg);
 /* May one membership change remove all the voters in @leavers? See pbft_epoch_may_leave(). */
 bool pbft_epoch_tolerates(const struct pbft_config *cfg, u64 leavers);
 /*
- * Return the set of voters whose last report is younger than @life at @time. @at has @count
- * entries, each the time of one voter's report, or 0 if that voter has sent none.
+ * Return the set of voters whose last report is younger than @life at @time. The reports are those
+ * about membership, such as readiness for the next epoch. @at has @count entries, each the time of
+ * one voter's report, or 0 if that voter has sent none.
  */
 u64 pbft_epoch_fresh(const u64 *at, u32 count, u64 time, u64 life);
 /*
- * The voters that a quorum reports as missing. @misses has one set for each voter, and only the
- * sets of the voters in @fresh count.
+ * Return the voters that a quorum reports as unreachable. @misses[i] is the set of voters that
+ * voter i cannot reach. Only the reports of the voters in @fresh count.
  */
 u64 pbft_epoch_missed(const struct pbft_config *cfg, const u64 *misses, u64 fresh);
 /* Are enough old and new voters ready for the membership change to become final? */
@@ -43,7 +44,7 @@ bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch
  * the old epoch's window. @old_k and @new_k are the checkpoint intervals, and must not be 0.
  */
 u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k);
-/* Are the signatures of @signers enough for an epoch certificate? */
+/* Are the signatures of @signers enough to certify the final state of the epoch? */
 bool pbft_epoch_closed(const struct pbft_config *cfg, u64 signers);
 
 /* ---- rules for the application; @end is the epoch's last batch, or 0 if not known yet ---- */

@@ -49,7 +49,8 @@ enum pbft_decision {
  *	Called for digests that satisfy A1 and A2, highest view first.
  *	NULL accepts every digest.
  *
- * The digest may be the null digest, if that is what was prepared.
+ * Conditions A1 to A3 are defined in protocol.rst, "The decision". The chosen digest may be the
+ * null digest, if that is what was prepared.
  */
 enum pbft_decision pbft_decide(const struct pbft_vcset *s, u64 seq,
 			       bool (*body)(void *arg, u64 seq,
@@ -66,8 +67,8 @@ bool pbft_decide_supports(const struct pbft_vcset *s, u64 seq,
 
 /*
  * Do f + 1 VIEW-CHANGEs list digest @d as pre-prepared at @seq? Then at least one correct replica
- * has authenticated the batch's requests. This is stricter than condition A2, which also counts
- * some VIEW-CHANGEs that list only other digests.
+ * has authenticated the batch's requests. Condition A2 of the decision (protocol.rst) does not
+ * guarantee that, because it also counts some VIEW-CHANGEs that list only other digests.
  */
 bool pbft_decide_endorsed(const struct pbft_vcset *s, u64 seq,
 			  const struct pbft_digest *d);

@@ -29,7 +29,8 @@
 #define PBFT_HELLO_BUSY		((u64)S64_MAX)
 /*
  * To detect replicas of older releases, which lack sub-client support, a client sends a HELLO with
- * this session number and a machine id. Only those replicas answer it.
+ * this session number and a machine id. Current replicas ignore such a HELLO, so any replica that
+ * answers it runs an older release.
  */
 #define PBFT_HELLO_PROBE	1
 

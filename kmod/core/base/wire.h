@@ -48,7 +48,8 @@ enum pbft_type {
 	PBFT_READ,		/* client -> replica: a read that is not ordered */
 	PBFT_READ_REPLY,
 	/*
-	 * Tells a peer the highest journal record count that it has reported: see rollback_check.c.
+	 * Tells a peer the highest journal record count that this peer has reported to us, so that
+	 * it can detect a rollback of its journal: see rollback_check.c.
 	 */
 	PBFT_HEARD,
 	PBFT_PREPARE_EARLY,	/* a PREPARE sent before its journal record is durable */
@@ -279,7 +280,8 @@ struct pbft_new_view {
 struct pbft_status_msg {
 	struct pbft_hdr hdr;
 	__le64 h;		/* the sender's low water mark */
-	__le64 nonce;		/* the sender's wall clock, ns since the epoch */
+	/* The sender's wall clock in ns since 1970. Receivers use it to detect replays. */
+	__le64 nonce;
 	__le64 records;		/* number of the sender's journal records; 0: not reported */
 	__le64 vc_have;		/* in a view change: replicas whose VIEW-CHANGE the sender has */
 	/*
@@ -301,13 +303,14 @@ struct pbft_status_msg {
 #define PBFT_STF_PENDING	0x01	/* the sender is waiting for a NEW-VIEW */
 #define PBFT_STF_HAVE_NEW_VIEW	0x02
 #define PBFT_STF_MUTE		0x04	/* the sender is recovering and does not vote */
-#define PBFT_STF_EARLY		0x08	/* the sender supports PREPARE-EARLY */
+/* The sender supports PREPARE-EARLY, a PREPARE sent before its journal record is durable. */
+#define PBFT_STF_EARLY		0x08
 /* The sender has proof that the checkpoint at its low water mark is stable. */
 #define PBFT_STF_PROVEN		0x40000000
 #define PBFT_STF_LEAVING	0x80000000	/* the sender is about to stop: see handover.c */
 /*
- * Bit positions, in the flags of a STATUS, of the settings that all replicas must share (see
- * config_check.c). Older releases leave these bits 0.
+ * A STATUS also carries, in its flags, the settings that must be equal on all replicas (see
+ * config_check.c). These are the bit positions of those settings. Older releases leave the bits 0.
  */
 #define PBFT_STF_K		8
 #define PBFT_STF_WINDOWS	18
@@ -350,7 +353,10 @@ struct pbft_query_stable {
 /* The sender asks whether its journal is outdated. Peers answer with a HEARD message. */
 #define PBFT_QUERY_HEARD	1
 
-/* REPLY-STABLE. The header holds the replier's view and, as seq, its last checkpoint. */
+/*
+ * REPLY-STABLE answers the QUERY-STABLE of a replica that has lost its state. The header holds the
+ * replier's view and, as seq, its last checkpoint.
+ */
 struct pbft_reply_stable {
 	struct pbft_hdr hdr;
 	__le64 nonce;
@@ -493,8 +499,8 @@ struct pbft_wire_id {
  *
  * Checks the header and that every length, count and index inside the body
  * stays within bounds; nothing about it is authentic yet. The sender is in
- * range for the type: a replica (< n), a client for REQUEST and HELLO, either
- * for FRAGMENT and REPORT.
+ * range for the type: a replica (< n), a client for REQUEST, READ and HELLO,
+ * either for FRAGMENT and REPORT.
  *
  * Return: PBFT_OK or the reason to drop it. Any context, no side effects.
  */

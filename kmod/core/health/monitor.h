@@ -30,7 +30,10 @@ struct pbft_monitor_peer {
 	u64 heard;		/* time of the peer's last authentic message */
 	/* When we last rejected a message from it; an authentic one resets this to 0. */
 	u64 refused;
-	/* When we last sent this peer our REPORT although we had rejected its health query. */
+	/*
+	 * When we last sent our REPORT in response to a health query from this peer that we had
+	 * rejected. The REPORT lets the peer see how our configurations differ.
+	 */
 	u64 hinted;
 	u64 faulty;		/* when this peer last sent contradictory messages */
 	u64 answered;		/* when its last REPORT arrived; 0: never */
@@ -122,13 +125,17 @@ enum pbft_nl_event pbft_event_of_core(u8 code);
 /* ---- report.c: exchanging REPORTs with peers ------------------------------ */
 
 /*
- * Returns health REPORTs to the host, which must send each with one MAC and then release it. The
- * caller passes in an empty struct, which stays empty if there is nothing to send.
+ * Holds the health REPORTs that the monitor wants sent. The host passes in an empty struct, which
+ * stays empty if there is nothing to send. It must send each REPORT with one MAC, and then release
+ * it.
  */
 struct pbft_reports {
 	/* Goes to the node that sent the query; for a client, to the query's source address. */
 	struct pbft_buf *answer;
-	struct pbft_buf *all[2];	/* REPORTs for all other replicas, sent in this order */
+	/*
+	 * For all other replicas, in this order: a full-MTU test datagram, then the health query.
+	 */
+	struct pbft_buf *all[2];
 };
 
 /* Send a health query to all other replicas, at most ten times a second over all callers. */

@@ -53,8 +53,9 @@ static bool omit_operations(struct pieces *p, const u8 *at, u32 left)
 }
 
 /*
- * Apply omit_operations() to each batch among the records at @at. The frame may be damaged, so no
- * length is trusted, and whatever cannot be parsed stays in the digest.
+ * Call omit_operations() for each batch among the records at @at, to leave their operations out of
+ * the frame's digest. The frame may be damaged, so no length is trusted, and whatever cannot be
+ * parsed stays in the digest.
  */
 static bool omit_in_records(struct pieces *p, const u8 *at, u32 left)
 {

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Replay: follows the chain of frames, and detects a torn end or lost records. */
+/*
+ * Replays the journal. Records are stored in frames, which form a hash chain. Replay follows that
+ * chain, and detects an incomplete last write or the loss of durable records.
+ */
 #include "layout.h"
 
 /* Read the frame at @pos into j->frame. Return: its size on disk; 0: there is no valid frame. */
@@ -30,7 +33,10 @@ static int frame_read(struct pbft_journal *j, u64 pos)
 	return pbft_frame_intact(j) ? size : 0;
 }
 
-/* Read the next frame of the chain, which follows the last one or is at the start of the ring. */
+/*
+ * Read the next frame of the hash chain. It lies directly after the previous frame or, if the
+ * journal has wrapped around, at the start of the ring.
+ */
 static int frame_next(struct pbft_journal *j)
 {
 	const struct frame_disk *f = (const void *)j->frame;
@@ -56,10 +62,15 @@ static int frame_next(struct pbft_journal *j)
  * find several such copies after the old records. This tracks where the first and the last begin.
  */
 struct copies {
-	bool open;		/* the copy at @first may be partial: no new record follows it */
+	/*
+	 * Set while no new record has followed the copy that compaction began at @first. That copy
+	 * may then be incomplete.
+	 */
+	bool open;
 	u64 first, last;
 	struct pbft_digest first_chain, last_chain;
-	u64 whole;		/* where a copy begins that is known to be complete; 0: none */
+	/* Start of a compaction's copy of the live records that is known to be complete, or 0. */
+	u64 whole;
 	struct pbft_digest whole_chain;
 };
 

@@ -79,7 +79,10 @@ int pbft_durable_append(struct pbft_durable *d)
 
 int pbft_durable_sync(struct pbft_durable *d)
 {
-	/* a compaction in progress has copied all live records by now, so free the old ones */
+	/*
+	 * If a compaction is in progress, it has appended its copies of all live records by now, so
+	 * the space of the old records can be freed.
+	 */
 	if (d->journal.mark)
 		return pbft_journal_reclaim(&d->journal);
 	return d->async ? 0 : pbft_journal_sync(&d->journal);
@@ -252,7 +255,10 @@ int pbft_durable_open(struct pbft_durable *d, const struct pbft_config *cfg,
 	return err == -EBADMSG ? reset_journal(d, nonce, why) : err;
 }
 
-/* The error message for a record that no replica with these settings can have written. */
+/*
+ * No replica with the settings @cfg can have written the journal record @rec. Return an error
+ * message that names the setting which has probably changed.
+ */
 static const char *record_mismatch(const struct pbft_config *cfg, const struct pbft_record *rec,
 				   u64 h)
 {
@@ -345,8 +351,9 @@ int pbft_durable_down(struct pbft_durable *d, bool remembers)
 		err = append_marker(d, PBFT_REC_REMEMBERS);
 	else if (!err && d->journal.version >= PBFT_JOURNAL_EARLY)
 		/*
-		 * Mark a clean shutdown, by a PBFT_REC_EARLY record with sequence number 0. It says
-		 * that all our votes are in the journal.
+		 * Mark a clean shutdown, which says that all our votes are in the journal. The mark
+		 * has no record type of its own: it is a PBFT_REC_EARLY record with sequence number
+		 * 0.
 		 */
 		err = append_marker(d, PBFT_REC_EARLY);
 	return err ? err : pbft_journal_sync(&d->journal);

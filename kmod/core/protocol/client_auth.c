@@ -21,8 +21,8 @@
 #define PROBATION_MAX	65536
 #define VIEWS_WAITED_MAX	2
 /*
- * Reset the count of view changes that a client has caused after EXPIRY_WINDOW * t_max without
- * another one.
+ * The count of the view changes that a client has caused is reset once the client has caused none
+ * for EXPIRY_WINDOW * t_max (the setting TimeoutMax).
  */
 #define EXPIRY_WINDOW	60
 
@@ -304,8 +304,9 @@ void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt)
 	if (cl->suspected) {
 		pbft_endorse_request(c, cl, session, t, &m->digest, pkt->head.sender);
 		/*
-		 * the request timer of a client that is suspected of bad MACs runs only while one
-		 * of its requests has enough ENDORSEs
+		 * This client is suspected of bad MACs, so its request timer may run only while
+		 * enough replicas have authenticated (ENDORSE) one of its requests. This ENDORSE
+		 * may have changed that, so update the timer.
 		 */
 		if (list_empty(&cl->wait_node) || !pbft_client_owed(c, cl))
 			pbft_client_wait(c, cl);

@@ -29,9 +29,9 @@ enum pbft_hello_verdict pbft_hello_check(struct pbft_hello_state *last,
 					 const struct pbft_hello *m, u64 now);
 
 /*
- * Build the HELLO-ACK, without its MAC, that refuses @m for the reason @why. This is the only
- * message that is sent to the source address of @m. An attacker who replays @m gets no more bytes
- * back than it sends.
+ * Build the HELLO-ACK, without its MAC, that refuses @m for the reason @why. The host sends it to
+ * the source address of @m, but does not record that address, so nothing else goes there. An
+ * attacker who replays @m with a forged source therefore gains no traffic amplification.
  */
 void pbft_hello_refuse(struct pbft_hello_ack *out, const struct pbft_wire_id *id,
 		       u32 self, const struct pbft_hello *m, enum pbft_hello_verdict why);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * LOGGED replies (see Documentation/internals/protocol.rst). A client that needs no result is
- * answered as soon as its request commits, before the application has seen it, because the client's
- * session position (committed_sessions.c) shows that the operation will execute.
+ * answered as soon as its request commits, before the application has seen it. The core can tell
+ * that the request will execute, because it tracks which request number is next in each client's
+ * session (committed_sessions.c).
  *
  * A replica may always omit a LOGGED reply. It then sends the normal reply after execution, which
  * the client counts towards the same quorum.
@@ -10,8 +11,9 @@
 #include "core/internal.h"
 
 /*
- * Wake the application once this many batches await execution, because READs may be blocked until
- * they have executed.
+ * If a batch's clients already have their LOGGED replies, nobody waits for its execution, and the
+ * application need not be woken at once. Wake it anyway when this many batches have accumulated,
+ * because READs may be blocked until they have executed.
  */
 #define GATHER_MAX	8u
 
@@ -115,8 +117,9 @@ void pbft_logged_resend(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * May we skip sending the result of request @it? We may if we have sent a LOGGED reply for it, or
- * if the client is so far ahead that it must have accepted the replies of other replicas.
+ * May we skip sending the result of request @it? We may if we have already confirmed its commit
+ * with a LOGGED reply. We also may if a request of this client that is more than a window later has
+ * committed, because the client must then have accepted other replicas' replies to @it.
  */
 static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batch_item *it, u64 seq)
 {
@@ -127,8 +130,9 @@ static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batc
 
 /*
  * Send the results of the executed batch @b. Skip clients that asked only for confirmation of the
- * commit (a LOGGED reply). Errors are always sent, because a client does not count an error as such
- * a confirmation, and may still need more replies.
+ * commit and already have it (a LOGGED reply). Errors are always sent, because a client cannot
+ * count an error and a LOGGED reply towards the same quorum. It may therefore need our error to
+ * match those of other replicas.
  */
 void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
 			  const struct pbft_result *res)

@@ -100,7 +100,10 @@ void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt);
 
 /* request.c, hello.c: messages from clients */
 void pbft_on_request(struct pbft_core *c, const struct pbft_packet *pkt);
-/* Queue a request for ordering. @authentic: its MAC is valid here, not only at f + 1 peers. */
+/*
+ * Queue a request for ordering. @authentic is true if we have verified its MAC ourselves, and false
+ * if we accept it only because f + 1 peers report it as authentic.
+ */
 void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf, const struct pbft_request *msg,
 		      u32 msg_len, bool relayed, bool authentic);
 void pbft_clients_relay_overdue(struct pbft_core *c);
@@ -119,8 +122,9 @@ void pbft_clients_expired(struct pbft_core *c, u64 timeout);
 
 /* reply.c: answers to clients */
 /*
- * How many bytes of a result should this replica send? All replicas send small results, but only
- * the designated replier sends a large one.
+ * Return how many bytes of a result of @len bytes this replica should send. All replicas send a
+ * small result. A large one is sent only by @replier, the replica that the client has chosen,
+ * unless that is PBFT_REPLIER_ALL.
  */
 u32 pbft_reply_wanted(const struct pbft_core *c, u8 replier, u32 len);
 /*

@@ -75,9 +75,9 @@ static void on_retransmit(struct pbft_core *c, struct pbft_client *cl,
 			  struct pbft_pending *p)
 {
 	/*
-	 * With the ReadOnly setting or in the crash-fault model, the client may need a reply from
-	 * every live replica. So ask the application whether it has a stored result for this
-	 * request.
+	 * With the ReadOnly setting or in the crash-fault model, a client needs matching replies
+	 * from a whole quorum, which may mean every live replica. So ask the application whether it
+	 * has a stored result for this request.
 	 */
 	if (c->cfg.read_only || c->cfg.crash_only)
 		pbft_read_owed(c, cl, p);
@@ -193,11 +193,12 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 /*
  * Evict the pending requests that @msg supersedes. Return: true if there is a slot for @msg.
  *
- * Normally a new session supersedes the requests of older ones. But a client that is suspected of
- * bad MACs (client_auth.c) may have sent its pending requests to us alone, and they may belong to a
- * newer session than @msg or have the same number. So @msg also supersedes those if f + 1 replicas
- * report @msg as authentic. While such a client has a request that the primary must order, none of
- * its requests is superseded.
+ * Normally a request of a new session supersedes those of older sessions. Two further rules apply
+ * to a client that is suspected of bad MACs (client_auth.c). First, it may have sent its pending
+ * requests to us alone, and they must not block a request that the other replicas have. So if f + 1
+ * replicas report @msg as authentic, @msg also supersedes requests of a newer session, or one with
+ * the same number. Second, nothing is superseded while the client has a pending request that the
+ * primary must order.
  */
 static bool make_slot(struct pbft_core *c, struct pbft_client *cl,
 		      const struct pbft_request *msg)
@@ -263,7 +264,8 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 		/* a duplicate: keep the first request with this number, even if this one differs */
 		c->cnt.requests_dup++;
 		/*
-		 * restart the client's request timer, if we stopped it after too many view changes
+		 * The client's request timer may have been stopped, because its requests caused too
+		 * many view changes (client_auth.c). If so, restart it.
 		 */
 		if (list_empty(&cl->wait_node))
 			pbft_client_wait(c, cl);

@@ -39,12 +39,14 @@ struct conn {
 	int proto;		/* RESP version: 2 or 3 */
 	bool readable, ended;	/* the socket may have input; the client has sent EOF */
 	bool quit;		/* close the connection once @out is written */
-	uint32_t turns;		/* reads left in this pass of the event loop */
+	/* How many more times this connection may read input in this pass of the event loop. */
+	uint32_t turns;
 	bool again;		/* @turns is used up, so continue in the next pass */
 
 	uint8_t in[RESP_LINE_MAX];
 	size_t in_len;
-	struct buf backlog;	/* commands held back because the client is not reading */
+	/* Commands that are not executed yet, because the client is not reading its replies. */
+	struct buf backlog;
 	size_t backlog_at;	/* bytes of @backlog already moved to @in */
 	bool overflow;		/* the backlog was too large, and has been discarded */
 	struct resp resp;
@@ -93,7 +95,10 @@ void conn_accept(struct gateway *f, int listener);
 void conn_event(struct conn *c, uint32_t events);
 /* Execute the commands that have arrived, and write the pending replies. */
 void conn_run(struct conn *c);
-/* Free the closed connections, and continue those that were interrupted for fairness. */
+/*
+ * Free the closed connections, and resume those that had used up their share of reads in the last
+ * pass of the event loop.
+ */
 void conn_sweep(struct gateway *f);
 void conn_close_all(struct gateway *f);
 

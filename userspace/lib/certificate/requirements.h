@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What a daemon tells the other members about itself: its service's version and its features. It is
- * sent in the digest field of a certificate of kind PBFT_REQUIREMENTS.
+ * What a daemon tells the other members about itself: its service's version and its features. The
+ * daemon publishes this as a signed certificate of kind PBFT_REQUIREMENTS, in the field that holds
+ * a digest in other certificates.
  */
 #ifndef PBFT_LIB_CERTIFICATE_REQUIREMENTS_H
 #define PBFT_LIB_CERTIFICATE_REQUIREMENTS_H

@@ -14,7 +14,10 @@ struct pbft_cipher_cache {
 	void *_Atomic cipher;
 };
 
-/* Return the cipher @name, which @cache keeps from then on, or NULL. Any thread may call this. */
+/*
+ * Return the cipher @name, or NULL on failure. The first call fetches it from libcrypto and stores
+ * it in @cache. Any thread may call this.
+ */
 static inline const EVP_CIPHER *pbft_cipher(struct pbft_cipher_cache *cache, const char *name)
 {
 	void *cached = atomic_load(&cache->cipher), *fetched;

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Encrypts the queries and answers of open clients. The salt is a MAC of the message and of random
- * bytes, and the key is a MAC of the salt. So no key encrypts two different messages, even if the
- * random bytes repeat, and the nonce can be zero. For domain separation, the inputs of these two
- * MACs and of an answer's own MAC all have different lengths.
+ * Encrypts the queries and answers of open clients. Each message has its own encryption key, which
+ * is a MAC of a salt that is sent with the message. The salt in turn is a MAC of the message and of
+ * random bytes. So no key encrypts two different messages, even if the random bytes repeat, and the
+ * nonce can be zero. For domain separation, the inputs of these two MACs and of an answer's own MAC
+ * all have different lengths.
  */
 #include <errno.h>
 #include <sys/random.h>

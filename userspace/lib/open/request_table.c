@@ -54,9 +54,9 @@ static void count(struct pbft_open_table *b, u64 time)
 }
 
 /*
- * Return the proof-of-work challenge for a new request. Its @since is the number that the table
- * will give to the next request. That is rounded down, so that voters issue the same challenge even
- * if some lag by a few batches.
+ * Return the proof-of-work challenge for a new request. The table numbers the requests that it
+ * admits, and the challenge's @since is the next such number. It is rounded down, so that voters
+ * issue the same challenge even if some lag by a few batches.
  */
 struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, u64 time)
 {
@@ -127,7 +127,8 @@ static void begin(struct pbft_open_table *b, u64 time)
 /*
  * Check request @r and, if it is acceptable, give it a slot in the table. The costly signature
  * check comes last, so that a client cannot make the replicas verify a signature without a proof of
- * work. A request counts towards the load even if its signature is invalid.
+ * work. Even a request with an invalid signature counts towards the load, which determines the
+ * difficulty of that proof.
  */
 int pbft_open_admit(struct pbft_open_table *b, const struct pbft_open_request *r, u32 len, u64 time,
 		    struct pbft_digest *id, u32 *place)

@@ -35,7 +35,7 @@ struct op {
 	u8 fields[];
 };
 
-/* A group of operations that was submitted to the struct pbft_client as a single operation. */
+/* A group of queued mvcc operations that was submitted to the struct pbft_client as one. */
 struct flight {
 	struct list_head node;		/* in m->sent */
 	struct pbft_mvcc *m;		/* NULL: the struct pbft_mvcc has been closed */

@@ -291,7 +291,10 @@ void pbft_app_peer_recv(struct pbft_app *app, u32 peer, const void *data,
 	check_store(app, pbft_generation_recv(&app->generation, peer, data, len, &done));
 	if (done)
 		return;
-	/* Send pending results first, because this message may complete a state transfer. */
+	/*
+	 * This message may complete a state transfer, which replaces the state. So first send the
+	 * pending results of the batches that were executed on the old state.
+	 */
 	pbft_app_flush(app);
 	now = now_ns();
 	if (failed(app) || pbft_delay_recv(&app->wait, app->backend, now, data, len))

@@ -29,7 +29,10 @@ struct pbft_failure_vote {
 	bool crashed;
 	/* We have told the peers that our service fails at this operation. */
 	bool reported;
-	/* Our vote to skip the failing operation is on disk, and is final. */
+	/*
+	 * Our vote to skip the failing operation is on disk and binds us, even after a restart. It
+	 * is withdrawn only if the other replicas turn out to have executed the operation.
+	 */
 	bool bound;
 	/*
 	 * The cluster has got past the batch at which our service fails: a correct peer had a
@@ -44,14 +47,17 @@ struct pbft_failure_vote {
 /* Set st->withheld to the operation, if any, that we voted to skip in an earlier run. */
 int pbft_failure_votes_load(struct pbft_node_config *p, struct pbft_store *st);
 /*
- * Start the agreement on skipping the operation @at. This replica may already have executed and
- * answered the batches up to @executed.
+ * Start the agreement on skipping the operation @at, at which our service has failed. A previous
+ * run of this daemon may have executed and answered the batches up to @executed.
  */
 int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config *p,
 			    struct pbft_backend *b, const struct pbft_failed *at, u64 executed);
 /* Exchange votes with the peers. Call every few ms. Return an enum pbft_failure_outcome. */
 int pbft_failure_vote_tick(struct pbft_failure_vote *v, u64 now);
-/* Free @v and withdraw our non-binding failure report. A vote that we have cast stays on disk. */
+/*
+ * Free @v, and stop telling the peers that our service fails at the operation. If we have also
+ * voted to skip the operation, that vote stays on disk.
+ */
 void pbft_failure_vote_end(struct pbft_failure_vote *v);
 
 #endif /* PBFT_PBFTD_MEMBERSHIP_FAILURE_VOTE_H */

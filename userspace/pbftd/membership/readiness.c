@@ -13,7 +13,7 @@
 #define ASK_EVERY	(200 * NSEC_PER_MSEC)
 /* A new Timeout setting must be at least MARGIN times our lowest measured request latency. */
 #define MARGIN		4
-/* Lowest TimeoutMax allowed, because a process may wait this long for a CPU. */
+/* Lowest TimeoutMax setting allowed, because scheduling alone may delay a process this long. */
 #define TIMEOUT_MAX_MIN	(100 * NSEC_PER_MSEC)
 #define TIMEOUT_LONG	(60 * NSEC_PER_SEC)
 /* Tolerance in comparing clocks, because a voter's published clock reading may be this old. */
@@ -242,9 +242,10 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 		return not_ready(p, "this machine's clock differs from the voters' by %llu s, which is more than ClockSkew in the cluster file allows",
 				 (unsigned long long)(clock_error / NSEC_PER_SEC));
 	/*
-	 * The voters' fresh clock readings agree with our clock. If the check fails once their
-	 * older readings are included, wait, because those may merely be out of date. A voter
-	 * publishes a fresh reading only after it has executed the membership change.
+	 * The check above used only the voters' clock readings that are known to be current. Repeat
+	 * it with all readings. If it fails now, the added readings may merely be old, so wait for
+	 * new ones instead of blaming our clock. A voter publishes a new reading only after it has
+	 * executed the membership change.
 	 */
 	if (clock_is_off(r, v, r->answered, next->cfg.clock_skew))
 		return not_ready(p, "too few voters have reported their current time");

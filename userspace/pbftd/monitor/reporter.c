@@ -121,8 +121,9 @@ static void receive_standby_report(struct pbft_reporter *r, const struct pbft_ce
 		struct pbft_daemon_report *old = &r->reports->of[id].report, report;
 
 		/*
-		 * A hung daemon's listener still serves its last report, so only a new clock
-		 * reading counts as a sign of life.
+		 * A standby's TCP listener is a separate thread, which keeps serving the last
+		 * report even if the daemon hangs. So a report counts as a sign of life only if its
+		 * timestamp has changed.
 		 */
 		from_hex(&report, sizeof(report), s->text);
 		if (report.clock != old->clock)
@@ -283,8 +284,8 @@ static bool receive(void *arg, u32 peer, const void *data, u32 len)
 
 /*
  * Log when the replicas' state digests differ so that no quorum agrees. The protocol does not
- * detect this, because no replica then receives a checkpoint certificate that contradicts its
- * state.
+ * detect this: a replica learns that its state is wrong from a checkpoint certificate with another
+ * digest, and without a quorum there is no certificate.
  */
 static void log_split(struct pbft_reporter *r, u64 now, u64 interval)
 {

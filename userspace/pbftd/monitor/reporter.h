@@ -39,7 +39,7 @@ struct pbft_reporter {
 	struct pbft_cert_fetch tcp;
 	u64 connecting_since;	/* when the running TCP check of the peers began, or 0 */
 	u64 no_tcp;		/* peers that the last TCP check did not reach */
-	/* @no_tcp is valid, because a TCP check has finished since pbftctl doctor connected. */
+	/* A TCP check has finished since pbftctl doctor connected, so @no_tcp is valid. */
 	bool tcp_checked;
 	u64 tcp_suspect, tcp_logged;
 	/*

@@ -59,8 +59,9 @@ static const char *const refused_calls[] = {
 
 static const struct rule rules[] = {
 	/*
-	 * Allow stream socket pairs for event loops, but no datagram ones, which can send to any
-	 * path.
+	 * These rules list what is refused. Refuse datagram socket pairs, because such a socket can
+	 * send to any Unix socket by its path. Stream pairs stay allowed, because event loops need
+	 * them.
 	 */
 	{ "socketpair", { BITS(1, 0xf, SOCK_RDM) } },
 	{ "socketpair", { BITS(1, 0xf, SOCK_DGRAM) } },
@@ -70,7 +71,8 @@ static const struct rule rules[] = {
 	 */
 	{ "socketcall", { IS(0, SYS_SOCKETPAIR), IS_NOT(1, 0) } },
 	/*
-	 * Landlock treats neither of these open modes as a write, yet both can truncate the file.
+	 * Refuse O_RDONLY with O_TRUNC, and the access mode 3 (O_ACCMODE). Landlock treats neither
+	 * as a write, yet both can truncate the file.
 	 */
 	{ "open", { BITS(1, O_ACCMODE | O_TRUNC, O_RDONLY | O_TRUNC) } },
 	{ "open", { BITS(1, O_ACCMODE, O_ACCMODE) } },
@@ -148,7 +150,7 @@ static int filter_load(struct filter *f)
 
 /*
  * Add the rule @r to the filter. Skip a system call whose name this libseccomp does not know,
- * because limit_to_known() blocks all such calls.
+ * because the other filter, from limit_to_known(), blocks all such calls.
  */
 static void add(struct filter *f, u32 action, const struct rule *r)
 {

@@ -40,7 +40,10 @@ static int reply_field(struct redis *r, const struct field *f)
 			   redis_reply_nil(r);
 }
 
-/* Write the field @f of the hash @k. The caller must have called redis_begin() on @k. */
+/*
+ * Write the field @f of the hash @k. The caller must have called redis_begin(), which initializes
+ * @k if it does not exist.
+ */
 static int store_field(struct redis *r, struct redis_key *k, const struct field *f,
 		       const void *value, u32 len)
 {

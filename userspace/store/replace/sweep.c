@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Removes records with corrupted keys before the pages of a damaged database are replaced. The page
- * index does not list such records, so replacing pages would not remove them. They can make LMDB's
- * ordered search miss other records, so the sweep only moves its cursors sequentially.
+ * index does not list such records, so replacing pages would not remove them. A corrupted key may
+ * be out of order and make LMDB's search by key miss other records, so the sweep steps through each
+ * table with a cursor instead of seeking.
  */
 #include <errno.h>
 #include "store/store.h"

@@ -33,7 +33,10 @@ static bool encoded(const struct tool *t, int len)
 
 struct answer {
 	void *data;
-	/* Set if only an mvcc request can return this large result. No error was printed. */
+	/*
+	 * The result is too large for the key-value encoding, so the caller must ask again with an
+	 * mvcc request. No error was printed.
+	 */
 	bool needs_mvcc;
 	u8 code;		/* enum pbft_kv_code */
 	struct pbft_kv_reader rest;
@@ -287,8 +290,9 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 			return EXIT_USAGE;
 		good = ask(t, len, &a);
 		/*
-		 * Switch from LIST to mvcc requests in two cases: a record is too large for LIST,
-		 * or we are dumping the service mvcc, whose leases LIST does not show.
+		 * Switch from the key-value operation LIST to mvcc requests in two cases: a record
+		 * is too large for LIST, or we are dumping a cluster that runs the service mvcc,
+		 * because LIST does not show the keys' leases.
 		 */
 		if (a.needs_mvcc || (good && values && !last_len && runs_mvcc(t, t->timeout))) {
 			free(a.data);

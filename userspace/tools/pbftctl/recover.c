@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl recover: have the daemon of an instance take new keys, check its state
- * and repair it; wait for the end and print what it found.
+ * pbftctl recover: starts a proactive recovery, in which an instance's daemon takes new keys and
+ * checks and repairs its state. The command waits for that to finish, and prints the outcome.
  */
 #include <stdio.h>
 

@@ -90,8 +90,9 @@ static u32 diff(const struct pbft_cluster *old, const struct pbft_cluster *new)
 }
 
 /*
- * Replace the host names in @c by addresses, because the module knows only those. If the replica's
- * listening address differs from its Endpoint, keep the listening address.
+ * Replace the host names in @c by addresses, because the module knows only addresses. For this
+ * replica itself, keep the address on which it listens now if @keep_listen is set, if its Endpoint
+ * is a host name, or if it listens on a wildcard address.
  */
 static void to_addresses(const struct command *cmd, struct pbft_cluster *c,
 			 const struct pbft_nl_instance *in, bool keep_listen)

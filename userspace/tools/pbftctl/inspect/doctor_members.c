@@ -4,8 +4,8 @@
 
 #define LOSS_PERCENT	3
 /*
- * How far the clock in a standby's report may differ from ours, beyond the PBFT_OVERDUE that is
- * allowed for the report's age.
+ * How far the timestamp in a standby's report may differ from our clock. This is in addition to
+ * PBFT_OVERDUE, the age that the report may have.
  */
 #define CLOCK_SLACK	(5 * NSEC_PER_SEC)
 
@@ -76,7 +76,7 @@ static void check_tcp(struct doctor *d)
 	const u64 checked = daemons_with(d, PBFT_DF_TCP_CHECKED);
 	const u64 pending = daemons_with(d, PBFT_DF_ADMINS) & voters_of(d) & ~checked;
 
-	/* Check only members whose daemons have reported. A missing daemon is another finding. */
+	/* Check only members whose daemons have reported. Another check reports missing daemons. */
 	for_each_replica(id, d->reported) {
 		const u64 from = REPORTERS_OF(d, checked, no_tcp, id);
 

@@ -118,8 +118,8 @@ static int check_options(const struct join *j)
 
 /*
  * Check the files that an earlier join has installed. If they belong to this cluster, they will not
- * be overwritten, because the daemon may have replaced the bundle's key in a later epoch. Files of
- * another cluster are an error.
+ * be overwritten from the bundle, because a later epoch may have given the replica a newer key than
+ * the bundle has. Files of another cluster are an error.
  */
 static int check_files(struct join *j)
 {
