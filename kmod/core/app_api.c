@@ -12,7 +12,10 @@ static int check_bind(struct pbft_core *c, const struct pbft_log_head *head)
 
 	if (c->bound)
 		return -EEXIST;
-	/* in a new cluster the application cannot be ahead of the log */
+	/*
+	 * A replica of a new cluster (genesis) has seen its whole history, so an application that
+	 * is ahead of it must hold the state of an earlier run.
+	 */
 	if (c->cfg.genesis && head->seq > max(c->last_committed, c->fetch.seq))
 		return -ESTALE;
 	if (!head->seq && !pbft_digest_eq(&head->chain, &zero))

@@ -42,7 +42,8 @@ struct pbft_config {
 	bool genesis;		/* the cluster has never run, so no earlier votes exist */
 	bool restore;		/* the host will replay its journal by pbft_restore() */
 	bool journal;		/* emit PBFT_OUT_PERSIST records; on by default */
-	bool early;		/* votes may be sent before they are durable: early_vote.c */
+	/* Votes may be sent before their journal records are durable: protocol/early_vote.c. */
+	bool early;
 	/*
 	 * Seed of the nonces in our queries to peers. It must be unpredictable, so that replies to
 	 * queries from before a restart are rejected.
@@ -61,8 +62,9 @@ struct pbft_config {
 	/* A batch's timestamp may differ from our clock by this many ns; 0: no limit. */
 	u64 clock_skew;
 	/*
-	 * 1 enables the read-only optimization: READs are answered without ordering, and so clients
-	 * wait for a quorum of replies to every operation.
+	 * 1 enables the read-only optimization: READs are answered without ordering. To keep reads
+	 * linearizable, clients then wait for a quorum of replies to every operation, not only
+	 * f + 1.
 	 */
 	u32 read_only;
 	/*
@@ -142,7 +144,11 @@ struct pbft_record {
 	u64 view;
 	struct pbft_log_head head;
 	struct pbft_digest digest;
-	struct pbft_buf *buf;	/* PRE_PREPARED: the BATCH; otherwise as in pbft_out */
+	/*
+	 * For PBFT_REC_PRE_PREPARED the batch, encoded as a BATCH message. For other records the
+	 * same as pbft_out.buf.
+	 */
+	struct pbft_buf *buf;
 };
 
 /**
@@ -195,7 +201,10 @@ void pbft_persist_all(struct pbft_core *core);
 
 /* The results of the host's MAC checks on one message. */
 struct pbft_verdict {
-	/* Bit i is set if inner message i (pbft_inner_first()) has a valid MAC for this replica. */
+	/*
+	 * Bit i is set if the i-th request embedded in the message (see pbft_inner_first()) has a
+	 * valid MAC for this replica. In a RELAY, bit 0 is for the forwarded message.
+	 */
 	DECLARE_BITMAP(inner_ok, PBFT_BATCH_MAX);
 };
 
@@ -344,8 +353,8 @@ void pbft_allow_logged(struct pbft_core *core, u64 room);
 bool pbft_app_awaited(const struct pbft_core *core);
 
 /*
- * Return the most batches by which LOGGED replies may run ahead of execution, for a log window of
- * @l. Such a reply tells a client that its request is committed, before it executes.
+ * A LOGGED reply tells a client that its request is committed, before the request executes. Return
+ * how many batches such replies may be ahead of execution, for a log window of @l.
  */
 static inline u32 pbft_logged_lead(u32 l)
 {
@@ -413,7 +422,10 @@ struct pbft_read_answer {
 };
 
 void pbft_out_read(const struct pbft_out *out, struct pbft_read *read);
-/* May a READ be answered from the application's state after batch @seq? */
+/*
+ * May a READ be answered now from the application's state after batch @seq? Only if clients cannot
+ * have seen a newer state: see protocol/read.c.
+ */
 bool pbft_reads_from(const struct pbft_core *core, u64 seq);
 
 /**
@@ -477,7 +489,8 @@ enum pbft_persist {
 	/* A batch became prepared (the paper's set P): head.seq, view, digest. */
 	PBFT_REC_PREPARED,
 	PBFT_REC_VIEW_CHANGE,	/* we began a change to @view; buf: our VIEW-CHANGE or NULL */
-	PBFT_REC_NEW_VIEW,	/* we entered @view; buf: the NEW-VIEW, or a RELAY of it */
+	/* We entered @view. @buf is the NEW-VIEW, or the RELAY in which a peer forwarded it. */
+	PBFT_REC_NEW_VIEW,
 	PBFT_REC_CHECKPOINT,	/* we took a checkpoint at @head, with state digest @digest */
 	/* A view or epoch starts from checkpoint (head.seq, digest), whose state we do not have. */
 	PBFT_REC_BASE,
@@ -512,7 +525,8 @@ enum pbft_event {
 	PBFT_EV_SYNCED,		/* the state transfer to head.seq has finished */
 	PBFT_EV_RECOVERED,	/* the replica had lost its state, and now votes again */
 	PBFT_EV_EVIDENCE,	/* replica @client has sent contradictory messages */
-	PBFT_EV_FORGOT,		/* rollback: peers saw votes that the journal lacks */
+	/* Our journal is outdated: peers have seen votes of ours that it lacks. */
+	PBFT_EV_FORGOT,
 	PBFT_EV_STOPPED,	/* the replica has stopped; pbft_status.reason says why */
 	PBFT_EV_DIFFERS,	/* a setting of replica @client differs: pbft_differs() */
 	PBFT_EV_MAX
@@ -592,7 +606,8 @@ struct pbft_counters {
 	u64 checkpoints;	/* checkpoints that this replica took */
 	u64 stable;
 	u64 fetches;		/* FETCH messages sent for missing batches */
-	u64 proofs;		/* batches committed because f + 1 peers sent COMMITTED */
+	/* Batches that we learned were committed from the COMMITTED messages of f + 1 peers. */
+	u64 proofs;
 	u64 state_fetches;
 	u64 evidence;
 	u64 out_dropped;	/* messages not sent: no memory, or the outbox was full */
@@ -603,7 +618,8 @@ struct pbft_counters {
 	u64 clock_refused;	/* PRE-PREPAREs refused for a timestamp too far from our clock */
 	u64 reads;		/* READs answered from the current state, without ordering */
 	u64 reads_refused;	/* READs that the client must resubmit for ordering */
-	u64 reads_dropped;	/* READs over the client's limit, or with a full outbox */
+	/* READs dropped because the client had too many pending, or the outbox was full. */
+	u64 reads_dropped;
 	/*
 	 * Replies built from a result that the application had stored, because our reply cache
 	 * lacked it.

@@ -21,14 +21,16 @@ enum pbft_trigger {
 	 * vote again.
 	 */
 	PBFT_TRIGGER_ESTIMATE,
-	PBFT_TRIGGER_REQUEST,	/* a client request or an ENDORSE arrived */
+	/* A client request arrived, or an ENDORSE, by which a peer vouches for a request's MAC. */
+	PBFT_TRIGGER_REQUEST,
 	PBFT_TRIGGER_HELD,		/* a waiting PRE-PREPARE may have become acceptable */
 	PBFT_TRIGGER_ENTRY,	/* a PREPARE arrived for a batch that the NEW-VIEW lists */
 	PBFT_TRIGGER_BATCH,	/* a batch that we were fetching has arrived */
 	PBFT_TRIGGER_WANT,		/* a batch is missing and must be fetched */
 	PBFT_TRIGGER_PREPARED,	/* a batch is prepared and may execute tentatively */
-	PBFT_TRIGGER_COMMITTED,	/* a digest is committed, or its batch arrived */
-	/* A request committed whose client wants a reply before execution. */
+	/* A slot has committed, or the missing batch of a committed slot has arrived. */
+	PBFT_TRIGGER_COMMITTED,
+	/* A request has committed, and its client wants a (LOGGED) reply before it executes. */
 	PBFT_TRIGGER_LOGGED_OP,
 	PBFT_TRIGGER_EXECUTED,	/* the application executed a batch */
 	PBFT_TRIGGER_APPLICATION,	/* an application bound, or installed a state */

@@ -112,9 +112,10 @@ void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed)
 int pbft_daemon_init(struct pbft_instance *inst)
 {
 	/*
-	 * Size the daemon's queue for the worst case. The core emits no batch beyond its window,
-	 * but a state transfer may move the window once while the daemon is slow, and the queue
-	 * also holds PBFT_OUT_SNAPSHOT and PBFT_OUT_DISCARD between the batches.
+	 * Size the daemon's queue for the worst case. The core emits at most one log window (L) of
+	 * batches that the daemon has not executed. A state transfer may move the window once while
+	 * the daemon is slow, which doubles that. The queue also holds PBFT_OUT_SNAPSHOT and
+	 * PBFT_OUT_DISCARD between the batches.
 	 */
 	u32 places = roundup_pow_of_two(4 * inst->conf.core.l + 64);
 	struct pbft_daemon *d = &inst->daemon;

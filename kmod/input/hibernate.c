@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Hibernation. Resuming restores the memory as it was when the image was made, so the replica must
- * not vote after that point. From before the image is made until after resume, its core gets no
- * messages and no timer calls, and its journal is flushed before the journal's work item freezes.
+ * Hibernation. Resuming restores the memory as it was when the image was made, so the replica would
+ * forget any vote that it cast after that point. From before the image is made until after resume,
+ * its core therefore gets no messages and no timer calls. Its journal is flushed before the
+ * journal's work item freezes.
+ *
  * The image may not be the replica's latest state, so the replica asks its peers whether it was
- * rolled back, as after a restart. That check already starts before the image is made, because
- * daemons wake up before the module is notified.
+ * rolled back, as after a restart. That check already starts before the image is made, because on
+ * resume the daemons run again before the module is notified.
  */
 #include <linux/ktime.h>
 #include <linux/suspend.h>

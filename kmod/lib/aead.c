@@ -17,7 +17,7 @@
 #ifdef CONFIG_X86
 #include <asm/simd.h>
 #else
-#define may_use_simd()	false	/* only x86 keys have a SIMD transform */
+#define may_use_simd()	false	/* only on x86 does a key get a SIMD transform */
 #endif
 #include "aead.h"
 #include "instance.h"

@@ -21,7 +21,10 @@
 #include <crypto/algapi.h>
 #endif
 
-/* Distributions may omit the Curve25519 library. Only raw pairwise keys work then. */
+/*
+ * Distributions may omit the Curve25519 library. The module then cannot derive keys from key pairs,
+ * and userspace must supply each pairwise key directly (raw keys).
+ */
 #if IS_REACHABLE(CONFIG_CRYPTO_LIB_CURVE25519)
 #define HAVE_CURVE25519 1
 #include <crypto/curve25519.h>

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The reserve for large messages. core/base/mem.h declares pbft_alloc() and pbft_free(). */
+/*
+ * Spare memory blocks for large messages that cannot be allocated in atomic context. They are used
+ * through pbft_alloc() and pbft_free(), which core/base/mem.h declares.
+ */
 #ifndef PBFT_LIB_RESERVE_H
 #define PBFT_LIB_RESERVE_H
 

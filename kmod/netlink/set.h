@@ -10,7 +10,8 @@
 struct pbft_change {
 	struct pbft_peer *peer;
 	union pbft_addr addr;
-	struct pbft_key *tx, *rx;	/* new raw keys to install, or NULL */
+	/* New keys that the message supplies directly (raw keys), or NULL. */
+	struct pbft_key *tx, *rx;
 };
 
 struct pbft_setup {

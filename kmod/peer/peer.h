@@ -68,7 +68,10 @@ struct pbft_peer {
 	 */
 	unsigned long learn_after;
 
-	bool derived;		/* keys are derived from @shared; otherwise they are raw */
+	/*
+	 * The keys are derived from @shared. Otherwise they are raw keys, which netlink supplied.
+	 */
+	bool derived;
 	u8 public_key[PBFT_KEY_LEN];	/* valid if @derived */
 	u8 shared[PBFT_KEY_LEN];
 
@@ -78,8 +81,8 @@ struct pbft_peer {
 	struct pbft_reasm *reasm;	/* allocated with the first fragment */
 	struct dst_cache dst;	/* cached route; per CPU, so used with bottom halves off */
 
-	atomic_t queued, queued_bytes;	/* its messages waiting in inst->queue */
-	atomic_t daemon_queued;	/* its datagrams waiting for our daemon */
+	atomic_t queued, queued_bytes;	/* this peer's messages that wait in inst->queue */
+	atomic_t daemon_queued;	/* datagrams from this peer's daemon that wait for ours */
 	struct pbft_peer_stats stats;
 };
 

@@ -13,7 +13,10 @@
 /* Minimum interval between attempts to derive an unexpected key generation of one peer. */
 #define LEARN_INTERVAL	(HZ / 5)
 
-/* May we accept key generation @id from @peer? Only a newer one, except in its first message. */
+/*
+ * May we switch to key generation @id for messages from @peer? Only if it is newer than the current
+ * one. With derived keys, the peer's first message may have any generation.
+ */
 static bool may_advance(const struct pbft_peer *peer, u8 id)
 {
 	return (peer->derived && !READ_ONCE(peer->rx_known)) ||

@@ -12,10 +12,10 @@
 #define PBFT_LIMIT_MAGIC	"\0pbftlm\1"
 
 /*
- * A lowered size limit takes effect this many batches after the deciding vote. A LOGGED reply
- * promises a client that its operation will execute, and so that the store has space for it. Such a
- * promise may cover batches up to 1/8 of the largest log window (1024) ahead, and the delay keeps
- * it valid.
+ * A lowered size limit takes effect this many batches after the deciding vote. A LOGGED reply,
+ * which is sent before an operation executes, promises the client that it will execute, and so that
+ * the store has space for it. Such replies may be ahead of execution by 1/8 of the log window,
+ * which is at most 1024 batches. The delay keeps those promises valid.
  */
 #define PBFT_LIMIT_DELAY	(1024 / 8 + 2)
 
@@ -46,8 +46,8 @@ struct pbft_limit {
 };
 
 /*
- * Return the largest size in @vote[] that all but f voters allow, or 0. A voter that has not voted
- * counts as allowing any size, or no size at all if it is in the bitmap @absent.
+ * Return the largest size in @vote[] that all but f voters allow, or 0. A voter allows any size up
+ * to its vote. One that has not voted allows every size. A voter in the bitmap @absent allows none.
  */
 u64 pbft_limit_allowed(const struct pbft_voters *v, const u64 *vote, u64 absent);
 

@@ -35,7 +35,10 @@ struct conn {
 
 struct pbft_open_client {
 	const struct pbft_cluster *cluster;
-	/* NULL until the first epoch change. Then it equals @cluster, and we must free it. */
+	/*
+	 * The cluster of a later epoch, which we own and must free; @cluster then points to it too.
+	 * NULL while we still use the caller's cluster.
+	 */
 	struct pbft_cluster *later;
 	struct pbft_cert_fetch epoch_cert;
 	u64 cert_at;

@@ -15,9 +15,10 @@
 #define CLOCK_END	(1ull << 62)
 
 /*
- * A session number is the wall clock plus one of these offsets. Each retry reads the clock again
- * and uses the next offset. The first retry still adds 0: if the competing session came from a
- * clock that is only slightly ahead, ours has passed it during the round trip.
+ * A session number is the wall clock plus one of these offsets. If the replicas already know a
+ * higher number, the client retries with a fresh clock reading and the next offset. The first retry
+ * still adds 0: if the higher number came from a clock that is only slightly ahead, ours has passed
+ * it during the round trip.
  */
 static const u64 ahead[] = {
 	0, 0, 1ull << 36, 1ull << 40, 1ull << 44, 1ull << 48, 1ull << 52, 1ull << 56,

@@ -33,7 +33,8 @@
 #define SHARED_RX	64
 #define SHARED_TX	256
 
-#define OWNERS		256	/* concurrent fragmented messages per replica */
+/* Most fragmented replies per replica for which we remember the receiving client. */
+#define OWNERS		256
 
 /* ---- opening and closing --------------------------------------------- */
 
@@ -339,8 +340,9 @@ void pbft_transport_detach(struct pbft_client *c)
 	list_del(&c->entry);
 	list_del_init(&c->active);
 	/*
-	 * After fork(), both processes share the file lock that reserves our sub-client id. So
-	 * release it only if this process opened the transport and no other has taken it over.
+	 * A process that shares a client key with others reserves its (sub-client) id by a file
+	 * lock. After fork(), parent and child share that lock. So release it only if this process
+	 * opened the transport, and no other process has used the transport since we last did.
 	 */
 	if (!--t->count && t->closing)
 		free_transport(t);

@@ -12,7 +12,8 @@
 #define POLL_MS		10
 #define ASK_INTERVAL	(250 * NSEC_PER_MSEC)
 #define LOG_INTERVAL	(2 * NSEC_PER_SEC)
-#define UNKNOWN		'-'	/* placeholder in the list for a voter's unknown nonce */
+/* Fills the entry in first_start.list of a voter whose nonce is unknown. */
+#define UNKNOWN		'-'
 
 struct first_start {
 	struct pbft_node_config *p;
@@ -20,7 +21,10 @@ struct first_start {
 	char nonce[PBFT_JOIN_NONCE_LEN];
 	char list[PBFT_N_MAX * PBFT_JOIN_NONCE_LEN + 1];
 	bool changed;		/* @list has changed since it was last published */
-	u64 confirmed;		/* bitmap of the voters whose lists have our nonce */
+	/*
+	 * Bitmap of the voters that have confirmed our join, by publishing a list with our nonce.
+	 */
+	u64 confirmed;
 	struct pbft_cert_fetch ask;
 };
 
@@ -45,9 +49,12 @@ static bool is_ours(const struct first_start *f, const char *list)
 }
 
 /*
- * Merge a peer's list of nonces, one from each voter's pbftctl join, into our list. If the peer
- * lists a different nonce for us, this replica has joined before and lost its disk. In that case
- * copy all the peer's entries, so that we can detect a second join of other replicas too.
+ * Each pbftctl join creates a nonce, and each voter publishes the first nonce that it has seen from
+ * every voter (first_start.h). Process such a list @s from a peer, and record the peer's own nonce.
+ *
+ * If the peer lists a different nonce for us, this replica has joined before and lost its disk. In
+ * that case record the peer's entries for all voters, so that we can detect a second join of other
+ * replicas too.
  */
 static void receive_list(struct first_start *f, const struct pbft_cert *s)
 {

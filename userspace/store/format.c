@@ -9,8 +9,9 @@
 #include "sums.h"
 
 /*
- * Once the cluster version is 1, mark the database so that earlier releases refuse to open it. They
- * would wrongly execute requests that carry several operations.
+ * Cluster version 1 (apply/cluster_version.h) allows requests that carry several operations.
+ * Earlier releases would execute those wrongly, so mark the database so that they refuse to open
+ * it.
  */
 static int mark_versioned(struct pbft_store *st)
 {

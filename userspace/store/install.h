@@ -19,7 +19,10 @@ struct pbft_install {
 	bool partial;
 };
 
-/* As pbft_store_staged(), but in @txn. If @txn is read-only, *@data is valid until it ends. */
+/*
+ * Get a page that was fetched but is not installed yet, like pbft_store_staged() but in @txn. If
+ * @txn is read-only, *@data is valid until it ends.
+ */
 int pbft_store_staged_in(struct pbft_store *st, MDB_txn *txn, u32 page, const u8 **data);
 
 /* Replace the pages of keys that are set in in->pages with the fetched ones (merge.c). */

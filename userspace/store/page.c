@@ -83,8 +83,9 @@ static void session_sum_done(const struct session_sum *s, struct pbft_digest *ou
 /* ---- computing digests from the database ------------------------------------------- */
 
 /*
- * Move @cur to the reply with @key, and return true if it exists. A client's replies are adjacent,
- * so MDB_NEXT finds the next one unless the slot number, key[4], has wrapped to 0.
+ * Move @cur to the stored reply with @key, and return true if it exists. The key is the client id
+ * followed by a slot number, key[4]. Unless this is the @first reply or the slot number has wrapped
+ * to 0, the reply directly follows the previous one, so MDB_NEXT finds it without a search.
  */
 static bool step_to(MDB_cursor *cur, u8 key[5], bool first, MDB_val *val)
 {
@@ -211,7 +212,10 @@ static int sum_entry(struct pbft_store *st, const struct pbft_view *v,
 	return 0;
 }
 
-/* Compute the Merkle tree node of @page. Use state format 2 if @summed, even if @v has format 1. */
+/*
+ * Compute the Merkle tree node of @page as the view @v sees it. If @summed, compute it as in state
+ * format 2, from a homomorphic hash (sums.h), even if @v has format 1.
+ */
 static int compute(struct pbft_store *st, const struct pbft_view *v, u32 page, bool summed,
 		   struct pbft_tree_node *out)
 {

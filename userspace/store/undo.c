@@ -226,7 +226,10 @@ int pbft_undo_checkpoint(struct pbft_store *st, u64 oldest)
 		return prune(st, oldest);
 	if (pos->seq >= st->head.seq)
 		pbft_undo_stop(st);
-	/* Write the log head first, because it must be part of the snapshot that starts below. */
+	/*
+	 * Write the position of the last batch (st->head) first, because it must be part of the
+	 * snapshot that starts below.
+	 */
 	err = pbft_store_write_head(st);
 	if (!err)
 		err = pos->on ? pbft_undo_flush(st) ?: prune(st, oldest) :

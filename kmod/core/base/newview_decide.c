@@ -44,9 +44,9 @@ static const struct pbft_vc_pq *find_q(const struct pbft_view_change *vc,
  * Return a view v such that, according to this VIEW-CHANGE, nothing committed at @seq before v.
  * Return -1 if it implies no such view.
  *
- * If its sender has pre-prepared two digests at @seq, v is the view of the older one. If its sender
- * lost its votes of some view in a crash (struct pbft_vc_lost), v is that view. If both apply, the
- * later view is returned.
+ * If its sender has pre-prepared different digests at @seq, v is the view of the second newest. If
+ * its sender lost its votes of some view in a crash (struct pbft_vc_lost), v is that view. If both
+ * apply, the later view is returned. See protocol.rst, "What a replica remembers".
  */
 static s64 alt_view(const struct pbft_view_change *vc, u64 seq)
 {
@@ -178,10 +178,12 @@ static u64 member(const struct pbft_vcset *s, u32 i)
  * The replicas in @hold list the same digest for checkpoint @seq. Do the VIEW-CHANGEs in @s prove
  * that this digest is the stable one?
  *
- * Only senders whose low water mark equals @seq know the stable digest. A sender with a lower mark
- * may list the digest of a damaged state. Older releases may omit the digest at their own mark. So
- * if no sender with its mark at @seq lists a digest for @seq, it is enough that the marks of f + 1
- * senders have reached @seq.
+ * Only senders whose low water mark equals @seq know the stable digest, whereas a sender with a
+ * lower mark may list the digest of a damaged state. So f + 1 replicas in @hold must have their
+ * mark at @seq.
+ *
+ * Older releases may omit the digest at their own mark. So if no sender with its mark at @seq lists
+ * a digest for @seq, it is enough that the marks of f + 1 senders have reached @seq.
  */
 static bool base_stable(const struct pbft_vcset *s, u64 seq, u64 hold)
 {
@@ -200,8 +202,10 @@ static bool base_stable(const struct pbft_vcset *s, u64 seq, u64 hold)
 }
 
 /*
- * May the new view start from checkpoint (@seq, @d)? No replica votes below that checkpoint again,
- * so its state must survive any f faults: either f + 1 replicas list it, or it is stable.
+ * May the new view start from checkpoint (@seq, @d)? As in the paper, a quorum must have its low
+ * water mark at or below @seq, and at least one correct replica must list the checkpoint. No
+ * replica votes below it again, so its state must also survive any f faults: either f + 1 replicas
+ * list it, or it is stable.
  */
 static bool base_ok(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d)

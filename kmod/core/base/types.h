@@ -41,7 +41,8 @@
 /* Largest message before fragmentation, header to trailer, in bytes. */
 #define PBFT_MSG_MAX		(1024 * 1024)
 
-#define PBFT_Q_RING		4	/* pre-prepared digests remembered per sequence number */
+/* Size of a slot's set Q: the most digests remembered as pre-prepared at one sequence number. */
+#define PBFT_Q_RING		4
 
 struct pbft_digest {
 	u8 b[PBFT_DIGEST_LEN];

@@ -27,9 +27,10 @@
 /* ---- sending votes before they are durable -------------------------------- */
 
 /*
- * May our vote for batch @b be sent before its journal record is durable? Never for sequence
- * numbers that the NEW-VIEW decides, and never for a batch with a request that only other replicas
- * have authenticated.
+ * May our vote for batch @b be sent before its journal record is durable? Not if early votes are
+ * disabled, or if more than f peers do not support them. Never for sequence numbers that the
+ * NEW-VIEW decides, and never for a batch with a request that only other replicas have
+ * authenticated.
  */
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 {
@@ -70,9 +71,10 @@ static u64 allowed_after(struct pbft_core *c, u64 seq)
  * Return how many journal records must be durable before we send a vote at @seq early, that is,
  * before its own record is durable.
  *
- * A vote in the last checkpoint interval of our log window also waits for the record that moved the
- * window. Our CHECKPOINT message waits for the journal too, and the vote must not overtake it. A
- * peer that needs that CHECKPOINT to move its own window would drop the vote.
+ * A vote in the last checkpoint interval of our log window also waits for the journal record that
+ * moved the window there. Otherwise it could overtake our CHECKPOINT message, which waits for the
+ * journal too. A peer that needs that CHECKPOINT to move its own window would then drop the vote as
+ * beyond its window.
  */
 u64 pbft_early_after(struct pbft_core *c, u64 seq)
 {
@@ -114,8 +116,9 @@ void pbft_lost_prune(struct pbft_core *c)
 }
 
 /*
- * Record a range of sequence numbers in which a crash may have lost our votes. It replaces the
- * ranges that start at or above it, because its view is later.
+ * Record a range of sequence numbers in which a crash may have lost our votes. To keep lost[]
+ * sorted by both start and view, the new range absorbs the ranges that start at or above it or
+ * whose view is not earlier: it replaces them, and is extended to their end.
  */
 static void add_lost(struct pbft_core *c, struct pbft_lost lost)
 {

@@ -3,10 +3,11 @@
 #include "core/internal.h"
 
 /*
- * If a state transfer takes too long, fetch the newer checkpoint @best instead. The old state may
- * no longer exist, because peers drop snapshots one log window below their stable checkpoint, and
- * may also lose them. If there is no newer checkpoint, as in an idle cluster, ask the cluster to
- * make one.
+ * Fetch the newer checkpoint @best instead of the current target if the state transfer takes too
+ * long, or if the target is a whole log window below our low water mark. The old state may no
+ * longer exist, because peers drop snapshots one log window below their stable checkpoint, and may
+ * also lose them. If the transfer is late and there is no newer checkpoint, as in an idle cluster,
+ * ask the cluster to make one.
  */
 static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 {
@@ -33,9 +34,10 @@ static bool before_epoch(const struct pbft_core *c)
 }
 
 /*
- * Start a state transfer to a checkpoint that enough peers attest, in two cases. Either the
+ * Start a state transfer to a checkpoint that enough peers attest, in any of three cases. The
+ * application needs a batch that our log has dropped, or that precedes this epoch. Or the
  * checkpoint is a whole log window ahead of us, so peers no longer keep the batches in between. Or
- * it is ahead of us at all, and we have committed nothing for a while.
+ * it is ahead of us by less, but we have been behind and committed nothing for a while.
  */
 void pbft_check_behind(struct pbft_core *c)
 {

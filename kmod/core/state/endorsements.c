@@ -83,9 +83,10 @@ bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg)
 }
 
 /*
- * The request of a client that is suspected of bad MACs is ordered only after 2f + 1 replicas have
- * sent ENDORSE for it, so that every replica can still collect f + 1 ENDORSEs if f of their senders
- * fail.
+ * May request @p be proposed? If the client is suspected of sending MACs that only some replicas
+ * can verify, 2f + 1 replicas must first have sent an ENDORSE, which says that their MAC was valid.
+ * Even if f of them fail, every replica can then collect the f + 1 ENDORSEs that replace its own
+ * MAC check.
  */
 bool pbft_pending_eligible(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_pending *p)
@@ -109,7 +110,7 @@ bool pbft_item_endorsed(struct pbft_core *c, const struct pbft_batch_item *it,
  * May a timeout of this client's request cause a view change now? A correct client needs at most f
  * view changes in a row, because only faulty primaries ignore it. So a client that has caused more
  * must wait before the next one. It first waits for the maximum timeout, and then twice as long
- * each time.
+ * each time, up to 16 times that timeout.
  */
 bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl)
 {

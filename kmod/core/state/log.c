@@ -274,10 +274,10 @@ bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s)
 /*
  * Recompute last_committed for an application whose state ends with batch @seq.
  *
- * The value can decrease. After our restart, we count the batches that the application had executed
- * as committed, although our log lacks them. An application with an older state needs those
- * batches, so we fetch them from peers. If no peer has them any more, a state transfer follows: see
- * fetch_state.c.
+ * The value can decrease. After a restart of the replica, the batches that the application had
+ * already executed count as committed, although our log lacks them. If an application with an older
+ * state binds later, it needs those batches, so we must fetch them from peers. If no peer has them
+ * any more, a state transfer follows: see fetch_state.c.
  */
 void pbft_committed_from(struct pbft_core *c, u64 seq)
 {
@@ -297,8 +297,9 @@ void pbft_committed_from(struct pbft_core *c, u64 seq)
 }
 
 /*
- * A PRE-PREPARE from another replica expires like any vote (vote_expiry.c). The batches that a
- * NEW-VIEW lists do not expire, because a quorum of VIEW-CHANGEs justifies them.
+ * Does the slot's PRE-PREPARE still count? One from another replica expires after a while, like any
+ * vote (vote_expiry.c). Our own does not. Nor does one for a batch that the NEW-VIEW lists, because
+ * a quorum of VIEW-CHANGEs justifies that batch.
  */
 bool pbft_pp_fresh(const struct pbft_core *c, const struct pbft_slot *s)
 {

@@ -67,8 +67,9 @@ void pbft_client_served(struct pbft_core *c, struct pbft_client *cl)
 }
 
 /*
- * An application has bound or installed a state. Restart the request timers and the view-change
- * timer, so that the time without a working application does not count against the primary.
+ * An application has bound, or has installed a fetched state. Restart the request timers, so that
+ * the time without a working application does not count against the primary. Also restart the
+ * view-change timer if it is still running although the view has begun.
  */
 void pbft_timers_bound(struct pbft_core *c)
 {
@@ -98,8 +99,8 @@ void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
 		cl->prop_session = cl->pend_session;
 	}
 	/*
-	 * Skip requests that have executed, except those that are queued to be ordered a second
-	 * time.
+	 * Skip requests that have already executed. Stop at one that is pending nevertheless,
+	 * because it is queued to be ordered a second time.
 	 */
 	while (cl->session == cl->prop_session && cl->prop_next < cl->next &&
 	       !pbft_pending_find(cl, cl->prop_session, cl->prop_next))
@@ -230,9 +231,9 @@ void pbft_clients_rescan(struct pbft_core *c)
 }
 
 /*
- * Another replica has proposed batch @b, so do not propose its requests again. Skip only requests
- * that are next in their session, because a faulty replica may have proposed a later one to make us
- * omit those before it.
+ * Another replica has proposed batch @b, so we need not propose its requests again. Pass over a
+ * request only if it is the next one in its client's session. Otherwise a faulty replica could
+ * propose a later request to make us omit those before it.
  */
 static void proposed_by_another(struct pbft_core *c, const struct pbft_batch *b)
 {

@@ -31,7 +31,7 @@ struct pbft_rollback_state {
 	u64 asked;		/* when the query was last sent */
 	u64 records;		/* how many journal records we had when we first sent the query */
 	u64 answered;		/* peers that answered */
-	/* Peers that started after our last broadcast of the query, and got it again. */
+	/* Peers that started after our last broadcast of the query, and to which we resent it. */
 	u64 queried;
 	/* Peers that say we once had more journal records than we have now. */
 	u64 denied;
@@ -43,11 +43,11 @@ struct pbft_rollback_state {
  */
 struct pbft_early {
 	/*
-	 * Our latest EARLY journal record has number @at. Once it is durable, our votes up to
-	 * sequence number @to may be sent without waiting for their own records.
+	 * Our latest PBFT_REC_EARLY journal record has number @at. Once it is durable, our votes up
+	 * to sequence number @to may be sent without waiting for their own records.
 	 */
 	u64 to, at;
-	u64 was_to, was_at;	/* @to and @at of the previous EARLY record */
+	u64 was_to, was_at;	/* @to and @at of the previous PBFT_REC_EARLY record */
 	/*
 	 * The last journal record that decides whether and in which view we may vote. Even an early
 	 * vote waits until it is durable.
@@ -58,7 +58,8 @@ struct pbft_early {
 	 * lost the records of votes that we sent up to it.
 	 */
 	u64 silent;
-	u32 unsupported;	/* voting weight of the peers without support for early votes */
+	/* Total voting weight of the peers that do not support early votes. */
+	u32 unsupported;
 	u32 lost_count;
 	struct pbft_lost {
 		u64 from, to, view;
@@ -99,23 +100,29 @@ bool pbft_may_vote_in(const struct pbft_core *c, u64 view);
 bool pbft_may_vote(const struct pbft_core *c);		/* pbft_may_vote_in() for our view */
 void pbft_estimation_start(struct pbft_core *c);
 void pbft_estimation_tick(struct pbft_core *c);
-/* A replica that has lost its state resumes voting here, once that is safe. */
+/* If this replica has lost its state, check whether it is safe to vote again, and if so resume. */
 void pbft_estimation_check(struct pbft_core *c);
 /*
  * Discard the checkpoints and views that the replicas in @who have reported (REPLY-STABLE), so that
  * we query them again.
  */
 void pbft_estimation_discard(struct pbft_core *c, u64 who);
-/* Ask the primary to pad an idle log up to the next checkpoint. */
+/* Ask the primary to order null batches, so that an idle cluster reaches its next checkpoint. */
 void pbft_request_checkpoint(struct pbft_core *c);
-/* If peer @from has waited for a while to enter a @view ahead of ours, start a view change too. */
+/*
+ * Peer @from reports @view, and is waiting to enter it if @pending. If it has waited for a while
+ * for a view ahead of ours, start a view change too, because the peer cannot return to our view.
+ */
 void pbft_follow_peer_view(struct pbft_core *c, u32 from, u64 view, bool pending);
 
 /* ---- rollback_check.c: asking peers whether our journal is outdated ------- */
 
 void pbft_rollback_check_start(struct pbft_core *c);
 void pbft_rollback_check_tick(struct pbft_core *c);
-/* Return the number of journal records to report in our STATUS, or 0 to report none. */
+/*
+ * Return the number of our journal records, or 0 if it must not be reported now. Our STATUS carries
+ * it, so that peers can later tell us if we restart with an outdated journal.
+ */
 u64 pbft_rollback_check_records(const struct pbft_core *c);
 /* Note that @from has reported @records journal records in @view. */
 void pbft_rollback_check_update(struct pbft_core *c, u32 from, u64 view, u64 records);

@@ -121,7 +121,10 @@ void conn_event(struct conn *c, u32 events)
 
 /* ---- input and output: these functions return false to close the connection ------ */
 
-/* Detect HTTP/2 by its preface "PRI ", which a client sends even if ALPN has selected HTTP/2. */
+/*
+ * Choose HTTP/1 or HTTP/2 by the first bytes of input. An HTTP/2 client always begins with "PRI ",
+ * even after ALPN has selected HTTP/2, so the result of ALPN is not needed.
+ */
 static bool choose_protocol(struct conn *c)
 {
 	if (c->in.len < 4)

@@ -105,7 +105,10 @@ void op_answered(struct conn *c, const struct answer *a)
 {
 	buf_add(&c->out, a->data, a->len);
 	if (a->done < c->n && a->done && drop_commands(c, a->done))
-		/* The replicas reached a limit after some of the commands, so resend the rest. */
+		/*
+		 * The replicas executed only the first commands before they reached a limit on one
+		 * operation, so send the rest as a new operation.
+		 */
 		op_send(c, op_answered);
 	else
 		c->n = 0;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Fetches a certificate from the members' daemons by TCP, without ever blocking. */
+/*
+ * Fetches a certificate, a statement that voters have signed (certificate.h), from the members'
+ * daemons by TCP, without ever blocking.
+ */
 #ifndef PBFT_LIB_CERTIFICATE_FETCH_H
 #define PBFT_LIB_CERTIFICATE_FETCH_H
 

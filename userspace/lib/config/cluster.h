@@ -65,8 +65,8 @@
 
 /*
  * Each voter votes on the store's size limit through a client of its own. The ids of these clients
- * start here. They change with each epoch, so that a Byzantine voter cannot corrupt the client
- * session of its successor.
+ * start here. They change with each epoch, so that a Byzantine voter cannot leave a corrupt client
+ * session to the voter that takes its place in the next epoch.
  */
 #define PBFT_LIMIT_IDS	0x7ffd0000u
 
@@ -234,7 +234,10 @@ bool pbft_cluster_uses_subclient_ids(const struct pbft_cluster *c);
  * several processes that share a key (a sub-client), the owner of that key.
  */
 const struct pbft_node *pbft_cluster_key_owner(const struct pbft_cluster *c, u32 id);
-/* Can the clients that vote on the store's limit be added to a running replica of @c? */
+/*
+ * Can the clients through which voters vote on the store's size limit be added to @c? Userspace
+ * must implement its MAC, their ids must be free, and the limit on clients must leave room.
+ */
 bool pbft_cluster_allows_limit_clients(const struct pbft_cluster *c);
 /*
  * Add to @c a client for each voter, through which it votes on the store's size limit. Return 0,
@@ -253,8 +256,9 @@ int pbft_node_by_id(const void *a, const void *b);
 
 /*
  * Check that nobody has pasted the private key of replica @self as a PublicKey into the new cluster
- * file. Only keys that are in @new but not in @old are checked. Unlike pbft_cluster_hides(), this
- * works without knowing that private key.
+ * file. Unlike pbft_cluster_hides(), this does not need that private key: it treats each key that
+ * is in @new but not in @old as a private key, and checks whether that yields the public key of
+ * @self.
  */
 int pbft_cluster_still_hides(const struct pbft_cluster *old, const struct pbft_cluster *new,
 			     u32 self, char *err, size_t errlen);
@@ -265,8 +269,8 @@ int pbft_cluster_check_reload(const struct pbft_cluster *old, const struct pbft_
 
 /*
  * Write a cluster file from which pbft_cluster_parse() recreates @c. The text is part of the
- * replicated state, so it must be the same in all releases. A newer key is therefore omitted while
- * it has its default value.
+ * replicated state, so it must be the same in all releases. A setting that the first releases did
+ * not have is therefore omitted while it has its default value.
  */
 void pbft_cluster_print(FILE *f, const struct pbft_cluster *c);
 /* Return the text of pbft_cluster_print(), which the caller frees, or NULL if memory runs out. */
@@ -276,8 +280,8 @@ char *pbft_cluster_text(const struct pbft_cluster *c);
 #define PBFT_ENDPOINT_TEXT_LEN	(PBFT_HOST_MAX + 9)
 
 /*
- * Parse a numeric endpoint, "name:7000" for IPv4, or "[name]:7000" for IPv6. Return NULL, or an
- * error message.
+ * Parse an endpoint: a numeric address with a port, or a host name, written "name:7000" to resolve
+ * it as IPv4 and "[name]:7000" as IPv6. Return NULL, or an error message.
  */
 const char *pbft_node_set_endpoint(struct pbft_node *node, const char *text);
 /* Format the endpoint as the cluster file has it. Return @text. */

@@ -233,8 +233,8 @@ static bool is_taken(const struct sockaddr_storage *addr, u64 known, u32 id)
 
 /*
  * Rank how reliable the address of @node is: 0 if it is numeric, 1 for a name that resolves, and 2
- * for a name that no longer does. If two voters have the same address, the one with the lower rank
- * keeps it.
+ * for a name that no longer does. If two voters resolve to the same address, the one with the lower
+ * rank keeps it, and the other is treated as having no address.
  */
 static u32 rank_of(const struct pbft_node *node)
 {
@@ -301,7 +301,8 @@ static bool shares_port(const struct pbft_cluster *c, const struct pbft_node *no
 /*
  * By default a member whose Endpoint is a host name listens on all addresses, because the name may
  * resolve to a NAT gateway, to a loopback address on the machine itself, or later to another
- * address.
+ * address. But if another member on this machine uses the same port, it listens only on the name's
+ * address, provided that address is local.
  */
 const char *pbft_listen_address(const struct pbft_cluster *c, const struct pbft_node *node,
 				const struct sockaddr_storage *given,

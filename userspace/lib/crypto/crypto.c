@@ -178,7 +178,7 @@ int pbft_key_public(u8 public_key[32], const u8 private_key[32])
 }
 
 /*
- * Compute the X25519 shared secret. Only setting up @ctx allocates memory, so a failure of
+ * Compute the X25519 shared secret. Memory is allocated only while @ctx is set up, so a failure of
  * EVP_PKEY_derive() itself means that the peer's key is invalid.
  */
 static int derive(EVP_PKEY_CTX *ctx, EVP_PKEY *peer, u8 shared[32])

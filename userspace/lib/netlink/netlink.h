@@ -174,7 +174,10 @@ struct pbft_nl_bound {
 	 * send invalidation tags, the hashes of the keys that a write has changed.
 	 */
 	u32 cache;
-	bool entries;			/* the daemon may send entries to the module's read cache */
+	/*
+	 * The daemon may put results into the module's read cache before any client asks for them.
+	 */
+	bool entries;
 	u32 peer_mtu;			/* most bytes of one pbft_nl_peer_send() */
 };
 
@@ -184,9 +187,10 @@ struct pbft_nl_bound {
  */
 void pbft_nl_use_ring(struct pbft_nl *nl, u32 size);
 /*
- * Enable or disable three newer features in later calls of pbft_nl_bind(). The daemon announces its
- * journal format, answers through a shared-memory ring, and may send entries to the module's read
- * cache. An older module refuses such a BIND with -EINVAL.
+ * Enable or disable three newer features in later calls of pbft_nl_bind(): the daemon announces its
+ * journal format, it answers through a shared-memory ring, and it may put results into the module's
+ * read cache before any client asks for them. An older module refuses a BIND with these features
+ * with -EINVAL.
  */
 void pbft_nl_use_extensions(struct pbft_nl *nl, bool use);
 /* Is a message from the kernel waiting in the shared ring? This makes no system call. */
@@ -234,8 +238,8 @@ int pbft_nl_read_done(struct pbft_nl *nl, u32 id, const struct pbft_read *read,
 int pbft_nl_peer_send(struct pbft_nl *nl, u32 id, u32 peer,
 		      const void *data, u32 len);
 /*
- * Send @data to @peer as up to 16 datagrams, of @each bytes except for the last. An older module
- * refuses more than one datagram with -EINVAL.
+ * Send @data to @peer, split into at most 16 datagrams. All but the last have @each bytes. An older
+ * module refuses more than one datagram with -EINVAL.
  */
 int pbft_nl_peer_send_gso(struct pbft_nl *nl, u32 id, u32 peer, const void *data, u32 len,
 			  u32 each);
@@ -273,8 +277,8 @@ struct pbft_nl_daemon_ops {
 	void (*apply)(void *arg, u32 id, const struct pbft_nl_head *head,
 		      const struct pbft_nl_op *ops, u32 count, bool tentative);
 	/*
-	 * Roll back the tentative batch @seq. If apply(), snapshot() or fetch_state() is called
-	 * next instead, that batch is final.
+	 * Roll back the tentative batch @seq. A tentative batch becomes final if apply(),
+	 * snapshot() or fetch_state() is called after it without an undo() in between.
 	 */
 	void (*undo)(void *arg, u32 id, u64 seq);
 	void (*read)(void *arg, u32 id, const struct pbft_read *read);

@@ -15,7 +15,10 @@ struct nl_stash;
 
 #define NL_POSTED	256
 #define NL_RECV_BATCH	4	/* most datagrams per recvmmsg() */
-/* Bytes of buffered answers per datagram. The kernel would use vmalloc() for a longer datagram. */
+/*
+ * The daemon's buffered answers are sent in datagrams of up to this many bytes. For a longer
+ * datagram the kernel would allocate its copy with vmalloc().
+ */
 #define NL_GATHER	3584
 
 struct pbft_nl {
@@ -114,13 +117,17 @@ int pbft_nl_instance_parse(struct pbft_nl_instance *in, const struct nlmsghdr *n
  */
 int pbft_nl_setup_put(struct nl_msg *msg, const char *name, const struct pbft_nl_setup *s,
 		      size_t without);
-/* Add the attributes of EVENT, GET or SURVEY to @msg, for a userspace replica's replies. */
+/*
+ * For a userspace replica's replies: add to @msg the attributes of an EVENT, of a GET, or of a
+ * SURVEY (the replicas' health reports), respectively.
+ */
 int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
 int pbft_nl_health_put(struct nl_msg *msg, const struct pbft_health_query *s);
 /*
- * An older module does not know the newest cluster settings. May a SET command for @c leave out the
- * last @without of them?
+ * An older module does not know the newest cluster settings, so SET is retried with one setting
+ * fewer each time. May it leave out the @without-th setting from the end too? Only if that setting
+ * is 0 in @c, and is not one that every module knows.
  */
 bool pbft_nl_may_omit(const struct pbft_cluster *c, size_t without);
 

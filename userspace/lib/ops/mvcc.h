@@ -13,8 +13,8 @@
 #define MVCC_MAGIC	8	/* the first byte of every operation and result */
 
 /*
- * The second byte of an operation. The values PBFT_MVCC_COMPACT to PBFT_MVCC_STATUS of the public
- * API are valid there too.
+ * The opcode, which is the second byte of an operation. Besides these values, the request types
+ * PBFT_MVCC_COMPACT to PBFT_MVCC_STATUS of the public API are used as opcodes.
  */
 enum mvcc_opcode {
 	MVCC_OP_REQUESTS = 16,	/* one or more of RANGE, PUT, DELETE and TXN */

@@ -4,8 +4,9 @@
  * which executes them. The service is either a store with state transfer, or the stateless null
  * service for benchmarks.
  *
- * Batches are executed on arrival and committed as a group when the backend has no more to deliver.
- * Results are returned only after the commit.
+ * Batches are executed on arrival. Their results are returned as a group when the backend has no
+ * more to deliver. With PBFT_SYNC_ALWAYS the database is committed first; otherwise it is committed
+ * at the next checkpoint.
  */
 #ifndef PBFT_PBFTD_APP_APP_H
 #define PBFT_PBFTD_APP_APP_H

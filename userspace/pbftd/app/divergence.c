@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Finds the operation at which this replica diverged. Each peer is asked for the checksums of its
- * operations since our last state transfer, because a divergence may be noticed several checkpoints
- * late. A peer answers one datagram at a time until a checksum differs from ours. When f + 1 peers
- * differ at the same operation, at least one of them is correct.
+ * Finds the operation at which this replica's state diverged from its peers'. Each peer is asked
+ * for the checksums of all operations that it has executed since our last state transfer, because a
+ * divergence may be noticed several checkpoints late. We fetch them one datagram at a time, until a
+ * checksum differs from ours. When f + 1 peers differ at the same operation, at least one of them
+ * is correct, so we executed that operation wrongly.
  */
 #include "lib/util/bytes.h"
 #include "lib/util/clock.h"

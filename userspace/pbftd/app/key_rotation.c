@@ -85,7 +85,10 @@ void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation)
 	g->b->ops->peer_send(g->b, peer, &h, sizeof(h));
 }
 
-/* Return the highest generation of our keys that f + 1 peers, and so a correct one, report. */
+/*
+ * Peers report which generation of our keys they have seen. Return the highest generation that the
+ * reports of f + 1 peers reach, so that at least one correct peer has seen it.
+ */
 static u8 peers_generation(const struct pbft_generation *g)
 {
 	const struct pbft_voters *v = &g->b->voters;

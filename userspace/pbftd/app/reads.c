@@ -36,7 +36,7 @@ static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64
 	}
 	ans.seq = app->st->head.seq;
 	ans.res = rc ? &res : NULL;
-	/* Limit the wait to Timeout / 2, because the core discards a read after Timeout. */
+	/* The core discards a read after the cluster's Timeout, so wait at most half of that. */
 	if (pbft_waiters_add(&app->waiters, read, &ans, until, b->timeout / 2))
 		return;
 	b->hints = (struct pbft_cache_hints){ 0 };
@@ -56,7 +56,10 @@ void pbft_app_read(struct pbft_app *app, const struct pbft_read *read)
 		check_backend(app, b->ops->read_done(b, read, &null));
 		return;
 	}
-	/* Drop the read if results are still being sent; other replicas can answer the client. */
+	/*
+	 * Drop the read if it cannot execute now, for example because results are still being sent.
+	 * Other replicas can answer the client.
+	 */
 	if (!can_read(app))
 		return;
 	if (app->xfer)

@@ -99,8 +99,8 @@ static void on_read(void *arg, u32 id, const struct pbft_read *read)
 }
 
 /*
- * Send pending results now, so that they do not wait for the checkpoint, unless they must be
- * durable first.
+ * Send pending results before taking the checkpoint, so that they do not wait for it. Skip that
+ * with PBFT_SYNC_ALWAYS, where results may be sent only after a database commit.
  */
 static void on_snapshot(void *arg, u32 id, u64 seq)
 {
@@ -152,7 +152,10 @@ static void on_refused(void *arg, u32 cmd, int err, const char *text)
 	struct kernel *k = arg;
 
 	k->no_gso |= cmd == PBFT_CMD_PEER_SEND && err == -EINVAL;
-	/* Ignore the failure of a datagram to a peer or of a status report, as both may be lost. */
+	/*
+	 * Ignore the error if the command only sent a datagram to a peer or reported our status,
+	 * because the loss of either is harmless.
+	 */
 	if (cmd == PBFT_CMD_PEER_SEND || cmd == PBFT_CMD_USAGE ||
 	    (cmd == PBFT_CMD_FETCH_PROGRESS && err == -ENOMEM))
 		return;
@@ -313,7 +316,10 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	b->caches = k->bound.cache && !b->link.no_cache;
 	b->takes_entries = b->caches && k->bound.entries;
 	b->hints = (struct pbft_cache_hints){ 0 };
-	/* A module that reports no batch_limit is of the first release, which lacks GSO too. */
+	/*
+	 * Only the module's first release reports no batch_limit, and that release cannot send
+	 * several datagrams for us in one command (GSO) either.
+	 */
 	k->no_gso = b->link.no_offload || !b->batch_limit;
 	return nl_failed(k, "cannot bind the daemon to the instance", rc);
 }

@@ -34,7 +34,10 @@ static void end_client(struct pbft_relay_client *r)
 	r->refill_voted = 0;
 }
 
-/* Submit an operation. A lost request needs no retry here, because its client sends it again. */
+/*
+ * Submit an operation as this voter's relay client. If an open client's request is lost here, we
+ * need not retry it, because the open client sends it again.
+ */
 static bool submit(struct pbft_relay_client *r, const void *op, u32 len, pbft_done_fn done, u64 now)
 {
 	int rc = r->client ?
@@ -59,7 +62,8 @@ static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 /*
  * Submit the queued requests of open clients, as far as this voter's quota of such requests allows,
  * and with at most r->window in flight. While open clients exceed their share of the execution
- * time, that window is 1, because an operation's cost is known only after it has executed.
+ * time, that window is 1. An operation's cost is known only after it has executed, so a larger
+ * window could exceed the share by several operations.
  */
 static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
@@ -112,10 +116,12 @@ static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_f
 }
 
 /*
- * Update r->sent, our count of the open clients' requests that we have submitted against our quota.
- * @taken is the same count in the replicated state. If we have been idle, first reset our local
- * counters. They may be too high, because our last vote to refill the quotas may have been based on
- * a batch that was rolled back.
+ * Update r->sent, the number of open clients' requests that count against this voter's quota. It is
+ * at least @taken, the count in the replicated state.
+ *
+ * If we have been idle for a TICK, first forget our own count and our last vote to refill the
+ * quotas. Both may be too high, because that vote may have been based on a batch that was rolled
+ * back.
  */
 static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 {
@@ -190,7 +196,10 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend
 		return rc;
 	}
 	r->id = pbft_cluster_relay(r->cluster, p->self->id);
-	/* Clear n_admins, so that this client does not follow the cluster to its next epoch. */
+	/*
+	 * A client follows the cluster to its next epoch only if the cluster has administrators.
+	 * This client must stay in its epoch, so clear n_admins in our copy.
+	 */
 	r->cluster->n_admins = 0;
 	r->config = p;
 	r->st = st;

@@ -253,9 +253,10 @@ static void reset_peer_backoff(struct pbft_xfer *x)
 }
 
 /*
- * If we are still behind after several short transfers, the cluster reaches new checkpoints faster
- * than we can fetch them. In that case ask the peers to delay their checkpoints until this transfer
- * and the next one have finished.
+ * Called at the start of a transfer. If several transfers in a row have completed quickly and we
+ * are still behind, the cluster reaches new checkpoints faster than we can fetch them. In that case
+ * ask the peers to delay their checkpoints for four times as long as the last transfer took, so
+ * that this transfer and the next one can finish.
  */
 static void ask_to_wait(struct pbft_xfer *x, u64 now)
 {

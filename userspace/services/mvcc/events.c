@@ -26,7 +26,8 @@
 struct poll {
 	u32 flags;
 	struct mvcc_pos from;
-	u64 revision, batch;	/* report at least the events up to this revision and this batch */
+	/* The reply must cover the events that are due: those up to this revision or this batch. */
+	u64 revision, batch;
 	struct mvcc_range range;
 
 	struct mvcc_pos end;	/* history position at which the reply ends */

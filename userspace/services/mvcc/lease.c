@@ -88,9 +88,9 @@ static void write_lease(struct mvcc *m, u64 id, s64 remaining, u64 ttl)
 }
 
 /*
- * Set and store the deadline of a granted or renewed lease. Add PBFT_TICK_LEAD, because the correct
- * voters' estimates of the lease clock may already be that far ahead of it, and the lease must not
- * expire early.
+ * Set and store the deadline of a granted or renewed lease. The replicated lease clock (clock.c)
+ * advances in steps, and the correct voters' estimates of the time may already be PBFT_TICK_LEAD
+ * ahead of it. Add that much, so that the next step cannot expire the lease early.
  */
 static int start_ttl(struct mvcc *m, u64 id, struct lease *l)
 {

@@ -5,8 +5,8 @@
 /* ---- keys ------------------------------------------------------------------------ */
 
 /*
- * A name that sorts after all internal records (00 80 to 00 85), so that an iteration over the keys
- * can skip them by continuing from here.
+ * A name that sorts after all internal records, whose names begin with a zero byte and an enum
+ * redis_record (0x80 to 0x85). An iteration over the keys skips them by continuing from here.
  */
 static const u8 behind[] = { 0, 0xff };
 
@@ -93,7 +93,10 @@ static int remove_stale(struct redis *r, struct names *n)
 	return ret;
 }
 
-/* Remove some elements of the first deleted hash or list. */
+/*
+ * Deleting a hash or list leaves its elements behind, with a REDIS_GARBAGE record that names it.
+ * Remove some elements of the first such hash or list.
+ */
 static int remove_elements(struct redis *r, struct names *n)
 {
 	const u8 prefix[] = { 0, REDIS_GARBAGE };

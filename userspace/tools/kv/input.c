@@ -19,7 +19,7 @@
 
 /* ---- temporary files ------------------------------------------------ */
 
-/* Avoid /tmp if possible, because it is often in memory. */
+/* Choose the directory for temporary files. Avoid /tmp, because it is often in memory. */
 static const char *temporary_dir(void)
 {
 	const char *dir = getenv("TMPDIR");

@@ -241,8 +241,9 @@ static int visit_range(struct tool *t, struct pbft_mvcc_request rq,
 		for (size_t i = 0; i < res->n_kvs; i++) {
 			fn(arg, &res->kvs[i]);
 			/*
-			 * Continue at the next possible key: this one plus its terminating zero
-			 * byte.
+			 * Continue at the next possible key, which is this one with a zero byte
+			 * appended. The key in the response is NUL-terminated, so just count that
+			 * byte too.
 			 */
 			rq.key = (struct pbft_slice){ res->kvs[i].key.data, res->kvs[i].key.len + 1 };
 		}

@@ -4,8 +4,8 @@
 #include "tool.h"
 
 /*
- * How long to wait for all replicas. It exceeds PBFT_OVERDUE, so that by then a stopped replica's
- * peers also report it as silent.
+ * How long to wait for all replicas. A replica reports a peer as silent after PBFT_OVERDUE (3 s).
+ * We wait longer, so that the reports already show a replica that has just stopped.
  */
 #define QUERY_TIMEOUT	(3500 * NSEC_PER_MSEC)
 

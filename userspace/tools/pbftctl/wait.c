@@ -19,7 +19,7 @@
 #include "lib/cli/default_paths.h"
 
 #define POLL_MS		50
-/* The poll interval if netlink events announce every awaited condition. */
+/* The poll interval if there is a netlink event for everything that we wait for. */
 #define POLL_EVENTS_MS	1000
 #define PROGRESS_DELAY	NSEC_PER_SEC	/* after this long, a terminal shows the progress */
 /* How long to wait for a userspace replica to start, if there is no --timeout. */

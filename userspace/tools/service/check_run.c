@@ -6,12 +6,13 @@
 #include <unistd.h>
 #include "check.h"
 
-/* Batches per commit, which frees the memory of uncommitted writes. */
+/* Commit the database every this many batches, to free the memory of uncommitted writes. */
 #define COMMIT_EVERY	4096
 
 /*
- * Return the next public key that the recording has for the current batch. There is one for each
- * operation of an unregistered client, unless that operation never started; then return zeroes.
+ * Return the public key of the unregistered client that sent the current batch's next such
+ * operation. The recording has one key for each of those operations, except for one that never
+ * started; return zeroes if no key is left.
  */
 static const u8 *next_open_key(struct pbft_recorded *rest)
 {

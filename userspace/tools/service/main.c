@@ -53,7 +53,10 @@ static struct pbft_bytes copy_for_service(struct running *r, const void *data, s
 	return b;
 }
 
-/* Read pbftd's answer. Return whether it found something, and the remaining bytes in @rest. */
+/*
+ * Read pbftd's answer to the service's lookup in the state. Return nonzero if pbftd found a record,
+ * and set @rest to the answer's payload.
+ */
 static int answer(struct running *r, struct pbft_bytes *rest)
 {
 	uint32_t len;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A bundle is one text file with all that a machine needs to join: a few lines "Name = value", an
- * empty line, and the cluster file. It has a private key. Functions that return int return 0, or an
- * exit status after reporting the error.
+ * A bundle is one text file with all that a machine needs to join a cluster: a few lines "Name =
+ * value", an empty line, and the cluster file. It contains a private key. Functions that return int
+ * return 0, or an exit status after reporting the error.
  */
 #ifndef PBFT_TOOLS_PBFTCTL_SETUP_BUNDLE_H
 #define PBFT_TOOLS_PBFTCTL_SETUP_BUNDLE_H
