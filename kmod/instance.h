@@ -107,7 +107,10 @@ struct pbft_daemon {
 	bool urgent;
 	struct pbft_task *task;	/* circular queue of tasks; its size is a power of two */
 	u32 mask, head, tail;	/* size of the @task queue - 1, and its free-running indices */
-	/* The daemon has executed a batch, which shows that it has finished binding. */
+	/*
+	 * The daemon has executed a batch, which shows that it has finished binding. Only then may
+	 * we send to it from softirq.
+	 */
 	bool answered;
 	/* Since inst->lock was taken, a message for the daemon may have become ready to send. */
 	bool added;
@@ -144,8 +147,8 @@ struct pbft_tx {
 /* Messages that wait to be sent together (tx/gso.c). Protected by inst->lock. */
 struct pbft_gso_queue {
 	/*
-	 * Our votes up to this sequence number are queued, to share a GSO packet. Later ones are
-	 * sent at once.
+	 * While several batches are in flight, our PREPAREs and COMMITs are queued to share a GSO
+	 * packet. That applies up to this sequence number, and later votes are sent at once.
 	 */
 	u64 until;
 	bool due;		/* @flush_work is queued */
@@ -328,9 +331,9 @@ bool pbft_key_should_learn(struct pbft_peer *peer, u8 id);
 /* Like pbft_key_should_learn(), but check only the rate limit on deriving keys for @peer. */
 bool pbft_key_may_try(struct pbft_peer *peer);
 /*
- * Derive generation @id of the key for receiving from @peer. Install it if it verifies @mac for
- * @msg, and return true if it was installed. With a NULL @msg nothing is verified; pass that if a
- * datagram of this generation has already been decrypted.
+ * Derive generation @id of the key for receiving from @peer. Install the key if @mac is valid for
+ * @msg under it, and return true if it was installed. With a NULL @msg nothing is verified; pass
+ * that if a datagram of this generation has already been decrypted.
  */
 bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 		    const void *msg, u32 len, const u8 *mac);

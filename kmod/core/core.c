@@ -77,7 +77,10 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->held_from = U64_MAX;
 	c->cfg.early = cfg->early && cfg->journal;
 	c->early.unsupported = pbft_weight(&c->voters, pbft_others(c));
-	/* Send a STATUS soon, to tell peers that we accept PREPARE-EARLY. */
+	/*
+	 * Send a STATUS soon, to tell peers that we accept PREPAREs that their senders have not
+	 * made durable yet (PREPARE-EARLY).
+	 */
 	c->status_soon = c->cfg.early;
 	/* stagger the replicas' STATUS messages over the interval, deterministically */
 	c->status_at = now + cfg->t_status * cfg->self / cfg->n;

@@ -14,7 +14,8 @@ void pbft_daemon_setup(struct pbft_instance *inst);
 /* One message that is being delivered, and the daemon that it goes to. */
 struct pbft_delivery {
 	u32 portid;
-	u32 generation;		/* daemon.generation when the delivery began */
+	/* daemon.generation when the delivery began, to detect a new binding */
+	u32 generation;
 	struct sock *sk;	/* holds a reference */
 	bool in_place;		/* sent from softirq, not by the work item */
 	/* PBFT_CMD_REVALIDATE or PBFT_CMD_REKEYED, to send instead of @task, or 0. */
@@ -38,8 +39,9 @@ void pbft_daemon_answered(struct pbft_instance *inst, u64 seq);
 void pbft_daemon_rekeyed(struct pbft_instance *inst);
 
 /*
- * Control block of an skb that is queued for the daemon. @peer is the replica whose quota the skb
- * counts against, or NULL for a client's READ.
+ * Control block of an skb that is queued for the daemon. @peer is the replica whose daemon sent the
+ * datagram, so that we can limit how many are queued for each sender. It is NULL for a client's
+ * READ.
  */
 struct peer_recv_cb {
 	struct pbft_peer *peer;

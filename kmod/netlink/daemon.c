@@ -187,7 +187,8 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 /*
  * Was a message from the daemon lost before its answer @a? The daemon answers through a shared ring
  * or through its socket. Before it uses the socket, it sends PBFT_CMD_ANSWERS to make us drain the
- * ring. So if the ring still holds answers, that command was lost.
+ * ring. So if the ring still holds answers, that command was lost. A message was also lost if the
+ * answer for an earlier batch is missing.
  */
 static bool follows_lost(const struct pbft_daemon *d, const struct answer *a)
 {
@@ -198,7 +199,10 @@ static bool follows_lost(const struct pbft_daemon *d, const struct answer *a)
 /* Apply an answer, which must come from the socket that is bound to the instance. */
 static int answer(struct genl_info *info, const struct answer *a)
 {
-	/* PBFT_CMD_ANSWERS has no PBFT_A_SEQ, and its attrs array is too short for that index. */
+	/*
+	 * PBFT_CMD_ANSWERS has no PBFT_A_SEQ, and for that command info->attrs[] is too short to be
+	 * indexed with it.
+	 */
 	const struct nlattr *seq = a->cmd == PBFT_CMD_ANSWERS ? NULL : info->attrs[PBFT_A_SEQ];
 	struct pbft_instance *inst;
 	struct pbft_core *core;

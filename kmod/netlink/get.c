@@ -64,8 +64,9 @@ static int peer_put(struct sk_buff *skb, struct pbft_peer *peer, bool counters)
 				     peer->public_key))
 		return -EMSGSIZE;
 	/*
-	 * Report the newest key generation that the peer has used. Omit it with raw keys, whose
-	 * generation the administrator sets.
+	 * Report the newest key generation that the peer has used. Omit it if the peer's keys were
+	 * configured directly (raw keys) and not derived, because the administrator then sets the
+	 * generation.
 	 */
 	if (peer->derived &&
 	    nla_put_u8(skb, PBFT_NODE_A_KEY_ID, READ_ONCE(peer->rx_gen)))

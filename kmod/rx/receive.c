@@ -166,7 +166,8 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	if (core) {
 		pbft_monitor_received(inst->monitor, now, rx->head.sender);
 		/*
-		 * Let the core collect requests for one batch, until input/burst.c ends the burst.
+		 * Let the core collect requests for one batch. It proposes them once all datagrams
+		 * that have already arrived are processed (input/burst.c).
 		 */
 		pbft_burst_begin(core);
 		if (rx->head.type == PBFT_READ && rx->skb)
@@ -443,8 +444,8 @@ static noinline enum pbft_drop await_key(struct pbft_instance *inst, const struc
 }
 
 /*
- * Decrypt, verify and dispatch a datagram. @queued: the work item has derived its key. Under RCU,
- * with BH off.
+ * Decrypt, verify and dispatch a datagram. If its key has yet to be derived, queue it for the work
+ * item, which derives the key and calls this again with @queued set. Under RCU, with BH off.
  */
 static enum pbft_drop rx_encrypted(struct pbft_instance *inst, struct pbft_rx *rx, bool queued)
 {

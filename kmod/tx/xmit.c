@@ -21,8 +21,8 @@ struct sk_buff *pbft_skb_alloc(u32 len)
 }
 
 /*
- * The network stack handles this skb as one packet, and segments it as late as it can
- * (UDP_SEGMENT).
+ * Allocate an skb for @count datagrams of @each bytes. The network stack handles it as one packet,
+ * and segments it as late as it can (UDP_SEGMENT).
  */
 struct sk_buff *pbft_skb_alloc_gso_unaligned(u32 count, u32 each)
 {

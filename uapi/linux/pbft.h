@@ -50,7 +50,7 @@ enum pbft_cmd {
 	 */
 	PBFT_CMD_PEER_SEND,
 	/* From the kernel to the daemon. */
-	PBFT_CMD_APPLY,		/* PBFT_A_HEAD (including this batch), PBFT_A_REQUEST... */
+	PBFT_CMD_APPLY,		/* execute PBFT_A_REQUEST...; PBFT_A_HEAD includes this batch */
 	PBFT_CMD_SNAPSHOT,	/* snapshot the state after batch PBFT_A_SEQ */
 	PBFT_CMD_DISCARD,	/* discard old snapshots: PBFT_A_SEQ */
 	PBFT_CMD_FETCH_STATE,	/* fetch state PBFT_A_DIGEST at PBFT_A_HEAD from PBFT_A_PEERS */
@@ -338,7 +338,7 @@ enum pbft_journal_mode {
 #define PBFT_JF_TORN	(1U << 0)	/* the journal ended in an incomplete write */
 #define PBFT_JF_DAMAGED	(1U << 1)	/* the journal had lost records, and was reset */
 #define PBFT_JF_FAILED	(1U << 2)	/* journal I/O failed, so the instance has stopped */
-#define PBFT_JF_OLD	(1U << 3)	/* peers have seen votes that the journal lacks */
+#define PBFT_JF_OLD	(1U << 3)	/* the journal is outdated: peers saw votes that it lacks */
 
 enum pbft_service_kind {
 	PBFT_SERVICE_DAEMON,	/* an application binds by netlink */
@@ -369,7 +369,10 @@ enum pbft_state {
 #define PBFT_F_ASKING		(1U << 5)
 
 enum pbft_nl_event {
-	/* Not sent by the kernel: marks a status that a listener got by GET. */
+	/*
+	 * Not sent by the kernel. A listener uses it to label a status that it got by GET, not from
+	 * an event.
+	 */
 	PBFT_NL_EV_SNAPSHOT,
 	PBFT_NL_EV_VIEW_CHANGE,
 	PBFT_NL_EV_NEW_VIEW,
@@ -407,8 +410,8 @@ struct pbft_nl_request {
 };
 
 /*
- * Flag of a READ that carries no operation. It asks the daemon for the stored result of the
- * session's operation t.
+ * Flag of a READ that carries no operation. It asks the daemon for the result that it has stored
+ * for the request that @client, @session and @t identify.
  */
 #define PBFT_RF_STORED		(1U << 0)
 
@@ -495,8 +498,8 @@ enum pbft_nl_phase {
 struct pbft_nl_times {
 	__u64 sum;		/* sum of all samples, in ns */
 	/*
-	 * Histogram of the samples. A sample counts in the first bucket i whose limit, 2^i
-	 * microseconds, it does not exceed. The last bucket has no limit.
+	 * Histogram of the samples. A sample counts in the first bucket i for which it is at most
+	 * 2^i microseconds. The last bucket has no limit.
 	 */
 	__u64 count[PBFT_TIMES_BUCKETS];
 };

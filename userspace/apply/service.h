@@ -25,7 +25,11 @@ struct pbft_op {
 	u64 time;		/* ns since 1970, the same on all replicas */
 	bool read;		/* a read-only request, which must not change anything */
 	bool order;		/* the service sets this to have a read resubmitted for ordering */
-	bool immutable;		/* the service sets this if a read's result can never change */
+	/*
+	 * The service sets this if a read's result can never change. It also keeps the result out
+	 * of the read cache.
+	 */
+	bool immutable;
 	u8 status;		/* PBFT_ST_OK or PBFT_ST_APP_ERROR */
 	struct pbft_kv_writer result;	/* buffer of PBFT_OP_MAX bytes for the result */
 	u64 since;		/* for a read: the last batch that changed what it accessed */

@@ -1,3 +1,3 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Programs of the first release include this header under this name. */
+/* Kept for programs written for the first release, which include the header by this name. */
 #include "lib/util/clock.h"

@@ -141,8 +141,8 @@ void pbft_pack_read_failed(struct pbft_client *c, u64 parts)
 }
 
 /*
- * Resend the reads one by one and pause packing, because the replicas may be of an earlier release
- * that does not understand a packed READ.
+ * The replicas have refused a packed READ. Resend its reads one by one and pause packing, because
+ * the replicas may be of an earlier release that does not understand a packed READ.
  */
 void pbft_pack_read_refused(struct pbft_client *c, u64 parts)
 {

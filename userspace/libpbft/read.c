@@ -204,8 +204,8 @@ static void record_quorum(struct pbft_client *c, const struct slot *s, u64 quoru
 
 /*
  * Return the replicas whose result equals that of @v and was valid just after batch at->seq. Equal
- * results alone do not suffice: a value may change and change back between two replies, and another
- * client may see it in between.
+ * results alone do not suffice, because they may stem from different points in the log: a value may
+ * change and change back between two replies, and another client may see it in between.
  */
 static u64 agreeing(const struct pbft_client *c, const struct slot *s,
 		    const struct vote *v, const struct vote *at)
@@ -256,9 +256,9 @@ static u32 best_agreement(const struct pbft_client *c, const struct slot *s,
 }
 
 /*
- * Give up on an unordered read, and have it ordered instead. If a quorum agrees on the digest and
- * only the full result is missing, do not ask the replica that was to send it for full results for
- * a while. If no quorum agrees, order all reads for a while, unless this one is a long poll.
+ * Give up on an unordered read, and have it ordered instead. If a quorum agrees on the result's
+ * digest, the replica chosen to send the full result has failed to do so, so choose other replicas
+ * for a while. If no quorum agrees, order all reads for a while, unless this one is a long poll.
  */
 static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -274,10 +274,10 @@ static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 }
 
 /*
- * Handle a reply to a long poll, a read that replicas may leave unanswered for up to half of
- * Timeout. Once a correct replica has answered, the others should follow soon, so shorten the
- * read's timeout. Also update c->batch, the last batch known to be committed. Both steps need f + 1
- * replies, so that Byzantine replicas alone cannot cause them.
+ * Handle a reply to a long poll, a read that replicas may leave unanswered for up to half of the
+ * setting Timeout. Once a correct replica has answered, the others should follow soon, so shorten
+ * the read's timeout. Also update c->batch, the last batch known to be committed. Both steps need
+ * f + 1 replies, so that Byzantine replicas alone cannot cause them.
  */
 static void waiting_read_voted(struct pbft_client *c, struct slot *s, bool agreed, u64 now)
 {

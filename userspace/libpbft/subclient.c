@@ -36,8 +36,8 @@ static u64 hash_of(const void *data, size_t len)
 }
 
 /*
- * Compute the id of this machine. If there is no lock file, each transport gets a random id and
- * counts as a separate machine.
+ * Compute the id of this machine. If /dev/null, which holds the locks on client ids, could not be
+ * opened, each transport gets a random id and counts as a separate machine.
  */
 static void compute_machine_id(struct pbft_transport *t)
 {
@@ -131,7 +131,10 @@ int pbft_subclient_begin(struct pbft_client *c)
 
 bool pbft_subclient_move(struct pbft_client *c, u64 now)
 {
-	/* Keep the id while a request is in flight, because that request may have executed. */
+	/*
+	 * Do not switch to another id while a request is in flight. That request may have executed,
+	 * and would execute again if it were resent under another id.
+	 */
 	if (!c->sub.enabled || c->oldest <= c->last_sent_t)
 		return false;
 	if (c->begun) {
@@ -151,7 +154,8 @@ bool pbft_subclient_move(struct pbft_client *c, u64 now)
 
 /*
  * Stop using a sub-client id, and use the client's registered id as earlier releases do. If several
- * processes share this key, the one with the newest session then locks out the others.
+ * processes share this key, the one with the newest session then locks out the others. With
+ * must_share set, the client fails with -ESTALE instead of replacing another process's session.
  */
 static void stop_sharing(struct pbft_client *c, u64 now)
 {

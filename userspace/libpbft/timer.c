@@ -38,9 +38,9 @@ static u64 random_below(struct pbft_client *c, u64 limit)
 }
 
 /*
- * Return the maximum retransmission timeout. The client discards replies that are older than the
- * setting TimeoutMax, so the timeout stays below that. Replies from before a retransmission then
- * still count.
+ * Return the maximum retransmission timeout. It stays below the setting TimeoutMax, after which the
+ * client discards a reply that it has received. So the replies from before a retransmission still
+ * count together with those after it.
  */
 static u64 timeout_max(const struct pbft_client *c)
 {
@@ -176,10 +176,11 @@ static bool has_reply(const struct pbft_client *c, const struct slot *s)
  * Retransmit a request to all replicas, and ask each for the full result. Do not back off if only
  * the full result is missing, because then only the replica that was to send it has failed.
  *
- * Asking every replica for the full result changes the request's bytes. An unanswered fragmented
- * request therefore stays unchanged for UNCHANGED_MAX retransmissions, so that its fragments
- * complete those of the earlier copies. It must change after that, because replicas recognize a
- * retransmission by PBFT_REPLIER_ALL, and only then relay it to the primary at once.
+ * Asking every replica for the full result (PBFT_REPLIER_ALL) changes the request's bytes, and
+ * fragments of different versions of a request cannot be combined. An unanswered fragmented request
+ * therefore stays unchanged for UNCHANGED_MAX retransmissions, so that its fragments complete those
+ * of the earlier copies. It must change after that, because replicas recognize a retransmission by
+ * PBFT_REPLIER_ALL, and only then relay it to the primary at once.
  */
 static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -282,7 +283,10 @@ static void repeat_hello(struct pbft_client *c, u64 now)
 	if (!client_waits(c) || now < pbft_client_hello_due(c))
 		return;
 	if (c->held && still_counts(c, c->hello_first_sent, now)) {
-		/* Repeat the same HELLO, so that late answers to the earlier copy still count. */
+		/*
+		 * Repeat the same HELLO, so that late answers to the earlier copy still count. Wait
+		 * until the socket has been emptied, because it may hold those answers.
+		 */
 		if (!c->transport->rx_drained)
 			return;
 		pbft_client_resend_hello(c, c->hello_wait);
@@ -358,9 +362,10 @@ void pbft_client_hold(struct pbft_client *c, u64 now)
 }
 
 /*
- * Return until when requests are held back while we wait for HELLO-ACKs. Once f + 1 replicas have
- * answered, wait only briefly, because the others may be down. Before that, wait longer: no request
- * could complete anyway, and a replica may yet report a newer session.
+ * Return the time until which requests are held back while we wait for HELLO-ACKs. Once f + 1
+ * replicas have answered, wait only briefly, because the others may be down. Before that, wait
+ * longer: no request could complete anyway, and a replica may yet report that this client id has a
+ * newer session.
  */
 u64 pbft_client_held_until(const struct pbft_client *c)
 {

@@ -246,8 +246,8 @@ static void send_same(struct pbft_replica *r, u64 to, struct pbft_buf *msg,
 			continue;
 		}
 		/*
-		 * Copy the authenticator for each datagram, because reserve() may reuse earlier
-		 * space.
+		 * Copy the authenticator for each datagram. They cannot share one copy, because
+		 * reserve() may send the queued datagrams and reuse their space.
 		 */
 		own = reserve(r, auth_len);
 		if (auth_len)

@@ -65,7 +65,7 @@ u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit)
 		   st->limit_falls_at ? st->limit_falls_at - 1 : U64_MAX);
 }
 
-/* Key of the local record that pbft_store_set_announced_size() writes. */
+/* Key of the local record that holds the size limit last announced to the peers. */
 #define ANNOUNCED "announced size"
 
 int pbft_store_announced_size(struct pbft_store *st, u64 *bytes)

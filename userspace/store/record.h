@@ -27,7 +27,7 @@ struct pbft_undo_chunk {
 
 /*
  * Length of a key in the undo log: the snapshot's sequence number as be64, then a part number as
- * be32. Part 0 has the snapshot's root digest, and the later parts are chunks.
+ * be32. Part 0 has the snapshot's root digest, and each later part is a struct pbft_undo_chunk.
  */
 #define PBFT_UNDO_KEY	12
 
@@ -56,7 +56,7 @@ static inline size_t pbft_undo_rec_len(const u8 *rec)
 int pbft_changes_add(struct pbft_store *st, struct pbft_changes *c, enum pbft_table table,
 		     const MDB_val *key, const MDB_val *val);
 /*
- * Start a new snapshot in the undo log, of the state that is about to be committed, and delete the
+ * Begin a new snapshot in the undo log, for the state that is about to be committed. Delete the
  * snapshots before batch @oldest.
  */
 int pbft_undo_checkpoint(struct pbft_store *st, u64 oldest);
@@ -192,7 +192,10 @@ static inline int pbft_key_cmp(const void *a, u32 alen, const void *b, u32 blen)
 	return c ? c : alen < blen ? -1 : alen > blen;
 }
 
-/* Return the timestamp t of a session's oldest stored reply. */
+/*
+ * Return the request number (t) of the oldest reply that a session stores, given the number @next
+ * of its next request.
+ */
 static inline u64 pbft_session_low(u64 next)
 {
 	return next > PBFT_CLIENT_WINDOW ? next - PBFT_CLIENT_WINDOW : 1;
@@ -284,8 +287,9 @@ static inline bool pbft_store_idle(const struct pbft_store *st)
 /* Record the database's identity and format in the open transaction. */
 int pbft_store_write_identity(struct pbft_store *st);
 /*
- * Raise the database's format number, so that releases without cluster version 1 refuse to open it.
- * Return 1 if the number changed, 0 if it was raised already, or -errno.
+ * Raise the database's format number, so that releases that do not support cluster version 1
+ * (apply/cluster_version.h) refuse to open it. Return 1 if the number changed, 0 if it was raised
+ * already, or -errno.
  */
 int pbft_store_mark_versioned(struct pbft_store *st);
 /*

@@ -48,8 +48,9 @@ static int change_cmp(const void *a, const void *b)
 }
 
 /*
- * Return the position in p->c of the first undo record for @table and @key whose number is at least
- * @since. If there is none, return the position of the next higher key.
+ * Return the position in p->c of the first undo record for @table and @key whose position in the
+ * undo log (order) is at least @since. If there is none, return the position of the next higher
+ * key.
  */
 static u32 lower_bound(const struct pbft_undo_index *p, u32 since, enum pbft_table table,
 		       const void *key, u32 klen)

@@ -27,8 +27,8 @@
 #define PBFT_STATE_NUMBERS_MAX	(3 + 2 * PBFT_N_MAX)
 
 /*
- * Get record number @index, counted from 0, of the reserved @session. If it does not have @least to
- * @most bytes, mark it for repair and return -ENOENT.
+ * Get record number @index, counted from 0, of the reserved @session. If its length is not between
+ * @least and @most bytes, mark it for repair and return -ENOENT.
  */
 int pbft_state_get(struct pbft_store *st, u32 session, u32 index, u32 least, u32 most,
 		   struct pbft_result *res);

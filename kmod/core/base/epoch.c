@@ -115,7 +115,7 @@ u32 pbft_epoch_records(const struct pbft_wire_id *id, const struct pbft_epoch_st
 	out[2].code = PBFT_REC_CHECKPOINT;
 	/*
 	 * Record the epoch's first checkpoint even if we lack its state. A view change needs f + 1
-	 * replicas to list that checkpoint, and perhaps only one has the state.
+	 * replicas to list that checkpoint, but it may be that only one replica has the state.
 	 */
 	if (!start->has_state) {
 		out[2].code = PBFT_REC_BASE;

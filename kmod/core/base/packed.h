@@ -57,7 +57,8 @@ struct pbft_deferred_op {
 
 /*
  * A client submits this operation to ask whether it may pack ordered operations. The result
- * PBFT_PACKED_MAGIC means yes. Earlier releases refuse it as an unknown membership operation.
+ * PBFT_PACKED_MAGIC means yes. The query has the form of a membership operation, so earlier
+ * releases refuse it as one of an unknown type.
  */
 #define PBFT_PACKING_QUERY	PBFT_RESERVED_PREFIX "op\1\x81"
 

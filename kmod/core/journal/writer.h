@@ -52,13 +52,13 @@ struct pbft_durable {
 	struct pbft_out outs[PBFT_TAKE_MAX];
 	u64 upto;		/* number of records that the writer has taken from @outq */
 	/*
-	 * We have asked the core to repeat its live records for a compaction, and have not received
-	 * the first of them yet.
+	 * To compact the journal, we have asked the core to emit all records that it still needs
+	 * again, and have not received the first of them yet.
 	 */
 	bool again;
 	/*
-	 * Marker records that the writer appended itself. They are added to the core's record
-	 * count, because replay counts them too.
+	 * Number of marker records that the writer appended itself. It is added to the core's count
+	 * of journal records, which must match what a replay would count.
 	 */
 	u32 notes;
 	int io_err;		/* the first I/O error on the journal; 0: none */
@@ -92,7 +92,8 @@ int pbft_durable_replay(struct pbft_durable *d, struct pbft_core *core, u64 now,
 int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const char **why);
 /*
  * Call this at shutdown, after the last call into the core. It syncs all records and marks the
- * journal as complete. @remembers is the result of pbft_knows_own_votes().
+ * journal as complete. @remembers is the result of pbft_knows_own_votes(): false while the replica
+ * is recovering from a lost state, so that the journal lacks its earlier votes.
  */
 int pbft_durable_down(struct pbft_durable *d, bool remembers);
 void pbft_durable_close(struct pbft_durable *d);

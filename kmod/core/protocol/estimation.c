@@ -3,6 +3,7 @@
  * The estimation protocol (Castro and Liskov 2002, section 4.3.2). A replica that has lost its
  * state may have cast any vote that was possible for it. So it does not vote until it can no longer
  * contradict such a vote. Documentation/internals/protocol.rst derives the bound on views.
+ * Here q is the quorum size, and L is the size of the log window.
  *
  *	c_M	a checkpoint reported by a peer, such that n - q + f + 1 peers report
  *		none higher and f + 1 report having prepared that far
@@ -20,14 +21,15 @@
 
 /*
  * A peer that has lost its state asks for view changes (REJOIN), so that it may vote again. It may
- * cause this many in each interval of its quota, which is enough for one recovery.
+ * cause REJOIN_VIEWS of them in each interval of time (see renew_quota()), which is enough for one
+ * recovery.
  */
 #define REJOIN_VIEWS	3
 #define REJOIN_SLOWEST	360
 /*
- * How many views ahead of ours a peer that has lost its state may ask to go (REJOIN). The peer asks
- * for its estimate of the current view plus 2, and that estimate may be one above the view of a
- * quorum's correct replicas.
+ * A peer that has lost its state may ask (by REJOIN) for a view at most this far ahead of ours. The
+ * peer asks for its estimate of the current view plus 2, and that estimate may be one above the
+ * view of a quorum's correct replicas.
  */
 #define REJOIN_AHEAD	3
 
@@ -90,8 +92,9 @@ static void send_rejoin(struct pbft_core *c, u64 point, u64 view)
 
 /*
  * Ask the proposer to fill the log with null batches up to the next checkpoint. This reuses REJOIN,
- * the message by which a replica that has lost its state asks for null batches. It causes no view
- * change, because the low water mark in our message is below the requested checkpoint.
+ * the message by which a replica that has lost its state asks for null batches and view changes.
+ * Ours causes no view change, because peers grant one only once the sender's low water mark has
+ * reached the requested checkpoint.
  */
 void pbft_request_checkpoint(struct pbft_core *c)
 {
@@ -285,9 +288,10 @@ static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 
 /*
  * Peer @p has lost its state and may vote again only once the log reaches @point, so fill the log
- * with null batches up to there. A quota limits this. One recovery needs at most two log windows of
- * null batches, because the peer keeps asking for the same @point. So the quota is renewed only
- * when the peer asks for more than it was granted.
+ * with null batches up to there. Each renewal of the peer's quota lets it ask for up to two log
+ * windows above our low water mark. That is enough for one recovery, in which the peer keeps asking
+ * for the same @point. So the quota is renewed only when the peer asks for more than it was
+ * granted.
  */
 static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 {
@@ -304,7 +308,10 @@ static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 		p->rejoin_views = 0;
 		p->rejoin_view = U64_MAX;
 	}
-	/* count each view in which the peer asks, even if another replica ends that view */
+	/*
+	 * Charge the peer once for each of our views in which it asks, even if another replica
+	 * causes the view change.
+	 */
 	if (p->rejoin_view != c->view) {
 		p->rejoin_view = c->view;
 		p->rejoin_views++;
@@ -313,9 +320,9 @@ static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 
 /*
  * Start a view change so that peer @p, which has lost its state, may vote again, if its quota of
- * view changes allows it. We move by only one view, and only from a view that we have entered.
- * view_estimate() relies on the consequence: if a correct replica is in view w, the correct members
- * of some quorum are in view w - 1 or later.
+ * view changes allows it. We move by only one view, and only from a view that we have entered,
+ * which a quorum must have reached too. So if a correct replica is in view w, the correct members
+ * of some quorum are in view w - 1 or later. view_estimate() relies on that.
  */
 static void grant(struct pbft_core *c, struct pbft_known_peer *p)
 {

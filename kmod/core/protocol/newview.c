@@ -56,14 +56,15 @@ static void enter(struct pbft_core *c, u64 h)
 	c->status_soon = true;
 	c->cnt.new_views++;
 	/*
-	 * Raise the low water mark only to @h, which f + 1 replicas report as stable. Do not raise
-	 * it to the checkpoint from which the view starts, which has only a weak certificate. A
-	 * faulty replica in that certificate could later deny the checkpoint. A later view could
-	 * then not start from that checkpoint, and our raised mark would rule out all lower ones.
+	 * Below, raise the low water mark only to @h, which f + 1 replicas report as stable. Do not
+	 * raise it to the checkpoint from which the view starts, which has only a weak certificate
+	 * (f + 1 VIEW-CHANGEs list it). A faulty replica in that certificate could later deny the
+	 * checkpoint. A later view could then not start from that checkpoint, and our raised mark
+	 * would rule out all lower ones.
 	 *
-	 * In the crash model a single VIEW-CHANGE decides which digest is stable at its sender's
-	 * low water mark. So there we raise the mark only once we have proof that the checkpoint is
-	 * stable, which peers send in response to our STATUS.
+	 * If the cluster tolerates only crashes, a single VIEW-CHANGE decides which digest is
+	 * stable at its sender's low water mark. So there we raise the mark only once we have proof
+	 * that the checkpoint is stable, which peers send in response to our STATUS.
 	 */
 	prune(c, m);
 	pbft_event(c, PBFT_EV_NEW_VIEW, 0, 0);
@@ -114,8 +115,9 @@ struct missing_batch {
  * that f + 1 VIEW-CHANGEs list as pre-prepared, because a correct replica has that batch.
  *
  * If there is none, fetch each digest in turn, for an equal share of the view's timeout. There are
- * at most n - q + 1 digests, where q is the quorum size. That is because a quorum supports the one
- * with the lowest view, and only replicas outside it can list the others.
+ * at most n - q + 1 digests, where q is the quorum size: by A1, a quorum of VIEW-CHANGEs lists
+ * nothing that contradicts the digest prepared in the lowest view, so only the n - q replicas
+ * outside that quorum can list the other digests.
  */
 static void rank_missing(struct missing_batch *l, const struct pbft_slot *s,
 			 const struct pbft_digest *d, bool endorsed)
@@ -175,8 +177,8 @@ static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool endo
 	if (pbft_time_ahead(c, b))
 		return false;
 	/*
-	 * fetch the batch again, because another replica's copy may have client MACs that are valid
-	 * for us
+	 * If we could not verify the client MACs of some request, fetch the batch again. Another
+	 * replica's copy may have MACs that are valid for us.
 	 */
 	if (!items_authentic(b))
 		rank_missing(l, s, d, false);
@@ -434,7 +436,10 @@ void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf,
 {
 	u64 view = le64_to_cpu(m->hdr.view);
 
-	/* also ignore a NEW-VIEW that we sent ourselves: we cannot verify our own MACs on it */
+	/*
+	 * Ignore a NEW-VIEW that is not from the view's primary, or not for a view that we have yet
+	 * to enter. Also ignore one that we sent ourselves: we cannot verify our own MACs on it.
+	 */
 	if (le32_to_cpu(m->hdr.sender) != pbft_primary(c, view) ||
 	    pbft_primary(c, view) == c->self || view > S64_MAX || view < c->view ||
 	    (view == c->view && !c->pending))

@@ -25,7 +25,8 @@ static void rotate_proposer(struct pbft_core *c)
 		pbft_clients_take_over(c);
 	}
 	/*
-	 * we may have proposed at next_seq before a crash, so change views rather than equivocate
+	 * We may have proposed at next_seq before a crash, without a journal record of it
+	 * (early_vote.c). Change views rather than risk proposing a different batch there.
 	 */
 	if (pbft_vote_lost(c, c->next_seq) && pbft_may_vote(c))
 		pbft_request_view(c, c->view + 1);
@@ -90,8 +91,9 @@ static u32 pick(struct pbft_core *c)
 							   cl->prop_next);
 
 		/*
-		 * Stop when the batch is full. The second limit also counts requests that the
-		 * PRE-PREPARE names only by digest, because the journal stores them in full.
+		 * Stop when the batch is full. The limit @most also counts the full size of
+		 * requests that the PRE-PREPARE names only by digest, because the journal stores
+		 * them in full.
 		 */
 		if (bytes && (bytes + entry_size(c, p) > c->cfg.batch_bytes ||
 			      total + whole_size(p) > most))

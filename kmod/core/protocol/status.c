@@ -219,7 +219,10 @@ static void resend_pre_prepare(struct pbft_core *c, u32 to, const struct pbft_sl
 		return;
 	}
 	hdr = (const void *)s->batch->buf->data;
-	/* rebuild the PRE-PREPARE if the batch is stored in another message, as after a restart */
+	/*
+	 * Resend the stored message if it is our PRE-PREPARE for this view. Otherwise, as after a
+	 * restart, build a PRE-PREPARE from the batch.
+	 */
 	if (hdr->type == PBFT_PRE_PREPARE && le32_to_cpu(hdr->sender) == c->self &&
 	    le64_to_cpu(hdr->view) == c->view)
 		buf = pbft_buf_get(s->batch->buf);
@@ -302,8 +305,8 @@ static void answer_committed(struct pbft_core *c, const struct requester *a)
 /*
  * Should we resend our CHECKPOINT for the peer's low water mark? A peer that took that mark from a
  * NEW-VIEW has no proof that the checkpoint is stable. It needs CHECKPOINTs to fetch that state, or
- * to detect that its own state is damaged. Peers of older releases never report having proof
- * (PBFT_STF_PROVEN), so they always get ours.
+ * to detect that its own state is damaged. A peer that has the proof sets PBFT_STF_PROVEN in its
+ * STATUS. Peers of older releases never set it, so they always get our CHECKPOINT.
  */
 static bool needs_claim_at_h(const struct pbft_core *c, const struct requester *a)
 {

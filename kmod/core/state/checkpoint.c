@@ -78,8 +78,9 @@ static u64 claimers(const struct pbft_core *c, u64 seq, const struct pbft_digest
  * May we fetch the state of checkpoint @cl? It must be correct and available, which it is if it is
  * stable or if f + 1 replicas sent matching CHECKPOINTs.
  *
- * If a view starts from @cl, one CHECKPOINT is enough. The other holders may have lost that state,
- * and we cannot do without it, because no replica votes below it any more.
+ * If the NEW-VIEW that we accepted starts from @cl, one CHECKPOINT is enough. The other replicas
+ * that had that state may have lost it. We cannot do without it, because no replica votes on the
+ * batches before @cl any more.
  */
 static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
 {
@@ -242,7 +243,7 @@ static void persist_own(struct pbft_core *c, const struct pbft_ck_own *own)
 /*
  * Record in the journal that our state differs from the stable checkpoint. We write a checkpoint of
  * our own with a deliberately wrong digest, followed by the stable one. After a restart, replay
- * then detects the mismatch again and continues the repair.
+ * then detects the mismatch again and resumes fetching a correct state.
  */
 static void persist_repair(struct pbft_core *c)
 {

@@ -28,7 +28,7 @@ struct pbft_slot {
 	u64 nacked;		/* when we last reported (NACK) invalid MACs in held_batch */
 	struct pbft_digest d;
 	struct pbft_batch *batch;
-	u64 pp_received_at;		/* when the primary last sent its PRE-PREPARE */
+	u64 pp_received_at;		/* when we last received or sent the PRE-PREPARE */
 	u64 prep_seen, prep_ok;	/* replicas that sent a PREPARE, and those that match d */
 	u64 commit_seen, commit_ok;
 	/*
@@ -38,7 +38,11 @@ struct pbft_slot {
 	u64 prep_old, commit_old;
 	/* Replicas that sent their PREPARE before it was durable (PREPARE-EARLY). */
 	u64 prep_early;
-	struct pbft_copy *prep_copy;	/* [n]: the hash of client MACs in each PREPARE-EARLY */
+	/*
+	 * [n]: from each PREPARE-EARLY, the hash of the client MACs in its sender's copy of the
+	 * batch.
+	 */
+	struct pbft_copy *prep_copy;
 	struct pbft_digest *prep, *commit;	/* [n]: the digest in each replica's vote */
 	struct pbft_digest held_d;
 	struct pbft_batch *held_batch;
@@ -84,8 +88,9 @@ void pbft_q_add(struct pbft_slot *s, const struct pbft_digest *d, u64 view,
 		struct pbft_batch *batch);
 
 /*
- * Return the hash of the client MACs in the slot's accepted batch. If we have voted for the batch,
- * hash the copy that we voted for, which is stored in s->q.
+ * Return the hash of the client MACs in the slot's accepted batch. Copies of one batch can differ
+ * in those MACs, so if we have voted for the batch, hash the copy that we voted for, which is
+ * stored in s->q.
  */
 const struct pbft_copy *pbft_slot_copy(struct pbft_slot *s);
 /* Return the batch with digest @d if slot @s holds it with all its requests, or NULL. */
@@ -114,7 +119,10 @@ void pbft_slot_fill(struct pbft_core *c, struct pbft_slot *s);
 u64 pbft_slot_after(const struct pbft_core *c, const struct pbft_slot *s);
 /* Is the slot committed, and do we have its batch? @s may be NULL. */
 bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s);
-/* Recompute last_committed for an application whose state ends with batch @seq. */
+/*
+ * The application's state ends with batch @seq. Raise last_committed to @seq, or lower it to just
+ * before the first later batch that the log does not hold as committed.
+ */
 void pbft_committed_from(struct pbft_core *c, u64 seq);
 
 #endif /* PBFT_CORE_STATE_LOG_H */

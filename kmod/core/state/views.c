@@ -79,7 +79,7 @@ bool pbft_quorum_has_left(const struct pbft_core *c)
  * Store a VIEW-CHANGE of replica @origin. Normally only a replica's latest one is stored. But we
  * also keep the one that it sent for our own view, because the NEW-VIEW may name it, and replicas
  * that cannot authenticate it need our ack. Otherwise one faulty replica could keep every view from
- * beginning, by sending a VIEW-CHANGE for a later view.
+ * beginning: it would make us forget that VIEW-CHANGE by sending another for a later view.
  */
 void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *body,
 		   const struct pbft_digest *dv)
@@ -104,8 +104,8 @@ void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *b
 
 /*
  * Replica @from has just reported that it is in @view, so drop the VIEW-CHANGE and VIEW-CHANGE-ACKs
- * that it sent for later views. Keep its messages for our own view, which may be one that we are
- * still changing to: see pbft_vc_store().
+ * that it sent for later views. Keep its messages for views up to our own even if ours is later
+ * than @view, because the NEW-VIEW that we wait for may depend on them: see pbft_vc_store().
  */
 void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view)
 {
@@ -114,7 +114,7 @@ void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view)
 
 	view = max(view, c->view);
 	if (rec->view > view) {
-		/* fall back to this replica's VIEW-CHANGE for our own view, if we have it */
+		/* fall back to the VIEW-CHANGE that @from sent for our own view, if we have it */
 		pbft_buf_put(rec->body.buf);
 		*rec = c->vc_kept[from];
 		memset(&c->vc_kept[from], 0, sizeof(c->vc_kept[from]));
@@ -148,8 +148,8 @@ u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pb
 }
 
 /*
- * The new primary may use the VIEW-CHANGE of @origin only if 2f + 1 replicas attest it. At least f
- * + 1 of them are then correct, which is enough to convince any backup.
+ * The new primary may use the VIEW-CHANGE of @origin only if 2f + 1 replicas attest it. At least
+ * f + 1 of them are then correct, which is enough to convince any backup.
  */
 bool pbft_vc_certified(const struct pbft_core *c, u32 origin)
 {

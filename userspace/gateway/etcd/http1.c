@@ -137,7 +137,7 @@ static ssize_t http1_receive(struct conn *c, const u8 *data, size_t len)
 	return used;
 }
 
-/* Schedule the connection if it has unparsed input, because the call may now accept more. */
+/* The call may now accept more input, so schedule the connection if it has unparsed input. */
 static bool http1_update(struct call *call)
 {
 	if (call->conn->in.len)

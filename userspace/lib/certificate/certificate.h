@@ -46,7 +46,10 @@ enum pbft_cert_kind {
 	PBFT_CERT_KINDS,
 };
 
-/* pbftctl join leaves its nonce in this file, in the daemon's directory "members". */
+/*
+ * "pbftctl join" leaves the voter's nonce for PBFT_CERT_JOIN in this file, in the daemon's
+ * directory "members".
+ */
 #define PBFT_JOIN_FILE		"joining"
 #define PBFT_JOIN_NONCE_LEN	32	/* hexadecimal digits */
 
@@ -71,7 +74,8 @@ struct pbft_cert {
 	struct pbft_cert_id cert_id;
 	/*
 	 * In the certificate that ends an epoch, @seq, @time and @chain describe the epoch's last
-	 * batch. In all others they are 0.
+	 * batch. In PBFT_REQUIREMENTS, @seq is the size of the signer's state and @time is its
+	 * clock. Otherwise they are 0.
 	 */
 	__le64 seq, time;
 	u8 chain[PBFT_DIGEST_LEN];

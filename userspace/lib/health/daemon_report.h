@@ -12,7 +12,7 @@
 #include "query.h"
 
 #define PBFT_DF_ADMINS		(1u << 0)	/* the cluster file has [Admin] sections */
-/* The daemon has read the membership from the log. */
+/* The daemon has the cluster's membership in its replicated state. */
 #define PBFT_DF_FOUNDED		(1u << 1)
 /* The daemon was started without the cluster file (-c) and key (-k) that it needs. */
 #define PBFT_DF_NO_CONFIG	(1u << 2)
@@ -84,7 +84,8 @@ struct pbft_daemon_health {
 
 /*
  * Set @addr to the Unix socket of the daemon of replica @self, and return the address's length. The
- * name is abstract, so that it belongs to the network namespace, as a replica in the module does.
+ * socket has an abstract name, so that it is local to the network namespace, like an instance of
+ * the kernel module.
  */
 socklen_t pbft_daemon_socket(struct sockaddr_un *addr, const struct pbft_cluster *c, u32 self);
 

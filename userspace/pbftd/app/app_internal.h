@@ -55,7 +55,9 @@ struct pbft_app {
 	struct app_group groups[2], *open;
 	/* A committed group's results are being sent; new batches go to @open. */
 	bool answering;
-	/* A state transfer that starts once the replica has been sent all pending results. */
+	/*
+	 * A requested state transfer. It starts once the backend has been sent all pending results.
+	 */
 	struct app_fetch fetch;
 	u64 progress_at;	/* time of the last transfer progress report */
 	struct pbft_announce announce;

@@ -18,7 +18,10 @@ struct pbft_generation {
 
 /* The int functions below return 0, or -errno with a message in st->err. */
 
-/* After binding to a backend, use the later of the stored key generation and the replica's. */
+/*
+ * Call after binding to a backend. Use whichever key generation is later: the one in the database,
+ * or the one that the replica is using.
+ */
 int pbft_generation_bind(struct pbft_generation *g, struct pbft_store *st,
 			 struct pbft_backend *b);
 /* Advance our session keys to the next generation. */

@@ -168,8 +168,8 @@ static int open_client(struct pbft_member_client *sp, const struct pbft_node_con
 	if (rc || sp->client)
 		return rc;
 	/*
-	 * Clear n_admins, so that this client does not follow the cluster to its next epoch, in
-	 * which we have a different key.
+	 * A client follows the cluster to its next epoch only if the cluster has administrators.
+	 * Clear n_admins to prevent that, because we have a different key in the next epoch.
 	 */
 	sp->cluster->n_admins = 0;
 	return pbft_client_open(&sp->client, sp->cluster, PBFT_MEMBER_IDS + p->self->serial, p->key);

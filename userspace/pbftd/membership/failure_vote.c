@@ -140,9 +140,10 @@ int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config
 	if (rc)
 		return rc;
 	/*
-	 * Report the failure to the peers, unless a client may already have the operation's result.
-	 * A client may have it if we may have executed this batch before our restart, and the
-	 * service has now only run out of time or memory.
+	 * Report the failure to the peers, because reports lead to a vote to skip the operation.
+	 * But do not if a client may already have the operation's result. A client may have it if
+	 * we may have executed this batch before our restart, and the service has now only run out
+	 * of time or memory. If we voted before that restart (v->bound), report in any case.
 	 */
 	v->reported = v->crashed || v->bound || at->head.seq > executed;
 	if (v->reported)

@@ -25,8 +25,8 @@ struct pbft_relay_client {
 	u64 seq;		/* the TCP listener thread has the results up to this batch */
 	u64 first_seq;		/* the last executed batch at pbft_relay_begin() */
 	/*
-	 * Each voter may submit only a quota of open clients' requests. This many count against
-	 * ours, including those in flight.
+	 * Each voter may submit only a quota of open clients' requests. This is how many requests
+	 * we have used of our quota, including those in flight.
 	 */
 	u64 sent;
 	/*

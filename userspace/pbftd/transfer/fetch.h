@@ -21,10 +21,11 @@ enum pbft_xfer_type {
 	PBFT_XFER_GET = 1,	/* requests part of a tree node's encoding */
 	PBFT_XFER_DATA,
 	PBFT_XFER_NONE,		/* the sender does not have the requested state */
-	PBFT_XFER_LIMIT,		/* the size that the sender allows (app/limit_announce.c) */
-	PBFT_XFER_KEYS,		/* index: the receiver's key generation (app/key_rotation.c) */
-	PBFT_XFER_TRACE,	/* operation checksums from batch seq on (app/divergence.c) */
-	PBFT_XFER_WAIT,		/* asks to delay checkpoints by seq ns (app/checkpoint_delay.c) */
+	/* the sender's limit on the store's size (app/limit_announce.c) */
+	PBFT_XFER_LIMIT,
+	PBFT_XFER_KEYS,		/* @index is the receiver's key generation (app/key_rotation.c) */
+	PBFT_XFER_TRACE,	/* operation checksums from batch @seq on (app/divergence.c) */
+	PBFT_XFER_WAIT,		/* asks to delay checkpoints by @seq ns (app/checkpoint_delay.c) */
 	PBFT_XFER_ORIGIN = 16,	/* the snapshot we were restored from (app/origin_check.c) */
 	PBFT_XFER_REPORT,	/* daemon reports and loss probes (monitor/reporter.c) */
 };
@@ -35,7 +36,7 @@ struct pbft_xfer_hdr {
 	u8 type;
 	u8 level;
 	u8 more;		/* GET: number of following chunks that are also wanted */
-	__le32 rid;		/* request id; DATA and NONE echo the header */
+	__le32 rid;		/* request id; DATA and NONE repeat the header of their GET */
 	__le32 index;
 	__le64 seq;		/* the requested state is the one after this batch */
 	__le64 offset;
@@ -88,7 +89,10 @@ struct pbft_xfer;
 /* Set up state transfer with datagrams of up to @mtu >= 512 bytes. Return NULL without memory. */
 struct pbft_xfer *pbft_xfer_create(struct pbft_store *st, u32 mtu,
 				   const struct pbft_xfer_ops *ops, void *arg);
-/* Set the voters' weights. They decide whether most peers lack the state that we are fetching. */
+/*
+ * Set the voters' weights, which are used to decide whether most peers lack the state that we are
+ * fetching.
+ */
 void pbft_xfer_set_voters(struct pbft_xfer *x, const struct pbft_voters *v);
 /* Change the largest datagram size. Return 0 or -ENOMEM. */
 int pbft_xfer_set_mtu(struct pbft_xfer *x, u32 mtu);

@@ -75,8 +75,9 @@ static void request_chunks(struct pbft_xfer *x, const struct xfer_job *j, u32 ch
 }
 
 /*
- * May we request another chunk from @peer? Each peer keeps its share of the window even when the
- * window is full, so that a slow or Byzantine peer cannot starve the others.
+ * May we request another chunk from @peer? Even when the congestion window is full, a peer with
+ * less than an equal share of it may be asked, so that a slow or Byzantine peer cannot occupy the
+ * whole window.
  */
 static bool has_share(const struct pbft_xfer *x, u32 peer)
 {
@@ -229,7 +230,10 @@ static void assign(struct pbft_xfer *x, struct xfer_job *j, u32 peer, u64 now)
 	request_again(x, j);
 }
 
-/* Fetch the whole node again from one other peer, which alone is to blame if the node is wrong. */
+/*
+ * Fetch the whole node again from one other peer. All chunks then come from that peer, so it alone
+ * is to blame if the node is wrong.
+ */
 void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	int peer;
@@ -262,7 +266,7 @@ static int job_memory(struct pbft_xfer *x, struct xfer_job *j)
 			  sizeof(struct pbft_tree_child);
 	x->job_bytes += j->size;
 	j->chunks = DIV_ROUND_UP(j->size, xfer_chunk_max(x));
-	/* The buffer of a page also has space for its index. */
+	/* The buffer of a page also has space for the page's index of value digests. */
 	j->buf = malloc(j->size + (j->level == PBFT_TREE_PAGE_LEVEL ? page->index : 0) + 1);
 	j->state = calloc(1, j->chunks + 1);
 	j->part = calloc(j->chunks + 1, sizeof(*j->part));
@@ -506,7 +510,10 @@ static void mark_missing(void *arg, u64 off, u64 len)
 		m->job->state[i] = CHUNK_TODO;
 }
 
-/* After receiving a page's index or sketch, fill in the parts that we have and fetch the rest. */
+/*
+ * After receiving a summary of a page (its index of value digests, or its sketch: sketch.h), fill
+ * in the parts of the page that we have and fetch the rest.
+ */
 static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
 	const struct pbft_tree_node *want = &x->target.page[j->index];
@@ -581,7 +588,10 @@ static int receive_node(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 	if (j->level == PBFT_TREE_PAGE_LEVEL)
 		return receive_page(x, j, now);
 	ret = receive_index(x, j, now);
-	/* If entries were only deleted from the page, we already have all of it locally. */
+	/*
+	 * The page's summary may show that we have all of its contents locally, as when entries
+	 * were only deleted from it.
+	 */
 	if (!ret && j->used && j->got == j->chunks)
 		ret = receive_page(x, j, now);
 	return ret;
@@ -642,7 +652,10 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	x->silent &= ~BIT_ULL(j->peer);
 	if (j->got < j->chunks) {
 		request_more(x, j);
-		/* This tree node is arriving slowly, so ask any peers that have become idle too. */
+		/*
+		 * This tree node is arriving slowly, so request it also from peers that have become
+		 * idle.
+		 */
 		return now - j->since >= XFER_TIMEOUT && pbft_xfer_job_can_start(x, now) ?
 			       pbft_xfer_advance(x, now) : 0;
 	}
@@ -654,7 +667,10 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 		return 0;
 	}
 	x->moved_at = now;
-	/* Keep @j if only the page's index has arrived, because it now fetches the page itself. */
+	/*
+	 * Free @j if its node is complete. If only a page's summary has arrived, @j now fetches the
+	 * page itself.
+	 */
 	if (j->used && j->got == j->chunks)
 		pbft_xfer_job_free(x, j);
 	return pbft_xfer_advance(x, now);

@@ -23,7 +23,10 @@
 #define XFER_MORE	15	/* most additional chunks that one request may ask for */
 /* After this long without progress, a transfer switches to a newer checkpoint if there is one. */
 #define XFER_STALL	(2 * NSEC_PER_SEC)
-/* After this many short transfers in a row, ask the peers to delay their checkpoints. */
+/*
+ * If we still lag after this many short transfers in a row, the cluster reaches checkpoints faster
+ * than we can fetch them, so we ask the peers to delay their checkpoints.
+ */
 #define XFER_LATE	2
 #define XFER_STAGE_GROUP	64	/* commit after writing this many fetched pages */
 #define XFER_STAGE_BYTES	(16ull << 20)	/* commit after this many bytes of fetched pages */
@@ -84,8 +87,9 @@ struct xfer_pace {
 	 */
 	u64 used;
 	/*
-	 * A busy peer may ask us to pause a state transfer. This is the number of checkpoints,
-	 * including the current one, during whose transfer we will still honour such requests.
+	 * A busy peer may ask us to pause a state transfer. We honour that only while fetching a
+	 * limited number of checkpoints in a row. This is how many remain, including the current
+	 * one.
 	 */
 	u32 pause_targets;
 	u64 pause_until[PBFT_N_MAX];
@@ -164,13 +168,19 @@ int pbft_xfer_advance(struct pbft_xfer *x, u64 now);
  * congestion window.
  */
 bool pbft_xfer_job_can_start(struct pbft_xfer *x, u64 now);
-/* Return the tree level of the job's node. A page's index or sketch counts as the page level. */
+/*
+ * Return the tree level of the job's node. That is the page level also while the job fetches only a
+ * summary of a page (its index or sketch).
+ */
 u32 pbft_xfer_job_level(const struct xfer_job *j);
 /* Start fetching a node. A job slot must be free. Return 0 or -ENOMEM. */
 int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index);
 /* Ask idle peers for nodes that other peers are slow to deliver. Return 0 or -ENOMEM. */
 int pbft_xfer_job_hedge(struct pbft_xfer *x, u64 now);
-/* Fetch the whole node again from one other peer, which alone is to blame if the node is wrong. */
+/*
+ * Fetch the whole node again from one other peer. All chunks then come from that peer, so it alone
+ * is to blame if the node is wrong.
+ */
 void pbft_xfer_job_restart(struct pbft_xfer *x, struct xfer_job *j, u64 now);
 void pbft_xfer_job_free(struct pbft_xfer *x, struct xfer_job *j);
 /* Return the fetch that the answer @h from @peer belongs to, or NULL. */
@@ -199,7 +209,10 @@ u64 pbft_pace_begin(struct xfer_pace *p, u64 now);
 void pbft_pace_end(struct xfer_pace *p, u64 now, u64 began, u32 chunks);
 /* Return the pause, in ms, to request from the fetching peer. */
 u16 pbft_pace_pause_ms(const struct xfer_pace *p, u64 now);
-/* Call when we begin to fetch a new checkpoint, @idle ns after the last transfer made progress. */
+/*
+ * Call when we begin to fetch a new checkpoint, @idle ns after the last transfer made progress.
+ * This ends all pauses, and updates p->pause_targets.
+ */
 void pbft_pace_target(struct xfer_pace *p, u64 idle);
 /* The serving @peer asks us to pause for @ms. Return true if we will. */
 bool pbft_pace_grant(struct xfer_pace *p, u64 now, u32 peer, u16 ms);

@@ -340,8 +340,8 @@ static int parse_name(struct exec *x, const u8 *text, u32 size)
 }
 
 /*
- * Parse the service's name in its hello frame. It may be followed by a zero byte and the key prefix
- * of the entries that the service publishes for clients to follow.
+ * Parse the service's name in its hello frame. It may be followed by a zero byte and a key prefix.
+ * Clients may follow the records whose keys have that prefix (apply/follow.c).
  */
 static int parse_name_and_prefix(struct exec *x, const u8 *text, u32 size)
 {
@@ -389,7 +389,10 @@ static int restart(const struct pbft_service_ops *ops)
 	struct exec *x = to_exec(ops);
 
 	pbft_run_stop(&x->run);
-	/* Stop recording the service's input, because the failed batch is executed again. */
+	/*
+	 * Stop recording the service's input, because the failed batch is executed again and would
+	 * be recorded twice.
+	 */
 	pbft_recording_close(x->record);
 	x->record = NULL;
 	x->restart = true;

@@ -92,8 +92,9 @@ int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 
 /*
  * Follow the chain of the key's earlier versions until *@v is the last one before history position
- * @at. If a linked version is missing, the key did not exist at @at, because the only versions that
- * compaction purges while they are still needed are deletions.
+ * @at. If compaction has purged a linked version, the key did not exist at @at. That is because
+ * compaction keeps the version of a key that is in effect at any readable position, unless that
+ * version is a deletion.
  */
 int mvcc_rewind(struct mvcc *m, struct mvcc_version *v, struct mvcc_pos at)
 {
@@ -185,8 +186,8 @@ int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft
 
 /*
  * Besides its predecessor, each event links to an older event of the same key, as in a skip list.
- * Find that older event for the event that follows @old. *@jump is zero if there is none, or if it
- * was purged.
+ * Set *@jump to the target of that link for a new event that replaces @old. It is zero if there is
+ * no such target, or if it was purged.
  */
 static int find_jump(struct mvcc *m, const struct mvcc_version *old, struct mvcc_pos *jump)
 {
@@ -279,9 +280,9 @@ int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume)
 		return err == -ENOENT ? mvcc_damaged(m) : err;
 	/*
 	 * Restoring a cluster from a snapshot leaves a gap in the revisions. If the next event is
-	 * later than @revision, then @revision is in such a gap. Accept only the gap's last
-	 * revision, because a watch that starts right after the gap is checked with its start
-	 * revision minus one.
+	 * later than @revision, then @revision is in such a gap, and we refuse it. The exception is
+	 * the gap's last revision: a watch is checked with its start revision minus one, and it
+	 * must be able to start right after the gap.
 	 */
 	*resume = e.v.pos.rev;
 	return e.v.pos.rev > revision + 1 ? PBFT_MVCC_COMPACTED : 0;

@@ -116,7 +116,10 @@ int mvcc_kv_execute(struct pbft_op *op)
 	u64 before;
 	int err;
 
-	/* The plain key-value store handles the operations that do not touch the state. */
+	/*
+	 * The plain key-value store handles the operations that do not touch the state: malformed
+	 * ones, ECHO, and writes that were sent as read-only requests.
+	 */
 	if (pbft_kv_parse(&p, op->data, op->len) || p.op == PBFT_KV_ECHO ||
 	    (op->read && p.op != PBFT_KV_GET && p.op != PBFT_KV_LIST))
 		return pbft_service_kv.execute(&pbft_service_kv, op);
@@ -134,8 +137,9 @@ int mvcc_kv_execute(struct pbft_op *op)
 		return err;
 	before = m.revision;
 	/*
-	 * Lift the work limit, because the operation's size already bounds its work, and clients of
-	 * the plain key-value store cannot retry after MVCC_BUSY.
+	 * Lift the work limit, because the operation's size already bounds its work. Exceeding the
+	 * limit could return MVCC_BUSY (try again), which clients of the plain key-value store do
+	 * not understand.
 	 */
 	m.work_max = U32_MAX;
 	err = p.op == PBFT_KV_PUT ? put(&m, key, &v, &p) :

@@ -31,7 +31,8 @@ enum mvcc_record {
 	MVCC_META = 'M',
 	MVCC_UPLOAD_PIECE = 'P',	/* followed by client id, upload slot and piece number */
 	MVCC_TICKS = 'T',
-	MVCC_UPLOAD = 'U',	/* followed by client id and upload slot */
+	/* A large request that a client sends in pieces; followed by client id and upload slot. */
+	MVCC_UPLOAD = 'U',
 	MVCC_VALUE_PIECE = 'V',	/* followed by an event's position and a piece number */
 };
 
@@ -51,7 +52,10 @@ struct mvcc_meta {
 	u64 purged_rev, purged_index;	/* history position of the next event to purge */
 	u64 clock;
 	u64 last_lease;		/* the last lease id that the service has generated */
-	/* How often the cluster had been restored from a snapshot as of the last write. */
+	/*
+	 * The value of mvcc.restored at the last write: how often the cluster had been restored
+	 * from a snapshot by then.
+	 */
 	u64 restored;
 };
 

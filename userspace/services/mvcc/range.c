@@ -136,8 +136,9 @@ int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
 }
 
 /*
- * Check that our history has reached position @pos. If not, refuse an ordered request. Leave a
- * read-only request unanswered, because other replicas may be able to answer it.
+ * Check that our history has reached position @pos. If not, refuse an ordered request. For a
+ * read-only request, return MVCC_ORDER so that we send no result, because other replicas may be
+ * able to answer it.
  */
 static int check_reached(struct mvcc *m, struct mvcc_pos pos)
 {

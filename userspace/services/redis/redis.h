@@ -162,8 +162,9 @@ enum redis_type {
 };
 
 /*
- * Maximum length of a record's name. It is one byte more than a Redis key may have, because a
- * leading zero byte in a key is doubled.
+ * Maximum length of a record's name. It is one byte more than a Redis key may have: the names of
+ * internal records begin with a zero byte, so a leading zero byte in a key is escaped by doubling
+ * it.
  */
 #define REDIS_NAME_MAX	PBFT_KV_KEY_MAX
 

@@ -75,8 +75,8 @@ static int replace_pages(struct pbft_install *in)
 	if (err)
 		return pbft_store_fail(st, "read the staged pages", err);
 	/*
-	 * Only state format 1 keeps value digests in the page index. Ignore the old ones if the old
-	 * or the new state has format 2.
+	 * Only state format 1 keeps the digests of values in the page index. Ignore the digests in
+	 * the old index if the old or the new state has format 2 (summed).
 	 */
 	in->before.summed = in->was_summed || st->summed;
 	in->old_bytes = leaf_bytes(st->txn, st->kv) + leaf_bytes(st->txn, st->leaf);
@@ -183,7 +183,9 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		snprintf(st->err, sizeof(st->err), "out of memory");
 		return -ENOMEM;
 	}
-	/* Commit first, so that aborting the installation loses nothing else. */
+	/*
+	 * Commit the executed batches first, so that aborting the installation does not lose them.
+	 */
 	err = pbft_tentative_confirm(st) ?: pbft_store_commit_tree(st) ?: pbft_store_begin(st);
 	*before = st->tree;
 	in.was_summed = st->summed;

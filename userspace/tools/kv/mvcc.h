@@ -21,7 +21,7 @@ bool take_lease(const char *text, s64 *id);
 bool take_number(const char *what, const char *text, s64 *number);
 bool parse_ttl(const char *text, s64 *ttl);
 
-/* Print a tab, and untrusted bytes as one line of text. */
+/* Print a tab, and then the untrusted bytes @s, escaped so that they stay on one line. */
 void print_field(struct pbft_slice s);
 struct json_object *kv_json(const struct pbft_mvcc_kv *kv);
 void print_kv(const struct pbft_mvcc_kv *kv);

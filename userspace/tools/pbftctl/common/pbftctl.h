@@ -101,7 +101,8 @@ int get_instance(const struct command *cmd, struct pbft_nl *nl,
 int set_failed(const struct command *cmd, struct pbft_nl *nl, const char *name);
 
 /*
- * Print @text, with --json as the field @name, and free it. If it is NULL, report lack of memory.
+ * Print @text and free it. With --json, print it as the field @name of an object. If @text is NULL,
+ * report that memory ran out.
  */
 int print_file(const struct command *cmd, const char *name, char *text);
 /* Write @key as text to a new file that only we can read. */

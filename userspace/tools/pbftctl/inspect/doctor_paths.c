@@ -110,7 +110,8 @@ static bool check_outbound(struct doctor *d, u32 id)
 }
 
 /*
- * Explain why replica @id does not answer this replica, although all replicas receive its messages.
+ * Explain why replica @id does not answer our health queries, although all replicas receive its
+ * other messages.
  */
 static void check_inbound(struct doctor *d, u32 id)
 {
@@ -209,8 +210,9 @@ static void clients(struct doctor *d)
 }
 
 /*
- * If no other replica answers and none is rejected, report one finding instead of one for each,
- * because the fault may be local. Return true if that was done.
+ * If no other replica answers, report one finding instead of one for each replica, because the
+ * fault may be local. Do not if we reject some replica's messages, or one is too old to answer.
+ * Return true if the finding was reported.
  */
 static bool check_isolated(struct doctor *d)
 {
