@@ -192,8 +192,8 @@ struct pbft_core {
 		u64 asked;	/* last batch with a request that asks for a LOGGED reply */
 		u64 looked;	/* we have sent all due LOGGED replies for the batches up to here */
 		/*
-		 * Up to this batch all clients have already been answered, so execution is not
-		 * urgent. This is only a hint.
+		 * Up to this batch all clients have already got their LOGGED replies, so no client
+		 * waits for execution. This is only a hint.
 		 */
 		u64 all_replied;
 		/* Last batch for which we sent a LOGGED reply; never decreases. */
@@ -208,7 +208,8 @@ struct pbft_core {
 	/* Building batches as the proposer: propose.c */
 	u64 last_pp;		/* when we last sent a new PRE-PREPARE */
 	bool quorum_lost;
-	u64 pad_until;		/* pad the log with null batches up to here */
+	/* Propose null batches up to here, because a replica has asked for a new checkpoint. */
+	u64 pad_until;
 	/* the requests picked for the batch that is being built */
 	u32 picked;
 	struct pbft_client *pick_client[PBFT_BATCH_MAX];
@@ -271,7 +272,10 @@ static inline void pbft_trigger_held(struct pbft_core *c, u64 seq)
 	pbft_trigger(c, PBFT_TRIGGER_HELD);
 }
 
-/* A request or an ENDORSE has arrived, so recheck all PRE-PREPAREs that we could not accept yet. */
+/*
+ * A request has arrived, or an ENDORSE by which a peer vouches for one. Recheck all PRE-PREPAREs
+ * that we could not accept yet, because they may have been waiting for it.
+ */
 static inline void pbft_trigger_request(struct pbft_core *c)
 {
 	c->held_from = 0;
@@ -280,9 +284,9 @@ static inline void pbft_trigger_request(struct pbft_core *c)
 }
 
 /*
- * The application has executed a batch. Set the trigger only if something waits for execution. That
- * is either a delayed READ, or a reply on commit (LOGGED), which may be sent only a few batches
- * ahead of execution.
+ * The application has executed a batch. Set the trigger only if something waits for execution: a
+ * delayed READ, or a LOGGED reply. That reply tells a client that its request is committed, and may
+ * be sent only once execution is within a few batches of the request.
  */
 static inline void pbft_trigger_executed(struct pbft_core *c)
 {

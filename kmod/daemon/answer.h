@@ -6,7 +6,10 @@
 #include "instance.h"
 #include "shared/read_cache.h"
 
-/* A decoded EXECUTED or READ_DONE from the daemon. It points only to the module's own memory. */
+/*
+ * The daemon's decoded answer for a batch (EXECUTED) or for a READ (READ_DONE). Its pointers refer
+ * only to the module's own memory, which the daemon cannot change.
+ */
 struct pbft_answer {
 	u8 cmd;
 	u64 seq;

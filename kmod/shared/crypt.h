@@ -18,7 +18,8 @@
 #define PBFT_TAG_LEN		16
 #define PBFT_NONCE_LEN		12
 #define PBFT_NONCE_KEY_LEN	16	/* bytes of the SipHash key from which nonces are made */
-#define PBFT_PERIOD_SHIFT	10	/* encryption keys change every 1024 seconds: a period */
+/* Encryption keys change with each period of wall-clock time, which lasts 2^10 seconds. */
+#define PBFT_PERIOD_SHIFT	10
 #define PBFT_PERIOD_MAX		0xffffffu
 
 /* Key derivation labels (struct pbft_kdf) for a period's encryption key and its nonce key. */
@@ -76,10 +77,10 @@ u32 pbft_crypt_begin(void *msg, u32 len, u32 period, u32 counter);
 struct pbft_crypt_trailer *pbft_crypt_set_nonce(void *msg, u32 len, u64 hash, u32 receiver);
 
 /*
- * Store @hash in the MAC field of a message that will be sent in fragments. @hash is the SipHash of
- * the message's @len bytes under the nonce key. No receiver verifies it. It is there because
- * pbft_frag_id() takes the fragments' id from that field, and the id must depend on the whole
- * message.
+ * Store @hash in the MAC field of a message that will be sent in fragments. With encryption the
+ * message needs no MAC, and no receiver verifies this field. But pbft_frag_id() takes the
+ * fragments' id from it, and that id must depend on the whole message. @hash is the SipHash of the
+ * message's @len bytes under the nonce key.
  */
 static inline void pbft_crypt_mark(void *msg, u32 len, u64 hash)
 {
@@ -131,8 +132,9 @@ struct pbft_request_summary {
 };
 
 /*
- * Return the bytes that the MACs of a well-formed message cover. *@len is the length of its header
- * and body, and becomes the length of those bytes, which may be in @room.
+ * Return the bytes that the MACs of a well-formed message cover: the message itself or, for a long
+ * REQUEST with encryption, a summary that is built in @room. *@len is the length of the message's
+ * header and body on entry, and that of the returned bytes on return.
  */
 const void *pbft_mac_input(bool encrypt, const void *msg, u32 *len,
 			   struct pbft_request_summary *room);

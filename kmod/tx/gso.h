@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Queues votes so that several pass the network stack as one GSO packet. */
+/* Queues votes and replies, so that several pass the network stack as one GSO packet. */
 #ifndef PBFT_TX_GSO_H
 #define PBFT_TX_GSO_H
 
@@ -7,7 +7,10 @@
 
 /* Under inst->lock: return a queue slot for message @out, or NULL if it must be sent at once. */
 struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out);
-/* Under inst->lock: the core is about to get a READ of @client from the source port @port. */
+/*
+ * Under inst->lock: note the source @port of a READ of @client, before the core gets the READ.
+ * Replies are queued if the ports suggest that several clients share a socket.
+ */
 void pbft_gso_read_from(struct pbft_instance *inst, u32 client, __be16 port);
 /*
  * Under inst->lock: should the core now propose the requests that it is holding back to batch them?

@@ -11,9 +11,9 @@
 #include "service.h"
 
 /*
- * Can we store results for @client that do not fit in the reply to a packed request? They go into a
- * reserved session whose id is derived from the client's id. A few client ids have no such session,
- * and so may not send packed requests.
+ * Can we store results for @client that do not fit in the reply to a packed request? They are
+ * stored under a reserved session id, which is derived from the client's id. For a few client ids
+ * there is no such session id, so those clients may not send packed requests.
  */
 bool pbft_can_defer(u32 client);
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The membership as part of the replicated state. Its encoding is stored in the replies of a
- * reserved session, so that it is digested, undone and transferred like the rest. st->members is a
- * decoded copy, which is compared with the state before each use.
+ * The membership as part of the replicated state. Its encoding is stored as if it were the saved
+ * replies of a reserved client session, so that it is digested, undone and transferred like the
+ * rest of the state. st->members is a decoded copy, which is compared with the state before each
+ * use.
  */
 #include "cluster_version.h"
 #include "core/base/epoch.h"
@@ -106,8 +107,9 @@ u64 pbft_store_epoch_end(const struct pbft_store *st)
 
 /*
  * A LOGGED reply promises a client that its operation will execute. Return the last batch for which
- * that is safe: @safe_seq, but no later than the epoch's end or a batch that revokes a client. The
- * core would otherwise make that promise to a revoked client whose key it still has.
+ * the core may promise that. It is @safe_seq, up to which the store has space, but no later than
+ * the epoch's end or a batch that revokes a client. The core may still have the revoked client's
+ * key, and would otherwise make the promise to that client.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
 {

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Collects entries for the module's read cache: the result that a read of a written key would get,
- * so that its first read is a hit, and the results of the operations in a packed READ.
+ * Collects entries that the daemon offers to the module's read cache. There are two kinds: the
+ * result that a read of a newly written key would get, so that even its first read is a hit, and
+ * the result of each operation in a packed READ.
  *
- * The entry for a written key is valid only until a later write has the same invalidation tag.
- * Every write calls pbft_recent_changed(), which withdraws such an entry, so a service need not
- * offer an entry for each of its writes.
+ * An entry for a written key becomes stale when a later write has the same invalidation tag (key
+ * hash). Every write calls pbft_recent_changed(), which withdraws such an entry. So it is safe for
+ * a service to offer entries for only some of its writes.
  */
 #include "recent.h"
 #include "waiters.h"
@@ -41,8 +42,9 @@ static void add(struct pbft_offers *o, const struct pbft_nl_entry *e)
 /* ---- cache entries for keys that a batch writes --------------------------- */
 
 /*
- * An unregistered (open) client's write gets no cache entry, because such a client cannot send
- * unordered reads and its operation may still be rolled back.
+ * An unregistered (open) client's write gets no cache entry. Such a client cannot send the
+ * unordered reads that the cache answers, and its write is rolled back if the operation is then
+ * refused.
  */
 bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w)
 {
@@ -109,8 +111,9 @@ struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 /* ---- cache entries for the operations of a packed READ -------------------- */
 
 /*
- * Is @op a long poll? Those must not be cached, because the cache would answer them at once and
- * their clients would spin.
+ * May @op be a long poll? It may if it has asked to wait, or is marked op->immutable, as mvcc marks
+ * its watches. Long polls must not be cached, because the cache would answer them at once and their
+ * clients would spin.
  */
 static bool may_wait(const struct pbft_op *op)
 {

@@ -18,7 +18,10 @@ struct pbft_store_open_table {
 };
 
 int pbft_store_open_table(struct pbft_store *st, struct pbft_store_open_table *b);
-/* Read how many requests each voter may still relay. The quotas may be of an earlier epoch. */
+/*
+ * Read how many requests of open clients each voter may still submit (relay) on their behalf. The
+ * stored quotas may date from an earlier epoch.
+ */
 int pbft_store_relay_quotas(struct pbft_store *st, struct pbft_open_relay_quotas *a);
 int pbft_store_open_result(struct pbft_store *st, u32 slot, struct pbft_result *res);
 

@@ -3,11 +3,11 @@
  * Answers read-only requests. Each answer includes the batch since which the result is unchanged,
  * so that clients can combine the answers of replicas that are at different batches.
  *
- * That batch comes from a table of the last change, indexed by key hash. The table is not part of
- * the state and is created by the first read. When in doubt it reports a later batch, never an
- * earlier one.
+ * That batch comes from a table that maps each key hash to the last batch that wrote such a key.
+ * The table is not part of the state and is created by the first read. When in doubt it reports a
+ * later batch, never an earlier one.
  *
- * The table's slots are also the invalidation tags of the module's read cache.
+ * The same key hashes are the invalidation tags of the module's read cache.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -37,7 +37,10 @@ static void move_slots(const struct pbft_client *c, struct slot *s, u32 count)
 
 static void move_client(struct pbft_client *c, u64 now)
 {
-	/* Any request that was sent may have been executed in the old epoch. */
+	/*
+	 * Treat every request in flight as retransmitted, because it may have executed in the old
+	 * epoch.
+	 */
 	const bool resent = c->resent || c->flight;
 	const int rc = pbft_client_derive_keys(c, c->private_key);
 

@@ -105,9 +105,9 @@ static void receive(struct querier *a)
 }
 
 /*
- * Collect the replicas' reports until all have answered or @timeout has passed. While a replica has
- * not answered, query all replicas again, so that the others report for how long that replica has
- * been silent.
+ * Collect the replicas' reports until all have answered or @timeout has passed. While one has not
+ * answered, repeat the query to all of them, because the others' reports say for how long they have
+ * not heard from it.
  */
 static void health_query(struct querier *a, u64 timeout)
 {

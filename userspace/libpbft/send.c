@@ -160,8 +160,9 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 	if (pbft_client_is_silent(c, primary, now))
 		return all_replicas(c);
 	/*
-	 * Until a round trip has been measured, the retransmission timeout is long. So do not rely
-	 * on a view that was reported a while ago, because that primary may have stopped since.
+	 * Until a round trip has been measured, the retransmission timeout is long, so sending only
+	 * to a primary that has stopped would cost much time. Send to all if our knowledge of the
+	 * view, which dates from the HELLO, is older than half the cluster's Timeout.
 	 */
 	if (!c->srtt && !c->resent_at && now > c->hello_first_sent + c->cluster->cfg.t_base / 2)
 		return all_replicas(c);
@@ -266,8 +267,9 @@ void pbft_client_hello(struct pbft_client *c, u64 to)
 {
 	pbft_transport_next_hello(c);
 	/*
-	 * Forget which replicas have reported a newer session, so that reports from replicas that
-	 * were faulty at different times cannot add up to f + 1.
+	 * Forget which replicas have reported that a newer session has replaced ours. The client
+	 * believes f + 1 such reports, and those of replicas that were faulty at different times
+	 * must not add up to that.
 	 */
 	c->replaced = 0;
 	c->busy = 0;
@@ -284,8 +286,9 @@ void pbft_client_resend_hello(struct pbft_client *c, u64 to)
 
 /*
  * Ask the replicas in @to, by a special HELLO, whether their release is too old to let processes
- * share a key. An old replica ignores a HELLO unless its sequence number is higher than all earlier
- * ones, so take the number from the wall clock, which increases across all processes.
+ * share a key. Such a replica ignores a HELLO unless its sequence number is higher than in all
+ * earlier HELLOs under that key, including those of other processes. So take the number from the
+ * wall clock.
  */
 void pbft_client_probe(struct pbft_client *c, u64 to)
 {

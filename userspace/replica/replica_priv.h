@@ -88,7 +88,8 @@ struct pbft_replica {
 	u64 tick_at;
 	u64 wall_at;		/* when the wall clock was last read */
 	struct pbft_monitor *monitor;
-	u64 live_timeout;		/* ns within which every live replica sends a message */
+	/* A live replica sends us a message at least once in this many ns. */
+	u64 live_timeout;
 	bool in_poll;		/* sends are queued until the end of the iteration */
 	bool draining;
 	/*

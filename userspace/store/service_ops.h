@@ -30,7 +30,8 @@ struct pbft_service_ops {
 	bool has_versions;	/* the service is upgraded separately from pbftd: apply/version.h */
 	u32 version;		/* 0: the service declares no version */
 	/*
-	 * The service may refuse an operation (APP_ERROR) after writing, so undo its writes then.
+	 * The service may refuse an operation (PBFT_ST_APP_ERROR) after it has already written, so
+	 * the caller must be able to undo those writes.
 	 */
 	bool refuses;
 	/* The service answers read-only requests, identically for all clients. */

@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Pins snapshots that the core no longer needs but a peer is still fetching. The undo log does not
- * cover them.
+ * Pins snapshots that the core no longer needs but a peer is still fetching. Unlike other
+ * snapshots, they cannot be rebuilt from the undo log after a restart.
  *
  * While a snapshot is open LMDB reuses no page, so the file grows with each commit. A Byzantine
- * peer may only pretend to fetch, so both the duration and the growth are limited.
+ * peer might merely pretend to fetch, so both the duration and the growth are limited.
  */
 #include "lib/util/clock.h"
 #include "store.h"
 
 #define PIN_IDLE	(3 * NSEC_PER_SEC)
 #define PIN_TIME	(60 * NSEC_PER_SEC)
-/* A snapshot is kept for a peer only while the database file is within PIN_BYTES + 3 * st->used. */
+/*
+ * A snapshot is released if the database file grows beyond PIN_BYTES + 3 * st->used while it is
+ * pinned. exceeds_budget() has the exact limit.
+ */
 #define PIN_BYTES	(64ull << 20)
 
 static u64 file_bytes(const struct pbft_store *st)

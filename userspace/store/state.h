@@ -36,8 +36,8 @@ struct pbft_store_opts {
 	bool open_clients;
 	const struct pbft_voters *voters;	/* may be NULL */
 	/*
-	 * A registered client has an id that is reserved for the voters' votes on the store's size
-	 * limit.
+	 * Voters submit their votes on the store's size limit under reserved client ids. This is
+	 * set if an ordinary client is registered under one of those ids.
 	 */
 	bool uses_limit_ids;
 	/*
@@ -46,7 +46,7 @@ struct pbft_store_opts {
 	 */
 	bool uses_subclient_ids;
 	enum pbft_sync sync;
-	/* Limit on the bytes of keys and values that this replica votes for. */
+	/* The size limit that this replica votes for, in bytes of keys and values. */
 	size_t map_size;
 	size_t space;		/* bytes of address space to map; 0: derive from @map_size */
 	bool check;		/* verify the whole database before using it */
@@ -63,7 +63,8 @@ struct pbft_store_opts {
 #define PBFT_STORE_MAP_DEFAULT	(16ull << 30)
 #define PBFT_SNAPSHOTS_MAX	40	/* more than the number of checkpoints in a log window */
 #define PBFT_ERR_MAX		448
-#define PBFT_STATE_KEY_MAX	509	/* LMDB's 511, less the index's 2-byte page number prefix */
+/* LMDB allows 511 bytes, and a key in the page index begins with a 2-byte page number. */
+#define PBFT_STATE_KEY_MAX	509
 
 struct pbft_background;
 struct pbft_cached;
@@ -228,7 +229,10 @@ struct pbft_store {
 	 * Read-only requests that wait for the state to change (long polls). NULL if unsupported.
 	 */
 	struct pbft_waiters *waiters;
-	/* Units of work that the service has done in the current batch. */
+	/*
+	 * Units of work that the service has done in the current batch. The service mvcc limits
+	 * them, to bound a batch's execution time (services/mvcc/record.c).
+	 */
 	u64 batch_work;
 	bool batch_ticked;		/* this batch has already updated the lease clock */
 	/* Operations that must not be executed (apply/skip.c); NULL: not loaded yet. */
@@ -243,7 +247,10 @@ struct pbft_store {
 		/* The service failed by crashing, as opposed to running out of time or memory. */
 		bool crashed;
 	} failed;
-	/* An operation that this replica has voted to skip, and therefore must not execute. */
+	/*
+	 * An operation that makes the service fail. This replica has voted to skip it
+	 * (pbftd/membership/failure_vote.c), and therefore must not execute it.
+	 */
 	struct pbft_withheld {
 		u64 seq;
 		u32 number;

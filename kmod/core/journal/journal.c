@@ -20,9 +20,10 @@ u64 pbft_journal_backlog(const struct pbft_config *cfg)
 }
 
 /*
- * Size the journal for the worst case: half of the ring is used, and a full backlog of records
- * (pbft_journal_backlog()) waits to be written. While it is written, a second full backlog arrives.
- * Then compaction copies all pre-prepared batches, up to PBFT_Q_RING for each sequence number.
+ * Size the journal for the worst case. Compaction is due only when half of the ring is used, so the
+ * other half must hold all that is written until it ends: a full backlog of waiting records
+ * (pbft_journal_backlog()), a second one that arrives while the first is written, and compaction's
+ * copies of all pre-prepared batches, up to PBFT_Q_RING for each sequence number.
  */
 u64 pbft_journal_need(const struct pbft_config *cfg)
 {
@@ -66,10 +67,10 @@ int pbft_journal_flush(struct pbft_journal *j)
 }
 
 /*
- * Call this before appending record @out. It finishes a compaction early if the ring is nearly
- * full, which can happen after a power cut interrupted an earlier compaction. The old records are
- * freed as soon as all live ones have been copied, that is, when @out is the first new record after
- * the copies.
+ * Call this before appending record @out. If the ring is nearly full, which can happen after a
+ * power cut interrupted an earlier compaction, it finishes the running compaction early to free the
+ * old records. That is safe only once all live records have been copied, which is the case when
+ * copies (out->again) have been appended and @out is not one.
  */
 static int end_copy(struct pbft_journal *j, const struct pbft_out *out)
 {
@@ -157,10 +158,10 @@ int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce)
 	j->mark = 0;
 	j->used = sizeof(struct frame_disk);
 	/*
-	 * The order matters if we crash. First invalidate the superblocks, because the new journal
-	 * may overwrite the frames that show that records were lost. Then write PBFT_REC_FORGOT,
-	 * which says that votes are missing, and only then the new superblocks. Otherwise the
-	 * journal could look as if the replica had never voted.
+	 * The order matters, because after a crash the journal must not look as if the replica had
+	 * never voted. First invalidate the superblocks, because the new journal may overwrite the
+	 * old frames that prove that records were lost. Then write PBFT_REC_FORGOT, which says that
+	 * votes are missing, and only then the new superblocks.
 	 */
 	err = pbft_super_invalidate(j) ?: pbft_journal_append(j, &forgot) ?: pbft_journal_sync(j);
 	return err ?: pbft_super_write_both(j);

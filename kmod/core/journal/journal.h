@@ -32,7 +32,10 @@
 #define PBFT_JOURNAL_NONCE	16
 /* First format version that can record votes sent before they are durable. */
 #define PBFT_JOURNAL_EARLY	3
-/* First format version in which a frame's digest need not cover operations: see frame.c. */
+/*
+ * First format version in which a frame's digest may skip the bytes of clients' operations, and
+ * cover only their digests: see frame.c.
+ */
 #define PBFT_JOURNAL_BRIEF	4
 #define PBFT_JOURNAL_LATEST	PBFT_JOURNAL_BRIEF
 
@@ -86,7 +89,8 @@ u64 pbft_journal_backlog(const struct pbft_config *cfg);
 
 /*
  * The size in bytes at which the journal can never fill up, whatever f faulty replicas and a slow
- * disk do: PBFT_JOURNAL_MIN, or about 14 windows of the largest batches.
+ * disk do. It is about 14 times a log window full of the largest batches, and at least
+ * PBFT_JOURNAL_MIN.
  */
 u64 pbft_journal_need(const struct pbft_config *cfg);
 

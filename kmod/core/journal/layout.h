@@ -9,7 +9,7 @@
 
 #define SUPER_MAGIC	0x4c4e524a54464250ull	/* "PBFTJRNL" */
 #define FRAME_MAGIC	0x4d524650u		/* "PFRM" */
-/* "PFRB": a frame whose digest omits clients' operations. */
+/* "PFRB": a frame whose digest covers clients' operations only through their digests (frame.c). */
 #define FRAME_MAGIC_BRIEF 0x42524650u
 /* Client operations shorter than this many bytes are always covered by a frame's digest. */
 #define FRAME_OMIT_MIN	64

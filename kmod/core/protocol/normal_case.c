@@ -106,8 +106,8 @@ static void advance_prepared(struct pbft_core *c)
 }
 
 /*
- * Does a quorum accept the timestamp of the slot's batch? In the crash-fault model that is all that
- * PREPAREs are needed for, because no other batch can be prepared at this sequence number. The
+ * Does a quorum accept the timestamp of the slot's batch? In the crash-fault model a proposer never
+ * sends two batches for one sequence number, so PREPAREs serve only to confirm the timestamp. The
  * check must happen now, because later views do not repeat it.
  *
  * A peer counts towards that quorum even without a vote, if its last reported clock shows that it
@@ -327,8 +327,12 @@ static void vote(struct pbft_core *c, struct pbft_slot *s, struct pbft_buf *pre_
 		pbft_clients_proposed(c, s->batch, s->seq);
 		return;
 	}
+	/*
+	 * In the crash-fault model a COMMIT also counts as a PREPARE. We can send our COMMIT at
+	 * once, so skip the PREPARE.
+	 */
 	if (c->cfg.crash_only && time_confirmed(c, s))
-		return;		/* skip the PREPARE, because we send our COMMIT at once */
+		return;
 	if (early)
 		prepare_early(c, s, after);
 	else

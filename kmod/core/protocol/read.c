@@ -62,7 +62,10 @@ static struct pbft_pending_read *pending_read_add(struct pbft_core *c, struct pb
 	return r;
 }
 
-/* Pass a read to the application. @buf is the READ, or NULL to look up a stored result. */
+/*
+ * Pass a read to the application. @buf is the client's READ. If it is NULL, ask instead for the
+ * stored result of a request that has already executed: see pbft_read_owed().
+ */
 static void submit_read(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending_read *r,
 			struct pbft_buf *buf)
 {
@@ -165,7 +168,8 @@ static void refuse(struct pbft_core *c, struct pbft_client *cl, u64 session, u64
 
 /*
  * Delay a READ until the application has executed all batches for which we have sent LOGGED replies
- * so far, because clients expect to see those writes. Later batches do not delay it.
+ * so far. Such a reply tells a client that its write is committed before it executes, so the client
+ * expects to read that write. Later batches do not delay the READ.
  */
 static void hold(struct pbft_core *c, struct pbft_client *cl, struct pbft_pending_read *r,
 		 struct pbft_buf *buf)

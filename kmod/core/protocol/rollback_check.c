@@ -108,7 +108,10 @@ void pbft_on_query_heard(struct pbft_core *c, const struct pbft_packet *pkt)
 	u64 from = BIT_ULL(pkt->head.sender);
 
 	send_heard(c, pkt->head.sender, le64_to_cpu(q->nonce));
-	/* query this peer once in return, because it has just started and has missed our query */
+	/*
+	 * This peer has not answered our own query, probably because it has only just started and
+	 * missed it. So repeat our query to it, but only once.
+	 */
 	if (c->rollback.waits && !((c->rollback.answered | c->rollback.queried) & from)) {
 		c->rollback.queried |= from;
 		send_query(c, from);
@@ -137,7 +140,8 @@ void pbft_suspect_rollback(struct pbft_core *c, u64 now)
 	if (c->stopped)
 		return;
 	/*
-	 * mix the time into the nonce, because the same memory image may have been resumed before
+	 * The machine may have been resumed from the same memory image before, and have used the
+	 * next nonce then. Mix in the time, so that the answers to that query cannot be replayed.
 	 */
 	c->nonce += c->now + c->wall_offset;
 	if (c->estimation.active)
@@ -218,7 +222,8 @@ static void resume(struct pbft_core *c)
 	c->next_seq = max(c->next_seq, c->nv_max + 1);
 	c->next_seq = max(c->next_seq, c->h + 1);
 	/*
-	 * A primary that may have lost its own proposals in a crash must leave the view. With
+	 * A primary sends PRE-PREPAREs before they are durable (early_vote.c). If a crash may have
+	 * lost some, it must leave the view, because it no longer knows what it has proposed. With
 	 * proposer rotation, rotate_proposer() checks for that instead.
 	 */
 	if (!c->cfg.turn && !c->pending && pbft_is_primary(c) && pbft_vote_lost(c, c->early.silent))
@@ -265,10 +270,10 @@ static bool peer_saw_more(const struct pbft_core *c, const struct pbft_packet *p
 }
 
 /*
- * Has the rollback check shown that our journal is up to date? It has once a quorum, including us,
- * has answered and fewer than f + 1 peers say that we have lost records. If any peer says so, wait
- * up to the base timeout for the remaining peers. That peer may be Byzantine, but it may also be
- * the only one that saw our lost votes.
+ * Has the rollback check shown that our journal is up to date? The caller has checked that fewer
+ * than f + 1 peers say that we have lost records, so answers from a quorum, including us, suffice.
+ * But if any peer says so, wait up to the base timeout for the remaining peers. That peer may be
+ * Byzantine, but it may also be the only one that saw our lost votes.
  */
 static bool confirmed(const struct pbft_core *c)
 {

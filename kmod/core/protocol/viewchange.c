@@ -63,8 +63,9 @@ static struct pbft_vc_pq *put_q(struct pbft_vc_pq *out, const struct pbft_slot *
 
 /*
  * Must our VIEW-CHANGE list the stable checkpoint although we do not have its state? It must in the
- * crash-fault model, so that the new view cannot start from another replica's damaged state at that
- * checkpoint: see base_stable() in newview_decide.c.
+ * crash-fault model. Another replica may list the digest of a damaged state for that checkpoint,
+ * and our entry tells the new view which digest is the stable one: see base_stable() in
+ * newview_decide.c.
  */
 static bool lists_proof(const struct pbft_core *c)
 {
@@ -166,8 +167,8 @@ void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
 
 /*
  * Return the (f + 1)-th largest view in the other replicas' VIEW-CHANGEs. At least one correct
- * replica wants that view or a later one. Taking the smallest of any f + 1 views ahead of ours
- * would let a single faulty replica influence the result.
+ * replica wants that view or a later one. We do not take the smallest view of an arbitrary f + 1
+ * VIEW-CHANGEs ahead of our view, because a single faulty replica could lower that result.
  */
 static u64 wanted_by_others(const struct pbft_core *c)
 {
@@ -221,8 +222,9 @@ static void repeated(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
 }
 
 /*
- * Did a recent STATUS of replica @origin report a view before @view? Then we ignore a relayed
- * VIEW-CHANGE from @origin for @view, because @origin may have sent it while it was faulty.
+ * Did a recent STATUS of replica @origin report a view before @view? Then @origin is not asking for
+ * @view now, and we ignore its VIEW-CHANGE for @view if another replica relays it. That message may
+ * date from a time when @origin was faulty.
  */
 static bool denied(const struct pbft_core *c, u32 origin, u64 view)
 {

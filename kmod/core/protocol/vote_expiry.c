@@ -30,7 +30,8 @@ static void end_votes(const struct pbft_core *c, struct pbft_slot *s, u64 prep, 
 
 /*
  * The slot may hold a batch whose requests we could not authenticate yet. Forget that the replicas
- * in @who have attested those requests (ENDORSE). They do so again in response to our next NACK.
+ * in @who have vouched for those requests by an ENDORSE. They send it again in response to our next
+ * NACK, the message that reports such requests.
  */
 static void end_endorsed(struct pbft_slot *s, u64 who)
 {
@@ -122,8 +123,9 @@ void pbft_votes_age(struct pbft_core *c)
 	end_new_view(c, all || c->nv.old);
 	c->nv.old = true;
 	/*
-	 * Peers' answers to our queries after a restart expire too. We repeat those queries until
-	 * we have enough answers.
+	 * After a restart we ask the peers how far the log has advanced (estimation.c), or whether
+	 * our journal is outdated (rollback_check.c). Their answers expire like votes. We repeat
+	 * the queries until we have enough answers.
 	 */
 	pbft_estimation_discard(c, ~0ULL);
 	c->rollback.answered = 0;

@@ -43,7 +43,7 @@ int pbft_cluster_client_id(const struct pbft_cluster *cluster, const uint8_t pub
 			   uint32_t *id);
 
 /*
- * Check that the cluster file does not expose @private_key as a PublicKey by mistake. Return 0,
+ * Check that @private_key was not pasted into the cluster file as a PublicKey by mistake. Return 0,
  * or -EKEYREJECTED with an error message in @err.
  */
 int pbft_cluster_hides(const struct pbft_cluster *cluster, const uint8_t private_key[32],

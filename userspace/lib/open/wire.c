@@ -17,9 +17,9 @@ int pbft_open_secret(struct pbft_mac_key *k, const u8 own_private[32], const u8 
 }
 
 /*
- * Return the digest that an answer's MAC covers. It includes the query, because the query names the
- * voter. The MAC key alone does not identify the voter, since a faulty voter may have copied
- * another's PublicKey.
+ * Return the digest that an answer's MAC covers. It includes the query, which names the voter that
+ * was asked, so that one voter's answer cannot pass for another's. The MAC key alone does not
+ * ensure that, since a faulty voter may have copied another's PublicKey.
  */
 static struct pbft_digest exchange_digest(const struct pbft_open_answer *a,
 					  const struct pbft_open_question *q)

@@ -204,7 +204,10 @@ int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct p
 		    u64 timeout, pbft_mvcc_done_fn done, void *arg);
 void mvcc_call_abandon(struct mvcc_call *c);
 
-/* Send a request of type PBFT_MVCC_COMPACT or higher (admin.c). Return 0 or -ENOMEM. */
+/*
+ * Send a request for compaction, leases or the status, that is, of type PBFT_MVCC_COMPACT or higher
+ * (admin.c). Return 0 or -ENOMEM.
+ */
 int mvcc_admin_send(struct mvcc_call *c);
 
 /* ---- watches (watch.c, follower.c) -------------------------------------------------------- */
@@ -252,13 +255,14 @@ struct mvcc_follower {
 	struct mvcc_range range;
 	u32 flags;
 	u64 after;		/* this poll fetches the events after this revision */
-	u64 through;		/* this poll's events extend at least to this revision */
+	/* Replicas answer this poll only once they have reached this revision. */
+	u64 through;
 	struct mvcc_pos at;	/* history position up to which events have arrived */
 	u64 sent_at;
 	/*
-	 * A poll drops the events that no watch wants, so a watch that is created after such a drop
-	 * must not use this poll. This field is the number of the newest watch at the time of the
-	 * first drop, or U64_MAX if nothing has been dropped.
+	 * A poll drops the events that no watch wants. A watch that is created after such a drop
+	 * might have wanted them, so it must not use this poll. This is the @number of the newest
+	 * watch that may use the poll, or U64_MAX if nothing has been dropped.
 	 */
 	u64 newest_watch;
 	bool idle;		/* the long poll returned at once, and without events */

@@ -128,8 +128,9 @@ static struct app_answer *next_answer(struct pbft_app *app, u64 seq)
 }
 
 /*
- * Must batch @seq be dropped? Batches after the epoch's end are dropped, so that no client gets
- * their results.
+ * Must batch @seq be dropped? It must if the daemon has failed, or is still checking that its peers
+ * were restored from the same snapshot (is_held()). Batches after the epoch's end are dropped too,
+ * so that no client gets their results.
  */
 static bool must_drop_batch(struct pbft_app *app, u64 seq)
 {

@@ -127,7 +127,10 @@ bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
 
 		if (answered && m->ignored[i] == IGNORED_MAX)
 			pbft_log(LOG_NOTICE, "replica %u answers again", i);
-		/* Do not count a peer of an older release, which cannot answer health queries. */
+		/*
+		 * Count a query as unanswered only if we do receive other messages from the peer,
+		 * and its release is new enough to answer health queries.
+		 */
 		if (answered || i == s->self || !pbft_health_receives(s, s->self, i) ||
 		    REPORTED(s, s->self, older) & BIT_ULL(i)) {
 			m->ignored[i] = 0;

@@ -174,12 +174,12 @@ static void set_own_size(struct pbft_announce *r, u64 bytes)
 }
 
 /*
- * Return the size to announce at startup, or 0 if we must learn it from the peers. @recorded is the
- * size that the database has recorded, or 0.
+ * Return the store size to announce at startup, or 0 if we must learn it from the peers. @recorded
+ * is the size that we announced before, as recorded in the database, or 0.
  *
- * A recorded size is kept, so that a restart with another --map-size changes no result, not even
- * that of a batch which is executed again after a crash. The new --map-size then takes effect only
- * through our vote on the limit.
+ * The limit decides which writes are refused. So a recorded size is kept, and a restart with
+ * another --map-size changes no result, not even that of a batch which is executed again after a
+ * crash. The new --map-size then takes effect only through our vote on the limit.
  */
 static u64 initial_size(const struct pbft_announce *r, u64 recorded)
 {
@@ -224,7 +224,10 @@ static u64 size_of_peers(const struct pbft_announce *r)
 {
 	const struct pbft_voters *v = &r->backend->voters;
 	const u64 peers = announcers(r) & ~BIT_ULL(r->backend->self);
-	/* A daemon that can vote but announces no size has an empty database, as we have. */
+	/*
+	 * The voters that may know the size. This leaves out a daemon that can vote but announces
+	 * no size, because its database is empty like ours.
+	 */
 	const u64 may_know = pbft_all_voters(v) & (peers | ~r->can_vote);
 
 	for_each_replica(i, peers) {
@@ -241,9 +244,9 @@ static u64 size_of_peers(const struct pbft_announce *r)
 }
 
 /*
- * A daemon that started with an empty database begins to announce the size of its peers once it
- * knows that size. A daemon whose --map-size has changed begins to announce the new value if too
- * few voters can vote, because only announcements can then change the limit.
+ * Change the store size that we announce, in two cases. If we started with an empty database, adopt
+ * the peers' size as soon as we know it. If our --map-size has changed and too few voters can vote
+ * on the limit, adopt the new value, because only announcements can then change the limit.
  */
 static int update_own_size(struct pbft_announce *r)
 {
@@ -274,7 +277,10 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 		return true;
 	r->changed |= !r->allowed[peer] || (h->level & HAS_KEYS && !(r->has_keys & BIT_ULL(peer))) ||
 		      (h->level & RESIZING && !(r->resizing & BIT_ULL(peer)));
-	/* We had to assume a size for this peer. Use the announced one from the next batch on. */
+	/*
+	 * Until now we had to assume a size for this peer. Clear r->slot, so that the next batch
+	 * recomputes the limit with the announced size.
+	 */
 	if (!r->allowed[peer])
 		r->slot = 0;
 	r->allowed[peer] = le64_to_cpu(h->level & CAN_VOTE ? h->offset : h->seq);
@@ -326,8 +332,9 @@ u64 pbft_announce_safe_seq(const struct pbft_announce *r)
 	const struct pbft_backend *b = r->backend;
 
 	/*
-	 * Promise no space while the first vote on the size limit is expected, because that vote
-	 * may lower the limit from the very next batch on.
+	 * Return 0, which guarantees space for no batch, while the first vote on the size limit is
+	 * expected, that is, while our --map-size or that of more than f voters differs from the
+	 * announced size. That vote may lower the limit from the very next batch on.
 	 */
 	if (!r->st->limit_replicated &&
 	    (r->resizing & BIT_ULL(b->self) || pbft_has_honest(&b->voters, r->resizing)))

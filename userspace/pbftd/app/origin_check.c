@@ -13,7 +13,10 @@
 /* Value of the header's rid field that marks an answer. */
 #define ANSWER		1
 
-/* Payload after the header: the ids of the restored snapshot and of the restore (pbft_origin). */
+/*
+ * Payload after the header: the id of the snapshot that was restored, and the id of that restore
+ * operation, as in struct pbft_origin.
+ */
 struct message {
 	struct pbft_digest snapshot, id;
 };

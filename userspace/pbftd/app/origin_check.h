@@ -25,8 +25,9 @@ struct pbft_origin_check {
 
 /*
  * These functions check that a quorum was restored from the same snapshot as we were. They return
- * 0, or -errno with a message in st->err. Batches are dropped until the check passes. It then sets
- * backend->lost, so that the daemon attaches to the replica again and receives those batches.
+ * 0, or -errno with a message in st->err. Batches are dropped until the check passes. The check
+ * then sets backend->lost, which makes the daemon attach to the replica again, so that the replica
+ * redelivers those batches.
  */
 int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 			   struct pbft_backend *b);

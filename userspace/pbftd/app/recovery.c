@@ -2,10 +2,10 @@
 /*
  * The steps of proactive recovery.
  *
- * Pages are checked against a certified snapshot, that is, one of a stable checkpoint. If our
- * digest differed at that checkpoint, the core would have started a state transfer, which restarts
- * the recovery. The snapshot may change from page to page: each page is checked against the newest
- * one, or against an older one that is still retained.
+ * Pages are checked against a certified snapshot, that is, our own snapshot of a stable checkpoint.
+ * Its digests can be trusted: had our digest differed from the stable one, the core would have
+ * started a state transfer, which restarts the recovery. The snapshot may change from page to page:
+ * each page is checked against the newest one, or against an older one that is still retained.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -39,7 +39,8 @@ struct pbft_recovery {
 	void *arg;
 	struct pbft_schedule schedule;
 	u64 slot;		/* the recovery schedule's time slot at the last check */
-	u64 time, time_at;	/* the agreed time, and when we last saw it change */
+	/* The last batch's timestamp (the agreed time), and when we last saw it change. */
+	u64 time, time_at;
 	u64 clock_at;		/* next check of the schedule; 0: there is no schedule */
 
 	enum phase phase;
@@ -56,7 +57,10 @@ struct pbft_recovery {
 	DECLARE_BITMAP(bad, PBFT_TREE_PAGES);	/* pages found damaged */
 	DECLARE_BITMAP(todo, PBFT_TREE_PAGES);	/* damaged pages that await repair */
 	DECLARE_BITMAP(lost, PBFT_TREE_PAGES);	/* damaged pages that cannot be repaired */
-	/* For each page: check it again only in a snapshot that is newer than this batch. */
+	/*
+	 * For each page: the batch of the snapshot from which it could be repaired only in part,
+	 * because it had changed since. The page is checked again only in a newer snapshot.
+	 */
 	u64 after[PBFT_TREE_PAGES];
 };
 
@@ -322,8 +326,9 @@ static void found_stray(void *arg, u32 page, bool repaired)
 	mark_damaged(r, page);
 	if (repaired) {
 		/*
-		 * A record that was missing from the page's index has been removed. Count the page
-		 * as repaired, unless it has other damage that still awaits repair.
+		 * The page had a stray record, one that its index does not list, and that record
+		 * has been removed. Count the page as repaired, unless it was known to be damaged
+		 * already.
 		 */
 		r->report.repaired += !known;
 	} else if (!test_bit(page, r->lost)) {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Proactive recovery rotates the keys, verifies the state page by page against the newest certified
- * snapshot, and fetches damaged pages from peers. It runs in small steps between batches, and
- * nothing waits for it. See Documentation/operate/recovery.rst for its purpose.
+ * Proactive recovery rotates the keys, verifies the state page by page against the snapshot of the
+ * newest stable checkpoint, and fetches damaged pages from peers. It runs in small steps between
+ * batches, and nothing waits for it. See Documentation/operate/recovery.rst for its purpose.
  *
- * Times are monotonic nanoseconds, except for the agreed time.
+ * Times are monotonic nanoseconds, except for the agreed time, which is the last batch's timestamp.
  */
 #ifndef PBFT_PBFTD_APP_RECOVERY_H
 #define PBFT_PBFTD_APP_RECOVERY_H
@@ -62,8 +62,8 @@ u64 pbft_recovery_deadline(const struct pbft_recovery *r);	/* U64_MAX: none */
  */
 void pbft_recovery_restart(struct pbft_recovery *r, u64 now);
 /*
- * Call when the state has jumped to another log position, as after a state transfer. The jump in
- * agreed time does not trigger a scheduled proactive recovery.
+ * Call when the state has jumped to another log position, as after a state transfer, so that the
+ * jump in the batch timestamp does not trigger a scheduled proactive recovery.
  */
 void pbft_recovery_moved(struct pbft_recovery *r);
 /* Abandon the running proactive recovery. */

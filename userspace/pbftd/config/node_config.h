@@ -71,15 +71,19 @@ int pbft_node_release(struct pbft_node_config *p, bool released);
  * to disk, because we can sign @s again after a power cut.
  */
 int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s);
-/* Store @s durably. It is a complete certificate, or a vote that we must not forget. */
+/*
+ * Store @s durably. It is a complete certificate, or our signed vote to refuse an operation that
+ * makes the service fail (membership/failure_vote.c), which we must not forget.
+ */
 int pbft_node_store_cert(struct pbft_node_config *p, const struct pbft_cert *s);
 void pbft_node_withdraw(struct pbft_node_config *p, struct pbft_cert_id cert_id);
 /* Set *@s to the stored certificate, which the caller frees, or to NULL if there is none. */
 int pbft_node_load_cert(struct pbft_node_config *p, struct pbft_cert_id cert_id,
 			struct pbft_cert **s);
 /*
- * Is @name the file of a vote or report about an operation that makes the service fail? If so, set
- * *@cert_id to the id of that vote or report in the current epoch.
+ * Replicas sign votes and reports about an operation that makes the service fail, and store them as
+ * certificates (membership/failure_vote.c). Is @name the file name of one? If so, set *@cert_id to
+ * its id in the current epoch.
  */
 bool pbft_node_cert_id_of(const struct pbft_node_config *p, const char *name,
 			  struct pbft_cert_id *cert_id);
@@ -108,7 +112,10 @@ void pbft_key_file_check(struct pbft_node_config *p, u64 now);
 
 /* Was @given, the cluster file of -c, edited by hand? Such edits have no effect. */
 bool pbft_given_file_is_edited(const struct pbft_node_config *p, const struct pbft_cluster *given);
-/* Warn if the cluster file of -c differs from the one stored with the database, which is used. */
+/*
+ * Warn if the cluster file given with -c differs from the one stored with the database, because the
+ * daemon uses the stored one.
+ */
 void pbft_given_file_check(const struct pbft_node_config *p);
 
 /* ---- membership/epoch_switch.c ------------------------------------------------------- */

@@ -97,8 +97,9 @@ static int begin_journal(struct pbft_node_config *p, struct pbft_store *st, cons
 
 /*
  * Enter the epoch of @next. A voter gets a fresh journal, and so may vote at once, only if it
- * cannot have voted in that epoch yet. Either of two things proves that: it has not switched to its
- * next key yet, or it has a complete journal of the current epoch.
+ * cannot have voted in that epoch yet. Either of two things proves that. It has a new key for that
+ * epoch and has not started to use it. Or its journal still belongs to the current epoch and
+ * records all its votes.
  */
 static int enter_next_epoch(struct pbft_node_config *p, struct pbft_store *st,
 			    const struct pbft_cert *s, const struct pbft_cluster *next)

@@ -75,8 +75,8 @@ int pbft_frontend_answer_encrypted(struct pbft_frontend *d, const void *in, size
 
 /*
  * Update the listener's copy of the open clients' request table from @st; the caller holds the
- * lock. Return 0, 1 if a tentative batch has requests that were not copied, or -errno with a
- * message in st->err.
+ * lock. The requests of a tentatively executed batch are left out, because it may be rolled back.
+ * Return 1 if any were left out, 0 if not, or -errno with a message in st->err.
  */
 int pbft_frontend_copy(struct pbft_frontend_state *h, struct pbft_store *st, u64 now);
 /* Return the next queued request that the cluster would still accept, or NULL. Hold the lock. */

@@ -2,9 +2,9 @@
 /*
  * A page's sketch lets a replica fetch only those parts of the page that it lacks. The entries of
  * the encoded page are cut into groups of about 2 KiB, and the sketch has each group's length and
- * checksum. Whether a group ends after an entry depends only on that entry, so a change affects
- * only the groups around it. The root digest of the fetched state salts both hashes, so a client
- * cannot choose keys that defeat them.
+ * checksum. Whether a group ends after an entry depends only on that entry's size and the hash of
+ * its key, so a change affects only the groups around it. The root digest of the fetched state
+ * salts that hash and the checksum, so a client cannot choose keys that defeat them.
  *
  * A sketch is not certified. It is only a hint, and the page is verified as a whole.
  */

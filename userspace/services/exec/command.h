@@ -15,7 +15,7 @@ struct pbft_command {
 
 /* Does the service run in its own process, as exec:COMMAND or a C library like ./counter.so? */
 bool pbft_is_command(const char *service);
-/* Return the name by which messages call a service that runs in its own process. */
+/* Return the name to use in log and error messages for a service that runs in its own process. */
 const char *pbft_command_name(const char *service);
 /*
  * Return text to append to the error message when @service cannot be started. If @service is a C

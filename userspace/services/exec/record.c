@@ -21,8 +21,10 @@ struct pbft_recording {
 	off_t len;
 	struct pbft_bytes frame;
 	/*
-	 * Hashes of the keys whose initial value is recorded or was overwritten. A key that
-	 * collides with another is not recorded, so the recorded state may be slightly incomplete.
+	 * A recording includes the value that each key had when the service first read it. This
+	 * bitmap has the hashes of the keys for which that is no longer needed, because their value
+	 * is recorded or was overwritten. A key whose hash collides with another's is not recorded,
+	 * so the recorded state may be slightly incomplete.
 	 */
 	DECLARE_BITMAP(known, HASHES);
 };
@@ -104,8 +106,8 @@ static void add(struct pbft_recording *r, const void *frame, size_t len)
 }
 
 /*
- * Record a frame of type @kind that holds @key with its length, and then the bytes at @more. If
- * @key is NULL, VERSION takes its place.
+ * Record a frame of type @kind that holds @klen, @key, and then the bytes at @more. If @key is
+ * NULL, the length field holds the file format's VERSION instead of @klen.
  */
 static void add_frame(struct pbft_recording *r, char kind, const void *key, u32 klen,
 		      const void *more, u32 len)

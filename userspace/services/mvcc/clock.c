@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The lease clock is the replicated time against which leases expire. The timestamps of batches are
- * unfit for that, because a Byzantine primary can move them by twice ClockSkew and because they
- * jump after an outage. Instead each voter submits its own estimate of the clock in an operation
- * called a tick (pbftd/app/ticker.c), and the clock is the latest time that a correct voter has
- * reached. Ticks also drive the expiry of leases and uploads, and compaction.
+ * unfit for that, because a Byzantine primary can move them by twice the setting ClockSkew and
+ * because they jump after an outage. Instead each voter submits its own estimate of the clock in an
+ * operation called a tick (pbftd/app/ticker.c). The clock is the latest time that the estimates of
+ * more than f voters have reached, so at least one correct voter has reached it. Ticks also drive
+ * the expiry of leases and uploads, and compaction.
  */
 #include "core/base/quorum.h"
 #include "mvcc.h"
@@ -32,8 +33,8 @@ static int advance(struct mvcc *m, const struct pbft_tick *tick)
 	if (t.epoch != tick->epoch)
 		t = (struct ticks){ .epoch = tick->epoch };
 	/*
-	 * Cap the voter's clock estimate at PBFT_TICK_LEAD ahead of the lease clock, which a
-	 * correct voter never exceeds. Estimates are stored, so without the cap, voters that were
+	 * Cap the voter's estimate at PBFT_TICK_LEAD ahead of the lease clock. A correct voter
+	 * stays within that cap anyway. Estimates are stored, so without the cap, voters that were
 	 * Byzantine at different times could leave f + 1 far-future estimates, and the clock would
 	 * jump.
 	 */

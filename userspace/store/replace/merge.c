@@ -113,8 +113,9 @@ static int delete_old(struct pbft_install *in, struct stream *s)
 }
 
 /*
- * Write an entry in state format 2. The page's homomorphic hash (its sum) is rebuilt from all
- * entries, changed or not, because a wrong sum may be the reason why the page is replaced.
+ * Write an entry in state format 2, in which a page's hash is the sum of its entries' hashes. Add
+ * the entry to that sum even if it is unchanged. The sum is rebuilt from all entries, because a
+ * wrong sum may be the reason why the page is replaced.
  */
 static int write_summed(struct pbft_install *in, struct stream *s, const u8 *digest)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A connection to the cluster for commands that make changes of their own (members.c). Functions
- * return 0, or an exit status after reporting the error.
+ * A connection to the cluster, for commands that build, sign and submit a membership change
+ * themselves. members.c implements it. Functions return 0, or an exit status after reporting the
+ * error.
  */
 #ifndef PBFT_TOOLS_PBFTCTL_CONFIG_SESSION_H
 #define PBFT_TOOLS_PBFTCTL_CONFIG_SESSION_H

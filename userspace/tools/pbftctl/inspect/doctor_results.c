@@ -120,8 +120,8 @@ static int audit(const struct doctor *d, struct pbft_client *c, struct pbft_audi
 }
 
 /*
- * Open a client. Return NULL, or the reason for a failure. A failure is not a finding, because the
- * default key may belong to another cluster.
+ * Open a client. Return NULL, or the reason for a failure. doctor does not report a failure as a
+ * problem of the cluster, because the default client key may belong to another cluster.
  */
 static const char *open_client(struct doctor *d, struct pbft_client **client)
 {
@@ -149,9 +149,10 @@ static const char *skip_reason(const struct doctor *d)
 	if (!d->v->health.works)
 		return "the cluster is stalled";
 	/*
-	 * Use the default client key (no -k) only if every daemon has sent a report, which shows
-	 * that none is of an earlier release. On an earlier release, connecting would end the
-	 * session of any application that uses the same key.
+	 * Without -k we would use the default client key, which an application may be using too. On
+	 * an earlier release, connecting would end that application's session. So require a report
+	 * from the daemon of every replica that has answered, because daemons of such a release
+	 * send none.
 	 */
 	if (!d->key_path && (!d->daemons || d->answered & ~d->reported))
 		return "they need -k FILE, with a client key that no application uses";
