@@ -139,8 +139,9 @@ void pbft_traffic_init(struct pbft_instance *inst)
 void pbft_traffic_stop(struct pbft_instance *inst)
 {
 	/*
-	 * Flush the work, because cancelling it would leave period_ended set on peers, whose keys
-	 * would then never be replaced.
+	 * Flush the work instead of cancelling it. Only the work clears a peer's period_ended flag,
+	 * and while that flag is set the work is not queued again for the peer, so its keys would
+	 * never be replaced.
 	 */
 	flush_work(&inst->period_work);
 }

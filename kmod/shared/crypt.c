@@ -19,7 +19,10 @@ u32 pbft_crypt_begin(void *msg, u32 len, u32 period, u32 counter)
 
 	h[offsetof(struct pbft_hdr, version)] = PBFT_VERSION_ENCRYPTED;
 	memcpy(h + offsetof(struct pbft_hdr, reserved), &field, sizeof(field));
-	/* Store the counter where the tag will go, so that the hash has one contiguous input. */
+	/*
+	 * The nonce is derived from a hash of the message and the counter. Store the counter after
+	 * the message, where the tag will go, so that the hash has one contiguous input.
+	 */
 	memcpy((u8 *)msg + len, &count, sizeof(count));
 	return len + sizeof(count);
 }

@@ -38,7 +38,10 @@ struct entry {
 	u8 tags;
 	/* The daemon cached this result in advance, and no client has read it yet. */
 	bool unread;
-	/* In a client's permit: its READs of several operations may be served too. */
+	/*
+	 * Only in an entry with @permit set: the cache may also answer that client's READs that
+	 * pack several operations.
+	 */
 	bool unpacks;
 	bool digested;			/* @digest is valid; it is computed on the first hit */
 	u16 tag[PBFT_TOPICS_MAX];
@@ -352,9 +355,10 @@ bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 }
 
 /*
- * Answer @read from the cache, or return false to have the daemon answer it. The cache cannot be
- * used while clients have seen results of a batch that is not committed yet. That batch may well
- * have committed by the time that the daemon answers.
+ * Answer @read from the cache, or return false to have the daemon answer it. The cache holds
+ * committed state, so it cannot be used while clients have seen results of a batch that is not
+ * committed yet. Asking the daemon is still worthwhile then, because that batch may have committed
+ * by the time that the daemon answers.
  */
 bool pbft_cache_answer(struct pbft_cache *c, struct pbft_core *core, u64 now,
 		       const struct pbft_read *read)

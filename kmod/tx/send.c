@@ -148,7 +148,7 @@ static void send_small(const struct route *r, struct pbft_peer *peer,
 
 /* ---- sending a message in fragments --------------------------------------- */
 
-/* The most fragments in one GSO packet. Without memory for that, they are sent singly. */
+/* The most fragments in one GSO packet. If its allocation fails, they are sent one by one. */
 #define FRAGMENTS_GSO	8
 
 static void send_fragments(const struct route *r, struct pbft_peer *peer,
@@ -273,7 +273,10 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 	struct pbft_buf *whole = NULL;
 	struct pbft_peer *peer;
 
-	/* Make a complete copy first, to fragment it or to compute its authenticator only once. */
+	/*
+	 * Copy the message with its authentication if it must be cut into fragments, or if it has
+	 * an authenticator (one MAC per replica), which is then computed once for all destinations.
+	 */
 	if (len > datagram_max(inst) || tx->auth == PBFT_AUTH_VECTOR) {
 		whole = whole_message(&r, tx, auth);
 		if (!whole)

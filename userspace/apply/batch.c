@@ -198,8 +198,8 @@ static bool exceeds_window(const struct plan *p, const struct planned_request *r
 }
 
 /*
- * Plan each operation of the packed request @r. Each gets its own number, so that --skip can name
- * it.
+ * Plan each operation of the packed request @r. Each gets its own number within the batch, so that
+ * pbftd --skip can skip a single operation at which the service fails.
  */
 static int plan_packed(struct pbft_store *st, const struct pbft_log_head *head, struct plan *p,
 		       struct planned_request *r)
@@ -316,9 +316,10 @@ static int answer_req(struct pbft_execution *x, const struct pbft_store_req *req
 }
 
 /*
- * The service has failed at request @i, but it may have buffered its answers and really failed at
- * a later one. Restart it and execute one operation at a time, so that st->err names the operation
- * at which it fails again. Nothing of the batch is kept.
+ * The service has failed before answering request @i. The cause may be a later request, because the
+ * service may have buffered its answers and lost them in the failure. Restart it and execute one
+ * operation at a time, so that st->err names the operation at which it fails again. Nothing of the
+ * batch is kept.
  */
 static void find_failing_op(struct pbft_execution *x, const struct pbft_store_req *reqs, u32 count,
 			    struct plan *plan, u32 i, struct pbft_store_results *res)
@@ -475,8 +476,9 @@ int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 	*since = op.immutable ? 0 : op.since;
 	/*
 	 * Do not cache long polls, because the module's read cache would answer them at once and
-	 * their clients would spin. @follows marks a long poll, and mvcc marks its watches with
-	 * op.immutable. A READ that packs several operations is cached as separate entries instead
+	 * their clients would spin. @follows marks a long poll. The service mvcc has long polls of
+	 * its own, for watches, and sets op.immutable on them, so no result with that flag is
+	 * cached. A READ that packs several operations is cached as separate entries instead
 	 * (offer.c).
 	 */
 	if (op.immutable || follows || packed)

@@ -39,7 +39,8 @@ int pbft_op_put(struct pbft_op *op, const void *key, u32 klen, const void *value
 		return ret;
 	/*
 	 * Count both the new entry and the one that it replaces as written bytes. The state has
-	 * grown by st->used - used, so the old entry's size is @size minus that growth.
+	 * grown by st->used - used, so the old entry's size is @size minus that growth. The two
+	 * sizes add up to 2 * size minus the growth.
 	 */
 	op->written += 2 * size + used - st->used;
 	if (wrote_too_much(op))

@@ -18,8 +18,9 @@ struct pbft_packed_plan {
 };
 
 /*
- * Return the enum pbft_handler for a packed request, a packing query or a request for a deferred
- * result. Return PBFT_HANDLER_SERVICE for any other request, or -errno.
+ * Return the enum pbft_handler for the three kinds of request that belong to packing: a packed
+ * request, a query whether packing is supported, and a request for a result that did not fit into
+ * the reply to a packed request. Return PBFT_HANDLER_SERVICE for any other request, or -errno.
  */
 int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req);
 

@@ -161,7 +161,10 @@ int pbft_client_open(struct pbft_client **client,
 	if (ret)
 		return ret;
 	ret = pbft_client_open_on(client, t, id, private_key);
-	/* The transport will be freed with the client, or at once if opening the client failed. */
+	/*
+	 * Closing the transport frees it only if it has no client. So it lasts until the new client
+	 * is closed, or is freed now if opening the client has failed.
+	 */
 	pbft_transport_close(t);
 	return ret;
 }

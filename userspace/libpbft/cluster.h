@@ -1,3 +1,3 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Programs of the first release include this header under this name. */
+/* Programs written for the first release include lib/config/cluster.h under this name. */
 #include "lib/config/cluster.h"

@@ -69,8 +69,8 @@ int pbft_pack_flush(struct pbft_client *c)
 }
 
 /*
- * Ask whether the cluster supports packed operations. The query also prompts the voters to enable
- * packing.
+ * Ask whether the cluster supports packed operations. If packing is not enabled yet, the query also
+ * prompts the voters to vote for the cluster version that enables it.
  */
 static void query_packing(struct pbft_client *c, u64 now)
 {

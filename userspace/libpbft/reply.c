@@ -233,8 +233,10 @@ static bool enough_votes(const struct pbft_client *c, u64 who, u8 status)
 	if (!executed)
 		return pbft_has_honest(&c->voters, who);
 	/*
-	 * Even with FaultModel = crash, one reply is not enough, because results may still differ:
-	 * one replica may have more free space than the others, or a damaged database.
+	 * Require a quorum if the cluster serves unordered reads, so that later reads see the
+	 * operation, and otherwise f + 1 replies. Even with FaultModel = crash, one reply is not
+	 * enough, because results may still differ: one replica may have more free space than the
+	 * others, or a damaged database.
 	 */
 	return c->cluster->cfg.read_only ? pbft_is_quorum(&c->voters, who) :
 					   pbft_has_survivor(&c->voters, who);
@@ -498,10 +500,11 @@ static void on_replaced(struct pbft_client *c, u32 sender, bool busy, u64 now)
 	if (!pbft_has_honest(&c->voters, c->replaced))
 		return;
 	/*
-	 * Set c->begun if a retry with a higher session number would be unsafe. It is unsafe if
-	 * requests that we have sent may have executed before the other session began. It is also
-	 * unsafe if our session was once the newest, because then another program has taken over
-	 * the client id.
+	 * The client normally retries with a higher session number. Set c->begun, which prevents
+	 * that, if a retry would be unsafe. It is unsafe if requests that we have sent may have
+	 * executed before the other session began. It is also unsafe if the replicas confirmed
+	 * earlier that our session was the newest, because then another program has since taken
+	 * over the client id.
 	 */
 	c->begun |=
 		c->first_unsent > c->t_offset + 1 || (c->newest && c->newest < c->hello_session);
@@ -548,7 +551,10 @@ static bool handle_fragment(struct pbft_client *c, const struct pbft_fragment *m
 		return false;
 	buf = pbft_reasm_add(&p->reasm[le64_to_cpu(m->id) % REASM_TABLES], m, REPLY_MAX, &drop);
 	if (!buf) {
-		/* A fragment does not name its request, so assume that it is for the oldest one. */
+		/*
+		 * The reply is still incomplete. A fragment does not name its request, so assume
+		 * that it answers the oldest outstanding one.
+		 */
 		struct slot *oldest = slot_of(c, c->oldest);
 
 		if (oldest->state == SLOT_SENT)

@@ -383,8 +383,8 @@ static int run_failure_vote(struct daemon *d)
 	pbft_log(LOG_WARNING, "the service has failed at an operation, so this replica will exit unless a quorum reports the same failure and skips the operation: %s. If the service ran out of time or memory, skipping needs all voters",
 		 d->err);
 	/*
-	 * If tentative execution was on, restart without it. The batch that failed may never
-	 * commit, and then need not be executed at all.
+	 * If batches were executed tentatively, before they commit, restart the replica with that
+	 * turned off. The batch that failed may never commit, and then need not be executed at all.
 	 */
 	d->no_tentative = d->backend->tentative;
 	d->executed = max(d->executed, at->head.seq - 1);
@@ -403,7 +403,10 @@ static int run_failure_vote(struct daemon *d)
 	if (rc == PBFT_FAILURE_REFUSE) {
 		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas at the same operation: the replicas skip the operation, its client gets an error, and execution continues");
 		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
-		/* Skip just this operation. The database remembers those skipped earlier. */
+		/*
+		 * Replace the list of operations to skip with this one. That loses nothing, because
+		 * the database records the operations that were skipped earlier.
+		 */
 		d->o.n_skip = 1;
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
 		pbft_log(LOG_NOTICE, "the other replicas have executed the operation at which the service failed here: this replica withdraws its vote to skip the operation, and executes it again");

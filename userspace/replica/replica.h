@@ -19,10 +19,10 @@
 struct pbft_replica;
 
 /*
- * pbft_replica_poll() and pbft_replica_bind() run these callbacks. A callback may call
- * pbft_replica_executed(), _checkpointed(), _state_installed() and _peer_send() at once or later. A
- * NULL member is skipped, but an application that calls pbft_replica_bind() must set the first four
- * members.
+ * pbft_replica_poll() and pbft_replica_bind() run these callbacks. The application may call
+ * pbft_replica_executed(), _checkpointed(), _state_installed() and _peer_send() from within a
+ * callback, or later. A NULL member is skipped, but an application that calls pbft_replica_bind()
+ * must set @apply, @snapshot, @discard and @fetch_state.
  */
 struct pbft_replica_ops {
 	/*
@@ -77,7 +77,8 @@ struct pbft_replica_stats {
 	u64 drops[PBFT_DROP_MAX];
 	u64 inner_bad;		/* embedded requests whose MAC for us was invalid */
 	u64 tx_errors;		/* datagrams the socket did not take */
-	u64 tx_no_address;	/* replies dropped because the client sent no HELLO */
+	/* Replies dropped because the client has sent no HELLO, from which we learn its address. */
+	u64 tx_no_address;
 	u64 hellos, hellos_old;
 	u64 polls, rx_calls, tx_calls;
 	u64 rx_joined, tx_joined;	/* datagrams coalesced by GRO and GSO */
@@ -161,8 +162,9 @@ struct pbft_replica_node {
 /* Describe node @id in @out. Return false if no other node has this id. */
 bool pbft_replica_node(struct pbft_replica *r, u32 id, struct pbft_replica_node *out);
 /*
- * Get each replica's last health report, and set the application's storage usage for ours. These
- * correspond to PBFT_CMD_SURVEY and PBFT_CMD_USAGE. @ask also sends a new query to the peers.
+ * pbft_replica_health_query() gets each replica's last health report, like PBFT_CMD_SURVEY. With
+ * @ask it also sends a new query to the peers. pbft_replica_usage() sets the application's storage
+ * usage in our own report, like PBFT_CMD_USAGE.
  */
 void pbft_replica_health_query(struct pbft_replica *r, struct pbft_health_query *s, bool ask);
 void pbft_replica_usage(struct pbft_replica *r, const struct pbft_nl_usage *usage);
@@ -182,7 +184,7 @@ void pbft_replica_stats(const struct pbft_replica *r, struct pbft_replica_stats 
 /* Conditions outside the core that may keep a replica or its cluster from working. */
 struct pbft_replica_warnings {
 	u64 outdated;		/* replicas whose last message used an old generation of their keys */
-	/* Each replica's newest key generation; 0 also if unknown. */
+	/* Each replica's newest key generation, or 0 if it is unknown (0 is also a generation). */
 	u8 generation[PBFT_N_MAX];
 	u8 old_generation[PBFT_N_MAX];	/* the generation that each outdated replica uses */
 };

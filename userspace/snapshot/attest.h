@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Replicas attest that a snapshot is one of their checkpoints. Each daemon keeps the ids of its
- * recent checkpoints in a file beside its database, and a client asks for one by an ordered
- * operation. A client accepts only a result that f + 1 replicas send, so one of them is correct.
+ * recent checkpoints in a file beside its database. A client asks about an id by an ordered
+ * operation, and accepts only a result that f + 1 replicas send, so that one of them is correct.
  *
- * The file of ids differs between replicas, so it must not affect the state. The query is therefore
- * executed as an unknown membership operation, and its refusal is stored, exactly as by older
- * releases. A daemon that knows the id replaces the result only in its reply to the client, and not
- * in the state.
+ * The file of ids differs between replicas, so it must not affect the replicated state, which
+ * includes stored results. The query is therefore encoded as a membership operation of an unknown
+ * type. Every replica refuses it and stores that refusal, exactly as older releases do. A daemon
+ * that knows the id sends a confirmation instead, but only in its reply to the client.
  */
 #ifndef PBFT_SNAPSHOT_ATTEST_H
 #define PBFT_SNAPSHOT_ATTEST_H

@@ -34,7 +34,10 @@ void pbft_wcache_order(struct pbft_wcache *c, struct pbft_cached *e, struct pbft
 		memcpy(e->child, old->child, sizeof(e->child));
 		return;
 	}
-	/* Split the subtree that @e displaces into the keys below and above it. */
+	/*
+	 * @e has taken the place of subtree @t in the treap. Split @t into the keys below and above
+	 * that of @e, which become the two children of @e.
+	 */
 	while (t) {
 		const bool above = compare_cached(t, &key) > 0;
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Detects peers that differ in a setting that all replicas must share. Each STATUS carries these
- * settings. A misconfigured replica works for a while and then stalls while looking healthy, so
- * both sides report the mismatch. Older releases do not send their settings. The hosts handle
- * mismatches that prevent all communication (cluster, epoch, MAC, keys). The fault model and the
- * weights are sent in REPORTs.
+ * settings, except those of older releases. A misconfigured replica works for a while and then
+ * stalls while looking healthy, so both sides report the mismatch.
+ *
+ * Other mismatches are detected elsewhere. The hosts detect those that prevent all communication
+ * (cluster, epoch, MAC, keys). The fault model and the weights are sent in health REPORTs.
  */
 #include "core/internal.h"
 

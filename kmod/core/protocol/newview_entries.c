@@ -7,15 +7,17 @@
 
 /*
  * May we pre-prepare batch @b, which the NEW-VIEW lists? Being listed is not enough. A Byzantine
- * replica can get a batch with forged requests past conditions A1 and A2 (newview_decide.c),
- * because A2 also counts replicas that pre-prepared two other digests.
+ * replica can get a batch with forged requests past conditions A1 and A2 (newview_decide.c). A2
+ * asks for f + 1 replicas that support the batch, but also counts replicas that never saw it and
+ * pre-prepared two other digests at its sequence number.
  *
- * So a correct replica must have authenticated the requests. That is certain if we have done so
- * ourselves, if f + 1 VIEW-CHANGEs list the batch as pre-prepared, or if f backups prepare it now.
+ * So we need proof that a correct replica has authenticated the requests. We have it if we have
+ * done so ourselves, if f + 1 VIEW-CHANGEs list the batch as pre-prepared, or if f backups prepare
+ * it now, which makes f + 1 with the primary.
  *
  * The batch's timestamp may be forged too, so unless f + 1 VIEW-CHANGEs list the batch, check that
- * it is not in the future. It may be arbitrarily old, because a genuine batch may have been
- * proposed long ago.
+ * the timestamp is not in the future. It may be arbitrarily old, because a genuine batch may have
+ * been proposed long ago.
  */
 static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 			    struct pbft_batch *b)
@@ -32,10 +34,10 @@ static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 }
 
 /*
- * The NEW-VIEW names a different batch than the one that we have committed in slot @s. Stop the
- * replica if our batch committed in an earlier view, which is impossible with at most f faults. A
- * commit in this view or a later one is no such proof: a faulty primary may build two valid
- * NEW-VIEWs for this view, or we may lag and have learned of a commit in a later view.
+ * The NEW-VIEW names a different batch than the one that we have committed in slot @s. If our batch
+ * committed in an earlier view, more than f replicas must be faulty, so stop the replica. A commit
+ * in this view or a later one is no such proof: a faulty primary may build two valid NEW-VIEWs for
+ * this view, or we may lag and have learned of a commit in a later view.
  */
 static void contradicted(struct pbft_core *c, const struct pbft_slot *s)
 {

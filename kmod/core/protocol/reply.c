@@ -3,7 +3,8 @@
 #include "core/internal.h"
 
 /*
- * Compute the digest of @res. Most writes return the same result, so the last small one is cached.
+ * Compute the digest of @res. Most writes return the same result, so the last small result is
+ * cached with its digest.
  */
 static void result_digest(struct pbft_core *c, struct pbft_digest *out,
 			  const struct pbft_result *res)

@@ -41,7 +41,10 @@ bool pbft_results_ok(const struct pbft_batch *batch, const struct pbft_result *r
 
 void pbft_tentative_clear(struct pbft_tentative *a);
 void pbft_tentative_undo(struct pbft_core *c);
-/* Forget the tentative batch without PBFT_OUT_UNDO, because the application has unbound. */
+/*
+ * Forget the tentative batch when the application has unbound. No PBFT_OUT_UNDO is emitted, because
+ * there is no application to receive it.
+ */
 void pbft_tentative_discard(struct pbft_core *c);
 
 /* Start a state transfer to the certified checkpoint @target. */

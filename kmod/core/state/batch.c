@@ -183,7 +183,7 @@ bool pbft_batch_valid(const struct pbft_batch *b)
 	DECLARE_BITMAP(marks, MARKS) = {};
 	u32 i;
 
-	/* later batches add to this timestamp, which must not overflow */
+	/* the agreed time rises with each later batch, so leave room for that without overflow */
 	if (b->time > S64_MAX / 2)
 		return false;
 	for (i = 0; i < b->count; i++) {

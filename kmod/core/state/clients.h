@@ -75,16 +75,18 @@ struct pbft_client {
 	bool committed_known;
 	struct pbft_session committed_session;
 	/*
-	 * The client's first operation that may get a LOGGED reply, which promises that it will
-	 * execute. Earlier operations of this session may already have executed and failed.
+	 * The client's first operation that may get a LOGGED reply, which promises on commit that
+	 * the operation will execute. Earlier operations of this session may be retransmissions
+	 * that have already executed and failed: see pbft_committed_learn().
 	 */
 	struct pbft_session fresh;
 	/*
-	 * Tracks the replies that are sent on commit, before execution (LOGGED), for the client's
-	 * last PBFT_CLIENT_WINDOW committed operations. Operation t has index t %
-	 * PBFT_CLIENT_WINDOW in both fields.
+	 * A client may ask for a LOGGED reply, which is sent on commit, before execution. The next
+	 * two fields track those replies for the client's last PBFT_CLIENT_WINDOW committed
+	 * operations. In both, the index of operation t is t % PBFT_CLIENT_WINDOW.
 	 */
-	u64 logged_at[PBFT_CLIENT_WINDOW];	/* its batch; 0: it wants no LOGGED reply */
+	/* The batch that committed each operation; 0 if the operation wants no LOGGED reply. */
+	u64 logged_at[PBFT_CLIENT_WINDOW];
 	u64 sent;		/* bitmap of the operations whose LOGGED reply has been sent */
 	/* Pending requests, all of one session. Request t uses slot t % PBFT_CLIENT_WINDOW. */
 	u64 pend_session;
@@ -96,8 +98,8 @@ struct pbft_client {
 	u64 wait_since;
 	u64 reminded;		/* when we last forwarded an overdue request to the primary */
 	/*
-	 * When we last proposed one of this client's executed requests again, because a replica had
-	 * missed its execution.
+	 * When we last proposed one of this client's executed requests again. A backup that has
+	 * missed a request's execution relays the request, and can learn of it only from the log.
 	 */
 	u64 repeated;
 	struct pbft_budget repeats;	/* rate limit on resent replies: ratelimit.c */
@@ -132,7 +134,11 @@ struct pbft_client {
 	 * registered client keeps this count.
 	 */
 	u32 key_offences;
-	/* Value of owner->key_offences when this client last became suspected. */
+	/*
+	 * Value of owner->key_offences when this client last became suspected. If that count has
+	 * risen since, another client with the same key has become suspected, and this one is
+	 * suspected too at its next request.
+	 */
 	u32 offences;
 	/*
 	 * For how many operations the client stays suspected of bad MACs. It doubles each time that
@@ -218,7 +224,10 @@ struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *c
 void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl);
 /* Call this when a new operation of the client is ordered or executed. It restarts its timer. */
 void pbft_client_served(struct pbft_core *c, struct pbft_client *cl);
-/* Restart the timers that run only while an application is bound. */
+/*
+ * Call when an application binds to the core. This restarts the clients' request timers and the
+ * view-change timer, which count only while an application is bound.
+ */
 void pbft_timers_bound(struct pbft_core *c);
 void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl);
 void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 seq);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Bounds on the time of a batch. The agreed time never decreases, so a batch that commits with a
- * time far in the future nearly freezes the agreed time until real time catches up.
- * Documentation/internals/protocol.rst, "Agreed time", explains where each check applies.
+ * Bounds on the time of a batch. The agreed time never decreases. If a batch committed with a time
+ * far in the future, the agreed time would advance by only 1 ns per batch until real time caught
+ * up. Documentation/internals/protocol.rst, "Agreed time", explains where each check applies.
  */
 #include "core/internal.h"
 
@@ -17,9 +17,10 @@ bool pbft_time_ahead(const struct pbft_core *c, const struct pbft_batch *b)
 }
 
 /*
- * Record the wall clock that peer @from sent in its STATUS. We ignore the network delay, and so
- * underestimate the peer's clock. That is safe: at worst we cannot tell that the peer accepts a
- * batch's timestamp, and wait for its vote instead.
+ * Record the wall clock that peer @from sent in its STATUS. pbft_clocks_allow() uses it to tell
+ * whether the peer would accept a batch's timestamp. We ignore the network delay, and so
+ * underestimate the peer's clock. That is safe: at worst we wrongly doubt that the peer accepts a
+ * timestamp, and wait for its vote instead.
  */
 void pbft_clock_record(struct pbft_core *c, u32 from, u64 clock)
 {

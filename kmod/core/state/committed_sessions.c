@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The committed-session table: the position of each client's session after all committed batches.
- * The application reaches the same decisions when it executes, by the same function
- * (base/session.c).
+ * When the application executes those batches it reaches the same positions, because it uses the
+ * same function (base/session.c).
  *
- * A committed request is removed from the pending table, and its client counts as served. So a slow
- * application does not block a client that has its replies from other replicas.
+ * A request is removed from the pending table, and its client counts as served, as soon as the
+ * request commits. So if our application is slow, a client that has its replies from other replicas
+ * can still send us further requests.
  *
- * LOGGED replies are based on this table (logged.c), so it must see every batch exactly once. It is
- * invalidated when that is impossible, or when the application's state is replaced.
+ * LOGGED replies, which are sent on commit (logged.c), are based on this table, so it must see
+ * every batch exactly once. It is invalidated when that is impossible, or when the application's
+ * state is replaced.
  */
 #include "core/internal.h"
 
@@ -106,9 +108,9 @@ void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 sessi
 }
 
 /*
- * Forget which operation each client has next after the committed batches. That is necessary when
- * we have skipped batches or the application's state was damaged. The last operation number that we
- * saw remains valid as a lower bound.
+ * Mark each client's session position after the committed batches as unknown. That is necessary
+ * when we have skipped batches or the application's state was damaged. cl->next, the position after
+ * the last operation that we saw executed, remains valid as a lower bound.
  */
 void pbft_committed_reset(struct pbft_core *c)
 {

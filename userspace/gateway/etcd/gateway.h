@@ -65,7 +65,8 @@ struct method {
 	void (*handle)(struct call *call, const void *request);
 	/*
 	 * Return the request's weight: an estimate of how many values of the largest size its
-	 * response may hold. If this is NULL, the weight is 0.
+	 * response may hold. The total weight of executing requests is limited, which bounds the
+	 * memory for responses. If this member is NULL, the weight is 0.
 	 */
 	u32 (*weigh)(const void *request);
 	/* For a streaming method, how many messages may execute at a time. 0 for a unary method. */
@@ -90,7 +91,10 @@ struct gateway {
 
 	struct list_head conns;
 	struct list_head ready;		/* connections that conn_run_ready() must serve */
-	struct list_head starved;	/* connections whose requests wait until @weight is lower */
+	/*
+	 * Connections whose requests wait until the total @weight of executing requests is lower.
+	 */
+	struct list_head starved;
 	u32 n_conns, conns_max;
 	/* Estimated number of values in the responses to all executing requests (method.weigh). */
 	u32 weight;

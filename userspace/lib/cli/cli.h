@@ -64,11 +64,15 @@ void report_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
  */
 void find_json(int argc, char **argv, const char *letters, const struct option *options, int json);
 /*
- * Report the error for which getopt_long() returned @opt, which is '?' or ':'. Its option string
- * must begin with ':', or it prints the option itself, without escaping control characters.
+ * Report the error for which getopt_long() returned @opt, which is '?' or ':'. The option string
+ * must begin with ':'. Otherwise getopt_long() prints the bad option itself, without escaping
+ * control characters.
  */
 void wrong_option(int opt, char **argv, const struct option *options);
-/* Flush standard output. Return false if output was lost; that is reported, except for EPIPE. */
+/*
+ * Flush standard output. Return false if any output was lost, and print an error message unless the
+ * cause is EPIPE.
+ */
 bool output_complete(void);
 
 /* ---- progress.c ----------------------------------------------------------------- */

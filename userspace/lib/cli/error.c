@@ -41,7 +41,10 @@ static bool abbreviates(const char *arg, const struct option *options)
 void wrong_option(int opt, char **argv, const struct option *options)
 {
 	const char *last = argv[optind - 1], *next = argv[optind] ?: "";
-	/* optind stays at a group of short options, such as -xq, until its last letter. */
+	/*
+	 * Is the bad option inside a group of short options, such as -xq? getopt_long() advances
+	 * optind past a group only at its last letter, so the group is then @next, not @last.
+	 */
 	const bool in_group = next[0] == '-' && next[1] != '-' && strchr(next, optopt);
 	const char *name = program_name ?: program_invocation_short_name;
 

@@ -17,8 +17,9 @@ void pbft_output_begin(void)
 		if (fcntl(fd, F_GETFD) >= 0)
 			continue;
 		/*
-		 * Open /dev/null in the wrong direction, so that any use of the descriptor still
-		 * fails as if it were closed.
+		 * This standard descriptor is closed. Occupy it with /dev/null, so that no file
+		 * that we open later gets its number. Open that in the wrong direction, so that any
+		 * use of the descriptor still fails as if it were closed.
 		 */
 		none = open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
 		if (none < 0 || none == fd)

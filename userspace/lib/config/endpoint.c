@@ -110,7 +110,10 @@ static const char *parse_unicast(struct sockaddr_storage *addr, const char *host
 	       pbft_address_is_unicast(addr) ? NULL : "not the address of one host";
 }
 
-/* Is @host meant as an address? This includes 10.1 and 0x7f000001, as it does for the resolver. */
+/*
+ * Is @host meant as a numeric address, not a name? Forms such as 10.1 and 0x7f000001 count too,
+ * because the resolver takes them as addresses.
+ */
 static bool looks_numeric(const char *host)
 {
 	struct in_addr ignored;

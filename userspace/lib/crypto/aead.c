@@ -14,7 +14,10 @@ static struct pbft_algorithm_cache gcm = {
 		  BIT(OSSL_FUNC_CIPHER_GET_CTX_PARAMS),
 };
 
-/* One of the provider's functions. The algorithm has been fetched if any context exists. */
+/*
+ * One of the OpenSSL provider's AES-GCM functions. gcm.fetched is valid whenever a cipher context
+ * exists, because pbft_aead_set_key() fetches the algorithm before it creates one.
+ */
 #define FN(name, ID)	OSSL_FUNC_cipher_##name(&gcm.fetched->fn[OSSL_FUNC_CIPHER_##ID])
 
 bool pbft_aead_set_key(struct pbft_aead *a, const u8 key[PBFT_KEY_LEN])

@@ -59,7 +59,10 @@ struct pbft_flag_setting {
 
 extern const struct pbft_flag_setting pbft_flag_setting[];
 
-/* Return the value of setting @f at replica @id, as text. Results can be compared with ==. */
+/*
+ * Return the value of setting @f at replica @id, as text. Equal values give the same pointer, so
+ * results can be compared with ==.
+ */
 const char *pbft_health_flag_value(const struct pbft_health_query *s, u32 id,
 				   const struct pbft_flag_setting *f);
 /* Return a replica that has the most common value of setting @f. */

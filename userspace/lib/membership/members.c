@@ -135,9 +135,9 @@ static bool is_final(struct pbft_members *m, u64 ready, u64 time)
 }
 
 /*
- * A quorum has reported a voter as unreachable. Try to replace it, in the next epoch, by the
- * lowest-numbered standby in the bitmap @ready. If the membership change is then final, return
- * true. If not, undo the replacement.
+ * A quorum has reported a voter as unreachable. In the next epoch's configuration, swap it with the
+ * lowest-numbered standby in @ready, the bitmap of the members that are ready for that epoch.
+ * Return true if that lets the membership change become final (is_final()). If not, undo the swap.
  */
 static bool is_replaced(struct pbft_members *m, u64 ready, u64 time)
 {
@@ -198,8 +198,9 @@ static int advance(struct pbft_members *m, const struct pbft_log_head *head)
 }
 
 /*
- * May the client that was revoked at batch @removed be deleted at batch @seq? Its key is kept for 2
- * * Window batches, in case its requests must be verified again.
+ * May the client that was revoked at batch @removed be deleted at batch @seq? Its key is kept for
+ * twice the cluster's Window of batches, because after a power cut voters may have to authenticate
+ * a batch with its requests again.
  */
 static bool has_lingered(const struct pbft_cluster *c, u64 removed, u64 seq)
 {

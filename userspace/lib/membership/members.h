@@ -125,7 +125,8 @@ struct pbft_members_show {
 /* ---- members.c: the rules. These return 0, -ENOMEM, or -EINVAL with a message in @why. */
 
 /*
- * Call before each batch to start an epoch, drop revoked clients, and expire or finalize a change.
+ * Call before each batch. If it is time to do so, this starts the next epoch, drops revoked
+ * clients, and lets the pending membership change expire or makes it final.
  */
 int pbft_members_batch(struct pbft_members *m, const struct pbft_log_head *head);
 int pbft_members_change(struct pbft_members *m, const struct pbft_change *ch,

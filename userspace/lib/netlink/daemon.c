@@ -26,7 +26,10 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 	const struct nlattr *a;
 	int rem;
 
-	/* Messages that arrived before this reply belong to an earlier binding, so drop them. */
+	/*
+	 * Drop the messages that were set aside while we waited for this reply to BIND. They were
+	 * sent before it, and so belong to an earlier binding.
+	 */
 	pbft_nl_drop_stash(ba->nl);
 	pbft_nl_ring_free(ba->nl->ring);
 	ba->nl->ring = ba->ring;
@@ -284,7 +287,7 @@ static bool get_attrs(struct daemon_attrs *d, const struct nlmsghdr *nlh)
 	nl_for_each(a, nlh, rem) {
 		if (!get_attr(d, a))
 			return false;
-		/* @have has 64 bits, which covers all attributes that this file tests for. */
+		/* @have has only 64 bits, but this file tests for no attribute above 63. */
 		if (nla_type(a) < 64)
 			d->have |= HAS(nla_type(a));
 	}

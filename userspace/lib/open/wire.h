@@ -19,7 +19,8 @@ struct pbft_open_question {
 	__le16 voter;
 	__le16 request_len;
 	u8 reply_key[32];	/* the client's X25519 public key, to authenticate the answer */
-	__le64 since;		/* @since and @id identify the request that is queried */
+	/* The request that is queried: its field @since (struct pbft_open_request) and its id. */
+	__le64 since;
 	u8 id[PBFT_DIGEST_LEN];
 } __packed;
 
@@ -40,7 +41,9 @@ static inline u32 pbft_open_answer_len(const struct pbft_open_answer *a)
 	return PBFT_OPEN_ANSWER_HEAD + le16_to_cpu(a->result_len);
 }
 
-/* Derive the key that authenticates answers. Return as pbft_shared_secret(). */
+/*
+ * Derive the key that authenticates answers. The return values are those of pbft_shared_secret().
+ */
 int pbft_open_secret(struct pbft_mac_key *k, const u8 own_private[32], const u8 peer_public[32]);
 void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question *q,
 		    const struct pbft_mac_key *k);

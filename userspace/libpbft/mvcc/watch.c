@@ -72,11 +72,11 @@ static bool lacks_follower(const struct pbft_mvcc *m, const struct pbft_mvcc_wat
 }
 
 /*
- * Set up the long poll @f for the watches that no running poll serves. Return false if there are
- * none. If their revisions are far apart, @f serves only those at the newest revisions.
+ * Set up the long poll @f for the watches that no running poll serves. Return false if there are no
+ * such watches. If their revisions are far apart, @f serves only those at the newest revisions.
  *
  * The key range of @f covers all watches, so that a lagging watch can join @f once it has caught
- * up.
+ * up. With @widen it covers all keys.
  */
 static bool plan(struct pbft_mvcc *m, struct mvcc_follower *f, bool widen)
 {
@@ -223,8 +223,10 @@ void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume)
 		err = selected ? 0 : -ENOMEM;
 	}
 	/*
-	 * If the history ends before a revision that this client has seen, the cluster was restored
-	 * from a backup.
+	 * PBFT_MVCC_COMPACTED normally gives a revision @resume that lies after the start of the
+	 * poll. If it does not, the cluster's history ends before a revision that this client has
+	 * seen, so the cluster was restored from a backup. Lower our newest known revision to
+	 * match.
 	 */
 	if (err == PBFT_MVCC_COMPACTED && resume <= f->after)
 		m->revision = resume;
@@ -300,9 +302,9 @@ static int prepare_watches(struct pbft_mvcc *m)
 }
 
 /*
- * Set the key range of @w. A single key becomes the range up to its successor. An empty key is
- * replaced by the least key, and bounds are truncated to MVCC_BOUND_MAX, because no stored key is
- * empty or that long.
+ * Set the key range of @w. If @end is empty, the range holds only @key. An empty @key is replaced
+ * by the smallest possible key, a single zero byte, because no stored key is empty. Both bounds are
+ * truncated to MVCC_BOUND_MAX bytes, because no stored key is that long.
  */
 static void set_range(struct pbft_mvcc_watch *w, struct pbft_slice key, struct pbft_slice end)
 {

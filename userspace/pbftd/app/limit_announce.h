@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Each daemon announces to the others the store size that it allows, and whether it can vote on the
- * store's size limit through the log (limit_voter.c).
+ * Each daemon announces to the others the store size that it allows (its --map-size), and whether
+ * it can vote on the store's size limit through the log (limit_voter.c).
  *
  * Until such votes have decided a limit, each daemon derives the limit from the announcements, as
- * earlier releases do. It is the largest size that all but f voters allow, and is updated once per
- * second of the batches' timestamps.
+ * earlier releases do. The limit is then the largest size that all but f voters allow. It is
+ * recomputed whenever the batches' timestamps enter a new second.
  *
- * A daemon that can vote announces the same size across restarts, so that only a vote changes the
- * limit. A replica whose --map-size is below the limit still works, because its database maps more
- * address space than that (store/open.c).
+ * A daemon that can vote keeps announcing its old size if it is restarted with another --map-size,
+ * so that only a vote changes the limit. A replica whose --map-size is below the limit still works,
+ * because its database maps more address space than --map-size (store/open.c).
  */
 #ifndef PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
 #define PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
@@ -56,14 +56,19 @@ int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pb
 int pbft_announce_batch(struct pbft_announce *r, u64 time);
 /* Call after a state transfer has replaced the state. */
 int pbft_announce_installed(struct pbft_announce *r);
-/* Like pbft_quota_safe_seq(), but return 0 while a first vote on the size limit is expected. */
+/*
+ * Return the last batch that is sure to fit within the store's size limit, as pbft_quota_safe_seq()
+ * does. Return 0 while the first vote on that limit is expected, because the vote may lower it.
+ */
 u64 pbft_announce_safe_seq(const struct pbft_announce *r);
 
 /*
- * Return the voters that have announced their size if the vote on the size limit is urgent and they
- * suffice to decide it, or else 0. The vote is urgent if the voters' --map-size differ and the
- * store may soon reach the smallest one. Without a vote, the limit would then depend on which
- * voters have started.
+ * If a vote on the size limit is urgent, and the voters that have announced their size suffice to
+ * decide it, return the bitmap of those voters. Otherwise return 0.
+ *
+ * The vote is urgent if the announced sizes differ and the store may soon reach the smallest one.
+ * Without a vote the limit is derived from the announcements, and would then depend on which voters
+ * have started.
  */
 u64 pbft_announce_urgent_voters(const struct pbft_announce *r);
 
@@ -71,7 +76,10 @@ u64 pbft_announce_urgent_voters(const struct pbft_announce *r);
 bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32 len);
 /* Ask the other daemons to announce their --map-size again, at most once a second. */
 void pbft_announce_ask(struct pbft_announce *r, u64 now);
-/* Announce whether our replica has the keys to authenticate votes on the size limit. */
+/*
+ * Announce whether our replica has the keys of the reserved client ids under which voters submit
+ * their votes on the size limit.
+ */
 void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys);
 void pbft_announce_set_offering(struct pbft_announce *r, bool offering);
 /*

@@ -12,7 +12,8 @@
 /*
  * Outage handling, in multiples of the cluster's Timeout. If our update of the lease clock gets no
  * reply for OUTAGE, the cluster was unavailable, and we pause our estimate of that clock for GRACE.
- * Clients retransmit within 8 Timeouts, so they can renew their leases before these expire.
+ * Clients retransmit within 8 Timeouts, which is less than GRACE, so their renewals arrive before
+ * the clock moves on and their leases expire.
  */
 #define OUTAGE	3
 #define GRACE	10

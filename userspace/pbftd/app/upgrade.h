@@ -18,7 +18,7 @@ struct pbft_upgrade {
 	bool pending;		/* some voter proposes a version, or we are about to */
 	/*
 	 * Since when all voters that lack our new service version have been unreachable. 0 if any
-	 * of them is reachable.
+	 * of them is reachable, or if the other voters are not a quorum.
 	 */
 	u64 silent_since;
 	u64 logged_since, logged_lacking;

@@ -72,8 +72,8 @@ static void on_event(void *arg, const struct pbft_out *event)
 
 	u->b.changed = true;
 	/*
-	 * Set the replica pointer here too, because an event may occur before pbft_replica_create()
-	 * returns.
+	 * pbft_replica_create() sets u->replica and may then report events before it returns. Its
+	 * caller has not yet copied the pointer to u->notify at that time, so do that here.
 	 */
 	u->notify.replica = u->replica;
 	pbft_notify_event(&u->notify, event);

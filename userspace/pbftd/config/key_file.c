@@ -2,7 +2,7 @@
 /*
  * Watches the key file while the daemon runs. In a cluster with administrators, the daemon writes a
  * new key into the file for each epoch. If another program then puts the old file back, this
- * process has the only copy of the new key.
+ * process has the only copy of the new key, so it saves the key in a separate file.
  */
 #include <pbft/key.h>
 

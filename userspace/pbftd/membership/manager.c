@@ -57,7 +57,10 @@ static int read_state(struct pbft_manager *s)
 	struct pbft_store *st = s->st;
 	int rc = pbft_store_members(st);
 
-	/* Only committed batches may change the membership, so set a tentative one aside first. */
+	/*
+	 * Only committed batches may change the membership. So if it has changed, set aside the
+	 * writes of any tentatively executed batch, and read the membership again.
+	 */
 	if (!rc && state_changed(s))
 		rc = pbft_tentative_suspend(st) ?: pbft_store_members(st);
 	if (!rc && state_changed(s)) {
@@ -96,8 +99,9 @@ static int update_replica(struct pbft_manager *s)
 
 /*
  * Adopt the cluster file that was agreed in the log. Commit the state first, so that a crash cannot
- * make us execute again the operation that recorded the first cluster file. That operation would
- * then fail, because our own cluster file would be a later one.
+ * make us execute the bootstrap operation again, which put the first cluster file into the log.
+ * That operation is checked against our own cluster file, and would fail once we have adopted a
+ * later one.
  */
 static int apply_changes(struct pbft_manager *s)
 {
@@ -176,8 +180,9 @@ static const struct pbft_digest *root_to_sign(const struct pbft_manager *s)
 }
 
 /*
- * Return the interval at which to ask the peers for the certificate that ends this epoch. It is
- * long while we execute batches, because we ask anyway once we reach the epoch's last batch.
+ * Return the interval at which to ask the peers for the certificate that ends this epoch. The
+ * interval is long while we keep executing batches, because we will then reach the epoch's last
+ * batch and ask at that point. It is shorter if we are stalled or a membership change is pending.
  */
 static u64 cert_poll_interval(struct pbft_manager *s, u64 now)
 {

@@ -16,7 +16,8 @@
 /* The client through which this member submits its membership operations, one at a time. */
 struct pbft_member_client {
 	/*
-	 * Our READY operation for the next epoch includes the highest cluster version we support.
+	 * Append the highest cluster version that we support to our READY operation, which reports
+	 * that we can run the next epoch. Set once the replicas have refused a READY without it.
 	 */
 	bool names_version;
 	struct pbft_cluster *cluster;
@@ -58,7 +59,8 @@ struct pbft_manager {
 	struct pbft_failure_detector detector;
 	u64 seq, moved_at;		/* the state's last batch, and when it last changed */
 	/*
-	 * When we last published what a new voter needs (readiness.h), and the state's size then.
+	 * When we last published the requirements that a new voter checks itself against
+	 * (readiness.h), and the state's size at that time.
 	 */
 	u64 published_at, published_size;
 	u64 due;

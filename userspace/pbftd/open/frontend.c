@@ -4,9 +4,12 @@
 
 #include "frontend.h"
 
-/* The last RECENT dequeued requests count as in flight, so that their duplicates are dropped. */
+/*
+ * The main thread takes open clients' requests from a queue and submits them to the cluster. The
+ * last RECENT requests that it took count as in flight, so that their duplicates are dropped.
+ */
 #define RECENT		16
-/* The recently dequeued requests stop counting as in flight this long after the last dequeue. */
+/* Those requests stop counting as in flight this long after the last one was taken. */
 #define RECENT_TIME	(NSEC_PER_SEC / 4)
 
 /* ---- the listener's copy of the open clients' request table ---------------------------- */
@@ -176,8 +179,9 @@ static int answer_encrypted(struct pbft_frontend_state *h, const struct pbft_ope
 }
 
 /*
- * Answer a query within the listener's CPU time budget. Once that is used up, fail, so that the
- * connection is closed. Sleeping instead would delay the certificates that the same thread serves.
+ * Answer a query within the listener thread's CPU time budget. Once that is used up, fail, so that
+ * the connection is closed. Sleeping instead would delay requests for epoch certificates, which the
+ * same thread serves.
  */
 static int answer_in_share(struct pbft_frontend_state *h, const struct pbft_open_question *q, u64 now,
 			   struct pbft_open_answer *a, struct pbft_open_encrypted_answer *out)

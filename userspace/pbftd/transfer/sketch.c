@@ -6,8 +6,9 @@
 
 #define GROUP_BYTES	2048
 /*
- * A page's sketch has room for one group of entries per SLOT_BYTES of the page. That is less than a
- * typical group (GROUP_BYTES), so that the sketch rarely fills up.
+ * A page's sketch has one slot, which describes one group of entries, per SLOT_BYTES of the page.
+ * SLOT_BYTES is less than the size of a typical group (GROUP_BYTES), so that a page rarely has more
+ * groups than its sketch has slots.
  */
 #define SLOT_BYTES	1536
 #define SLOTS_MORE	8
@@ -95,9 +96,9 @@ static int group_cmp(const void *a, const void *b)
 }
 
 /*
- * Collect in @k the groups of entries in the local copy of @page and in an earlier fetched one.
- * Their checksums are computed from the actual bytes, so the intact groups of a damaged page are
- * usable.
+ * Cut the local copy of @page, and any copy that was fetched earlier, into groups of entries (see
+ * sketch.h), and collect the groups in @k. Their checksums are computed from the actual bytes, so
+ * the intact groups of a damaged page are usable.
  */
 static int collect(struct pbft_store *st, u32 page, const struct pbft_digest *salt, struct known *k)
 {

@@ -11,7 +11,10 @@
 #include "fetch_priv.h"
 
 #define SHARE		16	/* serving peers takes at most 1/SHARE of a busy daemon's time */
-/* Burst allowance: serving peers may exceed its 1/SHARE of our time by this much. */
+/*
+ * Burst allowance: we ask peers to pause only if the pause that would bring the time spent on
+ * serving them back down to 1/SHARE is longer than this.
+ */
 #define CREDIT		(20 * NSEC_PER_MSEC)
 /*
  * The least CPU time, in ns, that serving one chunk to a peer is assumed to cost. The measured time
@@ -23,8 +26,10 @@
 #define BUSY_GAP	(50 * NSEC_PER_MSEC)
 #define PAUSE_MAX	(XFER_STALL / 4)
 /*
- * We honour peers' requests to pause only while fetching the first PAUSE_TARGETS checkpoints. A
- * value of 1 would be too low, because peers may discard the first checkpoint before we ask for it.
+ * A state transfer moves on to newer checkpoints (targets) as the cluster makes progress. We honour
+ * peers' requests to pause only for its first PAUSE_TARGETS targets, which bring the bulk of the
+ * state. A value of 1 would be too low, because peers may discard the first target before we ask
+ * for it, and the bulk then comes with the second.
  */
 #define PAUSE_TARGETS	2
 #define PAUSE_RESET_TIME	(30 * NSEC_PER_SEC)

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A service may print what a client sent, as an exception's text does. Each line is therefore
- * logged with a prefix and escaped, so that it cannot pass for a line of pbftd or control a
- * terminal. A thread reads the pipe, because a service may also print between operations.
+ * Copies a service's standard error to pbftd's log. A service may print text that a client sent,
+ * for example in the message of an exception. Each line is therefore logged with a prefix and
+ * escaped, so that it cannot pass for a line of pbftd or control a terminal. A thread reads the
+ * pipe, because a service may also print between operations.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -8,7 +8,8 @@
  */
 #include "mvcc.h"
 
-#define RELEASE_DELAY	10000		/* grace period for readers, in ms of the lease clock */
+/* Grace period for readers, in ms of the replicated clock against which leases expire. */
+#define RELEASE_DELAY	10000
 /* A write purges compacted history at every PURGE_EVERY-th revision. */
 #define PURGE_EVERY	16
 #define PURGE_BYTES	(4u << 20)	/* most bytes of values to purge at a time */

@@ -7,9 +7,9 @@
 #define NUMBERS_MAX	(1 + PBFT_N_MAX)
 
 /*
- * Work limits that keep a batch's execution well within the cluster's Timeout. A request may do
- * REQUEST_WORK units of work. Once its batch has done BATCH_WORK, it may do only SMALL_WORK, and
- * its client must retry if it needs more.
+ * Work limits that keep a batch's execution well within the cluster's Timeout, in units of about 50
+ * ns (mvcc.h). A request may do REQUEST_WORK units. Once the batch as a whole has done BATCH_WORK,
+ * each further request may do only SMALL_WORK, and its client must retry if the request needs more.
  */
 #define REQUEST_WORK	(1u << 20)
 #define BATCH_WORK	(1u << 18)
@@ -79,7 +79,10 @@ int mvcc_erase(struct mvcc *m, const struct mvcc_key *k)
 	return ret == -ENOENT ? 0 : min(ret, 0);
 }
 
-/* Numbers that the record lacks are read as zero, so that a later release can add some. */
+/*
+ * Load the record at @k as @count numbers. If it is shorter, the missing numbers are zero, so that
+ * a later release can append numbers to a record.
+ */
 int mvcc_load_numbers(struct mvcc *m, const struct mvcc_key *k, u64 *number, u32 count)
 {
 	MDB_val v = { 0 };
@@ -121,8 +124,8 @@ int mvcc_first(struct mvcc *m, const struct mvcc_key *k, u32 prefix, MDB_val *ke
 }
 
 /*
- * Derive the current revision from the last event, which is never purged, so that a put need not
- * write a revision counter.
+ * Prepare @m for executing @op. The current revision is derived from the last event, which is never
+ * purged, so that a put need not write a revision counter.
  */
 int mvcc_begin(struct mvcc *m, struct pbft_op *op)
 {

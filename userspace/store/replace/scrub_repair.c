@@ -25,8 +25,8 @@ static bool val_eq(const MDB_val *v, const void *data, size_t len)
 }
 
 /*
- * Compares three versions of one record: the current one (at the head of the log), the one in our
- * snapshot, and the peer's.
+ * The result of comparing three versions of one record: the current one (at the head of the log),
+ * the one in our snapshot, and the peer's.
  */
 struct record {
 	bool in_snapshot, at_head;
@@ -296,14 +296,18 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 	struct repair r = { .st = st, .s = s, .page = page };
 	int ret;
 
-	/* Commit first, so that a failed repair does not abort executed batches. */
+	/*
+	 * Commit first, because a failed repair aborts the transaction, which would otherwise lose
+	 * the executed batches in it.
+	 */
 	ret = pbft_store_commit(st) ?: pbft_store_begin(st);
 	if (ret)
 		return ret;
 	r.whole = unchanged(st, s, page);
 	/*
-	 * If we have precomputed this page's hash for state format 2, drop it, because it may have
-	 * been computed from damaged data.
+	 * A store in state format 1 may have computed this page's homomorphic hash in advance, for
+	 * the migration to format 2 (sums.h). Drop that hash, because it may have been computed
+	 * from damaged data.
 	 */
 	if (!st->summed)
 		pbft_sums_invalidate(st, page);

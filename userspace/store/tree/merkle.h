@@ -62,7 +62,11 @@ static inline bool pbft_tree_node_eq(const struct pbft_tree_node *a,
 struct pbft_tree_child {
 	struct pbft_digest digest;
 	__le64 size;
-	__le64 index;		/* the top bit is set if the page has a format 2 digest */
+	/*
+	 * As in struct pbft_tree_node, but with the top bit set if the node is a page whose digest
+	 * is that of a homomorphic hash (state format 2).
+	 */
+	__le64 index;
 } __packed __aligned(8);
 
 struct pbft_tree_child pbft_tree_child_of(const struct pbft_tree_node *node);

@@ -25,7 +25,8 @@ static u8 *begin_op(void)
 {
 	op[0] = PBFT_REDIS_OP;
 	op[1] = 0;
-	return put_u32(op + 2, 0);	/* the list of WATCHed keys is empty */
+	/* An operation begins with the keys that Redis's WATCH guards. We have none. */
+	return put_u32(op + 2, 0);
 }
 
 static u8 *put_command(u8 *at, const char *name, const void *key, u32 klen)

@@ -36,8 +36,10 @@ struct tool {
 	bool nul;		/* records end with NUL, not newline */
 	bool backup;		/* --backup: the format with a record count and a checksum */
 	bool quiet;
-	bool logged;		/* --logged: a put is done when its order is final */
-	const char *acked;	/* file of acknowledged keys, or NULL */
+	/* --logged: a put is done once it is committed, without waiting for its execution. */
+	bool logged;
+	/* --acked: the file that lists the keys whose writes were acknowledged, or NULL. */
+	const char *acked;
 	bool lost;		/* writing to @acked has failed */
 	const char *file;	/* file that holds the value for put, or NULL */
 	bool prefix;		/* the key stands for all keys that begin with it */

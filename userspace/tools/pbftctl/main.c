@@ -80,8 +80,8 @@ int finish(const struct command *cmd, int rc)
 {
 	set_error_command(cmd);
 	/*
-	 * Fail if output was lost, because it may have been a cluster file, which is then
-	 * truncated.
+	 * Fail if output was lost. The output may be a cluster file, and the user must not take a
+	 * truncated one for complete.
 	 */
 	return output_complete() ? rc : rc ?: EXIT_FAILED;
 }

@@ -73,7 +73,10 @@ void doctor_paths(struct doctor *d);		/* connectivity */
 void doctor_settings(struct doctor *d);		/* settings and clocks that must agree */
 void doctor_replicas(struct doctor *d);		/* each replica's daemon, disk and voting state */
 
-/* Connect to the local daemon, which makes all daemons take measurements for a short while. */
+/*
+ * Connect to the local daemon. That prompts all daemons to take measurements for a short while, for
+ * the reports that doctor_fetch_daemons() gets.
+ */
 void doctor_wake_daemons(const struct probe *v);
 void doctor_fetch_daemons(struct doctor *d);
 void doctor_daemons(struct doctor *d);		/* what each daemon finds wrong with itself */

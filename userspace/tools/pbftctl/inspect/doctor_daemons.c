@@ -115,7 +115,8 @@ void doctor_daemons(struct doctor *d)
 
 /*
  * Report the last warning or error that each daemon has logged. Warnings are common and usually no
- * longer apply, so they are shown only for a member that has another finding.
+ * longer apply, so they are shown only for a member that has another finding. The same goes for
+ * errors that are older than ERROR_LASTS.
  */
 void doctor_logs(struct doctor *d, bool wrong)
 {

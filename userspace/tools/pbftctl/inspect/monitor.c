@@ -84,8 +84,8 @@ static int watch(struct monitor *m, struct pbft_nl *nl, struct pbft_nl *events)
 			return errno == EPIPE ? EXIT_OK :
 			       failed(m->cmd, "standard output: %s", strerror(errno));
 		/*
-		 * After events were lost, read the remaining ones without waiting. Then print the
-		 * status.
+		 * If events were lost, do not wait: read those still queued, and once there are no
+		 * more, print the status again.
 		 */
 		ready = poll(p, 2, lost ? 0 : -1);
 		if (ready < 0 && errno != EINTR)
