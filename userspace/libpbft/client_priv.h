@@ -5,12 +5,16 @@
  * Request t of the session occupies slot t % PBFT_CLIENT_WINDOW from its submission until it is
  * decided, which means that enough replicas agree on its result. The slot holds the REQUEST and the
  * replies. Its buffers are kept and only grow, so that nothing is allocated in steady state.
- * pbft_client_result() reopens a slot, and moves oldest and first_unsent back to it.
+ *
+ * The request numbers in struct pbft_client satisfy:
  *
  *	oldest <= first_unsent <= next_t <= oldest + PBFT_CLIENT_WINDOW
  *
- * The program's ordered operations are numbered separately, because a request may pack several of
- * them (pack.h). Their number modulo PBFT_CLIENT_WINDOW is their index in the window.
+ * oldest and first_unsent can move back: to fetch the result of an earlier pbft_client_append(),
+ * pbft_client_result() sends that request again from its old slot.
+ *
+ * The program's ordered operations are numbered separately from requests, because a request may
+ * pack several of them (pack.h). Operation n has bit n % PBFT_CLIENT_WINDOW in @undecided.
  */
 #ifndef PBFT_LIBPBFT_CLIENT_PRIV_H
 #define PBFT_LIBPBFT_CLIENT_PRIV_H
@@ -103,8 +107,8 @@ struct slot {
 	u8 state;		/* enum slot_state */
 	u8 kind;		/* enum slot_kind */
 	/*
-	 * Set on retransmission: send the request to all replicas. If @sealed is cleared too, the
-	 * request gets new MACs and is changed to ask every replica for the full result.
+	 * Send the request to all replicas; set on retransmission. If the request's MACs are then
+	 * computed again, it is also changed to ask every replica for the full result.
 	 */
 	bool to_all;
 	u8 early_resends;	/* how often @resend_early_at was armed; at most EARLY_MAX */
@@ -404,7 +408,7 @@ struct pbft_client {
 	 */
 	u64 busy;
 	/*
-	 * The session number of the last HELLO to which f + 1 replicas replied that they know no
+	 * The session number of the first HELLO to which f + 1 replicas replied that they know no
 	 * newer session of this client; 0 if there was none.
 	 */
 	u64 newest;

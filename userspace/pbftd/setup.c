@@ -297,13 +297,22 @@ static int serve_open_clients(struct daemon *d)
 						  pbft_app_open_share(d->app)));
 }
 
+/* Explain why the daemon cannot submit operations as a client. @c is NULL without -c. */
+static const char *why_no_client(const struct pbft_cluster *c)
+{
+	if (!c)
+		return "it was started without --cluster and --key";
+	return pbft_cluster_check_limit_clients(c) ?: "the cluster has no client for it";
+}
+
 int pbft_daemon_bound(struct daemon *d)
 {
 	if (d->store && d->backend->can_vote)
 		pbft_limit_voter_begin(&d->limit_voter, pbft_app_limit(d->app),
 				       d->manager.config.key);
 	else if (d->store && d->store->service && d->store->service->tick)
-		pbft_log(LOG_WARNING, "this daemon cannot submit the clock ticks that expire leases, because it cannot act as a client: it needs the cluster file (-c), the key (-k), a Mac algorithm that clients support, and a free client slot for each voter; unless more than f voters submit ticks, leases never expire and compaction frees no space");
+		pbft_log(LOG_WARNING, "this daemon cannot submit clock ticks, because %s; leases expire, and compaction frees space, only if more than f voters submit them",
+			 why_no_client(d->manager.config.cluster));
 	return pbft_config_error(d, pbft_first_start_done(&d->manager.config)) ?:
 	       serve_open_clients(d);
 }

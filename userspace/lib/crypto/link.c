@@ -113,9 +113,9 @@ bool pbft_link_mark(struct pbft_link *l, u32 period, void *msg, u32 len)
 
 /*
  * Return the cache slot into which to derive the key for a datagram that is not verified yet. We
- * expect the peer's current key generation, and a time period within one of ours. Those keys have a
- * slot each, so they are derived only once. All other keys share one slot and a rate limit, and
- * NULL is returned if that limit is reached.
+ * expect the peer's current key generation, and the previous, current or next time period by our
+ * clock. These three keys have a slot each, so they are derived only once. All other keys share one
+ * slot and a rate limit; return NULL if that limit is reached.
  */
 static struct pbft_traffic_key *trial_slot(struct pbft_link *l, u8 key_id, u32 period)
 {

@@ -349,7 +349,7 @@ int pbft_announce_installed(struct pbft_announce *r)
 
 	if (err || r->st->limit_replicated || r->st->used <= r->st->limit)
 		return err;
-	pbft_log(LOG_WARNING, "the state fetched from peers exceeds this daemon's --map-size; raising the local limit to match the other replicas");
+	pbft_log(LOG_WARNING, "the state fetched from peers exceeds this daemon's --map-size; raising the local limit to twice the size of that state");
 	*own = max(*own, 2 * r->st->used);
 	r->announced = max(r->announced, *own);
 	return set_limit(r);
