@@ -52,8 +52,9 @@ int pbft_answer_apply(struct pbft_instance *inst, const struct pbft_answer *a)
 /*
  * Has the daemon's answer for an earlier batch been lost? Generic netlink drops a message if it is
  * out of memory, and the daemon may send the next one before it sees that error. Such a gap is not
- * the daemon's fault, and the daemon closes it by binding again. Answers to READs are not checked,
- * because their @seq may be a batch that has been undone since.
+ * the daemon's fault. The daemon recovers by binding again, after which the core resumes from the
+ * daemon's last executed batch. Answers to READs are not checked, because their @seq may be a
+ * tentative batch that has been undone since.
  */
 bool pbft_answer_follows_lost(const struct pbft_daemon *d, u8 cmd, u64 seq)
 {

@@ -490,8 +490,9 @@ static void deliver_work(struct work_struct *work)
 }
 
 /*
- * Put message @m into the daemon's shared ring. Return false instead if the ring already holds
- * @most bytes, or if @m would overtake a queued request of the core.
+ * Put message @m into the daemon's shared ring. Return false instead if @m does not fit, if the
+ * ring already holds @most bytes, or if @m would overtake one of the core's queued tasks that is
+ * ready to be sent, such as a batch to execute.
  */
 static bool ring_put_best_effort(struct pbft_instance *inst, const struct pbft_message *m, u32 most)
 {

@@ -194,9 +194,9 @@ void pbft_ring_close(struct pbft_ring *ring)
 }
 
 /*
- * Pin the pages of the daemon's ring. Do not take page faults, because the daemon may control the
- * fault handler and so could block other netlink commands. Reject file-backed pages, because their
- * file system would not notice our writes.
+ * Pin the pages of the daemon's ring. Do not take page faults, because the daemon could stall a
+ * fault for ever, as with userfaultfd, and so block other netlink commands. Reject file-backed
+ * pages, because their file system would not notice our writes.
  */
 static bool pin(struct pbft_ring *ring, u64 address)
 {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Key generations. A node that rotates its keys switches to the next generation between two
- * messages, and receivers already have that key. A receiver switches only on an authentic message
- * and only to a newer generation, and drops the old generation after a grace period for messages in
- * flight. A receiver that has had no message from a node yet accepts any generation in the first
- * one.
+ * Key generations. A node that rotates its keys simply sends its next message under the next
+ * generation, whose key the receivers have derived in advance. A receiver switches only on an
+ * authentic message and only to a newer generation, and drops the old generation after a grace
+ * period for messages in flight. The first message that it receives from a node may have any
+ * generation.
  */
 #include <linux/err.h>
 #include "instance.h"

@@ -274,8 +274,9 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 	struct pbft_peer *peer;
 
 	/*
-	 * Copy the message with its authentication if it must be cut into fragments, or if it has
-	 * an authenticator (one MAC per replica), which is then computed once for all destinations.
+	 * Build one copy of the whole message, with room for its MACs, in two cases: if it must be
+	 * cut into fragments, or if it has an authenticator (one MAC per replica), which is then
+	 * computed only once for all destinations.
 	 */
 	if (len > datagram_max(inst) || tx->auth == PBFT_AUTH_VECTOR) {
 		whole = whole_message(&r, tx, auth);

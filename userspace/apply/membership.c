@@ -106,10 +106,11 @@ u64 pbft_store_epoch_end(const struct pbft_store *st)
 }
 
 /*
- * A LOGGED reply promises a client that its operation will execute. Return the last batch for which
- * the core may promise that. It is @safe_seq, up to which the store has space, but no later than
- * the epoch's end or a batch that revokes a client. The core may still have the revoked client's
- * key, and would otherwise make the promise to that client.
+ * A LOGGED reply promises a client that its committed operation will execute. Return the last batch
+ * for which the core may promise that. This is the earliest of three batches: @safe_seq, up to
+ * which the store has space; the epoch's end; and the batch that revoked a client whose key is
+ * still kept. After a revocation the core may still accept that client's requests, although they
+ * will not execute.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
 {

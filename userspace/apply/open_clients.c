@@ -157,10 +157,12 @@ bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_
 }
 
 /*
- * Each voter may submit only a quota of requests on behalf of open (unregistered) clients, even if
- * OpenClients is off. Is the voter that submitted @req within its quota? The voter is looked up in
- * the replicated membership, or in the cluster file if there is no membership yet. If the client id
- * belongs to no member, an invalid voter id is used.
+ * Is the voter that submitted @req within its quota of requests on behalf of open (unregistered)
+ * clients? The quota applies even if the setting OpenClients is off.
+ *
+ * The client id of @req identifies the voter by its serial number. Look that up in the replicated
+ * membership, or in the cluster file if there is no membership yet. If no member has that number,
+ * pass the invalid voter id PBFT_N_MAX.
  */
 static bool check_relay_quota(const struct pbft_store *st, struct pbft_open_relay_quotas *a,
 			      const struct pbft_store_req *req)

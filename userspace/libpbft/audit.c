@@ -95,8 +95,9 @@ static bool comparable(const struct audited *op, const struct vote *v, const str
 }
 
 /*
- * Compare the reply of replica @id with the result that a quorum, or a majority of more than f
- * replicas, has sent. Return 1 if they differ, 0 if they match, or -1 if there is no such result.
+ * Compare the reply of replica @id with the result that counts as correct. That is a result sent by
+ * a quorum, or by more than f replicas that also form a majority. Return 1 if they differ, 0 if
+ * they match, or -1 if there is no such result.
  */
 static int check_vote(const struct pbft_client *c, const struct audited *op, u32 id)
 {

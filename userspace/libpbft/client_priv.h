@@ -107,14 +107,16 @@ struct slot {
 	u8 state;		/* enum slot_state */
 	u8 kind;		/* enum slot_kind */
 	/*
-	 * Send the request to all replicas; set on retransmission. If the request's MACs are then
-	 * computed again, it is also changed to ask every replica for the full result.
+	 * Send the request to all replicas; set on retransmission. The request should then also ask
+	 * every replica for the full result. That changes its bytes, so it happens only when its
+	 * MACs are computed again (see @unchanged_resends).
 	 */
 	bool to_all;
 	u8 early_resends;	/* how often @resend_early_at was armed; at most EARLY_MAX */
 	/*
-	 * Retransmissions of a fragmented request that left it unchanged, still asking one replica
-	 * for the full result, so that their fragments can be combined with earlier ones.
+	 * How often this fragmented request was retransmitted unchanged, that is, still asking only
+	 * one replica for the full result. Replicas can combine the fragments of several
+	 * transmissions only if those are identical.
 	 */
 	u8 unchanged_resends;
 	/* A long poll: replicas may delay their reply until its result changes. */
@@ -609,8 +611,8 @@ int pbft_fork_guard_init(struct fork_guard *g);
 void pbft_fork_guard_free(struct fork_guard *g);
 /*
  * Call this before numbering a request, sending or receiving. After fork(), parent and child have
- * copies of one transport. If the other process has used its copy since, the calling process gets a
- * new socket and new sessions. Return false if that is not possible.
+ * copies of one transport, and the first of them to use its copy keeps the socket and the sessions.
+ * The other process gets new ones when it calls this. Return false if that is not possible.
  */
 bool pbft_transport_claim(struct pbft_transport *t);
 

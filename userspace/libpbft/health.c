@@ -105,9 +105,9 @@ static void receive(struct querier *a)
 }
 
 /*
- * Collect the replicas' reports until all have answered or @timeout has passed. While one has not
- * answered, repeat the query to all of them, because the others' reports say for how long they have
- * not heard from it.
+ * Collect the replicas' reports until all have answered or @timeout has passed. While any replica
+ * is silent, repeat the query to all replicas. That keeps the other reports current, and they say
+ * for how long their senders have not heard from the silent replica.
  */
 static void health_query(struct querier *a, u64 timeout)
 {

@@ -257,8 +257,9 @@ static u32 best_agreement(const struct pbft_client *c, const struct slot *s,
 
 /*
  * Give up on an unordered read, and have it ordered instead. If a quorum agrees on the result's
- * digest, the replica chosen to send the full result has failed to do so, so choose other replicas
- * for a while. If no quorum agrees, order all reads for a while, unless this one is a long poll.
+ * digest, only the full result is missing, so for a while do not choose the replica that should
+ * have sent it. If no quorum agrees, order all reads for a while. Do not do that after a long poll
+ * (s->waits), whose replies the replicas may delay on purpose.
  */
 static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 {

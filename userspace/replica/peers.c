@@ -309,9 +309,9 @@ static enum pbft_drop learn(struct pbft_replica *r, struct rep_peer *p, u8 key_i
 		return PBFT_DROP_KEY;
 	}
 	/*
-	 * For an encrypted datagram, verify the AEAD tag first, and derive the MAC key only if it
-	 * is valid. So a forged datagram costs us just one key derivation, as it does without
-	 * encryption.
+	 * For an encrypted datagram, first verify the AEAD tag, which needs only the encryption key
+	 * to be derived. Derive the MAC key only if the tag is valid. So a forged datagram costs us
+	 * just one key derivation, as it does without encryption.
 	 */
 	if (proof->crypt && !verify_with_key(p, NULL, proof))
 		return PBFT_DROP_MAC;

@@ -68,9 +68,9 @@ static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
 }
 
 /*
- * Hashing for a checkpoint is spread over the AHEAD batches before it. Return how many level 2
- * nodes of the Merkle tree should be hashed by now. The next checkpoint is predicted from the
- * distance between the last two snapshots.
+ * Hashing for a checkpoint is spread over the AHEAD batches before it. Return how many mids (the
+ * Merkle tree nodes directly above the pages) should be hashed by now. The next checkpoint is
+ * predicted from the distance between the last two snapshots.
  */
 static u32 mids_due(const struct pbft_store *st)
 {
@@ -106,9 +106,9 @@ static int prepare_mid(struct pbft_store *st, u32 mid)
 int pbft_store_prehash(struct pbft_store *st)
 {
 	/*
-	 * A checkpoint runs in the background thread, if that is enabled, only when no write
-	 * transaction is open. So with that thread, hash in advance only if one is open already.
-	 * Otherwise leave the hashing to the thread.
+	 * @ours says whether this thread should hash in advance. If the background thread is
+	 * enabled, it normally does the checkpoint's hashing. But it cannot take over an open write
+	 * transaction (background.c), so if one is open, the hashing falls to us.
 	 */
 	const bool ours = st->opts.background ? !!st->txn : !pbft_store_idle(st);
 	const u32 due = ours && st->tentative.where == PBFT_TENTATIVE_NONE ? mids_due(st) : 0;

@@ -48,9 +48,9 @@ static int change_cmp(const void *a, const void *b)
 }
 
 /*
- * Return the position in p->c of the first undo record for @table and @key whose position in the
- * undo log (order) is at least @since. If there is none, return the position of the next higher
- * key.
+ * The array p->c is sorted by table, key and @order, a record's position in the undo log. Return
+ * the index of the first record for @table and @key whose @order is at least @since. If there is
+ * none, return the index at which the next higher key begins.
  */
 static u32 lower_bound(const struct pbft_undo_index *p, u32 since, enum pbft_table table,
 		       const void *key, u32 klen)

@@ -118,8 +118,9 @@ void pbft_logged_resend(struct pbft_core *c, struct pbft_client *cl,
 
 /*
  * May we skip sending the result of request @it? We may if we have already confirmed its commit
- * with a LOGGED reply. We also may if a request of this client that is more than a window later has
- * committed, because the client must then have accepted other replicas' replies to @it.
+ * with a LOGGED reply. We also may if the client's committed requests are more than
+ * PBFT_CLIENT_WINDOW ahead of @it. A client has at most that many requests outstanding, so it must
+ * already have accepted other replicas' replies to @it.
  */
 static bool needs_no_result(const struct pbft_client *cl, const struct pbft_batch_item *it, u64 seq)
 {

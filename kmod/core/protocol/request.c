@@ -76,7 +76,8 @@ static void on_retransmit(struct pbft_core *c, struct pbft_client *cl,
 {
 	/*
 	 * With the ReadOnly setting or in the crash-fault model, a client needs matching replies
-	 * from a whole quorum, which may mean every live replica. So ask the application whether it
+	 * from a whole quorum, which may mean every live replica. It may thus need our reply even
+	 * if we skipped the request's batch by a state transfer. So ask the application whether it
 	 * has a stored result for this request.
 	 */
 	if (c->cfg.read_only || c->cfg.crash_only)
@@ -194,11 +195,14 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
  * Evict the pending requests that @msg supersedes. Return: true if there is a slot for @msg.
  *
  * Normally a request of a new session supersedes those of older sessions. Two further rules apply
- * to a client that is suspected of bad MACs (client_auth.c). First, it may have sent its pending
- * requests to us alone, and they must not block a request that the other replicas have. So if f + 1
- * replicas report @msg as authentic, @msg also supersedes requests of a newer session, or one with
- * the same number. Second, nothing is superseded while the client has a pending request that the
- * primary must order.
+ * to a client that is suspected of bad MACs (client_auth.c):
+ *
+ * 1. The client may have sent its pending requests to us alone, and they must not block a request
+ *    that the other replicas have. So if f + 1 replicas report @msg as authentic, @msg also
+ *    supersedes requests of a newer session, or a different request with the same number.
+ *
+ * 2. Nothing is superseded while the client has a pending request that enough replicas could
+ *    authenticate, because the primary must order that request.
  */
 static bool make_slot(struct pbft_core *c, struct pbft_client *cl,
 		      const struct pbft_request *msg)

@@ -29,9 +29,9 @@ static void end_votes(const struct pbft_core *c, struct pbft_slot *s, u64 prep, 
 }
 
 /*
- * The slot may hold a batch whose requests we could not authenticate yet. Forget that the replicas
- * in @who have vouched for those requests by an ENDORSE. They send it again in response to our next
- * NACK, the message that reports such requests.
+ * Slot @s may hold a batch with requests whose MACs we could not verify. Other replicas can vouch
+ * for such requests by an ENDORSE. Forget the ENDORSEs of the replicas in @who. Those replicas send
+ * them again when our next NACK lists the requests that we still cannot verify.
  */
 static void end_endorsed(struct pbft_slot *s, u64 who)
 {

@@ -75,12 +75,13 @@ static u64 claimers(const struct pbft_core *c, u64 seq, const struct pbft_digest
 }
 
 /*
- * May we fetch the state of checkpoint @cl? It must be correct and available, which it is if it is
- * stable or if f + 1 replicas sent matching CHECKPOINTs.
+ * May we fetch the state of checkpoint @cl? That state must be correct, and some replica must be
+ * able to serve it. Both hold if @cl is stable, or if f + 1 replicas sent matching CHECKPOINTs.
  *
- * If the NEW-VIEW that we accepted starts from @cl, one CHECKPOINT is enough. The other replicas
- * that had that state may have lost it. We cannot do without it, because no replica votes on the
- * batches before @cl any more.
+ * If the NEW-VIEW that we accepted starts from @cl, it shows that @cl is correct, and one
+ * CHECKPOINT is enough. We cannot wait for more, because the other replicas that had that state may
+ * have lost it. Nor can we catch up without it, because no replica votes on the batches before @cl
+ * any more.
  */
 static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
 {

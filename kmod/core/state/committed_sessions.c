@@ -82,11 +82,13 @@ void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch)
 
 /*
  * The application has executed the client's operation @t in batch @seq. Take t + 1 as the client's
- * next operation, and advance that over the later batches that are already committed.
+ * next operation, and advance that number past the client's requests in the later batches that are
+ * already committed.
  *
- * Operation @t may have been a retransmission. Then up to PBFT_CLIENT_WINDOW later operations have
- * already executed, and some may have failed for lack of space. So those operations get no LOGGED
- * reply, which would promise their success.
+ * Batch @seq may have contained only a duplicate of operation @t, which first executed earlier.
+ * Then up to PBFT_CLIENT_WINDOW later operations have executed too, and some may have failed for
+ * lack of space. So set cl->fresh such that those operations get no LOGGED reply, which would
+ * promise their success.
  */
 void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq)
 {

@@ -6,8 +6,9 @@
 #include "clients.h"
 
 /*
- * A peer that has lost its state asks for null batches and view changes, so that it may vote again
- * (estimation.c). This quota limits how often it gets them.
+ * A peer that has lost its state may vote again only beyond every sequence number and view in which
+ * it may have voted before (estimation.c). To get there sooner, it asks us for null batches and
+ * view changes. This quota limits how often it gets them.
  */
 struct pbft_quota {
 	/*

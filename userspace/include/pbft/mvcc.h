@@ -203,8 +203,8 @@ void pbft_mvcc_response_free(struct pbft_mvcc_response *response);
 struct pbft_mvcc;
 
 /*
- * Create an mvcc client on top of @client, which must outlive it and may have only one. @client can
- * still be used for other operations. Return 0 or -errno.
+ * Create an mvcc client on top of @client. @client must outlive the mvcc client, and can have only
+ * one mvcc client at a time. It can still be used for other operations. Return 0 or -errno.
  */
 int pbft_mvcc_open(struct pbft_mvcc **mvcc, struct pbft_client *client);
 /*

@@ -225,8 +225,9 @@ static int step_standby(struct draft *d, const char *const *arg)
 
 /*
  * Remove a standby, and the client through which its daemon submits operations. A revoked client
- * normally stays listed for a while, but this one is dropped at once. It has the standby's key,
- * which a faulty standby may have copied from another member.
+ * normally stays in the cluster file for a while, but this one is dropped at once. It has the
+ * standby's public key, which a faulty standby may have copied from another member, and a cluster
+ * file that lists a client with another node's key is invalid (config/validate.c).
  */
 static int step_forget(struct draft *d, const char *const *arg)
 {

@@ -28,10 +28,11 @@ void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch)
 /*
  * Count the vote of @voter to refill the voters' quotas of open clients' requests.
  *
- * A correct voter times its vote by how long the requests since the last refill took to execute. It
- * does not know that if it has skipped them by a state transfer. So a refill needs the votes of a
- * quorum, which includes a correct voter that has really executed them. The first refill only turns
- * the limit on, so a single vote is enough for it.
+ * A correct voter delays its vote according to how long it took to execute the requests since the
+ * last refill. A voter that has skipped them by a state transfer has not measured that time, and
+ * may vote too early. So a refill needs the votes of a quorum, which includes a correct voter that
+ * has really executed them. The quotas are not enforced before the first refill, so that refill
+ * grants nothing, and a single vote is enough for it.
  */
 static void refill_vote(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter,
 			u64 refill)

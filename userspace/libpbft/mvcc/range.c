@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Builds the response to a request. If a range did not fit in the result, the client reads its
- * remaining pages at the same position in the history. It then sorts the range, applies the limit,
- * and fetches the large values that remain.
+ * Builds the response to a request. If the keys of a range did not all fit in the result, the
+ * client fetches the rest in further reads (pages), all of which see the store as the first one
+ * did. It then sorts the keys and applies the request's limit. Finally it fetches those values of
+ * the remaining keys that were too large to be sent with them.
  */
 #include "priv.h"
 

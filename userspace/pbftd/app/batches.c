@@ -160,12 +160,12 @@ static bool has_relayed(const struct pbft_store_req *reqs, u32 count)
 
 /*
  * Execute a batch. Open (unregistered) clients may use only a share of our execution time. If the
- * batch has an operation of such a client, charge the whole batch to that share, because a service
- * may execute all its operations together.
+ * batch executes an operation of such a client, charge the time of the whole batch to that share.
+ * We cannot time the operation alone, because a service may execute a batch's operations together.
  *
- * These operations reach the log through a voter, which may submit only a quota of them. Those
- * beyond the quota are not executed and cause no charge. Otherwise a Byzantine voter could keep the
- * share used up.
+ * A voter submits the open clients' operations on their behalf, and has a quota for that. An
+ * operation beyond the quota is not executed, and does not cause its batch to be charged. Otherwise
+ * a Byzantine voter could use up the share by submitting such operations all the time.
  */
 static int execute(struct pbft_app *app, const struct pbft_log_head *head,
 		   const struct pbft_store_req *reqs, u32 count, bool tentative)

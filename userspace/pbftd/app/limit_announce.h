@@ -28,8 +28,9 @@ struct pbft_announce {
 	u64 has_keys;		/* voters whose replicas have the keys to verify size limit votes */
 	/*
 	 * Bitmap of the voters that propose a new service version or cluster version. They submit
-	 * those proposals under the client ids reserved for size limit votes, so every replica must
-	 * then have the keys for those ids.
+	 * those proposals under the same reserved client ids as votes on the size limit. So while a
+	 * bit is set, every replica needs the keys for those ids, even if the size limit itself
+	 * needs no vote.
 	 */
 	u64 offering;
 	u64 resizing;		/* voters whose --map-size differs from their announced size */
@@ -63,12 +64,14 @@ int pbft_announce_installed(struct pbft_announce *r);
 u64 pbft_announce_safe_seq(const struct pbft_announce *r);
 
 /*
- * If a vote on the size limit is urgent, and the voters that have announced their size suffice to
- * decide it, return the bitmap of those voters. Otherwise return 0.
+ * If a vote on the size limit is urgent and can be held now, return the bitmap of the voters that
+ * have announced their size. Otherwise return 0. The vote can be held if those voters form a quorum
+ * and can all vote.
  *
- * The vote is urgent if the announced sizes differ and the store may soon reach the smallest one.
- * Without a vote the limit is derived from the announcements, and would then depend on which voters
- * have started.
+ * The vote is urgent if our store began empty, no limit has been agreed yet, the announced sizes
+ * differ, and the store may soon reach the smallest one. Without a vote, each daemon derives the
+ * limit from the announcements that it has received. Whether a write fits would then depend on
+ * which voters have started so far.
  */
 u64 pbft_announce_urgent_voters(const struct pbft_announce *r);
 

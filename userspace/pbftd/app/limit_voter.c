@@ -84,9 +84,9 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
 	/*
-	 * Earlier releases do not support state format 2, so no voter can be running one once the
-	 * state has that format. And we cannot wait for a silent voter if the store may soon reach
-	 * the smallest of the voters' --map-size values.
+	 * Nor need we wait if the state has format 2 (store/format.h). Earlier releases do not
+	 * support that format, so no voter can be running one. And we cannot afford to wait for a
+	 * silent voter if the store may soon reach the smallest of the voters' --map-size values.
 	 */
 	if (r->st->summed || pbft_announce_urgent_voters(r))
 		return true;
@@ -368,10 +368,12 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 	if (v->failed)
 		close_client(v);
 	/*
-	 * Before we submit anything, we normally check that all voters run a release that can vote
-	 * on the store's size limit. A service with a lease clock needs no such check, because the
-	 * earlier releases cannot run it at all. Nor is the check needed if we are proposing a
-	 * cluster version, or if our client is already open.
+	 * Before we submit anything, all_can_vote() normally checks that no voter runs an earlier
+	 * release, which would execute our operations as those of the service. Skip the check if
+	 * the service has a lease clock, because earlier releases cannot run such a service. Also
+	 * skip it if we are proposing a cluster version, which we do only once all voters are known
+	 * to support these operations. Skip it too if our client is open, because we have then
+	 * passed this point before.
 	 */
 	has_clock = pbft_service_of(r->st)->tick;
 	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?:

@@ -6,8 +6,9 @@
 #define INTERVAL	(500 * NSEC_PER_MSEC)
 
 /*
- * Return the cluster file in use. Without administrators, read it again if it was modified, because
- * pbftctl reload reconfigures a kernel instance without telling the daemon.
+ * Return the cluster file in use. If the cluster has administrators, that is the file agreed in the
+ * log. Otherwise the operator may edit the local file and run pbftctl reload, which reconfigures a
+ * kernel instance without telling the daemon. So read that file again if it was modified.
  */
 static const struct pbft_cluster *current(struct pbft_addresses *a,
 					  const struct pbft_node_config *p)

@@ -43,9 +43,10 @@ static u32 not_ready(struct pbft_manager *s, const char *why)
 }
 
 /*
- * Handle the case that this member has not yet verified that the next epoch can work. Its checks
- * wait for replies from peers, so log the reason only if it persists. If the checks need a latency
- * measurement, build a no-op (PAD) in @op for that.
+ * This member has not yet verified that the next epoch can work (readiness.h). Those checks wait
+ * for replies from peers, so log why they fail only after PBFT_OVERDUE. If the next epoch shortens
+ * a timeout or ClockSkew, the checks need the latency of an operation. Then build a no-op (PAD) in
+ * @op to measure it, and return its length. Otherwise return 0.
  */
 static u32 not_ready_yet(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Agreement to skip an operation at which the service fails. A replica first publishes a
- * non-binding report that its service fails. It votes only when it has seen enough reports for a
- * certificate. A vote is durable, and the replica does not execute the operation as long as that
- * vote can still count.
+ * non-binding report that its service fails. It votes to skip the operation only when so many
+ * replicas have reported that their votes would suffice to skip it. A vote is binding: it is stored
+ * durably, and the replica does not execute the operation as long as that vote can still count.
  */
 #include <dirent.h>
 
@@ -140,10 +140,11 @@ int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config
 	if (rc)
 		return rc;
 	/*
-	 * Report the failure to the peers, because reports lead to a vote to skip the operation.
-	 * But do not if a client may already have the operation's result. A client may have it if
-	 * we may have executed this batch before our restart, and the service has now only run out
-	 * of time or memory. If we voted before that restart (v->bound), report in any case.
+	 * Report the failure to the peers, so that the replicas can vote to skip the operation.
+	 * There is one exception: the service has only run out of time or memory, in a batch that
+	 * we may have executed before our restart (up to @executed). The operation may have
+	 * succeeded then and a client may have its result, so it must not be skipped. The exception
+	 * does not apply if we already voted to skip it before the restart (v->bound).
 	 */
 	v->reported = v->crashed || v->bound || at->head.seq > executed;
 	if (v->reported)

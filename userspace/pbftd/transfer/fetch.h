@@ -107,9 +107,10 @@ void pbft_xfer_destroy(struct pbft_xfer *x);
  * pbft_xfer_fetch() - fetch the state with digest @root at @head
  * @peers: replicas that are known to have it
  *
- * That state may be older than ours, which means that ours is wrong. A transfer that is already
- * running is completed first, as long as peers serve it, and its unchanged data is not fetched
- * again. The caller must have committed all executed batches.
+ * @head may be older than our own state, if that state is wrong and must be replaced. If a transfer
+ * of a checkpoint between our state and @head is running, it is completed first, as long as peers
+ * serve it. Only what has changed since that checkpoint is then fetched. The caller must have
+ * committed all executed batches.
  */
 int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 		    const struct pbft_log_head *head,

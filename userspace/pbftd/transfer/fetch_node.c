@@ -335,8 +335,9 @@ int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
 	if (level == PBFT_TREE_PAGE_LEVEL)
 		j->level = first_level(x, index);
 	/*
-	 * Our copy of this page may be damaged, so do not trust the value digests stored with it,
-	 * unless a state transfer has just installed it.
+	 * Our copy of this page may be damaged, so mark the value digests stored with it as
+	 * untrusted. Keep trusting them only if we are fetching a whole state, and have executed
+	 * nothing since the previous state transfer verified and installed ours.
 	 */
 	if (level == PBFT_TREE_PAGE_LEVEL && (x->single || x->installed != x->st->head.seq))
 		__clear_bit(index, x->st->sound);

@@ -24,8 +24,9 @@
 /* After this long without progress, a transfer switches to a newer checkpoint if there is one. */
 #define XFER_STALL	(2 * NSEC_PER_SEC)
 /*
- * If we still lag after this many short transfers in a row, the cluster reaches checkpoints faster
- * than we can fetch them, so we ask the peers to delay their checkpoints.
+ * If we still lag after this many state transfers in a row that each took less than XFER_STALL, the
+ * cluster reaches checkpoints faster than we can fetch them. We then ask the peers to delay their
+ * checkpoints.
  */
 #define XFER_LATE	2
 #define XFER_STAGE_GROUP	64	/* commit after writing this many fetched pages */
@@ -83,7 +84,8 @@ struct xfer_pace {
 	bool busy;		/* clients are so active that serving peers is throttled */
 	/*
 	 * A virtual clock that advances with the time that we spend on serving peers. While it is
-	 * far ahead of the real time, we ask the peers to pause.
+	 * far ahead of the real time, serving takes too much of our time, so we ask the peers that
+	 * fetch from us to pause.
 	 */
 	u64 used;
 	/*
@@ -211,7 +213,8 @@ void pbft_pace_end(struct xfer_pace *p, u64 now, u64 began, u32 chunks);
 u16 pbft_pace_pause_ms(const struct xfer_pace *p, u64 now);
 /*
  * Call when we begin to fetch a new checkpoint, @idle ns after the last transfer made progress.
- * This ends all pauses, and updates p->pause_targets.
+ * This ends the pauses that serving peers have asked for. It also decrements p->pause_targets, the
+ * number of checkpoints for which we still grant pauses, or resets it if @idle is long.
  */
 void pbft_pace_target(struct xfer_pace *p, u64 idle);
 /* The serving @peer asks us to pause for @ms. Return true if we will. */

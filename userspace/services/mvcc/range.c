@@ -136,9 +136,9 @@ int mvcc_write_page(struct mvcc *m, const struct mvcc_query *q, size_t reserve)
 }
 
 /*
- * Check that our history has reached position @pos. If not, refuse an ordered request. For a
- * read-only request, return MVCC_ORDER so that we send no result, because other replicas may be
- * able to answer it.
+ * Check that our history has reached position @pos. If not, refuse an ordered request. For an
+ * unordered read, this replica may merely lag behind others that can answer. So return MVCC_ORDER,
+ * which makes us send no result instead of an error.
  */
 static int check_reached(struct mvcc *m, struct mvcc_pos pos)
 {

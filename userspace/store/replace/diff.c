@@ -19,8 +19,8 @@ struct difference {
 };
 
 /*
- * Return our snapshot at @seq, or NULL. A state transfer fetches the state at a batch for which we
- * have a snapshot only if ours has diverged.
+ * Return our snapshot at @seq, or NULL. If we have a snapshot at the batch whose state is being
+ * fetched, then our state has diverged, because there is no other reason to fetch it.
  */
 static const struct pbft_snapshot *snapshot_at(const struct pbft_store *st, u64 seq)
 {
