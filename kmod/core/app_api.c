@@ -13,8 +13,9 @@ static int check_bind(struct pbft_core *c, const struct pbft_log_head *head)
 	if (c->bound)
 		return -EEXIST;
 	/*
-	 * A replica of a new cluster (genesis) has seen its whole history, so an application that
-	 * is ahead of it must hold the state of an earlier run.
+	 * A replica that has run since the cluster was created (genesis) knows how far the log has
+	 * got. An application that is further ahead must have kept its state from an earlier run of
+	 * the cluster.
 	 */
 	if (c->cfg.genesis && head->seq > max(c->last_committed, c->fetch.seq))
 		return -ESTALE;
@@ -110,8 +111,9 @@ static int executed(struct pbft_core *c, u64 seq, const struct pbft_result *resu
 	c->answered = seq;
 	c->app_progress = c->now;
 	/*
-	 * Ignore the results if the log has already dropped this batch, or if our state is damaged.
-	 * In both cases a state transfer will replace the application's state.
+	 * Ignore the results if the log has already dropped this batch or one before it whose
+	 * results we lack, or if our state is damaged. In these cases a state transfer will replace
+	 * the application's state.
 	 */
 	if (!s || !s->delivered || seq != c->executed.seq + 1 || c->repairing)
 		return 0;
@@ -172,9 +174,9 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	pbft_event(c, PBFT_EV_SYNCED, seq, 0);
 	pbft_own_checkpoint(c, seq, app, &c->executed);
 	/*
-	 * The installed checkpoint may lie beyond our log window. Hold back replies until its
-	 * journal record is durable. After a restart, the journal then tells us the newest state
-	 * that clients may have seen (read.c).
+	 * Hold back replies until the installed checkpoint's journal record is durable. After a
+	 * restart, read.c assumes that clients have seen no state more than one log window beyond
+	 * the journal's last checkpoint, and the installed state may be further ahead.
 	 */
 	c->window_at = c->persists;
 	pbft_trigger(c, PBFT_TRIGGER_APPLICATION);

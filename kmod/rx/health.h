@@ -13,8 +13,9 @@ void pbft_health_nodes_changed(struct pbft_instance *inst);
 /* Send the queries in @out to all replicas, and drop their references. */
 void pbft_health_query_all(struct pbft_instance *inst, const struct pbft_reports *out);
 /*
- * Process an authenticated health REPORT from address @from. Call this under rcu_read_lock(), and
- * with bottom halves disabled unless @from is NULL.
+ * Process an authenticated health REPORT. @from is its source address, to which a client's query is
+ * answered, or NULL if that is unknown. Call this under rcu_read_lock(), and with bottom halves
+ * disabled unless @from is NULL.
  */
 void pbft_health_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
 		      const union pbft_addr *from);

@@ -214,8 +214,9 @@ static bool source_addr(const struct pbft_rx *rx, union pbft_addr *addr)
 }
 
 /*
- * HELLO is the only message that changes an address, and only that of the client that sent it. It
- * must be strictly newer than the last one, so that a replay changes nothing.
+ * Process a client's HELLO, whose source becomes the address to which we send that client's
+ * replies. No other message changes a node's address. The HELLO must be strictly newer than the
+ * client's last one, so that a replay changes nothing.
  */
 static enum pbft_drop rx_hello(struct pbft_instance *inst, struct pbft_rx *rx)
 {

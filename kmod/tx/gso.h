@@ -8,8 +8,9 @@
 /* Under inst->lock: return a queue slot for message @out, or NULL if it must be sent at once. */
 struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out);
 /*
- * Under inst->lock: note the source @port of a READ of @client, before the core gets the READ.
- * Replies are queued if the ports suggest that several clients share a socket.
+ * Under inst->lock: note the source @port of a READ of @client, before the core gets the READ. If
+ * two READs in a row come from different clients but the same port, those clients probably share a
+ * socket, so replies are then queued to be sent as one GSO packet.
  */
 void pbft_gso_read_from(struct pbft_instance *inst, u32 client, __be16 port);
 /*

@@ -41,8 +41,9 @@ struct pbft_attest_op pbft_attest_op(u64 seq, const struct pbft_digest *id);
 void pbft_attest_record(const struct pbft_store *st, const struct pbft_log_head *head,
 			const struct pbft_digest *root);
 /*
- * Answer clients' queries whether a snapshot is one of our checkpoints. Execution has refused all
- * such queries, so replace the refusal with a confirmation where we know that checkpoint. The
+ * Answer clients' queries whether a snapshot is one of our checkpoints. Executing such a query
+ * always yields a refusal, because the checkpoints that a replica remembers must not affect the
+ * replicated state. If we know the checkpoint, replace the refusal in @res with a confirmation. The
  * results of @reqs are the last @count in @res.
  */
 void pbft_attest_answer(const struct pbft_store *st, const struct pbft_store_req *reqs, u32 count,

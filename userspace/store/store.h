@@ -281,8 +281,9 @@ int pbft_page_install(struct pbft_store *st, u32 page, const void *data, u64 len
 int pbft_page_index(struct pbft_store *st, const struct pbft_view *v, u32 page,
 		    u8 **out, u64 *len);
 /**
- * pbft_page_prefill() - build a page's encoding from its index and local data
- * @index: verified by pbft_page_index_ok() against @want
+ * pbft_page_prefill() - fill in a page that is being fetched with the values that we already have
+ * @index: the page's keys and value digests, from a peer's pbft_page_index(); verified by
+ *	pbft_page_index_ok() against @want
  * @buf: want->size bytes; everything but the missing values is filled in
  * @missing: called for each byte range that neither the local state nor a staged page has
  *
@@ -341,8 +342,10 @@ bool pbft_store_has_page(const struct pbft_store *st, u32 page,
 /**
  * pbft_store_install() - replace the state with @target at @head
  *
- * Return 0; -EAGAIN if pages are missing, because the state has changed since they were compared or
- * more damage was found; or another -errno with st->err.
+ * Each page of @target must match a local or a fetched page (pbft_store_has_page()). A page that
+ * matched earlier may no longer do so, if it has changed since or was found to be damaged.
+ *
+ * Return 0, -EAGAIN if pages are missing, or another -errno with st->err.
  */
 int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 		       const struct pbft_log_head *head);

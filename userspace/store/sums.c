@@ -102,8 +102,8 @@ static int load_table(struct pbft_store *st, struct pbft_sums *s)
 
 /*
  * Check the loaded homomorphic hash of @page against the Merkle tree, and discard it if it differs.
- * A dirty page cannot be checked here; if its hash is wrong, our state digest will differ from the
- * peers'.
+ * A page in st->dirty cannot be checked, because its node in the tree is out of date. If its hash
+ * is wrong, our state digest will differ from the peers'.
  */
 static void verify(struct pbft_store *st, struct pbft_sums *s, u32 page)
 {

@@ -44,9 +44,11 @@ static const struct pbft_vc_pq *find_q(const struct pbft_view_change *vc,
  * Return a view v such that, according to this VIEW-CHANGE, nothing committed at @seq before v.
  * Return -1 if it implies no such view.
  *
- * If its sender has pre-prepared different digests at @seq, v is the view of the second newest. If
- * its sender lost its votes of some view in a crash (struct pbft_vc_lost), v is that view. If both
- * apply, the later view is returned. See protocol.rst, "What a replica remembers".
+ * If its sender has pre-prepared different digests at @seq, v is the view of the second newest. Had
+ * a batch committed before v, view v and all later views would have proposed that same batch.
+ *
+ * If its sender lost its votes of some view in a crash (struct pbft_vc_lost), v is that view. If
+ * both apply, the later view is returned. See protocol.rst, "What a replica remembers".
  */
 static s64 alt_view(const struct pbft_view_change *vc, u64 seq)
 {
@@ -203,9 +205,12 @@ static bool base_stable(const struct pbft_vcset *s, u64 seq, u64 hold)
 
 /*
  * May the new view start from checkpoint (@seq, @d)? As in the paper, a quorum must have its low
- * water mark at or below @seq, and at least one correct replica must list the checkpoint. No
- * replica votes below it again, so its state must also survive any f faults: either f + 1 replicas
- * list it, or it is stable.
+ * water mark at or below @seq, and at least one replica that is not Byzantine must list the
+ * checkpoint.
+ *
+ * No replica votes below the checkpoint again, so its state must also survive any f faults,
+ * including crashes. Either f + 1 replicas list it, or it is stable. This is an additional
+ * condition if the cluster tolerates fewer than f Byzantine replicas.
  */
 static bool base_ok(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d)

@@ -231,8 +231,9 @@ struct pbft_vc_lost {
 #define PBFT_LOST_MAX	4
 
 /*
- * VIEW-CHANGE. The header's view is the new view. C and P are sorted by seq, Q by seq and then by
- * descending view, and LOST by both of its fields.
+ * VIEW-CHANGE. The header's view is the new view. The message has four lists: C (checkpoints) and P
+ * (prepared batches), both sorted by seq; Q (pre-prepared batches), sorted by seq and then by
+ * descending view; and LOST (struct pbft_vc_lost), sorted by both of its fields.
  */
 struct pbft_view_change {
 	struct pbft_hdr hdr;

@@ -77,9 +77,9 @@ void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *c)
 			record_latency(&w->times[w->phase], now - w->phase_at);
 		w->phase_at = now;
 		/*
-		 * The sampled batch has finished its last phase; PBFT_PHASE_FLUSH here means that
-		 * no batch is being timed. Do not sample the batches that were proposed meanwhile,
-		 * because we missed their start.
+		 * Go to the next phase. PBFT_PHASE_FLUSH follows a batch's last phase, and here
+		 * means that no batch is being timed. On reaching it, skip the batches that were
+		 * proposed while we timed this one, because we missed their start.
 		 */
 		if (++w->phase == PBFT_PHASE_FLUSH)
 			w->seq = c->max_seen;

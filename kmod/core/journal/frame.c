@@ -27,8 +27,10 @@ static bool operation_intact(const struct pbft_entry *e, const struct pbft_reque
 }
 
 /*
- * Exclude from the frame's digest the operations of the batch entries in the @left bytes at @at.
- * With p->verify, return false if an operation does not match the digest in its entry.
+ * Exclude from the frame's digest the operations of the batch entries in the @left bytes at @at,
+ * unless they are short. Each entry already holds a digest of its operation, so hashing the
+ * operation again is unnecessary. With p->verify, return false if an excluded operation does not
+ * match that digest.
  */
 static bool omit_operations(struct pieces *p, const u8 *at, u32 left)
 {

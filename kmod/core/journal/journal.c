@@ -67,10 +67,13 @@ int pbft_journal_flush(struct pbft_journal *j)
 }
 
 /*
- * Call this before appending record @out. If the ring is nearly full, which can happen after a
- * power cut interrupted an earlier compaction, it finishes the running compaction early to free the
- * old records. That is safe only once all live records have been copied, which is the case when
- * copies (out->again) have been appended and @out is not one.
+ * Call this before appending record @out. If the ring is nearly full, it finishes the running
+ * compaction early to free the old records. The ring can get that full after a power cut has
+ * interrupted an earlier compaction.
+ *
+ * The old records may be freed only once all live ones have been copied. Compaction appends its
+ * copies (out->again) consecutively, so they are complete if some have been appended (j->repeats)
+ * and @out is not a copy.
  */
 static int end_copy(struct pbft_journal *j, const struct pbft_out *out)
 {

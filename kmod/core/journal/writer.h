@@ -57,8 +57,9 @@ struct pbft_durable {
 	 */
 	bool again;
 	/*
-	 * Number of marker records that the writer appended itself. It is added to the core's count
-	 * of journal records, which must match what a replay would count.
+	 * Number of records that the writer appended itself and not for the core, such as the
+	 * PBFT_REC_FORGOT in a journal that it has reset. It is added to the core's count of
+	 * journal records, which must match what a replay would count.
 	 */
 	u32 notes;
 	int io_err;		/* the first I/O error on the journal; 0: none */

@@ -93,8 +93,8 @@ static void send_rejoin(struct pbft_core *c, u64 point, u64 view)
 /*
  * Ask the proposer to fill the log with null batches up to the next checkpoint. This reuses REJOIN,
  * the message by which a replica that has lost its state asks for null batches and view changes.
- * Ours causes no view change, because peers grant one only once the sender's low water mark has
- * reached the requested checkpoint.
+ * This REJOIN causes no view change. Peers grant one only once the sender's low water mark has
+ * reached the requested checkpoint, and we request a checkpoint above our mark.
  */
 void pbft_request_checkpoint(struct pbft_core *c)
 {
@@ -288,10 +288,11 @@ static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 
 /*
  * Peer @p has lost its state and may vote again only once the log reaches @point, so fill the log
- * with null batches up to there. Each renewal of the peer's quota lets it ask for up to two log
- * windows above our low water mark. That is enough for one recovery, in which the peer keeps asking
- * for the same @point. So the quota is renewed only when the peer asks for more than it was
- * granted.
+ * with null batches up to there, but not beyond p->pad_limit.
+ *
+ * If the peer asks for more, we raise that limit to two log windows above our low water mark, but
+ * only once per interval (renew_quota()). One raise is enough for one recovery, because the peer
+ * keeps asking for the same @point.
  */
 static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 {

@@ -67,8 +67,9 @@ void pbft_fetch_due(struct pbft_core *c)
 }
 
 /*
- * Copies of a batch can differ in their client MACs. Prefer to send the copy that we voted for,
- * because the other replicas that voted for it can authenticate it: see early_vote.c.
+ * Choose the copy of batch @d to send to a peer. Copies can differ in their client MACs, which the
+ * digest does not cover. Prefer the copy that we voted for, because the other replicas that voted
+ * for it can authenticate it: see early_vote.c.
  */
 static struct pbft_batch *preferred_batch(struct pbft_slot *s, const struct pbft_digest *d)
 {

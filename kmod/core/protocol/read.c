@@ -122,8 +122,9 @@ static bool may_read(const struct pbft_core *c)
 }
 
 /*
- * May we answer a READ from the state after batch @seq? Not if we have sent clients the results of
- * a tentatively executed batch, because they have then seen a newer state.
+ * May we answer a READ from the state after batch @seq? Only if may_read() allows READs at all, and
+ * @seq is the last executed batch. Also, we must not have sent clients the results of a later,
+ * tentatively executed batch, because they have then seen a newer state.
  */
 bool pbft_reads_from(const struct pbft_core *c, u64 seq)
 {

@@ -258,8 +258,9 @@ static void on_rollback(struct pbft_core *c)
 }
 
 /*
- * Has the peer seen us report more journal records than we have? While the rollback check runs,
- * compare with our count at its start, because a checkpoint may have added a record since.
+ * Has the peer seen us report a later view than ours, or more journal records in this view than we
+ * have? While the rollback check runs, compare with our count at its start, because a checkpoint
+ * may have added a record since.
  */
 static bool peer_saw_more(const struct pbft_core *c, const struct pbft_packet *pkt)
 {

@@ -27,9 +27,9 @@ struct pbft_ck_own {
 
 /*
  * Replica @from reports in its STATUS that it has committed up to @done, and that @h is its stable
- * checkpoint. Drop the CHECKPOINT messages that we hold from it for batches above @done, and stop
- * counting those above @h as stable. Also drop its highest CHECKPOINTs if they have expired
- * (vote_expiry.c).
+ * checkpoint. Retract what its earlier CHECKPOINT messages claim beyond that: drop those above
+ * @done, and clear the "stable" flag of those above @h. Also drop those that lie beyond our log
+ * window if they have expired (vote_expiry.c).
  */
 void pbft_claims_limit(struct pbft_core *c, u32 from, u64 done, u64 h);
 /* Forget the CHECKPOINT messages that replica @from has sent above our low water mark. */

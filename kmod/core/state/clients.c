@@ -23,8 +23,9 @@ struct pbft_client *pbft_client_find(const struct pbft_core *c, u32 id)
 }
 
 /*
- * In a new cluster that has committed nothing, every client's session is known to be at its start.
- * Otherwise we learn the client's position when the application executes one of its operations.
+ * Initialize our record of the client's session and next operation number. In a new cluster that
+ * has committed nothing, we know that the next operation is number 1. Otherwise we learn both
+ * values when the application executes one of the client's operations.
  */
 static void init_committed(const struct pbft_core *c, struct pbft_client *cl)
 {

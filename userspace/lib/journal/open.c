@@ -227,8 +227,9 @@ int pbft_journal_file_undo(const char *path, enum pbft_journal_prior was)
 	if (fd < 0)
 		return -errno;
 	/*
-	 * Do not remove a journal that is locked. It may be in use after all, if only the kernel's
-	 * reply was lost, or if another process has started a replica with it.
+	 * Do not remove a journal that is locked, because a replica is using it. Our own replica
+	 * may have started after all, if only the kernel's reply to the start command was lost. Or
+	 * another process may have started one.
 	 */
 	rc = flock(fd, LOCK_EX | LOCK_NB);
 	if (!rc)

@@ -144,7 +144,8 @@ static int advance_epoch(struct pbft_node_config *p, struct pbft_store *st)
 }
 
 /*
- * If the journal is still from an earlier epoch, this voter may have voted in the current one with
+ * Reset a journal that belongs to an earlier epoch than our cluster file. An epoch switch renews
+ * the journal before it replaces that file, so this voter may have voted in the current epoch with
  * another journal. It therefore starts as a replica that has lost its state.
  */
 static int reset_stale_journal(struct pbft_node_config *p)

@@ -35,8 +35,9 @@ struct pbft_failure_vote {
 	 */
 	bool bound;
 	/*
-	 * The cluster has got past the batch at which our service fails: a correct peer had a
-	 * stable checkpoint at or after it, before our current round of asking for votes began.
+	 * The cluster has got past the batch at which our service fails: a correct peer has
+	 * reported a stable checkpoint at or after that batch. When we set this we query the peers
+	 * anew, so their answers show whether they skipped the operation or executed it.
 	 */
 	bool passed;
 	u64 round_at;
@@ -48,7 +49,9 @@ struct pbft_failure_vote {
 int pbft_failure_votes_load(struct pbft_node_config *p, struct pbft_store *st);
 /*
  * Start the agreement on skipping the operation @at, at which our service has failed. A previous
- * run of this daemon may have executed and answered the batches up to @executed.
+ * run of this daemon may have executed and answered the batches up to @executed. If @at is in one
+ * of those, a client may have its result, so we support skipping it only if the service has crashed
+ * or we have already voted to skip it.
  */
 int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config *p,
 			    struct pbft_backend *b, const struct pbft_failed *at, u64 executed);

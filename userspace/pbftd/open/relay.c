@@ -102,10 +102,11 @@ static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state 
 }
 
 /*
- * May we submit requests of open (unregistered) clients yet? Replicas without the setting
- * OpenClients reject such a request, and a replica that then waits in vain for its execution starts
- * a view change. So wait until the log shows that the others have the setting, or until an open
- * client actually contacts us.
+ * May this voter submit operations for open (unregistered) clients yet? Replicas without the
+ * setting OpenClients reject such an operation, and a replica that then waits in vain for its
+ * execution starts a view change. So wait until an open client actually contacts us, or until the
+ * others evidently have the setting: an open client's request has executed since we started, or the
+ * replicated membership has OpenClients.
  */
 static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_frontend_state *h,
 			  const struct pbft_store_open_table *b)
@@ -119,9 +120,9 @@ static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_f
  * Update r->sent, the number of open clients' requests that count against this voter's quota. It is
  * at least @taken, the count in the replicated state.
  *
- * If we have been idle for a TICK, first forget our own count and our last vote to refill the
- * quotas. Both may be too high, because that vote may have been based on a batch that was rolled
- * back.
+ * If nothing is outstanding and we have submitted nothing for a TICK, first reset r->sent and
+ * r->refill_voted, which records our last vote to refill the quotas. Both may be ahead of the
+ * replicated state, because that vote may have been based on a batch that was rolled back.
  */
 static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 {

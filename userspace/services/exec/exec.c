@@ -340,8 +340,9 @@ static int parse_name(struct exec *x, const u8 *text, u32 size)
 }
 
 /*
- * Parse the service's name in its hello frame. It may be followed by a zero byte and a key prefix.
- * Clients may follow the records whose keys have that prefix (apply/follow.c).
+ * Parse the service's name in its hello frame. After the name may come a zero byte and a key
+ * prefix. The service publishes the records whose keys have that prefix: clients may read them as
+ * they appear (apply/follow.c).
  */
 static int parse_name_and_prefix(struct exec *x, const u8 *text, u32 size)
 {

@@ -131,9 +131,9 @@ static int is_quiet(struct mvcc *m, const struct poll *p)
 }
 
 /*
- * Set p->end for a reply without events in the watched range. Instead of scanning the history, do a
- * binary search for the first event after both p->revision and p->batch. scan_events() would have
- * stopped there too.
+ * Set p->end, the history position at which a reply ends, if the watched range has no events. The
+ * reply must cover all events up to revision p->revision or batch p->batch, so find the first event
+ * beyond both by binary search. The slower scan_events() would have stopped there too.
  */
 static int skip_due_events(struct mvcc *m, struct poll *p)
 {

@@ -27,8 +27,8 @@ static int put(struct redis *r, const struct pbft_kv_parsed *p, struct redis_key
 	const int ret = redis_store(r, k, p->value, p->vlen, 0);
 
 	/*
-	 * STOP means that the store is full or that the operation has written too much. A single
-	 * value cannot be too much, so the store is full.
+	 * redis_store() returns STOP if the store is full or the operation has exceeded its limit
+	 * on writes. A single value cannot exceed that limit, so the store is full.
 	 */
 	if (ret == STOP)
 		return refuse(r, PBFT_KV_FULL);
@@ -101,8 +101,9 @@ static int put_pair(struct redis *r, const MDB_val *name, const MDB_val *value)
 
 /*
  * Set *@stale if the key has expired, so that LIST omits it. Once the operation's work budget is
- * used up, report no key as expired. LIST then stops skipping keys, so its work is bounded. It also
- * still returns at least one key, which clients rely on to continue the listing.
+ * used up, report no key as expired. LIST then returns expired keys instead of skipping them, so
+ * its work is bounded. Ending the LIST instead could leave its result empty, and a client needs at
+ * least one key to continue the listing from.
  */
 static int is_stale(struct redis *r, const MDB_val *name, bool *stale)
 {

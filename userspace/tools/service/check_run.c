@@ -10,9 +10,9 @@
 #define COMMIT_EVERY	4096
 
 /*
- * Return the public key of the unregistered client that sent the current batch's next such
- * operation. The recording has one key for each of those operations, except for one that never
- * started; return zeroes if no key is left.
+ * Return the sender's public key for the current batch's next operation from an unregistered
+ * client. The recording @rest has one key ('K' frame) for each such operation that the service
+ * began to execute. Return zeroes if no key is left before the next batch ('B' frame).
  */
 static const u8 *next_open_key(struct pbft_recorded *rest)
 {
