@@ -148,7 +148,8 @@ struct pbft_tx {
 struct pbft_gso_queue {
 	/*
 	 * While several batches are in flight, our PREPAREs and COMMITs are queued to share a GSO
-	 * packet. That applies up to this sequence number, and later votes are sent at once.
+	 * packet. Votes are queued up to this sequence number, which is a few batches beyond the
+	 * last one that was in flight together with others. Later votes are sent at once.
 	 */
 	u64 until;
 	bool due;		/* @flush_work is queued */
@@ -295,8 +296,9 @@ void pbft_event_now(struct pbft_instance *inst, enum pbft_nl_event event);
 
 /*
  * step.c calls one of the next three functions, under inst->lock, for each output of the core that
- * is meant for the application. pbft_task_add() queues the output for the daemon. pbft_null_do()
- * passes it to the built-in null service.
+ * is meant for the application. If the instance runs the built-in null service, that is
+ * pbft_null_do(). Otherwise a READ goes to pbft_daemon_read(), and any other output to
+ * pbft_task_add(), which queues it for the daemon.
  */
 void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 		   struct pbft_out *out);

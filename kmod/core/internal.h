@@ -237,7 +237,8 @@ struct pbft_core {
 	u64 persists;
 	/*
 	 * The number (see @persists) of the journal record that last moved our log window. Replies
-	 * to clients wait until that record is durable.
+	 * to clients wait until that record is durable, so that after a restart the journal bounds
+	 * the batches whose results clients may have seen. READs need that bound (read.c).
 	 */
 	u64 window_at;
 	bool restoring;		/* replaying the journal: outputs are suppressed */

@@ -5,9 +5,10 @@
  * its core therefore gets no messages and no timer calls. Its journal is flushed before the
  * journal's work item freezes.
  *
- * The image may not be the replica's latest state, so the replica asks its peers whether it was
- * rolled back, as after a restart. That check already starts before the image is made, because on
- * resume the daemons run again before the module is notified.
+ * The replica may also have run again since the image was made, for example if the machine resumes
+ * from an old image. So the replica asks its peers whether it was rolled back, as after a restart.
+ * That check already starts before the image is made, because on resume the daemons run again
+ * before the module is notified.
  */
 #include <linux/ktime.h>
 #include <linux/suspend.h>

@@ -43,8 +43,8 @@ static void add(struct pbft_offers *o, const struct pbft_nl_entry *e)
 
 /*
  * An unregistered (open) client's write gets no cache entry. Such a client cannot send the
- * unordered reads that the cache answers, and its write is rolled back if the operation is then
- * refused.
+ * unordered reads that the cache answers. Also, its operation may still be refused after the write.
+ * The write is then rolled back, which would leave the entry wrong.
  */
 bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w)
 {

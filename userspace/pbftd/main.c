@@ -383,8 +383,9 @@ static int run_failure_vote(struct daemon *d)
 	pbft_log(LOG_WARNING, "the service has failed at an operation, so this replica will exit unless a quorum reports the same failure and skips the operation: %s. If the service ran out of time or memory, skipping needs all voters",
 		 d->err);
 	/*
-	 * If batches were executed tentatively, before they commit, restart the replica with that
-	 * turned off. The batch that failed may never commit, and then need not be executed at all.
+	 * If the replica executes batches tentatively, before they commit, do not vote yet, but
+	 * restart it with tentative execution turned off. The batch that failed may never commit,
+	 * and then need not be executed at all.
 	 */
 	d->no_tentative = d->backend->tentative;
 	d->executed = max(d->executed, at->head.seq - 1);
@@ -404,8 +405,9 @@ static int run_failure_vote(struct daemon *d)
 		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas at the same operation: the replicas skip the operation, its client gets an error, and execution continues");
 		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
 		/*
-		 * Replace the list of operations to skip with this one. That loses nothing, because
-		 * the database records the operations that were skipped earlier.
+		 * Make the failed operation the only entry in the list of operations to skip. That
+		 * loses nothing, because the database records the operations that were skipped
+		 * earlier.
 		 */
 		d->o.n_skip = 1;
 	} else if (rc == PBFT_FAILURE_EXECUTE) {

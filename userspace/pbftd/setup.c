@@ -114,8 +114,8 @@ static int start_services(struct daemon *d)
 /*
  * Fail at startup if this daemon lacks the service version that its state requires. It would
  * otherwise seem to start, and then exit at its first batch. Do not fail if the state's last batch
- * is more than 30 seconds old, because a state transfer may then bring a newer state, which needs
- * the version that we have.
+ * is more than 30 seconds old, because the cluster may since have switched to the version that we
+ * have, and a state transfer will then bring a state that we can use.
  */
 static int check_version(struct daemon *d)
 {

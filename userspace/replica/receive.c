@@ -48,8 +48,9 @@ static enum pbft_drop check(struct pbft_replica *r, struct arrival *m)
 		return PBFT_DROP_SENDER;
 	/*
 	 * Successful decryption already authenticates a datagram, so an encrypted message needs no
-	 * single MAC. An authenticator (one MAC per replica) is still verified, because other
-	 * replicas may relay that message.
+	 * single MAC. An authenticator (one MAC per replica) is still verified, because such a
+	 * message may be relayed to other replicas later, and must then be verifiable without this
+	 * datagram's encryption.
 	 */
 	if (r->encrypt && pbft_wire_auth(m->head.type) == PBFT_AUTH_MAC)
 		return PBFT_OK;

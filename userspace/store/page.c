@@ -5,7 +5,7 @@
  *
  * An encoded page is a sequence of entries in ascending key order. Each entry is a key and a value,
  * both as le32 length and bytes. A session's value is le64 session, le64 next, and then every
- * stored reply in ascending order of t: le64 t, le32 status, le32 length, bytes.
+ * stored reply in ascending order of its request number t: le64 t, le32 status, le32 length, bytes.
  */
 #include <errno.h>
 #include <stdio.h>

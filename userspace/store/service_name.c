@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Records which service a state belongs to. For compatibility with releases that have only the
- * key-value store, its databases record no name. Those of all other services have a name, and a
- * format number that those releases reject.
+ * Records which service a state belongs to. Early releases have only one service, the key-value
+ * store. To stay compatible with them, a database of that service records no name. A database of
+ * any other service has a name, and a format number that the early releases reject.
  */
 #include <errno.h>
 #include <stdio.h>

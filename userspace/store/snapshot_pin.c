@@ -12,8 +12,8 @@
 #define PIN_IDLE	(3 * NSEC_PER_SEC)
 #define PIN_TIME	(60 * NSEC_PER_SEC)
 /*
- * A snapshot is released if the database file grows beyond PIN_BYTES + 3 * st->used while it is
- * pinned. exceeds_budget() has the exact limit.
+ * A pinned snapshot is released if the database file grows beyond three times the size of the
+ * stored keys and values, plus this many bytes. exceeds_budget() has the exact limit.
  */
 #define PIN_BYTES	(64ull << 20)
 

@@ -3,9 +3,9 @@
  * The undo log lets a restarted process restore the checkpoint snapshots, whose read transactions
  * ended with the previous process.
  *
- * For each snapshot the table has its root digest, followed by chunks with the previous contents of
- * every record changed since. It is written in the transactions that make the changes, so it
- * matches the state after any crash. snapshot_restore.c reads it.
+ * The undo log is an LMDB table. For each snapshot it has the root digest, followed by chunks with
+ * the previous contents of every record changed since. The log is written in the transactions that
+ * make the changes, so it matches the state after any crash. snapshot_restore.c reads it.
  */
 #include <errno.h>
 #include <stdio.h>

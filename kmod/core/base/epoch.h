@@ -56,8 +56,8 @@ bool pbft_epoch_reads(u64 end, u64 seq);
 /*
  * The core asks the daemon to fetch the state at batch @target. May the daemon do so, if its own
  * undamaged state is at batch @at? It must refuse if it has already executed and signed the epoch's
- * last batch, @end, and @target is older than @end. After a refusal the core eventually asks for a
- * newer state.
+ * last batch, @end, and @target is older than @end, because the next epoch relies on the signers to
+ * keep and serve the state at @end. After a refusal the core eventually asks for a newer state.
  */
 bool pbft_epoch_fetches(u64 end, u64 at, u64 target);
 /*

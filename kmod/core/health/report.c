@@ -96,9 +96,9 @@ static void put_peers(struct pbft_report *m, const struct pbft_monitor *w,
 		if (asking && p->small >= MISSES)
 			m->small_only |= bit;
 		/*
-		 * Detect a peer whose release is too old to send REPORTs. Such a release also
-		 * cannot send votes before they are durable (early_vote.c), and a peer's STATUS
-		 * shows whether it can.
+		 * Detect a peer whose release is too old to send REPORTs. A STATUS does not show
+		 * that directly, but it shows whether its sender supports early votes
+		 * (early_vote.c), which those releases lack too.
 		 */
 		if (c->peers[i].status_at && !c->peers[i].early)
 			m->older |= bit;

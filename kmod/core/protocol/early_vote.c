@@ -28,9 +28,9 @@
 
 /*
  * May our vote for batch @b be sent before its journal record is durable? Not if early votes are
- * disabled, or if more than f peers do not support them. Never for sequence numbers that the
- * NEW-VIEW decides, and never for a batch with a request that only other replicas have
- * authenticated.
+ * disabled, if more than f peers do not support them, or if the NEW-VIEW decides @seq. Not if
+ * lost[] is full, because we could then not record the range of votes that another crash may lose.
+ * In the Byzantine model, we must also have authenticated every request of @b ourselves.
  */
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 {
@@ -116,9 +116,10 @@ void pbft_lost_prune(struct pbft_core *c)
 }
 
 /*
- * Record a range of sequence numbers in which a crash may have lost our votes. To keep lost[]
- * sorted by both start and view, the new range absorbs the ranges that start at or above it or
- * whose view is not earlier: it replaces them, and is extended to their end.
+ * Record a range of sequence numbers in which a crash may have lost our votes. lost[] must stay
+ * sorted by both start and view, so keep only the ranges that have a lower start and an earlier
+ * view than the new one. The new range replaces the others, and is extended to the highest of their
+ * ends.
  */
 static void add_lost(struct pbft_core *c, struct pbft_lost lost)
 {

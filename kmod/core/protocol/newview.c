@@ -63,8 +63,9 @@ static void enter(struct pbft_core *c, u64 h)
 	 * would rule out all lower ones.
 	 *
 	 * If the cluster tolerates only crashes, a single VIEW-CHANGE decides which digest is
-	 * stable at its sender's low water mark. So there we raise the mark only once we have proof
-	 * that the checkpoint is stable, which peers send in response to our STATUS.
+	 * stable at its sender's low water mark. We must then know the stable digest at our own
+	 * mark, so do not raise the mark here. Wait for proof that the checkpoint is stable, which
+	 * peers send in response to our STATUS.
 	 */
 	prune(c, m);
 	pbft_event(c, PBFT_EV_NEW_VIEW, 0, 0);
@@ -114,10 +115,11 @@ struct missing_batch {
  * and A2 in newview_decide.c), and a Byzantine replica may have invented some. Always prefer one
  * that f + 1 VIEW-CHANGEs list as pre-prepared, because a correct replica has that batch.
  *
- * If there is none, fetch each digest in turn, for an equal share of the view's timeout. There are
- * at most n - q + 1 digests, where q is the quorum size: by A1, a quorum of VIEW-CHANGEs lists
- * nothing that contradicts the digest prepared in the lowest view, so only the n - q replicas
- * outside that quorum can list the other digests.
+ * If there is none, fetch each digest in turn, for an equal share of the view's timeout. At most
+ * n - q + 1 digests qualify, where q is the quorum size. To see why, take the one that was prepared
+ * in the lowest view. By A1, a quorum of VIEW-CHANGEs lists no other digest as prepared in that
+ * view or a later one. So the other digests come from the remaining n - q replicas, at most one
+ * from each.
  */
 static void rank_missing(struct missing_batch *l, const struct pbft_slot *s,
 			 const struct pbft_digest *d, bool endorsed)

@@ -106,9 +106,10 @@ static void advance_prepared(struct pbft_core *c)
 }
 
 /*
- * Does a quorum accept the timestamp of the slot's batch? In the crash-fault model a proposer never
- * sends two batches for one sequence number, so PREPAREs serve only to confirm the timestamp. The
- * check must happen now, because later views do not repeat it.
+ * Does a quorum accept the timestamp of the slot's batch? In the crash-fault model that suffices to
+ * prepare the batch. In that model a proposer never sends two batches for one sequence number, so
+ * PREPAREs serve only to confirm the timestamp. The timestamp must be confirmed before the batch is
+ * prepared, because later views do not check it again.
  *
  * A peer counts towards that quorum even without a vote, if its last reported clock shows that it
  * would accept the timestamp. Batches from a NEW-VIEW need no check, because they were prepared
@@ -198,7 +199,8 @@ static struct pbft_slot *vote_slot(struct pbft_core *c,
 
 /*
  * Record the vote of replica @from, and return true if it is new. A replica's first vote counts
- * until it expires. A second one with a different digest is evidence that the replica is faulty.
+ * until it expires (vote_expiry.c). Repeating the vote postpones that, by clearing the replica's
+ * bit in *@old. A second vote with a different digest is evidence that the replica is faulty.
  */
 static inline bool record_vote(struct pbft_core *c, u32 from, u64 *seen, u64 *old,
 			       struct pbft_digest *votes, const struct pbft_digest *d)

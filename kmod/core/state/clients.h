@@ -98,8 +98,9 @@ struct pbft_client {
 	u64 wait_since;
 	u64 reminded;		/* when we last forwarded an overdue request to the primary */
 	/*
-	 * When we last proposed one of this client's executed requests again. A backup that has
-	 * missed a request's execution relays the request, and can learn of it only from the log.
+	 * When we last proposed one of this client's executed requests again. We do that, at a
+	 * limited rate, if a backup relays such a request. That backup has missed the execution,
+	 * and stops waiting for the request only when it sees it in the log.
 	 */
 	u64 repeated;
 	struct pbft_budget repeats;	/* rate limit on resent replies: ratelimit.c */
@@ -126,7 +127,8 @@ struct pbft_client {
 	u64 expired_view;
 	/*
 	 * The replica that was proposer when this client's request last timed out, as a one-bit
-	 * mask. It is cleared once the client has been served.
+	 * mask. Once the client has been served, clear_blame() in request_queue.c decides whether
+	 * the timeout was that replica's fault, and clears the mask.
 	 */
 	u64 suspect;
 	/*

@@ -120,8 +120,9 @@ u64 pbft_slot_after(const struct pbft_core *c, const struct pbft_slot *s);
 /* Is the slot committed, and do we have its batch? @s may be NULL. */
 bool pbft_slot_done(const struct pbft_core *c, const struct pbft_slot *s);
 /*
- * The application's state ends with batch @seq. Raise last_committed to @seq, or lower it to just
- * before the first later batch that the log does not hold as committed.
+ * The application's state ends with batch @seq. If last_committed is below @seq, raise it to @seq.
+ * If it is above @seq and the log lacks a committed batch in between, lower it to just before the
+ * first such batch, so that we fetch that batch for the application.
  */
 void pbft_committed_from(struct pbft_core *c, u64 seq);
 

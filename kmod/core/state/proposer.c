@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Proposer rotation (see Documentation/internals/protocol.rst). Without cfg.turn the primary always
- * proposes. With it the primary proposes first in its view, followed in round-robin order by the
- * replicas whose VIEW-CHANGEs the NEW-VIEW names. A dead replica is not among those, so it causes
- * one view change instead of one in every round.
+ * Proposer rotation (see Documentation/internals/protocol.rst). cfg.turn is the number of
+ * checkpoint intervals for which one replica proposes. If it is 0, the primary always proposes.
+ * Otherwise the primary proposes first in its view, followed in round-robin order by the replicas
+ * whose VIEW-CHANGEs the NEW-VIEW names. A dead replica is not among those, so it causes one view
+ * change instead of one in every round.
  */
 #include "core/internal.h"
 
@@ -29,8 +30,8 @@ void pbft_proposers_enter(struct pbft_core *c, const struct pbft_new_view *m)
 		members |= BIT_ULL(le32_to_cpu(pbft_nv_vs(m)[i].origin));
 	pbft_proposers_set(c, members);
 	/*
-	 * Drop any PREPARE that a slot's proposer sent before we knew the order of proposers. Its
-	 * PRE-PREPARE is its vote, so it would count twice.
+	 * A proposer votes with its PRE-PREPARE, so a PREPARE from it would be a second vote. We
+	 * may have stored such PREPAREs while we did not know this view's proposers. Drop them now.
 	 */
 	for (i = 0; i < c->ring; i++) {
 		struct pbft_slot *s = &c->slots[i];

@@ -68,8 +68,9 @@ void pbft_client_served(struct pbft_core *c, struct pbft_client *cl)
 
 /*
  * An application has bound, or has installed a fetched state. Restart the request timers, so that
- * the time without a working application does not count against the primary. Also restart the
- * view-change timer if it is still running although the view has begun.
+ * the time without a working application does not count against the primary. If we have entered the
+ * view, also restart the view-change timer, which keeps running until the new view has made
+ * progress (check_view_settled() in timer.c).
  */
 void pbft_timers_bound(struct pbft_core *c)
 {

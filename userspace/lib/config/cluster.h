@@ -96,7 +96,8 @@ struct pbft_node {
 	u32 serial;
 	/*
 	 * For a client, the batch that revoked it, or 0. The key of a revoked client is kept for
-	 * another 2 * Window batches, in case its requests must be verified again.
+	 * another 2 * Window batches, because after a power cut the voters may have to verify the
+	 * MACs of its requests in uncommitted batches again.
 	 */
 	u64 removed;
 	/*
@@ -236,8 +237,8 @@ bool pbft_cluster_uses_subclient_ids(const struct pbft_cluster *c);
 const struct pbft_node *pbft_cluster_key_owner(const struct pbft_cluster *c, u32 id);
 /*
  * Can the clients through which voters vote on the store's size limit be added to @c? Userspace
- * must implement its MAC, their ids must be free, and the limit on clients must leave room. Return
- * NULL if so, and otherwise the reason.
+ * must implement the cluster's MAC algorithm, the ids of those clients must be free, and the limit
+ * on clients must leave room. Return NULL if so, and otherwise the reason.
  */
 const char *pbft_cluster_check_limit_clients(const struct pbft_cluster *c);
 

@@ -71,8 +71,9 @@ static int verify_once(const u8 *signature, const u8 *sign_key, const struct pbf
 
 /*
  * EVP_DigestVerify() returns 0 both for an invalid signature and for a failure inside the provider,
- * and its error queue does not tell them apart. A rejection therefore counts only if no allocation
- * has set errno and a second attempt confirms it.
+ * and its error queue does not tell them apart. A rejection therefore counts only if errno is not
+ * ENOMEM, which a failed allocation would have set, and if a second attempt rejects the signature
+ * too.
  */
 int pbft_signature_verify(const u8 signature[PBFT_SIGNATURE_LEN], const u8 sign_key[32],
 			  const struct pbft_digest *what)

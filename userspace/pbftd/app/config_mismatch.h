@@ -28,8 +28,9 @@ struct pbft_mismatch {
 void pbft_mismatch_check(struct pbft_mismatch *m, const struct pbft_health_query *s, u64 now);
 /*
  * Update m->ignored for the peers that are alive but have not answered our last health query, which
- * was sent @age ns ago. Call once per query. Return true if there are such peers; the caller should
- * then send the next query soon.
+ * was sent @age ns ago. Log a peer that ignores several queries in a row, because we probably have
+ * a wrong endpoint for it. Call once per query. Return true if any live peer has not answered; the
+ * caller should then send the next query soon.
  */
 bool pbft_mismatch_queried(struct pbft_mismatch *m, struct pbft_backend *b,
 			   const struct pbft_health_query *s, u64 age);

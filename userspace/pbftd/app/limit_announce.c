@@ -177,9 +177,10 @@ static void set_own_size(struct pbft_announce *r, u64 bytes)
  * Return the store size to announce at startup, or 0 if we must learn it from the peers. @recorded
  * is the size that we announced before, as recorded in the database, or 0.
  *
- * The limit decides which writes are refused. So a recorded size is kept, and a restart with
- * another --map-size changes no result, not even that of a batch which is executed again after a
- * crash. The new --map-size then takes effect only through our vote on the limit.
+ * The announced sizes determine the store's limit, and thus which writes are refused. So keep a
+ * recorded size. A restart with another --map-size must change no result, not even that of a batch
+ * which is executed again after a crash. The new --map-size then takes effect only through our vote
+ * on the limit.
  */
 static u64 initial_size(const struct pbft_announce *r, u64 recorded)
 {
@@ -225,8 +226,9 @@ static u64 size_of_peers(const struct pbft_announce *r)
 	const struct pbft_voters *v = &r->backend->voters;
 	const u64 peers = announcers(r) & ~BIT_ULL(r->backend->self);
 	/*
-	 * The voters that may know the size. This leaves out a daemon that can vote but announces
-	 * no size, because its database is empty like ours.
+	 * The voters that have announced a size or may still do so. This leaves out a daemon that
+	 * has reported that it can vote on the limit, but has announced no size. Its database is
+	 * empty like ours, so it is waiting to learn the size too.
 	 */
 	const u64 may_know = pbft_all_voters(v) & (peers | ~r->can_vote);
 
@@ -332,9 +334,10 @@ u64 pbft_announce_safe_seq(const struct pbft_announce *r)
 	const struct pbft_backend *b = r->backend;
 
 	/*
-	 * Return 0, which guarantees space for no batch, while the first vote on the size limit is
-	 * expected, that is, while our --map-size or that of more than f voters differs from the
-	 * announced size. That vote may lower the limit from the very next batch on.
+	 * Do not guarantee space for any batch while the first vote on the size limit is expected,
+	 * because that vote may lower the limit from the very next batch on. A vote is expected if
+	 * we, or more than f voters, are resizing. A voter is resizing if its --map-size differs
+	 * from the size that it announces.
 	 */
 	if (!r->st->limit_replicated &&
 	    (r->resizing & BIT_ULL(b->self) || pbft_has_honest(&b->voters, r->resizing)))

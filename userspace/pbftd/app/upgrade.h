@@ -17,8 +17,9 @@ struct pbft_upgrade {
 	bool differs;
 	bool pending;		/* some voter proposes a version, or we are about to */
 	/*
-	 * Since when all voters that lack our new service version have been unreachable. 0 if any
-	 * of them is reachable, or if the other voters are not a quorum.
+	 * The time since which all voters that lack our new service version have been unreachable.
+	 * If that lasts, we propose to switch without them. 0 if any of them is reachable, or if
+	 * the voters that have the version are not a quorum.
 	 */
 	u64 silent_since;
 	u64 logged_since, logged_lacking;

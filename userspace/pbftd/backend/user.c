@@ -109,8 +109,9 @@ static int refused(struct user *u, const char *what, u64 seq, int rc)
 
 /*
  * Did --genesis write "this replica has never voted" into a journal that existed before this start?
- * If the start then fails, the operator must remove that journal, because we remove only a journal
- * that we have created.
+ * If --genesis is then refused because the database is not empty, that record may be false, and the
+ * journal must be removed. The operator has to do that, because we remove only a journal that we
+ * have created.
  */
 static bool genesis_marked_old_journal(const struct user *u)
 {

@@ -5,15 +5,15 @@
  * pause. Throttling never drops or queues a peer's request.
  *
  * The fetching replica honours pauses only while it fetches the bulk of a state. It fetches later
- * changes at full speed, because it must outpace the writes. A Byzantine peer can pause only the
- * requests to itself.
+ * changes at full speed, because it must outpace the writes. A pause applies only to the peer that
+ * asked for it, so a Byzantine peer cannot stall the fetching from others.
  */
 #include "fetch_priv.h"
 
 #define SHARE		16	/* serving peers takes at most 1/SHARE of a busy daemon's time */
 /*
- * Burst allowance: we ask peers to pause only if the pause that would bring the time spent on
- * serving them back down to 1/SHARE is longer than this.
+ * Burst allowance. Once serving peers has taken more than 1/SHARE of our time, we compute the pause
+ * that would restore that share. We ask the peers to pause only if it is longer than this.
  */
 #define CREDIT		(20 * NSEC_PER_MSEC)
 /*

@@ -185,9 +185,10 @@ int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft
 /* ---- new events ---------------------------------------------------------------------- */
 
 /*
- * Besides its predecessor, each event links to an older event of the same key, as in a skip list.
- * Set *@jump to the target of that link for a new event that replaces @old. It is zero if there is
- * no such target, or if it was purged.
+ * Besides its predecessor, each event links to an older event of the same key: the one whose depth
+ * in the key's chain is its own with the lowest set bit cleared. Set *@jump to the target of that
+ * link for a new event that replaces @old. It is zero if there is no such target, or if it was
+ * purged.
  */
 static int find_jump(struct mvcc *m, const struct mvcc_version *old, struct mvcc_pos *jump)
 {

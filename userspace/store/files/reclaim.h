@@ -11,7 +11,8 @@
 
 /*
  * Creating this file in the database's directory asks the daemon to release free space. The daemon
- * removes the file when it is done, after writing an error message into it if it has failed.
+ * removes the file when it is done. If it has failed, it first writes an error message into the
+ * file, which the requester reads through the descriptor that it has kept open.
  */
 #define PBFT_RECLAIM_FILE	"compact"
 

@@ -63,8 +63,8 @@ struct pbft_tree_child {
 	struct pbft_digest digest;
 	__le64 size;
 	/*
-	 * As in struct pbft_tree_node, but with the top bit set if the node is a page whose digest
-	 * is that of a homomorphic hash (state format 2).
+	 * For a page, the size of its list of keys and value digests. The top bit is set if the
+	 * page's digest is computed from a homomorphic hash (state format 2).
 	 */
 	__le64 index;
 } __packed __aligned(8);
