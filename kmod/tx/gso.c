@@ -17,7 +17,7 @@
 #include "journal/journal.h"
 #include "gso.h"
 
-/* Keep queueing votes for this many batches after the last time that several were in flight. */
+/* Queue votes for GSO while several batches are in flight, and for this many batches more. */
 #define LINGER	4
 
 /*

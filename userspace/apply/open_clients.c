@@ -16,8 +16,8 @@
  */
 #define TABLE_META	PBFT_SESSION_OPEN
 /*
- * The reserved session that stores the ids of open clients' requests, with one record for each row
- * of their request table.
+ * The reserved session under which the ids in the open clients' request table are stored, as if
+ * they were saved replies. Record r holds the request ids of row r of that table.
  */
 #define IDS	(TABLE_META + 1)
 /* Session RESULTS + r stores the results for row r of the open clients' request table. */

@@ -209,7 +209,9 @@ static int open_backend(struct daemon *d, struct pbft_node_config *p)
 	if (rc)
 		return rc;
 	d->backend->tentative = o->tentative && !d->no_tentative;
-	d->backend->can_vote = p->cluster && pbft_cluster_allows_limit_clients(p->cluster);
+	d->backend->why_no_client = p->cluster ? pbft_cluster_check_limit_clients(p->cluster) :
+				    "it was started without --cluster and --key";
+	d->backend->can_vote = !d->backend->why_no_client;
 	d->backend->link = o->link;
 	d->backend->link.no_offload = o->user.no_offload;
 	return 0;
@@ -297,14 +299,6 @@ static int serve_open_clients(struct daemon *d)
 						  pbft_app_open_share(d->app)));
 }
 
-/* Explain why the daemon cannot submit operations as a client. @c is NULL without -c. */
-static const char *why_no_client(const struct pbft_cluster *c)
-{
-	if (!c)
-		return "it was started without --cluster and --key";
-	return pbft_cluster_check_limit_clients(c) ?: "the cluster has no client for it";
-}
-
 int pbft_daemon_bound(struct daemon *d)
 {
 	if (d->store && d->backend->can_vote)
@@ -312,7 +306,7 @@ int pbft_daemon_bound(struct daemon *d)
 				       d->manager.config.key);
 	else if (d->store && d->store->service && d->store->service->tick)
 		pbft_log(LOG_WARNING, "this daemon cannot submit clock ticks, because %s; leases expire, and compaction frees space, only if more than f voters submit them",
-			 why_no_client(d->manager.config.cluster));
+			 d->backend->why_no_client);
 	return pbft_config_error(d, pbft_first_start_done(&d->manager.config)) ?:
 	       serve_open_clients(d);
 }

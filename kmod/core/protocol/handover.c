@@ -42,14 +42,15 @@ static u64 remaining_voters(const struct pbft_core *c)
 }
 
 /*
- * Should we leave the view now, because its proposer has announced that it is stopping? Not if the
- * remaining replicas form no quorum, because no later view could work either. Nor do we leave a
- * view that has begun while we are fetching a state.
+ * Should we leave the view now, because its proposer has announced that it is stopping? We stay in
+ * three cases:
  *
- * If the view has not begun yet, we stay until a quorum has sent VIEW-CHANGEs for it, which starts
- * c->vc_timer. Otherwise we could get several views ahead of a quorum. A replica that has lost its
- * state assumes that no correct replica does so, when it estimates the views in which it may have
- * voted (estimation.c).
+ *  - The remaining replicas form no quorum, so no later view could work either.
+ *  - The view has begun, and we are fetching a state.
+ *  - The view has not begun, and no quorum has sent VIEW-CHANGEs for it yet (c->vc_timer is not
+ *    running). Leaving could put us several views ahead of a quorum. A replica that has lost its
+ *    state relies on no correct replica getting that far ahead, when it estimates the views in
+ *    which it may have voted (estimation.c).
  */
 bool pbft_proposer_left(const struct pbft_core *c)
 {

@@ -125,6 +125,8 @@ struct pbft_backend {
 	 */
 	bool uses_subclient_ids;
 	bool can_vote;		/* set before bind() if we can vote on the store's size limit */
+	/* If !@can_vote: why this daemon cannot submit operations as a client, for the log. */
+	const char *why_no_client;
 	/*
 	 * The most bytes in a batch, set by bind(). It is needed to compute @safe_seq, and is 0 if
 	 * the replica does not use @safe_seq.

@@ -383,7 +383,8 @@ static void check_usage(struct pbft_announce *r)
 					"the store is nearly full");
 		if (!st->limit_replicated && !r->backend->can_vote)
 			pbft_log(LOG_WARNING,
-				 "this daemon cannot vote on the store limit: start it with the cluster file (-c) and the key (-k), and set Mac in the cluster file to an algorithm that clients support");
+				 "this daemon cannot vote on the store limit, because %s",
+				 r->backend->why_no_client);
 		r->warned = level;
 	} else if (percent < 75) {
 		r->warned = 0;

@@ -47,8 +47,9 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend
 		     struct pbft_node_config *p, struct pbft_store *st,
 		     const struct pbft_time_budget *share);
 /*
- * Submit the queued requests of open clients. Call in every event-loop iteration and by the
- * deadline, and set r->due to 0 first if a descriptor is readable.
+ * Submit the queued requests of open clients. Call in every event-loop iteration, and no later than
+ * pbft_relay_deadline(). If pbft_relay_fd() or pbft_relay_eventfd() is readable, first set r->due
+ * to 0, so that the call does not return early.
  */
 int pbft_relay_tick(struct pbft_relay_client *r, u64 now);
 void pbft_relay_end(struct pbft_relay_client *r);
