@@ -241,12 +241,6 @@ const struct pbft_node *pbft_cluster_key_owner(const struct pbft_cluster *c, u32
  * on clients must leave room. Return NULL if so, and otherwise the reason.
  */
 const char *pbft_cluster_check_limit_clients(const struct pbft_cluster *c);
-
-static inline bool pbft_cluster_allows_limit_clients(const struct pbft_cluster *c)
-{
-	return !pbft_cluster_check_limit_clients(c);
-}
-
 /*
  * Add to @c a client for each voter, through which it votes on the store's size limit. Return 0,
  * -EOPNOTSUPP if that is not possible, or -ENOMEM.

@@ -38,7 +38,7 @@ int pbft_cluster_add_limit_clients(struct pbft_cluster *c)
 {
 	struct pbft_node *all;
 
-	if (!pbft_cluster_allows_limit_clients(c))
+	if (pbft_cluster_check_limit_clients(c))
 		return -EOPNOTSUPP;
 	all = reallocarray(c->clients, c->n_clients + c->n_replicas, sizeof(*all));
 	if (!all)
