@@ -17,6 +17,7 @@ static bool first_name_is(const char *names, const char *name)
 static unsigned int copy_functions(struct pbft_algorithm *to, const OSSL_PROVIDER *provider,
 				   int operation, const char *name)
 {
+	const OSSL_DISPATCH *d;
 	unsigned int found = 0;
 	int no_cache;
 	const OSSL_ALGORITHM *list = OSSL_PROVIDER_query_operation(provider, operation, &no_cache);
@@ -24,7 +25,7 @@ static unsigned int copy_functions(struct pbft_algorithm *to, const OSSL_PROVIDE
 	for (const OSSL_ALGORITHM *a = list; a && a->algorithm_names && !found; a++) {
 		if (!first_name_is(a->algorithm_names, name))
 			continue;
-		for (const OSSL_DISPATCH *d = a->implementation; d->function_id; d++) {
+		for (d = a->implementation; d->function_id; d++) {
 			if ((size_t)d->function_id >= ARRAY_SIZE(to->fn))
 				continue;
 			to->fn[d->function_id] = *d;
