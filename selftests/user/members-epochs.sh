@@ -105,7 +105,7 @@ check "three of seven voters may not leave at once" \
 check "two voters leave, and another moves to a new address" \
 	change remove 0 remove 1 move 6 "$(address 8)"
 check "a removed voter logs that it no longer votes" \
-	logs 0 'fetched the current membership.*this machine is not voting'
+	logs 0 '; this machine is not voting'
 check "a removed voter is released" ctl wait ./db.1 --released --timeout 300
 halt TERM 0 1
 votes 2 3 4 5 6 || bail "five voters do not vote"
