@@ -431,7 +431,13 @@ static void test_torn(void)
 	   "the test tears the last frame of the crashed replica's journal");
 	ok(start(3, false), "a replica starts with a torn last frame");
 	ok(!nodes[3].forgot, "a replica with a torn last frame has kept its votes");
-	ok(load(100) && finish_load(), "all replicas reach the same state after the torn frame");
+	/*
+	 * Unlike a real torn frame, this one was durable, and a STATUS may have reported its
+	 * records. The peers then detect a rollback. Wait until the replica votes again, because
+	 * the next test damages another journal.
+	 */
+	ok(load(100) && run(none_forgot) && finish_load(),
+	   "all replicas reach the same state after the torn frame");
 }
 
 static void test_damaged(void)
