@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Internal structures of a client and its transport.
+ * Internal state of a client. Its requests are in slot.h, and its socket is in transport.h.
  *
  * Request t of the session occupies slot t % PBFT_CLIENT_WINDOW from its submission until it is
  * decided, which means that enough replicas agree on its result. The slot holds the REQUEST and the
@@ -20,137 +20,29 @@
 #define PBFT_LIBPBFT_CLIENT_PRIV_H
 
 #include <linux/list.h>
-#include <sys/socket.h>
 
 #include "core/base/quorum.h"
 #include "core/base/frag.h"
 #include "core/base/subclient.h"
 #include "core/base/wire.h"
-#include "lib/certificate/fetch.h"
 #include "lib/config/resolve.h"
 #include "libpbft/client.h"
 #include "lib/util/clock.h"
 #include "lib/crypto/link.h"
-#include "lib/util/udp.h"
+#include "libpbft/slot.h"
+#include "libpbft/transport.h"
 
-#define TX_FRAGS	16	/* most distinct fragments in one batch of outgoing datagrams */
 /* After a replica has failed to send a full result, it is not asked for one for this long. */
 #define AVOID_NS	(5 * NSEC_PER_SEC)
-/* A flag of pbft_transport_create(): the transport serves only one client, and does not use GRO. */
-#define PBFT_TRANSPORT_ALONE	(1u << 31)
 #define PBFT_CLIENT_READS	16	/* most outstanding unordered reads */
 /* The most outstanding operations, counting both ordered ones and unordered reads. */
 #define PBFT_CLIENT_OWED	(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS)
-/* Most distinct full results stored per operation, since replicas may disagree. */
-#define BODIES		2
 /*
  * The number of tables in which a client reassembles one replica's fragmented replies. The fragment
  * id selects the table. One table would hold too few replies: under packet loss, each retransmitted
  * reply would evict another incomplete one, and none would be completed.
  */
 #define REASM_TABLES	16
-
-struct bytes {
-	u8 *data;
-	u32 cap, len;
-};
-
-/* One replica's reply to one operation. */
-struct vote {
-	bool given;
-	bool tentative;
-	u64 received_at;		/* when this reply last arrived */
-	u8 status;
-	u64 view;
-	u64 seq;
-	/* In a READ-REPLY, the result was unchanged from this batch to batch @seq. */
-	u64 since;
-	struct pbft_digest digest;
-};
-
-/*
- * A full result from a reply, as opposed to only its digest. It has been checked against @digest.
- */
-struct body {
-	bool used;
-	u8 sender;
-	struct pbft_digest digest;
-	struct bytes bytes;
-};
-
-enum slot_state {
-	SLOT_FREE,
-	SLOT_QUEUED,	/* not sent yet */
-	SLOT_SENT,
-	SLOT_ORDER,	/* a read that must be resubmitted as an ordered request */
-};
-
-enum slot_kind {
-	SLOT_OPERATION,	/* one of the program's operations, with its callback */
-	SLOT_PACKED,
-	/*
-	 * Fetches a result that was too large for the reply to the packed request that produced it.
-	 */
-	SLOT_DEFERRED,
-	SLOT_QUERY,	/* asks whether the cluster supports packed operations */
-};
-
-struct callback {
-	bool owed;		/* the callback has not run yet */
-	u64 expires;		/* when the operation times out; 0: never */
-	pbft_done_fn done;
-	void *arg;
-};
-
-struct slot {
-	u64 t;
-	u8 state;		/* enum slot_state */
-	u8 kind;		/* enum slot_kind */
-	/*
-	 * Send the request to all replicas; set on retransmission. The request should then also ask
-	 * every replica for the full result. That changes its bytes, so it happens only when its
-	 * MACs are computed again (see @unchanged_resends).
-	 */
-	bool to_all;
-	u8 early_resends;	/* how often @resend_early_at was armed; at most EARLY_MAX */
-	/*
-	 * How often this fragmented request was retransmitted unchanged, that is, still asking only
-	 * one replica for the full result. Replicas can combine the fragments of several
-	 * transmissions only if those are identical.
-	 */
-	u8 unchanged_resends;
-	/* A long poll: replicas may delay their reply until its result changes. */
-	bool waits;
-	bool measures;		/* this read is used to measure the round-trip time */
-	bool sealed;		/* the MACs in @msg are up to date */
-	/*
-	 * Number of the last batch of outgoing datagrams that used @msg. That batch must be sent
-	 * before @msg changes.
-	 */
-	u64 batch;
-	/* The replica that is to send the full result, or PBFT_REPLIER_ALL. */
-	u8 replier;
-	struct bytes msg;	/* the REQUEST; len counts header and body */
-	u64 first_sent, last_sent;
-	u64 resend_at;
-	/*
-	 * A second retransmission time besides @resend_at, or 0. It is set when some replies or
-	 * fragments have arrived, because the rest are then probably in transit or lost.
-	 */
-	u64 resend_early_at;
-	/*
-	 * The last batch in which the replicas skipped this request, because an earlier request of
-	 * our session was missing.
-	 */
-	u64 out_of_order;
-	u64 asked;		/* for a read, the bitmap of the replicas it was sent to */
-	/* The number of the first application operation that this request carries. */
-	u64 op;
-	u64 parts;		/* for SLOT_PACKED, the bitmap of its operations (pack.h) */
-	struct callback callback;
-	struct body body[BODIES];
-	struct vote *votes;	/* each replica's reply, indexed by replica id */
-};
 
 struct rx_key {
 	u8 id;
@@ -181,38 +73,6 @@ struct peer {
 	struct pbft_reasm *reasm;	/* REASM_TABLES of them; NULL until a fragment arrives */
 };
 
-struct address {
-	struct sockaddr_storage addr;
-	socklen_t len;		/* 0: the name has not been resolved */
-};
-
-/* Maps the id of a replica's fragmented message to the client that it is for. */
-struct fragment_owner {
-	u64 id;
-	u32 client;		/* 0: none */
-};
-
-/* State with which a transport follows membership changes from epoch to epoch. */
-struct follow {
-	/*
-	 * The cluster configuration of the latest epoch. NULL until the first epoch change, while
-	 * the configuration that the program passed in is still current.
-	 */
-	struct pbft_cluster *cluster;
-	/* When the clients began to wait without getting any result, or 0. */
-	u64 since;
-	u64 ask_at, check_at;
-	/* Rotates through the voters, to choose whom to ask next whether the epoch has ended. */
-	u32 turn;
-	struct pbft_cert_fetch ask;
-};
-
-/* Detects that two processes use one transport after fork(). See fork.c. */
-struct fork_guard {
-	unsigned long uses, *shared_uses;
-	bool lost;		/* another process has used the transport since fork() */
-};
-
 /*
  * Processes that share a client key each use an id of their own, a sub-client id, which they lease
  * from the replicas. This struct tracks how one client obtains and keeps its id. See subclient.c.
@@ -230,77 +90,6 @@ struct subclient {
 	u32 index, tried;
 	/* When we last renewed our lease on the id, by a HELLO to all replicas. */
 	u64 renewed_at;
-};
-
-/* A socket, and the clients that share it. */
-struct pbft_transport {
-	const struct pbft_cluster *cluster;
-	struct pbft_wire_id wire;
-	int fd;
-	bool ipv6;		/* the socket is AF_INET6 */
-	struct fork_guard guard;
-	int locks;		/* the file whose locks reserve sub-client ids, or -1 */
-	pid_t opener;		/* the process that opened the transport */
-	/*
-	 * The identifier of this machine. Replicas use it to lease each client id to one
-	 * machine at a time. 0: not chosen yet.
-	 */
-	u64 machine;
-	/* Bitmap of the replicas whose release is too old to let processes share a client key. */
-	u64 old_replicas;
-	u32 prober;		/* the client that last called pbft_client_probe() */
-	bool shared;		/* the transport was opened for several clients */
-	bool closing;		/* free the transport with its last client */
-	bool calling;		/* a callback is running */
-	/* Closed clients, which are freed at the end of the event loop's current iteration. */
-	struct list_head closed;
-	struct address *replicas;
-	struct follow *follow;	/* NULL if the cluster's membership cannot change */
-
-	u32 count;		/* number of clients */
-	struct list_head clients;
-	struct list_head active;	/* clients with pending work */
-	/* The event loop's current iteration has emptied the socket. */
-	bool rx_drained;
-	/* Earliest timer among the clients that are not on the list @active. */
-	u64 check_at;
-	u64 last_session;
-	u32 hash_mask;
-	struct pbft_client **by_id, **by_hello;
-	/*
-	 * Which client each fragmented reply is for. It has OWNERS entries per replica, and is
-	 * allocated on first use.
-	 */
-	struct fragment_owner *owners;
-	int called;		/* callbacks run during pbft_transport_poll() */
-
-	u64 batch;		/* number of the current batch of outgoing datagrams */
-	struct pbft_udp_tx tx;
-	u8 (*mac)[PBFT_MAC_LEN];	/* space for the MAC of each datagram in @tx */
-	/* Buffer for encrypted copies of the queued datagrams, allocated on first use. */
-	u8 *encrypted;
-	size_t encrypted_len;
-	/*
-	 * Bitmap of the replicas whose Encrypt setting seems to differ from ours, judging by
-	 * unauthenticated datagrams.
-	 */
-	u64 other_encrypt;
-	struct pbft_hello hello;
-	/* Space for TX_FRAGS outgoing fragments of one MTU each. It is allocated on first use. */
-	u8 *frag;
-	u32 frags;
-	/*
-	 * Number of requests sent in fragments. A transport that is not @shared enables GSO only
-	 * after several of them.
-	 */
-	u64 fragmented;
-	struct pbft_udp_rx rx;
-	u64 strangers;		/* count of received datagrams that were for none of the clients */
-	/*
-	 * The replicas' health reports, which explain timeouts. NULL until an operation is overdue.
-	 */
-	struct health_query *health_query;
-	u32 query_client;		/* the client that sent the last health query */
 };
 
 struct pbft_client {
@@ -441,28 +230,6 @@ static inline u64 pbft_wire_number(const struct pbft_client *c, const struct slo
 	return s >= c->slots && s < c->slots + PBFT_CLIENT_WINDOW ? s->t - c->t_offset : s->t;
 }
 
-static inline struct pbft_request *request_of(const struct slot *s)
-{
-	return (struct pbft_request *)s->msg.data;
-}
-
-static inline bool bytes_reserve(struct bytes *b, u32 len)
-{
-	u32 cap = b->cap ?: 256;
-	u8 *data;
-
-	if (len <= b->cap)
-		return true;
-	while (cap < len)
-		cap *= 2;
-	data = realloc(b->data, cap);
-	if (!data)
-		return false;
-	b->data = data;
-	b->cap = cap;
-	return true;
-}
-
 static inline u64 all_replicas(const struct pbft_client *c)
 {
 	return c->n == 64 ? U64_MAX : (1ull << c->n) - 1;
@@ -474,26 +241,9 @@ static inline u32 slot_bytes(const struct pbft_client *c, const struct slot *s)
 	return s->msg.len + c->n * PBFT_MAC_LEN;
 }
 
-static inline u64 slot_resend_due(const struct slot *s)
+static inline bool slot_is_fragmented(const struct pbft_client *c, const struct slot *s)
 {
-	return s->resend_early_at ? min(s->resend_early_at, s->resend_at) : s->resend_at;
-}
-
-/* Does the request in @s ask only one replica for the full result? */
-static inline bool slot_has_replier(const struct slot *s)
-{
-	return s->replier != PBFT_REPLIER_ALL;
-}
-
-/* Return when an operation with @timeout expires, or 0 (never) if @timeout is 0 or overflows. */
-static inline u64 expires_at(u64 now, u64 timeout)
-{
-	return timeout && timeout < U64_MAX - now ? now + timeout : 0;
-}
-
-static inline bool has_expired(const struct callback *callback, u64 now)
-{
-	return callback->owed && callback->expires && now >= callback->expires;
+	return slot_bytes(c, s) > pbft_cluster_msg_max(c->cluster);
 }
 
 /*
@@ -544,6 +294,8 @@ static inline void client_activate(struct pbft_client *c)
 int pbft_client_reserve(struct pbft_client *c, u32 n);
 /* Derive the keys for the replicas of the transport's cluster. Returns as pbft_client_open(). */
 int pbft_client_derive_keys(struct pbft_client *c, const u8 private_key[32]);
+/* Initialize slot @s, whose t is already set: forget old replies, and build the message for @op. */
+void pbft_client_begin(struct pbft_client *c, struct slot *s, const void *op, u32 len);
 void pbft_slot_finish(struct pbft_client *c, struct slot *s, int err, u8 status,
 		      const void *result, u32 len);
 /* Run the operation's callback, unless it has run already. */
@@ -563,9 +315,6 @@ void pbft_client_submitted(struct pbft_client *c);
 /* Fail all outstanding operations with @err, and refuse further ones. */
 void pbft_client_end(struct pbft_client *c, int err);
 void pbft_client_free(struct pbft_client *c);
-
-/* epoch.c: switch to the next epoch if this one has ended; the event loop calls this regularly */
-void pbft_transport_track_epoch(struct pbft_transport *t, u64 now);
 
 /* session.c */
 /*
@@ -605,54 +354,6 @@ bool pbft_subclient_move(struct pbft_client *c, u64 now);
 void pbft_subclient_unanswered(struct pbft_client *c, u64 now);
 void pbft_subclient_probe_answered(struct pbft_client *c, u32 replica, u64 now);
 void pbft_subclient_renew(struct pbft_client *c, u64 now);
-
-/* fork.c */
-int pbft_fork_guard_init(struct fork_guard *g);
-void pbft_fork_guard_free(struct fork_guard *g);
-/*
- * Call this before numbering a request, sending or receiving. After fork(), parent and child have
- * copies of one transport, and the first of them to use its copy keeps the socket and the sessions.
- * The other process gets new ones when it calls this. Return false if that is not possible.
- */
-bool pbft_transport_claim(struct pbft_transport *t);
-
-/* transport.c */
-/* Like pbft_transport_open(), but @flags may also contain PBFT_TRANSPORT_ALONE. */
-int pbft_transport_create(struct pbft_transport **transport, const struct pbft_cluster *cluster,
-			  u32 flags);
-/* Replace the socket by a new one under the same descriptor. Return 0 or -errno. */
-int pbft_transport_new_socket(struct pbft_transport *t);
-/* Switch the transport to the cluster @next. On -ENOMEM nothing has changed. */
-int pbft_transport_set_cluster(struct pbft_transport *t, const struct pbft_cluster *next);
-/*
- * Update the replicas' addresses. The host names of the replicas in the bitmap @silent, which do
- * not answer, are looked up again sooner.
- */
-void pbft_transport_resolve(struct pbft_transport *t, u64 silent);
-/* Add client @c to the transport. Return 0, or -EEXIST if it already has a client with this id. */
-int pbft_transport_attach(struct pbft_transport *t, struct pbft_client *c);
-/*
- * Choose the session number for the client's next HELLO. It is at least c->session, and unique
- * among the transport's clients, so that a HELLO-ACK can be matched to its client.
- */
-void pbft_transport_next_hello(struct pbft_client *c);
-/* Remove client @c from its transport. This frees a closed transport if @c was its last client. */
-void pbft_transport_detach(struct pbft_client *c);
-/*
- * Free the closed clients, and return true if there were any. In that case the transport may have
- * been freed too.
- */
-bool pbft_transport_sweep(struct pbft_transport *t);
-/* Run the event loop until a callback increments *@called, or until @wait ns have passed. */
-int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called);
-/*
- * Record that the remaining fragments of @sender's message @frag_id go to client @c. Call this once
- * a fragment of that message has been authenticated.
- */
-void pbft_transport_owner(struct pbft_client *c, u32 sender, u64 frag_id);
-
-/* Initialize slot @s, whose t is already set: forget old replies, and build the message for @op. */
-void pbft_client_begin(struct pbft_client *c, struct slot *s, const void *op, u32 len);
 
 /* send.c */
 void pbft_client_build(struct pbft_client *c, struct slot *s, const void *op, u32 len);

@@ -207,7 +207,7 @@ void pbft_client_transmit(struct pbft_client *c, struct slot *s, u64 now)
 		pbft_client_flush_slot(c, s);
 		seal(c, s, now);
 	}
-	if (len <= pbft_cluster_msg_max(c->cluster)) {
+	if (!slot_is_fragmented(c, s)) {
 		tx_add_set(c, to, s->msg.data, len, false);
 		s->batch = c->transport->batch;
 	} else {

@@ -14,7 +14,8 @@
 #define WINDOW_MIN	(16 * 1024)
 #define WINDOW_MAX	(1024 * 1024)
 #define BACKOFF_MAX	16
-#define UNCHANGED_MAX	2	/* see retransmit() */
+/* How often a fragmented request is retransmitted unchanged, so that its copies can be combined. */
+#define UNCHANGED_MAX	2
 #define EARLY_MAX	8	/* most early retransmissions of one request */
 #define HELLO_INTERVAL	(10 * NSEC_PER_SEC)
 
@@ -159,11 +160,6 @@ static void back_off(struct pbft_client *c, u64 now)
 	pbft_client_hello(c, all_replicas(c));
 }
 
-static bool is_fragmented(const struct pbft_client *c, const struct slot *s)
-{
-	return slot_bytes(c, s) > pbft_cluster_msg_max(c->cluster);
-}
-
 static bool has_reply(const struct pbft_client *c, const struct slot *s)
 {
 	for (u32 i = 0; i < c->n; i++)
@@ -196,7 +192,8 @@ static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 	c->resent = true;
 	s->to_all = true;
 	if (slot_has_replier(s) &&
-	    (!is_fragmented(c, s) || has_reply(c, s) || ++s->unchanged_resends > UNCHANGED_MAX))
+	    (!slot_is_fragmented(c, s) || has_reply(c, s) ||
+	     ++s->unchanged_resends > UNCHANGED_MAX))
 		s->sealed = false;
 	pbft_client_transmit(c, s, now);
 }
@@ -210,7 +207,7 @@ static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 static bool must_wait_for_reassembly(const struct pbft_client *c, const struct slot *s,
 				     u32 *fragmented)
 {
-	return is_fragmented(c, s) && ++*fragmented > PBFT_REASM_SLOTS && s->to_all;
+	return slot_is_fragmented(c, s) && ++*fragmented > PBFT_REASM_SLOTS && s->to_all;
 }
 
 /* Handle all expired timers. Callbacks may submit operations meanwhile. */

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * A client keeps each outstanding request or read in a slot, together with its timers and the
+ * replies that have arrived for it.
+ */
+#ifndef PBFT_LIBPBFT_SLOT_H
+#define PBFT_LIBPBFT_SLOT_H
+
+#include <stdlib.h>
+
+#include "core/base/wire.h"
+#include "libpbft/client.h"
+
+/* Most distinct full results stored per operation, since replicas may disagree. */
+#define BODIES		2
+
+struct bytes {
+	u8 *data;
+	u32 cap, len;
+};
+
+/* One replica's reply to one operation. */
+struct vote {
+	bool given;
+	bool tentative;
+	u64 received_at;		/* when this reply last arrived */
+	u8 status;
+	u64 view;
+	u64 seq;
+	/* In a READ-REPLY, the result was unchanged from this batch to batch @seq. */
+	u64 since;
+	struct pbft_digest digest;
+};
+
+/*
+ * A full result from a reply, as opposed to only its digest. It has been checked against @digest.
+ */
+struct body {
+	bool used;
+	u8 sender;
+	struct pbft_digest digest;
+	struct bytes bytes;
+};
+
+enum slot_state {
+	SLOT_FREE,
+	SLOT_QUEUED,	/* not sent yet */
+	SLOT_SENT,
+	SLOT_ORDER,	/* a read that must be resubmitted as an ordered request */
+};
+
+enum slot_kind {
+	SLOT_OPERATION,	/* one of the program's operations, with its callback */
+	SLOT_PACKED,
+	/*
+	 * Fetches a result that was too large for the reply to the packed request that produced it.
+	 */
+	SLOT_DEFERRED,
+	SLOT_QUERY,	/* asks whether the cluster supports packed operations */
+};
+
+struct callback {
+	bool owed;		/* the callback has not run yet */
+	u64 expires;		/* when the operation times out; 0: never */
+	pbft_done_fn done;
+	void *arg;
+};
+
+struct slot {
+	u64 t;
+	u8 state;		/* enum slot_state */
+	u8 kind;		/* enum slot_kind */
+	/*
+	 * Send the request to all replicas; set on retransmission. The request should then also ask
+	 * every replica for the full result. That changes its bytes, so it happens only when its
+	 * MACs are computed again (see @unchanged_resends).
+	 */
+	bool to_all;
+	u8 early_resends;	/* how often @resend_early_at was armed; at most EARLY_MAX */
+	/*
+	 * How often this fragmented request was retransmitted unchanged, that is, still asking only
+	 * one replica for the full result. Replicas can combine the fragments of several
+	 * transmissions only if those are identical.
+	 */
+	u8 unchanged_resends;
+	/* A long poll: replicas may delay their reply until its result changes. */
+	bool waits;
+	bool measures;		/* this read is used to measure the round-trip time */
+	bool sealed;		/* the MACs in @msg are up to date */
+	/*
+	 * Number of the last batch of outgoing datagrams that used @msg. That batch must be sent
+	 * before @msg changes.
+	 */
+	u64 batch;
+	/* The replica that is to send the full result, or PBFT_REPLIER_ALL. */
+	u8 replier;
+	struct bytes msg;	/* the REQUEST; len counts header and body */
+	u64 first_sent, last_sent;
+	u64 resend_at;
+	/*
+	 * A second retransmission time besides @resend_at, or 0. It is set when some replies or
+	 * fragments have arrived, because the rest are then probably in transit or lost.
+	 */
+	u64 resend_early_at;
+	/*
+	 * The last batch in which the replicas skipped this request, because an earlier request of
+	 * our session was missing.
+	 */
+	u64 out_of_order;
+	u64 asked;		/* for a read, the bitmap of the replicas it was sent to */
+	/* The number of the first application operation that this request carries. */
+	u64 op;
+	u64 parts;		/* for SLOT_PACKED, the bitmap of its operations (pack.h) */
+	struct callback callback;
+	struct body body[BODIES];
+	struct vote *votes;	/* each replica's reply, indexed by replica id */
+};
+
+static inline struct pbft_request *request_of(const struct slot *s)
+{
+	return (struct pbft_request *)s->msg.data;
+}
+
+static inline bool bytes_reserve(struct bytes *b, u32 len)
+{
+	u32 cap = b->cap ?: 256;
+	u8 *data;
+
+	if (len <= b->cap)
+		return true;
+	while (cap < len)
+		cap *= 2;
+	data = realloc(b->data, cap);
+	if (!data)
+		return false;
+	b->data = data;
+	b->cap = cap;
+	return true;
+}
+
+static inline u64 slot_resend_due(const struct slot *s)
+{
+	return s->resend_early_at ? min(s->resend_early_at, s->resend_at) : s->resend_at;
+}
+
+/* Does the request in @s ask only one replica for the full result? */
+static inline bool slot_has_replier(const struct slot *s)
+{
+	return s->replier != PBFT_REPLIER_ALL;
+}
+
+/* Return when an operation with @timeout expires, or 0 (never) if @timeout is 0 or overflows. */
+static inline u64 expires_at(u64 now, u64 timeout)
+{
+	return timeout && timeout < U64_MAX - now ? now + timeout : 0;
+}
+
+static inline bool has_expired(const struct callback *callback, u64 now)
+{
+	return callback->owed && callback->expires && now >= callback->expires;
+}
+
+#endif /* PBFT_LIBPBFT_SLOT_H */
