@@ -4,20 +4,24 @@
  * key.
  */
 #include <errno.h>
+#include <openssl/evp.h>
 
-#include "lib/crypto/cipher.h"
+#include "lib/crypto/provider.h"
 #include "lthash.h"
 
 static bool expand(struct pbft_expander *x, const struct pbft_digest *key, struct pbft_lthash *out)
 {
 	static const u8 zero[sizeof(*out)];
-	static struct pbft_cipher_cache ctr;
+	static struct pbft_algorithm_cache cache = {
+		.operation = OSSL_OP_CIPHER, .name = "AES-256-CTR",
+	};
 	int len;
 
 	if (!x->ctx) {
-		x->ctx = EVP_CIPHER_CTX_new();
-		if (!x->ctx ||
-		    !EVP_EncryptInit_ex(x->ctx, pbft_cipher(&ctr, "AES-256-CTR"), NULL, NULL, NULL))
+		const struct pbft_algorithm *ctr = pbft_algorithm_fetch(&cache);
+
+		x->ctx = ctr ? EVP_CIPHER_CTX_new() : NULL;
+		if (!x->ctx || !EVP_EncryptInit_ex(x->ctx, ctr->cipher, NULL, NULL, NULL))
 			return false;
 	}
 	return EVP_EncryptInit_ex(x->ctx, NULL, NULL, key->b, zero) &&
