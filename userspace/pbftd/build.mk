@@ -6,7 +6,7 @@ pbftd-store-src = $(members-src) $(call lib-src,log) userspace/lib/util/bytes.c 
 	$(wildcard $(addprefix userspace/,store/*.c store/*/*.c snapshot/attest.c apply/*.c services/*.c services/*/*.c)) \
 	$(wildcard userspace/pbftd/transfer/*.c) $(addprefix userspace/pbftd/app/, \
 		checkpoint_delay.c divergence.c key_rotation.c limit_announce.c origin_check.c recovery.c)
-pbftd-app-src = $(addprefix userspace/pbftd/app/,app.c batches.c reads.c)
+pbftd-app-src = $(addprefix userspace/pbftd/app/,app.c batches.c reads.c usage_log.c)
 pbftd-store-lib = -llmdb -lseccomp -lpthread
 
 progs += pbftd

@@ -1,11 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/*
- * Announces to the other daemons the store size that we allow, and logs a warning when the store or
- * its disk fills up.
- */
-#include <sys/stat.h>
-#include <sys/statvfs.h>
-
+/* Announces to the other daemons the store size that we allow. */
 #include "lib/health/query.h"
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
@@ -16,7 +10,6 @@
 
 #define SLOT		NSEC_PER_SEC
 #define ANNOUNCE_EVERY	(10 * NSEC_PER_SEC)
-#define DISK_AMPLE	(1ull << 30)	/* never warn while this much disk space is free */
 /*
  * The vote on the store's size limit is urgent once the store is within this many bytes of the
  * voters' smallest --map-size.
@@ -358,67 +351,9 @@ int pbft_announce_installed(struct pbft_announce *r)
 	return set_limit(r);
 }
 
-static void log_limit(struct pbft_announce *r)
-{
-	const struct pbft_store *st = r->st;
-
-	if (!st->limit_replicated || st->limit == r->logged)
-		return;
-	r->logged = st->limit;
-	pbft_log(LOG_INFO, "the voters have agreed on a store limit of %llu bytes; this daemon's --map-size is %zu bytes",
-		 (unsigned long long)st->limit, st->opts.map_size);
-}
-
-static void check_usage(struct pbft_announce *r)
-{
-	const struct pbft_store *st = r->st;
-	const u32 percent = st->used / (st->limit / 100 + 1);
-	const u32 level = st->refused ? 100 : percent >= 95 ? 95 : percent >= 80 ? 80 : 0;
-
-	if (level > r->warned) {
-		pbft_log(LOG_WARNING, "%s: %llu of %llu bytes are used: %s; restart one replica after the other with a larger --map-size",
-			 st->opts.dir, (unsigned long long)st->used,
-			 (unsigned long long)st->limit,
-			 level == 100 ? "the store is full, and writes are refused" :
-					"the store is nearly full");
-		if (!st->limit_replicated && !r->backend->can_vote)
-			pbft_log(LOG_WARNING,
-				 "this daemon cannot vote on the store limit, because %s",
-				 r->backend->why_no_client);
-		r->warned = level;
-	} else if (percent < 75) {
-		r->warned = 0;
-	}
-	r->st->refused = false;
-}
-
-/* Warn if the database's disk is nearly full, which other programs can cause unnoticed. */
-static void check_disk(struct pbft_announce *r)
-{
-	struct statvfs fs;
-	struct stat sb;
-	u64 left;
-	int fd;
-
-	/* Skip a file system that reports no size, such as ramfs. */
-	if (mdb_env_get_fd(r->st->env, &fd) || fstat(fd, &sb) || fstatvfs(fd, &fs) || !fs.f_blocks)
-		return;
-	left = (u64)fs.f_bavail * fs.f_frsize;
-	if (left > (u64)sb.st_size || left > DISK_AMPLE)
-		r->disk_warned = false;
-	else if (!r->disk_warned && left < (u64)sb.st_size / 2) {
-		pbft_log(LOG_WARNING, "%s: the disk is nearly full: %llu MB are left, and the replica exits when the disk is full",
-			 r->st->opts.dir, (unsigned long long)left >> 20);
-		r->disk_warned = true;
-	}
-}
-
 int pbft_announce_tick(struct pbft_announce *r, u64 now)
 {
-	log_limit(r);
-	check_usage(r);
 	if (now >= r->next) {
-		check_disk(r);
 		if (r->next)
 			announce_all(r, false);
 		r->next = now + ANNOUNCE_EVERY;

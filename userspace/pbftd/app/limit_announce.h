@@ -34,11 +34,8 @@ struct pbft_announce {
 	 */
 	u64 offering;
 	u64 resizing;		/* voters whose --map-size differs from their announced size */
-	u64 logged;		/* the agreed size limit that was last written to the log file */
 	u64 ask_at;		/* earliest time to query the peers again */
 	u64 next;		/* when to repeat our announcement */
-	u32 warned;		/* usage, in percent of the limit, of the last warning */
-	bool disk_warned;		/* a nearly full disk has been logged */
 	bool learning;		/* we announce no size, because we must learn it from the peers */
 	bool began_empty;	/* the store had executed no batch when this daemon started */
 	/*
@@ -85,10 +82,7 @@ void pbft_announce_ask(struct pbft_announce *r, u64 now);
  */
 void pbft_announce_set_has_keys(struct pbft_announce *r, bool has_keys);
 void pbft_announce_set_offering(struct pbft_announce *r, bool offering);
-/*
- * Repeat our announcement periodically, and log a warning when space runs low. Return 0, or -errno
- * with a message in st->err.
- */
+/* Repeat our announcement periodically. Return 0, or -errno with a message in st->err. */
 int pbft_announce_tick(struct pbft_announce *r, u64 now);
 
 #endif /* PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H */
