@@ -2,8 +2,8 @@
 # Tests of the service mvcc and its client, in one process and in virtual time.
 
 mvcc-tests := model limits leases polls
-mvcc-direct-src = selftests/mvcc/direct.c selftests/unit/kvstore.c userspace/pbftd/app/ticker.c \
-	$(pbftd-store-src) $(libpbft-client-src)
+mvcc-direct-src = selftests/mvcc/direct.c selftests/unit/fake-clock.c selftests/unit/kvstore.c \
+	userspace/pbftd/app/ticker.c $(pbftd-store-src) $(libpbft-client-src)
 mvcc-direct-lib = $(pbftd-store-lib) $(libpbft-client-lib) -Wl,--wrap=clock_gettime \
 	-Wl,--wrap=pbft_client_submit,--wrap=pbft_client_read,--wrap=pbft_client_long_poll \
 	-Wl,--wrap=pbft_client_poll,--wrap=pbft_client_deadline

@@ -101,13 +101,13 @@ u64 direct_tick(u32 voter, u64 time)
 
 static void tick(void)
 {
-	if (direct.now < tick_at)
+	if (fake_now < tick_at)
 		return;
-	tick_at = direct.now + PBFT_TICK_PERIOD;
+	tick_at = fake_now + PBFT_TICK_PERIOD;
 	for (u32 i = 0; direct.ticking && i < VOTERS && mvcc_needs_ticks(direct.st) > 0; i++) {
-		const u64 time = pbft_ticker_send(&ticker[i], direct.now);
+		const u64 time = pbft_ticker_send(&ticker[i], fake_now);
 
-		pbft_ticker_answered(&ticker[i], direct.now, direct_tick(i, time));
+		pbft_ticker_answered(&ticker[i], fake_now, direct_tick(i, time));
 	}
 }
 
@@ -181,7 +181,7 @@ static u32 run_reads(void)
 		direct.reads++;
 		count += try_read(&(struct pbft_read){ CLIENT, false, 1, p->t, p->op, p->len }, 0);
 	}
-	while ((w = pbft_waiters_take(&direct.waiters, direct.now))) {
+	while ((w = pbft_waiters_take(&direct.waiters, fake_now))) {
 		count += w->woken ? try_read(&w->read, w->until) : answer_read(w->read.t, w->answer.res);
 		free(w);
 	}
@@ -190,20 +190,10 @@ static u32 run_reads(void)
 
 /* ---- mocks of the clock and of libpbft's client, substituted with --wrap ----------- */
 
-int __real_clock_gettime(clockid_t clock, struct timespec *ts);
-int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
 __typeof__(pbft_client_submit) __wrap_pbft_client_submit, __wrap_pbft_client_read,
 			       __wrap_pbft_client_long_poll;
 __typeof__(pbft_client_poll) __wrap_pbft_client_poll;
 __typeof__(pbft_client_deadline) __wrap_pbft_client_deadline;
-
-int __wrap_clock_gettime(clockid_t clock, struct timespec *ts)
-{
-	if (clock != CLOCK_MONOTONIC || !direct.now)
-		return __real_clock_gettime(clock, ts);
-	*ts = (struct timespec){ direct.now / NSEC_PER_SEC, direct.now % NSEC_PER_SEC };
-	return 0;
-}
 
 static int enqueue(struct list_head *list, const void *op, u32 len, pbft_done_fn done, void *arg)
 {
@@ -249,9 +239,9 @@ u64 __wrap_pbft_client_deadline(const struct pbft_client *c)
 int __wrap_pbft_client_poll(struct pbft_client *c, u64 wait)
 {
 	const u32 count = run_batch() + run_reads();
-	const u64 due = max(__wrap_pbft_client_deadline(c), direct.now);
+	const u64 due = max(__wrap_pbft_client_deadline(c), fake_now);
 
-	direct.now += count ? 100000 : min(wait, due - direct.now);
+	fake_now += count ? 100000 : min(wait, due - fake_now);
 	tick();
 	return count;
 }
@@ -271,9 +261,8 @@ void direct_open(u64 limit)
 		test_begin();
 	snprintf(name, sizeof(name), "db%u", opened++);
 	opts.dir = test_path(name);
-	direct = (struct direct){
-		.now = NSEC_PER_SEC, .agreed = 1700000000 * NSEC_PER_SEC, .ticking = true,
-	};
+	fake_now = NSEC_PER_SEC;
+	direct = (struct direct){ .agreed = 1700000000 * NSEC_PER_SEC, .ticking = true };
 	cluster = (struct pbft_cluster){
 		.mtu = 1400,
 		.cfg = { .n = VOTERS, .f = 1, .t_base = DIRECT_TIMEOUT, .read_only = true },
@@ -292,7 +281,7 @@ void direct_open(u64 limit)
 	memset(next_t, 0, sizeof(next_t));
 	tick_at = 0;
 	for (u32 i = 0; i < VOTERS; i++)
-		pbft_ticker_begin(&ticker[i], direct.now, DIRECT_TIMEOUT, false);
+		pbft_ticker_begin(&ticker[i], fake_now, DIRECT_TIMEOUT, false);
 }
 
 void direct_close(void)
@@ -309,10 +298,10 @@ void direct_close(void)
 
 void direct_run(u64 ns)
 {
-	const u64 until = direct.now + ns;
+	const u64 until = fake_now + ns;
 
-	while (direct.now < until)
-		pbft_mvcc_poll(direct.m, until - direct.now);
+	while (fake_now < until)
+		pbft_mvcc_poll(direct.m, until - fake_now);
 }
 
 int direct_call(const struct pbft_mvcc_request *rq)

@@ -7,6 +7,7 @@
 #ifndef PBFT_SELFTESTS_MVCC_DIRECT_H
 #define PBFT_SELFTESTS_MVCC_DIRECT_H
 
+#include "../unit/fake-clock.h"
 #include "apply/waiters.h"
 #include "lib/util/clock.h"
 #include "services/mvcc/mvcc.h"
@@ -18,8 +19,6 @@ struct direct {
 	struct pbft_store *st;
 	struct pbft_waiters waiters;
 	struct pbft_mvcc *m;
-	/* Virtual time, which clock_gettime() returns for CLOCK_MONOTONIC. */
-	u64 now;
 	u64 agreed;		/* timestamp that the next batch will get */
 	bool ticking;		/* the simulated voters advance the lease clock */
 	bool order_reads;	/* order reads like writes, as without ReadOnly */

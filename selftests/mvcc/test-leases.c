@@ -21,11 +21,11 @@ static bool exists(s64 lease)
 /* Advance the time until @lease expires, but by at most @most ns. Return the elapsed time. */
 static u64 lifetime(s64 lease, u64 most)
 {
-	const u64 start = direct.now;
+	const u64 start = fake_now;
 
-	while (direct.now - start < most && exists(lease))
+	while (fake_now - start < most && exists(lease))
 		direct_run(20 * MS);
-	return direct.now - start;
+	return fake_now - start;
 }
 
 static void expiry(void)
@@ -110,16 +110,16 @@ static u64 random_delay(u32 style)
 
 static void step_voter(struct voter *v, u32 id, u32 style)
 {
-	if (direct.now < v->at)
+	if (fake_now < v->at)
 		return;
 	if (v->state == IDLE)
-		v->time = pbft_ticker_send(&v->ticker, direct.now);
+		v->time = pbft_ticker_send(&v->ticker, fake_now);
 	else if (v->state == SENT)
 		v->time = direct_tick(id, v->time);
 	else
-		pbft_ticker_answered(&v->ticker, direct.now, v->time);
+		pbft_ticker_answered(&v->ticker, fake_now, v->time);
 	v->state = (v->state + 1) % 3;
-	v->at = direct.now + (v->state == IDLE ? random_below(PBFT_TICK_PERIOD) : random_delay(style));
+	v->at = fake_now + (v->state == IDLE ? random_below(PBFT_TICK_PERIOD) : random_delay(style));
 }
 
 static bool lease_op(u8 opcode)
@@ -136,30 +136,30 @@ static bool lease_op(u8 opcode)
  */
 static s64 hostile_run(u32 style)
 {
-	const u64 renew_until = direct.now + random_below(5 * SEC);
+	const u64 renew_until = fake_now + random_below(5 * SEC);
 	struct voter voter[3] = { 0 };
-	u64 renewed = direct.now;
+	u64 renewed = fake_now;
 
 	lease_op(PBFT_MVCC_GRANT);
 	for (u32 i = 0; i < ARRAY_SIZE(voter); i++)
-		pbft_ticker_begin(&voter[i].ticker, direct.now, DIRECT_TIMEOUT, false);
+		pbft_ticker_begin(&voter[i].ticker, fake_now, DIRECT_TIMEOUT, false);
 	while (direct_records(MVCC_LEASE)) {
-		direct.now += random_below(40 * MS);
+		fake_now += random_below(40 * MS);
 		direct.agreed += random_below(60 * SEC);
 		/*
 		 * Sometimes simulate an outage of the whole cluster for up to 10 s. A voter can
 		 * detect it only because its operation to advance the lease clock takes that long.
 		 */
 		if (style == 2 && !random_below(200))
-			direct.now += random_below(10 * SEC);
-		if (direct.now < renew_until && !random_below(10) && lease_op(PBFT_MVCC_RENEW))
-			renewed = direct.now;
+			fake_now += random_below(10 * SEC);
+		if (fake_now < renew_until && !random_below(10) && lease_op(PBFT_MVCC_RENEW))
+			renewed = fake_now;
 		for (u32 i = 0; i < ARRAY_SIZE(voter); i++)
 			step_voter(&voter[i], i, style);
 		if (!random_below(3))
 			direct_tick(3, U64_MAX);
 	}
-	return direct.now - renewed - 2 * SEC;
+	return fake_now - renewed - 2 * SEC;
 }
 
 static void never_early(void)
@@ -269,7 +269,7 @@ static void locks(void)
 	CALL(PBFT_MVCC_REVOKE, .lease = pbft_mvcc_lock_lease(c.lock));
 	direct_run(10 * MS);
 	ok(c.err == PBFT_MVCC_KEY_NOT_FOUND && d.token, "a holder learns that its lease was revoked");
-	direct.now += 3 * SEC;
+	fake_now += 3 * SEC;
 	direct_run(10 * MS);
 	ok(d.err == -ETIMEDOUT, "a holder that could not renew in time gives the lock up");
 	release(&c);

@@ -47,12 +47,12 @@ unit-client-stale-lib = $(libpbft-client-lib) -Wl,--wrap=clock_gettime
 
 progs += unit-client-first
 unit-client-first-src = selftests/unit/client/test-client-first.c selftests/unit/fake-cluster.c \
-	userspace/lib/cli/output.c $(libpbft-client-src)
+	selftests/unit/fake-clock.c userspace/lib/cli/output.c $(libpbft-client-src)
 unit-client-first-lib = $(libpbft-client-lib) -Wl,--wrap=clock_gettime
 
 progs += unit-client-loss
 unit-client-loss-src = selftests/unit/client/test-client-loss.c selftests/unit/fake-cluster.c \
-	$(libpbft-client-src)
+	selftests/unit/fake-clock.c $(libpbft-client-src)
 unit-client-loss-lib = $(libpbft-client-lib) -Wl,--wrap=clock_gettime
 
 progs += unit-client-read

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "../fake-clock.h"
 #include "../fake-cluster.h"
 #include "libpbft/client.h"
 #include "lib/util/clock.h"
@@ -21,27 +21,15 @@
 #define SEC	(1000 * MS)
 #define T_BASE	SEC
 
-int __real_clock_gettime(clockid_t clock, struct timespec *ts);
-int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
-
 static struct fake fk;
 static struct pbft_client *client;
-static u64 clock_now = 1000 * SEC, opened;
+static u64 opened;
 
 static struct {
 	u32 calls;
 	int err;
 	char message[512];
 } op;
-
-int __wrap_clock_gettime(clockid_t clock, struct timespec *ts)
-{
-	if (clock != CLOCK_MONOTONIC)
-		return __real_clock_gettime(clock, ts);
-	ts->tv_sec = clock_now / SEC;
-	ts->tv_nsec = clock_now % SEC;
-	return 0;
-}
 
 static void op_done(void *arg, int err, u8 status, const void *result, u32 len)
 {
@@ -56,7 +44,7 @@ static void start(void)
 	fake_init(&fk, false, PBFT_MAC_DEFAULT);
 	fk.cluster.cfg.t_base = T_BASE;
 	fk.cluster.cfg.t_max = 60 * T_BASE;
-	opened = clock_now;
+	opened = fake_now;
 	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
 		abort();
 }
@@ -92,9 +80,9 @@ static u64 wait_for_completion(void)
 	for (i = 0; i < 1000 && !op.calls; i++) {
 		run_until_idle();
 		if (!op.calls && pbft_client_deadline(client) != U64_MAX)
-			clock_now = max(clock_now, pbft_client_deadline(client));
+			fake_now = max(fake_now, pbft_client_deadline(client));
 	}
-	return (clock_now - opened) / MS;
+	return (fake_now - opened) / MS;
 }
 
 static u64 answer(u64 timeout)
@@ -176,12 +164,12 @@ static void test_hello_resend(void)
 	run_until_idle();
 	named = fk.r[1].greeted;
 	while (fk.r[1].hellos < 5) {
-		clock_now = max(clock_now, pbft_client_deadline(client));
+		fake_now = max(fake_now, pbft_client_deadline(client));
 		run_until_idle();
 	}
 	ok(fk.r[1].greeted == named && fk.r[1].hello_seq == 5,
 	   "a HELLO that is resent soon keeps its identifier, so late answers to it count");
-	clock_now += 3 * T_BASE;
+	fake_now += 3 * T_BASE;
 	run_until_idle();
 	ok(fk.r[1].greeted > named,
 	   "a HELLO that is resent much later has a new identifier, so old answers are void");
@@ -300,6 +288,7 @@ static void test_closed(void)
 
 int main(void)
 {
+	fake_now = 1000 * SEC;
 	test_soon();
 	test_hello_resend();
 	test_in_time();

@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "../fake-clock.h"
 #include "../fake-cluster.h"
 #include "libpbft/client.h"
 #include "lib/util/clock.h"
@@ -16,23 +16,10 @@
 #define SEC	NSEC_PER_SEC
 #define T_BASE	SEC
 
-int __real_clock_gettime(clockid_t clock, struct timespec *ts);
-int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
-
 static struct fake fk;
 static struct pbft_client *client;
-static u64 clock_now = 1000 * SEC;
 static u8 operation[PBFT_OP_MAX + 1];
 static u32 operation_len, outstanding, wrong;
-
-int __wrap_clock_gettime(clockid_t clock, struct timespec *ts)
-{
-	if (clock != CLOCK_MONOTONIC)
-		return __real_clock_gettime(clock, ts);
-	ts->tv_sec = clock_now / SEC;
-	ts->tv_nsec = clock_now % SEC;
-	return 0;
-}
 
 static void op_done(void *arg, int err, u8 status, const void *result, u32 len)
 {
@@ -56,20 +43,20 @@ static void exchange(void)
 {
 	for (u32 i = 0; i < 10; i++) {
 		pbft_client_poll(client, 0);
-		clock_now += NSEC_PER_MSEC / 10;
+		fake_now += NSEC_PER_MSEC / 10;
 		fake_serve(&fk);
 	}
 }
 
 static void advance_to_deadline(void)
 {
-	clock_now = max(clock_now, pbft_client_deadline(client));
+	fake_now = max(fake_now, pbft_client_deadline(client));
 }
 
 /* Run for at most @limit. Return whether all operations have completed with the right result. */
 static bool completes_within(u64 limit)
 {
-	const u64 end = clock_now + limit;
+	const u64 end = fake_now + limit;
 
 	for (exchange(); outstanding && pbft_client_deadline(client) < end; exchange())
 		advance_to_deadline();
@@ -222,7 +209,7 @@ static void test_partial_answers(void)
 	set_silent(0x7);
 	fk.r[3].way = FAKE_REPEATS;
 	submit(1, 10);
-	for (const u64 end = clock_now + T_BASE; clock_now < end;)
+	for (const u64 end = fake_now + T_BASE; fake_now < end;)
 		exchange();
 	ok(retransmits() >= 4, "a replica that repeats its reply cannot delay retransmissions");
 	finish();
@@ -230,6 +217,7 @@ static void test_partial_answers(void)
 
 int main(void)
 {
+	fake_now = 1000 * SEC;
 	for (u32 i = 0; i < sizeof(operation); i++)
 		operation[i] = i * 7 + i / 251;
 	test_largest();
