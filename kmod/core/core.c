@@ -137,7 +137,8 @@ u64 pbft_config_memory(const struct pbft_config *cfg)
 			     n * (3 * sizeof(struct pbft_digest) + sizeof(struct pbft_copy)));
 	/*
 	 * Each slot of the window may hold PBFT_Q_RING pre-prepared batches and four others: the
-	 * accepted one, one that waits to be accepted, a fetched one and the committed one.
+	 * accepted one, one that waits to be accepted, a fetched one and the committed one. Each
+	 * of the L slots below the window keeps only its committed batch, for peers that lag.
 	 */
 	u64 batches = l * (PBFT_Q_RING + 4) * PBFT_MSG_MAX + l * PBFT_MSG_MAX;
 	u64 clients = (u64)cfg->clients_max *
