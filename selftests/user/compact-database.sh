@@ -39,10 +39,8 @@ caught_up
 before=$(on_disk 0)
 check "a running replica is compacted" ctl compact ./db.0
 echo "# $(cat out)"
-# On a slow machine the deleted values may still be in a snapshot, which keeps its pages.
-has_shrunk() { [ "$(on_disk 0)" -lt $((before / 3)) ]; }
-shrinks() { has_shrunk || { ctl compact ./db.0 && echo "# again: $(cat out)" && has_shrunk; }; }
-check "the compacted database takes less than a third of its former space" within 120 shrinks
+check "the compacted database takes less than a third of its former space" \
+	[ "$(on_disk 0)" -lt $((before / 3)) ]
 check "a replica is compacted while its snapshot is being saved" ctl compact ./db.1
 cat <&3 >>copy
 check "the snapshot save that overlaps a compaction succeeds" wait $saver

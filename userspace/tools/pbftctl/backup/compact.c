@@ -17,7 +17,8 @@
  * pages become free another two checkpoints later.
  */
 #define CHECKPOINTS	6
-#define CHECKPOINTS_NS	(20 * NSEC_PER_SEC)
+/* How long to wait for each of them. A cluster without a quorum takes no checkpoints. */
+#define CHECKPOINT_NS	(20 * NSEC_PER_SEC)
 
 static u64 allocated(int dir)
 {
@@ -66,13 +67,14 @@ static int await_daemon(struct database *db, int request, u64 deadline)
 
 static int ask_daemon(struct database *db, int dir, u64 deadline)
 {
-	const u64 until = min(deadline, now_ns() + CHECKPOINTS_NS);
 	struct stat sb;
 	int fd, rc = 0;
 
 	for (u32 i = 0; !rc && i < CHECKPOINTS; i++)
-		rc = await_checkpoint(db, until);
-	if (rc && rc != EXIT_TIMEOUT)
+		rc = await_checkpoint(db, min(deadline, now_ns() + CHECKPOINT_NS));
+	if (rc == EXIT_TIMEOUT)
+		print_warning("timed out waiting for a checkpoint; recently deleted values may keep their space until the next compaction");
+	else if (rc)
 		return rc;
 	fd = openat(dir, PBFT_RECLAIM_FILE, O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0)
