@@ -67,11 +67,13 @@ static int await_daemon(struct database *db, int request, u64 deadline)
 
 static int ask_daemon(struct database *db, int dir, u64 deadline)
 {
+	/* Keep the last third of the timeout for the compaction itself. */
+	const u64 until = deadline - (deadline - min(deadline, now_ns())) / 3;
 	struct stat sb;
 	int fd, rc = 0;
 
 	for (u32 i = 0; !rc && i < CHECKPOINTS; i++)
-		rc = await_checkpoint(db, min(deadline, now_ns() + CHECKPOINT_NS));
+		rc = await_checkpoint(db, min(until, now_ns() + CHECKPOINT_NS));
 	if (rc == EXIT_TIMEOUT)
 		print_warning("timed out waiting for a checkpoint; recently deleted values may keep their space until the next compaction");
 	else if (rc)
