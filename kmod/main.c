@@ -162,5 +162,8 @@ MODULE_AUTHOR("kpbft developers");
 MODULE_VERSION(PBFT_RELEASE);
 MODULE_LICENSE("GPL");
 MODULE_ALIAS_GENL_FAMILY(PBFT_GENL_NAME);
-/* Load the fastest SHA-256 driver first, or the crypto API would use the first one it finds. */
+/*
+ * Have the fastest SHA-256 driver loaded before this module. Otherwise the crypto API would use
+ * whichever driver it finds first.
+ */
 MODULE_SOFTDEP("pre: crypto-sha256");

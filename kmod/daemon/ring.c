@@ -61,7 +61,7 @@ u32 pbft_ring_used(const struct pbft_ring *ring)
 void pbft_ring_publish(struct pbft_ring *ring, u32 len)
 {
 	ring->tail += ALIGN(len, PBFT_RING_ALIGN);
-	/* Release, so that the message is complete before the daemon sees the new tail. */
+	/* Use a store-release, so that the daemon sees the new tail only with the whole message. */
 	smp_store_release(&ring->shared->tail, ring->tail);
 }
 
@@ -100,7 +100,10 @@ bool pbft_ring_announce(struct pbft_ring *ring)
 
 static u32 answers_used(const struct pbft_ring *ring)
 {
-	/* Pairs with the daemon's release: the messages before the tail are complete. */
+	/*
+	 * Pairs with the daemon's store-release of tail, so that all messages before the tail are
+	 * complete when we read them.
+	 */
 	return ring->answers ? smp_load_acquire(&ring->answers->tail) - ring->answers_head : 0;
 }
 
@@ -112,7 +115,10 @@ bool pbft_ring_has_answers(const struct pbft_ring *ring)
 void pbft_ring_answer_pop(struct pbft_ring *ring, u32 len)
 {
 	ring->answers_head += ALIGN(len, PBFT_RING_ALIGN);
-	/* Release, so that our copy is complete before the daemon can overwrite the message. */
+	/*
+	 * Use a store-release, so that we have finished copying the message before the daemon can
+	 * overwrite it.
+	 */
 	smp_store_release(&ring->answers->head, ring->answers_head);
 }
 
@@ -125,7 +131,10 @@ int pbft_ring_answer_get(struct pbft_ring *ring, struct pbft_ring_answer **copy)
 		return 0;
 	nlh = (const void *)(ring->answers->messages + at);
 	if (READ_ONCE(nlh->nlmsg_type) == NLMSG_NOOP) {
-		/* A NOOP pads the end of the ring, and must be followed by a message. */
+		/*
+		 * A NOOP means that the rest of the buffer is padding, so a message must follow at
+		 * the start of the buffer.
+		 */
 		if (used <= ring->size - at)
 			return -EBADMSG;
 		used -= ring->size - at;

@@ -59,7 +59,10 @@ int pbft_aead_check(void)
 	crypto_free_aead(tfm);
 	if (!IS_ENABLED(CONFIG_X86) || READ_ONCE(have_simd))
 		return 0;
-	/* Load AES-NI ourselves: the crypto API looks for no module if generic AES is built in. */
+	/*
+	 * Load the AES-NI driver explicitly, because the crypto API does not try to load a module
+	 * if the generic AES is built into the kernel.
+	 */
 	request_module("crypto-aes");
 	tfm = tfm_new(true, probe);
 	if (tfm == ERR_PTR(-ENOMEM))

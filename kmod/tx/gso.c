@@ -17,7 +17,10 @@
 #include "journal/journal.h"
 #include "gso.h"
 
-/* Queue votes for GSO while several batches are in flight, and for this many batches more. */
+/*
+ * Votes are queued for GSO while several batches are in flight, and for LINGER more batches after
+ * that.
+ */
 #define LINGER	4
 
 /*

@@ -35,7 +35,11 @@ struct pbft_execution {
 	/* Pass the service one operation at a time, to find out at which one it fails. */
 	bool single_step;
 	u32 number;		/* number of the operation that was started last */
-	u64 packed_quota;	/* bytes by which packed operations may still grow the state */
+	/*
+	 * The bytes by which operations in packed requests may still grow the state during this
+	 * batch.
+	 */
+	u64 packed_quota;
 };
 
 /* Execute @op and write its result to @out, which holds PBFT_OP_MAX bytes. */

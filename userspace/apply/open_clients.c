@@ -20,7 +20,10 @@
  * they were saved replies. Record r holds the request ids of row r of that table.
  */
 #define IDS	(TABLE_META + 1)
-/* Session RESULTS + r stores the results for row r of the open clients' request table. */
+/*
+ * The reserved session RESULTS + r stores the results for row r of the open clients' request table,
+ * as if they were saved replies.
+ */
 #define RESULTS	(TABLE_META + 2)
 
 _Static_assert(ROW * ROW == PBFT_OPEN_KEPT, "the ids must fit into one session");

@@ -203,7 +203,7 @@ struct pbft_client {
 	 * newer session of this client; 0 if there was none.
 	 */
 	u64 newest;
-	u64 newest_at;		/* when the replicas confirmed @newest */
+	u64 newest_at;		/* when f + 1 replicas had answered the HELLO of @newest */
 	u64 hello_wait;		/* bitmap of the replicas that have not answered the HELLO */
 	u64 remind_at;		/* when to look for replicas that have stopped answering */
 	u64 hello_sent;		/* when the last HELLO was sent */
@@ -371,7 +371,10 @@ void pbft_client_to_all(struct pbft_client *c, const void *data, u32 len);
 void pbft_client_hello(struct pbft_client *c, u64 to);
 /* Retransmit the last HELLO unchanged, so that answers to either copy count. */
 void pbft_client_resend_hello(struct pbft_client *c, u64 to);
-/* Ask the replicas in @to whether their release is too old to let processes share a key. */
+/*
+ * Ask the replicas in @to whether they run a release that lacks sub-clients, which let several
+ * processes share a key (subclient.c).
+ */
 void pbft_client_probe(struct pbft_client *c, u64 to);
 /*
  * Return true if the replica has never answered, or has left a HELLO unanswered for at least half

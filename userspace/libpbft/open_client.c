@@ -15,7 +15,7 @@
 
 #define PAUSE_MIN	NSEC_PER_MSEC		/* least delay from an answer to the next query */
 #define PAUSE_MAX	(250 * NSEC_PER_MSEC)
-#define REDIAL		(10 * NSEC_PER_MSEC)	/* extra delay after a failure */
+#define REDIAL		(10 * NSEC_PER_MSEC)	/* extra delay before reconnecting */
 #define ANSWER_TIME	(5 * NSEC_PER_SEC)
 /* Proof-of-work attempts between two socket polls. */
 #define TRIES		16384

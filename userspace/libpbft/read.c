@@ -28,8 +28,8 @@
  */
 #define QUORUM_WAIT	(10 * NSEC_PER_MSEC)
 /*
- * The quorum that we send reads to counts as slow if a read takes longer than twice the usual
- * round-trip time plus QUORUM_SLACK.
+ * Reads go first to one quorum of replicas. That quorum counts as slow if a read takes longer than
+ * twice the usual round-trip time plus QUORUM_SLACK.
  */
 #define QUORUM_SLACK	NSEC_PER_MSEC
 

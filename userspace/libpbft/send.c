@@ -156,7 +156,10 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 	/* With the setting Turn, the replicas propose in rotation, so any of them may be next. */
 	if (c->cluster->cfg.turn)
 		return all_replicas(c);
-	/* If the primary does not answer us, the backups must forward the request or replace it. */
+	/*
+	 * If the primary does not answer us, send to the backups too, so that they can forward the
+	 * request or replace the primary.
+	 */
 	if (pbft_client_is_silent(c, primary, now))
 		return all_replicas(c);
 	/*

@@ -216,7 +216,10 @@ static bool have_shared(struct pbft_replica *r, struct rep_peer *p)
 		return p->have_shared;
 	err = pbft_shared_secret(p->shared, r->private_key, p->public_key);
 	if (err) {
-		/* After a failed allocation, the next message of this peer tries again. */
+		/*
+		 * Give up on this peer only if its public key is invalid. After another error, such
+		 * as a failed allocation, we try again for its next message.
+		 */
 		p->bad_key = err == -EKEYREJECTED;
 		return false;
 	}

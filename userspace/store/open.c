@@ -14,8 +14,8 @@
 #include "sums.h"
 
 #define FORMAT_MAGIC	"PBFTKVDB"
-#define FORMAT_KV	1	/* key-value store; the only format of the first releases */
-#define FORMAT_SERVICE	2	/* another service, whose name the database records */
+#define FORMAT_KV	1	/* database of the key-value store, as in the first releases */
+#define FORMAT_SERVICE	2	/* database of another service, whose name it records */
 /*
  * Database format for state format 2, whose state digest uses homomorphic hashes (format.h). It
  * records the service's name, unless that is kv.
@@ -26,7 +26,7 @@
  * digest in state format 1 (format.h). It records the service's name, unless that is kv.
  */
 #define FORMAT_VERSIONED 4
-/* Bytes of address space that open_env() maps in addition to eight times --map-size. */
+/* open_env() maps eight times --map-size of address space, plus SPACE_MORE bytes. */
 #define SPACE_MORE	((size_t)64 << 30)
 #define SPACE_MAX	((size_t)1 << 46)
 

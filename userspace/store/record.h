@@ -211,7 +211,10 @@ int pbft_store_check_name(struct pbft_store *st, bool named);
 /* Check that a fetched state belongs to the service that this daemon runs. */
 int pbft_store_check_state(struct pbft_store *st);
 
-/* apply/skip.c: is operation @number of batch @seq to be skipped? Return 1, 0 or -errno. */
+/*
+ * apply/skip.c: must operation @number of batch @seq be refused, because it would crash the
+ * service? Return 1, 0 or -errno.
+ */
 int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number);
 
 /*
@@ -255,7 +258,10 @@ void pbft_recent_uncached(struct pbft_store *st);
 void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen);
 void pbft_recent_all_changed(struct pbft_store *st);
 void pbft_recent_batch(struct pbft_store *st);
-/* During a read, return the last batch that changed @key, or that changed any key. */
+/*
+ * During a read, pbft_recent_key() returns the last batch that changed @key, and pbft_recent_any()
+ * the last batch that changed any key.
+ */
 u64 pbft_recent_key(const struct pbft_store *st, const void *key, u32 klen);
 u64 pbft_recent_any(const struct pbft_store *st);
 

@@ -20,7 +20,11 @@
 
 struct pbft_packed {
 	char magic[8];		/* PBFT_PACKED_MAGIC */
-	u8 first;		/* the first operation's index in the client's window; READ: 0 */
+	/*
+	 * The index of the first operation in the client's window of outstanding operations. It is
+	 * 0 in a READ.
+	 */
+	u8 first;
 	u8 count;
 	u8 ops[];		/* struct pbft_packed_op, without padding */
 } __packed;

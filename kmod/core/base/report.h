@@ -11,7 +11,7 @@
 
 enum pbft_report_kind {
 	PBFT_REPORT_QUERY = 1,	/* requests a report, and makes the receiver query its peers too */
-	PBFT_REPORT_ASK,	/* requests a report, without further queries by the receiver */
+	PBFT_REPORT_ASK,	/* requests a report; the receiver does not query its peers */
 	PBFT_REPORT_ANSWER,	/* the requested report; its seq echoes that of the request */
 	/*
 	 * A report padded to the full MTU. It precedes each query, to test whether the network
@@ -30,7 +30,8 @@ enum pbft_report_kind {
 #define PBFT_RPF_DURABLE	0x080	/* the replica's journal is synchronous (mode sync) */
 #define PBFT_RPF_KERNEL		0x100
 #define PBFT_RPF_CRASH_ONLY	0x200
-#define PBFT_RPF_WEIGHTED	0x400	/* replica_keys includes pbft_weight_checksum() */
+/* @replica_keys also covers the voting weights: see pbft_weight_checksum(). */
+#define PBFT_RPF_WEIGHTED	0x400
 #define PBFT_RPF_OPEN		0x800	/* the cluster file enables OpenClients */
 
 /* Settings from the cluster file. The first two are the numbers of replicas and of clients. */
@@ -68,7 +69,7 @@ struct pbft_report {
 	__le64 clock;		/* the sender's wall clock, since 1970 */
 	__le64 since;		/* time since the sender last began or ceased to vote */
 	__le64 since_commit;		/* time since the last commit */
-	__le64 waits;		/* for how long the sender's application has not responded */
+	__le64 waits;		/* how long the sender has been waiting for its application */
 	__le64 flush;		/* typical duration of a journal flush */
 	__le64 flushing;	/* how long the current journal flush has been running */
 	__le64 h, committed, executed;

@@ -140,7 +140,8 @@ bool pbft_output_queue_may_skip(struct pbft_output_queue *g, const struct pbft_o
 	if (out->type == PBFT_OUT_SEND)
 		return true;
 	/*
-	 * bypass the queue only if that overtakes no other output for the application or a client
+	 * An output for the application may bypass the queue, but only if no output for the
+	 * application or a client is waiting in it.
 	 */
 	return for_application(out) && !first_external(g);
 }

@@ -66,7 +66,10 @@ int pbft_journal_upgrade(struct pbft_journal *j, u32 version)
 	return pbft_super_write_both(j);
 }
 
-/* Make both superblocks invalid but not blank, because a blank journal would pass for a new one. */
+/*
+ * Make both superblocks invalid, but keep their magic number. An all-zero journal would be taken
+ * for a new one, whose replica has never voted.
+ */
 int pbft_super_invalidate(struct pbft_journal *j)
 {
 	struct super_disk *s = (void *)j->frame;
@@ -176,7 +179,8 @@ int pbft_journal_open(struct pbft_journal *j, const struct pbft_wire_id *id, u32
 	if (bytes < max_t(u64, need, RING_AT + 2 * PBFT_JOURNAL_BLOCK))
 		return -ENOSPC;
 	/*
-	 * this size is for a new or reset journal; an existing one has its size in the superblock
+	 * This size applies only to a new or reset journal. An existing journal keeps the size that
+	 * its superblock records.
 	 */
 	j->size = ring_size(bytes);
 	*why = "no memory for the journal";

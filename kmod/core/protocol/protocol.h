@@ -40,7 +40,10 @@ void pbft_advance_committed(struct pbft_core *c);
 void pbft_deliver(struct pbft_core *c);
 
 /* tentative.c: one batch is executed before it is committed */
-/* Pass the next prepared batch to the application. Call only if c->ahead.allowed is set. */
+/*
+ * Pass the next prepared batch to the application. Call this only if tentative execution is enabled
+ * (c->ahead.allowed).
+ */
 void pbft_tentative_next(struct pbft_core *c);
 /*
  * Is the batch that committed in slot @s the one that we executed tentatively? If not, undo the

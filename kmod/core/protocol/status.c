@@ -363,7 +363,10 @@ static void proofs_end(struct pbft_core *c, u32 from)
 	struct pbft_slot *s;
 	u64 seq = c->last_committed;
 
-	/* during a state transfer, last_committed may be older than the log's first slot */
+	/*
+	 * Start no lower than the log's first slot, because last_committed may be below that during
+	 * a state transfer.
+	 */
 	if (seq + c->cfg.l < c->h)
 		seq = c->h - c->cfg.l;
 	while (++seq <= pbft_high(c)) {

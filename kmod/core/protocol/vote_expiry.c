@@ -58,7 +58,10 @@ static void end_vc(const struct pbft_core *c, u32 origin, struct pbft_vc_rec *re
 	memset(rec, 0, sizeof(*rec));
 }
 
-/* If the latest VIEW-CHANGE of @origin has expired, fall back to its VIEW-CHANGE for our view. */
+/*
+ * If the latest VIEW-CHANGE of replica @origin has expired, fall back to the earlier one that it
+ * sent for our current view, which c->vc_kept[] holds.
+ */
 static void restore_kept(struct pbft_core *c, u32 origin)
 {
 	if (c->vc[origin].body.buf)

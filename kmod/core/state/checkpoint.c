@@ -277,7 +277,10 @@ void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim)
 
 	if (e.seq < c->h)
 		return;
-	/* If our state was damaged, this later checkpoint shows that the repair had finished. */
+	/*
+	 * If an earlier journal record began the repair of a damaged state, this checkpoint, which
+	 * we took afterwards, shows that the repair finished before the restart.
+	 */
 	if (c->repairing) {
 		c->repairing = false;
 		c->fetching = false;
@@ -492,7 +495,10 @@ void pbft_own_checkpoint(struct pbft_core *c, u64 seq,
 	own_add(c, &e);
 	persist_own(c, &e);
 	pbft_send(c, pbft_others(c), PBFT_AUTH_MAC, pbft_checkpoint_message(c, &e));
-	/* drop our earlier CHECKPOINT for @seq, because our state may have been damaged then */
+	/*
+	 * Drop any CHECKPOINT that we recorded for @seq earlier, so that the new one replaces it.
+	 * The earlier one may have been computed from a damaged state.
+	 */
 	mine = claim_of(c, seq, c->self);
 	if (mine)
 		mine->seq = 0;

@@ -40,11 +40,11 @@ struct pbft_known_peer {
 	 * (rollback_check.c).
 	 */
 	u64 max_view;
-	u64 max_records;	/* its highest journal record count in max_view */
+	u64 max_records;	/* the peer's highest number of journal records in @max_view */
 	struct pbft_quota padding;
 	/*
-	 * In the current interval of its quota @padding, the peer may have the log filled with null
-	 * batches up to this sequence number.
+	 * The highest sequence number up to which the peer may ask us to fill the log with null
+	 * batches, during the current interval of the rate limit @padding.
 	 */
 	u64 pad_limit;
 	struct pbft_quota rejoin;

@@ -170,7 +170,7 @@ struct pbft_mvcc_request {
 struct pbft_mvcc_response {
 	uint32_t type;		/* the request's enum pbft_mvcc_type */
 	bool succeeded;		/* TXN: the comparisons held */
-	bool more;		/* RANGE: the limit has excluded keys */
+	bool more;		/* RANGE: more keys match than the limit allows */
 	int64_t revision;	/* the store's revision after this request */
 	/*
 	 * RANGE: the number of keys in the range, before filters and limit. DELETE: the number of
@@ -248,7 +248,8 @@ struct pbft_mvcc_event {
 	/* The key after the change. If kv.version is 0, it was deleted at kv.mod_revision. */
 	struct pbft_mvcc_kv kv;
 	/*
-	 * With PBFT_MVCC_PREV_KV, the replaced version. Its version is 0 if the key did not exist.
+	 * With PBFT_MVCC_PREV_KV, the key before the change. prev.version is 0 if the key did not
+	 * exist.
 	 */
 	struct pbft_mvcc_kv prev;
 };

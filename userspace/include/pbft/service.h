@@ -37,7 +37,7 @@ struct pbft_op {
 	const struct pbft_service_calls *calls;
 };
 
-/* The symbol pbft_service, which your program defines. */
+/* The type of the variable named pbft_service, which your program defines. */
 struct pbft_service {
 	/* Set to sizeof(struct pbft_service), because the struct may grow. */
 	size_t size;

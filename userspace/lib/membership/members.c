@@ -164,7 +164,10 @@ static int begin_replacing(struct pbft_members *m, u64 time)
 	if (!c->replace_after || !c->n_standbys || time - m->is.replaced_at < c->replace_after)
 		return 0;
 	missed = pbft_members_missed(m, time);
-	/* Skip a voter whose weight is so large that the state could be lost if it left. */
+	/*
+	 * Do not replace a voter whose weight is so large that, without it, no correct replica
+	 * might be left with the epoch's final state.
+	 */
 	while (missed && !pbft_epoch_tolerates(&c->cfg, missed & -missed))
 		missed &= missed - 1;
 	if (!missed || c->cfg.epoch == U32_MAX)

@@ -53,7 +53,8 @@ struct pbft_udp_tx {
 	int wait_ms;		/* how long to wait if the socket is full */
 	bool gso;		/* the kernel supports segmentation */
 	/*
-	 * After the kernel has refused a GSO packet: how many more datagrams to send without GSO.
+	 * The number of datagrams still to be sent without GSO, because the kernel has refused a
+	 * GSO packet.
 	 */
 	u32 hold;
 	u32 room;		/* most datagrams that can be queued for sending together */

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Restores and rotates our key generation, and learns it from peers. */
+/*
+ * Manages the generation number of our replica's keys: restores it after a restart, advances it to
+ * rotate the keys, and learns it from peers if ours is outdated.
+ */
 #include <errno.h>
 #include "key_rotation.h"
 #include "lib/log/log.h"

@@ -36,7 +36,11 @@ struct pbft_announce {
 	u64 resizing;		/* voters whose --map-size differs from their announced size */
 	u64 ask_at;		/* earliest time to query the peers again */
 	u64 next;		/* when to repeat our announcement */
-	bool learning;		/* we announce no size, because we must learn it from the peers */
+	/*
+	 * We announce no size yet, because our database is new in an existing cluster and must
+	 * adopt the size that the peers announce.
+	 */
+	bool learning;
 	bool began_empty;	/* the store had executed no batch when this daemon started */
 	/*
 	 * Set when a peer first announces itself, or enters @resizing or @has_keys, so that

@@ -97,7 +97,10 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	return v->silent_since && now - v->silent_since >= SILENT;
 }
 
-/* Tell the operator which voters keep our changed --map-size from taking effect. */
+/*
+ * If our --map-size has changed, log the voters that cannot take part in the vote on the store's
+ * size limit, because the change has no effect until they can.
+ */
 static void log_pending_size(struct pbft_limit_voter *v, const struct pbft_limit *l, u64 now)
 {
 	const struct pbft_announce *r = v->announce;

@@ -2,7 +2,10 @@
 #include "backend.h"
 #include "lib/log/log.h"
 
-/* Slightly less than an idle daemon's wakeup interval, so that each wakeup finds a check due. */
+/*
+ * The interval between checks for a stall. It is slightly shorter than the interval at which an
+ * idle daemon wakes up, so that a check is due at every wakeup.
+ */
 #define CHECK_INTERVAL	(PBFT_USAGE_INTERVAL * 9 / 10)
 #define FIRST_QUERIES	3
 /* A replica is logged as caught up once it has not fallen behind again for this long. */

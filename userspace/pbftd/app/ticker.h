@@ -18,7 +18,11 @@ struct pbft_ticker {
 	u64 timeout;		/* the cluster's Timeout setting */
 	u64 estimate, at;	/* our estimate of the lease clock, and when it was updated */
 	u64 seen;		/* the lease clock according to the last reply */
-	u64 hold_until;		/* the estimate does not advance before this time */
+	/*
+	 * After an outage, or at startup with leases, the estimate does not advance before this
+	 * time, so that clients can renew their leases first.
+	 */
+	u64 hold_until;
 	u64 sent_at;		/* when the unanswered estimate was submitted, or 0 */
 	u64 due;
 };

@@ -3,11 +3,18 @@
 #include "manager.h"
 
 #define TICK		(100 * NSEC_PER_MSEC)
-#define ASK_ENDING	(50 * NSEC_PER_MSEC)	/* between requests for the epoch certificate */
+/*
+ * Intervals between our requests for the certificate that ends the epoch. cert_poll_interval()
+ * chooses among them.
+ */
+#define ASK_ENDING	(50 * NSEC_PER_MSEC)
 #define ASK_WAITING	(200 * NSEC_PER_MSEC)
 #define ASK_AGAIN	NSEC_PER_SEC
 #define ASK_MOVING	(600 * NSEC_PER_SEC)
-/* Publish the state's size again for new voters whenever it changes by about this many bytes. */
+/*
+ * We publish the state's size for machines that are to become voters, and publish it again whenever
+ * it has changed by about this many bytes.
+ */
 #define SIZE_STEP	(1u << 20)
 
 void pbft_manager_begin(struct pbft_manager *s, struct pbft_store *st, struct pbft_backend *b)

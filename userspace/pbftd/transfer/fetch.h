@@ -23,7 +23,11 @@ enum pbft_xfer_type {
 	PBFT_XFER_NONE,		/* the sender does not have the requested state */
 	/* the sender's limit on the store's size (app/limit_announce.c) */
 	PBFT_XFER_LIMIT,
-	PBFT_XFER_KEYS,		/* @index is the receiver's key generation (app/key_rotation.c) */
+	/*
+	 * Tells the receiver that its keys are outdated. @index is the later key generation that
+	 * the sender has seen it use (app/key_rotation.c).
+	 */
+	PBFT_XFER_KEYS,
 	PBFT_XFER_TRACE,	/* operation checksums from batch @seq on (app/divergence.c) */
 	PBFT_XFER_WAIT,		/* asks to delay checkpoints by @seq ns (app/checkpoint_delay.c) */
 	PBFT_XFER_ORIGIN = 16,	/* the snapshot we were restored from (app/origin_check.c) */

@@ -590,8 +590,8 @@ static int receive_node(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 		return receive_page(x, j, now);
 	ret = receive_index(x, j, now);
 	/*
-	 * The page's summary may show that we have all of its contents locally, as when entries
-	 * were only deleted from it.
+	 * The page's summary may show that we already have all of its contents, for example if the
+	 * page differs from ours only by deleted entries. The page is then complete.
 	 */
 	if (!ret && j->used && j->got == j->chunks)
 		ret = receive_page(x, j, now);
@@ -669,8 +669,8 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	}
 	x->moved_at = now;
 	/*
-	 * Free @j if its node is complete. If only a page's summary has arrived, @j now fetches the
-	 * page itself.
+	 * Free @j if its tree node is complete. If what arrived was only a page's summary (see
+	 * receive_index()), @j stays in use to fetch the page itself.
 	 */
 	if (j->used && j->got == j->chunks)
 		pbft_xfer_job_free(x, j);

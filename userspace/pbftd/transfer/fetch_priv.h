@@ -65,7 +65,7 @@ struct xfer_cached {
 	bool given;
 	u64 used, len;
 	u32 page;
-	u8 level;		/* whether @buf is the page, its index or its sketch */
+	u8 level;		/* what @buf holds: the page, its index or its sketch (sketch.h) */
 	u8 *buf;
 };
 

@@ -18,7 +18,10 @@ struct pbft_sketch_slot {
 	u8 checksum[12];
 } __packed;
 
-/* Return the size of a page's sketch. It follows from the page's size, which is certified. */
+/*
+ * Return the size of a page's sketch. It depends only on @page_size, which the Merkle tree
+ * certifies.
+ */
 u64 pbft_sketch_size(u64 page_size);
 /* Return the sketch of an encoded page, which the caller frees, or NULL if memory runs out. */
 u8 *pbft_sketch_make(const struct pbft_digest *salt, const u8 *page, u64 len);

@@ -8,7 +8,10 @@
  */
 #include "mvcc.h"
 
-/* Grace period for readers, in ms of the replicated clock against which leases expire. */
+/*
+ * How long reads and watches that are in progress may continue below a compacted revision, in ms of
+ * the replicated clock against which leases expire.
+ */
 #define RELEASE_DELAY	10000
 /* A write purges compacted history at every PURGE_EVERY-th revision. */
 #define PURGE_EVERY	16

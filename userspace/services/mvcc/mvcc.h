@@ -42,7 +42,10 @@ enum mvcc_record {
  */
 struct mvcc_meta {
 	u64 compacted;		/* new reads and watches below this revision are refused */
-	/* Reads and watches that are already in progress are refused below this revision. */
+	/*
+	 * Below this revision, even reads and watches that are already in progress are refused. It
+	 * follows @compacted after a grace period (compact.c).
+	 */
 	u64 released;
 	/*
 	 * When the lease clock reaches @release_at, @released is raised to @releasing (0: no raise
@@ -78,7 +81,7 @@ struct mvcc {
 	u32 deleted;		/* keys deleted by the current request */
 };
 
-/* Units of work, of about 50 ns each. */
+/* The costs that count against a request's work limit. One unit of work is about 50 ns. */
 #define MVCC_STEP	1	/* cost of stepping to the next record */
 #define MVCC_SEEK	8	/* cost of looking up a record */
 #define MVCC_WRITE	32	/* cost of writing an event */

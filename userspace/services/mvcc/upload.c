@@ -106,8 +106,8 @@ int mvcc_op_commit(struct mvcc *m, struct mvcc_reader *r)
 	if (ret || len != u.stored.len)
 		return ret ?: MVCC_NO_UPLOAD;
 	/*
-	 * If the batch has used up its work budget, refuse before erasing the uploaded pieces, so
-	 * that the client need only repeat the commit.
+	 * If the batch has used up its work budget, refuse before erasing the uploaded pieces. The
+	 * client then only has to commit the upload again, and need not resend the pieces.
 	 */
 	if (mvcc_batch_is_full(m))
 		return MVCC_BUSY;

@@ -94,7 +94,10 @@ static u32 expire_key(const struct redis_key *k, u8 out[REDIS_ID_KEY + REDIS_NAM
 	return REDIS_ID_KEY + k->len;
 }
 
-/* Write or delete the metadata record of a key that already exists. */
+/*
+ * Update the metadata record of an existing key. A string without an expiry time needs none, so
+ * delete the record in that case.
+ */
 static int save_record(struct redis *r, struct redis_key *k)
 {
 	const struct record rec = {

@@ -242,7 +242,10 @@ struct redis_scan {
 	u32 found, found_before;
 	/* Offsets in the reply of the first match and of the current entry. */
 	size_t at, len;
-	/* The scan stopped early, at COUNT or at a limit of the operation. */
+	/*
+	 * The scan stopped early, because it has visited COUNT entries or has reached a limit on
+	 * one operation.
+	 */
 	bool full;
 	u8 pos[REDIS_NAME_MAX];	/* cursor that continues after the last visited entry */
 	u32 cursor_len;

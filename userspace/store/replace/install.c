@@ -222,7 +222,8 @@ int pbft_store_install(struct pbft_store *st, const struct pbft_tree *target,
 	free(before);
 	malloc_trim(0);
 	/*
-	 * The old state is partly overwritten, so fail: the replica restarts with an empty state.
+	 * If the installation failed after it had overwritten part of the old state (partial.c), it
+	 * cannot be retried. Return a fatal error; the replica then restarts with an empty state.
 	 */
 	if (err && in.partial)
 		return err == -EAGAIN ? pbft_store_damaged(st, "a staged page is missing") : err;

@@ -17,7 +17,7 @@
 struct verify {
 	struct tool *tool;
 	struct records records, acked;
-	struct key_table table;	/* its fd is -1 if no counters are needed */
+	struct key_table table;	/* per-key counters; table.fd is -1 if none are needed */
 	u64 candidates;
 	u64 unknown;		/* number of keys in the --acked file that are not in the input */
 	u64 keys, missing, wrong;

@@ -12,7 +12,7 @@ void print_flags(FILE *f, const struct flag_name *names, u32 flags)
 			fprintf(f, " %s", names->name);
 }
 
-/* Return 100 only when the transfer is complete. */
+/* The result is 100 percent only when the state transfer is complete. */
 unsigned int fetch_percent(const struct pbft_nl_status *st)
 {
 	if (st->fetch_done >= st->fetch_total)

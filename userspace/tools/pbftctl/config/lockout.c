@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Proofs in a membership change that new administrators hold their keys. See lockout.h. */
+/*
+ * Adds and checks the signatures in a membership change by which new administrators prove that they
+ * hold their keys. See lockout.h.
+ */
 #include <pbft/key.h>
 
 #include "lockout.h"
