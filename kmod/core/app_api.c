@@ -75,7 +75,10 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 
 void pbft_allow_tentative(struct pbft_core *c)
 {
-	/* In the crash-fault model, executing before the commit would not save a message delay. */
+	/*
+	 * Tentative execution, before a batch commits, is not used in the crash-fault model, where
+	 * it would not save a message delay.
+	 */
 	c->ahead.allowed = c->bound && !c->cfg.crash_only;
 	pbft_trigger(c, PBFT_TRIGGER_PREPARED);
 	pbft_finish_entry(c);

@@ -149,7 +149,10 @@ static void tick_primary(struct pbft_core *c)
 	}
 }
 
-/* STATUS is sent every t_status while we lack something, and eight times less often otherwise. */
+/*
+ * Send STATUS every t_status while we are waiting for something, such as a NEW-VIEW, a batch or a
+ * state, and every 8 * t_status otherwise.
+ */
 static u64 status_interval(const struct pbft_core *c)
 {
 	bool quiet = !c->pending && !c->estimation.active && !c->want_count &&

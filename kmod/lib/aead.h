@@ -12,7 +12,7 @@ struct crypto_aead;
 struct pbft_traffic {
 	u32 period;
 	struct crypto_aead *tfm;	/* usable in any context */
-	struct crypto_aead *simd;	/* faster, but needs may_use_simd(); or NULL */
+	struct crypto_aead *simd;	/* faster, but usable only if may_use_simd(); may be NULL */
 	/* Nonces are derived from these two fields. They are set only in keys for sending. */
 	siphash_key_t nonce_key;
 	atomic_t counter;

@@ -416,7 +416,10 @@ int pbft_genl_state_installed(struct sk_buff *skb, struct genl_info *info)
 
 /* ---- reports of progress and storage usage -------------------------------- */
 
-/* Progress is only displayed, so an invalid report is rejected without stopping the instance. */
+/*
+ * The progress of a state transfer is only displayed, so an invalid report is rejected but does not
+ * stop the instance.
+ */
 int pbft_genl_fetch_progress(struct sk_buff *skb, struct genl_info *info)
 {
 	struct nlattr *done = info->attrs[PBFT_A_FETCH_DONE];

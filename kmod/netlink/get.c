@@ -177,7 +177,8 @@ struct dump_at {
 	unsigned long next;	/* id of the next node to dump from that instance */
 	bool only;		/* the request named an instance, so dump no other */
 	bool nodes;		/* the instance's status has been sent, and its nodes come next */
-	bool begun;		/* false in the first call, which holds generic netlink's lock */
+	/* False until the dump's first call, which must not block: see dump_lock(). */
+	bool begun;
 };
 
 #define DUMP_AT(cb) ((struct dump_at *)(cb)->ctx)

@@ -238,7 +238,10 @@ static void wipe(struct nlattr *attr)
 	memzero_explicit(nla_data(attr), nla_len(attr));
 }
 
-/* Wipe the keys, because netlink frees the message uncleared, and may echo it in an error. */
+/*
+ * Wipe the keys in the netlink message, because netlink frees the message without clearing it, and
+ * may echo it in an error reply.
+ */
 static void wipe_keys(struct genl_info *info)
 {
 	struct nlattr *attr, *in;

@@ -61,8 +61,8 @@ static void period_work(struct work_struct *work)
 }
 
 /*
- * Derive the receive key for a period near our clock. Return 1 on success, 0 if the datagram's key
- * generation is unknown, or -errno.
+ * Derive the key that decrypts the datagram with header @h, whose key period (shared/crypt.h) is
+ * close to ours. Return 1 on success, 0 if the datagram's key generation is unknown, or -errno.
  */
 static int learn_near(struct pbft_instance *inst, struct pbft_peer *peer,
 		      const struct pbft_crypt_head *h)

@@ -5,7 +5,10 @@
 
 #include "receive.h"
 
-/* Create and free the monitor, and update its key checksums. All three under pbft_net.mutex. */
+/*
+ * Create the health monitor, free it, and update the checksums of the nodes' keys that it reports.
+ * Call all three functions under pbft_net.mutex.
+ */
 int pbft_health_init(struct pbft_instance *inst);
 void pbft_health_exit(struct pbft_instance *inst);
 void pbft_health_nodes_changed(struct pbft_instance *inst);

@@ -53,7 +53,7 @@ static u64 joinable_set(const struct pbft_tx *tx, struct pbft_peer * const *peer
 	return set;
 }
 
-/* Not inlined, so that a single message does not pay for this large stack frame. */
+/* Not inlined, so that the caller avoids this large stack frame when it sends only one message. */
 static noinline void transmit_joined(struct pbft_instance *inst, struct socket *sock,
 				     const struct pbft_nodes *nodes, const struct pbft_tx *tx,
 				     u32 count)

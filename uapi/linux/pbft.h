@@ -67,7 +67,8 @@ enum pbft_cmd {
 	 */
 	PBFT_CMD_FETCH_PROGRESS,
 	/*
-	 * administration: start a proactive recovery (the daemon rotates keys, verifies its state)
+	 * administration: start a proactive recovery, in which the daemon rotates the keys and
+	 * verifies its state
 	 */
 	PBFT_CMD_RECOVER,
 	/* kernel to daemon: start the proactive recovery that PBFT_CMD_RECOVER has requested */
@@ -127,8 +128,8 @@ enum pbft_attr {
 	PBFT_A_BATCH_MAX,	/* u32: most requests in a batch */
 	PBFT_A_BATCH_BYTES,	/* u32: most bytes of requests in a batch */
 	PBFT_A_INLINE_MAX,	/* u32: largest operation inline in a PRE-PREPARE, in bytes */
-	PBFT_A_TIMEOUT,		/* u64 ns: first request and view-change timeout */
-	PBFT_A_TIMEOUT_MAX,	/* u64 ns: limit of the timeout's back-off */
+	PBFT_A_TIMEOUT,		/* u64 ns: request and view-change timeout before back-off */
+	PBFT_A_TIMEOUT_MAX,	/* u64 ns: the most that back-off raises PBFT_A_TIMEOUT to */
 	PBFT_A_STATUS_INTERVAL,	/* u64 ns: interval between STATUS messages */
 	PBFT_A_HEARTBEAT,	/* u64 ns: interval of an idle primary's null batches */
 	PBFT_A_CLOCK_SKEW,	/* u64 ns: tolerance for a batch's timestamp; 0: no limit */
@@ -169,7 +170,8 @@ enum pbft_attr {
 	PBFT_A_PEERS,		/* u64: bitmap of the replicas to fetch a state from */
 	PBFT_A_PEER_ID,		/* u32: id of another replica */
 	PBFT_A_DATA,		/* the contents of a datagram between daemons */
-	PBFT_A_PEER_MTU,	/* u32: most bytes of a datagram in PBFT_A_DATA; in BIND's reply */
+	/* u32, BIND's reply and PEER_SEND: most bytes of PBFT_A_DATA in one datagram. */
+	PBFT_A_PEER_MTU,
 
 	/* journal */
 	PBFT_A_JOURNAL_FD,	/* u32, UP: the caller's file descriptor, O_RDWR */
@@ -203,7 +205,10 @@ enum pbft_attr {
 	PBFT_A_USAGE,		/* struct pbft_nl_usage: the daemon's storage usage */
 
 	/* for LOGGED replies, which tell a client that its request is committed and will execute */
-	/* u32, BIND's reply: the most bytes in a batch; also shows that PBFT_A_ROOM is supported */
+	/*
+	 * u32, BIND's reply: the most bytes in a batch. Its presence tells the daemon that the
+	 * module supports PBFT_A_ROOM.
+	 */
 	PBFT_A_BATCH_LIMIT,
 	/* u64, EXECUTED: the daemon has storage space for all batches up to this one */
 	PBFT_A_ROOM,
@@ -225,8 +230,8 @@ enum pbft_attr {
 
 	/* the kernel's cache of the results of READs */
 	/*
-	 * u32, BIND's reply: cache size in bytes; also shows that the next two attributes are
-	 * supported
+	 * u32, BIND's reply: cache size in bytes. Its presence tells the daemon that the module
+	 * supports the next two attributes.
 	 */
 	PBFT_A_CACHE,
 	/*
@@ -461,7 +466,7 @@ struct pbft_nl_ring {
 struct pbft_ring_memory {
 	__u32 tail;		/* written by the kernel: the end of the messages */
 	__u32 reserved1[31];
-	__u32 head;		/* written by the daemon: all before it is consumed */
+	__u32 head;		/* written by the daemon: the end of what it has consumed */
 	__u32 reserved2[31];
 	__u8 messages[];
 };

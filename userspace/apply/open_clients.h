@@ -12,7 +12,8 @@ struct pbft_store_open_table {
 	u64 seq, time;		/* the last batch with a relayed request, and its timestamp */
 	u64 before;		/* the table's next free position when batch @seq began */
 	struct pbft_store *st;
-	const u8 *ids;		/* the request ids in row @row; NULL: no row was read yet */
+	/* The request ids in row @row of the table; NULL: no row was read yet. */
+	const u8 *ids;
 	u32 row;
 	int err;		/* the error of table.id_at(), if any */
 };

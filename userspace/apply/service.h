@@ -26,8 +26,9 @@ struct pbft_op {
 	bool read;		/* a read-only request, which must not change anything */
 	bool order;		/* the service sets this to have a read resubmitted for ordering */
 	/*
-	 * The service sets this if a read's result can never change. It also keeps the result out
-	 * of the read cache.
+	 * The service sets this if a read's result can never change. Such a result is not put into
+	 * the read cache, because mvcc also sets the flag on its long polls, which the cache would
+	 * answer at once.
 	 */
 	bool immutable;
 	u8 status;		/* PBFT_ST_OK or PBFT_ST_APP_ERROR */
@@ -39,7 +40,7 @@ struct pbft_op {
 	u64 sum;		/* checksum of the operation's writes: see op_digest.c */
 };
 
-/* Refuse @op. The text @why enters the replicated state, so it must be equal in all releases. */
+/* Refuse @op. The text @why becomes part of the replicated state, so no release may reword it. */
 static inline void pbft_op_refuse(struct pbft_op *op, const char *why)
 {
 	op->status = PBFT_ST_APP_ERROR;

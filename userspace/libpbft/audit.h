@@ -15,7 +15,8 @@ struct pbft_audit_result {
 	u32 compared[PBFT_N_MAX];
 	/* Per replica: how many of those replies contradict the agreed result. */
 	u32 wrong[PBFT_N_MAX];
-	u64 proven;			/* bitmap of the replicas that certainly answered wrongly */
+	/* Bitmap of the replicas whose wrong replies prove that they are faulty. */
+	u64 proven;
 };
 
 /* Start an audit. If @ordered is set, reads are ordered like writes. Return 0 or -ENOMEM. */

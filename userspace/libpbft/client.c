@@ -173,7 +173,7 @@ void pbft_client_end(struct pbft_client *c, int err)
 {
 	u64 t;
 
-	c->stale = true;	/* keeps the callbacks below from submitting more */
+	c->stale = true;	/* keeps the callbacks that run below from submitting operations */
 	pbft_client_read_end(c, err);
 	for (t = c->oldest; t < c->next_t; t++) {
 		struct slot *s = slot_of(c, t);

@@ -7,7 +7,10 @@
 
 #include "pack.h"
 
-/* A client starts to pack after this many operations were submitted while another was queued. */
+/*
+ * A client starts to pack several operations into one request once this many operations have been
+ * submitted while an earlier one was still queued.
+ */
 #define BACKLOG_MIN	128
 /* Limit on the expected size of a packed result, estimated from the sizes of recent results. */
 #define RESULT_BYTES	(16 * 1024)

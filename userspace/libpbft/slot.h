@@ -76,7 +76,7 @@ struct slot {
 	 * MACs are computed again (see @unchanged_resends).
 	 */
 	bool to_all;
-	u8 early_resends;	/* how often @resend_early_at was armed; at most EARLY_MAX */
+	u8 early_resends;	/* times that @resend_early_at was set; at most EARLY_MAX */
 	/*
 	 * How often this fragmented request was retransmitted unchanged, that is, still asking only
 	 * one replica for the full result. Replicas can combine the fragments of several

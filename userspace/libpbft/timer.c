@@ -14,9 +14,13 @@
 #define WINDOW_MIN	(16 * 1024)
 #define WINDOW_MAX	(1024 * 1024)
 #define BACKOFF_MAX	16
-/* How often a fragmented request is retransmitted unchanged, so that its copies can be combined. */
+/*
+ * How many times a fragmented request is retransmitted unchanged, so that a replica can reassemble
+ * it from the fragments of different copies. See retransmit().
+ */
 #define UNCHANGED_MAX	2
-#define EARLY_MAX	8	/* most early retransmissions of one request */
+/* Most times that a partial answer may bring forward the retransmission of a request. */
+#define EARLY_MAX	8
 #define HELLO_INTERVAL	(10 * NSEC_PER_SEC)
 
 void pbft_client_timer_init(struct pbft_client *c, u64 now)

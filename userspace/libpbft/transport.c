@@ -33,7 +33,9 @@
 #define SHARED_RX	64
 #define SHARED_TX	256
 
-/* Most fragmented replies per replica for which we remember the receiving client. */
+/*
+ * For each replica, we remember for at most this many fragmented replies which client they are for.
+ */
 #define OWNERS		256
 
 /* ---- opening and closing --------------------------------------------- */
@@ -66,7 +68,7 @@ void pbft_transport_resolve(struct pbft_transport *t, u64 silent)
 	}
 }
 
-/* Enlarge a socket buffer. Errors are ignored, because a small buffer only causes more loss. */
+/* Enlarge a socket buffer. Ignore errors, because a small buffer only causes more packet loss. */
 static void set_buffer(const struct pbft_transport *t, int force, int option)
 {
 	int size = t->shared ? SHARED_BYTES : ALONE_BYTES;
@@ -601,8 +603,8 @@ int pbft_transport_run(struct pbft_transport *t, u64 wait, int *called)
 		run_iteration(t, now);
 		count = *called;
 		/*
-		 * Return also if closed clients were freed, because @called may point into one of
-		 * them.
+		 * Also return if pbft_transport_sweep() has freed closed clients, because @called
+		 * may point into one of them.
 		 */
 		if (pbft_transport_sweep(t) || count || now >= end)
 			return count;

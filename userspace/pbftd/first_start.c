@@ -12,7 +12,7 @@
 #define POLL_MS		10
 #define ASK_INTERVAL	(250 * NSEC_PER_MSEC)
 #define LOG_INTERVAL	(2 * NSEC_PER_SEC)
-/* Fills the entry in first_start.list of a voter whose nonce is unknown. */
+/* A voter's entry in first_start.list is filled with this character until its nonce is known. */
 #define UNKNOWN		'-'
 
 struct first_start {

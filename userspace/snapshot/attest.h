@@ -28,7 +28,8 @@ struct pbft_attest_op {
 } __packed;
 
 /*
- * Compute the id of a snapshot from its state digest and log position. All replicas get the same.
+ * Compute the id of a snapshot from its state digest and log position. The id is the same on all
+ * replicas.
  */
 struct pbft_digest pbft_state_id(u64 cluster, const struct pbft_log_head *head,
 				 const struct pbft_digest *root);

@@ -134,8 +134,8 @@ static int sync_names(struct restore *r)
 /* ---- writing the restored state ---------------------------------------------------- */
 
 /*
- * Require another cluster id or a later epoch, because otherwise the old cluster's messages and
- * replicas would be accepted by the new one.
+ * The new cluster must differ from the snapshot's in its id, or have a later epoch. Otherwise it
+ * would accept the old cluster's messages and replicas.
  */
 static int check_cluster(struct restore *r, const struct pbft_snap_info *info)
 {

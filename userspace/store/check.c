@@ -105,7 +105,7 @@ static int check_pages(struct pbft_store *st)
 	return 0;
 }
 
-/* Check the pages of a snapshot that differ from the current state. */
+/* Verify those pages of snapshot @s that differ from the current state's. */
 static int check_snapshot(struct pbft_store *st, const struct pbft_snapshot *s)
 {
 	struct pbft_tree_node node;

@@ -179,7 +179,7 @@ static int drop_stray(struct pbft_store *st, enum pbft_scrub_table table,
 	int ret = is_indexed(st, st->txn, table, key, klen);
 
 	if (ret)
-		return ret;	/* a later write has added the key to the page index */
+		return ret;	/* an error, or a later write has added the key to the page index */
 	ret = pbft_scrub_del(st, dbi, key, klen) ?:
 	      pbft_store_get(st, st->txn, dbi, key, klen, &v);
 	if (ret == -ENOENT)
@@ -281,7 +281,8 @@ int pbft_scrub_strays(struct pbft_store *st, const struct pbft_snapshot *s,
 /* ---- the kernel's page cache ------------------------------------------------------- */
 
 /*
- * Drop our memory pages of the file @ino. Search /proc, because LMDB hides its mapping's address.
+ * Drop the pages of file @ino from this process's memory mappings. Find the mappings in /proc,
+ * because LMDB does not reveal their address.
  */
 static void unmap_pages(ino_t ino)
 {

@@ -18,7 +18,7 @@ struct pbft_op;
  */
 #define PBFT_TICK_LEAD		600
 
-/* One voter's estimate of the lease clock. */
+/* One voter's estimate of the lease clock, the replicated time against which leases expire. */
 struct pbft_tick {
 	const struct pbft_voters *voters;
 	u32 epoch, voter;

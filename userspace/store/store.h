@@ -180,7 +180,7 @@ u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit);
  * recorded. The record is local and not part of the state. Return 0, or -errno with st->err.
  */
 int pbft_store_announced_size(struct pbft_store *st, u64 *bytes);
-/* Record the announced size limit. It is durable on return. */
+/* Record the size limit that the daemon announces to its peers. It is durable on return. */
 int pbft_store_set_announced_size(struct pbft_store *st, u64 bytes);
 
 /* ---- checkpoints (checkpoint.c) ------------------------------------------ */

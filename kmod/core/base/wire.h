@@ -162,7 +162,7 @@ struct pbft_entry {
 	__le32 client;
 	__le64 session;
 	__le64 t;
-	/* Digest of the request; recomputed if the request is inline. */
+	/* Digest of the request. The receiver recomputes it if the request is inline. */
 	struct pbft_digest digest;
 	u8 request[];
 } __packed __aligned(8);
@@ -418,7 +418,7 @@ struct pbft_fragment {
 	__le64 id;
 	__le32 total;		/* bytes of the whole message, authentication included */
 	__le32 offset;		/* a multiple of the fragment size */
-	__le32 size;		/* fragment size of this message; the last may be shorter */
+	__le32 size;		/* bytes in each fragment; the last one may be shorter */
 	__le32 reserved;
 	u8 data[];
 } __packed __aligned(8);
@@ -444,8 +444,8 @@ struct pbft_hello_ack {
 } __packed __aligned(8);
 
 /*
- * Value of a HELLO-ACK's seq field: the client has started a newer session, so this session gets no
- * more replies.
+ * A HELLO-ACK has this value in its seq field if the client has since started a newer session. The
+ * session that sent the HELLO then gets no more replies.
  */
 #define PBFT_HELLO_REPLACED	0
 

@@ -234,7 +234,8 @@ int pbft_journal_begin(const struct pbft_config *cfg, const struct pbft_epoch_st
 	j.id = id;
 	j.self = cfg->self;
 	if (err == -EALREADY)
-		err = io->sync(io->arg);	/* its creator may have died before syncing it */
+		/* The journal exists already, but its creator may have died before syncing it. */
+		err = io->sync(io->arg);
 	else if (err == -EBADMSG)
 		err = pbft_journal_reset(&j, nonce);
 	else

@@ -41,7 +41,9 @@ struct pbft_output_queue {
 	u64 put;		/* records queued so far */
 };
 
-/* Allocate a queue that holds twice the core's outbox. Return: 0 or -ENOMEM. May sleep. */
+/*
+ * Allocate a queue with twice the capacity of the core's outbox. Return: 0 or -ENOMEM. May sleep.
+ */
 int pbft_output_queue_init(struct pbft_output_queue *g, const struct pbft_core *core);
 /* Free the queue, and drop the outputs that are still in it. */
 void pbft_output_queue_exit(struct pbft_output_queue *g);

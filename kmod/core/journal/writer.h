@@ -38,7 +38,10 @@ struct pbft_durable {
 	const char *damage;	/* why the journal was found damaged and reset; NULL: it was not */
 	struct pbft_config cfg;	/* the settings with which the journal must have been written */
 
-	/* The latest format that all programs which open the journal can read; 0: unknown. */
+	/*
+	 * The latest journal format that every program which opens this journal can read, or 0 if
+	 * that is unknown.
+	 */
 	u32 readable;		/* the host may change this field at any time */
 
 	/* The host's lock, which serializes calls into the core, protects the next fields. */

@@ -17,7 +17,10 @@
  */
 #include "core/internal.h"
 
-#define PROBATION_FIRST	8	/* a first suspicion of bad MACs lasts for this many operations */
+/*
+ * A client that is first suspected of sending bad MACs is trusted again after this many operations.
+ */
+#define PROBATION_FIRST	8
 #define PROBATION_MAX	65536
 #define VIEWS_WAITED_MAX	2
 /*
@@ -103,7 +106,10 @@ static void blamed(struct pbft_core *c, struct pbft_client *cl)
 		suspect_client(c, cl);
 }
 
-/* Count the end of this view against each client whose request timer has expired. */
+/*
+ * The view is ending. Count this view change against each client whose request has waited for
+ * @timeout or longer, because that request may have caused it.
+ */
 void pbft_clients_expired(struct pbft_core *c, u64 timeout)
 {
 	struct pbft_client *cl, *next;

@@ -67,7 +67,7 @@ void pbft_batch_inherit(struct pbft_batch *b, const struct pbft_batch *from)
 	}
 }
 
-/* Parse a batch, and trust the digests that the message states. Return NULL if out of memory. */
+/* Parse a batch without verifying the digests in the message. Return NULL if out of memory. */
 static struct pbft_batch *take_apart(const struct pbft_core *c, const struct pbft_packet *pkt,
 				     const struct pbft_verdict *verdict)
 {
@@ -183,7 +183,10 @@ bool pbft_batch_valid(const struct pbft_batch *b)
 	DECLARE_BITMAP(marks, MARKS) = {};
 	u32 i;
 
-	/* the agreed time rises with each later batch, so leave room for that without overflow */
+	/*
+	 * Each later batch must have a later timestamp, so reject one that leaves too little room
+	 * before an overflow.
+	 */
 	if (b->time > S64_MAX / 2)
 		return false;
 	for (i = 0; i < b->count; i++) {

@@ -25,7 +25,11 @@ struct pbft_estimation {
 };
 
 struct pbft_rollback_state {
-	bool waits;		/* we stay out of the protocol until a quorum answers our query */
+	/*
+	 * We take no part in the protocol until a quorum has answered our query whether our journal
+	 * is outdated.
+	 */
+	bool waits;
 	u64 nonce;		/* nonce of the current query to peers */
 	u64 since;		/* when the query was first sent */
 	u64 asked;		/* when the query was last sent */
@@ -58,7 +62,7 @@ struct pbft_early {
 	 * lost the records of votes that we sent up to it.
 	 */
 	u64 silent;
-	/* Total voting weight of the peers that do not support early votes. */
+	/* Total voting weight of the peers that do not support PREPARE-EARLY messages. */
 	u32 unsupported;
 	u32 lost_count;
 	struct pbft_lost {
@@ -124,7 +128,7 @@ void pbft_rollback_check_tick(struct pbft_core *c);
  * it, so that peers can later tell us if we restart with an outdated journal.
  */
 u64 pbft_rollback_check_records(const struct pbft_core *c);
-/* Note that @from has reported @records journal records in @view. */
+/* Note that peer @from, which is in @view, has reported that its journal has @records records. */
 void pbft_rollback_check_update(struct pbft_core *c, u32 from, u64 view, u64 records);
 /*
  * Peer @to reports @view and @records journal records. If that is less than it reported before, it

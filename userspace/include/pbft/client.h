@@ -233,10 +233,10 @@ uint32_t pbft_client_outstanding(const struct pbft_client *client);
  */
 int pbft_client_call(struct pbft_client *client, const void *op, uint32_t len, uint64_t timeout,
 		     uint8_t *status, void **result, uint32_t *result_len);
-/* Like pbft_client_call(), through pbft_client_read(). */
+/* Like pbft_client_call(), but submit the operation with pbft_client_read(). */
 int pbft_client_call_read(struct pbft_client *client, const void *op, uint32_t len,
 			  uint64_t timeout, uint8_t *status, void **result, uint32_t *result_len);
-/* Like pbft_client_call(), through pbft_client_append(). */
+/* Like pbft_client_call(), but submit the operation with pbft_client_append(). */
 int pbft_client_call_append(struct pbft_client *client, const void *op, uint32_t len,
 			    uint64_t timeout, uint8_t *status, void **result, uint32_t *result_len);
 

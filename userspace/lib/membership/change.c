@@ -76,7 +76,7 @@ int pbft_change_parse(struct pbft_change *ch, const char *text, size_t len, char
 	const char *at;
 	int rc;
 
-	/* No step is shorter than four bytes, which bounds the number of steps. */
+	/* Each step of the change takes at least four bytes of @text, which bounds their number. */
 	*ch = (struct pbft_change){
 		.words = calloc(len + 2, 1), .steps = calloc(len / 4 + 1, sizeof(*ch->steps)),
 	};

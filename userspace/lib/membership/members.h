@@ -28,7 +28,7 @@
 struct pbft_members_state {
 	u64 replaced_at;		/* when a standby last replaced an unreachable voter */
 	u64 misses[PBFT_N_MAX];		/* for each voter, the voters that it cannot reach */
-	u64 missed_at[PBFT_N_MAX];	/* for each voter, when it made that report */
+	u64 missed_at[PBFT_N_MAX];	/* for each voter, when it reported its @misses */
 	struct {			/* the pending membership change; all 0 if there is none */
 		u64 since;
 		/*
@@ -101,7 +101,8 @@ struct pbft_members_ready {
 	__le64 since;		/* start time of the pending membership change, used as its id */
 	__le32 serial;
 	u8 public_key[32], sign_key[32];
-	u8 proof[PBFT_SIGNATURE_LEN];	/* signs the preceding fields with @sign_key */
+	/* Signature of the preceding fields, made with the private half of @sign_key. */
+	u8 proof[PBFT_SIGNATURE_LEN];
 } __packed;
 
 struct pbft_members_missing {

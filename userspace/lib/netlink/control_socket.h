@@ -13,10 +13,16 @@
 #define PBFT_RELEASED_FILE	"members/released"
 #define PBFT_CONTROL_FAMILY	0x10		/* nlmsg_type of messages on the control socket */
 
-/* Seconds to wait for a replica's answer. This is long, because it may be waiting for its disk. */
+/*
+ * Seconds to wait for a replica's answer. This is long, because the replica may be waiting for its
+ * disk.
+ */
 extern int pbft_control_timeout;
 
-/* Return a socket that listens at or is connected to @path, which may be long, or -errno. */
+/*
+ * Return a Unix socket that listens at @path if @listens is set, or else is connected to it, or
+ * return -errno. @path may be longer than sun_path.
+ */
 int pbft_control_socket(const char *path, bool listens);
 
 #endif /* PBFT_LIB_NETLINK_CONTROL_SOCKET_H */

@@ -43,7 +43,8 @@ struct pbft_nl {
 	/* Memory shared with the kernel; NULL: only the socket is used. */
 	struct nl_ring *ring;
 	u32 ring_size;			/* the ring size that the next pbft_nl_bind() asks for */
-	bool extensions;		/* see pbft_nl_use_extensions() */
+	/* BIND enables the newer features: see pbft_nl_use_extensions(). */
+	bool extensions;
 	u32 id;				/* id of the instance that the daemon is bound to */
 	bool gathers;			/* answers are held back until pbft_nl_flush() */
 	int gather_rc;			/* the first send error, which pbft_nl_flush() returns */
@@ -108,7 +109,7 @@ const char *pbft_nl_plain_error(int err);
 
 /* Fill @st from the attributes of a GET or EVENT. Return false if they are malformed. */
 bool pbft_nl_status_parse(struct pbft_nl_status *st, const struct nlmsghdr *nlh);
-/* Add the attributes of a GET or SET to @in. Return 0 or -errno. */
+/* Parse the attributes of the GET or SET message @nlh into @in. Return 0 or -errno. */
 int pbft_nl_instance_parse(struct pbft_nl_instance *in, const struct nlmsghdr *nlh);
 
 /*

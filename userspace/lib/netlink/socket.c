@@ -316,7 +316,7 @@ static int wait_readable(struct pbft_nl *nl, const struct nlmsghdr *sent)
 	struct pollfd p = { .fd = nl->fd, .events = POLLIN };
 	int ms = ANSWER_MS, n;
 
-	/* A shutdown has no timeout, because it waits for the disk. */
+	/* A DOWN command has no timeout, because the replica's shutdown waits for its disk. */
 	if (nl->control)
 		ms = nl_cmd(sent) == PBFT_CMD_DOWN ? -1 : pbft_control_timeout * 1000;
 	do {

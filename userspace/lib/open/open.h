@@ -53,7 +53,7 @@ bool pbft_is_open_op(const void *op, u32 len);
 struct pbft_digest pbft_open_to_sign(const struct pbft_open_request *r, u32 len);
 struct pbft_digest pbft_open_id(const struct pbft_open_request *r, u32 len);
 bool pbft_open_has_work(const struct pbft_open_request *r, const struct pbft_digest *id, u32 bits);
-/* Search at most @tries nonces for a proof of work. Return true if @r then meets @challenge. */
+/* Try at most @tries nonces as the proof of work of @r. Return true if one meets @challenge. */
 bool pbft_open_solve(struct pbft_open_request *r, const struct pbft_digest *id,
 		     const struct pbft_open_challenge *challenge, u32 tries);
 

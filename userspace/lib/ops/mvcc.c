@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Ranges of keys of the service mvcc. */
+/* Key ranges for the mvcc service. */
 #include "mvcc.h"
 
 void pbft_mvcc_prefix(struct pbft_slice prefix, struct pbft_slice *key, struct pbft_slice *end,

@@ -197,8 +197,8 @@ void mvcc_call_finish(struct mvcc_call *c, int err);
  */
 void mvcc_call_decode(struct mvcc_call *c, struct mvcc_reader *r);
 /*
- * Like pbft_mvcc_submit(), but also set *@call, which mvcc_call_abandon() can end without running
- * its callback.
+ * Like pbft_mvcc_submit(), but also return the call in *@call, so that the caller can cancel it
+ * with mvcc_call_abandon(), which does not run its callback.
  */
 int mvcc_call_start(struct mvcc_call **call, struct pbft_mvcc *m, const struct pbft_mvcc_request *rq,
 		    u64 timeout, pbft_mvcc_done_fn done, void *arg);

@@ -35,7 +35,7 @@ struct op {
 	u8 fields[];
 };
 
-/* A group of queued mvcc operations that was submitted to the struct pbft_client as one. */
+/* A group of queued mvcc operations that was submitted to libpbft as a single operation. */
 struct flight {
 	struct list_head node;		/* in m->sent */
 	struct pbft_mvcc *m;		/* NULL: the struct pbft_mvcc has been closed */
@@ -183,7 +183,7 @@ static u32 entries_of(const struct op *op)
 	return op->fields[0] == PBFT_MVCC_TXN ? op->len / ENTRY_MIN : 1;
 }
 
-/* Encode the first operations of the queue as a single operation. Return their number. */
+/* Combine operations from the front of queue @way into one in @w. Return how many it holds. */
 static u32 pack(struct pbft_mvcc *m, enum mvcc_mode way, struct pbft_kv_writer *w)
 {
 	const size_t limit = pack_limit(m->client, way);

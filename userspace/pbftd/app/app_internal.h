@@ -54,7 +54,10 @@ struct pbft_app {
 	struct pbft_store *st;
 	struct pbft_xfer *xfer;
 	struct app_group groups[2], *open;
-	/* A committed group's results are being sent; new batches go to @open. */
+	/*
+	 * We are sending the results of a group that has been committed to the database. Meanwhile
+	 * new batches go to the other group, @open.
+	 */
 	bool answering;
 	/*
 	 * A requested state transfer. It starts once the backend has been sent all pending results.

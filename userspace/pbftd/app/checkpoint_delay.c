@@ -2,7 +2,8 @@
 #include "checkpoint_delay.h"
 
 #define WAIT_MAX	NSEC_PER_SEC
-#define WAIT_SHARE	5	/* delays take at most 1/WAIT_SHARE of the cluster's time */
+/* The checkpoint delays that peers request take at most 1/WAIT_SHARE of the cluster's time. */
+#define WAIT_SHARE	5
 
 bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, const void *data,
 		     u32 len)
@@ -15,7 +16,8 @@ bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, cons
 	if (now < w->ignore_until || w->until)
 		return true;
 	/*
-	 * Delay our checkpoints by much less than Timeout, so that no backup starts a view change.
+	 * Keep the delay of our checkpoints well below the setting Timeout, so that it does not
+	 * make a backup start a view change.
 	 */
 	ns = min_t(u64, b->timeout / 3, WAIT_MAX);
 	ns = min_t(u64, ns, le64_to_cpu(h->seq));

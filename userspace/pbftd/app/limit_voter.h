@@ -30,7 +30,8 @@ struct pbft_limit_voter {
 	bool offered;
 	/* The voters that we last logged as delaying the migration to state format 2. */
 	u64 logged_lacking;
-	u64 logged_unable;	/* voters last logged as delaying the vote on the size limit */
+	/* The voters that we last logged as unable to vote on the store's size limit. */
+	u64 logged_unable;
 	struct pbft_ticker ticker;
 	struct pbft_upgrade upgrade;	/* our proposal of a new service version */
 	/*

@@ -26,7 +26,10 @@ struct pbft_stall_log {
 	u64 target;
 };
 
-/* Call when a transfer of the state after batch @seq starts, and when it has finished. */
+/*
+ * Call the first function when a transfer of the state after batch @seq starts, and the second when
+ * the transfer has finished.
+ */
 void pbft_stall_log_behind(struct pbft_stall_log *t, u64 seq);
 void pbft_stall_log_synced(struct pbft_stall_log *t, u64 seq);
 /* Check the replica's health if a check is due. Return true if it was checked. */

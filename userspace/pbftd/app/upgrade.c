@@ -2,7 +2,8 @@
 #include "lib/log/log.h"
 #include "upgrade.h"
 
-#define DOWN_TIMEOUTS	30	/* a voter is considered down after this many Timeouts of silence */
+/* A voter is considered down once it has been silent for this many times the setting Timeout. */
+#define DOWN_TIMEOUTS	30
 
 static void log_switch(struct pbft_upgrade *u, const struct pbft_store *st,
 		       const struct pbft_version *v)

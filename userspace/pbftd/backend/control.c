@@ -116,7 +116,10 @@ static int do_query_health(struct pbft_control *c, struct nlmsghdr *nlh)
 	return notify(c, c->from, msg, msg && !pbft_nl_health_put(msg, &s));
 }
 
-/* Apply the configuration @wanted. Print and parse it first, to validate it like a cluster file. */
+/*
+ * Apply the configuration @wanted. First convert it to the text of a cluster file and parse that,
+ * so that it passes the same checks as a cluster file.
+ */
 static int set_cluster(struct pbft_control *c, struct pbft_cluster *wanted)
 {
 	const struct pbft_node *self = &c->u->cluster->replicas[c->u->b.self];

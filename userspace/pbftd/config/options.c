@@ -488,7 +488,10 @@ int pbft_options_parse(struct options *o, int argc, char **argv)
 	for (u32 i = 0; rc < 0 && long_options[i].name; i++) {
 		const char *why = given & BIT_ULL(i) ? without_effect(o, long_options[i].val) : NULL;
 
-		/* This is only a warning, because earlier releases accept these combinations. */
+		/*
+		 * An option without effect is not an error, because earlier releases accept such
+		 * combinations of options.
+		 */
 		if (why)
 			report_error("warning: --%s has no effect %s", long_options[i].name, why);
 	}

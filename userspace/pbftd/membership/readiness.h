@@ -40,7 +40,10 @@ int pbft_requirements_publish(struct pbft_node_config *p, const struct pbft_stor
 
 /* Record that one of this member's operations was ordered and answered in @ns nanoseconds. */
 void pbft_readiness_round_trip(struct pbft_readiness *r, u64 ns);
-/* Measure our clock against the agreed time. Call soon after a batch while a change is pending. */
+/*
+ * Compare our clock with the timestamp of the batch at @head. While a membership change is pending,
+ * call this soon after a batch has executed.
+ */
 void pbft_readiness_batch(struct pbft_readiness *r, const struct pbft_log_head *head);
 /* Does @next shorten a timeout or ClockSkew, so that we must measure an operation's latency? */
 bool pbft_readiness_needs_probe(const struct pbft_cluster *now, const struct pbft_cluster *next);

@@ -15,7 +15,8 @@
  * the square of the number of voters.
  */
 #define PROBE_EVERY	(20 * NSEC_PER_MSEC)
-#define PROBES_MIN	20			/* fewer probes are too few to measure loss */
+/* Packet loss is not measured from fewer probes than this. */
+#define PROBES_MIN	20
 /* Report packet loss only if this many probes are missing; fewer may be chance or reordering. */
 #define LOST_MIN	3
 #define CONNECT_TIME	(700 * NSEC_PER_MSEC)	/* a slower connection counts as failed */
@@ -66,7 +67,10 @@ static void measure(struct pbft_reporter *r, u64 now)
 	r->measuring_until = now + ACTIVE;
 }
 
-/* Count a received loss probe. A much lower @number means that the sender has restarted. */
+/*
+ * Count a received probe, a numbered message that measures packet loss. A @number far below the
+ * previous one means that the sender has restarted.
+ */
 static void count_probe(struct pbft_probes *p, u32 number)
 {
 	if (!p->count || number + PROBES_MIN < p->last)
@@ -366,7 +370,8 @@ static void send_reports(struct pbft_reporter *r, int fd, u64 now)
 }
 
 /*
- * Answer only root and the daemon's own user, because the reports' log lines may quote the state.
+ * Answer only root and the daemon's own user, because the reports include log lines, which may
+ * contain data from the replicated state.
  */
 void pbft_reporter_serve(struct pbft_reporter *r)
 {

@@ -11,7 +11,8 @@
 #include "lib/log/log.h"
 #include "sd_notify.h"
 
-#define KEEPALIVES	4	/* keep-alives per watchdog timeout, because some may be lost */
+/* Keep-alives to send per watchdog timeout; more than one, because some may be lost. */
+#define KEEPALIVES	4
 
 static bool begun;	/* READY=1 has been sent */
 

@@ -9,7 +9,7 @@
  * last RECENT requests that it took count as in flight, so that their duplicates are dropped.
  */
 #define RECENT		16
-/* Those requests stop counting as in flight this long after the last one was taken. */
+/* The RECENT requests stop counting as in flight this long after the last one was dequeued. */
 #define RECENT_TIME	(NSEC_PER_SEC / 4)
 
 /* ---- the listener's copy of the open clients' request table ---------------------------- */
@@ -81,7 +81,10 @@ int pbft_frontend_copy(struct pbft_frontend_state *h, struct pbft_store *st, u64
 
 /* ---- open clients' requests that wait to be submitted ---------------------------------- */
 
-/* Is the request @id queued or in flight already? A client repeats its request with each query. */
+/*
+ * Is the request @id already queued or in flight? Duplicates are normal, because an open client
+ * resends its request each time that it asks for the result.
+ */
 static bool is_queued(const struct pbft_frontend_state *h, const struct pbft_digest *id, u64 now)
 {
 	const u32 recent = now < h->taken_at + RECENT_TIME ? RECENT : 0;

@@ -92,7 +92,10 @@ int redis_cmd_type(struct redis *r)
 static int rename_key(struct redis *r, bool new, bool *done)
 {
 	struct redis_key from, to;
-	/* Look up @from last, because its value is valid only until the next write. */
+	/*
+	 * Look up @from after @to, because a lookup may delete an expired key, and any write
+	 * invalidates the value in @from.
+	 */
 	int ret = redis_find(r, r->argv[2], &to) ?: redis_find(r, r->argv[1], &from);
 
 	if (ret)

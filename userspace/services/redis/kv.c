@@ -70,7 +70,10 @@ static int cas(struct redis *r, const struct pbft_kv_parsed *p, struct redis_key
 
 /* ---- listing keys ---------------------------------------------------------------- */
 
-/* Convert a key to its record name, which doubles a leading zero byte. */
+/*
+ * Convert a key to the name of its record, and return the name's length. A leading zero byte is
+ * doubled, because the names of internal records begin with one (key.c).
+ */
 static u32 record_name(const u8 *s, u32 len, u8 out[PBFT_KV_KEY_MAX + 1])
 {
 	const u32 more = len && !s[0];

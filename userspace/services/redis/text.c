@@ -242,7 +242,7 @@ bool redis_match(struct redis_str pattern, struct redis_str str)
 
 int redis_match_charged(struct redis *r, struct redis_str pattern, struct redis_str s, bool *same)
 {
-	/* Charge the work budget one byte for every four matching steps, because they are cheap. */
+	/* Matching steps are cheap, so four of them count as one byte against the work budget. */
 	const int ret = redis_charge(r, (u64)pattern.len * s.len / 4);
 
 	*same = !ret && redis_match(pattern, s);

@@ -8,7 +8,8 @@
 #include "lib/util/clock.h"
 #include "reclaim.h"
 
-#define FREE_TABLE	0	/* LMDB's list of free pages, by the transaction that freed them */
+/* LMDB's table of free pages, keyed by the transaction that freed them. */
+#define FREE_TABLE	0
 #define STEP_PAGES	65536
 #define RUN_PAGES	2048	/* most pages to deallocate in one system call */
 
@@ -147,6 +148,6 @@ int pbft_store_rewrite(struct pbft_store *st)
 		rc = errno;
 	unlinkat(dir, "data.new", 0);
 	close(dir);
-	st->opts.read_only = true;	/* closing must not write to the old file */
+	st->opts.read_only = true;	/* closing the store must not write to the old file */
 	return rc ? pbft_store_fail(st, "replace the database by a compact copy", rc) : 0;
 }

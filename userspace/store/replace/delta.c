@@ -101,7 +101,7 @@ static int open_bases(struct pbft_store *st, u32 page, struct base b[2])
 		return err == -EAGAIN ? 0 : err;
 	buf = malloc(len + 1);
 	if (!buf)
-		return 0;	/* out of memory: reuse only the local page's values */
+		return 0;	/* out of memory: do without the staged copy of the page */
 	memcpy(buf, staged, len);
 	base_start(&b[1], page, buf, len);
 	return 0;

@@ -270,7 +270,7 @@ static bool unchanged(const struct pbft_store *st, const struct pbft_snapshot *s
 	       pbft_tree_node_eq(&st->tree.page[page], &s->tree.page[page]);
 }
 
-/* Does the page in the current state now match @s? */
+/* Return 1 if @page in the current state matches snapshot @s, 0 if not, or -errno. */
 static int verify_head(struct pbft_store *st, const struct pbft_snapshot *s, u32 page)
 {
 	u64 bytes;

@@ -108,7 +108,7 @@ struct bench {
 	struct hist hist;
 };
 
-/* options.c: return 0 to continue, or else the exit status + 1 */
+/* Parse the command line (options.c). Return 0 to continue, or else the exit status + 1. */
 int parse_options(int argc, char **argv, struct config *cfg);
 
 /* workload.c */

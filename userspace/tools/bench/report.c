@@ -116,7 +116,7 @@ static void add_double(json_object *o, const char *name, double v)
 	json_object_object_add(o, name, d);
 }
 
-/* Add a long list of numbers so that it is printed on one line. */
+/* Add the long list of numbers @list to @o, and have it printed on a single line. */
 static void add_compact(json_object *o, const char *name, json_object *list)
 {
 	char *text = strdup(json_object_to_json_string_ext(list, JSON_C_TO_STRING_PLAIN));

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbft-kv: a client of the key-value service, and of others. Options and the table of commands. */
+/*
+ * pbft-kv: a client of the key-value service and of the other services. This file has the option
+ * parser and the table of commands.
+ */
 #include <errno.h>
 #include <getopt.h>
 #include <limits.h>
@@ -258,7 +261,9 @@ static bool check_usage(const struct command *cmd, const struct tool *t, const s
 			report_error("--%s does not go with %s", opt->name, cmd->name);
 	if (misplaced)
 		return false;
-	/* This is only a warning, because earlier releases accept the option with any command. */
+	/*
+	 * A useless --acked is not an error, because earlier releases accept it with any command.
+	 */
 	if (t->acked && cmd->run != cmd_load && cmd->run != cmd_verify &&
 	    cmd->run != cmd_load_dpkg && cmd->run != cmd_verify_dpkg)
 		report_error("warning: --acked has no effect on %s", cmd->name);

@@ -131,8 +131,8 @@ static int run(const struct command *cmd, int argc, char **argv)
 		return failed(cmd, "%s: %s", db.dir, strerror(errno));
 	before = allocated(dir);
 	/*
-	 * Do not start the progress thread before rewrite(), because opening the database for
-	 * writing calls fork().
+	 * Start the progress thread only if we ask the daemon. rewrite() opens the database for
+	 * writing, which calls fork(), so no other thread may be running by then.
 	 */
 	if (pbft_store_in_use(db.dir)) {
 		progress_begin("compacting");

@@ -8,7 +8,10 @@
 #include "lib/netlink/control_socket.h"
 #include "lib/util/file.h"
 
-/* The default of --time. It exceeds PBFT_OVERDUE, so that a stalled replica is noticed. */
+/*
+ * The default of --time. It exceeds PBFT_OVERDUE, the time after which a silent replica counts as
+ * stalled, so that such a replica is noticed.
+ */
 #define TIME_DEFAULT	(5 * NSEC_PER_SEC)
 /* Seconds to wait for the local replica's answer, before reporting that it hangs. */
 #define CONTROL_TIMEOUT	8

@@ -103,8 +103,8 @@ static bool is_service(const struct doctor *d, const char *name)
 }
 
 /*
- * Read a sample, and compare the replicas' replies. A faulty daemon might forge only ordered reads
- * or only unordered ones, so try both.
+ * Read a sample of the data, and compare the replicas' replies. A faulty daemon might forge the
+ * results of only ordered reads or only unordered ones, so try both.
  */
 static int audit(const struct doctor *d, struct pbft_client *c, struct pbft_audit_result *result)
 {

@@ -4,7 +4,8 @@
 
 #include "top.h"
 
-#define FIXED_ROWS	(9 + PBFT_PHASES)	/* screen rows other than the one for each node */
+/* Screen rows that the output needs in addition to one row per node. */
+#define FIXED_ROWS	(9 + PBFT_PHASES)
 
 static u64 samples(const struct pbft_nl_times *t)
 {
