@@ -302,7 +302,7 @@ void pbft_event_now(struct pbft_instance *inst, enum pbft_nl_event event);
  */
 void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 		   struct pbft_out *out);
-/* Under inst->lock: pass a READ to the daemon, or drop it. */
+/* Pass a READ to the daemon, or drop it. The caller holds inst->lock. */
 void pbft_daemon_read(struct pbft_instance *inst, struct pbft_core *core,
 		      const struct pbft_out *out);
 void pbft_null_do(struct pbft_instance *inst, struct pbft_core *core, u64 now,

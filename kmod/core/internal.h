@@ -130,11 +130,14 @@ struct pbft_core {
 	u64 last_committed;
 	/* Once this many journal records are durable, so are all our votes up to last_committed. */
 	u64 committed_after;
-	u64 commit_progress;	/* when last_committed or h last moved */
+	u64 commit_progress;	/* when last_committed or the low water mark h last moved */
 
 	/* Checkpoints: checkpoint.c */
-	u32 ck_ring;		/* number of checkpoints in the window: L / K + 1 */
-	/* [ck_ring][n], each replica's CHECKPOINT messages within (h, h + L]. */
+	u32 ck_ring;		/* checkpoints in the log window: L / K + 1, at an interval of K */
+	/*
+	 * The CHECKPOINTs received within the log window (h, h + L]: ck_ring rows, each with one
+	 * entry per replica.
+	 */
 	struct pbft_ck_claim *claims;
 	/*
 	 * CHECKPOINT messages above our log window, as a [2][n] array. For each replica we keep its
@@ -192,8 +195,8 @@ struct pbft_core {
 		u64 asked;	/* last batch with a request that asks for a LOGGED reply */
 		u64 looked;	/* we have sent all due LOGGED replies for the batches up to here */
 		/*
-		 * Up to this batch all clients have already got their LOGGED replies, so no client
-		 * waits for execution. This is only a hint.
+		 * All clients with requests up to this batch have got their LOGGED replies, so none
+		 * of them waits for execution. This is only a hint.
 		 */
 		u64 all_replied;
 		/* Last batch for which we sent a LOGGED reply; never decreases. */

@@ -33,7 +33,8 @@ enum pbft_trigger {
 	/* A request has committed, and its client wants a (LOGGED) reply before it executes. */
 	PBFT_TRIGGER_LOGGED_OP,
 	PBFT_TRIGGER_EXECUTED,	/* the application executed a batch */
-	PBFT_TRIGGER_APPLICATION,	/* an application bound, or installed a state */
+	/* The application has attached to the core, or has installed a fetched state. */
+	PBFT_TRIGGER_APPLICATION,
 	PBFT_TRIGGER_TIME,		/* the host has called pbft_tick() */
 	PBFT_TRIGGER_MAX
 };

@@ -74,8 +74,9 @@ static int pm_event(struct notifier_block *nb, unsigned long event, void *ptr)
 		break;
 	case PM_POST_HIBERNATION:
 		/*
-		 * Restart the rollback check with a new nonce, because earlier answers may predate
-		 * the hibernation image.
+		 * Ask the peers again, with a new nonce, whether they have seen votes of ours that
+		 * we no longer know (rollback_check.c). Their earlier answers may predate the
+		 * hibernation image.
 		 */
 		each_up(suspect_rollback);
 		WRITE_ONCE(pbft_asleep, false);

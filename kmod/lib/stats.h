@@ -16,17 +16,23 @@ enum pbft_stat {
 	PBFT_STAT_TX_BYTES,
 	PBFT_STAT_TX_REPLIES_JOINED,	/* replies that shared a packet with an earlier one */
 	PBFT_STAT_TX_NO_ROUTE,
-	PBFT_STAT_TX_NO_ADDRESS,	/* not sent: the client sent no HELLO, or was removed */
+	/* Not sent, because the client was removed or has not announced its address (HELLO). */
+	PBFT_STAT_TX_NO_ADDRESS,
 	PBFT_STAT_TX_NO_KEY,
 	PBFT_STAT_TX_NOMEM,
-	PBFT_STAT_HELLO_STALE,	/* HELLOs ignored or refused as not the newest */
+	/* HELLOs that were ignored or refused because the client has sent a newer one. */
+	PBFT_STAT_HELLO_STALE,
 	PBFT_STAT_INNER_BAD,	/* embedded requests whose MAC is invalid for us */
 	PBFT_STAT_KEY_CHANGES,	/* peers seen to use a new key generation */
 	PBFT_STAT_DAEMON_MESSAGES,	/* messages delivered to the daemon */
 	PBFT_STAT_DAEMON_DIRECT,	/* messages sent to the daemon's socket from softirq */
 	PBFT_STAT_DAEMON_RING,	/* messages written to the daemon's shared-memory ring */
 	PBFT_STAT_DAEMON_RING_ANSWERS,	/* the daemon's answers read from shared memory */
-	PBFT_STAT_DAEMON_STALLS,	/* retries: daemon's socket or ring full, or no memory */
+	/*
+	 * Deliveries to the daemon that were retried: its socket or ring was full, or memory ran
+	 * out.
+	 */
+	PBFT_STAT_DAEMON_STALLS,
 	PBFT_STAT_READS_CACHED,	/* READs answered from the cache, without the daemon */
 	PBFT_STAT_PEER_SENT,	/* datagrams sent from our daemon to other daemons */
 	PBFT_STAT_PEER_RECEIVED,

@@ -57,8 +57,8 @@ enum pbft_drop pbft_rx_decrypt(struct pbft_instance *inst, struct pbft_rx *rx, b
 
 enum pbft_queued {
 	PBFT_QUEUED_CHECKED,	/* already authenticated */
-	PBFT_QUEUED_WHOLE,	/* reassembled from authentic fragments */
-	/* Its MAC uses a key generation whose key we must derive first. */
+	PBFT_QUEUED_WHOLE,	/* the message was reassembled from authentic fragments */
+	/* The message's MAC is under a key generation for which we have not derived the key yet. */
 	PBFT_QUEUED_UNKNOWN_KEY,
 	PBFT_QUEUED_ENCRYPTED,	/* its decryption key must be derived first */
 };

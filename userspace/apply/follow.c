@@ -13,7 +13,11 @@ bool pbft_store_is_follow(const struct pbft_store *st, const void *op, u32 len)
 	       len <= MAGIC_LEN + PBFT_KV_KEY_MAX && !memcmp(op, PBFT_FOLLOW_MAGIC, MAGIC_LEN);
 }
 
-/* Return the published entries after the given name, encoded like a LIST but without the prefix. */
+/*
+ * Serve pbft-kv follow: return the records under the key prefix that the service publishes,
+ * starting after the name in the operation. They are encoded like the result of a LIST, with the
+ * prefix removed from the keys.
+ */
 int pbft_store_follow_execute(struct pbft_op *op)
 {
 	const char *prefix = op->st->service->publishes;

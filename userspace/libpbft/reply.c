@@ -316,8 +316,8 @@ static void decided(struct pbft_client *c, struct slot *s, const struct vote *v,
 }
 
 /*
- * If the request waits only for its order to be final (LOGGED), and enough replicas have confirmed
- * that, complete it and return true.
+ * A request with PBFT_REQUEST_LOGGED waits only until it has committed, not until it has executed.
+ * If enough replicas have confirmed the commit, complete it and return true.
  */
 static bool try_logged(struct pbft_client *c, struct slot *s, u64 now)
 {

@@ -35,7 +35,7 @@ struct daemon {
 	/* A previous run may have executed and answered the batches up to this one. */
 	u64 executed;
 	bool no_tentative;	/* tentative execution is off, because the service has failed */
-	bool ready;		/* we have logged that the replica has started to vote */
+	bool ready;		/* we have seen that the replica votes, and have logged that */
 	struct pbft_watchdog watchdog;
 	struct pbft_file_watch files;
 	struct pbft_reclaim reclaim;

@@ -52,7 +52,8 @@ static int open_signals(struct daemon *d)
 	static const int ends[] = { SIGTERM, SIGINT, SIGQUIT, SIGXCPU, SIGPWR }, hangup = SIGHUP;
 	static const int nothing[] = {
 		SIGPIPE, SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGIO, SIGSTKFLT,
-		SIGXFSZ,	/* so that the write fails and its error is logged */
+		/* Ignored, so that a write beyond the file size limit fails and is logged. */
+		SIGXFSZ,
 	};
 	u32 i;
 	int sig;

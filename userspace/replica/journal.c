@@ -111,8 +111,8 @@ int pbft_replica_down(struct pbft_replica *r)
 		return -EIO;
 	rc = pbft_durable_down(&d->durable, pbft_knows_own_votes(r->core));
 	/*
-	 * Drop all further outputs. The journal now states that it holds all our votes, so we must
-	 * not send any more.
+	 * The journal now records a clean shutdown, which claims that it holds all our votes. So we
+	 * must send no further vote: setting this flag drops all later outputs.
 	 */
 	d->durable.failed = true;
 	return rc;

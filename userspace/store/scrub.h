@@ -56,7 +56,7 @@ enum pbft_scrub_table {
 	PBFT_SCRUB_TABLES,
 };
 
-/* The position of a scan for strays, which are entries that no page's index lists. */
+/* The position of a scan for strays: database records that no Merkle page lists in its index. */
 struct pbft_scrub_walk {
 	enum pbft_scrub_table table;
 	u8 key[PBFT_STATE_KEY_MAX];

@@ -23,7 +23,7 @@ struct pbft_store_opts {
 	bool any_version;	/* run @service even if the state requires another version of it */
 	u64 cluster;		/* cluster id; 0 accepts any, and requires @read_only */
 	u32 epoch, self;	/* @self is PBFT_N_MAX on a non-voting member */
-	/* Accept a database of an earlier epoch, which pbft_store_set_epoch() updates later. */
+	/* Accept a database of an earlier epoch. pbft_store_set_epoch() advances it later. */
 	bool follows;
 	/*
 	 * The cluster file that may become the first membership in the replicated state, or NULL.
@@ -51,11 +51,14 @@ struct pbft_store_opts {
 	size_t space;		/* bytes of address space to map; 0: derive from @map_size */
 	bool check;		/* verify the whole database before using it */
 	bool read_only;
-	bool summed;		/* a new database gets state format 2 */
+	bool summed;		/* a new database uses homomorphic page hashes (state format 2) */
 	bool migrate;		/* propose to the other voters to switch to state format 2 */
 	bool background;	/* a thread may commit the checkpoints */
 	bool no_snapshots;		/* do not rebuild snapshots from the undo log */
-	int stop_fd;		/* when it is readable, @check is aborted with -EINTR; 0: none */
+	/*
+	 * The verification of @check aborts with -EINTR once this descriptor is readable; 0: none.
+	 */
+	int stop_fd;
 };
 
 /* The subdirectory of the database with the membership files: see pbftd/config/node_config.h. */
@@ -63,7 +66,10 @@ struct pbft_store_opts {
 #define PBFT_STORE_MAP_DEFAULT	(16ull << 30)
 #define PBFT_SNAPSHOTS_MAX	40	/* more than the number of checkpoints in a log window */
 #define PBFT_ERR_MAX		448
-/* LMDB allows 511 bytes, and a key in the page index begins with a 2-byte page number. */
+/*
+ * The longest key. LMDB allows 511 bytes, but the page index stores each key behind a 2-byte page
+ * number.
+ */
 #define PBFT_STATE_KEY_MAX	509
 
 struct pbft_background;
@@ -198,7 +204,7 @@ struct pbft_store {
 	MDB_txn *txn;			/* the open write transaction, or NULL */
 	MDB_txn *reader;		/* used for reads while @txn is NULL; may be NULL */
 	struct pbft_background *background;	/* the commit thread; NULL until first used */
-	u64 committed;			/* the last batch whose commit has begun */
+	u64 committed;			/* the last batch that we have begun to commit to disk */
 	int lock_fd;
 	struct pbft_store_opts opts;
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */
@@ -234,7 +240,8 @@ struct pbft_store {
 	 * them, to bound a batch's execution time (services/mvcc/record.c).
 	 */
 	u64 batch_work;
-	bool batch_ticked;		/* this batch has already updated the lease clock */
+	/* This batch has already updated the clock by which the leases of mvcc expire. */
+	bool batch_ticked;
 	/* Operations that must not be executed (apply/skip.c); NULL: not loaded yet. */
 	struct pbft_skipped *skipped;
 	u32 n_skipped;

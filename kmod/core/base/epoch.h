@@ -12,7 +12,7 @@
 
 #include "quorum.h"
 
-/* The voters of the old or the new epoch. Sets have a bit for each replica id of that epoch. */
+/* The voters of the old or the new epoch. The bitmaps are indexed by that epoch's replica ids. */
 struct pbft_epoch_side {
 	const struct pbft_config *cfg;
 	u64 ready;		/* voters that have reported being ready for the next epoch */

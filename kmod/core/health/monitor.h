@@ -17,7 +17,8 @@
 struct pbft_host_info {
 	const char *release, *mac;
 	bool kernel;
-	bool open;		/* OpenClients is set: see relay_ids.h */
+	/* The cluster serves unregistered clients (OpenClients): see relay_ids.h. */
+	bool open;
 	u32 mtu;
 	u32 overhead;		/* bytes that encryption adds to a REPORT datagram */
 	u64 recovery;
@@ -28,7 +29,7 @@ struct pbft_host_info {
 
 struct pbft_monitor_peer {
 	u64 heard;		/* time of the peer's last authentic message */
-	/* When we last rejected a message from it; an authentic one resets this to 0. */
+	/* When we last rejected a message from this peer. An authentic message resets it to 0. */
 	u64 refused;
 	/*
 	 * When we last sent our REPORT in response to a health query from this peer that we had
@@ -130,10 +131,14 @@ enum pbft_nl_event pbft_event_of_core(u8 code);
  * it.
  */
 struct pbft_reports {
-	/* Goes to the node that sent the query; for a client, to the query's source address. */
+	/*
+	 * The REPORT that answers a query. It goes to the node that sent the query, or, if that is
+	 * a client, to the query's source address.
+	 */
 	struct pbft_buf *answer;
 	/*
-	 * For all other replicas, in this order: a full-MTU test datagram, then the health query.
+	 * Messages to send to all other replicas, in this order: a test datagram of the full MTU,
+	 * then the health query.
 	 */
 	struct pbft_buf *all[2];
 };

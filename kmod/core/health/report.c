@@ -185,7 +185,10 @@ static struct pbft_buf *build_report(struct pbft_monitor *w, const struct pbft_c
 	return buf;
 }
 
-/* A query's seq is its time plus this salt, so that answers from before a restart do not match. */
+/*
+ * A health query's sequence number is the time at which it is sent plus this salt. The salt keeps
+ * answers to queries from before a restart from matching.
+ */
 static u64 salt(const struct pbft_monitor *w)
 {
 	return w->host_info.random >> 2;

@@ -11,7 +11,7 @@
 #define FRAME_MAGIC	0x4d524650u		/* "PFRM" */
 /* "PFRB": a frame whose digest covers clients' operations only through their digests (frame.c). */
 #define FRAME_MAGIC_BRIEF 0x42524650u
-/* Client operations shorter than this many bytes are always covered by a frame's digest. */
+/* Even in a PFRB frame, the digest covers the bytes of operations shorter than this. */
 #define FRAME_OMIT_MIN	64
 #define VERSION_FIRST	2
 /*
@@ -69,8 +69,8 @@ static inline u64 ring_size(u64 bytes)
 }
 
 /*
- * Return the position for a frame of @len bytes: @pos, or the ring's start if it would not fit
- * there.
+ * Return the position for a frame of @len bytes. That is @pos, unless the frame would cross the end
+ * of the ring; it then goes to the ring's start.
  */
 static inline u64 frame_pos(const struct pbft_journal *j, u64 pos, u32 len)
 {

@@ -19,8 +19,8 @@
 #include "core/internal.h"
 
 /*
- * Each EARLY journal record lets us send votes before they are durable, for at least this many
- * sequence numbers.
+ * A journal record of type EARLY covers at least this many sequence numbers. For those we may send
+ * votes before the votes' own records are durable.
  */
 #define AHEAD	64
 

@@ -330,8 +330,8 @@ static void vote(struct pbft_core *c, struct pbft_slot *s, struct pbft_buf *pre_
 		return;
 	}
 	/*
-	 * In the crash-fault model a COMMIT also counts as a PREPARE. We can send our COMMIT at
-	 * once, so skip the PREPARE.
+	 * In the crash-fault model a COMMIT also counts as a PREPARE. If the batch's timestamp is
+	 * already confirmed, we can send our COMMIT at once, so skip the PREPARE.
 	 */
 	if (c->cfg.crash_only && time_confirmed(c, s))
 		return;

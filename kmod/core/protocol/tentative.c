@@ -22,7 +22,10 @@ static struct pbft_slot *candidate(struct pbft_core *c)
 	return s && s->prepared && s->batch && !s->committed ? s : NULL;
 }
 
-/* Pass the next prepared batch to the application, which can undo it. */
+/*
+ * Have the application execute the next prepared batch before it commits. The application can undo
+ * the batch if it does not commit.
+ */
 void pbft_tentative_next(struct pbft_core *c)
 {
 	struct pbft_tentative *a = &c->ahead;

@@ -151,7 +151,7 @@ void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
 	struct pbft_vc_ack *m;
 	struct pbft_buf *buf;
 
-	/* the primary's own VIEW-CHANGE needs no ack, and we do not acknowledge ours */
+	/* Send no ack for our own VIEW-CHANGE, nor for the new primary's, which needs none. */
 	if (!rec || origin == c->self || origin == pbft_primary(c, rec->view) ||
 	    !pbft_may_vote_in(c, rec->view) || !(to & pbft_others(c)))
 		return;

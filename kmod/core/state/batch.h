@@ -44,7 +44,10 @@ struct pbft_batch *pbft_batch_parse(const struct pbft_core *c, const struct pbft
 				    const struct pbft_verdict *verdict);
 /* Like pbft_batch_parse(), for our own new PRE-PREPARE, whose digests need no verification. */
 struct pbft_batch *pbft_batch_own(const struct pbft_core *c, const struct pbft_packet *pkt);
-/* Merge the authentication results and endorsements of @from into @b, the same batch. */
+/*
+ * @from is another copy of batch @b. Add to @b what it records about the requests' MACs: which were
+ * valid for us, and which peers have reported as valid.
+ */
 void pbft_batch_inherit(struct pbft_batch *b, const struct pbft_batch *from);
 /*
  * Return the hash of the client MACs in @b, which tells apart copies of one batch. @b is NULL for

@@ -21,8 +21,10 @@ struct pbft_pending {
 	u64 arrived;
 	/* When we last forwarded this request to other replicas; 0: never. */
 	u64 relayed;
-	u64 endorsed;		/* when we last told peers (ENDORSE) that its MAC is valid for us */
-	bool authentic;		/* we verified its MAC; false: only f + 1 peers did */
+	/* When we last told peers (ENDORSE) that this request's MAC is valid for us. */
+	u64 endorsed;
+	/* We have verified the request's MAC. If false, we rely on f + 1 peers that did. */
+	bool authentic;
 	struct pbft_digest digest;
 };
 
@@ -67,7 +69,8 @@ struct pbft_client {
 	 * application has reported to this core. Session 0: none yet.
 	 */
 	u64 session, next;
-	bool unsure;		/* later operations may have executed without this core seeing it */
+	/* Operations from @next on may have executed without this core seeing their results. */
+	bool unsure;
 	/*
 	 * The client's session and next operation number once all committed batches have executed.
 	 * Valid if @committed_known is set: see committed_sessions.c.

@@ -39,11 +39,12 @@ struct pbft_slot {
 	/* Replicas that sent their PREPARE before it was durable (PREPARE-EARLY). */
 	u64 prep_early;
 	/*
-	 * [n]: from each PREPARE-EARLY, the hash of the client MACs in its sender's copy of the
-	 * batch.
+	 * Indexed by replica id: the hash of the client MACs in that replica's copy of the batch,
+	 * as its PREPARE-EARLY states it.
 	 */
 	struct pbft_copy *prep_copy;
-	struct pbft_digest *prep, *commit;	/* [n]: the digest in each replica's vote */
+	/* Indexed by replica id: the digest in that replica's PREPARE, and in its COMMIT. */
+	struct pbft_digest *prep, *commit;
 	struct pbft_digest held_d;
 	struct pbft_batch *held_batch;
 
@@ -60,7 +61,8 @@ struct pbft_slot {
 	struct pbft_digest cd;
 	struct pbft_batch *cbatch;	/* NULL for the null batch, or until the batch arrives */
 	u64 proof_seen;		/* replicas that sent a COMMITTED message for this slot */
-	struct pbft_digest *proof;	/* [n]: the digest in each replica's COMMITTED message */
+	/* Indexed by replica id: the digest that its COMMITTED message reports as committed. */
+	struct pbft_digest *proof;
 	struct pbft_log_head head;	/* log position after this batch; valid if @delivered */
 
 	/* The digest of a batch that we are fetching from peers. Valid if @want is set. */
@@ -80,7 +82,7 @@ void pbft_slot_drop_pq(struct pbft_slot *s);
 /* Return false if a digest other than @d is committed in this slot. */
 bool pbft_slot_agrees(const struct pbft_slot *s, const struct pbft_digest *d);
 void pbft_slot_unhold(struct pbft_core *c, struct pbft_slot *s);
-/* Is the proposer's vote for this slot (its PRE-PREPARE) still unexpired? */
+/* Does the slot's PRE-PREPARE still count as a vote? Votes expire: see vote_expiry.c. */
 bool pbft_pp_fresh(const struct pbft_core *c, const struct pbft_slot *s);
 
 struct pbft_qent *pbft_q_find(struct pbft_slot *s, const struct pbft_digest *d);

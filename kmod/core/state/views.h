@@ -17,7 +17,8 @@ struct pbft_vc_body {
 struct pbft_vc_rec {
 	struct pbft_vc_body body;
 	u64 view;
-	bool old;		/* the next scan for expired votes drops it: see vote_expiry.c */
+	/* The next scan for expired votes drops this VIEW-CHANGE: see vote_expiry.c. */
+	bool old;
 	struct pbft_digest dv;
 };
 
@@ -33,7 +34,8 @@ struct pbft_nv_rec {
 	u32 len;		/* length of nv; includes the authenticator if a peer sent it */
 	u64 view;
 	bool bad;		/* the NEW-VIEW is provably invalid */
-	bool old;		/* the next scan for expired votes drops it: see vote_expiry.c */
+	/* The next scan for expired votes drops this NEW-VIEW: see vote_expiry.c. */
+	bool old;
 	u64 proven;		/* replicas whose VIEW-CHANGE in vc[] we have verified */
 	struct pbft_vc_body vc[PBFT_N_MAX];	/* the VIEW-CHANGEs that nv names, by sender */
 };

@@ -92,7 +92,8 @@ struct gateway {
 	struct list_head conns;
 	struct list_head ready;		/* connections that conn_run_ready() must serve */
 	/*
-	 * Connections whose requests wait until the total @weight of executing requests is lower.
+	 * Connections whose requests are held back, because the executing requests are expected to
+	 * return too many values in total (@weight).
 	 */
 	struct list_head starved;
 	u32 n_conns, conns_max;
@@ -155,14 +156,16 @@ struct conn {
 	struct list_head calls;
 	struct list_head runnable;	/* calls that call_run_all() must process */
 	struct list_head waiting;	/* calls whose request is held back by a resource limit */
-	struct list_head wait_large;	/* calls that wait to buffer more than SMALL_INPUT */
+	/* Calls that wait for permission to buffer more than SMALL_INPUT bytes of input. */
+	struct list_head wait_large;
 	u32 executing, weight, large, watchers;
 	/*
 	 * @buffered counts all bytes that the connection's calls buffer. @unread is the part of it
 	 * that consists of responses not sent yet.
 	 */
 	size_t buffered, unread;
-	bool throttled;			/* a call is paused until @unread falls */
+	/* A call is paused until the client reads enough of the @unread bytes. */
+	bool throttled;
 };
 
 struct call {

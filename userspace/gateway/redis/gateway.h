@@ -41,7 +41,8 @@ struct conn {
 	bool quit;		/* close the connection once @out is written */
 	/* How many more times this connection may read input in this pass of the event loop. */
 	uint32_t turns;
-	bool again;		/* @turns is used up, so continue in the next pass */
+	/* The connection has used up its @turns, and reads on in the event loop's next pass. */
+	bool again;
 
 	uint8_t in[RESP_LINE_MAX];
 	size_t in_len;

@@ -100,7 +100,10 @@ static void print_to(FILE *f, struct json_object *o, int flags)
 void print_json_line(struct json_object *o)
 {
 	print_to(stdout, o, 0);
-	/* Record why a write failed now, because validating the next line's text can change errno. */
+	/*
+	 * If a write has failed, save its errno now, because validating the next line's text can
+	 * change errno.
+	 */
 	pbft_output_ok();
 }
 

@@ -19,7 +19,7 @@
 #define PBFT_DF_TCP_CHECKED	(1u << 3)
 #define PBFT_DF_FILES_GONE	(1u << 4)	/* its open database or journal was deleted */
 #define PBFT_DF_KEY_LOST	(1u << 5)	/* the key file lacks the key that is in use */
-#define PBFT_DF_KEY_EXPOSED	(1u << 6)	/* others may read the key file */
+#define PBFT_DF_KEY_EXPOSED	(1u << 6)	/* other users can read the key file */
 /* The daemon lacks write access to a file that it will have to update later. */
 #define PBFT_DF_READ_ONLY	(1u << 7)
 #define PBFT_DF_CONF_BROKEN	(1u << 8)	/* its cluster file is missing or invalid */

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Explains from health reports why a replica or cluster is stalled, for logs, show and clients. */
+/*
+ * Explains from health reports why a replica or cluster is stalled. The text is used in logs,
+ * pbftctl show and clients' error messages.
+ */
 #ifndef PBFT_LIB_HEALTH_DIAGNOSE_H
 #define PBFT_LIB_HEALTH_DIAGNOSE_H
 
@@ -56,8 +59,8 @@ bool pbft_diagnose_mismatch(const struct pbft_health_query *s, u32 id, char text
  */
 void pbft_diagnose_cluster(const struct pbft_health_query *s, FILE *f);
 /*
- * Like pbft_diagnose_cluster(), print the first setting in which the client's cluster file @c
- * differs from a replica's.
+ * Print the first setting in which the client's cluster file @c differs from a replica's. The
+ * format is that of pbft_diagnose_cluster().
  */
 void pbft_diagnose_client(const struct pbft_health_query *s, const struct pbft_cluster *c, FILE *f);
 

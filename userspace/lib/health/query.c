@@ -23,8 +23,8 @@ u64 pbft_health_rx_age(const struct pbft_health_query *s, u32 by, u32 id)
 }
 
 /*
- * Allow 20 status intervals of silence, because an idle replica sends a STATUS message only once in
- * eight intervals.
+ * Has replica @by recently received a message from replica @id? Allow 20 status intervals of
+ * silence, because an idle replica sends a STATUS message only once in eight intervals.
  */
 bool pbft_health_receives(const struct pbft_health_query *s, u32 by, u32 id)
 {

@@ -62,7 +62,7 @@ int pbft_nl_set_key(struct pbft_nl *nl, const char *name, u8 key_id);
 int pbft_nl_recover(struct pbft_nl *nl, const char *name);
 /* Make the replica hand over the role of primary. See pbft_step_down() in core.h for details. */
 int pbft_nl_step_down(struct pbft_nl *nl, const char *name, bool leaving);
-/* Make the cluster advance to its next checkpoint soon. This does not wait for the checkpoint. */
+/* Make the cluster reach its next checkpoint soon. Return without waiting for the checkpoint. */
 int pbft_nl_force_checkpoint(struct pbft_nl *nl, const char *name);
 /* Have a userspace replica read its cluster file again. */
 int pbft_nl_reload(struct pbft_nl *nl, const char *name);

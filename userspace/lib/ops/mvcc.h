@@ -26,7 +26,7 @@ enum mvcc_opcode {
 	MVCC_OP_EVENTS,
 };
 
-/* Result codes in addition to enum pbft_mvcc_error. On these the client library retries. */
+/* Result codes in addition to enum pbft_mvcc_error. The client library retries after these. */
 #define MVCC_BUSY	64	/* the batch has reached its limit on work: try again */
 #define MVCC_NO_UPLOAD	65	/* the upload has expired */
 

@@ -61,7 +61,10 @@ struct pbft_slice mvcc_copy(struct mvcc_arena *a, struct pbft_slice s)
 	return (struct pbft_slice){ memcpy(copy, s.data, s.len), s.len };
 }
 
-/* The array's capacity is @count rounded up to a power of two, so it need not be stored. */
+/*
+ * Make room in @array for one more element after its @count elements. The capacity is always @count
+ * rounded up to a power of two, so it need not be stored.
+ */
 void *mvcc_grow(struct mvcc_arena *a, void *array, size_t count, size_t size)
 {
 	void *larger;

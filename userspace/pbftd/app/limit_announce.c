@@ -16,7 +16,10 @@
  */
 #define URGENT_SPACE	(256ull << 20)
 #define ASK_EVERY	NSEC_PER_SEC
-/* A flag in the header's rid field. It asks the receiver to announce its own size. */
+/*
+ * A flag in the header's rid field. It asks the receiver to announce in return the store size that
+ * it allows.
+ */
 #define ANSWER		1
 /*
  * Each flag says that the sender's own bit is set in the bitmap of that name in struct
@@ -183,7 +186,10 @@ static u64 initial_size(const struct pbft_announce *r, u64 recorded)
 		return recorded;
 	if (pbft_store_excludes_earlier_releases(r->st))
 		return PBFT_STORE_MAP_DEFAULT;
-	/* An empty database in an existing cluster must use the size that the others began with. */
+	/*
+	 * An empty database in an existing cluster must use the size that the others began with. We
+	 * do not know that size yet, so return 0.
+	 */
 	if (r->began_empty && !r->backend->stall_log.start.genesis)
 		return 0;
 	return r->st->opts.map_size;

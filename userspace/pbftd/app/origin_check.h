@@ -18,7 +18,8 @@ struct pbft_origin_check {
 	bool waits;
 	bool passed;
 	u64 same, other;	/* peers restored from the same or from another snapshot */
-	u64 reported;		/* peers already logged as restored differently */
+	/* Peers that we have already logged as restored from another snapshot. */
+	u64 reported;
 	u64 ask_at;
 	u64 fail_at;		/* when to exit, if too many peers have another snapshot */
 };

@@ -11,7 +11,7 @@
 #include "core/base/quorum.h"
 
 struct pbft_schedule {
-	u64 interval;		/* ns in which each replica recovers once; 0: never */
+	u64 interval;		/* each replica recovers once per this many ns; 0: never */
 	u32 n, f, self;		/* @f replicas recover at a time; at least 1 if @interval is set */
 };
 

@@ -288,7 +288,10 @@ static int bind_best(struct kernel *k, const struct pbft_nl_head *head)
 	int rc = bind_with(k, head, RING_SIZE);
 	char why[PBFT_ERR_MAX];
 
-	/* Do not retry without the shared ring after a transient error, which it did not cause. */
+	/*
+	 * -ENETDOWN and -EBUSY are transient and not caused by the shared ring. After any other
+	 * error, try again without the ring.
+	 */
 	if (!rc || rc == -ENETDOWN || rc == -EBUSY)
 		return rc;
 	snprintf(why, sizeof(why), "%s",

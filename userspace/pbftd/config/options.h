@@ -10,7 +10,8 @@ enum {
 	EXIT_OK,
 	EXIT_FAILED,
 	EXIT_USAGE,
-	EXIT_FINAL,		/* --exit-final: a restart would fail in the same way */
+	/* Only with --exit-final: the daemon failed, and a restart would fail in the same way. */
+	EXIT_FINAL,
 };
 
 #define SKIP_MAX	64

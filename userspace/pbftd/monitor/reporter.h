@@ -27,7 +27,8 @@ struct pbft_reporter {
 	/* Until this time we assume that pbftctl doctor is still querying this daemon. */
 	u64 asking_until;
 	/*
-	 * Until this time we measure packet loss, because pbftctl doctor is querying some daemon.
+	 * Measure packet loss until this time. It is measured only while pbftctl doctor is querying
+	 * this or another daemon.
 	 */
 	u64 measuring_until;
 	u64 ask_at, probe_at, connect_at;

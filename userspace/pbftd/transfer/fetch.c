@@ -264,8 +264,9 @@ static void ask_to_wait(struct pbft_xfer *x, u64 now)
 	const struct pbft_xfer_hdr h = { PBFT_XFER_OF(PBFT_XFER_WAIT), .seq = cpu_to_le64(4 * took) };
 
 	x->begun_at = now;
+	/* If the previous transfer was abandoned, not completed, do not count it in x->late. */
 	if (x->active)
-		return;		/* the previous transfer was abandoned, not completed */
+		return;
 	x->late = took < XFER_STALL ? x->late + 1 : 0;
 	for (u32 i = 0; x->late >= XFER_LATE && i < PBFT_N_MAX; i++)
 		if (x->peers & BIT_ULL(i))

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Sketches of pages: see sketch.h. */
+/* A sketch lists checksums of a page's parts, so that only missing parts are fetched (sketch.h). */
 #include <errno.h>
 #include "lib/ops/kv.h"
 #include "sketch.h"

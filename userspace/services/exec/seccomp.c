@@ -40,7 +40,10 @@ struct rule {
 };
 
 static const char *const refused_calls[] = {
-	/* the network; io_uring has its own operations for sockets and files */
+	/*
+	 * Network access. io_uring is refused because it can use sockets and files without the
+	 * system calls that this filter checks.
+	 */
 	"socket", "bind", "connect", "io_uring_setup",
 	/* other processes, and state that is shared with them */
 	"ptrace", "process_vm_readv", "process_vm_writev", "process_madvise", "process_mrelease",
@@ -48,7 +51,10 @@ static const char *const refused_calls[] = {
 	"add_key", "request_key", "keyctl", "mq_open", "mq_unlink",
 	"shmget", "shmat", "shmctl", "msgget", "msgsnd", "msgrcv", "msgctl",
 	"semget", "semop", "semtimedop", "semtimedop_time64", "semctl", "ipc",
-	/* files: Landlock covers no metadata, and truncation only from Linux 6.2 on */
+	/*
+	 * File changes that Landlock does not prevent: those of metadata, and truncation before
+	 * Linux 6.2.
+	 */
 	"open_by_handle_at", "truncate", "truncate64", "file_setattr",
 	"chmod", "fchmod", "fchmodat", "fchmodat2",
 	"chown", "chown32", "fchown", "fchown32", "lchown", "lchown32", "fchownat",

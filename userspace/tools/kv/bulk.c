@@ -40,7 +40,8 @@ static bool note_acked(struct pipeline *p, const struct pending *r)
 
 	if (l->acked_fd < 0)
 		return true;
-	errno = ENOSPC;		/* the error to report after a short write, which sets none */
+	/* A short write does not set errno, so preset the error to report. */
+	errno = ENOSPC;
 	if (writev(l->acked_fd, iov, 2) == (ssize_t)r->klen + 1)
 		return true;
 	if (!p->tool->lost)

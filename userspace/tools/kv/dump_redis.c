@@ -25,7 +25,7 @@ static u8 *begin_op(void)
 {
 	op[0] = PBFT_REDIS_OP;
 	op[1] = 0;
-	/* An operation begins with the keys that Redis's WATCH guards. We have none. */
+	/* Next in an operation come the keys that Redis's WATCH guards. Write an empty list. */
 	return put_u32(op + 2, 0);
 }
 
@@ -74,7 +74,10 @@ bool dump_redis_begin(struct dump_redis *r, struct tool *t, struct dump *dump, c
 	char reply[32];
 
 	*r = (struct dump_redis){ .tool = t, .dump = dump };
-	/* Skip the check for an unregistered client (--open), which cannot send Redis commands. */
+	/*
+	 * Do not probe for the Redis service as an unregistered client (--open), which cannot send
+	 * Redis commands.
+	 */
 	if (t->open)
 		return true;
 	if (!send_op(t, put_command(begin_op(), "exists", "", 0), &replies))

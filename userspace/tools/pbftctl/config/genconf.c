@@ -228,11 +228,13 @@ static void remove_keys(const struct genconf *g)
 }
 
 /*
- * Write the cluster file to @fd, the temporary file @path, and give it its name. Return 0 or errno.
+ * Write the cluster file to @fd, which is open on the temporary file @path. Then give the file its
+ * final name, g->output. Return 0 or errno.
  */
 static int fill_and_name(const struct genconf *g, int fd, const char *path)
 {
-	errno = ENOSPC;		/* the error to report after a short write, which sets none */
+	/* A short write does not set errno, so preset the error to report. */
+	errno = ENOSPC;
 	if (write(fd, g->text, g->len) != (ssize_t)g->len || fchmod(fd, 0644) || fsync(fd))
 		return errno;
 	if (g->force)

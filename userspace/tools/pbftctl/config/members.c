@@ -86,8 +86,8 @@ static int end(struct connection *t, int rc)
 }
 
 /*
- * Run the operation in t->op, and store its result in t->result. After a timeout, report t->waits
- * as the reason if it is set.
+ * Run the operation in t->op, and store its result in t->result. If t->waits says what we are
+ * waiting for, a timeout's error message includes it.
  */
 static int call(struct connection *t, u32 len)
 {

@@ -14,7 +14,8 @@
 #define POLL_MS		5
 
 /*
- * Does the change @ch set Encrypt, to any value? Earlier releases refuse even the setting's name.
+ * Does the change @ch set Encrypt? The value does not matter, because earlier releases do not know
+ * the setting and refuse any change that names it.
  */
 static bool sets_encrypt(const struct pbft_change *ch)
 {

@@ -81,9 +81,9 @@ void doctor_wake_daemons(const struct probe *v);
 void doctor_fetch_daemons(struct doctor *d);
 void doctor_daemons(struct doctor *d);		/* what each daemon finds wrong with itself */
 void doctor_services(struct doctor *d);		/* services and states that must agree */
-/* Packet loss, TCP, standbys and membership changes. */
+/* Check packet loss, TCP connectivity, standbys and membership changes. */
 void doctor_members(struct doctor *d);
-void doctor_results(struct doctor *d);		/* what a client gets from each replica */
+void doctor_results(struct doctor *d);		/* compare what a client gets from each replica */
 /* Report the daemons' last logged warnings and errors. @wrong: other checks found a problem. */
 void doctor_logs(struct doctor *d, bool wrong);
 

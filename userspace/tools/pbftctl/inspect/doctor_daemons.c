@@ -5,7 +5,8 @@
 
 #include "doctor.h"
 
-#define RECENT		(600 * NSEC_PER_SEC)	/* older errors are not shown */
+/* A daemon's last exit or logged line is shown only if it is more recent than this. */
+#define RECENT		(600 * NSEC_PER_SEC)
 /* An error that a daemon has logged within this time is reported even without another finding. */
 #define ERROR_LASTS	(60 * NSEC_PER_SEC)
 
