@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "lib/crypto/link.h"
+#include "lib/crypto/provider.h"
 #include "lib/open/encrypted.h"
 #include "shared/replay.h"
 #include "../tap.h"
@@ -256,6 +257,17 @@ static void test_open(void)
 	   !memcmp(&got, &a, sizeof(a)), "an open client decrypts the answer");
 }
 
+static void test_failed_fetch(void)
+{
+	static struct pbft_algorithm_cache cache = { .operation = OSSL_OP_CIPHER, .name = "none" };
+	const struct pbft_algorithm *a;
+
+	ok(!pbft_algorithm_fetch(&cache), "fetching a cipher that libcrypto lacks fails");
+	cache.name = "AES-256-CTR";
+	a = pbft_algorithm_fetch(&cache);
+	ok(a && a->cipher, "a failed fetch is not cached");
+}
+
 int main(void)
 {
 	struct pbft_link client, replica;
@@ -274,6 +286,7 @@ int main(void)
 	test_flood(&client, &replica);
 	test_replay(&client);
 	test_open();
+	test_failed_fetch();
 	pbft_link_free(&client);
 	pbft_link_free(&replica);
 	return done_testing();

@@ -53,7 +53,7 @@ static bool fetch(struct pbft_algorithm *to, const struct pbft_algorithm_cache *
 	else if (to->mac)
 		found = copy_functions(to, EVP_MAC_get0_provider(to->mac), op,
 				       EVP_MAC_get0_name(to->mac));
-	return (found & cache->needed) == cache->needed;
+	return (to->cipher || to->mac) && (found & cache->needed) == cache->needed;
 }
 
 const struct pbft_algorithm *pbft_algorithm_fetch(struct pbft_algorithm_cache *cache)
