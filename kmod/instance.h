@@ -330,7 +330,10 @@ void pbft_key_verified(struct pbft_instance *inst, struct pbft_peer *peer, u8 id
  * derive that key? This is allowed only a few times a second for each peer. Under RCU.
  */
 bool pbft_key_should_learn(struct pbft_peer *peer, u8 id);
-/* Like pbft_key_should_learn(), but check only the rate limit on deriving keys for @peer. */
+/*
+ * Return true if the rate limit allows us to derive another key for @peer now, and count that
+ * derivation. The limit exists because forged datagrams can name keys that we have not derived.
+ */
 bool pbft_key_may_try(struct pbft_peer *peer);
 /*
  * Derive generation @id of the key for receiving from @peer. Install the key if @mac is valid for

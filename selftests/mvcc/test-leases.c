@@ -119,7 +119,8 @@ static void step_voter(struct voter *v, u32 id, u32 style)
 	else
 		pbft_ticker_answered(&v->ticker, fake_now, v->time);
 	v->state = (v->state + 1) % 3;
-	v->at = fake_now + (v->state == IDLE ? random_below(PBFT_TICK_PERIOD) : random_delay(style));
+	v->at = fake_now +
+		(v->state == IDLE ? random_below(PBFT_TICK_PERIOD) : random_delay(style));
 }
 
 static bool lease_op(u8 opcode)

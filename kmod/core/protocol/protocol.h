@@ -75,8 +75,10 @@ int pbft_new_view_restore(struct pbft_core *c, struct pbft_buf *buf);
 /* newview_entries.c: pre-preparing the entries of a NEW-VIEW */
 void pbft_accept_entries(struct pbft_core *c);
 
-/* state/checkpoint.c, fetch_state.c */
+/* state/checkpoint.c: counting CHECKPOINT messages until a checkpoint is stable */
 void pbft_on_checkpoint(struct pbft_core *c, const struct pbft_packet *pkt);
+
+/* fetch_state.c: deciding whether this replica needs a state transfer */
 void pbft_check_behind(struct pbft_core *c);
 
 /* fetch_batch.c: fetching batches of which we only know the digest */

@@ -149,7 +149,7 @@ int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config
 	v->reported = v->crashed || v->bound || at->head.seq > executed;
 	if (v->reported)
 		return sign(v, v->crashed ? PBFT_CRASH_REPORT : PBFT_RESOURCE_REPORT);
-	pbft_log(LOG_WARNING, "this replica does not vote to skip the operation at which the service has failed: it may have executed batch %llu before its restart, so a client may already have the result",
+	pbft_log(LOG_WARNING, "the service has failed on an operation in batch %llu, but this replica does not vote to skip the operation: the replica may have executed that batch before the daemon restarted, so a client may already have the result",
 		 (unsigned long long)at->head.seq);
 	return 0;
 }
