@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Commands for membership changes: the machines' votes in the log, and each of their steps. */
-#include "../sim/members.h"
+#include "../sim/members/members.h"
 #include "scenario.h"
 
 /*

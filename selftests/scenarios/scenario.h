@@ -9,7 +9,7 @@
 #ifndef SCENARIO_H
 #define SCENARIO_H
 
-#include "../sim/checker.h"
+#include "../sim/check/checker.h"
 
 #define WAITING_MAX	20000
 #define OUTPUT_MAX	(256 * 1024)

@@ -1,16 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0
 # The simulator, which runs the protocol core on a virtual network. pbft-scenario shares sim-world.
 
-sim-world := $(addprefix selftests/sim/,aim.c alloc.c app.c app-cache.c app-snapshots.c app-exec.c \
-	app-read.c auth.c byz.c byz-choose.c byz-client.c byz-invent.c byz-falsify.c byz-inject.c \
-	chaos.c check.c check-triggers.c client.c compact.c disk.c handover.c \
-	event.c feature.c checker.c hash.c linear.c logged.c members.c members-app.c members-check.c \
-	members-move.c members-plan.c modes.c net.c oracle.c plan.c reads.c replica.c rollback.c \
-	run.c tables.c trace.c turn.c)
+sim-world := $(addprefix selftests/sim/,event.c modes.c plan.c run.c trace.c) \
+	$(sort $(wildcard selftests/sim/*/*.c))
 sim-own := $(addprefix selftests/sim/,main.c shrink.c)
 $(foreach f,$(sim-world) $(sim-own),$(eval $(f:.c=)-cflags := -Ikmod/core))
 sim-world += kmod/shared/read_cache.c kmod/shared/siphash.c
-# malloc() and its relatives go through alloc.c, which counts bytes and injects failures.
+# malloc() and its relatives go through host/alloc.c, which counts bytes and injects failures.
 sim-wrap := -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free
 
 progs += pbft-sim

@@ -7,7 +7,7 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
-#include "checker.h"
+#include "check/checker.h"
 
 #define BATCHES	4096		/* length of a run; a whole number of proposer rotations */
 #define STEP	(50 * MS)

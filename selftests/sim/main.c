@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
-#include "checker.h"
+#include "check/checker.h"
 #include "shrink.h"
 
 struct args {

@@ -4,7 +4,7 @@
  * that it can check it.
  */
 #include <stdio.h>
-#include "checker.h"
+#include "check/checker.h"
 
 u32 mode_weight(const struct pbft_config *cfg, u64 set)
 {

@@ -7,7 +7,7 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
-#include "checker.h"
+#include "check/checker.h"
 #include "lib/open/open.h"
 
 #define KEPT		32

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Derives the plan of a run from its seed. */
 #include <stdio.h>
-#include "members.h"
+#include "members/members.h"
 
 static u32 choose_n(struct prng *r)
 {

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "internal.h"
-#include "members.h"
+#include "members/members.h"
 
 #define PHASE_STEP (20 * MS)
 #define EVENTS_MAX 3000000ull

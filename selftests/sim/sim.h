@@ -10,11 +10,11 @@
 #ifndef SIM_H
 #define SIM_H
 
-#include "client.h"
+#include "clients/client.h"
 #include "event.h"
-#include "net.h"
+#include "network/net.h"
 #include "plan.h"
-#include "replica.h"
+#include "host/replica.h"
 #include "stats.h"
 
 /* ---- byz.c: Byzantine replicas ---------------------------------------- */

@@ -3,7 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include "checker.h"
+#include "check/checker.h"
 
 #define RING 4096
 

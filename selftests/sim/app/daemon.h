@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* The simulated daemon of a replica, and the state of the register service that it runs. */
+#ifndef SIM_DAEMON_H
+#define SIM_DAEMON_H
+
+#include "../base.h"
+#include "core/base/session.h"
+#include "shared/read_cache.h"
+
+#define KV_KEYS		24	/* the last KV_WILD of them are for faulty clients */
+#define KV_WILD		4
+#define KV_RESULT_MAX	2000
+
+enum kv_kind { KV_GET, KV_PUT, KV_CAS, KV_KINDS, KV_PEEK = KV_KINDS };	/* PEEK: READs only */
+
+struct kv_op {			/* an operation; padding bytes may follow it */
+	u8 kind, key;
+	__le16 want;		/* bytes of result asked for */
+	__le32 reserved;
+	__le64 a, b;
+} __packed __aligned(8);
+
+struct kv_result {		/* a result; padded to the length kv_op.want */
+	__le64 value;		/* before the operation */
+	__le64 done;		/* CAS: 1 = replaced */
+} __packed __aligned(8);
+
+struct kv_answer {		/* a result as the session stores it, without padding */
+	u64 value;
+	u8 status, done;
+	u16 len;
+	u32 reserved;
+};
+
+struct kv_client {
+	struct pbft_session s;
+	struct kv_answer answers[PBFT_CLIENT_WINDOW];
+	/* @digest is up to date; neither field is part of the state's digest. */
+	bool hashed;
+	struct pbft_digest digest;
+};
+
+struct kv_state {
+	struct pbft_log_head head;	/* not part of the digest: the core adds it */
+	bool corrupt;		/* the state is silently corrupted; not part of the digest */
+	u64 changed[KV_KEYS];	/* batch at or after each key's last change; not in the digest */
+	u64 values[KV_KEYS];
+	struct kv_change {
+		u64 epoch, end;
+		u64 sum;	/* hash of @words, which stands for them in the digest */
+		struct kv_votes {
+			u64 time;	/* agreed time of the latest vote */
+			u64 ready_at[PBFT_N_MAX];	/* each machine's last READY vote */
+			u64 misses[PBFT_N_MAX], missed_at[PBFT_N_MAX];
+		} words;
+	} change;		/* state of a membership change: members-app.c */
+	void *rider;		/* state of the second service, see struct sim_rider */
+	u64 rider_sum;		/* hash of *rider, which goes into the digest */
+	struct kv_client clients[SIM_CLIENTS_MAX];
+};
+
+struct app_item {
+	u8 type;		/* enum pbft_out_type */
+	struct pbft_log_head head;
+	struct pbft_digest digest;
+	u64 to;
+	struct pbft_batch *batch;
+	struct pbft_read read;
+	struct kv_op op;	/* for a READ: a copy of its operation */
+};
+
+#define APP_QUEUE	512
+#define APP_SNAPSHOTS	64
+
+struct sim_app {
+	bool bound;
+	u32 gen;		/* incremented at unbind, which cancels its pending events */
+	u64 slow_until;
+	bool stands;		/* the daemon is stalled */
+	bool full;		/* the daemon reports that its store is full */
+	u64 room;		/* highest batch for which it has promised space in its store */
+	u64 furthest;		/* highest batch that it has executed */
+	struct kv_state state, durable;
+	struct kv_state before;	/* state before the tentative batch */
+	struct app_item tentative;	/* batch that may be undone; type 0 if none */
+	bool settled;		/* the tentative batch has become final */
+	struct kv_state *snapshots[APP_SNAPSHOTS];	/* by seq */
+	u32 snapshot_count;
+	u64 installed;		/* sequence number of the last state that it fetched */
+	struct app_item queue[APP_QUEUE];
+	u32 q_head, q_tail;
+	bool working;		/* a SIM_EV_APP is scheduled */
+	bool fetching;		/* the state transfer in @fetch is under way */
+	struct app_item fetch;
+	u32 fetch_try;
+	struct pbft_cache *cache;	/* the module's read cache, or NULL */
+	u64 last_apply;		/* last batch delivered since the bind */
+};
+
+/* app.c */
+void app_reset(struct sim_node *node, bool wipe);
+void app_forget_copies(struct sim_node *node);
+void app_bind(struct sim_node *node);
+void app_unbind(struct sim_node *node, bool lose_tail);
+void app_take(struct sim_node *node, struct pbft_out *out);
+void app_schedule(struct sim_node *node);
+void app_reads_first(struct sim_node *node);
+void app_work(struct sim_node *node);
+void app_free(struct sim_node *node);
+
+/* app-cache.c */
+void app_cache_bind(struct sim_node *node);
+void app_cache_executed(struct sim_node *node, const struct pbft_batch *batch);
+void app_cache_keep(struct sim_node *node, const struct app_item *it,
+		    const struct pbft_read_answer *ans);
+bool app_cache_answers(struct sim_node *node, const struct pbft_out *out);
+
+/* app-exec.c */
+void kv_result_bytes(const struct kv_answer *a, u8 *out);
+void app_apply(struct sim_node *node, const struct app_item *it);
+void app_try(struct sim_node *node, const struct app_item *it);
+void app_settled(struct sim_node *node);	/* after each call into the core */
+void app_keep(struct sim_node *node);
+void app_undo(struct sim_node *node);
+void app_corrupt(struct sim_node *node);
+void app_judge_corrupt(struct sim_node *node);
+
+/* app-read.c */
+void app_answer_read(struct sim_node *node, const struct app_item *it);
+
+/* app-snapshots.c */
+void app_digest(struct kv_state *state, struct pbft_digest *out);
+void app_snapshot(struct sim_node *node, const struct app_item *it);
+void app_drop_copies(struct sim_app *app, u64 below, u64 above);
+void app_fetch(struct sim_node *node, const struct app_item *it);
+void app_state_req(struct sim_node *node, u32 from, u64 seq);
+void app_state_resp(struct sim_node *node, struct kv_state *state);
+void app_state_retry(struct sim_node *node, u64 seq);
+
+#endif /* SIM_DAEMON_H */
