@@ -14,9 +14,9 @@ coverage-replays := wire frag step
 coverage-own := selftests/coverage/replay.c
 coverage-progs := pbft-sim pbft-scenario $(COVERAGE_UNITS) $(coverage-replays:%=cover-%)
 progs += $(coverage-replays:%=cover-%)
-cover-wire-src = $(coverage-own) selftests/fuzz/fuzz-wire.c $(fuzz-wire-src)
-cover-frag-src = $(coverage-own) selftests/fuzz/fuzz-frag.c $(fuzz-frag-src)
-cover-step-src = $(coverage-own) selftests/fuzz/fuzz-step.c $(fuzz-step-src)
+cover-wire-src = $(coverage-own) selftests/fuzz/targets/fuzz-wire.c $(fuzz-wire-src)
+cover-frag-src = $(coverage-own) selftests/fuzz/targets/fuzz-frag.c $(fuzz-frag-src)
+cover-step-src = $(coverage-own) selftests/fuzz/targets/fuzz-step.c $(fuzz-step-src)
 cover-wire-lib = -fsanitize=address $(fuzz-wire-lib)
 cover-frag-lib = -fsanitize=address $(fuzz-frag-lib)
 cover-step-lib = -fsanitize=address $(fuzz-step-lib)

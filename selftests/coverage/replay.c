@@ -6,7 +6,7 @@
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include "../fuzz/fuzz.h"
+#include "../fuzz/lib/fuzz.h"
 
 #define INPUT_MAX	(1u << 20)
 

@@ -50,7 +50,7 @@ pack()
 [ $# -ge 2 ] || usage
 command=$1 target=$2
 archive=$here/corpus/$target.tar.xz
-[ -f "$here/fuzz-$target.c" ] || {
+[ -f "$here/targets/fuzz-$target.c" ] || {
 	echo "corpus.sh: there is no target $target" >&2
 	exit 2
 }

@@ -28,8 +28,8 @@ inputs()
 {
 	cd "$top" && echo selftests/fuzz/prove.sh &&
 		gcc -MM -DTYPE=0 -DLEN_MAX=1 -DN_MAX=4 -DCOUNT_MAX=0 -Ikmod -Ikmod/core/base -Iuserspace/include \
-			-Iuapi selftests/fuzz/prove-wire.c kmod/core/base/wire.c \
-			selftests/fuzz/prove-crypt.c kmod/shared/crypt.c | tr -s ' \134' '\n'
+			-Iuapi selftests/fuzz/proofs/prove-wire.c kmod/core/base/wire.c \
+			selftests/fuzz/proofs/prove-crypt.c kmod/shared/crypt.c | tr -s ' \134' '\n'
 }
 
 while getopts hiq opt; do
@@ -225,7 +225,8 @@ model()
 {
 	harness=wire beside=
 	[ "$2" != crypt ] || harness=crypt beside=kmod/core/base/wire.c
-	cd "$top" && nice -n 10 timeout --foreground "$LIMIT" "$CBMC" "$here/prove-$harness.c" "$1" $beside \
+	cd "$top" && nice -n 10 timeout --foreground "$LIMIT" "$CBMC" \
+		"$here/proofs/prove-$harness.c" "$1" $beside \
 		-DTYPE="$2" -DLEN_MAX="$3" -DN_MAX="$4" -DCOUNT_MAX="$5" --unwind "$6" \
 		${7:+--unwindset "$7"} -Ikmod -Ikmod/core/base -Ikmod/shared \
 		-Iuserspace/include -Iuapi --unwinding-assertions \

@@ -27,7 +27,7 @@ usage()
 
 list()
 {
-	for path in "$here"/fuzz-*.c; do
+	for path in "$here"/targets/fuzz-*.c; do
 		basename "$path" .c | sed 's/^fuzz-//'
 	done
 }

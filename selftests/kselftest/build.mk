@@ -48,7 +48,7 @@ evil-replica-lib = $(replica-lib) $(libpbft-client-lib)
 # udp-fuzz generates messages with the fuzz targets' code, but uses the real hash instead of their
 # fast one.
 udp-fuzz-src = $(kst)/udp-fuzz.c $(kst)/sender.c kmod/core/base/newview_decide.c \
-	$(addprefix selftests/fuzz/,world.c message.c message-batch.c message-vc.c) \
+	$(addprefix selftests/fuzz/lib/,world.c message.c message-batch.c message-vc.c) \
 	$(libpbft-src)
 udp-fuzz-lib = $(libpbft-lib)
 

@@ -3,7 +3,7 @@
  * udp-fuzz sends datagrams to running kernel replicas as a faulty replica and a faulty client.
  * It has their keys, so all of their MACs are valid, whatever the message contains.
  *
- * The messages come from the fuzz targets' generators (selftests/fuzz/message*.c), around a
+ * The messages come from the fuzz targets' generators (selftests/fuzz/lib/message*.c), around a
  * replica's real position, which is queried by netlink in its namespace. Some are then mutated
  * or fragmented, and some fragments are mutated too.
  *
@@ -25,7 +25,7 @@
 #include "lib/util/clock.h"
 #include "lib/netlink/netlink.h"
 #include "sender.h"
-#include "../fuzz/world.h"
+#include "../fuzz/lib/world.h"
 #include "../sim/prng.h"
 
 #define LOOK_EVERY	20	/* messages between two queries of the replica's position */

@@ -54,9 +54,9 @@ echo 'ok 1 - third # SKIP no tool' >"$dir/input"
 ran 5
 check "once.py repeats a test that skipped a check" ran 6
 
-mkdir -p "$dir/fuzz/corpus"
+mkdir -p "$dir/fuzz/corpus" "$dir/fuzz/targets"
 cp "$top/selftests/fuzz/corpus.sh" "$dir/fuzz"
-: >"$dir/fuzz/fuzz-kv.c"
+: >"$dir/fuzz/targets/fuzz-kv.c"
 export B="$dir/build"
 corpus()
 {

@@ -7,7 +7,7 @@
  * operation.
  */
 #include <stdlib.h>
-#include "fuzz.h"
+#include "../lib/fuzz.h"
 #include "core/base/session.h"
 #include "lib/ops/kv.h"
 

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdlib.h>
-#include "client-env.h"
+#include "../lib/client-env.h"
 #include "core/base/frag.h"
 #include "libpbft/client.h"
 #include "lib/crypto/crypto.h"

@@ -8,7 +8,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include "step.h"
+#include "../lib/step.h"
 
 #define MS 1000000ull
 #define CALLS_MAX	400

@@ -4,7 +4,7 @@
  * which is first tried as a read. None may fail the store or overrun its result, a read must change
  * nothing and agree with the ordered operation, and the batch must roll back completely.
  */
-#include "db.h"
+#include "../lib/db.h"
 #include "apply/limit.h"
 #include "core/base/quorum.h"
 #include "lib/config/cluster.h"

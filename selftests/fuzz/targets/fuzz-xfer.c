@@ -6,7 +6,7 @@
  * and the transfer must complete once a peer answers correctly.
  */
 #include <stdlib.h>
-#include "db.h"
+#include "../lib/db.h"
 #include "pbftd/transfer/fetch.h"
 
 #define BEHIND		20

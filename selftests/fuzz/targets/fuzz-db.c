@@ -9,7 +9,7 @@
  * a child process.
  */
 #include <stdlib.h>
-#include "db.h"
+#include "../lib/db.h"
 
 static struct fuzz_db db;
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
-#include "fuzz.h"
+#include "../lib/fuzz.h"
 #include "lib/crypto/crypto.h"
 
 static bool all_zero(const u8 key[32])

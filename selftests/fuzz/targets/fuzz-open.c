@@ -3,7 +3,7 @@
  * Fuzzes the handling of open (unregistered) clients: their requests as the store executes them,
  * and the queries and answers of the daemon's frontend that they talk to.
  */
-#include "db.h"
+#include "../lib/db.h"
 #include "pbftd/open/frontend.h"
 
 static struct pbft_frontend frontend = { .lock = PTHREAD_MUTEX_INITIALIZER };

@@ -8,7 +8,7 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include "fuzz.h"
+#include "../lib/fuzz.h"
 #include "lib/config/cluster.h"
 
 #define NAME	"fuzzed.conf"

@@ -4,8 +4,8 @@
  * input is one batch. A refused operation must change nothing, and the state after an accepted
  * one must survive encoding and decoding.
  */
-#include "../members/fixture.h"
-#include "fuzz.h"
+#include "../../members/fixture.h"
+#include "../lib/fuzz.h"
 
 #define BATCHES	12
 

@@ -8,7 +8,7 @@
 
 #include "lib/crypto/link.h"
 #include "lib/open/encrypted.h"
-#include "fuzz.h"
+#include "../lib/fuzz.h"
 
 #define SENDER	1
 

@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "fuzz.h"
+#include "../lib/fuzz.h"
 #include "gateway/etcd/gateway.h"
 #include "lib/cli/cli.h"
 

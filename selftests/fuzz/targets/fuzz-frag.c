@@ -5,7 +5,7 @@
  * must stay within its quota.
  */
 #include <stdlib.h>
-#include "fuzz.h"
+#include "../lib/fuzz.h"
 #include "core/base/frag.h"
 
 #define MESSAGES	6

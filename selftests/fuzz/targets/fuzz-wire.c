@@ -6,7 +6,7 @@
  * last byte, in a buffer of its exact length.
  */
 #include <stdlib.h>
-#include "world.h"
+#include "../lib/world.h"
 #include "core/base/newview_decide.h"
 #include "core/base/frag.h"
 
