@@ -111,10 +111,10 @@ inputs()
 {
 	echo "$kernels"
 	find Makefile kmod uapi userspace scripts/vm selftests/lib*.sh selftests/run.sh \
-		scripts/kselftest.sh scripts/check-kernels.sh selftests/kselftest/*.[ch] -type f \
+		scripts/kselftest.sh scripts/check-kernels.sh selftests/kselftest/*/*.[ch] -type f \
 		! -name '*.pyc'
 	for test in $tests; do
-		echo "selftests/kselftest/$test.sh"
+		echo selftests/kselftest/*/"$test.sh"
 	done
 }
 

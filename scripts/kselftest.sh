@@ -62,7 +62,8 @@ fi
 # Tracepoints and kprobes patch the kernel's text: see VM_ONE_THREAD in scripts/vm/README.
 patching='' others=''
 for test; do
-	if grep -qs 'need_failsites\|/sys/kernel/tracing\|mod-failnth' "selftests/kselftest/$test.sh"; then
+	if grep -qs 'need_failsites\|/sys/kernel/tracing\|mod-failnth' \
+		selftests/kselftest/*/"$test.sh"; then
 		patching="$patching $test"
 	else
 		others="$others $test"

@@ -680,5 +680,8 @@ same_checkpoint()
 	same checkpoint checkpoint_digest "$@"
 }
 
+# The script that sources this file is one or two directories below it.
+LIB_DIR=$(dirname "$0")/..
+[ -f "$LIB_DIR/lib-clients.sh" ] || LIB_DIR=$LIB_DIR/..
 # shellcheck source-path=SCRIPTDIR source=lib-clients.sh
-. "$(dirname "$0")/../lib-clients.sh"
+. "$LIB_DIR/lib-clients.sh"

@@ -23,7 +23,7 @@ longest=' blackout doctor sizes journal journal_crash teardown_load journal_faul
 longest="$longest fail_sites malicious recover journal_rot nl_fuzz partition tentative "
 list()
 {
-	for path in "$tests"/*.sh; do
+	for path in "$tests"/*/*.sh; do
 		name=$(basename "$path" .sh)
 		rank=${longest%%" $name "*}
 		echo "${#rank} $name"
@@ -97,7 +97,8 @@ failed=
 total=0
 for name; do
 	name=$(basename "$name" .sh)
-	if [ ! -f "$tests/$name.sh" ]; then
+	script=$(printf '%s\n' "$tests"/*/"$name.sh")
+	if [ ! -f "$script" ]; then
 		echo "run.sh: there is no test $name; see run.sh -l" >&2
 		failed="$failed $name"
 		continue
@@ -105,7 +106,8 @@ for name; do
 	echo "# $name"
 	began=$(seconds)
 	echo "selftest $$ $name begins" >/dev/kmsg 2>/dev/null
-	{ timeout -k 20 "$limit" sh "$tests/$name.sh"; echo $? >"$out.status"; } 2>&1 </dev/null | tee "$out"
+	{ timeout -k 20 "$limit" sh "$script"; echo $? >"$out.status"; } 2>&1 </dev/null |
+		tee "$out"
 	why=$(judge "$name" "$(cat "$out.status")" | tr '\n' ';')
 	total=$((total + $(grep -c '^\(not \)\{0,1\}ok ' "$out")))
 	kernel_warnings "$name" | sed 's/^/# kernel: /'

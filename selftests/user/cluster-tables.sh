@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
 # The JSON and terminal output of pbftctl cluster, top and doctor, and of pbft-kv status.
-# selftests/kselftest/doctor.sh tests them under faults.
+# selftests/kselftest/diagnostics/doctor.sh tests them under faults.
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/lib.sh"
 

@@ -1,0 +1,19 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Fails each allocation of module loading in turn. A failed load must leave nothing behind, and
+# the final load must give a working module.
+# shellcheck source-path=SCRIPTDIR
+. "$(dirname "$0")/../../lib.sh"
+. "$(dirname "$0")/../../lib-fail.sh"
+
+need_injection
+need mod-failnth modinfo rmmod pbftctl
+need_module
+file=$(modinfo -n pbft)
+check "the module is unloaded" wait_until rmmod pbft
+run_tap mod-failnth "$file" pbft
+need_module
+make_net 4
+make_conf 4
+start_cluster n n n n
+check "a cluster works with the module after the failed loads" kv put alpha one

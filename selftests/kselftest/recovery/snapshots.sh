@@ -1,0 +1,75 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Snapshots survive a restart of their daemons. A daemon that has lost its database must get the
+# state from peers that were killed or stopped since, although the cluster is idle and makes no
+# new checkpoint.
+# shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
+. "$(dirname "$0")/../../lib.sh"
+
+SYNC=checkpoint	# the daemons' --sync mode; SIGNAL is the signal that stops them
+SIGNAL=TERM
+
+start_daemon()
+{
+	background "pbftd-$NAME-$1" ip netns exec "$NS$1" \
+		pbftd -i "$NAME" --db "$T/$NAME-db$1" --sync "$SYNC"
+	eval "DAEMON_$1=$PID"
+}
+
+# restart_daemons ID...: stop all these daemons, restart them, and wait until each has executed
+# batch $HEAD
+restart_daemons()
+{
+	for id; do
+		end "$(daemon_pid "$id")" "$SIGNAL"
+	done
+	for id; do
+		wait_field "$id" bound = false || return 1
+		start_daemon "$id"
+	done
+	for id; do
+		wait_field "$id" bound = true && wait_field "$id" last_exec -ge "$HEAD" || return 1
+	done
+}
+
+lose_database()
+{
+	end "$(daemon_pid 3)" KILL
+	rm -rf "$T/$NAME-db3"
+	wait_field 3 bound = false || return 1
+	start_daemon 3
+	wait_field 3 bound = true
+}
+
+# survives NAME: restart daemons 0 to 2 and wipe the database of replica 3, which must then get the
+# state back without any client request
+survives()
+{
+	HEAD=$(field 0 last_exec)
+	check "$1: the state is past the last checkpoint" field_is 0 h -lt "$HEAD"
+	check "$1: three daemons restart" restart_daemons 0 1 2
+	check "$1: the fourth daemon restarts without its database" lose_database
+	check "$1: the fourth replica fetches the state and catches up" agree head 0 1 2 3
+	check_is "$1: no batch was ordered during the state transfer" "$(field 0 last_exec)" "$HEAD"
+}
+
+make_net 4
+# A replica that cannot get a state requests a new checkpoint after twice Timeout. Use a long
+# Timeout, so that replica 3 must get the state from the existing snapshots.
+make_conf 4 CheckpointInterval=16 Window=64 Timeout=30s BatchMax=1 Heartbeat=600s
+start_cluster k k k k
+# Store more batches than the log holds, so that the state cannot be rebuilt by replaying the log.
+records "$T/a.rec" 1 205
+check "more batches are stored than the log holds" kv load "$T/a.rec"
+check "all replicas have executed the records" agree head 0 1 2 3
+survives "stopped"
+
+SYNC=always
+check "the daemons restart with --sync always" restart_daemons 0 1 2 3
+SIGNAL=KILL
+start_load b 101 30
+check "more records are stored" wait_load
+check "all replicas have executed the additional records" agree head 0 1 2 3
+survives "killed"
+check "every record is there" kv verify "$T/a.rec"
+agree_suite 0 1 2 3
