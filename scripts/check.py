@@ -77,8 +77,8 @@ class Test:
 def units() -> list[Test]:
     """Return the unit and integration tests, which take a few seconds each."""
     found = {os.path.basename(path): [path] for path in sorted(glob.glob(f"{B}/bin/unit-*"))}
-    for where, kind in ("unit/*.sh", "unit"), ("user/*-*.sh", "user"):
-        for path in sorted(glob.glob("selftests/" + where)):
+    for where, kind in ("unit/*.sh", "unit"), ("user/*/*-*.sh", "user"):
+        for path in sorted(glob.glob("selftests/" + where), key=os.path.basename):
             with open(path, encoding="utf-8") as text:
                 shell = text.readline().lstrip("#!").split()
             found[f"{kind}-{os.path.basename(path)[:-3]}"] = [*shell, path]

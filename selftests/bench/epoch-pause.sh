@@ -3,8 +3,10 @@
 # Measure a client's longest wait while a voter is replaced, and while a dead primary is
 # replaced. Four userspace replicas run on this machine, with journals and default settings. The
 # two cases alternate, ROUNDS times each.
-# shellcheck source=selftests/user/libmembers.sh disable=SC2317 # functions are called by name
-. "${0%/*}/../user/libmembers.sh"
+# shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
+. "${0%/*}/../user/lib.sh"
+# shellcheck source=selftests/user/libmembers.sh
+. "$USER_TEST/selftests/user/libmembers.sh"
 
 # longest COMMAND...: run the command under load, and print the clients' longest wait in ns
 longest()

@@ -2,7 +2,7 @@
 # mypy: allow-untyped-defs, allow-untyped-calls
 """Each checker of the torture test fails when its property is violated. Prints TAP.
 
-selftests/user/torture-checkers.sh runs this in an empty directory and a network namespace.
+selftests/user/tools/torture-checkers.sh runs this in an empty directory and a network namespace.
 """
 import contextlib
 import os

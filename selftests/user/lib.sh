@@ -1,14 +1,16 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0
 #
-# The library of the tests in this directory, which use the tools on a cluster of four userspace
+# The library of the tests below this directory, which use the tools on a cluster of four userspace
 # replicas. A test sources it first, and then runs in an empty directory and, if the machine
 # allows it, in its own network namespace, so that tests can run in parallel. Prints TAP.
 #
 # PBFT_BIN overrides the directory of the tools, build/bin.
 
 if [ -z "${USER_TEST-}" ]; then
+	# The top of the tree is two or three directories above the script that sources this file.
 	USER_TEST=$(cd "${0%/*}/../.." && pwd) || exit 1
+	[ -f "$USER_TEST/selftests/user/lib.sh" ] || USER_TEST=${USER_TEST%/*}
 	export USER_TEST
 	if unshare -rn ip link set lo up 2>/dev/null; then
 		exec unshare -rn sh -c 'ip link set lo up; exec sh "$@"' sh "$0" "$@"

@@ -1,9 +1,7 @@
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC2154 # lib.sh sets the variables
 # SPDX-License-Identifier: GPL-2.0
 # Additions to lib.sh for clusters with membership changes. Each machine has its own cluster
-# file, and keeps its number here even when its replica id changes.
-# shellcheck source=selftests/user/lib.sh
-. "${0%/*}/../user/lib.sh"
+# file, and keeps its number here even when its replica id changes. Source lib.sh first.
 
 ctl() { "$bin/pbftctl" "$@"; }
 address() { echo "127.0.0.$(($1 / 4 + 1)):$((port + $1 % 4))"; }

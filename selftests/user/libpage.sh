@@ -1,9 +1,7 @@
 # shellcheck shell=sh disable=SC2317 # functions are called by name
 # SPDX-License-Identifier: GPL-2.0
 # Additions to lib.sh for tests that run the commands of a manual page. SHOW=1 prints their
-# output.
-# shellcheck source=selftests/user/lib.sh
-. "${0%/*}/lib.sh"
+# output. Source lib.sh first.
 
 PATH=$bin:$PATH
 unset http_proxy all_proxy ALL_PROXY

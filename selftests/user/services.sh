@@ -1,8 +1,6 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0
-# Source this instead of lib.sh in tests of Python services.
-# shellcheck source=selftests/user/lib.sh
-. "${0%/*}/lib.sh"
+# Additions to lib.sh for tests of Python services. Source lib.sh first.
 
 command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 0; }
 

@@ -1,0 +1,46 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0
+# Run `make try` with commands from a pipe. Stored data must survive the primary's death.
+# shellcheck source=selftests/user/lib.sh
+. "${0%/*}/../lib.sh"
+
+PBFT_BIN=$bin TMPDIR=$dir
+export PBFT_BIN TMPDIR
+
+try()
+{
+	printf '%s\n' "$@" | "$USER_TEST/scripts/try" >out 2>err
+}
+
+# shellcheck disable=SC2317 # called by check()
+shows()
+{
+	grep -qx -e "$1" out
+}
+
+check "make try runs commands from a pipe" \
+	try 'put greeting "hello  world"' 'kill 0' 'get greeting' \
+	'put other 2' 'start 0' status 'get other'
+check "a quoted value is intact after the primary is killed" shows 'hello  world'
+check "a new value can be stored after the primary is killed" shows 2
+check "the killed replica runs again" shows 'replica 0: process .*'
+check "another replica has become the primary" shows 'replica [123]: .*(primary)'
+if command -v etcdctl >/dev/null; then
+	rm -f out
+	# shellcheck disable=SC2094 # the commands depend on the output
+	{
+		printf '%s\n' 'put greeting hello' help
+		within 120 grep -qs 'etcdctl --' out
+		sh -c "$(grep 'etcdctl --' out) --dial-timeout 60s --command-timeout 60s" >answer
+		echo quit
+	} | "$USER_TEST/scripts/try" >out 2>err
+	check "the etcdctl command that make try prints works" grep -qx hello answer
+else
+	skip "the etcdctl command that make try prints works" "there is no etcdctl"
+fi
+try 'get nothing'
+check "the exit status is that of the last command" [ $? -eq 1 ]
+try 'kill 9' 'put "half'
+check "a malformed command gives status 2" [ $? -eq 2 ]
+check "make try leaves no temporary files" [ -z "$(find "$dir" -name 'pbft-try*')" ]
+done_testing
