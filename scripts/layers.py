@@ -6,17 +6,20 @@ usage: layers.py [TREE]     another copy of the source tree
 
 scripts/layers.txt lists the directories from the bottom layer up. In the module and the core, files
 must not call each other in a cycle either. The check also limits the number of source files in a
-directory, so that it stays one layer. It prints TAP.
+directory, so that it stays one layer or one group of tests. It prints TAP.
 """
 import graphlib
 import re
 import sys
+from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
 TOP = Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else Path(__file__).resolve().parents[1]
 INCLUDE_PATH = "userspace", "kmod"
-C_FILES_MAX = 25
+FILES_MAX = 25      # in one directory, of each language
+# Directories that have a higher limit until they are split.
+FILES_MAX_IN = {"selftests/unit/core": 26}
 # Any layer may include these headers, because all of them need the structures defined there.
 COMMON_HEADERS = "kmod/instance.h", "kmod/core/core.h", "kmod/core/internal.h"
 # Any layer may use these symbols. Lower layers name the netlink family in their messages, and the
@@ -108,16 +111,31 @@ def read_tree(name: str) -> dict[Path, str]:
             if TOP / "userspace/include" not in path.parents}
 
 
+def crowded(files: list[Path], suffix: str) -> list[str]:
+    """Return the directories that have too many files with this suffix."""
+    counts = Counter(str(path.parent.relative_to(TOP)) for path in files if path.suffix == suffix)
+    return [name for name in sorted(counts) if counts[name] > FILES_MAX_IN.get(name, FILES_MAX)]
+
+
+def namesakes(suite: str) -> list[str]:
+    """Return the tests that share a name. The runners identify a test without its directory."""
+    tests = sorted((TOP / "selftests" / suite).glob("*/*.sh"))
+    counts = Counter(path.name for path in tests)
+    return [str(path.relative_to(TOP)) for path in tests if counts[path.name] > 1]
+
+
 def main() -> int:
     rank = read_layers()
     module, programs = calls(read_tree("kmod")), calls(read_tree("userspace"))
     directories = {path.parent for path in (*module, *programs)}
+    tests = list((TOP / "selftests").rglob("*"))
     results = {
         "scripts/layers.txt lists every source directory":
             [str(path.relative_to(TOP)) for path in sorted(directories ^ set(rank))],
-        f"no directory has more than {C_FILES_MAX} C files":
-            [str(path.relative_to(TOP)) for path in sorted(directories)
-             if len(list(path.glob("*.c"))) > C_FILES_MAX],
+        f"no directory has more than {FILES_MAX} C files":
+            crowded([*module, *programs, *tests], ".c"),
+        f"no directory has more than {FILES_MAX} shell tests": crowded(tests, ".sh"),
+        "the tests of a suite have different names": [*namesakes("kselftest"), *namesakes("user")],
         "each layer uses only those below it": list(upward(rank, module | programs)),
         "the module and the core have no call cycle": cycle(module),
     }

@@ -80,10 +80,16 @@ finds() { ! "$top/scripts/layers.py" "$dir/tree" >"$dir/out" && grep -q "$1" "$d
 echo 'void pbft_new(void) { pbft_run_triggers(0); }' >>"$dir/tree/kmod/core/state/log.c"
 echo '#include "pbftd/daemon.h"' >>"$dir/tree/userspace/store/page.c"
 mkdir "$dir/tree/kmod/new" && : >"$dir/tree/kmod/new/new.c"
+tests=$dir/tree/selftests/user
+mkdir -p "$tests/full" "$tests/other" && : >"$tests/other/1.sh"
+for i in $(seq 26); do touch "$tests/full/$i.c" "$tests/full/$i.sh"; done
 check "layers.py finds a call of a higher layer" finds 'log.c:[0-9]*: uses pbft_run_triggers'
 check "layers.py finds an include of a higher layer" \
 	grep -q 'page.c:[0-9]*: includes pbftd/daemon.h' "$dir/out"
 check "layers.py finds a call cycle" grep -q '^not ok .* no call cycle' "$dir/out"
 check "layers.py finds a directory that is not in its list" grep -qx '# kmod/new' "$dir/out"
+check "layers.py finds too many C files among the tests" grep -q '^not ok .* C files' "$dir/out"
+check "layers.py finds too many shell tests" grep -q '^not ok .* shell tests' "$dir/out"
+check "layers.py finds two tests with one name" grep -qx '# selftests/user/other/1.sh' "$dir/out"
 echo "1..$n"
 exit $bad
