@@ -47,9 +47,10 @@ void pbft_disk_flush(struct pbft_instance *inst)
 static void log_failure(const struct pbft_disk *disk, const char *why)
 {
 	if (disk->durable.io_err)
-		pr_err("instance %s: %s (error %d)\n", disk->inst->name, why, -disk->durable.io_err);
+		pr_err("instance %s: %s (error %d); the replica has stopped\n",
+		       disk->inst->name, why, -disk->durable.io_err);
 	else
-		pr_err("instance %s: %s\n", disk->inst->name, why);
+		pr_err("instance %s: %s; the replica has stopped\n", disk->inst->name, why);
 }
 
 /*
