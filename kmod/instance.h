@@ -63,7 +63,7 @@ struct pbft_conf {
 	struct pbft_config core;
 	struct pbft_identity self;
 	union pbft_addr listen;
-	u32 mtu;		/* bytes of UDP payload */
+	u32 mtu;		/* most bytes of UDP payload in a datagram */
 	u32 service;		/* enum pbft_service_kind: a daemon, or the null service */
 	u32 null_reply;		/* bytes in each result of the null service */
 	u64 recovery;		/* ns between proactive recoveries of a replica; 0: never */
@@ -97,7 +97,8 @@ struct pbft_daemon {
 	struct pbft_ring *ring;	/* memory shared with the daemon; NULL: only the socket is used */
 	/* The error that made us stop reading the daemon's answers from the shared ring, or 0. */
 	int ring_err;
-	struct pbft_cache *cache;	/* cached results of READs; NULL without ReadOnly */
+	/* Cached results of READs; NULL unless ReadOnly is enabled. */
+	struct pbft_cache *cache;
 	/*
 	 * The first queued message is too large for the ring, and we have told the daemon to read
 	 * it from its socket.
@@ -187,7 +188,7 @@ struct pbft_instance {
 
 	/* These exist only while the instance is up. */
 	struct socket __rcu *sock;
-	struct socket *closing;	/* our socket after it was unpublished, until it is released */
+	struct socket *closing;	/* our socket, between pbft_socket_hide() and pbft_socket_close() */
 	void * __percpu *scratch;	/* per-CPU buffer for one received datagram */
 	u32 scratch_size;
 	struct pbft_replay *replay;	/* filter for replayed datagrams; only with encryption */

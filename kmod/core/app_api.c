@@ -151,8 +151,9 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 {
 	if (!c->bound || !c->fetching || seq > c->fetch.seq)
 		return -EINVAL;
+	/* Ignore this state, because we have since asked for a newer checkpoint. */
 	if (seq < c->fetch.seq)
-		return 0;	/* outdated: we have since asked for a newer checkpoint */
+		return 0;
 	if (!pbft_digest_eq(app, &c->fetch.app))
 		return -EINVAL;
 	c->fetching = false;

@@ -40,7 +40,7 @@ struct pbft_config {
 	u32 inline_max;
 	u32 clients_max;	/* maximum number of registered clients */
 	bool genesis;		/* the cluster has never run, so no earlier votes exist */
-	bool restore;		/* the host will replay its journal by pbft_restore() */
+	bool restore;		/* the host will replay the journal through pbft_restore() */
 	bool journal;		/* emit PBFT_OUT_PERSIST records; on by default */
 	/* Votes may be sent before their journal records are durable: protocol/early_vote.c. */
 	bool early;
@@ -49,8 +49,8 @@ struct pbft_config {
 	 * queries from before a restart are rejected.
 	 */
 	u64 random;
-	u64 t_base;		/* initial request and view-change timeout, ns */
-	u64 t_max;		/* no timeout grows beyond this */
+	u64 t_base;		/* the request and view-change timeout before any back-off, in ns */
+	u64 t_max;		/* the longest timeout that back-off can reach, in ns */
 	u64 t_status;		/* interval at which we broadcast our STATUS */
 	u64 t_heartbeat;	/* an idle primary orders a null batch this often */
 	u64 t_resend;		/* minimum interval between retransmissions to one peer */
@@ -82,7 +82,7 @@ struct pbft_config {
 
 #define PBFT_WEIGHT_MAX	10000000
 
-/* Fill in every field but cluster, epoch, n, f, self with its default. */
+/* Set all fields to their defaults, except cluster, epoch, n, f and self. */
 void pbft_config_default(struct pbft_config *cfg);
 
 /**
@@ -471,8 +471,9 @@ void pbft_batch_put(struct pbft_batch *batch);
 
 enum pbft_out_type {
 	PBFT_OUT_SEND,		/* send @buf to the replicas in @to, or to @client */
-	PBFT_OUT_APPLY,		/* execute @batch (NULL: a null batch) at head.seq */
-	PBFT_OUT_SNAPSHOT,	/* digest the state after head.seq, and keep a snapshot of it */
+	PBFT_OUT_APPLY,		/* execute @batch at head.seq; @batch is NULL for a null batch */
+	/* Take a snapshot of the state after head.seq, and report its digest. */
+	PBFT_OUT_SNAPSHOT,
 	PBFT_OUT_DISCARD,	/* snapshots before head.seq are no longer needed */
 	/* Fetch the state at head.seq, with digest @digest, from the peers in @to. */
 	PBFT_OUT_FETCH_STATE,
@@ -500,7 +501,7 @@ enum pbft_persist {
 	 * checkpoint is stable.
 	 */
 	PBFT_REC_RAISED,
-	PBFT_REC_REMEMBERS,	/* says that so far none of our votes is missing from the journal */
+	PBFT_REC_REMEMBERS,	/* none of our votes so far is missing from the journal */
 	PBFT_REC_FORGOT,	/* some earlier votes are missing from the journal */
 	/*
 	 * Permits early votes: in @view, we may send votes up to head.seq before their journal
@@ -524,11 +525,13 @@ enum pbft_event {
 	PBFT_EV_BEHIND,		/* we lag, and start a state transfer to head.seq */
 	PBFT_EV_SYNCED,		/* the state transfer to head.seq has finished */
 	PBFT_EV_RECOVERED,	/* the replica had lost its state, and now votes again */
-	PBFT_EV_EVIDENCE,	/* replica @client has sent contradictory messages */
+	/* The replica whose id is in @client has sent contradictory messages. */
+	PBFT_EV_EVIDENCE,
 	/* Our journal is outdated: peers have seen votes of ours that it lacks. */
 	PBFT_EV_FORGOT,
 	PBFT_EV_STOPPED,	/* the replica has stopped; pbft_status.reason says why */
-	PBFT_EV_DIFFERS,	/* a setting of replica @client differs: pbft_differs() */
+	/* A setting of the replica whose id is in @client differs from ours: see pbft_differs(). */
+	PBFT_EV_DIFFERS,
 	PBFT_EV_MAX
 };
 
@@ -637,8 +640,9 @@ struct pbft_counters {
 struct pbft_status {
 	u64 view;
 	bool pending;		/* in a view change: waiting for the NEW-VIEW */
-	bool mute;		/* has lost its state, and may not vote yet */
-	bool asking;		/* restarted, and asking peers whether its journal is outdated */
+	bool mute;		/* the replica has lost its state, and may not vote yet */
+	/* The replica is asking its peers whether its journal is outdated. */
+	bool asking;
 	bool bound;
 	bool stopped;
 	bool fetching;		/* state transfer under way */

@@ -71,7 +71,8 @@ struct pbft_core {
 	u32 primary;		/* the primary of @view */
 	bool pending;		/* we have left the previous view and await the NEW-VIEW */
 	u64 low;		/* the checkpoint from which @view starts */
-	struct pbft_vc_rec *vc;		/* [n], each replica's latest VIEW-CHANGE */
+	/* Each replica's latest VIEW-CHANGE, indexed by replica id. */
+	struct pbft_vc_rec *vc;
 	/*
 	 * One entry per replica. When a replica's VIEW-CHANGE for a later view takes its place in
 	 * vc[], its VIEW-CHANGE for our view moves here.
@@ -133,7 +134,8 @@ struct pbft_core {
 	u64 commit_progress;	/* when last_committed or the low water mark h last moved */
 
 	/* Checkpoints: checkpoint.c */
-	u32 ck_ring;		/* checkpoints in the log window: L / K + 1, at an interval of K */
+	/* Rows of @claims: L / K + 1 (log window L, checkpoint interval K). */
+	u32 ck_ring;
 	/*
 	 * The CHECKPOINTs received within the log window (h, h + L]: ck_ring rows, each with one
 	 * entry per replica.
@@ -220,8 +222,8 @@ struct pbft_core {
 	struct pbft_digest pick_digest[PBFT_BATCH_MAX];
 
 	/* Peers and retransmission: peers.h, status.c, vote_expiry.c */
-	struct pbft_known_peer *peers;	/* [n], indexed by replica id */
-	u64 expired_at;		/* when old votes were last expired */
+	struct pbft_known_peer *peers;	/* what we know of each peer, indexed by replica id */
+	u64 expired_at;		/* when we last scanned for expired votes */
 	u64 status_at;		/* when we last sent our STATUS */
 	u64 status_nonce;	/* the nonce in our last STATUS */
 	u64 dropped_at;		/* when we last dropped a vote ahead of our view or window */
@@ -245,7 +247,8 @@ struct pbft_core {
 	 */
 	u64 window_at;
 	bool restoring;		/* replaying the journal: outputs are suppressed */
-	bool again;		/* compaction is repeating the live records: pbft_persist_all() */
+	/* pbft_persist_all() is emitting the live journal records again, for a compaction. */
+	bool again;
 	/* During journal replay: none of our votes is missing from the records so far. */
 	bool remembers;
 	bool restored_state;	/* during replay: a record has changed the protocol state */

@@ -14,7 +14,7 @@ enum pbft_trigger {
 	PBFT_TRIGGER_CLAIM,	/* a CHECKPOINT was received or created */
 	PBFT_TRIGGER_H,		/* the low water mark h has moved */
 	PBFT_TRIGGER_VIEW_CHANGE,	/* we or another replica want a view change */
-	PBFT_TRIGGER_NEW_VIEW,	/* a NEW-VIEW arrived, or a VIEW-CHANGE-ACK */
+	PBFT_TRIGGER_NEW_VIEW,	/* a NEW-VIEW or a VIEW-CHANGE-ACK arrived */
 	PBFT_TRIGGER_ENTERED,	/* a view has begun */
 	/*
 	 * We have lost our state, and have now determined the checkpoint and view from which we may

@@ -18,7 +18,10 @@ struct pbft_delivery {
 	u32 generation;
 	struct sock *sk;	/* holds a reference */
 	bool in_place;		/* sent from softirq, not by the work item */
-	/* PBFT_CMD_REVALIDATE or PBFT_CMD_REKEYED, to send instead of @task, or 0. */
+	/*
+	 * If this is not 0, it is the command to send instead of @task: PBFT_CMD_REVALIDATE or
+	 * PBFT_CMD_REKEYED.
+	 */
 	u8 notification;
 	struct pbft_task task;
 	struct sk_buff *skb;	/* a datagram or READ to send instead of @task */
@@ -79,7 +82,8 @@ void pbft_daemon_exit(struct pbft_instance *inst);
 int pbft_daemon_bind(struct pbft_instance *inst, u32 portid, struct sock *sk,
 		     const struct pbft_log_head *head, bool tentative, struct pbft_ring *ring);
 /*
- * Unbind the daemon if its port is @portid; with @closed, only if its socket is closed. Under RCU.
+ * Unbind the daemon if its netlink port is @portid. If @closed is set, do so only if the daemon's
+ * socket has been closed. Under RCU.
  */
 void pbft_daemon_unbind(struct pbft_instance *inst, u32 portid, bool closed);
 /* Under inst->lock: is @portid the netlink port of the bound daemon? */

@@ -10,8 +10,10 @@ struct pbft_state_now {
 	u8 key_id;
 	bool genesis;
 	struct pbft_status st;	/* the core's status; all zero while the instance is down */
-	struct pbft_difference differs;	/* setting is NULL if no mismatch is known */
-	struct pbft_fetch_progress progress;	/* state transfer progress; total 0: unknown */
+	/* A setting in which a peer differs from us. differs.setting is NULL if none is known. */
+	struct pbft_difference differs;
+	/* The progress of a state transfer. progress.total is 0 if it is unknown. */
+	struct pbft_fetch_progress progress;
 	struct pbft_recovery_report recovery;
 };
 

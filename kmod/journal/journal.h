@@ -20,7 +20,7 @@ struct pbft_disk {
 
 	/* Peers have seen votes that the journal lacks. Protected by inst->lock. */
 	bool old;
-	/* We have logged that the file was deleted; work item only. */
+	/* We have logged that the file was deleted. Only the work item uses this field. */
 	bool unlinked;
 	struct work_struct work;
 	struct pbft_durable durable;

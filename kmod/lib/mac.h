@@ -16,7 +16,7 @@ struct crypto_shash;
 
 struct pbft_key {
 	u8 id;			/* key generation, as in the message header */
-	struct crypto_shash *tfm;	/* NULL: use SipHash with the key @sip */
+	struct crypto_shash *tfm;	/* if NULL, the MAC is SipHash with the key @sip */
 	struct pbft_siphash_key sip;
 	/* The encryption keys of the same direction and generation: see peer/traffic.h. */
 	struct pbft_traffic __rcu *traffic[PBFT_TRAFFIC_SLOTS];

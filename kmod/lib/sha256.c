@@ -25,7 +25,7 @@ void pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov,
 		err = crypto_shash_finup(desc, iov[i].base, iov[i].len, out->b);
 	/*
 	 * A synchronous unkeyed hash does not fail. If it ever did, the resulting digest would
-	 * match no other replica's, so this replica would lose its vote but stay safe.
+	 * match no other replica's, so this replica's vote would not count, which is safe.
 	 */
 	if (WARN_ON_ONCE(err))
 		memset(out, 0xff, sizeof(*out));

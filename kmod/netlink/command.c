@@ -24,7 +24,7 @@ struct deferred_cmd {
 	const struct pbft_command *command;
 	/* The command's message. We hold a reference to its sender's socket. */
 	struct sk_buff *skb;
-	struct sock *kernel;		/* the kernel socket that received it */
+	struct sock *kernel;		/* the kernel socket that received the command */
 	struct genl_info info;		/* we hold a reference to its network namespace */
 	struct netlink_ext_ack extack;
 	struct nlattr *attrs[PBFT_A_MAX + 1];

@@ -13,7 +13,10 @@ void pbft_netlink_exit(void);
 /* The instance that PBFT_A_NAME names, or NULL with *@err set. Under pbft_net.mutex. */
 struct pbft_instance *pbft_genl_instance(struct genl_info *info, int *err);
 
-/* An administrative command. @inst: the instance of PBFT_A_NAME; pbft_net.mutex is held. */
+/*
+ * An administrative command. run() is called with pbft_net.mutex held, and @inst is the instance
+ * that PBFT_A_NAME names.
+ */
 struct pbft_command {
 	int (*run)(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst);
 	bool creates;	/* run() looks up the instance itself, and may create it */

@@ -11,7 +11,10 @@ void pbft_conf_default(struct pbft_conf *conf);
 void pbft_conf_parse(struct pbft_conf *conf, struct genl_info *info);
 /* Validate limits and consistency. Return 0, or -errno with the extack set. */
 int pbft_conf_check(const struct pbft_conf *conf, struct genl_info *info);
-/* Name the first setting that differs and cannot change while the instance is up; NULL: none. */
+/*
+ * Return the name of the first setting that differs between @a and @b but must not change while the
+ * instance is up. Return NULL if there is none.
+ */
 const char *pbft_conf_differs(const struct pbft_conf *a,
 			      const struct pbft_conf *b);
 /* Do both identities derive the same keys? */

@@ -57,11 +57,14 @@ struct pbft_peer {
 	 */
 	struct pbft_key __rcu *rx[2];
 	struct pbft_key __rcu *tx[2];
-	u8 rx_gen;		/* newest key generation in an authentic message from it */
+	u8 rx_gen;		/* newest key generation in the peer's authentic messages */
 	bool rx_known;		/* at least one authentic message has been seen */
-	/* @rx_gen has risen, so the next generation's key must be derived. */
+	/*
+	 * The peer has switched to a new key generation, @rx_gen, so we must derive the key of the
+	 * following one in advance.
+	 */
 	bool rx_moved;
-	bool period_ended;	/* its encryption keys have expired: see traffic.c */
+	bool period_ended;	/* the peer's encryption keys have expired: see traffic.c */
 	/*
 	 * Rate limit: until this time in jiffies, we derive no key for an unexpected key generation
 	 * of this peer.
@@ -82,7 +85,8 @@ struct pbft_peer {
 	struct dst_cache dst;	/* cached route; per CPU, so used with bottom halves off */
 
 	atomic_t queued, queued_bytes;	/* this peer's messages that wait in inst->queue */
-	atomic_t daemon_queued;	/* datagrams from this peer's daemon that wait for ours */
+	/* Datagrams from this peer's daemon that are queued for our daemon. */
+	atomic_t daemon_queued;
 	struct pbft_peer_stats stats;
 };
 
@@ -105,7 +109,10 @@ static inline struct pbft_peer *pbft_peer_get(struct pbft_peer *peer)
 void pbft_peer_put(struct pbft_peer *peer);
 
 struct pbft_nodes *pbft_nodes_new(u32 n);
-/* Add @peer, and take over the caller's reference on success. -EEXIST: its id is in use. */
+/*
+ * Add @peer, and take over the caller's reference on success. Return -EEXIST if its id is already
+ * in use.
+ */
 int pbft_nodes_add(struct pbft_nodes *nodes, struct pbft_peer *peer);
 void pbft_nodes_free(struct pbft_nodes *nodes);
 /* Reset the cached routes, because our own address may have changed. */

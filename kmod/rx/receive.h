@@ -29,8 +29,8 @@ struct pbft_rx {
 	struct pbft_head head;
 	struct pbft_peer *peer;	/* the sender */
 	struct pbft_buf *buf;	/* the buffer that begins with @data, or NULL */
-	struct sk_buff *skb;	/* the datagram, or NULL */
-	const union pbft_addr *from;	/* the source of a queued datagram, or NULL */
+	struct sk_buff *skb;	/* the datagram's skb, or NULL if the message has none */
+	const union pbft_addr *from;	/* source address if the datagram was queued, or NULL */
 };
 
 /*
@@ -53,14 +53,14 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx);
  */
 enum pbft_drop pbft_rx_decrypt(struct pbft_instance *inst, struct pbft_rx *rx, bool *learn);
 
-/* ---- queue.c: rare or expensive messages, for one work item --------------- */
+/* ---- queue.c: messages that a work item handles in process context -------- */
 
 enum pbft_queued {
 	PBFT_QUEUED_CHECKED,	/* already authenticated */
 	PBFT_QUEUED_WHOLE,	/* the message was reassembled from authentic fragments */
 	/* The message's MAC is under a key generation for which we have not derived the key yet. */
 	PBFT_QUEUED_UNKNOWN_KEY,
-	PBFT_QUEUED_ENCRYPTED,	/* its decryption key must be derived first */
+	PBFT_QUEUED_ENCRYPTED,	/* the datagram's decryption key must be derived first */
 };
 
 struct pbft_queue_item {

@@ -39,7 +39,7 @@ struct pbft_crypt_trailer {
  */
 #define PBFT_CRYPT_OVERHEAD	((u32)sizeof(struct pbft_crypt_trailer))
 
-/* What is visible of a well-formed encrypted datagram. None of it is authentic yet. */
+/* The plaintext fields of a well-formed encrypted datagram. None of them is authenticated yet. */
 struct pbft_crypt_head {
 	struct pbft_head head;
 	u32 period, receiver;

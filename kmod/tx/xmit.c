@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Datagrams leave by the UDP tunnel helpers, with the route cached for each peer. */
+/* Sends datagrams through the kernel's UDP tunnel helpers, and caches the route to each peer. */
 #include <linux/udp.h>
 #include <net/ip.h>
 #include <net/ip6_route.h>

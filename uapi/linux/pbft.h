@@ -41,19 +41,36 @@ enum pbft_cmd {
 	PBFT_CMD_DOWN,
 	PBFT_CMD_SET_KEY,	/* send with keys of generation PBFT_A_KEY_ID from now on */
 	/* From the daemon to the kernel. Each comment lists the command's attributes. */
-	PBFT_CMD_BIND,		/* PBFT_A_HEAD: the application's last batch; PBFT_A_TENTATIVE */
-	PBFT_CMD_EXECUTED,	/* results of batch PBFT_A_SEQ: PBFT_A_RESULT..., PBFT_A_ROOM */
+	/*
+	 * Attach as the application, whose state ends with the batch in PBFT_A_HEAD.
+	 * PBFT_A_TENTATIVE is optional.
+	 */
+	PBFT_CMD_BIND,
+	/*
+	 * The results of batch PBFT_A_SEQ: one PBFT_A_RESULT for each request, and optionally
+	 * PBFT_A_ROOM.
+	 */
+	PBFT_CMD_EXECUTED,
 	PBFT_CMD_CHECKPOINTED,	/* the snapshot at PBFT_A_SEQ has digest PBFT_A_DIGEST */
-	PBFT_CMD_STATE_INSTALLED,	/* a fetched state is in place: PBFT_A_SEQ, PBFT_A_DIGEST */
+	/* The daemon has installed the fetched state at PBFT_A_SEQ, with digest PBFT_A_DIGEST. */
+	PBFT_CMD_STATE_INSTALLED,
 	/*
 	 * Send PBFT_A_DATA to the daemon of PBFT_A_PEER_ID, in datagrams of PBFT_A_PEER_MTU bytes.
 	 */
 	PBFT_CMD_PEER_SEND,
 	/* From the kernel to the daemon. */
-	PBFT_CMD_APPLY,		/* execute PBFT_A_REQUEST...; PBFT_A_HEAD includes this batch */
+	/*
+	 * Execute a batch, which has one PBFT_A_REQUEST for each request. PBFT_A_HEAD is the log
+	 * position after the batch.
+	 */
+	PBFT_CMD_APPLY,
 	PBFT_CMD_SNAPSHOT,	/* snapshot the state after batch PBFT_A_SEQ */
-	PBFT_CMD_DISCARD,	/* discard old snapshots: PBFT_A_SEQ */
-	PBFT_CMD_FETCH_STATE,	/* fetch state PBFT_A_DIGEST at PBFT_A_HEAD from PBFT_A_PEERS */
+	PBFT_CMD_DISCARD,	/* discard the snapshots before batch PBFT_A_SEQ */
+	/*
+	 * Fetch the state at log position PBFT_A_HEAD, whose digest is PBFT_A_DIGEST, from the
+	 * replicas in PBFT_A_PEERS.
+	 */
+	PBFT_CMD_FETCH_STATE,
 	PBFT_CMD_PEER_RECV,	/* datagram PBFT_A_DATA from the daemon of PBFT_A_PEER_ID */
 	/* Multicast to the group "events". */
 	/*
@@ -121,15 +138,15 @@ enum pbft_attr {
 	PBFT_A_PRIVATE_KEY,	/* 32 bytes; write-only */
 	PBFT_A_PUBLIC_KEY,	/* 32 bytes, GET only: public key of PBFT_A_PRIVATE_KEY */
 	PBFT_A_MAC,		/* string: "siphash128" (default), or a crypto API name */
-	PBFT_A_MTU,		/* u32: bytes of UDP payload */
-	PBFT_A_CHECKPOINT_INTERVAL,	/* u32: K, in batches */
+	PBFT_A_MTU,		/* u32: most bytes of UDP payload in a datagram */
+	PBFT_A_CHECKPOINT_INTERVAL,	/* u32: batches between two checkpoints (K) */
 	PBFT_A_WINDOW,		/* u32: the log window L, in batches */
 	PBFT_A_PIPELINE,	/* u32: most batches in flight */
 	PBFT_A_BATCH_MAX,	/* u32: most requests in a batch */
 	PBFT_A_BATCH_BYTES,	/* u32: most bytes of requests in a batch */
 	PBFT_A_INLINE_MAX,	/* u32: largest operation inline in a PRE-PREPARE, in bytes */
 	PBFT_A_TIMEOUT,		/* u64 ns: request and view-change timeout before back-off */
-	PBFT_A_TIMEOUT_MAX,	/* u64 ns: the most that back-off raises PBFT_A_TIMEOUT to */
+	PBFT_A_TIMEOUT_MAX,	/* u64 ns: the longest timeout that back-off can reach */
 	PBFT_A_STATUS_INTERVAL,	/* u64 ns: interval between STATUS messages */
 	PBFT_A_HEARTBEAT,	/* u64 ns: interval of an idle primary's null batches */
 	PBFT_A_CLOCK_SKEW,	/* u64 ns: tolerance for a batch's timestamp; 0: no limit */
@@ -174,8 +191,9 @@ enum pbft_attr {
 	PBFT_A_PEER_MTU,
 
 	/* journal */
-	PBFT_A_JOURNAL_FD,	/* u32, UP: the caller's file descriptor, O_RDWR */
-	PBFT_A_JOURNAL_MODE,	/* u32, UP: enum pbft_journal_mode; default with an fd: sync */
+	PBFT_A_JOURNAL_FD,	/* u32, UP: file descriptor of the journal, opened O_RDWR */
+	/* u32, UP: enum pbft_journal_mode; if PBFT_A_JOURNAL_FD is given, the default is sync */
+	PBFT_A_JOURNAL_MODE,
 	PBFT_A_JOURNAL,		/* nested, GET while up: PBFT_JOURNAL_A_* */
 
 	/* status during a state transfer, if the daemon reports its progress */
@@ -187,7 +205,8 @@ enum pbft_attr {
 	PBFT_A_RECOVERY,	/* nested, status of the last recovery: PBFT_RECOVERY_A_* */
 
 	/* reads */
-	PBFT_A_READ_ONLY,	/* u32, configuration: 1: answer READs; equal on all nodes */
+	/* u32, configuration: 1 enables unordered READs; it must be equal on all nodes */
+	PBFT_A_READ_ONLY,
 	PBFT_A_SINCE,		/* u64: a READ's result has been the same since this batch */
 
 	/*
@@ -270,7 +289,10 @@ enum pbft_node_attr {
 	PBFT_NODE_A_UNSPEC,
 	PBFT_NODE_A_ID,		/* u32 */
 	PBFT_NODE_A_PUBLIC_KEY,	/* 32 bytes */
-	/* struct sockaddr_in or sockaddr_in6: a replica's address; we listen on our own */
+	/*
+	 * struct sockaddr_in or sockaddr_in6: a replica's address. The instance listens on the
+	 * address that is given for its own id.
+	 */
 	PBFT_NODE_A_ENDPOINT,
 	/* raw key for messages to this node, instead of a public key; write-only */
 	PBFT_NODE_A_KEY_TX,
@@ -336,7 +358,7 @@ enum pbft_recovery_state {
 
 enum pbft_journal_mode {
 	PBFT_JOURNAL_NONE,	/* no journal: any restart loses the replica's votes */
-	PBFT_JOURNAL_ASYNC,	/* a crash loses the votes; a clean shutdown does not */
+	PBFT_JOURNAL_ASYNC,	/* votes survive a clean shutdown, but a crash may lose them */
 	PBFT_JOURNAL_SYNC,	/* the votes survive a crash */
 };
 
@@ -476,10 +498,10 @@ struct pbft_ring_memory {
  * REPORT follows this struct: see Documentation/internals/wire-format.rst.
  */
 struct pbft_nl_seen {
-	__u64 age;		/* ns since the REPORT arrived; all bits set: none has */
+	__u64 age;		/* ns since the REPORT arrived, or all bits set if there is none */
 	__u64 delay;		/* ns from our query to the arrival of the REPORT */
 	__s64 clock_ahead;	/* ns by which the replica's clock is ahead of ours */
-	/* Membership epoch in the last datagram from the other replica that we dropped. */
+	/* The membership epoch in the last datagram that we dropped from that replica. */
 	__u32 epoch;
 	/*
 	 * Why we last dropped a datagram from the other replica; 0 if we have dropped none since

@@ -26,7 +26,8 @@ struct pbft_reasm_slot {
 	u32 total;
 	u32 size;
 	u32 got;		/* fragments received so far */
-	u64 used;		/* pbft_reasm.calls at the last use, for LRU eviction */
+	/* The value of pbft_reasm.calls when this slot was last used, for LRU eviction. */
+	u64 used;
 	unsigned long map[BITS_TO_LONGS(PBFT_FRAGS_MAX)];
 };
 

@@ -23,7 +23,8 @@ struct pbft_timed_vote {
  * @votes: the replies, each from a different replica
  * @count: number of replies
  *
- * Return: 0 if they do not. Otherwise a batch at or before which the operation executes.
+ * Return: 0 if the replies do not prove it. Otherwise a sequence number: the operation executes in
+ * that batch or in an earlier one.
  */
 u64 pbft_accept_logged(const struct pbft_voters *v, bool read_only, const struct pbft_timed_vote *votes,
 		       u32 count);

@@ -21,8 +21,8 @@
 struct pbft_packed {
 	char magic[8];		/* PBFT_PACKED_MAGIC */
 	/*
-	 * The index of the first operation in the client's window of outstanding operations. It is
-	 * 0 in a READ.
+	 * The slot that the first packed operation occupies in the client's window of outstanding
+	 * operations. It is 0 in a READ.
 	 */
 	u8 first;
 	u8 count;
@@ -36,7 +36,8 @@ struct pbft_packed_op {
 
 /* A packed result is a sequence of these. Consecutive equal results must share one entry. */
 struct pbft_packed_result {
-	u8 status;		/* PBFT_ST_OK, PBFT_ST_APP_ERROR or one of those below */
+	/* PBFT_ST_OK, PBFT_ST_APP_ERROR, PBFT_PACKED_ALONE or PBFT_PACKED_DEFERRED. */
+	u8 status;
 	u8 count;		/* how many operations share this result */
 	__le16 len;
 	u8 result[];
@@ -122,7 +123,10 @@ static inline u32 pbft_request_ops(const struct pbft_request *m)
 	return pbft_packed_check(m->op, len) ?: 1;
 }
 
-/* Builds a packed result in @out, which holds PBFT_OP_MAX bytes. The other fields start as zero. */
+/*
+ * The state for building a packed result in @out, which has space for PBFT_OP_MAX bytes. The caller
+ * initializes the other fields to zero.
+ */
 struct pbft_packed_writer {
 	u8 *out;
 	u32 len;

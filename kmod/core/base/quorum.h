@@ -12,11 +12,14 @@
 
 #include "core/core.h"
 
-/* All fields except @n are weights. A set of replicas has a bit for each id below @n. */
+/*
+ * The voting weights and thresholds of a cluster. @n is the number of replicas, and all other
+ * fields are weights. A set of replicas is a bitmap with one bit for each id below @n.
+ */
 struct pbft_voters {
 	u32 n;
 	u32 total;
-	u32 faults;		/* weight that may fail at a time */
+	u32 faults;		/* total weight of the replicas that may be faulty at one time */
 	u32 byzantine;		/* the part of @faults that may be Byzantine */
 	u32 quorum;
 	u32 weight[PBFT_N_MAX];
@@ -27,7 +30,10 @@ const struct pbft_voters *pbft_voters_init(struct pbft_voters *v, const struct p
 /* A temporary struct pbft_voters for infrequent callers, valid until the end of the block. */
 #define PBFT_VOTERS(cfg)	pbft_voters_init(&(struct pbft_voters){ }, cfg)
 
-/* The default of cfg->f: the most weight that may fail under its fault model and weights. */
+/*
+ * Return the default for cfg->f, which is the largest total weight of faulty replicas that the
+ * fault model and weights of @cfg tolerate.
+ */
 u32 pbft_default_faults(const struct pbft_config *cfg);
 /* Return the size of the largest subset of @set whose total voting weight is at most @weight. */
 u32 pbft_most_within(const struct pbft_voters *v, u64 set, u32 weight);

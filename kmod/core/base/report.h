@@ -30,7 +30,9 @@ enum pbft_report_kind {
 #define PBFT_RPF_DURABLE	0x080	/* the replica's journal is synchronous (mode sync) */
 #define PBFT_RPF_KERNEL		0x100
 #define PBFT_RPF_CRASH_ONLY	0x200
-/* @replica_keys also covers the voting weights: see pbft_weight_checksum(). */
+/*
+ * The checksum pbft_report.replica_keys also covers the voting weights: see pbft_weight_checksum().
+ */
 #define PBFT_RPF_WEIGHTED	0x400
 #define PBFT_RPF_OPEN		0x800	/* the cluster file enables OpenClients */
 
@@ -67,20 +69,23 @@ struct pbft_report {
 	__le16 flags;		/* PBFT_RPF_* */
 	__le32 client;		/* id of a client whose message was recently dropped; 0: none */
 	__le64 clock;		/* the sender's wall clock, since 1970 */
-	__le64 since;		/* time since the sender last began or ceased to vote */
+	__le64 since;		/* time since the sender last started or stopped voting */
 	__le64 since_commit;		/* time since the last commit */
 	__le64 waits;		/* how long the sender has been waiting for its application */
-	__le64 flush;		/* typical duration of a journal flush */
+	__le64 flush;		/* median duration of the last three journal flushes */
 	__le64 flushing;	/* how long the current journal flush has been running */
 	__le64 h, committed, executed;
-	/* Storage usage; all three are unknown if state_limit is 0. */
+	/* The sender's storage usage. If state_limit is 0, all three values are unknown. */
 	__le64 state_bytes, state_limit, disk_free;
 	/* Sets of replicas, with one bit for each id. */
 	__le64 unanswered;	/* peers that do not answer the sender's health queries */
 	__le64 refused;		/* peers whose messages the sender rejects */
-	/* Peers whose small messages arrive, while those of full MTU size are lost. */
+	/*
+	 * Peers whose small datagrams reach the sender, but whose datagrams of full MTU size are
+	 * lost.
+	 */
 	__le64 small_only;
-	__le64 older;		/* peers that run a release without REPORT */
+	__le64 older;		/* peers whose release is too old to send REPORTs */
 	__le64 faulty;		/* peers that have equivocated recently */
 	/* checksums of public keys, from pbft_key_checksum(); 0 if raw keys are configured */
 	__le64 own_key, replica_keys, client_keys;
@@ -88,7 +93,8 @@ struct pbft_report {
 	char release[16];
 	char mac[32];
 	char reason[160];	/* why the sender has stopped, if it has */
-	__le32 heard[PBFT_N_MAX];	/* ms since each peer's last message, or since startup */
+	/* For each peer, the ms since its last message arrived, or since startup if none has. */
+	__le32 heard[PBFT_N_MAX];
 } __packed __aligned(8);
 
 /*

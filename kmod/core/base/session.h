@@ -19,9 +19,12 @@ struct pbft_session {
 };
 
 enum pbft_session_verdict {
-	PBFT_SESSION_EXECUTE,	/* run it, store its result, call pbft_session_advance() */
-	PBFT_SESSION_REPEAT,	/* executed before: answer with the result stored under t */
-	PBFT_SESSION_STALE,	/* too old to have a stored result: answer PBFT_ST_STALE */
+	/* Execute the operation, store its result, and call pbft_session_advance(). */
+	PBFT_SESSION_EXECUTE,
+	/* The operation has already executed, so answer with its stored result. */
+	PBFT_SESSION_REPEAT,
+	/* The operation is so old that its result is gone, so answer PBFT_ST_STALE. */
+	PBFT_SESSION_STALE,
 	/* Earlier operations are missing: answer PBFT_ST_OUT_OF_ORDER. */
 	PBFT_SESSION_OUT_OF_ORDER,
 };

@@ -56,11 +56,11 @@ static inline bool pbft_digest_eq(const struct pbft_digest *a,
 
 /**
  * pbft_quorum() - size of a quorum certificate
- * @n: replicas, or their weight
+ * @n: the number of replicas, or their total weight
  * @f: the part of @n that may be Byzantine
  *
- * ceil((n + f + 1) / 2): any two quorums share f + 1 replicas. 2f + 1 is only right for n = 3f + 1
- * and is unsafe for larger n.
+ * The size is ceil((n + f + 1) / 2), so that any two quorums share f + 1 replicas. The usual 2f + 1
+ * is right only for n = 3f + 1, and is unsafe for larger n.
  */
 static inline unsigned int pbft_quorum(unsigned int n, unsigned int f)
 {

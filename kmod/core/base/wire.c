@@ -82,7 +82,7 @@ static const char * const drop_names[PBFT_DROP_MAX] = {
 	[PBFT_DROP_REPLAY] = "replay",
 };
 
-/* NULL for an unknown type. Every type from 1 to PBFT_TYPE_MAX has an entry. */
+/* Return the entry for @type, or NULL if it is unknown. Types 1 to PBFT_TYPE_MAX all have one. */
 static inline const struct type_info *type_info(u8 type)
 {
 	return type - 1u < PBFT_TYPE_MAX ? &types[type] : NULL;

@@ -60,7 +60,7 @@ enum pbft_type {
 /* The kind of authentication that follows a message's body. */
 enum pbft_auth {
 	PBFT_AUTH_NONE,		/* the buffer is already complete, so the host appends nothing */
-	PBFT_AUTH_MAC,		/* one MAC per destination */
+	PBFT_AUTH_MAC,		/* a single MAC, which differs for each destination */
 	PBFT_AUTH_VECTOR,	/* an authenticator: one MAC for each of the n replicas */
 };
 
@@ -86,8 +86,12 @@ struct pbft_hdr {
 struct pbft_request {
 	struct pbft_hdr hdr;
 	__le64 session;
-	u8 flags;		/* PBFT_REQUEST_*; not in the digest; 0 in a READ */
-	/* Id of the replica that sends the full result; not in the digest. */
+	/* PBFT_REQUEST_*, or 0 in a READ; the request's digest does not cover this field. */
+	u8 flags;
+	/*
+	 * The replica that is to send the full result. The request's digest does not cover this
+	 * field.
+	 */
 	u8 replier;
 	__le16 reserved;
 	__le32 op_len;
@@ -111,8 +115,8 @@ struct pbft_reply {
 	u8 status;		/* enum pbft_reply_status */
 	u8 flags;		/* PBFT_REPLY_* */
 	/*
-	 * In a READ-REPLY: the read would have had the same result during this many batches before
-	 * seq. In a REPLY: 0.
+	 * In a READ-REPLY, the number of batches before hdr.seq during which the read's result has
+	 * not changed. It is 0 in a REPLY.
 	 */
 	__le16 same;
 	__le64 session;
@@ -155,8 +159,8 @@ struct pbft_pre_prepare {
 
 struct pbft_entry {
 	/*
-	 * Length of @request, authenticator included. 0: the request is not inline, and is
-	 * identified by @digest.
+	 * The length of @request, including its authenticator. It is 0 if the request is sent
+	 * separately, and @digest then identifies the request.
 	 */
 	__le32 len;
 	__le32 client;
@@ -284,10 +288,11 @@ struct pbft_status_msg {
 	/* The sender's wall clock in ns since 1970. Receivers use it to detect replays. */
 	__le64 nonce;
 	__le64 records;		/* number of the sender's journal records; 0: not reported */
-	__le64 vc_have;		/* in a view change: replicas whose VIEW-CHANGE the sender has */
+	/* During a view change, the replicas whose VIEW-CHANGE the sender has received. */
+	__le64 vc_have;
 	/*
-	 * In a view change: replicas whose VIEW-CHANGE or acks the sender needs to verify the
-	 * NEW-VIEW.
+	 * During a view change, the replicas whose VIEW-CHANGE the sender still has to verify
+	 * before it can accept the NEW-VIEW. It lacks either that message or acks for it.
 	 */
 	__le64 vc_need;
 	__le32 flags;		/* PBFT_STF_* */
@@ -303,7 +308,7 @@ struct pbft_status_msg {
 
 #define PBFT_STF_PENDING	0x01	/* the sender is waiting for a NEW-VIEW */
 #define PBFT_STF_HAVE_NEW_VIEW	0x02
-#define PBFT_STF_MUTE		0x04	/* the sender is recovering and does not vote */
+#define PBFT_STF_MUTE		0x04	/* the sender may not vote: see pbft_may_vote() */
 /* The sender supports PREPARE-EARLY, a PREPARE sent before its journal record is durable. */
 #define PBFT_STF_EARLY		0x08
 /* The sender has proof that the checkpoint at its low water mark is stable. */
@@ -400,7 +405,7 @@ struct pbft_nack {
 struct pbft_endorse {
 	struct pbft_hdr hdr;
 	__le32 client;
-	/* PBFT_ENDORSE_ASK: the receiver should answer with its own ENDORSE */
+	/* If PBFT_ENDORSE_ASK is set, the receiver should answer with its own ENDORSE. */
 	__le32 flags;
 	__le64 session;
 	__le64 t;
@@ -470,7 +475,7 @@ enum pbft_drop {
 	PBFT_DROP_CLUSTER,
 	PBFT_DROP_EPOCH,
 	PBFT_DROP_SENDER,
-	PBFT_DROP_KEY,		/* no key with this id for this sender */
+	PBFT_DROP_KEY,		/* we have no key for the sender's key generation or time period */
 	PBFT_DROP_MAC,
 	PBFT_DROP_MALFORMED,	/* the body violates the rules of its type */
 	PBFT_DROP_QUOTA,
@@ -548,7 +553,7 @@ void pbft_copy_next(struct pbft_digest *copy, bool first, const struct pbft_iov 
 void pbft_batch_digest(struct pbft_digest *out, u64 seq, u64 time,
 		       const struct pbft_digest *reqs, u32 count);
 
-/* The digest that stands for "nothing happens at this sequence number". */
+/* Compute the digest of the null batch, which fills a sequence number without any request. */
 void pbft_null_digest(struct pbft_digest *out);
 
 void pbft_checkpoint_digest(struct pbft_digest *out,
@@ -569,7 +574,8 @@ void pbft_chain_next(struct pbft_digest *chain, u64 seq,
  * the valid ones in struct pbft_verdict.
  */
 struct pbft_inner {
-	const u8 *data;		/* the inner message with its authenticator; NULL: not inline */
+	/* The inner message with its authenticator, or NULL if it is not inline. */
+	const u8 *data;
 	u32 len;
 	struct pbft_head head;
 	u32 off;		/* iteration state: bytes of the outer message consumed */

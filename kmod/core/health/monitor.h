@@ -75,7 +75,10 @@ struct pbft_monitor {
 
 	/* The monitor samples one batch at a time and times its phases. */
 	u64 seq, view;
-	u32 phase;		/* the sampled batch's phase; PBFT_PHASE_FLUSH: none is sampled */
+	/*
+	 * The phase that the sampled batch is in, or PBFT_PHASE_FLUSH if no batch is being sampled.
+	 */
+	u32 phase;
 	u64 phase_at;
 	u64 flush_at;		/* start of the journal flush in progress; 0: none */
 	u64 flush[3];		/* durations of the last three journal flushes */
@@ -154,7 +157,10 @@ void pbft_report_refused(struct pbft_monitor *w, const struct pbft_core *core, u
 			 const struct pbft_hdr *h, u32 len, enum pbft_drop drop,
 			 struct pbft_reports *out);
 
-/* One replica's last REPORT and how we received it: the payload of netlink's PBFT_A_SEEN. */
+/*
+ * The payload of the netlink attribute PBFT_A_SEEN: a replica's last REPORT, preceded by our own
+ * observations of that replica, such as the REPORT's age.
+ */
 struct pbft_seen {
 	struct pbft_nl_seen is;
 	struct pbft_report report;

@@ -13,7 +13,7 @@
 struct pieces {
 	struct pbft_iov *iov;
 	u32 count;
-	const u8 *from;		/* where the next piece begins */
+	const u8 *from;		/* start of the next byte range that the digest covers */
 	bool verify;
 };
 

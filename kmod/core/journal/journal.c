@@ -234,7 +234,10 @@ int pbft_journal_begin(const struct pbft_config *cfg, const struct pbft_epoch_st
 	j.id = id;
 	j.self = cfg->self;
 	if (err == -EALREADY)
-		/* The journal exists already, but its creator may have died before syncing it. */
+		/*
+		 * This epoch's journal exists already. Sync it, because its creator may have died
+		 * before doing so.
+		 */
 		err = io->sync(io->arg);
 	else if (err == -EBADMSG)
 		err = pbft_journal_reset(&j, nonce);

@@ -88,9 +88,9 @@ struct pbft_journal {
 u64 pbft_journal_backlog(const struct pbft_config *cfg);
 
 /*
- * The size in bytes at which the journal can never fill up, whatever f faulty replicas and a slow
- * disk do. It is about 14 times a log window full of the largest batches, and at least
- * PBFT_JOURNAL_MIN.
+ * Return the size in bytes that a journal needs so that it never fills up, even with f faulty
+ * replicas and a slow disk. That is about 14 times the log window times the largest batch size, and
+ * at least PBFT_JOURNAL_MIN.
  */
 u64 pbft_journal_need(const struct pbft_config *cfg);
 
@@ -171,7 +171,7 @@ int pbft_journal_begin(const struct pbft_config *cfg, const struct pbft_epoch_st
  */
 int pbft_journal_append(struct pbft_journal *j, const struct pbft_out *out);
 int pbft_journal_flush(struct pbft_journal *j);
-/* Write the open frame, and make everything durable. */
+/* Write the frame that is being filled, and make all written frames durable. */
 int pbft_journal_sync(struct pbft_journal *j);
 
 /*
@@ -179,7 +179,10 @@ int pbft_journal_sync(struct pbft_journal *j);
  * pbft_journal_mark() and then pbft_persist_all().
  */
 bool pbft_journal_wants_compaction(const struct pbft_journal *j);
-/* Flush, and mark the start of a compaction: the caller appends all live records next. */
+/*
+ * Write the current frame, and record that a compaction starts here. The caller must then append
+ * all live records.
+ */
 int pbft_journal_mark(struct pbft_journal *j);
 /*
  * Finish a compaction: sync, then free all records before its start. If none is in progress, only

@@ -11,7 +11,7 @@
 #define FRAME_MAGIC	0x4d524650u		/* "PFRM" */
 /* "PFRB": a frame whose digest covers clients' operations only through their digests (frame.c). */
 #define FRAME_MAGIC_BRIEF 0x42524650u
-/* Even in a PFRB frame, the digest covers the bytes of operations shorter than this. */
+/* Operations shorter than this are always hashed in full, even with FRAME_MAGIC_BRIEF. */
 #define FRAME_OMIT_MIN	64
 #define VERSION_FIRST	2
 /*

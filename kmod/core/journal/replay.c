@@ -69,7 +69,10 @@ struct copies {
 	bool open;
 	u64 first, last;
 	struct pbft_digest first_chain, last_chain;
-	/* Start of a compaction's copy of the live records that is known to be complete, or 0. */
+	/*
+	 * The position of a compaction's copy of the live records, if that copy is known to be
+	 * complete. Otherwise 0.
+	 */
 	u64 whole;
 	struct pbft_digest whole_chain;
 };

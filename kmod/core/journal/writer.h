@@ -36,7 +36,8 @@ struct pbft_durable {
 	struct pbft_durable_host host;
 	bool async;
 	const char *damage;	/* why the journal was found damaged and reset; NULL: it was not */
-	struct pbft_config cfg;	/* the settings with which the journal must have been written */
+	/* The core's settings, from which we explain why replay has rejected a record. */
+	struct pbft_config cfg;
 
 	/*
 	 * The latest journal format that every program which opens this journal can read, or 0 if
@@ -55,8 +56,8 @@ struct pbft_durable {
 	struct pbft_out outs[PBFT_TAKE_MAX];
 	u64 upto;		/* number of records that the writer has taken from @outq */
 	/*
-	 * To compact the journal, we have asked the core to emit all records that it still needs
-	 * again, and have not received the first of them yet.
+	 * We have started a compaction by asking the core to emit its live records again, but the
+	 * first of those copies has not arrived yet.
 	 */
 	bool again;
 	/*

@@ -310,8 +310,8 @@ static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 		p->rejoin_view = U64_MAX;
 	}
 	/*
-	 * Count at most one view change against the peer for each view in which we get its request.
-	 * Count it even if another replica ends up causing the view change.
+	 * The peer may repeat its request, so count it only once in each of our views. Count it
+	 * even if another replica ends up causing the view change.
 	 */
 	if (p->rejoin_view != c->view) {
 		p->rejoin_view = c->view;

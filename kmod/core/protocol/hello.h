@@ -18,9 +18,11 @@ struct pbft_hello_state {
 };
 
 enum pbft_hello_verdict {
-	PBFT_HELLO_IS_NEWEST,	/* update the client's address; the core answers */
-	PBFT_HELLO_IS_LATE,	/* reordered or replayed: ignore it */
-	PBFT_HELLO_IS_REPLACED,	/* it is from an older session: answer with pbft_hello_refuse() */
+	/* Update the client's address, and pass the HELLO to the core, which answers it. */
+	PBFT_HELLO_IS_NEWEST,
+	PBFT_HELLO_IS_LATE,	/* the HELLO was reordered or replayed: ignore it */
+	/* The HELLO is from an older session: answer it with pbft_hello_refuse(). */
+	PBFT_HELLO_IS_REPLACED,
 	PBFT_HELLO_IS_BUSY,	/* another machine uses this client id: refuse the HELLO */
 };
 

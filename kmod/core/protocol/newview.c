@@ -102,9 +102,11 @@ struct missing_batch {
 	/* Digest of the best batch to fetch so far; NULL: no batch is missing. */
 	const struct pbft_digest *d;
 	/*
-	 * How strongly we prefer to fetch @d. 3: f + 1 VIEW-CHANGEs list it as pre-prepared. 2: we
-	 * are already fetching it, and that has not timed out. 1: it is next in turn after the
-	 * digest that we are fetching. 0: any other.
+	 * How strongly we prefer to fetch @d:
+	 *   3  f + 1 VIEW-CHANGEs list @d as pre-prepared
+	 *   2  we are already fetching @d, and that fetch has not timed out
+	 *   1  @d follows the digest that we are fetching, so its turn is next
+	 *   0  none of the above
 	 */
 	u32 rank;
 	bool next;	/* the digest that we examined last is the one being fetched */

@@ -351,7 +351,7 @@ void pbft_accept(struct pbft_core *c, struct pbft_slot *s,
 	s->d = *d;
 	s->batch = batch ? pbft_batch_get(batch) : NULL;
 	s->pp = true;
-	/* only an acceptable proposal shows that the primary is alive */
+	/* An accepted proposal shows that the primary is alive; a rejected one does not. */
 	c->primary_seen_at = c->now;
 	pbft_slot_unhold(c, s);
 	c->max_seen = max(c->max_seen, s->seq);

@@ -31,7 +31,7 @@ void pbft_accept(struct pbft_core *c, struct pbft_slot *s, const struct pbft_dig
 bool pbft_authentic(struct pbft_core *c, const struct pbft_slot *s, const struct pbft_batch *b);
 void pbft_try_held(struct pbft_core *c);
 
-/* propose.c: the primary's batches */
+/* propose.c: building and proposing batches */
 void pbft_propose(struct pbft_core *c);
 bool pbft_propose_null(struct pbft_core *c);
 
@@ -87,7 +87,7 @@ void pbft_on_batch(struct pbft_core *c, const struct pbft_packet *pkt,
 		   const struct pbft_verdict *verdict);
 void pbft_fetch_due(struct pbft_core *c);
 
-/* status.c: all retransmission */
+/* status.c: STATUS messages, and the retransmissions that they cause */
 void pbft_send_status(struct pbft_core *c);
 void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_committed(struct pbft_core *c, const struct pbft_packet *pkt);

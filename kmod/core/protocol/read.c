@@ -38,7 +38,10 @@ static struct pbft_pending_read *pending_read_find(struct pbft_client *cl, u64 s
 	return NULL;
 }
 
-/* Allocate a slot for a read. NULL if none is free, or if the same read is outstanding. */
+/*
+ * Allocate a slot for a read. Return NULL if no slot is free, or if the same read is already
+ * outstanding.
+ */
 static struct pbft_pending_read *pending_read_add(struct pbft_core *c, struct pbft_client *cl,
 						  u64 session, u64 t, bool owed)
 {

@@ -187,8 +187,9 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 		pbft_pending_remove(c, cl, &cl->pending[cl->pend_low % PBFT_CLIENT_WINDOW]);
 	if (!cl->pend_count || cl->prop_next < done)
 		list_del_init(&cl->prop_node);
+	/* Stop the client's request timer, so that it starts anew for @msg. */
 	if (!known)
-		list_del_init(&cl->wait_node);	/* unlink, so that the request timer is restarted */
+		list_del_init(&cl->wait_node);
 }
 
 /*

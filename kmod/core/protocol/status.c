@@ -6,7 +6,7 @@
  */
 #include "core/internal.h"
 
-/* The most sequence numbers for which one response to a STATUS retransmits votes. */
+/* One response to a STATUS retransmits the votes for at most this many sequence numbers. */
 #define ANSWER_MAX	64
 
 static u8 slot_state(struct pbft_core *c, u64 seq)

@@ -11,7 +11,8 @@ struct pbft_batch_item {
 	u32 client;
 	u64 session;
 	u64 t;
-	struct pbft_buf *buf;		/* holds msg, if the batch's own buffer does not */
+	/* The buffer that holds @msg, if the request arrived separately from the batch. */
+	struct pbft_buf *buf;
 	bool authentic;			/* the request had a valid MAC at this replica */
 	/*
 	 * Replicas that reported a valid MAC for this request (ENDORSE) while the batch was waiting

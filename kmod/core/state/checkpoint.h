@@ -20,7 +20,8 @@ struct pbft_ck_claim {
 struct pbft_ck_own {
 	u64 seq;
 	struct pbft_digest d;
-	bool held;		/* we have the state, not only its digest from others */
+	/* We have this checkpoint's state; if false, we know only its digest. */
+	bool held;
 	struct pbft_digest app, chain;	/* state digest and hash chain; valid if @held */
 	u64 time;
 };

@@ -50,7 +50,7 @@ struct pbft_pending_read {
 	/* The remaining fields are used while a READ is delayed until batch @floor has executed. */
 	u32 client;
 	u64 floor;
-	struct pbft_buf *held;	/* the waiting READ message; NULL: it does not wait */
+	struct pbft_buf *held;	/* the delayed READ message, or NULL if the READ is not delayed */
 	struct list_head node;	/* entry in core->held_reads, the list of delayed READs */
 };
 
@@ -107,14 +107,18 @@ struct pbft_client {
 	 */
 	u64 repeated;
 	struct pbft_budget repeats;	/* rate limit on resent replies: ratelimit.c */
-	/* Node on core->proposable (round robin), linked while its next request can be proposed. */
+	/*
+	 * The client's node in core->proposable, which the proposer serves round robin. It is
+	 * linked while the client's next request can be proposed.
+	 */
 	struct list_head prop_node;
 	u64 prop_session, prop_next;
 	u64 prop_seq;		/* last batch that was proposed with a request of this client */
 	/* Cached replies. The reply to request t uses slot t % PBFT_CLIENT_WINDOW. */
 	struct {
 		u64 session, t;
-		struct pbft_buf *buf;	/* REPLY with its whole result */
+		/* The REPLY, with the full result and not only its digest. */
+		struct pbft_buf *buf;
 	} replies[PBFT_CLIENT_WINDOW];
 	/*
 	 * The client is suspected of sending MACs that are valid at some replicas only. The fields
@@ -203,8 +207,9 @@ void pbft_endorse_end(struct pbft_core *c, u32 by);
 /* Is the client suspected of bad MACs, and do f + 1 replicas report this request as authentic? */
 bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg);
 /*
- * May request @p be proposed, and must the primary order it? Yes, unless @cl is suspected of
- * sending bad MACs and fewer than 2f + 1 replicas have reported @p as authentic.
+ * May request @p be proposed? If so, the primary is also obliged to order it. A request of a client
+ * that is suspected of sending bad MACs qualifies only once 2f + 1 replicas have reported it as
+ * authentic. All other requests qualify.
  */
 bool pbft_pending_eligible(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_pending *p);

@@ -297,9 +297,9 @@ void pbft_committed_from(struct pbft_core *c, u64 seq)
 }
 
 /*
- * Does the slot's PRE-PREPARE still count? One from another replica expires after a while, like any
- * vote (vote_expiry.c). Our own does not. Nor does one for a batch that the NEW-VIEW lists, because
- * a quorum of VIEW-CHANGEs justifies that batch.
+ * Does the slot's PRE-PREPARE still count as a vote? Another replica's PRE-PREPARE expires after a
+ * while, like any vote (vote_expiry.c), but our own never does. A batch that the NEW-VIEW lists
+ * does not expire either, because a quorum of VIEW-CHANGEs justifies it.
  */
 bool pbft_pp_fresh(const struct pbft_core *c, const struct pbft_slot *s)
 {

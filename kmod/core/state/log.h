@@ -29,7 +29,8 @@ struct pbft_slot {
 	struct pbft_digest d;
 	struct pbft_batch *batch;
 	u64 pp_received_at;		/* when we last received or sent the PRE-PREPARE */
-	u64 prep_seen, prep_ok;	/* replicas that sent a PREPARE, and those that match d */
+	/* The replicas that sent a PREPARE, and those whose PREPARE matches digest @d. */
+	u64 prep_seen, prep_ok;
 	u64 commit_seen, commit_ok;
 	/*
 	 * Replicas whose PREPARE or COMMIT is about to expire. The next scan in vote_expiry.c drops
@@ -50,7 +51,11 @@ struct pbft_slot {
 
 	/* What survives view changes: the prepared digest (P) and the pre-prepared ones (Q). */
 	u64 p_view;		/* view in which p_d was prepared; valid if p_set */
-	u64 p_at;		/* number of p_d's journal record; 0: known to be durable */
+	/*
+	 * The number of the journal record which says that we prepared @p_d. It is 0 if that record
+	 * is known to be durable.
+	 */
+	u64 p_at;
 	struct pbft_digest p_d;
 	struct pbft_qent q[PBFT_Q_RING];
 
@@ -69,7 +74,8 @@ struct pbft_slot {
 	struct pbft_digest want_d;
 	u64 want_asked;		/* when we last sent a FETCH; 0: never */
 	u32 want_turn;
-	struct pbft_batch *spare;	/* a fetched batch, which a NEW-VIEW may need */
+	/* The last batch fetched for this slot; a NEW-VIEW may need it. */
+	struct pbft_batch *spare;
 };
 
 /* Return the slot of @seq, or NULL if the log has none. */

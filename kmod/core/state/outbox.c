@@ -45,7 +45,10 @@ struct pbft_out *pbft_emit(struct pbft_core *c, u8 type)
 		return NULL;
 	}
 	out = &c->outbox[out_index(c, c->out_len++)];
-	/* PBFT_OUT_SEND, the most common output, uses neither head nor digest: do not zero them */
+	/*
+	 * To save time, do not zero head and digest for PBFT_OUT_SEND. It is the most common
+	 * output, and uses neither field.
+	 */
 	if (type != PBFT_OUT_SEND) {
 		memset(out, 0, sizeof(*out));
 		out->type = type;

@@ -29,11 +29,13 @@ struct pbft_known_peer {
 	struct pbft_budget answers;	/* rate limit on our responses to the peer: ratelimit.c */
 	u64 heard;		/* when we last received a message from the peer */
 	u8 key_id;		/* the key generation that the peer is using */
-	u64 view;		/* the view in its last STATUS */
-	u32 settings;		/* the cluster settings in its last STATUS (config_check.c) */
-	bool mute;		/* it reports that it has lost its state and does not vote */
-	bool leaving;		/* it has announced that it is stopping */
-	bool early;		/* it supports votes sent before they are durable: early_vote.c */
+	u64 view;		/* the view in the peer's last STATUS */
+	/* The cluster settings in the peer's last STATUS: see config_check.c. */
+	u32 settings;
+	bool mute;		/* the peer reports that it has lost its state and does not vote */
+	bool leaving;		/* the peer has announced that it is stopping */
+	/* The peer accepts votes that are sent before they are durable: see early_vote.c. */
+	bool early;
 	/*
 	 * Each STATUS has the peer's view and its number of journal records. We keep the highest
 	 * such pair, so that we can tell the peer if it restarts from an outdated journal
@@ -50,12 +52,12 @@ struct pbft_known_peer {
 	struct pbft_quota rejoin;
 	u64 rejoin_view;	/* our view when the peer last asked for a view change */
 	/*
-	 * In how many views the peer has asked for a view change, during the current interval of
-	 * the rate limit @rejoin.
+	 * The number of views in which the peer has asked for a view change, counted since the
+	 * current interval of @rejoin began.
 	 */
 	u32 rejoin_views;
 	u64 ahead_view;		/* a view beyond ours that the peer is waiting to enter */
-	u64 ahead_since;	/* when it first reported ahead_view */
+	u64 ahead_since;	/* when the peer first reported @ahead_view */
 };
 
 /* ---- ratelimit.c: byte budgets for responses to peers and clients --------- */

@@ -100,8 +100,8 @@ void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
 		cl->prop_session = cl->pend_session;
 	}
 	/*
-	 * Skip requests that have already executed. Stop at one that is pending nevertheless,
-	 * because it is queued to be ordered a second time.
+	 * Skip the requests that have already executed, but stop at one that is still pending. Such
+	 * a request was queued on purpose, to be ordered a second time.
 	 */
 	while (cl->session == cl->prop_session && cl->prop_next < cl->next &&
 	       !pbft_pending_find(cl, cl->prop_session, cl->prop_next))

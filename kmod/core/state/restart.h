@@ -26,8 +26,8 @@ struct pbft_estimation {
 
 struct pbft_rollback_state {
 	/*
-	 * We take no part in the protocol until a quorum has answered our query whether our journal
-	 * is outdated.
+	 * We have asked our peers whether our journal is outdated, and take no part in the protocol
+	 * until a quorum has answered.
 	 */
 	bool waits;
 	u64 nonce;		/* nonce of the current query to peers */

@@ -6,7 +6,7 @@
 #include "core/core.h"
 #include "core/base/newview_decide.h"
 
-/* A VIEW-CHANGE with its authenticator, somewhere inside a buffer. */
+/* A VIEW-CHANGE with its authenticator. It need not be at the start of its buffer. */
 struct pbft_vc_body {
 	struct pbft_buf *buf;	/* the buffer that holds the VIEW-CHANGE; NULL: there is none */
 	const struct pbft_view_change *vc;
@@ -85,7 +85,8 @@ void pbft_vcset_of(const struct pbft_core *c, const struct pbft_nv_rec *nv, stru
 void pbft_nv_offer(struct pbft_core *c, const struct pbft_vc_body *body,
 		   const struct pbft_digest *dv);
 /*
- * The replicas whose VIEW-CHANGE we still need, or need acks for, to verify the received NEW-VIEW.
+ * Return the replicas whose VIEW-CHANGE the received NEW-VIEW names, but which we have not verified
+ * yet. We lack either that VIEW-CHANGE or enough acks for it.
  */
 u64 pbft_nv_need(const struct pbft_core *c);
 
