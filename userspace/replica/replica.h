@@ -154,9 +154,9 @@ void pbft_replica_set_address(struct pbft_replica *r, u32 id, const struct socka
 
 struct pbft_replica_node {
 	u8 generation;		/* the newest key generation that the node has used */
-	u64 received;		/* authentic messages received from it */
+	u64 received;		/* authentic messages received from the node */
 	const struct sockaddr *addr;
-	socklen_t addr_len;	/* 0: its address is not known */
+	socklen_t addr_len;	/* 0 if the node's address is unknown */
 };
 
 /* Describe node @id in @out. Return false if no other node has this id. */
@@ -184,7 +184,7 @@ void pbft_replica_stats(const struct pbft_replica *r, struct pbft_replica_stats 
 /* Conditions outside the core that may keep a replica or its cluster from working. */
 struct pbft_replica_warnings {
 	u64 outdated;		/* replicas whose last message used an old generation of their keys */
-	/* Each replica's newest key generation, or 0 if it is unknown (0 is also a generation). */
+	/* Each replica's newest key generation. 0 means either generation 0 or unknown. */
 	u8 generation[PBFT_N_MAX];
 	u8 old_generation[PBFT_N_MAX];	/* the generation that each outdated replica uses */
 };

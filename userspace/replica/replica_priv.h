@@ -26,20 +26,21 @@ struct rep_key {
 struct rep_peer {
 	u32 id;
 	const u8 *public_key;
-	bool have_shared;	/* @shared is set; done lazily, because X25519 is slow */
+	/* We have derived @shared. That is done on first use, because X25519 is slow. */
+	bool have_shared;
 	bool bad_key;		/* @shared cannot be derived: the public key is invalid */
 	u8 shared[32];
 	struct rep_key tx;
 	struct rep_key rx[2];	/* receive keys: the current and the previous generation */
 	u64 rx_old_until;
 	struct pbft_link *link;	/* encryption state, if enabled; set up with @shared */
-	u64 received;		/* authentic messages received from it */
+	u64 received;		/* authentic messages received from this node */
 	/* When we last dropped a message of this node because it used an old key generation. */
 	u64 outdated;
 	u64 old_checked_at;		/* when we last verified a message under an old key */
 	u8 old_generation;
 	union pbft_udp_addr addr;	/* from the cluster file, or from a client's HELLO */
-	socklen_t addr_len;	/* 0: its address is unknown */
+	socklen_t addr_len;	/* 0 if the node's address is unknown */
 	struct pbft_hello_state last_hello;	/* a client's newest HELLO, which set @addr */
 	struct pbft_reasm *reasm;	/* allocated with the first fragment */
 	/*
@@ -90,7 +91,8 @@ struct pbft_replica {
 	struct pbft_monitor *monitor;
 	/* A live replica sends us a message at least once in this many ns. */
 	u64 live_timeout;
-	bool in_poll;		/* sends are queued until the end of the iteration */
+	/* Inside pbft_replica_poll(), where datagrams are queued until the iteration ends. */
+	bool in_poll;
 	bool draining;
 	/*
 	 * Since the last batch was applied, we have queued a LOGGED reply, which tells a client
@@ -102,7 +104,8 @@ struct pbft_replica {
 	u32 n_clients;
 	struct rep_peer *clients;
 	u32 map_mask;
-	u32 *map;		/* hash table: client id to 1 + its index in @clients */
+	/* A hash table that maps a client's id to its index in @clients, plus 1. */
+	u32 *map;
 	struct pbft_replica_stats stats;
 	struct rep_disk disk;
 	struct pbft_udp_rx rx;
@@ -170,7 +173,10 @@ int rep_receive(struct pbft_replica *r, bool *more);
 /* journal.c; on failure these functions set *@why to an error message */
 int rep_disk_open(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 		  const char **why);
-/* Return 1 if the core has resumed from the journal, 0 if that is empty or was reset, or -errno. */
+/*
+ * Replay the journal. Return 1 if the core has resumed from it, 0 if the journal is empty or was
+ * reset, or -errno.
+ */
 int rep_disk_replay(struct pbft_replica *r, const char **why);
 /* Prepare the journal for the core's outputs. */
 int rep_disk_start(struct pbft_replica *r, const char **why);

@@ -35,9 +35,10 @@ extern "C" {
 
 /* The status of an operation that has a result. */
 enum pbft_outcome {
-	PBFT_DONE = 0,		/* executed */
-	PBFT_REFUSED = 3,	/* the service refused it */
-	PBFT_LOGGED = 5,	/* only from pbft_client_append(): committed, and will execute */
+	PBFT_DONE = 0,		/* the service executed the operation */
+	PBFT_REFUSED = 3,	/* the service refused the operation */
+	/* Only for pbft_client_append(): the operation is committed, and will execute. */
+	PBFT_LOGGED = 5,
 };
 
 struct pbft_client;
@@ -142,22 +143,22 @@ typedef void (*pbft_done_fn)(void *arg, int err, uint8_t status,
 
 /**
  * pbft_client_submit() - submit an operation, to be ordered after all earlier ones of @client
- * @client: an open client
+ * @client: from pbft_client_open()
  * @op: the operation, which is copied
  * @len: bytes of @op
  * @timeout: ns; 0 waits for ever
- * @done: called from pbft_client_poll(), once. err is 0 and status and result
- *	hold what enough replicas agree on; or -ETIMEDOUT or -ESTALE (another
- *	session of this client has been opened): outcome unknown, the operation
- *	may have executed or still execute; or -ECANCELED by close.
+ * @done: called once, from pbft_client_poll(). If its err is 0, status and result are those that
+ *	enough replicas agree on. After -ETIMEDOUT, or -ESTALE (another session of this client has
+ *	been opened), the operation may have executed or may still execute. -ECANCELED means that
+ *	the client was closed.
  * @arg: passed to @done
  *
- * The cluster executes a client's operations strictly in order. Therefore one
- * that timed out keeps its place in the window and is retransmitted until it
- * is decided: later ones can not overtake it.
+ * The cluster executes a client's operations strictly in order. So an operation that has timed out
+ * keeps its place in the window and is retransmitted until it is decided, because later ones cannot
+ * overtake it.
  *
- * Return 0; -EAGAIN: the window of PBFT_CLIENT_WINDOW is full; -EMSGSIZE:
- * above PBFT_OP_MAX; -ESTALE; -ENOMEM.
+ * Return 0; -EAGAIN if PBFT_CLIENT_WINDOW operations are outstanding; -EMSGSIZE if @len exceeds
+ * PBFT_OP_MAX; -ESTALE; or -ENOMEM.
  */
 int pbft_client_submit(struct pbft_client *client, const void *op, uint32_t len,
 		       uint64_t timeout, pbft_done_fn done, void *arg);
@@ -182,7 +183,7 @@ int pbft_client_long_poll(struct pbft_client *client, const void *op, uint32_t l
 
 /**
  * pbft_client_append() - submit an operation whose result is not needed
- * @client: an open client
+ * @client: from pbft_client_open()
  * @op: the operation, which is copied
  * @len: bytes of @op
  * @timeout: ns; 0 waits for ever

@@ -32,20 +32,22 @@ struct pbft_member {
 	/* Time since any node last received a message from this replica; UINT64_MAX: unknown. */
 	uint64_t heard;
 	uint64_t delay;		/* round-trip time of our query */
-	uint64_t since;		/* how long it has been voting, or not voting */
+	uint64_t since;		/* how long ago the replica started or stopped voting */
 	uint64_t view, committed, executed;
-	uint64_t state_bytes, state_limit, disk_free;	/* all unknown if the limit is 0 */
-	uint64_t flush;		/* journal flush time; 0: no flush yet */
+	/* The replica's storage usage. If state_limit is 0, all three values are unknown. */
+	uint64_t state_bytes, state_limit, disk_free;
+	uint64_t flush;		/* typical duration of a journal flush, or 0 before the first one */
 	uint32_t kernel;	/* 1: the replica runs in the kernel; 0: in userspace */
 	char release[20];
 	uint64_t reserved[8];
 };
 
 struct pbft_health {
-	uint32_t replicas, quorum;	/* quorum: size of the smallest quorum */
+	/* The number of replicas, and the size of the smallest quorum. */
+	uint32_t replicas, quorum;
 	uint32_t taking_part;	/* replicas in state PBFT_MEMBER_VOTING or PBFT_MEMBER_HEARD */
 	uint32_t works;		/* nonzero if a quorum takes part and batches are committed */
-	uint32_t spare;		/* number of further failures that are tolerated */
+	uint32_t spare;		/* how many more replicas may fail while the cluster still works */
 	/*
 	 * The total voting weight of all replicas, of a quorum, and of the replicas that take part.
 	 * Quorums are determined by weight, not by number.

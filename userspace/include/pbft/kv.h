@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The key-value service: operations for pbft_client_submit() and its like, and their
- * results. See pbft_kv(3).
+ * The operations of the key-value service, which a client passes to pbft_client_submit() or a
+ * similar function, and their results. See pbft_kv(3).
  *
- * A string is le32 length and bytes, in operations and results alike.
+ * In both, a string is encoded as an le32 length followed by that many bytes.
  * Operation: u8 opcode, then fields.
  *	PUT	key value
  *	GET	key
  *	DELETE	key
- *	CAS	key, u8 have_old, [old,] value	(no old: only if absent)
+ *	CAS	key, u8 have_old, [old,] value	(without old, the key must not exist)
  *	LIST	prefix, from, le32 limit	(keys > from, in order)
  *	ECHO	le32 reply_len, payload		(no state; for benchmarks)
  * Result: u8 code, then
@@ -16,8 +16,8 @@
  *	LIST done: u8 more, then key value key value ...
  *	ECHO done: reply_len zero bytes.
  * key, old, value, prefix, from and payload are strings. A malformed operation has the
- * result INVALID and changes nothing. So has a PUT or CAS for whose value there is no
- * room; its result has a second byte, FULL.
+ * result INVALID and changes nothing. If the store has no space for the value of a PUT or
+ * CAS, the result is INVALID too, followed by the byte FULL.
  */
 #ifndef PBFT_PUBLIC_KV_H
 #define PBFT_PUBLIC_KV_H
@@ -49,14 +49,18 @@ enum pbft_kv_code {
 	PBFT_KV_OK = 0,
 	PBFT_KV_NOT_FOUND = 1,
 	PBFT_KV_CONFLICT = 2,	/* CAS: the current value differs */
-	PBFT_KV_INVALID = 3,	/* rejected; an enum pbft_kv_why follows unless it was malformed */
+	/*
+	 * The operation was rejected. Unless it was malformed, the reason follows as an enum
+	 * pbft_kv_why.
+	 */
+	PBFT_KV_INVALID = 3,
 };
 
 enum pbft_kv_why {
 	PBFT_KV_FULL = 1,	/* the store has no space for the value */
 	PBFT_KV_TYPE = 2,	/* the key holds a hash or list that a Redis client wrote */
 	PBFT_KV_LONG = 3,	/* the key exceeds this service's limit */
-	PBFT_KV_LARGE = 4,	/* the result is larger than unregistered clients may get */
+	PBFT_KV_LARGE = 4,	/* the result exceeds the limit for unregistered clients */
 	PBFT_KV_MVCC = 5,	/* key or value too large for this API: use <pbft/mvcc.h> */
 };
 

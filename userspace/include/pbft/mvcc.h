@@ -45,7 +45,9 @@ enum pbft_mvcc_error {
 	PBFT_MVCC_TOO_MANY_OPS,		/* exceeds PBFT_MVCC_LIST_MAX, _ENTRIES_MAX or _DEPTH_MAX */
 	/* The request exceeds PBFT_MVCC_KEYS_MAX, or would examine a million keys. */
 	PBFT_MVCC_TOO_MANY_KEYS,
-	/* A transaction could put a key twice, or both put and delete it, in one execution. */
+	/*
+	 * One execution of the transaction could put the same key twice, or both put and delete it.
+	 */
 	PBFT_MVCC_DUPLICATE_KEY,
 	PBFT_MVCC_KEY_NOT_FOUND,	/* a PUT with PBFT_MVCC_IGNORE_* found no such key */
 	PBFT_MVCC_COMPACTED,
@@ -55,7 +57,7 @@ enum pbft_mvcc_error {
 	PBFT_MVCC_LEASE_EXISTS,
 	PBFT_MVCC_LEASE_TTL,		/* the TTL is above PBFT_MVCC_TTL_MAX */
 	PBFT_MVCC_LEASE_FULL,		/* the lease already has PBFT_MVCC_KEYS_MAX keys */
-	PBFT_MVCC_OTHER_SERVICE,	/* the cluster does not run mvcc */
+	PBFT_MVCC_OTHER_SERVICE,	/* the cluster runs a service other than mvcc */
 };
 
 /* Return the message for any error of this interface. */
@@ -103,7 +105,11 @@ struct pbft_mvcc_kv {
  * may be part of a transaction. The numbers are part of the wire format.
  */
 enum pbft_mvcc_type {
-	PBFT_MVCC_RANGE = 1,	/* key, end, revision, limit, flags, the sort and filter fields */
+	/*
+	 * Uses the request's fields key, end, revision, limit and flags, and its sort and filter
+	 * fields.
+	 */
+	PBFT_MVCC_RANGE = 1,
 	PBFT_MVCC_PUT,		/* uses the request's fields key, value, lease and flags */
 	PBFT_MVCC_DELETE,	/* uses the request's fields key, end and flags */
 	PBFT_MVCC_TXN,		/* uses the request's fields compares, success and failure */
@@ -122,7 +128,8 @@ enum pbft_mvcc_type {
 #define PBFT_MVCC_IGNORE_VALUE	(1u << 3)	/* PUT: keep the current value */
 #define PBFT_MVCC_IGNORE_LEASE	(1u << 4)	/* PUT: keep the current lease */
 #define PBFT_MVCC_DESCEND	(1u << 5)	/* RANGE: reverse the sort order */
-#define PBFT_MVCC_NO_COUNT	(1u << 6)	/* RANGE: stop at the limit; the count may be too low */
+/* RANGE: stop counting keys at the limit, so the count may be too low. */
+#define PBFT_MVCC_NO_COUNT	(1u << 6)
 
 /* What a range is sorted by, or what a comparison examines. */
 enum pbft_mvcc_field {
@@ -262,8 +269,10 @@ struct pbft_mvcc_update {
 	 * events have been delivered.
 	 */
 	int64_t revision;
-	int64_t compacted;	/* with PBFT_MVCC_COMPACTED: the oldest revision that can be watched */
-	const struct pbft_mvcc_event *events;	/* in order; a revision is never split */
+	/* After the error PBFT_MVCC_COMPACTED, the oldest revision that can be watched. */
+	int64_t compacted;
+	/* The events, in order. Those of one revision are never split over two updates. */
+	const struct pbft_mvcc_event *events;
 	size_t n_events;
 };
 

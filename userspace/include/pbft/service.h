@@ -24,8 +24,8 @@ extern "C" {
 #endif
 
 /*
- * A byte string. Those that pbftd passes to the service are valid until the operation ends, and are
- * not aligned. A zero byte, which @len does not count, follows them.
+ * A byte string. The strings that pbftd passes to the service are valid until the operation ends,
+ * and are not aligned. Each is followed by a zero byte, which @len does not count.
  */
 struct pbft_bytes {
 	const void *data;

@@ -42,7 +42,8 @@ enum pbft_cert_kind {
 	 * join" generated when it installed that voter.
 	 */
 	PBFT_CERT_JOIN,
-	PBFT_STANDBY_REPORT,	/* the text is a struct pbft_daemon_report in hexadecimal */
+	/* A standby's report on itself. The text is a struct pbft_daemon_report in hexadecimal. */
+	PBFT_STANDBY_REPORT,
 	PBFT_CERT_KINDS,
 };
 
@@ -61,7 +62,10 @@ struct pbft_cert_id {
 	__le64 cluster;
 	__le32 epoch;
 	__le16 kind;
-	/* In a failure report, @operation and @batch identify the failed operation. Otherwise 0. */
+	/*
+	 * In a failure report, @operation and @batch identify the failed operation. In other
+	 * certificates both are 0.
+	 */
 	__le16 operation;
 	__le64 batch;
 } __packed;

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The cluster file: INI in the manner of WireGuard's, the same on every machine
- * and without secrets.
+ * The cluster file is an INI file, similar to WireGuard's configuration. It is the same on every
+ * machine, and contains no secrets.
  *
  *	[Cluster]
  *	Id = 0x1f2e3d4c5b6a7988		# 64 bits, not 0
  *	Epoch = 1			# default 1
  *	FaultModel = byzantine		# or crash
  *	Faults = 1			# default (n - 1) / 3
- *	Mac = siphash128		# default; or one of the crypto API
+ *	Mac = siphash128		# default; or a MAC of the kernel's crypto API
  *	Encrypt = no			# yes: every datagram is encrypted
  *	Mtu = 1400			# bytes of UDP payload
  *	CheckpointInterval = 64
@@ -21,14 +21,14 @@
  *	TimeoutMax = 60s
  *	StatusInterval = 100ms
  *	Heartbeat = 500ms
- *	ClockSkew = 60s			# 0: any
- *	Recovery = 0			# in this time every replica recovers once; 0: never
- *	ReadOnly = no			# yes: reads need no order, all else a quorum's replies
+ *	ClockSkew = 60s			# 0: no limit
+ *	Recovery = 0			# interval of proactive recovery; 0: never
+ *	ReadOnly = no			# yes: reads are answered without being ordered
  *	Turn = 0			# checkpoint intervals until the next replica proposes
- *	StateFormat = 1			# of a new database; 2: a write costs the same at any size
+ *	StateFormat = 1			# database format; 2 makes write cost independent of size
  *	OpenClients = no		# yes: clients that nobody has registered are served
  *
- *	[Replica]			# once for each, ids 0..n-1
+ *	[Replica]			# one section for each replica, with ids 0..n-1
  *	Id = 0
  *	PublicKey = <base64>
  *	Endpoint = 10.0.0.1:7000	# or [fd00::1]:7000, or a host name; one family for all
@@ -38,11 +38,11 @@
  *	Id = 100			# 64..0x7fffffff
  *	PublicKey = <base64>
  *
- * A file with [Admin] sections is that of a cluster that can change itself: pbft-cluster(5) has its
- * other keys.
+ * If the file has [Admin] sections, those administrators can change the membership while the
+ * cluster runs. pbft-cluster(5) describes the additional keys for that.
  *
- * Unknown sections and keys, repeated keys, duplicate ids, keys or endpoints,
- * gaps in the replica ids are errors that name file and line.
+ * The parser rejects unknown sections and keys, repeated keys, duplicate ids, public keys or
+ * endpoints, and gaps in the replica ids. Its error messages name the file and line.
  */
 #ifndef PBFT_LIB_CONFIG_CLUSTER_H
 #define PBFT_LIB_CONFIG_CLUSTER_H
@@ -118,7 +118,11 @@ struct pbft_cluster {
 	u32 mtu;
 	u64 recovery;		/* interval of proactive recovery, in ns; 0: never */
 	u32 open_clients;
-	u32 state_format;	/* format of a new database; 0: not given, which means 1 */
+	/*
+	 * The format of a newly created database. It is 0 if StateFormat is not set, which selects
+	 * format 1.
+	 */
+	u32 state_format;
 	u32 n_replicas;
 	struct pbft_node replicas[PBFT_N_MAX];	/* by id; standbys follow the voters */
 	u32 n_clients;
@@ -265,7 +269,10 @@ int pbft_node_by_id(const void *a, const void *b);
 int pbft_cluster_still_hides(const struct pbft_cluster *old, const struct pbft_cluster *new,
 			     u32 self, char *err, size_t errlen);
 
-/* May the running replica @self switch from @old to @new? Return 0, or -EBUSY with @err. */
+/*
+ * May the running replica @self switch from @old to @new? Return 0 if so, or -EBUSY with an error
+ * message in @err.
+ */
 int pbft_cluster_check_reload(const struct pbft_cluster *old, const struct pbft_cluster *new,
 			      u32 self, char *err, size_t errlen);
 

@@ -26,7 +26,7 @@ struct parser {
 	const char *name;
 	char *err;
 	size_t errlen;
-	int rc;			/* the first error, -errno */
+	int rc;			/* the first error as -errno, or 0 */
 
 	const char *text;	/* the text that is still to be parsed */
 	u32 line;

@@ -37,7 +37,8 @@ bool pbft_mac_by_name(enum pbft_mac_kind *kind, const char *name);
 struct pbft_mac_key {
 	union {
 		struct pbft_siphash_key sip;
-		u8 hmac[2 * 112];	/* two SHA256_CTX: after ipad, after opad */
+		/* Two SHA256_CTX: the states after hashing HMAC's inner and outer padded key. */
+		u8 hmac[2 * 112];
 	};
 	u8 kind;		/* enum pbft_mac_kind */
 	bool valid;

@@ -85,7 +85,7 @@ bool pbft_key_from_text(u8 key[32], const char *text)
 		if (out < 32)
 			key[out++] = v;
 		else
-			bad |= -(int)(v & 0xff);	/* spare bits must be 0 */
+			bad |= -(int)(v & 0xff);	/* the bits after the key must be 0 */
 		v = 0;
 	}
 	if (bad >= 0)

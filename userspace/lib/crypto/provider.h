@@ -13,7 +13,10 @@
 
 /* The functions of one algorithm, indexed by their ids, such as OSSL_FUNC_CIPHER_UPDATE. */
 struct pbft_algorithm {
-	/* One of these is set. Its reference prevents libcrypto from unloading the provider. */
+	/*
+	 * Only one of these is set. Holding its reference keeps libcrypto from unloading the
+	 * provider.
+	 */
 	EVP_CIPHER *cipher;
 	EVP_MAC *mac;
 	void *provider_ctx;
@@ -21,8 +24,9 @@ struct pbft_algorithm {
 };
 
 /*
- * Names an algorithm, and keeps it once it has been fetched. Each fetch takes a global lock, and
- * can crash OpenSSL 3.0 if an allocation fails.
+ * Caches the algorithm @name once it has been fetched from libcrypto. Fetching it only once
+ * matters, because each fetch takes a global lock, and can crash OpenSSL 3.0 if an allocation
+ * fails.
  */
 struct pbft_algorithm_cache {
 	int operation;		/* OSSL_OP_CIPHER or OSSL_OP_MAC */

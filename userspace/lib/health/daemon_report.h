@@ -17,16 +17,17 @@
 /* The daemon was started without the cluster file (-c) and key (-k) that it needs. */
 #define PBFT_DF_NO_CONFIG	(1u << 2)
 #define PBFT_DF_TCP_CHECKED	(1u << 3)
-#define PBFT_DF_FILES_GONE	(1u << 4)	/* its open database or journal was deleted */
+/* The database or journal was deleted while in use. */
+#define PBFT_DF_FILES_GONE	(1u << 4)
 #define PBFT_DF_KEY_LOST	(1u << 5)	/* the key file lacks the key that is in use */
 #define PBFT_DF_KEY_EXPOSED	(1u << 6)	/* other users can read the key file */
 /* The daemon lacks write access to a file that it will have to update later. */
 #define PBFT_DF_READ_ONLY	(1u << 7)
-#define PBFT_DF_CONF_BROKEN	(1u << 8)	/* its cluster file is missing or invalid */
+#define PBFT_DF_CONF_BROKEN	(1u << 8)	/* the cluster file is missing or invalid */
 /* The daemon's cluster file differs from the running configuration. */
 #define PBFT_DF_CONF_EDITED	(1u << 9)
 #define PBFT_DF_PROGRAM_CHANGED	(1u << 10)	/* the service's program was changed on disk */
-#define PBFT_DF_VOLATILE	(1u << 11)	/* its database or journal is only in RAM */
+#define PBFT_DF_VOLATILE	(1u << 11)	/* the database or journal is stored only in RAM */
 /* The service's program is a binary, so its checksum differs between architectures. */
 #define PBFT_DF_PROGRAM_BINARY	(1u << 12)
 
@@ -49,20 +50,24 @@ struct pbft_daemon_report {
 	__le32 version;		/* version of the service that the daemon is running */
 	/* The version of the service that the daemon is ready to switch to, plus 1; 0: none. */
 	__le32 offered;
-	__le64 program;		/* a checksum of the service's program; 0: built in */
+	__le64 program;		/* checksum of the service's program, or 0 for a built-in service */
 	struct {
-		/* A checkpoint's sequence number and the first bytes of its state digest, or 0. */
+		/*
+		 * A checkpoint's sequence number and the first bytes of its state digest. Both are
+		 * 0 in an unused entry.
+		 */
 		__le64 seq, digest;
 	} __packed state[PBFT_REPORTED_STATES];
 	/* Time since the daemon found that its state differs from its peers'; 0: it never did. */
 	__le64 diverged;
 	__le64 map_size, disk_free, state_bytes;
-	__le64 no_tcp;		/* bitmap of the members that it cannot connect to by TCP */
-	__le64 unresolved;	/* bitmap of the members whose names it cannot resolve */
+	__le64 no_tcp;		/* bitmap of the members that the daemon cannot connect to by TCP */
+	__le64 unresolved;	/* bitmap of the members whose names the daemon cannot resolve */
 	/* Bitmap of the members that have yet to report READY for the pending membership change. */
 	__le64 awaited;
 	__le64 awaited_for;	/* how long, in ns, the membership change has waited for @awaited */
-	u8 loss[PBFT_N_MAX];	/* percent of each voter's probes that did not arrive here */
+	/* For each voter, the percentage of its test datagrams that did not reach this daemon. */
+	u8 loss[PBFT_N_MAX];
 	/* Why this member is not ready for the pending membership change. */
 	struct pbft_reported_line not_ready;
 	struct pbft_reported_line last_exit;	/* the error with which the daemon last exited */

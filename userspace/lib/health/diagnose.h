@@ -34,7 +34,7 @@ struct pbft_diagnosis {
 /* The options with which the replica was started, so that a diagnosis can give fitting advice. */
 struct pbft_start {
 	bool genesis;
-	const char *journal;	/* its path; NULL if there is none, or it is not known */
+	const char *journal;	/* path of the journal, or NULL if there is none or it is unknown */
 };
 
 /*
@@ -46,7 +46,10 @@ static inline u64 pbft_health_interval(u32 n)
 	return n * n * NSEC_PER_SEC / 16;
 }
 
-/* While nothing is wrong, the time between health queries is this many times longer. */
+/*
+ * While nothing is wrong, the time between health queries is this many times
+ * pbft_health_interval().
+ */
 #define PBFT_HEALTH_IDLE_FACTOR	10
 
 void pbft_diagnosis(const struct pbft_health_query *s, const struct pbft_start *start,

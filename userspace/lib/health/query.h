@@ -12,7 +12,7 @@
 #include "lib/config/cluster.h"
 #include "lib/config/faults_text.h"
 
-/* A replica, daemon or disk that has not answered for this long is more than just slow. */
+/* A replica, daemon or disk counts as unresponsive if it has not answered for this long. */
 #define PBFT_OVERDUE	(3 * NSEC_PER_SEC)
 
 struct pbft_health_query {

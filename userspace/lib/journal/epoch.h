@@ -9,7 +9,8 @@
  * pbft_journal_file_begin() - reinitialize a journal for the epoch of @cfg
  * @path: an existing file or device that no replica uses
  * @cfg: the configuration of the new epoch; cfg->self is this replica's id in it
- * @head: where the epoch begins; NULL: the replica may have voted in it and lost that record
+ * @head: the log position at which the epoch begins, or NULL if the replica may already have voted
+ *	in that epoch and lost those votes
  * @app: digest of the state at @head
  * @has_state: the application has stored that state durably
  * @why: receives the error message

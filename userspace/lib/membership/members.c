@@ -165,8 +165,8 @@ static int begin_replacing(struct pbft_members *m, u64 time)
 		return 0;
 	missed = pbft_members_missed(m, time);
 	/*
-	 * Do not replace a voter whose weight is so large that, without it, no correct replica
-	 * might be left with the epoch's final state.
+	 * Skip voters whose weight is too large. If such a voter left, possibly no remaining
+	 * correct replica would have the epoch's final state.
 	 */
 	while (missed && !pbft_epoch_tolerates(&c->cfg, missed & -missed))
 		missed &= missed - 1;

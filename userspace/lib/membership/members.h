@@ -42,8 +42,8 @@ struct pbft_members_state {
 		 */
 		u64 ready_at[PBFT_N_MAX];
 		/*
-		 * When enough members had reported that they are READY for the next epoch. The
-		 * grace period for the remaining members starts then.
+		 * The time at which enough members had reported that they are ready for the next
+		 * epoch. The grace period for the remaining members starts then.
 		 */
 		u64 enough_at;
 		/*
@@ -66,7 +66,7 @@ struct pbft_members {
 	 * revocation, or 0 if @now has no revoked client.
 	 */
 	u64 first_removed;
-	bool changed;			/* modified since @bytes was encoded */
+	bool changed;			/* the membership has changed since @bytes was encoded */
 	/* The encoded membership; it begins with the digest of the rest. */
 	u8 *bytes;
 	u32 len;

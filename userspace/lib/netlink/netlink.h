@@ -93,7 +93,8 @@ struct pbft_nl_status {
 	u64 checkpoint;
 	u8 checkpoint_digest[PBFT_DIGEST_LEN];
 	u64 fetch_target;
-	u64 fetch_done, fetch_total;	/* bytes of the state being fetched; total 0: unknown */
+	/* The progress of a state transfer, in bytes. fetch_total is 0 if it is unknown. */
+	u64 fetch_done, fetch_total;
 	u64 recover_point, recover_view;
 	u32 pending;			/* number of pending requests */
 	u64 memory;			/* bytes of memory that the replica uses */

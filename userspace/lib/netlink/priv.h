@@ -127,8 +127,8 @@ int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
 int pbft_nl_health_put(struct nl_msg *msg, const struct pbft_health_query *s);
 /*
  * An older module does not know the newest cluster settings, so SET is retried with one setting
- * fewer each time. May it leave out the @without-th setting from the end too? Only if that setting
- * is 0 in @c, and is not one that every module knows.
+ * fewer each time. May SET omit the last @without settings? The caller has checked the later ones,
+ * so test only the first of them. It must be 0 in @c, and must not be one that every module knows.
  */
 bool pbft_nl_may_omit(const struct pbft_cluster *c, size_t without);
 

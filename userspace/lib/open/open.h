@@ -41,7 +41,8 @@ struct pbft_open_request {
 /* The proof-of-work challenge that a request must currently meet. */
 struct pbft_open_challenge {
 	__le64 since;
-	__le64 stamp;		/* identifies the challenge; 0: there is none yet */
+	/* The time at which the challenge began, or 0 if there is none yet. */
+	__le64 stamp;
 	u8 bits;
 } __packed;
 
@@ -65,11 +66,11 @@ struct pbft_open_rule {
 	u32 kept;		/* capacity of the table in requests; a multiple of 8 */
 	/* If this many requests arrive within one @step, the required proof of work doubles. */
 	u32 load;
-	/* The lowest difficulty of the proof of work, in bits, other than no work at all. */
+	/* While a proof of work is required at all, its difficulty is at least this many bits. */
 	u32 least;
 	/*
-	 * Both in ns. The difficulty of the proof of work is adjusted once per @step. The challenge
-	 * changes once per @round, and each stays valid for two rounds.
+	 * The difficulty of the proof of work is adjusted every @step ns. The challenge changes
+	 * every @round ns, and each challenge stays valid for two rounds.
 	 */
 	u64 step, round;
 };

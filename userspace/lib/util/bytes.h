@@ -6,7 +6,7 @@
 #include "core/base/types.h"
 
 struct pbft_bytes {
-	u8 *buf;		/* the owner frees it */
+	u8 *buf;		/* the owner of this struct must free() the buffer */
 	u64 len, cap;
 };
 

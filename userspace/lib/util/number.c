@@ -95,7 +95,8 @@ bool pbft_time_from_text(u64 *ns, const char *text)
 		text++;
 	if (!*text) {
 		*ns = 0;
-		return !v && !point;	/* only zero needs no unit */
+		/* A time without a unit is valid only if it is a plain 0. */
+		return !v && !point;
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
 		if (strcmp(text, units[i].name))

@@ -12,7 +12,8 @@ struct pbft_spin {
 	u64 span;		/* duration of the next spin */
 	u64 idle_since;		/* when the daemon ran out of work; 0: it is working */
 	u64 polled_at;		/* time of the last poll */
-	u64 not_before;		/* do not spin before this time: the CPU was contended */
+	/* Do not spin before this time, because another program recently needed the CPU. */
+	u64 not_before;
 };
 
 /* Call when no work is pending at @now. Return true to keep spinning. */

@@ -6,7 +6,10 @@
 #include <linux/types.h>
 #include <sys/socket.h>
 
-/* Most open connections. One more evicts the connection that has been idle longest. */
+/*
+ * The maximum number of open connections. At this limit, a new connection evicts the one that has
+ * been idle longest.
+ */
 #define PBFT_CONNECTIONS	32
 
 struct pbft_connection {

@@ -23,7 +23,7 @@ enum pbft_line_ends {
 	PBFT_LINES_LF,		/* lines end with LF, or there is one line without an end */
 	PBFT_LINES_CRLF,	/* every line ends with CRLF */
 	PBFT_LINES_CR,		/* several lines end with CR, and there is no LF */
-	PBFT_LINES_MIXED,	/* every line ends with LF, but only some with CRLF */
+	PBFT_LINES_MIXED,	/* some lines end with CRLF, and the others with a bare LF */
 };
 
 enum pbft_line_ends pbft_text_line_ends(const u8 *data, size_t len);

@@ -44,7 +44,7 @@ struct pbft_udp_packet {
 	socklen_t to_len;
 	u32 size, bytes, count;
 	u32 first, last;
-	/* Its last datagram is shorter than @size, so GSO allows no further one. */
+	/* The packet's last datagram is shorter than @size, so GSO allows no further one. */
 	bool closed;
 };
 
