@@ -476,10 +476,12 @@ int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 	*since = op.immutable ? 0 : op.since;
 	/*
 	 * Do not cache long polls, because the module's read cache would answer them at once and
-	 * their clients would spin. @follows marks a long poll. The service mvcc has long polls of
-	 * its own, for watches, and sets op.immutable on them, so no result with that flag is
-	 * cached. A READ that packs several operations is cached as separate entries instead
-	 * (offer.c).
+	 * their clients would spin. A request to follow published records (@follows) is a long
+	 * poll. A result with op.immutable may be one too, because mvcc sets that flag on the polls
+	 * of its watches.
+	 *
+	 * Do not cache a READ with several operations (@packed) as a whole either. offer.c caches
+	 * each of its operations separately.
 	 */
 	if (op.immutable || follows || packed)
 		pbft_recent_uncached(st);

@@ -36,8 +36,9 @@ struct pbft_execution {
 	bool single_step;
 	u32 number;		/* number of the operation that was started last */
 	/*
-	 * The bytes by which operations in packed requests may still grow the state during this
-	 * batch.
+	 * How many more bytes the operations of packed requests (requests that carry several
+	 * operations) may add to the state in this batch. The quota keeps a batch with packed
+	 * requests from growing the state more than a full batch of ordinary requests could.
 	 */
 	u64 packed_quota;
 };

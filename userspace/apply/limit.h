@@ -12,10 +12,10 @@
 #define PBFT_LIMIT_MAGIC	"\0pbftlm\1"
 
 /*
- * A lowered size limit takes effect this many batches after the deciding vote. A LOGGED reply,
- * which is sent before an operation executes, promises the client that it will execute, and so that
- * the store has space for it. Such replies may be ahead of execution by 1/8 of the log window, and
- * the largest window has 1024 batches. The delay keeps those promises valid.
+ * A lowered size limit takes effect this many batches after the deciding vote. A LOGGED reply is
+ * sent before an operation executes, and promises the client that the store will have space for it.
+ * Such replies may be ahead of execution by 1/8 of the log window, and the largest window has 1024
+ * batches. The delay keeps those promises valid.
  */
 #define PBFT_LIMIT_DELAY	(1024 / 8 + 2)
 

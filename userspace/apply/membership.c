@@ -107,10 +107,11 @@ u64 pbft_store_epoch_end(const struct pbft_store *st)
 
 /*
  * A LOGGED reply promises a client that its committed operation will execute. Return the last batch
- * for which the core may promise that. This is the earliest of three batches: @safe_seq, up to
- * which the store has space; the epoch's end; and the batch that revoked a client whose key is
- * still kept. After a revocation the core may still accept that client's requests, although they
- * will not execute.
+ * for which the core may promise that.
+ *
+ * The store has space only up to batch @safe_seq, and nothing executes after the epoch's last
+ * batch. Also stop at a batch that has revoked a client, as long as that client's key is kept. The
+ * core may still accept requests under that key, although they will not execute.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
 {

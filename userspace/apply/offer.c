@@ -91,8 +91,9 @@ static u32 compact_entries(struct pbft_recent *r)
 }
 
 /*
- * Return no cache entries once the epoch's last batch is known. Reads must not be answered after
- * that batch, and no write would invalidate the entries then.
+ * Return no cache entries once the epoch's last batch is known. The replica must answer no reads
+ * after that batch, but the cache would continue to, because no later write would invalidate the
+ * entries.
  */
 struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 {
@@ -111,9 +112,9 @@ struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 /* ---- cache entries for the operations of a packed READ -------------------- */
 
 /*
- * May @op be a long poll? It may if it has asked to wait, or is marked op->immutable, as mvcc marks
- * its watches. Long polls must not be cached, because the cache would answer them at once and their
- * clients would spin.
+ * Could @op be a long poll? It is one if it has asked to wait. It could be one if op->immutable is
+ * set, because mvcc sets that flag on the polls of its watches. Long polls must not be cached,
+ * because the cache would answer them at once and their clients would spin.
  */
 static bool may_wait(const struct pbft_op *op)
 {

@@ -10,19 +10,20 @@
 
 #define ROW	PBFT_CLIENT_WINDOW		/* slots per row */
 /*
- * The reserved session that stores the metadata of the open clients' request table. Its record 0 is
- * union table_meta. Record 1 is union relay_quotas, and exists once those quotas have been refilled
- * for the first time.
+ * The id of the reserved session that stores the metadata of the open clients' request table.
+ * Record 0 of that session is a union table_meta. Record 1 is a union relay_quotas, and exists only
+ * after the quotas have been refilled for the first time.
  */
 #define TABLE_META	PBFT_SESSION_OPEN
 /*
- * The reserved session under which the ids in the open clients' request table are stored, as if
- * they were saved replies. Record r holds the request ids of row r of that table.
+ * The id of the reserved session that stores the request ids of the table, as if they were
+ * saved replies. Each record of that session holds the ids of one row of the table.
  */
 #define IDS	(TABLE_META + 1)
 /*
- * The reserved session RESULTS + r stores the results for row r of the open clients' request table,
- * as if they were saved replies.
+ * The first of the reserved sessions that store the results of open clients' requests. Each row of
+ * the request table has a session of its own: the result in table slot s is saved as record s % ROW
+ * of the session with the id RESULTS + s / ROW.
  */
 #define RESULTS	(TABLE_META + 2)
 
@@ -42,8 +43,8 @@ _Static_assert(sizeof(union table_meta) == 10 * sizeof(u64),
 	       "this layout is part of the stored state");
 
 /*
- * The counts of relayed requests, from which each voter's remaining quota follows. Stored little
- * endian, without trailing zeros.
+ * The numbers of requests that the voters have submitted on behalf of open clients. They determine
+ * each voter's remaining quota. The record is little endian, and trailing zeros are not stored.
  */
 union relay_quotas {
 	struct pbft_open_relay_quotas are;

@@ -30,7 +30,7 @@ int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req)
  */
 int pbft_packed_execute(struct pbft_execution *x, struct pbft_packed_plan *plan,
 			struct pbft_op *whole, u8 *out);
-/* The operation of @whole must have passed pbft_packed_check(). */
+/* Call this only if the packed READ in @whole has passed pbft_packed_check(). */
 int pbft_packed_read(struct pbft_store *st, struct pbft_op *whole, u8 *out);
 
 #endif /* PBFT_APPLY_PACKED_H */

@@ -172,8 +172,9 @@ int pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 }
 
 /*
- * Do not cache a result once the epoch's last batch is known. Reads must not be answered after that
- * batch, and no write would invalidate the result then.
+ * Return the invalidation tags of the last read, or NULL if its result must not be cached. Nothing
+ * is cached once the epoch's last batch is known. The replica must answer no reads after that
+ * batch, but the cache would continue to, because no later write would invalidate the result.
  */
 const struct pbft_tags *pbft_recent_read_tags(const struct pbft_store *st)
 {

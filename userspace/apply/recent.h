@@ -43,7 +43,8 @@ struct pbft_recent {
 	bool offers_void;
 	u16 last_tag;		/* invalidation tag of the key that was written last */
 	/*
-	 * For each invalidation tag: 1 + the offset of its valid cache entry in @of_writes, or 0.
+	 * Maps an invalidation tag to its cache entry in @of_writes. The value is the entry's
+	 * offset plus 1, or 0 if the tag has no valid entry.
 	 */
 	u16 offer_of[PBFT_RECENT_ANY];
 	struct pbft_offers of_writes, of_read;

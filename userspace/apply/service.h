@@ -26,9 +26,9 @@ struct pbft_op {
 	bool read;		/* a read-only request, which must not change anything */
 	bool order;		/* the service sets this to have a read resubmitted for ordering */
 	/*
-	 * The service sets this if a read's result can never change. Such a result is not put into
-	 * the read cache, because mvcc also sets the flag on its long polls, which the cache would
-	 * answer at once.
+	 * The service sets this if a read's result can never change. The service mvcc also sets it
+	 * on long polls, which the read cache must not answer, so no result with this flag is
+	 * cached.
 	 */
 	bool immutable;
 	u8 status;		/* PBFT_ST_OK or PBFT_ST_APP_ERROR */

@@ -38,7 +38,7 @@ struct pbft_waiters {
 	struct pbft_interval *ranges;	/* the key ranges of the reads in @keys */
 	struct list_head woken;
 	u32 count;
-	/* The reads that wait for any batch (@batch) were last woken after this sequence number. */
+	/* The last executed batch at the time when we last woke the reads in the list @batch. */
 	u64 seq;
 	struct pbft_wait_range wanted;	/* what the read that is being executed wants to wait for */
 };

@@ -77,8 +77,8 @@ void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
 
 /*
  * Must the replies @v and @w have the same result if both replicas are correct? A reply to a read
- * is valid for a range of batches. Two such replies must agree if both ranges include batch @seq,
- * which the caller has already checked for @v.
+ * is valid for a range of batches, and two such replies must agree if both ranges include batch
+ * @seq. The caller has already checked that the range of @v does.
  */
 static bool comparable(const struct audited *op, const struct vote *v, const struct vote *w,
 		       u64 seq)

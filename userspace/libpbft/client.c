@@ -162,8 +162,8 @@ int pbft_client_open(struct pbft_client **client,
 		return ret;
 	ret = pbft_client_open_on(client, t, id, private_key);
 	/*
-	 * Closing the transport frees it only if it has no client. So it lasts until the new client
-	 * is closed, or is freed now if opening the client has failed.
+	 * A closed transport is freed only when it has no clients. So @t stays until the new client
+	 * is closed. If opening the client has failed, @t is freed now.
 	 */
 	pbft_transport_close(t);
 	return ret;

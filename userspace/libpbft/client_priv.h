@@ -117,7 +117,7 @@ struct pbft_client {
 	int left_behind;
 	u64 session;
 	u32 attempt;		/* number of session numbers tried before this one */
-	bool begun;		/* the cluster may have executed part of this session */
+	bool begun;		/* the cluster may have executed a request of this session */
 	/* A request was retransmitted, so its first copy may have executed. */
 	bool resent;
 	/* The client is waiting for HELLO-ACKs that show whether another program uses its id. */
@@ -130,8 +130,8 @@ struct pbft_client {
 	u64 next_t;
 	u64 last_sent_t;	/* highest t that was ever sent */
 	/*
-	 * Subtract this from a request's number t to get its number in messages. There, the numbers
-	 * of each session start at 1.
+	 * In messages, the request numbers of each session start at 1. Subtract this offset from a
+	 * request's number t to get the number that messages carry.
 	 */
 	u64 t_offset;
 	u64 next_op;		/* the number of the next ordered operation */
@@ -199,11 +199,12 @@ struct pbft_client {
 	 */
 	u64 busy;
 	/*
-	 * The session number of the first HELLO to which f + 1 replicas replied that they know no
-	 * newer session of this client; 0 if there was none.
+	 * The session number of the first HELLO that confirmed our session as the newest, or 0 if
+	 * none has. A HELLO confirms that when f + 1 replicas reply that they know no newer session
+	 * of this client.
 	 */
 	u64 newest;
-	u64 newest_at;		/* when f + 1 replicas had answered the HELLO of @newest */
+	u64 newest_at;		/* when the HELLO in @newest got its f + 1 replies */
 	u64 hello_wait;		/* bitmap of the replicas that have not answered the HELLO */
 	u64 remind_at;		/* when to look for replicas that have stopped answering */
 	u64 hello_sent;		/* when the last HELLO was sent */
@@ -292,7 +293,10 @@ static inline void client_activate(struct pbft_client *c)
  * -ENOMEM.
  */
 int pbft_client_reserve(struct pbft_client *c, u32 n);
-/* Derive the keys for the replicas of the transport's cluster. Returns as pbft_client_open(). */
+/*
+ * Derive the keys for the replicas of the transport's cluster. The return values are those of
+ * pbft_client_open().
+ */
 int pbft_client_derive_keys(struct pbft_client *c, const u8 private_key[32]);
 /* Initialize slot @s, whose t is already set: forget old replies, and build the message for @op. */
 void pbft_client_begin(struct pbft_client *c, struct slot *s, const void *op, u32 len);

@@ -36,7 +36,10 @@ struct packer {
 
 	/* Ordered operation number n is stored at index n % PBFT_PACKED_MAX. */
 	struct parts ordered;
-	/* Operations numbered from here up to c->next_op still wait to be packed into a request. */
+	/*
+	 * The number of the first operation that still waits to be packed into a request. All later
+	 * ones wait too.
+	 */
 	u64 first_queued;
 	/*
 	 * Bitmap of the operations whose results did not fit in the reply, and are still to be

@@ -242,9 +242,9 @@ static u32 best_agreement(const struct pbft_client *c, const struct slot *s,
 		if (!v->given || v->status == PBFT_ST_ORDER)
 			continue;
 		/*
-		 * Each reply is valid for a range of batches, and we need a batch that lies in many
-		 * ranges. Trying only the last batch of each reply suffices, because an
-		 * intersection of ranges ends where one of them ends.
+		 * Each reply is valid for a range of batches, and we look for the batch at which
+		 * the most replies agree. It suffices to try the last batch of each reply, because
+		 * an intersection of ranges ends where one of them ends.
 		 */
 		count = pbft_weight(&c->voters, agreeing(c, s, v, v));
 		if (count > best) {
@@ -256,10 +256,11 @@ static u32 best_agreement(const struct pbft_client *c, const struct slot *s,
 }
 
 /*
- * Give up on an unordered read, and have it ordered instead. If a quorum agrees on the result's
- * digest, only the full result is missing, so for a while do not choose the replica that should
- * have sent it. If no quorum agrees, order all reads for a while. Do not do that after a long poll
- * (s->waits), whose replies the replicas may delay on purpose.
+ * Give up on an unordered read, and resubmit it as an ordered request.
+ *
+ * If a quorum agrees on the result's digest, only the full result is missing. In that case avoid,
+ * for a while, the replica that should have sent it. Otherwise order all reads for a while, unless
+ * this read is a long poll (s->waits), whose replies the replicas may delay on purpose.
  */
 static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 {

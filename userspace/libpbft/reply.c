@@ -500,11 +500,11 @@ static void on_replaced(struct pbft_client *c, u32 sender, bool busy, u64 now)
 	if (!pbft_has_honest(&c->voters, c->replaced))
 		return;
 	/*
-	 * The client normally retries with a higher session number. Setting c->begun prevents the
-	 * retry, which is unsafe in two cases. First, if we have sent requests, they may have
-	 * executed before the other session began, and a retry would execute them again. Second, if
-	 * the replicas confirmed earlier that our session was the newest, another program has since
-	 * taken over the client id.
+	 * The client normally retries with a higher session number. Set c->begun to prevent the
+	 * retry in two cases. First, if we have sent requests, they may have executed before the
+	 * other session began, and a retry would execute them again. Second, if the replicas
+	 * confirmed earlier that our session was the newest, then the newer session belongs to
+	 * another program that has since taken over the client id.
 	 */
 	c->begun |=
 		c->first_unsent > c->t_offset + 1 || (c->newest && c->newest < c->hello_session);

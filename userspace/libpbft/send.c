@@ -164,8 +164,9 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 		return all_replicas(c);
 	/*
 	 * Until a round trip has been measured, the retransmission timeout is long, so sending only
-	 * to a primary that has stopped would cost much time. Send to all if our knowledge of the
-	 * view, which dates from the HELLO, is older than half the cluster's Timeout.
+	 * to a primary that has stopped would cost much time. We learned who the primary is from
+	 * the answers to our HELLO. If that HELLO is older than half the cluster's Timeout, the
+	 * primary may have changed, so send to all replicas.
 	 */
 	if (!c->srtt && !c->resent_at && now > c->hello_first_sent + c->cluster->cfg.t_base / 2)
 		return all_replicas(c);

@@ -27,7 +27,10 @@ struct vote {
 	u8 status;
 	u64 view;
 	u64 seq;
-	/* In a READ-REPLY, the result was unchanged from this batch to batch @seq. */
+	/*
+	 * Only for a READ-REPLY: the replica's result is the same in every state from batch @since
+	 * to batch @seq.
+	 */
 	u64 since;
 	struct pbft_digest digest;
 };
@@ -71,9 +74,9 @@ struct slot {
 	u8 state;		/* enum slot_state */
 	u8 kind;		/* enum slot_kind */
 	/*
-	 * Send the request to all replicas; set on retransmission. The request should then also ask
-	 * every replica for the full result. That changes its bytes, so it happens only when its
-	 * MACs are computed again (see @unchanged_resends).
+	 * Set on retransmission, so that the request is sent to all replicas. From then on the
+	 * request should also ask every replica for the full result. That change alters its bytes,
+	 * so it is made only when the MACs are next computed (see @unchanged_resends).
 	 */
 	bool to_all;
 	u8 early_resends;	/* times that @resend_early_at was set; at most EARLY_MAX */
@@ -94,7 +97,8 @@ struct slot {
 	u64 batch;
 	/* The replica that is to send the full result, or PBFT_REPLIER_ALL. */
 	u8 replier;
-	struct bytes msg;	/* the REQUEST; len counts header and body */
+	/* The encoded REQUEST. msg.len covers its header and body, but not the MACs. */
+	struct bytes msg;
 	u64 first_sent, last_sent;
 	u64 resend_at;
 	/*

@@ -19,7 +19,10 @@
  * it from the fragments of different copies. See retransmit().
  */
 #define UNCHANGED_MAX	2
-/* Most times that a partial answer may bring forward the retransmission of a request. */
+/*
+ * A request is retransmitted early at most this many times because only some of its replies or
+ * fragments have arrived. See pbft_client_partly_answered().
+ */
 #define EARLY_MAX	8
 #define HELLO_INTERVAL	(10 * NSEC_PER_SEC)
 
@@ -102,9 +105,11 @@ void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now
 
 /*
  * Call this when a reply to the request in @s arrives, or a fragment that may belong to one. The
- * rest of the answer is then probably in transit or lost. So ignore the backoff, and retransmit
- * once nothing more has arrived for one base timeout. A Byzantine replica can reply at any time, so
- * this never delays the regular retransmission, and happens only EARLY_MAX times for a request.
+ * remaining replies and fragments are then probably in transit or lost. So ignore the backoff, and
+ * retransmit early if nothing more arrives within timeout_base().
+ *
+ * A Byzantine replica can reply at any time. The regular retransmission is therefore never
+ * postponed, and a request gets at most EARLY_MAX early ones.
  */
 void pbft_client_partly_answered(const struct pbft_client *c, struct slot *s, u64 now)
 {

@@ -342,9 +342,10 @@ void pbft_transport_detach(struct pbft_client *c)
 	list_del(&c->entry);
 	list_del_init(&c->active);
 	/*
-	 * A process that shares a client key with others reserves its (sub-client) id by a file
-	 * lock. After fork(), parent and child share that lock. So release it only if this process
-	 * opened the transport, and no other process has used the transport since we last did.
+	 * Free a closed transport with its last client. Otherwise release the file lock that
+	 * reserves the client's id on this machine (subclient.c). After fork(), parent and child
+	 * share that lock. So release it only if this process opened the transport, and no other
+	 * process has used the transport since we last did.
 	 */
 	if (!--t->count && t->closing)
 		free_transport(t);

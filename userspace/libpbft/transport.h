@@ -68,7 +68,7 @@ struct pbft_transport {
 	u64 old_replicas;
 	u32 prober;		/* the client that last called pbft_client_probe() */
 	bool shared;		/* the transport was opened for several clients */
-	bool closing;		/* free the transport with its last client */
+	bool closing;		/* free the transport when its last client is closed */
 	bool calling;		/* a callback is running */
 	/* Closed clients, which are freed at the end of the event loop's current iteration. */
 	struct list_head closed;

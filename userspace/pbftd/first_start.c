@@ -49,12 +49,13 @@ static bool is_ours(const struct first_start *f, const char *list)
 }
 
 /*
- * Each pbftctl join creates a nonce, and each voter publishes the first nonce that it has seen from
- * every voter (first_start.h). Process such a list @s from a peer, and record the peer's own nonce.
+ * Each pbftctl join creates a nonce, and each voter publishes a list of the first nonce that it has
+ * seen from every voter (first_start.h). Process such a list @s from a peer, and record the peer's
+ * own nonce.
  *
- * If the peer lists a different nonce for us, this replica has joined before and lost its disk, and
- * with it the nonces that it had seen. So take over the peer's entries for all voters, which lets
- * us detect a second join of other replicas too.
+ * If the peer lists a different nonce for us, this replica has joined before and has since lost its
+ * disk, including its own list. In that case copy the peer's entries for all voters, so that we can
+ * still detect a second join of another replica.
  */
 static void receive_list(struct first_start *f, const struct pbft_cert *s)
 {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Checks the clients in the cluster file of a restore, so that an outdated file cannot bring back a
- * revoked client. The check applies if the file shares a key or its cluster id with the saved
- * cluster. Each client in the file must then be one that the saved cluster served, or one that the
- * operator names explicitly.
+ * Checks the clients in the cluster file that is given for a restore, so that an outdated file
+ * cannot bring back a revoked client. The check applies if that file has a key or the cluster id in
+ * common with the cluster from which the snapshot was saved. Each client in the file must then be
+ * one that the old cluster served, or one that the operator names explicitly.
  */
 #include <errno.h>
 

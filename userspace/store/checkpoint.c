@@ -68,9 +68,10 @@ static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
 }
 
 /*
- * Hashing for a checkpoint is spread over the AHEAD batches before it. Return how many mids (the
- * Merkle tree nodes directly above the pages) should be hashed by now. The next checkpoint is
- * predicted from the distance between the last two snapshots.
+ * Hashing for a checkpoint is spread over the AHEAD batches before it. The work is counted in
+ * "mids", the Merkle tree nodes directly above the pages. Return how many mids should have had
+ * their pages hashed by now. The next checkpoint is predicted from the distance between the last
+ * two snapshots.
  */
 static u32 mids_due(const struct pbft_store *st)
 {

@@ -99,7 +99,11 @@ static bool step_to(MDB_cursor *cur, u8 key[5], bool first, MDB_val *val)
 struct replies {
 	const struct pbft_view *view;
 	u32 client, loaded;
-	MDB_cursor *cur;	/* NULL: look up each reply separately */
+	/*
+	 * A cursor that steps from one reply to the next. If it is NULL, each reply is looked up
+	 * separately.
+	 */
+	MDB_cursor *cur;
 };
 
 static int load_reply(struct pbft_store *st, struct replies *r, u64 t,

@@ -308,9 +308,9 @@ int pbft_store_put(struct pbft_store *st, MDB_dbi dbi, const void *key,
 int pbft_store_reserve(struct pbft_store *st, MDB_dbi dbi, const void *key,
 		       size_t klen, MDB_val *val);
 /*
- * Look up a record. Return 0, -ENOENT or another -errno; *@val is valid until the next write. If
- * @txn equals st->txn, even if both are NULL, the lookup sees the current state including the
- * write-back cache.
+ * Look up a record. Return 0, -ENOENT or another -errno; *@val is valid until the next write. To
+ * see the current state, including the write-back cache, pass st->txn as @txn. That works even if
+ * st->txn is NULL.
  */
 int pbft_store_get(struct pbft_store *st, MDB_txn *txn, MDB_dbi dbi,
 		   const void *key, size_t klen, MDB_val *val);

@@ -105,7 +105,11 @@ int pbft_scan_next(struct pbft_scan *s, MDB_val *key, MDB_val *val)
 {
 	for (u32 deleted = 0;; deleted++) {
 		struct pbft_cached *e = s->cached;
-		int order;	/* below 0: the cached key comes first */
+		/*
+		 * Negative if the cached key comes next, positive if LMDB's key does, and 0 if they
+		 * are equal.
+		 */
+		int order;
 
 		if (s->rc && s->rc != MDB_NOTFOUND)
 			return pbft_store_fail(s->st, "list keys", s->rc);

@@ -179,7 +179,8 @@ static int drop_stray(struct pbft_store *st, enum pbft_scrub_table table,
 	int ret = is_indexed(st, st->txn, table, key, klen);
 
 	if (ret)
-		return ret;	/* an error, or a later write has added the key to the page index */
+		/* Stop on an error, or if a later write has added the key to the page index. */
+		return ret;
 	ret = pbft_scrub_del(st, dbi, key, klen) ?:
 	      pbft_store_get(st, st->txn, dbi, key, klen, &v);
 	if (ret == -ENOENT)

@@ -60,8 +60,8 @@ struct pbft_service_ops {
 	 */
 	int (*restart)(const struct pbft_service_ops *s);
 	/*
-	 * Required with restart(): did the service last fail by itself, and not for lack of time or
-	 * memory?
+	 * Return true if the service's last failure was a crash, and not a lack of time or memory.
+	 * A service that has restart() must provide this too.
 	 */
 	bool (*crashed)(const struct pbft_service_ops *s);
 	/*

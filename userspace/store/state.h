@@ -21,7 +21,8 @@ struct pbft_store_opts {
 	const struct pbft_service_ops *service;	/* NULL: the key-value store */
 	const struct pbft_service_ops *next_service;	/* another version of @service, or NULL */
 	bool any_version;	/* run @service even if the state requires another version of it */
-	u64 cluster;		/* cluster id; 0 accepts any, and requires @read_only */
+	/* The cluster id. With @read_only, 0 accepts the database of any cluster. */
+	u64 cluster;
 	u32 epoch, self;	/* @self is PBFT_N_MAX on a non-voting member */
 	/* Accept a database of an earlier epoch. pbft_store_set_epoch() advances it later. */
 	bool follows;
@@ -48,7 +49,8 @@ struct pbft_store_opts {
 	enum pbft_sync sync;
 	/* The size limit that this replica votes for, in bytes of keys and values. */
 	size_t map_size;
-	size_t space;		/* bytes of address space to map; 0: derive from @map_size */
+	/* Bytes of address space to map. If 0, the size is derived from @map_size. */
+	size_t space;
 	bool check;		/* verify the whole database before using it */
 	bool read_only;
 	bool summed;		/* a new database uses homomorphic page hashes (state format 2) */
@@ -56,7 +58,8 @@ struct pbft_store_opts {
 	bool background;	/* a thread may commit the checkpoints */
 	bool no_snapshots;		/* do not rebuild snapshots from the undo log */
 	/*
-	 * The verification of @check aborts with -EINTR once this descriptor is readable; 0: none.
+	 * Once this descriptor is readable, the verification that @check requests is aborted with
+	 * -EINTR. 0 means that there is no such descriptor.
 	 */
 	int stop_fd;
 };
@@ -174,8 +177,9 @@ struct pbft_tentative_batch {
 		PBFT_TENTATIVE_SUSPENDED,
 	} where;
 	/*
-	 * Saved values of st->head and st->used. While the tentative batch is APPLIED, they are
-	 * those from before it. While it is SUSPENDED, they are those from after it.
+	 * Saved values of st->head and st->used. While the tentative batch is APPLIED, these are
+	 * the values from before the batch. While it is SUSPENDED, they are the values from after
+	 * the batch.
 	 */
 	struct pbft_log_head head;
 	u64 used;

@@ -191,8 +191,8 @@ int pbft_store_set_announced_size(struct pbft_store *st, u64 bytes);
  */
 int pbft_store_checkpoint(struct pbft_store *st, struct pbft_digest *root);
 /*
- * Like pbft_store_checkpoint(), but take no snapshot in memory. The undo log, from which snapshots
- * are restored after a restart, keeps what is needed for those from batch @oldest on.
+ * Like pbft_store_checkpoint(), but take no snapshot in memory. The undo log keeps enough records
+ * to restore, after a restart, the snapshots from batch @oldest on.
  */
 int pbft_store_write_checkpoint(struct pbft_store *st, u64 oldest);
 /*

@@ -92,8 +92,8 @@ struct gateway {
 	struct list_head conns;
 	struct list_head ready;		/* connections that conn_run_ready() must serve */
 	/*
-	 * Connections whose requests are held back, because the executing requests are expected to
-	 * return too many values in total (@weight).
+	 * Connections whose requests must wait, because the estimated size of the responses to the
+	 * executing requests (@weight) is at its limit.
 	 */
 	struct list_head starved;
 	u32 n_conns, conns_max;
@@ -164,7 +164,7 @@ struct conn {
 	 * that consists of responses not sent yet.
 	 */
 	size_t buffered, unread;
-	/* A call is paused until the client reads enough of the @unread bytes. */
+	/* Set while a call is paused because the client has left too many bytes unread. */
 	bool throttled;
 };
 

@@ -139,7 +139,10 @@ static u32 weigh_ops(Pb__Op *const *ops, size_t count)
 {
 	u32 sum = 0;
 
-	/* All kinds of request are pointers in one union, so request_txn reads any of them. */
+	/*
+	 * The pointers to all kinds of request share one union, so request_txn points to the
+	 * request whatever its kind.
+	 */
 	for (size_t i = 0; i < count; i++)
 		sum += ops[i]->kind_case ? kv_weigh(ops[i]->request_txn) : 0;
 	return sum;

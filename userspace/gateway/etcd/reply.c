@@ -246,8 +246,8 @@ static void answer(const struct submitted *s, int err, const struct pbft_mvcc_re
 		call_fail(call, err);
 	else if (!call->finished)
 		/*
-		 * After an error, only a plain HTTP page such as /health gets here. Its handler
-		 * reports the failure when it sees that @res is NULL.
+		 * If @err is set here, the call is for a plain HTTP page such as /health. The
+		 * page's handler reports the failure when it sees that @res is NULL.
 		 */
 		call->reply(call, res);
 }

@@ -107,8 +107,8 @@ static bool arity_ok(const struct conn *c, int arity)
 }
 
 /*
- * Return true if an error reply may be sent now. Replies must stay in order, so that is the case
- * only if no earlier command awaits its reply. If so, also mark an open MULTI as failed.
+ * May an error reply be sent now? Replies must stay in order, so return false if an earlier command
+ * still awaits its reply. Otherwise mark any open MULTI as failed, and return true.
  */
 static bool may_refuse(struct conn *c)
 {
@@ -199,7 +199,8 @@ bool command_take(struct conn *c)
 	if (op_add(c, &c->resp.command, !r->reads))
 		return true;
 	if (c->n)
-		return false;	/* it does not fit in this request: retry with the next */
+		/* The operation is full, so the command must wait for the next one. */
+		return false;
 	reply_error(c, "ERR a command has at most 60 KiB, including the watched keys");
 	return true;
 }

@@ -41,7 +41,10 @@ struct conn {
 	bool quit;		/* close the connection once @out is written */
 	/* How many more times this connection may read input in this pass of the event loop. */
 	uint32_t turns;
-	/* The connection has used up its @turns, and reads on in the event loop's next pass. */
+	/*
+	 * The connection has used up its @turns, and will continue to read in the event loop's next
+	 * pass.
+	 */
 	bool again;
 
 	uint8_t in[RESP_LINE_MAX];
@@ -85,7 +88,8 @@ struct gateway {
 	struct conn *first;
 	struct conn *waiting, **waiting_end;
 	struct cursors *cursors;	/* SCAN cursors given to clients (scan.c) */
-	bool sweep;		/* a connection is closed or must run again: call conn_sweep() */
+	/* conn_sweep() has work to do, because a connection was closed or must continue to read. */
+	bool sweep;
 	const char *failed;	/* message of a fatal error, or NULL */
 };
 

@@ -66,7 +66,11 @@ int main(int argc, char **argv)
 		f.conns_max = rt.conns_max;
 		ret = loop(&f, &rt);
 	}
-	runtime_close(&rt);	/* first, because it fails operations that refer to connections */
+	/*
+	 * Close the cluster client first, because that runs the callbacks of its outstanding
+	 * operations, which use the connections.
+	 */
+	runtime_close(&rt);
 	conn_close_all(&f);
 	free(f.cursors);
 	return ret;

@@ -25,7 +25,7 @@ struct resp {
 	char error[48];		/* once set, no more commands are parsed */
 	/* Private to the parser. */
 	uint32_t args_left;
-	/* Bytes left of the current argument and its CRLF; -1: none begun. */
+	/* The unread bytes of the current argument, including its CRLF, or -1 between arguments. */
 	int64_t bulk_left;
 };
 

@@ -83,7 +83,10 @@ int mvcc_send(struct mvcc_task *t, enum mvcc_mode way, u8 opcode, const struct p
 /* Extract one request's result from the result of MVCC_OP_REQUESTS. Return its code, or -errno. */
 int mvcc_unpack(struct mvcc_reader *packed, struct mvcc_reader *one);
 
-/* Initializes a writer on the stack that is large enough for one key range and a few numbers. */
+/*
+ * Initializes a struct pbft_kv_writer with a buffer on the stack, which is large enough for one key
+ * range and a few numbers.
+ */
 #define MVCC_FIELDS	{ (u8[MVCC_FIELDS_MAX]) { 0 }, MVCC_FIELDS_MAX, 0 }
 #define MVCC_FIELDS_MAX	(64 + 2 * MVCC_BOUND_MAX)
 

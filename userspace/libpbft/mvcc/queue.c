@@ -26,7 +26,8 @@ static const u32 in_flight_max[MVCC_MODES] = {
 struct op {
 	struct list_head node;		/* in a queue, or in a struct flight */
 	struct list_head of_task;
-	struct mvcc_task *task;		/* who gets the result; NULL: it was cancelled */
+	/* The task that receives the result, or NULL if it has cancelled the operation. */
+	struct mvcc_task *task;
 	bool sent;
 	u8 opcode;
 	mvcc_reply_fn *fn;

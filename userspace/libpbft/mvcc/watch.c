@@ -223,10 +223,10 @@ void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume)
 		err = selected ? 0 : -ENOMEM;
 	}
 	/*
-	 * PBFT_MVCC_COMPACTED normally gives a revision @resume that lies after the start of the
-	 * poll. If it does not, the cluster's history ends before a revision that this client has
-	 * seen, so the cluster was restored from a backup. Lower our newest known revision to
-	 * match.
+	 * With PBFT_MVCC_COMPACTED, the revision @resume from which watching can continue normally
+	 * lies after the start of the poll. If it does not, the cluster lacks a revision that this
+	 * client has seen, so it must have been restored from a backup. In that case lower
+	 * m->revision, the newest revision that we know of, to @resume.
 	 */
 	if (err == PBFT_MVCC_COMPACTED && resume <= f->after)
 		m->revision = resume;

@@ -17,7 +17,10 @@ struct pbft_backend;
 
 /* Operations return 0, or -errno with an error message in pbft_backend.err. */
 struct pbft_backend_ops {
-	/* Attach to the replica with our state at @head. -ENETDOWN means: retry later. */
+	/*
+	 * Attach to the replica, and tell it that our state is at @head. After -ENETDOWN the caller
+	 * should try again later.
+	 */
 	int (*bind)(struct pbft_backend *b, const struct pbft_log_head *head);
 	int (*executed)(struct pbft_backend *b, u64 seq,
 			const struct pbft_result *results, u32 count);
@@ -125,7 +128,10 @@ struct pbft_backend {
 	 */
 	bool uses_subclient_ids;
 	bool can_vote;		/* set before bind() if we can vote on the store's size limit */
-	/* If !@can_vote: why this daemon cannot submit operations as a client, for the log. */
+	/*
+	 * The reason why this daemon cannot submit operations as a client, as text for the log. It
+	 * is valid only if @can_vote is false.
+	 */
 	const char *why_no_client;
 	/*
 	 * The most bytes in a batch, set by bind(). It is needed to compute @safe_seq, and is 0 if
@@ -143,9 +149,9 @@ struct pbft_backend {
 	 */
 	bool caches;
 	/*
-	 * The kernel's read cache also accepts results that no READ has asked for on their own: the
-	 * values of keys that were just written, and the result of each operation in a READ that
-	 * packs several.
+	 * Set if the kernel's read cache accepts extra entries besides the results of whole READs.
+	 * These are the values of keys that were just written, and the result of each operation in
+	 * a READ that packs several.
 	 */
 	bool takes_entries;
 	struct pbft_cache_hints hints;	/* for the read cache; set before each result is sent */

@@ -22,9 +22,9 @@
  */
 #define ANSWER		1
 /*
- * Each flag says that the sender's own bit is set in the bitmap of that name in struct
- * pbft_announce. The flags are sent in the header's field "level", which earlier releases leave
- * zero and ignore.
+ * The flags of an announcement. Each one says that the sender is in the bitmap of the same name in
+ * struct pbft_announce; for example, CAN_VOTE corresponds to can_vote. They are sent in the
+ * header's field "level", which earlier releases leave zero and ignore.
  */
 #define CAN_VOTE	1
 #define HAS_KEYS	2
@@ -97,10 +97,11 @@ static bool too_few_can_vote(const struct pbft_announce *r)
  * size that more than f voters allow, so that Byzantine voters cannot choose it. Until a quorum has
  * announced sizes, assume our own size.
  *
- * If too few voters can vote on the limit, assume the smallest announced size instead. An operator
- * then raises the limit by restarting the daemons in turn with a larger --map-size. The daemons not
- * yet restarted remember the old, smaller size of a voter that is down, and a restarted daemon must
- * compute the same limit as they do.
+ * If too few voters can vote on the limit, assume the smallest announced size instead. In such a
+ * cluster, the operator raises the limit by restarting one daemon after the other with a larger
+ * --map-size. While a voter is down, the daemons that were not restarted yet remember its old,
+ * smaller size. A restarted daemon has forgotten that size, but must compute the same limit as they
+ * do.
  */
 static u64 assumed_size(const struct pbft_announce *r)
 {
@@ -216,9 +217,10 @@ int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pb
 }
 
 /*
- * Return a size that more than f peers have announced, so that at least one of them is correct.
- * Return 0 if we must wait for more announcements. Return our --map-size if there will be no such
- * size, because the peers' sizes differ, or because too many peers have lost their databases too.
+ * Return the size for an empty database to adopt: one that more than f peers have announced, so
+ * that at least one of them is correct. Return 0 if we must wait for more announcements. If f + 1
+ * matching announcements cannot be expected, return our own --map-size. That happens if the peers'
+ * sizes differ, or if too many peers have lost their databases too.
  */
 static u64 size_of_peers(const struct pbft_announce *r)
 {

@@ -84,9 +84,10 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
 	/*
-	 * Nor need we wait if the state has format 2 (store/format.h). Earlier releases do not
-	 * support that format, so no voter can be running one. And we cannot afford to wait for a
-	 * silent voter if the store may soon reach the smallest of the voters' --map-size values.
+	 * We need not wait either if the state has format 2 (store/format.h). Earlier releases do
+	 * not support that format, so no voter can be running one. Finally, do not wait for a
+	 * silent voter if the vote is urgent, because the store may soon reach the smallest of the
+	 * voters' --map-size values.
 	 */
 	if (r->st->summed || pbft_announce_urgent_voters(r))
 		return true;
@@ -160,8 +161,9 @@ static int open_client(struct pbft_limit_voter *v)
 		return -ENOMEM;
 	c = &v->instance->cluster;
 	/*
-	 * A client follows the cluster into its next epoch only if the cluster has administrators.
-	 * This client must not, because its id belongs to this epoch, so clear n_admins.
+	 * This client must not follow the cluster into the next epoch, because its id is valid only
+	 * in this one. Clearing n_admins prevents that, because libpbft follows only clusters that
+	 * have administrators.
 	 */
 	c->n_admins = 0;
 	return pbft_cluster_add_limit_clients(c) ?:

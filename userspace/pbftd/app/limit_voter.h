@@ -40,11 +40,15 @@ struct pbft_limit_voter {
 	 */
 	u64 installed_at;
 	/*
-	 * Since when all voters that cannot vote on the size limit, such as those of an older
-	 * release, have been unreachable. 0 if any of them is reachable.
+	 * The time since which we have been unable to reach any of the voters that cannot vote on
+	 * the size limit, such as those of an older release. It is 0 while one of them is
+	 * reachable.
 	 */
 	u64 silent_since;
-	/* Since when a quorum has had the keys to verify our votes, or 0. */
+	/*
+	 * The time at which we first saw that a quorum has the keys to verify our votes. It is 0
+	 * while no quorum has them.
+	 */
 	u64 quorum_since;
 	u64 began, due;
 };

@@ -49,7 +49,11 @@ struct pbft_recovery {
 	u64 progress;		/* time of the last progress */
 	/* The last stable checkpoint, and when we asked the backend for it. */
 	u64 stable, asked;
-	u64 seq;		/* @seq and @root identify the snapshot to check against; 0: none */
+	/*
+	 * The sequence number and digest of the snapshot that pages are checked against. @seq is 0
+	 * if no snapshot is selected.
+	 */
+	u64 seq;
 	struct pbft_digest root;
 	u32 page;		/* the next page to check, or the one being fetched */
 	u64 fetch_since;	/* when @page was requested from the peers, or 0 */
@@ -58,8 +62,9 @@ struct pbft_recovery {
 	DECLARE_BITMAP(todo, PBFT_TREE_PAGES);	/* damaged pages that await repair */
 	DECLARE_BITMAP(lost, PBFT_TREE_PAGES);	/* damaged pages that cannot be repaired */
 	/*
-	 * For each page: the batch of the snapshot from which it could be repaired only in part,
-	 * because it had changed since. The page is checked again only in a newer snapshot.
+	 * A page that has changed since the snapshot can be repaired only in part, and must be
+	 * checked again in a newer snapshot. For each such page, this is the sequence number of the
+	 * snapshot that was used for the repair.
 	 */
 	u64 after[PBFT_TREE_PAGES];
 };

@@ -13,7 +13,8 @@ struct pbft_backend;
 struct pbft_stall_log {
 	struct pbft_start start;	/* how the replica was started; set by the backend */
 	u64 began, checked_at, asked_at;
-	bool query_often;	/* something is wrong or still unknown: query often */
+	/* Send health queries more often, because something is wrong or still unknown. */
+	bool query_often;
 	bool votes;			/* the replica was voting at the last check */
 	enum pbft_diagnosis_kind last_reason;	/* why it was stalled at the last check */
 	struct pbft_diagnosis why;		/* the reason for a stall that was last logged */
@@ -22,7 +23,8 @@ struct pbft_stall_log {
 	bool ignored;		/* a live peer has not answered the last health query */
 	bool judged;		/* the answers to the last health query have been counted */
 	bool behind;		/* we have logged "fallen behind" but not yet "caught up" */
-	u64 synced_at;		/* when the last state transfer ended, until that is logged; or 0 */
+	/* When the last state transfer ended. It is reset to 0 once "caught up" is logged. */
+	u64 synced_at;
 	u64 target;
 };
 

@@ -10,10 +10,10 @@
 #include "ticker.h"
 
 /*
- * Outage handling, in multiples of the cluster's Timeout. If our update of the lease clock gets no
- * reply for OUTAGE, the cluster was unavailable, and we pause our estimate of that clock for GRACE.
- * Clients retransmit within 8 Timeouts, which is less than GRACE, so their renewals arrive before
- * the clock moves on and their leases expire.
+ * If our update of the lease clock gets no reply for OUTAGE times the cluster's Timeout, we
+ * conclude that the cluster was unavailable. We then freeze our estimate of that clock for GRACE
+ * Timeouts. Clients retransmit within 8 Timeouts, which is less than GRACE, so their renewals
+ * arrive before their leases can expire.
  */
 #define OUTAGE	3
 #define GRACE	10

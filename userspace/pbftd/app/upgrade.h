@@ -18,8 +18,8 @@ struct pbft_upgrade {
 	bool pending;		/* some voter proposes a version, or we are about to */
 	/*
 	 * The time since which all voters that lack our new service version have been unreachable.
-	 * If that lasts, we propose to switch without them. 0 if any of them is reachable, or if
-	 * the voters that have the version are not a quorum.
+	 * After DOWN_TIMEOUTS Timeouts we propose to switch without them. The field is 0 while one
+	 * of them is reachable, and while the voters that have the version are not a quorum.
 	 */
 	u64 silent_since;
 	u64 logged_since, logged_lacking;

@@ -85,7 +85,8 @@ static int is_member_key(struct pbft_node_config *p, const u8 key[32])
 
 /*
  * Load our private key from the key file. If that file was overwritten while an earlier daemon ran,
- * that daemon saved its key in running.key. Use this copy if the key file holds no member's key.
+ * that daemon has saved its key in running.key. Use the saved key unless the key file holds the key
+ * of a member.
  */
 static int load_key(struct pbft_node_config *p)
 {

@@ -31,7 +31,8 @@ struct pbft_node_config {
 	/* Signing keys derived from @key and @next_key, if the cluster has administrators. */
 	u8 sign_key[32], next_sign_key[32];
 	bool has_next;
-	struct sockaddr_storage listen;	/* our local address in this epoch; family 0: not chosen */
+	/* The local address that we listen on in this epoch. Its family is 0 until it is chosen. */
+	struct sockaddr_storage listen;
 	bool no_endpoint;		/* we are a voter that cannot listen on its endpoint */
 	struct pbft_key_file {
 		/* The key file's attributes when it was last compared with the key in use. */

@@ -43,10 +43,11 @@ static u32 not_ready(struct pbft_manager *s, const char *why)
 }
 
 /*
- * This member has not yet verified that the next epoch can work (readiness.h). Those checks wait
- * for replies from peers, so log why they fail only after PBFT_OVERDUE. If the next epoch shortens
- * a timeout or ClockSkew, the checks need the latency of an operation. Then build a no-op (PAD) in
- * @op to measure it, and return its length. Otherwise return 0.
+ * Called while this member's checks of the next epoch (readiness.h) have not passed. The checks
+ * wait for replies from peers, so log their failure only after PBFT_OVERDUE.
+ *
+ * If the next epoch shortens a timeout or ClockSkew, the checks need the latency of an operation.
+ * In that case build a no-op (PAD) in @op to measure it, and return its length. Otherwise return 0.
  */
 static u32 not_ready_yet(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
@@ -169,8 +170,9 @@ static int open_client(struct pbft_member_client *sp, const struct pbft_node_con
 	if (rc || sp->client)
 		return rc;
 	/*
-	 * A client follows the cluster to its next epoch only if the cluster has administrators.
-	 * Clear n_admins to prevent that, because we have a different key in the next epoch.
+	 * This client must not follow the cluster into the next epoch, in which we have a different
+	 * key. Clearing n_admins prevents that, because libpbft follows only clusters that have
+	 * administrators.
 	 */
 	sp->cluster->n_admins = 0;
 	return pbft_client_open(&sp->client, sp->cluster, PBFT_MEMBER_IDS + p->self->serial, p->key);

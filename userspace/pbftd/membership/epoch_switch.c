@@ -97,8 +97,8 @@ static int begin_journal(struct pbft_node_config *p, struct pbft_store *st, cons
 
 /*
  * Enter the epoch of @next. A voter gets a fresh journal, and so may vote at once, only if it
- * cannot have voted in that epoch yet. Either of two things proves that. It has a new key for that
- * epoch and has not started to use it. Or its journal still belongs to the current epoch and
+ * cannot have voted in that epoch yet. That is certain if it has a new key for that epoch and has
+ * not started to use it. It is also certain if its journal still belongs to the current epoch and
  * records all its votes.
  */
 static int enter_next_epoch(struct pbft_node_config *p, struct pbft_store *st,
@@ -145,8 +145,9 @@ static int advance_epoch(struct pbft_node_config *p, struct pbft_store *st)
 
 /*
  * Reset a journal that belongs to an earlier epoch than our cluster file. An epoch switch renews
- * the journal before it replaces that file, so this voter may have voted in the current epoch with
- * another journal. It therefore starts as a replica that has lost its state.
+ * the journal before it replaces that file, so it never leaves such a journal behind. This voter
+ * may therefore have voted in the current epoch with another journal, and must start as a replica
+ * that has lost its state.
  */
 static int reset_stale_journal(struct pbft_node_config *p)
 {

@@ -140,11 +140,13 @@ int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config
 	if (rc)
 		return rc;
 	/*
-	 * Report the failure to the peers, so that the replicas can vote to skip the operation.
-	 * There is one exception: the service has only run out of time or memory, in a batch that
-	 * we may have executed before our restart (up to @executed). The operation may have
-	 * succeeded then and a client may have its result, so it must not be skipped. The exception
-	 * does not apply if we already voted to skip it before the restart (v->bound).
+	 * Report the failure to the peers, so that the replicas can vote to skip the operation. A
+	 * crash is always reported, and so is an operation that we have already voted to skip
+	 * (v->bound).
+	 *
+	 * If the service has only run out of time or memory, report that only for a batch after
+	 * @executed. We may have executed the earlier batches successfully before our restart, so a
+	 * client may already have the operation's result.
 	 */
 	v->reported = v->crashed || v->bound || at->head.seq > executed;
 	if (v->reported)

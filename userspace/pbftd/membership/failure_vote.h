@@ -49,9 +49,9 @@ struct pbft_failure_vote {
 int pbft_failure_votes_load(struct pbft_node_config *p, struct pbft_store *st);
 /*
  * Start the agreement on skipping the operation @at, at which our service has failed. A previous
- * run of this daemon may have executed and answered the batches up to @executed. If @at is in one
- * of those, a client may have its result, so we support skipping it only if the service has crashed
- * or we have already voted to skip it.
+ * run of this daemon may have executed and answered the batches up to @executed, so clients may
+ * have their results. We support skipping an operation in those batches only if the service has
+ * crashed, or if we have already voted to skip it.
  */
 int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config *p,
 			    struct pbft_backend *b, const struct pbft_failed *at, u64 executed);

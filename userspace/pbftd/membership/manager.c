@@ -105,10 +105,10 @@ static int update_replica(struct pbft_manager *s)
 }
 
 /*
- * Adopt the cluster file that was agreed in the log, but commit the state first. Otherwise a crash
- * could make us execute the bootstrap operation again, the one that put the first cluster file into
- * the log. That operation checks its file against the one that we use, so it would fail once we
- * have adopted a later file.
+ * Adopt the cluster file that was agreed in the log, but commit the state first. Otherwise, after a
+ * crash, we might execute again the operation that put the first cluster file into the log. That
+ * operation compares its file with the one that we use, so it would fail once we have adopted a
+ * later file.
  */
 static int apply_changes(struct pbft_manager *s)
 {

@@ -18,7 +18,11 @@ struct pbft_readiness {
 	/* Voters that run a service version which this daemon does not have. */
 	u64 other_version;
 	u32 version;		/* the service version that the voters in @other_version run */
-	u64 answered, other_service;	/* voters that replied; those that run another service */
+	/*
+	 * Bitmaps of the voters that have replied, and of those among them that run a different
+	 * service than ours.
+	 */
+	u64 answered, other_service;
 	u64 state_bytes[PBFT_N_MAX], clock_error[PBFT_N_MAX];
 	char service[16];		/* the service that the voters in @other_service run */
 	u64 clock[PBFT_N_MAX];		/* the time that each voter has reported last */

@@ -44,8 +44,8 @@ int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p,
 			 struct pbft_cert_id cert_id, u64 pause, u64 now)
 {
 	/*
-	 * A replica whose signature we already have is only worth querying for the complete
-	 * certificate, and is unlikely to have that sooner than we do. So for one Timeout after
+	 * If we already have a replica's signature, all that it can still send us is the complete
+	 * certificate, and it is unlikely to have that sooner than we do. So for one Timeout after
 	 * signing, query only the replicas whose signatures we lack.
 	 */
 	const u64 who = now - g->signed_at < p->cluster->cfg.t_base ? ~g->signers : U64_MAX;

@@ -9,16 +9,20 @@
 /* The progress of obtaining one certificate. Initially all zero. */
 struct pbft_signatures {
 	struct pbft_cert_fetch ask;
-	struct pbft_cert *have;	/* a complete certificate, else the one we signed, else NULL */
+	/*
+	 * The complete certificate if we have it. Until then, the certificate that we have signed,
+	 * or NULL before we sign.
+	 */
+	struct pbft_cert *have;
 	bool complete;			/* @have is complete and durable */
 	u64 signers;			/* replicas that have signed the same content as we have */
 	u64 signed_at, asked_at, poll_at;
 };
 
 /*
- * Sign @s, publish it and start collecting the peers' signatures. @s is consumed, and NULL means
- * that its allocation failed. This and the next function return 0, or -errno with a message in
- * p->err.
+ * Sign @s, publish it and start collecting the peers' signatures. This takes ownership of @s. A
+ * NULL @s is treated as a failed allocation. This and the next function return 0, or -errno with a
+ * message in p->err.
  */
 int pbft_signatures_sign(struct pbft_signatures *g, struct pbft_node_config *p, struct pbft_cert *s,
 			 u64 now);

@@ -12,7 +12,8 @@ struct pbft_watched_file {
 	char path[PATH_MAX];
 	dev_t dev;
 	ino_t ino;
-	u64 reported_at;	/* when we last logged that the file is gone; 0: it is in place */
+	/* When we last logged that the file is gone, or 0 while the file is in place. */
+	u64 reported_at;
 };
 
 struct pbft_file_watch {

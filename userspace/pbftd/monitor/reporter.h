@@ -44,8 +44,8 @@ struct pbft_reporter {
 	bool tcp_checked;
 	u64 tcp_suspect, tcp_logged;
 	/*
-	 * The last checkpoint at which we saw no quorum agree on the state digest, and the last
-	 * such checkpoint that we logged.
+	 * @split_seq is the last checkpoint at which we saw that no quorum agrees on the state
+	 * digest. @split_logged is the last checkpoint for which we have logged that.
 	 */
 	u64 split_seq, split_logged;
 };

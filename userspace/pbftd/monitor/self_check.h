@@ -9,7 +9,8 @@
 
 /* The program file of an external service, as it was when the daemon started. */
 struct pbft_program {
-	__le64 checksum;	/* 0: there is no such file */
+	/* The checksum of the program file, or 0 if there is no such file. */
+	__le64 checksum;
 	struct stat seen;
 	bool binary, changed;
 };
@@ -33,7 +34,10 @@ void pbft_self_check_begin(struct pbft_self_check *c, const struct options *o,
 			   struct pbft_manager *manager, const struct pbft_file_watch *files);
 /* Fill in our health report @r, except for network measurements. Omit log lines before @since. */
 void pbft_self_check(struct pbft_self_check *c, struct pbft_daemon_report *r, u64 since, u64 now);
-/* Save the @error that ends this run, for the next run and pbftctl doctor. NULL: a clean stop. */
+/*
+ * Save the @error that ends this run in a file, which the next run and pbftctl doctor read. After a
+ * clean stop, pass NULL to remove the file.
+ */
 void pbft_self_check_exit(const struct pbft_self_check *c, const char *error);
 
 #endif /* PBFT_PBFTD_MONITOR_SELF_CHECK_H */

@@ -9,7 +9,10 @@
  * last RECENT requests that it took count as in flight, so that their duplicates are dropped.
  */
 #define RECENT		16
-/* The RECENT requests stop counting as in flight this long after the last one was dequeued. */
+/*
+ * Those recent requests no longer count as in flight once the main thread has taken no request from
+ * the queue for this long.
+ */
 #define RECENT_TIME	(NSEC_PER_SEC / 4)
 
 /* ---- the listener's copy of the open clients' request table ---------------------------- */

@@ -103,10 +103,10 @@ static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state 
 
 /*
  * May this voter submit operations for open (unregistered) clients yet? Replicas without the
- * setting OpenClients reject such an operation, and a replica that then waits in vain for its
- * execution starts a view change. So wait until an open client actually contacts us, or until the
- * others evidently have the setting: an open client's request has executed since we started, or the
- * replicated membership has OpenClients.
+ * setting OpenClients reject such an operation. A replica that has accepted it may then wait in
+ * vain for its execution, and start a view change. So wait until an open client actually contacts
+ * us, or until we know that the others have the setting. We know that if an open client's request
+ * has executed since we started, or if the replicated membership has OpenClients.
  */
 static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_frontend_state *h,
 			  const struct pbft_store_open_table *b)
@@ -120,9 +120,9 @@ static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_f
  * Update r->sent, the number of open clients' requests that count against this voter's quota. It is
  * at least @taken, the count in the replicated state.
  *
- * If nothing is outstanding and we have submitted nothing for a TICK, first reset r->sent and
- * r->refill_voted, which records our last vote to refill the quotas. Both may be ahead of the
- * replicated state, because that vote may have been based on a batch that was rolled back.
+ * r->sent and r->refill_voted, which records our last vote to refill the quotas, may be ahead of
+ * the replicated state, because that vote may have been based on a batch that was rolled back. So
+ * reset both once nothing is outstanding and we have submitted nothing for a TICK.
  */
 static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 {
@@ -198,8 +198,8 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend
 	}
 	r->id = pbft_cluster_relay(r->cluster, p->self->id);
 	/*
-	 * A client follows the cluster to its next epoch only if the cluster has administrators.
-	 * This client must stay in its epoch, so clear n_admins in our copy.
+	 * This client must not follow the cluster into the next epoch. Clearing n_admins in our
+	 * copy prevents that, because libpbft follows only clusters that have administrators.
 	 */
 	r->cluster->n_admins = 0;
 	r->config = p;

@@ -70,7 +70,7 @@ struct pbft_xfer_stats {
 	u64 pages_kept;		/* pages that were already identical locally */
 	u64 pages_damaged;	/* local pages that were damaged, and replaced */
 	u64 bytes;		/* bytes of tree nodes and pages received */
-	/* Bytes of fetched pages that were copied from local data instead. */
+	/* Bytes that did not have to be fetched, because we copied them from local data. */
 	u64 bytes_kept;
 	u64 timeouts;
 	u64 bad;		/* answers that failed verification */

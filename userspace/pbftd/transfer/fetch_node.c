@@ -335,9 +335,9 @@ int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
 	if (level == PBFT_TREE_PAGE_LEVEL)
 		j->level = first_level(x, index);
 	/*
-	 * Our copy of this page may be damaged, so mark the value digests stored with it as
-	 * untrusted. Keep trusting them only if we are fetching a whole state, and have executed
-	 * nothing since the previous state transfer verified and installed ours.
+	 * Our copy of this page may be damaged, so stop trusting the value digests stored with it.
+	 * The exception is a transfer of the whole state when we have executed nothing since the
+	 * previous transfer, because that transfer has verified our pages.
 	 */
 	if (level == PBFT_TREE_PAGE_LEVEL && (x->single || x->installed != x->st->head.seq))
 		__clear_bit(index, x->st->sound);
@@ -369,7 +369,10 @@ static u64 hedge_delay(const struct pbft_xfer *x, const struct xfer_job *j)
 	return wait;
 }
 
-/* Return the fetch that has waited longest among those due to be sent to another peer, or NULL. */
+/*
+ * Of the fetches that are so slow that another peer should be asked too, return the one that has
+ * waited longest. Return NULL if there is none.
+ */
 static struct xfer_job *most_overdue(struct pbft_xfer *x, u64 now)
 {
 	struct xfer_job *late = NULL, *j;

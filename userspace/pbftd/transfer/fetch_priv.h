@@ -78,7 +78,7 @@ struct xfer_budget {
 };
 
 struct xfer_pace {
-	/* For throttling the serving of peers: */
+	/* The fields up to @used limit the time that we spend on serving peers. */
 	u32 worked;		/* client batches and reads since @checked_at */
 	u64 checked_at;
 	bool busy;		/* clients are so active that serving peers is throttled */
@@ -89,9 +89,9 @@ struct xfer_pace {
 	 */
 	u64 used;
 	/*
-	 * A busy peer may ask us to pause a state transfer. We honour that only while fetching a
-	 * limited number of checkpoints in a row. This is how many remain, including the current
-	 * one.
+	 * A busy peer may ask us to pause a state transfer. While we catch up, we may fetch several
+	 * checkpoints in a row, and we honour such requests only for the first few. This is the
+	 * number of checkpoints for which we still do, including the current one.
 	 */
 	u32 pause_targets;
 	u64 pause_until[PBFT_N_MAX];

@@ -45,7 +45,7 @@ static const char *const refused_calls[] = {
 	 * system calls that this filter checks.
 	 */
 	"socket", "bind", "connect", "io_uring_setup",
-	/* other processes, and state that is shared with them */
+	/* Access to other processes, and to state that is shared with them. */
 	"ptrace", "process_vm_readv", "process_vm_writev", "process_madvise", "process_mrelease",
 	"pidfd_getfd", "kcmp", "perf_event_open", "bpf", "userfaultfd", "migrate_pages",
 	"add_key", "request_key", "keyctl", "mq_open", "mq_unlink",
@@ -171,9 +171,11 @@ static void add(struct filter *f, u32 action, const struct rule *r)
 
 /*
  * Refuse the system call @name if its first argument is neither 0 nor @pid. A libseccomp rule can
- * test an argument only once, so this takes one rule per bit. If the bit is clear in @pid, refuse
- * values that have it set. If it is set in @pid, refuse values that have it but lack the next set
- * bit of @pid, wrapping around. Only 0 and @pid pass all these rules.
+ * test an argument only once, so this takes one rule per bit.
+ *
+ * For a bit that is clear in @pid, the rule refuses values that have the bit set. The bits that are
+ * set in @pid form a cycle, and the rule for each refuses values that have this bit but lack the
+ * next one. A value must therefore have all of those bits or none.
  */
 static void refuse_other_pids(struct filter *f, const char *name, u32 pid)
 {

@@ -131,9 +131,9 @@ static int is_quiet(struct mvcc *m, const struct poll *p)
 }
 
 /*
- * Set p->end, the history position at which a reply ends, if the watched range has no events. The
- * reply must cover all events up to revision p->revision or batch p->batch, so find the first event
- * beyond both by binary search. The slower scan_events() would have stopped there too.
+ * Called if the watched range has no new events. Set p->end, the history position at which the
+ * reply ends, to where the slower scan_events() would have stopped. That is the first event after
+ * both revision p->revision and batch p->batch, which a binary search finds.
  */
 static int skip_due_events(struct mvcc *m, struct poll *p)
 {

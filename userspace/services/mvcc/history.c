@@ -92,9 +92,9 @@ int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 
 /*
  * Follow the chain of the key's earlier versions until *@v is the last one before history position
- * @at. If compaction has purged a linked version, the key did not exist at @at. That is because
- * compaction keeps the version of a key that is in effect at any readable position, unless that
- * version is a deletion.
+ * @at. If the chain leads to a version that compaction has purged, the key did not exist at @at.
+ * Had it existed, compaction would have kept the version that was current at @at, because @at is
+ * still readable.
  */
 int mvcc_rewind(struct mvcc *m, struct mvcc_version *v, struct mvcc_pos at)
 {
@@ -185,10 +185,10 @@ int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft
 /* ---- new events ---------------------------------------------------------------------- */
 
 /*
- * Besides its predecessor, each event links to an older event of the same key: the one whose depth
- * in the key's chain is its own with the lowest set bit cleared. Set *@jump to the target of that
- * link for a new event that replaces @old. It is zero if there is no such target, or if it was
- * purged.
+ * Besides its predecessor, each event links to an older event of the same key, so that a search can
+ * skip ahead. In the key's chain of events, the one at depth d links to the one at depth
+ * d & (d - 1). Set *@jump to the target of that link for a new event that replaces @old. It is zero
+ * if there is no such target, or if it was purged.
  */
 static int find_jump(struct mvcc *m, const struct mvcc_version *old, struct mvcc_pos *jump)
 {
@@ -281,9 +281,9 @@ int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume)
 		return err == -ENOENT ? mvcc_damaged(m) : err;
 	/*
 	 * Restoring a cluster from a snapshot leaves a gap in the revisions. If the next event is
-	 * later than @revision, then @revision is in such a gap, and we refuse it. The exception is
-	 * the gap's last revision: a watch is checked with its start revision minus one, and it
-	 * must be able to start right after the gap.
+	 * later than @revision, then @revision is in such a gap, and we refuse it. But accept the
+	 * gap's last revision, so that a watch can start right after the gap. For a watch,
+	 * @revision is its start revision minus one.
 	 */
 	*resume = e.v.pos.rev;
 	return e.v.pos.rev > revision + 1 ? PBFT_MVCC_COMPACTED : 0;

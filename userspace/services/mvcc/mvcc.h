@@ -48,16 +48,16 @@ struct mvcc_meta {
 	 */
 	u64 released;
 	/*
-	 * When the lease clock reaches @release_at, @released is raised to @releasing (0: no raise
-	 * is pending).
+	 * When the lease clock reaches @release_at, @released is raised to the revision @releasing.
+	 * @releasing is 0 if no such step is pending.
 	 */
 	u64 releasing, release_at;
 	u64 purged_rev, purged_index;	/* history position of the next event to purge */
 	u64 clock;
 	u64 last_lease;		/* the last lease id that the service has generated */
 	/*
-	 * The value of mvcc.restored at the last write: how often the cluster had been restored
-	 * from a snapshot by then.
+	 * How often the cluster had been restored from a snapshot at the time of the last write. If
+	 * struct mvcc has a different count, a restore has happened since.
 	 */
 	u64 restored;
 };

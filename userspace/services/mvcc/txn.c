@@ -17,7 +17,8 @@
 struct run {
 	struct mvcc *m;
 	struct mvcc_requests *rq;
-	int range_error;	/* error of a RANGE; as in etcd, reported only if no put fails */
+	/* The error of a RANGE request. As in etcd, it is reported only if no PUT fails. */
+	int range_error;
 };
 
 /* ---- comparisons ----------------------------------------------------------------- */

@@ -173,7 +173,8 @@ struct redis_key {
 	u32 len;
 	bool exists;
 	bool stale;		/* the key has expired, but its records still exist */
-	bool more;		/* the key has a metadata record (expiry, hash or list) */
+	/* The key has a metadata record, because it has an expiry time or is a hash or a list. */
+	bool more;
 	enum redis_type type;
 	u64 expire;		/* expiry time in ms since 1970; 0: never */
 	u64 id, changes;	/* id of a hash or list, and how often it was modified */
@@ -240,7 +241,10 @@ struct redis_scan {
 	u64 left;		/* entries that may still be visited */
 	/* The number of strings in the reply, and that number before the last entry was added. */
 	u32 found, found_before;
-	/* Offsets in the reply of the first match and of the current entry. */
+	/*
+	 * Offsets in the reply: @at is where the first match begins, and @len is where the current
+	 * entry begins.
+	 */
 	size_t at, len;
 	/*
 	 * The scan stopped early, because it has visited COUNT entries or has reached a limit on

@@ -53,8 +53,9 @@ struct names {
 };
 
 /*
- * Collect up to REMOVE_MAX record names that start with @prefix. A nonzero @before means that
- * @prefix selects the expiry index; then collect only entries that expire before that time.
+ * Collect up to REMOVE_MAX record names that start with @prefix. When @prefix selects the index of
+ * expiring keys, the caller passes a time in @before, and only entries that expire before it are
+ * collected. Otherwise @before is 0.
  */
 static int collect(struct redis *r, const u8 *prefix, u32 plen, u64 before, struct names *n)
 {

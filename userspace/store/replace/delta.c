@@ -51,7 +51,8 @@ static int next_index(struct pbft_kv_reader *r, struct index_entry *e)
 
 /* An encoded page from which values are reused, read in ascending key order. */
 struct base {
-	struct pbft_store *st;	/* NULL: the page is not from the local state */
+	/* The store if the page is from the local state, or else NULL. */
+	struct pbft_store *st;
 	u8 *buf;
 	struct pbft_kv_reader r;
 	struct pbft_page_entry prev, at;

@@ -80,8 +80,8 @@ static int repair_kv(const struct repair *r, const struct pbft_page_entry *e)
 	index.right |= r->st->summed && index.at_head;
 	/*
 	 * Skip a key that was written or deleted after the snapshot, because the peer's copy is out
-	 * of date. After a write, its value or its page index entry differs from the snapshot's.
-	 * After a delete, both are gone.
+	 * of date. A key was written if its value or its page index entry differs from the
+	 * snapshot's. It was deleted if both are gone.
 	 */
 	if (!r->whole && (!value.same || !index.same ||
 			  (!value.at_head && !index.at_head)))

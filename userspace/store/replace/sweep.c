@@ -11,7 +11,10 @@
 struct table {
 	MDB_dbi dbi;
 	u32 space;
-	/* Length of the key prefix that the page index stores; 0: the whole key. */
+	/*
+	 * How many leading bytes of a record's key the page index stores, or 0 if it stores the
+	 * whole key.
+	 */
 	u32 klen;
 };
 

@@ -22,7 +22,11 @@ enum workload {
 
 struct config {
 	const char *cluster, *json, *history;
-	const char *keys;	/* directory of keys; NULL: a single client, with @key and @id */
+	/*
+	 * The directory of the clients' keys. If NULL, there is a single client, which uses @key
+	 * and @id.
+	 */
+	const char *keys;
 	const char *key;	/* key file of the single client */
 	u32 id;			/* id of the single client; 0: look it up by its key */
 	u32 first, last;	/* the range of client ids */
@@ -80,7 +84,7 @@ struct bench {
 	struct config cfg;
 	struct pbft_cluster *cluster;
 	u8 key[32];		/* private key of the single client, if cfg.keys is NULL */
-	/* The shared socket; NULL: each client has its own. */
+	/* The socket that all clients share, or NULL if each has its own. */
 	struct pbft_transport *transport;
 	struct bench_client *clients;
 	u32 count;

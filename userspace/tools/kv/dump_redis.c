@@ -25,7 +25,9 @@ static u8 *begin_op(void)
 {
 	op[0] = PBFT_REDIS_OP;
 	op[1] = 0;
-	/* Next in an operation come the keys that Redis's WATCH guards. Write an empty list. */
+	/*
+	 * The next field of an operation lists the keys of Redis's WATCH command. Leave it empty.
+	 */
 	return put_u32(op + 2, 0);
 }
 

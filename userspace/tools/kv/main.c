@@ -357,9 +357,9 @@ static int parse_options(int argc, char **argv, bool anywhere, struct tool *t, s
 }
 
 /*
- * May options follow the command's arguments? For a command with cmd->registered set they always
- * may. The other commands, such as put, must accept keys and values that begin with "--". For them
- * such a word is an option only if there would otherwise be too many arguments.
+ * May options follow the command's arguments? They always may if cmd->registered is set. The other
+ * commands, such as put, must accept keys and values that begin with "--". They treat such a word
+ * as an option only if there would otherwise be too many arguments.
  */
 static bool has_late_options(const struct command *cmd, int argc, char **argv)
 {

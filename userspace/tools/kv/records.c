@@ -44,8 +44,8 @@ enum next records_found(struct records *r, struct record *out, const u8 *key, si
 
 /*
  * Is this line empty? A line of only spaces and tabs counts as empty, because spreadsheets leave
- * such lines. But if the line begins with spaces that a tab follows, it is a record whose key is
- * those spaces.
+ * such lines. The exception is a line that starts with a space and contains a tab: it is a record
+ * whose key consists of spaces.
  */
 static bool empty(const u8 *p, size_t len)
 {
@@ -144,8 +144,8 @@ static bool has_blank_end(const u8 *s, u32 len, bool or_beginning)
 }
 
 /*
- * Keys and values are stored exactly as the file has them. These counters are for warnings about
- * records where that may be unintended, such as those in quotes.
+ * Counts the records that deserve a warning. Keys and values are stored exactly as the file has
+ * them, which may be unintended if, for example, they are in quotes.
  */
 struct warnings {
 	unsigned long long quotes, blank_keys, blank_values, foreign, nuls, bare, tabs;

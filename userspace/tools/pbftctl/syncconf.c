@@ -139,9 +139,9 @@ static int sync_to(const struct command *cmd, const char *name, struct pbft_clus
 		rc = failed(cmd, "%s: %s", name, err);
 	} else if (diff(&in->cluster, c)) {
 		/*
-		 * Normally the module checks whether the change is allowed. Check it here instead
-		 * in a dry run, and if OpenClients changes, because the module does not know that
-		 * setting.
+		 * Normally the module checks whether the change is allowed. We must check it
+		 * ourselves in a dry run, which sends the module nothing. We must also do so if
+		 * OpenClients changes, because the module does not know that setting.
 		 */
 		if ((dry_run || in->cluster.open_clients != c->open_clients) &&
 		    in->st.state != PBFT_STATE_DOWN &&

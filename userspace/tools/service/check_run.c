@@ -10,8 +10,8 @@
 #define COMMIT_EVERY	4096
 
 /*
- * Return the sender's public key for the current batch's next operation from an unregistered
- * client. The recording @rest has one key ('K' frame) for each such operation that the service
+ * Called for each operation from an unregistered client in the current batch. Return that client's
+ * public key. The recording @rest has one key ('K' frame) for each such operation that the service
  * began to execute. Return zeroes if no key is left before the next batch ('B' frame).
  */
 static const u8 *next_open_key(struct pbft_recorded *rest)

@@ -12,12 +12,15 @@
 
 #define POLL_MS		50
 /*
- * How many checkpoints to wait for before compacting. Deleted values take that long to free their
- * space. They first stay in the daemon's last two checkpoints, and then in its undo log, whose
- * pages become free another two checkpoints later.
+ * How many checkpoints to wait for before compacting, so that the space of deleted values becomes
+ * free. A deleted value first stays in the daemon's last two checkpoints, and then in its undo log.
+ * The pages of that log become free another two checkpoints later.
  */
 #define CHECKPOINTS	6
-/* How long to wait for each of them. A cluster without a quorum takes no checkpoints. */
+/*
+ * How long to wait for one checkpoint. The wait needs a limit, because a cluster without a quorum
+ * takes no checkpoints.
+ */
 #define CHECKPOINT_NS	(20 * NSEC_PER_SEC)
 
 static u64 allocated(int dir)

@@ -8,7 +8,7 @@
 
 struct database {
 	const struct command *cmd;
-	const char *name;	/* of the replica */
+	const char *name;	/* the replica's name */
 	char dir[PATH_MAX];
 };
 

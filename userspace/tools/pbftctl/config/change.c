@@ -8,7 +8,10 @@
 #include "lib/membership/members.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
-/* The most bytes of steps in a change, so that it fits in one operation with all signatures. */
+/*
+ * The maximum size in bytes of a change's steps. It leaves room in one operation for the signatures
+ * of all administrators.
+ */
 #define STEPS_BYTES	(PBFT_OP_MAX - 128 * PBFT_ADMINS_MAX)
 
 int find_founded(const struct command *cmd, struct pbft_cluster *c, const char *path)

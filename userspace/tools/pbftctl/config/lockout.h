@@ -34,8 +34,9 @@ int key_proofs_add(struct key_proofs *proofs, const struct pbft_change *ch, u32 
 		   const u8 private_key[32]);
 
 /*
- * Check that the cluster can still be changed after @ch has turned @before into @after. Return 0,
- * or -EINVAL with the reason in @why, which has PBFT_REFUSAL_MAX bytes.
+ * Check that the administrators can still make further changes after @ch has turned the cluster
+ * @before into @after. Return 0, or -EINVAL with the reason in @why, which has PBFT_REFUSAL_MAX
+ * bytes.
  */
 int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs,
 		  const struct pbft_cluster *before, const struct pbft_cluster *after, char *why);

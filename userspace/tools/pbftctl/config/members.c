@@ -25,7 +25,7 @@ struct connection {
 	struct pbft_cluster file;
 	struct pbft_client *client;
 	u32 id;				/* the client id of @client */
-	/* The path of that client's new private key, if the change replaces its key. */
+	/* The path of our new private key, if the change replaces the key of @client. */
 	const char *new_key;
 	struct pbft_members m;
 	struct pbft_members_fetch fetch;

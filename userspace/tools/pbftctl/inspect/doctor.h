@@ -84,7 +84,10 @@ void doctor_services(struct doctor *d);		/* services and states that must agree 
 /* Check packet loss, TCP connectivity, standbys and membership changes. */
 void doctor_members(struct doctor *d);
 void doctor_results(struct doctor *d);		/* compare what a client gets from each replica */
-/* Report the daemons' last logged warnings and errors. @wrong: other checks found a problem. */
+/*
+ * Report the warning or error that each daemon has logged last. Set @wrong if other checks have
+ * found a problem; a logged error is then reported only as a note.
+ */
 void doctor_logs(struct doctor *d, bool wrong);
 
 #endif /* PBFT_TOOLS_PBFTCTL_INSPECT_DOCTOR_H */

@@ -210,10 +210,10 @@ static void clients(struct doctor *d)
 }
 
 /*
- * If no other replica answers our health query, report one finding instead of one for each replica,
- * because the fault may be local. Do not do so if the silence has another explanation: we reject
- * some replica's messages, or one runs a release without health reports. Return true if the finding
- * was reported.
+ * If no other replica answers our health query, the fault may be local, so report one finding
+ * instead of one for each replica. Return true if that finding was reported. It is not reported if
+ * we reject some replica's messages or if a replica runs a release without health reports, because
+ * either may explain the silence.
  */
 static bool check_isolated(struct doctor *d)
 {

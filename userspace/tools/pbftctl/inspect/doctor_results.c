@@ -149,10 +149,10 @@ static const char *skip_reason(const struct doctor *d)
 	if (!d->v->health.works)
 		return "the cluster is stalled";
 	/*
-	 * Without -k we would use the default client key, which an application may be using too. On
-	 * an earlier release, connecting would end that application's session. So require a report
-	 * from the daemon of every replica that has answered, because daemons of such a release
-	 * send none.
+	 * Without -k we would use the default client key, which an application may be using too. If
+	 * the replicas run an earlier release, connecting with that key would end the application's
+	 * session. Daemons of such a release send no reports, so proceed only if we have a report
+	 * from the daemon of every replica that has answered.
 	 */
 	if (!d->key_path && (!d->daemons || d->answered & ~d->reported))
 		return "they need -k FILE, with a client key that no application uses";

@@ -273,7 +273,10 @@ static void on_signal(int number)
 	interrupted = number;
 }
 
-/* A signal ends the program as usual, but only after the trace buffer has been removed. */
+/*
+ * Trace until a signal arrives. The signal still ends the program, but only after the trace buffer
+ * has been removed.
+ */
 static int trace_until_signal(struct trace *tr)
 {
 	static const int signals[] = { SIGHUP, SIGINT, SIGPIPE, SIGTERM };
