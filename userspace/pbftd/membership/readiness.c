@@ -151,7 +151,7 @@ static int check_endpoints(const struct pbft_readiness *r, struct pbft_node_conf
 		return not_ready(p, "no quorum answers by TCP at the endpoints of that epoch; no answer from %s",
 				 REPLICAS(pbft_all_voters(v) & ~reached));
 	if (next->cfg.t_base > TIMEOUT_LONG && !(reached & 1))
-		return not_ready(p, "its first primary, replica 0, does not answer, and a view change would take too long because Timeout is above a minute");
+		return not_ready(p, "that epoch's first primary, replica 0, does not answer, and a view change would take too long because Timeout is above a minute");
 	return 0;
 }
 
@@ -235,7 +235,7 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 				 r->version);
 	if (!statvfs(st->opts.dir, &fs) && fs.f_blocks &&
 	    (u64)fs.f_bavail * fs.f_frsize + st->used < bytes)
-		return not_ready(p, "the state has %llu MB, and the disk of %.200s has %llu MB free",
+		return not_ready(p, "too little disk space: the state has %llu MB, and the disk of %.200s has %llu MB free",
 				 (unsigned long long)bytes >> 20, st->opts.dir,
 				 (unsigned long long)fs.f_bavail * fs.f_frsize >> 20);
 	if (clock_is_off(r, v, r->clock_is_current, next->cfg.clock_skew))
