@@ -62,4 +62,7 @@ check "offline compaction shrinks the database file to less than a third" \
 check "offline compaction keeps the state digest" [ "$(digest db.2)" = "${was:-none}" ]
 start 2
 check "pbftd starts from the compacted database" within 120 grep -q 'at batch [1-9]' log.2
+# Replica 2 now runs alone, and takes no checkpoints without a quorum.
+check "a replica without a quorum is compacted" ctl compact ./db.2
+check "the compaction warns that no checkpoint was taken" grep -q 'waiting for a checkpoint' err
 done_testing
