@@ -77,7 +77,7 @@ class Test:
 def units() -> list[Test]:
     """Return the unit and integration tests, which take a few seconds each."""
     found = {os.path.basename(path): [path] for path in sorted(glob.glob(f"{B}/bin/unit-*"))}
-    for where, kind in ("unit/*.sh", "unit"), ("user/*/*-*.sh", "user"):
+    for where, kind in ("unit/*.sh", "unit"), ("user/*/*.sh", "user"):
         for path in sorted(glob.glob("selftests/" + where), key=os.path.basename):
             with open(path, encoding="utf-8") as text:
                 shell = text.readline().lstrip("#!").split()

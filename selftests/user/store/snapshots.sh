@@ -39,7 +39,7 @@ snap verify first
 check "verify prints the same id, and the service" [ "$(value snapshot) $(value service)" = "$first_id kv" ]
 all_have "$batch"
 check "a correct replica confirms the snapshot" confirmed first
-sed 's/^Id *=.*/Id = 0x7/' cluster.conf >other.conf
+sed '/^\[Cluster\]/,/^$/s/^Id *=.*/Id = 0x7/' cluster.conf >other.conf
 check "verify refuses the cluster file of another cluster" \
 	refuses 'describes cluster 0x7$' verify first -c other.conf -k keys/client-103.key
 
