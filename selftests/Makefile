@@ -12,7 +12,7 @@
 
 TESTS ?=
 timeout := $(shell sed -n 's/^timeout=//p' kselftest/settings)
-runner := $(if $(HERE),./run.sh -t $(timeout),../scripts/kselftest.sh -t $(timeout))
+runner := $(if $(HERE),./run.sh -t $(timeout),../scripts/kselftest.sh)
 
 .PHONY: all run_tests list long
 
