@@ -82,7 +82,10 @@ struct pbft_config {
 
 #define PBFT_WEIGHT_MAX	10000000
 
-/* Set all fields to their defaults, except cluster, epoch, n, f and self. */
+/*
+ * Set the sizes, the timeouts and @cfg->journal to their defaults. The other fields are not
+ * written, so the caller must zero @cfg first.
+ */
 void pbft_config_default(struct pbft_config *cfg);
 
 /**

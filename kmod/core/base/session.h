@@ -23,7 +23,7 @@ enum pbft_session_verdict {
 	PBFT_SESSION_EXECUTE,
 	/* The operation has already executed, so answer with its stored result. */
 	PBFT_SESSION_REPEAT,
-	/* The operation is so old that its result is gone, so answer PBFT_ST_STALE. */
+	/* The operation or its session is too old to have a result: answer PBFT_ST_STALE. */
 	PBFT_SESSION_STALE,
 	/* Earlier operations are missing: answer PBFT_ST_OUT_OF_ORDER. */
 	PBFT_SESSION_OUT_OF_ORDER,

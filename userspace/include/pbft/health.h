@@ -47,7 +47,7 @@ struct pbft_health {
 	uint32_t replicas, quorum;
 	uint32_t taking_part;	/* replicas in state PBFT_MEMBER_VOTING or PBFT_MEMBER_HEARD */
 	uint32_t works;		/* nonzero if a quorum takes part and batches are committed */
-	uint32_t spare;		/* how many more replicas may fail while the cluster still works */
+	uint32_t spare;		/* how many more replica failures are tolerated; at most f */
 	/*
 	 * The total voting weight of all replicas, of a quorum, and of the replicas that take part.
 	 * Quorums are determined by weight, not by number.

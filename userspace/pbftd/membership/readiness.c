@@ -148,10 +148,10 @@ static int check_endpoints(const struct pbft_readiness *r, struct pbft_node_conf
 	const u64 reached = r->endpoints.reached & pbft_all_voters(v);
 
 	if (!pbft_is_quorum(v, reached))
-		return not_ready(p, "no quorum answers by TCP at the endpoints of that epoch; no answer from %s",
+		return not_ready(p, "no quorum answers by TCP at the endpoints of the new epoch; no answer from %s",
 				 REPLICAS(pbft_all_voters(v) & ~reached));
 	if (next->cfg.t_base > TIMEOUT_LONG && !(reached & 1))
-		return not_ready(p, "that epoch's first primary, replica 0, does not answer, and a view change would take too long because Timeout is above a minute");
+		return not_ready(p, "the new epoch's first primary, replica 0, does not answer, and a view change would take too long because Timeout is above a minute");
 	return 0;
 }
 
