@@ -181,7 +181,8 @@ static const char *cmd_cluster(char **args, u32 count)
 	scene_start(&plan);
 	scene.show_status = arg_flag(args, count, "show-status");
 	/*
-	 * Replicas named in byz= still run a correct core. They lie only through the command send.
+	 * Replicas named in byz= still run a correct core. They lie only through the "send"
+	 * command.
 	 */
 	if (byz && !parse_replicas(byz, &scene.sim->plan.byz))
 		return "byz= must name replicas, as in r0,r3";
@@ -301,8 +302,9 @@ static const char *parse_put(const char *s, struct kv_op *op)
 }
 
 /*
- * op cN [times=] [put=] [logged]: issue the client's next operations, as many at once as it may.
- * With "unsent" they are only created, for a Byzantine PRE-PREPARE to refer to.
+ * op cN [times=] [put=] [logged] [unsent]: issue the client's next operations, as many at once as
+ * its window allows. With "unsent" they are created but not sent, so that a Byzantine PRE-PREPARE
+ * can refer to them.
  */
 static const char *cmd_op(char **args, u32 count)
 {

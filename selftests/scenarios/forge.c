@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The command send: builds Byzantine messages from the fields that a scenario gives. */
+/* The "send" command, which builds Byzantine messages from the fields that a scenario gives. */
 #include <stdio.h>
 #include <stdlib.h>
 #include "internal.h"

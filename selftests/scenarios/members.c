@@ -113,7 +113,7 @@ const char *cmd_move(char **args, u32 count)
 	return NULL;
 }
 
-/* cut MACHINES: cut their power, and run for two base timeouts, by when they are back. */
+/* cut MACHINES: cut their power, and run for two base timeouts so that they can restart. */
 const char *cmd_cut(char **args, u32 count)
 {
 	struct change *ch;
@@ -151,7 +151,10 @@ const char *cmd_follow(char **args, u32 count)
 	return NULL;
 }
 
-/* steal cN: an attacker answers the client with all keys of the old epoch that still exist. */
+/*
+ * steal cN: an attacker sends the client replies forged with the old epoch's keys, as far as it can
+ * still get them.
+ */
 const char *cmd_steal(char **args, u32 count)
 {
 	struct change *ch = scene.sim->first->ends;

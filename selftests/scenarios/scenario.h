@@ -23,7 +23,7 @@ struct waiting {
 	struct pbft_buf *buf;
 };
 
-/* A packet filter of the commands hold and lose: the words [FROM->TO] [TYPE] [view=] [seq=]. */
+/* A packet filter of the "hold" and "lose" commands: [FROM->TO] [TYPE] [view=] [seq=]. */
 struct rule {
 	char text[200];
 	char *args[8];
@@ -36,22 +36,22 @@ struct rules {
 };
 
 struct scenario {
-	struct sim *sim;	/* the epoch that commands are about */
+	struct sim *sim;	/* the epoch to which commands apply */
 	struct waiting waiting[WAITING_MAX];
 	u32 count;
 	u64 isolated;		/* replicas whose packets are dropped, in both directions */
 	u64 silent;		/* replicas whose cores' messages are suppressed */
 	struct rules held;	/* these packets wait for an explicit deliver */
 	struct rules lost;	/* these packets are dropped */
-	struct waiting old[OLD_MAX];	/* delivered packets, kept for the command replay */
+	struct waiting old[OLD_MAX];	/* delivered packets, for the "replay" command */
 	u32 old_count;
 	u64 stalled[PBFT_N_MAX];	/* for each daemon, the peers to which it sends no state */
 	/* For each client, the replicas at which its MACs are invalid. */
 	u64 spoiled[SIM_CLIENTS_MAX];
-	bool show_status;	/* STATUS messages in the transcript */
+	bool show_status;	/* include STATUS messages in the transcript */
 	char shown[200];	/* show only transcript lines with one of these words; empty: all */
 	bool once;		/* show repeated lines of a command only once */
-	u64 lines[2000];	/* hashes of this command's lines */
+	u64 lines[2000];	/* hashes of the lines that the current command has printed */
 	u32 line_count;
 	char awaited[32];	/* words that "until line=" waits for; a match sets @seen */
 	bool seen;

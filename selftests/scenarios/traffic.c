@@ -196,8 +196,9 @@ const char *cmd_replay(char **args, u32 count)
 /* ---- the transcript ----------------------------------------------------------- */
 
 /*
- * Show only lines with one of these words (A+B: with both), or all lines without arguments. With
- * "once", repeated lines within one command are shown once.
+ * show [once] [WORD...]: show only the transcript lines that have one of these words, where A+B
+ * requires both. Without words, show all lines. With "once", a line that repeats within one command
+ * is shown once.
  */
 const char *cmd_show(char **args, u32 count)
 {

@@ -117,7 +117,7 @@ bool scene_has_words(const char *line, const char *words)
 	return false;
 }
 
-/* Is this transcript line to be hidden, because the command silence has muted its replica? */
+/* Is this transcript line to be hidden, because the "silence" command has muted its replica? */
 static bool unsaid(const char *line)
 {
 	u32 i;
@@ -182,7 +182,7 @@ static bool cut(u32 end)
 }
 
 /*
- * If the command spoil applies to the sender, return a copy of @buf with invalid MACs and release
+ * If the "spoil" command applies to the sender, return a copy of @buf with invalid MACs and release
  * the original. Otherwise return @buf.
  */
 static struct pbft_buf *spoil(struct sim *sim, u32 from, struct pbft_buf *buf)
@@ -246,7 +246,7 @@ static struct waiting take(u32 index)
 	return w;
 }
 
-/* Keep the most recently delivered packets for the command replay. */
+/* Keep the most recently delivered packets for the "replay" command. */
 static void remember(const struct waiting *w)
 {
 	struct waiting *old = &scene.old[scene.old_count++ % OLD_MAX];
@@ -269,8 +269,8 @@ void scene_deliver(u32 index)
 }
 
 /*
- * Apply the commands isolate and stall to state transfers between daemons. These bypass the packet
- * queue, and obey only net.cut.
+ * Apply the "isolate" and "stall" commands to state transfers between daemons. Transfers bypass the
+ * packet queue, so only net.cut can block them.
  */
 void scene_cut_daemons(void)
 {

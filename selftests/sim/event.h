@@ -6,7 +6,7 @@
 #include "base.h"
 
 enum sim_event_type {
-	SIM_EV_PACKET,		/* buf arrives at @end from @from */
+	SIM_EV_PACKET,		/* @buf arrives at endpoint @end from endpoint @from */
 	SIM_EV_TIMER,		/* a replica's timer expires */
 	SIM_EV_BURST,		/* a burst of packets ends: see pbft_burst_end() */
 	SIM_EV_APP,		/* a replica's daemon continues */
@@ -14,16 +14,16 @@ enum sim_event_type {
 	SIM_EV_STATE_RESP,	/* the answer to that request, in @ptr */
 	SIM_EV_STATE_RETRY,
 	SIM_EV_DISK,		/* a sync completes */
-	SIM_EV_CLIENT,		/* client's timer */
+	SIM_EV_CLIENT,		/* a client's timer expires */
 	SIM_EV_CHAOS,		/* a fault begins */
 	SIM_EV_CORRUPT,		/* a daemon's state is silently corrupted */
-	SIM_EV_REPAIR,		/* fault @arg of @end ends */
-	SIM_EV_BYZ,		/* a Byzantine replica or client acts unprovoked */
+	SIM_EV_REPAIR,		/* fault @arg of endpoint @end is over */
+	SIM_EV_BYZ,		/* a Byzantine replica or client acts on its own initiative */
 	/* A Byzantine replica is repaired, or a correct one turns Byzantine. */
 	SIM_EV_TURN,
 	SIM_EV_MEMBERS,		/* next step of a membership change */
 	SIM_EV_HANDOVER,	/* a replica steps down, or announces that it will stop */
-	SIM_EV_HANDOVER_STOP,	/* a replica that announced its stop does stop */
+	SIM_EV_HANDOVER_STOP,	/* a replica stops, as it has announced */
 	SIM_EV_PHASE,		/* check whether the run's phase is over */
 };
 

@@ -235,7 +235,9 @@ struct shared {
 	u64 at[64];
 };
 
-/* Does this seed use the requested features, so that its plan would differ without them? */
+/*
+ * Does this seed use the features in a->with? It does if its plan differs when they are disabled.
+ */
 static bool wanted(const struct args *a, u64 seed)
 {
 	struct sim_options less = a->opt;

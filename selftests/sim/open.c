@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * pbft-sim-open: the clusters and faults of pbft-sim, with open (unregistered) clients. The rules
- * are those of userspace/lib/open, with smaller limits. The simulator's correct clients play the
- * voters' relays, which have open requests ordered: a GET carries the index of a relayed request.
- * The service is a counter, and each operation returns its count.
+ * are those of userspace/lib/open, with smaller limits. Each voter has a relay, a client that
+ * submits open clients' requests for ordering. The simulator's correct clients act as those relays:
+ * a GET carries the index of a relayed request. The service is a counter, and each operation
+ * returns its count.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -424,7 +425,10 @@ static u32 attacker(const struct sim *sim)
 	return voter;
 }
 
-/* Byzantine relays send early, late and repeated refill votes, and none after the faults end. */
+/*
+ * Let a Byzantine relay send an early, late or repeated vote to refill the quotas. It sends none
+ * after the faults end.
+ */
 static void vote_falsely(const struct sim *sim, const struct ledger *l)
 {
 	const u32 voter = attacker(sim);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The plan of a run: plan.c. */
+/* The plan of a run: its cluster, workload and faults, which plan.c derives from the seed. */
 #ifndef SIM_PLAN_H
 #define SIM_PLAN_H
 
@@ -11,7 +11,7 @@ enum sim_fault {
 	SIM_F_LOSSY, SIM_F_SLOW_LINK, SIM_F_LARGE_LOSS,
 	SIM_F_CRASH, SIM_F_WIPE, SIM_F_PAUSE, SIM_F_CLOCK,
 	SIM_F_DAEMON_DIES, SIM_F_DAEMON_SLOW, SIM_F_NOMEM, SIM_F_CLIENT_REBOOT,
-	/* Faults above occur at random times, SIM_F_AT_* at protocol events. */
+	/* The faults above occur at random times, and the SIM_F_AT_* faults at protocol events. */
 	SIM_F_DRAWN,
 	SIM_F_AT_PREPARED = SIM_F_DRAWN, SIM_F_AT_COMMITTED, SIM_F_AT_STABLE,
 	SIM_F_AT_NEW_VIEW,
@@ -35,8 +35,8 @@ struct sim_options {		/* from the command line */
 	bool crash_only, weights;
 	bool too_many;		/* more Byzantine replicas than the cluster tolerates */
 	bool twice;		/* check that the core sets all triggers: see rerun_triggers() */
-	feature_set without;	/* features left out: feature.c */
-	u64 until;		/* ms after which the faults end; 0: by seed */
+	feature_set without;	/* features that --without has disabled: see feature.c */
+	u64 until;		/* ms after which the faults end; 0: the seed chooses */
 	u32 ops, clients;	/* upper limits; 0: the seed chooses */
 };
 
@@ -45,37 +45,39 @@ struct sim_plan {
 	u64 byz;		/* replicas that are or lately were Byzantine; at most f */
 	bool turns;		/* the set of Byzantine replicas changes over time: turn.c */
 	u32 changes;		/* number of membership changes */
-	bool late;		/* the membership change begins after all other phases */
+	/* The membership change begins only after the first epoch has passed all its phases. */
+	bool late;
 	u64 dead, dead_at;	/* replicas that die for good, and when */
 	u32 no_traits;		/* Byzantine traits that are disabled */
 	u32 clients, byz_clients;
 	u32 window;		/* operations a client keeps outstanding */
-	u32 ops;		/* per client, at most */
+	u32 ops;		/* most operations per client */
 	u64 think;		/* ns between operations, on average */
-	u64 read_every;		/* ns between READs at most */
+	u64 read_every;		/* longest pause between a client's READs, in ns */
 	u64 tentative;		/* replicas whose daemons can undo a batch */
-	u32 logged_ppm;		/* operations that ask for LOGGED */
+	u32 logged_ppm;		/* ppm of operations that ask for a LOGGED reply */
 	u32 result_ppm;		/* ppm of operations that fetch their result after LOGGED */
-	u32 full_ppm;		/* batches after which a daemon reports little or no free space */
+	u32 full_ppm;		/* ppm of batches after which a daemon reports low space */
 	u64 old;		/* replicas that never send LOGGED, like an older release */
 	u64 caches;		/* replicas that have the module's read cache */
-	bool reads_first;	/* daemons answer READs before the batches that wait */
-	u32 big_ppm;		/* operations above the inline limit */
+	bool reads_first;	/* daemons answer READs before they execute queued batches */
+	/* Ppm of operations that are too large to be inlined in a PRE-PREPARE. */
+	u32 big_ppm;
 	u32 keys;
 	u32 mtu;		/* 0: datagrams of any size */
 	u64 delay_min, delay_max;
 	u32 loss, dup, reorder, replay, corrupt, large_loss;	/* ppm */
-	u32 large;		/* bytes from which a message is large */
+	u32 large;		/* @large_loss applies to packets longer than this */
 	u64 app_delay;
 	/*
-	 * Longest burst of packets, during which the core holds proposals back, in ns; 0: no
-	 * bursts.
+	 * The core delays its proposals until a burst of received packets ends. This is the longest
+	 * burst in ns, or 0 for no bursts.
 	 */
 	u64 burst;
 	u32 journal;		/* journal size of each replica; 0: no journals */
-	u64 sync_delay;		/* ns a sync takes at most */
+	u64 sync_delay;		/* longest duration of a disk sync, in ns */
 	u32 flush_cut_ppm;	/* ppm of flush steps at which the power fails */
-	bool compaction_cuts;	/* the power fails after any record of a compaction */
+	bool compaction_cuts;	/* the power may fail after any record of a compaction */
 	bool slow_network;	/* an operation takes about the base timeout, even without faults */
 	u32 durable_ppm;	/* ppm of executions after which the database is synced */
 	u32 faults;		/* bit mask of the enum sim_fault kinds that occur */

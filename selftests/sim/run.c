@@ -297,8 +297,9 @@ static bool must_work(const struct sim *sim, u32 id)
 
 /*
  * Return why the cluster has not converged, or NULL. A quorum must be active in one view, and all
- * correct replicas must have executed up to sim->quiet_view. A replica that alone has left the view
- * may stay in its view change, as long as it keeps up.
+ * correct replicas must have executed up to the sequence number in sim->quiet_view. A replica that
+ * has left the view on its own may stay in its view change, as long as it still executes the
+ * batches.
  */
 static const char *not_converged(struct sim *sim, u64 *who)
 {
@@ -461,7 +462,10 @@ static void count_replicas(struct sim *sim)
 	}
 }
 
-/* The first epoch has passed all phases. End it by a membership change amid new faults. */
+/*
+ * The first epoch has passed all its phases. Inject faults again, and end the epoch with a
+ * membership change meanwhile.
+ */
 static void change_late(struct sim *sim)
 {
 	struct sim_plan *p = &sim->plan;

@@ -41,7 +41,7 @@ struct sim_byz {
 	u32 traits;
 	u32 rate;		/* ppm of messages that are altered at random */
 	struct byz_variant variants[BYZ_VARIANTS];
-	/* Digests seen in this run, for reuse in lies. */
+	/* Digests seen in this run, which Byzantine replicas reuse in falsified messages. */
 	struct pbft_digest digests[BYZ_DIGESTS];
 	u64 digest_seqs[BYZ_DIGESTS];			/* sequence number of each digest */
 	u32 digest_count;
@@ -133,7 +133,7 @@ struct sim_rider {
  */
 struct sim {
 	struct sim *first, *next;
-	/* The membership changes that began and will end this epoch, or NULL. */
+	/* The membership change that began this epoch, and the one that will end it, or NULL. */
 	struct change *began, *ends;
 	const struct sim_rider *rider;	/* only in the first epoch; may be NULL */
 	bool rider_waits;
@@ -160,7 +160,8 @@ struct sim {
 	 * reached.
 	 */
 	u64 quiet_view, quiet_since;
-	u64 forgetful;		/* replicas down, or up and not safe to vote yet */
+	/* Replicas that have lost their votes in a crash and have not recovered yet. */
+	u64 forgetful;
 	u64 rolled_back;	/* replicas with a rollback that is not detected yet */
 	u64 corrupt;		/* replicas whose daemon's state is corrupt */
 	u64 crashed_ever;
@@ -171,7 +172,7 @@ struct sim {
 	/* For each receiver, the newest key generation that it has seen from each replica. */
 	u8 heard_keys[SIM_ENDS_MAX][PBFT_N_MAX];
 	bool healed;
-	bool rested;		/* the views are stable, and clients run once more */
+	bool rested;		/* the view is stable, and clients run their last operations */
 	u64 hash;		/* hash of all events */
 	struct sim_stats *stats, first_stats;
 	bool tracing;

@@ -224,7 +224,10 @@ void app_undo(struct sim_node *node)
 	end_tentative(&node->app);
 }
 
-/* Treat a tentative batch as final once the core does, even before the application is notified. */
+/*
+ * Treat a tentative batch as final as soon as the core does, without waiting for the core to notify
+ * the application.
+ */
 void app_settled(struct sim_node *node)
 {
 	struct sim_app *app = &node->app;
@@ -238,8 +241,8 @@ void app_settled(struct sim_node *node)
 }
 
 /*
- * Keep the tentative batch, because the daemon is about to build on it. The core must have made
- * that batch final by now.
+ * Keep the tentative batch, because the daemon is about to continue from the state after it. The
+ * core must have made that batch final by now.
  */
 void app_keep(struct sim_node *node)
 {

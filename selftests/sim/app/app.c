@@ -114,7 +114,7 @@ void app_work(struct sim_node *node)
 	if (!it || app->stands)
 		return;
 	if (app->fetching && it->type != PBFT_OUT_FETCH_STATE && it->type != PBFT_OUT_DISCARD)
-		return;		/* resumes when the state has arrived */
+		return;		/* continue when the fetched state has arrived */
 	item = *it;
 	it->batch = NULL;
 	queue_pop(app);

@@ -7,21 +7,22 @@
 #include "core/base/session.h"
 #include "shared/read_cache.h"
 
-#define KV_KEYS		24	/* the last KV_WILD of them are for faulty clients */
+#define KV_KEYS		24	/* the last KV_WILD keys are for faulty clients */
 #define KV_WILD		4
 #define KV_RESULT_MAX	2000
 
-enum kv_kind { KV_GET, KV_PUT, KV_CAS, KV_KINDS, KV_PEEK = KV_KINDS };	/* PEEK: READs only */
+/* KV_PEEK is used only in unordered READs. */
+enum kv_kind { KV_GET, KV_PUT, KV_CAS, KV_KINDS, KV_PEEK = KV_KINDS };
 
 struct kv_op {			/* an operation; padding bytes may follow it */
 	u8 kind, key;
-	__le16 want;		/* bytes of result asked for */
+	__le16 want;		/* length in bytes that the result must have */
 	__le32 reserved;
 	__le64 a, b;
 } __packed __aligned(8);
 
 struct kv_result {		/* a result; padded to the length kv_op.want */
-	__le64 value;		/* before the operation */
+	__le64 value;		/* the register's value before the operation */
 	__le64 done;		/* CAS: 1 = replaced */
 } __packed __aligned(8);
 
@@ -35,7 +36,7 @@ struct kv_answer {		/* a result as the session stores it, without padding */
 struct kv_client {
 	struct pbft_session s;
 	struct kv_answer answers[PBFT_CLIENT_WINDOW];
-	/* @digest is up to date; neither field is part of the state's digest. */
+	/* @hashed says that @digest is up to date. Neither field is part of the state's digest. */
 	bool hashed;
 	struct pbft_digest digest;
 };
@@ -43,14 +44,16 @@ struct kv_client {
 struct kv_state {
 	struct pbft_log_head head;	/* not part of the digest: the core adds it */
 	bool corrupt;		/* the state is silently corrupted; not part of the digest */
-	u64 changed[KV_KEYS];	/* batch at or after each key's last change; not in the digest */
+	/* For each key, a batch after which it has not changed. This is not part of the digest. */
+	u64 changed[KV_KEYS];
 	u64 values[KV_KEYS];
 	struct kv_change {
 		u64 epoch, end;
-		u64 sum;	/* hash of @words, which stands for them in the digest */
+		u64 sum;	/* hash of @words, used for the state's digest */
 		struct kv_votes {
 			u64 time;	/* agreed time of the latest vote */
-			u64 ready_at[PBFT_N_MAX];	/* each machine's last READY vote */
+			/* Agreed time of each machine's last READY vote. */
+			u64 ready_at[PBFT_N_MAX];
 			u64 misses[PBFT_N_MAX], missed_at[PBFT_N_MAX];
 		} words;
 	} change;		/* state of a membership change: members-app.c */
@@ -74,7 +77,7 @@ struct app_item {
 
 struct sim_app {
 	bool bound;
-	u32 gen;		/* incremented at unbind, which cancels its pending events */
+	u32 gen;		/* incremented at unbind, to cancel the daemon's pending events */
 	u64 slow_until;
 	bool stands;		/* the daemon is stalled */
 	bool full;		/* the daemon reports that its store is full */
@@ -119,7 +122,7 @@ bool app_cache_answers(struct sim_node *node, const struct pbft_out *out);
 void kv_result_bytes(const struct kv_answer *a, u8 *out);
 void app_apply(struct sim_node *node, const struct app_item *it);
 void app_try(struct sim_node *node, const struct app_item *it);
-void app_settled(struct sim_node *node);	/* after each call into the core */
+void app_settled(struct sim_node *node);	/* call after each call into the core */
 void app_keep(struct sim_node *node);
 void app_undo(struct sim_node *node);
 void app_corrupt(struct sim_node *node);

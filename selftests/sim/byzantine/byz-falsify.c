@@ -232,8 +232,8 @@ static void forge_p(struct byz_behavior *l, u64 h, u64 view)
 		return;
 	vc.ps = replace(vc.p, vc.ps, seq, &e, 1);
 	/*
-	 * Add the matching Q entry, or repeat the digest in an attempt to be counted several
-	 * times.
+	 * Add the matching Q entry, sometimes three times, to test that the receiver counts it only
+	 * once.
 	 */
 	vc.qs = replace(vc.q, vc.qs, seq, twice, flip(l, 800000) ? 1 : 3);
 }
@@ -474,7 +474,7 @@ void falsify_reply(struct byz_behavior *l)
 	case 3:
 		m->t = cpu_to_le64(le64_to_cpu(m->t) + 1);
 		break;
-	default:	/* a false LOGGED: premature, for another operation, or too low a batch */
+	default:	/* a false LOGGED: too early, or with a wrong request or batch number */
 		m->status = PBFT_ST_LOGGED;
 		m->flags = 0;
 		m->t = cpu_to_le64(le64_to_cpu(m->t) + pick(l, 2));
@@ -484,8 +484,8 @@ void falsify_reply(struct byz_behavior *l)
 }
 
 /*
- * Flip the result's lowest bit, and mostly claim that the result holds for a long range of batches,
- * so that it may complete a quorum for a stale value.
+ * Perhaps flip the result's lowest bit, and usually claim that the result holds for a long range of
+ * batches, so that this reply may complete a quorum for a stale value.
  */
 void falsify_read_reply(struct byz_behavior *l)
 {

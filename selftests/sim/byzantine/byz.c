@@ -27,7 +27,7 @@ void byz_init(struct sim *sim)
 	memset(&sim->byz, 0, sizeof(sim->byz));
 	if (!prng_chance(r, 250000))
 		sim->byz.traits = prng_u64(r) & prng_u64(r) & ((1u << BYZ_TRAITS) - 1);
-	else	/* all traits, but mostly not the silent ones, which would mask the rest */
+	else	/* all traits, but usually not BYZ_TERSE, whose silence would mask the rest */
 		sim->byz.traits = ((1u << BYZ_TRAITS) - 1) &
 				  ~(prng_chance(r, 800000) ? BYZ_TERSE : 0);
 	if (!sim->byz.traits)
@@ -281,8 +281,9 @@ bool byz_ignores(const struct sim_node *node, u32 from, const struct pbft_head *
 	if (from < PBFT_N_MAX && node->silent >> from & 1)
 		return true;
 	/*
-	 * Ignore HEARD (the answer in the rollback check), because peers would report this
-	 * replica's own false messages, and its core would then stay in recovery for ever.
+	 * Ignore HEARD, in which a peer reports what it has seen from this replica. It would
+	 * reflect this replica's own false messages, so the core would detect a rollback and stay
+	 * in recovery for ever.
 	 */
 	if (head->type == PBFT_HEARD)
 		return true;

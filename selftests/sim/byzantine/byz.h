@@ -9,7 +9,7 @@
 #include "../sim.h"
 
 enum byz_trait {
-	BYZ_EQUIVOCATE,		/* two PRE-PREPAREs for one number */
+	BYZ_EQUIVOCATE,		/* two PRE-PREPAREs for one sequence number */
 	BYZ_FIELDS,		/* slightly altered header fields and digests */
 	BYZ_SILENT,		/* some messages never reach some peers */
 	BYZ_DEAF,		/* ignores some peers for a while */
@@ -27,7 +27,7 @@ enum byz_trait {
 	BYZ_CHOOSE,		/* picks VIEW-CHANGEs that change the NEW-VIEW's decision */
 	BYZ_FORGE_VC,		/* forges one of the VIEW-CHANGEs that it picks */
 	BYZ_REOPEN,		/* PRE-PREPAREs that contradict its own NEW-VIEW */
-	BYZ_DENY,		/* VIEW-CHANGEs that deny all votes */
+	BYZ_DENY,		/* VIEW-CHANGEs that omit all P and Q entries */
 	BYZ_VANISH,		/* votes, but is silent during view changes */
 	BYZ_STARVE,		/* ignores one of the clients */
 	BYZ_MOVE_ON,		/* follows each VIEW-CHANGE with one for the next view */
@@ -49,7 +49,10 @@ extern const char * const byz_trait_names[BYZ_TRAITS];
 struct byz_behavior {
 	struct sim *sim;
 	struct sim_node *node;
-	struct prng rng;	/* seeded by the message and @face, so a resend is altered alike */
+	/*
+	 * Seeded from the message and @face, so that a retransmission is altered in the same way.
+	 */
+	struct prng rng;
 	/* Which of two versions the receiver gets: 0 plausible, 1 falsified. */
 	u32 face;
 	u8 *msg;		/* header and body, BYZ_BEHAVIOR_MAX bytes */

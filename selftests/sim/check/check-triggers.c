@@ -7,9 +7,9 @@
 #include "../members/members.h"
 
 /*
- * May the core repeat this output when rerun_triggers() makes it run all its protocol steps again?
- * It may for outputs that depend on the clock, and for messages about a batch whose requests it
- * still lacks or cannot verify.
+ * May the core produce this output again when rerun_triggers() reruns all its protocol steps? That
+ * is allowed for outputs that depend on the clock, and for messages about a batch whose requests
+ * the core still lacks or cannot verify.
  */
 static bool may_come_again(const struct pbft_out *out)
 {

@@ -94,7 +94,10 @@ static void check_window(struct sim_node *node, u64 seq, const char *what)
 	const struct pbft_core *c = node->core;
 	struct checker_node *gn = checker_of(node);
 
-	/* Use h from before this event, because it may have risen after the message was built. */
+	/*
+	 * Compare with the stable checkpoint h from before this event, because h may have advanced
+	 * after the message was built.
+	 */
 	if (seq <= gn->h || seq > pbft_high(c))
 		sim_violation(node->sim, "10 window: replica %u sends %s for %llu, window (%llu, %llu]",
 			      node->id, what, llu(seq), llu(gn->h), llu(pbft_high(c)));
@@ -306,9 +309,9 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 /* ---- checks of batches that go to the daemon ---- */
 
 /*
- * Check that a batch's timestamp is not too far in the future. A replica could accept it if its
- * clock was at most ClockSkew behind it. There must be at least one such replica, and more than f
- * together with the Byzantine ones.
+ * Check that a batch's timestamp is not too far in the future. A correct replica accepts a
+ * timestamp that is at most ClockSkew ahead of its clock. At least one replica's clock must have
+ * allowed this one, and those replicas together with the Byzantine ones must weigh more than f.
  */
 static void check_time(struct sim *sim, const struct pbft_log_head *head)
 {
@@ -420,7 +423,7 @@ static const void *unwrap(const u8 *msg)
 
 /*
  * Do the votes of @who suffice to prepare a batch? In the crash model the proposer's vote is
- * enough; accept any if the view has changed, because the proposer is then unknown.
+ * enough. If the view has changed since, the proposer is unknown, so any votes pass.
  */
 static bool prepares(const struct sim_node *node, const struct pbft_out *out, u64 who)
 {
@@ -553,8 +556,8 @@ static void happened(struct sim_node *node, const struct pbft_out *out)
 		break;
 	case PBFT_EV_EVIDENCE:
 		/*
-		 * Evidence may accuse only a replica that was Byzantine, or whose state was
-		 * corrupt: after its repair, that one contradicts its own earlier CHECKPOINT.
+		 * Evidence may accuse only a replica that was Byzantine, or one whose state was
+		 * corrupt. The latter contradicts its own earlier CHECKPOINT once it is repaired.
 		 */
 		if (out->client >= sim->id.n ||
 		    (!((sim->byz_ever | sim->plan.byz) >> out->client & 1) &&

@@ -125,8 +125,8 @@ struct checker_pq *checker_pq(struct checker *g, struct sim_node *node, u64 seq)
 /* ---- votes ------------------------------------------------------------- */
 
 /*
- * Check that once a batch could commit in lock_view, no correct replica has pre-prepared another
- * one at @seq in a later view.
+ * A batch may have committed at @seq in s->lock_view. Check that no correct replica has
+ * pre-prepared a different batch there in a later view.
  */
 static void check_lock(struct checker *g, const struct checker_slot *s, u64 seq)
 {
@@ -274,10 +274,10 @@ static void lock(struct checker *g, const struct checker_vote *v)
 }
 
 /*
- * Record that only v->d may commit at this sequence number (lock it), if its COMMITs form a quorum
- * with those that the currently Byzantine replicas could add. If the quorum also needs old votes of
- * a formerly Byzantine replica, only set v->could, so that checker_certificate() locks it when a
- * replica really commits.
+ * Lock this sequence number to v->d, so that no other batch may commit there, if the COMMITs in @v
+ * form a quorum together with the currently Byzantine replicas. If the quorum also needs old votes
+ * of a formerly Byzantine replica, only set v->could. checker_certificate() then locks the number
+ * when a replica really commits v->d.
  */
 static void consider(struct checker *g, struct checker_vote *v)
 {
@@ -470,7 +470,10 @@ void checker_installed(struct sim_node *node, const struct pbft_log_head *head,
 	gn->apply_next = head->seq + 1;
 	gn->apply_chain = head->chain;
 	gn->apply_time = head->time;
-	/* Lost batches are committed again, and a repaired replica executes them again. */
+	/*
+	 * After a state is installed, the core may commit the batches above it again. If the old
+	 * state was corrupt, it also executes them again.
+	 */
 	gn->committed = min(gn->committed, head->seq);
 	if (checker_maybe_corrupt(g, node->id, head->seq))
 		gn->exec = min(gn->exec, head->seq);

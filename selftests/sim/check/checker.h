@@ -11,7 +11,7 @@
 
 #define CHECKER_DIGESTS	24	/* most digests remembered per sequence number */
 #define CHECKER_TOUCHED	16
-#define CHECKER_RING	512	/* sequence numbers of P and Q remembered per replica */
+#define CHECKER_RING	512	/* sequence numbers per replica for which P and Q are kept */
 
 struct checker_pp {
 	struct pbft_digest d;
@@ -44,7 +44,7 @@ struct checker_vote {
 	u64 view, seq;
 	u32 node;		/* id of the voter + 1; 0: the entry is free */
 	u8 kind;
-	u64 by;			/* for CHECKER_COMMITS: correct replicas that sent it */
+	u64 by;			/* for CHECKER_COMMITS: correct replicas that sent this COMMIT */
 	struct pbft_digest d;
 	/* @by is a quorum together with the replicas that are or recently were Byzantine. */
 	bool could;
@@ -57,7 +57,8 @@ struct checker_pq {		/* the P and Q entries that one replica should have at @seq
 	struct checker_pp p;
 	struct checker_pp q[CHECKER_DIGESTS];
 	u32 q_count;
-	bool voted;		/* it has sent a vote, durable or not; the last in voted_view */
+	/* The replica has sent a vote for @seq, durable or not, most recently in @voted_view. */
+	bool voted;
 	u64 voted_view;
 };
 
@@ -69,14 +70,15 @@ struct checker_apply {		/* a batch that the core has handed to the daemon */
 #define CHECKER_VIEWS	64
 
 struct checker_node {
-	u64 vc_sent;		/* highest VIEW-CHANGE sent, over all restarts */
+	u64 vc_sent;		/* highest view of a VIEW-CHANGE sent, over all restarts */
 	u64 voted_max;		/* highest slot voted on, over all restarts */
 	u64 life_view, life_voted;	/* vc_sent and voted_max at the last restart */
-	bool remembers;		/* it knows all its earlier votes: genesis, or intact journal */
+	/* The replica knows all its earlier votes, because it is new or its journal is intact. */
+	bool remembers;
 	u64 vc_persisted, nv_persisted, h_persisted, ck_persisted, nv_entered;
 	/*
-	 * Its last durable EARLY record allows early votes in this view, up to this sequence
-	 * number.
+	 * The replica's last durable EARLY record allows it to send votes before they are durable,
+	 * in @early_view and up to sequence number @early_to.
 	 */
 	u64 early_view, early_to;
 	/*
@@ -122,7 +124,7 @@ struct checker_slot *checker_slot(struct checker *g, u64 seq);
 struct checker_vote *checker_vote(struct checker *g, u32 node, u8 kind, u64 view, u64 seq);
 struct checker_pq *checker_pq(struct checker *g, struct sim_node *node, u64 seq);
 
-/* checker.c, for check.c */
+/* Functions of checker.c that check.c calls. */
 void checker_preprepared(struct sim_node *node, u64 view, u64 seq,
 			 const struct pbft_digest *d);
 /* Record that @node has sent a PRE-PREPARE or PREPARE, whether that is durable or not. */

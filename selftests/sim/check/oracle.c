@@ -280,7 +280,10 @@ static bool may_be_null(const struct opinion *o, u64 n)
 	s64 u = -1;
 	u32 i, j;
 
-	/* u: the highest view below which f + 1 VIEW-CHANGEs say that nothing committed at @n. */
+	/*
+	 * Find the highest view u such that f + 1 VIEW-CHANGEs say that nothing has committed at @n
+	 * in any view below u.
+	 */
 	for (i = 0; i < o->count; i++) {
 		s64 a = claims_free(&o->s[i], n);
 

@@ -380,7 +380,7 @@ static void count_votes(struct sim_client *c, struct client_slot *s,
 		final |= (u64)!w->tentative << i;
 		in_view |= (u64)(w->view == v->view) << i;
 	}
-	/* Tentative replies count only as a quorum within one view. */
+	/* Tentative replies suffice only if they form a quorum and are all from the same view. */
 	if (!enough(sim, final, v->status) && !mode_quorum(&sim->plan.cfg, in_view))
 		return;
 	qsort(views, same, sizeof(views[0]), cmp_u64);

@@ -15,11 +15,14 @@ struct sim_op {			/* one operation of a correct client, as the history records i
 	u64 value;		/* result */
 	u8 status, cas_done;
 	u16 want;
-	u32 len;		/* of the operation */
+	u32 len;		/* length of the operation in bytes */
 	struct pbft_digest digest;
-	u8 flags;		/* of its first REQUEST */
+	u8 flags;		/* flags of the first REQUEST sent for it */
 	bool blind;		/* completed by LOGGED replies, so the client saw no result */
-	/* Earliest batch by which LOGGED promised execution; 0: no promise. */
+	/*
+	 * A LOGGED reply promises that the operation executes no later than a given batch. This is
+	 * the earliest batch so promised, or 0 if there was no such reply.
+	 */
 	u64 logged_at;
 	/* Where the operation executed and with which result, as recorded by the checker. */
 	u64 exec_seq;
@@ -39,7 +42,7 @@ struct client_slot {
 	bool busy;
 	u64 t;
 	u32 op;			/* index in sim->history->ops */
-	u8 flags;		/* of the REQUEST */
+	u8 flags;		/* flags of the REQUEST */
 	u64 resend_at, resend_after;
 	u64 full_mask;		/* replicas that sent the full result */
 	struct pbft_digest full_digest;	/* digest of the last full result */
@@ -51,7 +54,7 @@ struct sim_read {		/* one READ, as the history records it */
 	u32 client;
 	u8 key;
 	u64 mask, value;
-	u64 invoke, done;	/* done == 0: no accepted answer */
+	u64 invoke, done;	/* virtual times of call and return; done is 0 if unanswered */
 	u64 at;			/* reads_check() places the READ after this batch */
 };
 
@@ -123,13 +126,19 @@ void reads_check(struct sim *sim);
 
 /* ---- logged.c: the guarantee of LOGGED ----------------------------------- */
 
-/* Check a LOGGED reply (the order is final, the result is not known yet) of a correct replica. */
+/*
+ * Check a correct replica's LOGGED reply, which says that an operation's order is final before its
+ * result is known.
+ */
 void logged_sent(struct sim_node *node, const struct pbft_reply *m);
 /* A correct replica or client has concluded that @op executes in batch @seq or earlier. */
 void logged_certified(struct sim *sim, struct sim_op *op, u64 seq);
 /* Batch @seq has executed: check the operations that LOGGED replies promised for it. */
 void logged_executed(struct sim *sim, u64 seq);
-/* At the end, fill in the actual results of operations that completed by LOGGED. */
+/*
+ * At the end of the run, fill in the actual results of the operations that completed with LOGGED
+ * replies.
+ */
 void logged_results(struct sim *sim);
 
 #endif /* SIM_CLIENT_H */

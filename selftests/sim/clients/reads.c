@@ -184,9 +184,9 @@ static u64 value_at(const struct sim *sim, u8 key, u64 seq, u64 *next)
 }
 
 /*
- * Place each read after some batch: after everything that returned before the read began, and
- * before everything that began after it returned. Choosing the earliest batch that fits leaves
- * the most choices for later reads.
+ * Find the batch after which @read took effect. It must follow every operation that returned before
+ * the read began, and precede every one that began after the read returned. Choosing the earliest
+ * batch that fits leaves the most choices for later reads.
  */
 static void place(struct sim *sim, struct sim_read *read, u64 least)
 {

@@ -42,7 +42,7 @@ static void deafen(struct sim *sim, u32 who)
 		sim->net.cut[i] |= 1ull << who;
 }
 
-/* Only @who receives from the other replicas; they no longer reach one another. */
+/* Let replicas send only to @who, so that the others receive nothing from any replica. */
 static void confide(struct sim *sim, u32 who)
 {
 	u32 i;
@@ -78,7 +78,7 @@ void aim_at(struct sim_node *node, enum sim_moment what)
 		mute(sim, primary);
 		deafen(sim, primary);
 		break;
-	case 5:			/* cut two replicas, so that the rest must do without both */
+	case 5:			/* drop one replica's outgoing and one's incoming packets */
 		mute(sim, node->id);
 		deafen(sim, prng_below(r, sim->id.n));
 		break;

@@ -11,8 +11,8 @@
 #include "internal.h"
 
 /*
- * Is the core in one of the rare states in which a record of a compaction depends on a later one?
- * Power cuts are made more likely there.
+ * Is the core in one of the rare states in which one record of a compaction depends on a later one?
+ * compact_cut() cuts the power more often in those states.
  */
 static bool delicate(const struct pbft_core *c)
 {
@@ -48,7 +48,10 @@ bool compact_cut(struct sim_node *node)
 	d->busy = true;		/* disk_kick() must not write the whole copy */
 	pbft_durable_compact(&d->durable);
 	records = node->core->persists - records;
-	/* Half of the cuts follow the last record, so that the replay checks every prefix. */
+	/*
+	 * Half of the time, write the whole copy before the power cut, so that the replay checks
+	 * every prefix of it.
+	 */
 	if (prng_chance(&sim->rng_compact, 500000))
 		records = prng_range(&sim->rng_compact, 1, records);
 	trace(sim, "chaos: the power of %s fails after %llu records of a compaction",

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Disk rollbacks. A replica whose disk is restored from an old image must detect that before it
- * votes, provided that f + 1 replicas of the quorum that it queries have seen later messages
- * from it. With fewer the rollback may go undetected, and the replica would count as faulty for
- * ever, so that case is not generated.
+ * Disk rollbacks. A replica whose disk is restored from an old image queries a quorum before it
+ * votes. It must detect the rollback if f + 1 replicas of that quorum have seen later messages from
+ * it. With fewer, the rollback may go undetected and the replica would count as faulty for ever, so
+ * that case is not generated.
  */
 #include <stdlib.h>
 #include "../check/checker.h"

@@ -129,8 +129,8 @@ void disk_wipe(struct sim_node *node)
 }
 
 /*
- * Make a durable frame unreadable. The last group written is spared, because damage there cannot
- * be told from a power cut.
+ * Make a durable frame unreadable. Spare the frames of the last sync, because replay cannot tell
+ * damage there from a power cut.
  */
 void disk_rot(struct sim_node *node)
 {
@@ -368,7 +368,7 @@ bool disk_begin(struct sim_node *node, const struct pbft_epoch_start *start, u32
 	io.arg = d;
 	cfg.self = node->id;
 	if (!node->life)
-		d->synced = 0;		/* so that the checker learns of the first records */
+		d->synced = 0;		/* report all replayed records to the checker */
 	d->cut_in = cut_in;
 	err = pbft_journal_begin(&cfg, start, &io, d->size, 0, (const u8 *)nonce, &why);
 	d->cut_in = 0;

@@ -22,7 +22,7 @@ struct compact_reading {	/* what compact_check() remembers during a journal repl
 struct sim_disk {
 	bool on;
 	u8 *bytes;		/* current content, up to @top */
-	struct disk_sector *dirty;	/* written since the last sync, by rising number */
+	struct disk_sector *dirty;	/* sectors written since the last sync, sorted */
 	u32 dirty_count, dirty_cap;
 	u32 size;
 	struct pbft_durable durable;
@@ -33,10 +33,14 @@ struct sim_disk {
 	bool stands;		/* the disk is stalled: no write begins */
 	u64 synced;		/* end of the durable journal at the power cut */
 	u64 top;		/* no byte at or above this offset was ever written */
-	u64 group;		/* start of the last group of synced frames */
+	u64 group;		/* start of the frames that the last sync made durable */
 	struct compact_reading reading;
 	u8 *image;		/* a saved image of the disk, for rollbacks */
-	u64 image_size;		/* its size; the next fields are the core's values at that time */
+	/*
+	 * Size of @image; the next two fields are the core's view and record count when it was
+	 * saved.
+	 */
+	u64 image_size;
 	u64 image_view, image_records;
 };
 

@@ -11,7 +11,7 @@ struct sim_node {
 	struct sim *sim;
 	u32 id;
 	bool byz, up, wiped;
-	bool absent;		/* its machine is in another epoch */
+	bool absent;		/* the replica's machine is running in another epoch */
 	u32 life;		/* number of starts */
 	struct pbft_core *core;
 	u64 mono;		/* local clock minus virtual time */
@@ -20,13 +20,13 @@ struct sim_node {
 	u64 paused_until;
 	u64 nomem_until;
 	u64 timer_at;
-	bool burst_due;		/* the event that ends its burst of received packets is scheduled */
+	bool burst_due;		/* a SIM_EV_BURST is scheduled for this replica */
 	u64 storm_at;
 	u32 storm;		/* timer ticks within one millisecond of storm_at */
 	struct pbft_reasm *reasm;	/* reassembly of fragments, one for each sender */
 	struct sim_app app;
 	struct sim_disk disk;
-	u32 memory;		/* number of starts without its state */
+	u32 memory;		/* number of starts at which it had lost its votes */
 	u64 silent;		/* if Byzantine: replicas that it currently ignores */
 	u8 key_id;		/* generation of its keys */
 };
@@ -44,7 +44,7 @@ void replica_leave(struct sim_node *node);
 /* Execute the outputs whose journal records are durable. */
 void replica_pass(struct sim_node *node);
 void replica_make(struct sim_node *node, const struct pbft_config *cfg);
-/* Set its wall clock to the true time plus @skew. */
+/* Set the replica's wall clock to the true time plus @skew. */
 void replica_set_clock(struct sim_node *node, s64 skew);
 u64 replica_now(const struct sim_node *node);
 

@@ -30,9 +30,9 @@ static void forge(struct sim_client *c, u32 place)
 }
 
 /*
- * Send the client forged replies under the old epoch's keys. An attacker has the old key of a
- * machine that has finished the change if the machine has not erased it, or if the machine counts
- * as faulty (p->frail), so that the key may have been stolen earlier.
+ * Send the client forged replies under the old epoch's keys. The attacker has the old key of a
+ * machine that has finished the change in two cases: the machine has not erased the key, or it
+ * counts as faulty (p->frail), so that the key may have been stolen earlier.
  */
 void members_steal(struct change *ch, struct sim_client *c)
 {
@@ -65,7 +65,10 @@ static bool client_act(struct change *ch, struct sim_client *c)
 	return true;
 }
 
-/* Delay some daemons, so that they get the epoch certificate before they reach its state. */
+/*
+ * Slow down some daemons, so that they get the epoch certificate before they have executed up to
+ * the state that it certifies.
+ */
 void members_aim(struct change *ch)
 {
 	struct sim *sim = ch->old;

@@ -30,7 +30,7 @@ enum party_step {
  * pbft_epoch_start fields, head.seq == 0 means that it has no such signature or certificate.
  */
 struct party {
-	/* Its replica in each epoch; NULL if it is no voter there. */
+	/* The machine's replica in each epoch, or NULL if it is not a voter there. */
 	struct sim_node *old, *next;
 	bool byz;
 	bool frail;		/* it may lose its disks, and so counts against f */
@@ -65,17 +65,19 @@ struct change {
 	u32 cut_ppm;		/* chance that the power fails at a machine's step */
 	u32 cut_in;		/* for scenarios: cut the power at this sync of the new journal */
 	u64 sleepy;		/* clients that stay in the old epoch until the faults end */
-	/* Byzantine replicas help to end the epoch, then stay out of the next. */
+	/* Byzantine replicas help to end the old epoch, but take no part in the next. */
 	bool desert;
 	bool large;		/* the epoch's last state cannot be fetched until the faults end */
 	bool over;
 	/*
-	 * The remaining fields are the checker's view. @end is the epoch's last batch, once known.
+	 * The remaining fields are recorded for the invariant checks. @end is the epoch's last
+	 * batch, once that is known.
 	 */
 	u64 end;
 	u64 ready;		/* machines whose READY is in the log, so they have new keys */
 	/*
-	 * Highest batch named in any reply, and in a successful READ reply, of a correct replica.
+	 * The highest batch that a correct replica has named in any reply (@told), and in a
+	 * successful READ reply (@read).
 	 */
 	u64 told, read;
 	struct pbft_epoch_start epoch_cert;
@@ -87,7 +89,10 @@ struct change {
 struct members_draft {
 	struct sim_plan plan;
 	u32 party[PBFT_N_MAX];	/* index in change.parties of each new replica */
-	/* Machines that may lose their disks, by new id; the voter that dies, by old id. */
+	/*
+	 * @frail is the set of machines that may lose their disks, by their new ids. @dead is the
+	 * bit of the voter that dies, by its old id.
+	 */
 	u64 frail, dead;
 };
 
@@ -100,7 +105,7 @@ static inline bool epoch_cert_eq(const struct pbft_epoch_start *a, const struct 
 void members_plan(struct sim *first);
 struct change *members_add(struct sim *old, const struct members_draft *d, u64 seed);
 
-/* members-app.c: the service's state of a change */
+/* members-app.c: the part of the service's state that tracks a membership change */
 struct kv_op members_op(const struct sim *sim, enum members_vote word, u64 parties);
 void members_speak(struct sim_client *c, struct sim_op *op);
 void members_execute(struct sim *sim, struct kv_state *s, const struct kv_op *op);
@@ -110,7 +115,7 @@ bool members_drops(const struct sim_node *node, const struct app_item *it);
 
 /* members-move.c: a machine's steps */
 bool party_runs(const struct change *ch, const struct party *p);
-void party_cut(struct change *ch, struct party *p);	/* its power fails */
+void party_cut(struct change *ch, struct party *p);	/* cut the machine's power */
 void party_act(struct change *ch, struct party *p);
 bool party_shows_cert(struct change *ch, const struct party *p, u32 asker);
 /* Prepare the journal of a replica that starts in any epoch but the first. */
@@ -129,7 +134,7 @@ void members_steal(struct change *ch, struct sim_client *c);
 void members_aim(struct change *ch);	/* called once the epoch's end is known */
 bool members_done(const struct sim *sim);
 
-/* members-check.c: invariant 27 */
+/* members-check.c: invariant 27, no acknowledged operation is lost between epochs */
 void members_executed(struct sim_node *node);
 void members_told(struct sim_node *node, const struct pbft_reply *m);
 void members_closed(struct change *ch, const struct pbft_epoch_start *epoch_cert, u64 signers);
