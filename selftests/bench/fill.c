@@ -20,8 +20,8 @@ static void check(int rc)
 }
 
 /*
- * Put key @number, and then all whose decimal digits begin with its digits, so that keys are
- * inserted in LMDB's lexical order.
+ * Put key @number, and then all keys whose numbers begin with the same decimal digits, so that keys
+ * are inserted in LMDB's lexical order.
  */
 static void put(u64 number)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* bench-insn: the cluster, and what is counted about it. */
+/* Declarations for bench-insn: its in-memory cluster and its counters. */
 #ifndef PBFT_BENCH_INSN_H
 #define PBFT_BENCH_INSN_H
 
@@ -11,7 +11,7 @@
 
 /* The work of all replicas and clients together. */
 struct work {
-	u64 messages, bytes;		/* sent, including authentication */
+	u64 messages, bytes;		/* messages sent, and their bytes including MACs */
 	u64 macs_made, macs_checked;
 	u64 hashes, hashed_bytes;
 	/* Calls of memcpy, memmove, memset and memcmp, and their bytes. */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * bench-spin NS SECONDS: repeatedly time a computation that takes NS when undisturbed. It makes
- * no system calls, so any variation comes from the machine, and bounds the tail latency of an
- * operation of that length from below.
+ * bench-spin NS SECONDS: repeatedly time a computation that takes NS when undisturbed. It makes no
+ * system calls, so any variation comes from the machine. The result is a lower bound on the tail
+ * latency of any operation of that length.
  */
 #include <stdio.h>
 #include <stdlib.h>

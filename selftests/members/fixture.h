@@ -9,7 +9,8 @@
 
 #include "lib/membership/members.h"
 
-#define ADMIN_KEY(id)	(200 + (id))	/* key number; that of a replica or client is its id */
+/* The number from which an administrator's key is derived. Replicas and clients use their ids. */
+#define ADMIN_KEY(id)	(200 + (id))
 #define MEMBER_CLIENT(id)	(PBFT_MEMBER_IDS + 1 + (id))
 
 /* The operation that the last make_*() call has built, and its length. */

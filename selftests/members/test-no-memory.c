@@ -97,7 +97,7 @@ static bool libcrypto_accepts(const u8 *public_key)
 }
 
 /*
- * Released replicas reject small-order keys by attempting a key exchange in libcrypto. So that all
+ * Earlier releases reject small-order keys by attempting a key exchange in libcrypto. So that all
  * replicas agree, pbft_key_usable() must reject exactly the same keys.
  */
 static void small_order_keys(void)

@@ -29,7 +29,7 @@ static const char *const names[] = {
 	[SILENT] = "silent",		/* never answer a long poll */
 };
 
-/* Bytes before the first event of a watch's answer: magic, code, position, more. */
+/* Bytes before the first event of a watch's answer: the fields magic, code, position and more. */
 #define EVENTS_HEAD	15
 
 static bool withhold;

@@ -96,8 +96,8 @@ static void costs(void)
 
 /*
  * A paused watch misses one event. When it resumes, the client's shared long poll is already
- * waiting for later events on behalf of another watch. The resumed watch must still get both
- * events.
+ * waiting for later events on behalf of another watch. The resumed watch must still get both the
+ * missed event and the next one.
  */
 static void one_behind(void)
 {

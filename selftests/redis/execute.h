@@ -10,11 +10,11 @@ extern struct pbft_store *test_db;
 extern u64 test_now;		/* agreed time of the next batch, ms since 1970 */
 /*
  * If 1, each batch is executed tentatively, undone and executed again. If 2, it is executed
- * tentatively, suspended and then confirmed.
+ * tentatively, rolled back temporarily (pbft_tentative_suspend()) and then confirmed.
  */
 extern int test_detour;
 
-/* Call this first, after test_begin(). */
+/* Call this after test_begin(), and before any function below. */
 void test_redis_open(const char *name);
 
 struct test_op {
@@ -42,7 +42,10 @@ struct test_result test_run(const void *op, u32 len);
 /* Execute an unordered read. Returns false if the operation must be ordered. */
 bool test_read(const void *op, u32 len, struct test_result *out);
 
-/* Execute @command, or several separated by ';'. Is the reply @want, with blanks for CR LF? */
+/*
+ * Execute @command, or several separated by ';'. Return whether the reply equals @want, in which a
+ * blank stands for CR LF.
+ */
 bool redis_returns(const char *command, const char *want);
 
 #endif /* PBFT_TEST_REDIS_EXECUTE_H */

@@ -134,8 +134,8 @@ static void print_left(void)
 }
 
 /*
- * After FLUSHALL only the service's record of counts may remain. It uses 8 bytes of overhead, a key
- * of 2 and two numbers of 8.
+ * After FLUSHALL only the service's record of counts may remain. That record takes 8 bytes of
+ * overhead, a 2-byte key and two 8-byte numbers.
  */
 static void test_nothing_left(void)
 {

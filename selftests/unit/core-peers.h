@@ -26,8 +26,8 @@ struct peers {
 	bool foreign;		/* the core cannot verify the client's MAC in relayed requests */
 	/* Inject an allocation failure while the core handles this message type. */
 	u8 fail_type;
-	u32 fail_nth;		/* which allocation of that step fails; the default is 1 */
-	bool fail_all;		/* keep failing every @fail_nth allocation in that step */
+	u32 fail_nth;		/* which allocation fails, counting from 1 (the default) */
+	bool fail_all;		/* fail every @fail_nth allocation, not only the first such one */
 
 	/* What the core has output. peers_forget() resets the three arrays of counters. */
 	u32 out[PBFT_OUT_UNDO + 1];	/* number of outputs of each type */
@@ -94,7 +94,7 @@ void peers_committed(struct peers *p, u32 from, u64 seq, const struct pbft_diges
 /* Describes a batch of @count requests of PEERS_CLIENT, which are numbered from @t on. */
 struct peers_batch {
 	u64 seq, time, session, t;
-	/* Request numbers to skip between entries; -1 repeats one request. */
+	/* Request numbers to skip between entries. With -1, all entries are the same request. */
 	u64 skip;
 	u32 count, op_len;
 	const void *op;		/* the operation of each request; NULL: zeros */
@@ -136,7 +136,10 @@ void peers_run_to(struct peers *p, u64 last);
  */
 struct peers_vc {
 	u64 h, c;
-	/* State at checkpoint @c, for peers_digest(); 0: the initial state. */
+	/*
+	 * The letter from which peers_digest() makes the state digest of checkpoint @c, or 0 for
+	 * the initial state.
+	 */
 	char c_app;
 	u64 seq;		/* sequence number of the P and Q entries, if there are any */
 	const struct pbft_digest *p;

@@ -40,7 +40,7 @@ struct fake_replica {
 	struct pbft_mac_key rx, tx;
 	struct pbft_reasm reasm;
 	u32 lost_fragment;	/* index of the fragment to drop from the current request */
-	u8 last[PBFT_MTU_DEFAULT];	/* the datagram for FAKE_REPEATS */
+	u8 last[PBFT_MTU_DEFAULT];	/* the last datagram sent, for FAKE_REPEATS */
 	u32 last_len;
 	struct sockaddr_storage client;
 	socklen_t client_len;
@@ -50,7 +50,7 @@ struct fake_replica {
 	unsigned int way;	/* bits of enum fake_way */
 	u64 view;
 	u8 key_id;
-	/* Drop this many incoming HELLOs, and other datagrams. */
+	/* Numbers of incoming HELLOs, and of other incoming datagrams, to drop. */
 	u32 lose_hellos, lose_datagrams;
 
 	/*

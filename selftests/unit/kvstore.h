@@ -8,7 +8,8 @@
 #define TEST_CLUSTER	0x1234ull
 
 /*
- * If true, new databases get state format 2. Set by the environment variable TEST_STATE_FORMAT_2.
+ * If true, new databases use homomorphic page hashes (state format 2). The environment variable
+ * TEST_STATE_FORMAT_2 sets this.
  */
 extern bool test_summed;
 

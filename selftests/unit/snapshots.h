@@ -19,7 +19,8 @@ u32 below(u32 n);
 int apply(struct pbft_store *st);
 /*
  * Apply the batches up to @seq to @st, with a checkpoint every K batches. Unless @often is 0, also
- * commit after one batch in @often, at random. Return false on an error or a wrong digest.
+ * commit after each batch with a probability of 1 / @often. Return false on an error or a wrong
+ * digest.
  */
 bool go(struct pbft_store *st, u64 seq, u32 often);
 /*

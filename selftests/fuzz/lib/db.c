@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Creates intact databases as starting points. The check that pbftd runs in a child process
- * before opening a database is disabled (linked with --wrap). The targets perform it themselves,
- * so that the fuzzer sees its coverage.
+ * Creates intact databases as starting points. pbftd normally checks a database in a child process
+ * before opening it. That is disabled here with --wrap, and the targets run the check in their own
+ * process, so that the fuzzer sees its coverage.
  */
 #include <fcntl.h>
 #include <stdio.h>

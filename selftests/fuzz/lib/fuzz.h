@@ -46,8 +46,8 @@ static inline u32 fuzz_below(struct fuzz_in *in, u32 n)
 size_t fuzz_heap(void);
 
 /*
- * Run the input by @once, which returns the heap's growth, and fail if it leaks. The fuzzer's own
- * threads also allocate occasionally, so only growth that repeats counts as a leak.
+ * Run the input through @once, which returns the heap's growth, and fail if it leaks. The fuzzer's
+ * own threads also allocate occasionally, so only growth that repeats counts as a leak.
  */
 void fuzz_leaks(long (*once)(const u8 *data, size_t size), const u8 *data, size_t size);
 

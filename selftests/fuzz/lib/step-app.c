@@ -117,7 +117,7 @@ void app_snapshot(struct step_run *r, bool right)
 	u64 seq = r->snapshot;
 	int err;
 
-	/* A snapshot is taken once all earlier batches are executed. */
+	/* A correct daemon takes the snapshot only after it has executed all batches up to @seq. */
 	if (!seq || (right && r->apply_count && r->apply[r->apply_first].seq <= seq))
 		return;
 	world_head(&r->w, seq, &head);

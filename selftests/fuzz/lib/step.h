@@ -44,7 +44,9 @@ struct step_apply {
 	struct pbft_batch *batch;
 };
 
-/* Hashes of the core's outputs, in order. A second run of the input must produce the same. */
+/*
+ * Hashes of the core's outputs, in order. A second run of the input must produce the same hashes.
+ */
 struct step_log {
 	u64 *h;
 	size_t count, cap;
@@ -105,7 +107,10 @@ void app_nonsense(struct step_run *r);
 
 /* alloc.c: make the @nth allocation from now fail. 0 cancels that. */
 void fuzz_alloc_fail(u32 nth);
-/* Suspend allocation failures between these two calls. @state restores the countdown. */
+/*
+ * Suspend allocation failures between these two calls. Pass the result of fuzz_alloc_pause() as
+ * @state.
+ */
 u32 fuzz_alloc_pause(void);
 #define fuzz_alloc_resume(state) fuzz_alloc_fail(state)
 

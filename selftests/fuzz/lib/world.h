@@ -40,7 +40,7 @@ struct fuzz_world {
 	 * The core's view, stable checkpoint, last committed and executed batches, and wall clock.
 	 */
 	u64 view, h, committed, executed, wall;
-	u64 nonce;			/* of the core's last QUERY-STABLE */
+	u64 nonce;			/* nonce of the core's last QUERY-STABLE */
 	/*
 	 * The replicas that take turns to propose in the core's last view, and the sequence number
 	 * after which the rotation begins.

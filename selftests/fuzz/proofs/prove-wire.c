@@ -22,8 +22,8 @@
 #define N_MAX 5
 #endif
 /*
- * To keep the proof small, consider only PRE-PREPAREs and BATCHes that have at most this many
- * entries, or more than the format allows.
+ * To keep the proof small, consider only PRE-PREPAREs and BATCHes with at most this many entries,
+ * and invalid ones with more entries than the format allows.
  */
 #ifndef COUNT_MAX
 #define COUNT_MAX 2

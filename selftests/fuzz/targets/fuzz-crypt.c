@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Fuzzes the receivers of encrypted datagrams and of open clients' encrypted answers. The input is
- * either received as it is, or first encrypted with the right key and then perhaps damaged. Exactly
- * what is undamaged must be accepted, and must decrypt to what was sent.
+ * either received as it is, or first encrypted with the right key and then perhaps damaged. A
+ * message must be accepted if and only if it is undamaged, and must then decrypt to what was sent.
  */
 #include <stdlib.h>
 

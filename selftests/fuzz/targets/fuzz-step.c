@@ -184,7 +184,10 @@ static void call_look(struct step_run *r)
 
 /* ---- rounds: the messages of correct peers -------------------------------------- */
 
-/* Bit mask of senders. It is below 0xf0, from which call_message() would damage the messages. */
+/*
+ * Bit mask of senders. It is below 0xf0, because call_message() damages the messages for values of
+ * 0xf0 and above.
+ */
 #define EVERYONE	0xef
 #define NEXT_VIEW	10	/* makes world_view() return the next view */
 #define ABOVE_H		0x16	/* makes world_seq() return h + 1; 0 gives the next to commit */

@@ -184,8 +184,8 @@ static bool two_faced(struct evil *ev, struct pbft_buf *buf)
 /* ---- invalid MACs and replays ------------------------------------------------------ */
 
 /*
- * At random, send the message here with a MAC that is invalid for @to and perhaps for others.
- * Return: true if it was sent.
+ * At random, send @msg directly, with a MAC that is invalid for @to and perhaps for others. Return:
+ * true if it was sent.
  */
 static bool spoil(struct evil *ev, u32 to, const struct pbft_buf *msg)
 {

@@ -8,17 +8,17 @@
 #include "../../sim/prng.h"
 
 enum evil_trait {
-	EVIL_EQUIVOCATE,	/* two batches, and votes for both, under one number */
+	EVIL_EQUIVOCATE,	/* proposes and votes for two batches at one sequence number */
 	EVIL_MACS,		/* MACs that only some receivers can verify */
 	EVIL_REPLAY,		/* replays its earlier messages */
-	EVIL_FLOOD,		/* authentic messages as fast as it can */
+	EVIL_FLOOD,		/* sends authentic messages as fast as it can */
 	EVIL_VIEWS,		/* equivocating VIEW-CHANGEs, NEW-VIEWs, CHECKPOINTs */
 	EVIL_TRAITS
 };
 
 #define EVIL_VARIANTS	256
 #define EVIL_ARCHIVE	512
-#define EVIL_OLD_MAX	2048	/* longer messages are not kept */
+#define EVIL_OLD_MAX	2048	/* longer messages are not kept for replay */
 
 /* Two digests that were proposed for one sequence number. */
 struct evil_variant {

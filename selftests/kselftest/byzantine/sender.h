@@ -19,7 +19,7 @@ struct sender {
 	int fd;
 	struct pbft_mac_key key[PBFT_N_MAX];	/* MAC key for messages to each replica */
 	struct pbft_link link[PBFT_N_MAX];	/* encryption state for each replica */
-	/* datagrams sent, and those that the socket refused */
+	/* Numbers of datagrams that were sent (@said) and that the socket refused (@lost). */
 	u64 said, lost;
 };
 
@@ -32,9 +32,9 @@ int sender_open_file(struct sender *m, const struct pbft_cluster *cluster, u32 s
 void sender_close(struct sender *m);
 
 /*
- * Append the authentication for receiver @to to the message at @msg, which must have space for
- * it. @spoil selects the entries of an authenticator that are made invalid; for a single MAC any
- * bit does. Return the total length.
+ * Append the authentication for receiver @to to the message at @msg, which must have space for it.
+ * Each bit of @spoil invalidates that entry of an authenticator. If the message has a single MAC,
+ * any bit invalidates it. Return the total length.
  */
 u32 sender_seal(struct sender *m, void *msg, u32 to, u64 spoil);
 

@@ -163,7 +163,7 @@ static void bend(void)
 	}
 }
 
-/* Give mostly valid MACs to our client's requests that are nested in the message. */
+/* Authenticate our client's requests that are nested in the message, usually with valid MACs. */
 static void seal_inner(void)
 {
 	u32 len = le32_to_cpu(hdr()->length), whole;
@@ -231,7 +231,7 @@ static bool clients(u8 type)
 	return type == PBFT_REQUEST || type == PBFT_HELLO;
 }
 
-/* Generate the message types that the fuzz targets do not. */
+/* Generate a message with a random body, for the types that the fuzz targets do not generate. */
 static void make_other(u8 type)
 {
 	u32 len = sizeof(struct pbft_hdr) + pick(1200);

@@ -26,7 +26,7 @@
 #define NULL_REPLY	8
 /*
  * Answers of one kind differ in how many allocations they need. So exhaust() stops only after this
- * many answers in a row that did not reach the allocation that was to fail.
+ * many answers in a row have needed too few allocations to reach the injected failure.
  */
 #define QUIET		24
 #define QUIET_INSTALLED	3
@@ -44,7 +44,7 @@ static struct pbft_nl *nl;
 static struct pbft_cluster cluster;
 static u8 private_key[32];
 static struct pbft_nl_bound bound;
-static struct due queue[256];	/* more than the kernel sends ahead of answers */
+static struct due queue[256];	/* more than the kernel sends without waiting for answers */
 static unsigned int queue_head, queue_tail;
 static u32 ring_size;		/* ring size for later BINDs; 0: no ring */
 static bool extensions;		/* later BINDs also set up an answer ring */

@@ -56,7 +56,7 @@ static u8 execute(struct app *app, const struct pbft_nl_op *op)
 		pbft_session_advance(s);
 		app->ops += !pbft_op_begins_with(op->op, op->op_len, PBFT_PACKING_QUERY);
 		return PBFT_ST_OK;
-	case PBFT_SESSION_REPEAT:	/* no stored result is needed: all are equal */
+	case PBFT_SESSION_REPEAT:	/* all results are equal, so none is stored */
 		app->repeated++;
 		return PBFT_ST_OK;
 	case PBFT_SESSION_STALE:

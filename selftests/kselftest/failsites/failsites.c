@@ -184,7 +184,10 @@ static bool is_new(struct place *here)
 	return true;
 }
 
-/* Decide whether this allocation fails. The caller holds @deciding, which protects the statics. */
+/*
+ * Decide whether this allocation fails. The caller holds @deciding, which protects the static
+ * variables.
+ */
 static bool decide(const struct module *mod, const struct kprobe *p, unsigned long site)
 {
 	static struct place here;

@@ -140,7 +140,7 @@ static struct verdict judge(struct crash *c)
 	return v;
 }
 
-/* Replay as if the sectors marked @there had reached the disk. */
+/* Replay as if the unflushed sectors whose flag @there is set had reached the disk. */
 static struct verdict judge_with(struct crash *c)
 {
 	struct verdict v;

@@ -29,7 +29,7 @@ struct zone {			/* the operations on one value of one key */
 	u64 put, put_done;	/* the put's invocation and return */
 	u64 first_done, last_invoked;
 	u32 reads;
-	bool known;		/* its put was seen, or it is the initial nil */
+	bool known;		/* the history has its put, or it is the initial nil value */
 };
 
 struct history {

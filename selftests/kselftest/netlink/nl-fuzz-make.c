@@ -467,7 +467,7 @@ static void spoil_frame(struct fuzz *fz)
 		for (u32 i = 0; i < 4 && fz->len > 24; i++)
 			fz->msg[20 + pick(fz, fz->len - 20)] ^= 1u << pick(fz, 8);
 		break;
-	case 7:			/* the reserved bytes */
+	case 7:			/* nonzero reserved bytes in the generic netlink header */
 		gen->reserved = prng_u64(&fz->rng);
 		break;
 	}

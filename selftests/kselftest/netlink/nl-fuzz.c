@@ -27,7 +27,10 @@
 
 #define SOCKETS		4
 #define ANSWER_MS	60000
-/* Send up to this many times --count, until each command was accepted and refused. */
+/*
+ * A run continues until each command has been both accepted and refused, but sends at most PATIENCE
+ * times --count messages.
+ */
 #define PATIENCE	50
 #define COMMANDS	(PBFT_CMD_MAX + 1)
 
@@ -196,7 +199,7 @@ static int open_socket(void)
 	return fd;
 }
 
-/* Update the expected answers after a successful exchange. */
+/* If the kernel has accepted the last command, update which answers instance @who still expects. */
 static void done_with(u32 who, int err)
 {
 	struct fuzz_instance *in = &fz.inst[who];

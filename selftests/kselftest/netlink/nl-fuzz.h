@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The netlink fuzzer: what its files share. */
+/* Declarations shared by the files of the netlink fuzzer. */
 #ifndef PBFT_NL_FUZZ_H
 #define PBFT_NL_FUZZ_H
 
@@ -10,8 +10,8 @@
 #include "nl-spec.h"
 #include "../../sim/prng.h"
 
-#define FUZZ_REPLICAS	4	/* instances f0 to f3: one cluster, all here */
-#define FUZZ_NODES	(FUZZ_REPLICAS + 1)	/* and a client */
+#define FUZZ_REPLICAS	4	/* the instances f0 to f3, which form one cluster */
+#define FUZZ_NODES	(FUZZ_REPLICAS + 1)	/* the replicas and one client */
 #define FUZZ_MSG	65536
 
 /* Our model of an instance, used to generate plausible messages for it. */
@@ -19,7 +19,7 @@ struct fuzz_instance {
 	u32 id;				/* id from the reply to BIND; 0: not bound yet */
 	u32 socket;			/* index of the socket that is bound to it */
 	u64 applied;			/* sequence number that the next EXECUTED must have */
-	/* A batch that the kernel has undone, and so expects another EXECUTED for; 0: none. */
+	/* A batch that the kernel has undone and for which it expects another EXECUTED, or 0. */
 	u64 undone;
 	/* Sequence numbers for which CHECKPOINTED and STATE_INSTALLED are due; 0: not due. */
 	u64 snapshot, fetch;

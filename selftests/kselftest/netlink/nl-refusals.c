@@ -104,7 +104,7 @@ int send_refusal(struct fixture *fx, const struct refusal *r)
 	return err;
 }
 
-/* ---- TAP for the other files ------------------------------------------------ */
+/* ---- TAP output for the other files of nl-refusals --------------------------- */
 
 bool point(bool good, const char *fmt, ...)
 {
@@ -249,8 +249,8 @@ static void test_null_service(struct fixture *fx)
 }
 
 /*
- * Check the refusals of a daemon's commands, of which the last ones stop the instance. Then bring
- * it down while the daemon is bound, which must be notified.
+ * Check the refusals of a daemon's commands, the last of which stop the instance. Then bring the
+ * instance down while the daemon is bound, and check that the daemon is notified.
  */
 static void test_daemon(struct fixture *fx, struct pbft_nl *second)
 {

@@ -94,7 +94,10 @@ static int as_root_of_both(void)
 	return enter_userns(CLONE_NEWNET) ? try_all() : BROKEN;
 }
 
-/* Try all commands with capabilities only in a child of the network's owning user namespace. */
+/*
+ * Try all commands from a child of the user namespace that owns the network namespace. The process
+ * has capabilities only in that child.
+ */
 static int as_root_below(void)
 {
 	if (!enter_userns(CLONE_NEWNET) || unshare(CLONE_NEWUSER))

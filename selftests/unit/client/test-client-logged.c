@@ -77,7 +77,8 @@ static void turns(const struct op *op, u64 replies)
 
 /*
  * Run one operation, close the client, and return the operation's status. Unless @decides is set,
- * wait for only two replies from each replica, and return UNDECIDED if it is still pending.
+ * wait for only two replies from each replica, and return UNDECIDED if the operation is then still
+ * pending.
  */
 static int outcome(bool append, bool decides)
 {

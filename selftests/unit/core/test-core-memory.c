@@ -15,7 +15,10 @@ static void test_no_new_view(void)
 
 	peers_start(&p, true);
 	p.fail_type = PBFT_VIEW_CHANGE_ACK;
-	/* Skip the allocation for the view change's decisions, and fail the NEW-VIEW. */
+	/*
+	 * The first allocation is for the view change's decisions. Fail the second, which is for
+	 * the NEW-VIEW.
+	 */
 	p.fail_nth = 2;
 	peers_view_changes(&p, 4, all);
 	ok(!p.sent[PBFT_NEW_VIEW] && peers_status(&p).pending,
@@ -43,7 +46,7 @@ static void test_no_nack(void)
 	peers_enter(&p, 1, 0, 0);
 	peers_forget(&p);
 	p.fail_type = PBFT_PRE_PREPARE;
-	p.fail_nth = 2;		/* skip the allocation for the batch, and fail the NACK */
+	p.fail_nth = 2;		/* allocation 1 is for the batch, and 2 for the NACK */
 	peers_batch(&p, PBFT_PRE_PREPARE, 1, 1, &b, false);
 	ok(!p.sent[PBFT_NACK] && !p.sent[PBFT_PREPARE],
 	   "without memory for a NACK, a backup sends neither NACK nor PREPARE");

@@ -202,7 +202,7 @@ static void test_stopped(void)
 
 	peers_start(&p, true);
 	p.keep = true;
-	/* Leaves a PRE-PREPARE among the undrained outputs. */
+	/* This request leaves a PRE-PREPARE in the core's output queue. */
 	peers_request(&p, PEERS_CLIENT, 1, 8);
 	pbft_stop(p.core, "first");
 	pbft_stop(p.core, "second");
@@ -659,7 +659,7 @@ static void fill_outbox(void)
 	p.keep = true;
 	peers_vote(&p, PBFT_COMMIT, 2, 1, 4, &a);
 	for (i = 0; i < 600; i++)
-		/* Each conflicting vote outputs an event. */
+		/* The core outputs an event for each conflicting vote. */
 		peers_vote(&p, PBFT_COMMIT, 2, 1, 4, &b);
 }
 

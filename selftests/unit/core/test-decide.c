@@ -406,8 +406,8 @@ static bool plain_null(const struct pbft_vcset *s, u64 n)
 	s64 u;
 
 	/*
-	 * Find the largest view u such that f + 1 replicas have pre-prepared two digests at @n
-	 * since u.
+	 * Find the largest view u such that f + 1 replicas have each pre-prepared two digests at @n
+	 * in view u or later.
 	 */
 	for (u = 20; u >= 0; u--) {
 		u32 reach = 0;
@@ -434,7 +434,8 @@ static struct pbft_view_change *random_vc(u32 sender)
 	struct claim qs[4];
 
 	/*
-	 * Q gets up to four digests in descending views. P may get one of them, with no later view.
+	 * Q gets up to four digests in descending views. P may get one of those digests, in the
+	 * same view as in Q or an earlier one.
 	 */
 	for (i = 0; i < q && i < 4; i++) {
 		view -= 1 + rand() % 3;

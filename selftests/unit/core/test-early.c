@@ -26,7 +26,7 @@ static struct {
 	bool vc_valid;
 } outs;
 
-/* Identifies the copy of the batch in the core's last early PREPARE. */
+/* The hash of the batch's client MACs, as sent in the core's last early PREPARE. */
 static struct pbft_copy copy;
 
 static void receive_vc(const struct pbft_view_change *vc)
@@ -363,8 +363,9 @@ static void test_clean_shutdown(void)
 }
 
 /*
- * A journal compaction must preserve that votes may have been lost: after another crash, the
- * replica must still not vote in that range, and must report it in its VIEW-CHANGE.
+ * A journal compaction must keep the record of the range in which votes may have been lost. After
+ * another crash, the replica must still not vote in that range, and must report it in its
+ * VIEW-CHANGE.
  */
 static void test_retransmitted(void)
 {

@@ -17,7 +17,7 @@ static struct pbft_monitor *w;
 
 /* The REPORT messages that the monitor has output in the last call. */
 static struct {
-	/* Lengths of its answer and of its MTU-sized probe; 0 if not sent. */
+	/* Lengths of the monitor's answer and of its MTU-sized probe; 0 if not sent. */
 	u32 answer, large;
 	u8 question;		/* kind of the query that it sent to all replicas, or 0 */
 	u64 seq, answer_seq;

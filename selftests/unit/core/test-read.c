@@ -156,7 +156,7 @@ static void test_back(void)
 
 /*
  * After a restart, the replica does not know how far it had executed. It must assume that it has
- * replied for the whole window, and refuse READs.
+ * sent replies for every batch in its log window, and refuse READs, whose answers could be older.
  */
 static void test_restart(void)
 {

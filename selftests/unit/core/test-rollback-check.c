@@ -336,8 +336,8 @@ static void test_others(void)
 }
 
 /*
- * A faulty peer reports a huge view and record count. The core must forget these in the next view,
- * or that peer would detect a rollback for ever after it is repaired.
+ * A faulty peer reports a huge view and record count. The core must forget these in the next view.
+ * Otherwise that peer, once repaired, would be told for ever that it was rolled back.
  */
 static void test_byzantine(void)
 {

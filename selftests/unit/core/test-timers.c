@@ -106,7 +106,8 @@ static void test_behind(bool bound)
 
 /*
  * A replica without an application cannot judge whether a view makes progress, so its timers must
- * start only when one binds. It waits for a batch of the NEW-VIEW if @entry, else for a request.
+ * start only when an application binds. With @entry the replica is waiting for a batch of the
+ * NEW-VIEW, and otherwise for a request.
  */
 static void test_bound_late(bool entry)
 {

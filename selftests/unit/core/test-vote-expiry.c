@@ -195,9 +195,10 @@ static void ask(void)
 }
 
 /*
- * A replica that has lost its votes asks its peers how far they are, and replica 2 lags. First
- * replica 1 and, after its repair, replica 3 falsely report the same low position. The old answer
- * must have expired, so that the two false ones do not add up.
+ * A replica that has lost its votes asks its peers how far they are. Replica 2 lags, and reports a
+ * low position. Replica 1 falsely reports the same position, and after its repair so does replica
+ * 3. Replica 1's false answer must have expired by then, so that the two false answers do not add
+ * up.
  */
 static void test_estimate(void)
 {

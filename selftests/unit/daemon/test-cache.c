@@ -176,7 +176,8 @@ struct truth {
 static struct pbft_app *app;
 static struct pbft_store *st;
 /*
- * The correct answers after each batch that is not yet reported, and after the last reported one.
+ * The correct answers after each batch that is not yet reported to the cache (@due), and after the
+ * last reported batch (@last).
  */
 static struct truth due[AHEAD], last;
 static u32 executed, answered, hits, packed_hits, false_hits;

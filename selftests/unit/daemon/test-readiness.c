@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A standby compares its clock with the readings that the voters publish. The test replaces the
- * fetching of certificates and the clock, so that it controls each reading and its age.
+ * Tests how a standby compares its clock with the clock readings that the voters publish in
+ * certificates. The clock and the fetching of certificates are mocked, so that the test controls
+ * each reading and its age.
  */
 #include <stdlib.h>
 
@@ -13,7 +14,7 @@
 
 #define VOTERS	4
 #define MINUTE	60
-#define START	1000000		/* the voters' first reading, in seconds */
+#define START	1000000		/* the voters' initial clock, in seconds */
 
 const struct pbft_service_ops pbft_service_kv;
 
@@ -24,7 +25,7 @@ static struct pbft_store store = { .opts.dir = "." };
 static u64 own_clock, voters_clock;	/* in seconds */
 static u32 next_voter;
 
-/* The linker replaces the functions of the same name without the prefix (--wrap). */
+/* The linker (--wrap) substitutes these for the functions without the __wrap_ prefix. */
 int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
 void __wrap_pbft_cert_fetch_from(struct pbft_cert_fetch *a, const struct pbft_cluster *c, u64 who,
 				 struct pbft_cert_id cert_id, u64 now);
@@ -68,7 +69,10 @@ int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s)
 	return 0;
 }
 
-/* Run the checks at our time @own, with the voters' reading @theirs. Return why they fail. */
+/*
+ * Run the readiness checks with our clock at @own and the voters' clocks at @theirs. Return why the
+ * checks fail, or "ready".
+ */
 static const char *verdict(u64 own, u64 theirs)
 {
 	static u64 now;

@@ -255,8 +255,8 @@ static MDB_txn *copy_txn(void)
 }
 
 /*
- * Find an entry of table @dbi in the newest snapshot: among those whose value is longer than @more
- * bytes, the one after the first @skip.
+ * Find an entry of table @dbi in the newest snapshot. Consider only entries whose value is longer
+ * than @more bytes, and skip the first @skip of those.
  */
 static void entry(MDB_dbi dbi, u32 skip, u32 more, MDB_val *k, MDB_val *v)
 {
@@ -714,8 +714,9 @@ int main(void)
 	test_keys();
 	test_many();
 	/*
-	 * These tests overwrite values that are already damaged. In state format 2 (test_summed)
-	 * only a state transfer can repair the database then, and test-summed.c covers that.
+	 * These tests overwrite values that are already damaged. With homomorphic page hashes
+	 * (test_summed), only a state transfer can then repair the database, which test-summed.c
+	 * covers.
 	 */
 	if (!test_summed) {
 		test_moving();

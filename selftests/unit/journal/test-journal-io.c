@@ -21,7 +21,7 @@ struct run {
 	struct pbft_journal j;
 	u64 first;	/* replay must start at this record or an earlier one */
 	u64 oldest;	/* replay must not start before this record */
-	u64 durable;	/* replay must reach the record before this one */
+	u64 durable;	/* replay must return all records below this number */
 	u64 next;	/* number of the next record to append */
 };
 
@@ -197,9 +197,9 @@ static void test_replayed_is_durable(void)
 /* ---- resetting a damaged journal --------------------------------------------------- */
 
 /*
- * Create a journal whose second to last frame is damaged although it was durable, which only the
- * last frame reveals. With @first, the last frame is at the start of the ring, where a reset
- * overwrites it.
+ * Create a journal whose second to last frame is damaged. Only the last frame shows that the
+ * damaged one had been durable. With @first, the last frame is at the start of the ring, where a
+ * reset overwrites it.
  */
 static void damaged(bool first)
 {

@@ -70,7 +70,10 @@ static void make_core(bool restore)
 		abort();
 }
 
-/* Open and replay the journal into a new core, as a host does. Returns as pbft_durable_replay(). */
+/*
+ * Open the journal and replay it into a new core, as a host does. Return the result of
+ * pbft_durable_replay().
+ */
 static int up(bool async, const char **why)
 {
 	int rc;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Crypto against published vectors (FIPS 180-4, RFC 4231, RFC 7748, those of SipHash's reference
- * implementation) and against OpenSSL's SipHash, key derivation, the text form of keys and the
- * private key file.
+ * Tests the cryptographic primitives against published vectors (FIPS 180-4, RFC 4231, RFC 7748,
+ * those of SipHash's reference implementation) and against OpenSSL's SipHash. Also tests key
+ * derivation, the text form of keys and the private key file.
  */
 #include <errno.h>
 #include <stdlib.h>

@@ -38,7 +38,9 @@ struct node {
 static struct test_cluster tc;
 static struct node nodes[TEST_N_MAX];
 static struct pbft_client *client;
-/* Unexpected tentative batches, and undos of another batch than the last. */
+/*
+ * Counts tentative batches at replicas that should get none, and undos of any batch but the last.
+ */
 static u32 confused;
 
 /* ---- the service ------------------------------------------------------------------ */
@@ -273,8 +275,8 @@ static bool all_even(void)
 }
 
 /*
- * Has replica 0 a stable checkpoint, without a view change? The load may use too few sequence
- * numbers for that, so the test waits until heartbeats have filled the interval.
+ * Does replica 0 have a stable checkpoint, without a view change? The load may use too few sequence
+ * numbers for that, so the test waits until heartbeats have filled the checkpoint interval.
  */
 static bool stable_in_view_0(void)
 {
@@ -287,8 +289,8 @@ static bool stable_in_view_0(void)
 static void test_agreement(void)
 {
 	/*
-	 * This service would execute a retransmission again, so use a timeout that is too long for
-	 * any.
+	 * This service would execute a retransmitted request twice, so use a timeout so long that
+	 * none is retransmitted.
 	 */
 	ok(start_all(4, "Timeout = 60s\nHeartbeat = 100ms\n"),
 	   "four replicas start");

@@ -128,7 +128,10 @@ static void test_sessions(void)
 
 /* ---- unordered reads --------------------------------------------------------------- */
 
-/* Execute @op as an unordered read. Returns as pbft_store_read(), which fills in @r and @since. */
+/*
+ * Execute @op as an unordered read. Return the result of pbft_store_read(), which fills in @r and
+ * @since.
+ */
 static int read_op(const u8 *op, int len, struct pbft_result *r, u64 *since)
 {
 	struct pbft_read read = { .client = 100, .session = 1, .t = 1, .op = op, .op_len = len };

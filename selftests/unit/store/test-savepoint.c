@@ -28,7 +28,10 @@ struct run {
 	struct pbft_store_results res, want;
 	u64 checkpoint;			/* the last checkpoint; @root is its digest */
 	struct pbft_digest root;
-	/* How often a tentative batch was set aside, undone and kept, and the store reopened. */
+	/*
+	 * How often a tentative batch was rolled back temporarily (@aside), undone (@back) and made
+	 * final (@kept), and how often the store was reopened.
+	 */
 	u32 aside, back, kept, reopened;
 	const char *wrong;		/* the first failure, or NULL */
 };

@@ -228,8 +228,9 @@ static struct pbft_store *made(const char *name, u64 seq)
 }
 
 /*
- * A database of an earlier release has no undo log, from which snapshots are rebuilt after a
- * restart. It must stay usable, also if that release runs again in between.
+ * Snapshots are rebuilt from the undo log after a restart, but a database of an earlier release has
+ * no such log. That database must stay usable, even if the earlier release runs on it again in
+ * between.
  */
 static void test_older(void)
 {

@@ -33,7 +33,7 @@ static struct {
 	/* Result of the UP command; with @keeps, UP also keeps the journal open. */
 	int up;
 	bool keeps;
-	u32 gets;		/* the next @gets GET commands report a running recovery */
+	u32 gets;		/* number of further GET commands that report a running recovery */
 	u32 state, recovery;
 	const char *conf;	/* the cluster file of the instance */
 } kernel;

@@ -16,7 +16,7 @@
 
 #define REAL(name)	((typeof(name) *)dlsym(RTLD_NEXT, #name))
 
-/* Return the argument of the fault @name, or NULL if that is not the fault. */
+/* Return the argument of the fault @name, or NULL if $FAULT names another fault or none. */
 static const char *fault(const char *name)
 {
 	const char *text = getenv("FAULT") ?: "";
