@@ -18,8 +18,6 @@ from pathlib import Path
 TOP = Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else Path(__file__).resolve().parents[1]
 INCLUDE_PATH = "userspace", "kmod"
 FILES_MAX = 25      # in one directory, of each language
-# Directories that have a higher limit until they are split.
-FILES_MAX_IN = {"selftests/unit/core": 26}
 # Any layer may include these headers, because all of them need the structures defined there.
 COMMON_HEADERS = "kmod/instance.h", "kmod/core/core.h", "kmod/core/internal.h"
 # Any layer may use these symbols. Lower layers name the netlink family in their messages, and the
@@ -114,7 +112,7 @@ def read_tree(name: str) -> dict[Path, str]:
 def crowded(files: list[Path], suffix: str) -> list[str]:
     """Return the directories that have too many files with this suffix."""
     counts = Counter(str(path.parent.relative_to(TOP)) for path in files if path.suffix == suffix)
-    return [name for name in sorted(counts) if counts[name] > FILES_MAX_IN.get(name, FILES_MAX)]
+    return [name for name in sorted(counts) if counts[name] > FILES_MAX]
 
 
 def namesakes(suite: str) -> list[str]:

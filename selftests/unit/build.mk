@@ -350,7 +350,7 @@ progs += unit-agreed-time unit-torn-compaction
 unit-agreed-time-src = selftests/unit/core/test-agreed-time.c \
 	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
 unit-agreed-time-lib = -lcrypto $(unit-alloc-wrap)
-unit-torn-compaction-src = selftests/unit/core/test-torn-compaction.c selftests/unit/tapes.c \
+unit-torn-compaction-src = selftests/unit/journal/test-torn-compaction.c selftests/unit/tapes.c \
 	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
 unit-torn-compaction-lib = -lcrypto $(unit-alloc-wrap)
 
