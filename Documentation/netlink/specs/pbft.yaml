@@ -5,10 +5,10 @@ name: pbft
 protocol: genetlink-legacy
 
 doc: >-
-  Byzantine fault-tolerant replication: replicas of Castro and Liskov's PBFT as
-  instances in network namespaces. An instance is configured and watched by
-  commands of administration, and serves one daemon, the application, which
-  binds to it. Documentation/internals/netlink.rst tells how the parts go together.
+  Byzantine fault-tolerant replication with Castro and Liskov's PBFT. An instance is
+  one replica in a network namespace. Administrative commands configure and monitor
+  it. One daemon, the application, binds to it and executes its batches.
+  Documentation/internals/netlink.rst explains how the commands work together.
 
 c-family-name: pbft-genl-name
 c-version-name: pbft-genl-version
@@ -53,65 +53,65 @@ definitions:
         doc: An application that binds by netlink.
       -
         name: "null"
-        doc: The kernel itself, with results of a fixed size, for measuring.
+        doc: The kernel itself returns results of a fixed size, for benchmarks.
   -
     type: enum
     name: journal-mode
     name-prefix: pbft-journal-
-    doc: What a replica that comes back remembers.
+    doc: Whether a replica's votes survive a restart.
     entries:
       -
         name: none
-        doc: Nothing.
+        doc: There is no journal, so any restart loses the votes.
       -
         name: async
-        doc: Everything after DOWN, nothing after a crash.
+        doc: The votes survive DOWN, but not a crash.
       -
         name: sync
-        doc: Everything.
+        doc: The votes survive a crash.
   -
     type: flags
     name: jf
     name-prefix: pbft-jf-
-    doc: What a journal was or is.
+    doc: Status flags of the journal.
     entries:
       -
         name: torn
-        doc: Had an unfinished end when the instance came up.
+        doc: The journal ended in an incomplete write when the instance came up.
       -
         name: damaged
-        doc: Had lost records when the instance came up, and was begun anew.
+        doc: The journal had lost records when the instance came up, and was reset.
       -
         name: failed
-        doc: Could not be written; the instance has stopped.
+        doc: Journal I/O has failed, so the instance has stopped.
       -
         name: old
-        doc: Was an old copy when the instance came up; the other replicas had heard of more.
+        doc: The journal is an old copy, because peers have seen votes that it lacks.
   -
     type: enum
     name: state
-    doc: What an instance does.
+    doc: The state of an instance.
     entries:
       -
         name: down
-        doc: Nothing.
+        doc: The replica is configured, but does not run.
       -
         name: up
-        doc: Takes part in the cluster.
+        doc: The replica runs.
       -
         name: stopped
-        doc: Has stopped by itself; the reason is with it.
+        doc: The replica has stopped itself. The attribute reason says why.
   -
     type: flags
     name: f
-    doc: What else is true of an instance that is up.
+    doc: Status flags of an instance that is up.
     entries:
       -
         name: pending
         doc: Between VIEW-CHANGE and NEW-VIEW.
       -
         name: mute
-        doc: Recovering from the loss of its memory; does not vote yet.
+        doc: The replica has lost the record of its votes, and does not vote yet.
       -
         name: bound
         doc: An application is bound.
@@ -123,7 +123,9 @@ definitions:
         doc: It came up as part of a new cluster.
       -
         name: asking
-        doc: It has resumed, and takes part when a quorum has confirmed its journal.
+        doc: >-
+          The replica has resumed from its journal, and waits until a quorum
+          confirms that the journal is not an old copy (the rollback check).
   -
     type: enum
     name: nl-event
@@ -133,10 +135,12 @@ definitions:
     entries:
       -
         name: snapshot
-        doc: Never sent by the kernel; for tools that begin with the state now.
+        doc: >-
+          Never sent by the kernel. Tools use it to label a status that they got by
+          GET.
       -
         name: view-change
-        doc: The view was left, another one is wanted.
+        doc: The replica has started a view change.
       -
         name: new-view
         doc: A view was entered.
@@ -180,38 +184,40 @@ definitions:
         doc: The daemon takes new keys and checks its state.
       -
         name: recovery-ended
-        doc: It has, or has given up.
+        doc: The proactive recovery has finished, or was abandoned.
       -
         name: forgot
-        doc: Others have heard more promises than the replica knows of; it is mute from here on.
+        doc: >-
+          Peers have seen votes that the replica has no record of, so it stops
+          voting until it has recovered.
   -
     type: enum
     name: recovery-state
     name-prefix: pbft-recovery-
-    doc: What became of the last recovery.
+    doc: The state of the last proactive recovery.
     entries:
       -
         name: none
-        doc: There was none since the instance exists.
+        doc: No recovery has run since the instance was created.
       -
         name: running
       -
         name: done
-        doc: It came to its end, whatever it found.
+        doc: The recovery has finished, whether or not it found damage.
       -
         name: given-up
-        doc: Its slot ended, or the daemon went.
+        doc: The recovery was abandoned, because it timed out or the daemon unbound.
   -
     type: flags
     name: rf
     name-prefix: pbft-rf-
-    doc: What a request handed to a daemon is.
+    doc: Flags of a request that is passed to the daemon.
     entries:
       -
         name: stored
         doc: >-
-          READ has no operation; the result is wanted that is stored for operation t
-          of that session.
+          The READ has no operation. It asks for the stored result of operation t of
+          that session.
   -
     type: struct
     name: nl-head
@@ -233,7 +239,7 @@ definitions:
   -
     type: struct
     name: nl-request
-    doc: What stands before the bytes of an operation.
+    doc: The header that precedes the bytes of an operation.
     members:
       -
         name: client
@@ -241,7 +247,7 @@ definitions:
       -
         name: flags
         type: u32
-        doc: Those of definition rf; not those of REQUEST on the wire.
+        doc: The flags that rf defines. They differ from those of a REQUEST on the wire.
       -
         name: session
         type: u64
@@ -252,12 +258,14 @@ definitions:
   -
     type: struct
     name: nl-result
-    doc: What stands before the bytes of a result.
+    doc: The header that precedes the bytes of a result.
     members:
       -
         name: status
         type: u32
-        doc: 0, executed; others in Documentation/internals/wire-format.rst.
+        doc: >-
+          0 if the operation was executed. Documentation/internals/wire-format.rst
+          lists the other values.
 
 attribute-sets:
   -
@@ -272,21 +280,21 @@ attribute-sets:
       -
         name: name
         type: string
-        doc: The instance, unique in its namespace; printable, without '/'.
+        doc: The instance's name, unique in its namespace; printable, without '/'.
         checks:
           max-len: name-max
       -
         name: id
         type: u32
-        doc: The instance in messages to and from a daemon.
+        doc: Identifies the instance in messages to and from a daemon.
       -
         name: cluster
         type: u64
-        doc: The same on all nodes of a cluster; not 0.
+        doc: The cluster's id. It is the same on all nodes, and not 0.
       -
         name: epoch
         type: u32
-        doc: Of the configuration; default 1.
+        doc: The membership epoch; default 1.
       -
         name: faults
         type: u32
@@ -298,7 +306,7 @@ attribute-sets:
       -
         name: private-key
         type: binary
-        doc: Our Curve25519 key. Never comes back.
+        doc: Our Curve25519 private key. It is write-only.
         checks:
           exact-len: pubkey-size
       -
@@ -354,7 +362,7 @@ attribute-sets:
       -
         name: status-interval
         type: u64
-        doc: Between STATUS messages, in ns; default 100 ms.
+        doc: Interval between STATUS messages, in ns; default 100 ms.
       -
         name: heartbeat
         type: u64
@@ -389,8 +397,9 @@ attribute-sets:
         name: genesis
         type: flag
         doc: >-
-          This cluster has never run before: there are no promises to remember.
-          Otherwise the replica stays mute until voting is safe.
+          This cluster has never run before, so the replica may vote at once.
+          Without this flag or a journal with records, it does not vote until it can
+          no longer contradict earlier votes.
       -
         name: state
         type: u32
@@ -405,7 +414,7 @@ attribute-sets:
       -
         name: primary
         type: u32
-        doc: Of that view.
+        doc: The id of the current view's primary.
       -
         name: flags
         type: u32
@@ -423,7 +432,9 @@ attribute-sets:
         name: head
         type: binary
         struct: nl-head
-        doc: Up to where batches are executed; with BIND, where the application stands.
+        doc: >-
+          The last executed batch. In BIND, the log position of the application's
+          state.
         checks:
           exact-len: head-len
       -
@@ -433,19 +444,21 @@ attribute-sets:
       -
         name: checkpoint-digest
         type: binary
-        doc: Of the application's state there.
+        doc: The digest of the application's state at that checkpoint.
       -
         name: fetch-target
         type: u64
-        doc: While fetching, the state that is fetched.
+        doc: The checkpoint that a state transfer is fetching.
       -
         name: recover-point
         type: u64
-        doc: While mute, votes begin above this once it is stable; 0 is not known yet.
+        doc: >-
+          A replica that has lost its votes may vote above this checkpoint, once it
+          is stable. 0 means that the checkpoint is not known yet.
       -
         name: recover-view
         type: u64
-        doc: While mute, votes begin in this view.
+        doc: The lowest view in which a replica that has lost its votes may vote again.
       -
         name: pending
         type: u32
@@ -470,11 +483,11 @@ attribute-sets:
       -
         name: seq
         type: u64
-        doc: Sequence number of the batch or state that is meant.
+        doc: Sequence number of the batch or state that the message refers to.
       -
         name: digest
         type: binary
-        doc: Of the application's state.
+        doc: The digest of the application's state.
         checks:
           exact-len: digest-len
       -
@@ -496,7 +509,7 @@ attribute-sets:
       -
         name: peers
         type: u64
-        doc: A set of replica ids.
+        doc: Bitmap of the replicas to fetch a state from.
       -
         name: peer-id
         type: u32
@@ -515,24 +528,25 @@ attribute-sets:
         name: journal-fd
         type: u32
         doc: >-
-          A descriptor of the caller's, open for reading and writing: a regular
-          file or block device that keeps what the replica promises.
+          The caller's file descriptor of the journal, which stores the replica's
+          votes. It must be a regular file or block device, open for reading and
+          writing.
       -
         name: journal-mode
         type: u32
         enum: journal-mode
-        doc: With a descriptor sync unless told otherwise.
+        doc: The default is sync if journal-fd is given.
         checks:
           max: 2
       -
         name: journal
         type: nest
         nested-attributes: journal
-        doc: Of an instance that is up.
+        doc: The journal's status. It is present while the instance is up.
       -
         name: fetch-done
         type: u64
-        doc: While fetching, bytes of the state that are here, if the daemon has told.
+        doc: Bytes that a state transfer has fetched so far, if the daemon reports them.
       -
         name: fetch-total
         type: u64
@@ -540,34 +554,37 @@ attribute-sets:
       -
         name: recovery-interval
         type: u64
-        doc: In this time, in ns, each replica recovers once; 0, the default, is never.
+        doc: >-
+          The period, in ns, in which each replica runs one proactive recovery. 0,
+          the default, means never.
       -
         name: recovery
         type: nest
         nested-attributes: recovery
-        doc: The last one, or the one under way.
+        doc: The status of the current or last proactive recovery.
       -
         name: read-only
         type: u32
         doc: >-
-          1: reads are answered without an order; 0, the default: they are not. All
-          nodes must have the same, since clients count replies by it.
+          With 1, reads are answered without being ordered. The default is 0. All
+          nodes must have the same value, because it determines how many replies a
+          client needs.
       -
         name: since
         type: u64
-        doc: The result has been the same in every state from the one after this batch on.
+        doc: The result of the read has not changed since this batch was executed.
       -
         name: tentative
         type: flag
         doc: >-
-          In bind, the daemon can take back the last batch. In apply, this batch may have
-          to be taken back.
+          In BIND, the daemon can roll back the last batch. In APPLY, this batch is
+          not committed yet and may have to be rolled back.
       -
         name: differs
         type: string
         doc: >-
-          Which replica has which setting otherwise, though all must have the same. Status
-          only; absent while nobody is known to differ.
+          Names a peer and a setting in which it differs, although all replicas must
+          have the same value. Status only; absent if no such peer is known.
       -
         name: seen
         type: binary
@@ -588,23 +605,26 @@ attribute-sets:
         name: batch-limit
         type: u32
         doc: >-
-          Most bytes of a batch with all its operations. A module that says this takes room.
+          The maximum size in bytes of a batch with all its operations. A module
+          that sends this attribute also accepts the attribute room.
       -
         name: room
         type: u64
         doc: >-
-          The daemon refuses nothing for lack of room up to this batch. Clients hear LOGGED
-          only that far.
+          The daemon guarantees storage space for all batches up to this one. The
+          module sends LOGGED replies only for those batches.
       -
         name: ring
         type: binary
-        doc: A struct pbft_nl_ring. Tasks and reads come by this memory of the daemon.
+        doc: >-
+          A struct pbft_nl_ring, which describes the shared memory through which the
+          daemon receives tasks and reads.
         checks:
           exact-len: 16
       -
         name: passive
         type: flag
-        doc: A survey tells what is known, and asks nobody anew.
+        doc: SURVEY returns the last health reports without sending a new query.
       -
         name: turn
         type: u32
@@ -636,16 +656,18 @@ attribute-sets:
         name: topics
         type: binary
         doc: >-
-          Up to 4 numbers of 16 bits in the host's order. The module may give this result
-          again until one of them has changed. The request then includes its operation.
+          Up to 4 cache invalidation tags, of 16 bits in host order. The module may
+          answer with this result until the attribute changed names one of them. The
+          request must then include its operation.
         checks:
           max-len: 8
       -
         name: changed
         type: binary
         doc: >-
-          Up to 1024 numbers of 16 bits in the host's order: the topics that the batch may
-          have changed. Without the attribute it may have changed all.
+          Up to 1024 cache invalidation tags, of 16 bits in host order, for the
+          parts of the state that the batch may have changed. Without this
+          attribute, all cached results become invalid.
         checks:
           max-len: 2048
       -
@@ -696,11 +718,11 @@ attribute-sets:
       -
         name: scheduled
         type: flag
-        doc: Nobody asked for it but the schedule.
+        doc: The schedule has started the recovery, and not an administrator.
       -
         name: seq
         type: u64
-        doc: The checkpoint that it has come to. Status only.
+        doc: The checkpoint that the recovery has reached. Status only.
       -
         name: total
         type: u32
@@ -708,19 +730,19 @@ attribute-sets:
       -
         name: checked
         type: u32
-        doc: Of these, checked.
+        doc: Pages checked so far.
       -
         name: damaged
         type: u32
-        doc: Of these, not as they should be.
+        doc: Checked pages that were damaged.
       -
         name: repaired
         type: u32
-        doc: Of these, as they should be again.
+        doc: Damaged pages that were repaired.
       -
         name: ended
         type: u64
-        doc: When, in ns since the epoch. Status only.
+        doc: When the recovery ended, in ns since 1970. Status only.
   -
     name: journal
     name-prefix: pbft-journal-a-
@@ -733,7 +755,7 @@ attribute-sets:
         name: mode
         type: u32
         enum: journal-mode
-        doc: If none, nothing else follows.
+        doc: In mode none, this is the only attribute.
       -
         name: flags
         type: u32
@@ -742,35 +764,35 @@ attribute-sets:
       -
         name: size
         type: u64
-        doc: Bytes of the ring.
+        doc: The journal's capacity in bytes.
       -
         name: used
         type: u64
-        doc: Bytes of it that are needed still.
+        doc: Bytes of the journal in use.
       -
         name: records
         type: u64
-        doc: Written since it came up.
+        doc: Records written since the instance came up.
       -
         name: frames
         type: u64
-        doc: Writes that brought them.
+        doc: Frames written. A frame is one write of a group of records.
       -
         name: syncs
         type: u64
-        doc: Flushes of the medium.
+        doc: Flushes to the device.
       -
         name: bytes
         type: u64
-        doc: Written since it came up.
+        doc: Bytes written since the instance came up.
       -
         name: compactions
         type: u64
-        doc: How often everything was written once more, to make room.
+        doc: How often the live records were rewritten to free space.
       -
         name: replayed
         type: u64
-        doc: Records found when it came up.
+        doc: Records replayed when the instance came up.
   -
     name: node
     name-prefix: pbft-node-a-
@@ -790,21 +812,21 @@ attribute-sets:
         name: endpoint
         type: binary
         doc: >-
-          struct sockaddr_in or sockaddr_in6. Of replicas, where they listen; a
-          client has none, GET shows where its last HELLO came from.
+          A struct sockaddr_in or sockaddr_in6, at which a replica listens. It
+          cannot be set for a client; GET shows the source of the client's last
+          HELLO.
         checks:
           min-len: 16
       -
         name: key-tx
         type: binary
-        doc: >-
-          Raw key for what we send it, instead of a public key. Never comes back.
+        doc: Raw key for messages to this node, instead of a public key. It is write-only.
         checks:
           exact-len: pair-key-size
       -
         name: key-rx
         type: binary
-        doc: Raw key for what it sends us. Never comes back.
+        doc: Raw key for messages from this node. It is write-only.
         checks:
           exact-len: pair-key-size
       -
@@ -812,7 +834,7 @@ attribute-sets:
         type: nest
         nested-attributes: counter
         multi-attr: true
-        doc: Those that are not 0.
+        doc: The node's counters, except those that are 0.
       -
         name: key-id
         type: u8
@@ -842,10 +864,10 @@ operations:
     -
       name: set
       doc: >-
-        Create an instance or reconfigure it, wholly or not at all. What is absent
-        keeps its value. Replicas and clients are one list, complete if any of
-        them is there. While up only that list may change, and of replicas only
-        endpoints and raw keys.
+        Create or reconfigure an instance atomically. An absent attribute keeps its
+        value. Replicas and clients form one list, and a request that has any node
+        replaces the whole list. While the instance is up, only its clients and the
+        replicas' endpoints and raw keys may change.
       attribute-set: main
       flags: [ uns-admin-perm ]
       value: 1
@@ -885,9 +907,10 @@ operations:
     -
       name: get
       doc: >-
-        One instance in one message, its clients without counters; or by a dump,
-        all of the namespace or the one named. In a dump what an instance is
-        comes first, and its nodes in messages after it, each with its name.
+        Return one instance in one message, without its clients' counters. A dump
+        returns all instances of the namespace, or the named one. In a dump, an
+        instance's configuration and status come first, and its nodes follow in
+        further messages that repeat its name.
       attribute-set: main
       flags: [ uns-admin-perm ]
       do:
@@ -964,7 +987,7 @@ operations:
             - name
     -
       name: up
-      doc: Start to take part in the cluster.
+      doc: Start the replica.
       attribute-set: main
       flags: [ uns-admin-perm ]
       do:
@@ -977,9 +1000,9 @@ operations:
     -
       name: down
       doc: >-
-        Stop to take part. Forgets what was promised to others, unless there is a
-        journal, which is completed; a binding ends, and the daemon's socket
-        reports ENETDOWN.
+        Stop the replica, and close its journal cleanly. Without a journal, the
+        replica loses its votes. The daemon is unbound, and its socket reports
+        ENETDOWN.
       attribute-set: main
       flags: [ uns-admin-perm ]
       do:
@@ -989,8 +1012,9 @@ operations:
     -
       name: set-key
       doc: >-
-        Authenticate under this generation of our keys from now on; forwards only.
-        Nodes with raw keys need one of this generation.
+        Authenticate our messages with this key generation from now on. The
+        generation cannot decrease. Nodes with raw keys need a key of this
+        generation.
       attribute-set: main
       flags: [ uns-admin-perm ]
       do:
@@ -1047,7 +1071,7 @@ operations:
             - digest
     -
       name: state-installed
-      doc: Answers fetch-state, the state at seq is in place.
+      doc: Answers fetch-state. The daemon has installed the state at seq.
       attribute-set: main
       flags: [ uns-admin-perm ]
       do:
@@ -1070,9 +1094,10 @@ operations:
     -
       name: apply
       doc: >-
-        Execute a batch; head is the position that includes it. A batch without
-        requests is null. Answered by executed, in order. One that is tentative is
-        final when apply, snapshot or fetch-state follows; undo takes it back.
+        Execute a batch; head is the log position after it. A null batch has no
+        requests. The daemon answers each with EXECUTED, in order. A tentative batch
+        becomes final when APPLY, SNAPSHOT or FETCH_STATE follows; UNDO rolls it
+        back.
       attribute-set: main
       event:
         attributes:
@@ -1082,7 +1107,7 @@ operations:
           - tentative
     -
       name: snapshot
-      doc: Keep a copy of the state after seq, answer with its digest.
+      doc: Take a snapshot of the state after seq, and answer with its digest.
       attribute-set: main
       event:
         attributes: &seq
@@ -1090,7 +1115,7 @@ operations:
           - seq
     -
       name: discard
-      doc: Copies of states before seq are not needed any more.
+      doc: The snapshots before seq are no longer needed.
       attribute-set: main
       event:
         attributes: *seq
@@ -1117,9 +1142,7 @@ operations:
           - data
     -
       name: event
-      doc: >-
-        Something happened to an instance; what it is comes with the status
-        of that moment.
+      doc: Reports an event of an instance, with its status at that moment.
       attribute-set: main
       mcgrp: events
       event:
@@ -1152,8 +1175,8 @@ operations:
     -
       name: fetch-progress
       doc: >-
-        How much of the state after batch seq the daemon has, while it fetches
-        that; for get to show.
+        Reports how much of the state after batch seq the daemon has fetched. GET
+        shows this progress.
       attribute-set: main
       flags: [ uns-admin-perm ]
       do:
@@ -1166,8 +1189,9 @@ operations:
     -
       name: recover
       doc: >-
-        Have the daemon take the next generation of keys and check its state
-        against what is certified, and repair it. Needs one that is bound.
+        Start a proactive recovery, in which the daemon rotates the keys, verifies
+        its state against a stable checkpoint, and repairs it. A daemon must be
+        bound.
       attribute-set: main
       flags: [ uns-admin-perm ]
       do:
@@ -1177,8 +1201,9 @@ operations:
     -
       name: revalidate
       doc: >-
-        Somebody has sent recover: move to the next generation of keys by
-        set-key, check the state, tell by recovery.
+        Asks the daemon for the proactive recovery that RECOVER has requested. The
+        daemon rotates the keys with SET_KEY, verifies the state, and reports its
+        progress with RECOVERY.
       attribute-set: main
       event:
         attributes:
@@ -1186,7 +1211,8 @@ operations:
     -
       name: recovery
       doc: >-
-        How far the daemon's recovery is, at the checkpoint seq; for get to show.
+        Reports the progress of the daemon's proactive recovery at the checkpoint
+        seq. GET shows this progress.
       attribute-set: main
       flags: [ uns-admin-perm ]
       do:
@@ -1198,8 +1224,8 @@ operations:
     -
       name: read
       doc: >-
-        Answer an operation that changes nothing from the state as it is; or, with
-        PBFT_RF_STORED, say what is stored as the result of operation t. May be lost.
+        Answer a read-only operation from the current state. With PBFT_RF_STORED,
+        return the stored result of operation t instead. This message may be lost.
       attribute-set: main
       event:
         attributes:
@@ -1225,16 +1251,17 @@ operations:
     -
       name: undo
       doc: >-
-        Take back the batch at seq, which is the last one and was tentative: the state is
-        the one before it. Executed is due to it all the same.
+        Roll back the last batch, seq, which was tentative. The daemon must still
+        send EXECUTED for it if it has not done so.
       attribute-set: main
       event:
         attributes: *seq
     -
       name: rekeyed
       doc: >-
-        Our keys are of another generation now, which get tells. Keep it on record: a
-        replica that comes back with an older one is heard by nobody.
+        Our key generation has changed, and GET returns the new one. The daemon must
+        store it durably, because peers drop the messages of a replica that restarts
+        with an older one.
       attribute-set: main
       event:
         attributes:
@@ -1242,8 +1269,9 @@ operations:
     -
       name: survey
       doc: >-
-        What all replicas have said of themselves, and how long things take here.
-        The others are asked anew, and a later survey has their answers.
+        Return each replica's last health report, and this replica's latency
+        histograms. This also sends a new health query, whose answers a later SURVEY
+        returns.
       attribute-set: main
       flags: [ uns-admin-perm ]
       do:
@@ -1260,8 +1288,9 @@ operations:
     -
       name: usage
       doc: >-
-        What the daemon uses of its database and disk after batch seq, for survey to show. A daemon
-        says so never, or once a second.
+        Reports the daemon's database and disk usage after batch seq, which SURVEY
+        shows. This is optional, but a daemon that sends it must repeat it once a
+        second.
       attribute-set: main
       flags: [ uns-admin-perm ]
       do:
