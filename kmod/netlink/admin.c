@@ -156,7 +156,7 @@ static int do_step_down(struct sk_buff *skb, struct genl_info *info, struct pbft
 	if (err == -ENETDOWN)
 		return pbft_refuse(info->extack, NULL, err,
 				   "the instance is down: bring it up first");
-	return err ? pbft_refuse(info->extack, NULL, err, "this replica cannot hand over now") : 0;
+	return err ? pbft_refuse(info->extack, NULL, err, "this replica cannot step down now") : 0;
 }
 
 static int do_checkpoint(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)

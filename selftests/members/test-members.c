@@ -163,7 +163,7 @@ static void wrong_changes(void)
 	make_change(&other, "rekey", "12");
 	refused("another cluster");
 	ok(change("dismiss 3"), "an administrator is dismissed");
-	refused("number 1 is taken");
+	refused("number 1 is already used");
 	ok(!change("rekey"), "a dismissed administrator's signature no longer counts");
 }
 

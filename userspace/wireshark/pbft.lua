@@ -422,7 +422,7 @@ local function header(m, v)
 	local kind = types[v.type]
 	need(kind, "the type is unknown")
 	m.name, m.text = kind[1], kind[1]
-	need(not m.allowed or m.allowed[m.name], "this type cannot stand here")
+	need(not m.allowed or m.allowed[m.name], "this type is not allowed inside the enclosing message")
 	take_all(m, m.tree, "key_id zero8 length sender cluster epoch " ..
 		(v.version == ENCRYPTED and "period" or "zero32") .. " view seq")
 	m.text = m.text .. " from=" .. v.sender

@@ -245,6 +245,6 @@ other_file "doctor reports a different Window" \
 other_file "doctor reports a different CheckpointInterval" "Replica 3 has CheckpointInterval = 4" \
 	's/^CheckpointInterval.*/CheckpointInterval = 4/'
 other_file "doctor reports a different Mtu" "Replica 3 has Mtu = 1200" 's/^Mtu.*/Mtu = 1200/'
-other_file "doctor reports a different member list" "Replica 3 has other members: 5 replicas" \
+other_file "doctor reports a different member list" "Replica 3 has a different membership: 5 replicas" \
 	"\$s|\$|\n[Replica]\nId = 4\nPublicKey = $new_key\nEndpoint = $(endpoint 4)|"
 other_file "doctor reports a replica without a journal" "Replica 3 has no journal" ''

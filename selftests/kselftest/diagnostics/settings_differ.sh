@@ -78,9 +78,9 @@ pbftctl genkey "$T/new.key"
 check "replica 3 starts with another member list" next_one Epoch 1 \
 	"[Replica]\nId = 4\nPublicKey = $(pbftctl pubkey "$T/new.key")\nEndpoint = $(endpoint 4)\n"
 check "log, show and wait of a peer report the different member list" \
-	names 0 '3 has other members: 5 replicas, this one 4'
+	names 0 '3 has a different membership: 5 replicas, this one 4'
 check "log, show and wait of replica 3 report the different member list" \
-	names 3 'other members: 4 replicas, this one 5'
+	names 3 'a different membership: 4 replicas, this one 5'
 printf '[Client]\nId = 200\nPublicKey = %s\n' "$(cat "$KEYS/replica-0.key")" | cat "$CONF" - >"$T/leak"
 check "syncconf refuses a cluster file that contains the private key" \
 	refused 'private key' in_ns 0 pbftctl syncconf "$NAME" "$T/leak"

@@ -43,7 +43,7 @@ static const struct {
 	{ "the reply does not fit into one message: repeat the request with NLM_F_DUMP", RACE },
 	{ "the instance is down", RACE },
 	{ "an earlier answer was lost: bind again", BATCHES },
-	{ "this replica cannot hand over now", "depends on the peers: step_down.sh" },
+	{ "this replica cannot step down now", "depends on the peers: step_down.sh" },
 	{ "the journal failed: *", MEDIUM },
 	{ "the journal was written with a different *", RECORDS },
 	{ "it is down, but *", MEDIUM },

@@ -54,10 +54,10 @@ mismatch "another Mtu" 'replica 3 has Mtu = 1200' 'has Mtu = .*, this one 1200'
 "$bin/pbftctl" genkey new.key
 new=$("$bin/pbftctl" pubkey new.key)
 printf '[Replica]\nId = 4\nPublicKey = %s\nEndpoint = 127.0.0.2:%s\n' "$new" $port | cat cluster.conf - >other.conf
-mismatch "one more member" 'replica 3 has other members: 5 replicas, this one 4' \
+mismatch "one more member" 'replica 3 has a different membership: 5 replicas, this one 4' \
 	'4 replicas, this one 5'
 sed "s|$("$bin/pbftctl" pubkey keys/replica-2.key)|$new|" cluster.conf >other.conf
-mismatch "another member" "replica 3 has other members: a replica's PublicKey" \
+mismatch "another member" "replica 3 has a different membership: a replica's PublicKey" \
 	"a replica's PublicKey"
 with Turn 3
 mismatch "another Turn" \
@@ -70,7 +70,7 @@ with FaultModel crash
 mismatch "another fault model" 'replica 3 has FaultModel = crash, this one byzantine' \
 	'has FaultModel = byzantine, this one crash' 'Replica 3 has FaultModel = crash'
 sed '/^Id = 2$/a Weight = 2' cluster.conf >other.conf
-mismatch "another weight" "replica 3 has other members: a replica's Weight" "a replica's Weight"
+mismatch "another weight" "replica 3 has a different membership: a replica's Weight" "a replica's Weight"
 with Epoch 7
 mismatch "another epoch" 'replica 3 is rejected: it has Epoch = 7, this one 1' \
 	'Epoch = 1, this one 7'

@@ -54,9 +54,9 @@ check "a signed change is accepted, even as UTF-16 with CRLF" submit mailed
 [ "$(kv 110 get before)" = 1 ]
 ok "the new client is served, with no restart" $?
 client_conf=old.conf check "the revoked client gets an error" says 'this client was revoked' kv 101 call x
-check "a replayed change is refused" says 'number 1 is taken' submit one
+check "a replayed change is refused" says 'number 1 is already used' submit one
 check "a change whose number another change has taken is refused" \
-	says 'number 1 is taken' submit rival
+	says 'number 1 is already used' submit rival
 ctl change -c cluster.conf set Window=128 set Window=256 >twice 2>out
 check "pbftctl change warns of a parameter that is set twice" grep -q 'Window=128 has no effect' out
 check "pbftctl change refuses to write an invalid change" \

@@ -28,7 +28,7 @@ new_cluster Window=16 CheckpointInterval=8 Timeout=500ms
 found
 for m in 0 1 2 3; do boot $m --genesis; done
 members >out
-logs 0 'the members are in the log'
+logs 0 'switching to the cluster file that the replicas have agreed on'
 halt TERM 0
 sed -i 's/^Pipeline = .*/Pipeline = 2/' conf.0
 boot 0

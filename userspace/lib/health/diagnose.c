@@ -48,7 +48,7 @@ static void not_authentic(const struct pbft_health_query *s, u32 id, char *text)
 		put_text(text, "replica %u is rejected: it has Mac = %s, this one %s" MUST_MATCH,
 			 id, REPORTED_TEXT(s, id, mac), REPORTED_TEXT(s, s->self, mac));
 	else if (hint && REPORTED(s, id, replica_keys) != OURS(s, replica_keys))
-		put_text(text, "replica %u is rejected: it has other members: its cluster file lists a different PublicKey for itself or for this replica" MUST_MATCH,
+		put_text(text, "replica %u is rejected: its cluster file lists a different PublicKey for itself or for this replica" MUST_MATCH,
 			 id);
 	else
 		put_text(text, "replica %u is rejected: its messages are not authentic; it uses a different Mac, its key or ours does not match the cluster file, or it has this Endpoint for another replica",
@@ -117,7 +117,7 @@ static bool compare(const struct pbft_health_query *s, u32 id, u32 than, const c
 		if (theirs == ours || pbft_setting_may_differ(i))
 			continue;
 		if (i == PBFT_SET_REPLICAS)
-			put_text(text, "replica %u has other members: %" PRIu64 " replicas, %s %" PRIu64 MUST_MATCH,
+			put_text(text, "replica %u has a different membership: %" PRIu64 " replicas, %s %" PRIu64 MUST_MATCH,
 				 id, theirs, name, ours);
 		else
 			put_text(text, "replica %u has %s = %" PRIu64 ", %s %" PRIu64 MUST_MATCH,
@@ -127,7 +127,7 @@ static bool compare(const struct pbft_health_query *s, u32 id, u32 than, const c
 	if (!keys_known(s, id, than) ||
 	    REPORTED(s, id, replica_keys) == REPORTED(s, than, replica_keys))
 		return false;
-	put_text(text, "replica %u has other members: a replica's %s differs from what %s has" MUST_MATCH, id,
+	put_text(text, "replica %u has a different membership: a replica's %s differs from what %s has" MUST_MATCH, id,
 		 pbft_health_sum_fields(s, id, than), name);
 	return true;
 }
@@ -195,10 +195,10 @@ static enum pbft_diagnosis_kind no_vote(const struct pbft_health_query *s,
 	if (start->journal)
 		put_text(here, " (here %s)", start->journal);
 	if (start->genesis)
-		snprintf(text, size, "does not vote: --genesis has no effect, because the journal has records. If this cluster has never worked, end all replicas, remove their journals%s, and " GENESIS,
+		snprintf(text, size, "does not vote: --genesis has no effect, because the journal has records. If this cluster has never worked, stop all replicas, remove their journals%s, and " GENESIS,
 			 here);
 	else
-		snprintf(text, size, "does not vote yet: it has no memory of earlier votes. If this cluster has never run, end all replicas, remove their journals%s, and " GENESIS "; if it has, the replica recovers automatically while the others work",
+		snprintf(text, size, "does not vote yet: it has no record of earlier votes. If this cluster has never run, stop all replicas, remove their journals%s, and " GENESIS "; if it has, the replica recovers automatically while the others work",
 			 here);
 	return PBFT_DIAG_NEW;
 }
@@ -282,7 +282,7 @@ void pbft_diagnose_cluster(const struct pbft_health_query *s, FILE *f)
 	print_cause(f, "a fault has stopped", stopped, "read the log there");
 	print_cause(f, "no daemon serves", unbound, "start pbftd there");
 	print_cause(f, "no vote comes from", mute, old ? "a replica that has lost its state needs the others to recover" :
-		    "if this cluster has never run, end all replicas, remove their journals, and " GENESIS);
+		    "if this cluster has never run, stop all replicas, remove their journals, and " GENESIS);
 	print_cause(f, "other replicas reject the messages of", shunned, "compare Mac, Epoch and keys in the cluster files");
 	snprintf(name, sizeof(name), "replica %u", first);
 	for_each_replica(i, answered) {

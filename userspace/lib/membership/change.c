@@ -159,8 +159,9 @@ int pbft_change_verify(const struct pbft_change *ch, const struct pbft_cluster *
 	if (ch->cluster != c->cfg.cluster)
 		return pbft_refusal(why, "the change is for another cluster, 0x%016" PRIx64, ch->cluster);
 	if (ch->number != c->change + 1ull)
-		return pbft_refusal(why, "number %" PRIu64 " is %s: the next change is %llu", ch->number,
-				    ch->number > c->change ? "not due" : "taken", c->change + 1ull);
+		return pbft_refusal(why, "change number %" PRIu64 " is %s: the next change must have number %llu",
+				    ch->number, ch->number > c->change ? "too high" : "already used",
+				    c->change + 1ull);
 	if (ch->epoch != c->cfg.epoch)
 		return pbft_refusal(why, "the change is for epoch %" PRIu64 ", and this is epoch %u",
 				    ch->epoch, c->cfg.epoch);

@@ -290,10 +290,10 @@ static int step_set(struct draft *d, const char *const *arg)
 	char name[32];
 
 	if (!value)
-		return pbft_refusal(d->why, "the step set takes KEY=VALUE, such as Window=128");
+		return pbft_refusal(d->why, "the step \"set\" takes KEY=VALUE, such as Window=128");
 	for (size_t i = 0; i < ARRAY_SIZE(follow); i++)
 		if (sets(arg[0], follow[i]))
-			return pbft_refusal(d->why, "%s cannot be set with the step set", follow[i]);
+			return pbft_refusal(d->why, "%s cannot be set with the step \"set\"", follow[i]);
 	snprintf(name, sizeof(name), "%.*s", (int)(value - arg[0]), arg[0]);
 	d->faults_set |= sets(arg[0], "Faults");
 	return pbft_cluster_set(d->c, name, value + 1, d->why, PBFT_REFUSAL_MAX);

@@ -159,7 +159,8 @@ static int do_set(struct pbft_control *c, struct nlmsghdr *nlh)
 	if (rc)
 		refuse(c, rc, "the configuration cannot be read: %s", strerror(-rc));
 	else if (in->st.self != c->u->b.self)
-		rc = refuse(c, -EBUSY, "it is replica %u, not %u", c->u->b.self, in->st.self);
+		rc = refuse(c, -EBUSY, "the running replica has id %u, which cannot change to %u",
+			    c->u->b.self, in->st.self);
 	else if (in->service != PBFT_SERVICE_DAEMON)
 		rc = refuse(c, -EBUSY, "the service cannot change while up: see pbftd --service");
 	else
@@ -209,7 +210,7 @@ static int do_step_down(struct pbft_control *c, struct nlmsghdr *nlh)
 	const bool leaving = nlmsg_find_attr(nlh, GENL_HDRLEN, PBFT_A_LEAVING);
 	const int rc = pbft_replica_step_down(c->u->replica, leaving);
 
-	return rc ? refuse(c, rc, "this replica cannot hand over now") : 0;
+	return rc ? refuse(c, rc, "this replica cannot step down now") : 0;
 }
 
 static int command(struct pbft_control *c, struct nlmsghdr *nlh)

@@ -23,7 +23,7 @@ def to_bytes(data: Data) -> bytes:
         return data.encode()
     if isinstance(data, (bytes, bytearray, memoryview)):
         return bytes(data)
-    raise TypeError(f"bytes or str are wanted, not {type(data).__name__}")
+    raise TypeError(f"expected bytes or str, not {type(data).__name__}")
 
 
 def printable(data: bytes) -> str:

@@ -81,7 +81,7 @@ def deadline(timeout: Optional[float]) -> int:
 
 def ttl_seconds(ttl: float) -> int:
     if not ttl > 0:
-        raise ValueError(f"ttl is {ttl}: more than 0 seconds are wanted")
+        raise ValueError(f"ttl is {ttl}: it must be more than 0 seconds")
     return c.int64(math.ceil(min(ttl, 2.0**62)))
 
 

@@ -53,7 +53,7 @@ def result_of(answer: Answer) -> bytes:
 def check_timeout(timeout: Optional[float]) -> Optional[float]:
     """Validate and return a timeout: seconds, or None for no limit."""
     if timeout is not None and not timeout > 0:
-        raise ValueError(f"timeout is {timeout}: more than 0 seconds are wanted, or None")
+        raise ValueError(f"timeout is {timeout}: it must be more than 0 seconds, or None")
     return timeout
 
 

@@ -98,7 +98,7 @@ def bounds(key: Data, end: Optional[Data], prefix: bool) -> tuple[bytes, bytes]:
 
 def _compare(comparison: mvcc.Comparison) -> Compare:
     if not isinstance(comparison, mvcc.Comparison):
-        raise TypeError(f'a comparison like pbft.value(key) == "1" is wanted, not {comparison!r}')
+        raise TypeError(f'expected a comparison like pbft.value(key) == "1", not {comparison!r}')
     out = Compare(comparison.field, comparison.relation, slice_of(comparison.key))
     if comparison.field == _VALUE:
         out.value = slice_of(cast(Data, comparison.operand))
@@ -121,7 +121,7 @@ def encode(request: mvcc.Request) -> Request:
                        success=_branch(request.success), n_success=len(request.success),
                        failure=_branch(request.failure), n_failure=len(request.failure))
     if not isinstance(request, (mvcc.Get, mvcc.Delete)):
-        raise TypeError(f"pbft.Get, Put, Delete or Txn is wanted, not {type(request).__name__}")
+        raise TypeError(f"expected pbft.Get, Put, Delete or Txn, not {type(request).__name__}")
     key, end = map(slice_of, bounds(request.key, request.end, request.prefix))
     if isinstance(request, mvcc.Delete):
         return Request(DELETE, PREV_KV * request.previous, key, end)

@@ -147,7 +147,7 @@ def _serve(state: State, name: str, execute: Execute) -> None:
     seen: set[tuple[str, int]] = set()
     while frame := state._take():
         if frame[:1] != b"B":
-            raise ConnectionError(f"pbftd says {frame[:1]!r}, which is not in protocol {_PROTOCOL}")
+            raise ConnectionError(f"pbftd sent {frame[:1]!r}, which is not in protocol {_PROTOCOL}")
         number, time = unpack_from("<QQ", frame, 1)
         at = 17
         while at < len(frame):

@@ -22,7 +22,7 @@ static const char help[] =
 "  -i ID                   its client id; default: whose key it is\n"
 "  -w, --workload W        A/B: requests of A and replies of B bytes (default 0/0);\n"
 "                          put, get, mix: the key-value service\n"
-"      --logged            all but a get is done when its order is final\n"
+"      --logged            wait only for the commit, except for a get\n"
 "  -d, --depth N           operations outstanding for each client, 1 to 64; default 1\n"
 "  -r, --rate N            open loop: N operations a second in all, evenly spaced;\n"
 "                          latency counts from when each was due\n"

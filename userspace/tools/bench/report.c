@@ -83,7 +83,7 @@ void report_table(const struct bench *b, FILE *out)
 		(unsigned long long)b->completed, measured_seconds(b),
 		throughput(b));
 	if (b->cfg.logged)
-		fprintf(out, "  %llu of them were done when their order was final\n",
+		fprintf(out, "  %llu of them were acknowledged at commit, before execution\n",
 			(unsigned long long)b->logged);
 	if (b->hist.count) {
 		fputs("latency\n", out);

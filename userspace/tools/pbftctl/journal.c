@@ -156,12 +156,13 @@ static void summary(const struct inspection *l, int rc)
 		       " bytes used", l->first, l->last, (u64)(l->j.end - l->j.start),
 		       (u64)l->j.size);
 	if (l->j.torn)
-		printf(", unfinished end");
+		printf(", the last write is incomplete");
 	if (rc == -EUCLEAN)
 		printf(", records are lost");
 	if (l->any)
 		printf(": the replica would %s",
-		       rc || l->memory != PBFT_REC_REMEMBERS ? "have forgotten" : "resume");
+		       rc || l->memory != PBFT_REC_REMEMBERS ?
+		       "have to recover before it votes" : "resume");
 	putchar('\n');
 }
 

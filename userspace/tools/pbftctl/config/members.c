@@ -140,7 +140,7 @@ static const char *describe_pending(const struct pbft_members *m)
 	if (!m->next)
 		text[0] = 0;
 	else if (m->is.next.end)
-		sprintf(text, "enough are ready: epoch %u ends with batch %" PRIu64, m->now->cfg.epoch,
+		sprintf(text, "enough members are ready: epoch %u ends with batch %" PRIu64, m->now->cfg.epoch,
 			m->is.next.end);
 	else if (m->is.next.replaces)
 		sprintf(text, "the replacement of replica %" PRIu64 " waits for %s", m->is.next.replaces - 1, names);
@@ -451,9 +451,9 @@ const struct command cmd_submit = {
 	.summary = "Submit a signed change, and wait until it takes effect.",
 	.help = CLIENT_HELP
 	"  --new-key FILE      that client's next private key, if the change rotates it\n"
-	"  --dry-run           only print what would come of it\n"
+	"  --dry-run           only print the resulting membership\n"
 	"A change waits for its members for ten minutes, also after a timeout. Their logs\n"
-	"say why they are not ready. The step drop takes it back. When this command has\n"
+	"say why they are not ready. The step \"drop\" cancels it. When this command has\n"
 	"succeeded, standbys may be switched off.\n",
 	.run = run_submit,
 };

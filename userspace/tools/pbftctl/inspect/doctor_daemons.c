@@ -79,7 +79,7 @@ static const struct {
 	  "Run pbftctl check on that file, and repair it." },
 	{ PBFT_DF_CONF_EDITED, WARNING, "cluster-file",
 	  "has a cluster file that was edited, and differs from what it runs with",
-	  "Take the edit back, or apply it: by pbftctl change if there are administrators, and otherwise by a reload or a restart." },
+	  "Revert the edit, or apply it: by pbftctl change if there are administrators, and otherwise by a reload or a restart." },
 	{ PBFT_DF_PROGRAM_CHANGED, WARNING, "program-file",
 	  "runs a service whose program was changed or removed on disk",
 	  "A restart would run other code. Put the program back, and give the new one to --next-service." },

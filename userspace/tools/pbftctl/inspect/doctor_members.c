@@ -110,7 +110,7 @@ static void standby(struct doctor *d, u32 id)
 			size_text(le64_to_cpu(ours->state_bytes)).s);
 	if (apart > PBFT_OVERDUE + CLOCK_SLACK)
 		finding(d, WARNING, "clock", id,
-			"The clock of the standby, replica %u, is %s %s this one's, or its daemon hangs.\nSet it, and keep it in time by NTP.",
+			"The clock of the standby, replica %u, is %s %s this one's, or its daemon hangs.\nSet the clock, and synchronize it with NTP.",
 			id, duration_text(apart).s, theirs > here ? "ahead of" : "behind");
 }
 
@@ -124,7 +124,7 @@ static void check_standbys(struct doctor *d)
 			standby(d, id);
 		else if (unreachable & BIT_ULL(id))
 			finding(d, s->replaces ? PROBLEM : WARNING, "standby", id,
-				"The standby, replica %u at %s, does not answer by TCP, so it cannot replace a voter.\nStart pbftd there and check the firewall, or remove it by the step forget.",
+				"The standby, replica %u at %s, does not answer by TCP, so it cannot replace a voter.\nStart pbftd there and check the firewall, or remove it with \"pbftctl change forget\".",
 				id, s->of[id].endpoint);
 		else if (s->of[id].age != U64_MAX && d->elapsed >= PBFT_OVERDUE)
 			finding(d, WARNING, "standby", id,
@@ -155,7 +155,7 @@ static void check_membership(struct doctor *d)
 		const bool reported = d->reported & BIT_ULL(id);
 
 		finding(d, WARNING, "change", id,
-			"A membership change has waited %s for replica %u: %s.\nRemove that cause, or take the change back by the step drop.",
+			"A membership change has waited %s for replica %u: %s.\nRemove that cause, or cancel the change with \"pbftctl change drop\".",
 			duration_text(waited).s, id, !reported ? "its daemon does not report" :
 			why->age ? LINE_TEXT(why) : "it gives no reason");
 	}

@@ -59,7 +59,7 @@ static bool daemon_of(struct doctor *d, u32 id)
 			id);
 	else if (pbft_reports_flag(s, id, PBFT_RPF_FETCHING))
 		finding(d, WARNING, "behind", id,
-			"Replica %u is behind, and fetches the state.\npbftctl wait --synced shows there how far it is.",
+			"Replica %u is behind, and fetches the state.\nRun pbftctl wait --synced on that machine to see the progress.",
 			id);
 	else if (lag > REPORTED(s, id, setting[PBFT_SET_WINDOW]) / 2)
 		finding(d, WARNING, "behind", id,
@@ -74,7 +74,7 @@ static void view(struct doctor *d, u32 id)
 {
 	if (pbft_reports_flag(d->s, id, PBFT_RPF_PENDING))
 		finding(d, WARNING, "view-change", id,
-			"Replica %u has left its view, and waits for view %" PRIu64 ".\nThis ends by itself while a quorum is there.",
+			"Replica %u has left its view, and waits for view %" PRIu64 ".\nThe view change completes by itself if a quorum is reachable.",
 			id, (u64)REPORTED(d->s, id, hdr.view));
 	else if (d->v->health.works && !pbft_health_progressing(d->s, id))
 		finding(d, WARNING, "behind", id,
@@ -129,11 +129,11 @@ static void check_misbehavior(struct doctor *d, u32 id)
 			id, REPLICAS(accusers));
 	else if (accusers && !proven)
 		finding(d, WARNING, "disputed", WHOLE_CLUSTER,
-			"Only %s reports contradictory messages from replica %u, which proves nothing here.\nOne of them is faulty: read the logs of both.",
+			"Only %s reports contradictory messages from replica %u, and so few reports could be false.\nOne of them is faulty: read the logs of both.",
 			REPLICAS(accusers), id);
 	else if (accusers)
 		finding(d, PROBLEM, "faulty", id,
-			"Replica %u has sent contradictory messages, according to %s.\nUnless its log shows that its service or database differed, it runs twice or has been broken into: take it down, and keep its journal.",
+			"Replica %u has sent contradictory messages, according to %s.\nUnless its log shows that its service or database differed, two copies of it are running, or it has been compromised: take it down, and keep its journal.",
 			id, REPLICAS(accusers));
 	if (generation >= GENERATION_LATE)
 		finding(d, WARNING, "generations", id,

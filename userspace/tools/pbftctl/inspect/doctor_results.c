@@ -133,7 +133,7 @@ static const char *open_client(struct doctor *d, struct pbft_client **client)
 	int rc;
 
 	if (!path)
-		return "they need a client's key, by -k FILE";
+		return "the check needs a client's key, by -k FILE";
 	if (pbft_key_load(path, false, key, err, sizeof(err)) ||
 	    pbft_find_client(c, key, &id, err, sizeof(err)))
 		rc = 1;
@@ -155,10 +155,10 @@ static const char *skip_reason(const struct doctor *d)
 	 * from the daemon of every replica that has answered.
 	 */
 	if (!d->key_path && (!d->daemons || d->answered & ~d->reported))
-		return "they need -k FILE, with a client key that no application uses";
+		return "the check needs -k FILE, with a client key that no application uses";
 	if (!d->operation && !(d->daemons && (is_service(d, "kv") || is_service(d, "redis") ||
 					      is_service(d, "mvcc"))))
-		return "they need --operation with a request that changes nothing";
+		return "the check needs --operation with a request that changes nothing";
 	return NULL;
 }
 
@@ -182,7 +182,7 @@ void doctor_results(struct doctor *d)
 	pbft_client_close(client);
 	for_each_replica(id, result.proven)
 		finding(d, PROBLEM, "wrong-results", id,
-			"Replica %u returns wrong results to clients: %u of %u authenticated replies contradict the other replicas' for the same state.\nClients ignore them. It has been broken into, or its database or service is damaged: take it down, and keep its files.",
+			"Replica %u returns wrong results to clients: %u of %u authenticated replies contradict the other replicas' for the same state.\nClients ignore them. It has been compromised, or its database or service is damaged: take it down, and keep its files.",
 			id, max(result.wrong[id], 1u), max(result.compared[id], 1u));
 	for_each_replica(id, d->answered & ~result.proven)
 		silent |= (u64)!result.compared[id] << id;

@@ -41,7 +41,7 @@ static void members(struct doctor *d, u32 id)
 	if (REPORTED(s, id, setting[PBFT_SET_REPLICAS]) !=
 	    REPORTED(s, usual, setting[PBFT_SET_REPLICAS])) {
 		finding(d, PROBLEM, "members", id,
-			"Replica %u has other members: %s replicas, where replica %u has %s.\n" SAME_FILE,
+			"Replica %u has a different membership: %s replicas, where replica %u has %s.\n" SAME_FILE,
 			id, value_of(d, id, PBFT_SET_REPLICAS).s, usual,
 			value_of(d, usual, PBFT_SET_REPLICAS).s);
 		return;
@@ -56,7 +56,7 @@ static void members(struct doctor *d, u32 id)
 	if (REPORTED(s, usual, own_key) &&
 	    REPORTED(s, id, replica_keys) != REPORTED(s, usual, replica_keys))
 		finding(d, PROBLEM, "members", id,
-			"Replica %u has other members: a replica's %s is not as replica %u has it.\n" SAME_FILE,
+			"Replica %u has a different membership: a replica's %s differs from the one that replica %u lists.\n" SAME_FILE,
 			id, pbft_health_sum_fields(s, id, usual), usual);
 	usual = pbft_health_plurality(s, REPORTED_AT(client_keys));
 	if (REPORTED(s, usual, own_key) &&
@@ -94,7 +94,7 @@ static void check_clocks(struct doctor *d)
 
 		if (apart > min_t(u64, CLOCKS_APART, skew / 2) + is->delay + middle->delay)
 			finding(d, apart > skew ? PROBLEM : WARNING, "clock", i,
-				"The clock of replica %u is %s %s the others'%s.\nSet it, and keep it in time by NTP.",
+				"The clock of replica %u is %s %s the others'%s.\nSet the clock, and synchronize it with NTP.",
 				i, duration_text(apart).s, ahead ? "ahead of" : "behind",
 				apart > skew ? ": beyond ClockSkew, it votes for no operation" : "");
 	}

@@ -57,7 +57,7 @@ void top_print(const struct top_frame *f, u32 rows)
 	printf("%.12s: replica %u, view %" PRIu64 ", %u waiting, %s\n", f->st->name, f->st->self,
 	       (u64)f->st->view, f->st->pending, timestamp_text(clock_ns(CLOCK_REALTIME)).s);
 	print_verdict(f->health);
-	printf("A second:");
+	printf("Per second:");
 	for (u32 i = 0; i < TOP_RATES; i++)
 		printf("%s %s %s", i ? "," : "", count_text(f->rates[i].rate).s, f->rates[i].name);
 	putchar('\n');
