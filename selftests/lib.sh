@@ -74,14 +74,14 @@ check_is()
 # refused MESSAGE COMMAND...: succeed if the command fails with this error message
 refused()
 {
-	sentence=$1
+	error_text=$1
 	shift
 	if "$@" >"$T/refused" 2>&1; then
 		echo "it was accepted"
 		return 1
 	fi
 	cat "$T/refused"
-	grep -q -F "$sentence" "$T/refused"
+	grep -q -F "$error_text" "$T/refused"
 }
 
 # run_tap COMMAND...: run a program that prints TAP, and count its tests as ours

@@ -2,8 +2,8 @@
 #include "lib/crypto/crypto.h"
 #include "fixture.h"
 
-struct pbft_members_op said;
-u32 said_len;
+struct pbft_members_op next_op;
+u32 next_op_len;
 
 const u8 *private_key(u32 number)
 {
@@ -62,7 +62,7 @@ void make_found(const struct pbft_cluster *file, u64 voters)
 	struct pbft_cert *s = pbft_bootstrap_cert(file);
 
 	sign_all(s, voters);
-	said_len = pbft_members_op(&said, PBFT_MEMBERS_BOOTSTRAP, s, le32_to_cpu(s->len));
+	next_op_len = pbft_members_op(&next_op, PBFT_MEMBERS_BOOTSTRAP, s, le32_to_cpu(s->len));
 	free(s);
 }
 
@@ -82,7 +82,8 @@ void make_change(const struct pbft_cluster *c, const char *steps, const char *ad
 		free(text);
 		text = pbft_change_text(&ch);
 	}
-	said_len = pbft_members_op(&said, PBFT_MEMBERS_CHANGE, text, min(strlen(text), sizeof(said.body)));
+	next_op_len = pbft_members_op(&next_op, PBFT_MEMBERS_CHANGE, text,
+				      min(strlen(text), sizeof(next_op.body)));
 	pbft_change_free(&ch);
 	free(text);
 }
@@ -98,12 +99,12 @@ void make_ready(const struct pbft_members *m, u32 id, u32 number, const u8 *publ
 		memcpy(r.public_key, public_key, sizeof(r.public_key));
 	d = pbft_ready_digest(&r);
 	pbft_sign(r.proof, private_key(number), &d);
-	said_len = pbft_members_op(&said, PBFT_MEMBERS_READY, &r, sizeof(r));
+	next_op_len = pbft_members_op(&next_op, PBFT_MEMBERS_READY, &r, sizeof(r));
 }
 
 void make_missing(u32 epoch, u64 voters)
 {
 	const struct pbft_members_missing w = { cpu_to_le32(epoch), cpu_to_le64(voters) };
 
-	said_len = pbft_members_op(&said, PBFT_MEMBERS_MISSING, &w, sizeof(w));
+	next_op_len = pbft_members_op(&next_op, PBFT_MEMBERS_MISSING, &w, sizeof(w));
 }

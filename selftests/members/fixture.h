@@ -14,8 +14,8 @@
 #define MEMBER_CLIENT(id)	(PBFT_MEMBER_IDS + 1 + (id))
 
 /* The operation that the last make_*() call has built, and its length. */
-extern struct pbft_members_op said;
-extern u32 said_len;
+extern struct pbft_members_op next_op;
+extern u32 next_op_len;
 
 const u8 *private_key(u32 number);
 const char *public_text(u32 number);

@@ -64,10 +64,10 @@ static void start(void)
 		abort();
 }
 
-/* Execute the operation in the global @said as batch @seq. */
+/* Execute the operation in the global @next_op as batch @seq. */
 static void batch(u64 seq, u32 client, bool tentative)
 {
-	const struct pbft_store_req req = { client, seq, 1, &said, said_len };
+	const struct pbft_store_req req = { client, seq, 1, &next_op, next_op_len };
 
 	pbft_app_apply(app, &(struct pbft_log_head){ .seq = seq, .time = seq }, &req, 1, tentative);
 	pbft_app_flush(app);
@@ -126,7 +126,7 @@ int main(void)
 	test_begin();
 	start();
 	agree_on_end();
-	said_len = pbft_kv_put((u8 *)&said, sizeof(said), "a", 1, "b", 1);
+	next_op_len = pbft_kv_put((u8 *)&next_op, sizeof(next_op), "a", 1, "b", 1);
 	batch(8, MEMBER_CLIENT(1), false);
 	ok(status == PBFT_ST_APP_ERROR, "a member cannot write as a client does");
 	for (u64 seq = 9; seq < 16; seq++)
@@ -158,7 +158,7 @@ int main(void)
 	make_change(st->members.now, "revoke 101", "12");
 	batch(18, 100, false);
 	ok(all_changed, "a membership change invalidates the whole read cache");
-	said_len = pbft_kv_put((u8 *)&said, sizeof(said), "a", 1, "c", 1);
+	next_op_len = pbft_kv_put((u8 *)&next_op, sizeof(next_op), "a", 1, "c", 1);
 	batch(19, 101, false);
 	ok(status == PBFT_ST_APP_ERROR && !reads(101), "a revoked client neither writes nor reads");
 	ok(!all_changed && !may_keep, "the refused read of a revoked client is not cached");

@@ -42,11 +42,12 @@ static void pass(u64 seconds)
 	store();
 }
 
-/* Execute the operation in @said in a new batch, as from @client. Return: true if accepted. */
+/* Execute the operation in @next_op in a new batch, as from @client. Return: true if accepted. */
 static bool taken(u32 client)
 {
 	pass(0);
-	result_len = pbft_members_execute(&m, first_file(), client, &head, &said, said_len, &result);
+	result_len = pbft_members_execute(&m, first_file(), client, &head, &next_op, next_op_len,
+					  &result);
 	if (result.code && m.changed)
 		ok(false, "a refusal changes nothing");
 	store();
@@ -122,7 +123,7 @@ static void refused(const char *message)
 	char why[PBFT_REFUSAL_MAX] = "";
 	struct pbft_change ch;
 
-	if (!pbft_change_parse(&ch, (char *)said.body, said_len - PBFT_MEMBERS_HEAD, why))
+	if (!pbft_change_parse(&ch, (char *)next_op.body, next_op_len - PBFT_MEMBERS_HEAD, why))
 		pbft_members_change(&m, &ch, &head, why);
 	if (!ok(strstr(why, message) && !taken(100),
 		"a membership change is refused with: %s", message))
@@ -195,7 +196,7 @@ static void readiness(void)
 
 static void false_keys(void)
 {
-	struct pbft_members_ready *r = (void *)said.body;
+	struct pbft_members_ready *r = (void *)next_op.body;
 	static const u8 low_order[32] = { 1 };
 	u8 victim[32];
 
@@ -273,7 +274,7 @@ static void many_clients(void)
 	do {
 		if (++pieces == 2)
 			change("revoke 1500");
-		said_len = pbft_members_fetch_op(&fetch, &copy, &said);
+		next_op_len = pbft_members_fetch_op(&fetch, &copy, &next_op);
 		taken(100);
 		rc = pbft_members_fetch_result(&fetch, &copy, &result, result_len);
 	} while (rc == -EAGAIN);

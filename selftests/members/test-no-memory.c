@@ -40,7 +40,7 @@ void *realloc(void *p, size_t size)
 }
 
 /*
- * Execute the operation in @said on *@after, a copy of the members, while the allocations numbered
+ * Execute @next_op on *@after, a copy of the members, while the allocations numbered
  * @from to @to fail. Return 0 if it is accepted, 1 if it is refused, or -errno.
  */
 static int execute(u32 client, struct pbft_members *after, u32 from, u32 to)
@@ -55,7 +55,7 @@ static int execute(u32 client, struct pbft_members *after, u32 from, u32 to)
 	allocations = 0;
 	fail_from = from;
 	fail_to = to;
-	rc = pbft_members_execute(after, file, client, &head, &said, said_len, &result);
+	rc = pbft_members_execute(after, file, client, &head, &next_op, next_op_len, &result);
 	if (rc >= 0)
 		rc = (after->changed ? pbft_members_encode(after) : 0) ?: result.code;
 	fail_to = 0;
@@ -131,8 +131,8 @@ int main(void)
 	sweep("the bootstrap certificate", 100, 0);
 	snprintf(steps, sizeof(steps), "client 110 %s set Window=64", public_text(110));
 	make_change(m.now, steps, "12");
-	said.body[said_len - PBFT_MEMBERS_HEAD - 60] = 'A';
-	said.body[said_len - PBFT_MEMBERS_HEAD - 61] = 'A';
+	next_op.body[next_op_len - PBFT_MEMBERS_HEAD - 60] = 'A';
+	next_op.body[next_op_len - PBFT_MEMBERS_HEAD - 61] = 'A';
 	sweep("a change with an invalid signature", 100, 1);
 	make_change(m.now, steps, "12");
 	sweep("a valid change", 100, 0);

@@ -6,7 +6,7 @@
 #include "core/base/hash.h"
 #include "journals.h"
 
-struct medium medium;
+struct device device;
 
 const struct pbft_wire_id journals_id = { .cluster = 7, .epoch = 2, .n = 4 };
 const u8 journals_nonce[2][PBFT_JOURNAL_NONCE] = { { 1, 2, 3 }, { 4, 5, 6 } };
@@ -15,34 +15,34 @@ const u8 journals_nonce[2][PBFT_JOURNAL_NONCE] = { { 1, 2, 3 }, { 4, 5, 6 } };
 
 static bool fails(void)
 {
-	return medium.fail_at && ++medium.calls >= medium.fail_at;
+	return device.fail_at && ++device.calls >= device.fail_at;
 }
 
 static int m_read(void *arg, u64 off, void *buf, u32 len)
 {
 	if (fails() || off + len > JOURNALS_SIZE)
 		return -EIO;
-	memcpy(buf, medium.data + off, len);
+	memcpy(buf, device.data + off, len);
 	return 0;
 }
 
 static int m_write(void *arg, u64 off, const void *buf, u32 len)
 {
 	if (off + len > JOURNALS_SIZE ||
-	    (medium.fail_write_at && ++medium.writes >= medium.fail_write_at))
+	    (device.fail_write_at && ++device.writes >= device.fail_write_at))
 		return -EIO;
 	/* A failed write may still have changed any of its bytes. */
-	memcpy(medium.data + off, buf, len);
-	memset(medium.dirty + off / 512, 1, len / 512);
-	medium.low = min(medium.low, off);
-	medium.high = max(medium.high, off + len);
+	memcpy(device.data + off, buf, len);
+	memset(device.dirty + off / 512, 1, len / 512);
+	device.low = min(device.low, off);
+	device.high = max(device.high, off + len);
 	return fails() ? -EIO : 0;
 }
 
 static void settle(void)
 {
-	medium.low = JOURNALS_SIZE;
-	medium.high = 0;
+	device.low = JOURNALS_SIZE;
+	device.high = 0;
 }
 
 /* Mark all sectors clean, whether or not they have reached the disk. */
@@ -50,12 +50,12 @@ static void clean(enum file_io_loss how, u64 *seed)
 {
 	u64 at;
 
-	for (at = medium.low; at < medium.high; at += 512) {
-		if (!medium.dirty[at / 512])
+	for (at = device.low; at < device.high; at += 512) {
+		if (!device.dirty[at / 512])
 			continue;
-		medium.dirty[at / 512] = 0;
+		device.dirty[at / 512] = 0;
 		if (how == LOSE_NONE || (how == LOSE_SOME && journals_random(seed) % 2))
-			memcpy(medium.durable + at, medium.data + at, 512);
+			memcpy(device.durable + at, device.data + at, 512);
 	}
 	settle();
 }
@@ -73,31 +73,31 @@ const struct pbft_journal_io file_io_io = { m_read, m_write, m_sync, NULL };
 
 void file_io_begin(void)
 {
-	medium.data = malloc(JOURNALS_SIZE);
-	medium.durable = malloc(JOURNALS_SIZE);
-	if (!medium.data || !medium.durable)
+	device.data = malloc(JOURNALS_SIZE);
+	device.durable = malloc(JOURNALS_SIZE);
+	if (!device.data || !device.durable)
 		abort();
 	file_io_blank();
 }
 
 void file_io_end(void)
 {
-	free(medium.data);
-	free(medium.durable);
+	free(device.data);
+	free(device.durable);
 }
 
 void file_io_heal(void)
 {
-	medium.calls = 0;
-	medium.fail_at = 0;
-	medium.writes = 0;
-	medium.fail_write_at = 0;
+	device.calls = 0;
+	device.fail_at = 0;
+	device.writes = 0;
+	device.fail_write_at = 0;
 }
 
 void file_io_blank(void)
 {
-	memset(medium.data, 0, JOURNALS_SIZE);
-	memset(medium.durable, 0, JOURNALS_SIZE);
+	memset(device.data, 0, JOURNALS_SIZE);
+	memset(device.durable, 0, JOURNALS_SIZE);
 	clean(LOSE_ALL, NULL);
 	file_io_heal();
 }
@@ -111,7 +111,7 @@ u64 journals_random(u64 *seed)
 void file_io_crash(enum file_io_loss how, u64 *seed)
 {
 	clean(how, seed);
-	memcpy(medium.data, medium.durable, JOURNALS_SIZE);
+	memcpy(device.data, device.durable, JOURNALS_SIZE);
 	file_io_heal();
 }
 
@@ -231,7 +231,7 @@ bool journals_holds(struct pbft_journal *j, u64 from, u64 to, int want)
 
 void journals_sign_super(u32 which)
 {
-	u8 *block = medium.data + which * JOURNALS_BLOCK;
+	u8 *block = device.data + which * JOURNALS_BLOCK;
 	struct pbft_iov iov = { block, JOURNALS_SUPER_DIGEST };
 
 	pbft_hash((void *)(block + JOURNALS_SUPER_DIGEST), &iov, 1);
@@ -239,7 +239,7 @@ void journals_sign_super(u32 which)
 
 void journals_sign_frame(u64 at)
 {
-	u8 *frame = medium.data + at;
+	u8 *frame = device.data + at;
 	struct pbft_iov iov[2] = {
 		{ frame, JOURNALS_FRAME_DIGEST },
 		{ frame + JOURNALS_FRAME_RECORDS, 0 },

@@ -26,7 +26,7 @@
 /* Which of the sectors that were written but not synced are lost in a power cut. */
 enum file_io_loss { LOSE_ALL, LOSE_NONE, LOSE_SOME };
 
-struct medium {
+struct device {
 	u8 *data;		/* content that a read returns, including unsynced writes */
 	u8 *durable;		/* content after a worst-case power cut */
 	u8 dirty[JOURNALS_SIZE / 512];	/* sectors that a sync would write */
@@ -37,7 +37,7 @@ struct medium {
 	u32 writes;
 };
 
-extern struct medium medium;
+extern struct device device;
 extern const struct pbft_journal_io file_io_io;
 extern const struct pbft_wire_id journals_id;
 extern const u8 journals_nonce[2][PBFT_JOURNAL_NONCE];

@@ -71,9 +71,9 @@ change()
 # says MESSAGE COMMAND...: succeed if the command fails, and its output or the file out has MESSAGE
 says()
 {
-	sentence=$1
+	error_text=$1
 	shift
-	! "$@" >said 2>&1 && cat said out | grep -q -F -- "$sentence" && return
+	! "$@" >said 2>&1 && cat said out | grep -q -F -- "$error_text" && return
 	sed 's/^/# /' said out
 	return 1
 }

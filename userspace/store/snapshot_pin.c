@@ -42,7 +42,7 @@ static bool exceeds_budget(const struct pbft_store *st, const struct pbft_pin *p
 bool pbft_store_pin(struct pbft_store *st, struct pbft_snapshot *s, u64 now)
 {
 	for (u32 i = 0; i < PBFT_PINS && wanted(s, now); i++) {
-		if (st->pins[i].copy)
+		if (st->pins[i].snap)
 			continue;
 		st->pins[i] = (struct pbft_pin){ s, now, file_bytes(st) };
 		return true;
@@ -53,10 +53,10 @@ bool pbft_store_pin(struct pbft_store *st, struct pbft_snapshot *s, u64 now)
 void pbft_store_unpin(struct pbft_store *st, u64 now)
 {
 	for (struct pbft_pin *pin = st->pins; pin < st->pins + PBFT_PINS; pin++) {
-		if (!pin->copy || (wanted(pin->copy, now) && !exceeds_budget(st, pin, now)))
+		if (!pin->snap || (wanted(pin->snap, now) && !exceeds_budget(st, pin, now)))
 			continue;
-		pbft_snapshot_close(pin->copy);
-		pin->copy = NULL;
+		pbft_snapshot_close(pin->snap);
+		pin->snap = NULL;
 	}
 }
 
@@ -66,10 +66,10 @@ struct pbft_snapshot *pbft_store_peer_snapshot(struct pbft_store *st, u64 now, u
 	struct pbft_snapshot *s = pbft_store_snapshot(st, seq, root);
 
 	for (u32 i = 0; !s && i < PBFT_PINS; i++) {
-		struct pbft_snapshot *lent = st->pins[i].copy;
+		struct pbft_snapshot *pinned = st->pins[i].snap;
 
-		if (lent && lent->seq == seq && pbft_digest_eq(&lent->tree.root.digest, root))
-			s = lent;
+		if (pinned && pinned->seq == seq && pbft_digest_eq(&pinned->tree.root.digest, root))
+			s = pinned;
 	}
 	if (s)
 		s->asked_at = now;

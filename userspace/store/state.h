@@ -112,7 +112,7 @@ struct pbft_snapshot {
  * and the size of the database file when it was pinned.
  */
 struct pbft_pin {
-	struct pbft_snapshot *copy;	/* NULL: the slot is free */
+	struct pbft_snapshot *snap;	/* NULL: the slot is free */
 	u64 since, file_bytes;
 };
 

@@ -21,13 +21,13 @@ bool pbft_epoch_tolerates(const struct pbft_config *cfg, u64 leavers)
 	return pbft_weight(PBFT_VOTERS(cfg), leavers) <= pbft_epoch_may_leave(cfg);
 }
 
-u64 pbft_epoch_fresh(const u64 *at, u32 count, u64 time, u64 life)
+u64 pbft_epoch_fresh(const u64 *at, u32 count, u64 time, u64 lifetime)
 {
 	u64 set = 0;
 	u32 i;
 
 	for (i = 0; i < count; i++)
-		if (at[i] && time < at[i] + life)
+		if (at[i] && time < at[i] + lifetime)
 			set |= BIT_ULL(i);
 	return set;
 }

@@ -27,11 +27,11 @@ u32 pbft_epoch_may_leave(const struct pbft_config *cfg);
 /* May one membership change remove all the voters in @leavers? See pbft_epoch_may_leave(). */
 bool pbft_epoch_tolerates(const struct pbft_config *cfg, u64 leavers);
 /*
- * Return the set of voters whose last report is younger than @life at @time. The reports are those
- * about membership, such as readiness for the next epoch. @at has @count entries, each the time of
- * one voter's report, or 0 if that voter has sent none.
+ * Return the set of voters whose last report is younger than @lifetime at @time. The reports are
+ * those about membership, such as readiness for the next epoch. @at has @count entries, each the
+ * time of one voter's report, or 0 if that voter has sent none.
  */
-u64 pbft_epoch_fresh(const u64 *at, u32 count, u64 time, u64 life);
+u64 pbft_epoch_fresh(const u64 *at, u32 count, u64 time, u64 lifetime);
 /*
  * Return the voters that a quorum reports as unreachable. @misses[i] is the set of voters that
  * voter i cannot reach. Only the reports of the voters in @fresh count.

@@ -200,21 +200,21 @@ static int file_io_read(void *arg, u64 off, void *buf, u32 len)
 {
 	struct pbft_durable *d = arg;
 
-	return record_io_error(d, d->medium.read(d->medium.arg, off, buf, len), false);
+	return record_io_error(d, d->device.read(d->device.arg, off, buf, len), false);
 }
 
 static int file_io_write(void *arg, u64 off, const void *buf, u32 len)
 {
 	struct pbft_durable *d = arg;
 
-	return record_io_error(d, d->medium.write(d->medium.arg, off, buf, len), false);
+	return record_io_error(d, d->device.write(d->device.arg, off, buf, len), false);
 }
 
 static int file_io_sync(void *arg)
 {
 	struct pbft_durable *d = arg;
 
-	return record_io_error(d, d->medium.sync(d->medium.arg), true);
+	return record_io_error(d, d->device.sync(d->device.arg), true);
 }
 
 /* ---- setup and teardown --------------------------------------------------- */
@@ -249,7 +249,7 @@ int pbft_durable_open(struct pbft_durable *d, const struct pbft_config *cfg,
 	int err;
 
 	d->cfg = *cfg;
-	d->medium = *io;
+	d->device = *io;
 	err = pbft_journal_open(&d->journal, &id, cfg->self, &own, bytes, pbft_journal_need(cfg),
 				nonce, why);
 	return err == -EBADMSG ? reset_journal(d, nonce, why) : err;

@@ -52,7 +52,7 @@ struct pbft_durable {
 
 	/* owned by the writing thread */
 	struct pbft_journal journal;
-	struct pbft_journal_io medium;
+	struct pbft_journal_io device;
 	struct pbft_out outs[PBFT_TAKE_MAX];
 	u64 upto;		/* number of records that the writer has taken from @outq */
 	/*

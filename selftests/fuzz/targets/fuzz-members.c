@@ -36,7 +36,7 @@ static void say(const struct pbft_members *m, const char *line, u32 len)
 	else if (line[0] == 'm')
 		make_missing(m->now->cfg.epoch, rest[0]);
 	else
-		said_len = pbft_members_op(&said, line[0] & 7, line + 2, len - 2);
+		next_op_len = pbft_members_op(&next_op, line[0] & 7, line + 2, len - 2);
 	free(rest);
 }
 
@@ -49,11 +49,12 @@ static void batch(struct pbft_members *m, struct pbft_log_head *head, const char
 	head->time += 3 * NSEC_PER_SEC;
 	fuzz_check(!pbft_members_batch(m, head), "a batch cannot begin");
 	store(m);
-	if (len < 2 || len > sizeof(said.body))
+	if (len < 2 || len > sizeof(next_op.body))
 		return;
 	say(m, line, len);
-	exact = memcpy(malloc(said_len), &said, said_len);
-	pbft_members_execute(m, first_file(), MEMBER_CLIENT(line[1] & 7), head, exact, said_len, &result);
+	exact = memcpy(malloc(next_op_len), &next_op, next_op_len);
+	pbft_members_execute(m, first_file(), MEMBER_CLIENT(line[1] & 7), head, exact, next_op_len,
+			     &result);
 	fuzz_check(!result.code || !m->changed, "a refusal has changed something");
 	store(m);
 	free(exact);

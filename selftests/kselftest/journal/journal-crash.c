@@ -35,7 +35,7 @@ struct verdict {
 
 struct crash {
 	struct disklog log;
-	u8 *medium;		/* durable content of the journal's area */
+	u8 *device;		/* durable content of the journal's area */
 	u64 base, size;		/* offset and size of that area on the disk */
 	struct sector *late;	/* unflushed sectors, in order */
 	u64 count, cap;
@@ -112,7 +112,7 @@ static int file_io_read(void *arg, u64 off, void *buf, u32 len)
 
 	if (off > c->size || len > c->size - off)
 		return -EIO;
-	memcpy(buf, c->medium + off, len);
+	memcpy(buf, c->device + off, len);
 	return 0;
 }
 
@@ -147,7 +147,7 @@ static struct verdict judge_with(struct crash *c)
 	u64 i;
 
 	for (i = 0; i < c->count; i++) {
-		u8 *p = c->medium + c->late[i].at;
+		u8 *p = c->device + c->late[i].at;
 
 		memcpy(c->late[i].old, p, DISK_SECTOR);
 		if (c->late[i].there)
@@ -155,7 +155,7 @@ static struct verdict judge_with(struct crash *c)
 	}
 	v = judge(c);
 	while (i-- > 0)
-		memcpy(c->medium + c->late[i].at, c->late[i].old, DISK_SECTOR);
+		memcpy(c->device + c->late[i].at, c->late[i].old, DISK_SECTOR);
 	c->judged++;
 	c->shorter += v.end < c->most;
 	return v;
@@ -215,7 +215,7 @@ static int settle(struct crash *c, const struct disklog_entry *e)
 	c->durable = judge_with(c);
 	for (i = 0; i < c->count; i++)
 		if (!c->ignores_flush || disklog_random(&c->random) & 1)
-			memcpy(c->medium + c->late[i].at, c->late[i].new, DISK_SECTOR);
+			memcpy(c->device + c->late[i].at, c->late[i].new, DISK_SECTOR);
 	c->count = 0;
 	c->flushes++;
 	if (c->durable.rc && (c->durable.rc != -ENODATA || !before.rc))
@@ -232,7 +232,7 @@ static void put_now(struct crash *c, u64 at, const u8 *data)
 		if (c->late[i].at != at)
 			c->late[kept++] = c->late[i];
 	c->count = kept;
-	memcpy(c->medium + at, data, DISK_SECTOR);
+	memcpy(c->device + at, data, DISK_SECTOR);
 }
 
 static int put_late(struct crash *c, u64 at, const u8 *data)
@@ -323,9 +323,9 @@ static int load(struct crash *c, const char *path)
 {
 	FILE *f = fopen(path, "re");
 
-	c->medium = malloc(c->size);
-	if (!f || !c->medium || fseeko(f, c->base, SEEK_SET) ||
-	    fread(c->medium, 1, c->size, f) != c->size) {
+	c->device = malloc(c->size);
+	if (!f || !c->device || fseeko(f, c->base, SEEK_SET) ||
+	    fread(c->device, 1, c->size, f) != c->size) {
 		fprintf(stderr, "journal-crash: %s: cannot be read as far as %" PRIu64 "\n", path,
 			c->base + c->size);
 		return -1;

@@ -14,7 +14,7 @@
 #define UNSET	"netlink does not set it"
 #define GUARD	"the checks before it leave no such case"
 #define KERNEL	"takes a kernel without it"
-#define MEDIUM	"takes a disk that fails: journal.sh"
+#define DEVICE	"takes a disk that fails: journal.sh"
 #define RECORDS	"takes a journal that a replica has used: unit-durable"
 #define USERNS	"takes a user namespace that is not the first"
 #define LIMIT	"takes a daemon without CAP_IPC_LOCK: daemon_abuse.sh"
@@ -44,11 +44,11 @@ static const struct {
 	{ "the instance is down", RACE },
 	{ "an earlier answer was lost: bind again", BATCHES },
 	{ "this replica cannot step down now", "depends on the peers: step_down.sh" },
-	{ "the journal failed: *", MEDIUM },
+	{ "the journal failed: *", DEVICE },
 	{ "the journal was written with a different *", RECORDS },
-	{ "it is down, but *", MEDIUM },
-	{ "the journal cannot be written", MEDIUM },
-	{ "the journal cannot be reset", MEDIUM },
+	{ "it is down, but *", DEVICE },
+	{ "the journal cannot be written", DEVICE },
+	{ "the journal cannot be reset", DEVICE },
 	{ "the kernel cannot read and write the journal's file or device", GUARD },
 	{ "bringing an instance up needs CAP_NET_ADMIN in the initial user namespace", USERNS },
 };

@@ -123,7 +123,7 @@ static void test_power_cuts(enum file_io_loss how)
 
 	for (at = 1; err; at++) {
 		make_old();
-		medium.fail_at = at;
+		device.fail_at = at;
 		err = begin(&with_state);
 		file_io_crash(how, &seed);
 		if (has_begun())
@@ -150,8 +150,8 @@ static void test_media(void)
 	ok(!begin(NULL), "beginning an earlier epoch returns no error");
 	next.epoch++;
 	ok(has_begun(), "beginning an earlier epoch leaves the journal unchanged");
-	medium.data[JOURNALS_SUPER_DIGEST] ^= 1;
-	medium.data[JOURNALS_BLOCK + JOURNALS_SUPER_DIGEST] ^= 1;
+	device.data[JOURNALS_SUPER_DIGEST] ^= 1;
+	device.data[JOURNALS_BLOCK + JOURNALS_SUPER_DIGEST] ^= 1;
 	ok(!pbft_journal_begin(&next, &without, &file_io_io, JOURNALS_SIZE, 0, journals_nonce[0], &why) &&
 	   resume() && !pbft_knows_own_votes(p.core), "a journal of an unknown epoch counts as having lost its votes");
 	make_old();
@@ -166,7 +166,7 @@ static void test_media(void)
 	ok(!begin(NULL) && resume() && !pbft_knows_own_votes(p.core),
 	   "a replica that begins an epoch without its starting point has lost its votes");
 	file_io_blank();
-	medium.data[0] = 1;
+	device.data[0] = 1;
 	ok(begin(&without) == -EMEDIUMTYPE, "a file that is not a journal is refused");
 }
 
@@ -206,7 +206,7 @@ static void test_pause(void)
 		make_old();
 		ok(reads_to_open() < 10,
 		   "beginning an epoch and opening its journal take fewer than ten reads");
-		medium.data[spoiled * JOURNALS_BLOCK + JOURNALS_SUPER_DIGEST] ^= 1;
+		device.data[spoiled * JOURNALS_BLOCK + JOURNALS_SUPER_DIGEST] ^= 1;
 		ok(reads_to_open() >= JOURNALS_SIZE / JOURNALS_BLOCK,
 		   "a later open scans the whole journal, even if superblock %u is damaged",
 		   spoiled);

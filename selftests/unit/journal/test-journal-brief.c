@@ -102,7 +102,7 @@ int main(void)
 	pbft_journal_close(&j);
 	ok(records() == 2, "frames from before and after the upgrade are replayed");
 
-	frame = medium.data + JOURNALS_RING + JOURNALS_BLOCK;
+	frame = device.data + JOURNALS_RING + JOURNALS_BLOCK;
 	len = le32_to_cpu(*(__le32 *)(frame + JOURNALS_FRAME_LEN));
 	for (u32 at = 0; at < len; at++) {
 		frame[at] ^= 1 << at % 8;

@@ -17,20 +17,20 @@
 static struct peers p;
 static struct pbft_output_queue outq;
 static struct pbft_journal journal;
-static u8 *medium;
+static u8 *device;
 static u64 need;
 static int failed;
 static u64 last_view;
 
 static int m_read(void *arg, u64 off, void *buf, u32 len)
 {
-	memcpy(buf, medium + off, len);
+	memcpy(buf, device + off, len);
 	return 0;
 }
 
 static int m_write(void *arg, u64 off, const void *buf, u32 len)
 {
-	memcpy(medium + off, buf, len);
+	memcpy(device + off, buf, len);
 	return 0;
 }
 
@@ -126,8 +126,8 @@ static void begin(void)
 	pbft_client_add(p.core, PEERS_CLIENT);
 	pbft_bind(p.core, p.now, &zero);
 	need = pbft_journal_need(&p.cfg);
-	medium = calloc(1, need);
-	if (!medium || pbft_output_queue_init(&outq, p.core) ||
+	device = calloc(1, need);
+	if (!device || pbft_output_queue_init(&outq, p.core) ||
 	    pbft_journal_open(&journal, &p.id, 0, &io, need, need, nonce, &why))
 		abort();
 }
@@ -220,7 +220,7 @@ static void test_crashes(u32 records)
 	pbft_output_queue_exit(&outq);
 	pbft_journal_close(&journal);
 	peers_stop(&p);
-	free(medium);
+	free(device);
 }
 
 /* Append @count records, each in its own frame. Return: the first error. */
@@ -248,8 +248,8 @@ static void test_old_go_first(void)
 	u64 size = (blocks + 2) * PBFT_JOURNAL_BLOCK;
 	int err;
 
-	medium = calloc(1, size);
-	if (!medium || pbft_journal_open(&j, &p.id, 0, &io, size, 0, nonce, &why))
+	device = calloc(1, size);
+	if (!device || pbft_journal_open(&j, &p.id, 0, &io, size, 0, nonce, &why))
 		abort();
 	err = append_records(&j, 40, false) ?: pbft_journal_mark(&j) ?: append_records(&j, 20,
 										       true);
@@ -259,7 +259,7 @@ static void test_old_go_first(void)
 	ok(!err && j.stats.compactions == 1,
 	   "new records fit after a compaction that nearly fills the ring: %d", err);
 	pbft_journal_close(&j);
-	free(medium);
+	free(device);
 }
 
 int main(void)
@@ -283,7 +283,7 @@ int main(void)
 	pbft_output_queue_exit(&outq);
 	pbft_journal_close(&journal);
 	peers_stop(&p);
-	free(medium);
+	free(device);
 	test_crashes(0);
 	test_crashes(60);
 	test_old_go_first();

@@ -141,7 +141,7 @@ static void test_each_call(enum file_io_loss how)
 		struct run l = {};
 
 		file_io_blank();
-		medium.fail_at = k;
+		device.fail_at = k;
 		err = live(&l);
 		if (err && err != -EIO) {
 			diag("call %u fails: %d", k, err);
@@ -176,7 +176,7 @@ static void test_replayed_is_durable(void)
 		const char *why;
 
 		file_io_blank();
-		medium.fail_at = k;
+		device.fail_at = k;
 		err = live(&l);
 		pbft_journal_close(&l.j);
 		file_io_heal();
@@ -219,9 +219,9 @@ static void damaged(bool first)
 		i++;
 	}
 	journals_append_sync(&j, i, i + 1);
-	memset(medium.data + JOURNALS_RING + at + JOURNALS_FRAME_RECORDS, 0xff, 8);
+	memset(device.data + JOURNALS_RING + at + JOURNALS_FRAME_RECORDS, 0xff, 8);
 	pbft_journal_close(&j);
-	memcpy(medium.durable, medium.data, JOURNALS_SIZE);
+	memcpy(device.durable, device.data, JOURNALS_SIZE);
 }
 
 static int begin_anew(void)
@@ -264,7 +264,7 @@ static void test_reset(enum file_io_loss how, bool first)
 
 	for (k = 1; err && k < CALLS_MAX; k++) {
 		damaged(first);
-		medium.fail_at = k;
+		device.fail_at = k;
 		err = begin_anew();
 		if (err && err != -EIO)
 			break;

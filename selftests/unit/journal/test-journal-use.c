@@ -16,14 +16,14 @@
 static const u8 nonce[PBFT_JOURNAL_NONCE] = { 1 };
 static struct peers p;
 static struct pbft_durable d;
-static u8 *medium;
+static u8 *device;
 static u64 size;
 static int broken;	/* if not 0, the error that the disk returns */
 static bool at_sync;	/* return that error from syncs instead of writes */
 
 static int m_read(void *arg, u64 off, void *buf, u32 len)
 {
-	memcpy(buf, medium + off, len);
+	memcpy(buf, device + off, len);
 	return 0;
 }
 
@@ -31,7 +31,7 @@ static int m_write(void *arg, u64 off, const void *buf, u32 len)
 {
 	if (broken && !at_sync)
 		return broken;
-	memcpy(medium + off, buf, len);
+	memcpy(device + off, buf, len);
 	return 0;
 }
 
@@ -109,11 +109,11 @@ static void test_count(bool async)
 	u64 announced;
 	int rc;
 
-	memset(medium, 0, size);
+	memset(device, 0, size);
 	up(async, &why);
 	pbft_durable_close(&d);
-	medium[SUPER_DIGEST]++;
-	medium[PBFT_JOURNAL_BLOCK + SUPER_DIGEST]++;
+	device[SUPER_DIGEST]++;
+	device[PBFT_JOURNAL_BLOCK + SUPER_DIGEST]++;
 	rc = up(async, &why);
 	ok(!rc && d.damage, "a damaged journal is reset: %s", d.damage);
 	announced = p.core->records;
@@ -138,7 +138,7 @@ static void test_settings(u8 code, u64 seq, const char *setting)
 	const char *why;
 	int rc;
 
-	memset(medium, 0, size);
+	memset(device, 0, size);
 	up(false, &why);
 	if (pbft_journal_append(&d.journal, &out) || pbft_journal_sync(&d.journal))
 		abort();
@@ -159,7 +159,7 @@ static void test_end(bool good)
 	struct pbft_out out = { .type = PBFT_OUT_PERSIST, .code = PBFT_REC_EARLY, .head.seq = 5 };
 	const char *why;
 
-	memset(medium, 0, size);
+	memset(device, 0, size);
 	p.cfg.early = true;
 	up(false, &why);
 	if (pbft_journal_append(&d.journal, &begun) || pbft_journal_append(&d.journal, &out) ||
@@ -187,7 +187,7 @@ static void test_failure(int err, bool sync, const char *words)
 {
 	const char *why;
 
-	memset(medium, 0, size);
+	memset(device, 0, size);
 	up(false, &why);
 	hold(PBFT_OUT_PERSIST);
 	hold(PBFT_OUT_SEND);
@@ -229,7 +229,7 @@ static void test_too_much(void)
 	const char *why;
 	u32 i;
 
-	memset(medium, 0, size);
+	memset(device, 0, size);
 	up(false, &why);
 	hold(PBFT_OUT_PERSIST);
 	for (i = 0; i < 1000000 && !p.core->stopped; i++)
@@ -245,7 +245,7 @@ static void test_no_memory(void)
 	const char *why;
 	int rc;
 
-	memset(medium, 0, size);
+	memset(device, 0, size);
 	if (pbft_durable_open(&d, &p.cfg, &io, size, nonce, &why))
 		abort();
 	make_core(false);
@@ -261,8 +261,8 @@ int main(void)
 {
 	peers_start(&p, true);
 	size = pbft_journal_need(&p.cfg);
-	medium = calloc(1, size);
-	if (!medium)
+	device = calloc(1, size);
+	if (!device)
 		abort();
 	test_count(false);
 	test_count(true);
@@ -275,7 +275,7 @@ int main(void)
 	test_failures();
 	test_too_much();
 	test_no_memory();
-	free(medium);
+	free(device);
 	peers_stop(&p);
 	return done_testing();
 }

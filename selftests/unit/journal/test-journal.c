@@ -50,15 +50,15 @@ static void test_new(void)
 	refused(JOURNALS_SELF, 2 * BLOCK, -ENOSPC, "a tiny disk is refused");
 	refused_for(JOURNALS_SELF, 2 * SIZE, 2 * SIZE, -ENOSPC,
 		    "a journal made for a smaller window is refused, though its disk has grown");
-	medium.data[JOURNALS_SUPER_VERSION] = 77;
-	medium.data[BLOCK + JOURNALS_SUPER_VERSION] = 77;
+	device.data[JOURNALS_SUPER_VERSION] = 77;
+	device.data[BLOCK + JOURNALS_SUPER_VERSION] = 77;
 	journals_sign_super(0);
 	journals_sign_super(1);
 	refused(JOURNALS_SELF, SIZE, -EMEDIUMTYPE, "a journal of a later version is refused");
 	file_io_blank();
-	memset(medium.data + 100, 0x77, 50);
+	memset(device.data + 100, 0x77, 50);
 	refused(JOURNALS_SELF, SIZE, -EMEDIUMTYPE, "a disk with foreign data is refused");
-	ok(medium.data[120] == 0x77 && !medium.data[0], "a refused disk keeps its foreign data");
+	ok(device.data[120] == 0x77 && !device.data[0], "a refused disk keeps its foreign data");
 }
 
 static void test_superblocks(void)
@@ -67,12 +67,12 @@ static void test_superblocks(void)
 
 	journals_begin(&j);
 	journals_append_sync(&j, 0, 5);
-	memset(medium.data + 16, 0xee, 8);
+	memset(device.data + 16, 0xee, 8);
 	ok(journals_holds(&j, 0, 5, 0), "one damaged superblock does no harm");
 	pbft_journal_close(&j);
 	journals_begin(&j);
-	memset(medium.data + 16, 0xee, 8);
-	memset(medium.data + BLOCK + 16, 0xee, 8);
+	memset(device.data + 16, 0xee, 8);
+	memset(device.data + BLOCK + 16, 0xee, 8);
 	pbft_journal_close(&j);
 	ok(journals_open(&j, journals_nonce[0]) == -EBADMSG,
 	   "a journal with two damaged superblocks is refused");
@@ -97,7 +97,7 @@ static void set_n(u32 n)
 {
 	__le32 v = cpu_to_le32(n);
 
-	memcpy(medium.data + BLOCK + JOURNALS_SUPER_N, &v, sizeof(v));
+	memcpy(device.data + BLOCK + JOURNALS_SUPER_N, &v, sizeof(v));
 	journals_sign_super(1);
 }
 
@@ -110,7 +110,7 @@ static void test_peek(void)
 	peek(-ENODATA, "inspecting a blank disk fails");
 	journals_begin(&j);
 	pbft_journal_close(&j);
-	medium.fail_at = 1;
+	device.fail_at = 1;
 	peek(-EIO, "inspecting an unreadable disk fails");
 	file_io_heal();
 	alloc_fail(1);
@@ -125,12 +125,12 @@ static void test_peek(void)
 	set_n(PBFT_N_MAX);
 	peek(0, "inspecting a journal for 64 replicas succeeds");
 	set_n(journals_id.n);
-	medium.data[JOURNALS_SUPER_N]++;
+	device.data[JOURNALS_SUPER_N]++;
 	peek(0, "inspecting a journal with one damaged superblock succeeds");
 	ok(seen.cluster == journals_id.cluster && seen.epoch == journals_id.epoch &&
 	   seen.n == journals_id.n && seen_self == JOURNALS_SELF,
 	   "an inspection reports the journal's cluster, epoch and replica");
-	medium.data[BLOCK + JOURNALS_SUPER_N]++;
+	device.data[BLOCK + JOURNALS_SUPER_N]++;
 	peek(-EBADMSG, "inspecting a journal with two damaged superblocks fails");
 }
 
@@ -271,7 +271,7 @@ static void test_torn(void)
 		journals_append(&j, 11);
 		journals_append(&j, 12);
 		pbft_journal_flush(&j);
-		memset(medium.data + RING + end + cut, 0, j.end - end - cut);
+		memset(device.data + RING + end + cut, 0, j.end - end - cut);
 		good += journals_holds(&j, 0, 10, 0) && !journals_append_sync(&j, 10, 14) &&
 			journals_holds(&j, 0, 14, 0);
 		pbft_journal_close(&j);
@@ -298,7 +298,7 @@ static void test_left_over(void)
 	pbft_journal_flush(&j);
 	journals_append(&j, 3);
 	pbft_journal_flush(&j);
-	memset(medium.data + RING + end, 0, BLOCK);
+	memset(device.data + RING + end, 0, BLOCK);
 	ok(journals_holds(&j, 0, 2, 0) && j.torn,
 	   "replay drops an unsynced frame that follows a lost one");
 	journals_append_sync(&j, 4, 5);
@@ -320,7 +320,7 @@ static void test_lost(void)
 	journals_append_sync(&j, 0, 10);
 	at = j.end;
 	journals_append_sync(&j, 10, 12);
-	memset(medium.data + RING + at + 40, 0xff, 8);
+	memset(device.data + RING + at + 40, 0xff, 8);
 	ok(journals_holds(&j, 0, 10, -EUCLEAN),
 	   "replay detects a damaged durable frame if another frame follows");
 	ok(!pbft_journal_reset(&j, journals_nonce[1]) && journals_holds(&j, 0, 0, 0) &&
@@ -381,7 +381,7 @@ static void test_full(void)
 	ok(journals_holds(&j, 0, i, 0), "a full ring replays all its records");
 	pbft_journal_close(&j);
 	journals_begin(&j);
-	medium.fail_write_at = 4;
+	device.fail_write_at = 4;
 	ok(journals_append_sync(&j, 0, 5) == -EIO, "the journal returns the disk's write error");
 	file_io_heal();
 	ok(journals_holds(&j, 0, 3, 0), "records from before a write error are replayed");
@@ -428,7 +428,7 @@ static void test_refused_record(void)
 	 * Put an invalid record into the first frame, and recompute its digest. That breaks the
 	 * chain to the next frame, but replay stops before it.
 	 */
-	medium.data[RING + JOURNALS_FRAME_RECORDS + FIELD(code)] = PBFT_REC_MAX;
+	device.data[RING + JOURNALS_FRAME_RECORDS + FIELD(code)] = PBFT_REC_MAX;
 	journals_sign_frame(RING);
 	ends(-EBADMSG, 0, "replay rejects an intact frame with an invalid record");
 }
@@ -446,7 +446,7 @@ static void test_beyond_end(void)
 	at = j.end;
 	ok(at == j.size - BLOCK && !journals_append_sync(&j, i, i + 1) && j.end == j.size,
 	   "a ring is full to its last block");
-	memcpy(medium.data + RING + at + JOURNALS_FRAME_LEN, &len, sizeof(len));
+	memcpy(device.data + RING + at + JOURNALS_FRAME_LEN, &len, sizeof(len));
 	ok(journals_holds(&j, 0, i, 0) && j.end == at,
 	   "a frame that would cross the end of the ring is invalid");
 	pbft_journal_close(&j);
@@ -470,7 +470,7 @@ static void test_bytes(void)
 		}
 		seed = seed * 6364136223846793005ull + 1442695040888963407ull;
 		at = (seed >> 33) % (14 * BLOCK);
-		medium.data[at] ^= 1 + (seed >> 20 & 0x7f);
+		device.data[at] ^= 1 + (seed >> 20 & 0x7f);
 		if (!journals_open(&j, NULL))
 			pbft_journal_replay(&j, journals_replayed, &t, &why);
 		wrong += t.wrong;

@@ -9,9 +9,9 @@
 
 prints()
 {
-	sentence=$1
+	error_text=$1
 	shift
-	"$@" 2>&1 | grep -q -F -- "$sentence"
+	"$@" 2>&1 | grep -q -F -- "$error_text"
 }
 
 # edited SED: run pbftctl check on a copy of the cluster file that this sed script has edited

@@ -196,15 +196,15 @@ static int finish(struct pbft_nl *nl, struct writer *w)
 }
 
 int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq, const struct pbft_result *results,
-		     u32 count, u64 room_until, const struct pbft_cache_hints *hints)
+		     u32 count, u64 safe_seq, const struct pbft_cache_hints *hints)
 {
 	struct writer w;
 	int rc = begin(nl, &w, PBFT_CMD_EXECUTED, id, seq, results, count, hints_size(hints));
 
 	if (rc)
 		return rc;
-	if (room_until)
-		put(&w, PBFT_A_ROOM, &room_until, sizeof(room_until));
+	if (safe_seq)
+		put(&w, PBFT_A_ROOM, &safe_seq, sizeof(safe_seq));
 	hints_put(&w, PBFT_A_CHANGED, hints);
 	return finish(nl, &w);
 }

@@ -167,7 +167,7 @@ struct pbft_nl_bound {
 	u32 id;				/* the instance's id, for the functions below */
 	/*
 	 * The most bytes in a batch. It is 0 if the module is too old to report it, and the daemon
-	 * must then not send PBFT_A_ROOM (see @room_until of pbft_nl_executed()).
+	 * must then not send PBFT_A_ROOM (see @safe_seq of pbft_nl_executed()).
 	 */
 	u32 batch_limit;
 	/*
@@ -219,11 +219,11 @@ int pbft_nl_bind(struct pbft_nl *nl, const char *name,
 /*
  * These functions send the daemon's answers to the kernel. They do not wait for a reply; a
  * rejection arrives through pbft_nl_daemon_ops.refused. They return -EMSGSIZE if the message is too
- * large for the socket. @room_until is the last batch for which the store is sure to have space,
+ * large for the socket. @safe_seq is the last batch for which the store is sure to have space,
  * and is omitted if 0. @hints, which update the module's read cache, may be NULL.
  */
 int pbft_nl_executed(struct pbft_nl *nl, u32 id, u64 seq,
-		     const struct pbft_result *results, u32 count, u64 room_until,
+		     const struct pbft_result *results, u32 count, u64 safe_seq,
 		     const struct pbft_cache_hints *hints);
 int pbft_nl_checkpointed(struct pbft_nl *nl, u32 id, u64 seq,
 			 const u8 digest[PBFT_DIGEST_LEN]);
