@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-# Alerts for Prometheus. They take each job for one cluster, whose name begins with "pbft".
+# Alerts for Prometheus. They assume one job per cluster, with a name that begins with "pbft".
 groups:
   - name: pbft
     rules:
@@ -21,25 +21,25 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has stopped itself. pbftctl show says why."
-          reason: It does not come back without a person.
+          reason: It stays stopped until an operator restarts it.
       - alert: PbftReplicaLies
         expr: increase(pbft_evidence_total[10m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has seen a replica contradict itself."
-          reason: No correct replica does that. One is broken into, or runs twice.
+          reason: That replica is compromised, runs twice, or has repaired a diverged state.
       - alert: PbftDaemonDown
         expr: up{job=~"pbft.*"} == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} gives no metrics."
+          summary: "{{ $labels.instance }} cannot be scraped."
           reason: Its daemon is absent or stuck, and no other alert can fire for it.
       - alert: PbftPeerSilent
         expr: pbft_peer_silence_seconds > 60
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not hear replica {{ $labels.peer }}."
+          summary: "{{ $labels.instance }} receives nothing from replica {{ $labels.peer }}."
           reason: A broken path stays hidden until a quorum needs it.
       - alert: PbftSettingsDiffer
         expr: pbft_settings_differ == 1
@@ -73,8 +73,8 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The disk of {{ $labels.instance }} is full within six hours.
-          reason: A daemon ends without room, and all replicas store the same.
+          summary: The disk of {{ $labels.instance }} will be full within six hours.
+          reason: A daemon exits when its disk is full, and all replicas store the same data.
       - alert: PbftDatabaseFull
         expr: max by (job) (pbft_state_bytes / pbft_state_limit_bytes) > 0.8
         labels: {severity: warning}
