@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Certificates are signed by a quorum of an epoch's voters, so that anybody who has that epoch's
- * cluster file can verify them. Documentation/operate/members.rst specifies the format.
+ * cluster file can verify them. Documentation/internals/epochs.rst specifies the format.
  */
 #ifndef PBFT_LIB_CERTIFICATE_CERTIFICATE_H
 #define PBFT_LIB_CERTIFICATE_CERTIFICATE_H
@@ -42,7 +42,10 @@ enum pbft_cert_kind {
 	 * join" generated when it installed that voter.
 	 */
 	PBFT_CERT_JOIN,
-	/* A standby's report on itself. The text is a struct pbft_daemon_report in hexadecimal. */
+	/*
+	 * A standby's health report for pbftctl doctor, signed by that standby alone. The text
+	 * field cannot hold NUL bytes, so it carries the struct pbft_daemon_report hex-encoded.
+	 */
 	PBFT_STANDBY_REPORT,
 	PBFT_CERT_KINDS,
 };

@@ -7,7 +7,7 @@
 #include <pbft/key.h>
 
 #define PBFT_CONF_DIR		"/etc/pbft"
-#define PBFT_STATE_DIR		"/var/lib/pbft"	/* the database of service NAME is NAME/db there */
+#define PBFT_STATE_DIR		"/var/lib/pbft"	/* holds NAME/db for each unit pbft@NAME */
 
 /*
  * Return the path of the cluster file, or of a client's private key: @given unless it is NULL, else

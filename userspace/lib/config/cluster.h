@@ -25,7 +25,7 @@
  *	Recovery = 0			# interval of proactive recovery; 0: never
  *	ReadOnly = no			# yes: reads are answered without being ordered
  *	Turn = 0			# checkpoint intervals until the next replica proposes
- *	StateFormat = 1			# database format; 2 makes write cost independent of size
+ *	StateFormat = 1			# 2 makes the cost of a write independent of the size
  *	OpenClients = no		# yes: clients that nobody has registered are served
  *
  *	[Replica]			# one section for each replica, with ids 0..n-1
@@ -119,7 +119,7 @@ struct pbft_cluster {
 	u64 recovery;		/* interval of proactive recovery, in ns; 0: never */
 	u32 open_clients;
 	/*
-	 * The format of a newly created database. It is 0 if StateFormat is not set, which selects
+	 * The state format of a new database. It is 0 if StateFormat is not set, which selects
 	 * format 1.
 	 */
 	u32 state_format;
