@@ -280,8 +280,8 @@ static inline void pbft_trigger_held(struct pbft_core *c, u64 seq)
 }
 
 /*
- * A request has arrived, or an ENDORSE by which a peer vouches for one. Recheck all PRE-PREPAREs
- * that we could not accept yet, because they may have been waiting for it.
+ * A request has arrived, or an ENDORSE by which a peer reports that a request's MAC is valid.
+ * Recheck all PRE-PREPAREs that we could not accept yet, because they may have been waiting for it.
  */
 static inline void pbft_trigger_request(struct pbft_core *c)
 {

@@ -21,7 +21,7 @@ enum pbft_trigger {
 	 * vote again.
 	 */
 	PBFT_TRIGGER_ESTIMATE,
-	/* A client request arrived, or an ENDORSE, by which a peer vouches for a request's MAC. */
+	/* A client request arrived, or an ENDORSE, by which a peer reports a valid request MAC. */
 	PBFT_TRIGGER_REQUEST,
 	PBFT_TRIGGER_HELD,		/* a waiting PRE-PREPARE may have become acceptable */
 	PBFT_TRIGGER_ENTRY,	/* a PREPARE arrived for a batch that the NEW-VIEW lists */
