@@ -1,7 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0
-"""bad_clients.py ENDPOINT PID: misbehaving clients must not disturb another client of pbft-etcd."""
+"""Misbehaving clients must not disturb another client of pbft-etcd.
+
+usage: bad_clients.py ENDPOINT GATEWAY_PID REPLICA_PID REPLICA_PID
+"""
+import os
 import random
 import re
+import signal
 import socket
 import struct
 import sys
@@ -44,7 +49,7 @@ def framed(message: bytes) -> bytes:
 
 
 class Raw:
-    """An HTTP/2 client that reads only the server's settings."""
+    """An HTTP/2 client that reads only the server's settings, unless it waits for PINGs."""
 
     def __init__(self) -> None:
         self.socket = connect()
@@ -65,6 +70,18 @@ class Raw:
 
     def flush(self) -> None:
         self.socket.sendall(self.h2.data_to_send())
+
+    def ping_acks(self, count: int) -> list[bytes]:
+        self.flush()
+        acks: list[bytes] = []
+        while len(acks) < count:
+            data = self.socket.recv(1 << 16)
+            assert data, "the gateway has closed the connection"
+            for event in self.h2.receive_data(data):
+                assert not isinstance(event, h2.events.ResponseReceived)
+                if isinstance(event, h2.events.PingAckReceived):
+                    acks.append(event.ping_data)
+        return acks
 
 
 def refusal(method: str, message: bytes) -> tuple[str, str]:
@@ -177,6 +194,25 @@ def flood() -> None:
     until(lambda: metric("watchers") == 0 and metric("connections") <= 2)
 
 
+def pings() -> None:
+    """every PING is acknowledged in order, also while a request waits for a quorum"""
+    raw = Raw()
+    raw.h2.ping(b"inactive")
+    equal(raw.ping_acks(1), [b"inactive"])
+    try:
+        for pid in sys.argv[3:]:
+            os.kill(int(pid), signal.SIGSTOP)
+        raw.call("KV/Put", framed(pb.PutRequest(key=b"k").SerializeToString()))
+        payloads = [b"%08d" % n for n in range(3)]
+        for payload in payloads:
+            raw.h2.ping(payload)
+        equal(raw.ping_acks(3), payloads)
+    finally:
+        for pid in sys.argv[3:]:
+            os.kill(int(pid), signal.SIGCONT)
+    raw.socket.close()
+
+
 def bounded() -> None:
     """the peak memory use of the gateway is below 100 MB"""
     status = Path(f"/proc/{sys.argv[2]}/status").read_text("ascii")
@@ -185,4 +221,4 @@ def bounded() -> None:
     assert peak < 97000
 
 
-run(garbage, pipelined, oversized, never_reads, cancels, incomplete, flood, bounded)
+run(garbage, pipelined, oversized, never_reads, cancels, incomplete, flood, pings, bounded)

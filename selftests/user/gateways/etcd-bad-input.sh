@@ -95,7 +95,7 @@ END
 ok "connections that never complete a request make room for others" $?
 
 restart_gateway --timeout 120
-cases bad_clients.py "$endpoint" "$gateway"
+cases bad_clients.py "$endpoint" "$gateway" "$replica_2" "$replica_3"
 
 overfill() { for _ in $(seq 20); do ctl put k <value || return; done; }
 within 120 fails_with 'etcdserver: mvcc: database space exceeded' overfill >/dev/null

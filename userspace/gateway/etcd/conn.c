@@ -284,9 +284,14 @@ void conn_tick(struct gateway *g, u64 now)
 {
 	struct conn *c;
 
-	list_for_each_entry(c, &g->conns, node)
+	list_for_each_entry(c, &g->conns, node) {
 		if (c->ssl && !SSL_is_init_finished(c->ssl) && c->active_at + HANDSHAKE_TIME < now)
 			drop(c);
+		if (c->ping == PING_RECEIVED) {
+			c->ping = PING_OVERDUE;
+			conn_schedule(c);
+		}
+	}
 	while (g->buffered > STALLED_MAX && now > STALL_TIME && evict(g, now - STALL_TIME))
 		;
 }

@@ -152,6 +152,9 @@ struct conn {
 	struct buf in, out;
 	size_t out_at;
 	u64 active_at;			/* when a message was last received or sent */
+	/* The client's HTTP/2 PING that we have not acknowledged yet, and its payload. */
+	enum { PING_NONE, PING_RECEIVED, PING_OVERDUE } ping;
+	u8 ping_data[8];
 
 	struct list_head calls;
 	struct list_head runnable;	/* calls that call_run_all() must process */
@@ -211,7 +214,10 @@ void conn_event(struct conn *c, u32 events);
 void conn_schedule(struct conn *c);
 /* Serve each connection that has pending work once. */
 void conn_run_ready(struct gateway *g);
-/* Close connections that hold too much memory, or do not complete their handshake. */
+/*
+ * Close connections that hold too much memory or do not complete their handshake, and send delayed
+ * PING acknowledgments.
+ */
 void conn_tick(struct gateway *g, u64 now);
 void conn_close_all(struct gateway *g);
 

@@ -45,10 +45,28 @@ static int on_header(nghttp2_session *s, const nghttp2_frame *f, const u8 *name,
 	return 0;
 }
 
+static int acknowledge_ping(struct conn *c)
+{
+	c->ping = PING_NONE;
+	return nghttp2_submit_ping(c->session, NGHTTP2_FLAG_ACK, c->ping_data);
+}
+
+/* Record a PING for http2_produce(). If an earlier one is still waiting, acknowledge that now. */
+static int on_ping(struct conn *c, const nghttp2_ping *ping)
+{
+	if (c->ping != PING_NONE && acknowledge_ping(c))
+		return NGHTTP2_ERR_CALLBACK_FAILURE;
+	c->ping = PING_RECEIVED;
+	memcpy(c->ping_data, ping->opaque_data, sizeof(c->ping_data));
+	return 0;
+}
+
 static int on_frame(nghttp2_session *s, const nghttp2_frame *f, void *conn)
 {
 	struct call *call = call_of(s, f->hd.stream_id);
 
+	if (f->hd.type == NGHTTP2_PING && !(f->hd.flags & NGHTTP2_FLAG_ACK))
+		return on_ping(conn, &f->ping);
 	if (!call || (f->hd.type != NGHTTP2_HEADERS && f->hd.type != NGHTTP2_DATA))
 		return 0;
 	if (is_request(f))
@@ -191,6 +209,7 @@ static bool http2_open(struct conn *c)
 		nghttp2_session_callbacks_set_on_frame_send_callback(cb, on_frame_sent);
 		nghttp2_session_callbacks_set_on_stream_close_callback(cb, on_stream_close);
 		nghttp2_option_set_no_auto_window_update(option, 1);
+		nghttp2_option_set_no_auto_ping_ack(option, 1);
 		nghttp2_option_set_no_closed_streams(option, 1);
 		if (!nghttp2_session_server_new2(&s, cb, c, option))
 			c->session = s;
@@ -209,16 +228,33 @@ static ssize_t http2_receive(struct conn *c, const u8 *data, size_t len)
 	return len;
 }
 
-static bool http2_produce(struct conn *c)
+static bool serialize_frames(struct conn *c)
 {
 	const u8 *data;
 	ssize_t n = 0;
 
 	while (c->out.len < CONN_WRITE && (n = nghttp2_session_mem_send(c->session, &data)) > 0)
 		buf_add(&c->out, data, n);
+	return n >= 0;
+}
+
+/*
+ * gRPC clients send a PING after nearly every response, to estimate the bandwidth. A separate
+ * packet for each acknowledgment would double the gateway's writes and the client's wake-ups. So
+ * while a request is executing, the acknowledgment waits for its response, or for conn_tick().
+ */
+static bool ping_is_due(const struct conn *c)
+{
+	return c->ping == PING_OVERDUE || (c->ping == PING_RECEIVED && (c->out.len || !c->executing));
+}
+
+static bool http2_produce(struct conn *c)
+{
+	if (!serialize_frames(c) || (ping_is_due(c) && (acknowledge_ping(c) || !serialize_frames(c))))
+		return false;
 	c->closing = !nghttp2_session_want_read(c->session) &&
 		!nghttp2_session_want_write(c->session);
-	return n >= 0;
+	return true;
 }
 
 static void http2_close(struct conn *c)
