@@ -17,7 +17,7 @@ static bool is_cached(enum pbft_table table)
 
 static size_t bytes_of(const struct pbft_cached *e)
 {
-	return sizeof(*e) + e->cap + e->klen;
+	return sizeof(*e) + ALIGN(e->klen, 8) + e->cap;
 }
 
 static u32 hash_of(const struct pbft_wcache *c, const MDB_val *key)
@@ -36,7 +36,7 @@ static struct pbft_cached **find(struct pbft_wcache *c, u32 hash, enum pbft_tabl
 
 	for (; (e = *link); link = &e->next)
 		if (e->hash == hash && e->table == table && e->klen == key->mv_size &&
-		    !memcmp(e->data + e->cap, key->mv_data, e->klen))
+		    !memcmp(e->data, key->mv_data, e->klen))
 			break;
 	return link;
 }
@@ -75,7 +75,7 @@ static void set_value(struct pbft_cached *e, const MDB_val *val)
 	e->absent = !val;
 	e->vlen = val ? val->mv_size : 0;
 	if (e->vlen && val->mv_data)
-		memmove(e->data, val->mv_data, e->vlen);
+		memmove(pbft_cached_value(e).mv_data, val->mv_data, e->vlen);
 }
 
 /*
@@ -99,7 +99,7 @@ static struct pbft_cached *set(struct pbft_store *st, enum pbft_table table, con
 		set_value(old, val);
 		return old;
 	}
-	e = malloc(sizeof(*e) + ALIGN(vlen, 8) + key->mv_size);
+	e = malloc(sizeof(*e) + ALIGN(key->mv_size, 8) + ALIGN(vlen, 8));
 	if (!e) {
 		pbft_store_no_memory(st, "the cache");
 		return NULL;
@@ -107,7 +107,7 @@ static struct pbft_cached *set(struct pbft_store *st, enum pbft_table table, con
 	*e = (struct pbft_cached){
 		.hash = hash, .cap = ALIGN(vlen, 8), .klen = key->mv_size, .table = table,
 	};
-	memcpy(e->data + e->cap, key->mv_data, e->klen);
+	memcpy(e->data, key->mv_data, e->klen);
 	set_value(e, val);
 	*link = e;
 	c->bytes += bytes_of(e);
@@ -130,7 +130,11 @@ static void drop(struct pbft_wcache *c, bool all)
 {
 	struct pbft_cached **link, *e;
 
-	c->ordered = false;
+	/* Keep the keys sorted only if a scan has needed that since the last call. */
+	c->ordered = c->scanned && !all;
+	c->scanned = false;
+	if (c->ordered)
+		c->root = pbft_wcache_unlink_clean(c->root);
 	c->many_tombstones = false;
 	for (u32 i = 0; c->count && i < c->buckets; i++) {
 		for (link = &c->bucket[i]; (e = *link);) {
@@ -181,7 +185,7 @@ static int change(struct pbft_store *st, enum pbft_table table, const void *key,
 		e->dirty = c->n_dirty;
 	}
 	if (val)
-		val->mv_data = e->data;
+		*val = pbft_cached_value(e);
 	return 0;
 }
 
@@ -219,7 +223,7 @@ int pbft_wcache_get(struct pbft_store *st, enum pbft_table table, const MDB_val 
 	e = *find(c, hash_of(c, key), table, key);
 	if (!e)
 		return -EAGAIN;
-	*val = (MDB_val){ e->vlen, e->data };
+	*val = pbft_cached_value(e);
 	return e->absent ? -ENOENT : 0;
 }
 
@@ -235,7 +239,7 @@ static int write_dirty(struct pbft_store *st, struct pbft_changes *out)
 	c->n_dirty = 0;
 	for (u32 i = 0; i < n; i++) {
 		struct pbft_cached *e = c->dirty[i];
-		MDB_val key = pbft_cached_key(e), value = { e->vlen, e->data };
+		MDB_val key = pbft_cached_key(e), value = pbft_cached_value(e);
 		MDB_val *val = e->absent ? NULL : &value;
 
 		e->dirty = 0;

@@ -20,16 +20,27 @@ struct pbft_cached {
 	u16 klen;
 	u8 table;
 	bool absent;
-	u8 data[] __aligned(8);	/* the value in @cap bytes, then the key */
+	/*
+	 * The key, padded to 8 bytes, and then the value in @cap bytes. The key comes first, so that
+	 * a search usually reads only one cache line of each record that it passes.
+	 */
+	u8 data[] __aligned(8);
 };
 
 static inline MDB_val pbft_cached_key(struct pbft_cached *e)
 {
-	return (MDB_val){ e->klen, e->data + e->cap };
+	return (MDB_val){ e->klen, e->data };
+}
+
+static inline MDB_val pbft_cached_value(struct pbft_cached *e)
+{
+	return (MDB_val){ e->vlen, e->data + ALIGN(e->klen, 8) };
 }
 
 /* Insert @e into the treap that orders the cached keys, in place of @old unless that is NULL. */
 void pbft_wcache_order(struct pbft_wcache *c, struct pbft_cached *e, struct pbft_cached *old);
+/* Remove the clean records from the treap @t, and return its new root. */
+struct pbft_cached *pbft_wcache_unlink_clean(struct pbft_cached *t);
 
 /* ---- cache.c ---------------------------------------------------------------------- */
 

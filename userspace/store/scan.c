@@ -49,6 +49,35 @@ void pbft_wcache_order(struct pbft_wcache *c, struct pbft_cached *e, struct pbft
 	*side[1] = NULL;
 }
 
+/* Join two treaps, where all keys of @low precede those of @high. */
+static struct pbft_cached *join(struct pbft_cached *low, struct pbft_cached *high)
+{
+	struct pbft_cached *root, **link = &root;
+
+	while (low && high) {
+		if (low->hash >= high->hash) {
+			*link = low;
+			link = &low->child[1];
+			low = *link;
+		} else {
+			*link = high;
+			link = &high->child[0];
+			high = *link;
+		}
+	}
+	*link = low ?: high;
+	return root;
+}
+
+struct pbft_cached *pbft_wcache_unlink_clean(struct pbft_cached *t)
+{
+	if (!t)
+		return NULL;
+	t->child[0] = pbft_wcache_unlink_clean(t->child[0]);
+	t->child[1] = pbft_wcache_unlink_clean(t->child[1]);
+	return t->dirty ? t : join(t->child[0], t->child[1]);
+}
+
 static void order_all(struct pbft_wcache *c)
 {
 	c->ordered = true;
@@ -94,6 +123,7 @@ int pbft_scan_start(struct pbft_store *st, struct pbft_scan *s, const MDB_val *f
 		return pbft_store_fail(st, "list keys", s->rc);
 	if (!st->cache.ordered)
 		order_all(&st->cache);
+	st->cache.scanned = true;
 	s->cached = following(s, from, !backwards);
 	move(s, from->mv_size ? MDB_SET_RANGE : MDB_FIRST);
 	if (backwards && (!s->rc || s->rc == MDB_NOTFOUND))
@@ -117,7 +147,7 @@ int pbft_scan_next(struct pbft_scan *s, MDB_val *key, MDB_val *val)
 			return 0;
 		order = !e ? 1 : s->rc ? -1 : compare_cached(e, &s->key) * (s->backwards ? -1 : 1);
 		*key = order > 0 ? s->key : pbft_cached_key(e);
-		*val = order > 0 ? s->val : (MDB_val){ e->vlen, e->data };
+		*val = order > 0 ? s->val : pbft_cached_value(e);
 		if (order >= 0)
 			move(s, s->backwards ? MDB_PREV : MDB_NEXT);
 		if (order <= 0)

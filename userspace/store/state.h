@@ -156,6 +156,7 @@ struct pbft_wcache {
 	u32 n_dirty;
 	size_t bytes;
 	struct pbft_cached *root;	/* root of the treap that sorts the keys, if @ordered */
+	bool scanned;			/* a scan has run since records were last dropped */
 	bool ordered;
 	bool many_tombstones;			/* a scan has had to skip many deleted keys */
 	struct pbft_siphash_key key;	/* random hash key, so clients cannot cause collisions */

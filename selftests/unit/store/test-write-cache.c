@@ -113,6 +113,32 @@ static void test_random(const char *name, bool summed)
 	pbft_store_close(twin);
 }
 
+/* A trim removes the clean records from the treap, which must keep the dirty ones in order. */
+static void test_trim(void)
+{
+	struct pbft_store *st = test_store("trim", 0);
+	u32 wrong = 0, pruned = 0;
+
+	memset(model, 0, sizeof(model));
+	for (u32 round = 0; round < 10; round++) {
+		for (u32 n = 0; n < 2 * KEYS; n++) {
+			const u32 i = random() % KEYS;
+
+			if (n == 2 * KEYS - 40 * round - 1)
+				must(st, pbft_wcache_drain(st));
+			model[i] = random() % 8 ? 10000 + random() % 9000 : 0;
+			set(st, i, model[i]);
+		}
+		wrong += !reads_right(st, 0, false);
+		pbft_wcache_trim(st);
+		pruned += st->cache.ordered && st->cache.count == st->cache.n_dirty;
+		wrong += !reads_right(st, 0, false) + !reads_right(st, KEYS - 1, true);
+	}
+	ok(pruned == 10, "dropping the clean records leaves the others sorted");
+	ok(!wrong, "scans see every write after the clean records are dropped");
+	pbft_store_close(st);
+}
+
 static void test_bounds(void)
 {
 	struct pbft_store *st = test_store("bounds", 0);
@@ -170,6 +196,7 @@ int main(int argc, char **argv)
 		bytes[i] = random();
 	test_random("format 1", false);
 	test_random("format 2", true);
+	test_trim();
 	test_bounds();
 	test_failure();
 	return done_testing();
