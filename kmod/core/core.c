@@ -164,8 +164,7 @@ static void on_relay(struct pbft_core *c, const struct pbft_packet *pkt,
 	switch (in.head.type) {
 	case PBFT_REQUEST:
 		if (authentic || pbft_endorsed(c, (const void *)in.data))
-			pbft_request_add(c, pkt->buf, (const void *)in.data, in.len, true,
-					 authentic);
+			pbft_request_add(c, pkt, (const void *)in.data, in.len, true, authentic);
 		break;
 	case PBFT_VIEW_CHANGE:
 		body.vc = (const void *)in.data;

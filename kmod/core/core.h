@@ -209,6 +209,11 @@ struct pbft_verdict {
 	 * valid MAC for this replica. In a RELAY, bit 0 is for the forwarded message.
 	 */
 	DECLARE_BITMAP(inner_ok, PBFT_BATCH_MAX);
+	/*
+	 * Bit i is set if the host has hashed the i-th request of a batch, and has found the digest
+	 * in its entry correct. The core hashes only the other requests.
+	 */
+	DECLARE_BITMAP(digest_ok, PBFT_BATCH_MAX);
 };
 
 /* A message that has passed pbft_wire_check() and whose sender the host has authenticated. */
@@ -221,6 +226,8 @@ struct pbft_packet {
 	 * see pbft_wire_retained().
 	 */
 	struct pbft_buf *buf;
+	/* The digest of a REQUEST if the host has already computed it, or else NULL. */
+	const struct pbft_digest *digest;
 };
 
 /**

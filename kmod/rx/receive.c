@@ -46,12 +46,13 @@ const u8 *pbft_rx_mac(const struct pbft_instance *inst, const u8 *data,
 }
 
 static bool mac_ok(const struct pbft_instance *inst, const struct pbft_key *key, const u8 *data,
-		   const struct pbft_head *head)
+		   const struct pbft_head *head, struct pbft_request_hash *hash)
 {
 	struct pbft_request_summary summary;
 	u32 len = head->len;
 	const void *input = pbft_mac_input(inst->conf.self.encrypt, data, &len, &summary);
 
+	pbft_request_hash_set(hash, input, &summary);
 	return pbft_mac_ok(key, input, len, pbft_rx_mac(inst, data, head));
 }
 
@@ -77,7 +78,7 @@ enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx)
 	 * replicas may relay that message.
 	 */
 	if (!inst->conf.self.encrypt || pbft_wire_auth(rx->head.type) != PBFT_AUTH_MAC) {
-		if (!mac_ok(inst, key, rx->data, &rx->head))
+		if (!mac_ok(inst, key, rx->data, &rx->head, &rx->hash))
 			return PBFT_DROP_MAC;
 		pbft_key_verified(inst, rx->peer, rx->head.key_id);
 	}
@@ -88,7 +89,8 @@ enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx)
 /* ---- passing a message to the core ---------------------------------------- */
 
 /* Does the message @it, which is embedded in another, have a valid MAC for us from its sender? */
-static bool inner_ok(struct pbft_instance *inst, const struct pbft_inner *it)
+static bool inner_ok(struct pbft_instance *inst, const struct pbft_inner *it,
+		     struct pbft_request_hash *hash)
 {
 	struct pbft_peer *peer;
 	struct pbft_key *key;
@@ -97,12 +99,13 @@ static bool inner_ok(struct pbft_instance *inst, const struct pbft_inner *it)
 	if (!peer)
 		return false;
 	key = pbft_key_find(peer->rx, it->head.key_id);
-	return key && mac_ok(inst, key, it->data, &it->head);
+	return key && mac_ok(inst, key, it->data, &it->head, hash);
 }
 
 static void check_inner(struct pbft_instance *inst, const struct pbft_rx *rx,
 			struct pbft_verdict *verdict)
 {
+	struct pbft_request_hash hash;
 	u32 n = inst->wire.n;
 	struct pbft_inner it;
 	bool more;
@@ -113,10 +116,13 @@ static void check_inner(struct pbft_instance *inst, const struct pbft_rx *rx,
 	     more = pbft_inner_next(rx->data, rx->len, n, &it)) {
 		if (!it.data)
 			continue;
-		if (inner_ok(inst, &it))
-			__set_bit(it.index, verdict->inner_ok);
-		else
+		if (!inner_ok(inst, &it, &hash)) {
 			pbft_count(inst, PBFT_STAT_INNER_BAD);
+			continue;
+		}
+		__set_bit(it.index, verdict->inner_ok);
+		if (pbft_entry_digest_ok((const void *)rx->data, &it, &hash))
+			__set_bit(it.index, verdict->digest_ok);
 	}
 }
 
@@ -146,6 +152,7 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 		.len = rx->len,
 		.head = rx->head,
 		.buf = rx->buf,
+		.digest = rx->hash.valid ? &rx->hash.digest : NULL,
 	};
 	enum pbft_drop drop = PBFT_OK;
 	struct pbft_buf *copy = NULL;

@@ -27,6 +27,7 @@ struct pbft_rx {
 	const u8 *data;		/* 8-byte aligned */
 	u32 len;
 	struct pbft_head head;
+	struct pbft_request_hash hash;
 	struct pbft_peer *peer;	/* the sender */
 	struct pbft_buf *buf;	/* the buffer that begins with @data, or NULL */
 	struct sk_buff *skb;	/* the datagram's skb, or NULL if the message has none */

@@ -118,3 +118,11 @@ const void *pbft_mac_input(bool encrypt, const void *msg, u32 *len,
 	*len = sizeof(*room);
 	return room;
 }
+
+bool pbft_entry_digest_ok(const struct pbft_hdr *outer, const struct pbft_inner *it,
+			  const struct pbft_request_hash *hash)
+{
+	const struct pbft_entry *e = (const void *)((const u8 *)outer + it->off);
+
+	return hash->valid && outer->type != PBFT_RELAY && pbft_digest_eq(&e->digest, &hash->digest);
+}

@@ -139,4 +139,29 @@ struct pbft_request_summary {
 const void *pbft_mac_input(bool encrypt, const void *msg, u32 *len,
 			   struct pbft_request_summary *room);
 
+/*
+ * The digest that verifying a long REQUEST yields as a by-product. A replica passes it on to the
+ * core, so that the operation is hashed only once.
+ */
+struct pbft_request_hash {
+	bool valid;
+	struct pbft_digest digest;
+};
+
+/* Fill in @hash after pbft_mac_input() was called with @room and has returned @input. */
+static inline void pbft_request_hash_set(struct pbft_request_hash *hash, const void *input,
+					 const struct pbft_request_summary *room)
+{
+	hash->valid = input == room;
+	if (hash->valid)
+		hash->digest = room->digest;
+}
+
+/*
+ * @hash is that of the request @it, which is embedded in the message @outer. Return true if @outer
+ * is a batch whose entry for that request has the same digest.
+ */
+bool pbft_entry_digest_ok(const struct pbft_hdr *outer, const struct pbft_inner *it,
+			  const struct pbft_request_hash *hash);
+
 #endif /* PBFT_SHARED_CRYPT_H */

@@ -181,7 +181,7 @@ progs += unit-replica
 
 unit-replica-src = selftests/unit/replica/test-replica.c selftests/unit/replicas.c \
 	$(sort $(replica-src) $(libpbft-client-src))
-unit-replica-lib = $(replica-lib) $(libpbft-client-lib)
+unit-replica-lib = $(replica-lib) $(libpbft-client-lib) -Wl,--wrap=pbft_request_digest
 
 progs += unit-crypto-memory
 unit-crypto-memory-src = selftests/unit/replica/test-crypto-memory.c selftests/unit/replicas.c \

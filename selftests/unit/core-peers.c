@@ -164,9 +164,9 @@ static void die(const char *what)
 static void deliver(struct peers *p, struct pbft_buf *buf, bool authentic)
 {
 	struct pbft_packet pkt = { .data = buf->data, .len = buf->len, .buf = buf };
-	struct pbft_verdict v;
+	struct pbft_verdict v = {};
 
-	memset(&v, authentic ? 0xff : 0, sizeof(v));
+	memset(v.inner_ok, authentic ? 0xff : 0, sizeof(v.inner_ok));
 	if (pbft_wire_check(&p->id, buf->data, buf->len, &pkt.head) != PBFT_OK)
 		die("a message of the test's is refused");
 	alloc_fail_often(pkt.head.type == p->fail_type ? p->fail_nth : 0,

@@ -342,12 +342,14 @@ static enum pbft_drop verify(struct pbft_replica *r, struct rep_peer *p, u8 key_
 }
 
 enum pbft_drop rep_authentic(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
-			     const void *data, u32 len, const u8 *mac)
+			     const void *data, u32 len, const u8 *mac,
+			     struct pbft_request_hash *hash)
 {
 	struct proof proof = { .len = len, .mac = mac };
 	struct pbft_request_summary summary;
 
 	proof.data = pbft_mac_input(r->encrypt, data, &proof.len, &summary);
+	pbft_request_hash_set(hash, proof.data, &summary);
 	return verify(r, p, key_id, &proof);
 }
 

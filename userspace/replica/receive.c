@@ -18,6 +18,7 @@ struct arrival {
 	u32 len;
 	struct pbft_buf *buf;	/* the buffer that holds only this message, or NULL */
 	struct pbft_head head;
+	struct pbft_request_hash hash;
 	const union pbft_udp_addr *addr;
 	socklen_t addr_len;
 };
@@ -55,7 +56,7 @@ static enum pbft_drop check(struct pbft_replica *r, struct arrival *m)
 	if (r->encrypt && pbft_wire_auth(m->head.type) == PBFT_AUTH_MAC)
 		return PBFT_OK;
 	return rep_authentic(r, m->from, m->head.key_id, m->data, m->head.len,
-			     our_mac(r, m->data, &m->head));
+			     our_mac(r, m->data, &m->head), &m->hash);
 }
 
 /* Decrypt @m's datagram, which is at @data, in place. Its length becomes that of the message. */
@@ -86,6 +87,7 @@ static enum pbft_drop decrypt(struct pbft_replica *r, struct arrival *m, void *d
 static void check_inner(struct pbft_replica *r, const void *data, u32 len,
 			struct pbft_verdict *verdict)
 {
+	struct pbft_request_hash hash;
 	struct rep_peer *from;
 	struct pbft_inner it;
 	bool more;
@@ -97,12 +99,14 @@ static void check_inner(struct pbft_replica *r, const void *data, u32 len,
 		if (!it.data)
 			continue;
 		from = rep_peer_of_sender(r, it.head.sender);
-		if (from && rep_authentic(r, from, it.head.key_id, it.data,
-					  it.head.len,
-					  our_mac(r, it.data, &it.head)) == PBFT_OK)
-			__set_bit(it.index, verdict->inner_ok);
-		else
+		if (!from || rep_authentic(r, from, it.head.key_id, it.data, it.head.len,
+					   our_mac(r, it.data, &it.head), &hash) != PBFT_OK) {
 			r->stats.inner_bad++;
+			continue;
+		}
+		__set_bit(it.index, verdict->inner_ok);
+		if (pbft_entry_digest_ok(data, &it, &hash))
+			__set_bit(it.index, verdict->digest_ok);
 	}
 }
 
@@ -142,6 +146,7 @@ static enum pbft_drop step(struct pbft_replica *r, const struct arrival *m)
 {
 	struct pbft_packet pkt = {
 		.data = m->data, .len = m->len, .head = m->head, .buf = m->buf,
+		.digest = m->hash.valid ? &m->hash.digest : NULL,
 	};
 	struct pbft_buf *copy = NULL;
 

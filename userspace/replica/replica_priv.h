@@ -127,9 +127,10 @@ struct rep_peer *rep_peer_of_sender(struct pbft_replica *r, u32 id);
 struct rep_peer *rep_sub(struct rep_peer *p, u32 id, bool create);
 /* Return the key for messages to @p, or NULL if its public key is invalid. */
 const struct pbft_mac_key *rep_tx_key(struct pbft_replica *r, struct rep_peer *p);
-/* Verify @mac for a message of @len bytes from @p under its key generation @key_id. */
+/* Verify @mac for a message of @len bytes from @p under key generation @key_id. Set @hash. */
 enum pbft_drop rep_authentic(struct pbft_replica *r, struct rep_peer *p, u8 key_id,
-			     const void *data, u32 len, const u8 *mac);
+			     const void *data, u32 len, const u8 *mac,
+			     struct pbft_request_hash *hash);
 /* Return the encryption state for @p, or NULL if its public key is invalid or memory is short. */
 struct pbft_link *rep_link(struct pbft_replica *r, struct rep_peer *p);
 /*

@@ -106,11 +106,12 @@ void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt);
 /* request.c, hello.c: messages from clients */
 void pbft_on_request(struct pbft_core *c, const struct pbft_packet *pkt);
 /*
- * Queue a request for ordering. @authentic is true if we have verified its MAC ourselves, and false
- * if we accept it only because f + 1 peers report it as authentic.
+ * Queue the request @msg, which has arrived in @pkt, for ordering. @authentic is true if we have
+ * verified its MAC ourselves, and false if we accept it only because f + 1 peers report it as
+ * authentic.
  */
-void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf, const struct pbft_request *msg,
-		      u32 msg_len, bool relayed, bool authentic);
+void pbft_request_add(struct pbft_core *c, const struct pbft_packet *pkt,
+		      const struct pbft_request *msg, u32 msg_len, bool relayed, bool authentic);
 void pbft_clients_relay_overdue(struct pbft_core *c);
 void pbft_clients_hand_over(struct pbft_core *c);
 void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt);

@@ -247,7 +247,7 @@ static bool admit_request(struct pbft_core *c, struct pbft_client *cl,
 	return !needs_no_order(c, cl, msg, relayed) && make_slot(c, cl, msg);
 }
 
-void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
+void pbft_request_add(struct pbft_core *c, const struct pbft_packet *pkt,
 		      const struct pbft_request *msg, u32 msg_len, bool relayed, bool authentic)
 {
 	u64 session = le64_to_cpu(msg->session), t = le64_to_cpu(msg->hdr.seq);
@@ -281,8 +281,8 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 		pbft_endorse_suspected(c, cl, p, true);
 		return;
 	}
-	p->buf = pbft_buf_get(buf);
-	c->client_memory += buf->cap;
+	p->buf = pbft_buf_get(pkt->buf);
+	c->client_memory += p->buf->cap;
 	p->msg = msg;
 	p->msg_len = msg_len;
 	p->t = t;
@@ -290,8 +290,11 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 	p->relayed = 0;
 	p->endorsed = 0;
 	p->authentic = authentic;
-	pbft_request_digest(&p->digest, cl->id, session, t, msg->op,
-			    le32_to_cpu(msg->op_len));
+	if (pkt->digest)
+		p->digest = *pkt->digest;
+	else
+		pbft_request_digest(&p->digest, cl->id, session, t, msg->op,
+				    le32_to_cpu(msg->op_len));
 	cl->pend_low = cl->pend_count ? min(cl->pend_low, t) : t;
 	cl->pend_count++;
 	c->pending_total++;
@@ -309,5 +312,5 @@ void pbft_request_add(struct pbft_core *c, struct pbft_buf *buf,
 
 void pbft_on_request(struct pbft_core *c, const struct pbft_packet *pkt)
 {
-	pbft_request_add(c, pkt->buf, pkt->data, pkt->len, false, true);
+	pbft_request_add(c, pkt, pkt->data, pkt->len, false, true);
 }

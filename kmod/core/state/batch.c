@@ -117,7 +117,7 @@ struct pbft_batch *pbft_batch_parse(const struct pbft_core *c, const struct pbft
 	for (i = 0; i < b->count; i++) {
 		const struct pbft_batch_item *it = &b->items[i];
 
-		if (it->msg)
+		if (it->msg && !(verdict && test_bit(i, verdict->digest_ok)))
 			pbft_request_digest(&b->digests[i], it->client, it->session,
 					    it->t, it->msg->op,
 					    le32_to_cpu(it->msg->op_len));

@@ -93,7 +93,7 @@ static void fill_verdict(struct step_run *r, struct pbft_verdict *v)
 	if (b & 0x80)
 		v->inner_ok[0] = b & 0x3f;
 	else
-		memset(v, 0xff, sizeof(*v));
+		memset(v->inner_ok, 0xff, sizeof(v->inner_ok));
 }
 
 static void deliver(struct step_run *r, struct pbft_buf *buf, const struct pbft_verdict *v)

@@ -32,7 +32,8 @@ struct node {
 	/* Sender and length of the last datagram from another daemon. */
 	u32 peer_from, peer_len;
 	u8 peer_data[64];
-	bool equivocate;
+	/* If set, this changes the PRE-PREPAREs that go to the odd-numbered replicas. */
+	void (*equivocate)(struct pbft_pre_prepare *pp);
 };
 
 static struct test_cluster tc;
@@ -112,14 +113,27 @@ static void peer_recv(void *arg, u32 peer, const void *data, u32 len)
 	memcpy(n->peer_data, data, min(len, (u32)sizeof(n->peer_data)));
 }
 
-/*
- * Filter for outgoing messages: an equivocating primary sends another digest in its PRE-PREPAREs to
- * the odd-numbered replicas.
- */
+static void forge_batch_digest(struct pbft_pre_prepare *pp)
+{
+	pp->digest.b[0] ^= 1;
+}
+
+/* Claim a false digest for the only request of a batch, and make the batch's digest match it. */
+static void forge_request_digest(struct pbft_pre_prepare *pp)
+{
+	struct pbft_entry *e = (void *)pp->entries;
+
+	if (le32_to_cpu(pp->count) != 1)
+		return;
+	e->digest.b[0] ^= 1;
+	pbft_batch_digest(&pp->digest, le64_to_cpu(pp->hdr.seq), le64_to_cpu(pp->time), &e->digest,
+			  1);
+}
+
+/* The filter for outgoing messages. */
 static struct pbft_buf *equivocate(void *arg, u32 to, struct pbft_buf *msg)
 {
 	const struct pbft_hdr *h = (const void *)msg->data;
-	struct pbft_pre_prepare *pp;
 	struct node *n = arg;
 	struct pbft_buf *other;
 
@@ -128,8 +142,7 @@ static struct pbft_buf *equivocate(void *arg, u32 to, struct pbft_buf *msg)
 	other = pbft_buf_alloc(msg->len);
 	memcpy(other->data, msg->data, msg->len);
 	other->len = msg->len;
-	pp = (void *)other->data;
-	pp->digest.b[0] ^= 1;
+	n->equivocate((void *)other->data);
 	return other;
 }
 
@@ -426,10 +439,10 @@ static void test_dead_primary(void)
 static void test_equivocation(void)
 {
 	ok(start_all(4, "Timeout = 200ms\n"), "four replicas start");
-	nodes[0].equivocate = true;
+	nodes[0].equivocate = forge_batch_digest;
 	ok(submit(50, 100, 120000 * MS) && run(view_moved, 120000 * MS),
 	   "an equivocating primary is replaced by a view change");
-	nodes[0].equivocate = false;
+	nodes[0].equivocate = NULL;
 	ok(submit(50, 100, 120000 * MS) && run(all_even, 60000 * MS),
 	   "all replicas agree after the equivocation");
 	stop_all();
@@ -473,6 +486,52 @@ static void test_hmac(void)
 	stop_all();
 }
 
+static u32 requests_hashed;
+
+typeof(pbft_request_digest) __real_pbft_request_digest, __wrap_pbft_request_digest;
+
+void __wrap_pbft_request_digest(struct pbft_digest *out, u32 id, u64 session, u64 t,
+				const void *op, u32 op_len)
+{
+	requests_hashed++;
+	__real_pbft_request_digest(out, id, session, t, op, op_len);
+}
+
+/* The two backups that receive a false digest hash the request a second time, in the core. */
+static bool backups_have_hashed(void)
+{
+	return requests_hashed >= 1 + 4 + 2;
+}
+
+/* With encryption, the core reuses the digest that the host computes to verify a long request. */
+static void test_digest_reuse(void)
+{
+	static const char options[] = "Encrypt = yes\nInlineMax = 1000\nStatusInterval = 60s\n"
+				      "Timeout = 600s\nTimeoutMax = 600s\nHeartbeat = 600s\n";
+	static const u8 op[1000];
+	static const u32 sizes[] = { 1000, 1100 };
+	u32 i;
+
+	for (i = 0; i < ARRAY_SIZE(sizes); i++) {
+		const bool started = start_all(4, options);
+
+		requests_hashed = 0;
+		ok(started && submit(1, sizes[i], 60000 * MS) && run(all_even, 60000 * MS) &&
+		   requests_hashed == 1 + 4,
+		   "the client and each replica hash a request of %u bytes once", sizes[i]);
+		stop_all();
+	}
+	ok(start_all(4, options), "four replicas start with encryption");
+	nodes[0].equivocate = forge_request_digest;
+	requests_hashed = 0;
+	ok(!pbft_client_submit(client, op, sizeof(op), 0, on_done, NULL) &&
+	   run(backups_have_hashed, 60000 * MS) &&
+	   pbft_replica_counters(nodes[2].r)->pre_prepares == 1 &&
+	   !pbft_replica_counters(nodes[1].r)->pre_prepares,
+	   "a backup refuses a batch that claims a false digest for an authentic request");
+	stop_all();
+}
+
 static void test_refusals(void)
 {
 	struct pbft_replica_config cfg = { .cluster = &tc.cluster, .ops = &ops[0] };
@@ -510,6 +569,7 @@ int main(void)
 	test_equivocation();
 	test_sizes();
 	test_hmac();
+	test_digest_reuse();
 	ok(!confused, "no replica undid another batch than its last");
 	return done_testing();
 }
