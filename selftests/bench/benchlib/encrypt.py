@@ -16,13 +16,13 @@ Results = list[dict[str, Any]]
 
 PLAIN = ("Mac=siphash128", "Encrypt=no")
 ENCRYPTED = ("Mac=hmac(sha256)", "Encrypt=yes")
-ROUNDS = 2 if QUICK else 5
+ROUNDS = 2 if QUICK else 31
 # As in guest.sh: the workload's name in the table, and the options of pbft-bench.
 WORKLOADS = {"put": ("`put`, 100 bytes", ["put"]),
              "hot": ("`get`, 100 bytes", ["get", "--key-space", "16"]),
              "large": ("`put`, 50 KB", ["put", "--value-size", "50000", "--key-space", "16"])}
 # Workload, clients, and operations in the VM. The large values come last: they replace others.
-ROWS = (("put", 1, 340), ("put", 64, 1000), ("hot", 1, 300), ("hot", 64, 1500), ("large", 4, 48))
+ROWS = (("put", 1, 340), ("put", 64, 4000), ("hot", 1, 300), ("hot", 64, 1500), ("large", 4, 48))
 # An unmeasured load, in which the replicas derive the keys and create the sessions of all clients.
 FIRST_CONTACT = ("put", 64, 300)
 LATENCY_MAX, THROUGHPUT_MIN, THROUGHPUT_MIN_LARGE = 1.15, 0.85, 0.9
