@@ -16,7 +16,7 @@
 #	z Z	like j, with --spin 0 and --spin 2000
 #	a s	like k, with a journal in mode async and sync, on a device in memory
 #	A S	like a and s, but each flush of the device takes FLUSH_MS plus up to one jiffy
-# The unreplicated baselines are nk0 and nk4096 in the kernel, and nu0 and nu4096 in userspace.
+# The unreplicated baseline in the kernel is nk0.
 #
 # With two CPUs (PIN=1) the clients have the first, and all replicas share the second, including
 # their softirqs and work items. Requests can then queue up while a batch is being agreed, as
@@ -258,18 +258,12 @@ load()
 	say "load ${4:-$1} $2 $3 $(tr -d '\n' <"$T/json")"
 }
 
-# norep NAME REQUEST CLIENTS: measure the unreplicated service NAME with requests of REQUEST bytes
+# Measure one client of the unreplicated service.
 norep()
 {
-	case $1 in
-	nk0) at="$(address 0) $NOREP_PORT" ;;
-	nk4096) at="$(address 1) $NOREP_PORT" ;;
-	nu0) at="$(address 0) $((NOREP_PORT + 1))" ;;
-	nu4096) at="$(address 1) $((NOREP_PORT + 1))" ;;
-	esac
-	ip netns exec "${NS}c" $ON_CLIENTS bench-norep load $at "$2" "$3" $NOREP_TIME >"$T/json" ||
-		bail "bench-norep on $1"
-	say "load $1 $2/${1#n?} $3 $(cat "$T/json")"
+	ip netns exec "${NS}c" $ON_CLIENTS bench-norep load "$(address 0)" $NOREP_PORT 0 1 \
+		$NOREP_TIME >"$T/json" || bail "bench-norep fails"
+	say "load nk0 0/0 1 $(cat "$T/json")"
 }
 
 # spin CLUSTER: measure the machine's own jitter, by timing a pure computation that takes as long as
@@ -309,27 +303,7 @@ mac()
 services()
 {
 	floor 0 "open $(address 0) $NOREP_PORT 0"
-	floor 1 "open $(address 1) $NOREP_PORT 4096"
-	background norep-0 ip netns exec "${NS}0" $ON_REPLICAS bench-norep serve "$(address 0)" \
-		$((NOREP_PORT + 1)) 0
-	background norep-1 ip netns exec "${NS}1" $ON_REPLICAS bench-norep serve "$(address 1)" \
-		$((NOREP_PORT + 1)) 4096
-}
-
-# trace CLUSTER OPS: print the module's trace events for OPS operations of one client
-trace()
-{
-	t=/sys/kernel/tracing
-	echo 16384 >$t/buffer_size_kb
-	echo mono >$t/trace_clock
-	echo >$t/trace
-	echo 1 >$t/events/pbft/enable
-	BENCH_TIME="-n $2 --warmup 0.05"
-	say "round 0 0"		# round 0 is left out of comparisons, because tracing slows it down
-	load "$1" 0/0 1
-	echo 0 >$t/events/pbft/enable
-	sed -n 's/^.* \([0-9]*\.[0-9]*\): \(pbft_[a-z_]*\): \(.*\)$/BENCH trace \1 \2 \3/p' $t/trace
-	echo >$t/trace
+	floor 1 "open $(address 1) $NOREP_PORT 0"
 }
 
 # ---- CPU profiles ------------------------------------------------------------------------
@@ -476,21 +450,19 @@ rounds()
 	done
 }
 
-# Measure one client's latency on kernel and userspace replicas, on the unreplicated baselines, and
-# for each CLUSTER:WORKLOAD of $APPLICATIONS.
-latency()
+# Measure what bounds the latency from below: a hop, a MAC, and an unreplicated service.
+floors()
 {
 	bounce 128 $HOPS
 	mac 128 $MACS
-	for work in 0/0 0/4096 4096/0; do
-		load "k${work#*/}" "$work" 1
-		load "u${work#*/}" "$work" 1
-		norep "nk${work#*/}" "${work%/*}" 1
-		norep "nu${work#*/}" "${work%/*}" 1
-	done
-	for app in $APPLICATIONS; do
-		load "${app%%:*}" "${app#*:}" 1
-	done
+	norep
+}
+
+# Measure one client's latency on kernel and userspace replicas.
+latency()
+{
+	load k0 0/0 1
+	load u0 0/0 1
 }
 
 # Measure the tail latency. spin shows how much of it is due to the machine's own jitter.
@@ -628,7 +600,7 @@ while [ $n -lt $N ]; do
 done
 delay c
 case $plan in
-*latency*)
+*floors*)
 	insmod /bench/pbft_floor.ko || bail "pbft_floor.ko cannot be loaded"
 	services
 	;;
@@ -639,10 +611,10 @@ for name in $CLUSTERS; do
 done
 for part in $plan; do
 	case $part in
+	floors) rounds "$ROUNDS" floors ;;
 	latency) rounds "$ROUNDS" latency ;;
 	tail) rounds "$ROUNDS" tail_of_latency ;;
 	throughput) rounds "$ROUNDS" throughput ;;
-	trace) trace k0 "$TRACE_OPS" ;;
 	filled) store_filled ;;
 	peers) start_etcd; rounds "$ROUNDS" peers ;;
 	busy) compute ;;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * bench-norep: an unreplicated service and its clients, as a baseline for the same exchange
- * without agreement. The server answers each datagram with one of a fixed size. The load
- * generator keeps one request per client outstanding, and prints pbft-bench's JSON format.
+ * bench-norep: the clients of the unreplicated service in pbft_floor.ko, which is a baseline for the
+ * same exchange without agreement. Each client keeps one request outstanding. The output has
+ * pbft-bench's JSON format.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -70,41 +70,6 @@ static struct sockaddr_in endpoint(const char *address, const char *port)
 	}
 	return to;
 }
-
-/* ---- the service ------------------------------------------------------------------ */
-
-/* Answer datagrams for ever, in batches of system calls like the userspace replica. */
-static int serve(const struct sockaddr_in *at, u32 reply)
-{
-	static u8 in[BATCH][SIZE_MAX_BYTES], out[BATCH][SIZE_MAX_BYTES];
-	struct mmsghdr rx[BATCH], tx[BATCH];
-	struct iovec rx_iov[BATCH], tx_iov[BATCH];
-	struct sockaddr_in from[BATCH];
-	int fd = socket(AF_INET, SOCK_DGRAM, 0), size = 4 << 20, n, i;
-
-	if (fd < 0 || bind(fd, (const void *)at, sizeof(*at)))
-		die("cannot listen");
-	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size));
-	reply = reply < sizeof(struct tag) ? sizeof(struct tag) : reply;
-	for (;;) {
-		for (i = 0; i < BATCH; i++) {
-			rx_iov[i] = (struct iovec){ in[i], sizeof(in[i]) };
-			rx[i].msg_hdr = (struct msghdr){ &from[i], sizeof(from[i]),
-							 &rx_iov[i], 1, NULL, 0, 0 };
-		}
-		n = recvmmsg(fd, rx, BATCH, MSG_WAITFORONE, NULL);
-		for (i = 0; i < n; i++) {
-			memcpy(out[i], in[i], sizeof(struct tag));
-			tx_iov[i] = (struct iovec){ out[i], reply };
-			tx[i].msg_hdr = rx[i].msg_hdr;
-			tx[i].msg_hdr.msg_iov = &tx_iov[i];
-		}
-		if (n > 0)
-			sendmmsg(fd, tx, n, 0);
-	}
-}
-
-/* ---- the load generator ---- */
 
 static void request(struct load *l, u32 i, u64 now)
 {
@@ -185,18 +150,12 @@ int main(int argc, char **argv)
 	static struct load l;
 	struct sockaddr_in at;
 
-	if (argc == 5 && !strcmp(argv[1], "serve")) {
-		at = endpoint(argv[2], argv[3]);
-		return serve(&at, number("reply size", argv[4], SIZE_MAX_BYTES));
-	}
 	if (argc == 8 && !strcmp(argv[1], "load")) {
 		at = endpoint(argv[2], argv[3]);
 		l.request = number("request size", argv[4], SIZE_MAX_BYTES);
 		l.clients = number("number of clients", argv[5], CLIENTS_MAX);
 		return load(&l, &at, atof(argv[6]), atof(argv[7]));
 	}
-	fputs("usage: bench-norep serve ADDRESS PORT REPLY\n"
-	      "       bench-norep load ADDRESS PORT REQUEST CLIENTS WARMUP SECONDS\n",
-	      stderr);
+	fputs("usage: bench-norep load ADDRESS PORT REQUEST CLIENTS WARMUP SECONDS\n", stderr);
 	return 2;
 }

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0
 """All measurements, unattended; `make bench` runs it.
 
-Writes into build/bench: summary.json (plain numbers), results.json (everything),
-results.md (tables), and the plots. BENCH_QUICK=1 is a smoke run of a few minutes whose
+Writes into build/bench: summary.json (plain numbers), and a JSON file
+and a page for each part. BENCH_QUICK=1 is a smoke run of a few minutes whose
 figures are of little worth. BENCH_MAC=NAME has clusters with that MAC instead of the
 default, and a directory of its own: build/bench-NAME.
 
@@ -25,7 +25,7 @@ import argparse
 import json
 import os
 import platform
-import re
+import shutil
 import subprocess
 import sys
 import time
@@ -33,7 +33,7 @@ import time
 sys.dont_write_bytecode = True      # keep the source tree clean
 
 # pylint: disable=wrong-import-position
-from benchlib import common, encrypt, journal, kernel, machines, native, peers  # noqa: E402
+from benchlib import common, encrypt, journal, kernel, native, peers  # noqa: E402
 from benchlib import report, store, tables, vm                  # noqa: E402
 from benchlib.common import OUT, QUICK, TOP, Failed, die, run, save, say    # noqa: E402
 
@@ -79,23 +79,11 @@ def measure():
     results = header("make bench")
     results["cost"] = common.remembered("instructions, messages and MACs of an operation",
                                         cost)
-    results["native"] = common.remembered("userspace replicas on this host",
-                                          native.measure)
-    results["machines"] = machines.measure()
-    many_by_clock = vm.wall_throughput()
-    by_clock = [vm.wall(n) for n in (4, *vm.OTHER_N)]
-    tail = vm.wall_tail()
-    by_insn = [vm.icount(n) for n in (4, *vm.OTHER_N)]
-    many = vm.icount_throughput()
-    results["latency_icount"] = tables.latency(by_insn, results["cost"], True)
-    results["latency_wall"] = tables.latency(by_clock, results["cost"], False)
-    results["applications"] = tables.applications(by_insn[0])
-    results["phases"] = vm.phases(by_insn[0])
-    results["throughput_wall"] = tables.throughput(many_by_clock)
-    results["throughput_icount"] = tables.throughput(many)
-    results["summary"] = tables.summary(results["cost"], results["native"], by_insn[0],
-                                        by_clock[0], tail, many, many_by_clock)
-    return results, by_clock[0]
+    on_host = common.remembered("the null service on this host", native.measure)
+    results["summary"] = tables.summary(results["cost"], on_host, vm.icount(), vm.wall(),
+                                        vm.wall_tail(), vm.icount_throughput(),
+                                        vm.wall_throughput())
+    return results
 
 
 def measure_part(part, summary):
@@ -110,9 +98,8 @@ def measure_part(part, summary):
         WITHOUT_SUMMARY[part](header(f"make bench-{part}"))
         return
     else:
-        results, guest = measure()
-        save("results.json", results)
-        report.write(results, guest)
+        results = measure()
+        report.publish("results", results, report.summary_page(results))
         summary.update(results["summary"])
     save("summary.json", summary)
 
@@ -128,10 +115,7 @@ def commit(parts):
                 die("the last run was a quick one: its figures are not for publishing")
     os.makedirs(PUBLISHED, exist_ok=True)
     for name in files:
-        with open(os.path.join(OUT, name), encoding="utf-8") as f:
-            text = re.sub(r"^!\[.*\n\n?", "", f.read(), flags=re.M)      # plots stay there
-        with open(os.path.join(PUBLISHED, name), "w", encoding="utf-8") as f:
-            f.write(text)
+        shutil.copy(os.path.join(OUT, name), PUBLISHED)
     say(f"{', '.join(files)} copied to {os.path.relpath(PUBLISHED, TOP)}")
 
 

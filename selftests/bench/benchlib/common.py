@@ -80,11 +80,6 @@ def figure(values, digits=4):
             "repetitions": len(values)}
 
 
-def slowest(results):
-    """The operation that took longest in any repetition: what a median hides."""
-    return round(max(r["latency_ns"]["max"] for r in results) / 1e6, 1)
-
-
 def ratio(above, below, digits=4):
     """Of two series measured in turns: round by round, then the median."""
     if len(above) != len(below) or not above:

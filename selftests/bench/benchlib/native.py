@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
 """Four userspace replicas on this host's loopback, with no virtual machine.
 
-The null service, so that it is agreement that is measured, beside an unreplicated
-service over the same sockets. Clients have a socket each, as those of that service; and,
+The null service, so that it is agreement that is measured. Clients have a socket each; and,
 where there are several, once more one for all. Every process lives through all
 repetitions; the workloads take turns.
 """
@@ -14,8 +13,7 @@ import socket
 import subprocess
 import tempfile
 
-from .common import (BIN, MAC, QUICK, figure, median, pooled, ratio, run, say, slowest, spread,
-                     wait_for)
+from .common import BIN, MAC, QUICK, figure, run, say, wait_for
 
 N = 4
 CLIENTS = "100-355"
@@ -107,68 +105,20 @@ class Store(Cluster):
         return super().load(workload, clients, *options)
 
 
-class Service(Cluster):
-    """A cluster and an unreplicated server, both with replies of one size."""
-
-    def __init__(self, where, processes, reply):
-        super().__init__(where, processes,
-                         lambda _: ["--service", "null", "--null-reply", str(reply)])
-        [self.norep_port] = free_ports(1)
-        processes.start([os.path.join(BIN, "bench-norep"), "serve", "127.0.0.1",
-                         str(self.norep_port), str(reply)], f"{self.dir}/norep.log")
-
-    def norep(self, request, clients):
-        return json.loads(run(
-            [os.path.join(BIN, "bench-norep"), "load", "127.0.0.1", str(self.norep_port),
-             str(request), str(clients), str(WARMUP), str(SECONDS)], LIMIT))
-
-
-def summarise(results):
-    lat = [r["latency_ns"]["p50"] / 1000 for r in results]
-    return {
-        "p50_us": figure(lat, 1),
-        "p99_us": figure([r["latency_ns"]["p99"] / 1000 for r in results], 1),
-        "slowest_ms": slowest(results),
-        "ops_per_s": figure([r["throughput"] for r in results], 0),
-        "noisy": spread(lat) > 0.1 * median(lat),
-        "retransmits": sum(r["retransmits"] for r in results),
-        "histogram_ns": pooled(r["histogram_ns"] for r in results),
-    }
-
-
-def row(size, clients, both, sockets):
-    """Against the unreplicated service only where it has the same sockets."""
-    user, norep = both[sockets], both["norep"]
-    same = sockets == "each"
-    return {
-        "workload": f"{size}/{size}", "clients": clients, "n": N, "sockets": sockets,
-        "user": summarise(user), "norep": summarise(norep) if same else None,
-        "latency_over_norep": ratio([r["latency_ns"]["p50"] for r in user],
-                                    [r["latency_ns"]["p50"] for r in norep]) if same else None,
-        "throughput_over_norep": ratio([r["throughput"] for r in user],
-                                       [r["throughput"] for r in norep]) if same else None,
-        "throughput_over_each": ratio([r["throughput"] for r in user],
-                                      [r["throughput"] for r in both["each"]]),
-    }
-
-
 def measure():
-    cases = [(size, clients) for size in (0, 1024) for clients in MANY]
-    raw = {case: {"each": [], "one": [], "norep": []} for case in cases}
+    """Return the summary's figures for the null service on this host."""
+    raw = {(clients, *sockets): [] for clients in MANY for sockets in ([], ["--one-socket"])
+           if clients > 1 or not sockets}
     processes = Processes()
     with tempfile.TemporaryDirectory(prefix="pbft-bench.") as where:
         try:
-            services = {size: Service(where, processes, size) for size in (0, 1024)}
+            cluster = Cluster(where, processes, lambda _: ["--service", "null", "--null-reply", "0"])
             for i in range(ROUNDS):
                 say(f"host, userspace replicas: round {i + 1} of {ROUNDS}")
-                for size, clients in cases:
-                    both = raw[size, clients]
-                    both["each"].append(services[size].load(f"{size}/0", clients))
-                    if clients > 1:
-                        both["one"].append(services[size].load(f"{size}/0", clients,
-                                                               "--one-socket"))
-                    both["norep"].append(services[size].norep(size, clients))
+                for case, results in raw.items():
+                    results.append(cluster.load("0/0", *case))
         finally:
             processes.end()
-    return [row(size, clients, both, sockets) for (size, clients), both in raw.items()
-            for sockets in ("each", "one") if both[sockets]]
+    rates = [figure([r["throughput"] for r in results], 0) for results in raw.values()]
+    return {"user_native_p50_us": figure([r["latency_ns"]["p50"] / 1000 for r in raw[(1,)]], 1),
+            "user_native_ops_per_s": max(rates, key=lambda f: f["median"])}

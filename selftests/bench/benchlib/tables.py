@@ -1,18 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0
 """From repetitions to the figures: ratios first, absolute times beside them."""
-from .common import Failed, figure, histogram_quantile, pooled, ratio, slowest
+from .common import Failed, histogram_quantile, pooled, ratio
 
-WORKLOADS = ("0/0", "0/4096", "4096/0")
 HOPS = 5            # request, PRE-PREPARE, PREPARE, COMMIT, reply
 # On the way of one operation, whatever is done beside it. Replicas: request checked,
 # PRE-PREPARE made, it and the request in it checked, PREPARE made and checked, COMMIT
 # made and checked, reply made. Client: an authenticator of n, the last reply checked.
 REPLICA_MACS = 9
 NOISY = 0.15        # of the median
-
-
-def name(kind, workload):
-    return kind + workload.split("/")[1]
 
 
 def floors(guest):
@@ -45,34 +40,6 @@ def without_macs(guest, cost):
     return ratio(above, below)
 
 
-def us(values):
-    return figure([v / 1000 for v in values], 1)
-
-
-def latency_row(guest, workload, cost, exact):
-    k, u = (guest.p50(name(x, workload), workload) for x in "ku")
-    nk, nu = (guest.p50(name(x, workload), workload) for x in ("nk", "nu"))
-    row = {"n": guest.n, "workload": workload, "kernel_us": us(k), "user_us": us(u),
-           "norep_kernel_us": us(nk), "norep_user_us": us(nu),
-           "kernel_over_user": ratio(k, u), "kernel_over_norep": ratio(k, nk),
-           "user_over_norep": ratio(u, nu)}
-    # by the wall clock, hops and MACs are means, with whatever the host did meanwhile
-    if workload == "0/0" and exact:
-        row["floor_us"] = us(floors(guest))
-        row["kernel_over_floor"] = ratio(k, floors(guest))
-        row["one_cpu_floor_us"] = us(one_cpu_floors(guest, cost))
-        row["kernel_over_one_cpu_floor"] = ratio(k, one_cpu_floors(guest, cost))
-        row["kernel_over_user_without_macs"] = without_macs(guest, cost)
-        for what in ("bounce", "mac", "usermac"):
-            row[f"{what}_us"] = figure([v / 1000 for v in guest.number(what)], 2)
-    return row
-
-
-def latency(guests, cost, exact):
-    return [latency_row(g, w, next(c for c in cost if c["n"] == g.n), exact)
-            for g in guests for w in WORKLOADS]
-
-
 def p999(guest, above, below):
     """Of all repetitions together; the spread is of repetitions, one by one."""
     both = [guest.results(x, "0/0") for x in (above, below)]
@@ -80,44 +47,6 @@ def p999(guest, above, below):
     out = ratio(*([r["latency_ns"]["p99.9"] for r in x] for x in both))
     out["median"] = round(a / b, 4)
     return out
-
-
-def applications(guest):
-    """One client: what a daemon, and what a database, adds."""
-    rows = []
-    for app, workload, what in (("d0", "0/0", "kernel, null daemon"),
-                                ("l0", "0/0", "kernel, pbftd on LMDB"),
-                                ("v0", "0/0", "userspace, LMDB"),
-                                ("l0", "put", "kernel, pbftd on LMDB"),
-                                ("v0", "put", "userspace, LMDB")):
-        rows.append({"what": what, "workload": workload, "us": us(guest.p50(app, workload)),
-                     "over_null": ratio(guest.p50(app, workload), guest.p50("k0", "0/0"))})
-    return rows
-
-
-# ---- throughput ------------------------------------------------------------------------
-
-SERIES = (("k0", "0/0", "kernel, null service"), ("u0", "0/0", "userspace, null service"),
-          ("d0", "0/0", "kernel, null daemon"), ("l0", "0/0", "kernel, pbftd on LMDB"),
-          ("v0", "0/0", "userspace, LMDB"), ("l0", "put", "kernel, pbftd on LMDB"),
-          ("v0", "put", "userspace, LMDB"))
-
-
-def throughput(guest):
-    rows = []
-    for app, workload, what in SERIES:
-        for clients in sorted({l.clients for l in guest.loads if l.name == app}):
-            values = guest.throughput(app, workload, clients)
-            if not values:
-                continue
-            rows.append({"series": app, "what": what, "workload": workload,
-                         "clients": clients, "ops_per_s": figure(values, 1),
-                         "p50_us": us(guest.p50(app, workload, clients)),
-                         "slowest_ms": slowest(guest.results(app, workload, clients)),
-                         "over_kernel_null": ratio(values,
-                                                   guest.throughput("k0", "0/0", clients)),
-                         "per_op_us": figure([1e6 / v for v in values], 1)})
-    return rows
 
 
 def peaks(guest, app, workload="0/0"):
@@ -151,10 +80,7 @@ def summary(cost, native, by_insn, by_clock, tail, many, many_by_clock):
         "throughput_daemon_over_null_wall": ratio(peaks(many_by_clock, "d0"),
                                                   peaks(many_by_clock, "k0")),
     }
-    host = [r for r in native if r["workload"] == "0/0"]
-    of["user_native_p50_us"] = host[0]["user"]["p50_us"]
-    of["user_native_ops_per_s"] = max((r["user"]["ops_per_s"] for r in host),
-                                      key=lambda f: f["median"])
+    of.update(native)
     out = {}
     for key, value in of.items():
         out[key] = value["median"]
@@ -163,20 +89,6 @@ def summary(cost, native, by_insn, by_clock, tail, many, many_by_clock):
     return out
 
 
-def cdf(histograms):
-    """[(us, fraction)] without the thinnest end."""
-    pool = pooled(histograms)
-    total, seen, points = sum(c for _, c in pool), 0, []
-    for upper, count in pool:
-        seen += count
-        points.append((upper / 1000, seen / total))
-        if seen > 0.999 * total:
-            break
-    return points
-
-
 def host_load():
     with open("/proc/loadavg", encoding="utf-8") as f:
         return f.read().split()[0]
-
-

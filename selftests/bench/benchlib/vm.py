@@ -9,7 +9,6 @@ import collections
 import functools
 import json
 import os
-import re
 import subprocess
 
 from .common import B, MAC, QUICK, TOP, Failed, of_latencies, remembered, run, say
@@ -18,10 +17,7 @@ VM = os.path.join(TOP, "scripts/vm/vm")
 # As on current servers, SHA-256 and AES have instructions. QEMU before 8.2 lacks those for SHA.
 OLD_CPU = "qemu64,+rdrand,+ssse3,+sse4.1,+sse4.2,+aes,+pclmulqdq"
 CPU = OLD_CPU + ",+sha-ni"
-KINDS = "k0 u0 k4096 u4096"
-APPLICATIONS = "d0:0/0 l0:0/0 v0:0/0 l0:put v0:put"
 LIMIT = 1500        # seconds for one guest: hosts are busy
-OTHER_N = (7,) if QUICK else (7, 10)
 
 Load = collections.namedtuple("Load", "round name workload clients result")
 
@@ -43,7 +39,7 @@ class Guest:
     """One run of guest.sh, and what it said."""
 
     def __init__(self, title, plan, n, settings, icount=False, smp=1, files=(), disk=False):
-        self.loads, self.trace, self.transfers = [], [], []
+        self.loads, self.transfers = [], []
         self.numbers = collections.defaultdict(list)    # bounce, mac, flush: ns for one
         self.n = n
         settings = [f"{k}={v}" for k, v in {"N": n, "MAC": MAC, **settings}.items()]
@@ -55,7 +51,7 @@ class Guest:
     def boot(plan, settings, icount, smp, limit, files=(), disk=False):
         args = [VM, "run", "--mem", "3072", "--smp", str(smp), "--timeout", str(limit),
                 "--file", "/bin/dd:/bench/dd"]      # that of busybox cannot flush each block
-        args += ["--file", f"{floor_module()}:/bench/pbft_floor.ko"] if "latency" in plan else []
+        args += ["--file", f"{floor_module()}:/bench/pbft_floor.ko"] if "floors" in plan else []
         args += ["--icount"] if icount else []
         args += [word for path in files for word in ("--file", f"{path}:{path}")]
         args += ["--disk", "4096" if disk else "0", "--"]
@@ -89,8 +85,6 @@ class Guest:
                 name, workload, clients, *times = rest.split()      # of one second
                 self.loads.append(Load(round_, name, workload, int(clients),
                                        of_latencies(times, 1)))
-            elif what == "trace":
-                self.trace.append(rest)
             elif what == "transfer" and round_ > 1:
                 self.transfers.append(tuple(map(int, rest.split())))
 
@@ -144,16 +138,11 @@ def accelerator():
 
 # ---- the runs -----------------------------------------------------------------------
 
-def icount(n):
-    """Latency by instructions, and for n = 4 applications and the tracepoints."""
-    ops = {4: 60 if QUICK else 100}.get(n, 20 if QUICK else 40)
-    settings = {"CLUSTERS": KINDS, "ROUNDS": 2 if QUICK or n > 4 else 3,
-                "HOPS": 2000, "MACS": 500, "BENCH_TIME": f"-n {ops} --warmup 0.05",
-                "NOREP_TIME": "0.02 0.05", "TRACE_OPS": 30 if QUICK else 100}
-    if n == 4:
-        settings.update(CLUSTERS=f"{KINDS} d0 l0 v0", APPLICATIONS=APPLICATIONS)
-    return Guest(f"one client, n = {n}, time by instructions",
-                 "latency trace" if n == 4 else "latency", n, settings, icount=True)
+def icount():
+    return Guest("one client, time by instructions", "floors latency", 4, {
+        "CLUSTERS": "k0 u0", "ROUNDS": 2 if QUICK else 3, "HOPS": 2000, "MACS": 500,
+        "BENCH_TIME": f"-n {60 if QUICK else 100} --warmup 0.05",
+        "NOREP_TIME": "0.02 0.05"}, icount=True)
 
 
 def icount_throughput():
@@ -167,11 +156,10 @@ def icount_throughput():
                       "--seconds 0.2 --warmup 0.1"}, icount=True)
 
 
-def wall(n):
-    rounds = 3 if QUICK else 10 if n == 4 else 5
-    return Guest(f"one client, n = {n}, by the wall clock", "latency", n, {
-        "CLUSTERS": KINDS, "ROUNDS": rounds, "HOPS": 20000, "MACS": 2000,
-        "BENCH_TIME": "--seconds 0.8 --warmup 0.2", "NOREP_TIME": "0.1 0.3"})
+def wall():
+    return Guest("one client, by the wall clock", "latency", 4, {
+        "CLUSTERS": "k0 u0", "ROUNDS": 3 if QUICK else 10,
+        "BENCH_TIME": "--seconds 0.8 --warmup 0.2"})
 
 
 def wall_tail():
@@ -183,7 +171,7 @@ def wall_tail():
 
 def wall_throughput():
     return Guest("many clients, two CPUs, by the wall clock", "throughput", 4, {
-        "CLUSTERS": "k0 u0 d0 l0 v0", "APPLICATIONS": APPLICATIONS,
+        "CLUSTERS": "k0 u0 d0", "APPLICATIONS": "d0:0/0",
         "ROUNDS": 2 if QUICK else 4,
         "THROUGHPUT_CLIENTS": "1 16" if QUICK else "1 4 16 64 256",
         "BENCH_TIME": "--seconds 1 --warmup 0.3", "PIN": 1}, smp=2)
@@ -199,55 +187,3 @@ def profile(cluster, clients, delay, workload):
                                   "SET=ReadOnly=yes StateFormat=2"],
                       True, 1, LIMIT, ["/usr/bin/perf"])
     return "\n".join(x for x in text.splitlines() if not x.startswith("BENCH "))
-
-
-# ---- the tracepoints -------------------------------------------------------------------
-
-PHASES = (
-    ("order", "the primary has the request, to its first PRE-PREPARE out"),
-    ("pre-prepare", "... to the second backup's having it, authentic"),
-    ("prepare", "... to the first COMMIT out: a replica has prepared"),
-    ("commit", "... to the first execution: a replica has committed"),
-    ("reply", "... to the second REPLY out: enough for the client"),
-    ("client", "all the rest: the client, its request's hop and the replies'"),
-)
-
-
-def phases(guest):
-    """[(phase, what, ns)] of the median operation; how many operations it is of."""
-    ops = collections.defaultdict(lambda: collections.defaultdict(list))
-    request_at = None
-    for line in guest.trace:
-        m = re.match(r"([\d.]+) pbft_(\w+) \w+\[(\d+)\] (\w+) (?:(\d+) )?.*?seq=(\d+)", line)
-        if not m:
-            continue
-        at, kind, self_, verb = float(m[1]) * 1e9, m[2], int(m[3]), m[4]
-        seq = int(m[6])
-        if kind == "request" and verb == "from" and self_ == 0:
-            request_at = at
-        elif kind == "pre_prepare" and verb == "to":
-            ops[seq]["request"] = ops[seq]["request"] or [(request_at, 0)]
-            ops[seq]["out"].append((at, self_))
-        elif kind == "pre_prepare" and verb == "from":
-            ops[seq]["in"].append((at, self_))
-        elif kind == "commit" and verb == "to":
-            ops[seq]["commit"].append((at, self_))
-        elif kind == "task" and verb == "apply":
-            ops[seq]["apply"].append((at, self_))
-        elif kind == "reply" and verb == "to":
-            ops[seq]["reply"].append((at, self_))
-    spans = []
-    for op in ops.values():
-        if len(op["in"]) < 2 or len(op["reply"]) < 2 or not op["request"][0][0]:
-            continue
-        marks = [op["request"][0][0], op["out"][0][0], op["in"][1][0], op["commit"][0][0],
-                 op["apply"][0][0], op["reply"][1][0]]
-        spans.append([b - a for a, b in zip(marks, marks[1:])])
-    if not spans:
-        raise Failed("the tracepoints show no complete operation")
-    middle = [sorted(s[i] for s in spans)[len(spans) // 2] for i in range(5)]
-    traced = next(l.result for l in guest.loads if l.round == 0)["latency_ns"]["p50"]
-    middle.append(max(0, traced - sum(middle)))
-    return {"operations": len(spans), "latency_ns": traced,
-            "phases": [{"phase": name, "what": what, "ns": round(ns)}
-                       for (name, what), ns in zip(PHASES, middle)]}
