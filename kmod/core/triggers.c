@@ -19,7 +19,7 @@
 
 enum due {
 	DUE_STABLE,	/* raise the low water mark if a checkpoint is stable */
-	DUE_LEAVE,	/* leave the view if we, or f + 1 others, want a view change */
+	DUE_LEAVE,	/* leave the view if we or f + 1 others want to, or if it is abandoned */
 	DUE_NEW_VIEW,	/* build a NEW-VIEW, or check and enter one */
 	DUE_ESTIMATION,	/* after a loss of state: check whether we may vote again */
 	DUE_ENTRIES,	/* pre-prepare the batches that the NEW-VIEW lists */
@@ -40,7 +40,7 @@ static const u16 follows[PBFT_TRIGGER_MAX] = {
 				  DUE(COMMITTED) | DUE(BEHIND) | DUE(DELIVER),
 	[PBFT_TRIGGER_VIEW_CHANGE]	= DUE(LEAVE) | DUE(NEW_VIEW),
 	[PBFT_TRIGGER_NEW_VIEW]	= DUE(NEW_VIEW),
-	[PBFT_TRIGGER_ENTERED]	= DUE(ESTIMATION) | DUE(ENTRIES) | DUE(BEHIND),
+	[PBFT_TRIGGER_ENTERED]	= DUE(LEAVE) | DUE(ESTIMATION) | DUE(ENTRIES) | DUE(BEHIND),
 	[PBFT_TRIGGER_ESTIMATE]	= DUE(LEAVE) | DUE(ESTIMATION),
 	[PBFT_TRIGGER_REQUEST]	= DUE(ENTRIES) | DUE(HELD),
 	[PBFT_TRIGGER_HELD]	= DUE(HELD),

@@ -13,7 +13,7 @@ struct pbft_core;
 enum pbft_trigger {
 	PBFT_TRIGGER_CLAIM,	/* a CHECKPOINT was received or created */
 	PBFT_TRIGGER_H,		/* the low water mark h has moved */
-	PBFT_TRIGGER_VIEW_CHANGE,	/* we or another replica want a view change */
+	PBFT_TRIGGER_VIEW_CHANGE,	/* a view change is wanted, or may have become necessary */
 	PBFT_TRIGGER_NEW_VIEW,	/* a NEW-VIEW or a VIEW-CHANGE-ACK arrived */
 	PBFT_TRIGGER_ENTERED,	/* a view has begun */
 	/*

@@ -57,6 +57,7 @@ int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *resul
 u64 pbft_peers_present(const struct pbft_core *c);
 bool pbft_is_leaving(const struct pbft_core *c, u32 id);
 bool pbft_proposer_left(const struct pbft_core *c);
+bool pbft_view_abandoned(const struct pbft_core *c);
 int pbft_hand_over(struct pbft_core *c, bool leaving);
 
 /* viewchange.c: leaving a view */

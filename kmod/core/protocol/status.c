@@ -376,6 +376,14 @@ static void proofs_end(struct pbft_core *c, u32 from)
 	}
 }
 
+/* Record whether peer @id is about to stop, which may end the view: see pbft_view_abandoned(). */
+static void set_leaving(struct pbft_core *c, u32 id, bool leaving)
+{
+	if (c->peers[id].leaving != leaving)
+		pbft_trigger(c, PBFT_TRIGGER_VIEW_CHANGE);
+	c->peers[id].leaving = leaving;
+}
+
 void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	const struct pbft_status_msg *m = pkt->data;
@@ -393,7 +401,7 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	 * may never send another.
 	 */
 	if (le64_to_cpu(m->nonce) > c->peers[a.id].status_nonce)
-		c->peers[a.id].leaving = leaving;
+		set_leaving(c, a.id, leaving);
 	if (a.seq > U64_MAX / 2 || a.h > U64_MAX / 2 || !due(c, a.id, le64_to_cpu(m->nonce)))
 		return;
 	c->peers[a.id].mute = le32_to_cpu(m->flags) & PBFT_STF_MUTE;
@@ -402,7 +410,8 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	 * If the peer no longer says that it is stopping, believe that even if this STATUS looks
 	 * older than the last. Its nonce is the peer's clock, which may have been set back.
 	 */
-	c->peers[a.id].leaving &= leaving;
+	if (!leaving)
+		set_leaving(c, a.id, false);
 	pbft_early_set_support(c, a.id, le32_to_cpu(m->flags) & PBFT_STF_EARLY);
 	pbft_settings_note(c, a.id, le32_to_cpu(m->flags));
 	pbft_rollback_check_notify(c, a.id, a.view, le64_to_cpu(m->records));

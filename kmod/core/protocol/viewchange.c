@@ -186,6 +186,8 @@ void pbft_try_view_change(struct pbft_core *c)
 	u32 i;
 
 	c->wanted_view = 0;
+	if (view <= c->view && pbft_view_abandoned(c))
+		view = c->view + 1;
 	if (view > c->view) {
 		pbft_leave_view(c, view);
 		c->cnt.view_changes++;
@@ -263,13 +265,12 @@ void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body,
 	/* acknowledge duplicates too, because our previous ack may have been lost */
 	if (c->pending && view == c->view)
 		pbft_send_ack(c, origin, BIT_ULL(pbft_primary(c, view)));
-	if (known) {
+	if (known)
 		repeated(c, known, origin, &dv, from == origin);
-		return;
+	if (from == origin && c->vc[origin].view == view && !c->vc[origin].direct) {
+		c->vc[origin].direct = true;
+		pbft_trigger(c, PBFT_TRIGGER_VIEW_CHANGE);
 	}
-	/* the current proposer has sent a VIEW-CHANGE itself, so leave the view too */
-	if (!c->pending && view > c->view && from == origin && origin == c->proposer)
-		pbft_request_view(c, c->view + 1);
 }
 
 void pbft_on_vc_ack(struct pbft_core *c, const struct pbft_packet *pkt)

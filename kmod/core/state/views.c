@@ -98,6 +98,7 @@ void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *b
 	pbft_vc_body_set(&rec->body, body);
 	rec->view = view;
 	rec->old = false;
+	rec->direct = false;
 	rec->dv = *dv;
 	pbft_trigger(c, PBFT_TRIGGER_VIEW_CHANGE);
 }

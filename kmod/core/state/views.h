@@ -19,6 +19,8 @@ struct pbft_vc_rec {
 	u64 view;
 	/* The next scan for expired votes drops this VIEW-CHANGE: see vote_expiry.c. */
 	bool old;
+	/* We have received it from its sender, and not only in a RELAY. */
+	bool direct;
 	struct pbft_digest dv;
 };
 
