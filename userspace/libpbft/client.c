@@ -232,6 +232,7 @@ static void queue(struct pbft_client *c, struct slot *s)
 {
 	s->state = SLOT_QUEUED;
 	s->callback.owed = false;
+	s->body_asked = false;
 	s->early_resends = 0;
 	s->unchanged_resends = 0;
 	s->body[0].used = false;

@@ -364,7 +364,7 @@ static void try_decide(struct pbft_client *c, struct slot *s,
 		body = pbft_client_find_body(s, &v->digest);
 		if (body)
 			decided(c, s, v, body, now);
-		else if (!try_logged(c, s, now) && slot_has_replier(s) && s->resend_at > soon)
+		else if (!try_logged(c, s, now) && !s->body_asked && s->resend_at > soon)
 			/* Only the full result is missing. Retransmit early if it does not come. */
 			s->resend_at = soon;
 	}
@@ -428,7 +428,7 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 		keep_body(c, s, m, head->sender);
 	pbft_client_partly_answered(c, s, now);
 	try_decide(c, s, v, now);
-	if (!c->srtt && s->state == SLOT_SENT && slot_has_replier(s) && pbft_client_lacks_body(c, s))
+	if (!c->srtt && s->state == SLOT_SENT && !s->body_asked && pbft_client_lacks_body(c, s))
 		pbft_client_await_body(c, s, now);
 }
 

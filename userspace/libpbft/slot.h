@@ -79,6 +79,12 @@ struct slot {
 	 * so it is made only when the MACs are next computed (see @unchanged_resends).
 	 */
 	bool to_all;
+	/*
+	 * The request was retransmitted when only its full result was missing. An earlier
+	 * retransmission does not count, because replicas may still execute the first copy, and
+	 * then only the replier of that copy sends the full result.
+	 */
+	bool body_asked;
 	u8 early_resends;	/* times that @resend_early_at was set; at most EARLY_MAX */
 	/*
 	 * How often this fragmented request was retransmitted unchanged, that is, still asking only

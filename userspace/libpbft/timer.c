@@ -190,8 +190,10 @@ static bool has_reply(const struct pbft_client *c, const struct slot *s)
 static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 {
 	pbft_client_expire_votes(c, s, now);
-	if (slot_has_replier(s) && pbft_client_lacks_body(c, s)) {
-		c->peers[s->replier].avoid_until = now + AVOID_NS;
+	if (!s->body_asked && pbft_client_lacks_body(c, s)) {
+		s->body_asked = true;
+		if (slot_has_replier(s))
+			c->peers[s->replier].avoid_until = now + AVOID_NS;
 	} else {
 		back_off(c, now);
 		pbft_client_query_health(c, s, now);

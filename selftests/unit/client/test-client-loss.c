@@ -215,6 +215,35 @@ static void test_partial_answers(void)
 	finish();
 }
 
+/* Let all replicas answer the first retransmission of a request with only the result's digest. */
+static void submit_and_get_digests(void)
+{
+	fk.result_len = 1000;
+	set_silent(0xf);
+	submit(1, 10);
+	exchange();
+	for (u32 i = 0; i < FAKE_N; i++)
+		fk.r[i].way = FAKE_DIGEST_ONLY;
+	await_retransmission();
+}
+
+/* A request that executes after its retransmission is answered as its first copy has asked. */
+static void test_late_digests(void)
+{
+	start();
+	submit_and_get_digests();
+	set_silent(0);
+	ok(outstanding && completes_within(T_BASE / 100),
+	   "a client asks for a missing result at once, even if it has retransmitted before");
+	finish();
+
+	start();
+	submit_and_get_digests();
+	completes_within(T_BASE / 50);
+	ok(retransmits() == 2, "a client asks for a missing result at once only one time");
+	finish();
+}
+
 int main(void)
 {
 	fake_now = 1000 * SEC;
@@ -223,5 +252,6 @@ int main(void)
 	test_largest();
 	test_lost_fragments();
 	test_partial_answers();
+	test_late_digests();
 	return done_testing();
 }
