@@ -19,7 +19,7 @@ SPEC = "Documentation/netlink/specs/pbft.yaml"
 HEAD = f"/* Made by scripts/netlink-policy.py from {SPEC}. */\n"
 # Attributes that only the kernel sends, by attribute set. The policies must leave them out, and the
 # specification's format cannot express that.
-TOLD = {"node": {"counter"}, "recovery": {"seq", "ended"}}
+OUTPUT_ONLY = {"node": {"counter"}, "recovery": {"seq", "ended"}}
 PLAIN = {"u8": "NLA_U8", "u32": "NLA_U32", "u64": "NLA_U64", "flag": "NLA_FLAG"}
 
 
@@ -73,14 +73,14 @@ def make() -> dict[str, str]:
     """Return the text of each generated file."""
     spec = Spec()
     both = []
-    for of, told in TOLD.items():
+    for of, output_only in OUTPUT_ONLY.items():
         names = [a["name"] for a in spec.sets[of]["attributes"] if a["type"] != "pad"]
-        both.append(spec.policy(of, of, [n for n in names if n not in told]))
+        both.append(spec.policy(of, of, [n for n in names if n not in output_only]))
     for op in spec.operations:
         if "request" in op.get("do", {}):
             # If a command has the name of a nested attribute set, their policies would have the
             # same name, so the command's gets a suffix.
-            name = op["name"] if op["name"] not in TOLD else op["name"] + "-report"
+            name = op["name"] if op["name"] not in OUTPUT_ONLY else op["name"] + "-report"
             both.append(spec.policy(name, "main", op["do"]["request"]["attributes"]))
     guard = "PBFT_POLICY_H"
     return {

@@ -194,11 +194,11 @@ checkpatch()
 # findings. spatch's own messages are shown only if it fails.
 semantic_patch()
 {
-	local said
+	local output
 	{
-		said=$(timeout 900 spatch -D report --no-show-diff --very-quiet --no-includes \
+		output=$(timeout 900 spatch -D report --no-show-diff --very-quiet --no-includes \
 			--include-headers --cocci-file "$1" --dir "$2" 2>&1 >&3) ||
-			echo "error: $1: $(tail -n 1 <<<"$said")"
+			echo "error: $1: $(tail -n 1 <<<"$output")"
 	} 3>&1
 }
 export -f semantic_patch

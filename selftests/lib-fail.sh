@@ -90,17 +90,17 @@ each_fails()
 	shift 2
 	while :; do
 		fail_next "$who"
-		"$@" >"$T/said" 2>&1
-		said=$?
+		"$@" >"$T/failed-output" 2>&1
+		failed_status=$?
 		has_failed || break
-		if [ $said -ne 0 ] && ! grep -q -i "memory" "$T/said"; then
-			cat "$T/said"
+		if [ $failed_status -ne 0 ] && ! grep -q -i "memory" "$T/failed-output"; then
+			cat "$T/failed-output"
 			tail -n 1 $FAIL/failed
 			return 1
 		fi
-		[ $said -ne 0 ] || $undo || return 1
+		[ $failed_status -ne 0 ] || $undo || return 1
 	done
 	fail_next
-	cat "$T/said"
-	return "$said"
+	cat "$T/failed-output"
+	return "$failed_status"
 }

@@ -506,14 +506,14 @@ shows()
 	in_ns "$1" pbftctl show "$NAME" | grep -q -e "$2"
 }
 
-# daemon_says I PATTERN: succeed if the daemon's log matches
-daemon_says()
+# daemon_logged I PATTERN: succeed if the daemon's log matches
+daemon_logged()
 {
 	grep -q -e "$2" "$T/pbftd-$NAME-$1.log"
 }
 
-# wait_says I CONDITION PATTERN: pbftctl wait must time out with a matching message
-wait_says()
+# wait_reports I CONDITION PATTERN: pbftctl wait must time out with a matching message
+wait_reports()
 {
 	in_ns "$1" pbftctl wait "$NAME" "$2" --timeout 1ms 2>&1 | grep -q -e "timeout.*$3"
 }

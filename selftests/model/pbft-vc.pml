@@ -441,7 +441,7 @@ inline prepared(i)
 }
 
 /* Build replica i's VIEW-CHANGE for view v from its P and Q. It never changes once sent. */
-inline promise(i, v)
+inline send_view_change(i, v)
 {
 	vc[AT(v, i)].sent = true;
 #ifdef EPOCHS
@@ -470,7 +470,7 @@ inline leave(i)
 		view[i] = view[i] + 1;
 		chosen[i] = NONE;
 		if
-		:: !vc[AT(view[i], i)].sent -> promise(i, view[i])
+		:: !vc[AT(view[i], i)].sent -> send_view_change(i, view[i])
 		:: else
 		fi
 	}
@@ -607,13 +607,13 @@ inline forget_vcs(v)
 }
 
 /* A planted bug: send a VIEW-CHANGE, and keep voting in the previous view. */
-inline maybe_promise_early(i)
+inline maybe_leave_early(i)
 {
 #ifdef VOTE_AFTER_VC
 	if
 	:: view[i] < VIEWS && !vc[AT(view[i] + 1, i)].sent ->
 		d_step {
-			promise(i, view[i] + 1);
+			send_view_change(i, view[i] + 1);
 			printf("view %d: replica %d sends VIEW-CHANGE and stays\n",
 			       view[i], i)
 		}
@@ -826,8 +826,8 @@ proctype Replica(byte i)
 
 end:	do
 	:: atomic { MAY_ENTER(i) -> forge(view[i], w); enter_any(i); unforge(); forget() }
-	:: atomic { MAY_VOTE(i) -> maybe_promise_early(i); vote_any(i) }
-	:: atomic { MAY_PREPARE(i) -> maybe_promise_early(i); prepared(i) }
+	:: atomic { MAY_VOTE(i) -> maybe_leave_early(i); vote_any(i) }
+	:: atomic { MAY_PREPARE(i) -> maybe_leave_early(i); prepared(i) }
 	:: atomic { view[i] < VIEWS -> leave(i); forget() }
 	od
 }
@@ -868,7 +868,7 @@ inline step_vote(i, w)
 	:: MAY_ENTER(i) -> forge(view[i], w); enter_any(i); unforge()
 	:: MORE || !MAY_ENTER(i) -> skip
 	fi;
-	maybe_promise_early(i);
+	maybe_leave_early(i);
 	if
 	:: MAY_VOTE(i) -> vote_any(i)
 #ifdef LOSING
@@ -880,7 +880,7 @@ inline step_vote(i, w)
 
 inline step_prepare(i)
 {
-	maybe_promise_early(i);
+	maybe_leave_early(i);
 	if
 	:: MAY_PREPARE(i) -> prepared(i)
 	:: MORE || !MAY_PREPARE(i) -> skip

@@ -275,16 +275,16 @@ static const char *cmd_patience(char **args, u32 count)
 
 /* ---- commands for clients, time and forged messages ---- */
 
-void scene_issue(struct sim_client *c, struct kv_op *told, u32 times)
+void scene_issue(struct sim_client *c, struct kv_op *scripted, u32 times)
 {
-	c->told = told;
+	c->scripted = scripted;
 	c->quota += times;
 	while (times--) {
 		c->next_issue = 0;
 		c->timer_at = 0;
 		client_timer(c);
 	}
-	c->told = NULL;
+	c->scripted = NULL;
 }
 
 /* Parse the KEY:VALUE of an argument put=. */
@@ -312,19 +312,19 @@ static const char *cmd_op(char **args, u32 count)
 	const char *put = arg_value(args, count, "put"), *wrong;
 	bool unsent = arg_flag(args, count, "unsent");
 	struct sim_client *c;
-	struct kv_op told;
+	struct kv_op scripted;
 	u32 i;
 
 	if (!count || !parse_client(args[0], &i) || !times || times > 10000)
 		return "op takes a client, as in c0, and times= of 1 to 10000";
-	wrong = put ? parse_put(put, &told) : NULL;
+	wrong = put ? parse_put(put, &scripted) : NULL;
 	if (wrong)
 		return wrong;
 	c = &scene.sim->clients[i];
 	c->sim->plan.logged_ppm = arg_flag(args, count, "logged") ? 1000000 : 0;
 	if (unsent)
 		c->sim->intercept = NULL;
-	scene_issue(c, put ? &told : NULL, times);
+	scene_issue(c, put ? &scripted : NULL, times);
 	c->sim->intercept = scene_packet;
 	return NULL;
 }

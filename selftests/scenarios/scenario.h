@@ -90,8 +90,8 @@ void scene_cut_daemons(void);
 
 /* commands.c: run one command. Return: NULL, or an error message. */
 const char *scene_command(char *line);
-/* Make a client issue @times operations: @told each time, or random ones if that is NULL. */
-void scene_issue(struct sim_client *c, struct kv_op *told, u32 times);
+/* Make a client issue @times operations: @scripted each time, or random ones if that is NULL. */
+void scene_issue(struct sim_client *c, struct kv_op *scripted, u32 times);
 
 /* traffic.c */
 const char *cmd_deliver(char **args, u32 count);

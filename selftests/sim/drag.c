@@ -78,7 +78,7 @@ static bool run(u32 turn)
 	sim->intercept = meddle;
 	sim_init(sim, 1, &plan);
 	for (i = 0; i < plan.clients; i++)
-		sim->clients[i].told = &get;
+		sim->clients[i].scripted = &get;
 	while (dared && checker_committed(sim) < BATCHES && sim_event_next(sim, &ev)) {
 		sim_dispatch(sim, &ev);
 		if (sim_failed(sim)) {

@@ -295,13 +295,13 @@ static double cpu_s(void)
 #define PROGRESS_S 10
 
 /* Print progress periodically, so that a long run shows that it is alive. */
-static void progress(const struct args *a, const struct totals *t, double begin, double *said)
+static void progress(const struct args *a, const struct totals *t, double begin, double *printed)
 {
 	double now = now_s();
 
-	if (now - *said < PROGRESS_S)
+	if (now - *printed < PROGRESS_S)
 		return;
-	*said = now;
+	*printed = now;
 	fprintf(stderr, "sim: %llu of %llu seeds, %llu violations, %.0f s, about %.0f s to go\n",
 		(unsigned long long)t->seeds, (unsigned long long)a->seeds,
 		(unsigned long long)t->violations, now - begin,
@@ -315,7 +315,7 @@ static void progress(const struct args *a, const struct totals *t, double begin,
 static int run_many(const struct args *a)
 {
 	struct totals t = { .seeds = 0 };
-	double begin = now_s(), said = begin;
+	double begin = now_s(), printed = begin;
 	struct result r;
 	int fds[2], status, crashed = 0;
 	struct shared *sh;
@@ -345,7 +345,7 @@ static int run_many(const struct args *a)
 			       (unsigned long long)r.seed, (unsigned long long)r.hash,
 			       (unsigned long long)r.stats.events,
 			       (unsigned long long)r.stats.view);
-		progress(a, &t, begin, &said);
+		progress(a, &t, begin, &printed);
 		if (a->stop && t.violations >= a->stop)
 			break;
 	}

@@ -272,7 +272,7 @@ static void check_frontend(struct sim_node *node)
 
 	if (node->disk.on &&
 	    final_state(node)->head.seq > max(gn->h_persisted, gn->ck_persisted) + node->sim->plan.cfg.l)
-		sim_violation(node->sim, "25 told: the frontend of replica %u is beyond its durable window", node->id);
+		sim_violation(node->sim, "25 durable reply: the frontend of replica %u is beyond its durable window", node->id);
 }
 
 static bool is_byzantine(const struct sim_node *node)

@@ -29,13 +29,13 @@ struct byz_variant {		/* an equivocating PRE-PREPARE, known to all Byzantine rep
 #define BYZ_DIGESTS	64
 
 /* Two requests with the same number from a faulty client. They may be equal. */
-struct byz_told {
+struct byz_request {
 	u32 client;
 	u64 session, t;
 	struct pbft_digest d[2];
 };
 
-#define BYZ_TOLD	16
+#define BYZ_REQUESTS	16
 
 struct sim_byz {
 	u32 traits;
@@ -45,8 +45,8 @@ struct sim_byz {
 	struct pbft_digest digests[BYZ_DIGESTS];
 	u64 digest_seqs[BYZ_DIGESTS];			/* sequence number of each digest */
 	u32 digest_count;
-	struct byz_told told[BYZ_TOLD];
-	u32 told_count;
+	struct byz_request requests[BYZ_REQUESTS];
+	u32 n_requests;
 	u64 invented[2048];	/* a BATCH that nobody has proposed: byz-invent.c */
 };
 

@@ -175,7 +175,7 @@ static bool same(const struct pbft_record *rec, const struct pbft_out *out)
 
 int journals_replayed(void *arg, const struct pbft_record *rec)
 {
-	struct told *t = arg;
+	struct replayed *t = arg;
 	struct pbft_out out;
 
 	if (rec->code == PBFT_REC_FORGOT) {
@@ -204,7 +204,7 @@ int journals_open(struct pbft_journal *j, const u8 *nonce)
 
 void journals_begin(struct pbft_journal *j)
 {
-	struct told t = { .next = 0 };
+	struct replayed t = { .next = 0 };
 	const char *why;
 
 	file_io_blank();
@@ -215,7 +215,7 @@ void journals_begin(struct pbft_journal *j)
 
 bool journals_holds(struct pbft_journal *j, u64 from, u64 to, int want)
 {
-	struct told t = { .next = from };
+	struct replayed t = { .next = from };
 	const char *why = "";
 	int err;
 

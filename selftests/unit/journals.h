@@ -63,7 +63,7 @@ int journals_append_sync(struct pbft_journal *j, u64 from, u64 to);
 /*
  * What journals_replayed() has seen during a replay. It expects records with consecutive numbers.
  */
-struct told {
+struct replayed {
 	/* Set by the test: accept any number for the first record, not only @next. */
 	bool any;
 	u64 first;	/* number of the first record that was replayed */

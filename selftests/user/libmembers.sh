@@ -73,8 +73,8 @@ says()
 {
 	error_text=$1
 	shift
-	! "$@" >said 2>&1 && cat said out | grep -q -F -- "$error_text" && return
-	sed 's/^/# /' said out
+	! "$@" >messages 2>&1 && cat messages out | grep -q -F -- "$error_text" && return
+	sed 's/^/# /' messages out
 	return 1
 }
 

@@ -15,7 +15,7 @@ trap 'xargs -r -I @ sh -c "[ ! /proc/@/cwd -ef . ] || kill @" <daemons; finish' 
 typed()
 {
 	rm -f failed
-	eval "$line" >said 2>&1 </dev/null && [ ! -e failed ]
+	eval "$line" >messages 2>&1 </dev/null && [ ! -e failed ]
 }
 
 # follow_page PAGE PORTS FUNCTION: call FUNCTION for each command of the page, with the command in
@@ -31,7 +31,7 @@ follow_page()
 	while IFS= read -r line <&3; do
 		"$3"
 		ok "$(printf %s "$line" | tr -d '\134')" $?
-		[ "$bad${SHOW-}" = 0 ] || sed 's/^/# /' said
+		[ "$bad${SHOW-}" = 0 ] || sed 's/^/# /' messages
 		[ $bad = 0 ] || break
 	done 3<commands
 	done_testing

@@ -28,7 +28,7 @@ struct op {
 	 * For each replica, a bitmap of the replies that it has sent with a valid MAC. A reply's
 	 * bit number is status * RESULTS + result.
 	 */
-	u32 said[REPLICAS_MAX];
+	u32 replied[REPLICAS_MAX];
 };
 
 struct run {
@@ -60,7 +60,7 @@ static u32 voices(const struct op *op, u32 bit)
 	u32 i, count = 0;
 
 	for (i = 0; i < run.n; i++)
-		count += (run.byzantine >> i | op->said[i] >> bit) & 1;
+		count += (run.byzantine >> i | op->replied[i] >> bit) & 1;
 	return count;
 }
 
@@ -154,13 +154,13 @@ static void deliver(u32 from, u8 *msg, u32 len, u8 how)
 	}
 }
 
-struct said {
+struct reply_choice {
 	u32 op, result;
 	u64 view, seq;
 	u8 status, flags, how, key_id;
 };
 
-static void pick(struct said *s)
+static void pick(struct reply_choice *s)
 {
 	u8 b = fuzz_u8(&run.in), d = fuzz_u8(&run.in);
 
@@ -178,7 +178,7 @@ static void pick(struct said *s)
 	s->key_id = s->how & 0x20 ? fuzz_u8(&run.in) : 0;
 }
 
-static void reply(u32 from, const struct said *s)
+static void reply(u32 from, const struct reply_choice *s)
 {
 	static u8 buf[sizeof(struct pbft_reply) + sizeof(result[0]) + PBFT_MAC_LEN]
 		__aligned(8);
@@ -207,7 +207,7 @@ static void reply(u32 from, const struct said *s)
 	} else if (!(s->how & 0x40) && s->op < OPS_MAX) {
 		run.op[s->op].yes |= (u32)(logged || s->status == PBFT_ST_OK) << from;
 		if (!logged)
-			run.op[s->op].said[from] |= 1u << (s->status * RESULTS + s->result);
+			run.op[s->op].replied[from] |= 1u << (s->status * RESULTS + s->result);
 		if (s->status == PBFT_ST_STALE)
 			run.stale_by |= 1u << from;
 	}
@@ -251,7 +251,7 @@ static void noise(void)
 static void from_all(u8 kind)
 {
 	u8 who = fuzz_u8(&run.in), b = 0;
-	struct said s = {};
+	struct reply_choice s = {};
 	struct fuzz_in same;
 	u32 i;
 

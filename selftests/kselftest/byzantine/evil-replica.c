@@ -127,14 +127,14 @@ static int usage(void)
 static void run(void)
 {
 	struct pbft_status st;
-	bool told = false;
+	bool reported = false;
 
 	while (!stop) {
 		pbft_replica_poll(replica, evil_is(&evil, EVIL_FLOOD) ? 0 : 20000000);
 		pbft_replica_status(replica, &st);
-		if (st.stopped && !told)
+		if (st.stopped && !reported)
 			printf("its own core has stopped: %s\n", st.reason);
-		told = st.stopped;
+		reported = st.stopped;
 		if (evil_is(&evil, EVIL_FLOOD))
 			evil_burst(&evil, st.view, st.h + 1);
 	}

@@ -149,7 +149,7 @@ void sender_datagram(struct sender *m, u32 to, const void *data, u32 len)
 	if (m->cluster->encrypt && len >= sizeof(struct pbft_hdr) + PBFT_MAC_LEN &&
 	    len <= PBFT_MTU_MAX && !memcmp(data, "PBFT", 4))
 		data = encrypted(m, to, data, &len);
-	m->said++;
+	m->sent++;
 	if (sendto(m->fd, data, len, MSG_NOSIGNAL, (const void *)&node->endpoint,
 		   node->endpoint_len) < 0)
 		m->lost++;

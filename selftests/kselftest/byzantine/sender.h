@@ -19,8 +19,8 @@ struct sender {
 	int fd;
 	struct pbft_mac_key key[PBFT_N_MAX];	/* MAC key for messages to each replica */
 	struct pbft_link link[PBFT_N_MAX];	/* encryption state for each replica */
-	/* Numbers of datagrams that were sent (@said) and that the socket refused (@lost). */
-	u64 said, lost;
+	/* Numbers of datagrams that were sent (@sent) and that the socket refused (@lost). */
+	u64 sent, lost;
 };
 
 /* @private_key is that of node @self. @cluster must outlive the sender. Returns 0 or -errno. */

@@ -321,7 +321,7 @@ static void run(void)
 static void report(void)
 {
 	printf("datagrams %llu, not taken by the socket %llu\n",
-	       (unsigned long long)(replica.said + client.said),
+	       (unsigned long long)(replica.sent + client.sent),
 	       (unsigned long long)(replica.lost + client.lost));
 	for (u32 i = 1; i <= PBFT_TYPE_MAX && !opt.garbage; i++)
 		printf("%s %llu\n", pbft_type_name(i), (unsigned long long)sent[i]);

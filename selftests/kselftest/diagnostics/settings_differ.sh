@@ -32,7 +32,8 @@ logged()
 # PATTERN
 names()
 {
-	wait_until daemon_says "$@" && wait_until shows "$@" && wait_until wait_says "$1" --synced "$2"
+	wait_until daemon_logged "$@" && wait_until shows "$@" &&
+		wait_until wait_reports "$1" --synced "$2"
 }
 
 # next_one KEY VALUE [TEXT]: remove replica 3 with its database, and start it again by odd_one

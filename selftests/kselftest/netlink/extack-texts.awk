@@ -23,9 +23,9 @@ FNR == 1 {
 {
 	if ($0 ~ /pbft_refuse(_text)?\(/)
 		calling = 1
-	told = calling || $0 ~ /return "/ || $0 ~ /\*why = "/
+	is_message = calling || $0 ~ /return "/ || $0 ~ /\*why = "/
 	line = $0
-	while (told && match(line, /"([^"\\]|\\.)*"/)) {
+	while (is_message && match(line, /"([^"\\]|\\.)*"/)) {
 		emit(substr(line, RSTART + 1, RLENGTH - 2))
 		line = substr(line, RSTART + RLENGTH)
 	}

@@ -14,7 +14,7 @@ void client_byz_act(struct sim_client *c)
 	bool split = prng_chance(r, 400000);
 	u64 bad = prng_chance(r, 500000) ? prng_u64(r) & all : 0;
 	struct pbft_buf *buf[2];
-	struct byz_told *told = &sim->byz.told[sim->byz.told_count++ % BYZ_TOLD];
+	struct byz_request *req = &sim->byz.requests[sim->byz.n_requests++ % BYZ_REQUESTS];
 	struct kv_op op[2];
 
 	if (prng_chance(r, 200000))
@@ -27,9 +27,9 @@ void client_byz_act(struct sim_client *c)
 	}
 	if (!t)
 		t = 1;
-	told->client = c->id;
-	told->session = c->session;
-	told->t = t;
+	req->client = c->id;
+	req->session = c->session;
+	req->t = t;
 	for (i = 0; i < 2; i++) {
 		u32 len = prng_chance(r, 50000) ? 3 : sizeof(op[i]);
 
@@ -37,7 +37,7 @@ void client_byz_act(struct sim_client *c)
 		op[i].kind = KV_PUT;
 		op[i].key = KV_KEYS - 1 - prng_below(r, KV_WILD);
 		op[i].a = cpu_to_le64(prng_u64(r));
-		pbft_request_digest(&told->d[i], c->id, c->session, t, &op[i], len);
+		pbft_request_digest(&req->d[i], c->id, c->session, t, &op[i], len);
 		buf[i] = client_request(sim, c->id, c->session, t, &op[i], len,
 					sim->plan.logged_ppm ? prng_u64(&sim->rng_logged) : 0,
 					prng_below(r, sim->id.n), bad);

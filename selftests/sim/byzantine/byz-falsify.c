@@ -584,12 +584,12 @@ void falsify_endorse(struct byz_behavior *l)
 	struct pbft_endorse *m = (void *)l->msg;
 	u32 i;
 
-	for (i = 0; i < BYZ_TOLD; i++) {
-		const struct byz_told *told = &l->sim->byz.told[i];
+	for (i = 0; i < BYZ_REQUESTS; i++) {
+		const struct byz_request *req = &l->sim->byz.requests[i];
 
-		if (told->client == le32_to_cpu(m->client) && told->t == le64_to_cpu(m->t) &&
-		    told->session == le64_to_cpu(m->session))
-			m->digest = told->d[pbft_digest_eq(&m->digest, &told->d[0])];
+		if (req->client == le32_to_cpu(m->client) && req->t == le64_to_cpu(m->t) &&
+		    req->session == le64_to_cpu(m->session))
+			m->digest = req->d[pbft_digest_eq(&m->digest, &req->d[0])];
 	}
 }
 

@@ -83,7 +83,7 @@ static void inject_suspicion(struct sim_node *node, const struct pbft_status *st
 	struct sim *sim = node->sim;
 	struct prng *r = &sim->rng_byz;
 	u32 client = PBFT_CLIENT_ID_MIN + prng_below(r, sim->client_count);
-	const struct byz_told *told = &sim->byz.told[prng_below(r, BYZ_TOLD)];
+	const struct byz_request *req = &sim->byz.requests[prng_below(r, BYZ_REQUESTS)];
 
 	if (prng_chance(r, 500000)) {
 		struct pbft_nack *m = begin(node, PBFT_NACK, sizeof(*m) + 8, st->view,
@@ -95,10 +95,10 @@ static void inject_suspicion(struct sim_node *node, const struct pbft_status *st
 	} else {
 		struct pbft_endorse *m = begin(node, PBFT_ENDORSE, sizeof(*m), 0, 0);
 
-		m->client = cpu_to_le32(told->client ? told->client : client);
-		m->session = cpu_to_le64(told->session);
-		m->t = cpu_to_le64(told->t);
-		m->digest = told->d[prng_below(r, 2)];
+		m->client = cpu_to_le32(req->client ? req->client : client);
+		m->session = cpu_to_le64(req->session);
+		m->t = cpu_to_le64(req->t);
+		m->digest = req->d[prng_below(r, 2)];
 	}
 	byz_emit(node, scratch, someone(node));
 }

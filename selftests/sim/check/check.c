@@ -137,7 +137,7 @@ static void sent_vote(struct sim_node *node, const struct pbft_hdr *h,
 		sim_violation(g->sim, "7 journal: replica %u sends %s %08x for %llu in view %llu that it did not record",
 			      node->id, what, short_digest(d), llu(seq), llu(view));
 	if (view < checker_of(node)->vc_sent)
-		sim_violation(g->sim, "8 promise: replica %u sends %s for view %llu after VIEW-CHANGE for %llu",
+		sim_violation(g->sim, "8 left view: replica %u sends %s for view %llu after VIEW-CHANGE for %llu",
 			      node->id, what, llu(view), llu(checker_of(node)->vc_sent));
 	check_window(node, seq, what);
 }
@@ -192,7 +192,7 @@ static void check_told(struct sim_node *node, const struct pbft_reply *m)
 	members_told(node, m);
 	if (node->disk.on && m->status != PBFT_ST_ORDER &&
 	    seq > max(gn->h_persisted, gn->ck_persisted) + node->sim->plan.cfg.l)
-		sim_violation(node->sim, "25 told: replica %u answers from batch %llu; durable are h = %llu and its checkpoint at %llu",
+		sim_violation(node->sim, "25 durable reply: replica %u answers from batch %llu; durable are h = %llu and its checkpoint at %llu",
 			      node->id, llu(seq), llu(gn->h_persisted), llu(gn->ck_persisted));
 }
 

@@ -167,12 +167,12 @@ static void check_may_vote(struct sim_node *node, u64 view, u64 seq, const char 
 	struct checker_node *gn = &node->sim->checker->nodes[node->id];
 
 	if (view < gn->vc_sent)
-		sim_violation(node->sim, "8 promise: replica %u %s in view %llu after VIEW-CHANGE for %llu",
+		sim_violation(node->sim, "8 left view: replica %u %s in view %llu after VIEW-CHANGE for %llu",
 			      node->id, what, llu(view), llu(gn->vc_sent));
-	if (!gn->remembers && (seq <= gn->life_voted || view <= gn->life_view))
+	if (!gn->remembers && (seq <= gn->restart_voted || view <= gn->restart_view))
 		sim_violation(node->sim, "19 estimation: replica %u %s %llu in view %llu; before it lost its state it had voted up to %llu, in views up to %llu",
 			      node->id, what, llu(seq), llu(view),
-			      llu(gn->life_voted), llu(gn->life_view));
+			      llu(gn->restart_voted), llu(gn->restart_view));
 	gn->voted_max = max(gn->voted_max, seq);
 }
 
@@ -492,8 +492,8 @@ void checker_born(struct sim_node *node, bool remembers)
 	if (remembers && st.h < gn->h_persisted)
 		sim_violation(node->sim, "9 monotone: replica %u comes back with h = %llu, it was %llu",
 			      node->id, llu(st.h), llu(gn->h_persisted));
-	gn->life_view = gn->vc_sent;
-	gn->life_voted = gn->voted_max;
+	gn->restart_view = gn->vc_sent;
+	gn->restart_voted = gn->voted_max;
 	gn->view = 0;
 	gn->h = 0;
 	gn->exec = 0;

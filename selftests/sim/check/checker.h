@@ -72,7 +72,7 @@ struct checker_apply {		/* a batch that the core has handed to the daemon */
 struct checker_node {
 	u64 vc_sent;		/* highest view of a VIEW-CHANGE sent, over all restarts */
 	u64 voted_max;		/* highest slot voted on, over all restarts */
-	u64 life_view, life_voted;	/* vc_sent and voted_max at the last restart */
+	u64 restart_view, restart_voted;	/* vc_sent and voted_max at the last restart */
 	/* The replica knows all its earlier votes, because it is new or its journal is intact. */
 	bool remembers;
 	u64 vc_persisted, nv_persisted, h_persisted, ck_persisted, nv_entered;

@@ -6,7 +6,7 @@
  */
 #include "../members/members.h"
 
-struct said {			/* a parsed VIEW-CHANGE */
+struct parsed {			/* a parsed VIEW-CHANGE */
 	u64 who, h;		/* @who is the sender's bit in a replica mask */
 	u32 cs, ps, qs, losts;
 	const struct pbft_vc_c *c;
@@ -14,7 +14,7 @@ struct said {			/* a parsed VIEW-CHANGE */
 	const struct pbft_vc_lost *lost;
 };
 
-static void take_apart(const struct pbft_view_change *m, struct said *s)
+static void take_apart(const struct pbft_view_change *m, struct parsed *s)
 {
 	s->h = le64_to_cpu(m->h);
 	s->cs = le32_to_cpu(m->c_count);
@@ -27,7 +27,7 @@ static void take_apart(const struct pbft_view_change *m, struct said *s)
 	s->lost = (const void *)(s->q + s->qs);
 }
 
-static const struct pbft_vc_pq *claims_p(const struct said *s, u64 n)
+static const struct pbft_vc_pq *claims_p(const struct parsed *s, u64 n)
 {
 	u32 i;
 
@@ -38,7 +38,7 @@ static const struct pbft_vc_pq *claims_p(const struct said *s, u64 n)
 }
 
 /* Latest view in which @d is claimed to be pre-prepared at @n, or -1. */
-static s64 claims_q(const struct said *s, u64 n, const struct pbft_digest *d)
+static s64 claims_q(const struct parsed *s, u64 n, const struct pbft_digest *d)
 {
 	s64 view = -1;
 	u32 i;
@@ -52,7 +52,7 @@ static s64 claims_q(const struct said *s, u64 n, const struct pbft_digest *d)
 /*
  * Return the second highest view among the Q entries for @n, and in *@top the highest; -1 if none.
  */
-static s64 claims_alt(const struct said *s, u64 n, s64 *top)
+static s64 claims_alt(const struct parsed *s, u64 n, s64 *top)
 {
 	s64 first = -1, second = -1, v;
 	u32 i;
@@ -73,7 +73,7 @@ static s64 claims_alt(const struct said *s, u64 n, s64 *top)
 }
 
 /* Return the latest view in which the sender says that it may have lost votes at @n, or -1. */
-static s64 claims_lost(const struct said *s, u64 n)
+static s64 claims_lost(const struct parsed *s, u64 n)
 {
 	s64 view = -1;
 	u32 i;
@@ -85,7 +85,7 @@ static s64 claims_lost(const struct said *s, u64 n)
 }
 
 /* Return the view below which, according to this VIEW-CHANGE, nothing has committed at @n. */
-static s64 claims_free(const struct said *s, u64 n)
+static s64 claims_free(const struct parsed *s, u64 n)
 {
 	s64 top;
 
@@ -94,7 +94,7 @@ static s64 claims_free(const struct said *s, u64 n)
 
 /* ---- is a correct replica's VIEW-CHANGE truthful? ------------------------- */
 
-static void true_p(struct sim_node *node, const struct said *s, const struct checker_pq *pq)
+static void true_p(struct sim_node *node, const struct parsed *s, const struct checker_pq *pq)
 {
 	const struct pbft_vc_pq *p = claims_p(s, pq->seq);
 
@@ -115,7 +115,7 @@ static void true_p(struct sim_node *node, const struct said *s, const struct che
 			      node->id, llu(pq->seq));
 }
 
-static void true_q(struct sim_node *node, const struct said *s, const struct checker_pq *pq)
+static void true_q(struct sim_node *node, const struct parsed *s, const struct checker_pq *pq)
 {
 	s64 top, first = -1, second = -1, alt = claims_alt(s, pq->seq, &top);
 	u32 i;
@@ -154,7 +154,7 @@ static void true_q(struct sim_node *node, const struct said *s, const struct che
  * If the replica has sent a vote that a crash has erased from its Q set, its VIEW-CHANGE must
  * report that it may have lost votes there.
  */
-static void true_votes(struct sim_node *node, const struct said *s, const struct checker_pq *pq)
+static void true_votes(struct sim_node *node, const struct parsed *s, const struct checker_pq *pq)
 {
 	u32 i;
 
@@ -181,7 +181,7 @@ static void true_lost(struct sim_node *node, const struct pbft_vc_lost *lost)
 void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 {
 	struct checker *g = node->sim->checker;
-	struct said s;
+	struct parsed s;
 	u64 n;
 	u32 i;
 
@@ -221,7 +221,7 @@ struct opinion {
 	struct sim *sim;
 	const struct pbft_config *cfg;
 	u32 count;
-	struct said s[PBFT_N_MAX];
+	struct parsed s[PBFT_N_MAX];
 };
 
 static bool true_of(const struct opinion *o, u64 who)

@@ -130,11 +130,11 @@ static void choose_op(struct sim_client *c, struct sim_op *op)
 	struct prng *r = &sim->rng_client;
 	u32 i;
 
-	if (c->told) {
-		op->kind = c->told->kind;
-		op->key = c->told->key;
-		op->a = le64_to_cpu(c->told->a);
-		op->b = le64_to_cpu(c->told->b);
+	if (c->scripted) {
+		op->kind = c->scripted->kind;
+		op->key = c->scripted->key;
+		op->a = le64_to_cpu(c->scripted->a);
+		op->b = le64_to_cpu(c->scripted->b);
 		op->len = sizeof(struct kv_op);
 		return;
 	}

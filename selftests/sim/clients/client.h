@@ -87,7 +87,7 @@ struct sim_client {
 	struct client_slot slots[PBFT_CLIENT_WINDOW];
 	u32 *ops;		/* history indices of its operations, sorted by (session, t) */
 	u32 op_count;
-	struct kv_op *told;	/* next operation, if dictated by a scenario */
+	struct kv_op *scripted;	/* next operation, if dictated by a scenario */
 	u64 next_read;
 	u32 reads_issued, reads_extra;
 	struct client_read reads[SIM_READS];

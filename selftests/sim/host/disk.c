@@ -247,7 +247,7 @@ void disk_synced(struct sim_node *node)
 
 /* ---- start and stop of a replica ---- */
 
-static void told(void *arg, const struct pbft_record *rec)
+static void on_replayed(void *arg, const struct pbft_record *rec)
 {
 	struct sim_node *node = arg;
 	struct sim_disk *d = &node->disk;
@@ -275,7 +275,7 @@ static void open_journal(struct sim_node *node, const struct pbft_config *cfg, c
 	d->durable.cfg = *cfg;
 	d->durable.host.enter = enter;
 	d->durable.host.leave = leave;
-	d->durable.host.replayed = told;
+	d->durable.host.replayed = on_replayed;
 	d->durable.host.arg = node;
 	err = pbft_journal_open(&d->durable.journal, &node->sim->id, node->id, &io, d->size, 0,
 				nonce, &why);

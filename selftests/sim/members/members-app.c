@@ -32,7 +32,7 @@ void members_speak(struct sim_client *c, struct sim_op *op)
 {
 	struct change *ch = c->sim->ends;
 	enum members_vote word;
-	struct kv_op said;
+	struct kv_op encoded;
 	u64 parties = 0;
 	u32 i;
 
@@ -44,10 +44,10 @@ void members_speak(struct sim_client *c, struct sim_op *op)
 		if (party_runs(ch, &ch->parties[i]) && says(ch, &ch->parties[i], word) &&
 		    (ch->old->healed || prng_chance(&ch->rng, ch->vote_ppm)))
 			parties |= BIT_ULL(i);
-	said = members_op(c->sim, word, parties);
-	op->kind = said.kind;
-	op->a = le64_to_cpu(said.a);
-	op->b = le64_to_cpu(said.b);
+	encoded = members_op(c->sim, word, parties);
+	op->kind = encoded.kind;
+	op->a = le64_to_cpu(encoded.a);
+	op->b = le64_to_cpu(encoded.b);
 }
 
 static void hear(const struct change *ch, struct kv_votes *w, enum members_vote word, u32 party)

@@ -9,9 +9,9 @@ static bool quorum(const struct sim *sim, u64 set)
 
 static void check_told(const struct change *ch)
 {
-	if (ch->end && ch->told > ch->end)
+	if (ch->end && ch->replied > ch->end)
 		sim_violation(ch->old, "27 lost: a client gets a reply for batch %llu, and the epoch ends with %llu",
-			      llu(ch->told), llu(ch->end));
+			      llu(ch->replied), llu(ch->end));
 	if (ch->end && ch->read >= ch->end)
 		sim_violation(ch->old, "27 stale: a READ is answered at the end, %llu", llu(ch->end));
 }
@@ -23,15 +23,15 @@ void members_told(struct sim_node *node, const struct pbft_reply *m)
 
 	if (!ch)
 		return;
-	ch->told = max(ch->told, seq);
+	ch->replied = max(ch->replied, seq);
 	if (m->hdr.type == PBFT_READ_REPLY && m->status == PBFT_ST_OK)
 		ch->read = max(ch->read, seq);
 	check_told(ch);
 }
 
-static bool counts(const struct change *ch, const struct kv_votes *w, u64 said)
+static bool counts(const struct change *ch, const struct kv_votes *w, u64 cast_at)
 {
-	return said && w->time - said < ch->vote_life;
+	return cast_at && w->time - cast_at < ch->vote_life;
 }
 
 static void check_missed(const struct change *ch, const struct kv_votes *w)

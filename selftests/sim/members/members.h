@@ -76,10 +76,10 @@ struct change {
 	u64 end;
 	u64 ready;		/* machines whose READY is in the log, so they have new keys */
 	/*
-	 * The highest batch that a correct replica has named in any reply (@told), and in a
+	 * The highest batch that a correct replica has named in any reply (@replied), and in a
 	 * successful READ reply (@read).
 	 */
-	u64 told, read;
+	u64 replied, read;
 	struct pbft_epoch_start epoch_cert;
 	u32 count;
 	struct party parties[];	/* the old voters come first, by id */

@@ -420,7 +420,7 @@ static void test_records(const char *db, u32 count, int code)
 	FILE *f;
 	int status = -1;
 
-	waitpid(spawn_to(RUN("--dump-records", "--db", db), out, path_of("said", 0)), &status, 0);
+	waitpid(spawn_to(RUN("--dump-records", "--db", db), out, path_of("errs", 0)), &status, 0);
 	ok(WIFEXITED(status) && WEXITSTATUS(status) == code,
 	   "--dump-records exits with the right status for a stopped daemon's records%s",
 	   code ? ", one of which has a NUL" : "");

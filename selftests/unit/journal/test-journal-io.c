@@ -75,7 +75,7 @@ static int compact(struct run *l)
 
 static int open_and_read(struct run *l)
 {
-	struct told t = { .any = true };
+	struct replayed t = { .any = true };
 	const char *why = NULL;
 	int err = pbft_journal_open(&l->j, &journals_id, JOURNALS_SELF, &file_io_io, JOURNALS_SIZE,
 				    0, journals_nonce[0], &why);
@@ -104,7 +104,7 @@ static int live(struct run *l)
 static bool keeps_votes(struct run *l)
 {
 	const u8 *nonce = journals_nonce[1];
-	struct told t = { .any = true };
+	struct replayed t = { .any = true };
 	struct pbft_journal j;
 	const char *why = "";
 	bool good;
@@ -170,7 +170,7 @@ static void test_replayed_is_durable(void)
 	int err = -EIO;
 
 	for (k = 1; err && k < CALLS_MAX; k++) {
-		struct told t = { .any = true };
+		struct replayed t = { .any = true };
 		struct run l = {};
 		struct pbft_journal j;
 		const char *why;
@@ -226,7 +226,7 @@ static void damaged(bool first)
 
 static int begin_anew(void)
 {
-	struct told t = { .any = true };
+	struct replayed t = { .any = true };
 	struct pbft_journal j;
 	const char *why;
 	int err = journals_open(&j, NULL);
@@ -242,7 +242,7 @@ static int begin_anew(void)
 /* Check that the journal still shows that votes were lost: it must look neither intact nor new. */
 static bool shows_lost_votes(void)
 {
-	struct told t = { .any = true };
+	struct replayed t = { .any = true };
 	struct pbft_journal j;
 	const char *why;
 	bool good;

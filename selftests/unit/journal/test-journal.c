@@ -288,7 +288,7 @@ static void test_left_over(void)
 {
 	struct pbft_journal j;
 	const char *why;
-	struct told t = { .next = 0 };
+	struct replayed t = { .next = 0 };
 	u64 end;
 
 	journals_begin(&j);
@@ -460,7 +460,7 @@ static void test_bytes(void)
 	const char *why;
 
 	for (i = 0; i < 2000; i++) {
-		struct told t = { .next = 0 };
+		struct replayed t = { .next = 0 };
 		u32 at;
 
 		if (i % 50 == 0) {

@@ -169,7 +169,7 @@ static char *path_of(const char *name)
 /* Run pbftctl in a child process. Return its exit status, or -1 if it hung or crashed. */
 static int ctl(const char *const argv[])
 {
-	int argc = 0, status, fd = open(path_of("said"), O_RDWR | O_CREAT | O_TRUNC, 0600);
+	int argc = 0, status, fd = open(path_of("messages"), O_RDWR | O_CREAT | O_TRUNC, 0600);
 	ssize_t n;
 	pid_t pid;
 
@@ -335,7 +335,7 @@ int __wrap_main(int argc, char **argv)
 	test_recover();
 	test_reader_gone();
 	test_dry_run();
-	unlink(path_of("said"));
+	unlink(path_of("messages"));
 	rmdir(dir);
 	return done_testing();
 }

@@ -10,7 +10,7 @@ url=http://127.0.0.1:$port
 
 get() { curl -s --noproxy '*' --max-time 60 "$@"; }
 status_is() { wanted=$1 && shift && [ "$(get -o body -w '%{http_code}' "$@")" = "$wanted" ]; }
-quietly() { "$@" >said 2>&1 || ! sed 's/^/# /' said; }
+quietly() { "$@" >messages 2>&1 || ! sed 's/^/# /' messages; }
 
 complete()
 {

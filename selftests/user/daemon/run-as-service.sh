@@ -8,7 +8,7 @@
 . "${0%/*}/../lib.sh"
 
 # listen NAME: act as a service manager's notification socket NAME, and write each message as a line
-# of the file NAME.said
+# of the file NAME.messages
 listen()
 {
 	python3 -c '
@@ -16,12 +16,12 @@ import socket, sys
 s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 s.bind(sys.argv[1])
 while True:
-    print(s.recv(4096).decode(), flush=True)' "$1" >"$1.said" &
+    print(s.recv(4096).decode(), flush=True)' "$1" >"$1.messages" &
 	pids="$pids $!"
 	within 60 [ -S "$1" ] || bail "nobody listens"
 }
-sent() { grep -qx -- "$2" "$1.said"; }
-repeats() { [ "$(grep -cx -- "$2" "$1.said")" -ge "$3" ]; }
+sent() { grep -qx -- "$2" "$1.messages"; }
+repeats() { [ "$(grep -cx -- "$2" "$1.messages")" -ge "$3" ]; }
 # ends STATUS PID: wait for the process, and succeed if it exits with STATUS
 ends()
 {
@@ -46,7 +46,7 @@ unset NOTIFY_SOCKET WATCHDOG_USEC WATCHDOG_PID
 for i in 2 3; do start $i --genesis; done
 check "pbftd sends READY=1 to the service manager" within 60 sent manager READY=1
 check "READY=1 is the first line that the service manager receives" \
-	[ "$(head -n 1 manager.said)" = READY=1 ]
+	[ "$(head -n 1 manager.messages)" = READY=1 ]
 check "pbftd sends the status that it takes part" within 60 sent manager 'STATUS=Takes part'
 check "pbftd sends WATCHDOG=1 repeatedly" within 60 repeats manager WATCHDOG=1 5
 kv 100 put first 1 || bail "the cluster does not answer"
@@ -55,7 +55,7 @@ all_ready
 kill "$watched" "$unwatched"
 ends 0 "$watched" && within 60 sent manager STOPPING=1
 ok "pbftd sends STOPPING=1 when it shuts down" $?
-check "STOPPING=1 is the last notification" [ "$(tail -n 1 manager.said)" = STOPPING=1 ]
+check "STOPPING=1 is the last notification" [ "$(tail -n 1 manager.messages)" = STOPPING=1 ]
 ends 0 "$unwatched" && within 60 sent other STOPPING=1 && sent other READY=1 &&
 	! sent other WATCHDOG=1
 ok "pbftd sends no WATCHDOG=1 if WATCHDOG_PID names another process" $?

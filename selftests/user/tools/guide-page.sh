@@ -17,8 +17,8 @@ run_line()
 {
 	case $line in
 	'pbftctl cluster'* | 'pbft-kv status') within 120 typed ;;	# retry during a view change
-	'pbftctl doctor'*) typed; grep -q 'Replica 3 .* has been silent' said ;;
-	'pbft-kv get'*) typed && [ "$(cat said)" = hello ] && within 120 all_follow ;;
+	'pbftctl doctor'*) typed; grep -q 'Replica 3 .* has been silent' messages ;;
+	'pbft-kv get'*) typed && [ "$(cat messages)" = hello ] && within 120 all_follow ;;
 	*) typed ;;
 	esac
 }
