@@ -257,6 +257,7 @@ struct pbft_core {
 	/* Planned hand-over to another proposer: handover.c */
 	u64 stepped_down;	/* when we last gave up proposing because the host asked us to */
 	u64 leaving_at;		/* when we announced that we are stopping */
+	u64 charged_view;	/* the last view that pbft_follow_departed() has charged to peers */
 
 	/* The queue of outputs for the host: outbox.c */
 	struct pbft_out *outbox;	/* ring buffer of out_cap entries */

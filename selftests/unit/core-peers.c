@@ -431,6 +431,11 @@ static void send_ack(struct peers *p, u32 from, u32 origin, u64 view)
 		   sizeof(m) - sizeof(m.hdr));
 }
 
+void peers_view_change(struct peers *p, u32 from, u64 view)
+{
+	deliver(p, build_vc(p, from, view, &(struct peers_vc){}), true);
+}
+
 void peers_view_changes(struct peers *p, u64 view, const struct peers_vc vc[3])
 {
 	u32 i, j;

@@ -153,6 +153,8 @@ struct peers_vc {
 	u64 lost_from, lost_view;
 };
 
+/* Deliver one VIEW-CHANGE that has no P and Q entries. */
+void peers_view_change(struct peers *p, u32 from, u64 view);
 /* Deliver VIEW-CHANGEs from replicas 1 to 3, and their acknowledgements of each other's. */
 void peers_view_changes(struct peers *p, u64 view, const struct peers_vc vc[3]);
 /*

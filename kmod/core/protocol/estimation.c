@@ -331,6 +331,12 @@ static void grant(struct pbft_core *c, struct pbft_known_peer *p)
 		pbft_request_view(c, c->view + 1);
 }
 
+void pbft_view_change_for(struct pbft_core *c, u32 id)
+{
+	charge_rejoin(c, &c->peers[id]);
+	grant(c, &c->peers[id]);
+}
+
 void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	struct pbft_known_peer *p = &c->peers[pkt->head.sender];
@@ -343,8 +349,7 @@ void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt)
 	if (le64_to_cpu(((const struct pbft_rejoin *)pkt->data)->h) < point ||
 	    view <= c->view || view > c->view + REJOIN_AHEAD)
 		return;
-	charge_rejoin(c, p);
-	grant(c, p);
+	pbft_view_change_for(c, pkt->head.sender);
 }
 
 /*

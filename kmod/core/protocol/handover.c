@@ -62,34 +62,40 @@ bool pbft_proposer_left(const struct pbft_core *c)
 }
 
 /*
- * Have peers that our view depends on left it for a later one? They cannot return, so we follow
- * them even if they are fewer than f + 1. There are two cases:
+ * Leave the view if peers that it depends on have left it for a later one. They cannot return, so
+ * we follow them even if they are fewer than f + 1. There are two cases:
  *
  *  - The current proposer has left, possibly before its turn began or before we entered the view.
  *  - The replicas that are not stopping form a quorum only together with those that have left.
- *    Byzantine replicas alone cannot cause this, because the correct ones are a quorum.
+ *    While a peer counts as stopping, a Byzantine replica could cause this in every view, so each
+ *    such view change is charged to the quota of those that have left.
  *
  * Both arise without any fault, because replicas see a turn begin and end at different times, so
  * that pbft_proposer_left() may hold at only one of them.
  */
-bool pbft_view_abandoned(const struct pbft_core *c)
+void pbft_follow_departed(struct pbft_core *c)
 {
 	u64 running = pbft_all_voters(&c->voters), left = 0;
 	u32 i;
 
 	if (c->pending)
-		return false;
+		return;
+	if (c->vc[c->proposer].view > c->view && c->vc[c->proposer].direct) {
+		pbft_request_view(c, c->view + 1);
+		return;
+	}
 	for (i = 0; i < c->n; i++) {
 		if (c->peers[i].leaving)
 			running &= ~BIT_ULL(i);
-		if (c->vc[i].view <= c->view)
-			continue;
-		if (i == c->proposer && c->vc[i].direct)
-			return true;
-		left |= BIT_ULL(i);
+		else if (c->vc[i].view > c->view)
+			left |= BIT_ULL(i);
 	}
-	return left && pbft_is_quorum(&c->voters, running) &&
-	       !pbft_is_quorum(&c->voters, running & ~left);
+	if (c->charged_view > c->view || !pbft_is_quorum(&c->voters, running) ||
+	    pbft_is_quorum(&c->voters, running & ~left))
+		return;
+	c->charged_view = c->view + 1;
+	for (; left; left &= left - 1)
+		pbft_view_change_for(c, __ffs64(left));
 }
 
 int pbft_hand_over(struct pbft_core *c, bool leaving)

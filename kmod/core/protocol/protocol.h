@@ -57,7 +57,7 @@ int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *resul
 u64 pbft_peers_present(const struct pbft_core *c);
 bool pbft_is_leaving(const struct pbft_core *c, u32 id);
 bool pbft_proposer_left(const struct pbft_core *c);
-bool pbft_view_abandoned(const struct pbft_core *c);
+void pbft_follow_departed(struct pbft_core *c);
 int pbft_hand_over(struct pbft_core *c, bool leaving);
 
 /* viewchange.c: leaving a view */
@@ -100,6 +100,8 @@ void pbft_votes_expire(struct pbft_core *c, u32 from);
 /* estimation.c, rollback_check.c: recovery after a restart */
 void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_reply_stable(struct pbft_core *c, const struct pbft_packet *pkt);
+/* Change to the next view on behalf of peer @id, if its quota of view changes allows that. */
+void pbft_view_change_for(struct pbft_core *c, u32 id);
 void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_query_heard(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_heard(struct pbft_core *c, const struct pbft_packet *pkt);

@@ -376,7 +376,7 @@ static void proofs_end(struct pbft_core *c, u32 from)
 	}
 }
 
-/* Record whether peer @id is about to stop, which may end the view: see pbft_view_abandoned(). */
+/* Record whether peer @id is about to stop, which may end the view: see pbft_follow_departed(). */
 static void set_leaving(struct pbft_core *c, u32 id, bool leaving)
 {
 	if (c->peers[id].leaving != leaving)

@@ -185,9 +185,11 @@ void pbft_try_view_change(struct pbft_core *c)
 	u64 view = max(c->wanted_view, wanted_by_others(c));
 	u32 i;
 
+	if (view <= c->view) {
+		pbft_follow_departed(c);
+		view = c->wanted_view;
+	}
 	c->wanted_view = 0;
-	if (view <= c->view && pbft_view_abandoned(c))
-		view = c->view + 1;
 	if (view > c->view) {
 		pbft_leave_view(c, view);
 		c->cnt.view_changes++;

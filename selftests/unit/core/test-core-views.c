@@ -386,6 +386,28 @@ static void test_late_votes(void)
 	peers_stop(&p);
 }
 
+/*
+ * Replica 3 counts as stopping, for example because its announcement was replayed. The Byzantine
+ * replica 2 sends a VIEW-CHANGE for a distant view, but also helps to form each view before that.
+ */
+static void test_distant_view(void)
+{
+	const struct pbft_status_msg m = {
+		.flags = cpu_to_le32(PBFT_STF_LEAVING), .nonce = cpu_to_le64(1),
+	};
+	u32 views;
+
+	peers_start(&p, true);
+	peers_send(&p, PBFT_STATUS, 3, 0, 0, &m.hdr + 1, sizeof(m) - sizeof(m.hdr));
+	peers_view_change(&p, 2, 1000);
+	ok(peers_status(&p).pending, "a replica leaves a view that has no quorum left");
+	for (views = 0; views < 20 && peers_status(&p).pending; views++)
+		peers_enter(&p, peers_status(&p).view, 0, 0);
+	ok(views < 20, "one VIEW-CHANGE for a distant view does not end every view: it ends %u",
+	   views);
+	peers_stop(&p);
+}
+
 int main(void)
 {
 	test_late_votes();
@@ -401,5 +423,6 @@ int main(void)
 	test_base_fetched();
 	test_bases();
 	test_no_vote();
+	test_distant_view();
 	return done_testing();
 }
