@@ -109,9 +109,10 @@ static bool open_tls(struct gateway *g)
 static int loop(struct gateway *g, struct runtime *rt)
 {
 	struct epoll_event events[128];
-	u64 tick_at = 0, now;
+	u64 ticked_at = 0, now;
 
 	while (!runtime_stopped() && !g->failed) {
+		const u64 tick_at = ticked_at + (g->n_conns ? TICK : 10 * TICK);
 		const u64 deadline = list_empty(&g->ready) ? pbft_mvcc_deadline(g->mvcc) : 0;
 		const int n = runtime_wait(rt, events, ARRAY_SIZE(events), min(deadline, tick_at));
 
@@ -129,7 +130,7 @@ static int loop(struct gateway *g, struct runtime *rt)
 		pbft_mvcc_poll(g->mvcc, 0);
 		now = now_ns();
 		if (now >= tick_at) {
-			tick_at = now + (g->n_conns ? TICK : 10 * TICK);
+			ticked_at = now;
 			conn_tick(g, now);
 			monitor_tick(g, now);
 			watch_tick(g, now);
