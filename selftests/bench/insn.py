@@ -262,22 +262,8 @@ def tests():
 # ---- the table for make bench -------------------------------------------------------------
 
 def table():
-    rows = []
-    for n, clients, request, reply, window in (
-            *((n, 1, 0, 0, WINDOW) for n in (4, 7, 10, 16, 31)),
-            *((4, clients, 0, 0, WINDOW) for clients in (4, 16, 64, 256)),
-            *((4, 1, 0, 0, window) for window in (4, 16, 64, 1024)),
-            (4, 1, 1024, 0, WINDOW), (4, 1, 4096, 0, WINDOW), (4, 1, 0, 4096, WINDOW),
-            (4, 64, 1024, 1024, WINDOW)):
-        ops = max(100, 1000 // n, 4 * clients, 2 * window)
-        counts, functions = measure(
-            f"-n {n} -c {clients} -q {request} -r {reply} -o {ops} -l {window}")
-        top = sorted(functions.items(), key=lambda x: -x[1])[:12]
-        rows.append({"n": n, "clients": clients, "request": request, "reply": reply,
-                     "window": window,
-                     "instructions": round(total(functions)), **counts,
-                     "functions": [["%s: %s" % k, v] for k, v in top]})
-    return rows
+    counts, functions = measure(f"-n 4 -c 1 -q 0 -r 0 -o {max(250, 2 * WINDOW)} -l {WINDOW}")
+    return [{"n": 4, "instructions": round(total(functions)), **counts}]
 
 
 def main():
