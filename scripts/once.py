@@ -23,7 +23,7 @@ HEAD = "# Written by scripts/once.py, when a test has passed: its name, a digest
 def digest(command: list[str]) -> str:
     """Return the digest of the command and all its inputs."""
     output = subprocess.run([command[0], "-i", *command[1:]], cwd=TOP, stdout=subprocess.PIPE,
-                          text=True, check=True).stdout
+                            text=True, check=True).stdout
     total = hashlib.sha256(repr(command).encode())
     for line in sorted(set(output.splitlines())):
         total.update(line.encode() + b"\0")

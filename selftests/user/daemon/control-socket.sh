@@ -74,7 +74,8 @@ mv err real
 ctl syncconf ./db.0 cluster.conf --dry-run
 check "syncconf --dry-run prints the same error as syncconf" cmp err real
 check "setconf refuses the key of another replica" \
-	ends 1 'is replica 1, not 2' setconf ./db.1 new.conf --key keys/replica-2.key
+	ends 1 'has id 1, which cannot change to 2' \
+	setconf ./db.1 new.conf --key keys/replica-2.key
 printf '[Client]\nId = 201\nPublicKey = %s\n' "$(cat keys/replica-2.key)" >>cluster.conf
 check "reload refuses a cluster file that contains the private key" \
 	ends 1 'client 201 .* private key' reload ./db.2

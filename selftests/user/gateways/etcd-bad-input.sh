@@ -95,6 +95,7 @@ END
 ok "connections that never complete a request make room for others" $?
 
 restart_gateway --timeout 120
+# shellcheck disable=SC2154 # start_cluster sets the pids
 cases bad_clients.py "$endpoint" "$gateway" "$replica_2" "$replica_3"
 
 overfill() { for _ in $(seq 20); do ctl put k <value || return; done; }
