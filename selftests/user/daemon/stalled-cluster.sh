@@ -5,7 +5,7 @@
 # shellcheck source=selftests/user/lib.sh disable=SC2317 # functions are called by name
 . "${0%/*}/../lib.sh"
 
-start_again() { for i in 0 1 2 3; do start $i --journal j.$i --journal-size 16M "$@"; done; }
+start_again() { for i in 0 1 2 3; do start $i --journal j.$i --journal-size 20M "$@"; done; }
 logged() { grep -q -e "$2" "log.$1"; }
 waits_for() { field "$1" waits_for | grep -q -e "$2"; }
 shows() { "$bin/pbftctl" show "./db.$1" | grep -q -e "$2"; }
@@ -17,7 +17,7 @@ start_again
 check "new replicas without --genesis: the log recommends --genesis" \
 	within 60 logged 0 'start them with --genesis'
 check "new replicas without --genesis: the status file gives the reason" \
-	within 60 waits_for 0 'no memory'
+	within 60 waits_for 0 'no record of earlier votes'
 check "new replicas without --genesis: pbftctl show recommends --genesis" \
 	within 60 shows 0 'start them with --genesis'
 check "new replicas without --genesis: the client recommends --genesis" \
@@ -43,7 +43,7 @@ check "two of four replicas are down: the log of a peer names them" \
 	within 60 logged 0 'replicas 2 and 3;'
 check "two of four replicas are down: the status file reports too few replicas" \
 	within 60 waits_for 0 'too few replicas'
-for i in 2 3; do start $i --journal j.$i --journal-size 16M; done
+for i in 2 3; do start $i --journal j.$i --journal-size 20M; done
 check "the log reports when enough replicas are reachable again" \
 	within 60 logged 0 'enough replicas are reachable'
 check "the cluster serves when the two replicas are back" works
@@ -64,8 +64,9 @@ other()
 	conf=''
 	within 60 gone "$pid" && logged 0 "a different $1 setting:"
 }
+# The window must not shrink, because replay could then reach a batch beyond it first.
 check "the log names a CheckpointInterval that differs from the journal's" \
-	other CheckpointInterval 5 15
+	other CheckpointInterval 5 20
 stop_all
 
 rm -rf db.? status.?
