@@ -79,7 +79,7 @@ struct pbft_fetch_progress {
 struct pbft_recovery_report {
 	u32 state;		/* enum pbft_recovery_state */
 	bool scheduled;
-	u64 seq;		/* the checkpoint that the recovery has reached */
+	u64 seq;		/* the checkpoint against which the state is verified */
 	u32 total, checked, damaged, repaired;	/* counts of the state's pages */
 	u64 ended;		/* when the recovery ended, in ns since 1970 */
 };
@@ -109,8 +109,9 @@ struct pbft_daemon {
 	struct pbft_task *task;	/* circular queue of tasks; its size is a power of two */
 	u32 mask, head, tail;	/* size of the @task queue - 1, and its free-running indices */
 	/*
-	 * The daemon has executed a batch, which shows that it has finished binding. Only then may
-	 * we send to it from softirq.
+	 * The daemon has returned a batch's results, so it has received the netlink ack for
+	 * PBFT_CMD_BIND, by which it attached to this instance. Until then we do not send to it
+	 * from softirq, because that could fill its socket buffer and make it lose the ack.
 	 */
 	bool answered;
 	/* Since inst->lock was taken, a message for the daemon may have become ready to send. */

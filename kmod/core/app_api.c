@@ -64,7 +64,8 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	c->fetch_asked = false;
 	/*
 	 * End the state transfer if the application has already reached its target. But a transfer
-	 * that repairs a damaged state must go on, however far that state has advanced.
+	 * that repairs a damaged state must go on, even if the damaged state is already past the
+	 * target.
 	 */
 	if (c->fetching && !c->repairing && head->seq >= c->fetch.seq)
 		c->fetching = false;
@@ -138,8 +139,9 @@ static int checkpointed(struct pbft_core *c, u64 seq, const struct pbft_digest *
 
 	if (!c->bound || !seq || seq % c->cfg.k || seq > c->answered)
 		return -EINVAL;
+	/* Ignore the digest, because a state transfer will replace this state. */
 	if (seq > c->executed.seq || c->repairing)
-		return 0;	/* a state transfer will replace this state: see executed() */
+		return 0;
 	if (seq == c->executed.seq)
 		pbft_own_checkpoint(c, seq, app, &c->executed);
 	else if (s && s->delivered)

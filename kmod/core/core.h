@@ -270,10 +270,10 @@ void pbft_vote_marks_get(const struct pbft_core *core, struct pbft_vote_marks *a
 bool pbft_vote_late(const struct pbft_vote_marks *at, const struct pbft_head *head);
 
 /*
- * A host that has several messages ready may enclose them in pbft_burst_begin() and
- * pbft_burst_end(). In between, the proposer starts no new batch while one is in flight, so that
- * the requests share a batch. If pbft_burst_waits() is true, requests are being held back, and the
- * host must end the burst as soon as it has no more input ready.
+ * A host that has several messages ready may call pbft_burst_begin() before it passes them in, and
+ * pbft_burst_end() afterwards. In between, the proposer starts no new batch while one is in flight,
+ * so that the requests share a batch. If pbft_burst_waits() is true, requests are being held back,
+ * and the host must end the burst as soon as it has no more input ready.
  */
 void pbft_burst_begin(struct pbft_core *core);
 bool pbft_burst_waits(const struct pbft_core *core);

@@ -100,7 +100,8 @@ struct pbft_core {
 	u64 v_progress;
 	u64 entered;		/* when our view began */
 	u32 view_batches;	/* non-null batches committed in this view */
-	u64 primary_seen_at;	/* when the primary last showed that it is alive */
+	/* When we last accepted a PRE-PREPARE or restarted the wait for the primary's next one. */
+	u64 primary_seen_at;
 
 	/* Proposer rotation, in which replicas take turns to send PRE-PREPAREs: proposer.c */
 	u32 proposer;		/* the replica that proposes next_seq */
@@ -110,7 +111,7 @@ struct pbft_core {
 
 	/* The log: log.c */
 	u64 h;
-	/* The host is passing in several messages: see pbft_burst_begin(). */
+	/* The host has more input ready, so requests may be held back to share a batch. */
 	bool burst;
 	bool burst_waits;	/* requests are not proposed until pbft_burst_end() */
 	/*
@@ -119,7 +120,8 @@ struct pbft_core {
 	 */
 	u64 next_seq;
 	u64 max_seen;		/* highest sequence number pre-prepared or committed */
-	u64 prepared;		/* all batches up to here are prepared in this view, or stable */
+	/* All batches up to here are prepared in this view, or covered by a stable checkpoint. */
+	u64 prepared;
 	u32 ring;		/* number of slots: 2L */
 	struct pbft_slot *slots;
 	struct pbft_digest *votes;	/* storage for the slots' prep, commit and proof arrays */
@@ -241,9 +243,10 @@ struct pbft_core {
 	/* Journal records emitted since this core was created, including compaction's copies. */
 	u64 persists;
 	/*
-	 * The number (see @persists) of the journal record that last moved our log window. Replies
-	 * to clients wait until that record is durable, so that after a restart the journal bounds
-	 * the batches whose results clients may have seen. READs need that bound (read.c).
+	 * How many journal records had been emitted (@persists) when our log window last moved.
+	 * Replies to clients wait until those records are durable. After a restart we thus know
+	 * that no client has seen a result beyond the journal's window, which tells us when READs
+	 * are safe to answer again (read.c).
 	 */
 	u64 window_at;
 	bool restoring;		/* replaying the journal: outputs are suppressed */
@@ -257,7 +260,12 @@ struct pbft_core {
 	/* Planned hand-over to another proposer: handover.c */
 	u64 stepped_down;	/* when we last gave up proposing because the host asked us to */
 	u64 leaving_at;		/* when we announced that we are stopping */
-	u64 charged_view;	/* the last view that pbft_follow_departed() has charged to peers */
+	/*
+	 * The last view that we wanted to change to because peers needed for a quorum had left the
+	 * previous one. It makes pbft_follow_departed() count each such view change against those
+	 * peers' rate limits only once.
+	 */
+	u64 charged_view;
 
 	/* The queue of outputs for the host: outbox.c */
 	struct pbft_out *outbox;	/* ring buffer of out_cap entries */

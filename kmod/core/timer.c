@@ -61,9 +61,9 @@ static u64 view_deadline(const struct pbft_core *c)
 		return c->vc_timer ? c->vc_timer + t : U64_MAX;
 	}
 	/*
-	 * Set no deadline during a state transfer. We cannot tell whether clients are being served,
-	 * and the primary may only be waiting for our next checkpoint. If it is faulty, up-to-date
-	 * replicas start a view change and we join them.
+	 * Do not time out the primary during a state transfer. We cannot tell whether clients are
+	 * being served, and the primary may only be waiting for our next checkpoint. If it is
+	 * faulty, up-to-date replicas start a view change and we join them.
 	 *
 	 * While the log window is full, no primary could order anything, so use the maximum
 	 * timeout.
@@ -219,7 +219,10 @@ u64 pbft_next_deadline(const struct pbft_core *c)
 		at = min(at, c->now + c->cfg.t_resend);
 	if (!c->pending && pbft_proposes(c)) {
 		at = min(at, c->last_pp + c->cfg.t_heartbeat);
-		/* tick soon, so that pbft_clients_rescan() can propose requests that are stuck */
+		/*
+		 * Tick soon, because pbft_clients_rescan() proposes a client's request after a
+		 * delay even if the client's earlier requests are missing.
+		 */
 		if (c->pending_total)
 			at = min(at, c->now + c->cfg.t_resend);
 	}

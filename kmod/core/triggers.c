@@ -19,7 +19,8 @@
 
 enum due {
 	DUE_STABLE,	/* raise the low water mark if a checkpoint is stable */
-	DUE_LEAVE,	/* leave the view if we or f + 1 others want to, or if it is abandoned */
+	/* leave the view if we or f + 1 others want to, or if replicas that it needs have left */
+	DUE_LEAVE,
 	DUE_NEW_VIEW,	/* build a NEW-VIEW, or check and enter one */
 	DUE_ESTIMATION,	/* after a loss of state: check whether we may vote again */
 	DUE_ENTRIES,	/* pre-prepare the batches that the NEW-VIEW lists */

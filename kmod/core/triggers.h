@@ -30,7 +30,7 @@ enum pbft_trigger {
 	PBFT_TRIGGER_PREPARED,	/* a batch is prepared and may execute tentatively */
 	/* A slot has committed, or the missing batch of a committed slot has arrived. */
 	PBFT_TRIGGER_COMMITTED,
-	/* A request has committed, and its client wants a (LOGGED) reply before it executes. */
+	/* A request has committed whose client asked for a reply on commit (LOGGED). */
 	PBFT_TRIGGER_LOGGED_OP,
 	PBFT_TRIGGER_EXECUTED,	/* the application executed a batch */
 	/* The application has attached to the core, or has installed a fetched state. */

@@ -4,9 +4,9 @@
  *
  * Tasks are queued in order under the instance's lock and sent by unicast, one at a time. A task is
  * removed only when the daemon's socket has accepted it. If it is the only task, it is sent
- * directly from the softirq that completed its certificate, so that only the daemon has to be
- * woken. A work item handles all other cases. A full socket or a slow daemon stalls delivery but
- * loses nothing: the core holds every batch until it is answered, and repeats the missing ones to a
+ * directly from the softirq in which the core emitted it, so that only the daemon has to be woken.
+ * A work item handles all other cases. A full socket or a slow daemon stalls delivery but loses
+ * nothing: the core holds every batch until it is answered, and repeats the missing ones to a
  * daemon that binds again. Datagrams and READs (best_effort.c) never delay tasks. The notifications
  * REVALIDATE and REKEYED do not come from the core, and are sent at once.
  *
@@ -16,8 +16,9 @@
  * that finds it set leaves the queue alone, and the code that clears it wakes the work item for the
  * tasks queued meanwhile.
  *
- * A daemon with a ring receives tasks, READs and datagrams through it, written under the lock. Only
- * a task that is too large for the ring is left to the work item, while daemon.announced is set.
+ * A daemon with a shared-memory ring receives tasks, READs and datagrams through it, written under
+ * the lock. Only a task that is too large for the ring is left to the work item, while
+ * daemon.announced is set.
  */
 #include <net/sock.h>
 #include "deliver.h"
@@ -173,7 +174,8 @@ static bool ring_put(struct pbft_instance *inst, const struct pbft_message *m, s
 }
 
 /*
- * Copy the queued tasks into the daemon's ring. Schedule the work item for those that do not fit.
+ * Copy the core's queued outputs (tasks) into the ring buffer that the daemon shares with us.
+ * Schedule the work item for those that do not fit.
  */
 static void ring_fill(struct pbft_instance *inst)
 {
@@ -530,9 +532,9 @@ void pbft_daemon_answered(struct pbft_instance *inst, u64 seq)
 	struct pbft_daemon *d = &inst->daemon;
 
 	/*
-	 * Any answer shows that the daemon has completed BIND, so we may now send to it from
-	 * softirq. Doing that earlier could fill a small socket before BIND's acknowledgment
-	 * arrives, and the socket would report ENOBUFS.
+	 * A daemon that returns results has received the netlink ack for its BIND command, so we
+	 * may now send to it from softirq. Doing that earlier could fill a small socket buffer
+	 * before the ack arrives, and the socket would report ENOBUFS.
 	 */
 	d->answered = true;
 	if (d->unanswered)

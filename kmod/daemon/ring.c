@@ -259,9 +259,9 @@ static int check(const struct pbft_nl_ring *nl, struct sk_buff *skb, struct genl
 		return pbft_refuse(info->extack, attr, -EOPNOTSUPP,
 				   "this processor's aliasing caches do not allow a ring");
 	/*
-	 * Accept a ring only if BIND was sent to an explicit destination address. A program can be
-	 * tricked into a plain write() to this socket, and must not thereby share its memory with
-	 * us.
+	 * Accept shared memory only if the BIND command was sent with an explicit destination
+	 * address, as by sendto(). A program can be tricked into a plain write() to this socket,
+	 * and must not thereby share its memory with us.
 	 */
 	if (!(NETLINK_CB(skb).flags & NETLINK_SKB_DST) || !current->mm)
 		return pbft_refuse(info->extack, attr, -EPERM,

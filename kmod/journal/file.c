@@ -11,7 +11,8 @@
 #include <linux/sched/mm.h>
 #include "journal.h"
 
-#define NOMEM_TIMEOUT	(30 * HZ)	/* give up retrying -ENOMEM after this */
+/* Journal I/O that fails with -ENOMEM is retried for this long. */
+#define NOMEM_TIMEOUT	(30 * HZ)
 
 /* The journal files in use, in all namespaces. No other lock is taken inside the mutex. */
 static DEFINE_MUTEX(media_mutex);

@@ -89,7 +89,7 @@ static inline void pbft_disk_unbind(struct pbft_instance *inst)
 		pbft_output_queue_unbind(&inst->disk->durable.outq);
 }
 
-/* After the outbox is drained: schedule the work item if records need writing. */
+/* Schedule the writing of waiting journal records. Call this after taking the core's outputs. */
 void pbft_disk_kick(struct pbft_instance *inst);
 /* Wait until the records emitted so far are durable, or the journal has failed. May sleep. */
 void pbft_disk_flush(struct pbft_instance *inst);

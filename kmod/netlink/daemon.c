@@ -173,7 +173,8 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		pbft_monitor_usage(inst->monitor, now, a->usage);
 		return 0;
 	case PBFT_CMD_RECOVERY:
-		pbft_cache_invalidate(cache);	/* the daemon may have repaired its state */
+		/* cached READ results may come from damage that the daemon has now repaired */
+		pbft_cache_invalidate(cache);
 		pbft_recovery_report(inst, core, a->recovery);
 		err = 0;
 		break;
@@ -299,7 +300,7 @@ static int hints_parse(struct genl_info *info, u16 type, struct pbft_answer *a)
 static int result_parse(struct genl_info *info, const struct nlattr *attr,
 			struct pbft_result *res)
 {
-	/* The netlink policy guarantees that @attr is as long as struct pbft_nl_result. */
+	/* The netlink policy guarantees that @attr holds at least a struct pbft_nl_result. */
 	u32 status = pbft_result_decode(attr, res);
 
 	if (status > PBFT_ST_APP_ERROR)

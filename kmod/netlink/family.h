@@ -20,7 +20,7 @@ struct pbft_instance *pbft_genl_instance(struct genl_info *info, int *err);
 struct pbft_command {
 	int (*run)(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst);
 	bool creates;	/* run() looks up the instance itself, and may create it */
-	bool waits;	/* may wait for disk I/O */
+	bool waits;	/* run() may wait for disk I/O */
 };
 
 /*

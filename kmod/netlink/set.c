@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * PBFT_CMD_SET builds and validates a complete new configuration, and only then replaces the old
- * one, so a rejected request changes nothing. Attributes that are absent keep their value. The
- * nodes, if any is given, are the complete list. While an instance is up only that list may change:
- * the set of clients, replicas' endpoints, and raw keys.
+ * one, so a rejected request changes nothing. Attributes that are absent keep their value. If the
+ * request lists any replica or client, its list of nodes replaces the whole old list. While an
+ * instance is up only that list may change: the set of clients, replicas' endpoints, and raw keys.
  */
 #include <linux/ctype.h>
 #include <linux/err.h>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The nodes of a new configuration: endpoints, keys, and the table of peers. A peer whose keys stay
- * is the same object in the old table and the new one. Changes to it are only recorded here, and
- * are applied once nothing can fail any more.
+ * The nodes of a new configuration: endpoints, keys, and the table of peers. A peer whose keys are
+ * unchanged is the same object in the old table and the new one. Changes to it are only recorded
+ * here, and are applied once nothing can fail any more.
  */
 #include <linux/err.h>
 #include <linux/in.h>

@@ -3,8 +3,7 @@
  * Key generations. A node that rotates its keys simply sends its next message under the next
  * generation, whose key the receivers have derived in advance. A receiver switches only on an
  * authentic message and only to a newer generation, and drops the old generation after a grace
- * period for messages in flight. The first message that it receives from a node may have any
- * generation.
+ * period for messages in flight. The first message received from a node may have any generation.
  */
 #include <linux/err.h>
 #include "instance.h"
@@ -113,7 +112,7 @@ static void prepare_next(struct pbft_instance *inst, struct pbft_peer *peer)
 	}
 	key = pbft_derive_key(peer, &inst->conf.self, gen + 1, false);
 	if (IS_ERR(key)) {
-		/* Out of memory: keep the old generation, and retry later. */
+		/* Out of memory: keep the peer's previous key, and derive its next one later. */
 		WRITE_ONCE(peer->rx_moved, true);
 		queue_delayed_work(pbft_wq, &inst->key_work, GRACE);
 		return;

@@ -61,8 +61,9 @@ static void period_work(struct work_struct *work)
 }
 
 /*
- * Derive the key that decrypts the datagram with header @h, whose key period (shared/crypt.h) is
- * close to ours. Return 1 on success, 0 if the datagram's key generation is unknown, or -errno.
+ * Derive the key that decrypts the datagram with header @h. Keys change with wall-clock time
+ * (shared/crypt.h), and this function is for a sender whose clock is close to ours. Return 1 on
+ * success, 0 if the datagram's key generation is unknown, or -errno.
  */
 static int learn_near(struct pbft_instance *inst, struct pbft_peer *peer,
 		      const struct pbft_crypt_head *h)
@@ -90,8 +91,8 @@ static bool authentic(const struct pbft_traffic *t, const void *data, u32 len,
 }
 
 /*
- * Install the receive key @t of a peer whose clock is far from ours. On success, take over @t and
- * return true.
+ * Install the decryption key @t of a peer whose clock is far from ours. Keys depend on the time, so
+ * such a peer needs a separate key slot. On success, take ownership of @t and return true.
  */
 static bool install_far(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 			struct pbft_traffic *t)

@@ -42,9 +42,9 @@ static inline struct pbft_traffic *pbft_traffic_rx(const struct pbft_key *key, u
 struct pbft_traffic *pbft_traffic_tx(struct pbft_instance *inst, struct pbft_peer *peer, u8 id);
 
 /*
- * Derive the key for a datagram that pbft_traffic_rx() has no key for. Install it if its period is
- * near our clock, or if the datagram is authentic under it. Return true if the caller should try
- * again to decrypt the datagram. May sleep.
+ * Derive the missing decryption key for a datagram. Each key belongs to one period of wall-clock
+ * time. Keep the key if that period is close to our time, or if the key authenticates the datagram.
+ * Return true if the caller should try again to decrypt the datagram. May sleep.
  */
 bool pbft_traffic_learn(struct pbft_instance *inst, struct pbft_peer *peer, const void *data,
 			u32 len);

@@ -102,7 +102,7 @@ static inline struct pbft_crypt_trailer *pbft_crypt_trailer(const void *data,
 	return (void *)((u8 *)data + sizeof(struct pbft_hdr) + h->text_len);
 }
 
-/* After decryption in place, make the header that of the plain message again. */
+/* After decryption in place, restore the header fields that encryption has changed. */
 static inline void pbft_crypt_restore(void *data)
 {
 	struct pbft_hdr *h = data;
@@ -120,8 +120,9 @@ bool pbft_crypt_notice(struct pbft_hdr *out, const struct pbft_wire_id *id, u32 
 		       const struct pbft_hdr *h, enum pbft_drop drop);
 
 /*
- * With encryption, if a REQUEST's operation is longer than this, its authenticator covers a struct
- * pbft_request_summary instead of the whole message.
+ * With encryption, if a REQUEST's operation is longer than this, its authenticator covers a short
+ * summary with the request's digest (struct pbft_request_summary) instead of the whole message, so
+ * that the operation is hashed only once.
  */
 #define PBFT_SUMMARY_ABOVE	256
 
@@ -158,8 +159,8 @@ static inline void pbft_request_hash_set(struct pbft_request_hash *hash, const v
 }
 
 /*
- * @hash is that of the request @it, which is embedded in the message @outer. Return true if @outer
- * is a batch whose entry for that request has the same digest.
+ * @hash holds the digest of the request @it, which is embedded in the message @outer. Return true
+ * if @outer is a batch whose entry for that request has the same digest.
  */
 bool pbft_entry_digest_ok(const struct pbft_hdr *outer, const struct pbft_inner *it,
 			  const struct pbft_request_hash *hash);

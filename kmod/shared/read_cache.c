@@ -38,10 +38,7 @@ struct entry {
 	u8 tags;
 	/* The daemon cached this result in advance, and no client has read it yet. */
 	bool unread;
-	/*
-	 * Only in an entry with @permit set: the cache may also answer that client's READs that
-	 * pack several operations.
-	 */
+	/* If @permit is set: the cache may answer that client's multi-operation READs too. */
 	bool unpacks;
 	bool digested;			/* @digest is valid; it is computed on the first hit */
 	u16 tag[PBFT_TOPICS_MAX];

@@ -42,8 +42,8 @@ enum pbft_cmd {
 	PBFT_CMD_SET_KEY,	/* send with keys of generation PBFT_A_KEY_ID from now on */
 	/* From the daemon to the kernel. Each comment lists the command's attributes. */
 	/*
-	 * Attach as the application, whose state ends with the batch in PBFT_A_HEAD.
-	 * PBFT_A_TENTATIVE is optional.
+	 * Attach the sending socket to the instance as its application. PBFT_A_HEAD is the last
+	 * batch that the application's state includes. PBFT_A_TENTATIVE is optional.
 	 */
 	PBFT_CMD_BIND,
 	/*
@@ -117,7 +117,10 @@ enum pbft_cmd {
 	PBFT_CMD_STEP_DOWN,
 	/* administration: force a checkpoint, by filling the log with null batches */
 	PBFT_CMD_HASTEN,
-	/* daemon to kernel: read the answers that instance PBFT_A_ID has in shared memory */
+	/*
+	 * daemon to kernel: process the results that the daemon of instance PBFT_A_ID has written
+	 * to shared memory (PBFT_A_ANSWER_RING)
+	 */
 	PBFT_CMD_ANSWERS,
 
 	__PBFT_CMD_MAX,
@@ -210,15 +213,15 @@ enum pbft_attr {
 	PBFT_A_SINCE,		/* u64: a READ's result has been the same since this batch */
 
 	/*
-	 * Flag. In BIND, the daemon can undo a batch. In APPLY, this batch is not committed yet and
-	 * may have to be undone.
+	 * Flag. In BIND it says that the daemon can undo a batch. In APPLY it says that the batch
+	 * is not committed yet and may have to be undone.
 	 */
 	PBFT_A_TENTATIVE,
 
 	/* string, status: a setting that all replicas must share and in which a peer differs */
 	PBFT_A_DIFFERS,
 
-	/* health reports: SURVEY and USAGE */
+	/* attributes of PBFT_CMD_SURVEY and PBFT_CMD_USAGE, which report on health */
 	PBFT_A_SEEN,		/* struct pbft_nl_seen and a REPORT; one for each replica, by id */
 	PBFT_A_TIMES,		/* struct pbft_nl_times; one for each of enum pbft_nl_phase */
 	PBFT_A_USAGE,		/* struct pbft_nl_usage: the daemon's storage usage */
@@ -236,8 +239,8 @@ enum pbft_attr {
 	PBFT_A_PASSIVE,		/* flag, SURVEY: do not send a new health query */
 
 	/*
-	 * u32, configuration: checkpoint intervals until the next replica becomes proposer; 0: no
-	 * rotation.
+	 * u32, configuration: replicas take turns to send PRE-PREPAREs, each for this many
+	 * checkpoint intervals; 0: only the primary sends them.
 	 */
 	PBFT_A_TURN,
 	PBFT_A_CRASH_ONLY,	/* u32, configuration: 1: crash faults only, not Byzantine */
@@ -250,7 +253,7 @@ enum pbft_attr {
 	/* the kernel's cache of the results of READs */
 	/*
 	 * u32, BIND's reply: cache size in bytes. Its presence tells the daemon that the module
-	 * supports the next two attributes.
+	 * supports PBFT_A_TOPICS and PBFT_A_CHANGED.
 	 */
 	PBFT_A_CACHE,
 	/*
@@ -267,7 +270,7 @@ enum pbft_attr {
 	PBFT_A_LEAVING,		/* flag, STEP_DOWN: the replica is about to go down */
 
 	/* A module that supports one of the next three attributes supports all three. */
-	PBFT_A_JOURNAL_VERSION,	/* u32, BIND: the latest journal format that the daemon reads */
+	PBFT_A_JOURNAL_VERSION,	/* u32, BIND: newest journal format that the daemon can read */
 	/*
 	 * Flag in BIND: the daemon writes its answers to a second shared-memory ring, which lies
 	 * right after the ring of PBFT_A_RING.
@@ -338,12 +341,13 @@ enum pbft_recovery_attr {
 	PBFT_RECOVERY_A_PAD,
 	PBFT_RECOVERY_A_STATE,	/* u32: enum pbft_recovery_state */
 	PBFT_RECOVERY_A_SCHEDULED,	/* flag: started by the schedule, not on request */
-	PBFT_RECOVERY_A_SEQ,	/* u64: the checkpoint that the recovery reached; status only */
+	/* u64, status only: the checkpoint against which the recovery verifies the state */
+	PBFT_RECOVERY_A_SEQ,
 	PBFT_RECOVERY_A_TOTAL,	/* u32: pages of the state */
 	PBFT_RECOVERY_A_CHECKED,	/* u32: pages of the state checked so far */
 	PBFT_RECOVERY_A_DAMAGED,	/* u32: checked pages that were damaged */
 	PBFT_RECOVERY_A_REPAIRED,	/* u32: damaged pages that were repaired */
-	PBFT_RECOVERY_A_ENDED,	/* u64: when it ended, in ns since 1970; status only */
+	PBFT_RECOVERY_A_ENDED,	/* u64, status only: when the recovery ended, in ns since 1970 */
 
 	__PBFT_RECOVERY_A_MAX,
 	PBFT_RECOVERY_A_MAX = __PBFT_RECOVERY_A_MAX - 1
@@ -352,7 +356,7 @@ enum pbft_recovery_attr {
 enum pbft_recovery_state {
 	PBFT_RECOVERY_NONE,	/* no proactive recovery since the instance was created */
 	PBFT_RECOVERY_RUNNING,
-	PBFT_RECOVERY_DONE,	/* it completed, whether or not it found damage */
+	PBFT_RECOVERY_DONE,	/* completed, whether or not damage was found */
 	PBFT_RECOVERY_GIVEN_UP,	/* timed out, or the daemon unbound */
 };
 
@@ -443,7 +447,8 @@ struct pbft_nl_request {
 #define PBFT_RF_STORED		(1U << 0)
 
 struct pbft_nl_result {
-	__u32 status;		/* 0: executed; see Documentation/internals/wire-format.rst */
+	/* 0: success; other reply statuses: Documentation/internals/wire-format.rst */
+	__u32 status;
 	__u8 data[];
 };
 
@@ -478,7 +483,7 @@ struct pbft_nl_entry {
 struct pbft_nl_ring {
 	__u64 address;		/* address of a zeroed, page-aligned struct pbft_ring_memory */
 	__u32 size;		/* bytes in messages[]: a power of two, PBFT_RING_MIN to _MAX */
-	__u32 bell;		/* the caller's eventfd, which the kernel signals to wake it */
+	__u32 bell;		/* eventfd that the kernel signals to wake the daemon */
 };
 
 /*

@@ -27,9 +27,9 @@ u32 pbft_epoch_may_leave(const struct pbft_config *cfg);
 /* May one membership change remove all the voters in @leavers? See pbft_epoch_may_leave(). */
 bool pbft_epoch_tolerates(const struct pbft_config *cfg, u64 leavers);
 /*
- * Return the set of voters whose last report is younger than @lifetime at @time. The reports are
- * those about membership, such as readiness for the next epoch. @at has @count entries, each the
- * time of one voter's report, or 0 if that voter has sent none.
+ * Return the set of voters whose last membership report is less than @lifetime old at @time. Such a
+ * report says that a voter is ready for the next epoch, or which voters it cannot reach. @at[i],
+ * for i below @count, is the time of voter i's report, or 0 if it has sent none.
  */
 u64 pbft_epoch_fresh(const u64 *at, u32 count, u64 time, u64 lifetime);
 /*
@@ -37,11 +37,11 @@ u64 pbft_epoch_fresh(const u64 *at, u32 count, u64 time, u64 lifetime);
  * voter i cannot reach. Only the reports of the voters in @fresh count.
  */
 u64 pbft_epoch_missed(const struct pbft_config *cfg, const u64 *misses, u64 fresh);
-/* Are enough old and new voters ready for the membership change to become final? */
+/* Are enough voters of the old and the new epoch ready to go ahead with the membership change? */
 bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch_side *next);
 /*
- * Return the last batch of the epoch, if the membership change became final in batch @c. @old_l is
- * the old epoch's window. @old_k and @new_k are the checkpoint intervals, and must not be 0.
+ * Return the last batch of the epoch, if the membership change became irrevocable in batch @c.
+ * @old_l is the old epoch's window. @old_k and @new_k are the (non-zero) checkpoint intervals.
  */
 u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k);
 /* Are the signatures of @signers enough to certify the final state of the epoch? */
@@ -69,7 +69,7 @@ u64 pbft_epoch_logged_limit(u64 end, u64 room);
 
 /* ---- the start of an epoch ------------------------------------------------ */
 
-/* The starting point of an epoch, from the previous epoch's certificate. */
+/* The state from which an epoch starts: the final state that the previous epoch's voters signed. */
 struct pbft_epoch_start {
 	struct pbft_log_head head;
 	struct pbft_digest app;
@@ -79,9 +79,9 @@ struct pbft_epoch_start {
 #define PBFT_EPOCH_RECORDS	3
 
 /*
- * Write a replica's first journal records for epoch @id to @out[PBFT_EPOCH_RECORDS]. If @start is
- * NULL, they record that the replica may already have voted in that epoch and lost those votes.
- * Return: the number of records.
+ * Fill @out, which has PBFT_EPOCH_RECORDS entries, with the records that begin a replica's journal
+ * in epoch @id. If @start is NULL, the only record says that the replica may already have voted in
+ * that epoch and lost those votes. Return: the number of records.
  */
 u32 pbft_epoch_records(const struct pbft_wire_id *id, const struct pbft_epoch_start *start,
 		       struct pbft_out *out);

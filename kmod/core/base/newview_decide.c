@@ -209,8 +209,8 @@ static bool base_stable(const struct pbft_vcset *s, u64 seq, u64 hold)
  * checkpoint.
  *
  * No replica votes below the checkpoint again, so its state must also survive any f faults,
- * including crashes. Either f + 1 replicas list it, or it is stable. This is an additional
- * condition if the cluster tolerates fewer than f Byzantine replicas.
+ * including crashes. So f + 1 replicas must list it, unless it is stable. If all f faults may be
+ * Byzantine, the paper's rule already requires that many.
  */
 static bool base_ok(const struct pbft_vcset *s, u64 seq,
 		    const struct pbft_digest *d)
@@ -260,10 +260,7 @@ bool pbft_decide_base(const struct pbft_vcset *s, u64 *seq,
 
 /* ---- deciding the batch at one sequence number ---------------------------- */
 
-/*
- * Does this VIEW-CHANGE say anything about @seq? It does if its sender's low water mark is below
- * @seq. The "sn" in the name stands for the set of such VIEW-CHANGEs.
- */
+/* Can this VIEW-CHANGE list batches at @seq? Only if its sender's low water mark is below @seq. */
 static bool in_sn(const struct pbft_view_change *vc, u64 seq)
 {
 	return le64_to_cpu(vc->h) < seq;

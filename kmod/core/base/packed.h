@@ -61,8 +61,8 @@ struct pbft_deferred_op {
 } __packed;
 
 /*
- * A client submits this operation to ask whether it may pack ordered operations. The result
- * PBFT_PACKED_MAGIC means yes. The query has the form of a membership operation, so earlier
+ * A client submits this operation to ask whether it may send several operations in one REQUEST. The
+ * result PBFT_PACKED_MAGIC means yes. The query has the form of a membership operation, so earlier
  * releases refuse it as one of an unknown type.
  */
 #define PBFT_PACKING_QUERY	PBFT_RESERVED_PREFIX "op\1\x81"

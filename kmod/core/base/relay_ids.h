@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * With OpenClients each voter also runs a client, its relay, which submits the requests of
- * unregistered clients (Documentation/operate/open-clients.rst). The relay uses the voter's key and
- * an id from the range below. The core treats it like any other client.
+ * With the setting OpenClients, each voting replica also runs a client, called its relay, which
+ * submits the requests of unregistered clients (Documentation/operate/open-clients.rst). The relay
+ * uses the voter's key and an id from the range below. The core treats it like any other client.
  */
 #ifndef PBFT_CORE_BASE_RELAY_IDS_H
 #define PBFT_CORE_BASE_RELAY_IDS_H
 
 #include "types.h"
 
-/* A voter submits open clients' requests as client PBFT_RELAYS + its serial number. */
+/*
+ * A replica submits the requests of unregistered clients under its own client id, which is
+ * PBFT_RELAYS plus the replica's serial (its permanent number in the cluster file).
+ */
 #define PBFT_RELAYS	0x7ffe0000u
 
 static inline bool pbft_is_relay(u32 client)

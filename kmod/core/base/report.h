@@ -36,7 +36,7 @@ enum pbft_report_kind {
 #define PBFT_RPF_WEIGHTED	0x400
 #define PBFT_RPF_OPEN		0x800	/* the cluster file enables OpenClients */
 
-/* Settings from the cluster file. The first two are the numbers of replicas and of clients. */
+/* Indexes of the cluster file's settings that a health REPORT carries. */
 enum pbft_setting {
 	PBFT_SET_REPLICAS,
 	PBFT_SET_CLIENTS,

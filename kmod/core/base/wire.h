@@ -18,7 +18,8 @@
 
 #define PBFT_MAGIC	0x54464250u	/* "PBFT" */
 #define PBFT_VERSION	2
-#define PBFT_VERSION_ENCRYPTED	(0x80 | PBFT_VERSION)	/* see shared/crypt.h */
+/* The header's version field in an encrypted datagram: see shared/crypt.h. */
+#define PBFT_VERSION_ENCRYPTED	(0x80 | PBFT_VERSION)
 
 enum pbft_type {
 	PBFT_REQUEST = 1,	/* client -> replica, with a MAC for each replica */
@@ -489,7 +490,7 @@ enum pbft_drop {
 	PBFT_DROP_MAX
 };
 
-/* The network identity that every header must carry. */
+/* Identifies a cluster and its membership epoch. A message's header must match both. */
 struct pbft_wire_id {
 	u64 cluster;
 	u32 epoch;

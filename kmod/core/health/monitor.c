@@ -77,9 +77,10 @@ void pbft_monitor_step(struct pbft_monitor *w, struct pbft_core *c)
 			record_latency(&w->times[w->phase], now - w->phase_at);
 		w->phase_at = now;
 		/*
-		 * Go to the next phase. PBFT_PHASE_FLUSH follows a batch's last phase, and here
-		 * means that no batch is being timed. On reaching it, skip the batches that were
-		 * proposed while we timed this one, because we missed their start.
+		 * Advance the timed batch to its next phase. PBFT_PHASE_FLUSH comes after a batch's
+		 * last phase in the enum, so reaching it means that the batch is done. Then skip
+		 * the batches that were proposed meanwhile, which cannot be timed because we missed
+		 * their start.
 		 */
 		if (++w->phase == PBFT_PHASE_FLUSH)
 			w->seq = c->max_seen;

@@ -59,7 +59,10 @@ struct pbft_monitor {
 	/* When we last queried all peers: [0] because a peer asked us to, [1] for our operator. */
 	u64 asked[2];
 
-	/* The replica's progress at the last pbft_monitor_sample(), and when each value changed. */
+	/*
+	 * As of the last pbft_monitor_sample(): whether the replica votes, and its last committed
+	 * and executed batches. The *_at fields hold the time at which each of these last changed.
+	 */
 	bool votes;
 	u64 committed, executed;
 	u64 votes_at, committed_at, executed_at;

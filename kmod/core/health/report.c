@@ -10,7 +10,8 @@
 
 #define MS		1000000ULL
 #define ASK_EVERY	(100 * MS)
-#define QUERY_DURATION	(3000 * MS)	/* results of queries are stale after this */
+/* Our REPORT lists failed health queries only for this long after we last queried our peers. */
+#define QUERY_DURATION	(3000 * MS)
 /*
  * How long our health report lists a sender whose messages we rejected. An unanswered client
  * repeats its HELLO every 10 s, which keeps it listed.
@@ -96,9 +97,9 @@ static void put_peers(struct pbft_report *m, const struct pbft_monitor *w,
 		if (asking && p->small >= MISSES)
 			m->small_only |= bit;
 		/*
-		 * Detect a peer whose release is too old to send REPORTs. A STATUS does not show
-		 * that directly, but it shows whether its sender supports early votes
-		 * (early_vote.c), which those releases lack too.
+		 * Detect a peer whose release is too old to send health REPORTs. Such a release
+		 * also lacks the flag PBFT_STF_EARLY, so look for a peer whose STATUS did not set
+		 * that flag.
 		 */
 		if (c->peers[i].status_at && !c->peers[i].early)
 			m->older |= bit;

@@ -27,7 +27,8 @@ u64 pbft_journal_backlog(const struct pbft_config *cfg)
  */
 u64 pbft_journal_need(const struct pbft_config *cfg)
 {
-	u64 window = cfg->l * batch_size(cfg);	/* one call into the core may emit this much */
+	/* one call into the core may emit journal records for a whole log window of batches */
+	u64 window = cfg->l * batch_size(cfg);
 	u64 waits = pbft_journal_backlog(cfg) + window;
 	u64 again = PBFT_Q_RING * window;
 

@@ -140,8 +140,8 @@ bool pbft_output_queue_may_skip(struct pbft_output_queue *g, const struct pbft_o
 	if (out->type == PBFT_OUT_SEND)
 		return true;
 	/*
-	 * An output for the application may bypass the queue, but only if no output for the
-	 * application or a client is waiting in it.
+	 * Outputs for the application and for clients must stay in order. So one for the
+	 * application may bypass the queue only if none of them is waiting.
 	 */
 	return for_application(out) && !first_external(g);
 }

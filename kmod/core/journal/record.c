@@ -103,7 +103,10 @@ int pbft_record_get(const struct pbft_wire_id *id, const void *data, u32 len,
 	rec->digest = d->digest;
 	if (!msg_len)
 		return size;
-	/* leave space for an authenticator, because our own messages are stored without one */
+	/*
+	 * Leave space for an authenticator. Our own messages are stored without one, but replay
+	 * validates each message at its full length on the wire.
+	 */
 	rec->buf = pbft_buf_alloc(msg_len + room);
 	if (!rec->buf)
 		return -ENOMEM;

@@ -89,9 +89,9 @@ static void track_copy(const struct pbft_journal *j, struct copies *c,
 		return;
 	}
 	/*
-	 * Only the first record of a compaction's copy is of interest. Such a copy starts a new
-	 * frame with PBFT_REC_REMEMBERS or PBFT_REC_FORGOT. The journal itself starts in the same
-	 * way, so exclude its first record.
+	 * Look for the place where a compaction began to copy the live records: a frame whose first
+	 * record is PBFT_REC_REMEMBERS or PBFT_REC_FORGOT. The journal's first frame begins in the
+	 * same way, so exclude it.
 	 */
 	if (!begins_frame || j->end == j->start ||
 	    (rec->code != PBFT_REC_REMEMBERS && rec->code != PBFT_REC_FORGOT))

@@ -52,7 +52,7 @@ void pbft_journal_seed(struct pbft_journal *j, const u8 *nonce)
 	j->fresh = true;
 }
 
-/* Write both superblocks, so that a later open cannot fall back to the old one. */
+/* Write both superblocks, so that a later open cannot fall back to outdated contents. */
 int pbft_super_write_both(struct pbft_journal *j)
 {
 	return pbft_super_write(j) ?: pbft_super_write(j);

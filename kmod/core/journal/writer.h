@@ -40,8 +40,8 @@ struct pbft_durable {
 	struct pbft_config cfg;
 
 	/*
-	 * The latest journal format that every program which opens this journal can read, or 0 if
-	 * that is unknown.
+	 * The newest journal format that all programs which open this journal can read, or 0 if
+	 * that is unknown. It decides whether a new journal may use format PBFT_JOURNAL_BRIEF.
 	 */
 	u32 readable;		/* the host may change this field at any time */
 
@@ -61,8 +61,8 @@ struct pbft_durable {
 	 */
 	bool again;
 	/*
-	 * Number of records that the writer appended itself and not for the core, such as the
-	 * PBFT_REC_FORGOT in a journal that it has reset. It is added to the core's count of
+	 * Number of journal records that came from the writer and not from the core, such as the
+	 * marker of lost votes (PBFT_REC_FORGOT) after a reset. It is added to the core's count of
 	 * journal records, which must match what a replay would count.
 	 */
 	u32 notes;

@@ -37,9 +37,10 @@ bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 	if (!c->cfg.early || c->early.unsupported > c->voters.faults || seq <= c->nv_max)
 		return false;
 	/*
-	 * In the crash-fault model only the proposer votes early, because backups usually skip the
-	 * PREPARE. In the Byzantine model all requests must be inline in the batch, with MACs that
-	 * are valid here.
+	 * In the crash-fault model only the proposer sends its vote before it is durable, because
+	 * backups usually skip the PREPARE. In the Byzantine model the batch must carry all its
+	 * requests with MACs that are valid for us, so that we can authenticate it again if a crash
+	 * loses our vote.
 	 */
 	if (c->cfg.crash_only ? pbft_proposer(c, seq) != c->self : b && !b->sealed)
 		return false;

@@ -20,9 +20,9 @@
 #include "core/internal.h"
 
 /*
- * A peer that has lost its state asks for view changes (REJOIN), so that it may vote again. It may
- * cause REJOIN_VIEWS of them in each interval of time (see renew_quota()), which is enough for one
- * recovery.
+ * The most view changes that we start on behalf of one peer in each rate-limit interval (see
+ * renew_quota()). That is enough for a peer that has lost its state to reach a view in which it may
+ * vote again.
  */
 #define REJOIN_VIEWS	3
 #define REJOIN_SLOWEST	360
@@ -197,9 +197,9 @@ void pbft_on_reply_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 	if (!checkpoint_estimate(c, &ck) || !view_estimate(c, &view))
 		return;
 	/*
-	 * We have estimated up to which checkpoint and view we may have voted. Every such estimate
-	 * is a safe bound, so keep the lowest. An early one may have been inflated by a Byzantine
-	 * replica's answer.
+	 * @ck and @view estimate how far we may have voted before we lost our state. Every such
+	 * estimate is a safe bound, so keep the lowest. An early one may have been inflated by a
+	 * Byzantine replica's answer.
 	 */
 	if (!c->estimation.estimated) {
 		c->estimation.estimated = true;
@@ -270,8 +270,8 @@ static u64 slowest(const struct pbft_core *c)
  * that it needs to vote again.
  *
  * The interval is reset once the peer has stopped asking for long enough. That is two intervals, or
- * twice the time that f + 1 views take to time out, whichever is longer. Those are the views of f
- * faulty primaries and the peer's own.
+ * twice the time that f + 1 views take to time out, whichever is longer. That many views can fail
+ * in a row: f with a faulty primary, and one whose primary is the peer.
  */
 static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 {
@@ -287,12 +287,11 @@ static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 }
 
 /*
- * Peer @p has lost its state and may vote again only once the log reaches @point, so fill the log
- * with null batches up to there, but not beyond p->pad_limit.
- *
- * If the peer asks for more, we raise that limit to two log windows above our low water mark, but
- * only once per interval (renew_quota()). One raise is enough for one recovery, because the peer
- * keeps asking for the same @point.
+ * Peer @p has lost its state and may vote again only once the log reaches @point. Fill the log with
+ * null batches up to there, unless @point is beyond the peer's limit, p->pad_limit. Once in each
+ * rate-limit interval (renew_quota()), a request beyond the limit moves the limit to two log
+ * windows above our low water mark. That is enough for one recovery, because the peer keeps asking
+ * for the same @point.
  */
 static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 {
@@ -302,7 +301,7 @@ static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 		c->pad_until = max(c->pad_until, point);
 }
 
-/* Count a view change that @p requests after losing its state against the limit REJOIN_VIEWS. */
+/* Count a view change that peer @p needs against its rate limit, REJOIN_VIEWS. */
 static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 {
 	if (renew_quota(c, &p->rejoin)) {
@@ -310,8 +309,8 @@ static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 		p->rejoin_view = U64_MAX;
 	}
 	/*
-	 * The peer may repeat its request, so count it only once in each of our views. Count it
-	 * even if another replica ends up causing the view change.
+	 * The peer may repeat its request for a view change, so count at most one request in each
+	 * of our views. It counts even if another replica ends up causing the view change.
 	 */
 	if (p->rejoin_view != c->view) {
 		p->rejoin_view = c->view;
@@ -320,10 +319,10 @@ static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 }
 
 /*
- * Start a view change so that peer @p, which has lost its state, may vote again, if its quota of
- * view changes allows it. We move by only one view, and only from a view that we have entered,
- * which a quorum must have reached too. So if a correct replica is in view w, the correct members
- * of some quorum are in view w - 1 or later. view_estimate() relies on that.
+ * Start a view change for peer @p, which cannot vote in our view, unless the peer has exceeded its
+ * rate limit. We move by only one view, and only from a view that we have entered, which a quorum
+ * must have reached too. So if a correct replica is in view w, the correct members of some quorum
+ * are in view w - 1 or later. view_estimate() relies on that.
  */
 static void grant(struct pbft_core *c, struct pbft_known_peer *p)
 {

@@ -65,13 +65,13 @@ bool pbft_proposer_left(const struct pbft_core *c)
  * Leave the view if peers that it depends on have left it for a later one. They cannot return, so
  * we follow them even if they are fewer than f + 1. There are two cases:
  *
- *  - The current proposer has left, possibly before its turn began or before we entered the view.
+ *  - The current proposer has left, possibly before it became proposer or we entered the view.
  *  - The replicas that are not stopping form a quorum only together with those that have left.
- *    While a peer counts as stopping, a Byzantine replica could cause this in every view, so each
- *    such view change is charged to the quota of those that have left.
+ *    While any peer is stopping, a Byzantine replica could cause this in every view. So each such
+ *    view change counts against the rate limit of the peers that have left.
  *
- * Both arise without any fault, because replicas see a turn begin and end at different times, so
- * that pbft_proposer_left() may hold at only one of them.
+ * Both cases arise even without a fault. Replicas see the proposer rotate at different times, so
+ * one replica alone may find that the proposer is stopping, and leave the view.
  */
 void pbft_follow_departed(struct pbft_core *c)
 {
@@ -110,8 +110,8 @@ int pbft_hand_over(struct pbft_core *c, bool leaving)
 	if (!pbft_is_quorum(&c->voters, stay))
 		return -EHOSTDOWN;
 	/*
-	 * If the next primary is absent, the hand-over costs a timeout. Accept that only if we are
-	 * stopping anyway.
+	 * If the next view's primary is not expected to vote, the cluster would stall until that
+	 * view times out. Step down in that case only if we are stopping anyway.
 	 */
 	if (!leaving && !(stay & BIT_ULL(pbft_primary(c, c->view + 1))))
 		return -EHOSTDOWN;

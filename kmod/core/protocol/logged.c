@@ -11,9 +11,9 @@
 #include "core/internal.h"
 
 /*
- * If a batch's clients already have their LOGGED replies, nobody waits for its execution, and the
- * application need not be woken at once. Wake it anyway when this many batches have accumulated,
- * because READs may be blocked until they have executed.
+ * If a batch's clients needed only confirmation of the commit (a LOGGED reply) and have it, nobody
+ * waits for its execution, and the application need not be woken at once. Wake it anyway when this
+ * many batches have accumulated, because READs may be blocked until they have executed.
  */
 #define GATHER_MAX	8u
 

@@ -262,7 +262,10 @@ static struct pbft_buf *build_nv(struct pbft_core *c, const struct pbft_vcset *s
 	return buf;
 }
 
-/* As the new primary, build the NEW-VIEW and enter the view if everything can be decided. */
+/*
+ * As the new primary, build the NEW-VIEW and enter the view, once the VIEW-CHANGEs determine its
+ * starting checkpoint and all its batches.
+ */
 static void try_build(struct pbft_core *c)
 {
 	struct pbft_digest base_d, *x;
@@ -400,7 +403,10 @@ static void reject(struct pbft_core *c)
 		pbft_request_view(c, c->view + 1);
 }
 
-/* As a backup, validate the NEW-VIEW once all its VIEW-CHANGEs are proven, and enter the view. */
+/*
+ * As a backup, validate the NEW-VIEW and enter its view, once we have authenticated all the
+ * VIEW-CHANGEs that it names.
+ */
 static void try_check(struct pbft_core *c)
 {
 	struct pbft_vcset s;

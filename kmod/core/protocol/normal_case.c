@@ -235,8 +235,8 @@ static bool record_prepare(struct pbft_core *c, struct pbft_slot *s, u32 from,
 }
 
 /*
- * A PREPARE has arrived that we cannot count yet. It is still evidence that the batch's requests
- * are authentic, so check again whether we can accept the batch.
+ * A PREPARE has arrived that matches no batch accepted in slot @s. If a batch is waiting to be
+ * accepted there, check it again, because the PREPARE may show that its requests are authentic.
  */
 static void note_deferred_prepare(struct pbft_core *c, const struct pbft_slot *s)
 {

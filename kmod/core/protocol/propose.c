@@ -17,7 +17,7 @@ static void rotate_proposer(struct pbft_core *c)
 	while ((s = pbft_slot(c, c->next_seq)) && (s->pp || s->committed))
 		c->next_seq++;
 	c->proposer = pbft_proposer(c, c->next_seq);
-	/* The next proposer may have left the view already: see pbft_follow_departed(). */
+	/* Check whether the new proposer has already left this view, because then we must too. */
 	if (c->proposer != was)
 		pbft_trigger(c, PBFT_TRIGGER_VIEW_CHANGE);
 	if (!pbft_proposes(c))

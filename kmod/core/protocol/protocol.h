@@ -39,7 +39,7 @@ bool pbft_propose_null(struct pbft_core *c);
 void pbft_advance_committed(struct pbft_core *c);
 void pbft_deliver(struct pbft_core *c);
 
-/* tentative.c: one batch is executed before it is committed */
+/* tentative.c: executing a prepared batch before it commits */
 /*
  * Pass the next prepared batch to the application. Call this only if tentative execution is enabled
  * (c->ahead.allowed).
@@ -47,7 +47,7 @@ void pbft_deliver(struct pbft_core *c);
 void pbft_tentative_next(struct pbft_core *c);
 /*
  * Is the batch that committed in slot @s the one that we executed tentatively? If not, undo the
- * tentative batch. Call only while there is one (c->ahead.seq is set).
+ * tentative batch. Call this only while a tentative batch exists (c->ahead.seq is set).
  */
 bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s);
 int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *results, u32 count);
@@ -100,7 +100,7 @@ void pbft_votes_expire(struct pbft_core *c, u32 from);
 /* estimation.c, rollback_check.c: recovery after a restart */
 void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_reply_stable(struct pbft_core *c, const struct pbft_packet *pkt);
-/* Change to the next view on behalf of peer @id, if its quota of view changes allows that. */
+/* Start a view change that peer @id needs, unless that peer has caused too many recently. */
 void pbft_view_change_for(struct pbft_core *c, u32 id);
 void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_query_heard(struct pbft_core *c, const struct pbft_packet *pkt);
@@ -158,7 +158,7 @@ void pbft_reply_to(struct pbft_core *c, const struct pbft_batch_item *it, u64 se
 void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq, u8 status,
 		  struct pbft_buf *reply);
 
-/* Has the application run the operation? Any other status means that the replica rejected it. */
+/* Does this reply status say that the operation was executed, even if it returned an error? */
 static inline bool pbft_status_executed(u8 status)
 {
 	return status == PBFT_ST_OK || status == PBFT_ST_APP_ERROR;

@@ -141,9 +141,9 @@ void pbft_replied(struct pbft_core *c, const struct pbft_batch_item *it, u64 seq
 		pbft_pending_remove(c, cl, p);
 	}
 	/*
-	 * Restart the client's request timer only if it has made progress. Repeated or out-of-order
-	 * requests do not count, because a faulty primary could order those forever and never the
-	 * one that is waiting.
+	 * Restart the client's request timer only if the client has made progress. Repeated or
+	 * out-of-order requests do not count, because a faulty primary could order those forever
+	 * and never the one that is waiting.
 	 */
 	if (served)
 		pbft_client_served(c, cl);

@@ -176,8 +176,8 @@ static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 	bool known = done;
 
 	/*
-	 * If the client is suspected of bad MACs, it may have sent @msg to us alone. Then @msg may
-	 * evict other requests only once enough replicas report it as authentic.
+	 * A client that is suspected of bad MACs may have sent @msg to us alone. So @msg may evict
+	 * the client's other pending requests only once enough replicas report it as authentic.
 	 */
 	if (!known && cl->suspected && !pbft_endorsed(c, msg))
 		return;
@@ -225,7 +225,8 @@ static bool make_slot(struct pbft_core *c, struct pbft_client *cl,
 /*
  * Handle a request that is so old that no replica keeps its result. A client or backup that still
  * waits for such a request must have lost its own state. The proposer orders the request again, so
- * that it gets the answer PBFT_ST_STALE. Return: true if @msg should be queued for that.
+ * that the client learns that its request is too old (PBFT_ST_STALE). Return: true if @msg should
+ * be queued for ordering.
  */
 static bool admit_outdated(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_request *msg, bool relayed)

@@ -333,8 +333,8 @@ static void answer_checkpoints(struct pbft_core *c, const struct requester *a)
 }
 
 /*
- * Should this STATUS be answered? Each peer gets one response per resend interval, and a replayed
- * STATUS must not use up the response that a new one needs.
+ * Should this STATUS be answered? Each peer gets one response per resend interval. A replayed
+ * STATUS gets none, because the peer's genuine STATUS would then go unanswered.
  */
 static bool due(struct pbft_core *c, u32 from, u64 nonce)
 {

@@ -94,9 +94,10 @@ static void age_view_changes(struct pbft_core *c, bool all)
 }
 
 /*
- * Expire the NEW-VIEW that we have received but not verified yet. It is its primary's vote and
- * refers to the votes of others, so it ages like they do. If @whole is set, drop it. If not, keep
- * it, but verify its VIEW-CHANGEs again. Peers retransmit whatever we then lack.
+ * Expire the NEW-VIEW that we have received but not verified yet. It counts as the new primary's
+ * vote and relies on other replicas' VIEW-CHANGEs, and all votes expire. If @whole is set, drop the
+ * NEW-VIEW. If not, only forget which of its VIEW-CHANGEs we have verified. Peers retransmit
+ * whatever we then lack.
  */
 static void end_new_view(struct pbft_core *c, bool whole)
 {

@@ -47,7 +47,7 @@ void pbft_tentative_undo(struct pbft_core *c);
  */
 void pbft_tentative_discard(struct pbft_core *c);
 
-/* Start a state transfer to the certified checkpoint @target. */
+/* Start a state transfer to checkpoint @target, whose digest must be known to be correct. */
 void pbft_set_fetch_target(struct pbft_core *c, const struct pbft_ck_claim *target);
 /* Ask the application to fetch the target state, unless it has been asked already. */
 void pbft_request_state(struct pbft_core *c);

@@ -59,8 +59,9 @@ int pbft_client_add(struct pbft_core *c, u32 id)
 		return -EEXIST;
 	if (c->client_count >= c->cfg.clients_max)
 		return -ENOSPC;
+	/* a registered client takes precedence over a sub-client with the same id */
 	if (cl)
-		pbft_client_del(c, id);	/* a sub-client of another client had this id */
+		pbft_client_del(c, id);
 	if (!create(c, id, NULL))
 		return -ENOMEM;
 	c->client_count++;

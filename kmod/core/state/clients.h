@@ -232,7 +232,10 @@ void pbft_request_digest_of(struct pbft_digest *d, const struct pbft_request *ms
 
 struct pbft_pending *pbft_client_owed(struct pbft_core *c, struct pbft_client *cl);
 void pbft_client_wait(struct pbft_core *c, struct pbft_client *cl);
-/* Call this when a new operation of the client is ordered or executed. It restarts its timer. */
+/*
+ * Restart the client's request timer, because a new operation of that client was ordered or
+ * executed.
+ */
 void pbft_client_served(struct pbft_core *c, struct pbft_client *cl);
 /*
  * Call when an application binds to the core. This restarts the clients' request timers and the
@@ -246,7 +249,7 @@ void pbft_clients_take_over(struct pbft_core *c);
 void pbft_clients_reset(struct pbft_core *c);
 void pbft_clients_rescan(struct pbft_core *c);
 
-/* ---- committed_sessions.c: session positions after all committed batches --- */
+/* ---- committed_sessions.c: each client's next operation to commit ---------- */
 
 void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch);
 void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq);

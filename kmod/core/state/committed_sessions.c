@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The committed-session table: the position of each client's session after all committed batches.
- * When the application executes those batches it reaches the same positions, because it uses the
- * same function (base/session.c).
+ * The committed-session table: each client's position, meaning its session and next operation
+ * number, after all committed batches. When the application executes those batches it reaches the
+ * same positions, because it uses the same function (base/session.c).
  *
  * A request is removed from the pending table, and its client counts as served, as soon as the
  * request commits. So if our application is slow, a client that has its replies from other replicas
@@ -110,9 +110,9 @@ void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 sessi
 }
 
 /*
- * Mark each client's session position after the committed batches as unknown. That is necessary
- * when we have skipped batches or the application's state was damaged. cl->next, the position after
- * the last operation that we saw executed, remains valid as a lower bound.
+ * Forget which operation number each client has reached in the committed batches. That is necessary
+ * when we have skipped batches or the application's state was damaged. cl->next, which follows the
+ * last operation that we saw executed, remains valid as a lower bound.
  */
 void pbft_committed_reset(struct pbft_core *c)
 {

@@ -109,8 +109,8 @@ bool pbft_item_endorsed(struct pbft_core *c, const struct pbft_batch_item *it,
 /*
  * May a timeout of this client's request cause a view change now? A correct client needs at most f
  * view changes in a row, because only faulty primaries ignore it. So a client that has caused more
- * must wait before the next one. It first waits for the maximum timeout, and then twice as long
- * each time, up to 16 times that timeout.
+ * may cause another only after a delay. The delay starts at the maximum timeout and doubles each
+ * time, up to 16 times that timeout.
  */
 bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl)
 {

@@ -12,11 +12,11 @@
  */
 struct pbft_quota {
 	/*
-	 * Length in ns of the interval to which the limit applies. It doubles while the peer keeps
-	 * asking.
+	 * Length of the rate-limit interval in ns. It doubles while the peer keeps asking for null
+	 * batches or view changes.
 	 */
 	u64 interval;
-	u64 from;		/* start of the current interval */
+	u64 from;		/* start of the current rate-limit interval */
 	u64 asked;		/* when the peer last asked for null batches or a view change */
 };
 

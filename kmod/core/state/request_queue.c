@@ -101,7 +101,8 @@ void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl)
 	}
 	/*
 	 * Skip the requests that have already executed, but stop at one that is still pending. Such
-	 * a request was queued on purpose, to be ordered a second time.
+	 * a request was queued to be ordered a second time, for a replica or client that has missed
+	 * its execution.
 	 */
 	while (cl->session == cl->prop_session && cl->prop_next < cl->next &&
 	       !pbft_pending_find(cl, cl->prop_session, cl->prop_next))

@@ -53,8 +53,9 @@ struct pbft_early {
 	u64 to, at;
 	u64 was_to, was_at;	/* @to and @at of the previous PBFT_REC_EARLY record */
 	/*
-	 * The last journal record that decides whether and in which view we may vote. Even an early
-	 * vote waits until it is durable.
+	 * The number of the last journal record that decides whether and in which view we may vote.
+	 * Every vote waits until that record is durable, even one that does not wait for its own
+	 * record.
 	 */
 	u64 base_persist;
 	/*
