@@ -94,7 +94,8 @@ struct plan {
 	} request[PBFT_BATCH_MAX];
 	u32 n_ops;
 	u32 n_alone;			/* number of requests that carry a single operation */
-	struct pbft_planned *packed;	/* the operations of the packed requests */
+	/* The operations of the packed requests, which carry several operations each. */
+	struct pbft_planned *packed;
 	u32 n_packed;
 	const struct pbft_store_req **due;	/* the operations that the service will execute */
 	u32 n_due;
@@ -476,9 +477,9 @@ int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 	*since = op.immutable ? 0 : op.since;
 	/*
 	 * Do not cache long polls, because the module's read cache would answer them at once and
-	 * their clients would spin. A request to follow published records (@follows) is a long
-	 * poll. A result with op.immutable may be one too, because mvcc sets that flag on the polls
-	 * of its watches.
+	 * their clients would spin. A read of the records that the service publishes (@follows) is
+	 * a long poll, because it waits for new ones. A read with op.immutable may be one too,
+	 * because mvcc sets that flag on the polls of its watches.
 	 *
 	 * Do not cache a READ with several operations (@packed) as a whole either. offer.c caches
 	 * each of its operations separately.

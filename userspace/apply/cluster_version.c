@@ -38,8 +38,9 @@ bool pbft_is_cluster_version_offer(const struct pbft_op *op)
 }
 
 /*
- * Record the offer of @voter, and raise the cluster version if a quorum has offered at least that
- * version. A quorum has a correct member, so Byzantine voters cannot raise it by themselves.
+ * Record the vote of @voter for a cluster version, and switch to that version if a quorum has voted
+ * for it or for a higher one. A quorum has a correct member, so Byzantine voters cannot raise the
+ * version by themselves.
  */
 int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_voters *voters,
 				     u32 epoch, u32 voter)

@@ -4,8 +4,8 @@
  * know. It rises at one point in the log, and never falls.
  *
  *	0	the rules of the first releases
- *	1	packed operations
- *	2	state format 2 (store/format.h); only pbftd --migrate offers it
+ *	1	a request may carry several operations
+ *	2	state format 2 (store/format.h); only pbftd --migrate votes for it
  */
 #ifndef PBFT_APPLY_CLUSTER_VERSION_H
 #define PBFT_APPLY_CLUSTER_VERSION_H
@@ -39,7 +39,8 @@ struct pbft_cluster_version {
 bool pbft_store_excludes_earlier_releases(const struct pbft_store *st);
 
 /*
- * Read the cluster version, or execute a voter's offer. Both return 0, or -errno and set st->err.
+ * Read the cluster version, or execute a voter's vote to raise it. Both return 0, or -errno with a
+ * message in st->err.
  */
 int pbft_store_cluster_version(struct pbft_store *st, struct pbft_cluster_version *v);
 int pbft_store_cluster_version_offer(struct pbft_op *op, const struct pbft_voters *voters,

@@ -33,8 +33,8 @@ int pbft_execute(struct pbft_store *st, struct pbft_op *op, enum pbft_handler ha
 {
 	const struct pbft_service_ops *s = pbft_service_of(st);
 	/*
-	 * Flush the store's write cache if it has many deleted keys, so that each packed operation
-	 * does not have to scan past them again.
+	 * Flush the store's write-back cache if it is too large or has many deleted keys. Otherwise
+	 * every operation that scans keys would have to step over the deleted ones again.
 	 */
 	const int err = pbft_wcache_enforce_limit(st);
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Lets clients follow the entries that a service publishes: the records whose keys have the prefix
- * that it has declared. The daemon answers by itself, so the service does not see these operations.
+ * A service may publish some of its records, by declaring a key prefix. This file lets clients read
+ * the records with that prefix and wait for new ones. The daemon answers such requests itself, so
+ * the service does not see them.
  */
 #include "service.h"
 
@@ -14,9 +15,9 @@ bool pbft_store_is_follow(const struct pbft_store *st, const void *op, u32 len)
 }
 
 /*
- * Serve pbft-kv follow: return the records under the key prefix that the service publishes,
- * starting after the name in the operation. They are encoded like the result of a LIST, with the
- * prefix removed from the keys.
+ * Execute a client's request for the records under the key prefix that the service publishes.
+ * Return those after the key that the request names. They are encoded like the result of a LIST,
+ * with the prefix removed from the keys.
  */
 int pbft_store_follow_execute(struct pbft_op *op)
 {

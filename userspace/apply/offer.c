@@ -109,7 +109,7 @@ struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 	return entries;
 }
 
-/* ---- cache entries for the operations of a packed READ -------------------- */
+/* ---- cache entries for a READ that carries several operations ------------- */
 
 /*
  * Could @op be a long poll? It is one if it has asked to wait. It could be one if op->immutable is

@@ -8,7 +8,8 @@
 #include "open_clients.h"
 #include "store/state_record.h"
 
-#define ROW	PBFT_CLIENT_WINDOW		/* slots per row */
+/* The number of slots in one row of the open clients' request table. */
+#define ROW	PBFT_CLIENT_WINDOW
 /*
  * The id of the reserved session that stores the metadata of the open clients' request table.
  * Record 0 of that session is a union table_meta. Record 1 is a union relay_quotas, and exists only

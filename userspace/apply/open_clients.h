@@ -9,7 +9,8 @@
 /* A handle on the request table of open clients. It is valid until the next write to the state. */
 struct pbft_store_open_table {
 	struct pbft_open_table table;
-	u64 seq, time;		/* the last batch with a relayed request, and its timestamp */
+	/* The last batch that had an open client's request, and the timestamp of that batch. */
+	u64 seq, time;
 	u64 before;		/* the table's next free position when batch @seq began */
 	struct pbft_store *st;
 	/* The request ids in row @row of the table; NULL: no row was read yet. */

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Executes each packed operation as if it were a request of its own, and packs the results. */
+/*
+ * A packed request carries several operations. This file executes each as if it were a request of
+ * its own, and combines their results into one reply.
+ */
 #include "cluster_version.h"
 #include "deferred.h"
 #include "packed.h"
@@ -7,8 +10,8 @@
 #include "waiters.h"
 
 /*
- * Once the operations of a packed READ have examined this many records, the remaining ones are left
- * out, so that the READ does not delay batches.
+ * A packed READ carries several operations. Once they have examined this many records, the
+ * remaining operations are not executed, so that the READ does not delay batches.
  */
 #define READ_RECORDS_MAX	4096
 
@@ -115,8 +118,8 @@ int pbft_packed_read(struct pbft_store *st, struct pbft_op *whole, u8 *out)
 		full = full || records > READ_RECORDS_MAX;
 	}
 	/*
-	 * Do not let an operation turn the packed READ into a long poll, because its waiting would
-	 * delay the results of the other operations.
+	 * This READ carries several operations. Do not let one of them wait for a change of the
+	 * state, because that would delay the results of the others.
 	 */
 	if (st->waiters)
 		st->waiters->wanted.kind = PBFT_WAIT_NONE;

@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Executes packed operations (Documentation/internals/packing.rst). */
+/*
+ * Executes packed requests, which carry several operations each
+ * (Documentation/internals/packing.rst).
+ */
 #ifndef PBFT_APPLY_PACKED_H
 #define PBFT_APPLY_PACKED_H
 
 #include "execute.h"
 #include "core/base/packed.h"
 
-/* The most operations that a batch can have, which it reaches if all requests are packed. */
+/* The most operations in a batch, given that each request may carry up to PBFT_PACKED_MAX. */
 #define PBFT_BATCH_OPS_MAX	(PBFT_BATCH_MAX * PBFT_PACKED_MAX)
 
-/* The operations of one packed request, and how far they have been executed. */
+/* A request that carries several operations, and how many of them have been executed. */
 struct pbft_packed_plan {
 	struct pbft_planned *op;
 	u32 count;
-	u32 first;		/* the first operation's index in the client's window */
+	/* The slot that op[0] has in the client's window of outstanding operations. */
+	u32 first;
 	u32 done;		/* number of operations executed so far */
 };
 
@@ -25,8 +29,9 @@ struct pbft_packed_plan {
 int pbft_packed_handler(struct pbft_store *st, const struct pbft_store_req *req);
 
 /*
- * The next two functions execute a packed request or READ, and write the result of @whole to @out,
- * which holds 2 * PBFT_OP_MAX bytes. They return 0, or -errno with a message in st->err.
+ * The next two functions execute @whole, a request or a READ that carries several operations. They
+ * write the combined result to @out, which holds 2 * PBFT_OP_MAX bytes, and return 0, or -errno
+ * with a message in st->err.
  */
 int pbft_packed_execute(struct pbft_execution *x, struct pbft_packed_plan *plan,
 			struct pbft_op *whole, u8 *out);

@@ -65,7 +65,10 @@ int pbft_offers_enable(struct pbft_store *st, bool enable);
 bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w);
 /* Finish the cache entry in @w: the first @op_len bytes are the read, the rest is its result. */
 void pbft_offer_write_end(const struct pbft_op *op, const struct pbft_kv_writer *w, u32 op_len);
-/* Offer a cache entry for @op, an operation of a packed READ that has just been executed. */
+/*
+ * Queue the result of @op for the module's read cache. @op is one of several operations in a READ,
+ * and has just been executed.
+ */
 void pbft_offer_read(const struct pbft_op *op);
 
 /*
@@ -73,7 +76,10 @@ void pbft_offer_read(const struct pbft_op *op);
  * is the last executed batch. The entries are valid until the next batch.
  */
 struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq);
-/* Return the cache entries of the last packed READ, which are valid until the next READ. */
+/*
+ * Return the read cache entries for the separate operations of the last READ, if it carried
+ * several. The entries are valid until the next READ.
+ */
 struct pbft_entries pbft_offered_read(const struct pbft_store *st);
 
 #endif /* PBFT_APPLY_RECENT_H */

@@ -115,7 +115,7 @@ int pbft_op_key_before(struct pbft_op *op, const void *key, u32 klen, MDB_val *f
 void pbft_op_wait(struct pbft_op *op, const void *low, u32 llen, const void *high, u32 hlen);
 void pbft_op_wait_for_batch(struct pbft_op *op);
 
-/* ---- records that a service lets clients follow (follow.c) ------------------------ */
+/* ---- reading and waiting for the records that a service publishes (follow.c) ------ */
 
 bool pbft_store_is_follow(const struct pbft_store *st, const void *op, u32 len);
 int pbft_store_follow_execute(struct pbft_op *op);

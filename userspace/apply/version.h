@@ -24,15 +24,15 @@
  */
 #define PBFT_OFFER_QUORUM	BIT_ULL(33)
 
-/* The operation by which a voter offers to switch to a new service version, or withdraws. */
+/* The operation by which a voter votes for a new service version, or withdraws that vote. */
 struct pbft_version_offer {
 	char magic[8];
 	__le64 offer;
 } __packed;
 
 /*
- * The service's version and the offers to change it, stored in this order, little endian. All zero:
- * the service declares no version.
+ * The service's version and the voters' votes to change it, stored in this order, little endian.
+ * All fields are zero if the service declares no version.
  */
 struct pbft_version {
 	u64 active;

@@ -38,7 +38,7 @@ struct pbft_waiters {
 	struct pbft_interval *ranges;	/* the key ranges of the reads in @keys */
 	struct list_head woken;
 	u32 count;
-	/* The last executed batch at the time when we last woke the reads in the list @batch. */
+	/* The value of st->head.seq when we last woke the reads that wait for any new batch. */
 	u64 seq;
 	struct pbft_wait_range wanted;	/* what the read that is being executed wants to wait for */
 };

@@ -22,7 +22,8 @@
 #include "pbftd/monitor/status_file.h"
 
 #define STATUS_INTERVAL	(250 * NSEC_PER_MSEC)
-#define BIND_INTERVAL	(200 * NSEC_PER_MSEC)	/* between attempts to bind to the backend */
+/* The pause between attempts to attach to a kernel instance that is not up. */
+#define BIND_INTERVAL	(200 * NSEC_PER_MSEC)
 #define SIGNAL_INTERVAL	(10 * NSEC_PER_MSEC)
 /* After this many messages in one poll, poll again without sleeping. */
 #define BUSY		16
@@ -236,7 +237,10 @@ static void report_ready(struct daemon *d)
 	pbft_notify(d->ready ? "STATUS=Takes part" : "STATUS=Does not vote yet");
 }
 
-/* Bind or rebind the backend. Return 0, 1 if the daemon was told to stop, or -errno. */
+/*
+ * Attach the application to its replica, and retry as long as the replica is down. Return 0, 1 if
+ * the daemon was told to stop, or -errno.
+ */
 static int bind_backend(struct daemon *d)
 {
 	bool logged = false;

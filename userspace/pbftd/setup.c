@@ -167,9 +167,9 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 		rc = pbft_config_error(d, pbft_failure_votes_load(p, d->store));
 	if (!rc && !d->executed && !(u->genesis && !d->store->head.seq))
 		/*
-		 * The previous run may have executed batches that the stored state lacks. It made
-		 * every checkpoint durable, so they end at most one checkpoint interval after that
-		 * state.
+		 * The previous run of this daemon may have executed batches that the stored state
+		 * lacks. That run made every checkpoint durable, so it got at most one checkpoint
+		 * interval further.
 		 */
 		d->executed = d->store->head.seq + p->cluster->cfg.k;
 	if (!rc && p->self)
@@ -178,7 +178,10 @@ static int enter_epoch(struct daemon *d, struct pbft_node_config *p)
 		rc = pbft_config_error(d, pbft_first_start(p, d->sigfd, &d->watchdog, &u->genesis));
 	if (!rc && u->genesis && !p->own && !d->store->head.seq)
 		d->executed = 0;
-	/* --self, --genesis and --generation apply only to the first start. */
+	/*
+	 * --self, --genesis and --generation describe the replica's first start. Reset them, so
+	 * that they are not applied again when the replica restarts in a later epoch.
+	 */
 	u->self = -1;
 	u->genesis &= !p->own;
 	if (epoch != p->cluster->cfg.epoch)
@@ -237,8 +240,8 @@ static int open_replica(struct daemon *d)
 
 /*
  * Start as a member of a cluster that has administrators. A voter that cannot listen on its address
- * does not exit, but runs like a standby and follows the membership as a client. It can then
- * confirm (by a READY operation) the membership change that gives it a new address.
+ * does not exit. Like a standby, it acts as a client and queries the voters for membership changes.
+ * It can then confirm (by a READY operation) the change that gives it a new address.
  */
 static int open_member(struct daemon *d, struct pbft_node_config *p)
 {

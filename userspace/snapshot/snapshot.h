@@ -20,7 +20,8 @@ struct pbft_snap_info {
 	u64 cluster;
 	u32 epoch;
 	struct pbft_log_head head;
-	u64 saved;			/* when it was saved, in ns since 1970 (local clock) */
+	/* When the snapshot was saved, in ns since 1970 by the local clock. */
+	u64 saved;
 	char service[PBFT_SERVICE_NAME_MAX + 1];
 	/* Number of the service's keys, and their size as counted against the store's limit. */
 	u64 pairs, bytes;

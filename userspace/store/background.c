@@ -18,7 +18,8 @@
 #include "cache.h"
 
 #define STACK_BYTES	(512u << 10)
-#define CHANGES_KEPT	(4u << 20)	/* free the buffer of changes after use if it is larger */
+/* The buffer of changed records is freed after a commit if it is larger than this. */
+#define CHANGES_KEPT	(4u << 20)
 
 struct pbft_background {
 	struct pbft_store writer;	/* the commit thread's own copy of the store */
@@ -27,7 +28,7 @@ struct pbft_background {
 	pthread_t thread;
 	bool running;			/* the thread has not been joined */
 	atomic_bool finished;
-	bool pending;			/* the result has not been collected */
+	bool pending;			/* the checkpoint's digest has not been collected yet */
 	/* The thread's error. It is never cleared, because a failed commit has lost its changes. */
 	int err;
 	struct pbft_log_head head;

@@ -130,7 +130,10 @@ static void drop(struct pbft_wcache *c, bool all)
 {
 	struct pbft_cached **link, *e;
 
-	/* Keep the keys sorted only if a scan has needed that since the last call. */
+	/*
+	 * Keep the cached keys sorted only if a range scan has run since the last call, because
+	 * sorting slows down writes.
+	 */
 	c->ordered = c->scanned && !all;
 	c->scanned = false;
 	if (c->ordered)

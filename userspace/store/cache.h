@@ -16,7 +16,8 @@ struct pbft_cached {
 	struct pbft_cached *child[2];	/* children in the treap that orders the keys for scans */
 	u32 hash;
 	u32 vlen, cap;		/* length of the value, and the bytes allocated for it */
-	u32 dirty;		/* 1 + its index in pbft_wcache.dirty, or 0 if unchanged */
+	/* 1 + this record's index in pbft_wcache.dirty, or 0 if the record is unchanged. */
+	u32 dirty;
 	u16 klen;
 	u8 table;
 	bool absent;

@@ -107,9 +107,10 @@ static int prepare_mid(struct pbft_store *st, u32 mid)
 int pbft_store_prehash(struct pbft_store *st)
 {
 	/*
-	 * @ours says whether this thread should hash in advance. If the background thread is
-	 * enabled, it normally does the checkpoint's hashing. But it cannot take over an open write
-	 * transaction (background.c), so if one is open, the hashing falls to us.
+	 * Hash pages in advance only if this thread will have to compute the next checkpoint's
+	 * digest (@ours). If the background thread is enabled, it normally does that. But it cannot
+	 * take over an open write transaction (background.c), so if one is open, this thread does
+	 * the hashing.
 	 */
 	const bool ours = st->opts.background ? !!st->txn : !pbft_store_idle(st);
 	const u32 due = ours && st->tentative.where == PBFT_TENTATIVE_NONE ? mids_due(st) : 0;

@@ -14,7 +14,8 @@ struct pbft_install {
 	struct pbft_view before;
 	u64 old_bytes;		/* bytes of LMDB leaf pages that the old state occupies */
 	u64 records, bytes;	/* how much the open transaction has written */
-	bool was_summed;	/* the old state has format 2 */
+	/* The old state's digest uses homomorphic hashes (state format 2). */
+	bool was_summed;
 	/* Part of the fetched state is committed, so the old state is lost. */
 	bool partial;
 };

@@ -160,7 +160,7 @@ int pbft_store_identity(struct pbft_store *st, u64 *cluster, u32 *epoch)
 
 	if (err)
 		return err;
-	rec = v.mv_data;	/* check_identity() has validated it */
+	rec = v.mv_data;	/* check_identity() has validated this record */
 	*cluster = le64_to_cpu(rec->cluster);
 	*epoch = le32_to_cpu(rec->epoch);
 	return 0;

@@ -10,7 +10,10 @@
 
 #include "store.h"
 
-/* If the local state has @e, set *@vhash to its digest and return true. @st may be NULL. */
+/*
+ * If the local state has the entry @e, set *@vhash to the digest of its value and return true. @st
+ * may be NULL.
+ */
 bool pbft_known_entry(struct pbft_store *st, u32 page, const struct pbft_page_entry *e,
 		      struct pbft_digest *vhash);
 

@@ -67,8 +67,9 @@ int pbft_install_changed(struct pbft_install *in, u64 records, u64 bytes)
 	in->records += records;
 	in->bytes += bytes + records * RECORD_OVERHEAD;
 	/*
-	 * Estimate the dirty bytes: new B-tree pages may be half empty, and each changed record may
-	 * cause a copy-on-write of an old page in both the kv and the leaf table.
+	 * Estimate the memory that the LMDB transaction has dirtied. The written bytes count twice,
+	 * because new B-tree pages may be half empty. Each changed record may also make LMDB copy
+	 * two old pages, one in the table of keys and one in the page index.
 	 */
 	copied = min(2 * in->records * DB_PAGE, in->old_bytes);
 	return 2 * in->bytes + copied > DIRTY_MAX ? commit_part(in) : 0;

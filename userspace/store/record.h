@@ -251,9 +251,9 @@ int pbft_store_execute_read(struct pbft_store *st, const struct pbft_read *read,
 /* Mark the result of the current read-only request as not cacheable (apply/read.c). */
 void pbft_recent_uncached(struct pbft_store *st);
 /*
- * Track changes so that cached results of reads can be invalidated (apply/read.c). The three
- * functions record that the current batch changes @key, that it invalidates all cached results, and
- * that it has been applied.
+ * These three functions track changes, so that cached results of reads can be invalidated
+ * (apply/read.c). Call the first when the current batch changes @key, the second when the batch
+ * makes all cached results stale, and the third when the batch has been executed.
  */
 void pbft_recent_changed(struct pbft_store *st, const void *key, u32 klen);
 void pbft_recent_all_changed(struct pbft_store *st);

@@ -72,7 +72,8 @@ static int check_node(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 {
 	u8 want[PBFT_TREE_NODE_MAX] __aligned(8), key[2];
 	u32 mid = page / PBFT_TREE_FANOUT, at = page % PBFT_TREE_FANOUT;
-	struct pbft_tree *tree = (struct pbft_tree *)&s->tree;	/* encoding does not modify it */
+	/* Casting const away is safe, because pbft_tree_encode() does not modify the tree. */
+	struct pbft_tree *tree = (struct pbft_tree *)&s->tree;
 	const size_t one = sizeof(struct pbft_tree_child);
 	MDB_val v;
 	int err;
@@ -88,7 +89,10 @@ static int check_node(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 	return 0;
 }
 
-/* Add @what to *@bad if @err is an error. Return 0, or -ENOMEM if the check was inconclusive. */
+/*
+ * If a check has failed with @err, add the kind of damage @what to *@bad and return 0. Return
+ * -ENOMEM as it is, because it does not indicate damage.
+ */
 static int record_damage(struct pbft_store *st, int err, enum pbft_scrub_damage what, int *bad)
 {
 	if (!err || err == -ENOMEM)
@@ -105,7 +109,7 @@ int pbft_scrub_entries(struct pbft_store *st, const struct pbft_view *v, u32 pag
 	int err = record_damage(st, check_bytes(st, v, page, want, bytes), PBFT_SCRUB_BYTES,
 				&bad);
 
-	/* In state format 2, a page of keys has no stored value digests to check. */
+	/* Only state format 1 stores a digest for each value, so format 2 has none to check. */
 	if (!err && !want->summed)
 		err = record_damage(st, check_digests(st, v, page, want), PBFT_SCRUB_DIGESTS, &bad);
 	return err ? err : bad;
@@ -128,7 +132,10 @@ static MDB_dbi table_of(const struct pbft_store *st, enum pbft_scrub_table table
 	       table == PBFT_SCRUB_SESSIONS ? st->session : st->reply;
 }
 
-/* Return the page that the record @key of @table belongs to. A reply is in its session's page. */
+/*
+ * Return the Merkle tree page of the record @key in @table. A stored reply belongs to the same page
+ * as its client's session.
+ */
 static u32 entry_page(enum pbft_scrub_table table, const u8 *key, u32 klen)
 {
 	return pbft_tree_page_of(table == PBFT_SCRUB_KEYS ? PBFT_SPACE_KV :

@@ -36,14 +36,20 @@ struct pbft_service_ops {
 	bool refuses;
 	/* The service answers read-only requests, identically for all clients. */
 	bool reads;
-	/* Open (unregistered) clients may use only key-value operations, on their own keys. */
+	/*
+	 * If set, open (unregistered) clients may use only key-value operations, and each client
+	 * sees only its own keys (apply/open_namespace.c).
+	 */
 	bool confines;
 	/*
 	 * The service itself enforces the size limit st->limit and bounds the writes of each
 	 * operation, so the store refuses no write.
 	 */
 	bool enforces_limit;
-	/* Optional: clients may follow the records whose keys have this prefix (apply/follow.c). */
+	/*
+	 * Optional: clients may read the records whose keys have this prefix, and wait for new ones
+	 * (apply/follow.c).
+	 */
 	const char *publishes;
 	/*
 	 * Optional: tell the service which operations will be executed next, in this order. All

@@ -480,7 +480,7 @@ int pbft_snapshots_restore(struct pbft_store *st)
 		free(past);
 		return pbft_store_fail(st, "begin a transaction", rc);
 	}
-	past->users = 1;	/* this function's reference */
+	past->users = 1;	/* our own reference, which pbft_view_close() drops below */
 	v.txn = past->txn;
 	now.txn = past->txn;
 	v.past = past;

@@ -27,7 +27,8 @@ struct pbft_store_opts {
 	/* Accept a database of an earlier epoch. pbft_store_set_epoch() advances it later. */
 	bool follows;
 	/*
-	 * The cluster file that may become the first membership in the replicated state, or NULL.
+	 * Our cluster file, or NULL. The operation that stores the first membership in the
+	 * replicated state is checked against this file.
 	 */
 	const struct pbft_cluster *file;
 	/*
@@ -35,7 +36,7 @@ struct pbft_store_opts {
 	 * recorded in the replicated state.
 	 */
 	bool open_clients;
-	const struct pbft_voters *voters;	/* may be NULL */
+	const struct pbft_voters *voters;	/* the voters' weights, or NULL */
 	/*
 	 * Voters submit their votes on the store's size limit under reserved client ids. This is
 	 * set if an ordinary client is registered under one of those ids.
@@ -94,7 +95,8 @@ struct pbft_view {
 	MDB_txn *txn;
 	struct pbft_undo_index *past;
 	u32 since;
-	bool summed;		/* the viewed state has state format 2 */
+	/* The digest of the viewed state uses homomorphic hashes (state format 2). */
+	bool summed;
 };
 
 /* A snapshot of the state after batch @seq, kept alive by an LMDB read transaction. */
@@ -173,7 +175,7 @@ struct pbft_savepoint {
 struct pbft_tentative_batch {
 	enum {
 		PBFT_TENTATIVE_NONE,
-		PBFT_TENTATIVE_APPLIED,		/* the state includes the batch */
+		PBFT_TENTATIVE_APPLIED,		/* the state includes the tentative batch */
 		/* The batch is temporarily rolled back, and @redo can restore its writes. */
 		PBFT_TENTATIVE_SUSPENDED,
 	} where;

@@ -14,7 +14,8 @@
 #define PAGES		PBFT_TREE_SPACE_PAGES
 /* Rewrite the database table "sums" when it has logged more changes than this. */
 #define LOG_MAX		(128u << 10)
-#define CHUNK		102		/* changes per log record, so that it fills one LMDB page */
+/* The number of changes in one log record of the table "sums", chosen to fill one LMDB page. */
+#define CHUNK		102
 /*
  * Page sizes in bytes that decide which pages' homomorphic hashes are saved in the database table
  * "sums". A rewrite of that table saves the hash of every page larger than STORE_MAY. The table is
@@ -53,7 +54,7 @@ static int no_memory(struct pbft_store *st)
 	return pbft_store_no_memory(st, "the state digest");
 }
 
-/* ---- loading ------------------------------------------------------------------------ */
+/* ---- loading the pages' hashes from the database ------------------------------------ */
 
 /* Load one record of the table: a page's hash, or logged changes. Return 0, -EBADMSG or -ENOMEM. */
 static int load_record(struct pbft_sums *s, const MDB_val *k, const MDB_val *v)
@@ -142,7 +143,7 @@ void pbft_sums_free(struct pbft_store *st)
 	st->sums = NULL;
 }
 
-/* ---- storing ------------------------------------------------------------------------ */
+/* ---- writing the pages' hashes to the database -------------------------------------- */
 
 static int put(struct pbft_store *st, u32 at, const void *data, size_t len)
 {
@@ -218,7 +219,7 @@ void pbft_sums_ended(struct pbft_store *st, bool committed)
 		pbft_sums_free(st);
 }
 
-/* ---- pages -------------------------------------------------------------------------- */
+/* ---- reading and updating the hash of one page -------------------------------------- */
 
 bool pbft_sums_has(const struct pbft_store *st, u32 page)
 {

@@ -183,7 +183,7 @@ static int snapshot_is_current(struct pbft_store *st, bool *same)
 	return 0;
 }
 
-/* Delete the snapshots before @oldest, with the chunks that only they need. */
+/* Delete from the undo log the snapshots before batch @oldest, and their undo records. */
 static int prune(struct pbft_store *st, u64 oldest)
 {
 	u8 limit[PBFT_UNDO_KEY];

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Binds the application to a backend, and connects it to state transfer, recovery and timers. */
+/*
+ * Attaches the application to its replica through a backend (backend.h), and connects it to state
+ * transfer, proactive recovery and timers.
+ */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -105,7 +108,7 @@ void pbft_app_rekeyed(struct pbft_app *app)
 	app->rekeyed = true;
 }
 
-/* ---- creation and binding -------------------------------------------------------- */
+/* ---- creating the application and attaching it to the replica -------------------- */
 
 struct pbft_app *pbft_app_create(struct pbft_store *st, u32 null_reply)
 {

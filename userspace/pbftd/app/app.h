@@ -65,8 +65,8 @@ const struct pbft_recovery_report *pbft_app_recovery(const struct pbft_app *app)
 /* Return the store, for reading its usage and limit, or NULL for the null service. */
 const struct pbft_store *pbft_app_store(const struct pbft_app *app);
 /*
- * Return what the daemons have announced to each other about the store's size limit. The
- * application must be bound and have a store.
+ * Return what the daemons have announced to each other about the store's size limit. Call this only
+ * after pbft_app_bind(), and only if the application has a store.
  */
 struct pbft_announce *pbft_app_limit(struct pbft_app *app);
 /* Return the budget that limits the time spent on operations of open (unregistered) clients. */

@@ -55,8 +55,8 @@ struct pbft_app {
 	struct pbft_xfer *xfer;
 	struct app_group groups[2], *open;
 	/*
-	 * We are sending the results of a group that has been committed to the database. Meanwhile
-	 * new batches go to the other group, @open.
+	 * We are sending the results of the batches in one of @groups to the backend. Meanwhile the
+	 * results of new batches are collected in the other group, @open.
 	 */
 	bool answering;
 	/*
@@ -127,8 +127,8 @@ static inline bool is_held(const struct pbft_app *app)
 }
 
 /*
- * Read results are not cached during a proactive recovery, because it may repair the state between
- * two batches.
+ * May the kernel cache the results of reads? Not during a proactive recovery, because a repair
+ * changes stored values between two batches, and would leave the cached results stale.
  */
 static inline bool may_cache(const struct pbft_app *app)
 {

@@ -154,7 +154,11 @@ struct pbft_backend {
 	 * a READ that packs several.
 	 */
 	bool takes_entries;
-	struct pbft_cache_hints hints;	/* for the read cache; set before each result is sent */
+	/*
+	 * Tells the kernel's read cache what to store and what to invalidate. Set this before
+	 * sending each result.
+	 */
+	struct pbft_cache_hints hints;
 	/* Set before bind() to allow the execution of batches that are not committed yet. */
 	bool tentative;
 	struct pbft_link_opts link;	/* set before bind() */

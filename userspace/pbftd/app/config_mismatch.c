@@ -6,7 +6,7 @@
 #define REPEAT_AFTER	(600 * NSEC_PER_SEC)
 #define IGNORED_MAX	4	/* unanswered health queries in a row before we log a warning */
 
-/* ---- clients ----------------------------------------------------------------------- */
+/* ---- clients whose messages are dropped -------------------------------------------- */
 
 static const char *refusal(u8 drop)
 {
@@ -53,7 +53,7 @@ static void log_client(struct pbft_mismatch *m, const struct pbft_report *own, u
 		 refusal(own->client_drop));
 }
 
-/* ---- settings ---------------------------------------------------------------------- */
+/* ---- settings that differ between replicas ----------------------------------------- */
 
 static const char *value_text(char text[PBFT_TIME_TEXT_LEN], const struct pbft_health_query *s,
 			      u32 id, enum pbft_setting which)
@@ -97,7 +97,7 @@ void pbft_mismatch_check(struct pbft_mismatch *m, const struct pbft_health_query
 		log_settings(m, s, i);
 }
 
-/* ---- endpoints --------------------------------------------------------------------- */
+/* ---- peers that do not answer at their endpoints ----------------------------------- */
 
 /*
  * Log that replica @id sends to us but never answers our queries, which suggests that we have a

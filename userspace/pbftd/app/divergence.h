@@ -35,6 +35,7 @@ void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq);
  */
 bool pbft_trace_recv(struct pbft_trace *t, u32 peer, const void *data, u32 len);
 void pbft_trace_tick(struct pbft_trace *t, u64 now);
-u64 pbft_trace_deadline(const struct pbft_trace *t);	/* U64_MAX: none */
+/* Return when pbft_trace_tick() is due next, or U64_MAX if no timer is running. */
+u64 pbft_trace_deadline(const struct pbft_trace *t);
 
 #endif /* PBFT_PBFTD_APP_DIVERGENCE_H */

@@ -19,8 +19,8 @@ struct pbft_generation {
 /* The int functions below return 0, or -errno with a message in st->err. */
 
 /*
- * Call after binding to a backend. Use whichever key generation is later: the one in the database,
- * or the one that the replica is using.
+ * Call after the daemon has attached to its replica. This selects the later of two generations of
+ * our session keys: the one in the database, and the one that the replica is using.
  */
 int pbft_generation_bind(struct pbft_generation *g, struct pbft_store *st,
 			 struct pbft_backend *b);

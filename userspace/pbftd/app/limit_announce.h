@@ -43,8 +43,9 @@ struct pbft_announce {
 	bool learning;
 	bool began_empty;	/* the store had executed no batch when this daemon started */
 	/*
-	 * Set when a peer first announces itself, or enters @resizing or @has_keys, so that
-	 * limit_voter.c checks at once whether to vote. That file clears it.
+	 * Set when a peer's first announcement arrives, or when a peer is added to @resizing or
+	 * @has_keys. limit_voter.c then checks at once whether to vote on the size limit, and
+	 * clears this flag.
 	 */
 	bool changed;
 };

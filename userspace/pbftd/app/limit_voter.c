@@ -28,8 +28,8 @@
  */
 #define PREPARE_STEP	(2 * NSEC_PER_MSEC)
 /*
- * If our operation that advances the lease clock gets no reply within this many Timeouts, we start
- * a new client session for the next one.
+ * If our operation that advances the lease clock gets no reply within this many times the cluster's
+ * Timeout setting, we submit the next such operation in a new client session.
  */
 #define TICK_TIMEOUTS	20
 
@@ -84,10 +84,10 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
 	/*
-	 * We need not wait either if the state has format 2 (store/format.h). Earlier releases do
-	 * not support that format, so no voter can be running one. Finally, do not wait for a
-	 * silent voter if the vote is urgent, because the store may soon reach the smallest of the
-	 * voters' --map-size values.
+	 * There are two more cases in which we vote on the size limit without waiting for @others.
+	 * If the state has format 2 (store/format.h), no voter can be running an earlier release,
+	 * because those releases do not support that format. And the vote cannot wait if the store
+	 * may soon reach the smallest of the voters' --map-size values.
 	 */
 	if (r->st->summed || pbft_announce_urgent_voters(r))
 		return true;
@@ -161,9 +161,9 @@ static int open_client(struct pbft_limit_voter *v)
 		return -ENOMEM;
 	c = &v->instance->cluster;
 	/*
-	 * This client must not follow the cluster into the next epoch, because its id is valid only
-	 * in this one. Clearing n_admins prevents that, because libpbft follows only clusters that
-	 * have administrators.
+	 * This client must not switch to the next epoch, because its id is valid only in this one.
+	 * Clear n_admins, because libpbft switches epochs only in a cluster that has
+	 * administrators.
 	 */
 	c->n_admins = 0;
 	return pbft_cluster_add_limit_clients(c) ?:

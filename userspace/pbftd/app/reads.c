@@ -36,7 +36,10 @@ static void execute_read(struct pbft_app *app, const struct pbft_read *read, u64
 	}
 	ans.seq = app->st->head.seq;
 	ans.res = rc ? &res : NULL;
-	/* The core discards a read after the cluster's Timeout, so wait at most half of that. */
+	/*
+	 * If the read has asked to wait for a change, hold its answer back. Wait at most half of
+	 * the cluster's Timeout, because the replica discards a read after one Timeout.
+	 */
 	if (pbft_waiters_add(&app->waiters, read, &ans, until, b->timeout / 2))
 		return;
 	b->hints = (struct pbft_cache_hints){ 0 };

@@ -15,12 +15,13 @@
 #include "recovery.h"
 #include "store/scrub.h"
 
-/* Pause between steps, so that batches come first. */
+/* The pause between two steps of a proactive recovery, which leaves time to execute batches. */
 #define PAUSE		(2 * NSEC_PER_MSEC)
 #define STEP_PAGES	16
 #define STEP_BYTES	(256u << 10)
 #define STEP_STRAYS	256
-#define POLL_INTERVAL	(100 * NSEC_PER_MSEC)	/* while waiting for a snapshot or a page */
+/* How often a proactive recovery checks whether the snapshot or page that it awaits is there. */
+#define POLL_INTERVAL	(100 * NSEC_PER_MSEC)
 #define FETCH_MAX	(10000 * NSEC_PER_MSEC)	/* longest wait for one page from the peers */
 /* A proactive recovery gives up after this long without progress. */
 #define STALL_TIMEOUT	(300000 * NSEC_PER_MSEC)
@@ -106,7 +107,7 @@ u64 pbft_recovery_deadline(const struct pbft_recovery *r)
 	return r->clock_at ? min(r->next, r->clock_at) : r->next;
 }
 
-/* ---- beginning and end ------------------------------------------------------------------ */
+/* ---- starting and ending a proactive recovery ------------------------------------------- */
 
 static void stop_fetching(struct pbft_recovery *r)
 {
@@ -185,7 +186,7 @@ void pbft_recovery_abort(struct pbft_recovery *r)
 		end(r, PBFT_RECOVERY_GIVEN_UP);
 }
 
-/* ---- the schedule ------------------------------------------------------------------------ */
+/* ---- the schedule of proactive recoveries ------------------------------------------------ */
 
 void pbft_recovery_moved(struct pbft_recovery *r)
 {
@@ -232,7 +233,7 @@ int pbft_recovery_clock(struct pbft_recovery *r, u64 now, u64 wall)
 		       pbft_recovery_start(r, now, true) : 0;
 }
 
-/* ---- snapshots ---------------------------------------------------------------------------- */
+/* ---- choosing the snapshot to check pages against ----------------------------------------- */
 
 /*
  * Ask the backend for its last stable checkpoint, unless our newest snapshot is already known to be
@@ -262,8 +263,8 @@ static const struct pbft_snapshot *newest(struct pbft_recovery *r, u64 now)
 }
 
 /*
- * Return the certified snapshot to check pages against, or NULL if there is none yet. Keep using
- * the previous one as long as it exists, unless @newer asks for the newest.
+ * Return our snapshot of a stable checkpoint to check pages against, or NULL if there is none yet.
+ * Keep using the previous snapshot as long as it exists, unless @newer asks for the newest.
  */
 static const struct pbft_snapshot *select_snapshot(struct pbft_recovery *r, u64 now, bool newer)
 {
@@ -283,7 +284,7 @@ static const struct pbft_snapshot *select_snapshot(struct pbft_recovery *r, u64 
 	return s;
 }
 
-/* ---- checking ------------------------------------------------------------------------------ */
+/* ---- checking pages for damage ------------------------------------------------------------- */
 
 static void mark_damaged(struct pbft_recovery *r, u32 page)
 {

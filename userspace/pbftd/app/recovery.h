@@ -17,7 +17,8 @@ struct pbft_recovery_report {
 	u32 state;		/* enum pbft_recovery_state */
 	bool scheduled;
 	u64 seq;		/* the checkpoint being verified; 0: none yet */
-	u32 total, checked, damaged, repaired;	/* numbers of pages of the state */
+	/* How many pages the state has, and how many were checked, found damaged and repaired. */
+	u32 total, checked, damaged, repaired;
 };
 
 struct pbft_recovery_ops {
@@ -54,7 +55,8 @@ int pbft_recovery_tick(struct pbft_recovery *r, u64 now);
 /* Repair a damaged page with the copy that was fetched from a peer and verified. */
 int pbft_recovery_page(struct pbft_recovery *r, u64 now, u32 page, const void *data,
 		       u64 len);
-u64 pbft_recovery_deadline(const struct pbft_recovery *r);	/* U64_MAX: none */
+/* Return when the next timer of proactive recovery expires, or U64_MAX if none is running. */
+u64 pbft_recovery_deadline(const struct pbft_recovery *r);
 
 /*
  * Restart a running proactive recovery from the first page, because a state transfer replaces the

@@ -16,7 +16,8 @@ struct pbft_stall_log {
 	/* Send health queries more often, because something is wrong or still unknown. */
 	bool query_often;
 	bool votes;			/* the replica was voting at the last check */
-	enum pbft_diagnosis_kind last_reason;	/* why it was stalled at the last check */
+	/* The reason why the replica was stalled at the last check. */
+	enum pbft_diagnosis_kind last_reason;
 	struct pbft_diagnosis why;		/* the reason for a stall that was last logged */
 	char differs[PBFT_N_MAX][PBFT_DIAG_LEN];
 	struct pbft_mismatch mismatch;

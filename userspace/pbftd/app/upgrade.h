@@ -15,7 +15,8 @@ struct pbft_upgrade {
 	u64 offer;
 	/* @offer differs from our proposal in the replicated state, so it must be submitted. */
 	bool differs;
-	bool pending;		/* some voter proposes a version, or we are about to */
+	/* Some voter has proposed a new service version, or we are about to propose one. */
+	bool pending;
 	/*
 	 * The time since which all voters that lack our new service version have been unreachable.
 	 * After DOWN_TIMEOUTS Timeouts we propose to switch without them. The field is 0 while one

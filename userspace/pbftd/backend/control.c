@@ -169,7 +169,10 @@ static int do_set(struct pbft_control *c, struct nlmsghdr *nlh)
 	return rc;
 }
 
-/* Run the application now, so that the command has taken effect when it is answered. */
+/*
+ * Run the application's pending work now, so that the administrator's command has taken effect by
+ * the time that we answer it.
+ */
 static int run_app_now(struct pbft_control *c, struct pbft_app *app)
 {
 	pbft_app_tick(app, now_ns());

@@ -215,7 +215,10 @@ static int identify(struct kernel *k, struct pbft_backend *who, char *err,
 	return 0;
 }
 
-/* Reopen the netlink socket, which ends the old binding and discards its messages in flight. */
+/*
+ * Reopen the netlink socket. That detaches the daemon from the kernel instance, and discards the
+ * messages that were still queued on the old socket.
+ */
 static int new_socket(struct kernel *k)
 {
 	struct pbft_backend now;

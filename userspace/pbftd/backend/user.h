@@ -19,7 +19,8 @@ struct user {
 	int journal_fd;
 	const char *journal;
 	enum pbft_journal_prior journal_was;
-	bool began;		/* the replica has been bound, so it may have sent messages */
+	/* The application has attached to the replica, so the replica may have sent messages. */
+	bool began;
 	struct pbft_nl_recovery recovery;
 	struct pbft_control *control;	/* the control socket for pbftctl, or NULL */
 	struct pbft_store_req reqs[PBFT_BATCH_MAX];

@@ -29,7 +29,7 @@ void pbft_user_status(struct user *u, struct pbft_nl_status *out)
 	memcpy(out->checkpoint_digest, st.checkpoint_app.b, PBFT_DIGEST_LEN);
 	/*
 	 * u->b.app may still be NULL, because replaying the journal can start a state transfer
-	 * before the application is bound.
+	 * before the application has attached to the replica.
 	 */
 	if (st.fetching && u->b.app && pbft_app_progress(u->b.app, &p)) {
 		out->fetch_done = p.done;

@@ -227,7 +227,7 @@ int pbft_node_listen(struct pbft_node_config *p, const struct pbft_cluster *c,
 	return wrong ? refuse(p, -EINVAL, "%s", wrong) : 0;
 }
 
-/* ---- the cluster file, certificates -------------------------------------------------- */
+/* ---- storing the cluster file and certificates --------------------------------------- */
 
 int pbft_node_adopt(struct pbft_node_config *p, const struct pbft_cluster *c)
 {

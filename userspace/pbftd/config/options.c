@@ -457,7 +457,8 @@ static const char *without_effect(const struct options *o, int opt)
 
 int pbft_options_parse(struct options *o, int argc, char **argv)
 {
-	u64 given = 0;		/* bitmap of indexes into long_options[] */
+	/* The options on the command line, as a bitmap of indexes into long_options[]. */
+	u64 given = 0;
 	int opt, rc;
 
 	_Static_assert(ARRAY_SIZE(long_options) <= 64, "each option needs a bit in given");

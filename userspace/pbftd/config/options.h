@@ -19,7 +19,8 @@ enum {
 struct options {
 	const char *instance, *db, *status, *pidfile, *control;
 	struct sockaddr_storage metrics;	/* address of --metrics; family 0: not given */
-	const char *journal_option;	/* name of a given option that needs --journal, or NULL */
+	/* The name of an option on the command line that requires --journal, or NULL. */
+	const char *journal_option;
 	struct pbft_user_opts user;
 	struct pbft_link_opts link;
 	struct pbft_store_opts store;
@@ -37,7 +38,10 @@ struct options {
 	struct pbft_run_opts exec;	/* a service in its own process, if --service names one */
 };
 
-/* Return -1 to continue, or the exit status after printing help or a usage error. */
+/*
+ * Parse the command line into @o. Return -1 if the daemon should run. Otherwise print the help or a
+ * usage error, and return the exit status.
+ */
 int pbft_options_parse(struct options *o, int argc, char **argv);
 
 #endif /* PBFT_PBFTD_CONFIG_OPTIONS_H */

@@ -170,9 +170,8 @@ static int open_client(struct pbft_member_client *sp, const struct pbft_node_con
 	if (rc || sp->client)
 		return rc;
 	/*
-	 * This client must not follow the cluster into the next epoch, in which we have a different
-	 * key. Clearing n_admins prevents that, because libpbft follows only clusters that have
-	 * administrators.
+	 * This client must not switch to the next epoch, in which we have a different key. Clear
+	 * n_admins, because libpbft switches epochs only in a cluster that has administrators.
 	 */
 	sp->cluster->n_admins = 0;
 	return pbft_client_open(&sp->client, sp->cluster, PBFT_MEMBER_IDS + p->self->serial, p->key);

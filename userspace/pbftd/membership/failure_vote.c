@@ -156,7 +156,7 @@ int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config
 	return 0;
 }
 
-/* ---- deciding --------------------------------------------------------------------------- */
+/* ---- deciding whether to skip the operation --------------------------------------------- */
 
 /*
  * Ask all peers again for their failure reports and votes. A peer may withdraw its report, so the

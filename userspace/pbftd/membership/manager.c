@@ -78,8 +78,8 @@ static int read_state(struct pbft_manager *s)
 }
 
 /*
- * Is @c newer than the cluster file in use? Two files with the same change number differ only in
- * that the newer one has dropped revoked clients.
+ * Is the cluster file @c newer than the one in use? Compare the numbers of their last membership
+ * changes. If those are equal, the newer file is the one from which revoked clients were dropped.
  */
 static bool is_later(const struct pbft_cluster *c, const struct pbft_node_config *p)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The membership manager runs in clusters with administrators (Documentation/operate/members.rst).
- * It follows the membership that is agreed in the log, submits this member's operations, and signs
- * the epoch certificate.
+ * It applies the membership changes that are agreed in the log, submits this member's operations,
+ * and signs the certificate that ends each epoch.
  */
 #ifndef PBFT_PBFTD_MEMBERSHIP_MANAGER_H
 #define PBFT_PBFTD_MEMBERSHIP_MANAGER_H
@@ -46,7 +46,7 @@ struct pbft_failure_detector {
 };
 
 struct pbft_manager {
-	struct pbft_node_config config;	/* its err field also holds the manager's errors */
+	struct pbft_node_config config;	/* config.err also holds the manager's errors */
 	struct pbft_listeners listeners;
 
 	/* The fields below are valid from pbft_manager_begin() to pbft_manager_end(). */
@@ -72,8 +72,9 @@ struct pbft_manager {
 void pbft_manager_begin(struct pbft_manager *s, struct pbft_store *st, struct pbft_backend *b);
 void pbft_manager_end(struct pbft_manager *s);
 /*
- * Follow membership changes and collect certificates. Call in every event-loop iteration, and no
- * later than s->due. Return 0, PBFT_RESTART_REPLICA, or -errno with a message in s->config.err.
+ * Apply agreed membership changes, and collect the signatures for certificates. Call in every
+ * event-loop iteration, and no later than s->due. Return 0, PBFT_RESTART_REPLICA, or -errno with a
+ * message in s->config.err.
  */
 int pbft_manager_tick(struct pbft_manager *s, u64 now);
 

@@ -46,7 +46,7 @@ int pbft_requirements_publish(struct pbft_node_config *p, const struct pbft_stor
 	return rc;
 }
 
-/* ---- timers ----------------------------------------------------------------------------- */
+/* ---- checking the next epoch's timeouts and ClockSkew ----------------------------------- */
 
 void pbft_readiness_round_trip(struct pbft_readiness *r, u64 ns)
 {

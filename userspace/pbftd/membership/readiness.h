@@ -14,7 +14,8 @@
 struct pbft_readiness {
 	/* Probes the endpoints of the next epoch's voters. */
 	struct pbft_cert_fetch endpoints;
-	struct pbft_cert_fetch requirements;	/* asks the voters what a new voter needs */
+	/* Fetches the voters' service name and version, state size and clock readings. */
+	struct pbft_cert_fetch requirements;
 	/* Voters that run a service version which this daemon does not have. */
 	u64 other_version;
 	u32 version;		/* the service version that the voters in @other_version run */
@@ -32,7 +33,8 @@ struct pbft_readiness {
 	u64 round_trip;			/* our fastest operation's latency in ns; 0: unknown */
 	/* The smallest difference seen between a batch's agreed time and our clock, in ns. */
 	u64 clock_offset;
-	u64 seq;			/* the last batch that @clock_offset has considered */
+	/* The last batch whose timestamp we have compared with our clock. */
+	u64 seq;
 	bool module_probed;
 };
 

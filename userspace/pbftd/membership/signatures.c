@@ -30,7 +30,10 @@ static bool receive_cert(struct pbft_signatures *g, const struct pbft_cluster *c
 		g->signers = pbft_cert_merge(g->have, s, c);
 		complete = pbft_epoch_closed(&c->cfg, g->signers);
 	}
-	/* A peer's complete certificate counts even if its content differs from what we signed. */
+	/*
+	 * Adopt a peer's certificate that has enough valid signatures, even if its content differs
+	 * from what we have signed.
+	 */
 	if (!complete && pbft_cert_verify(s, c) > 0) {
 		swap(g->have, s);
 		g->signers = 0;

@@ -14,7 +14,8 @@ struct pbft_signatures {
 	 * or NULL before we sign.
 	 */
 	struct pbft_cert *have;
-	bool complete;			/* @have is complete and durable */
+	/* The certificate @have has enough signatures, and is stored durably. */
+	bool complete;
 	u64 signers;			/* replicas that have signed the same content as we have */
 	u64 signed_at, asked_at, poll_at;
 };

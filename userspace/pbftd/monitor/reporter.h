@@ -51,8 +51,8 @@ struct pbft_reporter {
 };
 
 /*
- * Start exchanging health reports. @b is NULL on a standby. On failure the daemon continues, and
- * pbftctl doctor gets no reports from it.
+ * Start exchanging health reports with the other daemons. @b is NULL on a standby. If this fails,
+ * the daemon keeps running, but cannot answer pbftctl doctor.
  */
 void pbft_reporter_begin(struct pbft_reporter *r, struct pbft_store *st, struct pbft_backend *b);
 void pbft_reporter_end(struct pbft_reporter *r);

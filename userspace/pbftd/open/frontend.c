@@ -10,8 +10,8 @@
  */
 #define RECENT		16
 /*
- * Those recent requests no longer count as in flight once the main thread has taken no request from
- * the queue for this long.
+ * The last RECENT requests that the main thread took from the queue count as in flight, but only
+ * until it has taken none for this long.
  */
 #define RECENT_TIME	(NSEC_PER_SEC / 4)
 

@@ -198,8 +198,9 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend
 	}
 	r->id = pbft_cluster_relay(r->cluster, p->self->id);
 	/*
-	 * This client must not follow the cluster into the next epoch. Clearing n_admins in our
-	 * copy prevents that, because libpbft follows only clusters that have administrators.
+	 * This client must not switch to the next epoch, for which the daemon opens a new client.
+	 * Clear n_admins in our copy of the cluster, because libpbft switches epochs only in a
+	 * cluster that has administrators.
 	 */
 	r->cluster->n_admins = 0;
 	r->config = p;

@@ -22,7 +22,8 @@ struct pbft_relay_client {
 	u32 id;
 	u32 window;		/* current limit on operations in flight */
 	bool ended;
-	u64 seq;		/* the TCP listener thread has the results up to this batch */
+	/* The value of st->head.seq when pbft_relay_tick() last ran, to detect new batches. */
+	u64 seq;
 	u64 first_seq;		/* the last executed batch at pbft_relay_begin() */
 	/*
 	 * Each voter may submit only a quota of open clients' requests. This is how many requests
@@ -30,11 +31,16 @@ struct pbft_relay_client {
 	 */
 	u64 sent;
 	/*
-	 * Voters vote to refill their quotas of relayed requests, and the refills are numbered. We
-	 * have voted for all refills below this number.
+	 * Each voter may submit only a quota of open clients' requests. The voters refill the
+	 * quotas by a vote, and the refills are numbered. We have voted for all refills below this
+	 * number.
 	 */
 	u64 refill_voted;
-	u64 submitted_at;		/* when we last submitted a request or a quota vote */
+	/*
+	 * When we last submitted an open client's request, or a vote to refill the voters' quotas
+	 * of such requests.
+	 */
+	u64 submitted_at;
 	u64 paced;		/* earliest time at which the rate limit lets us submit */
 	u64 due;
 };

@@ -264,7 +264,10 @@ static void ask_to_wait(struct pbft_xfer *x, u64 now)
 	const struct pbft_xfer_hdr h = { PBFT_XFER_OF(PBFT_XFER_WAIT), .seq = cpu_to_le64(4 * took) };
 
 	x->begun_at = now;
-	/* If the previous transfer was abandoned, not completed, do not count it in x->late. */
+	/*
+	 * x->late counts the transfers that completed and still left us lagging. If the previous
+	 * transfer is still active, it is being abandoned, so do not count it.
+	 */
 	if (x->active)
 		return;
 	x->late = took < XFER_STALL ? x->late + 1 : 0;

@@ -45,7 +45,8 @@ struct pbft_xfer_hdr {
 	__le64 seq;		/* the requested state is the one after this batch */
 	__le64 offset;
 	__le32 len;		/* GET: bytes wanted; DATA: bytes in @data */
-	__le16 more_max;	/* DATA: the highest @more that the sender accepts in a GET */
+	/* DATA: the highest value of @more that the serving peer accepts in a GET. */
+	__le16 more_max;
 	__le16 rest;		/* DATA: ms to pause before requesting another tree node */
 	u8 data[];		/* GET: root digest; DATA: bytes */
 } __packed __aligned(8);
@@ -131,14 +132,18 @@ int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 int pbft_xfer_page(struct pbft_xfer *x, u64 now, u64 seq, const struct pbft_digest *root,
 		   u32 page, const struct pbft_tree_node *want, u64 peers);
 void pbft_xfer_page_stop(struct pbft_xfer *x);
-/* Abandon the transfer and delete the fetched pages, because we execute from our own state. */
+/*
+ * Abandon the transfer and delete the fetched pages. Call this when the replica resumes executing
+ * batches on its own state, and so no longer needs the fetched one.
+ */
 int pbft_xfer_cancel(struct pbft_xfer *x);
 /* Stop fetching, but keep the fetched pages for a later transfer. */
 void pbft_xfer_stop(struct pbft_xfer *x);
 int pbft_xfer_recv(struct pbft_xfer *x, u64 now, u32 peer, const void *data,
 		   u32 len);
 int pbft_xfer_tick(struct pbft_xfer *x, u64 now);
-u64 pbft_xfer_deadline(const struct pbft_xfer *x);	/* U64_MAX: none */
+/* Return when pbft_xfer_tick() is due next, or U64_MAX if no timer is running. */
+u64 pbft_xfer_deadline(const struct pbft_xfer *x);
 bool pbft_xfer_active(const struct pbft_xfer *x);
 /*
  * Count one batch or read for clients. While clients keep us busy, we serve peers' state transfers

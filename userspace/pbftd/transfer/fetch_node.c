@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Fetches one tree node in chunks from one peer, and verifies the whole node against its parent. A
- * peer that sends a wrong node is not asked again as long as another peer is left.
+ * Fetches one Merkle tree node in chunks from one peer, and verifies it against the digest in its
+ * parent. A peer that sends a wrong node is not asked again as long as another peer is left.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -637,7 +637,10 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	if (!receive_chunk(x, j, h, len))
 		return 0;
 	add_inflight(x, j, -1);
-	/* Shrink the window if the peer is busy, so that our bursts delay its clients less. */
+	/*
+	 * If the peer asks for a pause because it is busy, shrink the congestion window, so that
+	 * our bursts of requests delay its clients less.
+	 */
 	if (pbft_pace_grant(&x->pace, now, j->peer, le16_to_cpu(h->rest)))
 		x->window -= x->window > XFER_WINDOW_MIN;
 	else if (x->window < XFER_WINDOW_MAX && j->got % 4 == 0)

@@ -43,7 +43,7 @@ struct xfer_job {
 	 * (sketch.h).
 	 */
 	bool sketched;
-	u32 sketch_peer;	/* the peer that sent the sketch */
+	u32 sketch_peer;	/* the peer that sent the page's summary */
 	u32 timeouts;		/* consecutive timeouts */
 	u32 inflight;
 	u32 next;		/* all earlier chunks have been requested */
@@ -78,7 +78,7 @@ struct xfer_budget {
 };
 
 struct xfer_pace {
-	/* The fields up to @used limit the time that we spend on serving peers. */
+	/* The next four fields limit the time that we spend on serving peers' state transfers. */
 	u32 worked;		/* client batches and reads since @checked_at */
 	u64 checked_at;
 	bool busy;		/* clients are so active that serving peers is throttled */

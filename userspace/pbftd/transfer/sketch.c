@@ -28,7 +28,10 @@ u64 pbft_sketch_size(u64 page_size)
 	return slots_for(page_size) * sizeof(struct pbft_sketch_slot);
 }
 
-/* Advance @r past one group of entries. After a malformed entry, skip the rest of the page. */
+/*
+ * Advance @r past one group, a run of page entries that share a checksum (sketch.h). After a
+ * malformed entry, skip the rest of the page.
+ */
 static void skip_group(struct pbft_kv_reader *r, const struct pbft_digest *salt)
 {
 	struct pbft_siphash_key key;
@@ -81,7 +84,7 @@ u8 *pbft_sketch_make(const struct pbft_digest *salt, const u8 *page, u64 len)
 	return (u8 *)sketch;
 }
 
-/* ---- using a sketch ------------------------------------------------------------------ */
+/* ---- finding the parts of a page that we already have -------------------------------- */
 
 /* The groups of entries that this replica already has, sorted by length and checksum. */
 struct known {

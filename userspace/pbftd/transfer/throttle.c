@@ -34,7 +34,7 @@
 #define PAUSE_TARGETS	2
 #define PAUSE_RESET_TIME	(30 * NSEC_PER_SEC)
 
-/* ---- serving --------------------------------------------------------------------- */
+/* ---- limiting the time spent on serving peers ------------------------------------ */
 
 void pbft_xfer_account_work(struct pbft_xfer *x)
 {
@@ -77,7 +77,7 @@ u16 pbft_pace_pause_ms(const struct xfer_pace *p, u64 now)
 	return p->busy && p->used > now + CREDIT ? (p->used - now) / NSEC_PER_MSEC : 0;
 }
 
-/* ---- fetching -------------------------------------------------------------------- */
+/* ---- pausing our own fetching when a peer asks for it ---------------------------- */
 
 void pbft_pace_target(struct xfer_pace *p, u64 idle)
 {

@@ -115,8 +115,9 @@ static void allow_around(const struct files *f, const char *path)
 	size_t i;
 
 	allow(f, path, READ);
+	/* The file is in "/". Allowing that directory would make every file readable. */
 	if (!len)
-		return;		/* never allow the root directory */
+		return;
 	snprintf(name, sizeof(name), "%.*s", len, path);
 	allow(f, name, READ);
 	if (strcmp(strrchr(name, '/') ?: "", "/bin") && strcmp(strrchr(name, '/') ?: "", "/shims"))

@@ -19,9 +19,11 @@ struct pbft_run_opts {
 	const char *service;	/* the argument of --service; must satisfy pbft_is_command() */
 	u64 timeout;		/* time limit for one operation, in ns */
 	u64 memory;		/* memory limit (RLIMIT_DATA), in bytes */
-	const char *readable;	/* further paths that it may read, separated by ':' */
+	/* Additional paths that the service may read, separated by ':'. */
+	const char *readable;
 	const char *record;	/* file that records the service's input, or NULL */
-	bool perturb;		/* test mode: run it in an unusual environment (perturb_env.h) */
+	/* Test mode: run the service in an unusual environment (perturb_env.h). */
+	bool perturb;
 };
 
 #define PBFT_RUN_DEFAULTS \
@@ -42,7 +44,7 @@ struct pbft_run {
 
 struct pbft_frame {
 	char kind;
-	const u8 *data;		/* valid until the next frame */
+	const u8 *data;		/* valid until the next frame is read */
 	/* Length that the service sent. @data is truncated to PBFT_FRAME_MAX - 1 bytes. */
 	u32 len;
 };

@@ -13,7 +13,7 @@
  * the replicated clock against which leases expire.
  */
 #define RELEASE_DELAY	10000
-/* A write purges compacted history at every PURGE_EVERY-th revision. */
+/* Writes also purge some of the compacted history, once every PURGE_EVERY revisions. */
 #define PURGE_EVERY	16
 #define PURGE_BYTES	(4u << 20)	/* most bytes of values to purge at a time */
 

@@ -26,7 +26,10 @@
 struct poll {
 	u32 flags;
 	struct mvcc_pos from;
-	/* The reply must cover the events that are due: those up to this revision or this batch. */
+	/*
+	 * The reply to the watcher must cover all events up to @revision, and all up to @batch.
+	 * These events are called due.
+	 */
 	u64 revision, batch;
 	struct mvcc_range range;
 

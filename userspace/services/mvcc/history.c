@@ -10,7 +10,8 @@
 #include "mvcc.h"
 
 #define METADATA_SIZE	36
-#define EVENT_SIZE	(METADATA_SIZE + 8 + 2 * 12 + 4)	/* without its key and value */
+/* The size of an encoded event, without its key and value. */
+#define EVENT_SIZE	(METADATA_SIZE + 8 + 2 * 12 + 4)
 
 static void get_metadata(struct mvcc_reader *r, struct mvcc_version *v)
 {
@@ -136,7 +137,10 @@ int mvcc_piece(struct mvcc *m, struct mvcc_pos pos, u32 piece, struct pbft_slice
 	return !err && v.mv_size > MVCC_PIECE ? mvcc_damaged(m) : err;
 }
 
-/* Get the piece at @offset of a version that is known to exist. */
+/*
+ * Values are stored in pieces of MVCC_PIECE bytes. Get the piece at @offset in the value of @v,
+ * which must exist.
+ */
 static int piece_at(struct mvcc *m, const struct mvcc_version *v, u32 offset,
 		    struct pbft_slice *out)
 {

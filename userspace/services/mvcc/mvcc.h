@@ -44,7 +44,7 @@ struct mvcc_meta {
 	u64 compacted;		/* new reads and watches below this revision are refused */
 	/*
 	 * Below this revision, even reads and watches that are already in progress are refused. It
-	 * follows @compacted after a grace period (compact.c).
+	 * is raised to @compacted after a grace period (compact.c).
 	 */
 	u64 released;
 	/*
@@ -110,7 +110,10 @@ int mvcc_erase(struct mvcc *m, const struct mvcc_key *k);
 /* Like mvcc_load() and mvcc_store(), for a record of @count numbers. */
 int mvcc_load_numbers(struct mvcc *m, const struct mvcc_key *k, u64 *number, u32 count);
 int mvcc_store_numbers(struct mvcc *m, const struct mvcc_key *k, const u64 *number, u32 count);
-/* Iterate over the records from @k on that share its first @prefix bytes. @k must stay valid. */
+/*
+ * Iterate over the records whose keys are at or after @k and begin with the first @prefix bytes of
+ * @k. @k must stay valid during the iteration.
+ */
 int mvcc_scan(struct mvcc *m, struct pbft_pairs *p, const struct mvcc_key *k, u32 prefix);
 /* Get the first record that mvcc_scan() would return. Return 0, -ENOENT or a fatal -errno. */
 int mvcc_first(struct mvcc *m, const struct mvcc_key *k, u32 prefix, MDB_val *key, MDB_val *value);

@@ -17,7 +17,10 @@
 struct run {
 	struct mvcc *m;
 	struct mvcc_requests *rq;
-	/* The error of a RANGE request. As in etcd, it is reported only if no PUT fails. */
+	/*
+	 * The error of a RANGE in this transaction. As in etcd, the error of a PUT takes
+	 * precedence.
+	 */
 	int range_error;
 };
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include "redis.h"
 
-/* ---- commands without a key, which the gateway forwards only inside MULTI -------- */
+/* ---- commands without a key, which pbft-redis answers itself except inside MULTI ---- */
 
 int redis_cmd_ping(struct redis *r)
 {

@@ -44,8 +44,8 @@ static void find_mapping(struct pbft_store *st, struct pbft_mapping *map)
 }
 
 /*
- * Drop the pages by mapping the file again at the same address. Unlike MADV_DONTNEED, that also
- * frees the page tables, so that repeated calls do not become slower.
+ * Remove the database's pages from our resident set by mapping the file again at the same address.
+ * Unlike MADV_DONTNEED, that also frees the page tables, so repeated calls do not become slower.
  */
 int pbft_store_unmap_pages(struct pbft_store *st, struct pbft_mapping *map)
 {

@@ -101,8 +101,12 @@ static int open_bases(struct pbft_store *st, u32 page, struct base b[2])
 	if (err)
 		return err == -EAGAIN ? 0 : err;
 	buf = malloc(len + 1);
+	/*
+	 * Out of memory is not an error here: we merely reuse no values from the copy of this page
+	 * that was fetched earlier.
+	 */
 	if (!buf)
-		return 0;	/* out of memory: do without the staged copy of the page */
+		return 0;
 	memcpy(buf, staged, len);
 	base_start(&b[1], page, buf, len);
 	return 0;

@@ -18,7 +18,10 @@
  */
 struct stream {
 	u32 page;
-	/* Iterates over the old keys. walk.cur is NULL if they were deleted. */
+	/*
+	 * Iterates over the keys that the page had before. walk.cur is NULL if those keys were
+	 * found damaged and have been deleted.
+	 */
 	struct pbft_leaf_walk walk;
 	struct pbft_page_entry old, new, prev;
 	struct pbft_kv_reader reader;

@@ -31,7 +31,7 @@ static bool val_eq(const MDB_val *v, const void *data, size_t len)
 struct record {
 	bool in_snapshot, at_head;
 	bool right;		/* the record's current value equals that in the peer's copy */
-	bool same;		/* the current state has the snapshot's value */
+	bool same;		/* the record is unchanged since the snapshot */
 };
 
 static int compare_record(const struct repair *r, MDB_dbi dbi, const void *key, size_t klen,
@@ -172,7 +172,7 @@ static int repair_session(const struct repair *r, const struct pbft_page_entry *
 	       pbft_page_each_reply(e, each_reply, &arg);
 }
 
-/* ---- surplus entries --------------------------------------------------------------------- */
+/* ---- entries that the peer's copy of the page lacks -------------------------------------- */
 
 static bool in_page(u32 page, const void *data, u64 len, const u8 *key, u32 klen)
 {
@@ -317,7 +317,10 @@ int pbft_scrub_repair(struct pbft_store *st, const struct pbft_snapshot *s, u32 
 		ret = r.whole ? verify_head(st, s, page) : 1;
 	if (ret <= 0) {
 		pbft_store_abort(st);
-		/* -EIO is not fatal, because the damage may include LMDB's own structures. */
+		/*
+		 * -EIO only means that the page could not be repaired, perhaps because LMDB's own
+		 * structures are damaged. That is not fatal.
+		 */
 		return ret == -EIO ? 0 : ret;
 	}
 	if (r.whole)

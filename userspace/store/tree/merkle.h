@@ -101,8 +101,8 @@ bool pbft_tree_decode(struct pbft_tree *t, u32 level, u32 index,
 		      const void *data, u64 len);
 
 /*
- * Recompute the interior nodes above the pages: all of them, or those above the
- * level 2 nodes that are @changed.
+ * Recompute the interior nodes from the pages' digests. If @changed is not NULL, it marks the level
+ * 2 nodes whose pages have changed, and the other level 2 nodes are not recomputed.
  */
 void pbft_tree_build(struct pbft_tree *t, const bool changed[PBFT_TREE_MIDS]);
 /* Recompute a single interior node. */
@@ -127,7 +127,8 @@ static inline enum pbft_tree_space pbft_tree_page_space(u32 page)
 /* The homomorphic hash and sizes of a page in state format 2. All zero for an empty page. */
 struct pbft_summed {
 	struct pbft_lthash hash;
-	u64 size, index;	/* as in struct pbft_tree_node */
+	/* The sizes of the page's encoding, and of its list of keys and value digests. */
+	u64 size, index;
 };
 
 /* The addition or removal of one entry in a page's homomorphic hash. sums.c stores it on disk. */
