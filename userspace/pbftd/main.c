@@ -407,7 +407,8 @@ static int run_failure_vote(struct daemon *d)
 	}
 	pbft_failure_vote_end(&vote);
 	if (rc == PBFT_FAILURE_REFUSE) {
-		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas at the same operation: the replicas skip the operation, its client gets an error, and execution continues");
+		pbft_log(LOG_NOTICE, "the service fails on a quorum of replicas at operation %u of batch %llu: the replicas skip the operation, its client gets an error, and execution continues",
+			 at->number, (unsigned long long)at->head.seq);
 		d->o.skip[0] = (struct pbft_skip){ at->head.seq, at->number };
 		/*
 		 * Make the failed operation the only entry in the list of operations to skip. That
@@ -416,7 +417,8 @@ static int run_failure_vote(struct daemon *d)
 		 */
 		d->o.n_skip = 1;
 	} else if (rc == PBFT_FAILURE_EXECUTE) {
-		pbft_log(LOG_NOTICE, "the other replicas have executed the operation at which the service failed here: this replica withdraws its vote to skip the operation, and executes it again");
+		pbft_log(LOG_NOTICE, "the other replicas have executed operation %u of batch %llu, at which the service failed here: this replica withdraws its vote to skip the operation, and executes it again",
+			 at->number, (unsigned long long)at->head.seq);
 	}
 	if (stop)
 		return 0;

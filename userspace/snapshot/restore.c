@@ -298,7 +298,7 @@ static int check_id(struct restore *r, const struct pbft_snap_info *info)
 	if (!r->o->id || !strcmp(r->o->id, id))
 		return 0;
 	return pbft_snap_fail(r->err, -EINVAL,
-			      "the cluster begins with snapshot %.8s, and this is a different one, %.8s",
+			      "the cluster must be restored from snapshot %.8s, but this file holds a different one, %.8s",
 			      r->o->id, id);
 }
 

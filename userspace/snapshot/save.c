@@ -173,7 +173,7 @@ static int compare(struct writer *w, const struct pbft_snapshot *from, const str
 			rc = pbft_page_current(st, i, &want) ?:
 			     pbft_store_unmap_pages(st, &w->map);
 		if (!rc && !pbft_tree_node_eq(&want, &got->page[i]))
-			rc = pbft_store_damaged(st, "its records do not match their digests; save another replica");
+			rc = pbft_store_damaged(st, "its records do not match their digests; save a snapshot of another replica");
 	}
 	return store_failed(w, rc);
 }

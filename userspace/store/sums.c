@@ -88,7 +88,7 @@ static int load_table(struct pbft_store *st, struct pbft_sums *s)
 	int err = 0, rc = mdb_cursor_open(st->txn, st->sums_db, &cur);
 
 	if (rc)
-		return pbft_store_fail(st, "read the sums of the pages", rc);
+		return pbft_store_fail(st, "read the hashes of the pages", rc);
 	while (!err && !(rc = mdb_cursor_get(cur, &k, &v, MDB_NEXT)))
 		err = load_record(s, &k, &v);
 	mdb_cursor_close(cur);

@@ -353,7 +353,8 @@ int pbft_announce_installed(struct pbft_announce *r)
 
 	if (err || r->st->limit_replicated || r->st->used <= r->st->limit)
 		return err;
-	pbft_log(LOG_WARNING, "the state fetched from peers exceeds this daemon's --map-size; raising the local limit to twice the size of that state");
+	pbft_log(LOG_WARNING, "the state fetched from peers has %llu bytes, which exceeds the store limit of %llu bytes (see --map-size); raising the local limit to twice the size of that state",
+		 (unsigned long long)r->st->used, (unsigned long long)r->st->limit);
 	*own = max(*own, 2 * r->st->used);
 	r->announced = max(r->announced, *own);
 	return set_limit(r);

@@ -32,7 +32,8 @@ void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *ev)
 		break;
 	case PBFT_EV_QUORUM_LOST:
 		pbft_log(LOG_WARNING,
-			 "quorum lost: this replica is the primary, and its batches do not commit");
+			 "quorum lost: this replica is the primary of view %llu, and its batches do not commit; the last one proposed is batch %llu",
+			 view, seq);
 		break;
 	case PBFT_EV_RECOVERED:
 		pbft_log(LOG_NOTICE, "recovered: this replica is taking part in votes again");
