@@ -137,8 +137,9 @@ static enum next parse_trailer(struct records *r, struct json_object *o)
 		return malformed(r, "ends a backup whose first line is missing");
 	r->pass.in_backup = false;
 	if (records != r->pass.sum.records) {
-		report_error("%s is damaged: it has %llu records, and the backup had %llu", r->in.path,
-			     (unsigned long long)r->pass.sum.records, (unsigned long long)records);
+		report_error("%s is damaged: it has %llu records, but its trailer says %llu",
+			     r->in.path, (unsigned long long)r->pass.sum.records,
+			     (unsigned long long)records);
 		return NEXT_FAILED;
 	}
 	hex_text(hex, r->pass.sum.sha256, sizeof(r->pass.sum.sha256));

@@ -194,7 +194,7 @@ static int ask_cluster(const struct command *cmd, struct pbft_client *client,
 	int rc = pbft_client_call(client, &op, sizeof(op), timeout, &status, &result, &len);
 
 	if (rc)
-		failed(cmd, "the file is intact, but no replica is known to confirm it: %s",
+		failed(cmd, "the file is intact, but the request to have the cluster confirm it has failed: %s",
 		       pbft_client_explain(client, rc));
 	else if (len != sizeof(op) || memcmp(result, &op, len))
 		rc = failed(cmd, "the file is intact, but the cluster does not confirm it: the state is forged or wrong, or the replicas no longer remember batch %" PRIu64,
