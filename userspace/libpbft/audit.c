@@ -5,7 +5,8 @@
 #include "client_priv.h"
 #include "lib/health/query.h"
 
-#define OPERATIONS	128	/* most operations in an audit; later ones are ignored */
+/* An audit compares the replies to at most this many operations, and ignores later ones. */
+#define OPERATIONS	128
 #define LATE_NS		(200 * NSEC_PER_MSEC)
 
 struct audit {

@@ -269,8 +269,8 @@ static void take_index(struct pbft_client *c)
 }
 
 /*
- * Put an operation into a request of its own. No earlier operation may still be queued in the
- * packer, because this one would overtake it.
+ * Put an operation into a request of its own. No earlier operation may still be waiting in
+ * c->packer to share a request with others, because this one would overtake it.
  */
 static struct slot *enqueue_alone(struct pbft_client *c, const void *op, u32 len,
 				  const struct callback *callback)

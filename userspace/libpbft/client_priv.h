@@ -60,16 +60,18 @@ struct peer {
 	struct pbft_link link;	/* used only if the cluster encrypts */
 	u8 shared[32];
 	u8 public_key[32];
-	u64 view;		/* the view that it last reported */
-	u64 view_at;		/* when it reported that view; 0: never */
-	u64 seen_at;		/* when its last message arrived, whether verified or not */
+	u64 view;		/* the view that this replica last reported */
+	u64 view_at;		/* when this replica reported @view; 0: never */
+	/* When this replica's last message arrived, whether or not we verified its MAC. */
+	u64 seen_at;
 	/*
 	 * This replica has failed to send a full result, so do not ask it for another before this
 	 * time. 0: no such failure.
 	 */
 	u64 avoid_until;
 	bool heard;
-	u64 asked;		/* when we sent the first HELLO that it has not answered, or 0 */
+	/* When we sent the first HELLO that this replica has not answered, or 0. */
+	u64 asked;
 	struct pbft_reasm *reasm;	/* REASM_TABLES of them; NULL until a fragment arrives */
 };
 
@@ -78,13 +80,13 @@ struct peer {
  * from the replicas. This struct tracks how one client obtains and keeps its id. See subclient.c.
  */
 struct subclient {
-	/* If false, the client always uses its registered id, and leases none. */
+	/* If false, the client always uses its id from the cluster file, never a sub-client id. */
 	bool enabled;
 	bool locked;		/* we hold this machine's lock on sub-client number @index */
 	bool unconfirmed;	/* no quorum of replicas has accepted this id yet */
 	/*
-	 * If no sub-client id can be used, fail instead of falling back to the registered id, which
-	 * would replace another process's session.
+	 * If the replicas do not let processes share a key, fail instead of using the id from the
+	 * cluster file, because that would end another process's session.
 	 */
 	bool must_share;
 	u32 index, tried;
@@ -145,8 +147,9 @@ struct pbft_client {
 	 * into one request starts when this reaches BACKLOG_MIN.
 	 */
 	u32 backlog;
-	u32 parts;		/* number of operations that @packer holds */
-	u32 result_len;		/* moving average of the length of results */
+	u32 parts;		/* operations that @packer holds to combine into requests */
+	/* Moving average of result sizes. It limits how many operations share one request. */
+	u32 result_len;
 	u32 owed;		/* number of callbacks that have not run yet */
 	int called;		/* callbacks run during the current pbft_client_poll() */
 	struct slot slots[PBFT_CLIENT_WINDOW];
@@ -204,7 +207,7 @@ struct pbft_client {
 	 * of this client.
 	 */
 	u64 newest;
-	u64 newest_at;		/* when the HELLO in @newest got its f + 1 replies */
+	u64 newest_at;		/* when f + 1 replicas confirmed that our session is the newest */
 	u64 hello_wait;		/* bitmap of the replicas that have not answered the HELLO */
 	u64 remind_at;		/* when to look for replicas that have stopped answering */
 	u64 hello_sent;		/* when the last HELLO was sent */
@@ -215,7 +218,8 @@ struct pbft_client {
 	bool held;
 	u64 held_since;
 
-	struct audit *audit;	/* see audit.h; usually NULL */
+	/* Collects replies to find replicas that send wrong results (audit.h). Usually NULL. */
+	struct audit *audit;
 	struct pbft_client_stats stats;
 	char explained[1024];	/* the text that pbft_client_explain() returns */
 };

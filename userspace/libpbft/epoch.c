@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Clients follow their cluster from epoch to epoch (members.rst). When replies are overdue, the
- * transport asks the voters for the certificate that ends its epoch. If it gets one, all its
- * clients switch to the new members and retransmit their outstanding requests. They keep their
- * sessions and request numbers, so nothing executes twice.
+ * Keeps clients working across membership changes, each of which begins a new epoch (members.rst).
+ * When replies are overdue, the transport asks the voters for the certificate that ends the current
+ * epoch. If it gets one, all its clients switch to the new members and retransmit their outstanding
+ * requests. They keep their sessions and request numbers, so nothing executes twice.
  */
 #include <errno.h>
 

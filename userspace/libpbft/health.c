@@ -28,7 +28,8 @@ struct querier {
 	u64 began, salt;
 	struct pbft_health_query health_query;
 	struct pbft_cert_fetch epoch_cert;
-	struct pbft_cluster *next;	/* the next epoch, if the current one has ended */
+	/* The next epoch's configuration, if the current epoch has ended. */
+	struct pbft_cluster *next;
 };
 
 static void key_of(struct querier *a, u32 id, u8 generation, bool tx, struct pbft_mac_key *key)

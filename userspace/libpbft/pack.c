@@ -5,8 +5,8 @@
 #include "pack.h"
 
 /*
- * Limit the size of a packed request, because losing any of its fragments delays all its
- * operations.
+ * Size limit of a request that combines several operations. It is small, because losing any
+ * fragment of the request delays all of them.
  */
 #define REQUEST_BYTES	(12 * 1024)
 #define ASK_PAUSE_MIN	(50 * NSEC_PER_MSEC)
@@ -69,8 +69,8 @@ int pbft_pack_flush(struct pbft_client *c)
 }
 
 /*
- * Ask whether the cluster supports packed operations. If packing is not enabled yet, the query also
- * prompts the voters to vote for the cluster version that enables it.
+ * Ask whether the cluster accepts several operations in one request (packing). If it does not yet,
+ * the query also prompts the voters to vote for enabling that.
  */
 static void query_packing(struct pbft_client *c, u64 now)
 {

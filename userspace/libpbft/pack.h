@@ -22,8 +22,8 @@ struct part {
 };
 
 /*
- * The ordered operations, or the reads, that the packer holds. @used is the bitmap of the entries
- * of @part that are in use.
+ * A set of operations that may share a request: either a client's ordered operations or its reads.
+ * @used is the bitmap of the entries of @part that are in use.
  */
 struct parts {
 	struct part part[PBFT_PACKED_MAX];
@@ -46,13 +46,13 @@ struct packer {
 	 * requested.
 	 */
 	u64 to_fetch;
-	bool allowed;		/* the cluster executes packed operations */
+	bool allowed;		/* the cluster accepts several operations in one request */
 	bool asking;		/* we await the cluster's answer on whether it supports packing */
 	u64 ask_at, ask_pause;
 
 	struct parts reads;
 	u64 queued;		/* bitmap of the reads that are not in a READ message yet */
-	u64 alone;		/* the subset of @queued that must not be packed */
+	u64 alone;		/* the reads in @queued that each need their own READ message */
 	u64 to_order;		/* bitmap of the reads that must be retried as ordered operations */
 	/*
 	 * After the replicas have refused a packed READ: when to pack reads again, and the length
@@ -116,7 +116,10 @@ void pbft_pack_finished(struct pbft_client *c, const struct slot *s, int err, u8
 			const void *result, u32 len);
 
 /* pack_read.c */
-/* Queue a read in the packer. Return 0, -ENOMEM, or -ENOSPC if it cannot be packed. */
+/*
+ * Queue a read, to be sent in one READ message with others. Return 0, -ENOMEM, or -ENOSPC if it
+ * cannot share a message.
+ */
 int pbft_pack_read(struct pbft_client *c, const void *op, u32 len, const struct callback *callback,
 		   u64 now);
 void pbft_pack_read_pump(struct pbft_client *c, u64 now);

@@ -12,7 +12,10 @@
  * submitted while an earlier one was still queued.
  */
 #define BACKLOG_MIN	128
-/* Limit on the expected size of a packed result, estimated from the sizes of recent results. */
+/*
+ * Add no more operations to a request if their results together are expected to exceed this many
+ * bytes, judging by recent results.
+ */
 #define RESULT_BYTES	(16 * 1024)
 
 /*

@@ -407,7 +407,10 @@ static void take_vote(struct pbft_client *c, struct slot *s,
 	/* Ignore a tentative reply that arrives after the same replica's committed reply. */
 	if (v->given && !v->tentative && m->flags & PBFT_REPLY_TENTATIVE)
 		return;
-	/* Ignore a LOGGED reply that was not requested, or that arrives after the result itself. */
+	/*
+	 * A LOGGED reply confirms only that the request has committed. Ignore it if we did not ask
+	 * for one, or if this replica has already sent the result.
+	 */
 	if (m->status == PBFT_ST_LOGGED &&
 	    (!(request_of(s)->flags & PBFT_REQUEST_LOGGED) ||
 	     (v->given && !v->tentative &&

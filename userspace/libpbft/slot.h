@@ -59,7 +59,7 @@ enum slot_kind {
 	 * Fetches a result that was too large for the reply to the packed request that produced it.
 	 */
 	SLOT_DEFERRED,
-	SLOT_QUERY,	/* asks whether the cluster supports packed operations */
+	SLOT_QUERY,	/* asks whether a request may hold several operations */
 };
 
 struct callback {

@@ -191,8 +191,8 @@ void pbft_subclient_unanswered(struct pbft_client *c, u64 now)
 	} else if (overdue && c->replaced &&
 		   pbft_is_quorum(&c->voters, confirmed | c->replaced)) {
 		/*
-		 * Some replicas have leased this id to us and others to another machine, so try the
-		 * next id.
+		 * Some replicas have granted our sub-client id to us, and others have granted it to
+		 * another machine with the same key, so try the next id.
 		 */
 		pbft_subclient_move(c, now);
 	} else {

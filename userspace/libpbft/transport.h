@@ -26,10 +26,10 @@ struct address {
 /* Maps the id of a replica's fragmented message to the client that it is for. */
 struct fragment_owner {
 	u64 id;
-	u32 client;		/* 0: none */
+	u32 client;		/* client id; 0: the entry is unused */
 };
 
-/* State with which a transport follows membership changes from epoch to epoch. */
+/* State with which a transport detects a membership change and switches to the new members. */
 struct follow {
 	/*
 	 * The cluster configuration of the latest epoch. NULL until the first epoch change, while
@@ -66,7 +66,11 @@ struct pbft_transport {
 	u64 machine;
 	/* Bitmap of the replicas whose release is too old to let processes share a client key. */
 	u64 old_replicas;
-	u32 prober;		/* the client that last called pbft_client_probe() */
+	/*
+	 * The client that last asked the replicas whether processes may share a key. Their answers
+	 * are passed to this client.
+	 */
+	u32 prober;
 	bool shared;		/* the transport was opened for several clients */
 	bool closing;		/* free the transport when its last client is closed */
 	bool calling;		/* a callback is running */

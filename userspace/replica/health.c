@@ -5,7 +5,10 @@
 #include "shared/release.h"
 #include "replica_priv.h"
 
-/* The monitor's clock. r->now is unsuitable, because it is not updated during a journal flush. */
+/*
+ * The health monitor's clock. It cannot use r->now, which is not updated during the journal flushes
+ * that the monitor has to time.
+ */
 static u64 clock_of(void *arg)
 {
 	return now_ns();
@@ -46,8 +49,8 @@ int rep_health_init(struct pbft_replica *r, const struct pbft_cluster *c)
 }
 
 /*
- * Send the REPORT @buf to the replicas in @to, and drop its reference. Each copy is sent in its own
- * packet, without GSO, because a large packet may be dropped on the path.
+ * Send the health REPORT @buf to the replicas in @to, and drop its reference. Do not combine it
+ * with other datagrams by GSO, because it must arrive even if the network drops large packets.
  */
 static void to_replicas(struct pbft_replica *r, u64 to, struct pbft_buf *buf)
 {

@@ -16,7 +16,10 @@ void rep_disk_unbind(struct pbft_replica *r)
 
 void rep_disk_commit(struct pbft_replica *r)
 {
-	/* Releasing an output may produce further records at once, which must be written too. */
+	/*
+	 * A flush lets us carry out the core's outputs that waited for the disk. That may produce
+	 * new journal records, so repeat until no flush is due.
+	 */
 	while (r->disk.mode && pbft_durable_flush_due(&r->disk.durable)) {
 		rep_flush(r);	/* first send the datagrams that need not wait for the disk */
 		pbft_durable_flush(&r->disk.durable);

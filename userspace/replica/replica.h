@@ -75,9 +75,10 @@ struct pbft_replica_stats {
 	u64 rx_packets, rx_bytes, tx_packets, tx_bytes;
 	/* Datagrams dropped, by reason; drops[PBFT_OK] counts the accepted ones. */
 	u64 drops[PBFT_DROP_MAX];
-	u64 inner_bad;		/* embedded requests whose MAC for us was invalid */
+	/* Client requests inside a PRE-PREPARE, BATCH or RELAY whose MAC for us was invalid. */
+	u64 inner_bad;
 	u64 tx_errors;		/* datagrams the socket did not take */
-	/* Replies dropped because the client has sent no HELLO, from which we learn its address. */
+	/* Replies dropped because we lack the client's address, which only its HELLO tells us. */
 	u64 tx_no_address;
 	u64 hellos, hellos_old;
 	u64 polls, rx_calls, tx_calls;
@@ -120,7 +121,10 @@ u64 pbft_replica_deadline(const struct pbft_replica *r);
  */
 int pbft_replica_poll(struct pbft_replica *r, u64 wait);
 
-/* The application's calls. core.h describes their meaning and return values. */
+/*
+ * The application calls the core through these wrappers. See the functions of the same names,
+ * without "replica_", in core.h.
+ */
 int pbft_replica_bind(struct pbft_replica *r, const struct pbft_log_head *head);
 void pbft_replica_unbind(struct pbft_replica *r);
 void pbft_replica_allow_logged(struct pbft_replica *r, u64 room);

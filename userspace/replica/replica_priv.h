@@ -26,7 +26,10 @@ struct rep_key {
 struct rep_peer {
 	u32 id;
 	const u8 *public_key;
-	/* We have derived @shared. That is done on first use, because X25519 is slow. */
+	/*
+	 * The shared secret @shared has been derived. That waits until its first use, because
+	 * X25519 is slow.
+	 */
 	bool have_shared;
 	bool bad_key;		/* @shared cannot be derived: the public key is invalid */
 	u8 shared[32];
@@ -63,7 +66,7 @@ struct rep_tx {
 struct rep_disk {
 	u32 mode;		/* enum pbft_journal_mode; 0: there is no journal */
 	int fd;
-	bool old;		/* peers have seen votes that the journal lacks */
+	bool old;		/* our journal lacks votes that peers have received from us */
 	struct pbft_durable durable;
 };
 
@@ -184,7 +187,10 @@ int rep_disk_start(struct pbft_replica *r, const char **why);
 void rep_disk_close(struct pbft_replica *r);
 /* Write the pending records, and release the outputs that waited for them. */
 void rep_disk_commit(struct pbft_replica *r);
-/* The application has unbound, so discard the queued outputs for it. */
+/*
+ * The application has detached from the replica, so discard the core's outputs that are still
+ * queued for the application.
+ */
 void rep_disk_unbind(struct pbft_replica *r);
 
 /*

@@ -394,8 +394,8 @@ static bool run(struct call *call)
 }
 
 /*
- * Let one call proceed that was waiting for a large input buffer or for its turn to execute. Return
- * false if none can.
+ * Resume one call that was waiting for a large input buffer or for its turn to execute. Return
+ * false if no call can be resumed.
  */
 static bool admit(struct conn *c)
 {

@@ -104,7 +104,8 @@ static int from_op(struct pbft_mvcc_request *rq, const Pb__Op *m, struct scratch
 	case PB__OP__KIND_REQUEST_TXN:
 		return from_txn(rq, m->request_txn, s);
 	default:
-		return PBFT_MVCC_KEY_NOT_FOUND;		/* etcd's error for an empty operation */
+		/* etcd returns this error for a transaction entry that holds no request. */
+		return PBFT_MVCC_KEY_NOT_FOUND;
 	}
 }
 

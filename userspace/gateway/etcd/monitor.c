@@ -44,7 +44,10 @@ static void probed(void *arg, int err, struct pbft_mvcc_response *res)
 	pbft_mvcc_response_free(res);
 }
 
-/* Ignore the result of an automatic compaction, because another gateway may have done it first. */
+/*
+ * Ignore the result of an automatic compaction. It fails harmlessly if another gateway has already
+ * compacted the history to that revision.
+ */
 static void compacted(void *arg, int err, struct pbft_mvcc_response *res)
 {
 	pbft_mvcc_response_free(res);

@@ -237,8 +237,8 @@ static void answer(const struct submitted *s, int err, const struct pbft_mvcc_re
 	};
 
 	/*
-	 * Answer the renewal of an expired lease normally, because an error would end the stream,
-	 * which renews other leases too.
+	 * If the lease to renew has expired, send an ordinary reply with a TTL of 0. An error would
+	 * end the gRPC stream, on which the client renews its other leases too.
 	 */
 	if (err == PBFT_MVCC_LEASE_NOT_FOUND && s->type == PBFT_MVCC_RENEW)
 		call->reply(call, &expired);

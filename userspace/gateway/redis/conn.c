@@ -101,8 +101,9 @@ void conn_accept(struct gateway *f, int listener)
 			add_conn(f, fd);
 			continue;
 		}
+		/* Ignore a failure to send, because we close the connection anyway. */
 		if (send(fd, full, sizeof(full) - 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
-			errno = 0;	/* ignore the error: the client sees the close anyway */
+			errno = 0;
 		close(fd);
 	}
 }
@@ -210,8 +211,9 @@ static ssize_t receive(struct conn *c, void *to, size_t space)
 }
 
 /*
- * Many clients write a whole pipeline before they read, so keep receiving while replies are unread.
- * Buffer the commands instead of executing them, because a short command can have a long reply.
+ * Many Redis clients send a whole pipeline before they read any reply, and would deadlock if we
+ * stopped receiving. So keep receiving while our replies are unread. Buffer these commands instead
+ * of executing them, because their replies could take far more memory.
  */
 static void fill_backlog(struct conn *c)
 {

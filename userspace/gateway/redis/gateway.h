@@ -101,8 +101,8 @@ void conn_event(struct conn *c, uint32_t events);
 /* Execute the commands that have arrived, and write the pending replies. */
 void conn_run(struct conn *c);
 /*
- * Free the closed connections, and resume those that had used up their share of reads in the last
- * pass of the event loop.
+ * Free the closed connections. Also resume those that reached their limit on socket reads in the
+ * last pass of the event loop.
  */
 void conn_sweep(struct gateway *f);
 void conn_close_all(struct gateway *f);

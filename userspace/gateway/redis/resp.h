@@ -22,7 +22,7 @@ struct resp {
 	struct buf command;	/* le32 argument count, then length-prefixed arguments */
 	uint32_t argc;
 	bool too_large;		/* the command exceeded RESP_COMMAND_MAX and was discarded */
-	char error[48];		/* once set, no more commands are parsed */
+	char error[48];		/* the parse error; once it is set, parsing stops */
 	/* Private to the parser. */
 	uint32_t args_left;
 	/* The unread bytes of the current argument, including its CRLF, or -1 between arguments. */

@@ -56,8 +56,8 @@ __attribute__((visibility("default")))
 extern const struct pbft_service pbft_service;
 
 /*
- * An optional key prefix. If your program defines it, all clients may follow the records whose keys
- * begin with this prefix, with pbft_kv_follow().
+ * An optional key prefix. If your program defines it, every registered client may use
+ * pbft_kv_follow() to read the records whose keys begin with this prefix, and to wait for new ones.
  */
 #ifdef __GNUC__
 __attribute__((visibility("default")))

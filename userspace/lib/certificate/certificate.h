@@ -55,7 +55,7 @@ enum pbft_cert_kind {
  * directory "members".
  */
 #define PBFT_JOIN_FILE		"joining"
-#define PBFT_JOIN_NONCE_LEN	32	/* hexadecimal digits */
+#define PBFT_JOIN_NONCE_LEN	32	/* length of a PBFT_CERT_JOIN nonce in hex digits */
 
 #define PBFT_FAILURE_KINDS	4
 

@@ -49,9 +49,9 @@ static inline void pbft_cert_fetch_all(struct pbft_cert_fetch *a, const struct p
 /* Return the next answer, which the caller frees, or NULL. Its signatures are not verified. */
 struct pbft_cert *pbft_cert_fetch_next(struct pbft_cert_fetch *a, u64 now);
 /*
- * If an answer holds a valid certificate for the epoch after @c, return that epoch's cluster, which
- * the caller frees with pbft_cluster_close(). The file that @c was loaded from is updated if it is
- * writable.
+ * If a member has answered with a valid certificate that ends the epoch of @c, return the next
+ * epoch's configuration, and otherwise NULL. The caller frees it with pbft_cluster_close(). The
+ * cluster file that @c was loaded from is updated too, if it is writable.
  */
 struct pbft_cluster *pbft_cert_fetch_epoch(struct pbft_cert_fetch *a, const struct pbft_cluster *c,
 					   u64 now);

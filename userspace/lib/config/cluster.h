@@ -131,7 +131,10 @@ struct pbft_cluster {
 	 * operations and those of open clients.
 	 */
 	struct pbft_node *clients;
-	/* True if @clients includes the clients through which voters vote on the store's limit. */
+	/*
+	 * True if @clients includes the implicit clients through which the voters' daemons vote on
+	 * the store's size limit.
+	 */
 	bool limit_clients;
 
 	/*
@@ -195,8 +198,8 @@ int pbft_cluster_complete(struct pbft_cluster *c, char *err, size_t errlen);
 int pbft_cluster_copy(struct pbft_cluster **copy, const struct pbft_cluster *c, char *err,
 		      size_t errlen);
 /*
- * Overwrite @path with @c if it holds an older version of this cluster's file. Return 1 if it was
- * overwritten, 0 if not, or -errno.
+ * If the file @path holds an older configuration of the same cluster, overwrite it with @c. Return
+ * 1 if it was overwritten, 0 if not, or -errno.
  */
 int pbft_cluster_update(const struct pbft_cluster *c, const char *path);
 

@@ -79,7 +79,10 @@ static bool have_tx(struct pbft_link *l, u8 key_id, u32 period)
 	pbft_hmac(key, l->shared, &l->kdf_tx, sizeof(l->kdf_tx));
 	ok = pbft_siphash64_set_key(&l->nonce_hash, key);
 	explicit_bzero(key, sizeof(key));
-	/* Drop the traffic key as well, so that the next call derives both keys again. */
+	/*
+	 * If the key for computing nonces could not be set, drop the encryption key too, so that
+	 * the next call derives both again.
+	 */
 	if (!ok)
 		pbft_aead_free(&l->tx.aead);
 	return ok;

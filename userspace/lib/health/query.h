@@ -52,7 +52,7 @@ static inline bool pbft_reports_flag(const struct pbft_health_query *s, u32 id, 
  * health REPORT.
  */
 struct pbft_flag_setting {
-	const char *name;	/* its key in the cluster file; NULL ends the list */
+	const char *name;	/* the setting's name in the cluster file; NULL ends the list */
 	u16 mask;
 	const char *const *words;	/* the name of each value */
 };

@@ -31,9 +31,9 @@ int pbft_journal_file_open(const char *path, u64 size, enum pbft_journal_prior *
 			   char *err, size_t errlen);
 
 /*
- * Undo the creation of a journal after the replica has failed to start. Otherwise the next attempt
- * could not choose another size, and would mistake the records of the failed start for its own
- * history. The journal must be closed. Return: 0 or -errno.
+ * Undo the creation of a journal after the replica has failed to start. Otherwise the next start
+ * could not choose another journal size, and would conclude from the leftover records that the
+ * replica has run before. The caller must have closed the journal. Return: 0 or -errno.
  */
 int pbft_journal_file_undo(const char *path, enum pbft_journal_prior was);
 

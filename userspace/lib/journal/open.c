@@ -247,7 +247,10 @@ int pbft_journal_file_open_ro(const char *path, char *err, size_t errlen)
 	if (fd < 0)
 		return failed(err, errlen, path, "cannot open the journal");
 	if (!flock(fd, LOCK_SH | LOCK_NB)) {
-		/* Unlock at once, so that a replica can start with this journal while we read. */
+		/*
+		 * The lock only tests whether a replica uses the journal. Release it at once, so
+		 * that we do not keep a replica from starting.
+		 */
 		flock(fd, LOCK_UN);
 	} else if (errno == EWOULDBLOCK) {
 		snprintf(err, errlen, "%s: a replica uses this journal: bring it down first", path);

@@ -26,8 +26,11 @@
 struct pbft_step_kind {
 	const char *name;
 	u32 n_args;
-	const char *args;	/* the names of its arguments, for error messages */
-	/* Describes the step's effect to the administrator; $1 stands for the first argument. */
+	const char *args;	/* the names of the step's arguments, for error messages */
+	/*
+	 * Text that tells the administrator what this step of a membership change does. $1 stands
+	 * for the step's first argument.
+	 */
 	const char *means;
 };
 
@@ -56,8 +59,8 @@ void pbft_change_free(struct pbft_change *ch);
 /* Return @ch as text, which the caller frees, or NULL if memory runs out. */
 char *pbft_change_text(const struct pbft_change *ch);
 /*
- * Check that @ch is the next change of @c and that its signatures are valid. This does not check
- * that there are enough signatures.
+ * Check that the membership change @ch names the cluster id and epoch of @c and the next change
+ * number, and that its signatures are valid. This does not check that there are enough signatures.
  */
 int pbft_change_verify(const struct pbft_change *ch, const struct pbft_cluster *c, char *why);
 

@@ -73,7 +73,7 @@ bool pbft_members_serves(const struct pbft_members *m, u32 client)
 	return !m->now || (node && !node->removed);
 }
 
-/* Set the pending change, or clear it if @next is NULL. */
+/* Record a pending membership change to the configuration @next, or clear it if @next is NULL. */
 static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time)
 {
 	pbft_cluster_close(m->next);
@@ -165,8 +165,9 @@ static int begin_replacing(struct pbft_members *m, u64 time)
 		return 0;
 	missed = pbft_members_missed(m, time);
 	/*
-	 * Skip voters whose weight is too large. If such a voter left, possibly no remaining
-	 * correct replica would have the epoch's final state.
+	 * Do not replace an unreachable voter whose voting weight exceeds what one membership
+	 * change may remove. Without that voter, there might be no correct replica left that has
+	 * the epoch's final state.
 	 */
 	while (missed && !pbft_epoch_tolerates(&c->cfg, missed & -missed))
 		missed &= missed - 1;

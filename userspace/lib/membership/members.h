@@ -90,8 +90,9 @@ struct pbft_members_op {
 
 enum pbft_members_type {
 	PBFT_MEMBERS_PAD,	/* a no-op without a body, submitted only to advance the log */
-	PBFT_MEMBERS_BOOTSTRAP,	/* the body is a bootstrap certificate */
-	PBFT_MEMBERS_CHANGE,	/* the body is the text of the change */
+	/* Stores the initial membership. The body is a PBFT_CERT_BOOTSTRAP certificate. */
+	PBFT_MEMBERS_BOOTSTRAP,
+	PBFT_MEMBERS_CHANGE,	/* the body is the text of a membership change */
 	PBFT_MEMBERS_READY,
 	PBFT_MEMBERS_MISSING,
 	PBFT_MEMBERS_SHOW,
@@ -165,13 +166,13 @@ u32 pbft_members_op(struct pbft_members_op *op, u8 code, const void *body, u32 l
 bool pbft_is_members_op(const void *op, u32 len);
 struct pbft_digest pbft_ready_digest(const struct pbft_members_ready *r);
 /*
- * Return a new, unsigned certificate by which the voters put the cluster file @file into the log.
- * The caller frees it. Return NULL if memory runs out.
+ * Return a new, unsigned certificate that makes the cluster file @file the initial membership, once
+ * the voters have signed and submitted it. The caller frees it. Return NULL if memory runs out.
  */
 struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file);
 /*
- * Does @op carry a valid bootstrap certificate for the cluster file @file, which may be NULL?
- * Return 1 if so, 0 if not, or -ENOMEM.
+ * Does @op carry a valid certificate that makes the cluster file @file the initial membership?
+ * @file may be NULL. Return 1 if so, 0 if not, or -ENOMEM.
  */
 int pbft_members_bootstraps(const struct pbft_cluster *file, const struct pbft_members_op *op,
 			    u32 len);

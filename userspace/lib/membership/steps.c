@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Applies the steps of a change to a cluster. Steps that affect no quorum are applied first and
- * take effect at once. The others define the next epoch. Ids always refer to the members as they
- * were before the change.
+ * Applies the steps of a membership change to a cluster's configuration. Steps that affect no
+ * quorum are applied first and take effect at once. The others define the next epoch. Ids always
+ * refer to the members as they were before the change.
  */
 #include <pbft/key.h>
 

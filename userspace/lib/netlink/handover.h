@@ -18,8 +18,8 @@ static inline u64 pbft_handover_limit(u64 timeout)
 }
 
 /*
- * How long the former primary keeps running in the next view, to forward the requests that clients
- * still send to it.
+ * How long a primary that is being stopped keeps running after the view change, to forward the
+ * requests that clients still send to it.
  */
 static inline u64 pbft_handover_linger(u64 timeout)
 {

@@ -83,7 +83,7 @@ struct pbft_nl_status {
 	char name[PBFT_NAME_MAX + 1];
 	u32 self;
 	u32 state;			/* enum pbft_state */
-	char reason[160];		/* why it stopped, if @state is PBFT_STATE_STOPPED */
+	char reason[160];		/* why the replica stopped, in PBFT_STATE_STOPPED */
 	u64 view;
 	u32 primary;
 	u32 flags;			/* PBFT_F_* */
@@ -101,7 +101,8 @@ struct pbft_nl_status {
 	u8 key_id;
 	struct pbft_nl_recovery recovery;
 	u32 suspect;			/* in a PBFT_NL_EV_EVIDENCE, the replica proved faulty */
-	char differs[96];		/* describes a peer's differing setting, or is empty */
+	/* Describes a setting in which a peer differs from this replica, or is empty. */
+	char differs[96];
 };
 
 struct pbft_nl_counter {
@@ -166,8 +167,9 @@ const char *pbft_nl_event_name(u32 event);	/* "new-view", ... */
 struct pbft_nl_bound {
 	u32 id;				/* the instance's id, for the functions below */
 	/*
-	 * The most bytes in a batch. It is 0 if the module is too old to report it, and the daemon
-	 * must then not send PBFT_A_ROOM (see @safe_seq of pbft_nl_executed()).
+	 * The maximum size of a batch in bytes. It is 0 if the module is too old to report it. The
+	 * daemon must then not send PBFT_A_ROOM, the last batch for which its store is sure to have
+	 * space.
 	 */
 	u32 batch_limit;
 	/*
@@ -179,7 +181,7 @@ struct pbft_nl_bound {
 	 * The daemon may put results into the module's read cache before any client asks for them.
 	 */
 	bool entries;
-	u32 peer_mtu;			/* most bytes of one pbft_nl_peer_send() */
+	u32 peer_mtu;			/* size limit of a datagram to another daemon */
 };
 
 /*
@@ -267,8 +269,8 @@ struct pbft_nl_op {			/* one request of a batch */
 
 /*
  * Callbacks for the kernel's messages to the daemon. Their data is valid only during the call.
- * Messages whose callback is NULL are ignored. On the same socket a callback may send only the
- * daemon's answers, such as pbft_nl_executed().
+ * Messages whose callback is NULL are ignored. A callback may use the same socket only to send the
+ * daemon's answers, as pbft_nl_executed() does.
  */
 struct pbft_nl_daemon_ops {
 	/*

@@ -126,9 +126,9 @@ int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
 int pbft_nl_health_put(struct nl_msg *msg, const struct pbft_health_query *s);
 /*
- * An older module does not know the newest cluster settings, so SET is retried with one setting
- * fewer each time. May SET omit the last @without settings? The caller has checked the later ones,
- * so test only the first of them. It must be 0 in @c, and must not be one that every module knows.
+ * An older module rejects a PBFT_CMD_SET that has cluster settings it does not know, so each retry
+ * omits one more of the newest settings. May the retry that omits @without settings be made? It may
+ * if the newly omitted setting is 0 in @c, and is not one that every module knows.
  */
 bool pbft_nl_may_omit(const struct pbft_cluster *c, size_t without);
 

@@ -26,7 +26,8 @@
 
 struct pbft_open_request {
 	char magic[PBFT_OPEN_EMPTY];
-	__le64 stamp, nonce;			/* the proof of work */
+	/* The proof of work: @stamp identifies the challenge, and @nonce solves it. */
+	__le64 stamp, nonce;
 	/* The request's id is the digest of this field and all that follow. */
 	u8 signature[PBFT_SIGNATURE_LEN];
 	__le64 cluster;				/* the signature covers everything from here on */
@@ -154,7 +155,7 @@ int pbft_open_admit(struct pbft_open_table *b, const struct pbft_open_request *r
  */
 struct pbft_open_refill_vote {
 	char magic[PBFT_OPEN_EMPTY];
-	__le64 refill;		/* which refill the vote is for, counted from 0 */
+	__le64 refill;		/* which refill of the quotas this vote is for, from 0 */
 } __packed;
 
 /*
@@ -165,12 +166,15 @@ struct pbft_open_refill_vote {
 struct pbft_open_relay_quotas {
 	u64 refills;		/* how often the voters' quotas have been refilled */
 	u64 epoch;		/* the epoch whose voters the fields below refer to */
-	/* Bitmap of the voters that have voted for the next refill. */
+	/* Bitmap of the voters that have voted for the next refill of the quotas. */
 	u64 refill_votes;
 	struct {
-		/* Requests that this voter has relayed in this epoch, executed or not. */
+		/*
+		 * How many requests this voter has submitted for open clients in this epoch,
+		 * whether or not they were executed.
+		 */
 		u64 taken;
-		u64 base;	/* the value of @taken at the last refill */
+		u64 base;	/* the value of @taken when the quotas were last refilled */
 	} relay[PBFT_N_MAX];
 };
 

@@ -19,7 +19,10 @@ struct pbft_open_question {
 	__le16 voter;
 	__le16 request_len;
 	u8 reply_key[32];	/* the client's X25519 public key, to authenticate the answer */
-	/* The request that is queried: its field @since (struct pbft_open_request) and its id. */
+	/*
+	 * Identify the request that the client asks about. @since is copied from its struct
+	 * pbft_open_request.
+	 */
 	__le64 since;
 	u8 id[PBFT_DIGEST_LEN];
 } __packed;

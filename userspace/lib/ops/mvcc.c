@@ -7,7 +7,7 @@ void pbft_mvcc_prefix(struct pbft_slice prefix, struct pbft_slice *key, struct p
 {
 	size_t len = min_t(size_t, prefix.len, MVCC_BOUND_MAX);
 
-	/* An empty prefix matches all keys. No key is empty, so start at a single zero byte. */
+	/* An empty prefix matches all keys, so start at the smallest valid key: one zero byte. */
 	*key = len ? prefix : (struct pbft_slice){ "", 1 };
 	memcpy(buf, key->data, len);
 	while (len && buf[len - 1] == 0xff)

@@ -16,8 +16,8 @@
 char *pbft_escape(char *out, size_t size, const void *bytes, size_t len);
 
 /*
- * Escape up to about 1 KB of a key or value for a message. The string is valid in the enclosing
- * block.
+ * Escape a key or value for an error message, truncated to about 1 KB. The string is valid until
+ * the end of the caller's enclosing block.
  */
 #define pbft_escaped(bytes, len)	pbft_escape((char[1028]) { 0 }, 1028, bytes, len)
 

@@ -111,9 +111,9 @@ static void committed(struct mvcc_task *t, void *arg, int err, struct mvcc_reade
 static void piece_stored(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r);
 
 /*
- * Send the next piece of a large request, and after the last piece the commit that executes it. The
- * commit need not wait for the pieces' replies, because operations execute in order. If a piece is
- * refused, the commit finds the upload incomplete and does nothing.
+ * Upload the next piece of a large request. After the last piece also send MVCC_OP_COMMIT, which
+ * executes the request. That need not wait for the pieces' replies, because operations execute in
+ * order. If a piece is refused, MVCC_OP_COMMIT finds the upload incomplete and does nothing.
  */
 static int send_piece(struct mvcc_call *c)
 {

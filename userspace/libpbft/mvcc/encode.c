@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Checks and encodes mvcc requests. Invalid requests must be caught here, because several requests
- * may share one operation, and the service would refuse all of them.
+ * Checks and encodes mvcc requests. An invalid request must be caught here, because the service
+ * would also refuse all the valid requests that are sent in the same operation.
  */
 #include "priv.h"
 

@@ -96,7 +96,7 @@ static void renewed(void *arg, int err, u64 until)
 		acquire(l);
 }
 
-/* ---- waiting in line ---------------------------------------------------------------------- */
+/* ---- waiting for the lock ----------------------------------------------------------------- */
 
 /*
  * Is @kv the key of a contender, which is the lock's prefix followed by the key's lease id? Other

@@ -17,7 +17,11 @@
  * How an operation is sent. Each mode has its own queue and its own limit on operations in flight.
  */
 enum mvcc_mode {
-	MVCC_RENEWAL,		/* ordered, ahead of the others, so that leases survive a backlog */
+	/*
+	 * A lease renewal. It is an ordered operation that is sent before all other queued ones, so
+	 * that a long queue does not let the lease expire.
+	 */
+	MVCC_RENEWAL,
 	MVCC_ORDERED,
 	MVCC_READ,
 	MVCC_POLL,		/* a long poll: a read that waits for a change */
@@ -280,7 +284,7 @@ struct mvcc_watches {
 	struct mvcc_task task;
 	struct list_head list;
 	struct mvcc_follower follower[MVCC_POLLS];
-	u64 created;		/* the number of the newest watch */
+	u64 created;		/* number of watches created so far */
 	/* Delay before the next long poll. It grows while polls return at once without events. */
 	u64 pause;
 	bool delivering;	/* callbacks are running, so closed watches are freed later */

@@ -11,8 +11,8 @@
 #include "priv.h"
 
 /*
- * A watch gets its own long poll for events if it is more than this many revisions ahead of the
- * running polls.
+ * A watch shares a long poll for events only if it is at most this many revisions ahead of that
+ * poll. Otherwise the watch would have to wait while the poll fetches old events.
  */
 #define NEAR		1024
 #define PAUSE_MIN	(20 * NSEC_PER_MSEC)
@@ -223,10 +223,10 @@ void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume)
 		err = selected ? 0 : -ENOMEM;
 	}
 	/*
-	 * With PBFT_MVCC_COMPACTED, the revision @resume from which watching can continue normally
-	 * lies after the start of the poll. If it does not, the cluster lacks a revision that this
-	 * client has seen, so it must have been restored from a backup. In that case lower
-	 * m->revision, the newest revision that we know of, to @resume.
+	 * After PBFT_MVCC_COMPACTED, @resume is the oldest revision that can be watched. Normally
+	 * it is above f->after, the revision that we polled from. If it is not, the cluster lacks a
+	 * revision that this client has seen, so it must have been restored from a backup. In that
+	 * case lower m->revision, the newest revision that we know of, to @resume.
 	 */
 	if (err == PBFT_MVCC_COMPACTED && resume <= f->after)
 		m->revision = resume;

@@ -58,7 +58,7 @@ struct bench_op {
 	bool busy;
 	bool measured;
 	bool read;
-	u64 due;		/* when it should have started; latency counts from here */
+	u64 due;		/* when the operation was due; its latency counts from here */
 	u64 invoked;
 	u32 key;
 	u64 number;		/* for a PUT, makes the value unique for this client */

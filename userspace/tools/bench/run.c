@@ -266,7 +266,7 @@ static void scan(struct bench *b, u64 now)
 	}
 }
 
-/* With a shared socket, send the operations that all clients have submitted together. */
+/* If the clients share a socket, send all their queued operations in one poll. */
 static void submit_all(struct bench *b, u64 now)
 {
 	if (b->transport && pbft_transport_deadline(b->transport) <= now)

@@ -48,8 +48,8 @@ static int encode_put(struct bench *b, struct bench_op *op, void *out, size_t ca
 }
 
 /*
- * Choose the next key. With --sequential the warm-up uses only the last key, so that the
- * measurement finds the others unused.
+ * Choose the next key. With --sequential the warm-up uses only the last key, so that all other keys
+ * are first accessed during the measurement.
  */
 static u32 next_key(const struct bench *b, struct bench_client *c)
 {
@@ -105,8 +105,9 @@ static const char *answer(struct bench *b, const struct bench_op *op, int err,
 		return "ok";
 	if (status != PBFT_DONE)
 		return NULL;
+	/* Accept any result for ECHO, because the module's no-op service sends a fixed reply. */
 	if (b->cfg.workload == LOAD_ECHO)
-		return "ok";	/* accept any result, because the null service's is arbitrary */
+		return "ok";
 	if (op->read)
 		return read_tag(data, len, tag);
 	return len == 1 && *(const u8 *)data == PBFT_KV_OK ? "ok" : NULL;

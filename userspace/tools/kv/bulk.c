@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The command load, which stores the records of a file in the cluster. A key is appended to the
- * --acked file once enough replicas have acknowledged it, so verify --acked must find it whatever
- * happens to the replicas afterwards.
+ * The command load, which stores the records of a file in the cluster.
+ *
+ * A key is appended to the --acked file once enough replicas have acknowledged its write. "pbft-kv
+ * verify --acked" can then check that no acknowledged write has been lost.
  */
 #include <errno.h>
 #include <fcntl.h>

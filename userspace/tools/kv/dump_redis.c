@@ -40,7 +40,8 @@ static u8 *put_command(u8 *at, const char *name, const void *key, u32 klen)
 /* The Redis replies in one result that have not been read yet. Each is a single line. */
 struct replies {
 	void *result;
-	const char *at, *end;	/* equal if there are no replies, or the service is not redis */
+	/* The unread bytes. There are none if the cluster's service is not redis. */
+	const char *at, *end;
 };
 
 static bool send_op(struct tool *t, const u8 *end, struct replies *r)

@@ -12,11 +12,15 @@ struct key_entry {
 	u8 digest[24];		/* truncated hash of the key; zero: the slot is free */
 	u64 slot;
 	u64 records;		/* number of records with this key */
-	u64 acked;		/* occurrences in the list of acknowledged keys */
+	u64 acked;		/* how often this key occurs in the --acked file */
 	/* Records with this key that the second pass over the input has read. */
 	u64 seen;
 	u64 answered;		/* records that have been compared with the cluster's value */
-	bool found, matched;	/* the cluster had the key; its value matched a record's */
+	/*
+	 * @found: the cluster has this key. @matched: the cluster's value equals that of an input
+	 * record.
+	 */
+	bool found, matched;
 };
 
 struct key_table {

@@ -135,8 +135,8 @@ static void released(void *arg, int err, struct pbft_mvcc_response *res)
 }
 
 /*
- * Release the lock. Wait for the cluster no longer than the lease's TTL, because the lock then ends
- * by itself.
+ * Release the lock. Wait for the cluster for at most @ttl or DEFAULT_TTL seconds, whichever is
+ * less. Giving up is safe, because the lock also ends when its lease expires.
  */
 static void release(struct holder *h, s64 ttl)
 {

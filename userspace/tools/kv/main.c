@@ -21,7 +21,7 @@ struct command {
 	int min, max;		/* the least and the most arguments */
 	int (*run)(struct tool *t, int argc, char **argv);
 	const char *args, *help;
-	const char *options;	/* letters of the command-specific options that it accepts */
+	const char *options;	/* letters of the non-global options that this command accepts */
 	bool registered;	/* only for registered clients, not with --open */
 };
 
@@ -137,7 +137,10 @@ static const struct option long_options[] = {
 	{ "count", required_argument, NULL, 'N' },
 	{ "ttl", required_argument, NULL, 'T' },
 	{ "wait", required_argument, NULL, 'W' },
-	/* Keep these abbreviations working, which were unambiguous in earlier releases. */
+	/*
+	 * Scripts may use --c, --l and --t, which getopt_long() would otherwise reject as ambiguous
+	 * abbreviations.
+	 */
 	{ "c", required_argument, NULL, 'c' },
 	{ "l", no_argument, NULL, 'L' },
 	{ "t", required_argument, NULL, 't' },

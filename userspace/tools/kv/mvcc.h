@@ -29,7 +29,10 @@ void print_kv(const struct pbft_mvcc_kv *kv);
 /* Report the value that cas found instead of the expected one. @value is NULL for a missing key. */
 int report_conflict(const struct pbft_slice *value);
 
-/* Put, get, cas and del for requests that the operations of <pbft/kv.h> cannot express. */
+/*
+ * The commands put, get, cas and del, sent as mvcc requests. They are used for sizes and options
+ * that the operations of <pbft/kv.h> do not support.
+ */
 int mvcc_put(struct tool *t, struct pbft_slice key, struct pbft_slice value);
 int mvcc_get(struct tool *t, const char *key);
 int mvcc_cas(struct tool *t, const char *key, const char *old, const char *value);

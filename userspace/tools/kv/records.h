@@ -52,7 +52,7 @@ void records_close(struct records *r);
 
 /*
  * Return true if keys may be appended to the --acked file @path, which need not exist. *@cut is set
- * if its last key lacks a terminator.
+ * if the file lacks its final newline, or its final NUL if @nul is set.
  */
 bool records_may_append(const char *path, bool nul, bool *cut);
 

@@ -86,7 +86,10 @@ static bool parse_string(struct answer *a, const u8 **s, u32 *len)
 	return false;
 }
 
-/* Run an operation whose result is only a code. @no is the message for a negative result. */
+/*
+ * Run an operation whose result is only an enum pbft_kv_code, and return an exit status. @no is the
+ * error message for a code other than PBFT_KV_OK.
+ */
 static int ask_code(struct tool *t, int len, const char *no)
 {
 	struct answer a;

@@ -10,7 +10,8 @@
 #include "input.h"
 #include "mvcc.h"
 
-#define TEXT_MAX	(5 * PBFT_MVCC_REQUEST_MAX)	/* escaping a byte takes four characters */
+/* Size limit of a transaction's text, in which an escaped byte takes four characters. */
+#define TEXT_MAX	(5 * PBFT_MVCC_REQUEST_MAX)
 #define BLANKS		" \t"
 
 enum section { IF, THEN, ELSE };

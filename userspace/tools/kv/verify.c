@@ -24,8 +24,8 @@ struct verify {
 };
 
 /*
- * The input may have several records for a key. Return how many of the last ones may hold its
- * stored value: the last acknowledged record and all after it.
+ * The input may have several records with the same key. The cluster must hold the value of the last
+ * one whose write was acknowledged, or of a later one. Return the number of these records.
  */
 static u64 candidates(const struct verify *v, const struct key_entry *e)
 {
@@ -89,8 +89,9 @@ static bool count_candidates(struct verify *v)
 	    !count(v, &v->records) || (list && !count(v, &v->acked)))
 		return false;
 	/*
-	 * The --acked file may cover several input files, so its unknown keys are only reported.
-	 * But fail if none of its keys is in this input, because nothing would be verified.
+	 * Only warn about keys that are in the --acked file but not in the input, because they may
+	 * come from loading other files. But fail if that holds for all acknowledged keys, because
+	 * nothing would be verified.
 	 */
 	if (v->unknown)
 		report_error("%s: %llu of its keys are in no record of the input file, and are not verified",

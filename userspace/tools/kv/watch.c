@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The command watch prints the changes of keys in the service mvcc. The command follow prints the
- * entries that a user's own service publishes.
+ * "pbft-kv watch" prints the changes of keys in the mvcc service. "pbft-kv follow" prints the
+ * records that a custom service lets clients read, and waits for new ones.
  */
 #include <stdlib.h>
 #include <unistd.h>

@@ -19,7 +19,7 @@
 #include "lib/cli/default_paths.h"
 
 #define POLL_MS		50
-/* The poll interval if there is a netlink event for everything that we wait for. */
+/* How often to poll the status when netlink events announce all the conditions that we wait for. */
 #define POLL_EVENTS_MS	1000
 #define PROGRESS_DELAY	NSEC_PER_SEC	/* after this long, a terminal shows the progress */
 /* How long to wait for a userspace replica to start, if there is no --timeout. */
@@ -242,8 +242,9 @@ static int parse(struct wanted *w, int argc, char **argv)
 }
 
 /*
- * Wait for --released: until this member no longer votes and no change is pending. A standby has no
- * instance to query, so its daemon signals this by a file beside the database.
+ * Implement --released: wait until this member is no longer a voter and no membership change is
+ * pending. Such a member runs no replica that we could query, so its daemon signals this by
+ * creating PBFT_RELEASED_FILE.
  */
 static int wait_released(const struct wanted *w)
 {

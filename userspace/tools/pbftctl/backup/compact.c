@@ -134,8 +134,9 @@ static int run(const struct command *cmd, int argc, char **argv)
 		return failed(cmd, "%s: %s", db.dir, strerror(errno));
 	before = allocated(dir);
 	/*
-	 * Start the progress thread only if we ask the daemon. rewrite() opens the database for
-	 * writing, which calls fork(), so no other thread may be running by then.
+	 * Show progress only if the daemon does the compacting. The progress line needs a thread,
+	 * and no other thread may run when rewrite() opens the database for writing, because that
+	 * calls fork().
 	 */
 	if (pbft_store_in_use(db.dir)) {
 		progress_begin("compacting");

@@ -106,7 +106,8 @@ int await_checkpoint(struct database *db, u64 deadline)
 
 /*
  * Does this cluster keep its membership in the replicated state? It does if the daemon has stored a
- * certificate from pbftctl join or from the bootstrap of the membership.
+ * certificate of the cluster's first start (PBFT_CERT_JOIN) or of its initial membership
+ * (PBFT_CERT_BOOTSTRAP).
  */
 static bool expects_members(const struct database *db)
 {

@@ -49,7 +49,7 @@ int misused(const struct command *cmd, const char *fmt, ...)
 /* A command-line option --name. It takes a value unless @flag is set. */
 struct opt {
 	const char *name;
-	char letter;			/* its short form, such as 'o'; 0: none */
+	char letter;			/* the option's short form, such as 'o'; 0: none */
 	const char **value;
 	bool *flag;
 	struct values *values;		/* set for an option that may be repeated */
@@ -115,7 +115,10 @@ int sync_keys(const struct command *cmd, const char *path);
 
 int open_replica(const struct command *cmd, const char *name, struct pbft_nl **nl);
 int open_events(const struct command *cmd, const char *name, struct pbft_nl **nl);
-/* List all replicas on this machine: those in the kernel, and userspace replicas' services. */
+/*
+ * List the replicas on this machine: those in the kernel, and those that run in userspace as
+ * systemd services.
+ */
 int get_all(const struct command *cmd, struct pbft_nl_instance **list);
 /* If *@name is NULL, set it to the only replica on this machine. */
 int the_only_one(const struct command *cmd, const char **name);

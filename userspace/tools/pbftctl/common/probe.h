@@ -17,10 +17,11 @@ struct probe {
 	struct pbft_health_query s;
 	struct pbft_health health;	/* the health derived from @s */
 	u32 rounds;
-	void (*each_round)(const struct probe *v);	/* if set, called in each round */
+	/* Optional; called in each round of health queries. */
+	void (*each_round)(const struct probe *v);
 	struct {
 		u32 answers;		/* rounds in which this replica sent a new report */
-		u64 question;		/* sequence number of the last query that it answered */
+		u64 question;		/* number of the last query that this replica answered */
 		u64 delay;		/* the lowest round-trip time */
 	} of[PBFT_N_MAX];
 };

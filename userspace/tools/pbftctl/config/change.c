@@ -35,7 +35,10 @@ int load_change(const struct command *cmd, struct pbft_change *ch, struct key_pr
 	return rc ? failed(cmd, "%s: %s", path, err) : 0;
 }
 
-/* Warn if a step sets a parameter that an earlier step has set. Replicas accept such a change. */
+/*
+ * Warn if a membership change assigns the same setting twice. This is not an error, because
+ * replicas accept it and use the last value.
+ */
 static void warn_of_overrides(const struct command *cmd, const struct pbft_change *ch)
 {
 	for (const struct pbft_step *a = ch->steps; a < ch->steps + ch->n_steps; a++)
@@ -47,8 +50,9 @@ static void warn_of_overrides(const struct command *cmd, const struct pbft_chang
 }
 
 /*
- * Check the change by applying it to a local copy of @c. *@after is the cluster after the steps
- * that need no new epoch. The caller frees it with pbft_cluster_close().
+ * Check the membership change @ch by applying it to a copy of @c. Set *@after to the configuration
+ * that would take effect at once, without the steps that wait for the next epoch. The caller frees
+ * it with pbft_cluster_close().
  */
 static int validate_change(const struct command *cmd, const struct pbft_change *ch,
 			   const struct pbft_cluster *c, struct pbft_cluster **after)
@@ -110,7 +114,7 @@ static int run_change(const struct command *cmd, int argc, char **argv)
 
 /* ---- sign ------------------------------------------------------------------------------ */
 
-/* A change that is being signed. */
+/* A membership change that is being signed. */
 struct signing {
 	const struct command *cmd;
 	struct pbft_cluster before, *after;

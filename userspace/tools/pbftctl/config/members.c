@@ -128,7 +128,7 @@ static int fetch(struct connection *t)
 	return rc < 0 ? failed(t->cmd, "cannot read the membership from the cluster: %s", strerror(-rc)) : rc;
 }
 
-/* Describe the change in progress, or return an empty string. */
+/* Describe the pending membership change, or return an empty string. */
 static const char *describe_pending(const struct pbft_members *m)
 {
 	const u64 awaited =

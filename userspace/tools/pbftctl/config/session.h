@@ -16,7 +16,10 @@ int admin_open(struct admin_session **s, const struct command *cmd, const char *
 	       const char *client_key, const char *timeout);
 /* Return the cluster's current configuration. It is valid until the next admin_submit(). */
 const struct pbft_cluster *admin_cluster(const struct admin_session *s);
-/* Sign a change with one step, and submit it. This does not wait for a new epoch. */
+/*
+ * Build a membership change that consists only of @step, sign it with the key in the file
+ * @admin_key, and submit it. This does not wait for a new epoch.
+ */
 int admin_submit(struct admin_session *s, const char *admin_key, const char *step);
 void admin_close(struct admin_session *s);
 

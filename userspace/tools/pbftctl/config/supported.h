@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A daemon that does not know a setting would refuse a change that the others accept, and their
- * states would diverge. Such a change is therefore submitted only if every voter has sent a signed
- * confirmation that it supports the setting.
+ * A membership change may modify cluster settings. A daemon whose release does not know such a
+ * setting would refuse the change while the others accept it, and their states would diverge. So
+ * pbftctl submits the change only if every voter has sent a signed confirmation that it supports
+ * the setting.
  */
 #ifndef PBFT_TOOLS_PBFTCTL_CONFIG_SUPPORTED_H
 #define PBFT_TOOLS_PBFTCTL_CONFIG_SUPPORTED_H

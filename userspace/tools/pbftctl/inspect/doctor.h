@@ -32,8 +32,9 @@ struct doctor {
 	u64 reported;			/* bitmap of the members whose daemons' reports are fresh */
 	/* Bitmap of the voters whose state differs from the others', or recently did. */
 	u64 diverged;
-	bool split;			/* no quorum agrees on a state */
-	u64 lossy;			/* bitmap of the voters on a path that loses datagrams */
+	bool split;			/* no quorum of voters reports the same state digest */
+	/* Bitmap of the voters to or from which datagrams are lost. */
+	u64 lossy;
 
 	u64 troubled;			/* bitmap of the members that have a problem or warning */
 	/* JSON arrays of the findings, and of the checks that could not be made. */

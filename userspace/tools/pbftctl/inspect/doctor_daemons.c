@@ -7,7 +7,10 @@
 
 /* A daemon's last exit or logged line is shown only if it is more recent than this. */
 #define RECENT		(600 * NSEC_PER_SEC)
-/* An error that a daemon has logged within this time is reported even without another finding. */
+/*
+ * An error that a daemon has logged within this time is reported even if no other check finds a
+ * problem with that member.
+ */
 #define ERROR_LASTS	(60 * NSEC_PER_SEC)
 
 static int connect_daemon(const struct probe *v)

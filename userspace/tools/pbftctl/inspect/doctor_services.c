@@ -7,7 +7,10 @@
 #define SERVICE(d, id)	pbft_health_text((char [17]) { 0 }, DAEMON(d, id)->service, 16)
 #define FIELD(name)	offsetof(struct pbft_daemon_report, name), sizeof(DAEMON(d, 0)->name)
 
-/* Return the largest set of voters among @who whose reports agree in one field. */
+/*
+ * Return the largest set of voters among @who whose daemons' reports have the same @size bytes at
+ * offset @at.
+ */
 static u64 largest_agreeing(const struct doctor *d, u64 who, size_t at, size_t size)
 {
 	u64 best = 0;

@@ -18,7 +18,8 @@ static const char *const orders[] = { "rate", "total", "id", "delay" };
 struct top {
 	struct probe v;
 	struct top_frame frame;
-	struct pbft_nl_instance *list;	/* the last sample, with the client counters */
+	/* The last status query's result, which @in points into. */
+	struct pbft_nl_instance *list;
 	const struct pbft_nl_instance *in;
 	struct pbft_nl_times times[PBFT_PHASES];
 	u64 at, interval;

@@ -15,7 +15,10 @@ struct tracefs {
 	size_t at, len;		/* bytes of @text that are consumed, and that are filled */
 };
 
-/* Create the trace buffer, with CLOCK_MONOTONIC times. This and the next two return 0 or -errno. */
+/*
+ * Create the trace buffer, with CLOCK_MONOTONIC timestamps. This function and the next two return
+ * -errno on failure.
+ */
 int tracefs_open(struct tracefs *t);
 /* Enable the tracepoint @event, only for the instance @name of this network namespace. */
 int tracefs_add(struct tracefs *t, const char *event, const char *name);

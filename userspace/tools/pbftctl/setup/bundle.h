@@ -35,7 +35,10 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 int bundle_read(const struct command *cmd, struct bundle *b, const char *path);
 void bundle_free(struct bundle *b);
 
-/* Return NULL if @service may be written to a bundle and a systemd unit, or else the reason. */
+/*
+ * Check that @service is a valid value of pbftd --service that needs no quoting in a bundle file or
+ * systemd unit. Return NULL, or an error message.
+ */
 const char *check_service(const char *service);
 /* Copy @machine, which is HOST[:PORT], to @endpoint, and add the default port if it has none. */
 int complete_endpoint(const struct command *cmd, char endpoint[ENDPOINT_MAX], const char *machine);

@@ -19,9 +19,7 @@ struct invite {
 	struct bundle b;
 };
 
-/*
- * Sign a membership change of one step, given in printf style, as the administrator, and submit it.
- */
+/* Sign and submit a membership change that consists only of the step given by @format. */
 __attribute__((format(printf, 3, 4)))
 static int submit_step(struct invite *v, struct admin_session *s, const char *format, ...)
 {

@@ -238,8 +238,9 @@ static int restore(const struct join *j, const char *db)
 	const struct pbft_cluster *c = &j->b.cluster;
 	u32 *ids = calloc(c->n_clients + 1, sizeof(*ids));
 	/*
-	 * Accept all clients of the cluster file, because pbftctl init either took them from the
-	 * snapshot or created them.
+	 * A restore refuses clients that were unknown or revoked in the snapshot, unless they are
+	 * in @new_clients. List all clients of the cluster file there, because pbftctl init either
+	 * took them from the snapshot or created them.
 	 */
 	const struct pbft_restore_opts o = {
 		.dir = db, .cluster = c, .new_clients = ids, .n_new_clients = c->n_clients,
