@@ -349,7 +349,7 @@ static int run_standby(struct daemon *d)
 
 	if (p->self && !p->no_endpoint)
 		pbft_log(LOG_INFO,
-			 "replica %u is a standby in epoch %u: it does not vote until a membership change makes it a voter",
+			 "replica %u stands by in epoch %u: a standby does not vote until a membership change makes it a voter",
 			 p->self->id, p->cluster->cfg.epoch);
 	else if (!p->self)
 		pbft_log(LOG_WARNING, "%s is not the key of any member in epoch %u: waiting for a later epoch; a new machine needs a cluster file that names it",

@@ -104,7 +104,7 @@ check "doctor reports a differing service program before any operation" \
 kv 100 call name >/dev/null
 check "doctor reports the replica whose state has diverged" finds 'The state of replica 3 differs'
 logs 3 "keys that differ" && doctor
-check "doctor does not report the repair of a diverged state as an intrusion" lacks 'compromised'
+check "doctor does not report the repair of a diverged state as an intrusion" lacks 'broken into'
 echo '# edited' >>svc/new.py
 check "doctor reports a service program that was replaced on disk" \
 	finds 'Replica 3 runs a service whose program was changed'

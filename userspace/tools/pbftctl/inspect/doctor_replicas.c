@@ -133,7 +133,7 @@ static void check_misbehavior(struct doctor *d, u32 id)
 			REPLICAS(accusers), id);
 	else if (accusers)
 		finding(d, PROBLEM, "faulty", id,
-			"Replica %u has sent contradictory messages, according to %s.\nUnless its log shows that its service or database differed, two copies of it are running, or it has been compromised: take it down, and keep its journal.",
+			"Replica %u has sent contradictory messages, according to %s.\nUnless its log shows that its service or database differed, two copies of it are running, or it has been broken into: take it down, and keep its journal.",
 			id, REPLICAS(accusers));
 	if (generation >= GENERATION_LATE)
 		finding(d, WARNING, "generations", id,
