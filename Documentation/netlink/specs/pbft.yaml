@@ -722,7 +722,7 @@ attribute-sets:
       -
         name: seq
         type: u64
-        doc: The checkpoint that the recovery has reached. Status only.
+        doc: The checkpoint against which the state is verified. Status only.
       -
         name: total
         type: u32

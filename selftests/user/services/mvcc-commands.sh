@@ -180,7 +180,7 @@ kv 100 watch '' --prefix --rev 2 --count "$(wc -l <all)" | cmp - all
 ok "a new watch from the first revision gets the same events" $?
 kv 100 compact "$last"
 check "a watch from a compacted revision reports the revision to resume at" \
-	fails 1 "goes on at revision $last" watch a --rev 2
+	fails 1 "resumes at revision $last" watch a --rev 2
 
 stop_all
 rm -rf db.*

@@ -39,7 +39,7 @@ for value in 3 4 5; do kv 100 put a $value; done
 check "no revision of the old cluster is used again" \
 	[ "$(kv 100 range a | cut -f 1)" -gt $((seen + 3)) ]
 kv 100 watch a --rev $((seen + 1)) --count 1 >out 2>err
-[ $? -eq 1 ] && [ ! -s out ] && grep -q 'goes on at revision' err
+[ $? -eq 1 ] && [ ! -s out ] && grep -q 'resumes at revision' err
 ok "a watcher that has seen lost writes must start again" $?
 
 short=$(kv 100 lease grant 1) && kv 100 put --lease "$short" short 1 2>/dev/null

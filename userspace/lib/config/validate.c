@@ -70,7 +70,7 @@ static int check_ids(struct parser *p)
 				    what, e->node.id, e[-1].line);
 		if (e->is == SEC_REPLICA && e->node.id != i)
 			return fail(p, e->line, -EINVAL,
-				    "replica %u follows, but there is no replica %u: ids run from 0 without gaps",
+				    "replica %u is listed, but there is no replica %u: ids run from 0 without gaps",
 				    e->node.id, i);
 	}
 	return 0;

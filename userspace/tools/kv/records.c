@@ -179,7 +179,7 @@ static void report_warnings(const struct records *r, const struct warnings *d)
 		report_error("%s: all lines have more than two columns: the extra columns become part of the value",
 			     path);
 	if (d->bare == 1 && r->count > 2 && d->first_bare)
-		report_error("%s: the first line has no value, like a title, but is read as a record",
+		report_error("%s: the first line has no value and looks like a title, but is read as a record",
 			     path);
 	if (d->nuls)
 		report_error("%s: %llu keys have a NUL, so they cannot be given on a command line", path,
