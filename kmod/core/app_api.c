@@ -80,7 +80,7 @@ void pbft_allow_tentative(struct pbft_core *c)
 	 * Tentative execution, before a batch commits, is not used in the crash-fault model, where
 	 * it would not save a message delay.
 	 */
-	c->ahead.allowed = c->bound && !c->cfg.crash_only;
+	c->tentative.allowed = c->bound && !c->cfg.crash_only;
 	pbft_trigger(c, PBFT_TRIGGER_PREPARED);
 	pbft_finish_entry(c);
 }
@@ -93,7 +93,7 @@ void pbft_allow_logged(struct pbft_core *c, u64 room)
 void pbft_unbind(struct pbft_core *c)
 {
 	pbft_tentative_discard(c);
-	c->ahead.allowed = false;
+	c->tentative.allowed = false;
 	c->bound = false;
 	c->logged.room = 0;
 	c->fetch_asked = false;
@@ -108,7 +108,7 @@ static int executed(struct pbft_core *c, u64 seq, const struct pbft_result *resu
 
 	if (!c->bound || seq != c->answered + 1)
 		return -EINVAL;
-	if (c->ahead.owed == seq || (c->ahead.seq == seq && !c->ahead.answered))
+	if (c->tentative.owed == seq || (c->tentative.seq == seq && !c->tentative.answered))
 		return pbft_tentative_executed(c, results, count);
 	if (seq > c->delivered.seq)
 		return -EINVAL;
@@ -168,7 +168,7 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	pbft_timers_bound(c);
 	pbft_read_floor_raise(c);
 	c->logged.room = 0;
-	c->ahead.owed = 0;
+	c->tentative.owed = 0;
 	c->delivered.seq = seq;
 	c->delivered.time = c->fetch.time;
 	c->delivered.chain = c->fetch.chain;

@@ -166,7 +166,7 @@ struct pbft_core {
 	 * damaged.
 	 */
 	u64 answered;
-	struct pbft_tentative ahead;
+	struct pbft_tentative tentative;
 	u64 read_floor;		/* READs are refused until this batch is executed: read.c */
 	u64 app_progress;	/* when the application last answered */
 	bool fetching;		/* a state transfer is in progress */

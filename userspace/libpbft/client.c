@@ -36,7 +36,7 @@ static int open_peer(struct pbft_client *c, u32 i, const u8 private_key[32])
 
 static void clear_peers(struct pbft_client *c)
 {
-	for (u32 i = 0; i < c->room; i++) {
+	for (u32 i = 0; i < c->capacity; i++) {
 		for (u32 j = 0; c->peers[i].reasm && j < REASM_TABLES; j++)
 			pbft_reasm_free(&c->peers[i].reasm[j]);
 		free(c->peers[i].reasm);
@@ -51,7 +51,7 @@ int pbft_client_reserve(struct pbft_client *c, u32 n)
 	struct vote *votes;
 	u32 i;
 
-	if (n <= c->room)
+	if (n <= c->capacity)
 		return 0;
 	peers = calloc(n, sizeof(*peers));
 	votes = calloc((size_t)(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS) * n, sizeof(*votes));
@@ -60,7 +60,7 @@ int pbft_client_reserve(struct pbft_client *c, u32 n)
 		free(votes);
 		return -ENOMEM;
 	}
-	for (i = 0; i < c->room; i++) {
+	for (i = 0; i < c->capacity; i++) {
 		peers[i] = c->peers[i];
 		explicit_bzero(&c->peers[i], sizeof(c->peers[i]));
 	}
@@ -68,7 +68,7 @@ int pbft_client_reserve(struct pbft_client *c, u32 n)
 	free(c->votes);
 	c->peers = peers;
 	c->votes = votes;
-	c->room = n;
+	c->capacity = n;
 	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
 		c->slots[i].votes = votes + (size_t)i * n;
 	for (i = 0; i < PBFT_CLIENT_READS; i++)

@@ -109,7 +109,7 @@ struct pbft_client {
 	struct subclient sub;
 	struct pbft_voters voters;
 	enum pbft_mac_kind mac;
-	u32 room;		/* number of replicas for which @peers and @votes are allocated */
+	u32 capacity;		/* number of replicas for which @peers and @votes are allocated */
 	u8 public_key[32];
 	u8 private_key[32];	/* kept only to derive the keys of later epochs */
 	/*

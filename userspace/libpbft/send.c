@@ -38,7 +38,7 @@ static bool encrypt_part(struct pbft_client *c, u32 replica, struct iovec *part)
 	struct pbft_transport *t = c->transport;
 	u8 *copy;
 
-	t->encrypted = t->encrypted ?: malloc((size_t)t->tx.room * ALIGN(t->cluster->mtu, 8));
+	t->encrypted = t->encrypted ?: malloc((size_t)t->tx.capacity * ALIGN(t->cluster->mtu, 8));
 	if (!t->encrypted)
 		return false;
 	copy = memcpy(t->encrypted + t->encrypted_len, part->iov_base, part->iov_len);

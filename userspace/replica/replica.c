@@ -355,7 +355,7 @@ int pbft_replica_create(struct pbft_replica **out,
 	r->wire.cluster = c->cfg.cluster;
 	r->wire.epoch = c->cfg.epoch;
 	r->wire.n = c->n_replicas;
-	r->room = pbft_cluster_msg_max(c);
+	r->msg_max = pbft_cluster_msg_max(c);
 	r->encrypt = c->encrypt;
 	r->busy_poll = cfg->busy_poll;
 	r->offload = !cfg->no_offload;
@@ -567,7 +567,7 @@ int pbft_replica_read_done(struct pbft_replica *r, const struct pbft_read *read,
 
 u32 pbft_replica_peer_mtu(const struct pbft_replica *r)
 {
-	return r->room - sizeof(struct pbft_peer_data) - PBFT_MAC_LEN;
+	return r->msg_max - sizeof(struct pbft_peer_data) - PBFT_MAC_LEN;
 }
 
 int pbft_replica_peer_send(struct pbft_replica *r, u32 peer, const void *data,

@@ -74,7 +74,7 @@ struct pbft_replica {
 	struct pbft_core *core;
 	struct pbft_wire_id wire;
 	u32 self;
-	u32 room;		/* bytes of the longest message that needs no fragments */
+	u32 msg_max;		/* bytes of the longest message that needs no fragments */
 	bool encrypt;
 	struct pbft_replay *replay;	/* replay filter; only with encryption */
 	u64 noticed_at;		/* when we last told a client that its Encrypt setting differs */

@@ -116,14 +116,14 @@ static void fragments_to(struct pbft_replica *r, struct rep_peer *p, u32 len,
 			 u64 frag_id)
 {
 	const struct pbft_mac_key *key = rep_tx_key(r, p);
-	u32 count = pbft_frag_count(r->room, len), i, n;
+	u32 count = pbft_frag_count(r->msg_max, len), i, n;
 	u8 *frag;
 
 	if (!key)
 		return;
 	for (i = 0; i < count; i++) {
-		frag = reserve(r, r->room + PBFT_CRYPT_OVERHEAD);
-		n = pbft_frag_build(frag, r->room, &r->wire, r->self, r->tx.whole,
+		frag = reserve(r, r->msg_max + PBFT_CRYPT_OVERHEAD);
+		n = pbft_frag_build(frag, r->msg_max, &r->wire, r->self, r->tx.whole,
 				    len, frag_id, i);
 		((struct pbft_hdr *)frag)->key_id = r->key_id;
 		if (r->encrypt) {
@@ -157,11 +157,11 @@ void rep_send_to(struct pbft_replica *r, struct rep_peer *p, struct pbft_buf *ms
 		return;
 	}
 	set_key_id(r, msg);
-	if (r->encrypt && total <= r->room) {
+	if (r->encrypt && total <= r->msg_max) {
 		queue_copy(r, p, msg, NULL, 0);
 		return;
 	}
-	if (likely(total <= r->room)) {
+	if (likely(total <= r->msg_max)) {
 		mac = reserve(r, PBFT_MAC_LEN);
 		pbft_mac(key, msg->data, msg->len, mac);
 		queue(r, p, msg->data, msg->len, mac, PBFT_MAC_LEN,
@@ -220,7 +220,7 @@ static void send_same(struct pbft_replica *r, u64 to, struct pbft_buf *msg,
 {
 	u32 total = msg->len + auth_len, i;
 	u64 frag_id = 0;
-	bool large = total > r->room;
+	bool large = total > r->msg_max;
 
 	if (total > PBFT_MSG_MAX + PBFT_N_MAX * PBFT_MAC_LEN) {
 		r->stats.tx_errors++;

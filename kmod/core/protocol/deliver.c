@@ -87,12 +87,12 @@ void pbft_deliver(struct pbft_core *c)
 		pbft_head_next(&c->delivered, &s->cd, s->cbatch);
 		s->head = c->delivered;
 		s->delivered = true;
-		if (!c->ahead.seq || !pbft_tentative_final(c, s))
+		if (!c->tentative.seq || !pbft_tentative_final(c, s))
 			pbft_apply(c, PBFT_OUT_APPLY, &s->head, &s->cd, s->cbatch,
 				   pbft_slot_after(c, s));
 		if (s->seq % c->cfg.k == 0)
 			pbft_emit_task(c, PBFT_OUT_SNAPSHOT, s->seq);
 	}
-	if (c->ahead.allowed)
+	if (c->tentative.allowed)
 		pbft_tentative_next(c);
 }

@@ -145,7 +145,7 @@ static void check_prepared(struct pbft_core *c, struct pbft_slot *s)
 	s->commit_seen |= BIT_ULL(c->self);
 	s->commit_ok |= BIT_ULL(c->self);
 	check_committed(c, s);
-	if (c->ahead.allowed)
+	if (c->tentative.allowed)
 		pbft_trigger(c, PBFT_TRIGGER_PREPARED);
 }
 

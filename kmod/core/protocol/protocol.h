@@ -42,12 +42,12 @@ void pbft_deliver(struct pbft_core *c);
 /* tentative.c: executing a prepared batch before it commits */
 /*
  * Pass the next prepared batch to the application. Call this only if tentative execution is enabled
- * (c->ahead.allowed).
+ * (c->tentative.allowed).
  */
 void pbft_tentative_next(struct pbft_core *c);
 /*
  * Is the batch that committed in slot @s the one that we executed tentatively? If not, undo the
- * tentative batch. Call this only while a tentative batch exists (c->ahead.seq is set).
+ * tentative batch. Call this only while a tentative batch exists (c->tentative.seq is set).
  */
 bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s);
 int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *results, u32 count);

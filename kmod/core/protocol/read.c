@@ -131,7 +131,7 @@ static bool may_read(const struct pbft_core *c)
  */
 bool pbft_reads_from(const struct pbft_core *c, u64 seq)
 {
-	return may_read(c) && seq == c->executed.seq && !c->ahead.answered;
+	return may_read(c) && seq == c->executed.seq && !c->tentative.answered;
 }
 
 /* ---- answering READs ------------------------------------------------------ */

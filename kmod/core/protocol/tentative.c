@@ -16,7 +16,7 @@ static struct pbft_slot *candidate(struct pbft_core *c)
 {
 	struct pbft_slot *s;
 
-	if (c->ahead.seq || c->ahead.owed || c->fetching || c->stopped || c->pending)
+	if (c->tentative.seq || c->tentative.owed || c->fetching || c->stopped || c->pending)
 		return NULL;
 	s = pbft_slot(c, c->delivered.seq + 1);
 	return s && s->prepared && s->batch && !s->committed ? s : NULL;
@@ -28,7 +28,7 @@ static struct pbft_slot *candidate(struct pbft_core *c)
  */
 void pbft_tentative_next(struct pbft_core *c)
 {
-	struct pbft_tentative *a = &c->ahead;
+	struct pbft_tentative *a = &c->tentative;
 	struct pbft_slot *s = candidate(c);
 
 	if (!s)
@@ -73,7 +73,7 @@ static struct pbft_buf *answer(struct pbft_core *c, const struct pbft_batch_item
 int pbft_tentative_executed(struct pbft_core *c, const struct pbft_result *results,
 			    u32 count)
 {
-	struct pbft_tentative *a = &c->ahead;
+	struct pbft_tentative *a = &c->tentative;
 	u32 i;
 
 	c->app_progress = c->now;
@@ -124,7 +124,7 @@ static void answer_final(struct pbft_core *c, struct pbft_tentative *a)
  */
 bool pbft_tentative_final(struct pbft_core *c, const struct pbft_slot *s)
 {
-	struct pbft_tentative *a = &c->ahead;
+	struct pbft_tentative *a = &c->tentative;
 
 	if (!pbft_digest_eq(&a->d, &s->cd)) {
 		pbft_tentative_undo(c);

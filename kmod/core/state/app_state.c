@@ -61,7 +61,7 @@ void pbft_tentative_clear(struct pbft_tentative *a)
 
 void pbft_tentative_undo(struct pbft_core *c)
 {
-	struct pbft_tentative *a = &c->ahead;
+	struct pbft_tentative *a = &c->tentative;
 
 	if (!a->seq)
 		return;
@@ -76,7 +76,7 @@ void pbft_tentative_undo(struct pbft_core *c)
 
 void pbft_tentative_discard(struct pbft_core *c)
 {
-	struct pbft_tentative *a = &c->ahead;
+	struct pbft_tentative *a = &c->tentative;
 
 	a->owed = 0;
 	if (!a->seq)

@@ -43,20 +43,20 @@ void pbft_udp_tx_enable_gso(struct pbft_udp_tx *tx)
 	tx->gso = !setsockopt(tx->fd, SOL_UDP, UDP_SEGMENT, &none, sizeof(none));
 }
 
-int pbft_udp_tx_init(struct pbft_udp_tx *tx, int fd, u32 room, int wait_ms,
+int pbft_udp_tx_init(struct pbft_udp_tx *tx, int fd, u32 capacity, int wait_ms,
 		     bool offload)
 {
 	memset(tx, 0, sizeof(*tx));
 	tx->fd = fd;
-	tx->room = room;
+	tx->capacity = capacity;
 	tx->wait_ms = wait_ms;
 	if (offload)
 		pbft_udp_tx_enable_gso(tx);
-	tx->datagram = calloc(room, sizeof(*tx->datagram));
-	tx->packet = calloc(room, sizeof(*tx->packet));
-	tx->msg = calloc(room, sizeof(*tx->msg));
-	tx->iov = calloc(room, 2 * sizeof(*tx->iov));
-	tx->control = calloc(room, TX_CONTROL);
+	tx->datagram = calloc(capacity, sizeof(*tx->datagram));
+	tx->packet = calloc(capacity, sizeof(*tx->packet));
+	tx->msg = calloc(capacity, sizeof(*tx->msg));
+	tx->iov = calloc(capacity, 2 * sizeof(*tx->iov));
+	tx->control = calloc(capacity, TX_CONTROL);
 	return tx->datagram && tx->packet && tx->msg && tx->iov && tx->control ?
 	       0 : -ENOMEM;
 }
@@ -269,7 +269,7 @@ void pbft_udp_tx_send(struct pbft_udp_tx *tx)
 
 /* ---- receiving ------------------------------------------------------- */
 
-int pbft_udp_rx_init(struct pbft_udp_rx *rx, int fd, u32 room, u32 mtu,
+int pbft_udp_rx_init(struct pbft_udp_rx *rx, int fd, u32 capacity, u32 mtu,
 		     bool offload)
 {
 	int on = 1;
@@ -279,18 +279,18 @@ int pbft_udp_rx_init(struct pbft_udp_rx *rx, int fd, u32 room, u32 mtu,
 	rx->fd = fd;
 	rx->mtu = mtu;
 	rx->gro = offload && !setsockopt(fd, SOL_UDP, UDP_GRO, &on, sizeof(on));
-	rx->room = rx->gro ? min(room, (u32)RX_GRO) : room;
+	rx->capacity = rx->gro ? min(capacity, (u32)RX_GRO) : capacity;
 	rx->size = rx->gro ? GRO_SIZE : ALIGN(mtu, 8);
-	rx->msg = calloc(rx->room, sizeof(*rx->msg));
-	rx->iov = calloc(rx->room, sizeof(*rx->iov));
-	rx->from = calloc(rx->room, sizeof(*rx->from));
-	rx->control = calloc(rx->room, RX_CONTROL);
-	rx->data = malloc((size_t)rx->room * rx->size);
+	rx->msg = calloc(rx->capacity, sizeof(*rx->msg));
+	rx->iov = calloc(rx->capacity, sizeof(*rx->iov));
+	rx->from = calloc(rx->capacity, sizeof(*rx->from));
+	rx->control = calloc(rx->capacity, RX_CONTROL);
+	rx->data = malloc((size_t)rx->capacity * rx->size);
 	rx->aligned = malloc(ALIGN(mtu, 8));
 	if (!rx->msg || !rx->iov || !rx->from || !rx->control || !rx->data ||
 	    !rx->aligned)
 		return -ENOMEM;
-	for (i = 0; i < rx->room; i++) {
+	for (i = 0; i < rx->capacity; i++) {
 		struct msghdr *h = &rx->msg[i].msg_hdr;
 
 		rx->iov[i].iov_base = rx->data + (size_t)i * rx->size;
@@ -301,7 +301,7 @@ int pbft_udp_rx_init(struct pbft_udp_rx *rx, int fd, u32 room, u32 mtu,
 		if (rx->gro)
 			h->msg_control = (u8 *)rx->control + i * RX_CONTROL;
 	}
-	rx->used = rx->room;
+	rx->used = rx->capacity;
 	return 0;
 }
 
@@ -372,9 +372,9 @@ int pbft_udp_rx(struct pbft_udp_rx *rx, pbft_udp_fn fn, void *arg, bool *more)
 		h->msg_namelen = sizeof(rx->from[0]);
 		h->msg_controllen = rx->gro ? RX_CONTROL : 0;
 	}
-	n = recvmmsg(rx->fd, rx->msg, rx->room, MSG_DONTWAIT, NULL);
+	n = recvmmsg(rx->fd, rx->msg, rx->capacity, MSG_DONTWAIT, NULL);
 	rx->stats.calls++;
-	*more = n == (int)rx->room;
+	*more = n == (int)rx->capacity;
 	if (n < 0)
 		return errno == EAGAIN || errno == EINTR || errno == ENOMEM ||
 		       errno == ENOBUFS ? 0 : -errno;

@@ -57,7 +57,7 @@ struct pbft_udp_tx {
 	 * GSO packet.
 	 */
 	u32 hold;
-	u32 room;		/* most datagrams that can be queued for sending together */
+	u32 capacity;		/* most datagrams that can be queued for sending together */
 	u32 count, packets;	/* datagrams and packets in the current batch */
 	struct pbft_udp_datagram *datagram;
 	struct pbft_udp_packet *packet;
@@ -71,13 +71,13 @@ struct pbft_udp_tx {
  * pbft_udp_tx_init() - prepare to send on @fd
  * @tx: the sender to initialize
  * @fd: a UDP socket
- * @room: most datagrams in one batch
+ * @capacity: most datagrams in one batch
  * @wait_ms: how long to wait if the socket is full; 0: drop what does not fit
  * @offload: use GSO if the kernel supports it
  *
  * Return 0 or -ENOMEM. Call pbft_udp_tx_free() in either case.
  */
-int pbft_udp_tx_init(struct pbft_udp_tx *tx, int fd, u32 room, int wait_ms,
+int pbft_udp_tx_init(struct pbft_udp_tx *tx, int fd, u32 capacity, int wait_ms,
 		     bool offload);
 void pbft_udp_tx_free(struct pbft_udp_tx *tx);
 /* Use GSO from now on, if the kernel supports it. */
@@ -85,7 +85,7 @@ void pbft_udp_tx_enable_gso(struct pbft_udp_tx *tx);
 
 static inline u32 pbft_udp_tx_left(const struct pbft_udp_tx *tx)
 {
-	return tx->room - tx->count;
+	return tx->capacity - tx->count;
 }
 
 /*
@@ -102,14 +102,14 @@ void pbft_udp_tx_send(struct pbft_udp_tx *tx);
 struct pbft_udp_rx {
 	int fd;
 	bool gro;		/* UDP_GRO is on, so a packet may hold several datagrams */
-	u32 room;		/* most packets that one system call receives */
+	u32 capacity;		/* most packets that one system call receives */
 	u32 used;		/* packets received by the last call */
 	u32 mtu, size;
 	struct mmsghdr *msg;
 	struct iovec *iov;
 	union pbft_udp_addr *from;
 	void *control;
-	u8 *data;		/* @room buffers of @size bytes each */
+	u8 *data;		/* @capacity buffers of @size bytes each */
 	u8 *aligned;		/* bounce buffer for a datagram that is not 8-byte aligned */
 	struct pbft_udp_stats stats;
 };
@@ -118,13 +118,13 @@ struct pbft_udp_rx {
  * pbft_udp_rx_init() - prepare to receive on @fd
  * @rx: the receiver to initialize
  * @fd: a UDP socket
- * @room: most packets per call
+ * @capacity: most packets per call
  * @mtu: bytes of the longest acceptable datagram
  * @offload: use GRO if possible; each buffer then has 64 KiB, mostly untouched
  *
  * Return 0 or -ENOMEM. Call pbft_udp_rx_free() in either case.
  */
-int pbft_udp_rx_init(struct pbft_udp_rx *rx, int fd, u32 room, u32 mtu,
+int pbft_udp_rx_init(struct pbft_udp_rx *rx, int fd, u32 capacity, u32 mtu,
 		     bool offload);
 void pbft_udp_rx_free(struct pbft_udp_rx *rx);
 

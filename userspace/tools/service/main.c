@@ -27,7 +27,7 @@ struct running {
 	bool refused;
 	struct given *given;
 	uint8_t *result;	/* the buffer is reused for all operations */
-	size_t len, room;
+	size_t len, capacity;
 };
 
 static const struct pbft_service *service;
@@ -122,9 +122,9 @@ static void op_reply(struct pbft_op *op, struct pbft_bytes data)
 
 	if (r->refused)
 		return;
-	if (data.len > r->room - r->len) {
-		r->room = 2 * r->room + data.len;
-		r->result = need(realloc(r->result, r->room));
+	if (data.len > r->capacity - r->len) {
+		r->capacity = 2 * r->capacity + data.len;
+		r->result = need(realloc(r->result, r->capacity));
 	}
 	if (data.len)
 		memcpy(r->result + r->len, data.data, data.len);
@@ -179,12 +179,12 @@ static const struct pbft_service_calls calls = {
 static __attribute__((noinline)) void fill_stack(void)
 {
 	const char *value = getenv("MALLOC_PERTURB_");
-	char room[STACK_FILLED];
+	char capacity[STACK_FILLED];
 
 	if (!value)
 		return;
-	memset(room, atoi(value), sizeof(room));
-	asm volatile("" : : "r"(room) : "memory");
+	memset(capacity, atoi(value), sizeof(capacity));
+	asm volatile("" : : "r"(capacity) : "memory");
 }
 
 static void execute(struct running *r, const uint8_t *request, uint32_t len)
