@@ -179,12 +179,12 @@ static const struct pbft_service_calls calls = {
 static __attribute__((noinline)) void fill_stack(void)
 {
 	const char *value = getenv("MALLOC_PERTURB_");
-	char capacity[STACK_FILLED];
+	char filler[STACK_FILLED];
 
 	if (!value)
 		return;
-	memset(capacity, atoi(value), sizeof(capacity));
-	asm volatile("" : : "r"(capacity) : "memory");
+	memset(filler, atoi(value), sizeof(filler));
+	asm volatile("" : : "r"(filler) : "memory");
 }
 
 static void execute(struct running *r, const uint8_t *request, uint32_t len)
