@@ -118,6 +118,24 @@ static void one_behind(void)
 	direct_close();
 }
 
+/* A watch of @key is opened while the only poll is for another key, and must not rely on it. */
+static void outside_of_poll(const char *key)
+{
+	struct watcher first, second;
+
+	direct_open(1u << 30);
+	watch(&first, "m", "", 0);
+	watch(&second, key, "", 0);
+	put_many(key, 1);
+	put_many("m", 1);
+	direct_run(2 * DIRECT_TIMEOUT);
+	ok(first.events == 1 && second.events == 1,
+	   "a watch of %s misses nothing while a poll for m is waiting", key);
+	pbft_mvcc_watch_close(first.w);
+	pbft_mvcc_watch_close(second.w);
+	direct_close();
+}
+
 static void keys_between(void)
 {
 	static u8 large[PBFT_MVCC_VALUE_MAX];
@@ -328,6 +346,8 @@ int main(void)
 {
 	costs();
 	one_behind();
+	outside_of_poll("a");
+	outside_of_poll("z");
 	keys_between();
 	agreement();
 	compaction();
