@@ -9,12 +9,11 @@
  * further votes in that range for the rest of the view, and if it is the primary it leaves the
  * view. Its VIEW-CHANGEs list the range (struct pbft_vc_lost) until a stable checkpoint covers it.
  *
- * A replica may hold a prepared certificate although the replicas that sent the PREPAREs in it have
- * since lost those votes in a crash. To vote for the batch in the next view, they must fetch it and
- * verify the clients' MACs again. But a batch's digest does not cover those MACs, so copies of one
- * batch can differ in them. Therefore an early PREPARE includes a hash of the MACs, and a receiver
- * counts it only if its own copy has the same MACs. The holder of a certificate thus always has a
- * copy that the senders of the PREPAREs can authenticate.
+ * Suppose that replica A holds a prepared certificate with an early PREPARE from B, and that B then
+ * loses its vote in a crash. To vote for the batch in the next view, B must fetch A's copy and
+ * verify the clients' MACs again. A batch's digest does not cover those MACs, so A's copy could
+ * have MACs that B rejects. To prevent that, an early PREPARE includes a hash of the MACs, and A
+ * counts the vote only if its own copy has the same MACs.
  */
 #include "core/internal.h"
 

@@ -403,7 +403,7 @@ static void test_distant_view(void)
 	ok(peers_status(&p).pending, "a replica leaves a view that has no quorum left");
 	for (views = 0; views < 20 && peers_status(&p).pending; views++)
 		peers_enter(&p, peers_status(&p).view, 0, 0);
-	ok(views < 20, "one VIEW-CHANGE for a distant view does not end every view: it ends %u",
+	ok(views == 3 + 1, "a distant VIEW-CHANGE ends only its sender's quota and own view: %u",
 	   views);
 	peers_stop(&p);
 }
