@@ -32,7 +32,7 @@ struct daemon {
 	int pidfd;		/* the locked pidfile, or -1 */
 	u64 status_at;		/* when the status file was last written */
 	int status_rc;		/* result of the last write of the status file */
-	/* A previous run may have executed and answered the batches up to this one. */
+	/* An earlier run of pbftd may have executed and answered the batches up to this number. */
 	u64 executed;
 	bool no_tentative;	/* tentative execution is off, because the service has failed */
 	bool ready;		/* we have seen that the replica votes, and have logged that */

@@ -49,13 +49,12 @@ static bool is_ours(const struct first_start *f, const char *list)
 }
 
 /*
- * Each pbftctl join creates a nonce, and each voter publishes a list of the first nonce that it has
- * seen from every voter (first_start.h). Process such a list @s from a peer, and record the peer's
- * own nonce.
+ * Process a peer's list @s, and record the peer's own entry. The list has, for each voter, the
+ * nonce of the first pbftctl join that the peer has seen (first_start.h).
  *
- * If the peer lists a different nonce for us, this replica has joined before and has since lost its
- * disk, including its own list. In that case copy the peer's entries for all voters, so that we can
- * still detect a second join of another replica.
+ * If it has a different nonce for us, this replica has joined before and has since lost its disk,
+ * including its own list. In that case copy the peer's entries for all voters, so that we can still
+ * detect a second join of another replica.
  */
 static void receive_list(struct first_start *f, const struct pbft_cert *s)
 {

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Decides whether a replica that pbftctl join has installed may start as one that has never voted.
- * Its own disk cannot tell, because the files that pbftctl join installs may be used a second time
- * after the first disk was lost.
+ * An empty disk does not prove that, because the operator may repeat the join after losing a disk.
  *
- * Each join generates a random nonce. Each daemon durably records the first nonce that it sees from
- * every voter, never replaces one, and publishes the signed list. A replica starts as new only if
- * every other voter lists its nonce. A second join of the same replica is therefore recognized as
- * long as one correct voter has kept its disk, and that replica starts as one that has lost its
- * votes.
+ * Each join therefore generates a random nonce. Each daemon durably records the first nonce that it
+ * sees from every voter, and publishes that list with its signature. A replica starts as new only
+ * if its nonce is in the list of every other voter.
+ *
+ * A repeated join has another nonce, so it is detected as long as one correct voter has kept its
+ * list. The replica then starts as one that has lost the record of its votes.
  */
 #ifndef PBFT_PBFTD_FIRST_START_H
 #define PBFT_PBFTD_FIRST_START_H

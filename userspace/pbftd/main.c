@@ -161,9 +161,9 @@ static u64 next_deadline(struct daemon *d, u64 now)
 }
 
 /*
- * Sleep for up to @ns on @fd and on the sockets of the daemon's own clients. Unless @busy, also
- * serve signals, pbftctl and metrics, whose descriptors make each wait more expensive. Return true
- * if the daemon was told to stop.
+ * Wait up to @ns for input on @fd or on the sockets of the daemon's own clients. Unless @busy, also
+ * handle signals, pbftctl commands and metrics requests. A busy daemon skips those, because polling
+ * more descriptors costs more. Return true if the daemon was told to stop.
  */
 static bool wait_on(struct daemon *d, int fd, u64 ns, bool busy)
 {
@@ -205,8 +205,8 @@ static bool wait_for(struct daemon *d, int fd, u64 ns)
 }
 
 /*
- * Wait briefly for the replica alone, ignoring signals and administrators' commands, because more
- * work usually follows soon. The next timer is due in @ns. Return false if the caller must wait on
+ * Wait briefly for more work from the replica. To keep the wait cheap, do not poll for signals or
+ * administrators' commands. The next timer is due in @ns. Return false if the caller must wait on
  * all descriptors instead.
  */
 static bool idle_wait(struct daemon *d, u64 ns)

@@ -112,10 +112,11 @@ static int start_services(struct daemon *d)
 }
 
 /*
- * Fail at startup if this daemon lacks the service version that its state requires. It would
- * otherwise seem to start, and then exit at its first batch. Do not fail if the state's last batch
- * is more than 30 seconds old, because the cluster may since have switched to the version that we
- * have, and a state transfer will then bring a state that we can use.
+ * Check that this daemon has the service version that its stored state requires. Without the check
+ * it would seem to start, and then exit at its first batch.
+ *
+ * Tolerate a mismatch if the state's last batch is more than 30 seconds old. The cluster may since
+ * have switched to our version, and a state transfer will then bring a state that we can use.
  */
 static int check_version(struct daemon *d)
 {
@@ -239,9 +240,9 @@ static int open_replica(struct daemon *d)
 }
 
 /*
- * Start as a member of a cluster that has administrators. A voter that cannot listen on its address
- * does not exit. Like a standby, it acts as a client and queries the voters for membership changes.
- * It can then confirm (by a READY operation) the change that gives it a new address.
+ * Start as a member of a cluster that has administrators. If we are a voter but cannot listen on
+ * our address, keep running without a replica, and query the voters for membership changes. We can
+ * then still confirm the change that gives us a new address.
  */
 static int open_member(struct daemon *d, struct pbft_node_config *p)
 {

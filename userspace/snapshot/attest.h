@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Replicas attest that a snapshot is one of their checkpoints. Each daemon keeps the ids of its
- * recent checkpoints in a file beside its database. A client asks about an id by an ordered
- * operation, and accepts only a result that f + 1 replicas send, so that one of them is correct.
+ * Lets a client verify that a snapshot file holds one of the cluster's checkpoints. A snapshot is
+ * identified by a hash, its id. Each daemon keeps the ids of its recent checkpoints in a file
+ * beside its database. The client asks about an id in an ordered operation. It accepts only a
+ * result that f + 1 replicas send, so that one of them is correct.
  *
  * The file of ids differs between replicas, so it must not affect the replicated state, which
  * includes stored results. The query is therefore encoded as a membership operation of an unknown

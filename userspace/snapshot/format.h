@@ -11,9 +11,11 @@
 #define PBFT_SNAP_MAGIC		"PBFTSNAP"
 #define PBFT_SNAP_VERSION	1
 #define PBFT_SNAP_ALGORITHM	"sha256-tree-1"
-#define PBFT_SNAP_ALGORITHM_2	"lthash16-tree-2"	/* used with state format 2 */
+/* The digest algorithm's name for a state with homomorphic page hashes (state format 2). */
+#define PBFT_SNAP_ALGORITHM_2	"lthash16-tree-2"
 #define PBFT_SNAP_KEY_MAX	509
-#define PBFT_SNAP_VALUE_MAX	(4u << 20)	/* enough for a session with all its replies */
+/* The largest value in a record. It fits a client's session with all its stored replies. */
+#define PBFT_SNAP_VALUE_MAX	(4u << 20)
 
 struct pbft_snap_header {
 	char magic[8];

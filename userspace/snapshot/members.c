@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Checks the clients in the cluster file that is given for a restore, so that an outdated file
- * cannot bring back a revoked client. The check applies if that file has a key or the cluster id in
- * common with the cluster from which the snapshot was saved. Each client in the file must then be
- * one that the old cluster served, or one that the operator names explicitly.
+ * Keeps a restore with an outdated cluster file from bringing back a revoked client. Each client in
+ * the file must be one that the snapshot's cluster served, or one that the operator names with
+ * --new-client. The check is skipped for an unrelated cluster, which shares neither a key nor the
+ * cluster id with the snapshot's.
  */
 #include <errno.h>
 
@@ -49,9 +49,10 @@ static void warn(const struct pbft_restore_opts *o, const char *what, u32 id, co
 }
 
 /*
- * Remove from @c the clients that the snapshot's membership @old does not serve. Also remove those
- * that the cluster file marks as revoked, because the batch number of such a revocation refers to
- * the old cluster's log.
+ * Remove from @c the clients that are unknown or revoked in the snapshot's membership @old, unless
+ * --new-client names them. If @c has no administrators, fail instead of removing them. Also remove
+ * those that @c marks as revoked, because the batch number of such a revocation refers to the old
+ * cluster's log.
  */
 static int drop_clients(struct pbft_cluster *c, const struct pbft_cluster *old,
 			const struct pbft_restore_opts *o, char *err)

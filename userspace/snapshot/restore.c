@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Builds the database of a new cluster from a snapshot file. The new log begins at batch 0. The
- * service's records and the agreed time carry over. Client sessions, the votes on the store's size
- * limit and the membership belong to the old cluster, and are dropped.
+ * service's records and the last batch's timestamp carry over. Client sessions, the votes on the
+ * store's size limit and the membership belong to the old cluster, and are dropped.
  *
  * The database is built in a subdirectory, and moved into place when the whole file has been
  * verified. While that subdirectory exists, pbftd refuses to create a database beside it.

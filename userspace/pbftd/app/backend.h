@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A backend drives the application. It is either an instance in the kernel or a replica in this
- * process. It calls the pbft_app_*() functions (app.h) from its bind() and poll(), and the
+ * A backend connects the application (app.h) to its replica, which runs either in the kernel or in
+ * this process. The backend calls the pbft_app_*() functions from its bind() and poll(). The
  * application answers through the operations below.
  */
 #ifndef PBFT_PBFTD_APP_BACKEND_H
@@ -149,9 +149,9 @@ struct pbft_backend {
 	 */
 	bool caches;
 	/*
-	 * Set if the kernel's read cache accepts extra entries besides the results of whole READs.
-	 * These are the values of keys that were just written, and the result of each operation in
-	 * a READ that packs several.
+	 * Set if we may add two more kinds of entry to the kernel's cache of READ results: the
+	 * value of a key that was just written, and the result of a single operation from a READ
+	 * that contains several.
 	 */
 	bool takes_entries;
 	/*

@@ -159,13 +159,13 @@ static bool has_relayed(const struct pbft_store_req *reqs, u32 count)
 }
 
 /*
- * Execute a batch. Open (unregistered) clients may use only a share of our execution time. If the
- * batch executes an operation of such a client, charge the time of the whole batch to that share.
- * We cannot time the operation alone, because a service may execute a batch's operations together.
+ * Execute a batch, and account for the time that open (unregistered) clients use. They may use only
+ * a share of our execution time. If the batch executes one of their operations, charge them the
+ * time of the whole batch, because a service may execute a batch's operations together.
  *
- * A voter submits the open clients' operations on their behalf, and has a quota for that. An
- * operation beyond the quota is not executed, and does not cause its batch to be charged. Otherwise
- * a Byzantine voter could use up the share by submitting such operations all the time.
+ * Voters submit those operations on the clients' behalf, each up to a quota. An operation beyond
+ * the quota is neither executed nor charged. Otherwise a Byzantine voter could use up the open
+ * clients' share by submitting such operations all the time.
  */
 static int execute(struct pbft_app *app, const struct pbft_log_head *head,
 		   const struct pbft_store_req *reqs, u32 count, bool tentative)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Helps a peer that cannot catch up, because a newer checkpoint becomes stable during each of its
- * state transfers. We delay our own checkpoints briefly, so that the one it is fetching remains the
- * latest.
+ * Delays our checkpoints briefly at the request of a lagging peer. A peer cannot catch up if a
+ * newer checkpoint becomes stable during each of its state transfers. The delay lets it finish
+ * while the checkpoint that it is fetching is still the latest.
  */
 #ifndef PBFT_PBFTD_APP_CHECKPOINT_DELAY_H
 #define PBFT_PBFTD_APP_CHECKPOINT_DELAY_H

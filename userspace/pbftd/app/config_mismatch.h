@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Logs symptoms of cluster files that differ between nodes while this replica still works: refused
- * clients, unreachable endpoints, and settings that are allowed to differ. All data comes from
- * health queries, so kernel and userspace replicas are treated alike.
+ * Logs signs that another node's cluster file differs from ours in a way that does not stop this
+ * replica. The signs are refused clients, unreachable endpoints and unequal settings. They are
+ * found in the replicas' health reports, so this works for both kernel and userspace replicas.
  */
 #ifndef PBFT_PBFTD_APP_CONFIG_MISMATCH_H
 #define PBFT_PBFTD_APP_CONFIG_MISMATCH_H

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Tracks the generation of our session keys, which the database stores durably. A replica that has
- * lost its database restarts at generation 0, and peers that know a later generation drop its
- * messages. It still receives theirs, so their daemons can send it the generation to use.
+ * Tracks the generation of our session keys, a number that grows with each key rotation. The
+ * database stores it, so a replica that has lost its database restarts at generation 0. Peers that
+ * have seen a later generation then drop that replica's messages. The replica still accepts their
+ * messages, so their daemons can tell it which generation to use.
  */
 #ifndef PBFT_PBFTD_APP_KEY_ROTATION_H
 #define PBFT_PBFTD_APP_KEY_ROTATION_H

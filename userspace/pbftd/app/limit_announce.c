@@ -32,13 +32,14 @@
 #define RESIZING	8
 
 /*
- * Announce to @peer the store size that we allow. The message carries two sizes.
+ * Announce to @peer the store size that we allow. The message carries it in two fields, which can
+ * differ once the voters have voted on the store's size limit.
  *
- * The field "offset" has the size that we allowed before the voters voted on the limit, because a
- * lagging peer needs it to execute the batches before that vote.
+ * "offset" keeps the size from before the vote, because a lagging peer needs it to execute the
+ * batches before that vote.
  *
- * The field "seq" is for earlier releases, which read no other field and cannot count votes. After
- * the vote it has our --map-size, as the best approximation of the agreed limit.
+ * "seq" is for earlier releases, which read no other field and cannot count votes. After the vote
+ * it has our --map-size, as the best approximation of the agreed limit.
  */
 static void announce(const struct pbft_announce *r, u32 peer, bool ask)
 {
@@ -93,12 +94,12 @@ static bool too_few_can_vote(const struct pbft_announce *r)
 }
 
 /*
- * Return the size to assume for a voter that has announced nothing. Normally this is the largest
- * size that more than f voters allow, so that Byzantine voters cannot choose it. Until a quorum has
- * announced sizes, assume our own size.
+ * Each voter announces the store size that it allows. Return the size to assume for one that has
+ * not done so yet. Normally this is the largest size that more than f voters allow, so that
+ * Byzantine voters cannot choose it. Until a quorum has announced sizes, assume our own size.
  *
- * If too few voters can vote on the limit, assume the smallest announced size instead. In such a
- * cluster, the operator raises the limit by restarting one daemon after the other with a larger
+ * If too few voters can vote on the size limit, assume the smallest announced size instead. In such
+ * a cluster, the operator raises the limit by restarting one daemon after the other with a larger
  * --map-size. While a voter is down, the daemons that were not restarted yet remember its old,
  * smaller size. A restarted daemon has forgotten that size, but must compute the same limit as they
  * do.
@@ -171,13 +172,12 @@ static void set_own_size(struct pbft_announce *r, u64 bytes)
 }
 
 /*
- * Return the store size to announce at startup, or 0 if we must learn it from the peers. @recorded
- * is the size that we announced before, as recorded in the database, or 0.
+ * Return the maximum store size to announce to the peers at startup, or 0 if we must learn it from
+ * them. @recorded is the size that an earlier run announced, or 0.
  *
- * The announced sizes determine the store's limit, and thus which writes are refused. So keep a
- * recorded size. A restart with another --map-size must change no result, not even that of a batch
- * which is executed again after a crash. The new --map-size then takes effect only through our vote
- * on the limit.
+ * Prefer @recorded to --map-size, because the announced sizes determine which writes are refused. A
+ * batch that is executed again after a crash must get the same results, even with another
+ * --map-size. A new --map-size takes effect later, through our vote on the store's size limit.
  */
 static u64 initial_size(const struct pbft_announce *r, u64 recorded)
 {
@@ -188,8 +188,8 @@ static u64 initial_size(const struct pbft_announce *r, u64 recorded)
 	if (pbft_store_excludes_earlier_releases(r->st))
 		return PBFT_STORE_MAP_DEFAULT;
 	/*
-	 * An empty database in an existing cluster must use the size that the others began with. We
-	 * do not know that size yet, so return 0.
+	 * We are joining an existing cluster with an empty database, so we must adopt the maximum
+	 * store size that the peers announce. Return 0, because we do not know it yet.
 	 */
 	if (r->began_empty && !r->backend->stall_log.start.genesis)
 		return 0;
@@ -217,10 +217,11 @@ int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pb
 }
 
 /*
- * Return the size for an empty database to adopt: one that more than f peers have announced, so
- * that at least one of them is correct. Return 0 if we must wait for more announcements. If f + 1
- * matching announcements cannot be expected, return our own --map-size. That happens if the peers'
- * sizes differ, or if too many peers have lost their databases too.
+ * Return the maximum store size to adopt after starting with an empty database, or 0 if we must
+ * wait for more announcements. Choose a size that more than f peers have announced, so that at
+ * least one of them is correct. If f + 1 matching announcements cannot be expected, return our own
+ * --map-size. That happens if the peers' sizes differ, or if too many peers have lost their
+ * databases too.
  */
 static u64 size_of_peers(const struct pbft_announce *r)
 {
@@ -281,8 +282,8 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 	r->changed |= !r->allowed[peer] || (h->level & HAS_KEYS && !(r->has_keys & BIT_ULL(peer))) ||
 		      (h->level & RESIZING && !(r->resizing & BIT_ULL(peer)));
 	/*
-	 * Until now we had to assume a size for this peer. Clear r->slot, so that the next batch
-	 * recomputes the limit with the announced size.
+	 * This is the first time that this peer announces the store size that it allows. Clear
+	 * r->slot, so that the next batch recomputes the store's size limit.
 	 */
 	if (!r->allowed[peer])
 		r->slot = 0;
@@ -335,10 +336,10 @@ u64 pbft_announce_safe_seq(const struct pbft_announce *r)
 	const struct pbft_backend *b = r->backend;
 
 	/*
-	 * Do not guarantee space for any batch while the first vote on the size limit is expected,
-	 * because that vote may lower the limit from the very next batch on. A vote is expected if
-	 * we, or more than f voters, are resizing. A voter is resizing if its --map-size differs
-	 * from the size that it announces.
+	 * Guarantee space for no batch if the voters are about to vote on the store's size limit
+	 * for the first time. That vote may lower the limit from the very next batch on. Expect it
+	 * if we, or more than f voters, have a --map-size other than the announced size
+	 * (r->resizing).
 	 */
 	if (!r->st->limit_replicated &&
 	    (r->resizing & BIT_ULL(b->self) || pbft_has_honest(&b->voters, r->resizing)))

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Each daemon announces to the others the store size that it allows (its --map-size), and whether
- * it can vote on the store's size limit through the log (limit_voter.c).
+ * Exchanges announcements about the store's size limit between the voters' daemons. An announcement
+ * has the store size that the sender allows (its --map-size). It also says whether the sender can
+ * vote on the limit through the replicated log (limit_voter.c).
  *
- * Until such votes have decided a limit, each daemon derives the limit from the announcements, as
- * earlier releases do. The limit is then the largest size that all but f voters allow. It is
- * recomputed whenever the batches' timestamps enter a new second.
+ * Until such votes have decided a limit, each daemon derives one from the announcements, as earlier
+ * releases do. That limit is the largest size that all but f voters allow. It is recomputed
+ * whenever the batches' timestamps enter a new second.
  *
- * A daemon that can vote keeps announcing its old size if it is restarted with another --map-size,
- * so that only a vote changes the limit. A replica whose --map-size is below the limit still works,
- * because its database maps more address space than --map-size (store/open.c).
+ * A daemon that can vote keeps announcing its old size after a restart with another --map-size, so
+ * that only a vote changes the limit.
+ *
+ * A replica whose --map-size is below the limit still works, because its database maps more address
+ * space than --map-size (store/open.c).
  */
 #ifndef PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
 #define PBFT_PBFTD_APP_LIMIT_ANNOUNCE_H
@@ -55,20 +58,20 @@ struct pbft_announce {
  * with a message in st->err.
  */
 int pbft_announce_bind(struct pbft_announce *r, struct pbft_store *st, struct pbft_backend *b);
-/* Call before executing a batch whose agreed time is @time. */
+/* Update the store's size limit before executing a batch with the timestamp @time. */
 int pbft_announce_batch(struct pbft_announce *r, u64 time);
 /* Call after a state transfer has replaced the state. */
 int pbft_announce_installed(struct pbft_announce *r);
 /*
- * Return the last batch that is sure to fit within the store's size limit, as pbft_quota_safe_seq()
- * does. Return 0 while the first vote on that limit is expected, because the vote may lower it.
+ * Return the last batch for which the store is sure to have space. Return 0 while the voters are
+ * about to vote on the store's size limit for the first time, because that may lower the limit.
  */
 u64 pbft_announce_safe_seq(const struct pbft_announce *r);
 
 /*
- * If a vote on the size limit is urgent and can be held now, return the bitmap of the voters that
- * have announced their size. Otherwise return 0. The vote can be held if those voters form a quorum
- * and can all vote.
+ * Must the voters vote on the store's size limit right now? If so, return the bitmap of those that
+ * have announced the size that they allow. Otherwise return 0. Also return 0 unless those voters
+ * form a quorum and can all vote.
  *
  * The vote is urgent if our store began empty, no limit has been agreed yet, the announced sizes
  * differ, and the store may soon reach the smallest one. Without a vote, each daemon derives the

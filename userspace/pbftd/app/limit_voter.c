@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A voter's daemon votes on the store's size limit as a client with a reserved id and the replica's
- * key. Replicas of earlier releases would execute such a vote as an operation of the service. A
- * daemon therefore gives the keys of these clients to its replica only when every running voter has
- * announced that it can vote. Until then no request under their ids is authentic, not even one from
- * a Byzantine replica.
+ * Submits this daemon's vote on the store's size limit, and the other operations listed in
+ * limit_voter.h. For that, each voter's daemon acts as a client, with a reserved client id and its
+ * replica's key.
+ *
+ * Replicas of earlier releases would pass such a vote to the service as an ordinary operation. So a
+ * daemon gives its replica the keys of the reserved ids only when every running voter has announced
+ * that it can vote. Until then the replica rejects all requests under those ids, including those
+ * that a Byzantine replica sends.
  */
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
@@ -23,8 +26,8 @@
 /* After this much silence, a voter is considered down and is no longer waited for. */
 #define SILENT		(30 * NSEC_PER_SEC)
 /*
- * The migration to state format 2 is prepared in steps of this length, with equally long pauses
- * between them.
+ * The duration of one step of computing page hashes for the switch to state format 2
+ * (store/format.h). An equally long pause follows each step.
  */
 #define PREPARE_STEP	(2 * NSEC_PER_MSEC)
 /*
@@ -244,8 +247,9 @@ static void offer_cluster_version(struct pbft_limit_voter *v)
 }
 
 /*
- * As soon as any voter proposes state format 2, precompute its page hashes, because a quorum may
- * switch without our vote. Return 1 if we propose the switch too, 0 if not, or -errno.
+ * Prepare the switch to state format 2 (store/format.h), which hashes pages differently. Start
+ * computing the new hashes as soon as any voter proposes the switch, because a quorum may decide it
+ * without us. Return 1 if we propose it too, 0 if not, or -errno.
  */
 static int offers_migration(struct pbft_limit_voter *v, const struct pbft_cluster_version *is,
 			    u64 now)
@@ -279,10 +283,12 @@ static void log_migration(struct pbft_limit_voter *v, u64 lacking)
 }
 
 /*
- * Decide which cluster version to propose. Version 1 (packed operations) needs the support of every
- * voter. Releases that can vote on the size limit support it, so a voter's announcement that it can
- * vote counts as support. Wait even for a voter that is down. It may run an earlier release, and
- * would then compute a wrong state after the switch.
+ * Decide which cluster version, that is, which set of cluster-wide features, to propose.
+ *
+ * Version 1 allows several operations in one request, and every voter must support it. We know that
+ * a voter does once it announces that it can vote on the store's size limit. Wait even for a voter
+ * that is down. It may run an earlier release, and would then compute a wrong state after the
+ * switch.
  */
 static int update_cluster_version(struct pbft_limit_voter *v, u64 now)
 {
@@ -364,8 +370,8 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 		return 0;
 	r->changed = false;
 	/*
-	 * Poll faster just after startup, so that we vote on the size limit as soon as the peers
-	 * have announced that they can.
+	 * Poll faster just after startup, so that the vote on the store's size limit begins as soon
+	 * as the peers have announced that they support it.
 	 */
 	v->began = v->began ?: now;
 	v->due = now + (now - v->began < IDLE ? BUSY : IDLE);
@@ -373,12 +379,12 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 	if (v->failed)
 		close_client(v);
 	/*
-	 * Before we submit anything, all_can_vote() normally checks that no voter runs an earlier
-	 * release, which would execute our operations as those of the service. Skip the check if
-	 * the service has a lease clock, because earlier releases cannot run such a service. Also
-	 * skip it if we are proposing a cluster version, which we do only once all voters are known
-	 * to support these operations. Skip it too if our client is open, because we have then
-	 * passed this point before.
+	 * Submit nothing while a voter may be running an earlier release, which would pass our
+	 * operations to the service. all_can_vote() checks that. The check is unnecessary in three
+	 * cases:
+	 * - has_clock: the service has leases, and earlier releases cannot run such a service.
+	 * - v->raising: we propose a cluster version, so all voters are known to be new enough.
+	 * - v->client: our client is open, so we have passed this point before.
 	 */
 	has_clock = pbft_service_of(r->st)->tick;
 	ticks = pbft_store_limit(r->st, &l) ?: update_offer(v, now) ?:

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A voter's daemon submits three kinds of operation as a client of its own cluster: its --map-size,
- * as a vote on the store's size limit; offers to switch to a new service or cluster version; and
- * ticks, which advance the service's lease clock.
+ * The client through which a voter's daemon submits three kinds of operation to its own cluster. A
+ * vote proposes the daemon's --map-size as the store's size limit. An offer proposes to switch to a
+ * new version of the service or of the cluster's features. A tick advances the lease clock, the
+ * replicated time against which leases expire.
  */
 #ifndef PBFT_PBFTD_APP_LIMIT_VOTER_H
 #define PBFT_PBFTD_APP_LIMIT_VOTER_H
@@ -21,8 +22,8 @@ struct pbft_limit_voter {
 	struct pbft_client *client;
 	bool voting, voted, failed;
 	/*
-	 * A client has asked to pack several operations into one request. This is our copy of
-	 * st->wants_cluster_version.
+	 * A client has tried to send several operations in one request, so we should propose
+	 * cluster version 1, which allows that. This is a copy of st->wants_cluster_version.
 	 */
 	bool wanted;
 	u64 raising;			/* the cluster version that we propose, or 0 */
@@ -40,9 +41,8 @@ struct pbft_limit_voter {
 	 */
 	u64 installed_at;
 	/*
-	 * The time since which we have been unable to reach any of the voters that cannot vote on
-	 * the size limit, such as those of an older release. It is 0 while one of them is
-	 * reachable.
+	 * When all voters that cannot vote on the store's size limit became unreachable, or 0 while
+	 * one of them is reachable. After some time we vote without them.
 	 */
 	u64 silent_since;
 	/*

@@ -8,7 +8,7 @@
 #include "pbftd/transfer/fetch.h"
 
 #define ASK_INTERVAL	(100 * NSEC_PER_MSEC)
-/* Delay before exiting on a mismatch, so that the peers learn of it too. */
+/* If peers were restored from another snapshot, wait this long to exit, so that they notice too. */
 #define LINGER		(2 * NSEC_PER_SEC)
 /* Value of the header's rid field that marks an answer. */
 #define ANSWER		1

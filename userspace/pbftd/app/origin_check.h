@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A replica that was restored from a snapshot executes its first batch only when a quorum reports
- * the same origin, that is, the same snapshot and membership (store/origin.h). Otherwise replicas
- * restored from different snapshots would give different answers, until a state transfer silently
- * replaced the state of some.
+ * Checks that the replicas of a restored cluster have the same origin, that is, were restored from
+ * the same snapshot with the same membership (store/origin.h). A restored replica executes no batch
+ * until a quorum reports the same origin as its own. Without this check, replicas would give
+ * different answers until a state transfer silently replaced the state of some.
  */
 #ifndef PBFT_PBFTD_APP_ORIGIN_CHECK_H
 #define PBFT_PBFTD_APP_ORIGIN_CHECK_H

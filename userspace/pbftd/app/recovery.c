@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The steps of proactive recovery.
+ * Implements proactive recovery (recovery.h), which checks each page of our state for damage.
  *
- * Pages are checked against a certified snapshot, that is, our own snapshot of a stable checkpoint.
- * Its digests can be trusted: had our digest differed from the stable one, the core would have
- * started a state transfer, which restarts the recovery. The snapshot may change from page to page:
- * each page is checked against the newest one, or against an older one that is still retained.
+ * The reference for that check is our own snapshot of a stable checkpoint. We can trust the
+ * snapshot's digests, because a mismatch with the stable digest would have started a state
+ * transfer. A state transfer restarts the recovery.
+ *
+ * The cluster keeps running meanwhile, so later pages may be checked against a newer snapshot.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -63,9 +64,9 @@ struct pbft_recovery {
 	DECLARE_BITMAP(todo, PBFT_TREE_PAGES);	/* damaged pages that await repair */
 	DECLARE_BITMAP(lost, PBFT_TREE_PAGES);	/* damaged pages that cannot be repaired */
 	/*
-	 * A page that has changed since the snapshot can be repaired only in part, and must be
-	 * checked again in a newer snapshot. For each such page, this is the sequence number of the
-	 * snapshot that was used for the repair.
+	 * For each partly repaired page, the sequence number of the snapshot used for the repair. A
+	 * repair is partial if the page has changed since that snapshot. The page must then be
+	 * checked again against a newer snapshot.
 	 */
 	u64 after[PBFT_TREE_PAGES];
 };
@@ -195,10 +196,11 @@ void pbft_recovery_moved(struct pbft_recovery *r)
 }
 
 /*
- * Return the time that drives the recovery schedule, normally the timestamp of the last batch. Null
- * batches carry no timestamp, so use the local clock @wall once no request has come for a quarter
- * of the schedule's time slot. The other replicas saw the same last batch, and therefore switch to
- * their clocks at about the same moment.
+ * Return the time that decides whose turn it is for proactive recovery. Normally this is the last
+ * batch's timestamp. That timestamp does not advance in an idle cluster, because null batches carry
+ * none. So use the local clock @wall once the timestamp has been unchanged for a quarter of a turn
+ * (a slot, see recovery_schedule.h). All replicas saw the same last batch, so they switch to their
+ * clocks at about the same moment.
  */
 static u64 schedule_time(struct pbft_recovery *r, u64 now, u64 wall)
 {

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Proactive recovery rotates the keys, verifies the state page by page against the snapshot of the
- * newest stable checkpoint, and fetches damaged pages from peers. It runs in small steps between
- * batches, and nothing waits for it. See Documentation/operate/recovery.rst for its purpose.
+ * Proactive recovery replaces a replica's session keys and repairs its state. It verifies the state
+ * page by page against a snapshot of a stable checkpoint, and fetches damaged pages from peers. It
+ * runs in small steps between batches, so the replica keeps serving clients. See
+ * Documentation/operate/recovery.rst for its purpose.
  *
- * Times are monotonic nanoseconds, except for the agreed time, which is the last batch's timestamp.
+ * Times are monotonic nanoseconds, except for batch timestamps and the wall clock.
  */
 #ifndef PBFT_PBFTD_APP_RECOVERY_H
 #define PBFT_PBFTD_APP_RECOVERY_H
@@ -37,7 +38,7 @@ struct pbft_recovery *pbft_recovery_create(struct pbft_store *st,
 					   const struct pbft_recovery_ops *ops,
 					   void *arg);
 void pbft_recovery_destroy(struct pbft_recovery *r);
-/* Set the state transfer that fetches pages, and the recovery schedule. */
+/* Attach @x, through which damaged pages are fetched from peers, and set the schedule to @s. */
 void pbft_recovery_bind(struct pbft_recovery *r, struct pbft_xfer *x,
 			const struct pbft_schedule *s);
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The schedule of proactive recovery depends only on time. The recovery interval is divided into
- * slots, one for each group of f replicas with consecutive ids, and one group recovers in each
- * slot. As long as batches commit, all replicas compute the slot from the batches' timestamps and
- * not from their own clocks (recovery.c), so at most f of them recover at once.
+ * Computes when each replica runs its proactive recovery. The replicas form groups of f with
+ * consecutive ids. The recovery interval is divided into time slots, one for each group.
+ *
+ * As long as batches commit, the replicas take the time from the batches' timestamps (recovery.c).
+ * They therefore agree on the current slot, and at most f of them recover at once.
  */
 #ifndef PBFT_PBFTD_APP_RECOVERY_SCHEDULE_H
 #define PBFT_PBFTD_APP_RECOVERY_SCHEDULE_H

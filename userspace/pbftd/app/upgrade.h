@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Decides which version of the service this voter proposes to switch to (its offer, see
- * apply/version.h), and logs the progress of the switch.
+ * Decides which version of the service this voter proposes to switch to, and logs the progress of
+ * the switch. Such a proposal is called an offer (apply/version.h).
  */
 #ifndef PBFT_PBFTD_APP_UPGRADE_H
 #define PBFT_PBFTD_APP_UPGRADE_H
@@ -18,9 +18,9 @@ struct pbft_upgrade {
 	/* Some voter has proposed a new service version, or we are about to propose one. */
 	bool pending;
 	/*
-	 * The time since which all voters that lack our new service version have been unreachable.
-	 * After DOWN_TIMEOUTS Timeouts we propose to switch without them. The field is 0 while one
-	 * of them is reachable, and while the voters that have the version are not a quorum.
+	 * When all voters that lack our new service version became unreachable. If that lasts for
+	 * DOWN_TIMEOUTS times the cluster's Timeout, we propose to switch without them. This is 0
+	 * while one of them is reachable, or while no quorum has the new version.
 	 */
 	u64 silent_since;
 	u64 logged_since, logged_lacking;

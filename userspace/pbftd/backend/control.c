@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The control socket carries the administrative messages of the netlink family, so that pbftctl
- * handles both kinds of replica alike. See "The control socket" in
- * Documentation/internals/netlink.rst.
+ * The control socket, through which pbftctl manages a userspace replica. It carries the same
+ * administrative messages as the kernel module's netlink interface, so pbftctl handles kernel and
+ * userspace replicas alike. See "The control socket" in Documentation/internals/netlink.rst.
  */
 #include <errno.h>
 #include <limits.h>

@@ -323,8 +323,8 @@ static int kernel_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	b->takes_entries = b->caches && k->bound.entries;
 	b->hints = (struct pbft_cache_hints){ 0 };
 	/*
-	 * Only the module's first release reports no batch_limit, and that release cannot send
-	 * several datagrams for us in one command (GSO) either.
+	 * The module's first release cannot send several datagrams in one command (GSO). Recognize
+	 * that release by the missing batch_limit.
 	 */
 	k->no_gso = b->link.no_offload || !b->batch_limit;
 	return nl_failed(k, "cannot bind the daemon to the instance", rc);

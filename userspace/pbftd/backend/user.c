@@ -108,10 +108,10 @@ static int refused(struct user *u, const char *what, u64 seq, int rc)
 }
 
 /*
- * Did --genesis write "this replica has never voted" into a journal that existed before this start?
- * If --genesis is then refused because the database is not empty, that record may be false, and the
- * journal must be removed. The operator has to do that, because we remove only a journal that we
- * have created.
+ * Return true if the journal file existed before this start. That matters when --genesis is refused
+ * because the database is not empty. By then we have recorded in the journal that this replica has
+ * never voted, which may be false. So the journal must be removed. We remove only a journal that we
+ * have created, and leave any other to the operator.
  */
 static bool genesis_marked_old_journal(const struct user *u)
 {
@@ -142,7 +142,7 @@ static int user_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 			 "the database's state at batch %llu does not match this cluster's replicated log",
 			 (unsigned long long)head->seq);
 	else
-		refused(u, "the state at", head->seq, rc);
+		refused(u, "the state at batch", head->seq, rc);
 	return rc;
 }
 
@@ -158,14 +158,14 @@ static int user_executed(struct pbft_backend *b, u64 seq,
 static int user_checkpointed(struct pbft_backend *b, u64 seq,
 			     const struct pbft_digest *root)
 {
-	return refused(to_user(b), "the checkpoint at", seq,
+	return refused(to_user(b), "the checkpoint at batch", seq,
 		       pbft_replica_checkpointed(to_user(b)->replica, seq, root));
 }
 
 static int user_state_installed(struct pbft_backend *b, u64 seq,
 				const struct pbft_digest *root)
 {
-	return refused(to_user(b), "the installed state at", seq,
+	return refused(to_user(b), "the installed state at batch", seq,
 		       pbft_replica_state_installed(to_user(b)->replica, seq,
 						    root));
 }
@@ -173,7 +173,7 @@ static int user_state_installed(struct pbft_backend *b, u64 seq,
 static int user_read_done(struct pbft_backend *b, const struct pbft_read *read,
 			  const struct pbft_read_answer *ans)
 {
-	return refused(to_user(b), "the answer from the state at", ans->seq,
+	return refused(to_user(b), "the answer from the state at batch", ans->seq,
 		       pbft_replica_read_done(to_user(b)->replica, read, ans));
 }
 

@@ -73,8 +73,8 @@ int pbft_node_release(struct pbft_node_config *p, bool released);
  */
 int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s);
 /*
- * Store @s durably. It is a complete certificate, or our signed vote to refuse an operation that
- * makes the service fail (membership/failure_vote.c), which we must not forget.
+ * Store @s durably. Use this for a complete certificate, and for our signed vote to skip an
+ * operation at which the service fails (membership/failure_vote.c). Both must survive a crash.
  */
 int pbft_node_store_cert(struct pbft_node_config *p, const struct pbft_cert *s);
 void pbft_node_withdraw(struct pbft_node_config *p, struct pbft_cert_id cert_id);
@@ -82,9 +82,8 @@ void pbft_node_withdraw(struct pbft_node_config *p, struct pbft_cert_id cert_id)
 int pbft_node_load_cert(struct pbft_node_config *p, struct pbft_cert_id cert_id,
 			struct pbft_cert **s);
 /*
- * Replicas sign votes and reports about an operation that makes the service fail, and store them as
- * certificates (membership/failure_vote.c). Is @name the file name of one? If so, set *@cert_id to
- * its id in the current epoch.
+ * Is @name the file of a signed vote or report about an operation at which the service fails
+ * (membership/failure_vote.c)? If so, set *@cert_id to its certificate id in the current epoch.
  */
 bool pbft_node_cert_id_of(const struct pbft_node_config *p, const char *name,
 			  struct pbft_cert_id *cert_id);
@@ -129,8 +128,8 @@ int pbft_node_check_listen(struct pbft_node_config *p, const struct pbft_cluster
  */
 int pbft_epoch_switch_prepare(struct pbft_node_config *p, const struct pbft_cluster *next);
 /*
- * Advance @st, the journal and the configuration through all stored epoch certificates. No replica
- * may be running in this process.
+ * Switch @st, the journal and the configuration to the latest epoch that the stored certificates
+ * prove, one epoch at a time. No replica may be running in this process.
  */
 int pbft_epoch_switch(struct pbft_node_config *p, struct pbft_store *st);
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The member client submits this member's membership operations to the log. A standby executes
- * nothing, so it also uses the client to query the membership.
+ * The client through which this daemon submits its membership operations to the cluster. A standby
+ * (a member that does not vote) also queries the membership through it, because it has no current
+ * copy of the replicated state.
  */
 #include "core/base/epoch.h"
 #include "lib/crypto/crypto.h"
@@ -43,8 +44,8 @@ static u32 not_ready(struct pbft_manager *s, const char *why)
 }
 
 /*
- * Called while this member's checks of the next epoch (readiness.h) have not passed. The checks
- * wait for replies from peers, so log their failure only after PBFT_OVERDUE.
+ * Handle the case that our checks of the next epoch (readiness.h) have not passed yet. Log the
+ * reason only after PBFT_OVERDUE, because replies from peers may still be on their way.
  *
  * If the next epoch shortens a timeout or ClockSkew, the checks need the latency of an operation.
  * In that case build a no-op (PAD) in @op to measure it, and return its length. Otherwise return 0.

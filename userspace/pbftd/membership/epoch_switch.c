@@ -96,10 +96,9 @@ static int begin_journal(struct pbft_node_config *p, struct pbft_store *st, cons
 }
 
 /*
- * Enter the epoch of @next. A voter gets a fresh journal, and so may vote at once, only if it
- * cannot have voted in that epoch yet. That is certain if it has a new key for that epoch and has
- * not started to use it. It is also certain if its journal still belongs to the current epoch and
- * records all its votes.
+ * Enter the epoch of @next. A fresh journal lets us vote at once, so create one only if we cannot
+ * have voted in that epoch yet. That is certain in two cases: we have a new, still unused key for
+ * that epoch, or our journal still belongs to the current epoch and records all our votes.
  */
 static int enter_next_epoch(struct pbft_node_config *p, struct pbft_store *st,
 			    const struct pbft_cert *s, const struct pbft_cluster *next)
@@ -144,10 +143,9 @@ static int advance_epoch(struct pbft_node_config *p, struct pbft_store *st)
 }
 
 /*
- * Reset a journal that belongs to an earlier epoch than our cluster file. An epoch switch renews
- * the journal before it replaces that file, so it never leaves such a journal behind. This voter
- * may therefore have voted in the current epoch with another journal, and must start as a replica
- * that has lost its state.
+ * Reset a journal that belongs to an earlier epoch than our cluster file, and mark our votes as
+ * lost. Such a journal cannot result from an interrupted epoch switch, which renews the journal
+ * before the cluster file. So we may have voted in the current epoch with another journal.
  */
 static int reset_stale_journal(struct pbft_node_config *p)
 {

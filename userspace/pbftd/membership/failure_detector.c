@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Detects voters that make no progress. A voter's time without progress counts only while our own
- * replica executes batches.
+ * Detects voters that make no progress. The time without progress counts only while our own replica
+ * executes batches, so that a stall of the whole cluster is not blamed on single voters.
  */
 #include "lib/log/log.h"
 #include "manager.h"

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Agreement to skip an operation at which the service fails. A replica first publishes a
- * non-binding report that its service fails. It votes to skip the operation only when so many
- * replicas have reported that their votes would suffice to skip it. A vote is binding: it is stored
- * durably, and the replica does not execute the operation as long as that vote can still count.
+ * Lets the replicas agree to skip an operation at which the service fails. This takes two rounds.
+ * First, each replica publishes a non-binding report that its service has failed. Second, it votes
+ * to skip the operation, but only once there are as many reports as the decision needs votes.
+ *
+ * A vote is binding. The replica stores it durably, and does not execute the operation as long as
+ * that vote can still count.
  */
 #include <dirent.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Lets the replicas agree to skip an operation at which the service fails. The agreement runs
- * outside the log, because the log window may be full behind the failing batch.
+ * Lets the replicas agree to skip an operation at which the service fails. The votes are not
+ * ordered through PBFT, because the batches after the failing one may have filled the log window.
  * Documentation/internals/epochs.rst argues why this is safe.
  */
 #ifndef PBFT_PBFTD_MEMBERSHIP_FAILURE_VOTE_H

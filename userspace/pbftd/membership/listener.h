@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * TCP listeners at the replica's address and port, from which anybody can fetch the stored
- * certificates, and at which open (unregistered) clients submit requests. Each listener is a thread
- * that does not depend on the replica. It therefore keeps answering while the replica restarts, and
- * unknown senders cannot delay that restart.
+ * The daemon's TCP listeners, which use the replica's address and port. They serve the stored
+ * certificates to anybody, and accept requests from open (unregistered) clients.
+ *
+ * Each listener is a thread that does not depend on the replica. It therefore keeps answering while
+ * the replica restarts, and unknown senders cannot delay that restart.
  */
 #ifndef PBFT_PBFTD_MEMBERSHIP_LISTENER_H
 #define PBFT_PBFTD_MEMBERSHIP_LISTENER_H

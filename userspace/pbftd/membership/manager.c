@@ -105,10 +105,9 @@ static int update_replica(struct pbft_manager *s)
 }
 
 /*
- * Adopt the cluster file that was agreed in the log, but commit the state first. Otherwise, after a
- * crash, we might execute again the operation that put the first cluster file into the log. That
- * operation compares its file with the one that we use, so it would fail once we have adopted a
- * later file.
+ * Switch to the cluster file that the replicas have agreed on. Commit the database first, so that a
+ * crash cannot make us execute again the operation that recorded the initial cluster file. That
+ * operation requires its file to match the one that we use, so it would fail after the switch.
  */
 static int apply_changes(struct pbft_manager *s)
 {
@@ -152,9 +151,10 @@ static int collect_bootstrap_cert(struct pbft_manager *s, u64 now)
 }
 
 /*
- * Publish what a machine needs to become a voter (readiness.h), which includes our clock reading
- * and the state's size. Republish at most once a second: after the size has changed by SIZE_STEP,
- * and while a membership change is pending, because new voters compare their clocks with ours.
+ * Publish the values that a machine checks itself against before it becomes a voter (readiness.h),
+ * such as our clock reading and the state's size. Publish them at most once a second. Repeat when
+ * the size crosses a multiple of SIZE_STEP. Also repeat while a membership change is pending,
+ * because new voters then need a current clock reading.
  */
 static int publish_requirements(struct pbft_manager *s, u64 now)
 {

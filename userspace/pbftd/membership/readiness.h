@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The checks that a member runs before it declares itself ready for the next epoch with a READY
- * operation. An epoch that cannot order requests cannot order the change that would repair it
- * either, so a membership change waits until its members have verified that the new epoch can work.
+ * Checks that the configuration of the next epoch can work. A member runs these checks before it
+ * submits READY, the operation for which a membership change waits. A mistake must be found in
+ * advance: a cluster that cannot order requests cannot order the change that would repair it.
  */
 #ifndef PBFT_PBFTD_MEMBERSHIP_READINESS_H
 #define PBFT_PBFTD_MEMBERSHIP_READINESS_H
@@ -31,7 +31,7 @@ struct pbft_readiness {
 	u64 clock_is_current;
 	u64 asked_at;
 	u64 round_trip;			/* our fastest operation's latency in ns; 0: unknown */
-	/* The smallest difference seen between a batch's agreed time and our clock, in ns. */
+	/* The smallest difference seen between a batch's timestamp and our clock, in ns. */
 	u64 clock_offset;
 	/* The last batch whose timestamp we have compared with our clock. */
 	u64 seq;
@@ -54,8 +54,8 @@ void pbft_readiness_batch(struct pbft_readiness *r, const struct pbft_log_head *
 /* Does @next shorten a timeout or ClockSkew, so that we must measure an operation's latency? */
 bool pbft_readiness_needs_probe(const struct pbft_cluster *now, const struct pbft_cluster *next);
 /*
- * Return 0 if this member has found that @next can work. Otherwise return -errno with the reason in
- * p->err. Answers arrive in the background, so the caller tries again.
+ * Check that the next epoch's configuration @next can work. Return 0, or -errno with the reason in
+ * p->err. Call again after a failure, because peers' answers may still be on their way.
  */
 int pbft_readiness_check(struct pbft_readiness *r, struct pbft_node_config *p, struct pbft_store *st,
 			 const struct pbft_cluster *next, u64 now);

@@ -47,9 +47,9 @@ int pbft_signatures_tick(struct pbft_signatures *g, struct pbft_node_config *p,
 			 struct pbft_cert_id cert_id, u64 pause, u64 now)
 {
 	/*
-	 * If we already have a replica's signature, all that it can still send us is the complete
-	 * certificate, and it is unlikely to have that sooner than we do. So for one Timeout after
-	 * signing, query only the replicas whose signatures we lack.
+	 * For one Timeout after signing, query only the replicas whose signatures we lack. The
+	 * others could give us only the complete certificate, and are unlikely to have it sooner
+	 * than we do.
 	 */
 	const u64 who = now - g->signed_at < p->cluster->cfg.t_base ? ~g->signers : U64_MAX;
 	struct pbft_cert *s;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Obtains a certificate, either complete from a peer or by collecting single signatures. */
+/*
+ * Obtains a certificate, a statement that a quorum of voters has signed. We either fetch a complete
+ * one from a peer, or collect the signatures one by one.
+ */
 #ifndef PBFT_PBFTD_MEMBERSHIP_SIGNATURES_H
 #define PBFT_PBFTD_MEMBERSHIP_SIGNATURES_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* pbftd --metrics. See Documentation/operate/monitoring.rst. */
+/* Serves the replica's metrics by HTTP (--metrics). See Documentation/operate/monitoring.rst. */
 #ifndef PBFT_PBFTD_MONITOR_METRICS_H
 #define PBFT_PBFTD_MONITOR_METRICS_H
 

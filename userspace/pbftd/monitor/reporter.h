@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Exchanges the daemons' health reports (lib/health/daemon_report.h). Voters send theirs through
- * the replicas, which authenticate them. A standby has no replica, so it publishes a signed one by
- * TCP.
+ * Exchanges health reports (lib/health/daemon_report.h) between the daemons. A voter's daemon sends
+ * its report through its replica, which authenticates it. A standby runs no replica, so it signs
+ * its report and serves it by TCP.
  *
  * Normally reports are exchanged rarely, only to log problems. While pbftctl doctor is connected to
  * any daemon, all voters also measure the packet loss from each peer and test their TCP

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The status file of a userspace replica, in JSON, with the keys that pbftctl
- * show --json has for an instance in the kernel. Readers never see half a file.
+ * Writes a userspace replica's status to a file, with the JSON keys of pbftctl show --json. The
+ * file is replaced atomically.
  */
 #include <errno.h>
 #include <json-c/json.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The status file has what pbftctl show --json prints for a kernel instance. */
+/* Writes a userspace replica's status to a file, in the format of pbftctl show --json. */
 #ifndef PBFT_PBFTD_MONITOR_STATUS_FILE_H
 #define PBFT_PBFTD_MONITOR_STATUS_FILE_H
 

@@ -10,8 +10,8 @@
  */
 #define RECENT		16
 /*
- * The last RECENT requests that the main thread took from the queue count as in flight, but only
- * until it has taken none for this long.
+ * We drop duplicates of the last RECENT requests that left the queue. Stop doing so once no request
+ * has left it for this long, so that a client can resend a request that was lost.
  */
 #define RECENT_TIME	(NSEC_PER_SEC / 4)
 

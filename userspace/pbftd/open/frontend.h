@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The frontend serves open clients, which nobody has registered. The TCP listener thread answers
- * their queries from a copy of the replicated table of their requests, and queues new requests. The
- * daemon's main thread updates the copy and submits the queued requests (relay.c). While the
- * replica runs, the main thread never blocks on the lock.
+ * The frontend serves open (unregistered) clients over TCP. Their requests and results are kept in
+ * a table in the replicated state.
+ *
+ * Two threads share the work under one lock. The TCP listener thread answers the clients' queries
+ * from a copy of the table, and queues new requests. The daemon's main thread updates the copy and
+ * submits the queued requests (relay.c). While the replica runs, the main thread never blocks on
+ * the lock.
  */
 #ifndef PBFT_PBFTD_OPEN_FRONTEND_H
 #define PBFT_PBFTD_OPEN_FRONTEND_H

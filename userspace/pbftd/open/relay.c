@@ -60,10 +60,12 @@ static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
 }
 
 /*
- * Submit the queued requests of open clients, as far as this voter's quota of such requests allows,
- * and with at most r->window in flight. While open clients exceed their share of the execution
- * time, that window is 1. An operation's cost is known only after it has executed, so a larger
- * window could exceed the share by several operations.
+ * Submit the queued requests of open (unregistered) clients, up to this voter's quota and with at
+ * most r->window in flight.
+ *
+ * Open clients may use only a share of our execution time. While they exceed it, submit one request
+ * at a time. A request's cost is known only after it has executed, so several at once could exceed
+ * the share much further.
  */
 static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
@@ -81,9 +83,9 @@ static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state 
 }
 
 /*
- * Each voter may submit only a quota of open clients' requests. The voters refill all quotas
- * together, by a vote. Cast our vote only after we have spent the rest of our own quota on queued
- * requests. Otherwise a Byzantine replica could use up every refill before we get our share.
+ * Vote to refill the quotas that limit how many open clients' requests each voter may submit. One
+ * refill applies to all voters. Do not vote while we still have both queued requests and quota for
+ * them. Otherwise a Byzantine replica could use up every refill before we get our share.
  */
 static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
@@ -120,9 +122,9 @@ static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_f
  * Update r->sent, the number of open clients' requests that count against this voter's quota. It is
  * at least @taken, the count in the replicated state.
  *
- * r->sent and r->refill_voted, which records our last vote to refill the quotas, may be ahead of
- * the replicated state, because that vote may have been based on a batch that was rolled back. So
- * reset both once nothing is outstanding and we have submitted nothing for a TICK.
+ * After a batch is rolled back, r->sent may be ahead of the replicated state. So may
+ * r->refill_voted, which records our last vote to refill the quotas. So reset both once nothing is
+ * outstanding and we have submitted nothing for a TICK.
  */
 static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A voter's relay is the client that submits the requests of open (unregistered) clients, which its
- * listener has queued, to the log. It is separate from the client for membership operations, so
- * that those never wait behind open clients.
+ * The relay submits requests to the cluster on behalf of open (unregistered) clients. Each voter
+ * runs one, which takes the requests from the queue of that voter's TCP listener. The relay does
+ * not share the daemon's client for membership operations, so those never wait behind open clients.
  */
 #ifndef PBFT_PBFTD_OPEN_RELAY_H
 #define PBFT_PBFTD_OPEN_RELAY_H
@@ -26,14 +26,13 @@ struct pbft_relay_client {
 	u64 seq;
 	u64 first_seq;		/* the last executed batch at pbft_relay_begin() */
 	/*
-	 * Each voter may submit only a quota of open clients' requests. This is how many requests
-	 * we have used of our quota, including those in flight.
+	 * How many requests of open (unregistered) clients we have submitted against this voter's
+	 * quota, including those in flight.
 	 */
 	u64 sent;
 	/*
-	 * Each voter may submit only a quota of open clients' requests. The voters refill the
-	 * quotas by a vote, and the refills are numbered. We have voted for all refills below this
-	 * number.
+	 * The number of the first quota refill that we have not voted for. Each voter may submit
+	 * only a quota of open clients' requests, and the voters refill all quotas by a vote.
 	 */
 	u64 refill_voted;
 	/*

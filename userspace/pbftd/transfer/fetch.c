@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The fetching side of state transfer descends the Merkle tree from a certified root to the pages
- * that differ from ours. The pages that fetch_node.c fetches are set aside (staged) in the store,
- * and installed together when none is missing.
+ * The fetching side of state transfer. It starts at the Merkle tree's root, whose digest the
+ * replicas have agreed on, and descends to the pages that differ from ours. fetch_node.c fetches
+ * those pages. They are set aside (staged) in the store, and installed together when none is
+ * missing.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -253,10 +254,10 @@ static void reset_peer_backoff(struct pbft_xfer *x)
 }
 
 /*
- * Called at the start of a transfer. If several transfers in a row have completed quickly and we
- * are still behind, the cluster reaches new checkpoints faster than we can fetch them. In that case
- * ask the peers to delay their checkpoints for four times as long as the last transfer took, so
- * that this transfer and the next one can finish.
+ * At the start of a transfer, ask the peers to delay their checkpoints if we cannot catch up
+ * otherwise. That is the case if several transfers in a row have completed quickly and we are still
+ * behind. Ask for four times the time since the previous transfer began, so that this transfer and
+ * the next one can finish.
  */
 static void ask_to_wait(struct pbft_xfer *x, u64 now)
 {

@@ -18,7 +18,7 @@
  */
 #define PROBE_CHUNKS	4
 #define PROBES		4
-/* The network counts as lossy this long after a loss. */
+/* For this long after a datagram was lost, small requests are retransmitted before the timeout. */
 #define LOSSY		(10 * NSEC_PER_SEC)
 
 enum xfer_chunk {
@@ -132,9 +132,9 @@ static void request_again(struct pbft_xfer *x, struct xfer_job *j)
 }
 
 /*
- * Schedule an early retransmission (a probe) for @j. Under packet loss, nearly every transfer would
- * wait for several timeouts, and a replica would never catch up with a busy cluster. So once a
- * datagram has been lost, small requests are repeated after a few round trips.
+ * Schedule an early retransmission (a probe) for @j, a few round trips from now. Do so only if few
+ * chunks are missing and a datagram was lost recently. Without this, nearly every transfer on a
+ * lossy network would wait for several timeouts, and we would never catch up with a busy cluster.
  */
 static void plan_probe(const struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {
@@ -567,9 +567,9 @@ static int receive_index(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 }
 
 /*
- * Fetch a tree node again after it failed verification. This time also fetch the chunks that we had
- * copied from local data. A peer's unverified summary of the page (sketch.h) told us to copy them,
- * and it may be wrong.
+ * Fetch a tree node again after it failed verification, this time without reusing local data. The
+ * choice of the reused chunks may have been wrong, because it relied on a peer's unverified summary
+ * of the page (sketch.h).
  */
 static void reject(struct pbft_xfer *x, struct xfer_job *j, u64 now)
 {

@@ -8,7 +8,7 @@
 
 #define XFER_TIMEOUT	(200 * NSEC_PER_MSEC)	/* shortest retransmission timeout */
 #define XFER_JOBS	64	/* most Merkle tree nodes being fetched at once, one job each */
-/* While the running fetches buffer more bytes than this, only XFER_JOBS_MIN of them may run. */
+/* With more than this many bytes buffered, fetch at most XFER_JOBS_MIN tree nodes at once. */
 #define XFER_JOB_BYTES	(16ull << 20)
 /*
  * Up to this many tree nodes may always be fetched in parallel, so that one slow peer cannot block
@@ -89,9 +89,8 @@ struct xfer_pace {
 	 */
 	u64 used;
 	/*
-	 * A busy peer may ask us to pause a state transfer. While we catch up, we may fetch several
-	 * checkpoints in a row, and we honour such requests only for the first few. This is the
-	 * number of checkpoints for which we still do, including the current one.
+	 * For how many more checkpoints, including the one being fetched, we pause the transfer
+	 * when a busy peer asks us to. Later ones are fetched at full speed, so that we catch up.
 	 */
 	u32 pause_targets;
 	u64 pause_until[PBFT_N_MAX];
@@ -131,7 +130,7 @@ struct pbft_xfer {
 	/* How many short state transfers in a row have ended with this replica still lagging. */
 	u32 late;
 	u32 here[PBFT_TREE_MIDS];	/* bitmap of the pages that need not be fetched */
-	/* For each peer, how many chunks beyond the first it sends for one request. */
+	/* For each peer, how many chunks we may ask for in one request, minus one. */
 	u8 more[PBFT_N_MAX];
 	u64 silent;		/* peers that timed out and have not answered since */
 	u64 absent_until[PBFT_N_MAX];
@@ -212,9 +211,9 @@ void pbft_pace_end(struct xfer_pace *p, u64 now, u64 began, u32 chunks);
 /* Return the pause, in ms, to request from the fetching peer. */
 u16 pbft_pace_pause_ms(const struct xfer_pace *p, u64 now);
 /*
- * Call when we begin to fetch a new checkpoint, @idle ns after the last transfer made progress.
- * This ends the pauses that serving peers have asked for. It also decrements p->pause_targets, the
- * number of checkpoints for which we still grant pauses, or resets it if @idle is long.
+ * Cancel the pauses that busy peers have asked for, because we begin to fetch a new checkpoint.
+ * Also decrement p->pause_targets, the number of checkpoints for which we still accept pauses.
+ * Reset that number instead if @idle, the ns since a transfer last made progress, is long.
  */
 void pbft_pace_target(struct xfer_pace *p, u64 idle);
 /* The serving @peer asks us to pause for @ms. Return true if we will. */

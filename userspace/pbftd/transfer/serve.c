@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The serving side of state transfer sends pieces of retained snapshots, and nothing else.
+ * The serving side of state transfer. It answers peers' requests from our snapshots of recent
+ * checkpoints, never from the current state.
  *
- * The datagrams per second are limited for each peer. The first request for a page makes the thread
- * that executes batches encode the whole page, so encoding time is limited as well: a peer may have
- * one whole state encoded at full speed, and after that gets a fraction of our time.
+ * Each peer has two rate limits. One is on datagrams per second. The other is on the time that we
+ * spend encoding pages for it, because the thread that executes batches does the encoding. A peer
+ * may have one whole state encoded at full speed, and after that gets a fraction of our time.
  */
 #include <errno.h>
 #include <malloc.h>

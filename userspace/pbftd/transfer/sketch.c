@@ -6,9 +6,8 @@
 
 #define GROUP_BYTES	2048
 /*
- * A page's sketch has one slot, which describes one group of entries, per SLOT_BYTES of the page.
- * SLOT_BYTES is less than the size of a typical group (GROUP_BYTES), so that a page rarely has more
- * groups than its sketch has slots.
+ * A page's sketch (sketch.h) has one slot per SLOT_BYTES of the page. Each slot describes one group
+ * of entries. A typical group (GROUP_BYTES) is larger than SLOT_BYTES, so the slots rarely run out.
  */
 #define SLOT_BYTES	1536
 #define SLOTS_MORE	8
@@ -29,7 +28,7 @@ u64 pbft_sketch_size(u64 page_size)
 }
 
 /*
- * Advance @r past one group, a run of page entries that share a checksum (sketch.h). After a
+ * Advance @r past one group, a run of page entries that one checksum covers (sketch.h). After a
  * malformed entry, skip the rest of the page.
  */
 static void skip_group(struct pbft_kv_reader *r, const struct pbft_digest *salt)

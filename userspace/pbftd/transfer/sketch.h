@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A page's sketch lets a replica fetch only those parts of the page that it lacks. The entries of
- * the encoded page are cut into groups of about 2 KiB, and the sketch has each group's length and
- * checksum. Whether a group ends after an entry depends only on that entry's size and the hash of
- * its key, so a change affects only the groups around it. The root digest of the fetched state
- * salts that hash and the checksum, so a client cannot choose keys that defeat them.
+ * A sketch is a summary of a page that lets a replica fetch only the parts that it lacks. The
+ * entries of the encoded page are cut into groups of about 2 KiB. The sketch lists each group's
+ * length and checksum.
  *
- * A sketch is not certified. It is only a hint, and the page is verified as a whole.
+ * Whether a group ends after an entry depends only on that entry's size and the hash of its key. A
+ * change therefore affects only the groups around it. That hash and the checksums are salted with
+ * the root digest of the fetched state, so a client cannot choose keys that defeat them.
+ *
+ * The Merkle tree does not cover sketches, so a peer can send a false one. The assembled page is
+ * therefore verified as a whole.
  */
 #ifndef PBFT_PBFTD_TRANSFER_SKETCH_H
 #define PBFT_PBFTD_TRANSFER_SKETCH_H

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Throttles state transfer so that clients have priority. A daemon that is busy with clients spends
- * a fixed share of its time on serving peers that fetch its state, and beyond that asks them to
- * pause. Throttling never drops or queues a peer's request.
+ * a fixed share of its time on serving its state to peers. Beyond that share it asks them to pause,
+ * but it never drops or queues their requests.
  *
- * The fetching replica honours pauses only while it fetches the bulk of a state. It fetches later
- * changes at full speed, because it must outpace the writes. A pause applies only to the peer that
- * asked for it, so a Byzantine peer cannot stall the fetching from others.
+ * A fetching replica pauses only while it fetches the bulk of the state. It then fetches what has
+ * changed meanwhile at full speed, because it must outpace the clients' writes. During a pause it
+ * keeps fetching from the other peers, so a Byzantine peer cannot stall the transfer.
  */
 #include "fetch_priv.h"
 
 #define SHARE		16	/* serving peers takes at most 1/SHARE of a busy daemon's time */
 /*
- * Burst allowance. Once serving peers has taken more than 1/SHARE of our time, we compute the pause
- * that would restore that share. We ask the peers to pause only if it is longer than this.
+ * The shortest pause that we ask of peers that fetch our state. Omitting shorter pauses lets them
+ * use more than 1/SHARE of our time in brief bursts.
  */
 #define CREDIT		(20 * NSEC_PER_MSEC)
 /*
@@ -26,10 +26,10 @@
 #define BUSY_GAP	(50 * NSEC_PER_MSEC)
 #define PAUSE_MAX	(XFER_STALL / 4)
 /*
- * A state transfer moves on to newer checkpoints (targets) as the cluster makes progress. We honour
- * peers' requests to pause only for its first PAUSE_TARGETS targets, which bring the bulk of the
- * state. A value of 1 would be too low, because peers may discard the first target before we ask
- * for it, and the bulk then comes with the second.
+ * The number of checkpoints in a row during whose transfer we pause when a busy peer asks us to. A
+ * replica that catches up fetches one checkpoint after another, and normally the first brings the
+ * bulk of the state. But peers may discard the first before we ask for it, and the bulk then comes
+ * with the second.
  */
 #define PAUSE_TARGETS	2
 #define PAUSE_RESET_TIME	(30 * NSEC_PER_SEC)

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Verifies the local pages that a state transfer reuses because their stored digests match the
- * target's. A value that was corrupted on the disk keeps its stored digest, so the bytes are hashed
- * before they become part of the installed state. A damaged page is fetched like one that differs.
+ * Verifies the local pages that a state transfer reuses instead of fetching them. A page is reused
+ * if its stored digest matches that in the state being fetched. But corruption on the disk leaves
+ * the stored digest unchanged, so this file hashes the page's bytes again. A page that turns out to
+ * be damaged is fetched from a peer.
  */
 #include "lib/log/log.h"
 #include "store/scrub.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A histogram of latencies: 128 linear steps for every power of two, so that a
- * quantile is right to within 1 percent from nanoseconds to centuries.
+ * A histogram of latencies. Each power of two is divided into 128 equal buckets, so that any
+ * quantile is accurate to within 1 percent.
  */
 #ifndef PBFT_TOOLS_BENCH_HIST_H
 #define PBFT_TOOLS_BENCH_HIST_H

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* call: submits one raw operation to any service. */
+/* pbft-kv call: submits one raw operation to any service. */
 #include <stdlib.h>
 
 #include "lib/util/escape.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The command lease: grants, renews, revokes and shows leases. Ids are hex, as in etcdctl. */
+/* pbft-kv lease: grants, renews, revokes and shows leases. Ids are hex, as in etcdctl. */
 #include "lib/util/number.h"
 #include "mvcc.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The commands lock and elect hold a lock while a program runs, or until a signal arrives. The
- * command leader shows who holds a lock.
+ * "pbft-kv lock" and "pbft-kv elect" hold a lock while a program runs, or until a signal arrives.
+ * "pbft-kv leader" shows who holds a lock.
  */
 #include <poll.h>
 #include <signal.h>

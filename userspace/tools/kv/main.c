@@ -265,7 +265,7 @@ static bool check_usage(const struct command *cmd, const struct tool *t, const s
 	if (misplaced)
 		return false;
 	/*
-	 * A useless --acked is not an error, because earlier releases accept it with any command.
+	 * Only warn if --acked has no effect on this command, because earlier releases accept that.
 	 */
 	if (t->acked && cmd->run != cmd_load && cmd->run != cmd_verify &&
 	    cmd->run != cmd_load_dpkg && cmd->run != cmd_verify_dpkg)
@@ -360,9 +360,9 @@ static int parse_options(int argc, char **argv, bool anywhere, struct tool *t, s
 }
 
 /*
- * May options follow the command's arguments? They always may if cmd->registered is set. The other
- * commands, such as put, must accept keys and values that begin with "--". They treat such a word
- * as an option only if there would otherwise be too many arguments.
+ * May options follow the command's arguments? They always may in the commands that only registered
+ * clients can use. The other commands, such as put, must accept keys and values that begin with
+ * "--". They treat such a word as an option only if there would otherwise be too many arguments.
  */
 static bool has_late_options(const struct command *cmd, int argc, char **argv)
 {

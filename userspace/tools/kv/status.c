@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The command status: prints the health of the replicas, as a client sees it. */
+/* pbft-kv status: prints the health of the replicas, as a client sees it. */
 #include "lib/util/clock.h"
 #include "tool.h"
 

@@ -29,7 +29,7 @@ struct tool {
 	struct pbft_cluster *cluster;
 	u32 id;
 	u8 key[32];		/* wiped once the client has been opened */
-	struct pbft_client *client;	/* NULL for the command status, which needs no session */
+	struct pbft_client *client;	/* NULL for "pbft-kv status", which needs no session */
 	struct pbft_open_client *open;	/* used instead of @client with --open */
 	struct pbft_mvcc *mvcc;		/* the client of the service mvcc, which uses @client */
 	u64 timeout;		/* ns for one operation; 0: wait for ever */
@@ -42,7 +42,7 @@ struct tool {
 	const char *acked;
 	bool lost;		/* writing to @acked has failed */
 	const char *file;	/* file that holds the value for put, or NULL */
-	bool prefix;		/* the key stands for all keys that begin with it */
+	bool prefix;		/* --prefix: select all keys that begin with the given key */
 	/* The values of --rev, --lease, --ttl and --count, or 0 if they are not given. */
 	s64 revision, lease, ttl, count;
 	u64 wait;		/* how long to wait for a lock, in ns; U64_MAX: no limit */

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * txn: runs a transaction that is written as for etcdctl: comparisons, the requests for success and
- * those for failure, one on each line. An empty line ends a section, unless the text uses the
- * keywords if, then and else.
+ * pbft-kv txn: parses and runs a transaction in etcdctl's text format. The text has three sections:
+ * comparisons, the requests to run if all of them hold, and the requests to run otherwise. Each
+ * line has one comparison or request. An empty line ends a section, unless the text marks the
+ * sections with the keywords "if", "then" and "else".
  */
 #include <ctype.h>
 #include <stdlib.h>

@@ -24,8 +24,8 @@ struct verify {
 };
 
 /*
- * The input may have several records with the same key. The cluster must hold the value of the last
- * one whose write was acknowledged, or of a later one. Return the number of these records.
+ * Return how many input records with the key of @e have a value that the cluster may correctly
+ * hold. These are the last record whose write was acknowledged, and all later ones.
  */
 static u64 candidates(const struct verify *v, const struct key_entry *e)
 {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl: controls the replicas in this network namespace's kernel, and those in userspace. */
+/* pbftctl: controls userspace replicas, and the kernel replicas of this network namespace. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -36,7 +36,7 @@ void hand_over(struct pbft_nl *nl, const char *name)
 	u64 timeout;
 
 	/*
-	 * Skip a userspace replica, because its daemon hands over by itself whenever it is stopped.
+	 * Skip a userspace replica: its daemon gives up the primary's role whenever it is stopped.
 	 */
 	if (control_path(name) || pbft_nl_get(nl, name, &in))
 		return;

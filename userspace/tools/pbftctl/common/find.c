@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl: resolves a NAME to a replica. A NAME with a slash is the control socket of a
- * userspace replica, or its directory. Any other NAME is the service of that name if it runs in
- * userspace, and otherwise a kernel instance.
+ * pbftctl: finds the replica that a NAME argument refers to. A NAME with a slash is the path of a
+ * userspace replica's control socket, or of the directory that contains it. Any other NAME refers
+ * to the userspace replica of the systemd unit pbft@NAME if that is running, and otherwise to the
+ * kernel instance NAME.
  */
 #include <errno.h>
 #include <glob.h>

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* pbftctl: probes all replicas through one of them, with several rounds of health queries. */
+/*
+ * pbftctl: collects all replicas' health reports, by having a local replica query them repeatedly.
+ */
 #ifndef PBFT_TOOLS_PBFTCTL_COMMON_PROBE_H
 #define PBFT_TOOLS_PBFTCTL_COMMON_PROBE_H
 

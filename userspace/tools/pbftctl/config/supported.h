@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A membership change may modify cluster settings. A daemon whose release does not know such a
- * setting would refuse the change while the others accept it, and their states would diverge. So
- * pbftctl submits the change only if every voter has sent a signed confirmation that it supports
- * the setting.
+ * Checks that all voters support the cluster settings that a membership change modifies. A daemon
+ * whose release does not know a setting would refuse the change while the others accept it, and
+ * their states would diverge. So pbftctl submits the change only after every voter has sent a
+ * signed confirmation that it supports the setting.
  */
 #ifndef PBFT_TOOLS_PBFTCTL_CONFIG_SUPPORTED_H
 #define PBFT_TOOLS_PBFTCTL_CONFIG_SUPPORTED_H

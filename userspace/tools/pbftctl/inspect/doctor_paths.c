@@ -210,10 +210,9 @@ static void clients(struct doctor *d)
 }
 
 /*
- * If no other replica answers our health query, the fault may be local, so report one finding
- * instead of one for each replica. Return true if that finding was reported. It is not reported if
- * we reject some replica's messages or if a replica runs a release without health reports, because
- * either may explain the silence.
+ * Report a single finding if no other replica answers our health query, because the fault may be
+ * local. Return true if we reported it. Do not report it if the silence may have another cause: we
+ * reject some replica's messages, or some replica runs a release without health reports.
  */
 static bool check_isolated(struct doctor *d)
 {

@@ -4,7 +4,8 @@
 
 #include "doctor.h"
 
-#define FLUSH_SLOW	(100 * NSEC_PER_MSEC)	/* ten times the flush time of a spinning disk */
+/* A journal flush counts as slow beyond this time, which is ten times that of a spinning disk. */
+#define FLUSH_SLOW	(100 * NSEC_PER_MSEC)
 #define DISK_SCARCE	(64ull << 20)		/* less free space than this is always too little */
 #define DISK_AMPLE	(1ull << 30)		/* this much free space is always enough */
 #define GENERATION_LATE	240

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl trace: follows an operation through one replica, with the tracepoints of
- * kmod/lib/trace.h.
- *
- * Only the REPLY names both the operation and its batch. So the recent steps of all operations are
- * kept, and each REPLY selects those of its operation.
+ * pbftctl trace: prints when an operation passes each protocol step in one replica. The steps come
+ * from the tracepoints of kmod/lib/trace.h. Only the REPLY event says which batch an operation was
+ * in. So we buffer all recent events, and at each REPLY pick out those of its operation and batch.
  */
 #include <errno.h>
 #include <poll.h>

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl invite: registers a new machine as a standby, writes its bundle, and submits the change
- * that makes it a voter once it has joined. Running it again resumes with the same bundle.
+ * pbftctl invite: adds a machine to a running cluster. It registers the machine as a standby (a
+ * member that does not vote), and writes the file that pbftctl join needs there (bundle.h). With
+ * --add or --replace, it also submits the change that makes the machine a voter once it has joined.
+ * Running the command again resumes with the same file.
  */
 #include <inttypes.h>
 #include <unistd.h>

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbftctl join: installs a bundle, and starts the replica as a systemd service. The bundle may have
- * been used already, so this command cannot know whether the replica has voted before. The daemon
- * finds that out from the other voters (pbftd/first_start.h). Every step keeps what an earlier join
- * has left, so the command can be repeated after an error.
+ * pbftctl join: installs a bundle (a file with a machine's key and the cluster file, see bundle.h),
+ * and starts the replica as a systemd service.
+ *
+ * The bundle may have been used already, so this command cannot know whether the replica has voted
+ * before. The daemon finds that out from the other voters (pbftd/first_start.h).
+ *
+ * Every step keeps what an earlier join has left, so the command can be repeated after an error.
  */
 #include <pwd.h>
 #include <signal.h>
