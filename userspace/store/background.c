@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Commits a checkpoint in a thread, while the next batches are executed.
+ * Commits a checkpoint in a background thread, while the main thread executes the next batches.
  *
- * The thread works on its own copy of struct pbft_store and on a copy of the changed records, so
- * the two threads share no memory that either writes. Meanwhile execution reads from the cache,
- * which keeps those records, and from a read transaction. Everything else that needs the database
- * first joins the thread, which hands back the Merkle tree, the homomorphic page hashes (sums.h)
- * and the undo log's position.
+ * The background thread gets copies of struct pbft_store and of the changed records, so the threads
+ * share no memory that either writes. Meanwhile the main thread reads those records from the
+ * write-back cache, and uncached ones through a read transaction. For any other use of the database
+ * it first joins the background thread. It then copies back the Merkle tree, the homomorphic page
+ * hashes (sums.h) and the undo log's position.
  *
- * An LMDB write transaction belongs to the thread that began it. If one is open, for example
- * because the cache has overflowed, the calling thread takes the checkpoint itself.
+ * If a write transaction is already open, for example because the cache has overflowed, the main
+ * thread commits the checkpoint itself. LMDB cannot pass a write transaction to another thread.
  */
 #include <errno.h>
 #include <pthread.h>

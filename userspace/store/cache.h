@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A write-back cache of keys, sessions and replies, through which execution makes all its changes.
- * A record that changes often reaches LMDB, the undo log and the digest once per commit. Execution
- * needs no write transaction, so it can continue while a thread commits a checkpoint.
+ * A write-back cache in front of LMDB, for keys, client sessions and replies. Operations make all
+ * their changes in this cache, which has two benefits:
+ * - A record that changes many times between two commits is written and hashed only once.
+ * - Operations need no write transaction, so they can run while a thread commits a checkpoint.
  *
  * Unless stated otherwise, the functions return 0, or -errno with st->err.
  */
@@ -78,9 +79,9 @@ void pbft_wcache_free(struct pbft_store *st);
 /* ---- write_back.c ----------------------------------------------------------------- */
 
 /*
- * Write a record to the open LMDB transaction, or delete it if @val is NULL. Also update what is
- * derived from it: the undo log, and the index entry, homomorphic hash and dirty bit of the Merkle
- * tree page that its key belongs to.
+ * Write a record to the open LMDB transaction, or delete it if @val is NULL. Add its old contents
+ * to the undo log. Also update the Merkle tree page that @key belongs to: the page's index, its
+ * homomorphic hash and its dirty bit.
  */
 int pbft_write_back(struct pbft_store *st, enum pbft_table table, MDB_val *key, MDB_val *val);
 

@@ -68,10 +68,10 @@ static int update_tree(struct pbft_store *st, struct pbft_tree *tree,
 }
 
 /*
- * Hashing for a checkpoint is spread over the AHEAD batches before it. The work is counted in
- * "mids", the Merkle tree nodes directly above the pages. Return how many mids should have had
- * their pages hashed by now. The next checkpoint is predicted from the distance between the last
- * two snapshots.
+ * Return how far the hashing of pages for the next checkpoint should have advanced by now. The unit
+ * is a "mid": a level 2 node of the Merkle tree, with all pages below it. The hashing is spread
+ * evenly over the AHEAD batches before the checkpoint. The checkpoint interval is taken to be the
+ * distance between the last two snapshots.
  */
 static u32 mids_due(const struct pbft_store *st)
 {
@@ -107,10 +107,9 @@ static int prepare_mid(struct pbft_store *st, u32 mid)
 int pbft_store_prehash(struct pbft_store *st)
 {
 	/*
-	 * Hash pages in advance only if this thread will have to compute the next checkpoint's
-	 * digest (@ours). If the background thread is enabled, it normally does that. But it cannot
-	 * take over an open write transaction (background.c), so if one is open, this thread does
-	 * the hashing.
+	 * Hash pages in advance only if this thread will compute the next checkpoint's digest
+	 * itself (@ours). If the background thread is enabled, that happens only when a write
+	 * transaction is open, because LMDB cannot pass one to another thread.
 	 */
 	const bool ours = st->opts.background ? !!st->txn : !pbft_store_idle(st);
 	const u32 due = ours && st->tentative.where == PBFT_TENTATIVE_NONE ? mids_due(st) : 0;

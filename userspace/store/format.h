@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The migration from state format 1 to 2, which changes how the state digest is computed. It takes
- * place at the batch that raises the cluster version (apply/cluster_version.h) to 2. Every later
- * digest has format 2, so the format of a checkpoint does not depend on when a replica commits. No
- * record is rewritten.
+ * Migrates the store from state format 1 to 2. The formats differ in how the state digest is
+ * computed (tree/merkle.h), so no record has to be rewritten.
+ *
+ * The cluster version is a replicated number that enables new features (apply/cluster_version.h).
+ * Every replica switches formats at the batch that raises this number to 2. All replicas thus use
+ * the same format for a given checkpoint, regardless of when they commit to disk.
  *
  * On failure, the functions return -errno with a message in st->err.
  */

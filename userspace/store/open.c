@@ -327,9 +327,9 @@ static int open_dbis(struct pbft_store *st, bool create)
 }
 
 /*
- * Key of the record with the generation of our session keys, which every key rotation advances. A
- * generation is made durable before it is used, because peers would drop all messages of a replica
- * that restarted with an older one.
+ * Name of the record that holds the generation number of our session keys. Each key rotation
+ * advances that number. It is made durable before the new keys are used, because peers would drop
+ * all messages of a replica that restarted with older keys.
  */
 #define GENERATION "generation"
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A state that was restored from a snapshot file has an origin record, which says from which one.
- * The record is replicated, and only pbftctl snapshot restore writes it, so a service's results may
- * depend on it. A service that hands out positions in its own history, such as revisions, can use
- * it to reject those that a client obtained before the restore.
+ * The origin record tells from which snapshot file the state was last restored, if from any.
+ *
+ * Only "pbftctl snapshot restore" writes the record. It is the same on all replicas, so a service's
+ * results may depend on it. For example, a service that gives revision numbers to its clients can
+ * use the record to reject numbers that the restore has invalidated.
  */
 #ifndef PBFT_STORE_ORIGIN_H
 #define PBFT_STORE_ORIGIN_H

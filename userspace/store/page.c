@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A page is the set of database entries whose keys hash to the same page number. This file computes
- * a page's digest, encodes it for a peer, and installs a page that a peer has sent.
+ * Hashes, encodes and installs pages. A page is a leaf of the Merkle tree, and the unit of state
+ * transfer. It consists of the database entries whose keys hash to its page number.
  *
  * An encoded page is a sequence of entries in ascending key order. Each entry is a key and a value,
- * both as le32 length and bytes. A session's value is le64 session, le64 next, and then every
- * stored reply in ascending order of its request number t: le64 t, le32 status, le32 length, bytes.
+ * both as an le32 length followed by the bytes. For a client session, the value consists of:
+ * - le64 session id, le64 number of the next request
+ * - each stored reply, oldest first: le64 request number, le32 status, le32 length, bytes
  */
 #include <errno.h>
 #include <stdio.h>

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * During a state transfer, values of a fetched page that the local state already has are neither
- * hashed nor written again, so that a replica can catch up with a busy cluster. Only local pages
- * that this process has verified are trusted for this. These functions need an open transaction,
- * and treat a failed lookup as a missing value.
+ * Speeds up state transfer, so that a replica can catch up with a busy cluster. If a fetched page
+ * has a value that the local state already has, the value is neither hashed nor written again. A
+ * local value is trusted for this only if this process has verified its page.
+ *
+ * These functions need an open transaction, and treat a failed lookup as a missing value.
  */
 #ifndef PBFT_STORE_PAGE_REUSE_H
 #define PBFT_STORE_PAGE_REUSE_H

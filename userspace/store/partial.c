@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * LMDB keeps all that a transaction writes in memory, so a large state is installed in several
- * transactions. Between the first and the last the tables hold neither the old state nor the new
- * one. During that time the database has the marker record "installing". It also lacks its log
- * head, so that releases which do not know the marker refuse it. A daemon that finds the marker at
- * startup empties the state, as if the database were new. It keeps the pages that were fetched and
- * staged, so few must be fetched again.
+ * Installs a large fetched state in several transactions. A single one could exhaust memory,
+ * because LMDB keeps a transaction's writes in memory until it commits.
+ *
+ * Between the first commit and the last, the database holds a mix of the old and the new state. A
+ * record named "installing" marks this condition. Earlier releases do not know that record, so the
+ * record of the last executed batch is deleted too, which makes them refuse the database.
+ *
+ * A daemon that finds "installing" at startup erases the state and fetches it again. It keeps the
+ * fetched pages that were already saved on disk, so few must be transferred twice.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Accounts for the size of the state and enforces its limit. The size is that of the encoded
- * entries, so it depends only on the state. The file is larger by an amount that depends on the
- * write history. LMDB therefore gets more address space than the limit, so that the limit is
- * reached first.
+ * Tracks the size of the state and enforces the limit on that size.
+ *
+ * The size is the total length of the encoded entries, so it is the same on all replicas. The
+ * database file is larger, by an amount that differs between replicas. LMDB's mapping is therefore
+ * made larger than the limit, so that the state reaches the limit before the mapping is full.
  */
 #include <errno.h>
 #include "service_ops.h"

@@ -218,8 +218,9 @@ int pbft_store_check_state(struct pbft_store *st);
 int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number);
 
 /*
- * apply/membership.c: update the membership before each batch, test whether an operation is a
- * membership operation (1, 0 or -errno), and execute one.
+ * These functions are in apply/membership.c. The first updates the membership before each batch.
+ * The second returns 1 if @op is a membership operation, 0 if not, or -errno. The third executes
+ * such an operation.
  */
 struct pbft_op;
 int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head);
@@ -320,8 +321,8 @@ void pbft_store_drop_snapshot(struct pbft_store *st, u32 i);	/* closes st->snaps
 int pbft_store_write_head(struct pbft_store *st);
 int pbft_store_write_tree(struct pbft_store *st, u32 mid);
 /*
- * Read the log position of the view @v into @head. Unless @dirty is NULL, set in it the pages whose
- * stored digests are out of date.
+ * Set @head to the last executed batch of the state that @v shows. Unless @dirty is NULL, mark in
+ * that bitmap the pages whose stored digests are out of date.
  */
 int pbft_store_load_head(struct pbft_store *st, const struct pbft_view *v,
 			 struct pbft_log_head *head, unsigned long *dirty);

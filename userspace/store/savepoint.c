@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Savepoints, for tentative batches and for single operations. A tentative batch is executed like
- * any other, and the cache collects the previous contents of the records that it changes. They stay
- * in memory until the batch is final, so that it can be rolled back.
+ * Savepoints allow a tentatively executed batch, or a single operation, to be rolled back. While a
+ * savepoint is active, the previous contents of each changed record are kept in memory.
  *
- * The rollback in turn collects redo records. A batch can therefore be set aside while the
- * committed state is needed or made durable, and be restored without being executed again.
+ * A tentative batch can also be rolled back temporarily, in order to read the committed state or to
+ * write it to disk. That rollback saves the batch's writes as redo records, which later restore the
+ * batch without executing it again.
  */
 #include <errno.h>
 #include "cache.h"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Checks the pages of a snapshot for corruption. Three things can be corrupted independently, and
- * all are compared with the snapshot's Merkle tree in memory: the entries themselves, the value
- * digests stored with them, and the stored digest of the page. That tree is trusted because it has
- * been recomputed up to its certified root.
+ * Checks the pages of a snapshot for corruption on disk. Three things can be corrupted
+ * independently: a page's entries, the stored digests of their values, and the stored digest of the
+ * page. Each is compared with the snapshot's Merkle tree in memory. That tree is trusted because it
+ * has been rehashed, and its root matches the digest in the checkpoint's certificate.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -146,9 +146,8 @@ static u32 entry_page(enum pbft_scrub_table table, const u8 *key, u32 klen)
 /*
  * Does the page index in @txn list the entry @key? Return 1, 0 or -errno.
  *
- * If the snapshot being checked was restored from the undo log after a restart, its @txn sees a
- * later state than the snapshot's. That does no harm, because we only compare entries with the
- * index, and the two must agree in every state.
+ * After a restart, @txn may see a later state than the snapshot that is being checked
+ * (snapshot_restore.c). That does no harm, because the index must list every entry in any state.
  */
 static int is_indexed(struct pbft_store *st, MDB_txn *txn, enum pbft_scrub_table table,
 		      const u8 *key, u32 klen)

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Pins snapshots that the core no longer needs but a peer is still fetching. Unlike other
- * snapshots, they cannot be rebuilt from the undo log after a restart.
+ * Keeps (pins) the snapshot of an old checkpoint open while a peer is still fetching it. Unlike
+ * other snapshots, a pinned one does not survive a restart.
  *
- * While a snapshot is open LMDB reuses no page, so the file grows with each commit. A Byzantine
- * peer might merely pretend to fetch, so both the duration and the growth are limited.
+ * LMDB cannot reuse pages that were freed after an open snapshot was taken, so the database file
+ * grows with each commit. A Byzantine peer could exploit that by pretending to fetch. A snapshot is
+ * therefore unpinned after a time limit, or when the file has grown too much.
  */
 #include "lib/util/clock.h"
 #include "store.h"

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Restores the snapshots of an earlier process as views of the current state through the undo log.
+ * Rebuilds the snapshots of earlier checkpoints after a restart, without writing to the database.
  *
- * For a record that has changed since a snapshot, the first later undo record has the snapshot's
- * value. Restoring therefore writes nothing: the undo records are sorted by key and searched before
- * the state. They stay in LMDB's pages. All restored snapshots share one read transaction, which
- * also pins the underlying state, so later changes do not affect them.
+ * The undo log (undo.c) has an undo record for each change, with the key's previous value. A key's
+ * value in a snapshot is thus in the key's first undo record after that snapshot. If there is none,
+ * the key is unchanged and is read from the state itself. For these lookups, this file builds a
+ * sorted index of pointers to the undo records.
+ *
+ * All rebuilt snapshots share one LMDB read transaction, so later writes do not affect them.
  */
 #include <errno.h>
 #include <stdio.h>

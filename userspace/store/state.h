@@ -254,7 +254,10 @@ struct pbft_store {
 	u32 n_skipped;
 	/* The membership, as of the last batch or pbft_store_members(). */
 	struct pbft_members members;
-	/* The operation at which the service has failed again after it was restarted. */
+	/*
+	 * The operation at which execution has stopped. Either it made the service fail even when
+	 * it was retried in a new process, or a vote on skipping it is undecided (@withheld).
+	 */
 	struct pbft_failed {
 		struct pbft_log_head head;
 		u32 number;		/* number of the operation in its batch; 0: no failure */

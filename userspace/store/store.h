@@ -3,11 +3,11 @@
  * The application state of one replica in an LMDB environment: key-value pairs, client sessions
  * with their replies, and the log position that they belong to.
  *
- * A batch's changes are committed in one transaction with the new log head, so the database is
- * always exactly between two batches. Everything that enters the digest is the same on every
- * replica. LMDB page numbers, local times and the grouping of batches into transactions do not.
+ * A batch's changes are committed in the same transaction as its log position, so the database
+ * never holds part of a batch. Until that commit the changes are kept in a cache (cache.h).
  *
- * Execution writes to a cache (cache.h), which a commit moves into the database.
+ * The state digest covers only data that is the same on every replica. It does not depend on LMDB
+ * page numbers, local times, or the grouping of batches into transactions.
  *
  * The store is not thread-safe. A lock file in the directory enforces a single writer.
  */
@@ -37,9 +37,10 @@ int pbft_store_members(struct pbft_store *st);
 /* Return the last batch of our epoch according to st->members, or 0 if it is not known. */
 u64 pbft_store_epoch_end(const struct pbft_store *st);
 /*
- * A LOGGED reply promises a client, before execution, that its request will execute. Return the
- * last batch for which that promise is safe. That is @safe_seq, the last batch for which the store
- * has space, but no later than the epoch's end or a batch that revokes a client.
+ * Return the last batch for which the replica may send LOGGED replies. Such a reply is sent before
+ * execution, and promises the client that its request will execute. The result is at most
+ * @safe_seq, the last batch for which the store is sure to have space. It is also no later than the
+ * end of the epoch, or than a batch that revokes a client.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq);
 
@@ -116,9 +117,9 @@ int pbft_store_commit(struct pbft_store *st);
 int pbft_store_flush(struct pbft_store *st);
 
 /*
- * Skip operation @number of batch @seq, and refuse it to its client, whenever that batch is
- * executed. All replicas must do the same. The setting is durable on return. Return 0, or -errno
- * with st->err.
+ * Record durably that operation @number of batch @seq must not be executed (the option --skip). Its
+ * client gets a refusal instead. All replicas must skip the same operations, or their states
+ * diverge. Return 0, or -errno with a message in st->err.
  */
 int pbft_store_skip(struct pbft_store *st, u64 seq, u32 number);
 
@@ -132,8 +133,9 @@ struct pbft_traced {
 };
 
 /*
- * Find the checksum record of the first operation at or after operation @number of batch @seq.
- * Return the record @skip places after that one, or NULL if it does not exist or has been dropped.
+ * Look up the checksum of a recently executed operation. Start at operation @number of batch @seq,
+ * or at the next one that has a recorded checksum, and go @skip records further. Return NULL if
+ * that is past the last record.
  */
 const struct pbft_traced *pbft_traced_from(struct pbft_store *st, u64 seq, u32 number, u32 skip);
 

@@ -3,10 +3,10 @@
  * Keeps the homomorphic hashes ("sums") of the Merkle tree's pages in memory, and also in the table
  * "sums" so that they survive a restart.
  *
- * A sum takes 2 KiB, so writing every changed sum would cost a commit as much as writing the
- * changed keys. The table therefore holds the sums of an earlier time, followed by a log of the
- * entries that were added and removed since. It is rewritten when the log has become long. The sums
- * of small pages are not stored at all, because they are quickly computed.
+ * A sum takes 2 KiB, which is too much to write for every changed page at every commit. The table
+ * therefore holds the sums as of an earlier commit, followed by a log of the entries that were
+ * added and removed since. When that log has become long, the table is rewritten with the current
+ * sums. The sums of small pages are not stored at all, because they are quick to recompute.
  */
 #include <errno.h>
 #include "sums.h"

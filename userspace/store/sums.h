@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The homomorphic hashes ("sums") of the pages of keys, which every write updates. A sum can be
- * recomputed from the page's entries, so a page need not have one. In state format 1, pages have
- * sums only while the migration to format 2 is being prepared.
+ * Maintains a homomorphic hash ("sum") for each Merkle tree page that holds keys. A write updates
+ * the sum without reading the page's other entries. A missing sum is recomputed from the entries.
+ *
+ * Only state format 2 uses sums for the state digest (tree/merkle.h). In format 1, they exist only
+ * while the migration to format 2 is being prepared.
  *
  * All functions need an open transaction. Those that return int return 0, or -errno with st->err.
  */
@@ -38,7 +40,10 @@ int pbft_sums_restart(struct pbft_store *st, u32 page);
 int pbft_sums_save(struct pbft_store *st);
 /* Delete the homomorphic hashes that the database stores. */
 int pbft_sums_erase(struct pbft_store *st);
-/* Call when the write transaction ends. After an abort, changed hashes are dropped from memory. */
+/*
+ * Call when the write transaction ends. If it changed any page's hash and was aborted, this drops
+ * all hashes from memory, so that the committed ones are loaded again.
+ */
 void pbft_sums_ended(struct pbft_store *st, bool committed);
 void pbft_sums_free(struct pbft_store *st);
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The undo log lets a restarted process restore the checkpoint snapshots, whose read transactions
- * ended with the previous process.
+ * Writes the undo log, from which snapshot_restore.c rebuilds the snapshots of checkpoints after a
+ * restart. The snapshots themselves are LMDB read transactions, which end with the process.
  *
- * The undo log is an LMDB table. For each snapshot it has the root digest, followed by chunks with
- * the previous contents of every record changed since. The log is written in the transactions that
- * make the changes, so it matches the state after any crash. snapshot_restore.c reads it.
+ * The undo log is an LMDB table. For each snapshot it has the root digest, followed by the previous
+ * contents of every record changed since. A change and its undo record are written in the same
+ * transaction, so the log matches the state after any crash.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -63,8 +63,8 @@ int pbft_undo_add(struct pbft_store *st, enum pbft_table table, const MDB_val *k
 }
 
 /*
- * Each table has one cursor, which is used both to read a record's old value and to write the new
- * one, so that the key is searched for only once.
+ * Get the cursor of @table, and open it if necessary. Callers use it both to read a record's old
+ * value and to write the new one, so that the key is searched for only once.
  */
 int pbft_undo_cursor(struct pbft_store *st, enum pbft_table table, MDB_cursor **cur)
 {

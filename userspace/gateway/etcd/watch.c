@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * etcd's gRPC service Watch. Each watcher in a client's stream is backed by one watch of libpbft.
+ * Implements etcd's gRPC service Watch. Each watcher in a client's stream is backed by one watch of
+ * libpbft.
  *
- * Clients resume after the revision of a progress notification, and Kubernetes relies on that
- * revision to serve lists from its cache. So a notification names a revision only if the stream's
- * output already holds all events up to that revision, and no later event.
+ * A progress notification tells a client up to which revision it has received all events. A client
+ * that reconnects resumes after that revision, and Kubernetes relies on it to serve lists from its
+ * cache. So a notification names a revision only if the stream's output already holds all events up
+ * to that revision, and no later event.
  */
 #include <errno.h>
 #include <stdlib.h>

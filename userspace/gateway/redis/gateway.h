@@ -42,8 +42,8 @@ struct conn {
 	/* How many more times this connection may read input in this pass of the event loop. */
 	uint32_t turns;
 	/*
-	 * The connection has used up its @turns, and will continue to read in the event loop's next
-	 * pass.
+	 * The connection has reached its limit on socket reads (@turns) in this pass of the event
+	 * loop. It continues to read in the next pass.
 	 */
 	bool again;
 

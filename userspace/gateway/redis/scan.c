@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * SCAN and KEYS take several operations, because the keys may not fit in one result. The
- * replicas return the key after which to continue, and the gateway maps it to a numeric cursor
- * for the client.
+ * Implements the commands that iterate over keys, such as SCAN and KEYS. They take several
+ * operations, because the keys may not fit in one result. Each result names the key after which to
+ * continue. Redis clients expect a numeric cursor, so the gateway maps that key to a number.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Certificates are signed by a quorum of an epoch's voters, so that anybody who has that epoch's
- * cluster file can verify them. Documentation/internals/epochs.rst specifies the format.
+ * A certificate is a statement that a quorum of an epoch's voters has signed, for example that the
+ * epoch has ended. Anybody who has that epoch's cluster file can verify it.
+ * Documentation/internals/epochs.rst specifies the format.
  */
 #ifndef PBFT_LIB_CERTIFICATE_CERTIFICATE_H
 #define PBFT_LIB_CERTIFICATE_CERTIFICATE_H

@@ -40,7 +40,10 @@ void put_json(struct json_object *o, const char *key, struct json_object *v);
 void put_u64(struct json_object *o, const char *key, u64 v);
 void put_bool(struct json_object *o, const char *key, bool v);
 void put_string(struct json_object *o, const char *key, const char *v);
-/* Store the bytes under @key if they are UTF-8, or else in hexadecimal under KEY_hex. */
+/*
+ * Add @bytes to @o as the string member @key. If they are not valid UTF-8, write them in
+ * hexadecimal and append "_hex" to the member's name.
+ */
 void put_bytes(struct json_object *o, const char *key, const void *bytes, size_t len);
 void hex_text(char *out, const u8 *bytes, size_t len);	/* @out must hold 2 * len + 1 chars */
 /* Print @o to standard output, in one line or in several, and free it. */

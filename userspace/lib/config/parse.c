@@ -2,10 +2,11 @@
 /*
  * Parses the cluster file, and validates each of its lines.
  *
- * libinih splits lines into keys and values, but it reports neither line numbers nor whether a
- * section is repeated. next_line() therefore feeds it one line at a time and tracks both. Its other
- * parsing rules depend on its build options, so each line is passed without comment and leading
- * blanks, and only if it has a separator.
+ * libinih splits lines into keys and values, but it reports neither line numbers nor repeated
+ * sections. next_line() therefore feeds libinih one line at a time and tracks both.
+ *
+ * The syntax that libinih accepts depends on its build options. To get the same result everywhere,
+ * next_line() itself strips comments and leading blanks, and rejects a key without a separator.
  */
 #include <errno.h>
 #include <ini.h>

@@ -299,10 +299,13 @@ static bool shares_port(const struct pbft_cluster *c, const struct pbft_node *no
 }
 
 /*
- * By default a member whose Endpoint is a host name listens on all addresses, because the name may
- * resolve to a NAT gateway, to a loopback address on the machine itself, or later to another
- * address. But if another member on this machine uses the same port, it listens only on the name's
- * address, provided that address is local.
+ * Choose the local address on which @node listens.
+ *
+ * If its Endpoint is a host name, the default is the wildcard address. The name's own address may
+ * be unsuitable: it may be a NAT gateway's or a loopback address, or it may change later.
+ *
+ * The exception is when another member on this machine uses the same port. Then use the name's
+ * address, provided that it is local.
  */
 const char *pbft_listen_address(const struct pbft_cluster *c, const struct pbft_node *node,
 				const struct sockaddr_storage *given,

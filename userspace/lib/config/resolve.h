@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Resolves the host names of endpoints. The cluster file's parser does not, because its result is
- * part of the replicated state and must be the same everywhere. Addresses are cached for the whole
- * process, and each lookup runs in a short-lived thread, so that a slow name server never blocks an
+ * Resolves the host names in the cluster file's endpoints, and caches the addresses for the whole
+ * process. Each lookup runs in a short-lived thread, so that a slow name server never blocks an
  * event loop.
+ *
+ * The cluster file's parser must not resolve names, because its result is part of the replicated
+ * state and has to be the same on all machines.
  */
 #ifndef PBFT_LIB_CONFIG_RESOLVE_H
 #define PBFT_LIB_CONFIG_RESOLVE_H
@@ -22,7 +24,7 @@
 bool pbft_node_address(const struct pbft_node *node, u64 max_age, struct sockaddr_storage *addr);
 /* Return why the last lookup of @node's name failed, or NULL. */
 const char *pbft_node_unresolved(const struct pbft_node *node);
-/* Look up the members' names that are new to this process. Blocks for at most five seconds. */
+/* Resolve the members' host names that are not cached yet. This blocks for up to five seconds. */
 void pbft_cluster_resolve(const struct pbft_cluster *c);
 /* Return a counter that increases whenever the result for any name changes. */
 u64 pbft_resolver_changes(void);

@@ -31,7 +31,8 @@
 /* The service's program is a binary, so its checksum differs between architectures. */
 #define PBFT_DF_PROGRAM_BINARY	(1u << 12)
 
-#define PBFT_LAST_ERROR_FILE	"last-error"	/* in the database directory */
+/* This file in the database directory holds the error with which the daemon last exited. */
+#define PBFT_LAST_ERROR_FILE	"last-error"
 #define PBFT_REPORTED_STATES	3
 #define PBFT_LOSS_UNKNOWN	255
 
@@ -41,7 +42,10 @@ struct pbft_reported_line {
 	char text[183];
 } __packed;
 
-/* Times are in ns. Strings need not be terminated. Later releases may append fields. */
+/*
+ * One daemon's report on its own health. Times are in ns. Strings need not be NUL-terminated. Later
+ * releases may append fields.
+ */
 struct pbft_daemon_report {
 	__le32 flags;		/* PBFT_DF_* */
 	__le32 change;		/* the number of the last membership change */

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Opens a journal exclusively for one replica, and creates it if necessary. Files and devices that
- * hold other data are refused, and a new journal that no replica has used is removed again.
+ * Opens a journal exclusively for one replica, and creates it if necessary. A file or device that
+ * holds other data is refused. If the replica fails to start, a journal that was just created for
+ * it is removed again.
  */
 #include <blkid/blkid.h>
 #include <errno.h>
@@ -74,8 +75,9 @@ static int allocate(int fd, const char *path, u64 size, char *err, size_t errlen
 }
 
 /*
- * Refuse a file or device that holds other data. The journal code checks only the first two blocks,
- * which some file systems and volumes leave blank, so probe for those with libblkid.
+ * Refuse a file or device that holds data other than a journal. The core's journal code would take
+ * it for empty if its first two blocks are blank. Some file systems and volume managers leave those
+ * blocks blank, so search for their signatures with libblkid.
  */
 static int use_check(int fd, const char *path, char *err, size_t errlen)
 {
@@ -227,9 +229,9 @@ int pbft_journal_file_undo(const char *path, enum pbft_journal_prior was)
 	if (fd < 0)
 		return -errno;
 	/*
-	 * Do not remove a journal that is locked, because a replica is using it. Our own replica
-	 * may have started after all, if only the kernel's reply to the start command was lost. Or
-	 * another process may have started one.
+	 * Do not remove the journal if it is locked, because a replica is then using it. That may
+	 * be our own replica, if it did start and only the kernel's reply was lost. It may also be
+	 * one that another process has started.
 	 */
 	rc = flock(fd, LOCK_EX | LOCK_NB);
 	if (!rc)

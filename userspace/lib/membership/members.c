@@ -165,9 +165,9 @@ static int begin_replacing(struct pbft_members *m, u64 time)
 		return 0;
 	missed = pbft_members_missed(m, time);
 	/*
-	 * Do not replace an unreachable voter whose voting weight exceeds what one membership
-	 * change may remove. Without that voter, there might be no correct replica left that has
-	 * the epoch's final state.
+	 * Skip unreachable voters that have more voting weight than one membership change may
+	 * remove. If such a voter were replaced, the remaining voters might include no correct one
+	 * that has this epoch's final state.
 	 */
 	while (missed && !pbft_epoch_tolerates(&c->cfg, missed & -missed))
 		missed &= missed - 1;

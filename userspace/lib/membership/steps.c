@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Applies the steps of a membership change to a cluster's configuration. Steps that affect no
- * quorum are applied first and take effect at once. The others define the next epoch. Ids always
- * refer to the members as they were before the change.
+ * Applies a membership change to a cluster's configuration.
+ *
+ * A change is a list of steps, such as "replace 2 4". Steps that do not affect quorums, such as
+ * registering a client, are applied first and take effect at once. The other steps take effect in
+ * the next epoch. A member id in a step always means the member that had this id before the change.
  */
 #include <pbft/key.h>
 
@@ -224,10 +226,12 @@ static int step_standby(struct draft *d, const char *const *arg)
 }
 
 /*
- * Remove a standby, and the client through which its daemon submits operations. A revoked client
- * normally stays in the cluster file for a while, but this one is dropped at once. It has the
- * standby's public key, which a faulty standby may have copied from another member, and a cluster
- * file that lists a client with another node's key is invalid (config/validate.c).
+ * Remove a standby, and the client through which its daemon submits operations.
+ *
+ * A revoked client normally stays in the cluster file for a while, but this one is dropped at once.
+ * The reason is that it has the standby's public key, which a faulty standby may have copied from
+ * another member. A client with another node's key would make the cluster file invalid
+ * (config/validate.c).
  */
 static int step_forget(struct draft *d, const char *const *arg)
 {

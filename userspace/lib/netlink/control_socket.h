@@ -5,7 +5,8 @@
 
 #include <stdbool.h>
 
-#define PBFT_CONTROL_FILE	"control"	/* in the directory of the database */
+/* The name of the control socket, which is in the database directory. */
+#define PBFT_CONTROL_FILE	"control"
 /*
  * The daemon creates this file in the database's directory while the cluster does not need this
  * machine. "pbftctl wait --released" waits for it.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Netlink: the daemon that is bound to an instance. Its answers are sent without waiting for an
- * acknowledgment. Messages from the kernel are validated and dispatched to callbacks.
+ * Netlink: the messages between a replica in the kernel and the daemon that executes its batches.
+ * The kernel's messages are validated and dispatched to callbacks. The daemon's answers are sent
+ * without waiting for an acknowledgment.
  */
 #include <assert.h>
 #include <errno.h>

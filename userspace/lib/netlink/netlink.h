@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The generic netlink family "pbft" from userspace: see uapi/linux/pbft.h.
+ * The userspace side of the generic netlink family "pbft" (uapi/linux/pbft.h).
  *
- * There are three kinds of socket, which must not be mixed: pbft_nl_open() gives one for
- * administration or for a daemon that binds, and pbft_nl_events_open() one for events. Every
- * function returns 0 or -errno. pbft_nl_error() then has an error message, which is the kernel's
- * (extack) if it sent one. A socket must not be shared between threads.
+ * Use each socket for only one of these purposes:
+ * - administrative commands: pbft_nl_open()
+ * - receiving batches to execute, as a replica's daemon: pbft_nl_open(), then pbft_nl_bind()
+ * - receiving events: pbft_nl_events_open()
+ *
+ * Unless stated otherwise, the functions return 0 or -errno. After an error, pbft_nl_error() has a
+ * message, which is the kernel's (extack) if it sent one. A socket must not be shared between
+ * threads.
  */
 #ifndef PBFT_LIB_NETLINK_NETLINK_H
 #define PBFT_LIB_NETLINK_NETLINK_H
@@ -190,10 +194,12 @@ struct pbft_nl_bound {
  */
 void pbft_nl_use_ring(struct pbft_nl *nl, u32 size);
 /*
- * Enable or disable three newer features in later calls of pbft_nl_bind(): the daemon announces its
- * journal format, it answers through a shared-memory ring, and it may put results into the module's
- * read cache before any client asks for them. An older module refuses a BIND with these features
- * with -EINVAL.
+ * Choose whether later calls of pbft_nl_bind() request these features:
+ * - The daemon announces its journal format.
+ * - The daemon sends its answers through a shared-memory ring.
+ * - The daemon may put results into the module's read cache before any client asks for them.
+ *
+ * An older module that lacks them fails such a call with -EINVAL.
  */
 void pbft_nl_use_extensions(struct pbft_nl *nl, bool use);
 /* Is a message from the kernel waiting in the shared ring? This makes no system call. */

@@ -126,9 +126,11 @@ int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
 int pbft_nl_health_put(struct nl_msg *msg, const struct pbft_health_query *s);
 /*
- * An older module rejects a PBFT_CMD_SET that has cluster settings it does not know, so each retry
- * omits one more of the newest settings. May the retry that omits @without settings be made? It may
- * if the newly omitted setting is 0 in @c, and is not one that every module knows.
+ * May PBFT_CMD_SET be retried with the newest cluster settings left out? @without is how many.
+ *
+ * An older module rejects settings that it does not know, so each retry leaves out one more. That
+ * is allowed only if the setting is 0 in @c, which is how a module without it behaves. Settings
+ * that every module knows are never left out.
  */
 bool pbft_nl_may_omit(const struct pbft_cluster *c, size_t without);
 

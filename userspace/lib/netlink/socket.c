@@ -2,8 +2,9 @@
 /*
  * Netlink: sockets, request-reply exchanges, errors and events.
  *
- * libnl builds and parses messages, but this file sends and receives them. Replies, error messages
- * (extack) and messages to the daemon may arrive in one stream, and none may be lost.
+ * libnl only builds and parses the messages. This file sends and receives them itself, because
+ * replies, errors (extack) and unsolicited messages for the daemon are interleaved on one socket,
+ * and none may be lost.
  */
 #include <errno.h>
 #include <poll.h>

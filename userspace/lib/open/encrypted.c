@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Encrypts the queries and answers of open clients. Each message has its own encryption key, which
- * is a MAC of a salt that is sent with the message. The salt in turn is a MAC of the message and of
- * random bytes. So no key encrypts two different messages, even if the random bytes repeat, and the
- * nonce can be zero. For domain separation, the inputs of these two MACs and of an answer's own MAC
- * all have different lengths.
+ * Encrypts the messages between an unregistered (open) client and a voter's daemon.
+ *
+ * Each message is sent with a salt, which is a MAC of the message and of random bytes. The
+ * message's encryption key is a MAC of that salt. So no key encrypts two different messages, even
+ * if the random bytes repeat. The cipher's nonce can therefore be zero.
+ *
+ * A third MAC authenticates answers (wire.c). For domain separation, the inputs of the three MACs
+ * have different lengths.
  */
 #include <errno.h>
 #include <sys/random.h>

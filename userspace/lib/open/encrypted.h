@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The queries and answers of open clients (wire.h) in a cluster with Encrypt = yes. Each message
- * consists of a plaintext head, the ciphertext and a trailer. Each is encrypted with a key of its
- * own, which is derived from the salt in its trailer.
+ * Encrypted messages between an unregistered (open) client and a voter's daemon (wire.h), for a
+ * cluster with Encrypt = yes. A message consists of a plaintext header, the ciphertext and a
+ * trailer. Each message has its own key, which is derived from a salt in the trailer.
  */
 #ifndef PBFT_LIB_OPEN_ENCRYPTED_H
 #define PBFT_LIB_OPEN_ENCRYPTED_H

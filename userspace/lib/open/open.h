@@ -85,8 +85,8 @@ extern const struct pbft_open_rule pbft_open_rule;
  */
 struct pbft_open_state {
 	/*
-	 * The table numbers the requests that it admits. @first is the number of its first request,
-	 * and @next is the number that the next one gets.
+	 * Admitted requests get consecutive numbers. @first is the number at which the table began
+	 * counting, and @next is the number for the next request.
 	 */
 	u64 first, next;
 	/*
@@ -212,9 +212,9 @@ struct pbft_open_responses {
 		u8 request_status;
 		struct pbft_digest outcome;	/* digest of the operation's status and result */
 		/*
-		 * When the reply arrived. It expires after TimeoutMax. The fault bound holds only
-		 * at any one time, so without an expiry the false replies of voters that were
-		 * faulty at different times could add up to a quorum.
+		 * When the reply arrived. A reply is ignored once it is older than the setting
+		 * TimeoutMax. At most f voters are faulty at once, but more may be over time. If
+		 * replies never expired, the false ones could add up to a quorum.
 		 */
 		u64 at;
 	} from[PBFT_N_MAX];

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Limits how many requests each voter may submit (relay) for open clients, so that they take only a
- * share of the execution time. Replicas cannot agree on how long an operation takes, so they count
- * requests against a quota instead. Each voter measures the time by its own clock, and decides from
- * that when to vote for refilling the quotas.
+ * Limits the share of execution time that unregistered (open) clients can use.
+ *
+ * Such a client sends its request to a voter, which submits (relays) it for ordering. Replicas
+ * cannot agree on how long a request takes, so they count requests instead: each voter may submit
+ * only a quota of them. The quotas are refilled by a vote. Each voter decides when to cast its vote
+ * from the execution time that it has measured itself.
  */
 #include "open.h"
 
@@ -26,13 +28,14 @@ void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch)
 }
 
 /*
- * Count the vote of @voter to refill the voters' quotas of open clients' requests.
+ * Count a vote by @voter to refill the quotas, which limit how many requests each voter may submit
+ * for unregistered clients.
  *
- * A correct voter delays its vote according to how long it took to execute the requests since the
- * last refill. A voter that has skipped them by a state transfer has not measured that time, and
- * may vote too early. So a refill needs the votes of a quorum, which includes a correct voter that
- * has really executed them. The quotas are not enforced before the first refill, so that refill
- * grants nothing, and a single vote is enough for it.
+ * The longer those requests took to execute, the longer a correct voter delays its vote. But a
+ * voter that skipped them by a state transfer has not measured that time, and may vote too early.
+ * So a refill needs a quorum of votes, which includes a correct voter that did execute them.
+ *
+ * The first refill needs only one vote, because it grants nothing: it turns the quotas on.
  */
 static void refill_vote(struct pbft_open_relay_quotas *a, const struct pbft_voters *v, u32 voter,
 			u64 refill)

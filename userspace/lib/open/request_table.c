@@ -70,10 +70,12 @@ struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, 
 /* ---- deduplication --------------------------------------------------------------------- */
 
 /*
- * Look up the request @id. The table numbers the requests that it admits, and remembers the last
- * rule->kept of them. A request carries a number, @since, and is admitted only while the table's
- * next number is in [@since, @since + kept / 2). So once the table has forgotten a request, a
- * replay of it is too old to be admitted.
+ * Return the status of the request @id: executed, pending, expired, or too old to tell.
+ *
+ * The table counts the requests that it admits, and remembers the last rule->kept of them. @since
+ * is a recent value of that counter, which the client put into its request. The request can be
+ * admitted only while the counter is in [@since, @since + kept / 2). So once the table has
+ * forgotten a request, a replay of it is too old to be admitted.
  */
 enum pbft_open_status pbft_open_status(struct pbft_open_table *b, const struct pbft_digest *id,
 				       u64 since, u32 *place)

@@ -20,8 +20,8 @@ struct pbft_open_question {
 	__le16 request_len;
 	u8 reply_key[32];	/* the client's X25519 public key, to authenticate the answer */
 	/*
-	 * Identify the request that the client asks about. @since is copied from its struct
-	 * pbft_open_request.
+	 * @since and @id identify the request that the client asks about. @since is a copy of that
+	 * request's field of the same name (struct pbft_open_request).
 	 */
 	__le64 since;
 	u8 id[PBFT_DIGEST_LEN];

@@ -8,8 +8,9 @@
 #include "core/base/types.h"
 
 /*
- * The first 8 bytes of the operation that pbft_kv_follow() (pbft/kv.h) encodes. Its argument @from,
- * the name of an entry, comes next.
+ * The first 8 bytes of an operation that reads a service's records and waits for new ones
+ * (pbft_kv_follow() in pbft/kv.h). The rest of the operation is the record name after which to
+ * start.
  */
 #define PBFT_FOLLOW_MAGIC	"\0pbftfo\1"
 

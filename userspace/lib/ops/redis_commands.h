@@ -1,18 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The commands that the replicas execute, in alphabetical order. The columns are: the name; the
- * number of arguments including the name, where -n means at least n; whether the command is
- * read-only; and the first key, last key and key step. pbft-redis sends these commands, and the
- * redis service has a function redis_cmd_NAME() for each.
+ * The format in which the gateway pbft-redis sends Redis commands to the replicas, and the list of
+ * those commands. Below, a string is an le32 length followed by that many bytes.
  *
- * An operation is PBFT_REDIS_OP, a byte of flags (PBFT_REDIS_RESP3, PBFT_REDIS_ATOMIC), and a
- * string of marks. For each watched key that string has the key, as a string, and the mark
- * (a checksum) that WATCH returned for it. The commands follow, each as le32 number of arguments
- * and the arguments as strings. A string is le32 length and bytes, as in pbft/kv.h.
+ * An operation consists of:
+ * - the byte PBFT_REDIS_OP
+ * - a byte of flags: PBFT_REDIS_RESP3, PBFT_REDIS_ATOMIC
+ * - a string that lists the watched keys. Each key is itself a string, and is followed by the
+ *   checksum ("mark") that WATCH returned for it.
+ * - the commands, each as an le32 number of arguments and then the arguments as strings
  *
- * The result is a byte, which is 1 if a watched key has changed and an atomic operation was
- * therefore not executed; le32 number of executed commands; and their replies in RESP. If a limit
- * is reached, fewer commands are executed than were sent, and the rest go in the next operation.
+ * Its result consists of:
+ * - a byte that is 1 if an atomic operation was not executed because a watched key had changed
+ * - the le32 number of executed commands
+ * - their replies in RESP, the Redis wire format
+ *
+ * The replicas stop early if an operation reaches its limit on work, writes or reply size. The
+ * gateway then sends the remaining commands in its next operation.
  */
 #ifndef PBFT_LIB_OPS_REDIS_COMMANDS_H
 #define PBFT_LIB_OPS_REDIS_COMMANDS_H
@@ -25,8 +29,15 @@
 #define PBFT_REDIS_RESULT_HEAD	5
 
 /*
- * Four commands differ from the Redis commands of the same names, which pbft-redis implements with
- * them. Their arguments and their results are:
+ * The commands that the replicas execute, in alphabetical order. The redis service has a function
+ * redis_cmd_NAME() for each. The columns are:
+ * - the name
+ * - the number of arguments including the name; -n means at least n
+ * - 1 if the command is read-only
+ * - which arguments are keys: the first, the last, and the step between them
+ *
+ * Four commands have other arguments and results than in Redis. pbft-redis uses them to implement
+ * the standard commands of the same names:
  *	flushall FROM			key to continue from, or nil
  *	hscan KEY FROM COUNT PATTERN	cursor to continue from, or nil; fields and values
  *	scan FROM COUNT PATTERN TYPE	key to continue from, or nil; keys

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The spin time adapts to the load. It doubles when work arrives that a longer spin would have
- * caught, and halves when work arrives too late for any spin.
+ * Decides how long an idle daemon busy-polls (spins) before it sleeps. That time doubles when work
+ * arrives that a longer spin would have caught. It halves when work arrives too late even for the
+ * longest allowed spin.
  */
 #include "spin.h"
 

@@ -2,10 +2,10 @@
 /*
  * Batched datagram I/O over one UDP socket, for both clients and replicas.
  *
- * Many datagrams are sent by one sendmmsg() and received by one recvmmsg(). If the kernel supports
- * it, several of the same length to one address pass through the network stack as one packet
- * (UDP_SEGMENT, UDP_GRO), which is segmented on the way or by the receiver. On the wire, and for
- * the caller, they remain separate datagrams.
+ * One sendmmsg() or recvmmsg() handles many datagrams. GSO and GRO (UDP_SEGMENT, UDP_GRO) are used
+ * too if the kernel supports them. Several datagrams of equal length and destination then pass
+ * through the network stack as one unit, which this code calls a packet. On the wire, and for the
+ * caller, they remain separate datagrams.
  */
 #ifndef PBFT_LIB_UTIL_UDP_H
 #define PBFT_LIB_UTIL_UDP_H

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The protocol with an external service. The service receives a whole batch. For each operation in
- * order it then reads and writes keys and returns the result.
+ * The daemon's side of the protocol with a service that runs in its own process. The daemon sends
+ * the service a whole batch. For each operation in turn, the service asks the daemon to read and
+ * write keys, and then sends the result.
  *
- * Exceeding a size limit refuses the operation, identically on every replica. Any other failure of
- * the service stops the replica, because another replica may have had more time or memory.
+ * An operation that exceeds a size limit is refused, which happens identically on every replica.
+ * Any other failure of the service stops this replica. Refusing the operation would be unsafe then,
+ * because a replica with more time or memory may have executed it.
  */
 #include <ctype.h>
 #include <errno.h>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The process of a service gets the same environment on every replica, has resource limits, and
- * dies with the daemon. It is not trusted: every length is checked, and every wait has a timeout.
+ * Starts and stops a service's process, and exchanges data with it through pipes. The process gets
+ * the same environment on every replica, has resource limits, and dies with the daemon. It is not
+ * trusted, so every length that it sends is checked, and every wait for it has a timeout.
  */
 #include <errno.h>
 #include <fcntl.h>

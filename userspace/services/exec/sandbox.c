@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The sandbox of a service. Landlock forbids all writes, and limits reads to the system's files and
- * the service's own directory. Seccomp blocks access to other processes and machines. Both are
- * inherited and irreversible.
+ * Confines a service's process to a sandbox. Landlock forbids all writes to files, and limits reads
+ * to the system's files and the service's own directory. Seccomp blocks access to other processes
+ * and machines. Both restrictions are irreversible, and child processes inherit them.
  *
- * The service keeps our uid, because its modules may be readable only by this user, and the files
- * that it will open are not known in advance. Under root it loses all capabilities instead, except
- * the one to read files.
+ * The service keeps the daemon's uid, because the code that it loads may be readable only by that
+ * user. If that user is root, the service loses all capabilities except CAP_DAC_READ_SEARCH.
  */
 #include <errno.h>
 #include <linux/capability.h>

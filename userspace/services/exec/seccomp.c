@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The seccomp filters of a service. The first refuses, with EPERM, the system calls that reach
- * other processes or the network, and those that change files in ways Landlock does not cover.
- * The second fails with ENOSYS every call that libseccomp has no name for, because new kernels
- * add further calls of those kinds, which the first filter cannot list.
+ * Restricts a service's system calls with two seccomp filters.
+ *
+ * The first is a deny list, and returns EPERM. It covers the calls that reach other processes or
+ * the network, and those that change files in ways that Landlock does not prevent.
+ *
+ * The second returns ENOSYS for every call that libseccomp does not know. It is needed because a
+ * newer kernel may have dangerous calls that the deny list lacks.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -170,12 +173,14 @@ static void add(struct filter *f, u32 action, const struct rule *r)
 #define refuse(f, ...)	add(f, REFUSE, &(struct rule){ __VA_ARGS__ })
 
 /*
- * Refuse the system call @name if its first argument is neither 0 nor @pid. A libseccomp rule can
- * test an argument only once, so this takes one rule per bit.
+ * Refuse the system call @name if its first argument is neither 0 nor @pid.
  *
- * For a bit that is clear in @pid, the rule refuses values that have the bit set. The bits that are
- * set in @pid form a cycle, and the rule for each refuses values that have this bit but lack the
- * next one. A value must therefore have all of those bits or none.
+ * A libseccomp rule cannot compare one argument with two values, so add one rule for each bit:
+ * - If the bit is clear in @pid, refuse arguments that have it set.
+ * - If the bit is set in @pid, refuse arguments that have it but lack the next set bit of @pid.
+ *   After the highest set bit, the next is the lowest.
+ *
+ * An argument that passes thus has all the bits of @pid or none of them, and no other bit.
  */
 static void refuse_other_pids(struct filter *f, const char *name, u32 pid)
 {

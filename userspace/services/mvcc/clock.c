@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The lease clock is the replicated time against which leases expire. The timestamps of batches are
- * unfit for that, because a Byzantine primary can move them by twice the setting ClockSkew and
- * because they jump after an outage. Instead each voter submits its own estimate of the clock in an
- * operation called a tick (pbftd/app/ticker.c). The clock is the latest time that the estimates of
- * more than f voters have reached, so at least one correct voter has reached it. Ticks also drive
- * the expiry of leases and uploads, and compaction.
+ * Maintains the lease clock, the replicated time against which leases expire.
+ *
+ * Each voter submits its own estimate of the clock in an operation called a tick
+ * (pbftd/app/ticker.c). The clock is the latest time that the estimates of more than f voters have
+ * reached, so at least one correct voter has reached it. Executing a tick also expires leases and
+ * unfinished uploads (upload.c), and deletes compacted history.
+ *
+ * The timestamps of batches cannot serve as this clock. A Byzantine primary can shift them by twice
+ * the setting ClockSkew, and they jump after an outage.
  */
 #include "core/base/quorum.h"
 #include "mvcc.h"

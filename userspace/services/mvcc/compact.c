@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Compaction has three stages, so that it neither stalls a batch nor breaks readers in progress.
- *
- * First, the COMPACT operation makes the service refuse new reads below its revision. After
- * RELEASE_DELAY, watches and paged reads that are still below that revision are refused too.
- * Finally, later writes and updates of the lease clock purge the old versions, a few at a time.
+ * Compaction discards the history of the keys before a given revision. It has three stages, so that
+ * it neither stalls a batch nor breaks reads that are in progress:
+ * - The COMPACT operation makes the service refuse new reads below that revision.
+ * - After RELEASE_DELAY, ongoing watches and range reads below that revision are refused too.
+ * - Later writes and clock updates (clock.c) delete ("purge") the old versions, a few at a time.
  */
 #include "mvcc.h"
 

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A client implements a watch as a series of polls, which this file answers. Each answer is a page:
- * all events of a key range between two positions in the history.
+ * Answers the polls with which a client watches a key range. An event is one change of a key. The
+ * reply to a poll has all events of the range between two positions in the history.
  *
- * Under load the replicas have executed different numbers of batches, yet a quorum must return the
- * same page, or the poll has to be ordered. Where a page ends therefore depends only on the request
- * and the history. The request names a revision and a batch that the client knows to be committed,
- * and the events up to either are called due. A page covers the due events. If none of them is in
- * the range, the poll waits, and the page extends to the end of the batch that has the first event
- * in the range.
+ * A poll is a read-only request, so it must be ordered unless a quorum returns the same reply. But
+ * under load the replicas have executed different numbers of batches. A reply therefore does not
+ * simply end at the replica's newest event.
+ *
+ * Instead, the poll names a revision and a batch that the client knows to be committed. The events
+ * up to the later of the two are called due, and the reply covers them. If no due event is in the
+ * key range, the poll waits for the first event that is. The reply then extends to the end of that
+ * event's batch.
  */
 #include "mvcc.h"
 
@@ -134,9 +136,9 @@ static int is_quiet(struct mvcc *m, const struct poll *p)
 }
 
 /*
- * Called if the watched range has no new events. Set p->end, the history position at which the
- * reply ends, to where the slower scan_events() would have stopped. That is the first event after
- * both revision p->revision and batch p->batch, which a binary search finds.
+ * Set p->end, the history position at which the reply ends, for a watched range without new events.
+ * It is the first event after both revision p->revision and batch p->batch. scan_events() would
+ * stop at the same position, but this binary search is faster.
  */
 static int skip_due_events(struct mvcc *m, struct poll *p)
 {

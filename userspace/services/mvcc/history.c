@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The history is the sequence of events. Each holds one version of a key with its value, and never
- * changes until it is purged. A key's head record describes its newest version.
+ * Stores the history of the keys as a sequence of events. An event records one put or deletion of
+ * one key. It never changes, until compaction deletes it. Each key also has a head record, which
+ * describes its newest version.
  *
- * The events of a key are linked backwards. Beside its predecessor, the event at depth d links to
- * the one at depth d with its lowest set bit cleared, as in a Fenwick tree. The version at any
- * position is therefore found in O(log^2 d) lookups, and no index of versions has to be written.
+ * The events of one key are numbered from 1, and that number is called the depth. Event d links to
+ * event d - 1, and also to event d & (d - 1) as in a Fenwick tree. Any earlier version of the key
+ * is therefore found in O(log^2 d) lookups, without a separate index.
  */
 #include "mvcc.h"
 
@@ -284,10 +285,10 @@ int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume)
 	if (err)
 		return err == -ENOENT ? mvcc_damaged(m) : err;
 	/*
-	 * Restoring a cluster from a snapshot leaves a gap in the revisions. If the next event is
-	 * later than @revision, then @revision is in such a gap, and we refuse it. But accept the
-	 * gap's last revision, so that a watch can start right after the gap. For a watch,
-	 * @revision is its start revision minus one.
+	 * Refuse @revision if it is in the gap of unused revisions that a restore from a snapshot
+	 * leaves. It is in a gap if the next event has a later revision. But accept the gap's last
+	 * revision, because a watch that starts right after the gap passes its start revision minus
+	 * one.
 	 */
 	*resume = e.v.pos.rev;
 	return e.v.pos.rev > revision + 1 ? PBFT_MVCC_COMPACTED : 0;

@@ -61,8 +61,9 @@ static int cas(struct mvcc *m, struct pbft_slice key, const struct mvcc_version 
 }
 
 /*
- * Execute a LIST. Refuse it if it meets too many deleted keys in a row. It cannot just stop there,
- * because the client resumes after the last key that it received, and would make no progress.
+ * Execute a LIST. If skipping deleted keys uses up the work limit before any key is listed, refuse
+ * the operation. An empty partial result would not help, because the client resumes after the last
+ * key that it received, and so would repeat the same request.
  */
 static int list(struct mvcc *m, const struct pbft_kv_parsed *p)
 {
@@ -127,8 +128,8 @@ int mvcc_kv_execute(struct pbft_op *op)
 		return list(&m, &p);
 	key = (struct pbft_slice){ p.key, p.klen };
 	/*
-	 * A GET reads only the records of its key, so its cached result survives writes to other
-	 * keys.
+	 * Answer a GET without mvcc_begin(), which reads the current revision. The result then
+	 * depends only on its key, and stays in the read cache when other keys are written.
 	 */
 	if (p.op == PBFT_KV_GET)
 		return mvcc_head(&m, key, &v) ?: get(&m, &v);

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Leases. Deadlines are in ms of the replicated lease clock (clock.c). A lease exists until an
- * update of that clock expires it or a client revokes it, so the order of operations in the log
- * decides a race between a renewal and the expiry.
+ * Implements leases as in etcd. A lease has a time to live, and the keys that are attached to it
+ * are deleted when it expires or is revoked.
+ *
+ * Deadlines are in ms of a replicated clock, which only ordered operations advance (clock.c). So if
+ * a renewal races with the expiry, their order in the log decides the outcome.
  */
 #include "mvcc.h"
 
@@ -211,8 +213,8 @@ int mvcc_expire_leases(struct mvcc *m)
 /* ---- listing ------------------------------------------------------------------------------- */
 
 /*
- * Append to the result a flag that says whether the list was cut short, and then the keys of the
- * records from @from on. Each key is written without its first @prefix bytes.
+ * Append to the result a list of record keys, preceded by a flag that is set if not all of them
+ * fit. List the keys at or after @from that share its first @prefix bytes, and omit those bytes.
  */
 static int write_keys(struct mvcc *m, const struct mvcc_key *from, u32 prefix)
 {

@@ -7,9 +7,10 @@
 #define NUMBERS_MAX	(1 + PBFT_N_MAX)
 
 /*
- * Work limits that keep a batch's execution well within the cluster's Timeout, in units of about 50
- * ns (mvcc.h). A request may do REQUEST_WORK units. Once the batch as a whole has done BATCH_WORK,
- * each further request may do only SMALL_WORK, and its client must retry if the request needs more.
+ * Limits on the work that requests may do, so that a batch executes well within the cluster's
+ * Timeout. A unit of work is about 50 ns (mvcc.h). A request may do REQUEST_WORK units. Once its
+ * batch has done BATCH_WORK in total, a request may do only SMALL_WORK. If it needs more, it is
+ * refused and its client retries it.
  */
 #define REQUEST_WORK	(1u << 20)
 #define BATCH_WORK	(1u << 18)

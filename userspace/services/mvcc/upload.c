@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A client uploads a request that is too large for one operation in pieces, and then commits it.
- * The request has no effect before the commit, so it is atomic like any other. Each client has
- * MVCC_UPLOADS slots for concurrent uploads.
+ * Receives requests that are too large for one operation. The client uploads such a request in
+ * pieces, and then sends MVCC_OP_COMMIT to execute it. The request has no effect before that, so it
+ * is atomic like any other. Each client has MVCC_UPLOADS slots for concurrent uploads.
  */
 #include <stdio.h>
 #include <stdlib.h>

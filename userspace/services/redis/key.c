@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The redis service: the records that store a key.
+ * The redis service: stores Redis keys as records. A record's key in the store is called its name.
  *
- * A key's main record has the key's name and, for a string, its value, as in the key-value store.
- * A leading zero byte in a key is doubled, and the empty key is 00 01. That frees these names:
+ * Each Redis key has a main record, which is named after the key and holds the value if that is a
+ * string. In the name, a leading zero byte is doubled, and the empty key becomes 00 01. The other
+ * names that begin with a zero byte are thus free for internal records:
  *	00 80 name		struct record: metadata of an expiring key, a hash or a list
  *	00 81 be64 time, name	index of the expiring keys, by time
  *	00 82 be64 id		a deleted hash or list whose elements are not all removed yet

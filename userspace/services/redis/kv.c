@@ -105,9 +105,9 @@ static int put_pair(struct redis *r, const MDB_val *name, const MDB_val *value)
 /*
  * Set *@stale if the key has expired, so that LIST omits it.
  *
- * Once the operation's work budget is used up, treat no key as expired. LIST then fills its result
- * with expired keys too, which bounds its work. It cannot simply stop instead, because its result
- * might be empty, and a client needs at least one key from which to continue the listing.
+ * Once the operation's work budget is used up, treat every key as unexpired. LIST then soon fills
+ * its result and ends. Stopping at once could leave the result empty, and the client needs at least
+ * one key from which to continue the listing.
  */
 static int is_stale(struct redis *r, const MDB_val *name, bool *stale)
 {

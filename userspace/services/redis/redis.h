@@ -162,9 +162,8 @@ enum redis_type {
 };
 
 /*
- * Maximum length of a record's name. It is one byte more than a Redis key may have: the names of
- * internal records begin with a zero byte, so a leading zero byte in a key is escaped by doubling
- * it.
+ * Buffer size for a record's name, which is its key in the store. A name can be longer than its
+ * Redis key, because of the escaping and the prefixes that key.c describes.
  */
 #define REDIS_NAME_MAX	PBFT_KV_KEY_MAX
 

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Returns a database's free pages to the file system. LMDB reuses them, but never shrinks its file.
- * A daemon punches holes in the file between batches, which needs neither a pause nor space for a
- * copy. A database that is not in use is rewritten instead, which also shortens the file.
+ * Returns a database's free LMDB pages to the file system, which LMDB itself never does.
+ *
+ * A running daemon punches holes in the file between batches. That needs neither downtime nor disk
+ * space for a copy. A database that is not in use is rewritten instead, which also shortens the
+ * file.
  */
 #ifndef PBFT_STORE_FILES_RECLAIM_H
 #define PBFT_STORE_FILES_RECLAIM_H

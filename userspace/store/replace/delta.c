@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Delta transfer of pages. A page's index lists its entries by key and value digest. With it,
- * unchanged values are taken from the local state or from a page that was fetched for an earlier
- * checkpoint, and only the others are fetched. Otherwise a replica could never catch up with a
- * state in which a small part of every page changes all the time.
+ * Lets state transfer fetch only those values of a page that this replica lacks. If it always
+ * fetched whole pages, it could never catch up while a small part of every page keeps changing.
+ *
+ * The replica first fetches the page's index, which lists each key with the digest of its value. It
+ * then copies matching values from its own state, or from a version of the page that it fetched for
+ * an earlier checkpoint.
  */
 #include <errno.h>
 #include <stdio.h>

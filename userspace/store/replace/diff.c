@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * If our state at some batch has diverged from the peers', a state transfer replaces it with their
- * state at that batch. Log the keys that differ while both states are available, to help the
- * service's author find the cause.
+ * Logs the keys in which our state has diverged from the peers', to help the service's author find
+ * the cause. This runs just before state transfer replaces our state, while both are available.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Repairs a damaged page from a peer's copy, which was verified against a certified checkpoint. The
- * snapshot in which the damage was found is older than the current state, and the repair must write
- * what the current state would have without the damage. If the page has not changed since the
- * snapshot, it is restored completely. Otherwise only the entries that are still exactly as in the
- * snapshot, damage included, are repaired. Later writes have already replaced the others.
+ * Repairs a damaged Merkle tree page from a peer's verified copy.
+ *
+ * The damage was found in the snapshot of a checkpoint, and the peer's copy is from the same
+ * checkpoint. But the repair is made in the current state, and must not undo later writes. If the
+ * page has not changed since the snapshot, it is restored completely. Otherwise an entry is
+ * repaired only if it is still the same as in our damaged snapshot.
  */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Removes records with corrupted keys before the pages of a damaged database are replaced. The page
- * index does not list such records, so replacing pages would not remove them. A corrupted key may
- * be out of order and make LMDB's search by key miss other records, so the sweep steps through each
- * table with a cursor instead of seeking.
+ * Removes records with corrupted keys, before state transfer replaces the pages of a damaged
+ * database. Replacing a page would leave them behind, because it removes only the keys that the
+ * page's index lists.
+ *
+ * A corrupted key may be out of order, and can then make LMDB's search by key miss other records.
+ * So each table is read sequentially with a cursor.
  */
 #include <errno.h>
 #include "store/store.h"

@@ -2,20 +2,22 @@
 /*
  * The Merkle tree over the application's state: its shape, encoding and digests.
  *
+ * The state has two parts, called spaces: the key-value pairs and the client sessions. Each space
+ * is divided into hash buckets, called pages, which are the leaves of the tree. The SHA-256 of an
+ * entry's space and key determines its page.
+ *
  * - level 0: the root, with one child for each of the 2 spaces
  * - level 1: 2 spaces, with 32 children each
  * - level 2: 64 interior nodes, with 32 pages each
  * - level 3: 2048 pages, with entries sorted by key
  *
- * The first space holds the keys of the key-value store, the second the client sessions. The
- * SHA-256 of an entry's space and key determines its page. A parent records each child's digest and
- * sizes, so a replica that trusts the root knows the size of every node before it receives the
- * node. The tree depends only on the entries. Documentation/internals/state-transfer.rst specifies
- * it byte for byte.
+ * A parent records each child's digest and sizes, so a replica that trusts the root knows the size
+ * of every node before it receives the node. The tree depends only on the entries.
+ * Documentation/internals/state-transfer.rst specifies it byte for byte.
  *
- * In state format 1 a page's digest is the hash of the list of its entries. In format 2 the pages
- * of the key-value space are "summed": their digest is the hash of the entries' homomorphic hash,
- * which a write updates in constant time however many entries the page has.
+ * The state format determines how a page's digest is computed. Format 1 hashes the list of the
+ * page's entries. Format 2 derives the digest of a key-value page from a homomorphic hash
+ * (lthash.h), which a write updates in constant time. Such a page is called "summed".
  */
 #ifndef PBFT_STORE_MERKLE_H
 #define PBFT_STORE_MERKLE_H
