@@ -4,11 +4,12 @@
  *
  * Locks, outermost first:
  *	pbft_net.mutex	administration: the set of instances, configuration, up and down
- *	deliver_mutex	the work item's messages to the daemon, and the binding
+ *	deliver_mutex	sending to the daemon from the work item, and attaching a daemon
  *	key_mutex	key slots of the peers
  *	lock		the core and all fields marked as under this lock; BH
  *	pbft_peer.lock	a peer's address and fragments; BH
- * The data path takes the last two only and finds everything else by RCU.
+ * BH marks the locks that are held with bottom halves disabled. The data path takes only those two,
+ * and finds everything else by RCU.
  */
 #ifndef PBFT_INSTANCE_H
 #define PBFT_INSTANCE_H
@@ -149,9 +150,9 @@ struct pbft_tx {
 /* Messages that wait to be sent together (tx/gso.c). Protected by inst->lock. */
 struct pbft_gso_queue {
 	/*
-	 * While several batches are in flight, our PREPAREs and COMMITs are queued to share a GSO
-	 * packet. Votes are queued up to this sequence number, which is a few batches beyond the
-	 * last one that was in flight together with others. Later votes are sent at once.
+	 * Our votes up to this sequence number are queued to share a GSO packet. Later votes are
+	 * sent at once. Queuing helps only while several batches are in flight. Whenever that is
+	 * the case, this limit moves to a few batches beyond the one that we are voting for.
 	 */
 	u64 until;
 	bool due;		/* @flush_work is queued */
@@ -297,10 +298,11 @@ void pbft_unlock_and_act(struct pbft_instance *inst);
 void pbft_event_now(struct pbft_instance *inst, enum pbft_nl_event event);
 
 /*
- * step.c calls one of the next three functions, under inst->lock, for each output of the core that
- * is meant for the application. If the instance runs the built-in null service, that is
- * pbft_null_do(). Otherwise a READ goes to pbft_daemon_read(), and any other output to
- * pbft_task_add(), which queues it for the daemon.
+ * Queue the core's output @out for the daemon.
+ *
+ * step.c calls this under inst->lock for each output that is meant for the application, with two
+ * exceptions. A READ goes to pbft_daemon_read(). If the instance runs the built-in null service,
+ * all these outputs go to pbft_null_do().
  */
 void pbft_task_add(struct pbft_instance *inst, struct pbft_core *core,
 		   struct pbft_out *out);

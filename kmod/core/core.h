@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The core: PBFT as one pure state machine. Hosts need no other header to drive it.
+ * The core: PBFT as one pure state machine. The program that runs a core is called its host: the
+ * kernel module, the userspace replica or the simulator. A host needs no other header to drive the
+ * core.
  *
  * The host passes in messages, time and the application's results through the functions below, and
  * collects the core's outputs with pbft_ready(). The core has no socket, clock, key, lock or

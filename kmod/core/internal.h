@@ -2,9 +2,12 @@
 /*
  * The state of the core.
  *
- * Messages, time and the application's answers enter by the calls in core.h. A handler only stores
- * what is new and sets trigger bits; triggers.c then runs the protocol steps that those enable.
- * Each directory calls only those before it in this list, which scripts/layers.py checks:
+ * The host, such as the kernel module, passes in messages, time and the application's answers by
+ * the calls in core.h. Their handlers only store the new information, and set bits (triggers) that
+ * say what has changed. triggers.c then runs the protocol steps that have become possible.
+ *
+ * Code in each directory calls only the directories above it in this list. scripts/layers.py checks
+ * that.
  *
  *	base/		formats and pure functions; the only part that clients link
  *	state/		the replica's tables, without protocol logic
@@ -196,14 +199,16 @@ struct pbft_core {
 	 */
 	struct {
 		u64 room;	/* the application has storage space for all batches up to here */
-		u64 asked;	/* last batch with a request that asks for a LOGGED reply */
-		u64 looked;	/* we have sent all due LOGGED replies for the batches up to here */
+		/* The last batch with a request that asks for a reply on commit (LOGGED). */
+		u64 asked;
+		/* We have sent all due replies on commit (LOGGED) for the batches up to here. */
+		u64 looked;
 		/*
 		 * All clients with requests up to this batch have got their LOGGED replies, so none
 		 * of them waits for execution. This is only a hint.
 		 */
 		u64 all_replied;
-		/* Last batch for which we sent a LOGGED reply; never decreases. */
+		/* The last batch for which we sent a reply on commit (LOGGED); never decreases. */
 		u64 highest_sent;
 	} logged;
 	/*
@@ -261,9 +266,9 @@ struct pbft_core {
 	u64 stepped_down;	/* when we last gave up proposing because the host asked us to */
 	u64 leaving_at;		/* when we announced that we are stopping */
 	/*
-	 * The last view that we wanted to change to because peers needed for a quorum had left the
-	 * previous one. It makes pbft_follow_departed() count each such view change against those
-	 * peers' rate limits only once.
+	 * The target of the last view change that pbft_follow_departed() requested because peers
+	 * needed for a quorum had left our view. It is stored so that this view change counts only
+	 * once against those peers' rate limits.
 	 */
 	u64 charged_view;
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Message handlers only store data and set trigger bits. This file runs the protocol steps that
- * those bits enable, until none is set.
+ * Runs the protocol steps that new input has made possible. Message handlers only store data and
+ * set bits, called triggers, that say what has changed. This file runs steps until no trigger is
+ * set.
  *
  * follows[] maps each trigger to the steps that it makes due. pbft_run_triggers() always runs the
  * first due step, in the order of enum due. A step may set more triggers, including ones for steps

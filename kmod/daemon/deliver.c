@@ -1,24 +1,27 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Delivers the core's tasks (execute, undo, snapshot, discard, fetch state) to the daemon.
+ * Delivers tasks to the daemon. A task is a request of the core to execute or undo a batch, to take
+ * or discard a snapshot, or to fetch a state.
  *
- * Tasks are queued in order under the instance's lock and sent by unicast, one at a time. A task is
- * removed only when the daemon's socket has accepted it. If it is the only task, it is sent
- * directly from the softirq in which the core emitted it, so that only the daemon has to be woken.
- * A work item handles all other cases. A full socket or a slow daemon stalls delivery but loses
- * nothing: the core holds every batch until it is answered, and repeats the missing ones to a
- * daemon that binds again. Datagrams and READs (best_effort.c) never delay tasks. The notifications
- * REVALIDATE and REKEYED do not come from the core, and are sent at once.
+ * Tasks are queued in order under inst->lock, and sent one at a time by netlink unicast. A task
+ * leaves the queue only when the daemon's socket has accepted it. So a full socket or a slow daemon
+ * stalls delivery but loses nothing. The core also keeps every batch until the daemon has answered
+ * it, and repeats the missing ones to a daemon that binds again.
  *
- * The head of the queue has one owner at a time: the softirq that is sending it while
- * daemon.in_place is set, and otherwise the work item. That flag changes under the instance's lock,
- * and is set only when there is a single task, so that the work item cannot be holding one. Code
- * that finds it set leaves the queue alone, and the code that clears it wakes the work item for the
- * tasks queued meanwhile.
+ * A task that is alone in the queue is sent directly from the softirq in which the core emitted it,
+ * so that only the daemon has to be woken. A work item sends all other tasks.
  *
- * A daemon with a shared-memory ring receives tasks, READs and datagrams through it, written under
- * the lock. Only a task that is too large for the ring is left to the work item, while
- * daemon.announced is set.
+ * The flag daemon.in_place keeps the softirq and the work item from sending the same task. It is
+ * set while the softirq is sending, and changes only under inst->lock. It is set only when there is
+ * a single task, so the work item cannot be sending one then. While it is set, no other code sends
+ * from the queue. The code that clears it wakes the work item for the tasks queued meanwhile.
+ *
+ * READs and other daemons' datagrams (best_effort.c) never delay tasks. The notifications
+ * PBFT_CMD_REVALIDATE and PBFT_CMD_REKEYED do not come from the core, and are sent at once.
+ *
+ * A daemon may share a ring buffer with us. Tasks, READs and datagrams are then written to that
+ * ring, under inst->lock. Only a task that is too large for the ring is sent to the socket, by the
+ * work item. daemon.announced is set meanwhile.
  */
 #include <net/sock.h>
 #include "deliver.h"

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The rings are pages of the daemon that the module pins and maps. One carries messages to the
- * daemon, which an eventfd wakes, and the other carries its answers.
+ * Two ring buffers in memory that the module shares with the daemon. The message ring carries our
+ * messages to the daemon, and an eventfd wakes the daemon to read them. The optional answer ring
+ * carries the daemon's answers to us. Both lie in pages of the daemon, which we pin and map.
  *
- * The daemon can write to all of this memory at any time. In the ring of messages the module reads
- * only the head, and uses it only to decide whether there is space. The write position follows from
- * the module's private tail. So a daemon that corrupts the ring only damages its own messages, or
- * looks like one that does not read.
+ * The daemon can write to this memory at any time, so we do not trust its contents.
  *
- * In the answer ring the read position is private, too. The module reads each length once, and
- * copies a message before it looks at its contents.
+ * From the message ring we read only the daemon's read position (head), and only to see whether
+ * there is space. We keep our write position (tail) in private memory. So a daemon that corrupts
+ * this ring only damages its own messages, or appears to have stopped reading.
+ *
+ * For the answer ring we keep our read position in private memory. We read each answer's length
+ * only once, and copy the answer before we look at its contents.
  */
 #include <linux/log2.h>
 #include <linux/mm.h>

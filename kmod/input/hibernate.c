@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Hibernation. Resuming restores the memory as it was when the image was made, so the replica would
- * forget any vote that it cast after that point. From before the image is made until after resume,
- * its core therefore gets no messages and no timer calls. Its journal is flushed before the
- * journal's work item freezes.
+ * Keeps replicas from forgetting votes when the machine hibernates.
  *
- * The replica may also have run again since the image was made, for example if the machine resumes
- * from an old image. So the replica asks its peers whether it was rolled back, as after a restart.
- * That check already starts before the image is made, because on resume the daemons run again
- * before the module is notified.
+ * Resuming restores the memory from the hibernation image, so a replica would forget any vote that
+ * it cast after the image was made. Its core therefore gets no messages and no timer calls from
+ * before the image is made until after resume. Its journal is flushed before the journal's work
+ * item freezes.
+ *
+ * The machine may also resume from an old image, although the replica has run since. So the replica
+ * asks its peers whether they have seen votes that it no longer knows, as after a restart
+ * (rollback_check.c). That check already starts before the image is made, because on resume the
+ * daemons run again before the module is notified.
  */
 #include <linux/ktime.h>
 #include <linux/suspend.h>

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * One timer serves the whole core. Most messages postpone the core's deadline. The timer is then
- * left to fire early and is rearmed, which is cheaper than rearming it for every message.
+ * The instance's timer, which calls pbft_tick() at the core's next deadline.
+ *
+ * Most messages postpone that deadline. The timer is then left to fire early and is rearmed, which
+ * is cheaper than rearming it for every message.
  */
 #include <linux/ktime.h>
 #include "lib/compat.h"

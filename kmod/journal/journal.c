@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * An instance's journal. core/journal/writer.h defines what waits for it and what its modes mean.
- * This file runs the writer from a work item, which is queued when inst->lock is released.
+ * Connects an instance to its journal. core/journal/writer.h describes the journal writer and its
+ * modes. This file runs that writer from a work item, which is queued when inst->lock is released.
  *
- * With a slow device the output-commit queue fills up, and the instance drops input until there is
- * space again. An I/O failure stops the instance permanently, because outputs that depend on the
- * lost records must not be released, and the success of a second flush cannot be trusted.
+ * The core's outputs wait in a queue until their journal records are durable. With a slow device
+ * that queue fills up, and the instance drops input until there is space again.
  *
- * The work item is cancelled after the last call into the core. The caller then has exclusive use
- * of the journal.
+ * An I/O failure stops the instance permanently. Outputs that depend on the lost records must not
+ * be released, and a retried flush could report success although the records are lost.
+ *
+ * At shutdown the work item is cancelled after the last call into the core. The task that brings
+ * the instance down then has exclusive use of the journal.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The only way into the core: take the lock, call the core, collect its outputs, unlock, and carry
- * them out. Outputs that must stay in order (the daemon's tasks, events) are queued under the lock.
- * Messages are collected and sent after it is released, so that computing MACs and running the
- * network stack do not hold the lock.
+ * Wraps every call into the protocol core: takes the instance's lock before the call, and
+ * afterwards collects the core's outputs, unlocks, and carries them out. Outputs that must stay in
+ * order (the daemon's tasks, events) are queued under the lock. Messages are collected and sent
+ * after it is released, so that computing MACs and running the network stack do not hold the lock.
  */
 #include <linux/ktime.h>
 #include <linux/slab.h>

@@ -138,7 +138,7 @@ enum pbft_attr {
 	PBFT_A_EPOCH,		/* u32: the membership epoch */
 	PBFT_A_FAULTS,		/* u32: f, the number of faults to tolerate */
 	PBFT_A_SELF,		/* u32: our replica id */
-	PBFT_A_PRIVATE_KEY,	/* 32 bytes; write-only */
+	PBFT_A_PRIVATE_KEY,	/* 32 bytes: our Curve25519 private key; write-only */
 	PBFT_A_PUBLIC_KEY,	/* 32 bytes, GET only: public key of PBFT_A_PRIVATE_KEY */
 	PBFT_A_MAC,		/* string: "siphash128" (default), or a crypto API name */
 	PBFT_A_MTU,		/* u32: most bytes of UDP payload in a datagram */
@@ -541,7 +541,7 @@ struct pbft_nl_times {
 /* The application's storage usage, in bytes. */
 struct pbft_nl_usage {
 	__u64 state_bytes;
-	__u64 state_limit;	/* 0: the application has no state */
+	__u64 state_limit;	/* limit on @state_bytes; 0: the application has no state */
 	__u64 disk_free;
 };
 

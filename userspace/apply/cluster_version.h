@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The cluster version is part of the replicated state, and tells which rules of execution all voters
- * know. It rises at one point in the log, and never falls.
+ * The cluster version is a number in the replicated state that says which features all voting
+ * replicas support. They raise it by a vote, which takes effect at the same point in the log on all
+ * replicas. It never falls.
  *
  *	0	the rules of the first releases
  *	1	a request may carry several operations
@@ -12,14 +13,15 @@
 
 #include "service.h"
 
-/* Highest version that daemons propose without --migrate. */
+/* The highest cluster version that a daemon votes for unless it runs with --migrate. */
 #define PBFT_CLUSTER_VERSION		1
 #define PBFT_CLUSTER_VERSION_MAX	2	/* the highest version that this release knows */
 #define PBFT_CLUSTER_VERSION_MAGIC	"\0pbftcv\1"
 
 /*
- * The operation by which a voter votes for @version. A correct voter votes for version 1 only once
- * all voters have said that they support it, and for version 2 only once version 1 is active.
+ * The operation by which a voter votes to raise the cluster version to @version. A correct voter
+ * votes for version 1 only once all voters have said that they support it, and for version 2 only
+ * once version 1 is active.
  */
 struct pbft_cluster_version_offer {
 	char magic[8];
@@ -33,8 +35,9 @@ struct pbft_cluster_version {
 };
 
 /*
- * Does the store have a service with leases, or state format 2? Releases that know only cluster
- * version 0 support neither, so no voter can then be running such a release.
+ * Does the store's content prove that no voter runs a release that knows only cluster version 0? It
+ * does if the store has a service with leases, or state format 2, because those releases support
+ * neither.
  */
 bool pbft_store_excludes_earlier_releases(const struct pbft_store *st);
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A packed request carries several operations. A result that does not fit into that request's reply
- * is "deferred": it is stored in the state, and the client fetches it separately. The state keeps
- * one such result for each index of a client's window of operations, until the client reuses that
- * index.
+ * Stores deferred results. A result is deferred if its request carried several operations, and the
+ * result did not fit into the reply. The client then fetches it with a separate request.
+ *
+ * Each outstanding operation of a client has an index in that client's window. A deferred result
+ * stays in the replicated state until the client reuses its operation's index.
  */
 #ifndef PBFT_APPLY_DEFERRED_H
 #define PBFT_APPLY_DEFERRED_H

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A service may publish some of its records, by declaring a key prefix. This file lets clients read
- * the records with that prefix and wait for new ones. The daemon answers such requests itself, so
- * the service does not see them.
+ * Lets clients read the records that a service publishes, and wait for new ones. A service
+ * publishes records by declaring the key prefix that they share. The daemon answers these requests
+ * itself, so the service does not see them.
  */
 #include "service.h"
 

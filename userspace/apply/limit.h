@@ -46,8 +46,9 @@ struct pbft_limit {
 };
 
 /*
- * Return the largest size in @vote[] that all but f voters allow, or 0. A voter allows any size up
- * to its vote. One that has not voted allows every size. A voter in the bitmap @absent allows none.
+ * Return the largest store size in @vote[] that all but f voters allow, or 0. A voter allows any
+ * size up to its vote. One that has not voted allows every size. A voter in the bitmap @absent
+ * allows none.
  */
 u64 pbft_limit_allowed(const struct pbft_voters *v, const u64 *vote, u64 absent);
 

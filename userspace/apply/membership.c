@@ -106,12 +106,13 @@ u64 pbft_store_epoch_end(const struct pbft_store *st)
 }
 
 /*
- * A LOGGED reply promises a client that its committed operation will execute. Return the last batch
- * for which the core may promise that.
+ * Return the last batch for which the core may send LOGGED replies, which promise a client that its
+ * committed operation will execute.
  *
- * The store has space only up to batch @safe_seq, and nothing executes after the epoch's last
- * batch. Also stop at a batch that has revoked a client, as long as that client's key is kept. The
- * core may still accept requests under that key, although they will not execute.
+ * There are three limits. The store has space only up to batch @safe_seq. Nothing executes after
+ * the epoch's last batch. And a batch that has revoked a client is a limit for as long as that
+ * client's key is kept. The core may still accept requests under that key, although they will not
+ * execute.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
 {
@@ -145,10 +146,13 @@ int pbft_store_is_members_op(struct pbft_store *st, const void *op, u32 len)
 }
 
 /*
- * Keep a machine whose release lacks the current cluster version from becoming a voter. From
- * version 1 on, the READY operation by which it declares itself ready ends with an extra byte: the
- * highest version that it supports. If that is too low, refuse @op, name the version needed, and
- * return 1. Otherwise strip the byte and return 0. Return -errno on failure.
+ * Check that a machine that is to become a voter supports the current cluster version
+ * (cluster_version.h).
+ *
+ * The machine declares itself ready by a PBFT_MEMBERS_READY operation. From cluster version 1 on,
+ * that operation ends with an extra byte: the highest version that the machine supports. If that is
+ * too low, refuse @op, name the version needed, and return 1. Otherwise strip the byte and return
+ * 0. Return -errno on failure.
  */
 static int check_version(struct pbft_op *op)
 {

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Collects entries that the daemon offers to the module's read cache. There are two kinds: the
- * result that a read of a newly written key would get, so that even its first read is a hit, and
- * the result of each operation in a packed READ.
+ * Collects read results that the daemon gives to the kernel module's read cache. There are two
+ * kinds of entry. After a write, one holds the result that a read of the written key would get, so
+ * that even the first read is a cache hit. After a READ that carries several operations, there is
+ * an entry for each operation's result.
  *
- * An entry for a written key becomes stale when a later write has the same invalidation tag (key
- * hash). Every write calls pbft_recent_changed(), which withdraws such an entry. So it is safe for
- * a service to offer entries for only some of its writes.
+ * An entry for a written key becomes stale when a key with the same hash (invalidation tag) is
+ * written later. Every write calls pbft_recent_changed(), which removes such an entry. So it is
+ * safe for a service to supply entries for only some of its writes.
  */
 #include "recent.h"
 #include "waiters.h"
@@ -42,9 +43,11 @@ static void add(struct pbft_offers *o, const struct pbft_nl_entry *e)
 /* ---- cache entries for keys that a batch writes --------------------------- */
 
 /*
- * An unregistered (open) client's write gets no cache entry. Such a client cannot send the
- * unordered reads that the cache answers. Also, its operation may still be refused after the write.
- * The write is then rolled back, which would leave the entry wrong.
+ * Begin a read cache entry for the key that @op has just written.
+ *
+ * An unregistered (open) client's write gets no entry. Such a client cannot send the unordered
+ * reads that the cache answers. Also, its operation may still be refused after the write. The write
+ * is then rolled back, which would leave the entry wrong.
  */
 bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w)
 {
@@ -112,9 +115,10 @@ struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 /* ---- cache entries for a READ that carries several operations ------------- */
 
 /*
- * Could @op be a long poll? It is one if it has asked to wait. It could be one if op->immutable is
- * set, because mvcc sets that flag on the polls of its watches. Long polls must not be cached,
- * because the cache would answer them at once and their clients would spin.
+ * Could @op be a long poll, a read that waits for new data? It is one if it has asked to wait. It
+ * could be one if op->immutable is set, because mvcc sets that flag on the polls of its watches.
+ * Long polls must not be cached, because the cache would answer them at once and their clients
+ * would spin.
  */
 static bool may_wait(const struct pbft_op *op)
 {

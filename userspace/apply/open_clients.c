@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The request table has the ids and results of the recent requests of open (unregistered) clients.
- * Like the membership, it is stored as if it were the saved replies of client sessions, under
- * reserved session ids. It is thus digested, undone and transferred with the rest of the state. Its
- * slots are grouped in rows, each with as many slots as a session has replies.
+ * Executes the requests of open (unregistered) clients, and keeps the ids and results of the recent
+ * ones in the request table.
+ *
+ * The table is stored as if it were the saved replies of client sessions, under reserved session
+ * ids. It is thus digested, undone and transferred with the rest of the replicated state. Its slots
+ * are grouped in rows, each with as many slots as a session has saved replies.
  */
 #include "open_clients.h"
 #include "store/state_record.h"
@@ -17,8 +19,9 @@
  */
 #define TABLE_META	PBFT_SESSION_OPEN
 /*
- * The id of the reserved session that stores the request ids of the table, as if they were
- * saved replies. Each record of that session holds the ids of one row of the table.
+ * The id of the reserved session that stores the ids of open (unregistered) clients' requests, as
+ * if they were saved replies. Each record of that session holds the ids in one row of the request
+ * table.
  */
 #define IDS	(TABLE_META + 1)
 /*
@@ -149,10 +152,10 @@ int pbft_store_open_save_result(struct pbft_store *st, u32 slot, const struct pb
 
 /*
  * Has a voter submitted (relayed) @req on behalf of an open (unregistered) client? Voters do so
- * under reserved client ids. If OpenClients is set, such an id is proof enough. Otherwise a
- * registered client may have that id, so the operation must also have the format of a relayed one.
- * A correct voter's request is thus recognized with either setting, and replicas can enable
- * OpenClients one at a time.
+ * under a special range of client ids. If the setting OpenClients is on, such an id is proof
+ * enough. If it is off, a registered client may have that id, so the operation must also have the
+ * format of a relayed one. A correct voter's request is thus recognized either way, and the setting
+ * can be turned on at one replica after another.
  */
 bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req)
 {
@@ -214,7 +217,10 @@ int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *hea
 	return err ?: put_table_meta(&b, head, before) ?: put_relay_quotas(st, &a);
 }
 
-/* Open clients may fill only half of the store, so that the rest stays free for registered ones. */
+/*
+ * Execute an operation of an open (unregistered) client. Such clients may fill only half of the
+ * store, so that the rest stays free for registered ones.
+ */
 int pbft_store_open_execute(struct pbft_op *op)
 {
 	struct pbft_store *st = op->st;

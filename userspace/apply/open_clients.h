@@ -1,15 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* The open clients' request table in the replicated state. Functions return 0, or -errno. */
+/*
+ * The table of the recent requests of open (unregistered) clients, which is part of the replicated
+ * state. Functions return 0, or -errno.
+ */
 #ifndef PBFT_APPLY_OPEN_CLIENTS_H
 #define PBFT_APPLY_OPEN_CLIENTS_H
 
 #include "lib/open/open.h"
 #include "service.h"
 
-/* A handle on the request table of open clients. It is valid until the next write to the state. */
+/*
+ * A handle on the table of open (unregistered) clients' recent requests. It is valid until the next
+ * write to the state.
+ */
 struct pbft_store_open_table {
 	struct pbft_open_table table;
-	/* The last batch that had an open client's request, and the timestamp of that batch. */
+	/*
+	 * The last batch that had an unregistered client's request, and the timestamp of that
+	 * batch.
+	 */
 	u64 seq, time;
 	u64 before;		/* the table's next free position when batch @seq began */
 	struct pbft_store *st;
@@ -41,12 +50,18 @@ struct pbft_relayed {
 bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req);
 int pbft_store_open_enter(struct pbft_store *st, const struct pbft_log_head *head,
 			  const struct pbft_store_req *req, struct pbft_relayed *r);
-/* Execute @op within the limits for open clients. The caller rolls back a refused operation. */
+/*
+ * Execute @op, an operation of an open (unregistered) client, with lower limits on the sizes of the
+ * store and the result. The caller rolls back a refused operation.
+ */
 int pbft_store_open_execute(struct pbft_op *op);
 /* Store the result of @op in its @slot of the request table. Call this in execution order. */
 int pbft_store_open_save_result(struct pbft_store *st, u32 slot, const struct pbft_op *op);
 
-/* open_namespace.c: execute a key-value operation within its open client's namespace. */
+/*
+ * Execute a key-value operation of an open (unregistered) client, confined to the keys under that
+ * client's own prefix (open_namespace.c).
+ */
 int pbft_confined_execute(const struct pbft_service_ops *s, struct pbft_op *op);
 
 #endif /* PBFT_APPLY_OPEN_CLIENTS_H */

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* In the key-value store an open client sees only the keys under "open/ITS PUBLIC KEY/". */
+/*
+ * Confines each open (unregistered) client of the key-value store to the keys that begin with
+ * "open/<the client's public key>/".
+ */
 #include <pbft/key.h>
 
 #include "open_clients.h"

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Answers read-only requests. Each answer includes the batch since which the result is unchanged,
- * so that clients can combine the answers of replicas that are at different batches.
+ * Answers read-only requests. Each answer also names a batch after which its result has not
+ * changed. A client can thus combine the answers of replicas that have executed different numbers
+ * of batches.
  *
  * That batch comes from a table that maps each key hash to the last batch that wrote such a key.
  * The table is not part of the state and is created by the first read. When in doubt it reports a

@@ -20,7 +20,8 @@ struct pbft_op {
 	struct pbft_store *st;
 	const void *data;
 	u32 len, client;
-	const u8 *open_key;	/* an open client's 32-byte key, with @client 0; else NULL */
+	/* The 32-byte public key of an unregistered client, whose @client is 0; otherwise NULL. */
+	const u8 *open_key;
 	u32 number;		/* position in its batch, counted from 1; 0: a read */
 	u64 time;		/* ns since 1970, the same on all replicas */
 	bool read;		/* a read-only request, which must not change anything */
@@ -33,7 +34,8 @@ struct pbft_op {
 	bool immutable;
 	u8 status;		/* PBFT_ST_OK or PBFT_ST_APP_ERROR */
 	struct pbft_kv_writer result;	/* buffer of PBFT_OP_MAX bytes for the result */
-	u64 since;		/* for a read: the last batch that changed what it accessed */
+	/* For a read: the last batch that changed a key that the read has accessed. */
+	u64 since;
 	u32 records;		/* number of records that the operation has examined */
 	/* Bytes that the operation has written, including the entries that it replaced. */
 	u64 written;
@@ -107,10 +109,11 @@ int pbft_op_key_before(struct pbft_op *op, const void *key, u32 klen, MDB_val *f
 /* ---- reads that wait (waiters.c) ------------------------------------------------ */
 
 /*
- * Turn a read into a long poll. A read that has found nothing yet calls one of these, and still
- * produces its result or sets op->order. The daemon then holds the answer back, and executes the
- * read again when a key from @low up to but excluding @high changes, or after the next batch. An
- * ordered operation never waits.
+ * Make a read that has found nothing yet wait for new data (a long poll). The daemon holds the
+ * answer back, and executes the read again later. With pbft_op_wait(), it does so when a key in
+ * [@low, @high) changes. With pbft_op_wait_for_batch(), it does so after the next batch.
+ *
+ * The service must still produce a result or set op->order. An ordered operation never waits.
  */
 void pbft_op_wait(struct pbft_op *op, const void *low, u32 llen, const void *high, u32 hlen);
 void pbft_op_wait_for_batch(struct pbft_op *op);

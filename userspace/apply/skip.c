@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Operations that are refused without calling the service, because they would crash it on every
- * replica. The operator names them with pbftd --skip, or the replicas agree on them
- * (pbftd/membership/failure_vote.c). The refusal is part of the state, so a replica must refuse the
- * operation again whenever it repeats the batch: after a crash, after returning to a checkpoint, or
- * after a tentative execution. The database therefore records the operation, outside the state,
- * before the batch is executed. A replica that fetches a later state gets the refusal with it.
+ * The list of operations to skip. These operations would crash the service on every replica, so
+ * they are refused without calling it. The operator names them with pbftd --skip, or the replicas
+ * agree on them (pbftd/membership/failure_vote.c).
+ *
+ * The refusal is stored in the replicated state as the operation's result. So a replica must refuse
+ * the operation again whenever it repeats the batch: after a crash, after returning to a
+ * checkpoint, or after a tentative execution. The list is therefore saved in the local database,
+ * outside the replicated state, before the batch is executed. A replica that fetches a later state
+ * gets the refusal with that state.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The version of an external service, as part of the replicated state. A daemon may be given two
- * programs, the current version and the next. It executes each batch with the one that the state
- * names. Voters vote for the next version through the log, and these votes (offers) decide the
- * batch after which all switch to it.
+ * Upgrades of an external service, whose version is part of the replicated state.
+ *
+ * A daemon may be given two programs: the service's current version and the next. It executes each
+ * batch with the version that the state names. Each voter votes for the next version by an ordered
+ * operation, called an offer. All replicas thus switch after the same batch.
  */
 #ifndef PBFT_APPLY_VERSION_H
 #define PBFT_APPLY_VERSION_H

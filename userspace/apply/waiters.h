@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Reads that wait for a change (long polls). They are local to this daemon and not part of the
- * state. A waiter keeps the answer of its last attempt, which stays valid until a key of its range
- * changes.
+ * state. Each waiting read (a waiter) keeps the answer from its last execution. That answer stays
+ * valid until a key in the range that it waits for changes.
  */
 #ifndef PBFT_APPLY_WAITERS_H
 #define PBFT_APPLY_WAITERS_H

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Digests of wire objects. Each input begins with its own label, so that bytes hashed for one
- * purpose can never stand for another. Inputs that are hashed for every operation are as short as
- * possible: SHA-256 processes blocks of 64 bytes and adds 9 bytes of padding, and a batch of one
- * request fits in one block.
+ * Computes the digests of requests, batches, checkpoints and other parts of messages. The hash
+ * input of each kind begins with its own label, so that a digest of one kind can never pass for one
+ * of another kind.
+ *
+ * Inputs that are hashed for every operation are kept short, for speed. The input for a batch of
+ * one request fits into one 64-byte SHA-256 block, together with the 9 bytes of padding.
  */
 #include "wire.h"
 

@@ -56,10 +56,10 @@ bool pbft_epoch_ready(const struct pbft_epoch_side *old, const struct pbft_epoch
 }
 
 /*
- * The membership change, which ends this epoch, became irrevocable in batch @c. End the epoch at a
- * checkpoint at least pbft_logged_lead() batches after @c. Replicas send LOGGED replies, which
- * promise that a request will execute, up to that many batches ahead of execution, so those batches
- * must still belong to the epoch.
+ * Return the epoch's last batch, given that the membership change that ends the epoch became
+ * irrevocable in batch @c. The result is a checkpoint at least pbft_logged_lead() batches after @c.
+ * Replicas send LOGGED replies, which promise that a request will execute, up to that many batches
+ * ahead of execution, so those batches must still belong to the epoch.
  */
 u64 pbft_epoch_end(u64 c, u32 old_l, u32 old_k, u32 new_k)
 {

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The rules by which one epoch ends and the next begins, as pure functions that the daemon and the
+ * The rules by which one epoch ends and the next begins. An epoch is a part of the log during which
+ * the set of voting replicas is fixed. The rules are pure functions that the daemon and the
  * simulator share.
  *
- * The core does not know where its epoch ends. The application stops executing there, so no client
- * gets a reply for a later batch. The next epoch uses new cores, which resume from a journal that
- * contains no votes.
+ * Only the application knows which batch is the epoch's last. The protocol core may order later
+ * batches, but the application does not execute them, so no client gets a reply for them. For the
+ * next epoch each replica creates a new core, from a journal that contains no votes.
  */
 #ifndef PBFT_CORE_BASE_EPOCH_H
 #define PBFT_CORE_BASE_EPOCH_H
@@ -54,10 +55,12 @@ bool pbft_epoch_executes(u64 end, u64 seq);
 /* May the application answer a READ from the state after batch @seq? */
 bool pbft_epoch_reads(u64 end, u64 seq);
 /*
- * The core asks the daemon to fetch the state at batch @target. May the daemon do so, if its own
- * undamaged state is at batch @at? It must refuse if it has already executed and signed the epoch's
- * last batch, @end, and @target is older than @end, because the next epoch relies on the signers to
- * keep and serve the state at @end. After a refusal the core eventually asks for a newer state.
+ * May the daemon fetch the state at batch @target, as the core asks, if its own undamaged state is
+ * at batch @at?
+ *
+ * Once it has executed the epoch's last batch, @end, and signed the resulting state, it must refuse
+ * any older @target. The next epoch relies on the signers to keep and serve the state at @end.
+ * After a refusal the core eventually asks for a newer state.
  */
 bool pbft_epoch_fetches(u64 end, u64 at, u64 target);
 /*

@@ -2,10 +2,11 @@
 /*
  * Fragmentation and reassembly of messages that exceed one datagram.
  *
- * Every fragment is a message of its own with one MAC, which the host verifies first. The id is
- * derived from the message's bytes, so that fragments of a retransmission complete an earlier
- * attempt. Each peer has PBFT_REASM_SLOTS reassembly slots, and a new message evicts the oldest. So
- * the memory that a peer can tie up is bounded, and does not affect other peers.
+ * Every fragment is a message of its own with one MAC, which the host verifies first. All fragments
+ * of a message carry the same id. It is derived from the message's bytes, so that fragments of a
+ * retransmission complete an earlier attempt. Each peer has PBFT_REASM_SLOTS reassembly slots, and
+ * a new message evicts the oldest. So the memory that a peer can tie up is bounded, and does not
+ * affect other peers.
  */
 #ifndef PBFT_CORE_BASE_FRAG_H
 #define PBFT_CORE_BASE_FRAG_H

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Pairwise MAC keys from Curve25519 key pairs: the input of the derivation.
+ * Derivation of the MAC keys between two nodes from their Curve25519 key pairs. This file defines
+ * the input of the derivation, struct pbft_kdf.
  *
  *   shared  = X25519(own private key, peer's public key)
  *   key     = HMAC-SHA256(shared, struct pbft_kdf)		32 bytes
- *   MAC     = first 16 bytes of the configured MAC (default HMAC-SHA256)
- *	       under key over header and body
+ *   MAC     = first 16 bytes of the configured MAC (default siphash128)
+ *	       of the message's header and body, under that key
  *
  * The two directions of a pair have different keys, so a message cannot be reflected to its sender.
  * A key also depends on the cluster, the epoch and the key generation. An all-zero shared secret,
@@ -25,7 +26,8 @@ struct pbft_kdf {
 	__le32 from;		/* id of the node that sends under this key */
 	__le32 to;		/* id of the node that receives */
 	u8 key_id;		/* the sender's key generation, as in the header */
-	u8 period[3];		/* period of an encryption key (shared/crypt.h); 0 for MAC keys */
+	/* The time period for which an encryption key is valid (shared/crypt.h); 0 for MAC keys. */
+	u8 period[3];
 	u8 public_from[32];
 	u8 public_to[32];
 } __packed __aligned(8);

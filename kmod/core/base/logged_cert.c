@@ -3,9 +3,10 @@
 #include "logged_cert.h"
 
 /*
- * A reply that reports an error does not count as a promise that the operation will execute.
- * Otherwise Byzantine replicas could combine their LOGGED replies with a correct replica's "out of
- * space" error to make the client believe that the operation succeeds.
+ * Does reply @w promise that the operation will execute (LOGGED), or report its success? A reply
+ * that reports an error does not count. Otherwise Byzantine replicas could combine their LOGGED
+ * replies with a correct replica's "out of space" error to make the client believe that the
+ * operation succeeds.
  */
 static bool is_accepted(const struct pbft_timed_vote *w)
 {

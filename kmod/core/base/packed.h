@@ -34,7 +34,10 @@ struct pbft_packed_op {
 	u8 op[];
 } __packed;
 
-/* A packed result is a sequence of these. Consecutive equal results must share one entry. */
+/*
+ * The result of a request that carries several operations is a sequence of these entries.
+ * Consecutive equal results must share one entry.
+ */
 struct pbft_packed_result {
 	/* PBFT_ST_OK, PBFT_ST_APP_ERROR, PBFT_PACKED_ALONE or PBFT_PACKED_DEFERRED. */
 	u8 status;
@@ -54,7 +57,10 @@ struct pbft_packed_result {
  */
 #define PBFT_PACKED_DEFERRED	0x81
 
-/* The operation by which a client fetches a result that was marked PBFT_PACKED_DEFERRED. */
+/*
+ * The operation by which a client fetches a result that did not fit into the reply to a request
+ * with several operations (PBFT_PACKED_DEFERRED).
+ */
 struct pbft_deferred_op {
 	char magic[8];		/* PBFT_DEFERRED_MAGIC */
 	u8 index;		/* the operation's index in the client's window */
@@ -134,8 +140,8 @@ struct pbft_packed_writer {
 };
 
 /*
- * Does a result of @len bytes fit into the packed reply? Space must remain for at least a digest of
- * each of the @later results that follow it.
+ * Does a result of @len bytes fit into the reply to a request with several operations? Space must
+ * remain for at least a digest of each of the @later results that follow it.
  */
 static inline bool pbft_packed_fits(const struct pbft_packed_writer *w, u32 len, u32 later)
 {

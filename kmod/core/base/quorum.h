@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Predicates on sets of replicas. Replicas, daemons and clients all use these.
+ * Tests on sets of replicas, such as whether a set is a quorum. Replicas, daemons and clients all
+ * use them.
  *
- * With n = 3f + 1 replicas of equal weight a quorum is 2f + 1 of them, and any f + 1 include one
- * that is not Byzantine and one that does not fail. Comments elsewhere use these numbers. Weights
- * and the crash model change the thresholds but not the predicates: see
- * Documentation/operate/weights.rst and crash-only.rst.
+ * With n = 3f + 1 replicas of equal voting weight, a quorum is 2f + 1 of them, and any f + 1
+ * include a correct one. Comments elsewhere use these numbers. The actual thresholds differ if the
+ * weights are unequal, or if the cluster tolerates only crashes. The functions here cover those
+ * cases too: see Documentation/operate/weights.rst and crash-only.rst.
  */
 #ifndef PBFT_CORE_BASE_QUORUM_H
 #define PBFT_CORE_BASE_QUORUM_H

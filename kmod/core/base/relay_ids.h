@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * With the setting OpenClients, each voting replica also runs a client, called its relay, which
- * submits the requests of unregistered clients (Documentation/operate/open-clients.rst). The relay
- * uses the voter's key and an id from the range below. The core treats it like any other client.
+ * The client ids under which replicas submit the requests of unregistered clients
+ * (Documentation/operate/open-clients.rst).
+ *
+ * With the setting OpenClients, each voting replica runs a client for that purpose, called its
+ * relay. The relay uses the replica's key and an id from the range below. The core treats it like
+ * any other client.
  */
 #ifndef PBFT_CORE_BASE_RELAY_IDS_H
 #define PBFT_CORE_BASE_RELAY_IDS_H

@@ -87,7 +87,10 @@ struct pbft_report {
 	__le64 small_only;
 	__le64 older;		/* peers whose release is too old to send REPORTs */
 	__le64 faulty;		/* peers that have equivocated recently */
-	/* checksums of public keys, from pbft_key_checksum(); 0 if raw keys are configured */
+	/*
+	 * Checksums of public keys, from pbft_key_checksum(). They are 0 if the MAC keys are
+	 * configured directly instead of being derived from key pairs.
+	 */
 	__le64 own_key, replica_keys, client_keys;
 	__le64 setting[PBFT_SETTINGS];
 	char release[16];

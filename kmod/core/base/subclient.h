@@ -18,9 +18,10 @@
 #define PBFT_OWNER_MAX		0x7ffffu
 
 /*
- * A client id is leased to one machine at a time. A HELLO carries its sender's machine id in the
- * view field, and renews that machine's lease. Replicas refuse other machines with a HELLO-ACK
- * whose seq is PBFT_HELLO_BUSY. Machine id 0 takes no lease and ignores existing ones.
+ * How long a client id stays reserved for (leased to) the one machine that is using it. A HELLO
+ * carries its sender's machine id in the view field, and renews that machine's lease. Replicas
+ * refuse other machines with a HELLO-ACK whose seq is PBFT_HELLO_BUSY. Machine id 0 takes no lease
+ * and ignores existing ones.
  *
  * Leases only keep processes from replacing each other's sessions. Exactly-once execution does not
  * depend on them.

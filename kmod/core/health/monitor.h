@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The health monitor collects a host's diagnostics for operators. It tracks which nodes' messages
- * are received or rejected and how long each phase takes, and exchanges REPORTs with other
- * replicas. It only reads the core's state. No REPORT is sent unless a query asks for it.
+ * are received or rejected and how long each phase takes, and exchanges these findings, as REPORT
+ * messages, with other replicas. It only reads the core's state. No REPORT is sent unless a query
+ * asks for it.
  *
  * All calls are made under the host's lock, and use the core's clock.
  */

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The digest of a frame.
+ * Computes and verifies the digest of a frame, which is a group of journal records that are written
+ * together.
  *
- * Most bytes of a journal are operations, which the core has already hashed: each entry of a batch
- * holds the digest of its request. So the digest of a frame with FRAME_MAGIC_BRIEF covers those
- * digests instead of the operations, and the reader verifies each operation against its entry.
- * SHA-256 thus still protects every byte. All lengths that locate an operation precede it and are
- * covered, so equal digests imply that the same ranges were left out.
+ * Most bytes of a journal are clients' operations. The core has already hashed those, and each
+ * request in a batch is stored with its digest. So in a frame marked FRAME_MAGIC_BRIEF, the frame's
+ * digest covers the requests' digests and skips the long operations. The reader verifies each
+ * skipped operation against its request's digest. SHA-256 thus still protects every byte.
+ *
+ * The length fields that locate an operation precede it, and are never skipped. So two frames with
+ * equal digests have skipped the same byte ranges.
  */
 #include "layout.h"
 
@@ -27,10 +30,10 @@ static bool operation_intact(const struct pbft_entry *e, const struct pbft_reque
 }
 
 /*
- * Exclude from the frame's digest the operations of the batch entries in the @left bytes at @at,
- * unless they are short. Each entry already holds a digest of its operation, so hashing the
- * operation again is unnecessary. With p->verify, return false if an excluded operation does not
- * match that digest.
+ * Exclude a batch's long operations from the bytes that the journal frame's digest covers. The
+ * batch's entries are the @left bytes at @at. Each entry already holds a digest of its operation,
+ * so hashing the operation again is unnecessary. With p->verify, return false if an excluded
+ * operation does not match that digest.
  */
 static bool omit_operations(struct pieces *p, const u8 *at, u32 left)
 {

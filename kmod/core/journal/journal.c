@@ -68,13 +68,13 @@ int pbft_journal_flush(struct pbft_journal *j)
 }
 
 /*
- * Call this before appending record @out. If the ring is nearly full, it finishes the running
- * compaction early to free the old records. The ring can get that full after a power cut has
- * interrupted an earlier compaction.
+ * Finish the running compaction early if the journal is nearly full, to free the old records. The
+ * journal can get that full after a power cut has interrupted an earlier compaction. Call this
+ * before appending record @out.
  *
- * The old records may be freed only once all live ones have been copied. Compaction appends its
- * copies (out->again) consecutively, so they are complete if some have been appended (j->repeats)
- * and @out is not a copy.
+ * Compaction appends copies of all records that are still needed, and the old records may be freed
+ * only after the last copy. The copies (out->again) are consecutive. So they are complete if some
+ * have been appended (j->repeats) and @out is not a copy.
  */
 static int end_copy(struct pbft_journal *j, const struct pbft_out *out)
 {

@@ -1,24 +1,26 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The on-disk journal, in a file or on a block device. The kernel module, the userspace replica,
- * the simulator and the tool that reads journals share this code.
+ * the simulator and the tool that reads journals share this code. The journal consists of these
+ * blocks:
  *
  *	0	superblock		PBFT_JOURNAL_BLOCK bytes
- *	1	superblock		the newer of the two counts
+ *	1	superblock		the newer valid one of the two is used
  *	2...	a ring of frames
  *
  * A frame is the unit of writing. It holds records and a digest over itself and the previous frame,
- * so that frames form a hash chain. Positions count all bytes ever written and never wrap. A frame
- * that would cross the end of the ring is written at its start instead. The superblock gives the
- * position at which replay begins.
+ * so that frames form a hash chain. A position in the journal counts all bytes ever written, and so
+ * never wraps. A frame that would cross the end of the ring is written at the ring's start instead.
+ * The superblock gives the position at which replay begins.
  *
  * The chain ends where writing stopped. Each frame records up to which position the journal was
  * durable when that frame was written. If a frame beyond the end of the chain records a position
  * after that end, the device has lost acknowledged writes, and some votes are missing from the
  * journal.
  *
- * Old records are not removed individually. When half of the ring is used, compaction writes all
- * live records again (pbft_persist_all()), and replay begins there from then on.
+ * Old records are not removed individually. When half of the ring is used, compaction appends a
+ * copy of all records that are still needed (pbft_persist_all()). From then on, replay begins at
+ * that copy.
  *
  * Process context, may sleep; one caller at a time.
  */

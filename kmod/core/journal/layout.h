@@ -51,9 +51,9 @@ struct frame_disk {
 
 #define FRAME_MAX	ALIGN(sizeof(struct frame_disk) + PBFT_RECORD_MAX, PBFT_JOURNAL_BLOCK)
 /*
- * A frame's digest skips large client operations, because the frame also holds their own digests
- * (frame.c). It therefore covers several separate byte ranges. This is the maximum number of those
- * ranges, including the frame's header.
+ * The most separate byte ranges that the digest of one journal frame covers, including the frame's
+ * header. There are several ranges because the digest skips long client operations, whose own
+ * digests are in the frame (frame.c).
  */
 #define FRAME_PIECES	(2 + FRAME_MAX / (sizeof(struct pbft_entry) + \
 					  sizeof(struct pbft_request) + FRAME_OMIT_MIN))

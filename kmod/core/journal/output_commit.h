@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The output-commit queue holds back the core's outputs in hosts that have a journal. Each output
- * states how many journal records must be durable before it is released (pbft_out.after). So no
- * COMMIT, delivery or reply depends on anything that a crash could undo, although the core counts
- * its own votes at once. A PRE-PREPARE or PREPARE either waits for its own record, or is sent
- * early: then it waits only for the PBFT_REC_EARLY record that permits this (early_vote.c).
+ * The output-commit queue holds back the core's outputs, such as messages, until the journal
+ * records that they depend on are durable. Each output states how many records it waits for
+ * (pbft_out.after). So no COMMIT, execution or reply depends on anything that a crash could undo,
+ * although the core counts its own votes at once.
+ *
+ * A PRE-PREPARE or PREPARE need not always wait for its own record. A PBFT_REC_EARLY record can
+ * exempt a range of sequence numbers, and the vote then waits for that record instead
+ * (early_vote.c).
  *
  * An output that waits for nothing is released at once. The others are released in order, except
  * that outputs for the application or a client may overtake messages to other replicas.

@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The journal writer, shared by all hosts. It decides when records are written, synced and
- * compacted, and handles I/O failures. The host supplies the file or device and its lock, and calls
- * the writer when records are waiting.
+ * The journal writer decides when records are written, synced and compacted, and handles I/O
+ * failures. All hosts of the core, such as the kernel module, use it. The host supplies the file or
+ * device and a lock, and calls the writer when records are waiting.
  *
  * One flush takes all waiting records and syncs them together (group commit), so the cost of each
  * record falls as the load rises.
  *
- * Without @async, no output is released before the records that it depends on are durable. With
- * @async, outputs do not wait for the journal, and a crash may lose records that other replicas
- * rely on. So the writer marks the journal as incomplete at startup, and only pbft_durable_down()
- * clears that mark. Without @async a crash can lose only the votes that are sent before they are
- * durable (early_vote.c), and pbft_durable_down() records that none was lost.
+ * In synchronous mode, no output of the core is released before the records that it depends on are
+ * durable. A crash can lose only the votes that early_vote.c allows to be sent before they are
+ * durable. At a clean shutdown, pbft_durable_down() records that none was lost.
+ *
+ * In asynchronous mode (@async), outputs do not wait for the journal. A crash may then lose records
+ * that other replicas rely on. So the writer marks the journal as incomplete at startup, and only
+ * pbft_durable_down() clears that mark.
  */
 #ifndef PBFT_CORE_JOURNAL_WRITER_H
 #define PBFT_CORE_JOURNAL_WRITER_H

@@ -6,8 +6,8 @@
  * the correct primary is blamed (the "big MAC attack", Clement et al., NSDI 2009). Or it gives them
  * to one backup only. Then the primary cannot order the request that this backup waits for, and is
  * blamed again. So a backup that cannot authenticate a batch names the responsible clients in a
- * NACK. A client becomes suspected of sending bad MACs if f + 1 replicas have named it, or if its
- * request has outlasted two views.
+ * NACK. A client becomes suspected of sending bad MACs if f + 1 replicas have named it, or if two
+ * views have ended while its request was waiting.
  *
  * The primary proposes a request of such a client, and backups start their timers for it, only once
  * 2f + 1 replicas have reported (ENDORSE) that they could authenticate it. A replica whose own MAC

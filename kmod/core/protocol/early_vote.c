@@ -26,10 +26,13 @@
 /* ---- sending votes before they are durable -------------------------------- */
 
 /*
- * May our vote for batch @b be sent before its journal record is durable? Not if early votes are
- * disabled, if more than f peers do not support them, or if the NEW-VIEW decides @seq. Not if
- * lost[] is full, because we could then not record the range of votes that another crash may lose.
- * In the Byzantine model, we must also have authenticated every request of @b ourselves.
+ * May our vote for batch @b be sent early, that is, before its journal record is durable? Not if
+ * early votes are disabled, if more than f peers do not support them, or if the NEW-VIEW lists a
+ * batch for @seq. In the Byzantine model, we must also have authenticated every request of @b
+ * ourselves.
+ *
+ * Finally, c->early.lost[] must have a free entry. It lists the ranges of votes that crashes may
+ * have lost, and another crash would add a range.
  */
 bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 {

@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The estimation protocol (Castro and Liskov 2002, section 4.3.2). A replica that has lost its
- * state may have cast any vote that was possible for it. So it does not vote until it can no longer
- * contradict such a vote. Documentation/internals/protocol.rst derives the bound on views.
- * Here q is the quorum size, and L is the size of the log window.
+ * The estimation protocol tells a replica that has lost its state when it may vote again (Castro
+ * and Liskov 2002, section 4.3.2). The replica has forgotten its earlier votes, but must not
+ * contradict them. So it asks its peers for their checkpoints and views, and computes upper bounds
+ * on the sequence numbers and views in which it may have voted.
+ *
+ * Documentation/internals/protocol.rst derives the bound on views. Below, q is the quorum size, and
+ * L is the size of the log window.
  *
  *	c_M	a checkpoint reported by a peer, such that n - q + f + 1 peers report
  *		none higher and f + 1 report having prepared that far
- *	H_M	= c_M + L: the replica has voted for nothing above
+ *	H_M	= c_M + L: the replica has voted for no sequence number above H_M
  *	V_M	the least view such that n - q + f + 1 peers report none higher: the
  *		replica has sent no VIEW-CHANGE for a view above V_M + 1
  *
- * The replica votes above H_M in views above V_M + 1, once H_M is stable. Until then it follows the
- * log, executes, replies to clients and takes checkpoints, because none of these actions is a vote.
- * Its peers help: the primary pads the log to H_M with null batches, and replicas in a lower view
- * change to the next one. This help is limited in extent and rate, which bounds the harm that a
- * faulty replica can do by asking for it.
+ * The replica votes above H_M in views above V_M + 1, once H_M is stable. Until then it still
+ * learns which batches commit, executes them, replies to clients and takes checkpoints, because
+ * none of these actions is a vote. Its peers help: the primary pads the log to H_M with null
+ * batches, and replicas in a lower view change to the next one. This help is limited in extent and
+ * rate, which bounds the harm that a faulty replica can do by asking for it.
  */
 #include "core/internal.h"
 
@@ -251,9 +254,10 @@ void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 /* ---- helping a recovering peer -------------------------------------------- */
 
 /*
- * A peer that has lost its state may request only a few view changes per interval, and the interval
- * grows. Return the maximum length of that interval. It is long enough for some view to make
- * progress even if all other replicas use up their view changes one after another.
+ * Return the maximum length of a peer's rate-limit interval. A peer that has lost its state may
+ * request only a few view changes per interval, and the interval grows while it keeps asking. The
+ * maximum is long enough for some view to make progress even if all other replicas use up their
+ * view changes one after another.
  */
 static u64 slowest(const struct pbft_core *c)
 {
@@ -262,8 +266,8 @@ static u64 slowest(const struct pbft_core *c)
 }
 
 /*
- * A peer that has lost its state gets a limited number of view changes or null batches in each
- * interval of time. Return true if a new interval begins now.
+ * Begin a new interval of the rate limit @q if one is due, and return true if so. In each interval,
+ * a peer that has lost its state gets a limited number of view changes or null batches.
  *
  * While the peer keeps asking, each interval is twice as long as the one before, up to slowest().
  * So a faulty replica causes less and less disruption, while a correct one immediately gets all

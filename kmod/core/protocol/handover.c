@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Planned hand-over (Documentation/internals/protocol.rst). A proposer steps down by leaving its
- * view, and the others follow it at once. A replica that is about to stop also sets LEAVING in its
- * STATUS, so that nobody waits for it when it would next have to propose.
+ * Planned hand-over: the replica that sends the PRE-PREPAREs (the proposer) passes that role on
+ * without a timeout. See Documentation/internals/protocol.rst.
  *
- * Either way a replica gives up only its own right to propose. So a Byzantine replica gains
+ * The proposer steps down by sending a VIEW-CHANGE, and the others join that view change at once.
+ * Also, a replica that is about to stop sets PBFT_STF_LEAVING in its STATUS, so that nobody waits
+ * for it when it would next have to propose.
+ *
+ * In both cases a replica gives up only its own right to propose. So a Byzantine replica gains
  * nothing: it could also just stay silent, which delays the cluster for longer.
  */
 #include "core/internal.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Classifies HELLO messages for the hosts, which keep the clients' addresses. The core answers only
- * the newest HELLO of a client.
+ * Decides whether to accept a HELLO, the message by which a client announces its address and
+ * session. The core's host, such as the kernel module, calls this because it stores the clients'
+ * addresses. It passes only a client's newest HELLO on to the core, which answers it.
  */
 #ifndef PBFT_CORE_PROTOCOL_HELLO_H
 #define PBFT_CORE_PROTOCOL_HELLO_H

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * LOGGED replies (see Documentation/internals/protocol.rst). A client that needs no result is
- * answered as soon as its request commits, before the application has seen it. The core can tell
- * that the request will execute, because it tracks which request number is next in each client's
- * session (committed_sessions.c).
+ * Sends LOGGED replies, which tell a client that its request is committed and will execute (see
+ * Documentation/internals/protocol.rst). A client that needs no result is answered as soon as its
+ * request commits, before the application has seen it. The core can tell that the request will
+ * execute, because it tracks which request number is next in each client's session
+ * (committed_sessions.c).
  *
  * A replica may always omit a LOGGED reply. It then sends the normal reply after execution, which
  * the client counts towards the same quorum.
@@ -11,9 +12,11 @@
 #include "core/internal.h"
 
 /*
- * If a batch's clients needed only confirmation of the commit (a LOGGED reply) and have it, nobody
- * waits for its execution, and the application need not be woken at once. Wake it anyway when this
- * many batches have accumulated, because READs may be blocked until they have executed.
+ * The application is woken at the latest when this many batches wait to be executed.
+ *
+ * The wake-up may be delayed if the batches' clients needed only confirmation of the commit (a
+ * LOGGED reply) and have it. The delay is limited because READs may be blocked until those batches
+ * have executed.
  */
 #define GATHER_MAX	8u
 

@@ -91,10 +91,12 @@ static void accept_entries(struct pbft_core *c, const struct pbft_new_view *m)
 }
 
 /*
- * The NEW-VIEW is the primary's vote for the batches that it lists, so the primary sends it only
- * after it has pre-prepared them all and those records are durable. Otherwise, after a crash, its
- * next VIEW-CHANGE could omit those batches, although the following view may depend on their being
- * listed.
+ * Pre-prepare the batches that the current NEW-VIEW lists. As the new primary, then send the
+ * NEW-VIEW.
+ *
+ * The NEW-VIEW is the primary's vote for those batches, so it is sent only once they are all
+ * durably recorded as pre-prepared. Otherwise, after a crash, the primary's next VIEW-CHANGE could
+ * omit them, although the following view may depend on their being listed.
  */
 void pbft_accept_entries(struct pbft_core *c)
 {

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Journal replay and compaction. Replaying the records in order restores the replica's votes (see
- * Documentation/internals/journal.rst). The replica learns everything else again from its peers:
- * their votes, the bodies of their VIEW-CHANGEs, and what is committed. Compaction does the
- * reverse: it emits all live records again, so that older ones can be freed.
+ * Restores the core from its journal (replay), and emits the records for journal compaction. See
+ * Documentation/internals/journal.rst.
  *
- * Records may occur twice, because a journal whose compaction was interrupted by a power cut is
- * replayed from its previous start. The copy is skipped in that case.
+ * Replaying the records in order restores the replica's own votes. The replica learns everything
+ * else again from its peers: their votes, the bodies of their VIEW-CHANGEs, and what is committed.
+ *
+ * Compaction emits a copy of all records that are still needed, so that the older records can be
+ * freed. If a power cut interrupts it, replay finds both the original records and the copy, and
+ * skips the copy.
  */
 #include "core/internal.h"
 

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The rollback check. An intact journal may still be outdated, because an old copy was restored or
- * the disk was reverted to a snapshot. Only peers that have received this replica's messages since
- * then can detect that (Documentation/internals/protocol.rst).
+ * The rollback check asks the peers whether our journal is outdated. An intact journal is outdated
+ * if an old copy was restored or the disk was reverted to a snapshot. Only peers that have received
+ * our messages since that copy was made can detect this (Documentation/internals/protocol.rst).
  *
  * Every vote is a journal record, and records are counted. Each STATUS carries the sender's view
  * and record count, and peers keep the highest such pair. The pair never decreases while a replica
  * keeps its state. Nor does it decrease when the state is lost, because the replica then votes
  * again only in higher views. So if a peer has seen a higher pair than ours, either it is Byzantine
- * or we have lost records. If f + 1 peers have, at least one of them is correct.
+ * or we have lost records. If f + 1 peers have seen one, we have lost records, because one of those
+ * peers is correct.
  *
  * A restarted replica queries its peers first. Until a quorum, itself included, has answered, it
  * behaves as if it were not up yet. Peers retransmit everything that it misses meanwhile. All

@@ -110,7 +110,10 @@ void pbft_request_state(struct pbft_core *c)
 	out->head.chain = c->fetch.chain;
 }
 
-/* A state transfer in progress switches to @target only if that checkpoint is newer. */
+/*
+ * Start a state transfer to checkpoint @target. A transfer in progress switches to @target only if
+ * that checkpoint is newer.
+ */
 void pbft_set_fetch_target(struct pbft_core *c, const struct pbft_ck_claim *target)
 {
 	if (c->fetching && target->seq <= c->fetch.seq) {

@@ -160,7 +160,8 @@ struct pbft_client {
 	 * [replica][t % PBFT_CLIENT_WINDOW]. A replica's row may be NULL.
 	 */
 	struct pbft_endorsement **endorsements;
-	struct pbft_pending_read *readings;	/* its outstanding reads; allocated on first use */
+	/* The client's outstanding reads; allocated on first use. */
+	struct pbft_pending_read *readings;
 };
 
 /* ---- clients.c: the client table ------------------------------------------ */

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Bounds on the time of a batch. The agreed time never decreases. If a batch committed with a time
- * far in the future, the agreed time would advance by only 1 ns per batch until real time caught
- * up. Documentation/internals/protocol.rst, "Agreed time", explains where each check applies.
+ * Checks the timestamp of a proposed batch against the replicas' clocks.
+ *
+ * The timestamps of committed batches define the time that the service sees, called the agreed
+ * time. It never decreases. So if a batch committed with a timestamp far in the future, the agreed
+ * time would advance by only 1 ns per batch until real time caught up.
+ * Documentation/internals/protocol.rst, "Agreed time", explains where each check applies.
  */
 #include "core/internal.h"
 

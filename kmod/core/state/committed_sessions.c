@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The committed-session table: each client's position, meaning its session and next operation
- * number, after all committed batches. When the application executes those batches it reaches the
- * same positions, because it uses the same function (base/session.c).
+ * Tracks each client's position, meaning its session and next operation number, as it will be once
+ * all committed batches have executed. The application reaches the same positions when it executes
+ * those batches, because it uses the same function (base/session.c).
  *
- * A request is removed from the pending table, and its client counts as served, as soon as the
- * request commits. So if our application is slow, a client that has its replies from other replicas
- * can still send us further requests.
+ * A request stops being pending, and its client counts as served, as soon as the request commits.
+ * So even if our application is slow, a client that has its replies from other replicas can send us
+ * further requests.
  *
- * LOGGED replies, which are sent on commit (logged.c), are based on this table, so it must see
- * every batch exactly once. It is invalidated when that is impossible, or when the application's
- * state is replaced.
+ * The positions also decide whether we may promise a client that its committed request will execute
+ * (logged.c). So every batch must be applied to them exactly once. They are marked as unknown when
+ * that is impossible, or when the application's state is replaced.
  */
 #include "core/internal.h"
 
@@ -87,8 +87,8 @@ void pbft_committed_advance(struct pbft_core *c, const struct pbft_batch *batch)
  *
  * Batch @seq may have contained only a duplicate of operation @t, which first executed earlier.
  * Then up to PBFT_CLIENT_WINDOW later operations have executed too, and some may have failed for
- * lack of space. So set cl->fresh such that those operations get no LOGGED reply, which would
- * promise their success.
+ * lack of space. So set cl->fresh such that those operations get no reply on commit (LOGGED), which
+ * would promise their success.
  */
 void pbft_committed_learn(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t, u64 seq)
 {

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Endorsements. A faulty client can send requests whose MACs are valid at some replicas only. Once
- * a client is suspected of that (see protocol/client_auth.c), each replica announces in an ENDORSE
- * message which of its requests it could authenticate. This file stores and counts the ENDORSEs.
+ * Stores and counts ENDORSE messages. By an ENDORSE, a replica reports that a client's request has
+ * a valid MAC for that replica.
+ *
+ * A faulty client can send requests whose MACs are valid at some replicas only. Replicas send
+ * ENDORSEs for a client's requests once they suspect it of that: see protocol/client_auth.c.
  */
 #include "core/internal.h"
 
@@ -13,9 +15,11 @@ static struct pbft_endorsement *endorsement_of(const struct pbft_client *cl, u64
 }
 
 /*
- * Each replica has its own slot for each request number. So one replica's ENDORSE never displaces
- * another's, even if the client has sent them different requests with the same number. If out of
- * memory, the endorsement is dropped like a lost message.
+ * Record that replica @by has reported a valid MAC (ENDORSE) for request @t of client @cl. If out
+ * of memory, drop the report like a lost message.
+ *
+ * Each replica has its own entry for each request number. So one replica's report never displaces
+ * another's, even if the client has sent them different requests with the same number.
  */
 void pbft_endorse_request(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 			  const struct pbft_digest *d, u32 by)

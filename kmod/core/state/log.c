@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Slots: a ring of 2L, one for each sequence number in (h - L, h + L]. The upper half is the
- * window in which votes are cast. The lower half is kept for replicas, and for our own
- * application, that lag by less than a window.
+ * The log: a ring of 2L slots, one for each sequence number in (h - L, h + L]. Here h is the low
+ * water mark, and L is the size of the log window. Votes are cast only above h. The slots up to h
+ * are kept in case a peer or our own application lags by less than L.
  *
- * P and Q (protocol.rst, "What a replica remembers"): P is the digest that was prepared in the
- * latest view. Q is a ring of pre-prepared digests, each with the latest view in which it was
- * pre-prepared. A new digest replaces the one with the lowest view, but never the digest in P. So
- * Q's second highest view, on which the NEW-VIEW decision relies, is the same as if all digests
- * were kept.
+ * Each slot holds its part of the paper's sets P and Q (protocol.rst, "What a replica remembers").
+ * P is the digest that was prepared in the latest view. Q holds up to PBFT_Q_RING pre-prepared
+ * digests, each with the latest view in which it was pre-prepared.
+ *
+ * When Q is full, a new digest replaces the one with the lowest view, but never the digest in P.
+ * The choice of a new view's batches relies on the second highest view in Q. With this rule, that
+ * view is the same as if all digests were kept.
  */
 #include "core/internal.h"
 

@@ -20,12 +20,13 @@ bool pbft_out_has_space(const struct pbft_core *c);
 /* Allocate a message of @len bytes and fill in its header. Return NULL if out of memory. */
 struct pbft_buf *pbft_msg(struct pbft_core *c, u8 type, u32 len, u64 view, u64 seq);
 /*
- * The send functions take over the reference on @buf. If @buf is NULL, the message counts as lost.
+ * Send @buf to the replicas in @to, once all journal records so far are durable. All send functions
+ * take over the reference on @buf. If @buf is NULL, the message counts as lost.
  *
- * pbft_send() sends once all journal records so far are durable. A reply to a client need not wait
- * that long, because its batch has already waited for the journal. It waits only for the record
- * that last moved our log window. That lets pbft_read_floor_raise() assume after a restart that we
- * have not replied for any batch beyond the window that the journal shows.
+ * A reply to a client (pbft_send_client()) need not wait that long, because its batch has already
+ * waited for the journal. The reply waits only for the record that last moved our log window. After
+ * a restart, pbft_read_floor_raise() can thus assume that we have not replied for any batch beyond
+ * the window that the journal shows.
  */
 void pbft_send(struct pbft_core *c, u64 to, u8 auth, struct pbft_buf *buf);
 /* The next two functions send as soon as the first @after journal records are durable. */

@@ -6,9 +6,10 @@
 #include "clients.h"
 
 /*
+ * A rate limit on one peer's requests for null batches or view changes.
+ *
  * A peer that has lost its state may vote again only beyond every sequence number and view in which
- * it may have voted before (estimation.c). To get there sooner, it asks us for null batches and
- * view changes. This quota limits how often it gets them.
+ * it may have voted before (estimation.c). It makes those requests to get there sooner.
  */
 struct pbft_quota {
 	/*

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Proposer rotation (see Documentation/internals/protocol.rst). cfg.turn is the number of
- * checkpoint intervals for which one replica proposes. If it is 0, the primary always proposes.
- * Otherwise the primary proposes first in its view, followed in round-robin order by the replicas
- * whose VIEW-CHANGEs the NEW-VIEW names. A dead replica is not among those, so it causes one view
- * change instead of one in every round.
+ * Proposer rotation: replicas take turns to send the PRE-PREPAREs of a view (see
+ * Documentation/internals/protocol.rst). A turn lasts cfg.turn checkpoint intervals. If cfg.turn is
+ * 0, only the primary proposes.
+ *
+ * The primary has the first turn in its view. The replicas whose VIEW-CHANGEs the NEW-VIEW names
+ * follow in round-robin order. A dead replica has sent no VIEW-CHANGE, so it gets no turn in the
+ * new view and does not cause another view change.
  */
 #include "core/internal.h"
 

@@ -86,8 +86,9 @@ bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b);
 u64 pbft_early_after(struct pbft_core *c, u64 seq);
 void pbft_early_set_support(struct pbft_core *c, u32 peer, bool knows);
 /*
- * Call this after journal replay. Unless the shutdown was clean, record that we may have lost votes
- * in the range in which we were allowed to send them before they were durable.
+ * Call this after journal replay. A PBFT_REC_EARLY record may have allowed us to send votes for a
+ * range of sequence numbers before those votes were durable. Unless the shutdown was clean, record
+ * that our votes in that range may be lost.
  */
 void pbft_early_ended(struct pbft_core *c);
 int pbft_early_restore(struct pbft_core *c, const struct pbft_record *rec);
@@ -99,7 +100,7 @@ void pbft_lost_prune(struct pbft_core *c);
 
 /*
  * May we vote in @view? A replica that has lost its state may not vote for a while, although it
- * still follows the log, executes batches and replies.
+ * still learns which batches commit, executes them and replies to clients.
  */
 bool pbft_may_vote_in(const struct pbft_core *c, u64 view);
 bool pbft_may_vote(const struct pbft_core *c);		/* pbft_may_vote_in() for our view */

@@ -149,8 +149,8 @@ u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pb
 }
 
 /*
- * The new primary may use the VIEW-CHANGE of @origin only if 2f + 1 replicas attest it. At least
- * f + 1 of them are then correct, which is enough to convince any backup.
+ * Have 2f + 1 replicas attested the VIEW-CHANGE of @origin? Only then may the new primary use it.
+ * At least f + 1 of them are correct, which is enough to convince any backup.
  */
 bool pbft_vc_certified(const struct pbft_core *c, u32 origin)
 {

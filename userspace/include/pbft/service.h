@@ -144,7 +144,10 @@ static inline uint32_t pbft_client(struct pbft_op *op)
 	return op->calls->client(op);
 }
 
-/* Return 1 and the 32-byte public key of an open client, or 0 for a registered client. */
+/*
+ * Return 1 and the 32-byte public key of an open (unregistered) client, or 0 for a registered
+ * client.
+ */
 static inline int pbft_open_key(struct pbft_op *op, struct pbft_bytes *key)
 {
 	*key = pbft_text("");
