@@ -18,6 +18,7 @@
 #include "health.h"
 #include "lib/trace.h"
 #include "peer/traffic.h"
+#include "shared/inner.h"
 
 void pbft_drop(struct pbft_instance *inst, struct pbft_peer *peer, u32 sender,
 	       u8 type, enum pbft_drop reason)
@@ -50,9 +51,8 @@ static bool mac_ok(const struct pbft_instance *inst, const struct pbft_key *key,
 {
 	struct pbft_request_summary summary;
 	u32 len = head->len;
-	const void *input = pbft_mac_input(inst->conf.self.encrypt, data, &len, &summary);
+	const void *input = pbft_mac_input(inst->conf.self.encrypt, data, &len, &summary, hash);
 
-	pbft_request_hash_set(hash, input, &summary);
 	return pbft_mac_ok(key, input, len, pbft_rx_mac(inst, data, head));
 }
 
@@ -89,9 +89,9 @@ enum pbft_drop pbft_rx_check(struct pbft_instance *inst, struct pbft_rx *rx)
 /* ---- passing a message to the core ---------------------------------------- */
 
 /* Does the message @it, which is embedded in another, have a valid MAC for us from its sender? */
-static bool inner_ok(struct pbft_instance *inst, const struct pbft_inner *it,
-		     struct pbft_request_hash *hash)
+static bool inner_ok(void *ctx, const struct pbft_inner *it, struct pbft_request_hash *hash)
 {
+	struct pbft_instance *inst = ctx;
 	struct pbft_peer *peer;
 	struct pbft_key *key;
 
@@ -100,30 +100,6 @@ static bool inner_ok(struct pbft_instance *inst, const struct pbft_inner *it,
 		return false;
 	key = pbft_key_find(peer->rx, it->head.key_id);
 	return key && mac_ok(inst, key, it->data, &it->head, hash);
-}
-
-static void check_inner(struct pbft_instance *inst, const struct pbft_rx *rx,
-			struct pbft_verdict *verdict)
-{
-	struct pbft_request_hash hash;
-	u32 n = inst->wire.n;
-	struct pbft_inner it;
-	bool more;
-
-	memset(verdict, 0, sizeof(*verdict));
-	for (more = pbft_inner_first(rx->data, rx->len, n, &it);
-	     more && it.index < PBFT_BATCH_MAX;
-	     more = pbft_inner_next(rx->data, rx->len, n, &it)) {
-		if (!it.data)
-			continue;
-		if (!inner_ok(inst, &it, &hash)) {
-			pbft_count(inst, PBFT_STAT_INNER_BAD);
-			continue;
-		}
-		__set_bit(it.index, verdict->inner_ok);
-		if (pbft_entry_digest_ok((const void *)rx->data, &it, &hash))
-			__set_bit(it.index, verdict->digest_ok);
-	}
 }
 
 static void trace_rx(const struct pbft_instance *inst, const struct pbft_rx *rx)
@@ -158,9 +134,12 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 	struct pbft_buf *copy = NULL;
 	struct pbft_verdict verdict;
 	struct pbft_core *core;
+	u32 failed;
 	u64 now;
 
-	check_inner(inst, rx, &verdict);
+	failed = pbft_verify_inner(rx->data, rx->len, inst->wire.n, inner_ok, inst, &verdict);
+	if (failed)
+		pbft_count_add(inst, PBFT_STAT_INNER_BAD, failed);
 	if (!pkt.buf && pbft_wire_retained(rx->head.type)) {
 		copy = copy_to_buf(rx);
 		if (!copy)

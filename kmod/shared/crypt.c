@@ -105,24 +105,21 @@ bool pbft_crypt_notice(struct pbft_hdr *out, const struct pbft_wire_id *id, u32 
  * PBFT_MAGIC.
  */
 const void *pbft_mac_input(bool encrypt, const void *msg, u32 *len,
-			   struct pbft_request_summary *room)
+			   struct pbft_request_summary *summary, struct pbft_request_hash *hash)
 {
 	const struct pbft_request *m = msg;
 
-	if (!encrypt || m->hdr.type != PBFT_REQUEST || *len <= sizeof(*m) + PBFT_SUMMARY_ABOVE)
+	if (!encrypt || m->hdr.type != PBFT_REQUEST || *len <= sizeof(*m) + PBFT_SUMMARY_ABOVE) {
+		if (hash)
+			hash->valid = false;
 		return msg;
-	memcpy(room->label, "pbft sum", sizeof(room->label));
-	memcpy(room->fixed, m, sizeof(room->fixed));
-	pbft_request_digest(&room->digest, le32_to_cpu(m->hdr.sender), le64_to_cpu(m->session),
+	}
+	memcpy(summary->label, "pbft sum", sizeof(summary->label));
+	memcpy(summary->fixed, m, sizeof(summary->fixed));
+	pbft_request_digest(&summary->digest, le32_to_cpu(m->hdr.sender), le64_to_cpu(m->session),
 			    le64_to_cpu(m->hdr.seq), m->op, *len - sizeof(*m));
-	*len = sizeof(*room);
-	return room;
-}
-
-bool pbft_entry_digest_ok(const struct pbft_hdr *outer, const struct pbft_inner *it,
-			  const struct pbft_request_hash *hash)
-{
-	const struct pbft_entry *e = (const void *)((const u8 *)outer + it->off);
-
-	return hash->valid && outer->type != PBFT_RELAY && pbft_digest_eq(&e->digest, &hash->digest);
+	if (hash)
+		*hash = (struct pbft_request_hash){ .valid = true, .digest = summary->digest };
+	*len = sizeof(*summary);
+	return summary;
 }

@@ -133,36 +133,21 @@ struct pbft_request_summary {
 };
 
 /*
- * Return the bytes that the MACs of a well-formed message cover: the message itself or, for a long
- * REQUEST with encryption, a summary that is built in @room. *@len is the length of the message's
- * header and body on entry, and that of the returned bytes on return.
- */
-const void *pbft_mac_input(bool encrypt, const void *msg, u32 *len,
-			   struct pbft_request_summary *room);
-
-/*
- * The digest that verifying a long REQUEST yields as a by-product. A replica passes it on to the
- * core, so that the operation is hashed only once.
+ * The digest of a long REQUEST, which is computed while its MAC is verified. A replica passes it on
+ * to the core, so that the operation is hashed only once. @valid is false for all other messages.
  */
 struct pbft_request_hash {
 	bool valid;
 	struct pbft_digest digest;
 };
 
-/* Fill in @hash after pbft_mac_input() was called with @room and has returned @input. */
-static inline void pbft_request_hash_set(struct pbft_request_hash *hash, const void *input,
-					 const struct pbft_request_summary *room)
-{
-	hash->valid = input == room;
-	if (hash->valid)
-		hash->digest = room->digest;
-}
-
 /*
- * @hash holds the digest of the request @it, which is embedded in the message @outer. Return true
- * if @outer is a batch whose entry for that request has the same digest.
+ * Return the bytes that the MACs of a well-formed message cover. That is the message itself or, for
+ * a long REQUEST with encryption, @summary, which this function builds. *@len is the length of the
+ * message's header and body on entry, and that of the returned bytes on return. Also fill in @hash,
+ * unless it is NULL.
  */
-bool pbft_entry_digest_ok(const struct pbft_hdr *outer, const struct pbft_inner *it,
-			  const struct pbft_request_hash *hash);
+const void *pbft_mac_input(bool encrypt, const void *msg, u32 *len,
+			   struct pbft_request_summary *summary, struct pbft_request_hash *hash);
 
 #endif /* PBFT_SHARED_CRYPT_H */

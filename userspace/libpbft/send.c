@@ -140,7 +140,7 @@ static void seal(struct pbft_client *c, struct slot *s, u64 now)
 
 	s->replier = choose_replier(c, s, all_replicas(c), now);
 	m->replier = s->replier;
-	input = pbft_mac_input(c->cluster->encrypt, m, &len, &summary);
+	input = pbft_mac_input(c->cluster->encrypt, m, &len, &summary, NULL);
 	for (i = 0; i < c->n; i++)
 		pbft_mac(&c->peers[i].tx, input, len, mac + i * PBFT_MAC_LEN);
 	s->sealed = true;

@@ -348,8 +348,7 @@ enum pbft_drop rep_authentic(struct pbft_replica *r, struct rep_peer *p, u8 key_
 	struct proof proof = { .len = len, .mac = mac };
 	struct pbft_request_summary summary;
 
-	proof.data = pbft_mac_input(r->encrypt, data, &proof.len, &summary);
-	pbft_request_hash_set(hash, proof.data, &summary);
+	proof.data = pbft_mac_input(r->encrypt, data, &proof.len, &summary, hash);
 	return verify(r, p, key_id, &proof);
 }
 

@@ -8,6 +8,7 @@
  */
 #include <errno.h>
 #include "replica_priv.h"
+#include "shared/inner.h"
 
 #define NOTICE_GAP	(4 * NSEC_PER_MSEC)
 
@@ -84,30 +85,13 @@ static enum pbft_drop decrypt(struct pbft_replica *r, struct arrival *m, void *d
 	return PBFT_OK;
 }
 
-static void check_inner(struct pbft_replica *r, const void *data, u32 len,
-			struct pbft_verdict *verdict)
+static bool inner_ok(void *ctx, const struct pbft_inner *it, struct pbft_request_hash *hash)
 {
-	struct pbft_request_hash hash;
-	struct rep_peer *from;
-	struct pbft_inner it;
-	bool more;
+	struct pbft_replica *r = ctx;
+	struct rep_peer *from = rep_peer_of_sender(r, it->head.sender);
 
-	memset(verdict, 0, sizeof(*verdict));
-	for (more = pbft_inner_first(data, len, r->wire.n, &it);
-	     more && it.index < PBFT_BATCH_MAX;
-	     more = pbft_inner_next(data, len, r->wire.n, &it)) {
-		if (!it.data)
-			continue;
-		from = rep_peer_of_sender(r, it.head.sender);
-		if (!from || rep_authentic(r, from, it.head.key_id, it.data, it.head.len,
-					   our_mac(r, it.data, &it.head), &hash) != PBFT_OK) {
-			r->stats.inner_bad++;
-			continue;
-		}
-		__set_bit(it.index, verdict->inner_ok);
-		if (pbft_entry_digest_ok(data, &it, &hash))
-			__set_bit(it.index, verdict->digest_ok);
-	}
+	return from && rep_authentic(r, from, it->head.key_id, it->data, it->head.len,
+				     our_mac(r, it->data, &it->head), hash) == PBFT_OK;
 }
 
 /* ---- dispatching by message type ------------------------------------------ */
@@ -135,7 +119,8 @@ static void step_packet(struct pbft_replica *r, const struct pbft_packet *pkt)
 	struct pbft_verdict verdict;
 
 	if (others)
-		check_inner(r, pkt->data, pkt->len, &verdict);
+		r->stats.inner_bad += pbft_verify_inner(pkt->data, pkt->len, r->wire.n, inner_ok, r,
+							&verdict);
 	if (!rep_disk_ready(r))
 		rep_disk_commit(r);
 	pbft_step(r->core, r->now, pkt, others ? &verdict : NULL);

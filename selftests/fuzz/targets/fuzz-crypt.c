@@ -44,7 +44,7 @@ static bool receive(const struct pbft_wire_id *id, const u8 *data, u32 len, cons
 	if (ok) {
 		fuzz_check(plain && !memcmp(copy, plain, len - PBFT_CRYPT_OVERHEAD), "a forgery");
 		if (pbft_wire_check(id, copy, h.msg_len, &head) == PBFT_OK)
-			pbft_mac_input(true, copy, &head.len, &summary);
+			pbft_mac_input(true, copy, &head.len, &summary, NULL);
 	}
 	free(copy);
 	return ok;

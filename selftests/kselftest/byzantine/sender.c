@@ -92,7 +92,7 @@ void sender_close(struct sender *m)
 static void put_mac(struct sender *m, u8 *msg, u32 len, u8 *at, u32 to, bool spoil)
 {
 	struct pbft_request_summary summary;
-	const void *input = pbft_mac_input(m->cluster->encrypt, msg, &len, &summary);
+	const void *input = pbft_mac_input(m->cluster->encrypt, msg, &len, &summary, NULL);
 
 	if (!m->key[to].valid) {
 		memset(at, 0, PBFT_MAC_LEN);

@@ -112,9 +112,9 @@ static void test_vectors(struct pbft_link *client, struct pbft_link *replica)
 	m->session = cpu_to_le64(SESSION);
 	m->replier = PBFT_REPLIER_ALL;
 	m->op_len = cpu_to_le32(len - sizeof(*m));
-	ok(pbft_mac_input(false, m, &len, &summary) == m,
+	ok(pbft_mac_input(false, m, &len, &summary, NULL) == m,
 	   "without encryption, a MAC covers the whole request");
-	input = pbft_mac_input(true, m, &len, &summary);
+	input = pbft_mac_input(true, m, &len, &summary, NULL);
 	pbft_pair_key_shared(&id, shared, public_key[0], public_key[1], 0, true, &key);
 	pbft_mac(&key, input, len, entry);
 	ok(is_hex(entry, sizeof(entry), entry_hex),
