@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A reserve for large messages. They arrive in atomic context, where a machine with fragmented
- * memory cannot supply a contiguous block of their size. In that case the message is dropped, as on
- * a network, and a worker vmallocs a block, which is ready when the message is retransmitted.
+ * Spare memory blocks for large messages. Such messages arrive in atomic context, where a machine
+ * with fragmented memory cannot supply a contiguous block of their size. In that case the message
+ * is dropped, as on a network, and a worker vmallocs a block, which is ready when the message is
+ * retransmitted.
  */
 #include <linux/list.h>
 #include <linux/mm.h>

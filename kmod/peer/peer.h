@@ -159,8 +159,8 @@ struct pbft_traffic *pbft_derive_traffic(const struct pbft_peer *peer,
 					 const struct pbft_identity *id, u8 key_id, u32 period,
 					 bool tx);
 /*
- * Make sure that @key has the encryption key for time period @period, which is near our clock.
- * Return 0 or -errno. Under key_mutex, unless @key is not published yet.
+ * Make sure that @key has the encryption key for time period @period, which must be close to the
+ * current time. Return 0 or -errno. Under key_mutex, unless @key is not published yet.
  */
 int pbft_derive_slot(const struct pbft_peer *peer, const struct pbft_identity *id,
 		     struct pbft_key *key, u32 period, bool tx);

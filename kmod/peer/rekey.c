@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Key generations. A node that rotates its keys simply sends its next message under the next
- * generation, whose key the receivers have derived in advance. A receiver switches only on an
- * authentic message and only to a newer generation, and drops the old generation after a grace
- * period for messages in flight. The first message received from a node may have any generation.
+ * Handles key rotation. A node's successive keys are numbered, and that number is the key
+ * generation. A node that rotates its keys simply sends its next message under the next generation,
+ * whose key the receivers have derived in advance. A receiver switches only on an authentic message
+ * and only to a newer generation, and drops the old generation after a grace period for messages in
+ * flight. The first message received from a node may have any generation.
  */
 #include <linux/err.h>
 #include "instance.h"

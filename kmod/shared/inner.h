@@ -17,7 +17,11 @@
 typedef bool pbft_inner_verify_fn(void *ctx, const struct pbft_inner *it,
 				  struct pbft_request_hash *hash);
 
-/* Is @outer a batch, and does its entry for the request @it have the digest in @hash? */
+/*
+ * A batch lists a digest for each of its requests. Return true if the digest that message @outer
+ * lists for the embedded request @it equals the one computed in @hash. A RELAY holds no batch, so
+ * return false for it.
+ */
 static inline bool pbft_entry_digest_ok(const struct pbft_hdr *outer, const struct pbft_inner *it,
 					const struct pbft_request_hash *hash)
 {

@@ -48,7 +48,10 @@ void pbft_cache_free(struct pbft_cache *c);
 
 /* The following functions accept a NULL cache, which caches nothing. */
 
-/* The daemon has reached batch @seq. Invalidate the tags in @changed, or everything if NULL. */
+/*
+ * The daemon has reached batch @seq. Invalidate the results that depend on the parts of the state
+ * in @changed, or all results if it is NULL.
+ */
 void pbft_cache_advance(struct pbft_cache *c, u64 seq, const struct pbft_tags *changed);
 /* Invalidate all entries, without changing the batch number. */
 void pbft_cache_invalidate(struct pbft_cache *c);
@@ -64,7 +67,10 @@ void pbft_cache_insert(struct pbft_cache *c, const struct pbft_read *read,
  * Do nothing if the cache is at a different batch.
  */
 void pbft_cache_fill(struct pbft_cache *c, u64 seq, const struct pbft_entries *entries);
-/* Look up the cached answer to @read, which may be packed. *@ans is valid until the next call. */
+/*
+ * Look up the cached answer to @read, which may contain several operations. *@ans is valid until
+ * the next call.
+ */
 bool pbft_cache_find(struct pbft_cache *c, const struct pbft_read *read,
 		     struct pbft_read_answer *ans);
 /* Answer @read to @core from the cache. Return false if the daemon has to answer it. */

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
+ * Queues outgoing messages briefly, so that they can be sent together by GSO.
+ *
  * With GSO, messages of equal length to the same replicas pass through the network stack as one
  * packet.
  *
@@ -60,10 +62,10 @@ struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out 
 }
 
 /*
- * Since pbft_burst_begin() the core has been collecting requests for one batch. Should it propose
- * them now? It keeps waiting while the journal is behind, or while the daemon executes batches that
- * clients wait for, because a new batch would only queue behind those. This check runs again when
- * the daemon or the journal has caught up.
+ * Should the core now propose the requests that it has collected since pbft_burst_begin()? It keeps
+ * waiting while the journal is behind, or while the daemon executes batches that clients wait for,
+ * because a new batch would only queue behind those. This check runs again when the daemon or the
+ * journal has caught up.
  */
 bool pbft_burst_is_over(struct pbft_instance *inst)
 {

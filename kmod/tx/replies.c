@@ -36,7 +36,10 @@ static bool same_address(struct pbft_peer *a, struct pbft_peer *b)
 	return pbft_addr_eq(&first, &second);
 }
 
-/* Return the set of the messages in @left that can share a packet with the first of them. */
+/*
+ * @left is a bitmap of the unsent messages in @tx. Return the subset that can share a GSO packet
+ * with the first of them, because they have its length and destination address.
+ */
 static u64 joinable_set(const struct pbft_tx *tx, struct pbft_peer * const *peer, u64 left)
 {
 	const u32 first = __ffs64(left), len = tx[first].buf->len;

@@ -211,8 +211,8 @@ void pbft_client_free(struct pbft_client *c)
 }
 
 /*
- * A callback may close a client that the transport's event loop still uses. In that case the client
- * is only put on the list t->closed here, and the event loop frees it afterwards.
+ * Close @c and cancel its operations. If we are called from a callback, the event loop may still be
+ * using @c, so leave it on t->closed for the loop to free.
  */
 void pbft_client_close(struct pbft_client *c)
 {
@@ -336,8 +336,8 @@ int pbft_client_submit(struct pbft_client *c, const void *op, u32 len,
 }
 
 /*
- * An append is an operation that completes as soon as its order is final (a LOGGED reply). It is
- * never packed with other operations, because that reply and *@ticket refer to a whole request.
+ * Submit an operation that completes as soon as its order is final (a LOGGED reply). It is never
+ * packed with other operations, because that reply and *@ticket refer to a whole request.
  */
 int pbft_client_append(struct pbft_client *c, const void *op, u32 len, u64 timeout,
 		       pbft_done_fn done, void *arg, u64 *ticket)

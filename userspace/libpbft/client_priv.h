@@ -72,7 +72,8 @@ struct peer {
 	bool heard;
 	/* When we sent the first HELLO that this replica has not answered, or 0. */
 	u64 asked;
-	struct pbft_reasm *reasm;	/* REASM_TABLES of them; NULL until a fragment arrives */
+	/* REASM_TABLES tables for reassembling replies; NULL until a fragment arrives. */
+	struct pbft_reasm *reasm;
 };
 
 /*
@@ -130,7 +131,8 @@ struct pbft_client {
 	u64 oldest;		/* the lowest request number t that has no result yet */
 	u64 first_unsent;
 	u64 next_t;
-	u64 last_sent_t;	/* highest t that was ever sent */
+	/* The highest request number that was ever sent. */
+	u64 last_sent_t;
 	/*
 	 * In messages, the request numbers of each session start at 1. Subtract this offset from a
 	 * request's number t to get the number that messages carry.
@@ -211,7 +213,8 @@ struct pbft_client {
 	u64 hello_wait;		/* bitmap of the replicas that have not answered the HELLO */
 	u64 remind_at;		/* when to look for replicas that have stopped answering */
 	u64 hello_sent;		/* when the last HELLO was sent */
-	u64 hello_at;		/* when the next HELLO is due, unless @held is set */
+	/* When the next HELLO is due. Ignored while requests wait for HELLO-ACKs (@held). */
+	u64 hello_at;
 	u64 hello_interval;
 	bool listened;		/* the event loop has read the socket at least once */
 	/* Requests are held back, for a bounded time, until HELLO-ACKs tell who the primary is. */

@@ -9,8 +9,8 @@
  * keeps the transport; in every other process the counters differ from then on. Comparing process
  * ids instead would break programs that open a client and then daemonize.
  *
- * In every other process, the operations from before fork() first fail with -ESTALE. That process
- * then continues with a socket and sub-clients of its own.
+ * In a process that does not keep the transport, the operations from before fork() fail with
+ * -ESTALE. That process then continues with its own socket and its own client ids (subclient.c).
  */
 #include <errno.h>
 #include <sys/mman.h>

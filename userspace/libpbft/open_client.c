@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A client that nobody has registered. It polls all voters by TCP at growing intervals: first for a
- * proof-of-work challenge, and then for the status of its request. A voter keeps no state for the
- * client, and may close the connection at any time.
+ * An open client, one whose key is not registered in the cluster file. It polls all voters by TCP
+ * at growing intervals: first for a proof-of-work challenge, and then for the status of its
+ * request. A voter keeps no state for the client, and may close the connection at any time.
  */
 #include <errno.h>
 #include <poll.h>

@@ -17,7 +17,7 @@ static u32 index_of(u64 op)
 	return op % PBFT_PACKED_MAX;
 }
 
-/* Pack as many queued operations as fit into the scratch buffer. Return their bitmap. */
+/* Encode as many queued operations as fit in one request. Return a bitmap of those chosen. */
 static u64 pack_queued(struct pbft_client *c)
 {
 	struct packer *k = c->packer;

@@ -26,7 +26,7 @@ int pbft_pack_read(struct pbft_client *c, const void *op, u32 len, const struct 
 	return err;
 }
 
-/* Pack as many queued reads as fit into the scratch buffer. Return their bitmap. */
+/* Encode as many queued reads as fit in one READ. Return a bitmap of those chosen. */
 static u64 pack_queued(struct pbft_client *c)
 {
 	const u32 size = pbft_read_op_max(c);
@@ -81,7 +81,10 @@ static void order_reads(struct pbft_client *c)
 	}
 }
 
-/* Will a slot for a READ be free soon? It will not if all of them hold long polls. */
+/*
+ * Will one of the outstanding READs finish soon and free its slot? Not if all of them are long
+ * polls, whose replies the replicas delay until the result changes.
+ */
 static bool slot_will_be_free(const struct pbft_client *c)
 {
 	for (u32 i = 0; i < PBFT_CLIENT_READS; i++)

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What a client sends: REQUEST, whole or in fragments, and HELLO.
+ * Sends a client's messages: REQUEST (whole or in fragments), READ, and HELLO, which tells the
+ * replicas the client's address.
  *
- * Datagrams of all clients of a transport are collected and leave in one
- * sendmmsg(). A REQUEST carries the same authenticator to every replica, so it is
- * sent from its slot without a copy; a fragment is built once and followed by each
- * destination's own MAC.
+ * Datagrams of all clients of a transport are collected and leave in one sendmmsg(). A REQUEST
+ * carries the same authenticator to every replica, so it is sent from its slot without a copy; a
+ * fragment is built once and followed by each destination's own MAC.
  */
 #include <stdlib.h>
 

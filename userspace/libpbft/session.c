@@ -2,10 +2,10 @@
 /*
  * Chooses the number of a client's session.
  *
- * The number must exceed that of every earlier session. The client stores nothing, so it uses
- * the wall clock. A clock that once ran ahead, or that was reset to 1970, would then lock the
- * client out until it passed the earlier value. So a client that finds a newer session before
- * its own has begun tries higher numbers, in growing steps.
+ * The number must exceed that of every earlier session. The client stores nothing, so it uses the
+ * wall clock. If that clock has been set back, the replicas would refuse the client until the clock
+ * had caught up. So if they report a higher session number before any of our requests can have
+ * executed, the client retries with higher numbers, in growing steps.
  */
 #include <errno.h>
 

@@ -63,7 +63,8 @@ enum slot_kind {
 };
 
 struct callback {
-	bool owed;		/* the callback has not run yet */
+	/* The operation's completion callback has not run yet. */
+	bool owed;
 	u64 expires;		/* when the operation times out; 0: never */
 	pbft_done_fn done;
 	void *arg;
@@ -80,9 +81,9 @@ struct slot {
 	 */
 	bool to_all;
 	/*
-	 * The request was retransmitted when only its full result was missing. An earlier
-	 * retransmission does not count, because replicas may still execute the first copy, and
-	 * then only the replier of that copy sends the full result.
+	 * We have retransmitted the request to get the full result, after the replicas agreed on
+	 * its digest. A retransmission before that agreement does not set this flag. Replicas may
+	 * then still execute the first copy, which asks only one of them for the full result.
 	 */
 	bool body_asked;
 	u8 early_resends;	/* times that @resend_early_at was set; at most EARLY_MAX */

@@ -113,7 +113,10 @@ void rep_drain(struct pbft_replica *r)
 	r->draining = false;
 }
 
-/* Let the application commit what it has applied, and repeat while that produces more work. */
+/*
+ * Have the application commit the executed batches to its storage. Repeat while that causes more
+ * batches to be executed.
+ */
 static void finish(struct pbft_replica *r)
 {
 	rep_disk_commit(r);

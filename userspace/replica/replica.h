@@ -42,7 +42,10 @@ struct pbft_replica_ops {
 	void (*undo)(void *arg, u64 seq);
 	/* Run an unordered read. Answer it with pbft_replica_read_done(), or drop it. */
 	void (*read)(void *arg, const struct pbft_read *read);
-	/* All batches received so far have been applied, so the application should commit now. */
+	/*
+	 * All batches received so far have been applied, so the application should now commit them
+	 * to its storage.
+	 */
 	void (*flush)(void *arg);
 	/* The daemon of replica @peer has sent us a datagram; @data is 8-byte aligned. */
 	void (*peer_recv)(void *arg, u32 peer, const void *data, u32 len);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Keys and MACs in userspace, on libcrypto; see kmod/core/base/kdf.h for the rules. */
+/* Keys and MACs in userspace, on libcrypto; see kmod/core/base/kdf.h for how keys are derived. */
 #ifndef PBFT_LIB_CRYPTO_CRYPTO_H
 #define PBFT_LIB_CRYPTO_CRYPTO_H
 

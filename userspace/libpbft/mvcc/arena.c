@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The memory of one response or one page of events, which is freed as a whole. */
+/* An arena allocator. It holds one response or one set of watch events, and is freed as a whole. */
 #include "priv.h"
 
 #define BLOCK_MIN	512

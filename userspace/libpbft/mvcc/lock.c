@@ -56,8 +56,9 @@ static void fail(struct pbft_mvcc_lock *l, int err)
 }
 
 /*
- * Report the lock as acquired if our key is first and the lease is known to be valid. After an
- * outage the lease may still exist, but only a successful renewal proves that.
+ * Report the lock as acquired if our key is the oldest of all contenders' keys and the lease is
+ * known to be valid. After an outage the lease may still exist, but only a successful renewal
+ * proves that.
  */
 static void acquire(struct pbft_mvcc_lock *l)
 {

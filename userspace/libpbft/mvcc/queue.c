@@ -184,7 +184,10 @@ static u32 entries_of(const struct op *op)
 	return op->fields[0] == PBFT_MVCC_TXN ? op->len / ENTRY_MIN : 1;
 }
 
-/* Combine operations from the front of queue @way into one in @w. Return how many it holds. */
+/*
+ * Encode the oldest operations of m->queue[@way] in @w, as one combined operation. Return how many
+ * were combined.
+ */
 static u32 pack(struct pbft_mvcc *m, enum mvcc_mode way, struct pbft_kv_writer *w)
 {
 	const size_t limit = pack_limit(m->client, way);
@@ -330,8 +333,8 @@ void pbft_mvcc_set_memory_limit(struct pbft_mvcc *m, size_t bytes)
 }
 
 /*
- * This does not free the struct flight of an outstanding operation. The underlying pbft_client will
- * still run that operation's callback, which frees it.
+ * Close @m. The record of each outstanding operation (struct flight) stays allocated, because the
+ * underlying pbft_client will still run that operation's callback, which frees it.
  */
 void pbft_mvcc_close(struct pbft_mvcc *m)
 {

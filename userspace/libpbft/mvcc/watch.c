@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Watches. Many watches share a few long polls, called followers (follower.c). Each poll returns a
- * page: all events of a key range in the revisions (after, upto].
+ * Implements watches, which report each change in a range of keys as an event. Events are fetched
+ * by long polls, reads that wait for a change. Many watches share a few such polls, called
+ * followers (follower.c). Each poll returns a page: all events of a key range in the revisions
+ * (after, upto].
  *
  * One rule ensures that a watch gets each event exactly once. Let next be the first revision that
  * the watch still needs. A page goes to the watch only if it covers the watch's keys and after <
@@ -342,8 +344,9 @@ int pbft_mvcc_watch_open(struct pbft_mvcc_watch **watch, struct pbft_mvcc *m, st
 }
 
 /*
- * While callbacks run, only mark the watch as closed, and let the delivering function free it. A
- * watch that has not been created yet is in no list, so it can always be freed at once.
+ * Close @w. While events are being delivered, only mark it as closed, and let the delivering
+ * function free it. A watch that still awaits the cluster's first reply is in no list, so it can
+ * always be freed at once.
  */
 void pbft_mvcc_watch_close(struct pbft_mvcc_watch *w)
 {
