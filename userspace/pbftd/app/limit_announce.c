@@ -282,8 +282,8 @@ bool pbft_announce_recv(struct pbft_announce *r, u32 peer, const void *data, u32
 	r->changed |= !r->allowed[peer] || (h->level & HAS_KEYS && !(r->has_keys & BIT_ULL(peer))) ||
 		      (h->level & RESIZING && !(r->resizing & BIT_ULL(peer)));
 	/*
-	 * This is the first time that this peer announces the store size that it allows. Clear
-	 * r->slot, so that the next batch recomputes the store's size limit.
+	 * If we did not know yet which store size this peer allows, clear r->slot, so that the next
+	 * batch recomputes the store's size limit.
 	 */
 	if (!r->allowed[peer])
 		r->slot = 0;

@@ -5,9 +5,9 @@
  * replica's key.
  *
  * Replicas of earlier releases would pass such a vote to the service as an ordinary operation. So a
- * daemon gives its replica the keys of the reserved ids only when every running voter has announced
- * that it can vote. Until then the replica rejects all requests under those ids, including those
- * that a Byzantine replica sends.
+ * daemon gives its replica the keys of the reserved ids only when it assumes that no running voter
+ * has such a release (see all_can_vote()). Until then the replica rejects all requests under those
+ * ids, including those that a Byzantine replica sends.
  */
 #include "lib/log/log.h"
 #include "lib/util/clock.h"

@@ -22,7 +22,7 @@ struct pbft_limit_voter {
 	struct pbft_client *client;
 	bool voting, voted, failed;
 	/*
-	 * A client has tried to send several operations in one request, so we should propose
+	 * A client has asked to send several operations in one request, so we should propose
 	 * cluster version 1, which allows that. This is a copy of st->wants_cluster_version.
 	 */
 	bool wanted;

@@ -8,7 +8,10 @@
 #include "pbftd/transfer/fetch.h"
 
 #define ASK_INTERVAL	(100 * NSEC_PER_MSEC)
-/* If peers were restored from another snapshot, wait this long to exit, so that they notice too. */
+/*
+ * We exit if too few peers for a quorum were restored from the same snapshot and membership as we
+ * were. Wait this long first, so that the peers notice the mismatch too.
+ */
 #define LINGER		(2 * NSEC_PER_SEC)
 /* Value of the header's rid field that marks an answer. */
 #define ANSWER		1

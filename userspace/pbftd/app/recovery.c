@@ -199,8 +199,8 @@ void pbft_recovery_moved(struct pbft_recovery *r)
  * Return the time that decides whose turn it is for proactive recovery. Normally this is the last
  * batch's timestamp. That timestamp does not advance in an idle cluster, because null batches carry
  * none. So use the local clock @wall once the timestamp has been unchanged for a quarter of a turn
- * (a slot, see recovery_schedule.h). All replicas saw the same last batch, so they switch to their
- * clocks at about the same moment.
+ * (a slot, see recovery_schedule.h), unless @wall is behind it. All replicas saw the same last
+ * batch, so they switch to their clocks at about the same moment.
  */
 static u64 schedule_time(struct pbft_recovery *r, u64 now, u64 wall)
 {

@@ -43,9 +43,9 @@ static int put(struct pbft_node_config *p, const char *path, const void *data, s
 }
 
 /*
- * Derive our public signing key (SignKey) from the private @key. That key identifies our entry in a
- * cluster file. Callers derive it once and keep it, so that a later libcrypto failure cannot be
- * mistaken for our removal from the cluster.
+ * Derive our public signing key (SignKey) from the private @key. The SignKey identifies our entry
+ * in a cluster file. Callers derive it once and keep it, so that a later libcrypto failure cannot
+ * be mistaken for our removal from the cluster.
  */
 static int derive_sign_key(struct pbft_node_config *p, u8 sign_key[32], const u8 key[32])
 {

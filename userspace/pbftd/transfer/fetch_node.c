@@ -18,7 +18,10 @@
  */
 #define PROBE_CHUNKS	4
 #define PROBES		4
-/* For this long after a datagram was lost, small requests are retransmitted before the timeout. */
+/*
+ * For this long after a datagram was lost, a fetch that lacks only a few chunks asks for them again
+ * before its timeout.
+ */
 #define LOSSY		(10 * NSEC_PER_SEC)
 
 enum xfer_chunk {

@@ -360,8 +360,8 @@ static int parse_options(int argc, char **argv, bool anywhere, struct tool *t, s
 }
 
 /*
- * May options follow the command's arguments? They always may in the commands that only registered
- * clients can use. The other commands, such as put, must accept keys and values that begin with
+ * May options follow the command's arguments? They always may if the command table sets
+ * cmd->registered. The other commands, such as put, must accept keys and values that begin with
  * "--". They treat such a word as an option only if there would otherwise be too many arguments.
  */
 static bool has_late_options(const struct command *cmd, int argc, char **argv)
