@@ -82,8 +82,8 @@ static void order_reads(struct pbft_client *c)
 }
 
 /*
- * Will one of the outstanding READs finish soon and free its slot? Not if all of them are long
- * polls, whose replies the replicas delay until the result changes.
+ * Is a slot for a READ free now, or will one be soon? Not if all slots hold long polls, whose
+ * replies the replicas delay until the result changes.
  */
 static bool slot_will_be_free(const struct pbft_client *c)
 {

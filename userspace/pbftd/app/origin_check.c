@@ -9,8 +9,8 @@
 
 #define ASK_INTERVAL	(100 * NSEC_PER_MSEC)
 /*
- * We exit if too few peers for a quorum were restored from the same snapshot and membership as we
- * were. Wait this long first, so that the peers notice the mismatch too.
+ * We exit if so many peers report another snapshot or membership that the rest are no quorum. Wait
+ * this long first, so that the peers notice the mismatch too.
  */
 #define LINGER		(2 * NSEC_PER_SEC)
 /* Value of the header's rid field that marks an answer. */
