@@ -85,9 +85,9 @@ void pbft_allow_tentative(struct pbft_core *c)
 	pbft_finish_entry(c);
 }
 
-void pbft_allow_logged(struct pbft_core *c, u64 room)
+void pbft_allow_logged(struct pbft_core *c, u64 space_until)
 {
-	c->logged.room = c->bound ? room : 0;
+	c->logged.space_until = c->bound ? space_until : 0;
 }
 
 void pbft_unbind(struct pbft_core *c)
@@ -95,7 +95,7 @@ void pbft_unbind(struct pbft_core *c)
 	pbft_tentative_discard(c);
 	c->tentative.allowed = false;
 	c->bound = false;
-	c->logged.room = 0;
+	c->logged.space_until = 0;
 	c->fetch_asked = false;
 }
 
@@ -167,7 +167,7 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	c->commit_progress = c->now;
 	pbft_timers_bound(c);
 	pbft_read_floor_raise(c);
-	c->logged.room = 0;
+	c->logged.space_until = 0;
 	c->tentative.owed = 0;
 	c->delivered.seq = seq;
 	c->delivered.time = c->fetch.time;

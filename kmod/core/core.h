@@ -344,15 +344,15 @@ void pbft_allow_tentative(struct pbft_core *core);
 /**
  * pbft_allow_logged() - guarantee storage space for the next batches
  * @core: the replica
- * @room: the last batch up to which the application will refuse nothing for lack of space, whatever
- *	the batches contain
+ * @space_until: the last batch up to which the application will refuse nothing for lack of space,
+ *	whatever the batches contain
  *
  * Call this right before pbft_executed(). The guarantee covers the batch reported there, and must
- * hold even if that batch is undone. Only for batches up to @room does the core promise clients,
- * by LOGGED replies, that their requests will execute. Each call replaces the previous guarantee,
- * which also ends on unbind and when a fetched state is installed.
+ * hold even if that batch is undone. Only for batches up to @space_until does the core promise
+ * clients, by LOGGED replies, that their requests will execute. Each call replaces the previous
+ * guarantee, which also ends on unbind and when a fetched state is installed.
  */
-void pbft_allow_logged(struct pbft_core *core, u64 room);
+void pbft_allow_logged(struct pbft_core *core, u64 space_until);
 
 /**
  * pbft_app_awaited() - should the application execute its batches at once?

@@ -198,7 +198,8 @@ struct pbft_core {
 	 * (logged.c). All fields are sequence numbers of batches.
 	 */
 	struct {
-		u64 room;	/* the application has storage space for all batches up to here */
+		/* The application has storage space for all batches up to here. */
+		u64 space_until;
 		/* The last batch with a request that asks for a reply on commit (LOGGED). */
 		u64 asked;
 		/* We have sent all due replies on commit (LOGGED) for the batches up to here. */

@@ -20,7 +20,7 @@ static int apply_executed(struct pbft_instance *inst, const struct pbft_answer *
 
 	pbft_cache_advance(cache, a->seq, a->tags.tag ? &a->tags : NULL);
 	pbft_cache_fill(cache, a->seq, &a->entries);
-	pbft_allow_logged(inst->core, a->room);
+	pbft_allow_logged(inst->core, a->space_until);
 	err = pbft_executed(inst->core, inst->now, a->seq, a->results, a->count);
 	pbft_daemon_answered(inst, a->seq);
 	return err;
@@ -119,7 +119,7 @@ static bool attr_get(struct pbft_answer *a, struct pbft_result *results, const s
 	case PBFT_A_SEQ:
 		return number_get(attr, &a->seq);
 	case PBFT_A_ROOM:
-		return batch && number_get(attr, &a->room);
+		return batch && number_get(attr, &a->space_until);
 	case PBFT_A_SINCE:
 		return !batch && number_get(attr, &a->since);
 	case PBFT_A_CHANGED:

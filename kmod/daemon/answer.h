@@ -15,7 +15,7 @@ struct pbft_answer {
 	u64 seq;
 	const struct pbft_result *results;	/* for a READ: one result, or NULL */
 	u32 count;
-	u64 room;
+	u64 space_until;
 	struct pbft_read read;
 	u64 since;
 	/*

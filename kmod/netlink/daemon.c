@@ -375,7 +375,7 @@ int pbft_genl_executed(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		return err;
 	if (info->attrs[PBFT_A_ROOM])
-		a.results.room = nla_get_u64(info->attrs[PBFT_A_ROOM]);
+		a.results.space_until = nla_get_u64(info->attrs[PBFT_A_ROOM]);
 	results = results_alloc(info);
 	if (!results)
 		return pbft_refuse(info->extack, NULL, -ENOMEM,

@@ -47,9 +47,10 @@ sed -i 's/{\$i < 1000}/{$i < 30}/' tests/unit/type/list-2.tcl
 
 new_cluster Window=64 CheckpointInterval=32
 start_all --service redis
-"$bin/pbft-redis" -c cluster.conf -k keys/client-101.key -l "$port" 2>front.log &
+"$bin/pbft-redis" -c cluster.conf -k keys/client-101.key -l "$port" 2>gateway.log &
 pids="$pids $!"
-within 20 grep -q 'listening on' front.log || bail "pbft-redis does not listen: $(cat front.log)"
+within 20 grep -q 'listening on' gateway.log ||
+	bail "pbft-redis does not listen: $(cat gateway.log)"
 
 # Print those failed tests, one per input line, whose message shows a known limit of pbft-redis.
 explained()

@@ -131,9 +131,9 @@ fi
 
 # The archive "redis" has strings, hashes and lists. One of each is longer than a database page.
 if [ "${2-}" = redis ]; then
-	"$bin/pbft-redis" -c cluster.conf -k keys/client-100.key -l ./front 2>front.log &
-	front=$!
-	until grep -q listening front.log; do sleep 0.1; done
+	"$bin/pbft-redis" -c cluster.conf -k keys/client-100.key -l ./gateway 2>gateway.log &
+	gateway=$!
+	until grep -q listening gateway.log; do sleep 0.1; done
 	{
 		for ((i = 0; i < 300; i++)); do
 			echo "set string/$i $((i * i))"
@@ -145,16 +145,16 @@ if [ "${2-}" = redis ]; then
 		echo "lpop list/0 3"
 		echo "hdel hash/1 field/1"
 		echo "set for-long 1 ex 4000000000"
-	} | redis-cli -s ./front >answers
+	} | redis-cli -s ./gateway >answers
 	if grep -v '^\(OK\|[0-9]*\|element/[0-9]*\|\)$' answers; then exit 1; fi
 	end KILL 0
-	redis-cli -s ./front set after "the first primary was killed" | grep OK
+	redis-cli -s ./gateway set after "the first primary was killed" | grep OK
 	start 0
-	"${0%/*}/redis-dump.sh" ./front >dump.expected
-	kill "$front"
+	"${0%/*}/redis-dump.sh" ./gateway >dump.expected
+	kill "$gateway"
 	end TERM 1 2
 	end KILL 0 3
-	rm -f log? answers front.log
+	rm -f log? answers gateway.log
 	exit
 fi
 

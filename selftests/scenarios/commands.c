@@ -397,7 +397,7 @@ static const struct {
 	{ "corrupt", cmd_corrupt }, { "daemon", cmd_daemon }, { "states", cmd_states },
 	{ "patience", cmd_patience }, { "simulate", cmd_simulate }, { "read", cmd_read },
 	{ "result", cmd_result }, { "reboot", cmd_reboot }, { "stand", cmd_stand },
-	{ "full", cmd_full }, { "change", cmd_change }, { "say", cmd_say }, { "move", cmd_move },
+	{ "full", cmd_full }, { "change", cmd_change }, { "vote", cmd_vote }, { "move", cmd_move },
 	{ "cut", cmd_cut }, { "follow", cmd_follow }, { "steal", cmd_steal },
 	{ "clock", cmd_clock }, { "step-down", cmd_step_down }, { "hasten", cmd_hasten },
 };

@@ -55,21 +55,21 @@ const char *cmd_change(char **args, u32 count)
 	if (pbft_config_check(cfg))
 		return pbft_config_check(cfg);
 	scene.sim->sturdy = ~d.dead;
-	members_add(scene.sim, &d, 1)->vote_life = 60 * SEC;
+	members_add(scene.sim, &d, 1)->vote_ttl = 60 * SEC;
 	return NULL;
 }
 
-/* say MACHINES ready|missing|slander: submit these machines' vote, in one operation of c0. */
-const char *cmd_say(char **args, u32 count)
+/* vote MACHINES ready|missing|accuse: submit these machines' vote, in one operation of c0. */
+const char *cmd_vote(char **args, u32 count)
 {
 	const enum members_vote vote = arg_flag(args, count, "ready") ? VOTE_READY :
 				       arg_flag(args, count, "missing") ? VOTE_MISSING :
-				       arg_flag(args, count, "slander") ? VOTE_SLANDER : VOTE_KINDS;
+				       arg_flag(args, count, "accuse") ? VOTE_ACCUSE : VOTE_KINDS;
 	struct kv_op op;
 	u64 set;
 
 	if (!parse_machines(args, count, &set) || vote == VOTE_KINDS)
-		return "say takes machines of a change and one of: ready, missing, slander";
+		return "vote takes machines of a change and one of: ready, missing, accuse";
 	op = members_op(scene.sim->first, vote, set);
 	scene.sim->first->plan.logged_ppm = 0;
 	scene_issue(&scene.sim->clients[0], &op, 1);

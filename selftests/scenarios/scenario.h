@@ -121,7 +121,7 @@ const char *cmd_corrupt(char **args, u32 count);
 
 /* members.c */
 const char *cmd_change(char **args, u32 count);
-const char *cmd_say(char **args, u32 count);
+const char *cmd_vote(char **args, u32 count);
 const char *cmd_move(char **args, u32 count);
 const char *cmd_cut(char **args, u32 count);
 const char *cmd_follow(char **args, u32 count);

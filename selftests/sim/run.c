@@ -165,11 +165,11 @@ static void replica_event(struct sim *sim, struct sim_event *ev)
 		replica_receive(node, ev->from, ev->buf);
 		break;
 	case SIM_EV_TIMER:
-		if (node->up && ev->gen == node->life)
+		if (node->up && ev->gen == node->incarnation)
 			replica_timer(node);
 		break;
 	case SIM_EV_BURST:
-		if (node->up && ev->gen == node->life)
+		if (node->up && ev->gen == node->incarnation)
 			replica_burst_ends(node);
 		break;
 	case SIM_EV_APP:
@@ -177,7 +177,7 @@ static void replica_event(struct sim *sim, struct sim_event *ev)
 			app_work(node);
 		break;
 	case SIM_EV_DISK:
-		if (node->up && ev->gen == node->life)
+		if (node->up && ev->gen == node->incarnation)
 			disk_synced(node);
 		break;
 	case SIM_EV_STATE_REQ:

@@ -212,12 +212,12 @@ void chaos_heal(struct sim *sim);
 void turn_begin(struct sim *sim);
 void turn_act(struct sim *sim);
 
-/* aim.c: protocol events at which a fault may strike, in the order of SIM_F_AT_* */
+/* timed.c: protocol events at which a fault may strike, in the order of SIM_F_AT_* */
 enum sim_moment { SIM_AT_PREPARED, SIM_AT_COMMITTED, SIM_AT_STABLE, SIM_AT_NEW_VIEW };
 
-void aim_at(struct sim_node *node, enum sim_moment what);
+void fault_at(struct sim_node *node, enum sim_moment what);
 /* At random, cut @node's power at this step of a journal flush. Return: true if it was cut. */
-bool aim_flush(struct sim_node *node, const char *when);
+bool fault_at_flush(struct sim_node *node, const char *when);
 
 static inline struct sim_node *sim_correct(struct sim *sim, u32 i)
 {

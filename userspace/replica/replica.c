@@ -519,9 +519,9 @@ void pbft_replica_unbind(struct pbft_replica *r)
 	flush(r);
 }
 
-void pbft_replica_allow_logged(struct pbft_replica *r, u64 room)
+void pbft_replica_allow_logged(struct pbft_replica *r, u64 space_until)
 {
-	pbft_allow_logged(r->core, room);
+	pbft_allow_logged(r->core, space_until);
 }
 
 int pbft_replica_executed(struct pbft_replica *r, u64 seq,

@@ -130,7 +130,7 @@ int pbft_replica_poll(struct pbft_replica *r, u64 wait);
  */
 int pbft_replica_bind(struct pbft_replica *r, const struct pbft_log_head *head);
 void pbft_replica_unbind(struct pbft_replica *r);
-void pbft_replica_allow_logged(struct pbft_replica *r, u64 room);
+void pbft_replica_allow_logged(struct pbft_replica *r, u64 space_until);
 int pbft_replica_executed(struct pbft_replica *r, u64 seq,
 			  const struct pbft_result *results, u32 count);
 int pbft_replica_checkpointed(struct pbft_replica *r, u64 seq,

@@ -94,9 +94,9 @@ bool pbft_epoch_fetches(u64 end, u64 at, u64 target)
 	return !end || at < end || target >= end;
 }
 
-u64 pbft_epoch_logged_limit(u64 end, u64 room)
+u64 pbft_epoch_logged_limit(u64 end, u64 space_until)
 {
-	return end ? min(end, room) : room;
+	return end ? min(end, space_until) : space_until;
 }
 
 u32 pbft_epoch_records(const struct pbft_wire_id *id, const struct pbft_epoch_start *start,

@@ -65,10 +65,10 @@ bool pbft_epoch_reads(u64 end, u64 seq);
 bool pbft_epoch_fetches(u64 end, u64 at, u64 target);
 /*
  * Return the last batch whose clients may get a reply before execution (see pbft_allow_logged()).
- * That is @room, the last batch for which the application has storage space, but at most @end, the
- * epoch's last batch, because later batches never execute.
+ * That is @space_until, the last batch for which the application has storage space, but at most
+ * @end, the epoch's last batch, because later batches never execute.
  */
-u64 pbft_epoch_logged_limit(u64 end, u64 room);
+u64 pbft_epoch_logged_limit(u64 end, u64 space_until);
 
 /* ---- the start of an epoch ------------------------------------------------ */
 

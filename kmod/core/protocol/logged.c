@@ -29,7 +29,7 @@ static u64 logged_limit(const struct pbft_core *c)
 {
 	if (c->fetching || c->answered != c->executed.seq)
 		return 0;
-	return min(c->executed.seq + pbft_logged_lead(c->cfg.l), c->logged.room);
+	return min(c->executed.seq + pbft_logged_lead(c->cfg.l), c->logged.space_until);
 }
 
 /*

@@ -70,9 +70,9 @@ static void check_view(struct step_run *r, const struct pbft_head *head)
 {
 	struct pbft_status st;
 
-	fail_unless(head->view >= r->promised,
+	fail_unless(head->view >= r->last_view_change,
 		    "a %s of view %" PRIu64 " after a VIEW-CHANGE for view %" PRIu64,
-		    pbft_type_name(head->type), head->view, r->promised);
+		    pbft_type_name(head->type), head->view, r->last_view_change);
 	if (r->cfg.genesis)
 		return;
 	/*
@@ -123,7 +123,7 @@ static void check_view_change(struct step_run *r, const struct pbft_head *head,
 	check_view(r, head);
 	claim_once(r, CLAIM_VIEW_CHANGE, head->view, 0, &d, "VIEW-CHANGE");
 	need_durable(r, CLAIM_DURABLE_VC, head->view, 0, &d, "a VIEW-CHANGE");
-	r->promised = head->view;
+	r->last_view_change = head->view;
 	world_know(&r->w, &d);
 	world_keep(&r->w.vc[r->cfg.self], vc, len);
 }

@@ -77,7 +77,7 @@ struct step_run {
 
 	struct claim claim[STEP_CLAIMS];
 	u32 claims;
-	u64 promised;		/* latest view of a VIEW-CHANGE sent */
+	u64 last_view_change;	/* latest view of a VIEW-CHANGE sent */
 	struct pbft_status st;	/* the core's status before the last call */
 	bool stopped;
 

@@ -82,7 +82,7 @@ works()
 {
 	records "$T/more.rec" $((written + 1)) $((written + 8))
 	if ! kv_client 100 load "$T/more.rec"; then
-		echo "nothing goes on after:"
+		echo "no progress after:"
 		tail -n 5 $FAIL/failed
 		return 1
 	fi

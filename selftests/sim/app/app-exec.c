@@ -156,7 +156,7 @@ static void write_through(struct sim_node *node)
  * Return the last batch for which the daemon, after executing @seq, promises to have space in its
  * store. The core sends LOGGED replies only up to that batch.
  */
-static u64 promise_room(struct sim_node *node, u64 seq)
+static u64 reserve_space(struct sim_node *node, u64 seq)
 {
 	struct sim *sim = node->sim;
 	struct sim_app *app = &node->app;
@@ -190,7 +190,7 @@ static void answer_batch(struct sim_node *node, const struct app_item *it,
 	}
 	app_cache_executed(node, it->batch);
 	now = replica_enter(node);
-	pbft_allow_logged(node->core, promise_room(node, it->head.seq));
+	pbft_allow_logged(node->core, reserve_space(node, it->head.seq));
 	err = pbft_executed(node->core, now, it->head.seq, results, count);
 	replica_leave(node);
 	if (err)

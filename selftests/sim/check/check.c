@@ -31,7 +31,7 @@ void check_committed(struct sim_node *node, u64 seq)
 		g->highest = max(g->highest, seq);
 		trace(g->sim, "%s commits %llu %08x first", trace_end(node->id),
 		      llu(seq), short_digest(&d));
-		aim_at(node, SIM_AT_COMMITTED);
+		fault_at(node, SIM_AT_COMMITTED);
 	} else if (!pbft_digest_eq(&s->d, &d)) {
 		sim_violation(g->sim, "1 agreement: %llu is %08x at replica %u and %08x at replica %u",
 			      llu(seq), short_digest(&s->d), s->first,
@@ -508,7 +508,7 @@ static void recorded(struct sim_node *node, const struct pbft_out *out)
 		checker_prepared(node, out->view, out->head.seq, &out->digest);
 		checker_commit(node, out->view, out->head.seq, &out->digest);
 		check_certificate(node, out);
-		aim_at(node, SIM_AT_PREPARED);
+		fault_at(node, SIM_AT_PREPARED);
 		touched(gn, out->head.seq);
 		break;
 	case PBFT_REC_CHECKPOINT:
@@ -537,7 +537,7 @@ static void recorded(struct sim_node *node, const struct pbft_out *out)
 		if (out->buf)
 			oracle_new_view(node, unwrap(out->buf->data));
 		gn->nv_persisted = out->view;
-		aim_at(node, SIM_AT_NEW_VIEW);
+		fault_at(node, SIM_AT_NEW_VIEW);
 		break;
 	case PBFT_REC_STABLE:
 	case PBFT_REC_RAISED:
@@ -661,7 +661,7 @@ void checker_check(struct sim_node *node)
 			sim_violation(node->sim,
 				      "10 stable: replica %u has h = %llu without its proof",
 				      node->id, llu(c->h));
-		aim_at(node, SIM_AT_STABLE);
+		fault_at(node, SIM_AT_STABLE);
 	}
 	grows(node, &gn->committed, c->last_committed, "last_committed");
 	if (c->bound)

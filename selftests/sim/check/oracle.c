@@ -340,7 +340,7 @@ static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct 
 			    g->vcs[k].m->hdr.view == m->hdr.view)
 				break;
 		if (k > g->vc_count || seen >> origin & 1) {
-			sim_violation(g->sim, "12 NEW-VIEW: view %llu, entered by replica %u, stands on a VIEW-CHANGE that %u never sent",
+			sim_violation(g->sim, "12 NEW-VIEW: view %llu, entered by replica %u, is based on a VIEW-CHANGE that %u never sent",
 				      llu(le64_to_cpu(m->hdr.view)), node->id, origin);
 			return false;
 		}
@@ -349,7 +349,7 @@ static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct 
 		take_apart(g->vcs[k].m, &o->s[o->count++]);
 	}
 	if (!mode_quorum(o->cfg, seen))
-		sim_violation(g->sim, "12 NEW-VIEW: view %llu, entered by replica %u, stands on %u VIEW-CHANGEs",
+		sim_violation(g->sim, "12 NEW-VIEW: view %llu, entered by replica %u, is based on %u VIEW-CHANGEs",
 			      llu(le64_to_cpu(m->hdr.view)), node->id, o->count);
 	return true;
 }

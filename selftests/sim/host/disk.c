@@ -172,7 +172,7 @@ void disk_kick(struct sim_node *node)
 		journal_failed(node, "append", err);
 	sim_event_add(sim, sim->now + prng_range(&sim->rng_disk, 20 * 1000,
 						 sim->plan.sync_delay),
-		      SIM_EV_DISK, node->id)->gen = node->life;
+		      SIM_EV_DISK, node->id)->gen = node->incarnation;
 }
 
 static struct pbft_core *enter(void *arg)
@@ -200,7 +200,7 @@ void disk_synced(struct sim_node *node)
 	u64 was = d->durable.journal.synced;
 	int err;
 
-	if (aim_flush(node, "before its records are durable"))
+	if (fault_at_flush(node, "before its records are durable"))
 		return;
 	err = pbft_durable_sync(&d->durable);
 	d->busy = false;
@@ -215,12 +215,12 @@ void disk_synced(struct sim_node *node)
 	 * Do not cut the power here if this sync ended a compaction: the checker would learn of the
 	 * synced records only at replay, and the compaction may have reclaimed them.
 	 */
-	if (!reclaim && aim_flush(node, "before what waited is sent")) {
+	if (!reclaim && fault_at_flush(node, "before what waited is sent")) {
 		d->synced = was;
 		return;
 	}
 	pbft_durable_release(&d->durable);
-	if (aim_flush(node, "when what waited is sent"))
+	if (fault_at_flush(node, "when what waited is sent"))
 		return;
 	/*
 	 * Cut the power soon after a compaction, so that the restart reads the compacted
@@ -367,7 +367,7 @@ bool disk_begin(struct sim_node *node, const struct pbft_epoch_start *start, u32
 
 	io.arg = d;
 	cfg.self = node->id;
-	if (!node->life)
+	if (!node->incarnation)
 		d->synced = 0;		/* report all replayed records to the checker */
 	d->cut_in = cut_in;
 	err = pbft_journal_begin(&cfg, start, &io, d->size, 0, (const u8 *)nonce, &why);

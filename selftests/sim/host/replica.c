@@ -33,7 +33,7 @@ static void set_timer(struct sim_node *node)
 	if (node->timer_at > sim->now && node->timer_at <= at)
 		return;
 	node->timer_at = at;
-	sim_event_add(sim, at, SIM_EV_TIMER, node->id)->gen = node->life;
+	sim_event_add(sim, at, SIM_EV_TIMER, node->id)->gen = node->incarnation;
 }
 
 /*
@@ -49,7 +49,7 @@ static void set_burst_end(struct sim_node *node)
 		return;
 	node->burst_due = true;
 	at = sim->now + prng_range(&sim->rng_app, 1, sim->plan.burst);
-	sim_event_add(sim, at, SIM_EV_BURST, node->id)->gen = node->life;
+	sim_event_add(sim, at, SIM_EV_BURST, node->id)->gen = node->incarnation;
 }
 
 /* Is the queue of outputs that wait for the journal full? Then no input may enter the core. */
@@ -400,7 +400,7 @@ void replica_start(struct sim_node *node, bool genesis)
 		members_restart(node);
 	cfg.self = node->id;
 	cfg.genesis = genesis;
-	node->life++;
+	node->incarnation++;
 	node->up = true;
 	node->timer_at = 0;
 	node->burst_due = false;
@@ -421,9 +421,9 @@ void replica_start(struct sim_node *node, bool genesis)
 	node->memory += !remembers;
 	if (!node->byz)
 		checker_born(node, remembers);
-	trace(sim, "%s starts%s, life %u", trace_end(node->id),
+	trace(sim, "%s starts%s, incarnation %u", trace_end(node->id),
 	      genesis ? ", genesis" : remembers ? " and remembers" : " without memory",
-	      node->life);
+	      node->incarnation);
 	replica_leave(node);
 	/* A new replica is up, and may send, only once its first record is durable. */
 	if (node->disk.on && genesis)

@@ -12,7 +12,7 @@ struct sim_node {
 	u32 id;
 	bool byz, up, wiped;
 	bool absent;		/* the replica's machine is running in another epoch */
-	u32 life;		/* number of starts */
+	u32 incarnation;	/* number of starts */
 	struct pbft_core *core;
 	u64 mono;		/* local clock minus virtual time */
 	s64 wall_skew;

@@ -5,33 +5,33 @@
  */
 #include "members.h"
 
-struct kv_op members_op(const struct sim *sim, enum members_vote word, u64 parties)
+struct kv_op members_op(const struct sim *sim, enum members_vote vote, u64 parties)
 {
 	return (struct kv_op){
 		.kind = KV_GET, .a = cpu_to_le64(parties),
-		.b = cpu_to_le64(sim->id.epoch * VOTE_KINDS + word),
+		.b = cpu_to_le64(sim->id.epoch * VOTE_KINDS + vote),
 	};
 }
 
 /*
- * Does machine @p cast the vote @word now? Byzantine voters never report the dead voter as missing.
+ * Does machine @p cast @vote now? Byzantine voters never report the dead voter as missing.
  * Correct voters send false reports only until the faults end.
  */
-static bool says(const struct change *ch, const struct party *p, enum members_vote word)
+static bool casts(const struct change *ch, const struct party *p, enum members_vote vote)
 {
-	if (word == VOTE_READY)
+	if (vote == VOTE_READY)
 		return p->ready;
-	if (word == VOTE_MISSING)
+	if (vote == VOTE_MISSING)
 		return p->old && !p->byz && ch->parties[__ffs64(ch->dead)].off;
-	if (word == VOTE_BOTH)
-		return ch->old->healed && p->ready && (!p->old || says(ch, p, VOTE_MISSING));
-	return ch->slanderers >> (p - ch->parties) & 1 && (p->byz || !ch->old->healed);
+	if (vote == VOTE_BOTH)
+		return ch->old->healed && p->ready && (!p->old || casts(ch, p, VOTE_MISSING));
+	return ch->false_accusers >> (p - ch->parties) & 1 && (p->byz || !ch->old->healed);
 }
 
 void members_speak(struct sim_client *c, struct sim_op *op)
 {
 	struct change *ch = c->sim->ends;
-	enum members_vote word;
+	enum members_vote vote;
 	struct kv_op encoded;
 	u64 parties = 0;
 	u32 i;
@@ -39,24 +39,25 @@ void members_speak(struct sim_client *c, struct sim_op *op)
 	if (!ch || c->sim->plan.scripted || c->sim->now < ch->due ||
 	    (op->kind != KV_GET && (ch->end || prng_chance(&ch->rng, 500000))))
 		return;
-	word = ch->dead ? prng_below(&ch->rng, VOTE_KINDS) : VOTE_READY;
+	vote = ch->dead ? prng_below(&ch->rng, VOTE_KINDS) : VOTE_READY;
 	for (i = 0; i < ch->count; i++)
-		if (party_runs(ch, &ch->parties[i]) && says(ch, &ch->parties[i], word) &&
+		if (party_runs(ch, &ch->parties[i]) && casts(ch, &ch->parties[i], vote) &&
 		    (ch->old->healed || prng_chance(&ch->rng, ch->vote_ppm)))
 			parties |= BIT_ULL(i);
-	encoded = members_op(c->sim, word, parties);
+	encoded = members_op(c->sim, vote, parties);
 	op->kind = encoded.kind;
 	op->a = le64_to_cpu(encoded.a);
 	op->b = le64_to_cpu(encoded.b);
 }
 
-static void hear(const struct change *ch, struct kv_votes *w, enum members_vote word, u32 party)
+static void record_vote(const struct change *ch, struct kv_votes *w, enum members_vote vote,
+			u32 party)
 {
-	if (word == VOTE_READY || word == VOTE_BOTH)
+	if (vote == VOTE_READY || vote == VOTE_BOTH)
 		w->ready_at[party] = w->time;
-	if (word == VOTE_READY)
+	if (vote == VOTE_READY)
 		return;
-	w->misses[party] = word == VOTE_SLANDER ? ~ch->dead : ch->dead;
+	w->misses[party] = vote == VOTE_ACCUSE ? ~ch->dead : ch->dead;
 	w->missed_at[party] = w->time;
 }
 
@@ -71,8 +72,8 @@ static void count(struct pbft_epoch_side *side, const struct sim_node *node, boo
 
 static bool is_final(const struct change *ch, const struct kv_votes *w)
 {
-	const u64 ready = pbft_epoch_fresh(w->ready_at, ch->count, w->time, ch->vote_life);
-	const u64 fresh = pbft_epoch_fresh(w->missed_at, ch->count, w->time, ch->vote_life);
+	const u64 ready = pbft_epoch_fresh(w->ready_at, ch->count, w->time, ch->vote_ttl);
+	const u64 fresh = pbft_epoch_fresh(w->missed_at, ch->count, w->time, ch->vote_ttl);
 	struct pbft_epoch_side old = { 0 }, next = { 0 };
 	u32 i;
 
@@ -101,7 +102,7 @@ void members_execute(struct sim *sim, struct kv_state *s, const struct kv_op *op
 		return;
 	k->words.time = s->head.time;
 	for (parties = le64_to_cpu(op->a); parties; parties &= parties - 1)
-		hear(ch, &k->words, le64_to_cpu(op->b) % VOTE_KINDS, __ffs64(parties));
+		record_vote(ch, &k->words, le64_to_cpu(op->b) % VOTE_KINDS, __ffs64(parties));
 	k->sum = sim_hash64(&k->words, sizeof(k->words));
 	if (is_final(ch, &k->words))
 		k->end = pbft_epoch_end(s->head.seq + 1, sim->plan.cfg.l, sim->plan.cfg.k,

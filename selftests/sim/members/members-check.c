@@ -31,7 +31,7 @@ void members_told(struct sim_node *node, const struct pbft_reply *m)
 
 static bool counts(const struct change *ch, const struct kv_votes *w, u64 cast_at)
 {
-	return cast_at && w->time - cast_at < ch->vote_life;
+	return cast_at && w->time - cast_at < ch->vote_ttl;
 }
 
 static void check_missed(const struct change *ch, const struct kv_votes *w)

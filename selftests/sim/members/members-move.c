@@ -14,7 +14,7 @@ bool party_runs(const struct change *ch, const struct party *p)
 
 	if (p->off || ch->old->now < p->away_until)
 		return false;
-	if (!old || (old->absent && old->life))
+	if (!old || (old->absent && old->incarnation))
 		return true;
 	return old->app.bound && ch->old->now >= old->paused_until;
 }
@@ -274,8 +274,8 @@ void party_act(struct change *ch, struct party *p)
 		shake(ch, p);
 	if (p->step == STEP_DONE || !party_runs(ch, p))
 		return;
-	if (p->old && p->life != p->old->life) {
-		p->life = p->old->life;
+	if (p->old && p->incarnation != p->old->incarnation) {
+		p->incarnation = p->old->incarnation;
 		lose_memory(p);
 	}
 	if (p->dies) {

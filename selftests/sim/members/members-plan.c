@@ -143,8 +143,8 @@ static void plan_change(struct sim *old, struct prng *r)
 	ch->pace = prng_range(r, 2 * MS, prng_chance(r, 500000) ? 20 * MS : cfg->t_base / 4);
 	ch->cut_ppm = old->plan.journal ? prng_below(r, 300000) : 0;
 	ch->sleepy = prng_u64(r) & prng_u64(r) & ~1ull;
-	ch->slanderers = mode_fill(cfg, r, byzantine(old), PBFT_VOTERS(cfg)->quorum - 1);
-	ch->vote_life = cfg->t_base << prng_below(r, 6) >> 2;
+	ch->false_accusers = mode_fill(cfg, r, byzantine(old), PBFT_VOTERS(cfg)->quorum - 1);
+	ch->vote_ttl = cfg->t_base << prng_below(r, 6) >> 2;
 	ch->vote_ppm = prng_range(r, 300000, 1000000);
 	sim_event_add(old, ch->due, SIM_EV_MEMBERS, 0);
 }

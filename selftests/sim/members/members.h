@@ -16,7 +16,7 @@ enum members_vote {
 	VOTE_READY,
 	VOTE_MISSING,		/* reports that the dead voter is missing */
 	VOTE_BOTH,		/* READY and MISSING in one batch, so that they expire together */
-	VOTE_SLANDER,		/* falsely reports all voters but the dead one as missing */
+	VOTE_ACCUSE,		/* falsely reports all voters but the dead one as missing */
 	VOTE_KINDS
 };
 
@@ -42,7 +42,7 @@ struct party {
 	bool old_key;
 	struct pbft_epoch_start recorded;
 	/* State that a power cut loses. */
-	u32 life;
+	u32 incarnation;
 	enum party_step step;
 	struct pbft_epoch_start signature, heard[PBFT_N_MAX], epoch_cert;
 };
@@ -54,11 +54,11 @@ struct change {
 	/* Bit of the voter that a standby replaces; 0 if administrators ask for the change. */
 	u64 dead;
 	/*
-	 * Voters that falsely report others as missing (VOTE_SLANDER). They are just short of a
+	 * Voters that falsely report others as missing (VOTE_ACCUSE). They are just short of a
 	 * quorum.
 	 */
-	u64 slanderers;
-	u64 vote_life;		/* ns of agreed time after which a vote expires */
+	u64 false_accusers;
+	u64 vote_ttl;		/* ns of agreed time after which a vote expires */
 	u32 vote_ppm;		/* share of operations in which a machine repeats its vote */
 	u64 due;		/* when the change begins */
 	u64 pace;		/* ns between two steps of a machine, at most */
@@ -106,7 +106,7 @@ void members_plan(struct sim *first);
 struct change *members_add(struct sim *old, const struct members_draft *d, u64 seed);
 
 /* members-app.c: the part of the service's state that tracks a membership change */
-struct kv_op members_op(const struct sim *sim, enum members_vote word, u64 parties);
+struct kv_op members_op(const struct sim *sim, enum members_vote vote, u64 parties);
 void members_speak(struct sim_client *c, struct sim_op *op);
 void members_execute(struct sim *sim, struct kv_state *s, const struct kv_op *op);
 u64 members_end(const struct sim_node *node);

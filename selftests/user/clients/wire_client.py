@@ -131,7 +131,7 @@ class Cluster:
 
 
 @dataclass
-class Word:
+class Reply:
     """One replica's latest reply to the operation."""
     at: float
     view: int
@@ -258,33 +258,33 @@ class Client:
         del self.parts[sender, number]
         return self.opened(b''.join(parts[at] for at in sorted(parts)), True)
 
-    def agreed(self, words: dict[int, Word], word: Word) -> bool:
-        """Return whether enough replicas have sent the same reply as @word to accept it."""
-        same = [w for w in words.values()
-                if (w.status, w.digest) == (word.status, word.digest)]
-        final = sum(not w.tentative for w in same)
-        executed = word.status in (EXECUTED, REFUSED)
+    def agreed(self, replies: dict[int, Reply], reply: Reply) -> bool:
+        """Return whether enough replicas have sent the same reply as @reply to accept it."""
+        same = [r for r in replies.values()
+                if (r.status, r.digest) == (reply.status, reply.digest)]
+        final = sum(not r.tentative for r in same)
+        executed = reply.status in (EXECUTED, REFUSED)
         enough = (self.cluster.q if self.cluster.read_only and executed
                   else self.cluster.f + 1)
         return (final >= enough or
-                sum(w.view == word.view for w in same) >= self.cluster.q)
+                sum(r.view == reply.view for r in same) >= self.cluster.q)
 
     def ask(self, op: bytes) -> bytes:
         """Execute one operation, however long it takes."""
         self.t += 1
-        words: dict[int, Word] = {}
+        replies: dict[int, Reply] = {}
         results: dict[bytes, bytes] = {}
         wait, to_all = self.timeout, False
         start = time.monotonic()
         while len(self.greeted) < self.cluster.n - self.cluster.f:
-            self.take(words, results, start + wait)
+            self.take(replies, results, start + wait)
             if time.monotonic() >= start + wait:
                 break
         while True:
             self.request(op, to_all)
             end = time.monotonic() + wait
             while time.monotonic() < end:
-                result = self.take(words, results, end)
+                result = self.take(replies, results, end)
                 if result is not None:
                     return result
             wait, to_all = min(2 * wait, self.longest), True
@@ -302,7 +302,7 @@ class Client:
                     or len(op) > self.cluster.inline_max):
                 self.send(i, request)
 
-    def take(self, words: dict[int, Word], results: dict[bytes, bytes],
+    def take(self, replies: dict[int, Reply], results: dict[bytes, bytes],
              until: float) -> bytes | None:
         message = self.receive(until)
         if not message:
@@ -321,11 +321,11 @@ class Client:
             results[hashlib.sha256(
                 b'pres' + bytes([status]) + body).digest()] = body
         now = time.monotonic()
-        word = Word(now, view, seq, status, bool(flags & TENTATIVE), digest)
-        words[sender] = word
-        for i in [i for i, w in words.items() if now > w.at + self.longest]:
-            del words[i]
-        if not self.agreed(words, word):
+        reply = Reply(now, view, seq, status, bool(flags & TENTATIVE), digest)
+        replies[sender] = reply
+        for i in [i for i, r in replies.items() if now > r.at + self.longest]:
+            del replies[i]
+        if not self.agreed(replies, reply):
             return None
         if status == STALE:
             sys.exit('there is a newer session of this client')

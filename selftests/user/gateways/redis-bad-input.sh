@@ -24,12 +24,12 @@ begin()
 {
 	key=keys/client-$1.key
 	shift
-	: >front.log
-	"$bin/pbft-redis" -c cluster.conf -k "$key" -l ./redis.sock "$@" 2>front.log &
+	: >gateway.log
+	"$bin/pbft-redis" -c cluster.conf -k "$key" -l ./redis.sock "$@" 2>gateway.log &
 	pid=$!
 	pids="$pids $pid"
-	within 60 grep -q 'listening on ./redis.sock' front.log ||
-		bail "pbft-redis does not listen: $(cat front.log)"
+	within 60 grep -q 'listening on ./redis.sock' gateway.log ||
+		bail "pbft-redis does not listen: $(cat gateway.log)"
 }
 
 # ask COMMAND...: send one Redis command to redis.sock, and print the reply.

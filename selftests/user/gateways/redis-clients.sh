@@ -15,7 +15,7 @@ run()
 }
 
 cli() { redis-cli -s redis.sock "$@"; }
-listens() { grep -q "listening on $dir/redis.sock" front.log; }
+listens() { grep -q "listening on $dir/redis.sock" gateway.log; }
 
 # alike [CHECKPOINT]: succeed if all replicas have the same state at a checkpoint after CHECKPOINT.
 # Until there is such a checkpoint, each call sends an operation.
@@ -32,9 +32,10 @@ alike()
 new_cluster
 for i in 0 1 2 3; do run $i --genesis; done
 kv 101 put from-kv 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
-"$bin/pbft-redis" -c cluster.conf -k keys/client-100.key -l "$port" -l "$dir/redis.sock" 2>front.log &
+"$bin/pbft-redis" -c cluster.conf -k keys/client-100.key -l "$port" -l "$dir/redis.sock" \
+	2>gateway.log &
 pids="$pids $!"
-within 60 listens || bail "pbft-redis does not listen: $(cat front.log)"
+within 60 listens || bail "pbft-redis does not listen: $(cat gateway.log)"
 
 if command -v redis-cli >/dev/null; then
 	[ "$(cli get from-kv)" = 1 ] && [ "$(cli incr from-kv)" = 2 ] && [ "$(kv 101 get from-kv)" = 2 ]

@@ -51,10 +51,10 @@ done
 check_json '"none" in j[0]["error"]' pbft-bench -c none -j figures
 check_json '"none" in j[0]["error"]' pbft-redis -c none --json
 check_json '"none" in j[0]["error"]' pbft-service-check --json exec:cat none
-pbft-redis --json -k keys/client-101.key -l ./socket >front 2>&1 &
+pbft-redis --json -k keys/client-101.key -l ./socket >gateway 2>&1 &
 pids="$pids $!"
-within 60 [ -s front ]
-check_json 'j == [{"listening": "./socket"}]' cat front
+within 60 [ -s gateway ]
+check_json 'j == [{"listening": "./socket"}]' cat gateway
 for command in $(pbftctl help | sed -n 's/^  \([a-z-]*\) .*/\1/p'); do
 	check_json "j[0]['program'] == 'pbftctl $command'" pbftctl "$command" --nonsense --json
 done

@@ -208,7 +208,7 @@ for archive in "$USER_TEST"/selftests/released/bundle-*.tar.xz; do
 	rm -r "$top/bundle"
 done
 
-listens() { grep -q listening front.log; }
+listens() { grep -q listening gateway.log; }
 
 for archive in "$USER_TEST"/selftests/released/redis-*.tar.xz; do
 	if ! command -v redis-cli >/dev/null; then
@@ -217,12 +217,12 @@ for archive in "$USER_TEST"/selftests/released/redis-*.tar.xz; do
 	fi
 	unpack "$archive"
 	start_stored --service redis
-	"$bin/pbft-redis" -c here.conf -k keys/client-100.key -l ./front 2>front.log &
-	front=$!
-	within 60 listens || bail "pbft-redis does not listen: $(cat front.log)"
-	"$USER_TEST/selftests/released/redis-dump.sh" ./front >dump.now
+	"$bin/pbft-redis" -c here.conf -k keys/client-100.key -l ./gateway 2>gateway.log &
+	gateway=$!
+	within 60 listens || bail "pbft-redis does not listen: $(cat gateway.log)"
+	"$USER_TEST/selftests/released/redis-dump.sh" ./gateway >dump.now
 	check "$version: Redis clients find all that was stored" cmp dump.expected dump.now
-	kill $front
+	kill $gateway
 	stop_stored
 	check "$version: a database can be verified" \
 		"$bin/pbftd" --dump-head --check --db db1 --service redis

@@ -51,7 +51,7 @@ static void confide(struct sim *sim, u32 who)
 		sim->net.cut[i] = ~(1ull << who);
 }
 
-void aim_at(struct sim_node *node, enum sim_moment what)
+void fault_at(struct sim_node *node, enum sim_moment what)
 {
 	struct sim *sim = node->sim;
 	struct prng *r = &sim->rng_aim;
@@ -88,7 +88,7 @@ void aim_at(struct sim_node *node, enum sim_moment what)
 		      SIM_EV_REPAIR, 0)->arg = SIM_F_PARTITION;
 }
 
-bool aim_flush(struct sim_node *node, const char *when)
+bool fault_at_flush(struct sim_node *node, const char *when)
 {
 	struct sim *sim = node->sim;
 
