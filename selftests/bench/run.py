@@ -18,8 +18,6 @@ default, and a directory of its own: build/bench-NAME.
   run.py --report     of what the last run measured; the rest is measured now
   run.py --profile k0 256 1ms 0/0     only where instructions go: a cluster as guest.sh names
                       them, clients, what each datagram takes on its way (0ms: nothing), workload
-  run.py --commit     copy the tables of the last full run to Documentation/performance;
-                      with the option of a part only that part
 """
 import argparse
 import json

@@ -115,7 +115,8 @@ def measure(header):
     results = {**header, "host": host, "vm": in_vm(BYZANTINE)}
     publish("peers", results, [
         *heading("Beside other systems", results),
-        "Values have 100 bytes. All files are in memory. `README.md` says how the systems differ.",
+        "Values have 100 bytes. All files are in memory.",
+        "`selftests/bench/README.md` says how the systems differ.",
         *both_places(results, USER)])
 
 
