@@ -57,7 +57,7 @@ struct pbft_config {
 	u64 t_heartbeat;	/* an idle primary orders a null batch this often */
 	u64 t_resend;		/* minimum interval between retransmissions to one peer */
 	/*
-	 * A peer that has lost its state may need a view change before it can vote again. This is
+	 * A peer that has lost its votes may need a view change before it can vote again. This is
 	 * the minimum interval between the view changes that we start for that purpose.
 	 */
 	u64 t_rejoin;
@@ -113,7 +113,7 @@ u64 pbft_config_memory(const struct pbft_config *cfg);
  * @cfg: checked by pbft_config_check(); copied
  *
  * With cfg->genesis the replica votes at once. With cfg->restore the host must replay the journal
- * and call pbft_restored() before it uses the core. With neither, the replica has lost its state:
+ * and call pbft_restored() before it uses the core. With neither, the replica has lost its votes:
  * it does not vote until the estimation of its peers' checkpoints and views makes voting safe
  * (Castro and Liskov 2002, section 4.3.2). That needs no intervention and has no time limit.
  *
@@ -178,7 +178,7 @@ int pbft_restore(struct pbft_core *core, const struct pbft_record *rec);
  * votes (the rollback check, protocol/rollback_check.c). It resumes in the same view with the same
  * votes once a quorum, itself included, has confirmed that it cast no other votes. If the journal
  * is not marked as complete at its end, or lacks votes that peers have seen, the replica treats its
- * state as lost (protocol/estimation.c).
+ * votes as lost (protocol/estimation.c).
  */
 void pbft_restored(struct pbft_core *core, u64 now);
 
@@ -191,7 +191,7 @@ void pbft_suspect_rollback(struct pbft_core *core, u64 now);
 
 /*
  * Will the journal hold all of this replica's votes once every emitted record is durable? False
- * while the replica is recovering from the loss of its state.
+ * while the replica is recovering from the loss of its votes.
  */
 bool pbft_knows_own_votes(const struct pbft_core *core);
 
@@ -536,7 +536,7 @@ enum pbft_event {
 	PBFT_EV_QUORUM_LOST,	/* we are the primary, and our batches do not commit */
 	PBFT_EV_BEHIND,		/* we lag, and start a state transfer to head.seq */
 	PBFT_EV_SYNCED,		/* the state transfer to head.seq has finished */
-	PBFT_EV_RECOVERED,	/* the replica had lost its state, and now votes again */
+	PBFT_EV_RECOVERED,	/* the replica had lost its votes, and now votes again */
 	/* The replica whose id is in @client has sent contradictory messages. */
 	PBFT_EV_EVIDENCE,
 	/* Our journal is outdated: peers have seen votes of ours that it lacks. */
@@ -652,7 +652,7 @@ struct pbft_counters {
 struct pbft_status {
 	u64 view;
 	bool pending;		/* in a view change: waiting for the NEW-VIEW */
-	bool mute;		/* the replica has lost its state, and may not vote yet */
+	bool mute;		/* the replica has lost its votes, and may not vote yet */
 	/* The replica is asking its peers whether its journal is outdated. */
 	bool asking;
 	bool bound;
@@ -669,11 +669,11 @@ struct pbft_status {
 	struct pbft_digest checkpoint_app;
 	u64 fetch_target;	/* checkpoint that the state transfer is fetching */
 	/*
-	 * A replica that has lost its state may not vote until this checkpoint is stable; 0: not
+	 * A replica that has lost its votes may not vote until this checkpoint is stable; 0: not
 	 * known yet.
 	 */
 	u64 recover_point;
-	/* A replica that has lost its state may not vote in views below this one. */
+	/* A replica that has lost its votes may not vote in views below this one. */
 	u64 recover_view;
 	u32 pending_requests;
 	u64 memory;		/* bytes of requests and batches held now */

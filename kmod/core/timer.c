@@ -53,7 +53,7 @@ static u64 view_deadline(const struct pbft_core *c)
 		return c->now;
 	if (c->pending) {
 		/*
-		 * If the new primary has lost its state and may not vote, it cannot start the view.
+		 * If the new primary has lost its votes and may not vote, it cannot start the view.
 		 * So wait only for the base timeout.
 		 */
 		if (c->peers[c->primary].mute)

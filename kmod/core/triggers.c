@@ -23,7 +23,7 @@ enum due {
 	/* leave the view if we or f + 1 others want to, or if replicas that it needs have left */
 	DUE_LEAVE,
 	DUE_NEW_VIEW,	/* build a NEW-VIEW, or check and enter one */
-	DUE_ESTIMATION,	/* after a loss of state: check whether we may vote again */
+	DUE_ESTIMATION,	/* after a loss of votes: check whether we may vote again */
 	DUE_ENTRIES,	/* pre-prepare the batches that the NEW-VIEW lists */
 	DUE_HELD,	/* retry the PRE-PREPAREs that we could not accept yet */
 	DUE_COMMITTED,	/* advance last_committed and the clients' sessions */

@@ -17,7 +17,7 @@ enum pbft_trigger {
 	PBFT_TRIGGER_NEW_VIEW,	/* a NEW-VIEW or a VIEW-CHANGE-ACK arrived */
 	PBFT_TRIGGER_ENTERED,	/* a view has begun */
 	/*
-	 * We have lost our state, and have now determined the checkpoint and view from which we may
+	 * We have lost our votes, and have now determined the checkpoint and view from which we may
 	 * vote again.
 	 */
 	PBFT_TRIGGER_ESTIMATE,

@@ -248,8 +248,8 @@ static void journal_leave(void *arg)
 
 /*
  * Create a core from the journal. If the journal is empty, up->genesis says whether the replica is
- * new or has lost its state. If the journal has lost records, the replica always starts as one that
- * has lost its state.
+ * new or has lost its votes. If the journal has lost records, the replica always starts as one that
+ * has lost its votes.
  */
 static int core_restore(struct pbft_instance *inst, const struct pbft_up *up,
 			struct pbft_core **core, const char **why)

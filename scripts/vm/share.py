@@ -111,15 +111,17 @@ def options(argv: list[str]) -> argparse.Namespace:
     p = argparse.ArgumentParser(description=__doc__,
                                 formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("--vms", type=int, default=0, metavar="N")
-    p.add_argument("--smp", type=int, default=1, metavar="N", help="vCPUs of each (1)")
-    p.add_argument("--mem", type=int, default=256, metavar="MB", help="memory of each (256)")
-    p.add_argument("--timeout", type=int, default=600, metavar="S", help="for one test (600)")
-    p.add_argument("--lifetime", type=int, default=3600, metavar="S", help="for all (3600)")
-    p.add_argument("--append", default="", metavar="ARGS", help="for the kernel's command line")
+    p.add_argument("--smp", type=int, default=1, metavar="N", help="vCPUs per VM (1)")
+    p.add_argument("--mem", type=int, default=256, metavar="MB", help="memory per VM (256)")
+    p.add_argument("--timeout", type=int, default=600, metavar="S",
+                   help="time limit for each test (600)")
+    p.add_argument("--lifetime", type=int, default=3600, metavar="S",
+                   help="time limit for the whole run (3600)")
+    p.add_argument("--append", default="", metavar="ARGS", help="extra kernel parameters")
     p.add_argument("--file", action="append", default=[], metavar="SRC:DST",
-                   help="take a file along")
+                   help="copy a file into each VM")
     p.add_argument("--apart", default="", metavar="TESTS",
-                   help="each of these gets a VM of its own, whose CPUs run at the same time")
+                   help="run each of these tests in its own VM, with parallel vCPUs")
     p.add_argument("--uml", action="store_true", help="the kernel is User Mode Linux")
     p.add_argument("tests", nargs="+", metavar="TEST")
     args = p.parse_args(argv[:cut])

@@ -2,7 +2,7 @@
 /*
  * The userspace replica: creation, the event loop, and dispatch of the core's outbox. Without a
  * journal the core persists nothing, and a restarted replica counts as one that has lost its
- * state.
+ * votes.
  */
 #include <errno.h>
 #include <poll.h>
@@ -251,7 +251,7 @@ static int make_core(struct pbft_replica *r, const struct pbft_replica_config *c
 
 /*
  * Create the core and replay the journal into it. If the journal is empty, the replica starts
- * as @cfg specifies. If records are missing, it starts as a replica that has lost its state.
+ * as @cfg specifies. If records are missing, it starts as a replica that has lost its votes.
  */
 static int restore_core(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 			char *err, size_t errlen)

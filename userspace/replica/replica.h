@@ -95,7 +95,7 @@ struct pbft_replica_stats {
  *
  * The replica takes part in agreement at once, but executes only after pbft_replica_bind(). If the
  * journal has records, the replica resumes from them and ignores @cfg->genesis. If durable records
- * are missing, it starts as a replica that has lost its state.
+ * are missing, it starts as a replica that has lost its votes.
  *
  * Return: 0, or -errno with an error message in @err; -EKEYREJECTED: the private key is not that
  * of replica @cfg->self.

@@ -275,7 +275,7 @@ local function replicas()
 end
 
 local function check_origin(m)
-	need(m.value.origin < replicas(), "the origin is no replica")
+	need(m.value.origin < replicas(), "the origin is not a replica")
 end
 
 -- ---- bodies: what follows the fixed fields, and the rules of a type ---------------------

@@ -38,7 +38,7 @@ enum pbft_type {
 	PBFT_RELAY,		/* forwards another node's message with its authenticator */
 	PBFT_QUERY_STABLE,
 	PBFT_REPLY_STABLE,
-	PBFT_REJOIN,		/* a replica that lost its state asks peers to advance the log */
+	PBFT_REJOIN,		/* a replica that lost its votes asks peers to advance the log */
 	PBFT_NACK,		/* names clients whose MACs are invalid at the sender */
 	/* Tells peers that a client's request had a valid MAC for the sender. */
 	PBFT_ENDORSE,
@@ -355,13 +355,13 @@ struct pbft_query_stable {
 	__le64 nonce;
 } __packed __aligned(8);
 
-/* The sender has lost its state and asks for peers' checkpoints. They answer with REPLY-STABLE. */
+/* The sender has lost its votes and asks for peers' checkpoints. They answer with REPLY-STABLE. */
 #define PBFT_QUERY_ESTIMATE	0
 /* The sender asks whether its journal is outdated. Peers answer with a HEARD message. */
 #define PBFT_QUERY_HEARD	1
 
 /*
- * REPLY-STABLE answers the QUERY-STABLE of a replica that has lost its state. The header holds the
+ * REPLY-STABLE answers the QUERY-STABLE of a replica that has lost its votes. The header holds the
  * replier's view and, as seq, its last checkpoint.
  */
 struct pbft_reply_stable {
@@ -382,7 +382,7 @@ struct pbft_heard {
 } __packed __aligned(8);
 
 /*
- * REJOIN, from a replica that may not vote because it has lost its state. The header's view is the
+ * REJOIN, from a replica that may not vote because it has lost its votes. The header's view is the
  * lowest in which the sender may vote again. Its seq is the sequence number that the log should
  * reach, usually the checkpoint that must become stable before the sender votes.
  */

@@ -127,7 +127,7 @@ int pbft_journal_peek(const struct pbft_journal_io *io, struct pbft_wire_id *id,
  * @fn: called for each record; a non-zero result ends the replay
  *
  * Afterwards the journal is ready for writing. Return: 0; -EUCLEAN: durable records are missing, so
- * the journal must be reset and the replica has lost its state; -ENOMEM; the result of @fn; or an
+ * the journal must be reset and the replica has lost its votes; -ENOMEM; the result of @fn; or an
  * I/O error.
  */
 int pbft_journal_replay(struct pbft_journal *j,

@@ -100,7 +100,7 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 /*
  * Call this at shutdown, after the last call into the core. It syncs all records and marks the
  * journal as complete. @remembers is the result of pbft_knows_own_votes(): false while the replica
- * is recovering from a lost state, so that the journal lacks its earlier votes.
+ * is recovering from the loss of its earlier votes, which the journal therefore lacks.
  */
 int pbft_durable_down(struct pbft_durable *d, bool remembers);
 void pbft_durable_close(struct pbft_durable *d);

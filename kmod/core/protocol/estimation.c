@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The estimation protocol tells a replica that has lost its state when it may vote again (Castro
+ * The estimation protocol tells a replica that has lost its votes when it may vote again (Castro
  * and Liskov 2002, section 4.3.2). The replica has forgotten its earlier votes, but must not
  * contradict them. So it asks its peers for their checkpoints and views, and computes upper bounds
  * on the sequence numbers and views in which it may have voted.
@@ -24,19 +24,19 @@
 
 /*
  * The most view changes that we start on behalf of one peer in each rate-limit interval (see
- * renew_quota()). That is enough for a peer that has lost its state to reach a view in which it may
+ * renew_quota()). That is enough for a peer that has lost its votes to reach a view in which it may
  * vote again.
  */
 #define REJOIN_VIEWS	3
 #define REJOIN_SLOWEST	360
 /*
- * A peer that has lost its state may ask (by REJOIN) for a view at most this far ahead of ours. The
+ * A peer that has lost its votes may ask (by REJOIN) for a view at most this far ahead of ours. The
  * peer asks for its estimate of the current view plus 2, and that estimate may be one above the
  * view of a quorum's correct replicas.
  */
 #define REJOIN_AHEAD	3
 
-/* A replica that has lost its state may not vote while it could contradict a forgotten vote. */
+/* A replica that has lost its votes may not vote while it could contradict a forgotten vote. */
 bool pbft_may_vote_in(const struct pbft_core *c, u64 view)
 {
 	return !c->rollback.waits &&
@@ -95,7 +95,7 @@ static void send_rejoin(struct pbft_core *c, u64 point, u64 view)
 
 /*
  * Ask the proposer to fill the log with null batches up to the next checkpoint. This reuses REJOIN,
- * the message by which a replica that has lost its state asks for null batches and view changes.
+ * the message by which a replica that has lost its votes asks for null batches and view changes.
  * This REJOIN causes no view change. Peers grant one only once the sender's low water mark has
  * reached the requested checkpoint, and we request a checkpoint above our mark.
  */
@@ -122,7 +122,7 @@ void pbft_estimation_tick(struct pbft_core *c)
 }
 
 /*
- * End the recovery from a lost state, and vote again, once no new vote can contradict a lost one.
+ * End the recovery from lost votes, and vote again, once no new vote can contradict a lost one.
  */
 void pbft_estimation_check(struct pbft_core *c)
 {
@@ -134,7 +134,7 @@ void pbft_estimation_check(struct pbft_core *c)
 	pbft_event(c, PBFT_EV_RECOVERED, c->h, 0);
 }
 
-/* ---- estimating how far we may have voted before we lost our state -------- */
+/* ---- estimating how far we may have voted before we lost our votes -------- */
 
 static bool checkpoint_estimate(const struct pbft_core *c, u64 *out)
 {
@@ -200,7 +200,7 @@ void pbft_on_reply_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 	if (!checkpoint_estimate(c, &ck) || !view_estimate(c, &view))
 		return;
 	/*
-	 * @ck and @view estimate how far we may have voted before we lost our state. Every such
+	 * @ck and @view estimate how far we may have voted before we lost our votes. Every such
 	 * estimate is a safe bound, so keep the lowest. An early one may have been inflated by a
 	 * Byzantine replica's answer.
 	 */
@@ -229,7 +229,7 @@ static u64 last_prepared(struct pbft_core *c)
 }
 
 /*
- * Report our checkpoint and view to a peer that has lost its state, unless we have lost ours too.
+ * Report our checkpoint and view to a peer that has lost its votes, unless we have lost ours too.
  */
 void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 {
@@ -254,7 +254,7 @@ void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt)
 /* ---- helping a recovering peer -------------------------------------------- */
 
 /*
- * Return the maximum length of a peer's rate-limit interval. A peer that has lost its state may
+ * Return the maximum length of a peer's rate-limit interval. A peer that has lost its votes may
  * request only a few view changes per interval, and the interval grows while it keeps asking. The
  * maximum is long enough for some view to make progress even if all other replicas use up their
  * view changes one after another.
@@ -267,7 +267,7 @@ static u64 slowest(const struct pbft_core *c)
 
 /*
  * Begin a new interval of the rate limit @q if one is due, and return true if so. In each interval,
- * a peer that has lost its state gets a limited number of view changes or null batches.
+ * a peer that has lost its votes gets a limited number of view changes or null batches.
  *
  * While the peer keeps asking, each interval is twice as long as the one before, up to slowest().
  * So a faulty replica causes less and less disruption, while a correct one immediately gets all
@@ -291,7 +291,7 @@ static bool renew_quota(const struct pbft_core *c, struct pbft_quota *q)
 }
 
 /*
- * Peer @p has lost its state and may vote again only once the log reaches @point. Fill the log with
+ * Peer @p has lost its votes and may vote again only once the log reaches @point. Fill the log with
  * null batches up to there, unless @point is beyond the peer's limit, p->pad_limit. Once in each
  * rate-limit interval (renew_quota()), a request beyond the limit moves the limit to two log
  * windows above our low water mark. That is enough for one recovery, because the peer keeps asking

@@ -52,7 +52,7 @@ static u64 remaining_voters(const struct pbft_core *c)
  *  - The view has begun, and we are fetching a state.
  *  - The view has not begun, and no quorum has sent VIEW-CHANGEs for it yet (c->vc_timer is not
  *    running). Leaving could put us several views ahead of a quorum. A replica that has lost its
- *    state relies on no correct replica getting that far ahead, when it estimates the views in
+ *    votes relies on no correct replica getting that far ahead, when it estimates the views in
  *    which it may have voted (estimation.c).
  */
 bool pbft_proposer_left(const struct pbft_core *c)

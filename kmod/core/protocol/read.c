@@ -105,7 +105,7 @@ void pbft_out_read(const struct pbft_out *out, struct pbft_read *read)
  * results we may have sent to clients.
  *
  * After a restart we do not know that batch, so use an upper bound: one log window beyond the
- * journal's last checkpoint. If the replica has lost its state, may_read() instead uses a bound
+ * journal's last checkpoint. If the replica has lost its votes, may_read() instead uses a bound
  * that is estimated from the peers' checkpoints.
  */
 void pbft_read_floor_raise(struct pbft_core *c)

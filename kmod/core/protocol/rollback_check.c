@@ -6,7 +6,7 @@
  *
  * Every vote is a journal record, and records are counted. Each STATUS carries the sender's view
  * and record count, and peers keep the highest such pair. The pair never decreases while a replica
- * keeps its state. Nor does it decrease when the state is lost, because the replica then votes
+ * keeps its votes. Nor does it decrease when they are lost, because the replica then votes
  * again only in higher views. So if a peer has seen a higher pair than ours, either it is Byzantine
  * or we have lost records. If f + 1 peers have seen one, we have lost records, because one of those
  * peers is correct.
@@ -25,7 +25,7 @@
  * Return the journal record count to put in our STATUS, or 0 to report none. Report none until the
  * journal has recorded our current view. Otherwise a restart could put us in a lower view than we
  * reported, and peers would conclude that our journal was rolled back. Also report none if we know
- * that we have lost our state.
+ * that we have lost our votes.
  */
 u64 pbft_rollback_check_records(const struct pbft_core *c)
 {
@@ -235,7 +235,7 @@ static void resume(struct pbft_core *c)
 
 /* ---- evaluating the peers' answers (HEARD) -------------------------------- */
 
-/* A rollback was detected. Continue as a replica that has lost its state: see estimation.c. */
+/* A rollback was detected. Continue as a replica that has lost its votes: see estimation.c. */
 static void on_rollback(struct pbft_core *c)
 {
 	u32 i;

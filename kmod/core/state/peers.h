@@ -8,7 +8,7 @@
 /*
  * A rate limit on one peer's requests for null batches or view changes.
  *
- * A peer that has lost its state may vote again only beyond every sequence number and view in which
+ * A peer that has lost its votes may vote again only beyond every sequence number and view in which
  * it may have voted before (estimation.c). It makes those requests to get there sooner.
  */
 struct pbft_quota {
@@ -33,7 +33,7 @@ struct pbft_known_peer {
 	u64 view;		/* the view in the peer's last STATUS */
 	/* The cluster settings in the peer's last STATUS: see config_check.c. */
 	u32 settings;
-	bool mute;		/* the peer reports that it has lost its state and does not vote */
+	bool mute;		/* the peer reports that it has lost its votes and does not vote */
 	bool leaving;		/* the peer has announced that it is stopping */
 	/* The peer accepts votes that are sent before they are durable: see early_vote.c. */
 	bool early;

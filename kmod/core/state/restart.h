@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * State for recovery after a restart. A replica that has lost its state runs the estimation
+ * State for recovery after a restart. A replica that has lost its votes runs the estimation
  * protocol, and does not vote until it can no longer contradict its earlier votes (estimation.c). A
  * replica that has its journal runs the rollback check, which asks its peers whether records are
  * missing (rollback_check.c).
@@ -11,7 +11,7 @@
 #include "core/core.h"
 
 struct pbft_estimation {
-	bool active;		/* the replica has lost its state and may not vote yet */
+	bool active;		/* the replica has lost its votes and may not vote yet */
 	bool estimated;
 	u64 nonce;
 	/* Checkpoint that must be stable before the replica may vote again. */
@@ -96,17 +96,17 @@ void pbft_early_persist(struct pbft_core *c);
 /* Drop the ranges of possibly lost votes that a stable checkpoint covers. */
 void pbft_lost_prune(struct pbft_core *c);
 
-/* ---- estimation.c: recovery of a replica that has lost its state ---------- */
+/* ---- estimation.c: recovery of a replica that has lost its votes ---------- */
 
 /*
- * May we vote in @view? A replica that has lost its state may not vote for a while, although it
+ * May we vote in @view? A replica that has lost its votes may not vote for a while, although it
  * still learns which batches commit, executes them and replies to clients.
  */
 bool pbft_may_vote_in(const struct pbft_core *c, u64 view);
 bool pbft_may_vote(const struct pbft_core *c);		/* pbft_may_vote_in() for our view */
 void pbft_estimation_start(struct pbft_core *c);
 void pbft_estimation_tick(struct pbft_core *c);
-/* If this replica has lost its state, check whether it is safe to vote again, and if so resume. */
+/* If this replica has lost its votes, check whether it is safe to vote again, and if so resume. */
 void pbft_estimation_check(struct pbft_core *c);
 /*
  * Discard the checkpoints and views that the replicas in @who have reported (REPLY-STABLE), so that

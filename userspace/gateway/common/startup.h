@@ -22,11 +22,12 @@ enum exit_code {
 #define COMMON_USAGE \
 "  -c, --cluster FILE   the cluster file; default: $PBFT_CLUSTER, else\n" \
 "                       " PBFT_CONF_DIR "/cluster.conf\n" \
-"  -i, --id ID          which of its clients we are; default: whose key it is\n" \
-"  -k, --key FILE       our private key; default: $PBFT_KEY, else\n" \
+"  -i, --id ID          the client id; default: the id that matches the key\n" \
+"  -k, --key FILE       the client's private key; default: $PBFT_KEY, else\n" \
 "                       " PBFT_CONF_DIR "/client.key\n" \
-"  -t, --timeout TIME   for one operation: 500ms, 2min, or seconds; default 60\n" \
-"      --json           errors, and where it listens, in JSON\n" \
+"  -t, --timeout TIME   timeout for each operation, in seconds or with a unit (500ms,\n" \
+"                       2min); default 60\n" \
+"      --json           print errors and the listening addresses as JSON\n" \
 "  -h, --help\n" \
 "  -V, --version\n"
 

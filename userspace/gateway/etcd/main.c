@@ -14,19 +14,23 @@
 
 static const char usage[] =
 "usage: pbft-etcd [OPTION...]\n"
-"Serves etcd's v3 API, as a client of a cluster whose replicas have the service mvcc.\n"
+"Serve etcd's v3 API, as a client of a cluster that runs the mvcc service.\n"
 "\n"
-"  -l, --listen WHERE   [ADDRESS:]PORT, or the path of a Unix socket; may come several\n"
-"                       times; default 127.0.0.1:2379; without TLS only on loopback\n"
+"  -l, --listen WHERE   listen on [ADDRESS:]PORT or a Unix socket path; may be\n"
+"                       repeated; default 127.0.0.1:2379; addresses other than loopback\n"
+"                       require TLS\n"
 "      --tls-cert FILE, --tls-key FILE, --tls-client-ca FILE\n"
-"                       use TLS on TCP ports, and accept only clients of this CA\n"
+"                       use TLS on TCP ports, and require client certificates signed by\n"
+"                       this CA\n"
 "      --advertise-client-url URL\n"
-"                       for the member list; default: the address that a client used\n"
+"                       URL to report in the member list; default: the address that the\n"
+"                       client connected to\n"
 "      --auto-compaction-retention TIME\n"
-"                       discard history that is older, in hours if TIME has no\n"
-"                       unit; default 0, which keeps it\n"
+"                       discard history older than TIME, in hours if it has no unit;\n"
+"                       default 0, which keeps all history\n"
 "      --watch-progress-notify-interval TIME\n"
-"                       for idle watches that ask for progress; default 5s\n"
+"                       interval between progress notifications to idle watches that\n"
+"                       request them; default 5s\n"
 COMMON_USAGE;
 
 enum { TLS_CERT = OWN_OPTION, TLS_KEY, TLS_CLIENT_CA, ADVERTISE, RETENTION, PROGRESS };

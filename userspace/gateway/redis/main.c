@@ -8,11 +8,11 @@
 
 static const char usage[] =
 "usage: pbft-redis [OPTION...]\n"
-"Serves Redis clients on this machine, as a client of a cluster whose replicas have the\n"
-"service redis.\n"
+"Serve Redis clients on this machine, as a client of a cluster that runs the redis\n"
+"service.\n"
 "\n"
-"  -l, --listen WHERE   [ADDRESS:]PORT on loopback, or the path of a Unix socket; may come\n"
-"                       several times; default 127.0.0.1:6379\n"
+"  -l, --listen WHERE   listen on a loopback [ADDRESS:]PORT or a Unix socket path; may\n"
+"                       be repeated; default 127.0.0.1:6379\n"
 COMMON_USAGE;
 
 static const struct option options[] = { COMMON_OPTIONS };

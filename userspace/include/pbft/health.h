@@ -16,7 +16,7 @@ enum pbft_member_state {
 	PBFT_MEMBER_STOPPED,	/* it has stopped itself */
 	PBFT_MEMBER_CUT_OFF,	/* it reaches no other replica */
 	PBFT_MEMBER_DIFFERS,	/* its settings conflict with those of its peers */
-	PBFT_MEMBER_MUTE,	/* it has restarted or lost its state, and may not vote yet */
+	PBFT_MEMBER_MUTE,	/* it has restarted or lost its votes, and may not vote yet */
 	PBFT_MEMBER_NO_DAEMON,
 	PBFT_MEMBER_STUCK,	/* its daemon or its disk does not answer */
 	PBFT_MEMBER_FETCHING,	/* state transfer is in progress */

@@ -281,7 +281,8 @@ void pbft_diagnose_cluster(const struct pbft_health_query *s, FILE *f)
 	}
 	print_cause(f, "a fault has stopped", stopped, "read the log there");
 	print_cause(f, "no daemon serves", unbound, "start pbftd there");
-	print_cause(f, "no vote comes from", mute, old ? "a replica that has lost its state needs the others to recover" :
+	print_cause(f, "no vote comes from", mute,
+		    old ? "a replica that has lost its votes needs the others to recover" :
 		    "if this cluster has never run, stop all replicas, remove their journals, and " GENESIS);
 	print_cause(f, "other replicas reject the messages of", shunned, "compare Mac, Epoch and keys in the cluster files");
 	snprintf(name, sizeof(name), "replica %u", first);

@@ -15,9 +15,9 @@ enum { PBFT_OPT_SERVICE_TIME = 512, PBFT_OPT_SERVICE_MEMORY, PBFT_OPT_SERVICE_RE
 
 #define PBFT_SERVICE_OPTIONS_HELP \
 "      --service-time TIME   time limit for one operation; default 10 seconds\n" \
-"      --service-memory SIZE   the most data it may have in memory; default 1G\n" \
+"      --service-memory SIZE   memory limit for the service's data; default 1G\n" \
 "      --service-read PATH[:PATH...]\n" \
-"                            further directories that it may read\n"
+"                            additional directories that the service may read\n"
 
 /* Parse a number up to @max. If @suffix is set, it may end with K, M or G. */
 bool pbft_size_from_text(const char *text, bool suffix, u64 max, u64 *out);

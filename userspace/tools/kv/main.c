@@ -29,23 +29,24 @@ struct command {
 
 static const struct command commands[] = {
 	{ "put", 2, 2, cmd_put, "KEY VALUE", "store a value", "FE", false },
-	{ "get", 1, 1, cmd_get, "KEY", "print it; with -0 without a newline", "PR", false },
-	{ "del", 1, 1, cmd_del, "KEY", "delete it", "P", false },
+	{ "get", 1, 1, cmd_get, "KEY", "print a value; -0 omits the newline", "PR", false },
+	{ "del", 1, 1, cmd_del, "KEY", "delete a key", "P", false },
 	{ "cas", 3, 3, cmd_cas, "KEY OLD|- NEW",
-	  "store NEW if the value is OLD (-: if there is none)", "", false },
+	  "store NEW if the value is OLD (-: if the key does not exist)", "", false },
 	{ "list", 0, 1, cmd_list, "[PREFIX]", "print the keys, in order", "", false },
-	{ "dump", 0, 1, cmd_dump, "[PREFIX]", "print records, as load reads them", "", false },
+	{ "dump", 0, 1, cmd_dump, "[PREFIX]", "print records as input for load", "", false },
 	{ "load", 1, 1, cmd_load, "FILE|-",
 	  "store a dump, or lines of KEY tab VALUE; with -0 KEY NUL VALUE NUL", "", false },
 	{ "verify", 1, 1, cmd_verify, "FILE|-",
-	  "read every record back and compare; with --acked only those keys", "", false },
+	  "compare the stored records with those in FILE", "", false },
 	{ "load-dpkg", 0, 1, cmd_load_dpkg, "[FILE]",
 	  "store every package of a dpkg status file, as package:arch", "", false },
-	{ "verify-dpkg", 0, 1, cmd_verify_dpkg, "[FILE]", "read them back and compare", "", false },
+	{ "verify-dpkg", 0, 1, cmd_verify_dpkg, "[FILE]",
+	  "compare the stored packages with a dpkg status file", "", false },
 	{ "call", 1, 1, cmd_call, "TEXT",
-	  "send TEXT to another service than the key-value store, and print its result", "", false },
+	  "send TEXT to a service of your own, and print the result", "", false },
 	{ "follow", 0, 1, cmd_follow, "[AFTER]",
-	  "print the entries that such a service publishes, as they appear", "N", true },
+	  "print the entries that your service publishes, as they appear", "N", true },
 	{ "status", 0, 0, cmd_status, "", "show all replicas, and how many more may fail", "", false },
 	{ "range", 1, 2, cmd_range, "KEY [END]", "mvcc: print revisions, keys and values", "PR", true },
 	{ "watch", 1, 2, cmd_watch, "KEY [END]", "mvcc: print each change", "PRN", true },
@@ -54,12 +55,12 @@ static const struct command commands[] = {
 	{ "lease", 1, 2, cmd_lease, "VERB [ARG]",
 	  "mvcc: grant TTL, renew ID, keep-alive ID, revoke ID, show ID, list", "", true },
 	{ "lock", 1, ANY, cmd_lock, "NAME [-- CMD]",
-	  "mvcc: hold a lock while CMD runs, or until a signal", "TW", true },
+	  "mvcc: hold a lock while CMD runs, or until interrupted", "TW", true },
 	{ "elect", 2, ANY, cmd_elect, "NAME VALUE ...",
-	  "mvcc: the same, and publish VALUE as the leader", "TW", true },
+	  "mvcc: like lock, but also publish VALUE as the leader", "TW", true },
 	{ "leader", 1, 1, cmd_leader, "NAME", "mvcc: print the leader's VALUE", "", true },
 	{ "revision", 0, 0, cmd_revision, "", "mvcc: print the current revision", "", true },
-	{ "compact", 1, 1, cmd_compact, "REVISION", "mvcc: discard the history before it", "", true },
+	{ "compact", 1, 1, cmd_compact, "REVISION", "mvcc: discard older history", "", true },
 };
 
 static void help(FILE *out)
@@ -74,33 +75,34 @@ static void help(FILE *out)
 	fputs("\n"
 	      "  -c, --cluster FILE   the cluster file; default: $PBFT_CLUSTER, else\n"
 	      "                       " PBFT_CONF_DIR "/cluster.conf\n"
-	      "  -i, --id ID          which of its clients we are; default: whose key it is\n"
-	      "  -k, --key FILE       our private key; default: $PBFT_KEY, else\n"
+	      "  -i, --id ID          the client id; default: the id that matches the key\n"
+	      "  -k, --key FILE       the client's private key; default: $PBFT_KEY, else\n"
 	      "                       " PBFT_CONF_DIR "/client.key\n"
-	      "      --open           be a client that nobody has registered, with the key of -k\n"
-	      "                       or $PBFT_KEY, else with a fresh one\n"
-	      "  -t, --timeout TIME   for one operation: 500ms, 2min, or seconds; default 60,\n"
-	      "                       0: for ever\n"
+	      "      --open           connect as an unregistered client, using the key from -k\n"
+	      "                       or $PBFT_KEY, or else a newly generated key\n"
+	      "  -t, --timeout TIME   timeout for each operation, in seconds or with a unit\n"
+	      "                       (500ms, 2min); default 60; 0 disables it\n"
 	      "  -0, --null           records and keys end with NUL instead of newline\n"
-	      "      --backup         dump: any bytes, and a checksum that load verifies;\n"
-	      "                       load, verify: accept nothing else\n"
-	      "      --acked FILE     load: append every acknowledged key;\n"
-	      "                       verify: check only the keys in it\n"
-	      "      --logged         put: done when its order is final, before it is executed\n"
+	      "      --backup         dump: use a binary-safe format with a checksum;\n"
+	      "                       load, verify: accept only that format\n"
+	      "      --acked FILE     load: append every acknowledged key to FILE;\n"
+	      "                       verify: check only the keys in FILE\n"
+	      "      --logged         put: return once the operation is committed, without\n"
+	      "                       waiting for its execution\n"
 	      "      --file FILE      put: take the value from FILE, or from standard input for -\n"
-	      "      --lease ID       put: the key ends with this lease\n"
+	      "      --lease ID       put: delete the key when this lease ends\n"
 	      "      --prefix         get, del, range, watch: all keys that begin with KEY\n"
 	      "      --rev REVISION   get, range: read at this revision; watch: start at it\n"
-	      "      --count N        watch, follow: end after N lines\n"
+	      "      --count N        watch, follow: exit after N lines\n"
 	      "      --ttl TIME       lock, elect: how long the lock outlives a crash; default 10\n"
-	      "      --wait TIME      lock, elect: give up if it is not free by then\n"
-	      "      --json           results and errors in JSON, one object for each record\n"
-	      "  -q, --quiet          no progress\n"
+	      "      --wait TIME      lock, elect: give up if the lock is not free within TIME\n"
+	      "      --json           print results and errors as JSON, one object per record\n"
+	      "  -q, --quiet          do not show progress\n"
 	      "  -h, --help\n"
 	      "  -V, --version\n"
 	      "\n"
-	      "Exit status: 0 done; 1 the answer is no (not found, conflict, differs);\n"
-	      "2 wrong arguments or files; 3 no usable answer from the cluster;\n"
+	      "Exit status: 0 success; 1 negative result (not found, conflict, mismatch);\n"
+	      "2 invalid arguments or files; 3 no usable answer from the cluster;\n"
 	      "4 the output cannot be written.\n",
 	      out);
 }

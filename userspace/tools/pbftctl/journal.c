@@ -201,12 +201,12 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_journal = {
 	.name = "journal",
 	.args = "dump|verify PATH",
-	.summary = "Read a journal that no replica uses now.",
+	.summary = "Inspect a journal that is not in use.",
 	.help =
-	"  dump    one line for each record: the position of its frame, its type,\n"
-	"          sequence number, view, digest, bytes of the message in it\n"
-	"  verify  only the summary\n\n"
-	"Fails if the journal cannot be read or records are missing that were durable.\n"
+	"  dump    print one line for each record: frame position, type, sequence number, view,\n"
+	"          digest and message size\n"
+	"  verify  print only the summary\n\n"
+	"Fails if the journal cannot be read or if durable records are missing.\n"
 	"An incomplete last record is not a failure, because it was never durable.\n",
 	.run = run,
 };

@@ -133,29 +133,29 @@ static int run_rotate_key(const struct command *cmd, int argc, char **argv)
 const struct command cmd_up = {
 	.name = "up",
 	.args = "NAME [--genesis] [--journal PATH [--journal-mode MODE] [--journal-size SIZE]]",
-	.summary = "Start taking part.",
+	.summary = "Start an instance, so that it takes part in the protocol.",
 	.help =
-	"  --genesis  this cluster has never run before. Without it, a replica that has\n"
-	"             no journal records does not vote until it has recovered. Never use\n"
-	"             it on a replica that has run before and has no journal. A journal\n"
-	"             with records overrides it\n"
+	"  --genesis  start a cluster that has never run before. Without this option, a replica\n"
+	"             that has no journal records does not vote until it has recovered. Never\n"
+	"             use it on a replica that has run before and has no journal. It is ignored\n"
+	"             if the journal contains records\n"
 	"  --journal PATH       a file or block device that stores the replica's votes, so\n"
 	"             that it resumes after a crash or restart. Created if missing\n"
 	"  --journal-mode MODE  sync, the default: votes are durable before they count;\n"
-	"             async: do not wait for that, so that after a crash, though not after\n"
-	"             down, the replica must recover before it votes; none: no journal,\n"
-	"             and no --journal\n"
-	"  --journal-size SIZE  of a new file, 16M or more; default 256M\n",
+	"             async: do not wait for the disk, so the replica must recover before it\n"
+	"             votes after a crash (but not after pbftctl down); none: run without a\n"
+	"             journal, which cannot be combined with --journal\n"
+	"  --journal-size SIZE  size of a new journal file, at least 16M; default 256M\n",
 	.run = run_up,
 };
 
 const struct command cmd_down = {
 	.name = "down",
 	.args = "NAME",
-	.summary = "Stop taking part; the configuration stays, and the journal, complete.",
+	.summary = "Stop an instance cleanly, keeping its configuration and journal.",
 	.help =
 	"A primary hands over to the next replica first.\n"
-	"Without a journal all protocol state goes. The process of a userspace replica ends.\n",
+	"Without a journal, all protocol state is lost. A userspace replica's process exits.\n",
 	.run = run_down,
 };
 
@@ -164,18 +164,18 @@ const struct command cmd_del = {
 	.args = "NAME",
 	.summary = "Delete an instance and its keys.",
 	.help =
-	"For an instance that is up this is like a crash: its journal is left as it is.\n",
+	"Deleting a running instance has the effect of a crash: its journal is left as it is.\n",
 	.run = run_del,
 };
 
 const struct command cmd_rotate_key = {
 	.name = "rotate-key",
 	.args = "NAME GENERATION",
-	.summary = "Send under the MAC keys of a newer generation from now on.",
+	.summary = "Switch to a newer generation of MAC keys for outgoing messages.",
 	.help =
-	"GENERATION is a number up to 255, the last of an epoch, and later than the\n"
-	"present one. Receivers derive the new keys by themselves and accept old and new\n"
-	"for a while; no message is lost when the generations follow one by one and not\n"
-	"at once.\n",
+	"GENERATION must be greater than the current generation and at most 255, the limit for\n"
+	"an epoch. Receivers derive the new keys automatically, and accept both old and new\n"
+	"keys for a while. No messages are lost if you advance one generation at a time and\n"
+	"pause between rotations.\n",
 	.run = run_rotate_key,
 };

@@ -58,10 +58,11 @@ static void usage(FILE *f)
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
 		fprintf(f, "  %-11s %s\n", commands[i]->name,
 			commands[i]->summary);
-	fprintf(f, "\n`pbftctl COMMAND --help` says more, `pbftctl --version` which release this is.\n"
-		   "NAME is an instance in the kernel or a service. With a slash, as in ./db, it is the\n"
-		   "database of a userspace replica. All commands take --json, which holds for errors, too.\n"
-		   "Exit status: 0 done, 1 failed, 2 usage, 3 timeout.\n");
+	fprintf(f, "\nSee `pbftctl COMMAND --help` for details, and `pbftctl --version`.\n"
+		   "NAME is a kernel instance or a systemd service. A NAME that contains a slash,\n"
+		   "such as ./db, is the database of a userspace replica.\n"
+		   "All commands accept --json, which also applies to errors.\n"
+		   "Exit status: 0 success, 1 failure, 2 usage error, 3 timeout.\n");
 }
 
 static const struct command *find_or_exit(const char *name)

@@ -74,13 +74,14 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_recover = {
 	.name = "recover",
 	.args = "NAME [--wait [--timeout SECONDS]]",
-	.summary = "Take new keys, check the state page by page, repair it from the others.",
+	.summary = "Renew the keys, verify the state, and repair it from other replicas.",
 	.help =
-	"The daemon moves to the next generation of keys and compares every page of its\n"
-	"database with the digests that the replicas have agreed on, while it goes on\n"
-	"executing; what is damaged comes from the others.\n"
-	"  --wait             until it is done; print what was found. Exit status 1 if not\n"
-	"                     all of it could be repaired\n"
-	"  --timeout SECONDS  or 500ms, 2min; then exit status 3, and it goes on\n",
+	"The daemon switches to the next generation of keys and compares every page of its\n"
+	"database with the digests that the replicas have agreed on. It fetches damaged pages\n"
+	"from the other replicas, and keeps executing requests during the check.\n"
+	"  --wait             wait for the recovery to finish and print the result; exit with\n"
+	"                     status 1 if some damage could not be repaired\n"
+	"  --timeout SECONDS  exit with status 3 after this time, which may have a unit (500ms,\n"
+	"                     2min); the recovery continues\n",
 	.run = run,
 };

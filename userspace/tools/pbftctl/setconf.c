@@ -141,13 +141,15 @@ const struct command cmd_setconf = {
 	.summary = "Create or reconfigure an instance from a cluster file.",
 	.help =
 	"  CLUSTERFILE         default: " PBFT_CONF_DIR "/NAME.conf\n"
-	"  --key FILE          our private key; only we may read the file; default:\n"
+	"  --key FILE          the replica's private key, readable only by its owner; default:\n"
 	"                      " PBFT_CONF_DIR "/NAME.key\n"
-	"  --self ID|auto      which replica we are; auto, the default: by our key\n"
-	"  --listen ADDRESS    listen on this ADDRESS[:PORT] instead of at our Endpoint\n"
-	"  --service daemon    the application is a daemon that binds (default)\n"
-	"  --service null      the kernel itself answers, for measuring\n"
-	"  --null-reply BYTES  size of its answers, default 0\n"
-	"The instance takes part after `pbftctl up`.\n",
+	"  --self ID|auto      the replica's id; auto (default) selects the id that matches the\n"
+	"                      key\n"
+	"  --listen ADDRESS    listen on this ADDRESS[:PORT] instead of the replica's Endpoint\n"
+	"  --service daemon    execute requests in a daemon that binds to the instance\n"
+	"                      (default)\n"
+	"  --service null      answer requests in the kernel, for benchmarks\n"
+	"  --null-reply BYTES  size of the null service's results; default 0\n"
+	"Run `pbftctl up` afterwards to start the instance.\n",
 	.run = run,
 };

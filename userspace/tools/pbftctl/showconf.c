@@ -32,7 +32,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_showconf = {
 	.name = "showconf",
 	.args = "NAME",
-	.summary = "Print the cluster file of an instance, as setconf would take it.",
-	.help = "Private keys never come out of the kernel.\n",
+	.summary = "Print the cluster file of an instance, in the format that setconf reads.",
+	.help = "The kernel never reveals private keys.\n",
 	.run = run,
 };

@@ -118,10 +118,11 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_step_down = {
 	.name = "step-down",
 	.args = "[NAME] [--timeout SECONDS]",
-	.summary = "Let the next replica be the primary, without a timeout.",
+	.summary = "Make the next replica the primary without waiting for a timeout.",
 	.help =
 	"The replica keeps running as a backup. If it is a backup already, nothing\n"
-	"happens. pbftctl down and a stopping pbftd hand over by themselves.\n"
-	"  --timeout SECONDS  or 500ms, 2min; then exit status 3. Default: ten Timeouts\n",
+	"happens. pbftctl down and stopping pbftd both hand over automatically.\n"
+	"  --timeout SECONDS  exit with status 3 after this time, which may have a unit (500ms,\n"
+	"                     2min); default: ten times the cluster's Timeout\n",
 	.run = run,
 };

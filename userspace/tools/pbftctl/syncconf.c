@@ -213,7 +213,8 @@ const struct command cmd_reload = {
 	.summary = "Make a replica reload its changed cluster file.",
 	.help =
 	"A userspace replica reads the file that it was started with, as after SIGHUP. For\n"
-	"an instance in the kernel the file is " PBFT_CONF_DIR "/NAME.conf. Otherwise as syncconf.\n",
+	"a kernel instance, the file is " PBFT_CONF_DIR "/NAME.conf.\n"
+	"The changes are applied in the same way as by pbftctl syncconf.\n",
 	.run = run_reload,
 };
 
@@ -224,8 +225,9 @@ const struct command cmd_syncconf = {
 	.help =
 	"  CLUSTERFILE  default: " PBFT_CONF_DIR "/NAME.conf\n"
 	"  --dry-run    only print what would change, and fail if it would be refused\n"
-	"  --keep-listen  ignore our own Endpoint, for an instance that was given --listen\n"
-	"Prints a line for each change: + added, - removed, ~ changed. A replica\n"
-	"refuses, wholly, a change that it cannot take while it runs.\n",
+	"  --keep-listen  ignore the replica's own Endpoint; use this for an instance\n"
+	"                 configured with --listen\n"
+	"Prints a line for each change: + added, - removed, ~ changed. If any change cannot be\n"
+	"applied while the replica is running, none is applied.\n",
 	.run = run,
 };

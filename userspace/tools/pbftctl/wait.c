@@ -318,22 +318,25 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_wait = {
 	.name = "wait",
 	.args = "NAME [--active] [--voting] [--synced] [--recovered] [--view V] [--seq N] [--stable N] [--released] [--progress] [--timeout SECONDS]",
-	.summary = "Wait until an instance is up and in all the states named.",
+	.summary = "Wait until an instance is up and meets all the given conditions.",
 	.help =
-	"  --active           in a view, no view change pending\n"
-	"  --voting           votes: has not lost its state, or has recovered\n"
-	"  --synced           no state transfer under way, executed up to the stable\n"
-	"                     checkpoint, and no replica known to have other settings\n"
-	"  --recovered        no recovery under way\n"
-	"  --view V           active in view V or a later one\n"
-	"  --seq N            batch N is executed\n"
+	"  --active           the replica is in a view, and no view change is pending\n"
+	"  --voting           the replica may vote: it has not lost its votes, or has recovered\n"
+	"  --synced           no state transfer is in progress, the replica has executed up to\n"
+	"                     the stable checkpoint, and no peer is known to have different\n"
+	"                     settings\n"
+	"  --recovered        no recovery is in progress\n"
+	"  --view V           the replica is active in view V or later\n"
+	"  --seq N            batch N has been executed\n"
 	"  --stable N         the stable checkpoint is N or later\n"
-	"  --released         instead: the cluster works without this machine, which may be\n"
-	"                     switched off. NAME is that of its unit, or its ./DATABASE\n"
-	"  --progress         show how much of a state being fetched is here; a terminal\n"
-	"                     is shown that in any case\n"
-	"  --timeout SECONDS  or 500ms, 2min; then exit status 3. Default: none\n"
-	"Fails at once when there is no such instance or it has stopped itself. A userspace\n"
-	"replica has until the timeout to start, or else 30 seconds.\n",
+	"  --released         wait instead until the cluster works without this machine, so\n"
+	"                     that it can be switched off; NAME is the name of its unit, or its\n"
+	"                     ./DATABASE\n"
+	"  --progress         show the progress of a state transfer; always enabled on a\n"
+	"                     terminal\n"
+	"  --timeout SECONDS  exit with status 3 after this time, which may have a unit (500ms,\n"
+	"                     2min); default: no timeout\n"
+	"Fails immediately if the instance does not exist or has stopped itself. Waits for a\n"
+	"userspace replica to start until the timeout, or for 30 seconds if none is given.\n",
 	.run = run,
 };

@@ -35,14 +35,14 @@ struct check {
 
 static const char usage[] =
 "usage: pbft-service-check [OPTION...] SERVICE FILE\n\n"
-"Execute the operations that pbftd --record FILE has kept, twice, and report the first one\n"
+"Execute the operations recorded by pbftd --record FILE twice, and report the first one\n"
 "whose outcomes differ. SERVICE is exec:COMMAND or ./FILE.so, as for pbftd --service.\n\n"
 PBFT_SERVICE_OPTIONS_HELP
-"      --json                the verdict and errors in JSON\n"
+"      --json                print the result and errors as JSON\n"
 "  -h, --help\n"
 "      --version\n"
 "\n"
-"The exit status is 0 if all is the same, 1 if not, 2 if that is not known.\n";
+"Exit status: 0 the runs match; 1 they differ; 2 the check could not be completed.\n";
 
 static int fail(const char *why)
 {

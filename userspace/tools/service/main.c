@@ -283,7 +283,8 @@ int main(int argc, char **argv)
 	if (argc == 2 && (!strcmp(argv[1], "--help") || !strcmp(argv[1], "-h"))) {
 		puts("usage: pbft-service FILE.so\n"
 		     "\n"
-		     "Execute operations by a service in C. pbftd starts this program:\n"
+		     "Run a service written in C. pbftd starts this program when it is invoked\n"
+		     "as\n"
 		     "pbftd --service ./FILE.so. See Documentation/develop/services.rst.\n"
 		     "\n"
 		     "  -h, --help\n"

@@ -156,9 +156,10 @@ const struct command cmd_compact = {
 	.args = "NAME [--db DIR] [--timeout SECONDS]",
 	.summary = "Give the database's free space back to the file system.",
 	.help =
-	"A running replica keeps serving. Its file keeps its length but takes less space, as\n"
-	"du shows. The file of a stopped replica is replaced by a shorter copy.\n"
+	"A running replica keeps serving requests. Its file keeps its length but uses less disk\n"
+	"space, as du shows. The file of a stopped replica is replaced by a shorter copy.\n"
 	"  --db DIR           the database, if NAME is an instance and not a systemd service\n"
-	"  --timeout SECONDS  or 500ms, 2min; then exit status 3. Default: 10min\n",
+	"  --timeout SECONDS  exit with status 3 after this time, which may have a unit (500ms,\n"
+	"                     2min); default 10min\n",
 	.run = run,
 };

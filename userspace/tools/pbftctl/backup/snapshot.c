@@ -312,11 +312,12 @@ static const struct command actions[] = {
 		.args = "NAME FILE [--db DIR] [--last-checkpoint] [--timeout SECONDS]",
 		.summary = "Write a replica's state to FILE; - is the standard output.",
 		.help =
-		"Of a running replica this saves the next checkpoint, which has all that it has\n"
-		"executed so far. Of a stopped one it saves the last state.\n"
+		"For a running replica, saves the next checkpoint, which includes everything\n"
+		"executed so far. For a stopped replica, saves its latest state.\n"
 		"  --db DIR           the database, if NAME is an instance and not a systemd service\n"
 		"  --last-checkpoint  save the last checkpoint instead, without waiting\n"
-		"  --timeout SECONDS  for the checkpoint; then exit status 3. Default: " TIMEOUT "\n",
+		"  --timeout SECONDS  exit with status 3 if the checkpoint is not reached\n"
+		"                     within this time; default " TIMEOUT "\n",
 		.run = run_save,
 	}, {
 		.name = "snapshot verify",
@@ -324,9 +325,11 @@ static const struct command actions[] = {
 		.summary = "Recompute a snapshot's digest, and describe it.",
 		.help =
 		"With -c or -k, also ask the cluster whether a correct replica confirms it.\n"
-		"  -c, --cluster FILE  of the cluster that the snapshot was saved from\n"
+		"  -c, --cluster FILE  the cluster file of the cluster that the snapshot came\n"
+		"                      from\n"
 		"  -k, --key FILE      the private key of a client\n"
-		"  --timeout SECONDS   for the answer; then exit status 3. Default: " TIMEOUT "\n",
+		"  --timeout SECONDS   exit with status 3 if the cluster does not answer within\n"
+		"                      this time; default " TIMEOUT "\n",
 		.run = run_verify,
 	}, {
 		.name = "snapshot restore",
@@ -334,7 +337,8 @@ static const struct command actions[] = {
 		.summary = "Create the database of a replica of a new cluster.",
 		.help =
 		"Restore every replica from the same snapshot, with the same options.\n"
-		"  -c, --cluster FILE   of the new cluster: it has another Id or a later Epoch\n"
+		"  -c, --cluster FILE   the new cluster file; must have a different Id or a\n"
+		"                       later Epoch\n"
 		"  --db DIR             a new or empty directory\n"
 		"  --new-client CLIENT  serve this client although the saved cluster did not\n",
 		.run = run_restore,
@@ -363,6 +367,6 @@ const struct command cmd_snapshot = {
 	"  save NAME FILE                         write a replica's state to FILE\n"
 	"  verify FILE [-c CLUSTERFILE -k FILE]   check FILE, and describe it\n"
 	"  restore FILE -c CLUSTERFILE --db DIR   prepare a replica of a new cluster\n"
-	"`pbftctl snapshot save --help` and so on list the options.\n",
+	"Run `pbftctl snapshot ACTION --help` for the options of each action.\n",
 	.run = run,
 };

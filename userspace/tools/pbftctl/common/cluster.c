@@ -24,7 +24,7 @@ const struct command cmd_cluster = {
 	.args = "[NAME] [--json]",
 	.summary = "Show all replicas, and how many more failures the cluster tolerates.",
 	.help =
-	"  --json  one JSON object; durations in nanoseconds, sizes in bytes\n"
+	"  --json  print one JSON object, with durations in nanoseconds and sizes in bytes\n"
 	"A star marks the primary. The exit status is 5 if the cluster is stalled.\n",
 	.run = run,
 };

@@ -238,28 +238,29 @@ const struct command cmd_change = {
 	.args = "[-c CLUSTERFILE] STEP...",
 	.summary = "Print a change of the running cluster, to be signed and submitted.",
 	.help =
-	"  -c, --cluster FILE     the present one: pbftctl members brings it up to date\n"
-	"These steps take effect at once:\n"
+	"  -c, --cluster FILE     the current cluster file; pbftctl members updates it\n"
+	"These steps take effect immediately:\n"
 	"  client ID PUBLICKEY    register a client\n"
 	"  revoke ID              remove a client\n"
 	"  rotate ID PUBLICKEY    replace the key of a client\n"
 	"  standby ENDPOINT PUBLICKEY SIGNKEY\n"
-	"                         a new machine; it gets the next free id\n"
+	"                         add a standby, which gets the next free id\n"
 	"  forget STANDBY         remove a standby\n"
-	"  admin ID SIGNKEY       a new administrator, or another key of one;\n"
-	"                         the new key signs the change too\n"
+	"  admin ID SIGNKEY       add an administrator, or replace an administrator's key; the\n"
+	"                         change must also be signed with the new key\n"
 	"  dismiss ID             remove an administrator\n"
 	"  set Approvals=K, set ReplaceAfter=TIME\n"
 	"  drop                   cancel the pending change\n"
-	"These make a new epoch, in which all voters have new keys:\n"
-	"  replace VOTER STANDBY  the two take each other's ids\n"
-	"  add STANDBY            it votes, with the id after the last voter's\n"
-	"  remove VOTER           it becomes a standby, and the last voter takes its id\n"
-	"  move ID ENDPOINT\n"
-	"  set KEY=VALUE          any other key of [Cluster], such as Window=128\n"
-	"  weigh VOTER WEIGHT     it has that weight\n"
-	"  rekey                  only make new keys\n"
-	"Ids refer to the present cluster file.\n",
+	"These steps start a new epoch, in which all voters have new keys:\n"
+	"  replace VOTER STANDBY  replace a voter with a standby; the two swap ids\n"
+	"  add STANDBY            promote a standby to voter, with the id after the last\n"
+	"                         voter's\n"
+	"  remove VOTER           demote a voter to standby; the last voter takes its id\n"
+	"  move ID ENDPOINT       change the endpoint of a replica\n"
+	"  set KEY=VALUE          change any other [Cluster] setting, such as Window=128\n"
+	"  weigh VOTER WEIGHT     set the weight of a voter\n"
+	"  rekey                  renew the keys without changing anything else\n"
+	"Ids refer to the current cluster file.\n",
 	.run = run_change,
 };
 
@@ -268,7 +269,7 @@ const struct command cmd_sign = {
 	.args = "FILE [-c CLUSTERFILE] [--key FILE]",
 	.summary = "Print what a change does, and add an administrator's signature to it.",
 	.help =
-	"  -c, --cluster FILE  the present one\n"
+	"  -c, --cluster FILE  the current cluster file\n"
 	"  -k, --key FILE      the administrator's private key; without it nothing is signed\n",
 	.run = run_sign,
 };

@@ -42,7 +42,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_check = {
 	.name = "check",
 	.args = "[CLUSTERFILE]",
-	.summary = "Check a cluster file; needs no kernel module.",
+	.summary = "Check a cluster file; does not need the kernel module.",
 	.help =
 	"Prints the file and line of the first error. The default file is $PBFT_CLUSTER,\n"
 	"else " PBFT_CONF_DIR "/cluster.conf.\n",

@@ -70,11 +70,12 @@ const struct command cmd_found = {
 	.args = "[-c CLUSTERFILE] --admin KEY [--admin KEY]... [--approvals K] KEY...",
 	.summary = "Print a cluster file with administrators, who can change the cluster.",
 	.help =
-	"  -c, --cluster FILE  the file without them\n"
-	"  --admin KEY         of an administrator; they get the ids 1, 2, ...\n"
-	"  --approvals K       so many sign a change; default: more than half\n"
-	"  KEY...              of each replica, in the order of their ids\n"
-	"A KEY is what `pbftctl pubkey --sign` prints, or the file of a private key.\n"
-	"Start one daemon after the other with the new file, and give it to all clients.\n",
+	"  -c, --cluster FILE  the existing cluster file, which has no administrators\n"
+	"  --admin KEY         the key of an administrator; ids are assigned in order, from 1\n"
+	"  --approvals K       number of administrators who must sign a change; default: more\n"
+	"                      than half\n"
+	"  KEY...              the key of each replica, in order of replica id\n"
+	"A KEY is the output of `pbftctl pubkey --sign`, or the path of a private key file.\n"
+	"Restart the daemons one at a time with the new file, and give it to all clients.\n",
 	.run = run,
 };

@@ -334,16 +334,16 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_genconf = {
 	.name = "genconf",
 	.args = "--replica ID=ADDRESS:PORT,... [--weights W,...] [--clients FIRST-LAST] --keys DIR [--id ID] [--set Key=Value]... [-o FILE] [--force]",
-	.summary = "Make keys and a cluster file for a new cluster.",
+	.summary = "Generate keys and a cluster file for a new cluster.",
 	.help =
 	"  --replica ID=ADDRESS:PORT,...  every replica and its address or host name\n"
 	"  --weights W,...                their weights, in the same order; default: 1\n"
-	"  --clients FIRST-LAST           ids of clients, from 64\n"
-	"  --keys DIR       writes replica-ID.key and client-ID.key there, mode 0600;\n"
-	"                   never over a file that is there already\n"
+	"  --clients FIRST-LAST           range of client ids; the lowest allowed is 64\n"
+	"  --keys DIR       write replica-ID.key and client-ID.key to DIR, with mode 0600;\n"
+	"                   existing files are never overwritten\n"
 	"  --id ID          the cluster's 64-bit id; default: random\n"
-	"  --set Key=Value  a line of [Cluster]: Timeout=500ms; as often as needed\n"
+	"  --set Key=Value  add a [Cluster] setting, such as Timeout=500ms; may be repeated\n"
 	"  -o, --output FILE  the new cluster file; default: standard output\n"
-	"  --force          replace that file if it is there already; never a key\n",
+	"  --force          overwrite an existing cluster file, but never a key\n",
 	.run = run,
 };

@@ -37,7 +37,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_genkey = {
 	.name = "genkey",
 	.args = "[FILE]",
-	.summary = "Make a private key.",
+	.summary = "Generate a private key.",
 	.help = "Writes it to the new file FILE, mode 0600, or to standard output.\n",
 	.run = run,
 };

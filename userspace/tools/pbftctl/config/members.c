@@ -433,9 +433,10 @@ void admin_close(struct admin_session *s)
 }
 
 #define CLIENT_HELP \
-	"  -c, --cluster FILE  of this epoch or an earlier one; it is brought up to date\n" \
+	"  -c, --cluster FILE  the cluster file of the current or an earlier epoch; it is\n" \
+	"                      updated in place\n" \
 	"  -k, --key FILE      the private key of a client\n" \
-	"  --timeout SECONDS   then exit status 3; default " TIMEOUT "\n"
+	"  --timeout SECONDS   exit with status 3 after this time; default " TIMEOUT "\n"
 
 const struct command cmd_members = {
 	.name = "members",
@@ -450,10 +451,10 @@ const struct command cmd_submit = {
 	.args = "FILE [-c CLUSTERFILE] [-k FILE] [--timeout SECONDS] [--dry-run] [--new-key FILE]",
 	.summary = "Submit a signed change, and wait until it takes effect.",
 	.help = CLIENT_HELP
-	"  --new-key FILE      that client's next private key, if the change rotates it\n"
+	"  --new-key FILE      the client's new private key, if the change rotates its key\n"
 	"  --dry-run           only print the resulting membership\n"
-	"A change waits for its members for ten minutes, also after a timeout. Their logs\n"
-	"say why they are not ready. The step \"drop\" cancels it. When this command has\n"
-	"succeeded, standbys may be switched off.\n",
+	"A change waits up to ten minutes for its members to become ready, even if this command\n"
+	"times out. Their logs say why they are not ready. The step \"drop\" cancels the\n"
+	"change. Once this command has succeeded, standbys may be switched off.\n",
 	.run = run_submit,
 };

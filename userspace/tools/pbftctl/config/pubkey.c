@@ -40,7 +40,7 @@ const struct command cmd_pubkey = {
 	.args = "[FILE] [--sign]",
 	.summary = "Print the public key of a private key.",
 	.help =
-	"  --sign  its SignKey instead, for a cluster with administrators\n"
+	"  --sign  print the SignKey instead, for a cluster with administrators\n"
 	"Reads the private key from FILE, or from standard input.\n",
 	.run = run,
 };

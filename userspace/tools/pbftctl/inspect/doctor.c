@@ -217,13 +217,13 @@ const struct command cmd_doctor = {
 	.args = "[NAME] [--time SECONDS] [-k FILE] [--operation TEXT] [--json]",
 	.summary = "Diagnose present and impending problems of the cluster, and suggest fixes.",
 	.help =
-	"Examines this replica, and through it all others.\n"
+	"Examines this replica, and queries all other replicas through it.\n"
 	"  --time SECONDS  how long to observe; default 5, at least 1\n"
 	"  -k, --key FILE  a client's key, to compare the results that the replicas return;\n"
-	"                  default: that of pbft-kv, if there is one\n"
-	"  --operation TEXT  for a service of your own: a request that changes nothing\n"
-	"  --json          one JSON object; each finding has a code\n"
-	"Exit status: 0 nothing is wrong; 4 something is, but the cluster works; 5 it\n"
-	"is stalled; 1 this replica cannot be queried.\n",
+	"                  default: the key that pbft-kv uses, if there is one\n"
+	"  --operation TEXT  a read-only request to send, if you run a service of your own\n"
+	"  --json          print one JSON object, in which each finding has a code\n"
+	"Exit status: 0 no problems found; 4 problems found, but the cluster works;\n"
+	"5 the cluster is stalled; 1 this replica cannot be queried.\n",
 	.run = run,
 };

@@ -135,8 +135,8 @@ const struct command cmd_monitor = {
 	.args = "[NAME] [--json]",
 	.summary = "Print events as they happen, after a snapshot of all instances.",
 	.help =
-	"  --json  one JSON object a line\n"
-	"When events come faster than they are read and some are lost, it says so on\n"
-	"standard error and prints a new snapshot.\n",
+	"  --json  print one JSON object per line\n"
+	"If events are lost because they arrive faster than they are read, the command reports\n"
+	"this on standard error and prints a new snapshot.\n",
 	.run = run,
 };

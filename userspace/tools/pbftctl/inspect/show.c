@@ -242,8 +242,8 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_show = {
 	.name = "show",
 	.args = "[NAME] [--json]",
-	.summary = "Show an instance, or all: state, configuration, counters.",
+	.summary = "Show the state, configuration and counters of one or all instances.",
 	.help =
-	"  --json  a JSON array of instances; times in nanoseconds\n",
+	"  --json  print a JSON array of instances, with times in nanoseconds\n",
 	.run = run,
 };

@@ -253,12 +253,13 @@ const struct command cmd_top = {
 	.args = "[NAME] [--interval SECONDS] [--sort rate|total|id|delay] [--once] [--json]",
 	.summary = "Show rates, latency by phase, replicas and the busiest clients, live.",
 	.help =
-	"  --interval SECONDS  between two tables; default 1\n"
+	"  --interval SECONDS  time between updates; default 1\n"
 	"  --sort rate|total|id|delay\n"
-	"                      clients by their messages, or replicas by their delay;\n"
-	"                      on a terminal the keys r, t, i and d do so, and q ends it\n"
-	"  --once              one table, of the next interval\n"
-	"  --json              one JSON object a line; durations in nanoseconds\n"
-	"Clients send to the primary: ask that replica for their load.\n",
+	"                      sort clients by message rate, message total or id, or replicas\n"
+	"                      by delay; on a terminal, press r, t, i or d to sort and q to\n"
+	"                      quit\n"
+	"  --once              measure one interval, print the table and exit\n"
+	"  --json              print one JSON object per line, with durations in nanoseconds\n"
+	"Clients send their requests to the primary, so query the primary to see their load.\n",
 	.run = run,
 };

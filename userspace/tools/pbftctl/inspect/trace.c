@@ -338,12 +338,13 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_trace = {
 	.name = "trace",
 	.args = "NAME [--client CLIENT] [--count N] [--timeout SECONDS] [--json]",
-	.summary = "Print the next operation's way through the phases, with times.",
+	.summary = "Trace the next operation through the protocol phases, with timings.",
 	.help =
-	"  --client CLIENT    only operations of the client with this id\n"
-	"  --count N          so many operations; default 1; 0: all until the timeout\n"
-	"  --timeout SECONDS  end then; the status is 3 if fewer than N have come\n"
-	"  --json             one JSON object a line for each operation\n"
-	"It needs root and a replica in the kernel. It sends no operation itself.\n",
+	"  --client CLIENT    trace only the operations of the client with this id\n"
+	"  --count N          number of operations to trace, or 0 for no limit; default 1\n"
+	"  --timeout SECONDS  stop after this time; exit with status 3 if fewer than N\n"
+	"                     operations were traced\n"
+	"  --json             print one line of JSON for each operation\n"
+	"Requires root and a kernel replica. The command does not send any operations itself.\n",
 	.run = run,
 };

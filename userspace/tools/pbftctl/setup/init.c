@@ -281,12 +281,12 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_init = {
 	.name = "init",
 	.args = "MACHINE... [-o DIR] [--service SERVICE] [--set Key=Value]... [--from SNAPSHOT]",
-	.summary = "Write the bundles with which machines join a new cluster.",
+	.summary = "Create the bundles that machines use to join a new cluster.",
 	.help =
 	"A MACHINE is a host name or an address, with :PORT unless that is " DEFAULT_PORT ".\n"
 	"  -o, --output DIR   a new directory for bundles and keys; default: cluster\n"
 	"  --service SERVICE  mvcc, the default; kv, redis, or exec:/PATH\n"
-	"  --set Key=Value    a line of [Cluster]: Timeout=500ms; as often as needed\n"
-	"  --from SNAPSHOT    the cluster begins with this snapshot's state and clients\n",
+	"  --set Key=Value    add a [Cluster] setting, such as Timeout=500ms; may be repeated\n"
+	"  --from SNAPSHOT    start the cluster with the state and clients of this snapshot\n",
 	.run = run,
 };

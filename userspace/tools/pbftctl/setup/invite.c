@@ -191,15 +191,16 @@ static int run(const struct command *cmd, int argc, char **argv)
 const struct command cmd_invite = {
 	.name = "invite",
 	.args = "MACHINE [--replace VOTER] [--add] [--dir DIR] [--service SERVICE] [--timeout SECONDS]",
-	.summary = "Write the bundle with which a machine joins a running cluster.",
+	.summary = "Create the bundle that a machine uses to join a running cluster.",
 	.help =
-	"The machine becomes a standby. This needs a cluster in which one administrator\n"
-	"can sign a change; else use pbftctl change.\n"
-	"  --replace VOTER    it takes the place of this voter, given by name or id\n"
-	"  --add              it becomes another voter\n"
-	"  --dir DIR          what pbftctl init has written: cluster.conf, client.key and\n"
-	"                     admin.key; the bundle goes there, too. Default: cluster\n"
-	"  --service SERVICE  the cluster's; default: that of clients.bundle there\n"
-	"  --timeout SECONDS  then exit status 3; default 180\n",
+	"By default the machine becomes a standby. If changes need the signatures of more than\n"
+	"one administrator, use pbftctl change instead.\n"
+	"  --replace VOTER    replace this voter, given by name or id, with the machine\n"
+	"  --add              add the machine as a voter\n"
+	"  --dir DIR          the directory created by pbftctl init, with cluster.conf,\n"
+	"                     client.key and admin.key; the bundle is also written there;\n"
+	"                     default: cluster\n"
+	"  --service SERVICE  the cluster's service; default: the one in DIR/clients.bundle\n"
+	"  --timeout SECONDS  exit with status 3 after this time; default 180\n",
 	.run = run,
 };

@@ -428,10 +428,11 @@ const struct command cmd_join = {
 	"A client's bundle is installed as cluster.conf and client.key in " PBFT_CONF_DIR ".\n"
 	"Joining again after a lost disk is safe: the replica recovers before it votes.\n"
 	"  --userspace         run the replica without the module\n"
-	"  --name NAME         of the instance and its unit pbft@NAME; default: r\n"
-	"  --restore SNAPSHOT  the file that pbftctl init --from was given\n"
-	"  --listen ADDRESS    listen there instead of at the Endpoint, as behind NAT\n"
-	"  --dir DIR           put all files there, and print the command that runs the\n"
+	"  --name NAME         name of the instance and of its unit pbft@NAME; default: r\n"
+	"  --restore SNAPSHOT  restore the snapshot that was given to pbftctl init --from\n"
+	"  --listen ADDRESS    listen on this address instead of the replica's Endpoint, for\n"
+	"                      example behind NAT\n"
+	"  --dir DIR           put all files in DIR, and print the command that runs the\n"
 	"                      replica instead of using systemd\n",
 	.run = run,
 };
