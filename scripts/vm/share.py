@@ -116,7 +116,7 @@ def options(argv: list[str]) -> argparse.Namespace:
     p.add_argument("--timeout", type=int, default=600, metavar="S",
                    help="time limit for each test (600)")
     p.add_argument("--lifetime", type=int, default=3600, metavar="S",
-                   help="time limit for the whole run (3600)")
+                   help="time limit for the shared VMs (3600)")
     p.add_argument("--append", default="", metavar="ARGS", help="extra kernel parameters")
     p.add_argument("--file", action="append", default=[], metavar="SRC:DST",
                    help="copy a file into each VM")

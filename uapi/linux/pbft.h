@@ -172,9 +172,9 @@ enum pbft_attr {
 	PBFT_A_CHECKPOINT,	/* u64: this replica's latest checkpoint */
 	PBFT_A_CHECKPOINT_DIGEST,	/* 32 bytes: state digest at PBFT_A_CHECKPOINT */
 	PBFT_A_FETCH_TARGET,	/* u64: the checkpoint that a state transfer is fetching */
-	/* u64: a replica that lost its state may vote again once this checkpoint is stable. */
+	/* u64: a replica that lost its votes may vote again once this checkpoint is stable. */
 	PBFT_A_RECOVER_POINT,
-	/* u64: the lowest view in which a replica that lost its state may vote again. */
+	/* u64: the lowest view in which a replica that lost its votes may vote again. */
 	PBFT_A_RECOVER_VIEW,
 	PBFT_A_PENDING,		/* u32: number of pending client requests */
 	PBFT_A_MEMORY,		/* u64: bytes of requests and batches held */
@@ -391,7 +391,7 @@ enum pbft_state {
 };
 
 #define PBFT_F_PENDING		(1U << 0)	/* a view change is in progress */
-/* The replica lost its state and may not vote yet. */
+/* The replica lost its votes and may not vote yet. */
 #define PBFT_F_MUTE		(1U << 1)
 #define PBFT_F_BOUND		(1U << 2)	/* a daemon is bound */
 #define PBFT_F_FETCHING		(1U << 3)	/* state transfer under way */

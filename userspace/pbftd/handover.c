@@ -35,5 +35,5 @@ void pbft_daemon_hand_over(struct daemon *d)
 		until = now_ns() + pbft_handover_linger(b->timeout);
 	}
 	if (entered)
-		pbft_log(LOG_INFO, "this replica has handed the role of primary over to the next one");
+		pbft_log(LOG_INFO, "this replica has stepped down as primary, and another replica has taken over");
 }

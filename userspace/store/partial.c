@@ -113,7 +113,7 @@ int pbft_store_discard_partial(struct pbft_store *st)
 
 	if (rc != -ENODATA || st->opts.read_only)
 		return rc;
-	pbft_log(LOG_WARNING, "%s; starting empty, and fetching the state again", st->err);
+	pbft_log(LOG_WARNING, "%s; starting with an empty database, and fetching the state from peers again", st->err);
 	st->err[0] = 0;
 	rc = mdb_drop(st->txn, st->undo.dbi, 0);
 	if (rc)

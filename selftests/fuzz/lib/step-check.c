@@ -76,7 +76,7 @@ static void check_view(struct step_run *r, const struct pbft_head *head)
 	if (r->cfg.genesis)
 		return;
 	/*
-	 * A replica that has lost its state may only vote where it cannot contradict an earlier
+	 * A replica that has lost its votes may only vote where it cannot contradict an earlier
 	 * vote.
 	 */
 	pbft_status_get(r->core, &st);

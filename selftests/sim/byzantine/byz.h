@@ -20,7 +20,7 @@ enum byz_trait {
 	BYZ_PROOF,		/* false COMMITTED messages and VIEW-CHANGE-ACKs */
 	BYZ_REPLY,
 	BYZ_STATUS,
-	BYZ_RECOVERY,		/* false answers to replicas that have lost their state */
+	BYZ_RECOVERY,		/* false answers to replicas that have lost their votes */
 	BYZ_INJECT,		/* unsolicited messages */
 	BYZ_FORGE,		/* requests that no client made */
 	BYZ_EAGER,		/* sends its votes and VIEW-CHANGEs prematurely */

@@ -170,7 +170,7 @@ static void check_may_vote(struct sim_node *node, u64 view, u64 seq, const char 
 		sim_violation(node->sim, "8 left view: replica %u %s in view %llu after VIEW-CHANGE for %llu",
 			      node->id, what, llu(view), llu(gn->vc_sent));
 	if (!gn->remembers && (seq <= gn->restart_voted || view <= gn->restart_view))
-		sim_violation(node->sim, "19 estimation: replica %u %s %llu in view %llu; before it lost its state it had voted up to %llu, in views up to %llu",
+		sim_violation(node->sim, "19 estimation: replica %u %s %llu in view %llu; before it lost its votes it had voted up to %llu, in views up to %llu",
 			      node->id, what, llu(seq), llu(view),
 			      llu(gn->restart_voted), llu(gn->restart_view));
 	gn->voted_max = max(gn->voted_max, seq);

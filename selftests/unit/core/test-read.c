@@ -181,7 +181,7 @@ static void test_restart(void)
 	peers_start(&p, false);
 	pbft_bind(p.core, p.now, &zero);
 	peers_drain(&p);
-	ok(refused(1), "a replica that has lost its state refuses READs");
+	ok(refused(1), "a replica that has lost its votes refuses READs");
 	peers_stop(&p);
 }
 

@@ -168,7 +168,7 @@ static void test_forgot(void)
 	   "a core accepts a journal that ends with a FORGOT record");
 	pbft_restored(p.core, p.now);
 	ok(!pbft_knows_own_votes(p.core) && peers_status(&p).mute,
-	   "a core that has lost its state does not vote");
+	   "a core that has lost its votes does not vote");
 	ok(pbft_restore(p.core, &remembers) == -EBADMSG,
 	   "a core rejects further records after the replay has ended");
 	tape_reborn(&p);

@@ -183,7 +183,7 @@ static void test_neglected(void)
 	peers_stop(&p);
 }
 
-/* ---- helping a replica that has lost its state ----------------------------------------- */
+/* ---- helping a replica that has lost its votes ----------------------------------------- */
 
 /*
  * Let the peers commit each null batch that the core proposes after batch @done, and make its

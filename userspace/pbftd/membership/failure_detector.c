@@ -42,7 +42,7 @@ void pbft_detect_failures(struct pbft_manager *s, u64 now)
 	}
 	if (missing & ~r->missing)
 		pbft_log(LOG_WARNING,
-			 "reporting %s to the cluster as missing: no progress for the time set by ReplaceAfter in the cluster file%s",
+			 "reporting %s to the cluster as missing: no progress seen for longer than the cluster setting ReplaceAfter allows%s",
 			 pbft_replicas_to_text(names, missing),
 			 s->config.cluster->n_standbys ? "" : "; there is no standby to take over");
 	r->missing = missing;

@@ -97,7 +97,7 @@ static void add(struct pbft_recording *r, const void *frame, size_t len)
 		r->len += len;
 		return;
 	}
-	pbft_log(LOG_WARNING, "%s: recording has stopped: %s", r->path,
+	pbft_log(LOG_WARNING, "%s: no more operations are written to this --record file: %s", r->path,
 		 n < 0 ? strerror(errno) : "short write; is the disk full?");
 	if (ftruncate(r->fd, r->len))
 		pbft_log(LOG_WARNING, "%s: cannot remove an incomplete record from the end of this --record file", r->path);

@@ -173,7 +173,7 @@ const struct command cmd_rotate_key = {
 	.args = "NAME GENERATION",
 	.summary = "Switch to a newer generation of MAC keys for outgoing messages.",
 	.help =
-	"GENERATION must be greater than the current generation and at most 255, the limit for\n"
+	"GENERATION must be at least the current generation and at most 255, the limit for\n"
 	"an epoch. Receivers derive the new keys automatically, and accept both old and new\n"
 	"keys for a while. No messages are lost if you advance one generation at a time and\n"
 	"pause between rotations.\n",

@@ -333,7 +333,7 @@ const struct command cmd_wait = {
 	"                     that it can be switched off; NAME is the name of its unit, or its\n"
 	"                     ./DATABASE\n"
 	"  --progress         show the progress of a state transfer; always enabled on a\n"
-	"                     terminal\n"
+	"                     terminal, except with JSON output\n"
 	"  --timeout SECONDS  exit with status 3 after this time, which may have a unit (500ms,\n"
 	"                     2min); default: no timeout\n"
 	"Fails immediately if the instance does not exist or has stopped itself. Waits for a\n"

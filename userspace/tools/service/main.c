@@ -283,9 +283,8 @@ int main(int argc, char **argv)
 	if (argc == 2 && (!strcmp(argv[1], "--help") || !strcmp(argv[1], "-h"))) {
 		puts("usage: pbft-service FILE.so\n"
 		     "\n"
-		     "Run a service written in C. pbftd starts this program when it is invoked\n"
-		     "as\n"
-		     "pbftd --service ./FILE.so. See Documentation/develop/services.rst.\n"
+		     "Run a service written in C. pbftd starts this program for its option\n"
+		     "--service ./FILE.so. See Documentation/develop/services.rst.\n"
 		     "\n"
 		     "  -h, --help\n"
 		     "      --version");

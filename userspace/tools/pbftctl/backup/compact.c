@@ -160,6 +160,6 @@ const struct command cmd_compact = {
 	"space, as du shows. The file of a stopped replica is replaced by a shorter copy.\n"
 	"  --db DIR           the database, if NAME is an instance and not a systemd service\n"
 	"  --timeout SECONDS  exit with status 3 after this time, which may have a unit (500ms,\n"
-	"                     2min); default 10min\n",
+	"                     2min); default 10min; ignored for a stopped replica\n",
 	.run = run,
 };
