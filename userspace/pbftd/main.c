@@ -230,9 +230,9 @@ static void report_ready(struct daemon *d)
 {
 	pbft_log(LOG_INFO, "replica %u of cluster 0x%llx: %s at batch %llu%s",
 		 d->backend->self, (unsigned long long)d->backend->cluster,
-		 d->ready ? "ready" : "begins",
+		 d->ready ? "ready" : "its execution begins",
 		 (unsigned long long)(d->store ? d->store->head.seq : 0),
-		 d->ready ? "" : ", and does not vote yet");
+		 d->ready ? "" : "; it does not vote yet, and will log when it does");
 	pbft_notify_ready();
 	pbft_notify(d->ready ? "STATUS=Takes part" : "STATUS=Does not vote yet");
 }
@@ -352,7 +352,7 @@ static int run_standby(struct daemon *d)
 			 "replica %u stands by in epoch %u: a standby does not vote until a membership change makes it a voter",
 			 p->self->id, p->cluster->cfg.epoch);
 	else if (!p->self)
-		pbft_log(LOG_WARNING, "%s is not the key of any member in epoch %u: waiting for a later epoch; a new machine needs a cluster file that names it",
+		pbft_log(LOG_WARNING, "%s is not the key of any member in epoch %u: waiting for a later epoch; if this machine is new, restart pbftd with a cluster file (-c) that lists its public key",
 			 d->o.user.key_path, p->cluster->cfg.epoch);
 	pbft_notify_ready();
 	pbft_notify(p->no_endpoint ? "STATUS=Cannot listen on its endpoint" : "STATUS=Stands by");

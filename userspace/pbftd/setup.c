@@ -309,7 +309,7 @@ int pbft_daemon_bound(struct daemon *d)
 		pbft_limit_voter_begin(&d->limit_voter, pbft_app_limit(d->app),
 				       d->manager.config.key);
 	else if (d->store && d->store->service && d->store->service->tick)
-		pbft_log(LOG_WARNING, "this daemon cannot submit its time to the cluster, because %s; unless more than f voters submit theirs, leases do not expire and compaction frees no space",
+		pbft_log(LOG_WARNING, "this daemon cannot help advance the cluster's lease clock, because %s; unless more than f voters advance that clock, leases do not expire and compaction frees no space",
 			 d->backend->why_no_client);
 	return pbft_config_error(d, pbft_first_start_done(&d->manager.config)) ?:
 	       serve_open_clients(d);

@@ -160,7 +160,7 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 		sp->due[PBFT_MEMBERS_SHOW] = 0;
 	if (!err && first)
 		pbft_log(LOG_INFO,
-			 "fetched the current membership from the voters of epoch %u; this machine is not voting",
+			 "fetched the current membership from the voters of epoch %u; this machine is not voting: it is in standby mode, and watches for membership changes",
 			 s->members.now->cfg.epoch);
 }
 
