@@ -24,7 +24,7 @@ agree_suite 1 2
 kernel_setconf 0
 kernel_up 0
 start_daemon 0
-check "a replica that lost its votes votes again" wait_field 0 mute = false
+check "a replica that restarted without its votes may vote again" wait_field 0 mute = false
 crash 1
 check "the recovered replica forms a majority with one other" kv_as 104 put last word
 agree_suite 0 2

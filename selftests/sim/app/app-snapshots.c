@@ -17,7 +17,7 @@ void app_digest(struct kv_state *state, struct pbft_digest *out)
 		c->hashed = true;
 		iov[1 + i] = (struct pbft_iov){ &c->digest, sizeof(c->digest) };
 	}
-	iov[1 + i] = (struct pbft_iov){ &state->change, offsetof(struct kv_change, words) };
+	iov[1 + i] = (struct pbft_iov){ &state->change, offsetof(struct kv_change, votes) };
 	iov[2 + i] = (struct pbft_iov){ &state->rider_sum, state->rider ? sizeof(u64) : 0 };
 	pbft_hash(out, iov, ARRAY_SIZE(iov));
 }

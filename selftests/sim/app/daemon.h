@@ -49,13 +49,13 @@ struct kv_state {
 	u64 values[KV_KEYS];
 	struct kv_change {
 		u64 epoch, end;
-		u64 sum;	/* hash of @words, used for the state's digest */
+		u64 sum;	/* hash of @votes, used for the state's digest */
 		struct kv_votes {
 			u64 time;	/* agreed time of the latest vote */
 			/* Agreed time of each machine's last READY vote. */
 			u64 ready_at[PBFT_N_MAX];
 			u64 misses[PBFT_N_MAX], missed_at[PBFT_N_MAX];
-		} words;
+		} votes;
 	} change;		/* state of a membership change: members-app.c */
 	void *rider;		/* state of the second service, see struct sim_rider */
 	u64 rider_sum;		/* hash of *rider, which goes into the digest */

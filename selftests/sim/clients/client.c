@@ -401,7 +401,7 @@ static void count_votes(struct sim_client *c, struct client_slot *s,
  */
 static void count_logged(struct sim_client *c, struct client_slot *s)
 {
-	struct pbft_timed_vote words[PBFT_N_MAX];
+	struct pbft_timed_vote timed[PBFT_N_MAX];
 	struct sim *sim = c->sim;
 	struct prng *r = &sim->rng_logged;
 	u64 views[PBFT_N_MAX], seq;
@@ -414,10 +414,10 @@ static void count_logged(struct sim_client *c, struct client_slot *s)
 		if (!v->have || sim->now - v->heard >= sim->plan.cfg.t_max)
 			continue;
 		views[count] = v->view;
-		words[count++] = (struct pbft_timed_vote){ v->view, v->seq, v->status, v->tentative, i };
+		timed[count++] = (struct pbft_timed_vote){ v->view, v->seq, v->status, v->tentative, i };
 	}
 	seq = count ? pbft_accept_logged(PBFT_VOTERS(&sim->plan.cfg), sim->plan.cfg.read_only,
-					 words, count) : 0;
+					 timed, count) : 0;
 	if (!seq)
 		return;
 	qsort(views, count, sizeof(views[0]), cmp_u64);

@@ -100,11 +100,11 @@ void members_execute(struct sim *sim, struct kv_state *s, const struct kv_op *op
 		*k = (struct kv_change){ .epoch = sim->id.epoch };
 	if (k->end)
 		return;
-	k->words.time = s->head.time;
+	k->votes.time = s->head.time;
 	for (parties = le64_to_cpu(op->a); parties; parties &= parties - 1)
-		record_vote(ch, &k->words, le64_to_cpu(op->b) % VOTE_KINDS, __ffs64(parties));
-	k->sum = sim_hash64(&k->words, sizeof(k->words));
-	if (is_final(ch, &k->words))
+		record_vote(ch, &k->votes, le64_to_cpu(op->b) % VOTE_KINDS, __ffs64(parties));
+	k->sum = sim_hash64(&k->votes, sizeof(k->votes));
+	if (is_final(ch, &k->votes))
 		k->end = pbft_epoch_end(s->head.seq + 1, sim->plan.cfg.l, sim->plan.cfg.k,
 					ch->next->plan.cfg.k);
 }

@@ -79,8 +79,8 @@ void members_executed(struct sim_node *node)
 		return;
 	ch->end = members_end(node);
 	trace(ch->old, "members: the epoch ends with %llu", llu(ch->end));
-	check_ready(ch, &node->app.state.change.words);
-	check_missed(ch, &node->app.state.change.words);
+	check_ready(ch, &node->app.state.change.votes);
+	check_missed(ch, &node->app.state.change.votes);
 	members_aim(ch);
 	check_told(ch);
 }
