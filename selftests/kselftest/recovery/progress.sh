@@ -16,13 +16,16 @@ rm -rf "$T/$NAME-db3"
 records "$T/a.rec" 1 800
 check "800 records are stored without the fourth replica" kv load "$T/a.rec"
 
-# Save the JSON and the text output of pbftctl show, and succeed if a transfer is in progress. The
-# daemon is stopped meanwhile, so that the transfer cannot end between the two.
+# Save the JSON and the text output of pbftctl show, and succeed if a transfer was in progress
+# during both. The daemon is stopped meanwhile, so it can neither start nor finish a transfer. The
+# module can still choose a newer checkpoint, and then discards the progress. The JSON is therefore
+# read last: if it shows progress, then so must the text.
 fetch_shown()
 {
 	kill -STOP "$(daemon_pid 3)"
-	in_ns 3 pbftctl show "$NAME" --json >"$T/show"
+	wait_until grep -q '^State:.T' "/proc/$(daemon_pid 3)/status"
 	in_ns 3 pbftctl show "$NAME" >"$T/show.log"
+	in_ns 3 pbftctl show "$NAME" --json >"$T/show"
 	kill -CONT "$(daemon_pid 3)"
 	grep -q '"fetch_total"' "$T/show" && return
 	sleep 0.2

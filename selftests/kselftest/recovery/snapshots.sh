@@ -41,12 +41,21 @@ lose_database()
 	wait_field 3 bound = true
 }
 
+# Set HEAD to the last executed batch, and succeed if that is no checkpoint. Otherwise order another
+# batch. The same records can take a different number of batches from run to run.
+between_checkpoints()
+{
+	HEAD=$(field 0 last_exec)
+	[ $((HEAD % 16)) -eq 0 ] || return 0
+	kv put filler "$HEAD" && agree head 0 1 2 3
+	return 1
+}
+
 # survives NAME: restart daemons 0 to 2 and wipe the database of replica 3, which must then get the
 # state back without any client request
 survives()
 {
-	HEAD=$(field 0 last_exec)
-	check "$1: the state is past the last checkpoint" field_is 0 h -lt "$HEAD"
+	check "$1: the state is past the last checkpoint" wait_until between_checkpoints
 	check "$1: three daemons restart" restart_daemons 0 1 2
 	check "$1: the fourth daemon restarts without its database" lose_database
 	check "$1: the fourth replica fetches the state and catches up" agree head 0 1 2 3
