@@ -5,6 +5,7 @@
  * replica has the same host, but its SENDs go through byz.c.
  */
 #include <stdlib.h>
+#include "shared/inner.h"
 #include "../members/members.h"
 
 #define OUT_MAX 32
@@ -216,25 +217,16 @@ void replica_leave(struct sim_node *node)
 		checker_check(node);
 }
 
-/* Verify this replica's MAC in each message nested in @buf, and record the results in @verdict. */
-static void check_inner(struct sim_node *node, const struct pbft_buf *buf,
-			struct pbft_verdict *verdict)
+/* The simulator's pbft_inner_verify_fn. Its MACs do not yield the digest of a request. */
+static bool verify_embedded(void *ctx, const struct pbft_inner *it, struct pbft_request_hash *hash)
 {
-	struct sim *sim = node->sim;
-	struct pbft_inner it;
-	bool more;
+	struct sim_node *node = ctx;
 
-	memset(verdict, 0, sizeof(*verdict));
-	for (more = pbft_inner_first(buf->data, buf->len, sim->id.n, &it); more;
-	     more = pbft_inner_next(buf->data, buf->len, sim->id.n, &it)) {
-		if (!it.data || it.index >= PBFT_BATCH_MAX)
-			continue;
-		if (it.head.type == PBFT_REQUEST &&
-		    it.head.sender >= PBFT_CLIENT_ID_MIN + sim->client_count)
-			continue;
-		if (auth_check(sim, it.data, it.len, node->id))
-			__set_bit(it.index, verdict->inner_ok);
-	}
+	hash->valid = false;
+	if (it->head.type == PBFT_REQUEST &&
+	    it->head.sender >= PBFT_CLIENT_ID_MIN + node->sim->client_count)
+		return false;
+	return auth_check(node->sim, it->data, it->len, node->id);
 }
 
 static void receive_fragment(struct sim_node *node, const struct pbft_head *head,
@@ -269,7 +261,7 @@ static void step(struct sim_node *node, const struct pbft_head *head, struct pbf
 		return;
 	if (journal_behind(node))
 		return;
-	check_inner(node, buf, &verdict);
+	pbft_verify_inner(buf->data, buf->len, node->sim->id.n, verify_embedded, node, &verdict);
 	if (!node->byz)
 		checker_receives(node, head);
 	now = replica_enter(node);
