@@ -241,9 +241,9 @@ unit-nl-lib = $(libpbft-lib) -Wl,--wrap=pbft_nl_transact
 selftests/unit/lib/test-nl-cflags := $(libnl-cflags)
 
 progs += unit-wire unit-frag unit-decide
-unit-wire-src = selftests/unit/core/test-wire.c userspace/lib/crypto/hash.c $(libpbft-core-src)
+unit-wire-src = selftests/unit/base/test-wire.c userspace/lib/crypto/hash.c $(libpbft-core-src)
 unit-wire-lib = -lcrypto
-unit-frag-src = selftests/unit/core/test-frag.c userspace/lib/crypto/hash.c $(libpbft-core-src)
+unit-frag-src = selftests/unit/base/test-frag.c userspace/lib/crypto/hash.c $(libpbft-core-src)
 unit-frag-lib = -lcrypto
 unit-decide-src = selftests/unit/core/test-decide.c userspace/lib/crypto/hash.c \
 	kmod/core/base/newview_decide.c $(libpbft-core-src)
@@ -272,7 +272,7 @@ unit-journal-brief-src = selftests/unit/journal/test-journal-brief.c selftests/u
 unit-journal-brief-lib = -lcrypto -Wl,--wrap=pbft_hash
 
 progs += unit-quorum
-unit-quorum-src = selftests/unit/core/test-quorum.c kmod/core/base/config.c kmod/core/base/quorum.c
+unit-quorum-src = selftests/unit/base/test-quorum.c kmod/core/base/config.c kmod/core/base/quorum.c
 
 progs += unit-epoch
 unit-epoch-src = selftests/unit/core/test-epoch.c selftests/unit/journals.c selftests/unit/core-peers.c \
@@ -288,16 +288,23 @@ unit-monitor-lib = -lcrypto $(unit-alloc-wrap)
 .PHONY: core-units
 core-units:
 	@echo unit-wire unit-frag unit-decide unit-core unit-core-views unit-core-memory \
+		unit-core-app unit-core-batches \
 		unit-output-commit unit-client-auth unit-vote-expiry unit-ratelimit unit-settings unit-read unit-tentative unit-restore unit-rollback-check unit-timers unit-early \
 		unit-burst unit-logged unit-journal unit-journal-io unit-journal-capacity unit-journal-use \
 		unit-journal-brief unit-subclients unit-packed-count \
 		unit-monitor unit-epoch unit-quorum unit-agreed-time unit-torn-compaction
 
 progs += unit-core unit-core-views unit-core-memory unit-output-commit unit-client-auth unit-vote-expiry unit-ratelimit unit-settings unit-read \
-	unit-tentative unit-restore unit-rollback-check unit-timers unit-early
+	unit-tentative unit-restore unit-rollback-check unit-timers unit-early unit-core-app unit-core-batches
 unit-core-src = selftests/unit/core/test-core.c selftests/unit/core-peers.c \
 	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
 unit-core-lib = -lcrypto $(unit-alloc-wrap)
+unit-core-app-src = selftests/unit/core/test-core-app.c selftests/unit/core-peers.c \
+	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-core-app-lib = -lcrypto $(unit-alloc-wrap)
+unit-core-batches-src = selftests/unit/core/test-core-batches.c selftests/unit/core-peers.c \
+	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-core-batches-lib = -lcrypto $(unit-alloc-wrap)
 unit-core-views-src = selftests/unit/core/test-core-views.c selftests/unit/core-peers.c \
 	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
 unit-core-views-lib = -lcrypto $(unit-alloc-wrap)
