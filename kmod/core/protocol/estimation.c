@@ -94,10 +94,9 @@ static void send_rejoin(struct pbft_core *c, u64 point, u64 view)
 }
 
 /*
- * Ask the proposer to fill the log with null batches up to the next checkpoint. This reuses REJOIN,
- * the message by which a replica that has lost its votes asks for null batches and view changes.
- * This REJOIN causes no view change. Peers grant one only once the sender's low water mark has
- * reached the requested checkpoint, and we request a checkpoint above our mark.
+ * Ask the proposer to fill the log with null batches up to the next checkpoint. The request is sent
+ * as a REJOIN. That message can also ask for a view change, but only by naming a later view and a
+ * checkpoint that its sender has reached, and this one does neither.
  */
 void pbft_request_checkpoint(struct pbft_core *c)
 {
