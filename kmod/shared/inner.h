@@ -12,7 +12,7 @@
 
 /*
  * Return true if the embedded message @it has a valid MAC for this replica. In that case, @hash
- * must have been filled in by pbft_mac_input().
+ * must have been filled in by pbft_mac_input(), or marked as invalid.
  */
 typedef bool pbft_inner_verify_fn(void *ctx, const struct pbft_inner *it,
 				  struct pbft_request_hash *hash);

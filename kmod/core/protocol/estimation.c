@@ -95,8 +95,8 @@ static void send_rejoin(struct pbft_core *c, u64 point, u64 view)
 
 /*
  * Ask the proposer to fill the log with null batches up to the next checkpoint. The request is sent
- * as a REJOIN. That message can also ask for a view change, but only by naming a later view and a
- * checkpoint that its sender has reached, and this one does neither.
+ * as a REJOIN. That message can also ask for a view change, but only by naming a checkpoint that
+ * its sender has reached, and this one names a later checkpoint.
  */
 void pbft_request_checkpoint(struct pbft_core *c)
 {
