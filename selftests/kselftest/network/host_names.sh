@@ -12,6 +12,12 @@ move()
 		sed -i "s/.* r$1\$/$(address "$2") r$1/" "$FAKE_HOSTS"
 }
 
+# This is a dry run, so that only the daemon can have updated the addresses.
+nothing_to_sync()
+{
+	changes=$(in_ns 0 pbftctl syncconf "$NAME" "$CONF" --dry-run 2>&1) && [ -z "$changes" ]
+}
+
 need_module
 need fake-hosts.so
 make_net 4
@@ -35,9 +41,9 @@ check "the fourth replica joins when its name appears" wait_until \
 
 for id in 0 1 2 3; do move $id $((id + 20)) || bail "replica $id does not move"; done
 check "all four get new addresses, and the cluster serves" kv put second 2
-check "the module has the new address" sh -c \
-	"ip netns exec ${NS}0 pbftctl show | grep -q '$(address 21):'"
-check_is "syncconf finds nothing to change" "$(in_ns 0 pbftctl syncconf "$NAME" "$CONF")" ""
+# A quorum can serve before replica 0 has resolved all names again.
+check "the module has the new address" wait_until shows 0 "$(address 21):"
+check "syncconf finds nothing to change" wait_until nothing_to_sync
 
 jobs=
 for job in 1 2 3 4; do
