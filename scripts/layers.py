@@ -122,6 +122,15 @@ def namesakes(suite: str) -> list[str]:
     return [str(path.relative_to(TOP)) for path in tests if counts[path.name] > 1]
 
 
+def misplaced(suite: str) -> list[str]:
+    """Return the tests that the runners would miss, because they search only one level of
+    subdirectories. Unlike a library, a test names its interpreter.
+    """
+    top = TOP / "selftests" / suite
+    return [str(path.relative_to(TOP)) for path in sorted(top.rglob("*.sh"))
+            if path.parent.parent != top and path.read_bytes().startswith(b"#!")]
+
+
 def main() -> int:
     rank = read_layers()
     module, programs = calls(read_tree("kmod")), calls(read_tree("userspace"))
@@ -134,6 +143,7 @@ def main() -> int:
             crowded([*module, *programs, *tests], ".c"),
         f"no directory has more than {FILES_MAX} shell tests": crowded(tests, ".sh"),
         "the tests of a suite have different names": [*namesakes("kselftest"), *namesakes("user")],
+        "each test is in a group of its suite": [*misplaced("kselftest"), *misplaced("user")],
         "each layer uses only those below it": list(upward(rank, module | programs)),
         "the module and the core have no call cycle": cycle(module),
     }
