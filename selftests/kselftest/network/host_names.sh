@@ -45,6 +45,14 @@ check "all four get new addresses, and the cluster serves" kv put second 2
 check "the module has the new address" wait_until shows 0 "$(address 21):"
 check "syncconf finds nothing to change" wait_until nothing_to_sync
 
+grep -v ' r1$' "$FAKE_HOSTS" >"$T/fewer-hosts"
+for command in syncconf "setconf --key $KEYS/replica-0.key"; do
+	# shellcheck disable=SC2086 # a command and its options
+	check "${command%% *} succeeds although a name does not resolve" \
+		in_ns 0 env FAKE_HOSTS="$T/fewer-hosts" pbftctl $command "$NAME" "$CONF"
+	check "${command%% *} keeps the last address of that name" shows 0 "$(address 21):"
+done
+
 jobs=
 for job in 1 2 3 4; do
 	records "$T/$job.rec" "${job}00" "${job}09" 3000

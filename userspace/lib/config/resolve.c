@@ -265,6 +265,24 @@ u64 pbft_cluster_addresses(const struct pbft_cluster *c, struct sockaddr_storage
 	return known;
 }
 
+void pbft_cluster_keep_addresses(struct pbft_cluster *c, const struct pbft_cluster *old, u32 self)
+{
+	struct sockaddr_storage addr[PBFT_N_MAX];
+	const u64 known = pbft_cluster_addresses(c, addr);
+
+	for (u32 id = 0; id < min(c->n_replicas, old->n_replicas); id++) {
+		struct pbft_node *node = &c->replicas[id];
+
+		if (id == self || known & BIT_ULL(id))
+			continue;
+		addr[id] = old->replicas[id].endpoint;
+		if (addr[id].ss_family != node->endpoint.ss_family || is_taken(addr, known, id))
+			continue;
+		node->endpoint = addr[id];
+		node->host[0] = 0;
+	}
+}
+
 /* ---- the local address ------------------------------------------------------------------ */
 
 static bool is_local(const struct pbft_node *node)

@@ -35,6 +35,12 @@ u64 pbft_resolver_changes(void);
  * which nothing listens. Return the bitmap of the voters that got a real address.
  */
 u64 pbft_cluster_addresses(const struct pbft_cluster *c, struct sockaddr_storage addr[PBFT_N_MAX]);
+/*
+ * @c is about to replace the configuration @old of replica @self. Replace each peer's name that has
+ * no address by the numeric address in @old, unless another voter now has that address. Otherwise a
+ * failed lookup would disconnect a peer that is working.
+ */
+void pbft_cluster_keep_addresses(struct pbft_cluster *c, const struct pbft_cluster *old, u32 self);
 
 /*
  * Set @addr to the local address on which the member @node of @c listens. @given is the address
