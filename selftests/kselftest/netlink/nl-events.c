@@ -113,7 +113,7 @@ static void test_overrun(struct pbft_nl *admin, struct pbft_nl *events,
 			 const char *name)
 {
 	struct seen seen = { .name = name };
-	int one = 1, rc = 0;
+	int one = 1, large = 1 << 20, rc = 0;
 
 	setsockopt(pbft_nl_fd(events), SOL_SOCKET, SO_RCVBUF, &one, sizeof(one));
 	for (int i = 0; i < 40 && !rc; i++) {
@@ -122,6 +122,8 @@ static void test_overrun(struct pbft_nl *admin, struct pbft_nl *events,
 			rc = pbft_nl_down(admin, name);
 	}
 	ok(!rc, "UP and DOWN succeed forty times");
+	/* Enlarge the buffer, so that the events that follow cannot cause a second overrun. */
+	setsockopt(pbft_nl_fd(events), SOL_SOCKET, SO_RCVBUF, &large, sizeof(large));
 	rc = pbft_nl_events_recv(events, on_event, &seen);
 	if (!ok(rc == -ENOBUFS, "the subscriber notices the overrun of its socket: %s",
 		rc < 0 ? pbft_nl_error(events) : ""))
