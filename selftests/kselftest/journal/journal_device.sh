@@ -21,10 +21,11 @@ would_not()
 	check "$2 is refused" refused "$3" kernel_up 3 --genesis --journal "/dev/mapper/$NS$1"
 }
 
-# User Mode Linux without frame pointers shows empty kernel stacks.
+# User Mode Linux without frame pointers shows empty kernel stacks. grep reads its own stack,
+# because that of another process is also empty while that process runs.
 have_stacks()
 {
-	grep -q sys_ /proc/1/stack
+	grep -q sys_ /proc/self/stack
 }
 
 # waits_in PID FUNCTION: succeed if pbftctl is blocked in this kernel function, or in any function
