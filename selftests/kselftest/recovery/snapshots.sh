@@ -41,8 +41,9 @@ lose_database()
 	wait_field 3 bound = true
 }
 
-# Set HEAD to the last executed batch, and succeed if that is no checkpoint. Otherwise order another
-# batch. The same records can take a different number of batches from run to run.
+# Set HEAD to the sequence number of the last executed batch, and succeed if it lies between two
+# checkpoints. Otherwise order one more batch and fail, so that wait_until tries again. The test
+# cannot predict HEAD, because the number of batches that a load takes varies between runs.
 between_checkpoints()
 {
 	HEAD=$(field 0 last_exec)
@@ -56,6 +57,7 @@ between_checkpoints()
 survives()
 {
 	check "$1: the state is past the last checkpoint" wait_until between_checkpoints
+	check "$1: the stable checkpoint is older than the state" field_is 0 h -lt "$HEAD"
 	check "$1: three daemons restart" restart_daemons 0 1 2
 	check "$1: the fourth daemon restarts without its database" lose_database
 	check "$1: the fourth replica fetches the state and catches up" agree head 0 1 2 3
