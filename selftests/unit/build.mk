@@ -251,6 +251,9 @@ unit-decide-lib = -lcrypto
 
 # Linker flags that send malloc() and calloc() through alloc.c, for the programs that link it.
 unit-alloc-wrap := -Wl,--wrap=malloc,--wrap=calloc
+# The sources of a test that runs the protocol core against scripted peers.
+core-test-src = selftests/unit/core-peers.c selftests/unit/alloc.c userspace/lib/crypto/hash.c \
+	$(core-src)
 
 progs += unit-journal unit-journal-io unit-journal-capacity unit-journal-use
 unit-journal-src = selftests/unit/journal/test-journal.c selftests/unit/journals.c \
@@ -259,11 +262,9 @@ unit-journal-lib = -lcrypto $(unit-alloc-wrap)
 unit-journal-io-src = selftests/unit/journal/test-journal-io.c selftests/unit/journals.c \
 	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
 unit-journal-io-lib = -lcrypto $(unit-alloc-wrap)
-unit-journal-capacity-src = selftests/unit/journal/test-journal-capacity.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-journal-capacity-src = selftests/unit/journal/test-journal-capacity.c $(core-test-src)
 unit-journal-capacity-lib = -lcrypto $(unit-alloc-wrap)
-unit-journal-use-src = selftests/unit/journal/test-journal-use.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-journal-use-src = selftests/unit/journal/test-journal-use.c $(core-test-src)
 unit-journal-use-lib = -lcrypto $(unit-alloc-wrap)
 
 progs += unit-journal-brief
@@ -275,13 +276,11 @@ progs += unit-quorum
 unit-quorum-src = selftests/unit/base/test-quorum.c kmod/core/base/config.c kmod/core/base/quorum.c
 
 progs += unit-epoch
-unit-epoch-src = selftests/unit/core/test-epoch.c selftests/unit/journals.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-epoch-src = selftests/unit/core/test-epoch.c selftests/unit/journals.c $(core-test-src)
 unit-epoch-lib = -lcrypto $(unit-alloc-wrap)
 
 progs += unit-monitor
-unit-monitor-src = selftests/unit/core/test-monitor.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-monitor-src = selftests/unit/core/test-monitor.c $(core-test-src)
 unit-monitor-lib = -lcrypto $(unit-alloc-wrap)
 
 # Print the unit tests that exercise only the protocol core, for the mutant and coverage runners.
@@ -296,77 +295,55 @@ core-units:
 
 progs += unit-core unit-core-views unit-core-memory unit-output-commit unit-client-auth unit-vote-expiry unit-ratelimit unit-settings unit-read \
 	unit-tentative unit-restore unit-rollback-check unit-timers unit-early unit-core-app unit-core-batches
-unit-core-src = selftests/unit/core/test-core.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-core-src = selftests/unit/core/test-core.c $(core-test-src)
 unit-core-lib = -lcrypto $(unit-alloc-wrap)
-unit-core-app-src = selftests/unit/core/test-core-app.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-core-app-src = selftests/unit/core/test-core-app.c $(core-test-src)
 unit-core-app-lib = -lcrypto $(unit-alloc-wrap)
-unit-core-batches-src = selftests/unit/core/test-core-batches.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-core-batches-src = selftests/unit/core/test-core-batches.c $(core-test-src)
 unit-core-batches-lib = -lcrypto $(unit-alloc-wrap)
-unit-core-views-src = selftests/unit/core/test-core-views.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-core-views-src = selftests/unit/core/test-core-views.c $(core-test-src)
 unit-core-views-lib = -lcrypto $(unit-alloc-wrap)
-unit-core-memory-src = selftests/unit/core/test-core-memory.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-core-memory-src = selftests/unit/core/test-core-memory.c $(core-test-src)
 unit-core-memory-lib = -lcrypto $(unit-alloc-wrap)
-unit-client-auth-src = selftests/unit/core/test-client-auth.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-client-auth-src = selftests/unit/core/test-client-auth.c $(core-test-src)
 unit-client-auth-lib = -lcrypto $(unit-alloc-wrap)
-unit-vote-expiry-src = selftests/unit/core/test-vote-expiry.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-vote-expiry-src = selftests/unit/core/test-vote-expiry.c $(core-test-src)
 unit-vote-expiry-lib = -lcrypto $(unit-alloc-wrap)
-unit-ratelimit-src = selftests/unit/core/test-ratelimit.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-ratelimit-src = selftests/unit/core/test-ratelimit.c $(core-test-src)
 unit-ratelimit-lib = -lcrypto $(unit-alloc-wrap)
-unit-settings-src = selftests/unit/core/test-settings.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-settings-src = selftests/unit/core/test-settings.c $(core-test-src)
 unit-settings-lib = -lcrypto $(unit-alloc-wrap)
-unit-read-src = selftests/unit/core/test-read.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-read-src = selftests/unit/core/test-read.c $(core-test-src)
 unit-read-lib = -lcrypto $(unit-alloc-wrap)
 progs += unit-burst
-unit-burst-src = selftests/unit/core/test-burst.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-burst-src = selftests/unit/core/test-burst.c $(core-test-src)
 unit-burst-lib = -lcrypto $(unit-alloc-wrap)
 progs += unit-logged
-unit-logged-src = selftests/unit/core/test-logged.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-logged-src = selftests/unit/core/test-logged.c $(core-test-src)
 unit-logged-lib = -lcrypto $(unit-alloc-wrap)
-unit-tentative-src = selftests/unit/core/test-tentative.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-tentative-src = selftests/unit/core/test-tentative.c $(core-test-src)
 unit-tentative-lib = -lcrypto $(unit-alloc-wrap)
-unit-output-commit-src = selftests/unit/core/test-output-commit.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-output-commit-src = selftests/unit/core/test-output-commit.c $(core-test-src)
 unit-output-commit-lib = -lcrypto $(unit-alloc-wrap)
-unit-restore-src = selftests/unit/core/test-restore.c selftests/unit/tapes.c \
-	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-restore-src = selftests/unit/core/test-restore.c selftests/unit/tapes.c $(core-test-src)
 unit-restore-lib = -lcrypto $(unit-alloc-wrap)
-unit-rollback-check-src = selftests/unit/core/test-rollback-check.c selftests/unit/tapes.c \
-	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-rollback-check-src = selftests/unit/core/test-rollback-check.c selftests/unit/tapes.c $(core-test-src)
 unit-rollback-check-lib = -lcrypto $(unit-alloc-wrap)
-unit-timers-src = selftests/unit/core/test-timers.c selftests/unit/tapes.c \
-	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-timers-src = selftests/unit/core/test-timers.c selftests/unit/tapes.c $(core-test-src)
 unit-timers-lib = -lcrypto $(unit-alloc-wrap)
-unit-early-src = selftests/unit/core/test-early.c selftests/unit/tapes.c \
-	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-early-src = selftests/unit/core/test-early.c selftests/unit/tapes.c $(core-test-src)
 unit-early-lib = -lcrypto $(unit-alloc-wrap)
 
 progs += unit-agreed-time unit-torn-compaction
-unit-agreed-time-src = selftests/unit/core/test-agreed-time.c \
-	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-agreed-time-src = selftests/unit/core/test-agreed-time.c $(core-test-src)
 unit-agreed-time-lib = -lcrypto $(unit-alloc-wrap)
-unit-torn-compaction-src = selftests/unit/journal/test-torn-compaction.c selftests/unit/tapes.c \
-	selftests/unit/core-peers.c selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-torn-compaction-src = selftests/unit/journal/test-torn-compaction.c selftests/unit/tapes.c $(core-test-src)
 unit-torn-compaction-lib = -lcrypto $(unit-alloc-wrap)
 
 progs += unit-packed-count
-unit-packed-count-src = selftests/unit/core/test-packed-count.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-packed-count-src = selftests/unit/core/test-packed-count.c $(core-test-src)
 unit-packed-count-lib = -lcrypto $(unit-alloc-wrap)
 
 progs += unit-subclients
-unit-subclients-src = selftests/unit/core/test-subclients.c selftests/unit/core-peers.c \
-	selftests/unit/alloc.c userspace/lib/crypto/hash.c $(core-src)
+unit-subclients-src = selftests/unit/core/test-subclients.c $(core-test-src)
 unit-subclients-lib = -lcrypto $(unit-alloc-wrap)
