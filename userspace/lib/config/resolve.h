@@ -36,9 +36,9 @@ u64 pbft_resolver_changes(void);
  */
 u64 pbft_cluster_addresses(const struct pbft_cluster *c, struct sockaddr_storage addr[PBFT_N_MAX]);
 /*
- * @c is about to replace the configuration @old of replica @self. Replace each peer's name that has
- * no address by the numeric address in @old, unless another voter now has that address. Otherwise a
- * failed lookup would disconnect a peer that is working.
+ * Keep a failed name lookup from disconnecting a working peer when the configuration @c replaces
+ * @old on replica @self. Each peer whose name does not resolve gets its address from @old, unless
+ * @c gives that address to another voter.
  */
 void pbft_cluster_keep_addresses(struct pbft_cluster *c, const struct pbft_cluster *old, u32 self);
 
