@@ -214,6 +214,25 @@ static void test_repair(bool done)
 	peers_stop(&p);
 }
 
+/* A checkpoint below the low water mark says nothing about the state that is being repaired. */
+static void test_repair_old_checkpoint(void)
+{
+	struct pbft_record r[] = { claim(PBFT_REC_CHECKPOINT, 4, 'm'),
+				   claim(PBFT_REC_STABLE, 4, 't'),
+				   claim(PBFT_REC_CHECKPOINT, 2, 't') };
+	struct pbft_log_head head = { .seq = 6 };
+	int err = 0;
+
+	peers_start(&p, true);
+	tape_reborn(&p);
+	for (u32 i = 0; i < ARRAY_SIZE(r) && !err; i++)
+		err = pbft_restore(p.core, &r[i]);
+	pbft_restored(p.core, p.now);
+	ok(!err && !pbft_bind(p.core, p.now, &head) && peers_status(&p).fetching,
+	   "a replayed checkpoint below h does not end the repair of a wrong state");
+	peers_stop(&p);
+}
+
 /*
  * The core's checkpoint 4 differed from the stable one, and the journal is compacted before a
  * crash. The restarted core must still fetch the state. With @raised, a NEW-VIEW has advanced h to
@@ -623,6 +642,7 @@ int main(int argc, char **argv)
 	test_forgot();
 	test_repair(false);
 	test_repair(true);
+	test_repair_old_checkpoint();
 	test_repair_compacted(false);
 	test_repair_compacted(true);
 	test_endorses();
