@@ -221,7 +221,7 @@ enum pbft_attr {
 	/* string, status: a setting that all replicas must share and in which a peer differs */
 	PBFT_A_DIFFERS,
 
-	/* attributes of PBFT_CMD_SURVEY and PBFT_CMD_USAGE, which report on health */
+	/* for health queries (PBFT_CMD_SURVEY) and reports of storage usage (PBFT_CMD_USAGE) */
 	PBFT_A_SEEN,		/* struct pbft_nl_seen and a REPORT; one for each replica, by id */
 	PBFT_A_TIMES,		/* struct pbft_nl_times; one for each of enum pbft_nl_phase */
 	PBFT_A_USAGE,		/* struct pbft_nl_usage: the daemon's storage usage */

@@ -140,7 +140,7 @@ struct pbft_changes {
 struct pbft_undo {
 	MDB_dbi dbi;
 	struct pbft_undo_pos {
-		bool on;	/* a snapshot exists, so changes are logged */
+		bool on;	/* a snapshot exists, so each change writes an undo record */
 		u64 seq;	/* sequence number of the newest snapshot */
 		u32 part;	/* number of the next chunk of undo records */
 	} pos, committed;

@@ -441,8 +441,8 @@ void pbft_try_held(struct pbft_core *c)
 
 /*
  * Keep a PRE-PREPARE that cannot be accepted yet, one for each sequence number. A retransmission
- * may carry requests that the first message lacked. A request that is authentic in either message
- * counts as authentic in both.
+ * may carry requests that the first message lacked. If a request's MAC was valid in one of the two
+ * messages, it counts as valid in the message that we keep.
  */
 static void hold(struct pbft_core *c, struct pbft_slot *s, struct pbft_batch *b)
 {
