@@ -101,7 +101,7 @@ static void clients_free(struct pbft_replica *r)
 int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c)
 {
 	struct rep_peer *clients = calloc(c->n_clients + 1, sizeof(*clients)), *p;
-	struct sockaddr_storage addr[PBFT_N_MAX];
+	struct sockaddr_storage addr[PBFT_N_MAX] = { 0 };
 	u32 size = 4, *map, i;
 
 	while (size < c->n_clients * 2)
@@ -112,7 +112,9 @@ int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c)
 		free(map);
 		return -ENOMEM;
 	}
-	pbft_cluster_addresses(c, addr);
+	for (i = 0; i < c->n_replicas; i++)
+		memcpy(&addr[i], &r->replicas[i].addr, r->replicas[i].addr_len);
+	pbft_cluster_update_addresses(c, addr);
 	for (i = 0; i < c->n_replicas; i++) {
 		p = &r->replicas[i];
 		p->id = i;

@@ -12,6 +12,13 @@ move()
 		sed -i "s/.* r$1\$/$(address "$2") r$1/" "$FAKE_HOSTS"
 }
 
+# start_named I [OPTION]: start a daemon that configures the kernel replica I
+start_named()
+{
+	background "pbftd-$1" ip netns exec "$NS$1" pbftd -i "$NAME" -c "$CONF" \
+		-k "$KEYS/replica-$1.key" --db "$T/db$1" ${2:+"$2"}
+}
+
 # This is a dry run, so that only the daemon can have updated the addresses.
 nothing_to_sync()
 {
@@ -30,10 +37,9 @@ for id in 0 1 2 3; do
 done
 LD_PRELOAD=$(command -v fake-hosts.so)
 export LD_PRELOAD
-for id in 0 1 2 3; do
-	background "pbftd-$id" ip netns exec "$NS$id" pbftd -i "$NAME" -c "$CONF" \
-		-k "$KEYS/replica-$id.key" --db "$T/db$id" --genesis
-done
+start_named 0 --genesis
+first_daemon=$PID
+for id in 1 2 3; do start_named $id --genesis; done
 check "three names resolve, and the cluster serves" kv put first 1
 echo "$(address 3) r3" >>"$FAKE_HOSTS"
 check "the fourth replica joins when its name appears" wait_until \
@@ -52,6 +58,15 @@ for command in syncconf "setconf --key $KEYS/replica-0.key"; do
 		in_ns 0 env FAKE_HOSTS="$T/fewer-hosts" pbftctl $command "$NAME" "$CONF"
 	check "${command%% *} keeps the last address of that name" shows 0 "$(address 21):"
 done
+
+end "$first_daemon" KILL
+FAKE_HOSTS=$T/fewer-hosts
+start_named 0
+FAKE_HOSTS=$T/hosts
+check "a daemon restarts although a name does not resolve" \
+	wait_until grep -qs "cannot resolve r1" "$T/pbftd-0.log"
+check "the restarted daemon keeps the last address of that name" shows 0 "$(address 21):"
+cp "$FAKE_HOSTS" "$T/fewer-hosts"
 
 jobs=
 for job in 1 2 3 4; do

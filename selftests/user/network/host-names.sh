@@ -46,6 +46,20 @@ all_ready
 ctl syncconf ./db.0 cluster.conf >out 2>&1 && [ ! -s out ]
 ok "syncconf finds nothing to change" $?
 
+# shellcheck disable=SC2317 # called by check
+sends_to() { ctl show ./db.0 | grep -qwF "$1"; }
+for m in 1 2 3; do logs 0 "r$m.test, resolves to" || bail "replica 0 does not resolve r$m.test"; done
+sed "s/r2.test:$port/unknown.test:$((port + 1))/" cluster.conf >other.conf
+ctl syncconf ./db.0 other.conf >out 2>&1
+check "syncconf warns of a name that does not resolve" grep -q "cannot resolve unknown.test" out
+check "syncconf combines the address in use with the new port" sends_to "127.0.1.3:$((port + 1))"
+sed "s/r2.test:/unknown.test:/" cluster.conf >conf.0
+ctl reload ./db.0 >out
+check "reload keeps the address of a name that does not resolve" sends_to "127.0.1.3:$port"
+check "the daemon warns of that name" logs 0 "cannot resolve unknown.test"
+check "the daemon keeps the address after its own lookup fails" sends_to "127.0.1.3:$port"
+cp cluster.conf conf.0
+
 mkfifo records
 kv 101 -q load - <records &
 loader=$!

@@ -265,22 +265,37 @@ u64 pbft_cluster_addresses(const struct pbft_cluster *c, struct sockaddr_storage
 	return known;
 }
 
-void pbft_cluster_keep_addresses(struct pbft_cluster *c, const struct pbft_cluster *old, u32 self)
+u64 pbft_cluster_update_addresses(const struct pbft_cluster *c,
+				  struct sockaddr_storage addr[PBFT_N_MAX])
 {
-	struct sockaddr_storage addr[PBFT_N_MAX];
-	const u64 known = pbft_cluster_addresses(c, addr);
+	struct sockaddr_storage fresh[PBFT_N_MAX];
+	u64 known = pbft_cluster_addresses(c, fresh);
 
-	for (u32 id = 0; id < min(c->n_replicas, old->n_replicas); id++) {
-		struct pbft_node *node = &c->replicas[id];
+	for (u32 id = 0; id < c->n_replicas; id++)
+		if (known & BIT_ULL(id))
+			addr[id] = fresh[id];
+	for (u32 id = 0; id < c->n_replicas; id++) {
+		const struct sockaddr_storage *endpoint = &c->replicas[id].endpoint;
 
-		if (id == self || known & BIT_ULL(id))
+		/* Skip a voter that has its new address, or that had only its placeholder. */
+		if (!memcmp(&addr[id], &fresh[id], sizeof(*addr)))
 			continue;
-		addr[id] = old->replicas[id].endpoint;
-		if (addr[id].ss_family != node->endpoint.ss_family || is_taken(addr, known, id))
-			continue;
-		node->endpoint = addr[id];
-		node->host[0] = 0;
+		pbft_address_set_port(&addr[id], pbft_address_port(endpoint));
+		if (addr[id].ss_family == endpoint->ss_family && !is_taken(addr, known, id))
+			known |= BIT_ULL(id);
+		else
+			addr[id] = fresh[id];
 	}
+	return known;
+}
+
+u64 pbft_cluster_next_addresses(const struct pbft_cluster *c, const struct pbft_cluster *running,
+				struct sockaddr_storage addr[PBFT_N_MAX])
+{
+	memset(addr, 0, PBFT_N_MAX * sizeof(*addr));
+	for (u32 id = 0; running && id < running->n_replicas; id++)
+		addr[id] = running->replicas[id].endpoint;
+	return pbft_cluster_update_addresses(c, addr);
 }
 
 /* ---- the local address ------------------------------------------------------------------ */

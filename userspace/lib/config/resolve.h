@@ -36,11 +36,15 @@ u64 pbft_resolver_changes(void);
  */
 u64 pbft_cluster_addresses(const struct pbft_cluster *c, struct sockaddr_storage addr[PBFT_N_MAX]);
 /*
- * Keep a failed name lookup from disconnecting a working peer when the configuration @c replaces
- * @old on replica @self. Each peer whose name does not resolve gets its address from @old, unless
- * @c gives that address to another voter.
+ * Like pbft_cluster_addresses(), for a running replica that now uses the addresses in @addr. A
+ * voter whose name does not resolve keeps its IP address, with the port from @c, so that a failed
+ * lookup does not disconnect it. It still gets a placeholder if another voter has that endpoint.
  */
-void pbft_cluster_keep_addresses(struct pbft_cluster *c, const struct pbft_cluster *old, u32 self);
+u64 pbft_cluster_update_addresses(const struct pbft_cluster *c,
+				  struct sockaddr_storage addr[PBFT_N_MAX]);
+/* The same, but take the addresses in use from the configuration @running, which may be NULL. */
+u64 pbft_cluster_next_addresses(const struct pbft_cluster *c, const struct pbft_cluster *running,
+				struct sockaddr_storage addr[PBFT_N_MAX]);
 
 /*
  * Set @addr to the local address on which the member @node of @c listens. @given is the address

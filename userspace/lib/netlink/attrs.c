@@ -239,7 +239,7 @@ static int put_replicas(struct nl_msg *msg, const struct pbft_nl_setup *s)
 	struct sockaddr_storage addr[PBFT_N_MAX];
 	int rc = 0;
 
-	pbft_cluster_addresses(s->cluster, addr);
+	pbft_cluster_next_addresses(s->cluster, s->running, addr);
 	for (u32 i = 0; i < s->cluster->n_replicas; i++) {
 		struct pbft_node node = s->cluster->replicas[i];
 

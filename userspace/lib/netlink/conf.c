@@ -29,20 +29,33 @@ static int set(struct pbft_nl *nl, const char *name,
 	return rc;
 }
 
+static bool has_host_names(const struct pbft_cluster *c)
+{
+	for (u32 id = 0; id < c->n_replicas; id++)
+		if (c->replicas[id].host[0])
+			return true;
+	return false;
+}
+
 int pbft_nl_set(struct pbft_nl *nl, const char *name,
 		const struct pbft_nl_setup *setup)
 {
+	struct pbft_nl_instance *in = NULL;
 	struct pbft_nl_setup s = *setup;
 	size_t without = 0;
 	int rc;
 
 	if (nl->control)
 		s.private_key = NULL;	/* a userspace replica keeps its own key */
+	if (has_host_names(s.cluster) && !pbft_nl_get(nl, name, &in) && in &&
+	    in->st.state != PBFT_STATE_DOWN)
+		s.running = &in->cluster;
 	rc = set(nl, name, &s, without);
 	/* An older module rejects the whole message, so retry without the newest attributes. */
 	while (rc == -EINVAL && strstr(nl->error, "Unknown attribute type") &&
 	       pbft_nl_may_omit(s.cluster, ++without))
 		rc = set(nl, name, &s, without);
+	pbft_nl_instance_free(in);
 	return rc;
 }
 

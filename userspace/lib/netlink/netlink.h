@@ -46,6 +46,8 @@ struct pbft_nl_setup {
 	u32 service;			/* enum pbft_service_kind */
 	u32 null_reply;			/* reply size in bytes, for PBFT_SERVICE_NULL */
 	const struct sockaddr_storage *listen;	/* NULL: listen at this replica's Endpoint */
+	/* Set by pbft_nl_set(), so that peers whose names do not resolve keep their addresses. */
+	const struct pbft_cluster *running;
 };
 
 int pbft_nl_set(struct pbft_nl *nl, const char *name,

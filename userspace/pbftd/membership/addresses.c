@@ -2,6 +2,7 @@
 #include "addresses.h"
 #include "lib/config/resolve.h"
 #include "lib/log/log.h"
+#include "lib/netlink/netlink.h"
 
 #define INTERVAL	(500 * NSEC_PER_MSEC)
 
@@ -57,7 +58,7 @@ static u64 silent_peers(struct pbft_backend *b)
 	return set;
 }
 
-static void log_change(struct pbft_addresses *a, const struct pbft_node *node)
+static void log_change(struct pbft_addresses *a, const struct pbft_node *node, bool has_address)
 {
 	const char *why = pbft_node_unresolved(node);
 	char text[PBFT_ENDPOINT_TEXT_LEN];
@@ -67,8 +68,8 @@ static void log_change(struct pbft_addresses *a, const struct pbft_node *node)
 
 	if (why && !(a->unresolved & bit))
 		pbft_log(LOG_WARNING, "cannot resolve %s, the host name of replica %u: %s; %s", node->host,
-			 node->id, why, known ? "its last address stays in use" :
-						"nothing is sent to it until the name resolves");
+			 node->id, why, has_address ? "its last address stays in use" :
+						      "nothing is sent to it until the name resolves");
 	a->unresolved = why ? a->unresolved | bit : a->unresolved & ~bit;
 	if (!known || !memcmp(&addr, &a->logged[node->id], sizeof(addr)))
 		return;
@@ -82,7 +83,8 @@ void pbft_addresses_tick(struct pbft_addresses *a, const struct pbft_node_config
 {
 	struct sockaddr_storage addr[PBFT_N_MAX];
 	const struct pbft_cluster *c;
-	u64 named, silent, changes;
+	u64 named, silent, changes, known;
+	struct pbft_nl_instance *in;
 
 	if (now < a->due)
 		return;
@@ -98,12 +100,16 @@ void pbft_addresses_tick(struct pbft_addresses *a, const struct pbft_node_config
 								       PBFT_RESOLVE_NORMAL, addr);
 	if (changes == a->changes)
 		return;
-	pbft_cluster_addresses(c, addr);
+	in = b->ops->instance(b);
+	if (!in)
+		return;
+	known = pbft_cluster_next_addresses(c, &in->cluster, addr);
+	pbft_nl_instance_free(in);
 	if (b->ops->set_addresses(b, named, addr))
 		return;
 	a->changes = changes;
 	for_each_replica(id, named)
-		log_change(a, &c->replicas[id]);
+		log_change(a, &c->replicas[id], known >> id & 1);
 }
 
 void pbft_addresses_end(struct pbft_addresses *a)

@@ -75,21 +75,8 @@ static int get_listen(const struct command *cmd, const struct setconf_args *a,
 	return wrong ? failed(cmd, "%s", wrong) : 0;
 }
 
-/* If the instance is running, its peers keep their addresses while their names do not resolve. */
-static void keep_addresses(struct pbft_nl *nl, const char *name, struct pbft_cluster *c)
-{
-	struct sockaddr_storage addr[PBFT_N_MAX];
-	struct pbft_nl_instance *in = NULL;
-
-	if (hweight64(pbft_cluster_addresses(c, addr)) == c->n_replicas)
-		return;
-	if (!pbft_nl_get(nl, name, &in) && in && in->st.state != PBFT_STATE_DOWN)
-		pbft_cluster_keep_addresses(c, &in->cluster, in->st.self);
-	pbft_nl_instance_free(in);
-}
-
 static int apply(const struct command *cmd, const struct setconf_args *a,
-		 struct pbft_nl_setup *setup, struct pbft_cluster *c)
+		 struct pbft_nl_setup *setup, const struct pbft_cluster *c)
 {
 	u8 private_key[32], public_key[32];
 	struct sockaddr_storage listen;
@@ -110,7 +97,6 @@ static int apply(const struct command *cmd, const struct setconf_args *a,
 	if (!rc)
 		rc = open_replica(cmd, a->pos[0], &nl);
 	if (!rc) {
-		keep_addresses(nl, a->pos[0], c);
 		if (pbft_nl_set(nl, a->pos[0], setup))
 			rc = set_failed(cmd, nl, a->pos[0]);
 		pbft_nl_close(nl);

@@ -101,8 +101,7 @@ static void to_addresses(const struct command *cmd, struct pbft_cluster *c,
 	struct sockaddr_storage addr[PBFT_N_MAX];
 
 	resolve_cluster(cmd, c);
-	pbft_cluster_keep_addresses(c, &in->cluster, in->st.self);
-	pbft_cluster_addresses(c, addr);
+	pbft_cluster_next_addresses(c, &in->cluster, addr);
 	if (keep_listen || c->replicas[in->st.self].host[0] || pbft_address_is_wildcard(listen))
 		addr[in->st.self] = *listen;
 	for (u32 id = 0; id < c->n_replicas; id++) {
