@@ -230,9 +230,9 @@ static void report_ready(struct daemon *d)
 {
 	pbft_log(LOG_INFO, "replica %u of cluster 0x%llx: %s at batch %llu%s",
 		 d->backend->self, (unsigned long long)d->backend->cluster,
-		 d->ready ? "ready" : "its execution begins",
+		 d->ready ? "ready" : "started",
 		 (unsigned long long)(d->store ? d->store->head.seq : 0),
-		 d->ready ? "" : "; it does not vote yet, and will log when it does");
+		 d->ready ? "" : "; it does not vote yet");
 	pbft_notify_ready();
 	pbft_notify(d->ready ? "STATUS=Takes part" : "STATUS=Does not vote yet");
 }

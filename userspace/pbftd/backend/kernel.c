@@ -45,6 +45,14 @@ static int nl_failed(struct kernel *k, const char *what, int rc)
 	return rc;
 }
 
+/* Log the error, and make the main loop bind the daemon to the instance again. */
+static void request_rebind(struct kernel *k, const char *what, const char *why)
+{
+	pbft_log(LOG_WARNING, "instance %s: %s: %s; the daemon reconnects to the instance", k->name,
+		 what, why);
+	k->b.lost = true;
+}
+
 /*
  * Handle the result @rc of sending a message to the kernel. Only -EMSGSIZE is fatal. After any
  * other error the daemon binds again, and the kernel replays the log from our state's sequence
@@ -53,9 +61,7 @@ static int nl_failed(struct kernel *k, const char *what, int rc)
 static int post_failed(struct kernel *k, const char *what, int rc)
 {
 	if (rc < 0 && rc != -EMSGSIZE) {
-		pbft_log(LOG_WARNING, "instance %s: %s: %s", k->name, what,
-			 pbft_nl_error(k->nl));
-		k->b.lost = true;
+		request_rebind(k, what, pbft_nl_error(k->nl));
 		return 0;
 	}
 	return nl_failed(k, what, rc);
@@ -160,9 +166,8 @@ static void on_refused(void *arg, u32 cmd, int err, const char *text)
 	    (cmd == PBFT_CMD_FETCH_PROGRESS && err == -ENOMEM))
 		return;
 	if (err == -ENOTCONN || err == -ENOMEM || err == -ENOENT) {
-		pbft_log(LOG_WARNING, "instance %s: %s", k->name,
-			 text && text[0] ? text : strerror(-err));
-		k->b.lost = true;
+		request_rebind(k, "the module has rejected a message",
+			       text && text[0] ? text : strerror(-err));
 		return;
 	}
 	if (!k->b.err[0])
@@ -529,9 +534,7 @@ static int dispatch_tasks(struct kernel *k)
 	int n = pbft_nl_dispatch(k->nl, &daemon_ops, k, DISPATCH_MAX);
 
 	if (n == -ENETDOWN || n == -ENOBUFS) {
-		pbft_log(LOG_WARNING, "instance %s: %s", k->name,
-			 pbft_nl_error(k->nl));
-		b->lost = true;
+		request_rebind(k, "cannot receive from the module", pbft_nl_error(k->nl));
 		return 0;
 	}
 	if (n < 0)

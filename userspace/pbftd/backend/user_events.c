@@ -50,7 +50,7 @@ void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *ev)
 		break;
 	case PBFT_EV_STOPPED:
 		pbft_replica_status(t->replica, &st);
-		pbft_log(LOG_ERR, "stopped: %s", st.reason ? st.reason : "?");
+		pbft_log(LOG_ERR, "the replica has stopped: %s", st.reason ?: "reason unknown");
 		break;
 	}
 }
