@@ -58,6 +58,7 @@ ctl reload ./db.0 >out
 check "reload keeps the address of a name that does not resolve" sends_to "127.0.1.3:$port"
 check "the daemon warns of that name" logs 0 "cannot resolve unknown.test"
 check "the daemon keeps the address after its own lookup fails" sends_to "127.0.1.3:$port"
+check "the warning says that the address is kept" grep -q "unknown.test.*stays in use" log.0
 cp cluster.conf conf.0
 
 mkfifo records
