@@ -106,9 +106,9 @@ static void track_copy(const struct pbft_journal *j, struct copies *c,
 }
 
 /*
- * Free space for the next compaction. If replay found a complete copy of the live records, start
- * future replays there. If the journal ends in a copy that may be partial, overwrite that copy,
- * because it only repeats earlier records.
+ * Reclaim space for the next compaction, which appends a copy of all live records. If replay found
+ * a complete copy, start future replays there. If the journal ends in a copy that may be partial,
+ * overwrite that copy, because it only repeats earlier records.
  */
 static void reclaim_copies(struct pbft_journal *j, const struct copies *c)
 {

@@ -578,7 +578,10 @@ void falsify_heard(struct byz_behavior *l)
 	m->records = cpu_to_le64(more ? 1ull << pick(l, 40) : 0);
 }
 
-/* Change an ENDORSE to the other request that a faulty client has sent with the same number. */
+/*
+ * An ENDORSE states that its sender has authenticated a request. If a faulty client has sent two
+ * different requests with one timestamp, replace the digest in the ENDORSE by that of the other.
+ */
 void falsify_endorse(struct byz_behavior *l)
 {
 	struct pbft_endorse *m = (void *)l->msg;
