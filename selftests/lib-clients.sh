@@ -6,7 +6,7 @@
 # kv ARGUMENT...: run pbft-kv as client 100
 kv()
 {
-	in_ns c pbft-kv -c "$CONF" -i 100 -k "$KEYS/client-100.key" -q -t "$PATIENCE" "$@"
+	in_ns c pbft-kv -c "$CONF" -i 100 -k "$KEYS/client-100.key" -q -t "$WAIT_MAX" "$@"
 }
 
 # kv_as CLIENT ARGUMENT...: run pbft-kv as this client
@@ -15,7 +15,7 @@ kv_as()
 	client=$1
 	shift
 	in_ns c pbft-kv -c "$CONF" -i "$client" -k "$KEYS/client-$client.key" -q \
-		-t "$PATIENCE" "$@"
+		-t "$WAIT_MAX" "$@"
 }
 
 # records FILE FIRST LAST [BYTES]: write records for pbft-kv load, with values of BYTES bytes
@@ -49,7 +49,7 @@ start_load()
 	records "$T/$1.rec" 1 "$3" "${4:-}"
 	: >"$T/$1.acked"
 	background "$1" ip netns exec "${NS}c" pbft-kv -c "$CONF" -i "$2" \
-		-k "$KEYS/client-$2.key" -q -t "$PATIENCE" --acked "$T/$1.acked" \
+		-k "$KEYS/client-$2.key" -q -t "$WAIT_MAX" --acked "$T/$1.acked" \
 		load "$T/$1.rec"
 	LOAD=$PID
 }
@@ -65,7 +65,7 @@ load_rounds()
 		records "$T/$1.round" $((sent + 1)) $((sent + $3))
 		cat "$T/$1.round" >>"$T/$1.rec"
 		ip netns exec "${NS}c" pbft-kv -c "$CONF" -i "$2" -k "$KEYS/client-$2.key" -q \
-			-t "$PATIENCE" --acked "$T/$1.acked" load "$T/$1.round" &
+			-t "$WAIT_MAX" --acked "$T/$1.acked" load "$T/$1.round" &
 		wait $! || return 1
 		sent=$((sent + $3))
 	done
@@ -123,7 +123,7 @@ start_bench()
 	clients=$2
 	shift 2
 	background "$name" ip netns exec "${NS}c" pbft-bench -c "$CONF" --keys "$KEYS" \
-		--clients "$clients" --warmup 0 -t "$PATIENCE" \
+		--clients "$clients" --warmup 0 -t "$WAIT_MAX" \
 		--history "$T/$name.history" -w mix --key-space 5 "$@"
 	BENCH=$PID
 }
@@ -171,7 +171,7 @@ shared_key()
 	mkfifo "$T/late"
 	records "$T/late.rec" 1 1
 	background late ip netns exec "${NS}c" pbft-kv -c "$CONF" -i 100 \
-		-k "$KEYS/client-100.key" -q -t "$PATIENCE" load "$T/late"
+		-k "$KEYS/client-100.key" -q -t "$WAIT_MAX" load "$T/late"
 	# Opening the FIFO waits for the first client, which has started its session by then.
 	{
 		kv put newer session >/dev/null

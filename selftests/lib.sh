@@ -13,7 +13,7 @@ set -u
 NS=pb$$-
 T=$(mktemp -d "${TMPDIR:-/tmp}/pbft-test.XXXXXX") || exit 1
 DEADLINE=${DEADLINE:-120}	# seconds that any step may take on a slow machine
-PATIENCE=$((DEADLINE * 5))	# seconds after which a step counts as hung, even on a busy machine
+WAIT_MAX=$((DEADLINE * 5))	# seconds after which a step counts as hung, even on a busy machine
 # The seed of the test's random choices. Set it to replay a run.
 SEED=${SEED:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}
 # The pause of wait_until grows during this many attempts. Benchmarks keep the shortest pause.
@@ -167,7 +167,7 @@ wait_until()
 {
 	local up wait_end wait_looks=0
 	read -r up _ </proc/uptime
-	wait_end=$((${up%.*} + PATIENCE + 1))
+	wait_end=$((${up%.*} + WAIT_MAX + 1))
 	until "$@"; do
 		read -r up _ </proc/uptime
 		[ "${up%.*}" -lt $wait_end ] || return 1
@@ -577,7 +577,7 @@ wait_kernel()
 {
 	id=$1
 	shift
-	in_ns "$id" pbftctl wait "$NAME" "$@" --timeout "$PATIENCE"
+	in_ns "$id" pbftctl wait "$NAME" "$@" --timeout "$WAIT_MAX"
 }
 
 wait_active()

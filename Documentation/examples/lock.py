@@ -19,7 +19,7 @@ def take() -> bytes:
     return stdin.buffer.read(*unpack_from("<I", size)) if size else b""
 
 
-def tell(frame: bytes) -> None:
+def send(frame: bytes) -> None:
     """Send a frame."""
     stdout.buffer.write(pack("<I", len(frame)) + frame)
 
@@ -31,7 +31,7 @@ def execute(text: bytes, client: int, time: int) -> bytes:
         return b"\1lock NAME SECONDS [TOKEN], or unlock NAME TOKEN"
     what, name, number = words[1], words[2], int(words[3])
     shown = words[4] if what == b"lock" else words[3]
-    tell(b"g" + name)
+    send(b"g" + name)
     token, owner, until = map(int, take()[2:].split() or (0, 0, 0))
     ours = until > time and owner == client and token == int(shown or 0)
     if shown and not ours:
@@ -43,15 +43,15 @@ def execute(text: bytes, client: int, time: int) -> bytes:
         until = time + number * 10**9
     else:
         until = 0
-    tell(b"p" + pack("<I", len(name)) + name + b"%d %d %d" % (token, client, until))
+    send(b"p" + pack("<I", len(name)) + name + b"%d %d %d" % (token, client, until))
     return b"\0%d" % token
 
 
 take()                                  # hello
-tell(b"h" + pack("<I", 1) + b"lock")
+send(b"h" + pack("<I", 1) + b"lock")
 while batch := take():
     now, at = unpack_from("<Q", batch, 9)[0], 17
     while at < len(batch):
         sender, length = unpack_from("<II", batch, at)
-        tell(b"=" + execute(batch[at + 8:at + 8 + length], sender, now))
+        send(b"=" + execute(batch[at + 8:at + 8 + length], sender, now))
         at += 8 + length

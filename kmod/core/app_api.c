@@ -53,7 +53,7 @@ int pbft_bind(struct pbft_core *c, u64 now, const struct pbft_log_head *head)
 	if (c->last_committed < committed)
 		pbft_committed_reset(c);
 	c->app_progress = c->now;
-	pbft_timers_bound(c);
+	pbft_timers_on_bind(c);
 	/*
 	 * Request a snapshot even if we have sent a CHECKPOINT for this batch before, because the
 	 * application may have lost that snapshot, or its state may differ now.
@@ -165,7 +165,7 @@ static int installed(struct pbft_core *c, u64 seq, const struct pbft_digest *app
 	c->behind_since = 0;
 	c->app_progress = c->now;
 	c->commit_progress = c->now;
-	pbft_timers_bound(c);
+	pbft_timers_on_bind(c);
 	pbft_read_floor_raise(c);
 	c->logged.space_until = 0;
 	c->tentative.owed = 0;

@@ -542,7 +542,10 @@ enum pbft_event {
 	/* Our journal is outdated: peers have seen votes of ours that it lacks. */
 	PBFT_EV_FORGOT,
 	PBFT_EV_STOPPED,	/* the replica has stopped; pbft_status.reason says why */
-	/* A setting of the replica whose id is in @client differs from ours: see pbft_differs(). */
+	/*
+	 * A setting of the replica whose id is in @client differs from ours: see
+	 * pbft_config_differs().
+	 */
 	PBFT_EV_DIFFERS,
 	PBFT_EV_MAX
 };
@@ -698,7 +701,7 @@ struct pbft_difference {
 
 const struct pbft_config *pbft_config_of(const struct pbft_core *core);
 /* Describe in @out one setting in which a peer differs from us. Return false if none is known. */
-bool pbft_differs(const struct pbft_core *core, struct pbft_difference *out);
+bool pbft_config_differs(const struct pbft_core *core, struct pbft_difference *out);
 const struct pbft_counters *pbft_counters_get(const struct pbft_core *core);
 /* Name and value of counter @i, from 0; NULL after the last. The names are a stable interface. */
 const char *pbft_counter(const struct pbft_counters *c, u32 i, u64 *value);

@@ -203,7 +203,7 @@ struct pbft_core {
 		/* The last batch with a request that asks for a reply on commit (LOGGED). */
 		u64 asked;
 		/* We have sent all due replies on commit (LOGGED) for the batches up to here. */
-		u64 looked;
+		u64 scanned;
 		/*
 		 * All clients with requests up to this batch have got their LOGGED replies, so none
 		 * of them waits for execution. This is only a hint.
@@ -259,7 +259,7 @@ struct pbft_core {
 	/* pbft_persist_all() is emitting the live journal records again, for a compaction. */
 	bool again;
 	/* During journal replay: none of our votes is missing from the records so far. */
-	bool remembers;
+	bool has_votes;
 	bool restored_state;	/* during replay: a record has changed the protocol state */
 	bool skip_copy;		/* during replay: skip the records that compaction repeated */
 
@@ -312,7 +312,7 @@ static inline void pbft_trigger_request(struct pbft_core *c)
  */
 static inline void pbft_trigger_executed(struct pbft_core *c)
 {
-	if (c->logged.looked < c->logged.asked || !list_empty(&c->held_reads))
+	if (c->logged.scanned < c->logged.asked || !list_empty(&c->held_reads))
 		pbft_trigger(c, PBFT_TRIGGER_EXECUTED);
 }
 

@@ -90,7 +90,7 @@ static u64 view_deadline(const struct pbft_core *c)
  * Stop the view-change timer once the new view has committed a new batch or has nothing left to
  * order. Batches up to the stable checkpoint count as committed, even if we do not have them yet.
  */
-static void check_view_settled(struct pbft_core *c)
+static void check_view_progress(struct pbft_core *c)
 {
 	if (!c->pending && c->vc_timer &&
 	    (c->view_batches ||
@@ -115,7 +115,7 @@ static void repeat_view_change(struct pbft_core *c)
 
 static void tick_view(struct pbft_core *c)
 {
-	check_view_settled(c);
+	check_view_progress(c);
 	if (c->pending)
 		repeat_view_change(c);
 	if (!c->pending)

@@ -64,7 +64,7 @@ static const u16 follows[PBFT_TRIGGER_MAX] = {
  */
 #define ROLLBACK_CHECK_STEPS	(DUE(COMMITTED) | DUE(BEHIND) | DUE(DELIVER))
 
-static void draw(struct pbft_core *c, enum due what)
+static void run_step(struct pbft_core *c, enum due what)
 {
 	switch (what) {
 	case DUE_STABLE:
@@ -117,7 +117,7 @@ void pbft_run_triggers(struct pbft_core *c)
 		if (!now)
 			break;
 		due &= ~(now & -now);
-		draw(c, __ffs64(now));
+		run_step(c, __ffs64(now));
 	}
 	c->due = due;
 }

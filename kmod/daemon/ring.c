@@ -37,7 +37,7 @@ struct pbft_ring {
 	u32 answers_head;
 	struct pbft_ring_answer *copy;	/* our private copy of the answer being decoded */
 	struct eventfd_ctx *bell;
-	struct delayed_work bell_work;
+	struct delayed_work doorbell_work;
 	struct work_struct free_work;
 	struct mm_struct *mm;	/* charged for the pinned pages; holds a reference */
 	u32 pages, pinned;
@@ -155,9 +155,10 @@ int pbft_ring_answer_get(struct pbft_ring *ring, struct pbft_ring_answer **copy)
 
 /* ---- waking the daemon ---------------------------------------------------- */
 
-static void bell_work(struct work_struct *work)
+static void doorbell_work(struct work_struct *work)
 {
-	struct pbft_ring *ring = container_of(to_delayed_work(work), struct pbft_ring, bell_work);
+	struct pbft_ring *ring =
+		container_of(to_delayed_work(work), struct pbft_ring, doorbell_work);
 
 	pbft_compat_eventfd_signal(ring->bell);
 }
@@ -167,10 +168,10 @@ void pbft_ring_wake(struct pbft_ring *ring, bool at_once)
 	if (at_once && ring->woken != ring->tail) {
 		ring->woken = ring->tail;
 		pbft_compat_eventfd_signal(ring->bell);
-		if (delayed_work_pending(&ring->bell_work))
-			cancel_delayed_work(&ring->bell_work);
+		if (delayed_work_pending(&ring->doorbell_work))
+			cancel_delayed_work(&ring->doorbell_work);
 	} else if (ring->timed != ring->tail) {
-		queue_delayed_work(pbft_wq, &ring->bell_work, msecs_to_jiffies(LAZY_WAKE_MS));
+		queue_delayed_work(pbft_wq, &ring->doorbell_work, msecs_to_jiffies(LAZY_WAKE_MS));
 	}
 	ring->timed = ring->tail;
 }
@@ -179,7 +180,7 @@ void pbft_ring_wake(struct pbft_ring *ring, bool at_once)
 
 static void ring_free(struct pbft_ring *ring)
 {
-	cancel_delayed_work_sync(&ring->bell_work);
+	cancel_delayed_work_sync(&ring->doorbell_work);
 	if (ring->shared)
 		vunmap(ring->shared);
 	unpin_user_pages_dirty_lock(ring->page, ring->pinned, ring->shared);
@@ -295,7 +296,7 @@ struct pbft_ring *pbft_ring_open(struct sk_buff *skb, struct genl_info *info)
 		return ERR_PTR(no_memory(info));
 	ring->size = nl.size;
 	ring->pages = pages;
-	INIT_DELAYED_WORK(&ring->bell_work, bell_work);
+	INIT_DELAYED_WORK(&ring->doorbell_work, doorbell_work);
 	INIT_WORK(&ring->free_work, free_work);
 	err = attach(ring, &nl, info);
 	if (!err)

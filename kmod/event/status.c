@@ -12,7 +12,7 @@ void pbft_state_capture(const struct pbft_instance *inst,
 		return;
 	now->recovery = inst->daemon.recovery;
 	pbft_status_get(core, &now->st);
-	pbft_differs(core, &now->differs);
+	pbft_config_differs(core, &now->differs);
 	now->state = now->st.stopped ? PBFT_STATE_STOPPED : PBFT_STATE_UP;
 	now->genesis = inst->conf.core.genesis;
 	/* show the daemon's progress only if it is for the checkpoint that is being fetched now */

@@ -14,17 +14,17 @@
  */
 static u32 group_for_gso(struct pbft_tx *tx, u32 count)
 {
-	u32 i, j, coupled = 1;
+	u32 i, j, grouped = 1;
 
 	for (i = 1; i < count; i++) {
 		if (tx[i].to != tx->to || !tx[i].client != !tx->client ||
 		    tx[i].buf->len != tx->buf->len)
 			continue;
-		for (j = i; j > coupled; j--)
+		for (j = i; j > grouped; j--)
 			swap(tx[j], tx[j - 1]);
-		coupled++;
+		grouped++;
 	}
-	return coupled;
+	return grouped;
 }
 
 static void end_burst(struct pbft_instance *inst)
@@ -42,7 +42,7 @@ static void flush_queue(struct pbft_compat_bh_work *work)
 	struct pbft_instance *inst = container_of(work, struct pbft_instance, gso_queue.flush_work);
 	struct pbft_tx tx[PBFT_GSO_QUEUE_MAX];
 	struct socket *sock;
-	u32 count, i, coupled;
+	u32 count, i, grouped;
 
 	spin_lock(&inst->lock);
 	if (pbft_burst_is_over(inst)) {
@@ -63,13 +63,13 @@ static void flush_queue(struct pbft_compat_bh_work *work)
 
 	rcu_read_lock();
 	sock = rcu_dereference(inst->sock);
-	for (i = 0; sock && i < count; i += coupled) {
-		coupled = group_for_gso(tx + i, count - i);
+	for (i = 0; sock && i < count; i += grouped) {
+		grouped = group_for_gso(tx + i, count - i);
 		if (tx[i].client)
-			pbft_transmit_list(inst, tx + i, coupled);
+			pbft_transmit_list(inst, tx + i, grouped);
 		else
 			pbft_transmit_gso(inst, sock, rcu_dereference(inst->nodes), tx + i,
-					  coupled);
+					  grouped);
 	}
 	rcu_read_unlock();
 	for (i = 0; i < count; i++)

@@ -267,7 +267,7 @@ static const struct genl_ops ops[] = {
 	{ .cmd = PBFT_CMD_SURVEY, .doit = pbft_genl_health_query, ACCEPTS(survey) },
 	{ .cmd = PBFT_CMD_USAGE, .doit = pbft_genl_usage, ACCEPTS(usage) },
 	{ .cmd = PBFT_CMD_STEP_DOWN, .doit = nl_step_down, ACCEPTS(step_down) },
-	{ .cmd = PBFT_CMD_HASTEN, .doit = nl_checkpoint, ACCEPTS(hasten) },
+	{ .cmd = PBFT_CMD_FORCE_CHECKPOINT, .doit = nl_checkpoint, ACCEPTS(force_checkpoint) },
 	{ .cmd = PBFT_CMD_ANSWERS, .doit = pbft_genl_answers, ACCEPTS(answers) },
 };
 

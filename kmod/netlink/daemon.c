@@ -145,7 +145,7 @@ struct answer {
 static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		       u64 now, const struct answer *a)
 {
-	static const char * const nonsense[] = {
+	static const char * const stop_reasons[] = {
 		[PBFT_CMD_CHECKPOINTED] = "the daemon gave a state digest that was not asked for",
 		[PBFT_CMD_STATE_INSTALLED] = "the daemon installed a state that was not asked for",
 	};
@@ -181,7 +181,7 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 	}
 	trace_pbft_answer(inst, a->cmd, a->seq, err);
 	if (err)
-		pbft_stop(core, nonsense[a->cmd]);
+		pbft_stop(core, stop_reasons[a->cmd]);
 	return err;
 }
 

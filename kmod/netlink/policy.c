@@ -157,7 +157,7 @@ const struct nla_policy pbft_step_down_policy[PBFT_A_LEAVING + 1] = {
 	[PBFT_A_LEAVING] = { .type = NLA_FLAG },
 };
 
-const struct nla_policy pbft_hasten_policy[PBFT_A_NAME + 1] = {
+const struct nla_policy pbft_force_checkpoint_policy[PBFT_A_NAME + 1] = {
 	[PBFT_A_NAME] = { .type = NLA_NUL_STRING, .len = 31 },
 };
 

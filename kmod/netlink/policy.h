@@ -26,7 +26,7 @@ extern const struct nla_policy pbft_read_done_policy[PBFT_A_ENTRIES + 1];
 extern const struct nla_policy pbft_survey_policy[PBFT_A_PASSIVE + 1];
 extern const struct nla_policy pbft_usage_policy[PBFT_A_USAGE + 1];
 extern const struct nla_policy pbft_step_down_policy[PBFT_A_LEAVING + 1];
-extern const struct nla_policy pbft_hasten_policy[PBFT_A_NAME + 1];
+extern const struct nla_policy pbft_force_checkpoint_policy[PBFT_A_NAME + 1];
 extern const struct nla_policy pbft_answers_policy[PBFT_A_ID + 1];
 
 #endif /* PBFT_POLICY_H */

@@ -25,7 +25,7 @@
 struct entry {
 	struct entry *next, **link;	/* links in its hash bucket */
 	struct list_head by_use;
-	u64 made;			/* the cache's logical clock (tick) when this was added */
+	u64 added;			/* the cache's logical clock (tick) when this was added */
 	u64 since;
 	struct pbft_result res;
 	struct pbft_digest digest;
@@ -117,7 +117,7 @@ static struct entry *add(struct pbft_cache *c, struct entry **bucket, u32 op_len
 	if (!e)
 		return NULL;
 	*e = (struct entry){
-		.next = *bucket, .link = bucket, .made = c->tick, .op_len = op_len,
+		.next = *bucket, .link = bucket, .added = c->tick, .op_len = op_len,
 		.res.len = result_len,
 	};
 	if (e->next)
@@ -133,9 +133,9 @@ static bool is_valid(const struct pbft_cache *c, const struct entry *e)
 	u32 i;
 
 	for (i = 0; i < e->tags; i++)
-		if (c->changed[e->tag[i] % TAGS] > e->made)
+		if (c->changed[e->tag[i] % TAGS] > e->added)
 			return false;
-	return c->all_changed <= e->made;
+	return c->all_changed <= e->added;
 }
 
 /* Mark @e as recently used and return it, or drop it and return NULL if it is stale. */

@@ -91,7 +91,7 @@ static void log_mismatch(struct pbft_instance *inst, const struct pbft_core *cor
 {
 	struct pbft_difference d;
 
-	if (pbft_differs(core, &d) && !test_and_set_bit(d.peer, &inst->mismatch_logged))
+	if (pbft_config_differs(core, &d) && !test_and_set_bit(d.peer, &inst->mismatch_logged))
 		pr_warn("instance %s: settings mismatch: replica %u has %s = %llu, but this replica has %llu: all replicas must have the same value\n",
 			inst->name, d.peer, d.setting, d.theirs, d.ours);
 }

@@ -394,15 +394,15 @@ static bool put_peer_data(const struct route *r, struct pbft_peer *peer, struct 
 static int send_peer_data(const struct route *r, struct pbft_peer *peer, const void *data,
 			  u32 len, u32 each)
 {
-	const u32 around = sizeof(struct pbft_peer_data) + trailer_len(r->inst);
+	const u32 overhead = sizeof(struct pbft_peer_data) + trailer_len(r->inst);
 	struct sk_buff *gso = NULL, *skb;
 	u32 part;
 
 	if (len > each)
-		gso = pbft_skb_alloc_gso(DIV_ROUND_UP(len, each), around + each);
+		gso = pbft_skb_alloc_gso(DIV_ROUND_UP(len, each), overhead + each);
 	do {
 		part = min(len, each);
-		skb = gso ?: pbft_skb_alloc(around + part);
+		skb = gso ?: pbft_skb_alloc(overhead + part);
 		if (!skb)
 			return -ENOMEM;
 		if (!put_peer_data(r, peer, skb, data, part)) {

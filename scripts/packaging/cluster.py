@@ -30,7 +30,7 @@ USERSPACE = ("m3", "m4", "n3", "n4")
 # it must be long. The small Window keeps the replay of the journals short.
 TIMEOUT = 60
 SETTINGS = f"--set Timeout={TIMEOUT}s --set Window=32 --set CheckpointInterval=16"
-PATIENCE = 900
+WAIT_MAX = 900
 
 
 class Failure(Exception):
@@ -45,7 +45,7 @@ class Machine:
         with socket.socket(socket.AF_UNIX) as listener:
             listener.bind(f"{name}.agent")
             listener.listen()
-            listener.settimeout(PATIENCE)
+            listener.settimeout(WAIT_MAX)
             self._process = spawn(qemu.command(
                 kernel, initrd="initrd", console=f"{name}.console", mem=768,
                 accel=qemu.choose_accel(kernel),
@@ -61,7 +61,7 @@ class Machine:
                                   f"mac=52:54:00:00:00:{HOSTS[name]:02x}"]),
                 stdin=subprocess.DEVNULL)
             self._socket = listener.accept()[0]
-        self._socket.settimeout(PATIENCE)
+        self._socket.settimeout(WAIT_MAX)
         self._answers = self._socket.makefile("r", encoding="utf-8")
 
     def answer(self, what: str) -> str:
@@ -119,7 +119,7 @@ class Test:
         machine.run(f"until pbftctl wait {name} --active --voting --synced --timeout 10; "
                     "do sleep 1; done")
         seq = json.loads(self.admin.run(f"pbftctl show {name} --json"))[0]["last_exec"]
-        machine.run(f"pbftctl wait {name} --seq {seq + 2} --timeout {PATIENCE - 60}")
+        machine.run(f"pbftctl wait {name} --seq {seq + 2} --timeout {WAIT_MAX - 60}")
 
     def set_up(self) -> None:
         self.boot("m1", "m2", "m3", "m4")
@@ -140,7 +140,7 @@ class Test:
 
     def rolling_restart(self) -> None:
         self.admin.run("systemd-run --unit load -p KillSignal=SIGINT pbft-bench -w mix -r 4 "
-                       f"-s 3600 -t {PATIENCE} --warmup 0 -H /root/history")
+                       f"-s 3600 -t {WAIT_MAX} --warmup 0 -H /root/history")
         for machine in self.machines.values():
             self.await_vote(machine)
             machine.run("systemctl restart pbft@r")

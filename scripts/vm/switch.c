@@ -342,14 +342,14 @@ answer:
 static void ctl_accept(int listener)
 {
 	static char msg[CTL_MAX];
-	struct timeval patience = { .tv_usec = 200000 };
+	struct timeval timeout = { .tv_usec = 200000 };
 	int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
 	ssize_t n;
 
 	if (fd < 0)
 		return;
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
-	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
+	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
 	n = recv(fd, msg, sizeof(msg) - 1, 0);
 	if (n > 0) {
 		msg[n] = '\0';

@@ -16,7 +16,7 @@ import grpc
 import h2.connection
 import h2.events
 import h2.settings
-from cases import PATIENCE, Server, equal, pb, run, until
+from cases import WAIT_MAX, Server, equal, pb, run, until
 
 host, port = sys.argv[1].split(":")
 server = Server(sys.argv[1])
@@ -24,7 +24,7 @@ PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"
 
 
 def connect() -> socket.socket:
-    return socket.create_connection((host, int(port)), PATIENCE)
+    return socket.create_connection((host, int(port)), WAIT_MAX)
 
 
 def until_closed(data: bytes) -> bytes:
@@ -86,7 +86,7 @@ class Raw:
 
 def refusal(method: str, message: bytes) -> tuple[str, str]:
     try:
-        server.channel.unary_unary("/etcdserverpb.KV/" + method)(message, PATIENCE)
+        server.channel.unary_unary("/etcdserverpb.KV/" + method)(message, WAIT_MAX)
     except grpc.RpcError as error:
         return error.code().name, error.details()
     return "OK", ""
@@ -133,7 +133,7 @@ def never_reads() -> None:
         raw.call("KV/Range", framed(pb.RangeRequest(key=b"large").SerializeToString()))
     raw.flush()
     until(lambda: metric("buffered_bytes") > 8 << 20)
-    equal(len(server.kv.Range(pb.RangeRequest(key=b"large"), PATIENCE).kvs[0].value), 1000000)
+    equal(len(server.kv.Range(pb.RangeRequest(key=b"large"), WAIT_MAX).kvs[0].value), 1000000)
     raw.socket.close()
     until(lambda: metric("buffered_bytes") < 1 << 20)
 

@@ -9,9 +9,9 @@ from typing import Any
 import grpc
 from etcd3.etcdrpc import rpc_pb2 as pb, rpc_pb2_grpc as stubs
 
-__all__ = ["PATIENCE", "PROGRESS_REQUEST", "Server", "Watch", "equal", "pb", "run", "until"]
+__all__ = ["WAIT_MAX", "PROGRESS_REQUEST", "Server", "Watch", "equal", "pb", "run", "until"]
 
-PATIENCE = 120
+WAIT_MAX = 120
 # A serialized WatchRequest with progress_request set. The stubs of python3-etcd3 lack that field.
 PROGRESS_REQUEST = b"\x1a\x00"
 
@@ -32,7 +32,7 @@ def equal(got: object, wanted: object) -> None:
 
 
 def until(condition: Callable[[], object]) -> None:
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + WAIT_MAX
     while not condition():
         assert time.monotonic() < end, "the condition has not come true"
         time.sleep(0.05)
@@ -45,12 +45,12 @@ class Server:
         self.endpoint = endpoint
         self.channel = grpc.insecure_channel(endpoint, [("grpc.max_receive_message_length", -1),
                                                         ("grpc.enable_http_proxy", 0)])
-        grpc.channel_ready_future(self.channel).result(PATIENCE)
+        grpc.channel_ready_future(self.channel).result(WAIT_MAX)
         self.kv = stubs.KVStub(self.channel)
         self.lease = stubs.LeaseStub(self.channel)
 
     def put(self, key: bytes, value: bytes = b"") -> int:
-        return int(self.kv.Put(pb.PutRequest(key=key, value=value), PATIENCE).header.revision)
+        return int(self.kv.Put(pb.PutRequest(key=key, value=value), WAIT_MAX).header.revision)
 
 
 class Watch:
@@ -60,7 +60,7 @@ class Watch:
         self.requests: queue.Queue[bytes | None] = queue.Queue()
         method = server.channel.stream_stream("/etcdserverpb.Watch/Watch",
                                               response_deserializer=pb.WatchResponse.FromString)
-        self.responses: Any = method(iter(self.requests.get, None), 5 * PATIENCE, metadata)
+        self.responses: Any = method(iter(self.requests.get, None), 5 * WAIT_MAX, metadata)
 
     def send(self, **fields: Any) -> None:
         self.requests.put(pb.WatchRequest(**fields).SerializeToString())

@@ -11,7 +11,7 @@ import sys
 from typing import Any
 
 import grpc
-from cases import PATIENCE, Server, Watch, equal, pb, run
+from cases import WAIT_MAX, Server, Watch, equal, pb, run
 from google.protobuf import json_format  # type: ignore
 
 KEYS = [b"\0", b"a", b"a\0", b"a\xff", b"ab", b"b", b"b/1", b"b/2", b"c" * 400, b"\xff"]
@@ -106,7 +106,7 @@ def normalise(response: Any) -> Any:
 
 def ask_json(server: Server, name: str, request: Any, camel_case: bool) -> Any:
     body = json_format.MessageToJson(request, preserving_proto_field_name=not camel_case)
-    connection = http.client.HTTPConnection(server.endpoint, timeout=PATIENCE)
+    connection = http.client.HTTPConnection(server.endpoint, timeout=WAIT_MAX)
     connection.request("POST", "/v3/" + JSON_PATHS[name], body)
     response = connection.getresponse()
     reply = json.load(response)
@@ -123,8 +123,8 @@ def ask(server: Server, name: str, request: Any, dice: float) -> Any:
     method = getattr(server.lease if name.startswith("Lease") else server.kv, name)
     try:
         if name == "LeaseKeepAlive":
-            return normalise(next(method(iter([request]), PATIENCE)))
-        return normalise(method(request, PATIENCE))
+            return normalise(next(method(iter([request]), WAIT_MAX)))
+        return normalise(method(request, WAIT_MAX))
     except grpc.RpcError as error:
         return error.code(), error.details()
 

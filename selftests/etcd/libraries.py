@@ -11,14 +11,14 @@ from typing import Any
 
 import etcd3
 import etcd3gw
-from cases import PATIENCE, equal, run
+from cases import WAIT_MAX, equal, run
 
 host, port = sys.argv[1].split(":")
-grpc_client = etcd3.client(host, int(port), timeout=PATIENCE,
+grpc_client = etcd3.client(host, int(port), timeout=WAIT_MAX,
                            grpc_options=[("grpc.enable_http_proxy", 0)])
-json_client = etcd3gw.client(host, int(port), timeout=PATIENCE)
+json_client = etcd3gw.client(host, int(port), timeout=WAIT_MAX)
 json_client.session.trust_env = False
-connection = http.client.HTTPConnection(host, int(port), timeout=PATIENCE)
+connection = http.client.HTTPConnection(host, int(port), timeout=WAIT_MAX)
 
 
 def post(path: str, body: str, **headers: str) -> tuple[int, Any]:

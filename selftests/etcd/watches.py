@@ -3,7 +3,7 @@
 import sys
 import threading
 
-from cases import PATIENCE, PROGRESS_REQUEST, Server, Watch, equal, pb, run
+from cases import WAIT_MAX, PROGRESS_REQUEST, Server, Watch, equal, pb, run
 
 server = Server(sys.argv[1])
 
@@ -64,7 +64,7 @@ def slow_reader() -> None:
     watch.create(key=b"s", range_end=b"t", prev_kv=True)
     puts = [pb.PutRequest(key=key, value=b"v" * 50000) for key in (b"s1", b"s2", b"s3")]
     txn = pb.TxnRequest(success=[pb.RequestOp(request_put=put) for put in puts])
-    revisions = [server.kv.Txn(txn, PATIENCE).header.revision for _ in range(40)]
+    revisions = [server.kv.Txn(txn, WAIT_MAX).header.revision for _ in range(40)]
     seen: list[int] = []
     while len(seen) < 3 * len(revisions):
         response = watch.next()

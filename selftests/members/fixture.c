@@ -10,7 +10,7 @@ const u8 *private_key(u32 number)
 	static struct pbft_digest key;
 	const __le32 seed = cpu_to_le32(number);
 
-	key = pbft_labelled("test", &seed, sizeof(seed));
+	key = pbft_hash_labelled("test", &seed, sizeof(seed));
 	return key.b;
 }
 
@@ -57,7 +57,7 @@ void sign_all(struct pbft_cert *s, u64 voters)
 		pbft_cert_sign(s, __ffs64(voters), private_key(__ffs64(voters)));
 }
 
-void make_found(const struct pbft_cluster *file, u64 voters)
+void make_bootstrap(const struct pbft_cluster *file, u64 voters)
 {
 	struct pbft_cert *s = pbft_bootstrap_cert(file);
 

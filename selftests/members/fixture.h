@@ -22,7 +22,7 @@ const char *public_text(u32 number);
 const struct pbft_cluster *first_file(void);
 
 void sign_all(struct pbft_cert *s, u64 voters);
-void make_found(const struct pbft_cluster *file, u64 voters);
+void make_bootstrap(const struct pbft_cluster *file, u64 voters);
 /* Build the next change of @c, signed by the administrators whose digits are in @admins. */
 void make_change(const struct pbft_cluster *c, const char *steps, const char *admins);
 /*

@@ -84,11 +84,11 @@ static bool reads(u32 client)
 
 static void agree_on_end(void)
 {
-	make_found(first_file(), 0x3);
+	make_bootstrap(first_file(), 0x3);
 	batch(1, 100, false);
 	ok(status == PBFT_ST_APP_ERROR && !st->members.now,
 	   "a bootstrap certificate without a quorum is refused as an invalid operation");
-	make_found(first_file(), 0xf);
+	make_bootstrap(first_file(), 0xf);
 	batch(2, 100, false);
 	make_change(st->members.now, "rekey", "12");
 	batch(3, 100, false);

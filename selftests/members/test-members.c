@@ -64,7 +64,7 @@ static void begin(const char *steps)
 {
 	pbft_members_free(&m);
 	head = (struct pbft_log_head){ .time = 1000000 * NSEC_PER_SEC };
-	make_found(first_file(), 0xf);
+	make_bootstrap(first_file(), 0xf);
 	if (!taken(100) || (steps && !change(steps)))
 		abort();
 }
@@ -106,14 +106,14 @@ static void bootstrap(void)
 {
 	struct pbft_cluster other = *first_file();
 
-	make_found(first_file(), 0x3);
+	make_bootstrap(first_file(), 0x3);
 	ok(!taken(100), "a bootstrap certificate from f + 1 voters is refused");
-	make_found(first_file(), 0x33);
+	make_bootstrap(first_file(), 0x33);
 	ok(!taken(100), "signatures of standbys do not complete a bootstrap certificate");
 	other.approvals = 1;
-	make_found(&other, 0xf);
+	make_bootstrap(&other, 0xf);
 	ok(!taken(100), "a bootstrap certificate for another cluster file is refused");
-	make_found(first_file(), 0xb);
+	make_bootstrap(first_file(), 0xb);
 	ok(taken(100) && !taken(100),
 	   "a bootstrap certificate from a quorum is accepted, but only once");
 }

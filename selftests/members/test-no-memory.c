@@ -127,7 +127,7 @@ int main(void)
 {
 	char steps[128];
 
-	make_found(first_file(), 0xf);
+	make_bootstrap(first_file(), 0xf);
 	sweep("the bootstrap certificate", 100, 0);
 	snprintf(steps, sizeof(steps), "client 110 %s set Window=64", public_text(110));
 	make_change(m.now, steps, "12");

@@ -187,9 +187,9 @@ int __wrap_pbft_store_read(struct pbft_store *st, const struct pbft_read *read,
 }
 
 bool __wrap_pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
-			     const struct pbft_read_answer *ans, u64 until, u64 patience)
+			     const struct pbft_read_answer *ans, u64 until, u64 timeout)
 {
-	return withhold || __real_pbft_waiters_add(ws, read, ans, until, patience);
+	return withhold || __real_pbft_waiters_add(ws, read, ans, until, timeout);
 }
 
 u64 __wrap_pbft_ticker_send(struct pbft_ticker *t, u64 now)

@@ -92,12 +92,12 @@ static struct pbft_mvcc_request *random_branch(size_t *count, u32 depth, bool la
 
 static void random_request(struct pbft_mvcc_request *rq, u32 depth, bool large)
 {
-	const u32 dice = random_below(depth < 3 ? 20 : 15);
+	const u32 choice = random_below(depth < 3 ? 20 : 15);
 
-	if (dice < 5) {
+	if (choice < 5) {
 		*rq = (struct pbft_mvcc_request){ PBFT_MVCC_RANGE, .key = random_key(), random_end() };
 		random_range(rq);
-	} else if (dice < 13) {
+	} else if (choice < 13) {
 		*rq = (struct pbft_mvcc_request){
 			PBFT_MVCC_PUT, (one_in(2) ? PBFT_MVCC_PREV_KV : 0) |
 				       (one_in(12) ? PBFT_MVCC_IGNORE_VALUE : 0) |
@@ -106,7 +106,7 @@ static void random_request(struct pbft_mvcc_request *rq, u32 depth, bool large)
 			.key = one_in(4) ? model_keys[2] : random_key(), .value = random_value(large),
 			.lease = one_in(4) ? 1 + random_below(MODEL_LEASES) : 0,
 		};
-	} else if (dice < 15) {
+	} else if (choice < 15) {
 		*rq = (struct pbft_mvcc_request){
 			PBFT_MVCC_DELETE, one_in(2) ? PBFT_MVCC_PREV_KV : 0, .key = random_key(),
 			.end = one_in(4) ? random_key() : (struct pbft_slice){ 0 },

@@ -39,7 +39,7 @@ static void ask_challenge(void)
 	static struct pbft_open_answer a;
 	static u32 turn;
 	const struct pbft_node *voter = &cluster->replicas[turn++ % cluster->n_replicas];
-	struct pbft_open_question q = {
+	struct pbft_open_query q = {
 		.cluster = cpu_to_le64(cluster->cfg.cluster), .epoch = cpu_to_le32(cluster->cfg.epoch),
 		.voter = cpu_to_le16(voter->id), .reply_key = { 9 }, .since = cpu_to_le64(U64_MAX),
 	};

@@ -8,7 +8,7 @@
 #include "pbftd/open/frontend.h"
 
 #define RELAY	(PBFT_RELAYS + 1)
-#define CALM	(50 * NSEC_PER_MSEC)	/* request interval that needs no proof of work */
+#define IDLE_GAP	(50 * NSEC_PER_MSEC)	/* request interval that needs no proof of work */
 
 struct made {
 	struct pbft_open_request r;
@@ -117,7 +117,7 @@ static void fill(u32 count, u64 gap)
 static int ask_frontend(const struct made *m, u32 to)
 {
 	struct {
-		struct pbft_open_question q;
+		struct pbft_open_query q;
 		struct pbft_open_request r;
 	} in = {
 		{ .cluster = cpu_to_le64(TEST_CLUSTER), .voter = cpu_to_le16(to), .reply_key = { 9 },
@@ -169,15 +169,15 @@ static void test_once(void)
 	reopen("first");
 	ok(!relay(&done) && request_status(&done) == PBFT_OPEN_DONE,
 	   "an open request does not execute again after a restart");
-	fill(PBFT_OPEN_KEPT / 2 - 2, CALM);
+	fill(PBFT_OPEN_KEPT / 2 - 2, IDLE_GAP);
 	ok(!relay(&late) && request_status(&late) == PBFT_OPEN_PENDING,
 	   "a proof of work for an old challenge is not accepted");
-	fill(1, CALM);
+	fill(1, IDLE_GAP);
 	ok(!relay(work(&late)) && request_status(&late) == PBFT_OPEN_EXPIRED,
 	   "an open request expires after 2048 other requests");
-	fill(PBFT_OPEN_KEPT / 2, CALM);
+	fill(PBFT_OPEN_KEPT / 2, IDLE_GAP);
 	ok(request_status(&done) == PBFT_OPEN_DONE, "a result is kept for 4096 requests");
-	fill(1, CALM);
+	fill(1, IDLE_GAP);
 	ok(!relay(work(&done)) && request_status(&done) == PBFT_OPEN_FORGOTTEN,
 	   "a request that has left the table does not execute again");
 	ok(!pbft_store_commit_tree(st) && !pbft_store_verify(st), "the database is sound");
@@ -196,7 +196,7 @@ static void test_byzantine(void)
 	for (i = 0; i < good.len; i++) {
 		m = good;
 		((u8 *)&m.r)[i] ^= 1;
-		agreed += CALM / 2;
+		agreed += IDLE_GAP / 2;
 		if (i / 8 != offsetof(struct pbft_open_request, nonce) / 8)
 			relay(&m);
 		apply(RELAY, &good.r, i, 1);
@@ -346,7 +346,7 @@ static u32 relay_many(u32 client, u32 count)
 	while (count--) {
 		const struct made *m = make(NULL, 0);
 
-		agreed += CALM;
+		agreed += IDLE_GAP;
 		slots += apply(client, &m->r, m->len, 1);
 	}
 	return slots;

@@ -8,7 +8,7 @@
 
 struct pbft_store *test_db;
 u64 test_now = 1000000000000;
-int test_detour;
+int test_undo_mode;
 
 static struct pbft_store_results res;
 
@@ -93,11 +93,11 @@ void test_op_add(struct test_op *op, const char *s)
 
 static int apply(const struct pbft_log_head *head, const struct pbft_store_req *req)
 {
-	int err = test_detour ? pbft_store_apply_tentative(test_db, head, req, 1, &res) : 0;
+	int err = test_undo_mode ? pbft_store_apply_tentative(test_db, head, req, 1, &res) : 0;
 
-	if (err || test_detour == 2)
+	if (err || test_undo_mode == 2)
 		return err ?: pbft_tentative_suspend(test_db) ?: pbft_tentative_confirm(test_db);
-	if (test_detour)
+	if (test_undo_mode)
 		err = pbft_tentative_rollback(test_db);
 	res.count = 0;
 	res.len = 0;

@@ -12,7 +12,7 @@ extern u64 test_now;		/* agreed time of the next batch, ms since 1970 */
  * If 1, each batch is executed tentatively, undone and executed again. If 2, it is executed
  * tentatively, rolled back temporarily (pbft_tentative_suspend()) and then confirmed.
  */
-extern int test_detour;
+extern int test_undo_mode;
 
 /* Call this after test_begin(), and before any function below. */
 void test_redis_open(const char *name);

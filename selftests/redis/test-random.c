@@ -79,7 +79,7 @@ static bool run_both(const struct test_op *op)
 
 	for (i = 0; i < 2; i++) {
 		test_db = db[i];
-		test_detour = i ? rand() % 3 : 0;
+		test_undo_mode = i ? rand() % 3 : 0;
 		r[i] = test_run(op->b, op->len);
 		if (r[i].err)
 			return false;
@@ -143,7 +143,7 @@ static void test_nothing_left(void)
 	u32 i;
 
 	test_db = db[0];
-	test_detour = 0;
+	test_undo_mode = 0;
 	for (i = 0; i < 10000 && test_db->used > 8 + 2 + 16; i++) {
 		test_op_begin(&op, 0, NULL, 0);
 		test_op_add(&op, "FLUSHALL \"\"");

@@ -399,7 +399,8 @@ static const struct {
 	{ "result", cmd_result }, { "reboot", cmd_reboot }, { "stand", cmd_stand },
 	{ "full", cmd_full }, { "change", cmd_change }, { "vote", cmd_vote }, { "move", cmd_move },
 	{ "cut", cmd_cut }, { "follow", cmd_follow }, { "steal", cmd_steal },
-	{ "clock", cmd_clock }, { "step-down", cmd_step_down }, { "hasten", cmd_hasten },
+	{ "clock", cmd_clock }, { "step-down", cmd_step_down },
+	{ "force-checkpoint", cmd_force_checkpoint },
 };
 
 const char *scene_command(char *line)

@@ -63,7 +63,7 @@ const char *cmd_crash(char **args, u32 count)
 
 		if (!(set >> i & 1))
 			continue;
-		scene.sim->forgetful |= 1ull << i;
+		scene.sim->votes_lost |= 1ull << i;
 		if (records && node->up && node->disk.on)
 			tear(node, records);
 		if (arg_flag(args, count, "orderly") && node->up && node->disk.on)
@@ -112,13 +112,13 @@ const char *cmd_step_down(char **args, u32 count)
 	return NULL;
 }
 
-const char *cmd_hasten(char **args, u32 count)
+const char *cmd_force_checkpoint(char **args, u32 count)
 {
 	struct sim_node *node;
 	u64 set;
 
 	if (!count || !parse_replicas(args[0], &set) || hweight64(set) != 1)
-		return "hasten takes one replica, as in r0";
+		return "force-checkpoint takes one replica, as in r0";
 	node = &scene.sim->nodes[__ffs64(set)];
 	if (!node->up)
 		return "that replica is down";
@@ -153,9 +153,9 @@ const char *cmd_stand(char **args, u32 count)
 		struct sim_node *node = &scene.sim->nodes[i];
 
 		if (disks)
-			node->disk.stands = set >> i & 1;
+			node->disk.is_stalled = set >> i & 1;
 		else
-			node->app.stands = set >> i & 1;
+			node->app.is_stalled = set >> i & 1;
 		if (node->up && node->disk.on)
 			disk_kick(node);
 		if (!node->app.working)

@@ -54,7 +54,7 @@ const char *cmd_change(char **args, u32 count)
 	cfg->l = cfg->l / scene.sim->plan.cfg.k * cfg->k;
 	if (pbft_config_check(cfg))
 		return pbft_config_check(cfg);
-	scene.sim->sturdy = ~d.dead;
+	scene.sim->no_wipe = ~d.dead;
 	members_add(scene.sim, &d, 1)->vote_ttl = 60 * SEC;
 	return NULL;
 }

@@ -112,7 +112,7 @@ const char *cmd_reboot(char **args, u32 count);
 const char *cmd_stand(char **args, u32 count);
 const char *cmd_full(char **args, u32 count);
 const char *cmd_step_down(char **args, u32 count);
-const char *cmd_hasten(char **args, u32 count);
+const char *cmd_force_checkpoint(char **args, u32 count);
 const char *cmd_pause(char **args, u32 count);
 const char *cmd_clock(char **args, u32 count);
 const char *cmd_stall(char **args, u32 count);

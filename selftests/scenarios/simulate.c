@@ -9,7 +9,7 @@
 
 #define TAIL 40
 
-static void say(const char *line)
+static void print_line(const char *line)
 {
 	scene_print("%s\n", line);
 }
@@ -53,7 +53,7 @@ const char *cmd_simulate(char **args, u32 count)
 	sim_init(sim, seed, &plan);
 	sim_run(sim);
 	if (sim_failed(sim))
-		trace_ring_each(sim, TAIL, say);
+		trace_ring_each(sim, TAIL, print_line);
 	else if (sim->stats->changes)
 		scene_print("clean, changes of members: %u\n", (u32)sim->stats->changes);
 	else

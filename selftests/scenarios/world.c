@@ -118,7 +118,7 @@ bool scene_has_words(const char *line, const char *words)
 }
 
 /* Is this transcript line to be hidden, because the "silence" command has muted its replica? */
-static bool unsaid(const char *line)
+static bool is_hidden(const char *line)
 {
 	u32 i;
 
@@ -145,7 +145,7 @@ void scene_line(struct sim *sim, const char *line)
 	char from[16], to[16];
 	int at = 0;
 
-	if (unsaid(line))
+	if (is_hidden(line))
 		return;
 
 	if (scene.awaited[0] && scene_has_words(line, scene.awaited))

@@ -13,11 +13,11 @@
 #define STEP	(50 * MS)
 #define VICTIM	PBFT_CLIENT_ID_MIN
 
-enum habit { NONE, SLOW, UNFAIR, MUTE, DEAD };
+enum behaviour { NONE, SLOW, UNFAIR, MUTE, DEAD };
 
 static const struct fault {
 	const char *name;
-	enum habit habit;
+	enum behaviour behaviour;
 	u32 replica;
 } faults[] = {
 	{ "no fault", NONE, 0 },
@@ -30,18 +30,18 @@ static const struct fault {
 
 static u64 delay;
 
-static bool meddle(struct sim *sim, u32 from, u32 to, struct pbft_buf *buf)
+static bool filter_packet(struct sim *sim, u32 from, u32 to, struct pbft_buf *buf)
 {
 	u8 type = ((const struct pbft_hdr *)buf->data)->type;
 	bool proposal = from == fault->replica && type == PBFT_PRE_PREPARE;
 	bool victim = to == fault->replica && (from == VICTIM || type == PBFT_RELAY);
 	struct sim_event *ev;
 
-	if ((fault->habit == DEAD && from == fault->replica) || (fault->habit == MUTE && proposal)) {
+	if ((fault->behaviour == DEAD && from == fault->replica) || (fault->behaviour == MUTE && proposal)) {
 		pbft_buf_put(buf);
 		return true;
 	}
-	if (!(fault->habit == SLOW && proposal) && !(fault->habit == UNFAIR && victim))
+	if (!(fault->behaviour == SLOW && proposal) && !(fault->behaviour == UNFAIR && victim))
 		return false;
 	ev = sim_event_add(sim, sim->now + delay, SIM_EV_PACKET, to);
 	ev->from = from;
@@ -75,7 +75,7 @@ static bool run(u32 turn)
 	u32 i;
 
 	pbft_config_default(&plan.cfg);
-	sim->intercept = meddle;
+	sim->intercept = filter_packet;
 	sim_init(sim, 1, &plan);
 	for (i = 0; i < plan.clients; i++)
 		sim->clients[i].scripted = &get;
@@ -101,7 +101,8 @@ int main(void)
 	printf("%-30s Turn delay/ms     op/s victim/other views\n", "");
 	for (fault = faults; fault < faults + ARRAY_SIZE(faults); fault++) {
 		for (turn = 0; turn <= 4; turn += 4) {
-			delay = fault->habit == SLOW || fault->habit == UNFAIR ? 2 * SEC : 0;
+			delay = fault->behaviour == SLOW || fault->behaviour == UNFAIR ?
+				2 * SEC : 0;
 			while (!run(turn))
 				delay -= STEP;
 		}

@@ -27,7 +27,7 @@ struct result {
 	char violation[512];
 };
 
-static void say(const char *line)
+static void print_line(const char *line)
 {
 	puts(line);
 }
@@ -44,7 +44,7 @@ static void run_seed(const struct args *a, u64 seed, bool tracing, bool now,
 	sim_init(sim, seed, &plan);
 	sim_run(sim);
 	if (tracing && !now && sim_failed(sim))
-		trace_ring_each(sim, a->tail, say);
+		trace_ring_each(sim, a->tail, print_line);
 	sim_free(sim);
 	memset(r, 0, sizeof(*r));
 	r->seed = seed;

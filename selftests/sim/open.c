@@ -29,7 +29,7 @@ static const struct pbft_open_rule rule = {
  * The replicated state for open clients. Each execution makes a new copy and none is modified
  * later, so that snapshots of a daemon's state can share it.
  */
-struct ledger {
+struct open_state {
 	struct pbft_open_table table;
 	struct pbft_open_relay_quotas relay_quotas;
 	struct pbft_digest ids[KEPT];
@@ -39,11 +39,11 @@ struct ledger {
 		bool bounded;
 		u32 epoch;
 		/* Voters that have voted for the next refill of the relay quotas. */
-		u64 willing;
+		u64 refill_votes;
 		u8 places[PBFT_N_MAX];	/* requests of each relay since the last refill */
 	} tally;
 	u64 time, made_at;
-	struct ledger *older;
+	struct open_state *older;
 };
 
 /* An operation that voter @voter's relay has submitted. It is valid only in @epoch. */
@@ -65,10 +65,10 @@ struct open_client {
 
 static struct {
 	struct prng rng;
-	struct ledger empty, *newest;
+	struct open_state empty, *newest;
 	struct open_client open_clients[OPEN_CLIENTS];
 	struct relayed *sent;
-	u64 refill_voted[PBFT_N_MAX], consented_at[PBFT_N_MAX];
+	u64 refill_voted[PBFT_N_MAX], voted_at[PBFT_N_MAX];
 	u32 n_sent, relayed, ops, flood;
 	int accepted[OPS];
 } run;
@@ -81,7 +81,7 @@ static bool too_many;	/* more frontends are Byzantine than the cluster tolerates
 
 /* ---- signatures: only a key's owner can make a valid one --------------------------------- */
 
-struct pbft_digest pbft_labelled(const char *label, const void *data, size_t len)
+struct pbft_digest pbft_hash_labelled(const char *label, const void *data, size_t len)
 {
 	struct pbft_digest d;
 
@@ -114,15 +114,16 @@ static struct pbft_digest make(struct pbft_open_request *r, u32 op, __le64 since
 
 static const void *id_at(struct pbft_open_table *b, u32 place)
 {
-	return &container_of(b, struct ledger, table)->ids[place];
+	return &container_of(b, struct open_state, table)->ids[place];
 }
 
-static struct ledger *ledger_of(const struct kv_state *s)
+static struct open_state *open_state_of(const struct kv_state *s)
 {
-	return s->rider ?: &run.empty;
+	return s->aux ?: &run.empty;
 }
 
-static struct pbft_open_relay_quotas relay_quotas_of(const struct sim *sim, const struct ledger *l)
+static struct pbft_open_relay_quotas relay_quotas_of(const struct sim *sim,
+						     const struct open_state *l)
 {
 	struct pbft_open_relay_quotas a = l->relay_quotas;
 
@@ -155,7 +156,7 @@ static bool relay_refill_vote(const struct sim *sim, u32 voter, u64 refill)
 	return relay(sim, voter, &c, sizeof(c));
 }
 
-static void speak(struct sim_op *op)
+static void make_op(struct sim_op *op)
 {
 	if (run.relayed == run.n_sent || prng_chance(&run.rng, 250000))
 		return;
@@ -164,7 +165,7 @@ static void speak(struct sim_op *op)
 	op->b = RELAYED;
 }
 
-static u16 serve(struct sim *sim, struct ledger *l, const struct pbft_open_request *r)
+static u16 serve(struct sim *sim, struct open_state *l, const struct pbft_open_request *r)
 {
 	u32 op;
 
@@ -183,7 +184,7 @@ static u16 serve(struct sim *sim, struct ledger *l, const struct pbft_open_reque
  * refilled exactly when enough voters have voted for it. @refills is the number of refills before
  * @m.
  */
-static void check_relay_quotas(struct sim *sim, struct ledger *l, const struct relayed *m, u64 refills, bool placed)
+static void check_relay_quotas(struct sim *sim, struct open_state *l, const struct relayed *m, u64 refills, bool placed)
 {
 	const struct pbft_open_refill_vote due = pbft_open_refill_vote(refills);
 	const bool refilled = l->relay_quotas.refills != refills;
@@ -193,18 +194,19 @@ static void check_relay_quotas(struct sim *sim, struct ledger *l, const struct r
 	if (t->epoch != m->epoch)
 		*t = (struct tally){ .bounded = t->bounded, .epoch = m->epoch };
 	if (m->len == sizeof(due) && !memcmp(m->bytes, &due, sizeof(due)))
-		t->willing |= BIT_ULL(m->voter);
+		t->refill_votes |= BIT_ULL(m->voter);
 	if (t->bounded && placed && ++t->places[m->voter] > PBFT_OPEN_QUOTA)
 		sim_violation(sim, "29 beyond: relay %u has more requests than its quota", m->voter);
-	enough = t->bounded ? pbft_is_quorum(PBFT_VOTERS(&sim->plan.cfg), t->willing) : t->willing != 0;
+	enough = t->bounded ? pbft_is_quorum(PBFT_VOTERS(&sim->plan.cfg), t->refill_votes) : t->refill_votes != 0;
 	if (refilled != enough)
 		sim_violation(sim, "29 %s: the voters 0x%llx have voted for refill %llu",
-			      refilled ? "refilled" : "blocked", llu(t->willing), llu(refills));
+			      refilled ? "refilled" : "blocked", llu(t->refill_votes),
+			      llu(refills));
 	if (refilled)
 		*t = (struct tally){ .bounded = true, .epoch = m->epoch };
 }
 
-static void enter(struct sim *sim, struct ledger *l, const struct relayed *m)
+static void enter(struct sim *sim, struct open_state *l, const struct relayed *m)
 {
 	enum pbft_open_entry entry = PBFT_OPEN_IGNORED;
 	struct pbft_open_request r;
@@ -230,7 +232,7 @@ static void enter(struct sim *sim, struct ledger *l, const struct relayed *m)
 static void execute(struct sim *sim, struct kv_state *s, const struct kv_op *op)
 {
 	const u32 owner = sim_alloc.owner;
-	struct ledger *l;
+	struct open_state *l;
 
 	if (op->kind != KV_GET || op->key >= KV_KEYS - KV_WILD || le64_to_cpu(op->b) != RELAYED ||
 	    run.sent[le64_to_cpu(op->a)].epoch != sim->id.epoch)
@@ -238,14 +240,14 @@ static void execute(struct sim *sim, struct kv_state *s, const struct kv_op *op)
 	sim_alloc.owner = 0;	/* do not charge this memory to a running core */
 	l = malloc(sizeof(*l));
 	sim_alloc.owner = owner;
-	*l = *ledger_of(s);
+	*l = *open_state_of(s);
 	l->older = run.newest;
 	run.newest = l;
 	l->time = s->head.time + 1;
 	l->made_at = sim->now;
 	enter(sim, l, &run.sent[le64_to_cpu(op->a)]);
-	s->rider = l;
-	s->rider_sum = sim_hash64(&l->table.is, sizeof(l->table.is)) ^ sim_hash64(l->ids, sizeof(l->ids)) ^
+	s->aux = l;
+	s->aux_sum = sim_hash64(&l->table.is, sizeof(l->table.is)) ^ sim_hash64(l->ids, sizeof(l->ids)) ^
 		       sim_hash64(&l->relay_quotas, sizeof(l->relay_quotas));
 }
 
@@ -256,15 +258,15 @@ static const struct kv_state *final_state(const struct sim_node *node)
 	return node->app.tentative.type ? &node->app.before : &node->app.state;
 }
 
-static u64 time_of(const struct sim *sim, const struct ledger *l)
+static u64 time_of(const struct sim *sim, const struct open_state *l)
 {
 	return l->time + sim->now - l->made_at;
 }
 
 /*
  * Check that the daemon answers open clients only from a state at most one log window beyond its
- * last durable checkpoint, so that no READ after a restart sees an earlier state. check_told() does
- * the same for the core's replies.
+ * last durable checkpoint, so that no READ after a restart sees an earlier state. check_reply_seq()
+ * does the same for the core's replies.
  */
 static void check_frontend(struct sim_node *node)
 {
@@ -286,20 +288,20 @@ static bool is_byzantine(const struct sim_node *node)
 /* Falsify a daemon's answer to an open client. All Byzantine daemons give the same one. */
 static void falsify(const struct open_client *s, struct pbft_open_response *w)
 {
-	const u64 dice = prng_mix(s->sim->seed + s->sim->now / (200 * MS));
+	const u64 choice = prng_mix(s->sim->seed + s->sim->now / (200 * MS));
 
-	w->request_status = dice % 4;
+	w->request_status = choice % 4;
 	w->outcome = (struct pbft_digest){ { w->request_status == PBFT_OPEN_DONE ? 0xff : 0 } };
-	if (dice & 4)
+	if (choice & 4)
 		w->challenge.bits = 60;
-	if (dice & 8)
+	if (choice & 8)
 		w->challenge.since = 0;
 }
 
 static void ask(struct open_client *s, struct sim_node *node)
 {
 	struct pbft_open_response *w = &s->heard.from[node->id];
-	struct ledger *l = ledger_of(final_state(node));
+	struct open_state *l = open_state_of(final_state(node));
 	const struct pbft_open_relay_quotas a = relay_quotas_of(s->sim, l);
 	const u64 time = time_of(s->sim, l);
 	struct pbft_digest id;
@@ -336,15 +338,16 @@ static bool runs(const struct sim_node *node)
 static void refill_vote(struct sim_node *node)
 {
 	const struct sim *sim = node->sim;
-	const struct pbft_open_relay_quotas a = relay_quotas_of(sim, ledger_of(&node->app.state));
+	const struct pbft_open_relay_quotas a =
+		relay_quotas_of(sim, open_state_of(&node->app.state));
 	const bool in_debt = sim->phase == SIM_CHAOS && !(prng_mix(sim->seed + sim->now / SEC + node->id / 2) % 3);
 
 	if ((a.refills && in_debt) || !pbft_open_wants_refill_vote(&a, node->id) ||
-	    (run.refill_voted[node->id] > a.refills && sim->now < run.consented_at[node->id] + SEC) ||
+	    (run.refill_voted[node->id] > a.refills && sim->now < run.voted_at[node->id] + SEC) ||
 	    !relay_refill_vote(sim, node->id, a.refills))
 		return;
 	run.refill_voted[node->id] = a.refills + 1;
-	run.consented_at[node->id] = sim->now;
+	run.voted_at[node->id] = sim->now;
 }
 
 /* ---- open clients ---------------------------------------------------------------------- */
@@ -429,7 +432,7 @@ static u32 attacker(const struct sim *sim)
  * Let a Byzantine relay send an early, late or repeated vote to refill the quotas. It sends none
  * after the faults end.
  */
-static void vote_falsely(const struct sim *sim, const struct ledger *l)
+static void vote_falsely(const struct sim *sim, const struct open_state *l)
 {
 	const u32 voter = attacker(sim);
 
@@ -440,7 +443,7 @@ static void vote_falsely(const struct sim *sim, const struct ledger *l)
 /* Flood the cluster, or act as a Byzantine relay that repeats or alters requests. */
 static void attack(struct sim *sim)
 {
-	const struct ledger *l = run.newest ?: &run.empty;
+	const struct open_state *l = run.newest ?: &run.empty;
 	const struct pbft_open_challenge challenge = pbft_open_challenge(&l->table, time_of(sim, l));
 	const u32 forgery = FORGERY, how = prng_below(&run.rng, 4);
 	struct pbft_open_request r;
@@ -498,12 +501,12 @@ static bool tick(struct sim *first)
 
 /* ---- runs ------------------------------------------------------------------------------ */
 
-static void check_beliefs(struct sim *sim)
+static void check_accepted(struct sim *sim)
 {
 	while (sim->next)
 		sim = sim->next;
 	for (u32 i = 0; i < sim->id.n; i++) {
-		const struct ledger *l = ledger_of(&sim->nodes[i].app.state);
+		const struct open_state *l = open_state_of(&sim->nodes[i].app.state);
 
 		for (u32 op = 0; !((sim->plan.byz | sim->plan.dead) & BIT_ULL(i)) && op < OPS; op++)
 			if (run.accepted[op] >= 0 && run.accepted[op] != l->result_of[op])
@@ -515,7 +518,7 @@ static void check_beliefs(struct sim *sim)
 /* Run one seed. Return: true for a violation; with --too-many only for one of invariant 28. */
 static bool run_seed(u64 seed, bool tracing)
 {
-	static const struct sim_rider rider = { speak, execute, tick };
+	static const struct sim_aux_service aux = { make_op, execute, tick };
 	const struct sim_options opt = {
 		.faults = SIM_F_ALL, .byzantine = true, .byz_clients = true, .short_run = seed % 3,
 		.crash_only = seed % 8 == 0, .weights = seed % 7 == 0,
@@ -529,13 +532,13 @@ static bool run_seed(u64 seed, bool tracing)
 	prng_seed(&run.rng, seed, 28);
 	run.empty.table = (struct pbft_open_table){ .rule = &rule, .id_at = id_at };
 	sim_plan(&plan, seed, &opt);
-	sim->rider = &rider;
+	sim->aux = &aux;
 	sim->tracing = tracing;
 	sim->trace_now = tracing;
 	sim_init(sim, seed, &plan);
 	sim_run(sim);
-	check_beliefs(sim);
-	for (struct ledger *l; (l = run.newest); free(l))
+	check_accepted(sim);
+	for (struct open_state *l; (l = run.newest); free(l))
 		run.newest = l->older;
 	free(run.sent);
 	sim_free(sim);

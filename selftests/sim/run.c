@@ -319,7 +319,7 @@ static const char *not_converged(struct sim *sim, u64 *who)
 			return "has not caught up";
 		if (c->fetching)
 			return "is still fetching state";
-		if (sim->forgetful >> i & 1)
+		if (sim->votes_lost >> i & 1)
 			return "may still not vote";
 		if (sim->corrupt >> i & 1)
 			return "has not noticed that its state is corrupt";
@@ -344,7 +344,7 @@ static void stuck_client(struct sim *sim, const struct sim_node *node,
 
 	trace(sim, "  %s of %s: session %llu next %llu%s, pending %u of session %llu from %llu, proposed to %llu of %llu in %llu, queued %d, blamed %d, guarded %d",
 	      trace_end(c->id), trace_end(node->id), llu(cl->session), llu(cl->next),
-	      cl->unsure ? "?" : "", cl->pend_count, llu(cl->pend_session),
+	      cl->next_stale ? "?" : "", cl->pend_count, llu(cl->pend_session),
 	      llu(cl->pend_low), llu(cl->prop_next), llu(cl->prop_session),
 	      llu(cl->prop_seq), !list_empty(&cl->prop_node), !list_empty(&cl->wait_node),
 	      cl->suspected);
@@ -431,7 +431,7 @@ static void settle(struct sim *sim)
 	if (!members_done(sim)) {
 		if (sim->now > sim->phase_end)
 			stuck(sim, "a change of members does not end", sim->id.epoch);
-	} else if (sim->rider_waits) {
+	} else if (sim->aux_waits) {
 		if (sim->now > sim->phase_end)
 			stuck(sim, "open clients are not served", 0);
 	} else if (all_done(sim)) {
@@ -489,9 +489,9 @@ static void converge(struct sim *sim)
 	u64 who;
 
 	why = not_converged(sim, &who);
-	if (!why && !sim->rested)
+	if (!why && !sim->quiesced)
 		took(sim, SIM_T_CAUGHT_UP);
-	if (!why && (sim->rested || !sim->plan.rest)) {
+	if (!why && (sim->quiesced || !sim->plan.rest)) {
 		if (sim->plan.changes && !sim->began)
 			change_late(sim);
 		else
@@ -531,7 +531,7 @@ static void quiet(struct sim *sim)
 	}
 	if (rests(sim)) {
 		/* The final view must serve requests too. */
-		sim->rested = true;
+		sim->quiesced = true;
 		sim->stats->rests++;
 		demand(sim, 1);
 	} else if (sim->now > sim->phase_end) {
@@ -543,7 +543,7 @@ static void phase_event(struct sim *sim)
 {
 	struct sim *each;
 
-	sim->rider_waits = sim->first->rider && !sim->first->rider->tick(sim->first);
+	sim->aux_waits = sim->first->aux && !sim->first->aux->tick(sim->first);
 	switch (sim->phase) {
 	case SIM_CHAOS:
 		if (sim->now >= sim->plan.chaos) {

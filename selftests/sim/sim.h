@@ -75,7 +75,7 @@ void checker_receives(struct sim_node *node, const struct pbft_head *head);
 /* Check a correct replica's state. Call this after every call into its core. */
 void checker_check(struct sim_node *node);
 void rerun_triggers(struct sim_node *node);
-void checker_born(struct sim_node *node, bool remembers);
+void checker_on_boot(struct sim_node *node, bool remembers);
 /* Tell the checker of a journal record that survived a crash although its sync had not ended. */
 void checker_survived(struct sim_node *node, const struct pbft_record *rec);
 void checker_bound(struct sim_node *node, const struct pbft_log_head *head);
@@ -121,8 +121,8 @@ struct sim_history {
 /*
  * Hooks for a second service, whose operations are embedded in those of correct clients (open.c).
  */
-struct sim_rider {
-	void (*speak)(struct sim_op *op);
+struct sim_aux_service {
+	void (*make_op)(struct sim_op *op);
 	void (*execute)(struct sim *sim, struct kv_state *s, const struct kv_op *op);
 	bool (*tick)(struct sim *first);	/* returns true once its clients are served */
 };
@@ -135,9 +135,9 @@ struct sim {
 	struct sim *first, *next;
 	/* The membership change that began this epoch, and the one that will end it, or NULL. */
 	struct change *began, *ends;
-	const struct sim_rider *rider;	/* only in the first epoch; may be NULL */
-	bool rider_waits;
-	u64 sturdy;		/* replicas that no fault may wipe or corrupt */
+	const struct sim_aux_service *aux;	/* only in the first epoch; may be NULL */
+	bool aux_waits;
+	u64 no_wipe;		/* replicas that no fault may wipe or corrupt */
 	u64 seed;
 	struct sim_plan plan;
 	struct pbft_wire_id id;
@@ -161,7 +161,7 @@ struct sim {
 	 */
 	u64 quiet_view, quiet_since;
 	/* Replicas that have lost their votes in a crash and have not recovered yet. */
-	u64 forgetful;
+	u64 votes_lost;
 	u64 rolled_back;	/* replicas with a rollback that is not detected yet */
 	u64 corrupt;		/* replicas whose daemon's state is corrupt */
 	u64 crashed_ever;
@@ -172,7 +172,7 @@ struct sim {
 	/* For each receiver, the newest key generation that it has seen from each replica. */
 	u8 heard_keys[SIM_ENDS_MAX][PBFT_N_MAX];
 	bool healed;
-	bool rested;		/* the view is stable, and clients run their last operations */
+	bool quiesced;		/* the view is stable, and clients run their last operations */
 	u64 hash;		/* hash of all events */
 	struct sim_stats *stats, first_stats;
 	bool tracing;

@@ -325,7 +325,7 @@ static void take_request(struct fake *fk, u32 replica,
 	}
 	if (t < fk->next) {
 		send_reply(fk, replica, req, fk->status, fk->seq);
-	} else if (t > fk->next && fk->say_out_of_order) {
+	} else if (t > fk->next && fk->send_out_of_order) {
 		fk->seq++;
 		reply_all(fk, req, PBFT_ST_OUT_OF_ORDER);
 	} else {
@@ -351,7 +351,7 @@ static void take_read(struct fake *fk, u32 replica, const struct pbft_request *r
 		return;
 	memset(m, 0, sizeof(*m));
 	pbft_wire_header(&m->hdr, &fk->wire, PBFT_READ_REPLY, sizeof(*m) + len, replica,
-			 r->view, r->stands);
+			 r->view, r->is_stalled);
 	m->client = cpu_to_le32(FAKE_CLIENT);
 	m->status = len ? PBFT_ST_OK : PBFT_ST_ORDER;
 	m->same = cpu_to_le16(r->same);
@@ -393,7 +393,7 @@ static void take_hello(struct fake *fk, u32 replica, const struct pbft_hello *m,
 	r->client = *from;
 	r->client_len = from_len;
 	r->hello_seq = head->seq;
-	r->greeted = le64_to_cpu(m->session);
+	r->hello_session = le64_to_cpu(m->session);
 	if (r->way & FAKE_SILENT)
 		return;
 	pbft_wire_header(&ack.hdr, &fk->wire, PBFT_HELLO_ACK, sizeof(ack), replica,

@@ -44,7 +44,7 @@ struct fake_replica {
 	u32 last_len;
 	struct sockaddr_storage client;
 	socklen_t client_len;
-	u64 hello_seq, greeted;	/* number and session of the last HELLO received */
+	u64 hello_seq, hello_session;	/* number and session of the last HELLO received */
 
 	/* Set by the test, to control how this replica behaves. */
 	unsigned int way;	/* bits of enum fake_way */
@@ -55,11 +55,11 @@ struct fake_replica {
 
 	/*
 	 * Set by the test: this replica answers a READ with the letter @found. The answer says that
-	 * the replica has executed batch @stands, and that the result was the same for @same
+	 * the replica has executed batch @is_stalled, and that the result was the same for @same
 	 * batches before.
 	 */
 	char found;		/* 0: tell the client to have the read ordered */
-	u64 stands;
+	u64 is_stalled;
 	u16 same;
 
 	/* Counters of received messages, for the test to check. */
@@ -82,7 +82,7 @@ struct fake {
 	struct fake_replica r[FAKE_N];
 
 	/* Set by the test, to control how all replicas behave. */
-	bool say_out_of_order;	/* answer OUT_OF_ORDER after a missing request; do not wait */
+	bool send_out_of_order;	/* answer OUT_OF_ORDER after a missing request; do not wait */
 	bool reverse;		/* replies leave in reverse order */
 	bool only_primary;	/* backups ignore requests */
 	bool refuse_older;	/* reject HELLOs, and ignore REQUESTs, of an older session */

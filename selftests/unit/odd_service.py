@@ -19,14 +19,14 @@ def take() -> bytes:
     return sys.stdin.buffer.read(*unpack_from("<I", size)) if size else b""
 
 
-def tell(frame: bytes) -> None:
+def send(frame: bytes) -> None:
     """Send a frame to the daemon."""
     sys.stdout.buffer.write(pack("<I", len(frame)) + frame)
 
 
 def put(key: bytes, value: bytes) -> None:
     """Store a value."""
-    tell(b"p" + pack("<I", len(key)) + key + value)
+    send(b"p" + pack("<I", len(key)) + key + value)
 
 
 def step(what: str, args: list[str]) -> bytes:
@@ -40,12 +40,12 @@ def step(what: str, args: list[str]) -> bytes:
         for i in range(int(args[0])):
             put(b"many%d" % i, bytes(int(args[1])))
     elif what == "del":
-        tell(b"d" + arg[0])
+        send(b"d" + arg[0])
     elif what == "get":
-        tell(b"g" + arg[0])
+        send(b"g" + arg[0])
         return take()[1:].replace(b"\0", b"-").replace(b"\1", b"+")
     elif what == "next":                # arguments: the key prefix, and the key to start from
-        tell(b"n" + pack("<I", len(arg[0])) + arg[0] + arg[1])
+        send(b"n" + pack("<I", len(arg[0])) + arg[0] + arg[1])
         return take()[1:].replace(b"\0", b"-").replace(b"\1", b"+")
     elif what == "long":
         return bytes(int(args[0]))
@@ -76,12 +76,12 @@ def odd(what: str) -> None:
     elif what == "eat":
         bytes(2 << 30)
     else:                               # any other command is a raw frame in hex
-        tell(bytes.fromhex(what))
+        send(bytes.fromhex(what))
         take()
 
 
 take()
-tell(b"h" + hello)
+send(b"h" + hello)
 while batch := take():
     now, at = unpack_from("<Q", batch, 9)[0], 17
     while at < len(batch):
@@ -97,7 +97,7 @@ while batch := take():
                 late = True
             else:
                 result += step(word, rest)
-        tell(b"=" + status + result)
+        send(b"=" + status + result)
         if not late:
             # So that the daemon knows which operation a crash belongs to.
             sys.stdout.flush()

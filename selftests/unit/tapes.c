@@ -30,7 +30,7 @@ void tape_run(struct peers *p, struct tape *t)
 	}
 }
 
-void tape_hush(struct peers *p)
+void tape_drop_outputs(struct peers *p)
 {
 	struct pbft_out out;
 
@@ -55,7 +55,7 @@ struct tape tape_votes(struct peers *p)
 
 /* ---- restarting a core and replaying into it --------------------------------------- */
 
-void tape_reborn(struct peers *p)
+void tape_restart(struct peers *p)
 {
 	pbft_core_destroy(p->core);
 	p->cfg.restore = true;
@@ -77,7 +77,7 @@ int tape_replay(struct peers *p, const struct tape *t, u32 count)
 	return err;
 }
 
-struct tape tape_live(struct peers *p, bool leave)
+struct tape tape_sample_history(struct peers *p, bool leave)
 {
 	struct peers_batch b5 = peers_one(5, 2), b6 = peers_one(6, 3);
 	struct pbft_digest d = peers_batch_digest(&b5);

@@ -20,7 +20,7 @@ void tape_add(struct peers *p, struct tape *t, const struct pbft_out *out);
 /* Drain the core's pending outputs, and append the journal records among them to @t. */
 void tape_run(struct peers *p, struct tape *t);
 /* Discard the core's pending outputs. */
-void tape_hush(struct peers *p);
+void tape_drop_outputs(struct peers *p);
 void tape_end(struct tape *t);
 /*
  * Return the records that a journal compaction would write now. Tests compare these to check that
@@ -33,9 +33,9 @@ struct tape tape_votes(struct peers *p);
  * view 0, sees checkpoint 4 become stable, enters view 1, prepares batch 5 and pre-prepares batch
  * 6. If @leave is set, it then sends a VIEW-CHANGE for view 2.
  */
-struct tape tape_live(struct peers *p, bool leave);
+struct tape tape_sample_history(struct peers *p, bool leave);
 /* Simulate a restart: replace the core with a new one that waits for its journal to be replayed. */
-void tape_reborn(struct peers *p);
+void tape_restart(struct peers *p);
 /* Replay the first @count records of @t into the core. Return the first error of pbft_restore(). */
 int tape_replay(struct peers *p, const struct tape *t, u32 count);
 void tape_stop(struct peers *p, struct tape *t);

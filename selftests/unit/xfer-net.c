@@ -10,7 +10,7 @@
 #define QUEUE	4096
 
 struct peer peers[4];
-u32 mischief[4];
+u32 peer_fault[4];
 u32 asked[4], waits;
 u32 loss, doubling;
 u64 now = 1000 * MS, installed_seq;
@@ -56,12 +56,12 @@ static void misbehave(struct datagram *d)
 
 	if (h->type != PBFT_XFER_DATA)
 		return;
-	if (mischief[d->from] & SLOW)
+	if (peer_fault[d->from] & SLOW)
 		d->at = delayed(le32_to_cpu(h->rid));
-	if ((mischief[d->from] & FALSE_PAGE && h->level >= PBFT_TREE_PAGE_LEVEL) ||
-	    (mischief[d->from] & FALSE_NODE && h->level < PBFT_TREE_PAGE_LEVEL))
+	if ((peer_fault[d->from] & FALSE_PAGE && h->level >= PBFT_TREE_PAGE_LEVEL) ||
+	    (peer_fault[d->from] & FALSE_NODE && h->level < PBFT_TREE_PAGE_LEVEL))
 		d->data[d->len - 1] ^= 1;
-	if (mischief[d->from] & FALSE_SHORT) {
+	if (peer_fault[d->from] & FALSE_SHORT) {
 		d->len--;
 		h->len = cpu_to_le32(le32_to_cpu(h->len) - 1);
 	}
@@ -90,7 +90,7 @@ static void net_send(void *arg, u32 to, const void *data, u32 len)
 		return;
 	asked[to] += !p->id;
 	waits += pbft_xfer_is(data, len, PBFT_XFER_WAIT);
-	if (mischief[p->id] & SILENT || percent() < loss)
+	if (peer_fault[p->id] & SILENT || percent() < loss)
 		return;
 	enqueue(p->id, to, data, len);
 	if (percent() < doubling)
@@ -140,7 +140,7 @@ void network(struct pbft_store *source, struct pbft_store *sink)
 
 	for (i = 0; i < 4; i++)
 		serves(i, i ? source : sink);
-	memset(mischief, 0, sizeof(mischief));
+	memset(peer_fault, 0, sizeof(peer_fault));
 	memset(released, 0, sizeof(released));
 	queued = 0;
 	loss = 0;
@@ -192,7 +192,7 @@ bool same_state(struct pbft_store *a, struct pbft_store *b)
 	       pbft_digest_eq(&ra, &rb) && !pbft_store_verify(b);
 }
 
-void tell(const char *what)
+void print_cost(const char *what)
 {
 	const struct pbft_xfer_stats *s = pbft_xfer_stats(peers[0].x);
 

@@ -11,7 +11,7 @@
 #define MTU	900
 #define MS	1000000ull
 
-enum mischief {
+enum peer_fault {
 	FALSE_PAGE = 1,		/* corrupts one byte in every chunk of a page */
 	/* Corrupts one byte in every chunk of an interior node of the Merkle tree. */
 	FALSE_NODE = 2,
@@ -32,7 +32,7 @@ struct peer {
 };
 
 extern struct peer peers[4];
-extern u32 mischief[4];
+extern u32 peer_fault[4];
 extern u32 asked[4];		/* number of datagrams that peer 0 has sent to each peer */
 /* Number of WAIT messages sent, which ask peers to delay their checkpoints. */
 extern u32 waits;
@@ -69,6 +69,6 @@ u32 percent(void);
 /* Check that both stores are intact, and have the same head and content. */
 bool same_state(struct pbft_store *a, struct pbft_store *b);
 /* Print the cost of peer 0's fetch as a diagnostic. */
-void tell(const char *what);
+void print_cost(const char *what);
 
 #endif /* PBFT_TEST_XFER_NET_H */

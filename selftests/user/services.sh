@@ -6,9 +6,9 @@ command -v python3 >/dev/null || { echo '1..0 # SKIP there is no python3'; exit 
 
 call() { kv 100 call "$1" 2>err; }
 
-# alike [CHECKPOINT]: succeed if all replicas have the same state at a checkpoint after CHECKPOINT.
+# same_state [CHECKPOINT]: succeed if all replicas have the same state at a checkpoint after CHECKPOINT.
 # Until there is such a checkpoint, each call sends an operation.
-alike()
+same_state()
 {
 	[ "$(field 0 checkpoint)" -gt "${1:-0}" ] || call other >out
 	for i in 1 2 3; do

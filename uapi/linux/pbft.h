@@ -116,7 +116,7 @@ enum pbft_cmd {
 	/* administration: hand over to the next primary; set PBFT_A_LEAVING if DOWN will follow */
 	PBFT_CMD_STEP_DOWN,
 	/* administration: force a checkpoint, by filling the log with null batches */
-	PBFT_CMD_HASTEN,
+	PBFT_CMD_FORCE_CHECKPOINT,
 	/*
 	 * daemon to kernel: process the results that the daemon of instance PBFT_A_ID has written
 	 * to shared memory (PBFT_A_ANSWER_RING)

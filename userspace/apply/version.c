@@ -104,15 +104,15 @@ bool pbft_is_version_offer(const struct pbft_op *op)
  */
 static bool is_decided(const struct pbft_version *v, const struct pbft_voters *voters, u64 offer)
 {
-	u64 ready = 0, urging = 0;
+	u64 ready = 0, urgent = 0;
 
 	for (u32 id = 0; id < voters->n; id++) {
 		ready |= (u64)((v->offer[id] | PBFT_OFFER_QUORUM) == (offer | PBFT_OFFER_QUORUM))
 			 << id;
-		urging |= (u64)(v->offer[id] == (offer | PBFT_OFFER_QUORUM)) << id;
+		urgent |= (u64)(v->offer[id] == (offer | PBFT_OFFER_QUORUM)) << id;
 	}
 	return offer & PBFT_OFFER &&
-	       (ready == pbft_all_voters(voters) || pbft_is_quorum(voters, urging));
+	       (ready == pbft_all_voters(voters) || pbft_is_quorum(voters, urgent));
 }
 
 int pbft_store_version_offer(struct pbft_op *op, const struct pbft_voters *voters, u32 epoch,

@@ -117,7 +117,7 @@ static struct pbft_waiter *copy_read(const struct pbft_read *read,
 }
 
 bool pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
-		      const struct pbft_read_answer *ans, u64 until, u64 patience)
+		      const struct pbft_read_answer *ans, u64 until, u64 timeout)
 {
 	const u32 kind = ws->wanted.kind;
 	struct pbft_waiter *w;
@@ -130,7 +130,7 @@ bool pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
 	w = !until || now < until ? copy_read(read, ans) : NULL;
 	if (!w)
 		return false;
-	w->until = until ?: now + patience;
+	w->until = until ?: now + timeout;
 	w->range = ws->wanted;
 	w->range.kind = kind;
 	wake_after_batch(ws);

@@ -50,11 +50,11 @@ void pbft_waiters_clear(struct pbft_waiters *ws);
 
 /*
  * If the read that was just executed asked to wait for a change, keep it and its answer. It waits
- * until the time @until, or for @patience ns if @until is 0. Return false if it does not wait, and
+ * until the time @until, or for @timeout ns if @until is 0. Return false if it does not wait, and
  * the caller must send the answer now.
  */
 bool pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
-		      const struct pbft_read_answer *ans, u64 until, u64 patience);
+		      const struct pbft_read_answer *ans, u64 until, u64 timeout);
 /* Wake the reads that wait for @key, which the current batch changes. @ws may be NULL. */
 void pbft_waiters_changed(struct pbft_waiters *ws, const void *key, u32 klen);
 /* Wake all waiting reads, because the state was rolled back or replaced. */

@@ -157,7 +157,7 @@ int pbft_client_open(struct pbft_client **client,
 
 	if (!client || !cluster || !private_key)
 		return -EINVAL;
-	ret = pbft_transport_create(&t, cluster, PBFT_TRANSPORT_ALONE);
+	ret = pbft_transport_create(&t, cluster, PBFT_TRANSPORT_SINGLE);
 	if (ret)
 		return ret;
 	ret = pbft_client_open_on(client, t, id, private_key);

@@ -211,7 +211,7 @@ struct pbft_client {
 	u64 newest;
 	u64 newest_at;		/* when f + 1 replicas confirmed that our session is the newest */
 	u64 hello_wait;		/* bitmap of the replicas that have not answered the HELLO */
-	u64 remind_at;		/* when to look for replicas that have stopped answering */
+	u64 recheck_at;		/* when to look for replicas that have stopped answering */
 	u64 hello_sent;		/* when the last HELLO was sent */
 	/* When the next HELLO is due. Ignored while requests wait for HELLO-ACKs (@held). */
 	u64 hello_at;

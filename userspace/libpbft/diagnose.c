@@ -14,7 +14,7 @@
 struct health_query {
 	u64 asked, seq;		/* time and number of the last query */
 	u64 until;		/* when the reports expire */
-	struct pbft_report question;
+	struct pbft_report request;
 	struct pbft_health_query reports;
 };
 
@@ -45,10 +45,10 @@ void pbft_client_query_health(struct pbft_client *c, const struct slot *s, u64 n
 	q->asked = now;
 	q->seq = now + (c->rng >> 3);
 	q->until = max_t(u64, q->until, expires + PBFT_OVERDUE);
-	q->question.kind = PBFT_REPORT_ASK;
-	pbft_wire_header(&q->question.hdr, &c->wire, PBFT_REPORT, sizeof(q->question), c->id, 0,
+	q->request.kind = PBFT_REPORT_ASK;
+	pbft_wire_header(&q->request.hdr, &c->wire, PBFT_REPORT, sizeof(q->request), c->id, 0,
 			 q->seq);
-	pbft_client_to_all(c, &q->question, sizeof(q->question));
+	pbft_client_to_all(c, &q->request, sizeof(q->request));
 }
 
 void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,

@@ -15,7 +15,7 @@
 #include "lib/health/query.h"
 
 #define ASK_EVERY	(200 * NSEC_PER_MSEC)
-#define LOOK_MS		5
+#define POLL_MS		5
 
 struct querier {
 	const struct pbft_cluster *cluster;
@@ -128,7 +128,7 @@ static void health_query(struct querier *a, u64 timeout)
 		}
 		if (poll(&p, 1,
 			 a->epoch_cert.open ?
-				 LOOK_MS :
+				 POLL_MS :
 				 (min(next, timeout) - passed) / NSEC_PER_MSEC + 1) > 0)
 			receive(a);
 		passed = now_ns() - a->began;

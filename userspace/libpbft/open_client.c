@@ -27,7 +27,7 @@ struct conn {
 	/* In state IDLE, when to send the next query. In other states, when the query times out. */
 	u64 at;
 	struct pbft_mac_key secret;
-	struct pbft_open_question question;
+	struct pbft_open_query query;
 	struct pbft_open_answer answer;
 	struct pbft_open_encrypted_answer encrypted;
 	u32 got;
@@ -136,13 +136,13 @@ static int send_query(struct pbft_open_client *c, u32 voter, u64 now)
 {
 	const u32 len = should_submit(c, voter, now) ? c->len : 0;
 	struct conn *l = &c->conns[voter];
-	struct pbft_open_question *q = &l->question;
+	struct pbft_open_query *q = &l->query;
 	const bool encrypt = c->cluster->encrypt;
-	struct pbft_open_encrypted_question out;
+	struct pbft_open_encrypted_query out;
 	u32 size;
 	ssize_t n;
 
-	*q = (struct pbft_open_question){
+	*q = (struct pbft_open_query){
 		.cluster = c->request.cluster, .epoch = cpu_to_le32(c->cluster->cfg.epoch),
 		.voter = cpu_to_le16(voter), .request_len = cpu_to_le16(len), .since = c->request.since,
 	};
@@ -152,8 +152,8 @@ static int send_query(struct pbft_open_client *c, u32 voter, u64 now)
 	memcpy(q->id, &c->id, sizeof(q->id));
 	out.q = *q;
 	memcpy(out.rest, &c->request, len);
-	size = encrypt ? pbft_open_encrypted_question_len(q) : sizeof(*q) + len;
-	if (encrypt && pbft_open_encrypt_question(&out, &l->secret))
+	size = encrypt ? pbft_open_encrypted_query_len(q) : sizeof(*q) + len;
+	if (encrypt && pbft_open_encrypt_query(&out, &l->secret))
 		return -ENOMEM;
 	n = send(l->fd, &out, size, MSG_NOSIGNAL);
 	if (n != (ssize_t)size)
@@ -174,11 +174,11 @@ static int receive_answer(struct conn *l, bool encrypt, struct pbft_open_respons
 		return n ? -errno : -EPIPE;
 	l->got += n;
 	if (!encrypt)
-		return pbft_open_receive(&l->answer, l->got, &l->question, &l->secret, response);
+		return pbft_open_receive(&l->answer, l->got, &l->query, &l->secret, response);
 	len = pbft_open_decrypt_answer(&l->encrypted, l->got, &l->secret, &l->answer);
 	if (len < 0)
 		return len;
-	rc = pbft_open_receive(&l->answer, len, &l->question, &l->secret, response);
+	rc = pbft_open_receive(&l->answer, len, &l->query, &l->secret, response);
 	return rc == -EAGAIN ? -EBADMSG : rc;
 }
 
@@ -212,7 +212,7 @@ static bool advance_conn(struct pbft_open_client *c, u32 voter, u64 now)
 		l->at += REDIAL;
 		return false;
 	}
-	if (memcmp(l->question.id, &c->id, sizeof(c->id))) {
+	if (memcmp(l->query.id, &c->id, sizeof(c->id))) {
 		l->at = now;
 		return false;
 	}
@@ -229,7 +229,7 @@ static void query_now(struct pbft_open_client *c)
 			l->at = 0;
 }
 
-static void rest(const struct pbft_open_client *c, u64 until)
+static void wait_until(const struct pbft_open_client *c, u64 until)
 {
 	struct pollfd p[PBFT_N_MAX];
 	const u64 now = now_ns();
@@ -348,7 +348,7 @@ static int run(struct pbft_open_client *c, u64 timeout, const struct pbft_open_a
 			return -ETIMEDOUT;
 		rc = *a ? begin(c, now) : solve_challenge(c, now) ?: track_epoch(c, now);
 		if (!rc && c->state != SOLVING)
-			rest(c, until);
+			wait_until(c, until);
 	}
 	return rc;
 }

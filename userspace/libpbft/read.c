@@ -14,10 +14,10 @@
 #include "pack.h"
 
 /*
- * How long all reads are sent as ordered requests after an unordered read has timed out (SILENT_NS)
- * or has been refused (REFUSED_NS).
+ * How long all reads are sent as ordered requests after an unordered read has timed out
+ * (TIMED_OUT_NS) or has been refused (REFUSED_NS).
  */
-#define SILENT_NS	(5 * NSEC_PER_SEC)
+#define TIMED_OUT_NS	(5 * NSEC_PER_SEC)
 #define REFUSED_NS	NSEC_PER_SEC
 /* A client sends its first READS_TO_ALL reads to all replicas. */
 #define READS_TO_ALL	256
@@ -272,7 +272,7 @@ static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 	if (best_agreement(c, s, &v, &silent, &refused) >= c->voters.quorum)
 		c->peers[s->replier].avoid_until = now + AVOID_NS;
 	else if (!s->waits)
-		c->order_until = now + SILENT_NS;
+		c->order_until = now + TIMED_OUT_NS;
 }
 
 /*

@@ -28,7 +28,7 @@
 
 static u64 hash_of(const void *data, size_t len)
 {
-	const struct pbft_digest d = pbft_labelled("pbft machine", data, len);
+	const struct pbft_digest d = pbft_hash_labelled("pbft machine", data, len);
 	u64 value;
 
 	memcpy(&value, d.b, sizeof(value));

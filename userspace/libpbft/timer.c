@@ -322,7 +322,7 @@ static void hello_to_silent(struct pbft_client *c, u64 now)
 	const u64 silence = max(least, 2 * c->srtt);
 	u64 latest = 0, silent = 0, pause = base;
 
-	if (now < c->remind_at || !client_waits(c))
+	if (now < c->recheck_at || !client_waits(c))
 		return;
 	for (u32 i = 0; i < c->n; i++)
 		latest = max(latest, c->peers[i].seen_at);
@@ -335,7 +335,7 @@ static void hello_to_silent(struct pbft_client *c, u64 now)
 		silent |= BIT_ULL(i);
 		pause = min(pause, (latest - at) / 8);
 	}
-	c->remind_at = now + (silent ? max(pause, silence) : least);
+	c->recheck_at = now + (silent ? max(pause, silence) : least);
 	if (!silent)
 		return;
 	/*

@@ -26,9 +26,9 @@
  * The socket's buffer size, and the most datagrams per receive call and per send call. A transport
  * with one client uses the values ALONE_*, and one with several clients uses SHARED_*.
  */
-#define ALONE_BYTES	(1024 * 1024)
-#define ALONE_RX	16
-#define ALONE_TX	64
+#define SINGLE_BYTES	(1024 * 1024)
+#define SINGLE_RX	16
+#define SINGLE_TX	64
 #define SHARED_BYTES	(8 * 1024 * 1024)
 #define SHARED_RX	64
 #define SHARED_TX	256
@@ -71,7 +71,7 @@ void pbft_transport_resolve(struct pbft_transport *t, u64 silent)
 /* Enlarge a socket buffer. Ignore errors, because a small buffer only causes more packet loss. */
 static void set_buffer(const struct pbft_transport *t, int force, int option)
 {
-	int size = t->shared ? SHARED_BYTES : ALONE_BYTES;
+	int size = t->shared ? SHARED_BYTES : SINGLE_BYTES;
 
 	if (!t->shared || setsockopt(t->fd, SOL_SOCKET, force, &size, sizeof(size)))
 		setsockopt(t->fd, SOL_SOCKET, option, &size, sizeof(size));
@@ -120,12 +120,12 @@ int pbft_transport_new_socket(struct pbft_transport *t)
 
 static int open_buffers(struct pbft_transport *t, bool offload)
 {
-	u32 room = t->shared ? SHARED_TX : ALONE_TX;
+	u32 room = t->shared ? SHARED_TX : SINGLE_TX;
 	int ret = pbft_udp_tx_init(&t->tx, t->fd, room, WAIT_MS, offload);
 
 	if (!ret)
 		ret = pbft_udp_rx_init(&t->rx, t->fd,
-				       t->shared ? SHARED_RX : ALONE_RX,
+				       t->shared ? SHARED_RX : SINGLE_RX,
 				       t->cluster->mtu, offload);
 	t->mac = malloc(room * sizeof(*t->mac));
 	return t->mac ? ret : -ENOMEM;
@@ -189,7 +189,7 @@ int pbft_transport_create(struct pbft_transport **transport,
 	t->wire.cluster = cluster->cfg.cluster;
 	t->wire.epoch = cluster->cfg.epoch;
 	t->wire.n = cluster->n_replicas;
-	t->shared = !(flags & PBFT_TRANSPORT_ALONE);
+	t->shared = !(flags & PBFT_TRANSPORT_SINGLE);
 	t->check_at = U64_MAX;
 	t->batch = 1;
 	t->locks = -1;
@@ -217,7 +217,7 @@ int pbft_transport_set_cluster(struct pbft_transport *t, const struct pbft_clust
 {
 	struct pbft_udp_rx rx = { 0 };
 
-	if (pbft_udp_rx_init(&rx, t->fd, t->shared ? SHARED_RX : ALONE_RX, next->mtu, t->rx.gro)) {
+	if (pbft_udp_rx_init(&rx, t->fd, t->shared ? SHARED_RX : SINGLE_RX, next->mtu, t->rx.gro)) {
 		pbft_udp_rx_free(&rx);
 		return -ENOMEM;
 	}

@@ -16,7 +16,7 @@
 
 #define TX_FRAGS	16	/* most distinct fragments in one batch of outgoing datagrams */
 /* A flag of pbft_transport_create(): the transport serves only one client, and does not use GRO. */
-#define PBFT_TRANSPORT_ALONE	(1u << 31)
+#define PBFT_TRANSPORT_SINGLE	(1u << 31)
 
 struct address {
 	struct sockaddr_storage addr;
@@ -139,7 +139,7 @@ void pbft_fork_guard_free(struct fork_guard *g);
 bool pbft_transport_claim(struct pbft_transport *t);
 
 /* transport.c */
-/* Like pbft_transport_open(), but @flags may also contain PBFT_TRANSPORT_ALONE. */
+/* Like pbft_transport_open(), but @flags may also contain PBFT_TRANSPORT_SINGLE. */
 int pbft_transport_create(struct pbft_transport **transport, const struct pbft_cluster *cluster,
 			  u32 flags);
 /* Replace the socket by a new one under the same descriptor. Return 0 or -errno. */

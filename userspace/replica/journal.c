@@ -52,7 +52,7 @@ static int watched_sync(void *fd)
 	return rc;
 }
 
-static int fresh(u8 nonce[PBFT_JOURNAL_NONCE], const char **why)
+static int random_nonce(u8 nonce[PBFT_JOURNAL_NONCE], const char **why)
 {
 	*why = "cannot get random numbers from the kernel";
 	return getrandom(nonce, PBFT_JOURNAL_NONCE, 0) == PBFT_JOURNAL_NONCE ? 0 : -EIO;
@@ -81,7 +81,7 @@ int rep_disk_open(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 	rc = pbft_journal_file_size(d->fd, &bytes);
 	if (rc)
 		return rc;
-	rc = fresh(nonce, why);
+	rc = random_nonce(nonce, why);
 	if (rc)
 		return rc;
 	core.self = r->self;
@@ -91,7 +91,7 @@ int rep_disk_open(struct pbft_replica *r, const struct pbft_replica_config *cfg,
 int rep_disk_replay(struct pbft_replica *r, const char **why)
 {
 	u8 nonce[PBFT_JOURNAL_NONCE];
-	int rc = fresh(nonce, why);
+	int rc = random_nonce(nonce, why);
 
 	return rc ? rc : pbft_durable_replay(&r->disk.durable, r->core, r->now, nonce, why);
 }

@@ -23,7 +23,7 @@ struct pbft_digest pbft_state_id(u64 cluster, const struct pbft_log_head *head,
 		*root,
 	};
 
-	return pbft_labelled("pbft snapshot v1", &state, sizeof(state));
+	return pbft_hash_labelled("pbft snapshot v1", &state, sizeof(state));
 }
 
 struct pbft_attest_op pbft_attest_op(u64 seq, const struct pbft_digest *id)

@@ -1313,7 +1313,7 @@ operations:
             - name
             - leaving
     -
-      name: hasten
+      name: force-checkpoint
       doc: >-
         Ask the proposer to fill the log with null batches up to the next checkpoint. The reply does
         not wait for it, and peers limit how often they comply.

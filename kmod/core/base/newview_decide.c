@@ -52,7 +52,7 @@ static const struct pbft_vc_pq *find_q(const struct pbft_view_change *vc,
  */
 static s64 alt_view(const struct pbft_view_change *vc, u64 seq)
 {
-	const struct pbft_vc_lost *lost = pbft_vc_losts(vc);
+	const struct pbft_vc_lost *lost = pbft_vc_lost_ranges(vc);
 	const struct pbft_vc_pq *q;
 	s64 view;
 	u32 n, i;
@@ -64,7 +64,7 @@ static s64 alt_view(const struct pbft_view_change *vc, u64 seq)
 	return view;
 }
 
-static bool cs_valid(const struct pbft_view_change *vc, u32 k, u32 l)
+static bool c_set_valid(const struct pbft_view_change *vc, u32 k, u32 l)
 {
 	const struct pbft_vc_c *cs = pbft_vc_cs(vc);
 	u32 count = le32_to_cpu(vc->c_count), i;
@@ -82,7 +82,7 @@ static bool cs_valid(const struct pbft_view_change *vc, u32 k, u32 l)
 	return true;
 }
 
-static bool ps_valid(const struct pbft_view_change *vc, u32 l)
+static bool p_set_valid(const struct pbft_view_change *vc, u32 l)
 {
 	const struct pbft_vc_pq *p = pbft_vc_ps(vc), *q;
 	u32 count = le32_to_cpu(vc->p_count), i, j, nq;
@@ -108,7 +108,7 @@ static bool ps_valid(const struct pbft_view_change *vc, u32 l)
 	return true;
 }
 
-static bool qs_valid(const struct pbft_view_change *vc, u32 l)
+static bool q_set_valid(const struct pbft_view_change *vc, u32 l)
 {
 	const struct pbft_vc_pq *q = pbft_vc_qs(vc);
 	u32 count = le32_to_cpu(vc->q_count), i, j, run = 0;
@@ -140,9 +140,9 @@ static bool qs_valid(const struct pbft_view_change *vc, u32 l)
 	return true;
 }
 
-static bool losts_valid(const struct pbft_view_change *vc)
+static bool lost_ranges_valid(const struct pbft_view_change *vc)
 {
-	const struct pbft_vc_lost *lost = pbft_vc_losts(vc);
+	const struct pbft_vc_lost *lost = pbft_vc_lost_ranges(vc);
 	u32 i;
 
 	for (i = 0; i < le32_to_cpu(vc->lost_count); i++) {
@@ -160,8 +160,8 @@ bool pbft_vc_valid(const struct pbft_view_change *vc, u32 k, u32 l)
 	u64 view = le64_to_cpu(vc->hdr.view), h = le64_to_cpu(vc->h);
 
 	/* limit the view to S64_MAX, because views are compared as s64 with -1 for "none" */
-	return view && view <= S64_MAX && h % k == 0 && h <= U64_MAX / 2 &&
-	       cs_valid(vc, k, l) && qs_valid(vc, l) && ps_valid(vc, l) && losts_valid(vc);
+	return view && view <= S64_MAX && h % k == 0 && h <= U64_MAX / 2 && c_set_valid(vc, k, l) &&
+	       q_set_valid(vc, l) && p_set_valid(vc, l) && lost_ranges_valid(vc);
 }
 
 /* ---- choosing the checkpoint from which the new view starts --------------- */

@@ -95,7 +95,7 @@ static inline const struct pbft_vc_pq *pbft_vc_qs(const struct pbft_view_change 
 	return pbft_vc_ps(vc) + le32_to_cpu(vc->p_count);
 }
 
-static inline const struct pbft_vc_lost *pbft_vc_losts(const struct pbft_view_change *vc)
+static inline const struct pbft_vc_lost *pbft_vc_lost_ranges(const struct pbft_view_change *vc)
 {
 	return (const void *)(pbft_vc_qs(vc) + le32_to_cpu(vc->q_count));
 }

@@ -21,7 +21,7 @@ struct pbft_monitor *pbft_monitor_new(u32 n, u32 self, u64 now, u64 (*clock)(voi
 	w->phase = PBFT_PHASE_FLUSH;
 	for (i = 0; i < n; i++) {
 		w->peer[i].heard = now;
-		w->peer[i].question = now;
+		w->peer[i].last_query = now;
 	}
 	return w;
 }

@@ -39,7 +39,7 @@ struct pbft_monitor_peer {
 	u64 hinted;
 	u64 faulty;		/* when this peer last sent contradictory messages */
 	u64 answered;		/* when its last REPORT arrived; 0: never */
-	u64 question;		/* when we sent the last health query that this peer answered */
+	u64 last_query;		/* when we sent the last health query that this peer answered */
 	/* Health queries that we have sent to this peer since its last answer. */
 	u32 unanswered;
 	/*

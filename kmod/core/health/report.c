@@ -224,10 +224,10 @@ static void store_report(struct pbft_monitor *w, const struct pbft_core *c, u64 
 	struct pbft_monitor_peer *p = &w->peer[le32_to_cpu(m->hdr.sender)];
 	u64 asked = le64_to_cpu(m->hdr.seq) - salt(w);
 
-	if (asked <= p->question || asked > max(w->asked[0], w->asked[1]))
+	if (asked <= p->last_query || asked > max(w->asked[0], w->asked[1]))
 		return;
 	if (authentic) {
-		p->question = asked;
+		p->last_query = asked;
 		p->unanswered = 0;
 	} else if (p->unanswered < MISSES) {
 		return;		/* do not let an unauthenticated report replace an authentic one */

@@ -56,7 +56,7 @@ static void begin_probation(struct pbft_core *c, struct pbft_client *cl)
  */
 void pbft_suspect_inherit(struct pbft_core *c, struct pbft_client *cl)
 {
-	cl->offences = cl->owner->key_offences;
+	cl->suspicions = cl->owner->key_suspicions;
 	begin_probation(c, cl);
 }
 
@@ -64,7 +64,7 @@ static void suspect_client(struct pbft_core *c, struct pbft_client *cl)
 {
 	if (cl->suspected)
 		return;
-	cl->owner->key_offences++;
+	cl->owner->key_suspicions++;
 	pbft_suspect_inherit(c, cl);
 }
 
@@ -79,9 +79,9 @@ static struct pbft_client *endorsed_client(struct pbft_core *c, u32 id)
 
 	if (!cl) {
 		cl = pbft_client_find(c, pbft_subclient_owner(id));
-		cl = cl && cl->key_offences ? pbft_client_get(c, id) : NULL;
+		cl = cl && cl->key_suspicions ? pbft_client_get(c, id) : NULL;
 	}
-	if (cl && cl->offences != cl->owner->key_offences)
+	if (cl && cl->suspicions != cl->owner->key_suspicions)
 		pbft_suspect_inherit(c, cl);
 	return cl;
 }
@@ -90,7 +90,7 @@ static struct pbft_client *endorsed_client(struct pbft_core *c, u32 id)
  * A request of @cl has timed out and so ended this view. If that keeps happening, suspect the
  * client of sending MACs that are valid only at some replicas.
  */
-static void blamed(struct pbft_core *c, struct pbft_client *cl)
+static void on_expired(struct pbft_core *c, struct pbft_client *cl)
 {
 	/*
 	 * Reset the count of view changes that this client has caused, but only after a long time
@@ -117,7 +117,7 @@ void pbft_clients_expired(struct pbft_core *c, u64 timeout)
 	list_for_each_entry_safe(cl, next, &c->waiting, wait_node) {
 		if (cl->wait_since + timeout > c->now)
 			break;
-		blamed(c, cl);
+		on_expired(c, cl);
 	}
 }
 

@@ -27,7 +27,7 @@ static const struct setting settings[] = {
 	{ "Turn", PBFT_STF_TURN, 4 },
 };
 
-static u32 part(u32 flags, const struct setting *s)
+static u32 flag_value(u32 flags, const struct setting *s)
 {
 	return flags >> s->shift & (BIT(s->bits) - 1);
 }
@@ -44,15 +44,15 @@ u32 pbft_settings_flags(const struct pbft_core *c)
 /* Extract setting @s from the @flags of a STATUS, as the value that the cluster file gives. */
 static u64 value(u32 flags, const struct setting *s)
 {
-	u64 k = part(flags, &settings[0]) + 1;
+	u64 k = flag_value(flags, &settings[0]) + 1;
 
 	switch (s->shift) {
 	case PBFT_STF_K:
 		return k;
 	case PBFT_STF_WINDOWS:
-		return k * part(flags, s);
+		return k * flag_value(flags, s);
 	}
-	return part(flags, s);
+	return flag_value(flags, s);
 }
 
 /*
@@ -61,14 +61,14 @@ static u64 value(u32 flags, const struct setting *s)
  */
 static bool is_reported(u32 flags, const struct setting *s)
 {
-	return s->shift != PBFT_STF_FAULTS || part(flags, s);
+	return s->shift != PBFT_STF_FAULTS || flag_value(flags, s);
 }
 
 static const struct setting *differs(const struct pbft_core *c, u32 flags)
 {
 	u32 ours = pbft_settings_flags(c), i;
 
-	for (i = 0; part(flags, &settings[1]) && i < ARRAY_SIZE(settings); i++)
+	for (i = 0; flag_value(flags, &settings[1]) && i < ARRAY_SIZE(settings); i++)
 		if (value(flags, &settings[i]) != value(ours, &settings[i]) &&
 		    is_reported(flags, &settings[i]) && is_reported(ours, &settings[i]))
 			return &settings[i];
@@ -85,7 +85,7 @@ void pbft_settings_note(struct pbft_core *c, u32 from, u32 flags)
 		pbft_event(c, PBFT_EV_DIFFERS, 0, from);
 }
 
-bool pbft_differs(const struct pbft_core *c, struct pbft_difference *out)
+bool pbft_config_differs(const struct pbft_core *c, struct pbft_difference *out)
 {
 	const struct setting *s;
 	u32 i;

@@ -104,7 +104,7 @@ void pbft_early_set_support(struct pbft_core *c, u32 peer, bool knows)
 
 bool pbft_vote_lost(const struct pbft_core *c, u64 seq)
 {
-	return seq <= c->early.silent && seq > c->nv_max;
+	return seq <= c->early.lost_up_to && seq > c->nv_max;
 }
 
 void pbft_lost_prune(struct pbft_core *c)
@@ -166,7 +166,7 @@ void pbft_early_ended(struct pbft_core *c)
 	if (!lost.to || c->pending)
 		return;
 	add_lost(c, lost);
-	c->early.silent = max(c->early.silent, lost.to);
+	c->early.lost_up_to = max(c->early.lost_up_to, lost.to);
 	persist_lost(c, &lost);
 }
 
@@ -193,7 +193,7 @@ int pbft_early_restore(struct pbft_core *c, const struct pbft_record *rec)
 		return -EBADMSG;
 	add_lost(c, lost);
 	if (lost.view == c->view) {
-		c->early.silent = max(c->early.silent, lost.to);
+		c->early.lost_up_to = max(c->early.lost_up_to, lost.to);
 		c->early.to = 0;
 	}
 	return 0;

@@ -151,7 +151,7 @@ static bool checkpoint_estimate(const struct pbft_core *c, u64 *out)
 			below |= (u64)(c->estimation.c[j] <= c->estimation.c[i]) << j;
 			prepared |= (u64)(c->estimation.p[j] >= c->estimation.c[i]) << j;
 		}
-		if (pbft_meets_quorums(&c->voters, below) &&
+		if (pbft_intersects_quorums(&c->voters, below) &&
 		    pbft_has_honest(&c->voters, prepared) &&
 		    (!found || c->estimation.c[i] < *out)) {
 			*out = c->estimation.c[i];
@@ -173,7 +173,7 @@ static bool view_estimate(const struct pbft_core *c, u64 *out)
 			continue;
 		for (j = 0; j < c->n; j++)
 			below |= (u64)(c->estimation.v[j] <= c->estimation.v[i]) << j;
-		if (pbft_meets_quorums(&c->voters, below & c->estimation.heard) &&
+		if (pbft_intersects_quorums(&c->voters, below & c->estimation.heard) &&
 		    (!found || c->estimation.v[i] < *out)) {
 			*out = c->estimation.v[i];
 			found = true;

@@ -41,7 +41,7 @@ static bool before_epoch(const struct pbft_core *c)
  */
 void pbft_check_behind(struct pbft_core *c)
 {
-	u64 patience = 2 * c->cfg.t_base;
+	u64 timeout = 2 * c->cfg.t_base;
 	struct pbft_ck_claim best;
 	bool found, gone;
 
@@ -68,8 +68,8 @@ void pbft_check_behind(struct pbft_core *c)
 	if (!c->behind_since)
 		c->behind_since = c->now;
 	if (!gone && best.seq < c->last_committed + c->cfg.l &&
-	    (pbft_within(c, c->behind_since, patience) ||
-	     pbft_within(c, c->commit_progress, patience)))
+	    (pbft_within(c, c->behind_since, timeout) ||
+	     pbft_within(c, c->commit_progress, timeout)))
 		return;
 	pbft_set_fetch_target(c, &best);
 }

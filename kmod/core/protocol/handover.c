@@ -14,13 +14,13 @@
 
 u64 pbft_peers_present(const struct pbft_core *c)
 {
-	u64 timeout = max(2 * c->cfg.t_base, 16 * c->cfg.t_status), here = 0;
+	u64 timeout = max(2 * c->cfg.t_base, 16 * c->cfg.t_status), present = 0;
 	u32 i;
 
 	for (i = 0; i < c->n; i++)
 		if (i != c->self && pbft_within(c, c->peers[i].heard, timeout))
-			here |= BIT_ULL(i);
-	return here;
+			present |= BIT_ULL(i);
+	return present;
 }
 
 /*

@@ -80,9 +80,9 @@ void pbft_send_logged(struct pbft_core *c)
 {
 	u64 last = min(c->logged.asked, logged_limit(c));
 
-	c->logged.looked = max(c->logged.looked, c->executed.seq);
-	while (c->logged.looked < last) {
-		const struct pbft_slot *s = pbft_slot(c, ++c->logged.looked);
+	c->logged.scanned = max(c->logged.scanned, c->executed.seq);
+	while (c->logged.scanned < last) {
+		const struct pbft_slot *s = pbft_slot(c, ++c->logged.scanned);
 
 		if (s)
 			send_for_batch(c, s->cbatch, s->seq);

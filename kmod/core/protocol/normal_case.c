@@ -366,12 +366,12 @@ void pbft_accept(struct pbft_core *c, struct pbft_slot *s,
 
 static bool time_ok(const struct pbft_core *c, const struct pbft_batch *b)
 {
-	u64 here = pbft_clock(c);
+	u64 local = pbft_clock(c);
 
 	if (!c->cfg.clock_skew || !b->count)
 		return true;
-	return b->time - here <= c->cfg.clock_skew ||
-	       here - b->time <= c->cfg.clock_skew;
+	return b->time - local <= c->cfg.clock_skew ||
+	       local - b->time <= c->cfg.clock_skew;
 }
 
 /*

@@ -238,7 +238,7 @@ void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl,
 {
 	struct pbft_pending_read *r;
 
-	if (cl->session == cl->pend_session && !cl->unsure && p->t >= cl->next)
+	if (cl->session == cl->pend_session && !cl->next_stale && p->t >= cl->next)
 		return;		/* the request has not executed yet, so it has no stored result */
 	if (!c->bound || c->fetching)
 		return;
@@ -252,7 +252,7 @@ static void reply_stored(struct pbft_core *c, struct pbft_client *cl, u64 sessio
 {
 	struct pbft_pending *p = pbft_pending_find(cl, session, t);
 	struct pbft_batch_item it = { .client = cl->id, .session = session, .t = t };
-	bool unsure = cl->unsure || cl->session != session;
+	bool next_stale = cl->next_stale || cl->session != session;
 
 	if (!p)
 		return;		/* we have replied to the request in the meantime */
@@ -260,12 +260,12 @@ static void reply_stored(struct pbft_core *c, struct pbft_client *cl, u64 sessio
 	it.msg = p->msg;
 	pbft_reply_to(c, &it, c->executed.seq, res);
 	/*
-	 * pbft_reply_to() has cleared cl->unsure, which says that later operations of this client
-	 * may have executed without our knowledge. Restore it, because one stored result does not
-	 * rule that out.
+	 * pbft_reply_to() has cleared cl->next_stale, which says that later operations of this
+	 * client may have executed without our knowledge. Restore it, because one stored result
+	 * does not rule that out.
 	 */
 	if (cl->session == session)
-		cl->unsure = unsure;
+		cl->next_stale = next_stale;
 }
 
 void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,

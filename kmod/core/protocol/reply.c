@@ -114,7 +114,7 @@ static bool advance(struct pbft_client *cl, u64 session, u64 t)
 		return false;
 	cl->session = session;
 	cl->next = t + 1;
-	cl->unsure = false;
+	cl->next_stale = false;
 	return true;
 }
 

@@ -26,9 +26,9 @@ void pbft_clients_relay_overdue(struct pbft_core *c)
 	list_for_each_entry(cl, &c->waiting, wait_node) {
 		if (pbft_within(c, cl->wait_since, c->cfg.t_base / 2))
 			break;
-		if (pbft_within(c, cl->reminded, c->cfg.t_base / 2))
+		if (pbft_within(c, cl->forwarded_at, c->cfg.t_base / 2))
 			continue;
-		cl->reminded = c->now;
+		cl->forwarded_at = c->now;
 		p = pbft_client_owed(c, cl);
 		if (p)
 			relay_to_primary(c, p);
@@ -127,7 +127,7 @@ static bool needs_no_order(struct pbft_core *c, struct pbft_client *cl,
 				pbft_reply_resend(c, cl->id, kept, msg->replier);
 			return !relayed || !may_order_again(c, cl);
 		}
-		if (t >= next + PBFT_CLIENT_WINDOW && !cl->unsure)
+		if (t >= next + PBFT_CLIENT_WINDOW && !cl->next_stale)
 			return true;
 		executed = cl->next;
 	}
@@ -257,7 +257,7 @@ void pbft_request_add(struct pbft_core *c, const struct pbft_packet *pkt,
 
 	if (!cl)
 		return;
-	if (unlikely(cl->offences != cl->owner->key_offences))
+	if (unlikely(cl->suspicions != cl->owner->key_suspicions))
 		pbft_suspect_inherit(c, cl);
 	if (!admit_request(c, cl, msg, relayed)) {
 		if (relayed && session == cl->session && t < cl->next &&

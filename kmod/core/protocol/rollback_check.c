@@ -203,7 +203,7 @@ void pbft_timers_restart(struct pbft_core *c)
 	c->last_pp = c->now;
 	c->v_progress = c->view;
 	c->status_soon = true;
-	pbft_timers_bound(c);
+	pbft_timers_on_bind(c);
 	if (c->vc_timer)
 		c->vc_timer = c->now;
 }
@@ -227,7 +227,8 @@ static void resume(struct pbft_core *c)
 	 * lost some, it must leave the view, because it no longer knows what it has proposed. With
 	 * proposer rotation, rotate_proposer() checks for that instead.
 	 */
-	if (!c->cfg.turn && !c->pending && pbft_is_primary(c) && pbft_vote_lost(c, c->early.silent))
+	if (!c->cfg.turn && !c->pending && pbft_is_primary(c) &&
+	    pbft_vote_lost(c, c->early.lost_up_to))
 		pbft_request_view(c, c->view + 1);
 	pbft_trigger(c, PBFT_TRIGGER_PREPARED);
 	pbft_trigger(c, PBFT_TRIGGER_ENTERED);

@@ -336,7 +336,7 @@ static void answer_checkpoints(struct pbft_core *c, const struct requester *a)
  * Should this STATUS be answered? Each peer gets one response per resend interval. A replayed
  * STATUS gets none, because the peer's genuine STATUS would then go unanswered.
  */
-static bool due(struct pbft_core *c, u32 from, u64 nonce)
+static bool may_answer(struct pbft_core *c, u32 from, u64 nonce)
 {
 	struct pbft_known_peer *p = &c->peers[from];
 
@@ -402,7 +402,7 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	 */
 	if (le64_to_cpu(m->nonce) > c->peers[a.id].status_nonce)
 		set_leaving(c, a.id, leaving);
-	if (a.seq > U64_MAX / 2 || a.h > U64_MAX / 2 || !due(c, a.id, le64_to_cpu(m->nonce)))
+	if (a.seq > U64_MAX / 2 || a.h > U64_MAX / 2 || !may_answer(c, a.id, le64_to_cpu(m->nonce)))
 		return;
 	c->peers[a.id].mute = le32_to_cpu(m->flags) & PBFT_STF_MUTE;
 	c->peers[a.id].view = a.view;

@@ -216,8 +216,8 @@ void pbft_try_view_change(struct pbft_core *c)
  * first. If the two differ, that proves @origin faulty. A duplicate postpones the expiry of the
  * first, but only if @origin sent it directly.
  */
-static void repeated(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
-		     const struct pbft_digest *dv, bool by_itself)
+static void on_duplicate_vc(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
+			    const struct pbft_digest *dv, bool by_itself)
 {
 	if (!pbft_digest_eq(dv, &known->dv))
 		pbft_evidence(c, origin);
@@ -268,7 +268,7 @@ void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body,
 	if (c->pending && view == c->view)
 		pbft_send_ack(c, origin, BIT_ULL(pbft_primary(c, view)));
 	if (known)
-		repeated(c, known, origin, &dv, from == origin);
+		on_duplicate_vc(c, known, origin, &dv, from == origin);
 	if (from == origin && c->vc[origin].view == view && !c->vc[origin].direct) {
 		c->vc[origin].direct = true;
 		pbft_trigger(c, PBFT_TRIGGER_VIEW_CHANGE);

@@ -45,14 +45,14 @@ static void end_endorsed(struct pbft_slot *s, u64 who)
  * Is this one of the VIEW-CHANGEs on which our view's NEW-VIEW is based? Then it never expires. We
  * accepted it while it was fresh, and replicas that enter the view later need our ack for it.
  */
-static bool backs_new_view(const struct pbft_core *c, u32 origin, const struct pbft_vc_rec *rec)
+static bool is_in_new_view(const struct pbft_core *c, u32 origin, const struct pbft_vc_rec *rec)
 {
 	return !c->pending && rec->view == c->view && c->nv_in.vc[origin].buf;
 }
 
 static void end_vc(const struct pbft_core *c, u32 origin, struct pbft_vc_rec *rec)
 {
-	if (!rec->body.buf || backs_new_view(c, origin, rec))
+	if (!rec->body.buf || is_in_new_view(c, origin, rec))
 		return;
 	pbft_buf_put(rec->body.buf);
 	memset(rec, 0, sizeof(*rec));

@@ -68,8 +68,8 @@ void pbft_batch_inherit(struct pbft_batch *b, const struct pbft_batch *from)
 }
 
 /* Parse a batch without verifying the digests in the message. Return NULL if out of memory. */
-static struct pbft_batch *take_apart(const struct pbft_core *c, const struct pbft_packet *pkt,
-				     const struct pbft_verdict *verdict)
+static struct pbft_batch *parse_unverified(const struct pbft_core *c, const struct pbft_packet *pkt,
+					   const struct pbft_verdict *verdict)
 {
 	const struct pbft_pre_prepare *m = pkt->data;
 	struct pbft_batch *b = batch_alloc(le32_to_cpu(m->count));
@@ -109,7 +109,7 @@ struct pbft_batch *pbft_batch_parse(const struct pbft_core *c, const struct pbft
 				    const struct pbft_verdict *verdict)
 {
 	const struct pbft_pre_prepare *m = pkt->data;
-	struct pbft_batch *b = take_apart(c, pkt, verdict);
+	struct pbft_batch *b = parse_unverified(c, pkt, verdict);
 	u32 i;
 
 	if (!b)
@@ -132,7 +132,7 @@ struct pbft_batch *pbft_batch_parse(const struct pbft_core *c, const struct pbft
 
 struct pbft_batch *pbft_batch_own(const struct pbft_core *c, const struct pbft_packet *pkt)
 {
-	return take_apart(c, pkt, NULL);
+	return parse_unverified(c, pkt, NULL);
 }
 
 const struct pbft_copy *pbft_batch_copy(struct pbft_batch *b)

@@ -70,7 +70,7 @@ struct pbft_client {
 	 */
 	u64 session, next;
 	/* Operations from @next on may have executed without this core seeing their results. */
-	bool unsure;
+	bool next_stale;
 	/*
 	 * The client's session and next operation number once all committed batches have executed.
 	 * Valid if @committed_known is set: see committed_sessions.c.
@@ -99,7 +99,7 @@ struct pbft_client {
 	/* Node on core->waiting (oldest first), linked while the client's request timer runs. */
 	struct list_head wait_node;
 	u64 wait_since;
-	u64 reminded;		/* when we last forwarded an overdue request to the primary */
+	u64 forwarded_at;	/* when we last forwarded an overdue request to the primary */
 	/*
 	 * When we last proposed one of this client's executed requests again. We do that, at a
 	 * limited rate, if a backup relays such a request. That backup has missed the execution,
@@ -142,13 +142,13 @@ struct pbft_client {
 	 * How often this client or one of its sub-clients has been suspected of bad MACs. Only a
 	 * registered client keeps this count.
 	 */
-	u32 key_offences;
+	u32 key_suspicions;
 	/*
-	 * Value of owner->key_offences when this client last became suspected. If that count has
+	 * Value of owner->key_suspicions when this client last became suspected. If that count has
 	 * risen since, another client with the same key has become suspected, and this one is
 	 * suspected too at its next request.
 	 */
-	u32 offences;
+	u32 suspicions;
 	/*
 	 * For how many operations the client stays suspected of bad MACs. It doubles each time that
 	 * the client becomes suspected.
@@ -242,7 +242,7 @@ void pbft_client_served(struct pbft_core *c, struct pbft_client *cl);
  * Call when an application binds to the core. This restarts the clients' request timers and the
  * view-change timer, which count only while an application is bound.
  */
-void pbft_timers_bound(struct pbft_core *c);
+void pbft_timers_on_bind(struct pbft_core *c);
 void pbft_client_proposable(struct pbft_core *c, struct pbft_client *cl);
 void pbft_clients_proposed(struct pbft_core *c, const struct pbft_batch *b, u64 seq);
 void pbft_clients_new_view(struct pbft_core *c);

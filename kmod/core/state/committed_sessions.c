@@ -37,7 +37,7 @@ static void record_logged_seq(struct pbft_core *c, struct pbft_client *cl,
 	cl->logged_at[i] = seq;
 	cl->sent &= ~BIT_ULL(i);
 	c->logged.asked = max(c->logged.asked, seq);
-	c->logged.looked = min(c->logged.looked, seq - 1);
+	c->logged.scanned = min(c->logged.scanned, seq - 1);
 	pbft_trigger(c, PBFT_TRIGGER_LOGGED_OP);
 }
 
@@ -122,6 +122,6 @@ void pbft_committed_reset(struct pbft_core *c)
 	for (i = 0; i < PBFT_CLIENT_BUCKETS; i++)
 		for (cl = c->clients[i]; cl; cl = cl->hash_next) {
 			cl->committed_known = false;
-			cl->unsure = cl->session != 0;
+			cl->next_stale = cl->session != 0;
 		}
 }

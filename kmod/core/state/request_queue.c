@@ -70,9 +70,9 @@ void pbft_client_served(struct pbft_core *c, struct pbft_client *cl)
  * An application has bound, or has installed a fetched state. Restart the request timers, so that
  * the time without a working application does not count against the primary. If we have entered the
  * view, also restart the view-change timer, which keeps running until the new view has made
- * progress (check_view_settled() in timer.c).
+ * progress (check_view_progress() in timer.c).
  */
-void pbft_timers_bound(struct pbft_core *c)
+void pbft_timers_on_bind(struct pbft_core *c)
 {
 	struct pbft_client *cl;
 
@@ -219,7 +219,7 @@ void pbft_clients_rescan(struct pbft_core *c)
 			p = first_eligible(c, cl, 0);
 			if (!p)
 				continue;
-			gap = cl->session == cl->pend_session && !cl->unsure &&
+			gap = cl->session == cl->pend_session && !cl->next_stale &&
 			      p->t > cl->next;
 			if (gap && pbft_within(c, p->arrived, c->cfg.t_base / 2))
 				continue;

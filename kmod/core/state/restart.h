@@ -62,7 +62,7 @@ struct pbft_early {
 	 * In the current view we vote only above this sequence number, because a crash may have
 	 * lost the records of votes that we sent up to it.
 	 */
-	u64 silent;
+	u64 lost_up_to;
 	/* Total voting weight of the peers that do not support PREPARE-EARLY messages. */
 	u32 unsupported;
 	u32 lost_count;

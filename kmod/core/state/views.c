@@ -33,7 +33,7 @@ void pbft_leave_view(struct pbft_core *c, u64 view)
 	c->vc_timer = 0;
 	c->early.to = 0;
 	c->early.was_to = 0;
-	c->early.silent = 0;
+	c->early.lost_up_to = 0;
 	c->view_batches = 0;
 	c->prepared = 0;
 	for (i = 0; i < c->ring; i++)

@@ -129,7 +129,7 @@ static void send_u32(uint16_t chan, uint8_t type, uint32_t v)
 	send_frame(chan, type, &v, sizeof(v));
 }
 
-static void say(uint16_t chan, const char *fmt, ...)
+static void send_line(uint16_t chan, const char *fmt, ...)
 {
 	char line[256];
 	va_list ap;
@@ -312,7 +312,7 @@ static void do_exec(uint16_t id, char *data, size_t len)
 	int err, tty;
 
 	if (len < 6 || data[len - 1] || !split_args(data + 5, len - 5, argv)) {
-		say(id, "vm-agent: bad request\n");
+		send_line(id, "vm-agent: bad request\n");
 		send_u32(id, F_EXIT, 125);
 		return;
 	}
@@ -323,14 +323,14 @@ static void do_exec(uint16_t id, char *data, size_t len)
 	ws.ws_col = cols;
 	c = chan_new(id);
 	if (!c) {
-		say(id, "vm-agent: more than %d commands at once\n", CHANNELS);
+		send_line(id, "vm-agent: more than %d commands at once\n", CHANNELS);
 		send_u32(id, F_EXIT, 125);
 		return;
 	}
 	c->tty = tty;
 	err = tty ? spawn_tty(c, argv, &ws) : spawn_pipes(c, argv, one_shot);
 	if (err) {
-		say(id, "vm-agent: cannot start: %s\n", strerror(-err));
+		send_line(id, "vm-agent: cannot start: %s\n", strerror(-err));
 		chan_end(c, 125);
 	}
 }

@@ -36,13 +36,13 @@
 #define SIZE_MAX_BYTES	8192u
 #define COUNT_MAX	10000000u
 #define MAC_KEY_LEN	32
-#define BALL_SECONDS	120
-#define BALL_MAGIC	0x62616c6cu
+#define PING_SECONDS	120
+#define PING_MAGIC	0x62616c6cu
 #define FILE_NAME	"pbft_floor"
 
 /* The header of every datagram. A reply echoes the header of its request. */
 struct floor_msg {
-	__be32 magic;		/* BALL_MAGIC for a bounce, otherwise a request */
+	__be32 magic;		/* PING_MAGIC for a bounce, otherwise a request */
 	__be32 left;		/* remaining hops of a bounce */
 } __packed;
 
@@ -131,7 +131,7 @@ static int receive(struct sock *sk, struct sk_buff *skb)
 	from = ip_hdr(skb)->saddr;
 	port = udp_hdr(skb)->source;
 	len = skb->len - sizeof(struct udphdr);
-	if (msg.magic != htonl(BALL_MAGIC)) {
+	if (msg.magic != htonl(PING_MAGIC)) {
 		send_msg(fn, sk, from, port, &msg, fn->reply_len);
 		goto out;
 	}
@@ -182,7 +182,7 @@ static const char *do_bounce(struct floor_net *fn, __be32 addr, u32 port,
 			     u32 hops, u32 size)
 {
 	struct floor_msg msg = {
-		.magic = htonl(BALL_MAGIC),
+		.magic = htonl(PING_MAGIC),
 		.left = htonl(hops - 1),
 	};
 	u64 started;
@@ -201,7 +201,7 @@ static const char *do_bounce(struct floor_net *fn, __be32 addr, u32 port,
 	local_bh_enable();
 	if (!sent)
 		return "the bounce cannot be sent: no route or no memory";
-	if (!wait_for_completion_timeout(&fn->done, BALL_SECONDS * HZ))
+	if (!wait_for_completion_timeout(&fn->done, PING_SECONDS * HZ))
 		return "the ball was lost";
 	fn->ns = fn->finished - started;
 	fn->count = hops;

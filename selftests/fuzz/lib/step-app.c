@@ -221,7 +221,7 @@ static void wrong_results(struct step_run *r, u64 seq, const struct pbft_result 
 }
 
 /* Send unsolicited answers, which must be refused or have no effect. */
-void app_nonsense(struct step_run *r)
+void app_invalid_call(struct step_run *r)
 {
 	u8 b = fuzz_u8(&r->w.in);
 	struct pbft_result res[8];

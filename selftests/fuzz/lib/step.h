@@ -103,7 +103,7 @@ void app_snapshot(struct step_run *r, bool right);
 void app_install(struct step_run *r, bool right);
 void app_bind(struct step_run *r);
 void app_unbind(struct step_run *r);
-void app_nonsense(struct step_run *r);
+void app_invalid_call(struct step_run *r);
 
 /* alloc.c: make the @nth allocation from now fail. 0 cancels that. */
 void fuzz_alloc_fail(u32 nth);

@@ -37,7 +37,7 @@ u64 fuzz_touch_vc(const struct pbft_view_change *vc, u32 len)
 	u32 nq = le32_to_cpu(vc->q_count), i;
 	const struct pbft_vc_c *cs = pbft_vc_cs(vc);
 	const struct pbft_vc_pq *p = pbft_vc_ps(vc), *q = pbft_vc_qs(vc);
-	const struct pbft_vc_lost *lost = pbft_vc_losts(vc);
+	const struct pbft_vc_lost *lost = pbft_vc_lost_ranges(vc);
 	const u8 *end = (const u8 *)vc + len;
 	struct pbft_digest d;
 	u64 sum = 0;

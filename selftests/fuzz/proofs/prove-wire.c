@@ -54,8 +54,8 @@ static void touch_vc(const void *data, u32 len)
 	touch(pbft_vc_cs(vc), 0, nc * sizeof(struct pbft_vc_c));
 	touch(pbft_vc_ps(vc), 0, np * sizeof(struct pbft_vc_pq));
 	touch(pbft_vc_qs(vc), 0, nq * sizeof(struct pbft_vc_pq));
-	touch(pbft_vc_losts(vc), 0, lost * sizeof(struct pbft_vc_lost));
-	__CPROVER_assert((const u8 *)(pbft_vc_losts(vc) + lost) == (const u8 *)vc + len,
+	touch(pbft_vc_lost_ranges(vc), 0, lost * sizeof(struct pbft_vc_lost));
+	__CPROVER_assert((const u8 *)(pbft_vc_lost_ranges(vc) + lost) == (const u8 *)vc + len,
 			 "C, P, Q and LOST fill the VIEW-CHANGE");
 }
 

@@ -55,7 +55,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	return 0;
 }
 
-static u32 voices(const struct op *op, u32 bit)
+static u32 count_voters(const struct op *op, u32 bit)
 {
 	u32 i, count = 0;
 
@@ -94,9 +94,9 @@ static void done(void *arg, int err, u8 status, const void *data, u32 len)
 			break;
 	fuzz_check(i < RESULTS, "a result of %u bytes that nobody sent", len);
 	fuzz_check(status == PBFT_ST_OK || status == PBFT_ST_APP_ERROR, "status %u", status);
-	fuzz_check(voices(op, status * RESULTS + i) > run.f,
+	fuzz_check(count_voters(op, status * RESULTS + i) > run.f,
 		   "result %u of operation %td has only %u replies", i, op - run.op + 1,
-		   voices(op, status * RESULTS + i));
+		   count_voters(op, status * RESULTS + i));
 }
 
 static void submit(u8 b)

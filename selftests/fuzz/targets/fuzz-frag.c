@@ -27,7 +27,7 @@ struct run {
 	struct msg msg[MESSAGES];
 	struct pbft_reasm reasm;
 	u32 max;
-	bool lied;		/* an altered fragment was accepted */
+	bool tampered;		/* an altered fragment was accepted */
 };
 
 static void make_messages(struct run *r)
@@ -99,7 +99,7 @@ static void done(struct run *r, struct pbft_buf *whole, const struct pbft_fragme
 	fuzz_check(whole->len == le32_to_cpu(f->total), "a whole message of %u bytes, not %u",
 		   whole->len, le32_to_cpu(f->total));
 	fuzz_check(whole->len <= r->max, "%u bytes, %u allowed", whole->len, r->max);
-	for (i = 0; !r->lied && i < MESSAGES; i++)
+	for (i = 0; !r->tampered && i < MESSAGES; i++)
 		if (le64_to_cpu(f->id) == r->msg[i].id && whole->len == r->msg[i].len)
 			fuzz_check(!memcmp(whole->data, r->msg[i].data, whole->len),
 				   "message %u came out as another", i);
@@ -116,7 +116,7 @@ static void deliver(struct run *r, const void *data, u32 len, bool altered)
 	memcpy(copy, data, len);
 	memset(copy + len, 0, PBFT_MAC_LEN);
 	if (pbft_wire_check(&r->wire, copy, len + PBFT_MAC_LEN, &head) == PBFT_OK) {
-		r->lied |= altered;
+		r->tampered |= altered;
 		whole = pbft_reasm_add(&r->reasm, (const void *)copy, r->max, &drop);
 		fuzz_check(!whole || drop == PBFT_OK, "both a message and a refusal");
 		if (whole)

@@ -25,7 +25,7 @@ static void store(struct pbft_members *m)
  * Build a membership operation from @line: a letter for its type, a digit for its sender, and the
  * arguments.
  */
-static void say(const struct pbft_members *m, const char *line, u32 len)
+static void make_op(const struct pbft_members *m, const char *line, u32 len)
 {
 	char *rest = strndup(line + 2, len - 2);
 
@@ -51,7 +51,7 @@ static void batch(struct pbft_members *m, struct pbft_log_head *head, const char
 	store(m);
 	if (len < 2 || len > sizeof(next_op.body))
 		return;
-	say(m, line, len);
+	make_op(m, line, len);
 	exact = memcpy(malloc(next_op_len), &next_op, next_op_len);
 	pbft_members_execute(m, first_file(), MEMBER_CLIENT(line[1] & 7), head, exact, next_op_len,
 			     &result);

@@ -13,8 +13,8 @@ static struct pbft_mac_key secret;
 static struct pbft_store *st;
 static struct fuzz_db db;
 
-static struct talk {
-	struct pbft_open_question q;
+static struct exchange {
+	struct pbft_open_query q;
 	struct pbft_open_request r;
 } usual;
 
@@ -45,7 +45,7 @@ static u32 spoil(struct fuzz_in *in, void *data, u32 len, u32 room)
 	return how & 4 ? fuzz_u16(in) % (room + 1) : len;
 }
 
-static void query_frontend(struct fuzz_in *in, struct talk *t, u32 request_len)
+static void query_frontend(struct fuzz_in *in, struct exchange *t, u32 request_len)
 {
 	struct pbft_open_answer a = { 0 }, got;
 	const struct pbft_digest id = pbft_open_id(&t->r, max_t(u32, request_len, PBFT_OPEN_HEAD));
@@ -185,11 +185,11 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	struct pbft_digest before = others(), after;
 	const u32 count = 1 + fuzz_below(&in, ARRAY_SIZE(reqs));
 	const u32 looked_at = st->open_requests;
-	struct talk talks[ARRAY_SIZE(reqs)];
+	struct exchange exchanges[ARRAY_SIZE(reqs)];
 
 	for (u32 i = 0; i < count; i++) {
-		talks[i] = usual;
-		reqs[i] = relayed(&in, &talks[i].r, 2 + i);
+		exchanges[i] = usual;
+		reqs[i] = relayed(&in, &exchanges[i].r, 2 + i);
 	}
 	fuzz_check(!pbft_store_apply_tentative(st, &head, reqs, count, &res), "%s", st->err);
 	check_relay_quotas(reqs, count, st->open_requests - looked_at);
@@ -200,7 +200,7 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	fuzz_check(!pbft_frontend_copy(frontend.state, st, 0), "%s", st->err);
 	st->tentative.where = PBFT_TENTATIVE_APPLIED;
 	for (u32 i = 0; i < count; i++) {
-		query_frontend(&in, &talks[i], reqs[i].op_len);
+		query_frontend(&in, &exchanges[i], reqs[i].op_len);
 		free((void *)reqs[i].op);
 	}
 	frontend.state->head = frontend.state->tail;

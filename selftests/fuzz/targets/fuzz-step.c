@@ -34,7 +34,7 @@ enum call {
 	CALL_INSTALL,
 	CALL_BIND,
 	CALL_UNBIND,
-	CALL_NONSENSE,
+	CALL_INVALID,
 	CALL_CLIENT,
 	CALL_WALL,
 	CALL_FAIL,
@@ -188,7 +188,7 @@ static void call_look(struct step_run *r)
  * Bit mask of senders. It is below 0xf0, because call_message() damages the messages for values of
  * 0xf0 and above.
  */
-#define EVERYONE	0xef
+#define ALL_SENDERS	0xef
 #define NEXT_VIEW	10	/* makes world_view() return the next view */
 #define ABOVE_H		0x16	/* makes world_seq() return h + 1; 0 gives the next to commit */
 
@@ -220,8 +220,8 @@ static void round_commit(struct step_run *r)
 	else
 		script(r, PBFT_PRE_PREPARE, 1, 0, 0, seq, b % 0xf0, b != 0, client, t,
 		       b & 0x7f, 0);
-	script(r, PBFT_PREPARE, EVERYONE, 0, 0, seq, 0);
-	script(r, PBFT_COMMIT, EVERYONE, 0, 0, seq, 0);
+	script(r, PBFT_PREPARE, ALL_SENDERS, 0, 0, seq, 0);
+	script(r, PBFT_COMMIT, ALL_SENDERS, 0, 0, seq, 0);
 	app_run(r, STEP_APPLIES);
 }
 
@@ -229,7 +229,7 @@ static void round_stable(struct step_run *r)
 {
 	app_snapshot(r, true);
 	drain(r);
-	script(r, PBFT_CHECKPOINT, EVERYONE, 0, 0);
+	script(r, PBFT_CHECKPOINT, ALL_SENDERS, 0, 0);
 }
 
 /* Change to the next view, with VIEW-CHANGEs that claim nothing prepared. */
@@ -237,9 +237,9 @@ static void round_view(struct step_run *r)
 {
 	u8 i;
 
-	script(r, PBFT_VIEW_CHANGE, EVERYONE, 0, 0, 1, 0);
+	script(r, PBFT_VIEW_CHANGE, ALL_SENDERS, 0, 0, 1, 0);
 	for (i = 1; i < r->cfg.n; i++)
-		script(r, PBFT_VIEW_CHANGE_ACK, EVERYONE, 0, i, NEXT_VIEW);
+		script(r, PBFT_VIEW_CHANGE_ACK, ALL_SENDERS, 0, i, NEXT_VIEW);
 	script(r, PBFT_NEW_VIEW, 1, 0, 0, NEXT_VIEW);
 }
 
@@ -299,8 +299,8 @@ static void call(struct step_run *r, u8 op)
 	case CALL_UNBIND:
 		app_unbind(r);
 		break;
-	case CALL_NONSENSE:
-		app_nonsense(r);
+	case CALL_INVALID:
+		app_invalid_call(r);
 		break;
 	case CALL_CLIENT:
 		call_client(r);

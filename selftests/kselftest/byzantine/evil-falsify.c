@@ -11,7 +11,7 @@ static struct pbft_hdr *hdr(void *msg)
 	return msg;
 }
 
-static bool second_face(const struct evil *ev, const struct pbft_hdr *h, u32 to)
+static bool second_variant(const struct evil *ev, const struct pbft_hdr *h, u32 to)
 {
 	u64 x = ev->seed ^ prng_mix(le64_to_cpu(h->view) << 32 ^ le64_to_cpu(h->seq));
 
@@ -166,7 +166,7 @@ static bool falsify_status(struct evil *ev, struct pbft_buf *buf)
 	return true;
 }
 
-static bool two_faced(struct evil *ev, struct pbft_buf *buf)
+static bool falsify_by_type(struct evil *ev, struct pbft_buf *buf)
 {
 	switch (hdr(buf->data)->type) {
 	case PBFT_VIEW_CHANGE:
@@ -294,14 +294,14 @@ static struct pbft_buf *falsify_for(struct evil *ev, u32 to, struct pbft_buf *ms
 	struct pbft_buf *copy;
 	enum evil_trait trait = EVIL_TRAITS;
 
-	if (!second_face(ev, hdr(msg->data), to))
+	if (!second_variant(ev, hdr(msg->data), to))
 		return msg;
 	copy = copy_of(msg);
 	if (!copy)
 		return msg;
 	if (evil_is(ev, EVIL_EQUIVOCATE) && equivocate(ev, copy))
 		trait = EVIL_EQUIVOCATE;
-	else if (evil_is(ev, EVIL_VIEWS) && two_faced(ev, copy))
+	else if (evil_is(ev, EVIL_VIEWS) && falsify_by_type(ev, copy))
 		trait = EVIL_VIEWS;
 	if (trait != EVIL_TRAITS) {
 		ev->attacks[trait]++;

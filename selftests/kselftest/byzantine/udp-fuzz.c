@@ -136,7 +136,7 @@ static void set_len(u32 len)
 }
 
 /* Mutate the message, except for the magic, version and cluster id, whose checks are trivial. */
-static void bend(void)
+static void mutate(void)
 {
 	u32 len = le32_to_cpu(hdr()->length), at;
 
@@ -182,7 +182,7 @@ static void seal_inner(void)
 				    pick(6) ? 0 : prng_u64(&rng));
 }
 
-static void bend_fragment(struct pbft_fragment *f)
+static void mutate_fragment(struct pbft_fragment *f)
 {
 	switch (pick(6)) {
 	case 0:
@@ -207,7 +207,7 @@ static void bend_fragment(struct pbft_fragment *f)
 }
 
 /* Send inconsistent or incomplete fragments. */
-static void send_bent_fragments(struct sender *m, u32 to, u32 len)
+static void send_bad_fragments(struct sender *m, u32 to, u32 len)
 {
 	static u8 frag[PBFT_MTU_MAX] __aligned(8);
 	u32 mtu = PBFT_MTU_MIN + 64 * pick(6), count = pbft_frag_count(mtu, len);
@@ -218,7 +218,7 @@ static void send_bent_fragments(struct sender *m, u32 to, u32 len)
 
 		pbft_frag_build(frag, mtu, &m->wire, m->self, msg, len, id, which);
 		if (!pick(3))
-			bend_fragment((void *)frag);
+			mutate_fragment((void *)frag);
 		if (pick(8))
 			sender_fragment(m, to, (void *)frag);
 	}
@@ -252,12 +252,12 @@ static void make(u8 type)
 	pbft_buf_put(buf);
 }
 
-static void say(struct sender *m, u32 to)
+static void send_fuzzed(struct sender *m, u32 to)
 {
 	u32 len = sender_seal(m, msg, to, 0);
 
 	if (len > PBFT_MTU_MIN && !pick(4))
-		send_bent_fragments(m, to, len);
+		send_bad_fragments(m, to, len);
 	else
 		sender_send(m, to, msg, len,
 			    pick(4) ? cluster.mtu : PBFT_MTU_MIN + 64 * pick(5));
@@ -274,10 +274,10 @@ static void one_message(void)
 	sent[type]++;
 	seal_inner();
 	if (!pick(3))
-		bend();
+		mutate();
 	for (u32 i = 0; i < world.id.n; i++)
 		if (i != opt.replica && (to >= world.id.n || to == i))
-			say(m, i);
+			send_fuzzed(m, i);
 }
 
 static void one_garbage(void)

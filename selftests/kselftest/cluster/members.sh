@@ -26,7 +26,7 @@ standbys()
 	done
 }
 
-ask() { in_ns c pbftctl "$@" -c "$CONF" -k "$KEYS/client-109.key" --timeout "$PATIENCE"; }
+ask() { in_ns c pbftctl "$@" -c "$CONF" -k "$KEYS/client-109.key" --timeout "$WAIT_MAX"; }
 
 change()
 {
@@ -77,7 +77,7 @@ done
 boot 6
 check "a replica that missed three epochs votes again, starting from its old file" votes 6
 check "a client that missed three epochs is served with its old file" \
-	in_ns c pbft-kv -c "$T/sleeper.conf" -k "$KEYS/client-103.key" -t "$PATIENCE" \
+	in_ns c pbft-kv -c "$T/sleeper.conf" -k "$KEYS/client-103.key" -t "$WAIT_MAX" \
 	verify "$T/first.rec"
 
 crash 3 KILL

@@ -4,7 +4,7 @@
 # shellcheck source-path=SCRIPTDIR disable=SC2034,SC2317 # for lib.sh; functions are called by name
 . "$(dirname "$0")/../../lib.sh"
 
-open() { in_ns c pbft-kv -c "$CONF" -t "$PATIENCE" --open "$@"; }
+open() { in_ns c pbft-kv -c "$CONF" -t "$WAIT_MAX" --open "$@"; }
 has_line() { in_ns 1 pbftctl showconf "$NAME" | grep -qx 'OpenClients = yes'; }
 
 need_module

@@ -17,7 +17,7 @@ tracer()
 {
 	log=$1 id=$2
 	shift 2
-	background "$log" ip netns exec "$NS$id" pbftctl trace "$NAME" --timeout "$PATIENCE" "$@"
+	background "$log" ip netns exec "$NS$id" pbftctl trace "$NAME" --timeout "$WAIT_MAX" "$@"
 	wait_until waits_or_gone "$log"
 }
 

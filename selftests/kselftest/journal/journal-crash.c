@@ -121,7 +121,7 @@ static int on_record(void *arg, const struct pbft_record *rec)
 	return 0;
 }
 
-static struct verdict judge(struct crash *c)
+static struct verdict evaluate(struct crash *c)
 {
 	struct pbft_journal_io io = { .read = file_io_read, .arg = c };
 	struct pbft_wire_id id = { 0 };
@@ -141,7 +141,7 @@ static struct verdict judge(struct crash *c)
 }
 
 /* Replay as if the unflushed sectors whose flag @there is set had reached the disk. */
-static struct verdict judge_with(struct crash *c)
+static struct verdict evaluate_subset(struct crash *c)
 {
 	struct verdict v;
 	u64 i;
@@ -153,7 +153,7 @@ static struct verdict judge_with(struct crash *c)
 		if (c->late[i].there)
 			memcpy(p, c->late[i].new, DISK_SECTOR);
 	}
-	v = judge(c);
+	v = evaluate(c);
 	while (i-- > 0)
 		memcpy(c->device + c->late[i].at, c->late[i].old, DISK_SECTOR);
 	c->judged++;
@@ -182,21 +182,21 @@ static int report_error(const struct crash *c, const struct disklog_entry *e,
 	return -1;
 }
 
-static int judge_all(struct crash *c, const struct disklog_entry *e)
+static int evaluate_all(struct crash *c, const struct disklog_entry *e)
 {
 	struct verdict v;
 	u64 i, k;
 
 	for (i = 0; i < c->count; i++)
 		c->late[i].there = true;
-	v = judge_with(c);
+	v = evaluate_subset(c);
 	c->most = v.end > c->most ? v.end : c->most;
 	if (!good(c, &v))
 		return report_error(c, e, &v, "all there");
 	for (k = 0; c->count && k < c->subsets; k++) {
 		for (i = 0; i < c->count; i++)
 			c->late[i].there = disklog_random(&c->random) & 1;
-		v = judge_with(c);
+		v = evaluate_subset(c);
 		if (!good(c, &v))
 			return report_error(c, e, &v, "sectors missing");
 	}
@@ -212,7 +212,7 @@ static int settle(struct crash *c, const struct disklog_entry *e)
 
 	for (i = 0; i < c->count; i++)
 		c->late[i].there = true;
-	c->durable = judge_with(c);
+	c->durable = evaluate_subset(c);
 	for (i = 0; i < c->count; i++)
 		if (!c->ignores_flush || disklog_random(&c->random) & 1)
 			memcpy(c->device + c->late[i].at, c->late[i].new, DISK_SECTOR);
@@ -303,14 +303,14 @@ static int walk(struct crash *c)
 	struct disklog_entry e;
 	int rc;
 
-	c->durable = judge(c);
+	c->durable = evaluate(c);
 	while ((rc = disklog_next(&c->log, &e)) > 0) {
 		int any;
 
 		if (e.flush && settle(c, &e))
 			return -1;
 		any = take(c, &e);
-		if (any < 0 || (any && chosen(c, &e) && judge_all(c, &e)))
+		if (any < 0 || (any && chosen(c, &e) && evaluate_all(c, &e)))
 			return -1;
 		c->writes += any;
 	}

@@ -64,7 +64,7 @@ client()
 {
 	program=$1
 	shift
-	background client ip netns exec "${NS}c" "$program" -c "$CONF" -t "$PATIENCE" "$@"
+	background client ip netns exec "${NS}c" "$program" -c "$CONF" -t "$WAIT_MAX" "$@"
 	set -- "$PID"
 	wait_until served "$1" && wait "$1"
 }
@@ -107,7 +107,7 @@ all_fail()
 while_failing()
 {
 	fail_all $APART softirq worker task
-	until=$(($(now) + PATIENCE * 1000))
+	until=$(($(now) + WAIT_MAX * 1000))
 	until "$@"; do
 		if [ "$(now)" -ge "$until" ]; then
 			for id in 0 1 2 3; do

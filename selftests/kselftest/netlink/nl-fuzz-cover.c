@@ -148,7 +148,7 @@ static void remove_attr(struct fuzz *fz)
 }
 
 /* Replace a number with a neighbouring or boundary value. */
-static void bend_number(struct fuzz *fz)
+static void mutate_number(struct fuzz *fz)
 {
 	static const u64 edges[] = { 0, 1, 255, 65535, 0x7fffffff, U32_MAX, S64_MAX, U64_MAX };
 	u32 off = pick_attr(fz, fz->msg, fz->len), size;
@@ -183,7 +183,7 @@ static void change(struct fuzz *fz)
 		append_from(fz, other->msg, other->len);
 		break;
 	case 4:
-		bend_number(fz);
+		mutate_number(fz);
 		break;
 	case 5:
 		gen->cmd = other->cmd;

@@ -356,7 +356,7 @@ static const struct spec_op *pick_op(struct fuzz *fz)
 		PBFT_CMD_STATE_INSTALLED, PBFT_CMD_PEER_SEND, PBFT_CMD_PEER_SEND,
 		PBFT_CMD_FETCH_PROGRESS, PBFT_CMD_RECOVER, PBFT_CMD_RECOVERY,
 		PBFT_CMD_READ_DONE, PBFT_CMD_EXECUTED, PBFT_CMD_EXECUTED,
-		PBFT_CMD_SURVEY, PBFT_CMD_USAGE, PBFT_CMD_STEP_DOWN, PBFT_CMD_HASTEN,
+		PBFT_CMD_SURVEY, PBFT_CMD_USAGE, PBFT_CMD_STEP_DOWN, PBFT_CMD_FORCE_CHECKPOINT,
 		PBFT_CMD_ANSWERS,
 	};
 	u8 cmd = pick(fz, 40) ? often[pick(fz, sizeof(often))] :
@@ -435,7 +435,7 @@ static void put_all(struct fuzz *fz, const struct spec_op *op, u32 who, bool bad
 }
 
 /* Corrupt the message's framing rather than its content. */
-static void spoil_frame(struct fuzz *fz)
+static void corrupt_frame(struct fuzz *fz)
 {
 	struct nlmsghdr *nlh = fuzz_nlh(fz);
 	struct genlmsghdr *gen = (void *)(fz->msg + NLMSG_HDRLEN);
@@ -491,5 +491,5 @@ void fuzz_make(struct fuzz *fz)
 out:
 	fuzz_nlh(fz)->nlmsg_len = fz->len;
 	if (bad && !pick(fz, 4))
-		spoil_frame(fz);
+		corrupt_frame(fz);
 }

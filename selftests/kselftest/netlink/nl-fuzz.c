@@ -28,10 +28,10 @@
 #define SOCKETS		4
 #define ANSWER_MS	60000
 /*
- * A run continues until each command has been both accepted and refused, but sends at most PATIENCE
- * times --count messages.
+ * A run continues until each command has been both accepted and refused, but sends at most
+ * FACTOR_MAX times --count messages.
  */
-#define PATIENCE	50
+#define FACTOR_MAX	50
 #define COMMANDS	(PBFT_CMD_MAX + 1)
 
 static struct fuzz fz;
@@ -402,7 +402,7 @@ int main(int argc, char **argv)
 		printf("Bail out! no coverage from descriptor %d: %s\n", kcov, strerror(errno));
 		return 1;
 	}
-	for (; sent < count || (!all_tried(shared) && sent < PATIENCE * count); sent++)
+	for (; sent < count || (!all_tried(shared) && sent < FACTOR_MAX * count); sent++)
 		one_message();
 	report(sent, shared);
 	if (kcov >= 0)

@@ -45,7 +45,7 @@ const struct refusal commands[] = {
 	NOBODY(SET_KEY, U8(TOP, PBFT_A_KEY_ID, 1)),
 	NOBODY(BIND, RAW(TOP, PBFT_A_HEAD, head)),
 	NOBODY(RECOVER),
-	NOBODY(HASTEN),
+	NOBODY(FORCE_CHECKPOINT),
 	NOBODY(STEP_DOWN),
 	C("SET_KEY without a generation", SET_KEY, -EINVAL,
 	  "PBFT_A_KEY_ID is missing"),
@@ -66,7 +66,8 @@ const struct refusal commands_down[] = {
 	  "the instance is down: bring it up first", RAW(TOP, PBFT_A_HEAD, head)),
 	C("SURVEY while down", SURVEY, -ENETDOWN, "the instance is down: bring it up first"),
 	C("STEP_DOWN while down", STEP_DOWN, -ENETDOWN, "the instance is down: bring it up first"),
-	C("HASTEN while down", HASTEN, -ENETDOWN, "the instance is down: bring it up first"),
+	C("FORCE_CHECKPOINT while down", FORCE_CHECKPOINT, -ENETDOWN,
+	  "the instance is down: bring it up first"),
 	C("RECOVER while down", RECOVER, -ENETDOWN,
 	  "the instance is down: bring it up first"),
 	{ 0 }

@@ -41,7 +41,7 @@ static void refused(const char *what, int fd, u32 mode, int err, const char *tex
 	int rc = up(fd, mode);
 
 	if (!point(rc == err && !strcmp(pbft_nl_error(fix->nl), text), "%s: %s", what, text))
-		remark("%s, \"%s\"", rc ? strerror(-rc) : "accepted",
+		diagnostic("%s, \"%s\"", rc ? strerror(-rc) : "accepted",
 		     rc ? pbft_nl_error(fix->nl) : "");
 	if (!rc)
 		down();

@@ -17,7 +17,7 @@ void was_refused(struct fixture *fx, int err, int wanted, const char *text, cons
 	if (err)
 		note_refusal(pbft_nl_error(fx->nl));
 	if (!point(good, "%s: %s", what, text))
-		remark("%d, \"%s\"", err, pbft_nl_error(fx->nl));
+		diagnostic("%d, \"%s\"", err, pbft_nl_error(fx->nl));
 }
 
 static void put_raw_client(struct nl_msg *msg, u32 id)
@@ -90,7 +90,7 @@ void test_raw_keys(struct fixture *fx)
 	int err = set_raw(fx, 1);
 
 	if (!point(!err, "SET accepts a client with raw keys"))
-		remark("%s", pbft_nl_error(fx->nl));
+		diagnostic("%s", pbft_nl_error(fx->nl));
 	was_refused(fx, pbft_nl_set_key(fx->nl, fx->name, 2), -ENOKEY,
 		    "node 100 has no raw key of generation 2", "SET_KEY beyond the raw keys");
 }
@@ -115,7 +115,7 @@ void test_interface(struct fixture *fx)
 	}
 	err = send_refusal(fx, &far_links);
 	if (!point(!err, "SET accepts link-local endpoints on a missing interface"))
-		remark("%s", pbft_nl_error(fx->nl));
+		diagnostic("%s", pbft_nl_error(fx->nl));
 	was_refused(fx, pbft_nl_up(fx->nl, fx->name, &genesis), -ENODEV,
 		    "the network interface of the local replica's endpoint does not exist",
 		    "UP on a missing interface");

@@ -53,17 +53,17 @@ static const struct {
 	{ "bringing an instance up needs CAP_NET_ADMIN in the initial user namespace", USERNS },
 };
 
-static char **came;
+static char **seen;
 static size_t count;
 
 void note_refusal(const char *text)
 {
-	char **more = realloc(came, (count + 1) * sizeof(*came));
+	char **more = realloc(seen, (count + 1) * sizeof(*seen));
 
 	if (!more)
 		abort();
-	came = more;
-	came[count++] = strdup(text);
+	seen = more;
+	seen[count++] = strdup(text);
 }
 
 /* Convert a format string to a pattern that matches its messages. */
@@ -92,7 +92,7 @@ static bool was_provoked(const char *format)
 
 	to_pattern(pattern, sizeof(pattern), format);
 	for (size_t i = 0; i < count; i++)
-		if (!fnmatch(pattern, came[i], 0))
+		if (!fnmatch(pattern, seen[i], 0))
 			return true;
 	return false;
 }
@@ -117,7 +117,7 @@ void test_all_texts(void)
 			provoked++;
 		} else if (why) {
 			other++;
-			remark("not provoked: %s: \"%s\": %s", t->where, t->format, why);
+			diagnostic("not provoked: %s: \"%s\": %s", t->where, t->format, why);
 		} else {
 			point(false, "provoked: %s: \"%s\"", t->where, t->format);
 		}

@@ -117,7 +117,7 @@ bool point(bool good, const char *fmt, ...)
 	return ok(good, "%s", text);
 }
 
-void remark(const char *fmt, ...)
+void diagnostic(const char *fmt, ...)
 {
 	char text[512];
 	va_list ap;
@@ -151,7 +151,7 @@ static void must(struct fixture *fx, int err, const char *what)
 }
 
 /* Return the instance's configuration and state as allocated text, for comparing. */
-static char *picture(struct fixture *fx)
+static char *dump_instance(struct fixture *fx)
 {
 	struct pbft_nl_instance *in;
 	char *text = NULL;
@@ -172,10 +172,10 @@ static char *picture(struct fixture *fx)
 static void run_unchanged(struct fixture *fx, const struct refusal *table,
 			  const char *what)
 {
-	char *before = picture(fx), *after;
+	char *before = dump_instance(fx), *after;
 
 	run(fx, table);
-	after = picture(fx);
+	after = dump_instance(fx);
 	if (!ok(!strcmp(before, after), "%s", what))
 		diag("before: %s, after: %s", before, after);
 	free(before);

@@ -78,7 +78,7 @@ void test_all_texts(void);
 /* ---- nl-refusals.c: ok() and diag() for the other files, with one test counter ---- */
 
 bool point(bool good, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-void remark(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+void diagnostic(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
 /* ---- nl-refusals-set.c, nl-refusals-cmd.c: tables that end with an empty entry ---- */
 

@@ -18,10 +18,10 @@
 #include "nl-spec.h"
 #include "../../unit/tap.h"
 
-#define SOMEBODY	1000
+#define USER_ID		1000
 
 /* The exit status of a child process, which reports how its commands were treated. */
-enum { ALLOWED, REFUSED, SOMETHING_ELSE, BROKEN };
+enum { ALLOWED, REFUSED, OTHER_ERROR, BROKEN };
 
 static bool write_file(const char *path, const char *text)
 {
@@ -38,13 +38,13 @@ static bool enter_userns(int flags)
 {
 	char map[32];
 
-	if (setresgid(SOMEBODY, SOMEBODY, SOMEBODY) ||
-	    setresuid(SOMEBODY, SOMEBODY, SOMEBODY))
+	if (setresgid(USER_ID, USER_ID, USER_ID) ||
+	    setresuid(USER_ID, USER_ID, USER_ID))
 		return false;
 	prctl(PR_SET_DUMPABLE, 1);
 	if (unshare(CLONE_NEWUSER | flags))
 		return false;
-	snprintf(map, sizeof(map), "0 %d 1", SOMEBODY);
+	snprintf(map, sizeof(map), "0 %d 1", USER_ID);
 	return write_file("/proc/self/setgroups", "deny") &&
 	       write_file("/proc/self/uid_map", map) &&
 	       write_file("/proc/self/gid_map", map);
@@ -67,7 +67,7 @@ static int outcome(int err)
 	return err == -EPERM ? REFUSED : ALLOWED;
 }
 
-/* Send every command. Return ALLOWED or REFUSED if all had that outcome, else SOMETHING_ELSE. */
+/* Send every command. Return ALLOWED or REFUSED if all had that outcome, else OTHER_ERROR. */
 static int try_all(void)
 {
 	struct pbft_nl *nl;
@@ -81,11 +81,11 @@ static int try_all(void)
 			continue;
 		one = outcome(command(nl, cmd, 0));
 		if (all >= 0 && one != all)
-			return SOMETHING_ELSE;
+			return OTHER_ERROR;
 		all = one;
 	}
 	if (outcome(command(nl, PBFT_CMD_GET, NLM_F_DUMP)) != all)
-		return SOMETHING_ELSE;
+		return OTHER_ERROR;
 	return all;
 }
 
@@ -110,10 +110,10 @@ static int as_root_of_another(void)
 	return enter_userns(0) ? try_all() : BROKEN;
 }
 
-static int as_somebody(void)
+static int as_user(void)
 {
-	if (setresgid(SOMEBODY, SOMEBODY, SOMEBODY) ||
-	    setresuid(SOMEBODY, SOMEBODY, SOMEBODY))
+	if (setresgid(USER_ID, USER_ID, USER_ID) ||
+	    setresuid(USER_ID, USER_ID, USER_ID))
 		return BROKEN;
 	return try_all();
 }
@@ -148,7 +148,7 @@ static int configure(void)
 	if (pbft_nl_set(nl, "x", &setup) || pbft_nl_set_key(nl, "x", 1) ||
 	    pbft_nl_up(nl, "x", &up) != -EPERM ||
 	    pbft_nl_down(nl, "x") != -EALREADY || pbft_nl_del(nl, "x"))
-		return SOMETHING_ELSE;
+		return OTHER_ERROR;
 	pbft_nl_close(nl);
 	return ALLOWED;
 }
@@ -171,7 +171,7 @@ static void check(int (*child)(void), int wanted, const char *what)
 int main(void)
 {
 	check(try_all, ALLOWED, "root: no command is refused for lack of permission");
-	check(as_somebody, REFUSED, "an ordinary user: every command is refused");
+	check(as_user, REFUSED, "an ordinary user: every command is refused");
 	check(as_root_of_both, ALLOWED,
 	      "a user with own user and network namespaces passes the permission check");
 	check(configure, ALLOWED,

@@ -80,10 +80,10 @@ for id in 0 1 2 3; do
 	eval "active_$id='$(fields $id view pending)'"
 done
 background put ip netns exec "${NS}c" pbft-kv -c "$CONF" -i 103 \
-	-k "$KEYS/client-103.key" -q -t "$PATIENCE" put meanwhile yes
+	-k "$KEYS/client-103.key" -q -t "$WAIT_MAX" put meanwhile yes
 put=$PID
 background get ip netns exec "${NS}c" pbft-kv -c "$CONF" -i 104 \
-	-k "$KEYS/client-104.key" -q -t "$PATIENCE" list
+	-k "$KEYS/client-104.key" -q -t "$WAIT_MAX" list
 get=$PID
 check "the replicas keep sending during the partition" time_passes
 check_is "nothing is committed during the partition" "$(largest last_committed)" "$at"

@@ -43,7 +43,7 @@ check "the fourth replica is configured again" kernel_setconf 3
 check "the fourth replica comes up without --genesis" kernel_up 3
 start_daemon 3
 background wait ip netns exec "${NS}3" pbftctl wait "$NAME" --synced --voting --progress \
-	--timeout "$PATIENCE"
+	--timeout "$WAIT_MAX"
 WAIT=$PID
 check "show --json prints the progress of the state transfer" wait_until fetch_shown
 check "the fetched bytes do not exceed the total" \

@@ -95,7 +95,7 @@ check_is "the recovery of an intact replica finds no damage" \
 	"$(fields 0 recovery pages_checked pages_damaged)" "done 2048 0"
 check "the value is in the database" wait_until stored straight-needle 3
 check "a bit of the value is flipped in the database" damage straight-needle 3
-in_ns 3 pbftctl recover "$NAME" --wait --timeout "$PATIENCE" >"$T/report" 2>&1
+in_ns 3 pbftctl recover "$NAME" --wait --timeout "$WAIT_MAX" >"$T/report" 2>&1
 check_is "pbftctl recover --wait succeeds on the damaged replica" $? 0
 diag "$(cat "$T/report")"
 check "the recovery report lists one damaged and repaired page" grep -q \

@@ -32,8 +32,8 @@ static void execute(struct sim *sim, struct kv_state *s, u32 client,
 	a->value = s->values[op.key];
 	a->len = max_t(u32, le16_to_cpu(op.want), sizeof(struct kv_result));
 	members_execute(sim, s, &op);
-	if (sim->first->rider)
-		sim->first->rider->execute(sim, s, &op);
+	if (sim->first->aux)
+		sim->first->aux->execute(sim, s, &op);
 	if (op.kind != KV_GET)
 		s->changed[op.key] = s->head.seq + 1;
 	if (op.kind == KV_PUT) {
@@ -87,7 +87,7 @@ static void one_request(struct sim_node *node, struct kv_state *s, u64 seq, u32 
  * Tell the simulator and the checker whether this daemon's state is corrupt, so that its wrong
  * results are not reported as violations.
  */
-void app_judge_corrupt(struct sim_node *node)
+void app_check_corrupt(struct sim_node *node)
 {
 	if (node->app.state.corrupt) {
 		node->sim->corrupt |= 1ull << node->id;
@@ -114,7 +114,7 @@ void app_corrupt(struct sim_node *node)
 	}
 	trace(node->sim, "%s daemon's state is corrupted at %llu", trace_end(node->id),
 	      (unsigned long long)app->state.head.seq);
-	app_judge_corrupt(node);
+	app_check_corrupt(node);
 }
 
 /*
@@ -140,7 +140,7 @@ static const struct kv_answer *execute_batch(struct sim_node *node, const struct
 		one_request(node, s, it->head.seq, i, &req, &answers[i], final);
 	}
 	s->head = it->head;
-	app_judge_corrupt(node);
+	app_check_corrupt(node);
 	if (final && !node->byz)
 		checker_executed(node, &s->head, count, answers);
 	return answers;
@@ -220,7 +220,7 @@ void app_undo(struct sim_node *node)
 	if (!node->app.tentative.type)
 		return;
 	node->app.state = node->app.before;
-	app_judge_corrupt(node);
+	app_check_corrupt(node);
 	end_tentative(&node->app);
 }
 

@@ -18,7 +18,7 @@ void app_digest(struct kv_state *state, struct pbft_digest *out)
 		iov[1 + i] = (struct pbft_iov){ &c->digest, sizeof(c->digest) };
 	}
 	iov[1 + i] = (struct pbft_iov){ &state->change, offsetof(struct kv_change, votes) };
-	iov[2 + i] = (struct pbft_iov){ &state->rider_sum, state->rider ? sizeof(u64) : 0 };
+	iov[2 + i] = (struct pbft_iov){ &state->aux_sum, state->aux ? sizeof(u64) : 0 };
 	pbft_hash(out, iov, ARRAY_SIZE(iov));
 }
 
@@ -98,7 +98,7 @@ void app_snapshot(struct sim_node *node, const struct app_item *it)
 	if (node->app.state.corrupt && checker_same_state(node->sim, &node->app.state.head, &d)) {
 		node->app.state.corrupt = false;
 		node->app.durable = node->app.state;
-		app_judge_corrupt(node);
+		app_check_corrupt(node);
 	}
 	now = replica_enter(node);
 	err = pbft_checkpointed(node->core, now, it->head.seq, &d);
@@ -199,7 +199,7 @@ void app_state_resp(struct sim_node *node, struct kv_state *state)
 	app->fetching = false;
 	snapshot_keep(node);
 	sim->stats->state_transfers++;
-	app_judge_corrupt(node);
+	app_check_corrupt(node);
 	if (!node->byz)
 		checker_installed(node, &app->state.head, &d);
 	pbft_cache_advance(app->cache, app->state.head.seq, NULL);

@@ -111,7 +111,7 @@ void app_work(struct sim_node *node)
 	while ((it = queue_head(app)) && !app->fetching && members_drops(node, it))
 		queue_pop(app);
 	app->working = false;
-	if (!it || app->stands)
+	if (!it || app->is_stalled)
 		return;
 	if (app->fetching && it->type != PBFT_OUT_FETCH_STATE && it->type != PBFT_OUT_DISCARD)
 		return;		/* continue when the fetched state has arrived */
@@ -201,7 +201,7 @@ void app_unbind(struct sim_node *node, bool lose_tail)
 	if (lose_tail) {
 		app->state = app->durable;
 		app_drop_copies(app, 0, app->state.head.seq);
-		app_judge_corrupt(node);
+		app_check_corrupt(node);
 	}
 }
 
@@ -221,7 +221,7 @@ void app_reset(struct sim_node *node, bool wipe)
 	memset(&app->durable, 0, sizeof(app->durable));
 	app->installed = 0;
 	app_forget_copies(node);
-	app_judge_corrupt(node);
+	app_check_corrupt(node);
 }
 
 void app_free(struct sim_node *node)

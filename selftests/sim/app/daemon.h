@@ -57,8 +57,8 @@ struct kv_state {
 			u64 misses[PBFT_N_MAX], missed_at[PBFT_N_MAX];
 		} votes;
 	} change;		/* state of a membership change: members-app.c */
-	void *rider;		/* state of the second service, see struct sim_rider */
-	u64 rider_sum;		/* hash of *rider, which goes into the digest */
+	void *aux;		/* state of the second service, see struct sim_aux_service */
+	u64 aux_sum;		/* hash of *aux, which goes into the digest */
 	struct kv_client clients[SIM_CLIENTS_MAX];
 };
 
@@ -79,7 +79,7 @@ struct sim_app {
 	bool bound;
 	u32 gen;		/* incremented at unbind, to cancel the daemon's pending events */
 	u64 slow_until;
-	bool stands;		/* the daemon is stalled */
+	bool is_stalled;	/* the daemon is stalled */
 	bool full;		/* the daemon reports that its store is full */
 	u64 room;		/* highest batch for which it has promised space in its store */
 	u64 furthest;		/* highest batch that it has executed */
@@ -126,7 +126,7 @@ void app_settled(struct sim_node *node);	/* call after each call into the core *
 void app_keep(struct sim_node *node);
 void app_undo(struct sim_node *node);
 void app_corrupt(struct sim_node *node);
-void app_judge_corrupt(struct sim_node *node);
+void app_check_corrupt(struct sim_node *node);
 
 /* app-read.c */
 void app_answer_read(struct sim_node *node, const struct app_item *it);

@@ -40,7 +40,7 @@ static const struct checker_vc *one_of(struct byz_behavior *l, u32 origin, u64 v
 static const struct pbft_view_change *forge(struct byz_behavior *l,
 					    const struct pbft_view_change *m)
 {
-	struct byz_behavior other = { .sim = l->sim, .node = l->node, .rng = l->rng, .face = 1,
+	struct byz_behavior other = { .sim = l->sim, .node = l->node, .rng = l->rng, .variant = 1,
 				 .msg = forged };
 
 	memcpy(forged, m, le32_to_cpu(m->hdr.length));

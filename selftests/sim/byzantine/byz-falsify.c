@@ -448,7 +448,7 @@ void falsify_committed(struct byz_behavior *l)
 {
 	struct pbft_committed *m = (void *)l->msg;
 
-	if (l->face)
+	if (l->variant)
 		m->digests[pick(l, le32_to_cpu(m->count))] =
 			*byz_known_digest(l->sim, &l->rng);
 }
@@ -539,7 +539,7 @@ void falsify_ack(struct byz_behavior *l)
 {
 	struct pbft_vc_ack *m = (void *)l->msg;
 
-	if (l->face)
+	if (l->variant)
 		m->digest.b[0] ^= 1;
 	else if (flip(l, 200000))
 		m->origin = cpu_to_le32(pick(l, l->sim->id.n));

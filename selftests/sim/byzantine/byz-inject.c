@@ -5,7 +5,7 @@
 
 static u8 scratch[BYZ_BEHAVIOR_MAX] __aligned(8);
 
-static u32 someone(struct sim_node *node)
+static u32 random_peer(struct sim_node *node)
 {
 	u32 to = prng_below(&node->sim->rng_byz, node->sim->id.n - 1);
 
@@ -31,7 +31,7 @@ static void inject_vote(struct sim_node *node, const struct pbft_status *st)
 	m = begin(node, prng_chance(r, 500000) ? PBFT_PREPARE : PBFT_COMMIT, sizeof(*m),
 		  view, seq);
 	m->digest = v && prng_chance(r, 700000) ? v->d2 : *byz_known_digest(sim, r);
-	byz_emit(node, m, someone(node));
+	byz_emit(node, m, random_peer(node));
 }
 
 static void inject_view_change(struct sim_node *node, const struct pbft_status *st)
@@ -39,8 +39,8 @@ static void inject_view_change(struct sim_node *node, const struct pbft_status *
 	struct prng *r = &node->sim->rng_byz;
 	static const u32 jump[] = { 1, 1, 2, 10, 1000000 };
 	struct pbft_view_change *m;
-	struct byz_behavior l = { .sim = node->sim, .node = node, .msg = scratch, .face = 1 };
-	u32 to = someone(node);
+	struct byz_behavior l = { .sim = node->sim, .node = node, .msg = scratch, .variant = 1 };
+	u32 to = random_peer(node);
 
 	m = begin(node, PBFT_VIEW_CHANGE, sizeof(*m),
 		  st->view + jump[prng_below(r, ARRAY_SIZE(jump))], 0);
@@ -61,7 +61,7 @@ static void inject_checkpoint(struct sim_node *node, const struct pbft_status *s
 	m->app.b[0] = prng_below(r, 3);
 	m->flags = cpu_to_le32(prng_chance(r, 500000) ? PBFT_CK_STABLE : 0);
 	pbft_checkpoint_digest(&m->digest, &node->sim->id, seq, &m->app, &m->chain, 0);
-	byz_emit(node, m, someone(node));
+	byz_emit(node, m, random_peer(node));
 }
 
 static void inject_committed(struct sim_node *node, const struct pbft_status *st)
@@ -75,7 +75,7 @@ static void inject_committed(struct sim_node *node, const struct pbft_status *st
 	m->count = cpu_to_le32(count);
 	for (i = 0; i < count; i++)
 		m->digests[i] = *byz_known_digest(node->sim, r);
-	byz_emit(node, m, someone(node));
+	byz_emit(node, m, random_peer(node));
 }
 
 static void inject_suspicion(struct sim_node *node, const struct pbft_status *st)
@@ -100,7 +100,7 @@ static void inject_suspicion(struct sim_node *node, const struct pbft_status *st
 		m->t = cpu_to_le64(req->t);
 		m->digest = req->d[prng_below(r, 2)];
 	}
-	byz_emit(node, scratch, someone(node));
+	byz_emit(node, scratch, random_peer(node));
 }
 
 static void inject_recovery(struct sim_node *node, const struct pbft_status *st)
@@ -129,7 +129,7 @@ static void inject_recovery(struct sim_node *node, const struct pbft_status *st)
 
 		m->h = cpu_to_le64(prng_below(r, st->h + 2));
 	}
-	byz_emit(node, scratch, someone(node));
+	byz_emit(node, scratch, random_peer(node));
 }
 
 /* Replay an old message: this replica's own with a fresh MAC, or another's inside a RELAY. */
@@ -146,7 +146,7 @@ static void inject_replay(struct sim_node *node)
 	if (old->from == node->id && le32_to_cpu(h->sender) == node->id &&
 	    le32_to_cpu(h->length) < old->buf->len) {
 		memcpy(scratch, h, le32_to_cpu(h->length));
-		byz_emit(node, scratch, someone(node));
+		byz_emit(node, scratch, random_peer(node));
 		return;
 	}
 	if ((h->type != PBFT_REQUEST && h->type != PBFT_VIEW_CHANGE) ||
@@ -154,7 +154,7 @@ static void inject_replay(struct sim_node *node)
 		return;
 	m = begin(node, PBFT_RELAY, sizeof(*m) + old->buf->len, 0, 0);
 	memcpy(m->inner, old->buf->data, old->buf->len);
-	byz_emit(node, m, someone(node));
+	byz_emit(node, m, random_peer(node));
 }
 
 /* As primary, propose a different batch for a slot that the NEW-VIEW has decided. */
@@ -169,7 +169,7 @@ static void inject_reopened(struct sim_node *node)
 	m = begin(node, PBFT_PRE_PREPARE, sizeof(*m), c->view,
 		  prng_range(r, c->low + 1, c->nv_max));
 	pbft_null_digest(&m->digest);
-	byz_emit(node, m, someone(node));
+	byz_emit(node, m, random_peer(node));
 }
 
 void byz_act(struct sim_node *node)
@@ -180,7 +180,7 @@ void byz_act(struct sim_node *node)
 
 	if (byz_dead(sim))
 		return;
-	if (byz_has(sim, BYZ_DEAF) && prng_chance(r, 50000))
+	if (byz_has(sim, BYZ_IGNORE) && prng_chance(r, 50000))
 		node->silent = prng_chance(r, 500000) ? prng_u64(r) & prng_u64(r) : 0;
 	if (byz_has(sim, BYZ_REOPEN) && node->up)
 		inject_reopened(node);

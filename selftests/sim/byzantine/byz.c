@@ -10,7 +10,7 @@ static u8 scratch[BYZ_BEHAVIOR_MAX] __aligned(8);
 
 const char * const byz_trait_names[BYZ_TRAITS] = {
 	[BYZ_EQUIVOCATE] = "equivocate", [BYZ_FIELDS] = "fields", [BYZ_SILENT] = "silent",
-	[BYZ_DEAF] = "deaf", [BYZ_VIEW_CHANGE] = "view-change", [BYZ_NEW_VIEW] = "new-view",
+	[BYZ_IGNORE] = "deaf", [BYZ_VIEW_CHANGE] = "view-change", [BYZ_NEW_VIEW] = "new-view",
 	[BYZ_MAC] = "bad-mac", [BYZ_CHECKPOINT] = "checkpoint", [BYZ_PROOF] = "proof",
 	[BYZ_REPLY] = "reply", [BYZ_STATUS] = "status", [BYZ_RECOVERY] = "recovery",
 	[BYZ_INJECT] = "inject", [BYZ_FORGE] = "forge", [BYZ_EAGER] = "eager",
@@ -72,7 +72,7 @@ static void learn(struct sim *sim, const struct pbft_hdr *h)
 }
 
 /* Return which of the two versions of Byzantine messages (0 or 1) @to gets in @view. */
-static u32 face(struct sim *sim, u64 view, u32 to)
+static u32 variant(struct sim *sim, u64 view, u32 to)
 {
 	return prng_mix(sim->seed ^ prng_mix(view << 8 | to)) & 1;
 }
@@ -85,8 +85,8 @@ static void falsify_vote(struct byz_behavior *l)
 					    le64_to_cpu(m->hdr.seq));
 
 	if (v)
-		m->digest = l->face ? v->d2 : v->d;
-	if (m->hdr.type == PBFT_PREPARE_EARLY && byz_has(l->sim, BYZ_MAC) && l->face)
+		m->digest = l->variant ? v->d2 : v->d;
+	if (m->hdr.type == PBFT_PREPARE_EARLY && byz_has(l->sim, BYZ_MAC) && l->variant)
 		((struct pbft_early_vote *)m)->copy.b[0] ^= 1;
 }
 
@@ -102,7 +102,7 @@ static void falsify_for(struct byz_behavior *l, u32 to)
 
 	switch (byz_hdr(l)->type) {
 	case PBFT_PRE_PREPARE:
-		if (byz_has(sim, BYZ_EQUIVOCATE) && l->face)
+		if (byz_has(sim, BYZ_EQUIVOCATE) && l->variant)
 			falsify_pre_prepare(l);
 		if (byz_has(sim, BYZ_MAC))
 			falsify_copy(l, to);
@@ -113,7 +113,7 @@ static void falsify_for(struct byz_behavior *l, u32 to)
 		falsify_vote(l);
 		break;
 	case PBFT_VIEW_CHANGE:
-		if ((byz_has(sim, BYZ_VIEW_CHANGE) && l->face) || byz_has(sim, BYZ_DENY))
+		if ((byz_has(sim, BYZ_VIEW_CHANGE) && l->variant) || byz_has(sim, BYZ_DENY))
 			falsify_view_change(l);
 		if (invents(l))
 			falsify_invented(l);
@@ -121,11 +121,11 @@ static void falsify_for(struct byz_behavior *l, u32 to)
 	case PBFT_NEW_VIEW:
 		if ((byz_has(sim, BYZ_CHOOSE) || invents(l)) && falsify_choose_new_view(l, to))
 			break;
-		if (byz_has(sim, BYZ_NEW_VIEW) && l->face)
+		if (byz_has(sim, BYZ_NEW_VIEW) && l->variant)
 			falsify_new_view(l);
 		break;
 	case PBFT_CHECKPOINT:
-		if (byz_has(sim, BYZ_CHECKPOINT) && l->face)
+		if (byz_has(sim, BYZ_CHECKPOINT) && l->variant)
 			falsify_checkpoint(l);
 		break;
 	case PBFT_COMMITTED:
@@ -162,7 +162,7 @@ static void falsify_for(struct byz_behavior *l, u32 to)
 			falsify_body(l);
 		break;
 	case PBFT_ENDORSE:
-		if (byz_has(sim, BYZ_ENDORSE) && l->face)
+		if (byz_has(sim, BYZ_ENDORSE) && l->variant)
 			falsify_endorse(l);
 		break;
 	}
@@ -170,7 +170,7 @@ static void falsify_for(struct byz_behavior *l, u32 to)
 		falsify_fields(l);
 }
 
-static void spoil_macs(struct sim *sim, struct pbft_buf *buf)
+static void corrupt_macs(struct sim *sim, struct pbft_buf *buf)
 {
 	struct prng *r = &sim->rng_byz;
 	const struct pbft_hdr *h = (const void *)buf->data;
@@ -187,7 +187,7 @@ void byz_emit(struct sim_node *node, const void *msg, u32 to)
 	struct pbft_buf *buf = auth_seal(sim, msg, node->id, to);
 
 	if (byz_has(sim, BYZ_MAC) && prng_chance(&sim->rng_byz, sim->byz.rate))
-		spoil_macs(sim, buf);
+		corrupt_macs(sim, buf);
 	replica_send(node, to, buf);
 }
 
@@ -246,9 +246,9 @@ static void send_to(struct sim_node *node, const struct pbft_out *out, u32 to)
 		return;
 	}
 	memcpy(scratch, h, le32_to_cpu(h->length));
-	l.face = face(sim, view, to);
+	l.variant = variant(sim, view, to);
 	prng_seed(&l.rng, sim->seed ^ prng_mix(view) ^ prng_mix(seq << 8 | h->type),
-		  node->id << 1 | l.face);
+		  node->id << 1 | l.variant);
 	falsify_for(&l, to);
 	byz_emit(node, scratch, to);
 	if (byz_has(sim, BYZ_EAGER) || byz_has(sim, BYZ_MOVE_ON))

@@ -12,7 +12,7 @@ enum byz_trait {
 	BYZ_EQUIVOCATE,		/* two PRE-PREPAREs for one sequence number */
 	BYZ_FIELDS,		/* slightly altered header fields and digests */
 	BYZ_SILENT,		/* some messages never reach some peers */
-	BYZ_DEAF,		/* ignores some peers for a while */
+	BYZ_IGNORE,		/* ignores some peers for a while */
 	BYZ_VIEW_CHANGE,	/* equivocating VIEW-CHANGEs with invented P and Q */
 	BYZ_NEW_VIEW,
 	BYZ_MAC,		/* MACs that only some receivers can verify */
@@ -50,11 +50,12 @@ struct byz_behavior {
 	struct sim *sim;
 	struct sim_node *node;
 	/*
-	 * Seeded from the message and @face, so that a retransmission is altered in the same way.
+	 * Seeded from the message and @variant, so that a retransmission is altered in the same
+	 * way.
 	 */
 	struct prng rng;
 	/* Which of two versions the receiver gets: 0 plausible, 1 falsified. */
-	u32 face;
+	u32 variant;
 	u8 *msg;		/* header and body, BYZ_BEHAVIOR_MAX bytes */
 };
 

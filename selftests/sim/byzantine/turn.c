@@ -41,7 +41,7 @@ static void repair(struct sim *sim, struct sim_node *node)
 	disk_free(node);
 	disk_init(node);
 	app_reset(node, true);
-	sim->forgetful |= 1ull << node->id;
+	sim->votes_lost |= 1ull << node->id;
 	sim->crashed_ever |= 1ull << node->id;
 	if (prng_chance(&sim->rng_turn, 500000))
 		node->key_id++;
@@ -73,7 +73,7 @@ static bool votes_count(const struct sim *sim)
  */
 static u64 candidates(const struct sim *sim)
 {
-	u64 bad = sim->plan.byz | sim->forgetful | sim->corrupt | sim->rolled_back, set = 0;
+	u64 bad = sim->plan.byz | sim->votes_lost | sim->corrupt | sim->rolled_back, set = 0;
 	u32 i;
 
 	for (i = 0; i < sim->id.n; i++)
@@ -103,7 +103,7 @@ void turn_act(struct sim *sim)
 	if (sim->turn_from) {
 		u64 was = 1ull << (sim->turn_from - 1);
 
-		if (votes_count(sim) || sim->forgetful & was)
+		if (votes_count(sim) || sim->votes_lost & was)
 			return;
 		sim->plan.byz &= ~was;
 		sim->turn_from = 0;
@@ -123,6 +123,6 @@ void turn_act(struct sim *sim)
 
 void turn_begin(struct sim *sim)
 {
-	if (sim->plan.turns && sim->plan.byz && !sim->sturdy)
+	if (sim->plan.turns && sim->plan.byz && !sim->no_wipe)
 		check_back(sim);
 }

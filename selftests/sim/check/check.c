@@ -184,12 +184,12 @@ static void sent_checkpoint(struct sim_node *node, const struct pbft_checkpoint 
  * checkpoint. After a crash, the replica relies on that bound to know how far it may have replied,
  * so that it answers no READ from an earlier state.
  */
-static void check_told(struct sim_node *node, const struct pbft_reply *m)
+static void check_reply_seq(struct sim_node *node, const struct pbft_reply *m)
 {
 	const struct checker_node *gn = checker_of(node);
 	u64 seq = le64_to_cpu(m->hdr.seq);
 
-	members_told(node, m);
+	members_on_reply(node, m);
 	if (node->disk.on && m->status != PBFT_ST_ORDER &&
 	    seq > max(gn->h_persisted, gn->ck_persisted) + node->sim->plan.cfg.l)
 		sim_violation(node->sim, "25 durable reply: replica %u answers from batch %llu; durable are h = %llu and its checkpoint at %llu",
@@ -291,14 +291,14 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 				      node->id, llu(head.view));
 		break;
 	case PBFT_REPLY:
-		check_told(node, (const void *)h);
+		check_reply_seq(node, (const void *)h);
 		if (((const struct pbft_reply *)h)->status == PBFT_ST_LOGGED)
 			logged_sent(node, (const void *)h);
 		else
 			sent_reply(node, (const void *)h);
 		break;
 	case PBFT_READ_REPLY:
-		check_told(node, (const void *)h);
+		check_reply_seq(node, (const void *)h);
 		break;
 	case PBFT_COMMITTED:
 		sent_committed(node, (const void *)h);
@@ -650,7 +650,7 @@ void checker_check(struct sim_node *node)
 		return;
 	if (!(node->sim->rolled_back >> node->id & 1) &&
 	    (node->disk.on ? pbft_knows_own_votes(c) : pbft_may_vote(c)))
-		node->sim->forgetful &= ~(1ull << node->id);
+		node->sim->votes_lost &= ~(1ull << node->id);
 	for (; gn->left_to < c->view; gn->left_to++)
 		gn->left[gn->left_to % CHECKER_VIEWS] = node->sim->now;
 	grows(node, &gn->view, c->view, "view");

@@ -479,7 +479,7 @@ void checker_installed(struct sim_node *node, const struct pbft_log_head *head,
 		gn->exec = min(gn->exec, head->seq);
 }
 
-void checker_born(struct sim_node *node, bool remembers)
+void checker_on_boot(struct sim_node *node, bool remembers)
 {
 	struct checker_node *gn = &node->sim->checker->nodes[node->id];
 	struct pbft_status st;

@@ -211,7 +211,7 @@ static bool place_chains(struct history *h)
 	return true;
 }
 
-static void judge(struct history *h)
+static void evaluate(struct history *h)
 {
 	u32 i, needed = 0, walked = 0;
 
@@ -242,7 +242,7 @@ static void check_key(struct sim *sim, u8 key)
 	collect(&h);
 	link_groups(&h);
 	if (!sim_failed(sim))
-		judge(&h);
+		evaluate(&h);
 	free(h.groups);
 	free(h.chains);
 }

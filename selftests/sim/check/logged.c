@@ -5,7 +5,7 @@
  */
 #include "checker.h"
 
-static void judge(struct sim *sim, const struct sim_op *op)
+static void evaluate(struct sim *sim, const struct sim_op *op)
 {
 	if (!op->exec_seq || op->exec_seq > op->logged_at)
 		sim_violation(sim, "26 logged: request %u %llu.%llu has not executed by batch %llu",
@@ -22,7 +22,7 @@ void logged_certified(struct sim *sim, struct sim_op *op, u64 seq)
 	 * checker_slot() looks it up, because a Byzantine reply can make it huge.
 	 */
 	if (seq <= checker_committed(sim) && checker_slot(sim->checker, seq)->executed)
-		judge(sim, op);
+		evaluate(sim, op);
 }
 
 void logged_executed(struct sim *sim, u64 seq)
@@ -31,7 +31,7 @@ void logged_executed(struct sim *sim, u64 seq)
 
 	for (i = 0; i < sim->history->op_count; i++)
 		if (sim->history->ops[i].logged_at == seq)
-			judge(sim, &sim->history->ops[i]);
+			evaluate(sim, &sim->history->ops[i]);
 }
 
 /* Before a LOGGED reply for @seq, that batch and all unexecuted ones below it must be committed. */
@@ -81,7 +81,7 @@ void logged_results(struct sim *sim)
 	for (i = 0; i < sim->history->op_count; i++) {
 		struct sim_op *op = &sim->history->ops[i];
 
-		if (!op->blind)
+		if (!op->no_result)
 			continue;
 		op->status = op->exec.status;
 		op->value = op->exec.value;

@@ -14,7 +14,7 @@ struct parsed {			/* a parsed VIEW-CHANGE */
 	const struct pbft_vc_lost *lost;
 };
 
-static void take_apart(const struct pbft_view_change *m, struct parsed *s)
+static void parse_unverified(const struct pbft_view_change *m, struct parsed *s)
 {
 	s->h = le64_to_cpu(m->h);
 	s->cs = le32_to_cpu(m->c_count);
@@ -186,7 +186,7 @@ void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 	u32 i;
 
 	checker_vc_seen(g, node->id, m);
-	take_apart(m, &s);
+	parse_unverified(m, &s);
 	for (n = s.h + 1; n <= s.h + g->sim->plan.cfg.l; n++) {
 		const struct checker_pq *pq = checker_pq(g, node, n);
 
@@ -217,19 +217,19 @@ void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 
 /* ---- does a NEW-VIEW follow from its VIEW-CHANGEs? ---- */
 
-struct opinion {
+struct decision_input {
 	struct sim *sim;
 	const struct pbft_config *cfg;
 	u32 count;
 	struct parsed s[PBFT_N_MAX];
 };
 
-static bool true_of(const struct opinion *o, u64 who)
+static bool true_of(const struct decision_input *o, u64 who)
 {
 	return mode_weight(o->cfg, who) > mode_byzantine(o->cfg);
 }
 
-static bool a1(const struct opinion *o, u64 n, const struct pbft_digest *d, s64 v)
+static bool a1(const struct decision_input *o, u64 n, const struct pbft_digest *d, s64 v)
 {
 	u64 ok = 0;
 	u32 i;
@@ -245,7 +245,7 @@ static bool a1(const struct opinion *o, u64 n, const struct pbft_digest *d, s64 
 	return mode_quorum(o->cfg, ok);
 }
 
-static bool a2(const struct opinion *o, u64 n, const struct pbft_digest *d, s64 v)
+static bool a2(const struct decision_input *o, u64 n, const struct pbft_digest *d, s64 v)
 {
 	u64 ok = 0;
 	u32 i;
@@ -257,7 +257,7 @@ static bool a2(const struct opinion *o, u64 n, const struct pbft_digest *d, s64 
 	return true_of(o, ok);
 }
 
-static bool supported(const struct opinion *o, u64 n, const struct pbft_digest *d)
+static bool supported(const struct decision_input *o, u64 n, const struct pbft_digest *d)
 {
 	u32 i;
 
@@ -274,7 +274,7 @@ static bool supported(const struct opinion *o, u64 n, const struct pbft_digest *
 	return false;
 }
 
-static bool may_be_null(const struct opinion *o, u64 n)
+static bool may_be_null(const struct decision_input *o, u64 n)
 {
 	u64 ok = 0, above;
 	s64 u = -1;
@@ -302,7 +302,7 @@ static bool may_be_null(const struct opinion *o, u64 n)
 	return mode_quorum(o->cfg, ok);
 }
 
-static bool base_follows(const struct opinion *o, u64 k, const struct pbft_digest *d)
+static bool base_follows(const struct decision_input *o, u64 k, const struct pbft_digest *d)
 {
 	u64 reach = 0, hold = 0;
 	bool stable = false;
@@ -322,7 +322,7 @@ static bool base_follows(const struct opinion *o, u64 k, const struct pbft_diges
 	       (mode_weight(o->cfg, hold) > o->cfg->f || (o->cfg->crash_only && hold && stable));
 }
 
-static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct opinion *o)
+static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct decision_input *o)
 {
 	struct checker *g = node->sim->checker;
 	const struct pbft_nv_v *v = (const void *)m->body;
@@ -346,7 +346,7 @@ static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct 
 		}
 		seen |= 1ull << origin;
 		o->s[o->count].who = 1ull << origin;
-		take_apart(g->vcs[k].m, &o->s[o->count++]);
+		parse_unverified(g->vcs[k].m, &o->s[o->count++]);
 	}
 	if (!mode_quorum(o->cfg, seen))
 		sim_violation(g->sim, "12 NEW-VIEW: view %llu, entered by replica %u, is based on %u VIEW-CHANGEs",
@@ -397,7 +397,7 @@ static void prune(struct sim_node *node, u64 view, u64 base,
 void oracle_new_view(struct sim_node *node, const struct pbft_new_view *m)
 {
 	struct sim *sim = node->sim;
-	struct opinion o = { .count = 0 };
+	struct decision_input o = { .count = 0 };
 	u64 view = le64_to_cpu(m->hdr.view), base = le64_to_cpu(m->base), n;
 	u32 vs = le32_to_cpu(m->v_count), xs = le32_to_cpu(m->x_count);
 	const struct pbft_digest *x = (const void *)(m->body + vs * sizeof(struct pbft_nv_v));

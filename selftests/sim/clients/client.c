@@ -58,7 +58,7 @@ struct sim_op *client_op(struct sim *sim, u32 client, u64 session, u64 t)
 /* ---- requests ----------------------------------------------------------- */
 
 /* Invert the whole MAC, because a Byzantine replica's random bit flip could undo a single bit. */
-static void spoil_mac(u8 *mac)
+static void corrupt_mac(u8 *mac)
 {
 	u32 i;
 
@@ -82,8 +82,8 @@ struct pbft_buf *client_request(struct sim *sim, u32 client, u64 session, u64 t,
 	sealed = auth_seal(sim, m, client, 0);
 	pbft_buf_put(raw);
 	for (; bad; bad &= bad - 1)
-		spoil_mac(sealed->data + sealed->len -
-			  (sim->id.n - __ffs64(bad)) * PBFT_MAC_LEN);
+		corrupt_mac(sealed->data + sealed->len -
+			    (sim->id.n - __ffs64(bad)) * PBFT_MAC_LEN);
 	return sealed;
 }
 
@@ -197,9 +197,9 @@ static void issue(struct sim_client *c)
 	op = &sim->history->ops[sim->history->op_count];
 	memset(op, 0, sizeof(*op));
 	choose_op(c, op);
-	members_speak(c, op);
-	if (sim->first->rider)
-		sim->first->rider->speak(op);
+	members_make_op(c, op);
+	if (sim->first->aux)
+		sim->first->aux->make_op(op);
 	op->client = c->id;
 	op->session = c->session;
 	op->t = c->next_t++;
@@ -329,7 +329,7 @@ static void complete(struct sim_client *c, struct client_slot *s, u8 status)
 	struct sim_op *op = finish(c, s);
 	struct sim *sim = c->sim;
 
-	op->blind = false;
+	op->no_result = false;
 	op->status = status;
 	op->value = s->full.value;
 	op->cas_done = s->full.done;
@@ -423,7 +423,7 @@ static void count_logged(struct sim_client *c, struct client_slot *s)
 	qsort(views, count, sizeof(views[0]), cmp_u64);
 	c->view = views[count / 2];
 	op = finish(c, s);
-	op->blind = true;
+	op->no_result = true;
 	sim->stats->logged++;
 	trace(sim, "%s completes %llu.%llu logged at %llu", trace_end(c->id),
 	      (unsigned long long)op->session, (unsigned long long)op->t, (unsigned long long)seq);

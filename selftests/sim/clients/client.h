@@ -18,7 +18,7 @@ struct sim_op {			/* one operation of a correct client, as the history records i
 	u32 len;		/* length of the operation in bytes */
 	struct pbft_digest digest;
 	u8 flags;		/* flags of the first REQUEST sent for it */
-	bool blind;		/* completed by LOGGED replies, so the client saw no result */
+	bool no_result;		/* completed by LOGGED replies, so the client saw no result */
 	/*
 	 * A LOGGED reply promises that the operation executes no later than a given batch. This is
 	 * the earliest batch so promised, or 0 if there was no such reply.

@@ -96,11 +96,11 @@ static void crash(struct sim *sim, u32 fault)
 
 	if (!node || !node->up || sim->rolled_back)
 		return;
-	bad = sim->plan.byz | sim->forgetful | sim->corrupt | 1ull << node->id;
+	bad = sim->plan.byz | sim->votes_lost | sim->corrupt | 1ull << node->id;
 	if (!node->disk.on || fault != SIM_F_CRASH) {
-		if (!mode_survives(&sim->plan, bad) || sim->sturdy >> node->id & 1)
+		if (!mode_survives(&sim->plan, bad) || sim->no_wipe >> node->id & 1)
 			return;
-		sim->forgetful |= 1ull << node->id;
+		sim->votes_lost |= 1ull << node->id;
 		sim->crashed_ever |= 1ull << node->id;
 	}
 	if (fault == SIM_F_ROT)
@@ -202,14 +202,14 @@ void chaos_corrupt(struct sim *sim)
 {
 	u32 who = prng_below(&sim->rng_corrupt, sim->id.n);
 	struct sim_node *node = sim_correct(sim, who);
-	u64 bad = sim->plan.byz | sim->forgetful | sim->corrupt | 1ull << who;
+	u64 bad = sim->plan.byz | sim->votes_lost | sim->corrupt | 1ull << who;
 
 	if (sim->phase != SIM_CHAOS)
 		return;
 	sim_event_add(sim, sim->now + prng_range(&sim->rng_corrupt, 1,
 						 2 * sim->plan.corrupt_every),
 		      SIM_EV_CORRUPT, 0);
-	if (node && node->app.bound && mode_survives(&sim->plan, bad) && !(sim->sturdy >> who & 1))
+	if (node && node->app.bound && mode_survives(&sim->plan, bad) && !(sim->no_wipe >> who & 1))
 		app_corrupt(node);
 }
 

@@ -14,7 +14,7 @@
  * Is the core in one of the rare states in which one record of a compaction depends on a later one?
  * compact_cut() cuts the power more often in those states.
  */
-static bool delicate(const struct pbft_core *c)
+static bool has_dependent_records(const struct pbft_core *c)
 {
 	return c->repairing || c->early.lost_count + !!c->early.to > 1;
 }
@@ -43,7 +43,7 @@ bool compact_cut(struct sim_node *node)
 	int err;
 
 	if (!sim->plan.compaction_cuts || node->byz || !chaos_may_cut(sim) ||
-	    !prng_chance(&sim->rng_compact, delicate(node->core) ? 50000 : 1000))
+	    !prng_chance(&sim->rng_compact, has_dependent_records(node->core) ? 50000 : 1000))
 		return false;
 	d->busy = true;		/* disk_kick() must not write the whole copy */
 	pbft_durable_compact(&d->durable);
@@ -89,7 +89,7 @@ static void summarize(struct pbft_core *c, u64 sum[COMPACT_PARTS])
 			if (s->q[i].used)
 				mix(&sum[COMPACT_VOTES], s->q[i].view, short_digest(&s->q[i].d));
 	}
-	mix(&sum[COMPACT_EARLY], c->early.to, c->early.silent > c->h ? c->early.silent : 0);
+	mix(&sum[COMPACT_EARLY], c->early.to, c->early.lost_up_to > c->h ? c->early.lost_up_to : 0);
 	for (i = 0; i < c->early.lost_count; i++)
 		if (c->early.lost[i].to > c->h)
 			mix(&sum[COMPACT_EARLY], c->early.lost[i].from, c->early.lost[i].view);

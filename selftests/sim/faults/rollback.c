@@ -44,7 +44,7 @@ static bool shows(const struct sim_node *node)
 		    (p->max_view == d->image_view && p->max_records > d->image_records))
 			know |= BIT_ULL(i);
 	}
-	return pbft_meets_quorums(PBFT_VOTERS(&sim->plan.cfg), know);
+	return pbft_intersects_quorums(PBFT_VOTERS(&sim->plan.cfg), know);
 }
 
 struct sim_node *rollback_choose(struct sim *sim)

@@ -34,7 +34,7 @@ static void mute(struct sim *sim, u32 who)
 }
 
 /* Drop everything that is sent to @who. */
-static void deafen(struct sim *sim, u32 who)
+static void drop_inbound(struct sim *sim, u32 who)
 {
 	u32 i;
 
@@ -43,7 +43,7 @@ static void deafen(struct sim *sim, u32 who)
 }
 
 /* Let replicas send only to @who, so that the others receive nothing from any replica. */
-static void confide(struct sim *sim, u32 who)
+static void send_only_to(struct sim *sim, u32 who)
 {
 	u32 i;
 
@@ -63,24 +63,24 @@ void fault_at(struct sim_node *node, enum sim_moment what)
 	switch (prng_below(r, 6)) {
 	case 0:
 		mute(sim, node->id);
-		deafen(sim, node->id);
+		drop_inbound(sim, node->id);
 		break;
 	case 1:
 		mute(sim, node->id);
 		break;
 	case 2:
-		deafen(sim, node->id);
+		drop_inbound(sim, node->id);
 		break;
 	case 3:
-		confide(sim, node->id);
+		send_only_to(sim, node->id);
 		break;
 	case 4:
 		mute(sim, primary);
-		deafen(sim, primary);
+		drop_inbound(sim, primary);
 		break;
 	case 5:			/* drop one replica's outgoing and one's incoming packets */
 		mute(sim, node->id);
-		deafen(sim, prng_below(r, sim->id.n));
+		drop_inbound(sim, prng_below(r, sim->id.n));
 		break;
 	}
 	trace(sim, "chaos: cut around %s, %s", trace_end(node->id), names[what]);

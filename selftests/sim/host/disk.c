@@ -162,7 +162,7 @@ void disk_kick(struct sim_node *node)
 	struct sim *sim = node->sim;
 	int err;
 
-	if (d->busy || d->stands || !pbft_durable_flush_due(&d->durable))
+	if (d->busy || d->is_stalled || !pbft_durable_flush_due(&d->durable))
 		return;
 	d->busy = true;
 	d->appending = true;
@@ -313,7 +313,7 @@ bool disk_start(struct sim_node *node, struct pbft_config *cfg)
 		node->sim->stats->resumed++;
 		return true;
 	}
-	if (!(node->sim->forgetful >> node->id & 1))
+	if (!(node->sim->votes_lost >> node->id & 1))
 		sim_violation(node->sim, "7 journal: replica %u has lost its journal: %s",
 			      node->id, d->durable.damage ?: "empty");
 	d->group = 0;
@@ -324,7 +324,7 @@ bool disk_start(struct sim_node *node, struct pbft_config *cfg)
 }
 
 /* A new replica begins with an empty journal. */
-void disk_born(struct sim_node *node)
+void disk_on_boot(struct sim_node *node)
 {
 	u8 nonce[PBFT_JOURNAL_NONCE] = { node->id };
 

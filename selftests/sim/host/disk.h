@@ -30,7 +30,7 @@ struct sim_disk {
 	bool busy;		/* a sync is under way */
 	bool appending;
 	u32 cut_in;		/* syncs until the power fails; 0: never */
-	bool stands;		/* the disk is stalled: no write begins */
+	bool is_stalled;	/* the disk is stalled: no write begins */
 	u64 synced;		/* end of the durable journal at the power cut */
 	u64 top;		/* no byte at or above this offset was ever written */
 	u64 group;		/* start of the frames that the last sync made durable */
@@ -50,7 +50,7 @@ void disk_wipe(struct sim_node *node);
 void disk_rot(struct sim_node *node);
 void disk_kick(struct sim_node *node);
 void disk_synced(struct sim_node *node);
-void disk_born(struct sim_node *node);
+void disk_on_boot(struct sim_node *node);
 bool disk_start(struct sim_node *node, struct pbft_config *cfg);
 void disk_stop(struct sim_node *node);
 void disk_move(struct sim_node *to, struct sim_node *from);

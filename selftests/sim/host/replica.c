@@ -400,10 +400,10 @@ void replica_start(struct sim_node *node, bool genesis)
 	node->mono = prng_below(&sim->rng_app, 1000000 * SEC);
 	node->reasm = calloc(sim->id.n, sizeof(*node->reasm));
 	if (node->disk.on && genesis)
-		disk_born(node);
+		disk_on_boot(node);
 	if (node->disk.on && !genesis)
 		remembers = disk_start(node, &cfg);
-	else if (sim->began && (node->byz || !(sim->forgetful >> node->id & 1)))
+	else if (sim->began && (node->byz || !(sim->votes_lost >> node->id & 1)))
 		remembers = members_make(node, &cfg);
 	else
 		replica_make(node, &cfg);
@@ -412,7 +412,7 @@ void replica_start(struct sim_node *node, bool genesis)
 		abort();
 	node->memory += !remembers;
 	if (!node->byz)
-		checker_born(node, remembers);
+		checker_on_boot(node, remembers);
 	trace(sim, "%s starts%s, incarnation %u", trace_end(node->id),
 	      genesis ? ", genesis" : remembers ? " and remembers" : " without memory",
 	      node->incarnation);

@@ -28,7 +28,7 @@ static bool casts(const struct change *ch, const struct party *p, enum members_v
 	return ch->false_accusers >> (p - ch->parties) & 1 && (p->byz || !ch->old->healed);
 }
 
-void members_speak(struct sim_client *c, struct sim_op *op)
+void members_make_op(struct sim_client *c, struct sim_op *op)
 {
 	struct change *ch = c->sim->ends;
 	enum members_vote vote;

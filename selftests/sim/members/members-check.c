@@ -7,7 +7,7 @@ static bool quorum(const struct sim *sim, u64 set)
 	return mode_quorum(&sim->plan.cfg, set);
 }
 
-static void check_told(const struct change *ch)
+static void check_reply_seq(const struct change *ch)
 {
 	if (ch->end && ch->replied > ch->end)
 		sim_violation(ch->old, "27 lost: a client gets a reply for batch %llu, and the epoch ends with %llu",
@@ -16,7 +16,7 @@ static void check_told(const struct change *ch)
 		sim_violation(ch->old, "27 stale: a READ is answered at the end, %llu", llu(ch->end));
 }
 
-void members_told(struct sim_node *node, const struct pbft_reply *m)
+void members_on_reply(struct sim_node *node, const struct pbft_reply *m)
 {
 	struct change *ch = node->sim->ends;
 	u64 seq = le64_to_cpu(m->hdr.seq);
@@ -26,7 +26,7 @@ void members_told(struct sim_node *node, const struct pbft_reply *m)
 	ch->replied = max(ch->replied, seq);
 	if (m->hdr.type == PBFT_READ_REPLY && m->status == PBFT_ST_OK)
 		ch->read = max(ch->read, seq);
-	check_told(ch);
+	check_reply_seq(ch);
 }
 
 static bool counts(const struct change *ch, const struct kv_votes *w, u64 cast_at)
@@ -82,7 +82,7 @@ void members_executed(struct sim_node *node)
 	check_ready(ch, &node->app.state.change.votes);
 	check_missed(ch, &node->app.state.change.votes);
 	members_aim(ch);
-	check_told(ch);
+	check_reply_seq(ch);
 }
 
 static void check_signers(const struct change *ch, u64 signers)
@@ -93,7 +93,7 @@ static void check_signers(const struct change *ch, u64 signers)
 	for (i = 0; i < ch->old->id.n; i++) {
 		const struct party *p = &ch->parties[i];
 
-		if (!(signers >> i & 1) || p->byz || p->frail ||
+		if (!(signers >> i & 1) || p->byz || p->wipeable ||
 		    (!p->old->absent && p->old->app.durable.head.seq != ch->end))
 			continue;
 		there |= BIT_ULL(i);

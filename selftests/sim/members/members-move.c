@@ -33,20 +33,22 @@ static bool answers(struct change *ch, const struct party *p, u32 asker)
 	       net_pass(ch->old, address(ch, p), asker, 100, &delay);
 }
 
-enum face { FACE_TRUE, FACE_FALSE, FACE_NONE, FACES };
+enum variant { VARIANT_TRUE, VARIANT_FALSE, VARIANT_NONE, VARIANTS };
 
 /*
  * Decide whether @p gives @asker a true answer, a false one or none. All Byzantine machines treat
  * one requester alike.
  */
-static enum face face(const struct change *ch, const struct party *p, u32 asker)
+static enum variant variant(const struct change *ch, const struct party *p, u32 asker)
 {
-	return p->byz && !ch->desert ? prng_mix(ch->next->seed + asker) % FACES : FACE_TRUE;
+	return p->byz && !ch->skip_next_epoch ? prng_mix(ch->next->seed + asker) % VARIANTS :
+						VARIANT_TRUE;
 }
 
 bool party_shows_cert(struct change *ch, const struct party *p, u32 asker)
 {
-	return p->epoch_cert.head.seq && face(ch, p, asker) == FACE_TRUE && answers(ch, p, asker);
+	return p->epoch_cert.head.seq && variant(ch, p, asker) == VARIANT_TRUE &&
+	       answers(ch, p, asker);
 }
 
 static void sign(struct party *p)
@@ -69,11 +71,11 @@ static void ask(struct change *ch, struct party *p, u32 i)
 		p->epoch_cert = peer->epoch_cert;
 		return;
 	}
-	if (!peer->signature.head.seq || face(ch, peer, self) == FACE_NONE ||
+	if (!peer->signature.head.seq || variant(ch, peer, self) == VARIANT_NONE ||
 	    !answers(ch, peer, self))
 		return;
 	p->heard[i] = peer->signature;
-	p->heard[i].app.b[0] ^= face(ch, peer, self) == FACE_FALSE;
+	p->heard[i].app.b[0] ^= variant(ch, peer, self) == VARIANT_FALSE;
 	for (j = 0; j < ch->old->id.n; j++)
 		signers |= (u64)epoch_cert_eq(&p->heard[j], &p->heard[i]) << j;
 	if (!pbft_epoch_closed(&ch->old->plan.cfg, signers))
@@ -95,7 +97,7 @@ static bool collect(struct change *ch, struct party *p)
 	 * machine does so even if it is Byzantine, because the change would otherwise never
 	 * complete.
 	 */
-	if (!p->old || face(ch, p, PBFT_N_MAX) == FACE_TRUE)
+	if (!p->old || variant(ch, p, PBFT_N_MAX) == VARIANT_TRUE)
 		p->ready |= prng_chance(&ch->rng, 200000);
 	if (p->old)
 		sign(p);
@@ -167,9 +169,9 @@ static bool begin_journal(struct change *ch, struct party *p)
 	 * A machine that keeps its old key and may have lost its disk cannot rule out that it has
 	 * already voted in the new epoch, so it must start as a replica that has lost its votes.
 	 */
-	bool forgot = p->frail && !(ch->ready >> (p - ch->parties) & 1);
+	bool forgot = p->wipeable && !(ch->ready >> (p - ch->parties) & 1);
 
-	ch->next->forgetful |= (u64)forgot << p->next->id;
+	ch->next->votes_lost |= (u64)forgot << p->next->id;
 	if (!p->next->disk.on)
 		return true;
 	return disk_begin(p->next, forgot ? NULL : &start,
@@ -247,7 +249,7 @@ static void step(struct change *ch, struct party *p)
 		p->old_key = p->byz;
 		break;
 	default:
-		if (p->next && !(p->byz && ch->desert))
+		if (p->next && !(p->byz && ch->skip_next_epoch))
 			come_up(p);
 		break;
 	}
@@ -259,7 +261,7 @@ static void step(struct change *ch, struct party *p)
  * Sometimes cut the power of a machine that has just moved, because until the next checkpoint is
  * stable it may hold the only copy of the state.
  */
-static void shake(struct change *ch, struct party *p)
+static void maybe_crash(struct change *ch, struct party *p)
 {
 	if (!p->byz && p->next->core->h == ch->end && chaos_may_cut(ch->next) &&
 	    prng_chance(&ch->rng, ch->cut_ppm / 8)) {
@@ -271,7 +273,7 @@ static void shake(struct change *ch, struct party *p)
 void party_act(struct change *ch, struct party *p)
 {
 	if (p->step == STEP_DONE && p->next && p->next->up)
-		shake(ch, p);
+		maybe_crash(ch, p);
 	if (p->step == STEP_DONE || !party_runs(ch, p))
 		return;
 	if (p->old && p->incarnation != p->old->incarnation) {

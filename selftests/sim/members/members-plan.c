@@ -28,26 +28,28 @@ static u64 byzantine(const struct sim *sim)
 }
 
 /*
- * Plan a change in which one voter of @frail (those that may lose their disks) dies and a standby
- * replaces it. Return: false if the cluster cannot spare one.
+ * Plan a change in which one voter of @wipeable (those that may lose their disks) dies and a
+ * standby replaces it. Return: false if the cluster cannot spare one.
  */
-static bool draw_death(struct members_draft *d, const struct sim *old, u64 frail)
+static bool draw_death(struct members_draft *d, const struct sim *old, u64 wipeable)
 {
 	u32 i;
 
-	*d = (struct members_draft){ .plan = old->plan, .frail = frail, .dead = frail & -frail };
+	*d = (struct members_draft){ .plan = old->plan,
+				     .wipeable = wipeable,
+				     .dead = wipeable & -wipeable };
 	d->plan.byz = byzantine(old);
 	d->plan.cfg.epoch++;
 	for (i = 0; i < old->id.n; i++)
 		d->party[i] = d->dead >> i & 1 ? old->id.n : i;
-	return frail && pbft_epoch_tolerates(&old->plan.cfg, d->dead);
+	return wipeable && pbft_epoch_tolerates(&old->plan.cfg, d->dead);
 }
 
 /*
- * Draw a random change. Machines that stay remain Byzantine or frail (liable to lose their disks)
+ * Draw a random change. Machines that stay remain Byzantine, or liable to lose their disks,
  * if they were. Return: true if the next epoch tolerates that many of them.
  */
-static bool draw(struct members_draft *d, struct prng *r, const struct sim *old, u64 frail)
+static bool draw(struct members_draft *d, struct prng *r, const struct sim *old, u64 wipeable)
 {
 	const struct pbft_config *was = &old->plan.cfg;
 	u32 n = was->n, i, spare = pbft_epoch_may_leave(was);
@@ -80,10 +82,10 @@ static bool draw(struct members_draft *d, struct prng *r, const struct sim *old,
 
 		if (p < n ? old->nodes[p].byz : old->first->plan.byz && prng_chance(r, 400000))
 			d->plan.byz |= BIT_ULL(i);
-		else if (p < n ? frail >> p & 1 : prng_chance(r, 200000))
-			d->frail |= BIT_ULL(i);
+		else if (p < n ? wipeable >> p & 1 : prng_chance(r, 200000))
+			d->wipeable |= BIT_ULL(i);
 	}
-	return mode_weight(cfg, d->plan.byz | d->frail) <= mode_byzantine(cfg);
+	return mode_weight(cfg, d->plan.byz | d->wipeable) <= mode_byzantine(cfg);
 }
 
 static void cast(struct change *ch, const struct members_draft *d)
@@ -103,8 +105,8 @@ static void cast(struct change *ch, const struct members_draft *d)
 		const struct sim_node *node = p->old ?: p->next;
 
 		p->byz = node->byz;
-		p->frail = !(node->sim->sturdy >> node->id & 1);
-		p->dies = p->frail && !p->next && ch->old->plan.faults >> SIM_F_WIPE & 1 &&
+		p->wipeable = !(node->sim->no_wipe >> node->id & 1);
+		p->dies = p->wipeable && !p->next && ch->old->plan.faults >> SIM_F_WIPE & 1 &&
 			  prng_chance(&ch->rng, 500000);
 		p->dies |= d->dead >> i & 1;
 		p->old_key = true;
@@ -117,7 +119,7 @@ struct change *members_add(struct sim *old, const struct members_draft *d, u64 s
 	struct sim *next = calloc(1, sizeof(*next));
 
 	sim_world(next, old->first, seed, &d->plan);
-	next->sturdy = ~d->frail;
+	next->no_wipe = ~d->wipeable;
 	next->began = ch;
 	old->next = next;
 	old->ends = ch;
@@ -135,14 +137,14 @@ static void plan_change(struct sim *old, struct prng *r)
 	struct members_draft d;
 	struct change *ch;
 
-	if (!prng_chance(r, 400000) || !draw_death(&d, old, ~old->sturdy))
-		while (!draw(&d, r, old, ~old->sturdy))
+	if (!prng_chance(r, 400000) || !draw_death(&d, old, ~old->no_wipe))
+		while (!draw(&d, r, old, ~old->no_wipe))
 			;
 	ch = members_add(old, &d, prng_u64(r));
 	ch->due = old->plan.late ? old->now : prng_below(r, old->plan.chaos * 2 / 3 + 1);
 	ch->pace = prng_range(r, 2 * MS, prng_chance(r, 500000) ? 20 * MS : cfg->t_base / 4);
 	ch->cut_ppm = old->plan.journal ? prng_below(r, 300000) : 0;
-	ch->sleepy = prng_u64(r) & prng_u64(r) & ~1ull;
+	ch->lagging = prng_u64(r) & prng_u64(r) & ~1ull;
 	ch->false_accusers = mode_fill(cfg, r, byzantine(old), PBFT_VOTERS(cfg)->quorum - 1);
 	ch->vote_ttl = cfg->t_base << prng_below(r, 6) >> 2;
 	ch->vote_ppm = prng_range(r, 300000, 1000000);
@@ -157,10 +159,10 @@ void members_plan(struct sim *first)
 	u32 i;
 
 	prng_seed(&r, first->seed, 20);
-	first->sturdy = ~mode_fill(&plan->cfg, &r, plan->byz, mode_byzantine(&plan->cfg)) |
+	first->no_wipe = ~mode_fill(&plan->cfg, &r, plan->byz, mode_byzantine(&plan->cfg)) |
 		byzantine(first);
 	for (i = 0; i < plan->changes; i++, sim = sim->next)
 		plan_change(sim, &r);
-	sim->began->desert = prng_chance(&r, 400000);
+	sim->began->skip_next_epoch = prng_chance(&r, 400000);
 	sim->began->large = prng_chance(&r, 300000);
 }

@@ -32,7 +32,7 @@ static void forge(struct sim_client *c, u32 place)
 /*
  * Send the client forged replies under the old epoch's keys. The attacker has the old key of a
  * machine that has finished the change in two cases: the machine has not erased the key, or it
- * counts as faulty (p->frail), so that the key may have been stolen earlier.
+ * counts as faulty (p->wipeable), so that the key may have been stolen earlier.
  */
 void members_steal(struct change *ch, struct sim_client *c)
 {
@@ -41,7 +41,7 @@ void members_steal(struct change *ch, struct sim_client *c)
 	for (i = 0; i < ch->old->id.n; i++) {
 		const struct party *p = &ch->parties[i];
 
-		if (p->step == STEP_DONE && (p->old_key || p->frail))
+		if (p->step == STEP_DONE && (p->old_key || p->wipeable))
 			forge(c, i);
 	}
 }
@@ -52,7 +52,8 @@ void members_steal(struct change *ch, struct sim_client *c)
  */
 static bool client_act(struct change *ch, struct sim_client *c)
 {
-	bool sleeps = ch->old->phase == SIM_CHAOS && ch->sleepy >> (c->id - PBFT_CLIENT_ID_MIN) & 1;
+	bool sleeps =
+		ch->old->phase == SIM_CHAOS && ch->lagging >> (c->id - PBFT_CLIENT_ID_MIN) & 1;
 
 	if (c->sim != ch->old)
 		return c->sim->id.epoch < ch->old->id.epoch;
@@ -98,7 +99,7 @@ static void finish(struct change *ch)
 	}
 	/* After the last change, any f replicas may fail, and different ones at different times. */
 	if (!ch->next->next) {
-		ch->next->sturdy = 0;
+		ch->next->no_wipe = 0;
 		turn_begin(ch->next);
 	}
 }

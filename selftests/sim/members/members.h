@@ -33,7 +33,7 @@ struct party {
 	/* The machine's replica in each epoch, or NULL if it is not a voter there. */
 	struct sim_node *old, *next;
 	bool byz;
-	bool frail;		/* it may lose its disks, and so counts against f */
+	bool wipeable;		/* it may lose its disks, and so counts against f */
 	bool dies;		/* it dies for good before the change */
 	bool off;		/* it is switched off for good */
 	u64 away_until;
@@ -64,9 +64,9 @@ struct change {
 	u64 pace;		/* ns between two steps of a machine, at most */
 	u32 cut_ppm;		/* chance that the power fails at a machine's step */
 	u32 cut_in;		/* for scenarios: cut the power at this sync of the new journal */
-	u64 sleepy;		/* clients that stay in the old epoch until the faults end */
+	u64 lagging;		/* clients that stay in the old epoch until the faults end */
 	/* Byzantine replicas help to end the old epoch, but take no part in the next. */
-	bool desert;
+	bool skip_next_epoch;
 	bool large;		/* the epoch's last state cannot be fetched until the faults end */
 	bool over;
 	/*
@@ -90,10 +90,10 @@ struct members_draft {
 	struct sim_plan plan;
 	u32 party[PBFT_N_MAX];	/* index in change.parties of each new replica */
 	/*
-	 * @frail is the set of machines that may lose their disks, by their new ids. @dead is the
-	 * bit of the voter that dies, by its old id.
+	 * @wipeable is the set of machines that may lose their disks, by their new ids. @dead is
+	 * the bit of the voter that dies, by its old id.
 	 */
-	u64 frail, dead;
+	u64 wipeable, dead;
 };
 
 static inline bool epoch_cert_eq(const struct pbft_epoch_start *a, const struct pbft_epoch_start *b)
@@ -107,7 +107,7 @@ struct change *members_add(struct sim *old, const struct members_draft *d, u64 s
 
 /* members-app.c: the part of the service's state that tracks a membership change */
 struct kv_op members_op(const struct sim *sim, enum members_vote vote, u64 parties);
-void members_speak(struct sim_client *c, struct sim_op *op);
+void members_make_op(struct sim_client *c, struct sim_op *op);
 void members_execute(struct sim *sim, struct kv_state *s, const struct kv_op *op);
 u64 members_end(const struct sim_node *node);
 bool members_withholds(const struct sim *sim, u64 seq);
@@ -136,7 +136,7 @@ bool members_done(const struct sim *sim);
 
 /* members-check.c: invariant 27, no acknowledged operation is lost between epochs */
 void members_executed(struct sim_node *node);
-void members_told(struct sim_node *node, const struct pbft_reply *m);
+void members_on_reply(struct sim_node *node, const struct pbft_reply *m);
 void members_closed(struct change *ch, const struct pbft_epoch_start *epoch_cert, u64 signers);
 
 #endif /* SIM_MEMBERS_H */

@@ -33,7 +33,7 @@ static bool as_without(u32 n, u32 each)
 		const u64 set = U64_MAX >> (64 - count);
 
 		if (pbft_is_quorum(&v, set) != (count >= q) || pbft_has_honest(&v, set) != (count > f) ||
-		    pbft_meets_quorums(&v, set) != (count > n - q + f))
+		    pbft_intersects_quorums(&v, set) != (count > n - q + f))
 			return false;
 	}
 	return cfg.f == f * each && !pbft_config_check(&cfg);
@@ -60,7 +60,7 @@ static bool sound(const struct pbft_config *cfg)
 		    pbft_has_honest(v, a) != (cfg->crash_only ? !!a : !may_fail))
 			return false;
 		for (u64 b = 0; pbft_is_quorum(v, a) && b <= ALL; b++)
-			if ((pbft_is_quorum(v, b) || pbft_meets_quorums(v, b)) && !pbft_has_honest(v, a & b))
+			if ((pbft_is_quorum(v, b) || pbft_intersects_quorums(v, b)) && !pbft_has_honest(v, a & b))
 				return false;
 	}
 	return true;

@@ -11,7 +11,7 @@
 #include "../tap.h"
 
 /* How long to wait for a step that needs less than a second. */
-#define PATIENCE	(20 * NSEC_PER_SEC)
+#define WAIT_MAX	(20 * NSEC_PER_SEC)
 /* A second client, which the mock replicas never answer. */
 #define OTHER		(FAKE_CLIENT + 1)
 
@@ -66,7 +66,7 @@ static void submit(struct pbft_client *c, void (*then)(void))
 
 static void serve_until_answered(void)
 {
-	u64 end = now_ns() + PATIENCE;
+	u64 end = now_ns() + WAIT_MAX;
 
 	while (!answered && now_ns() < end) {
 		pbft_transport_poll(transport, NSEC_PER_MSEC);

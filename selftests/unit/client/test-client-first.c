@@ -162,16 +162,16 @@ static void test_hello_resend(void)
 		fk.r[i].way = FAKE_SILENT;
 	pbft_client_submit(client, "a", 1, 0, op_done, NULL);
 	run_until_idle();
-	named = fk.r[1].greeted;
+	named = fk.r[1].hello_session;
 	while (fk.r[1].hellos < 5) {
 		fake_now = max(fake_now, pbft_client_deadline(client));
 		run_until_idle();
 	}
-	ok(fk.r[1].greeted == named && fk.r[1].hello_seq == 5,
+	ok(fk.r[1].hello_session == named && fk.r[1].hello_seq == 5,
 	   "a HELLO that is resent soon keeps its identifier, so late answers to it count");
 	fake_now += 3 * T_BASE;
 	run_until_idle();
-	ok(fk.r[1].greeted > named,
+	ok(fk.r[1].hello_session > named,
 	   "a HELLO that is resent much later has a new identifier, so old answers are void");
 	finish();
 }

@@ -12,7 +12,7 @@
 #include "lib/util/clock.h"
 #include "../tap.h"
 
-#define PATIENCE	(120 * NSEC_PER_SEC)
+#define WAIT_MAX	(120 * NSEC_PER_SEC)
 #define UNDECIDED	(-1)
 #define LOGGED		FAKE_LOGGED
 #define OLD		0
@@ -64,7 +64,7 @@ static void finish(void)
 static void turns(const struct op *op, u64 replies)
 {
 	struct pbft_client_stats st = { 0 };
-	u64 end = now_ns() + PATIENCE;
+	u64 end = now_ns() + WAIT_MAX;
 
 	while (!op->calls && st.replies < replies) {
 		if (now_ns() > end)

@@ -10,7 +10,7 @@
 #include "../tap.h"
 
 #define SEC		1000000000ull
-#define PATIENCE	(20 * SEC)
+#define WAIT_MAX	(20 * SEC)
 
 struct op {
 	u32 calls, len;
@@ -39,7 +39,7 @@ static void start(bool on)
 	fk.cluster.cfg.read_only = on;
 	for (i = 0; i < FAKE_N; i++) {
 		fk.r[i].found = 'a';
-		fk.r[i].stands = 10;
+		fk.r[i].is_stalled = 10;
 		fk.r[i].same = 3;
 	}
 	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
@@ -55,7 +55,7 @@ static void finish(void)
 static void turns(const struct op *op)
 {
 	static const struct timespec pause = { .tv_nsec = 100000 };
-	u64 end = now_ns() + PATIENCE;
+	u64 end = now_ns() + WAIT_MAX;
 
 	while (!op->calls && now_ns() < end) {
 		if (!pbft_client_poll(client, 0))
@@ -85,10 +85,10 @@ static u64 reads(void)
 	return st.reads;
 }
 
-static void set_reply(u32 i, char found, u64 stands, u16 same)
+static void set_reply(u32 i, char found, u64 is_stalled, u16 same)
 {
 	fk.r[i].found = found;
-	fk.r[i].stands = stands;
+	fk.r[i].is_stalled = is_stalled;
 	fk.r[i].same = same;
 }
 
@@ -151,7 +151,7 @@ static void test_replier_differs(char found, const char *what)
 	u32 i, good = 0;
 
 	start(true);
-	fk.cluster.cfg.t_base = 1000 * PATIENCE;
+	fk.cluster.cfg.t_base = 1000 * WAIT_MAX;
 	fk.cluster.cfg.t_max = fk.cluster.cfg.t_base;
 	fk.long_reads = true;
 	set_reply(2, found, 11, 0);
@@ -166,7 +166,7 @@ static void test_replier_differs(char found, const char *what)
 
 static void test_disagree(void)
 {
-	u64 end = now_ns() + PATIENCE;
+	u64 end = now_ns() + WAIT_MAX;
 	struct op op = { 0 };
 
 	start(true);
@@ -281,7 +281,7 @@ static void long_poll(struct op *op, u32 answering)
 		fk.r[i].way = answering >> i & 1 ? 0 : FAKE_SILENT;
 	*op = (struct op){ 0 };
 	pbft_client_long_poll(client, "k", 1, 0, op_done, op);
-	for (u64 end = now_ns() + PATIENCE; st.replies < replies && now_ns() < end;) {
+	for (u64 end = now_ns() + WAIT_MAX; st.replies < replies && now_ns() < end;) {
 		pbft_client_poll(client, NSEC_PER_MSEC / 10);
 		fake_serve(&fk);
 		pbft_client_stats(client, &st);
@@ -292,7 +292,7 @@ static void long_poll(struct op *op, u32 answering)
  * Is the client still willing to wait for the long poll in @slot for half of Timeout, which is how
  * long replicas may hold it back?
  */
-static bool is_patient(u32 slot)
+static bool still_waits(u32 slot)
 {
 	return client->reads[slot].state == SLOT_SENT &&
 	       client->reads[slot].resend_at > now_ns() + fk.cluster.cfg.t_base / 2;
@@ -305,15 +305,15 @@ static void test_long_polls(void)
 	start(true);
 	do_read();
 	client->srtt = NSEC_PER_MSEC;
-	fk.cluster.cfg.t_base = 1000 * PATIENCE;
+	fk.cluster.cfg.t_base = 1000 * WAIT_MAX;
 	fk.cluster.cfg.t_max = 100 * fk.cluster.cfg.t_base;
 	set_reply(0, 'b', 1000000, 0);
 	long_poll(&op[0], 0x1);
-	ok(!op[0].calls && is_patient(0) && !client->batch,
+	ok(!op[0].calls && still_waits(0) && !client->batch,
 	   "one replica can neither end a long poll, nor hurry it, nor name the next batch");
 	set_reply(0, 'a', 10, 3);
 	long_poll(&op[1], 0x3);
-	ok(!op[1].calls && !is_patient(1),
+	ok(!op[1].calls && !still_waits(1),
 	   "f + 1 replies do not complete a long poll, but shorten its timeout");
 	set_reply(0, 'a', 8, 3);
 	long_poll(&op[2], 0x7);

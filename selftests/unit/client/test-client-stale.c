@@ -16,7 +16,7 @@
 #define MS	1000000ull
 #define SEC	(1000 * MS)
 /* How long a test waits for a step. No step needs a second, but the machine may be busy. */
-#define PATIENCE	(20 * SEC)
+#define WAIT_MAX	(20 * SEC)
 
 int __real_clock_gettime(clockid_t clock, struct timespec *ts);
 int __wrap_clock_gettime(clockid_t clock, struct timespec *ts);
@@ -88,7 +88,7 @@ static void begin(const char *text)
 
 static bool done(void)
 {
-	u64 end = now_ns() + PATIENCE;
+	u64 end = now_ns() + WAIT_MAX;
 
 	while (!op.calls && now_ns() < end)
 		turn();
@@ -121,7 +121,7 @@ static void only(u32 replica, unsigned int way)
 /* Run until the client has processed this many more replies, or has its result. */
 static bool await_replies(u32 replies)
 {
-	u64 want = stats().replies + replies, end = now_ns() + PATIENCE;
+	u64 want = stats().replies + replies, end = now_ns() + WAIT_MAX;
 
 	while (!op.calls && stats().replies < want && now_ns() < end)
 		turn();
@@ -226,7 +226,7 @@ static void test_old_refusals(void)
 
 	start();
 	ok(do_op("a"), "a session has begun");
-	first = fk.r[1].greeted;
+	first = fk.r[1].hello_session;
 	fk.r[2].way = FAKE_REPLACED;
 	fk.r[0].lose_datagrams = 1;	/* force a retransmission, which repeats the HELLO to all */
 	hellos = fk.r[2].hellos;
@@ -235,7 +235,7 @@ static void test_old_refusals(void)
 	play_back(first);
 	ok(do_op("c") && do_op("d"),
 	   "r2 and r1's replayed answer to an earlier HELLO cannot end the session");
-	play_back(fk.r[1].greeted);
+	play_back(fk.r[1].hello_session);
 	begin("e");
 	ok(done() && op.err == -ESTALE, "r1 and r2 can end the session by refusing the same HELLO");
 	finish();
@@ -316,7 +316,7 @@ static void test_idle(void)
 {
 	start();
 	fake_serve(&fk);	/* the client does not read these HELLO-ACKs until its next poll */
-	fk.session = fk.r[1].greeted + SEC;
+	fk.session = fk.r[1].hello_session + SEC;
 	fk.refuse_older = true;
 	passed_ms += 5000;
 	begin("a");

@@ -18,7 +18,7 @@
 #define MS	1000000ull
 #define SEC	(1000 * MS)
 /* How long a test waits for a step. No step needs a second, but the machine may be busy. */
-#define PATIENCE	(20 * SEC)
+#define WAIT_MAX	(20 * SEC)
 
 struct op {
 	u32 calls;
@@ -103,7 +103,7 @@ static bool do_op(const char *text)
 
 	if (pbft_client_submit(client, text, strlen(text), 0, op_done, &op))
 		return false;
-	turns(&op, 1, PATIENCE);
+	turns(&op, 1, WAIT_MAX);
 	good = result_is(&op, text, strlen(text));
 	free(op.result);
 	return good;
@@ -256,7 +256,7 @@ static void test_too_few(void)
 	fk.r[2].way = FAKE_SILENT;
 	fk.r[3].way = FAKE_WRONG;
 	pbft_client_submit(client, "x", 1, 300 * MS, op_done, &op);
-	turns(&op, 1, PATIENCE);
+	turns(&op, 1, WAIT_MAX);
 	ok(op.calls == 1 && op.err == -ETIMEDOUT,
 	   "one correct and one false reply decide nothing");
 	free(op.result);
@@ -276,7 +276,7 @@ static void test_wrong_mac(void)
 	fk.r[1].way = FAKE_BAD_MAC;
 	fk.r[2].way = FAKE_BAD_MAC;
 	pbft_client_submit(client, "x", 1, 200 * MS, op_done, &op);
-	turns(&op, 1, PATIENCE);
+	turns(&op, 1, WAIT_MAX);
 	ok(op.err == -ETIMEDOUT, "three wrong MACs and one right decide nothing");
 	free(op.result);
 	finish();
@@ -293,7 +293,7 @@ static void test_tentative(void)
 	fk.r[2].way = FAKE_SILENT;
 	fk.r[3].way = FAKE_SILENT;
 	pbft_client_submit(client, "x", 1, 200 * MS, op_done, &op);
-	turns(&op, 1, PATIENCE);
+	turns(&op, 1, WAIT_MAX);
 	ok(op.err == -ETIMEDOUT, "f + 1 tentative replies are too few");
 	free(op.result);
 	finish();
@@ -306,7 +306,7 @@ static void test_tentative(void)
 	fk.r[2].view = 4;
 	memset(&op, 0, sizeof(op));
 	pbft_client_submit(client, "y", 1, 200 * MS, op_done, &op);
-	turns(&op, 1, PATIENCE);
+	turns(&op, 1, WAIT_MAX);
 	ok(op.err == -ETIMEDOUT, "tentative replies from two views do not form a quorum");
 	free(op.result);
 	finish();
@@ -392,14 +392,14 @@ static void test_timeout(void)
 		fk.r[i].way = FAKE_SILENT;
 	fk.r[0].lose_datagrams = 1;
 	pbft_client_submit(client, "a", 1, 100 * MS, op_done, &op[0]);
-	turns(op, 1, PATIENCE);
+	turns(op, 1, WAIT_MAX);
 	ok(op[0].calls == 1 && op[0].err == -ETIMEDOUT,
 	   "an operation times out if no replica answers");
 	ok(pbft_client_outstanding(client) == 0, "a timed-out operation is no longer outstanding");
 	for (i = 0; i < FAKE_N; i++)
 		fk.r[i].way = 0;
 	pbft_client_submit(client, "b", 1, 0, op_done, &op[1]);
-	turns(op + 1, 1, PATIENCE);
+	turns(op + 1, 1, WAIT_MAX);
 	ok(result_is(&op[1], "b", 1) && fk.executed == 2,
 	   "a timed-out operation still executes before the next one");
 	turns(NULL, 0, 20 * MS);
@@ -422,7 +422,7 @@ static void test_views(void)
 	 * retransmits, however slow the machine is.
 	 */
 	timeout = fk.cluster.cfg.t_base;
-	fk.cluster.cfg.t_base = 10 * PATIENCE;
+	fk.cluster.cfg.t_base = 10 * WAIT_MAX;
 	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
 		abort();
 	for (i = 0; i < FAKE_N; i++)
@@ -467,7 +467,7 @@ static u32 run_window(u32 count)
 		pbft_client_submit(client, text[i], strlen(text[i]), 0, op_done,
 				   &ops[i]);
 	}
-	turns(ops, count, PATIENCE);
+	turns(ops, count, WAIT_MAX);
 	for (i = 0; i < count; i++) {
 		good += result_is(&ops[i], text[i], strlen(text[i]));
 		free(ops[i].result);
@@ -504,7 +504,7 @@ static void test_window(void)
 static void test_out_of_order(void)
 {
 	start();
-	fk.say_out_of_order = true;
+	fk.send_out_of_order = true;
 	ok(run_window(3) == 3 && !stats().out_of_order,
 	   "requests that arrive in order cause no OUT_OF_ORDER reply");
 	fk.r[0].lose_datagrams = 1;
@@ -531,7 +531,7 @@ static void test_stale(void)
 	fk.r[2].way = FAKE_STALE;
 	fk.r[1].way = FAKE_SILENT;
 	pbft_client_submit(client, "x", 1, 0, op_done, &op);
-	turns(&op, 1, PATIENCE);
+	turns(&op, 1, WAIT_MAX);
 	ok(op.err == -ESTALE, "f + 1 replicas can report a stale session");
 	ok(pbft_client_submit(client, "y", 1, 0, op_done, &op) == -ESTALE,
 	   "a client with a stale session refuses new operations");
@@ -563,7 +563,7 @@ static void test_replaced(void)
 		fk.r[i].way = FAKE_REPLACED;
 	for (i = 0; i < ARRAY_SIZE(op); i++)
 		pbft_client_submit(client, "x", 1, 0, op_done, &op[i]);
-	turns(op, ARRAY_SIZE(op), PATIENCE);
+	turns(op, ARRAY_SIZE(op), WAIT_MAX);
 	for (i = 0; i < ARRAY_SIZE(op) && op[i].calls == 1 && op[i].err == -ESTALE; i++)
 		;
 	ok(i == ARRAY_SIZE(op) && stats().stale == i && !pbft_client_outstanding(client),

@@ -32,7 +32,7 @@ static struct pbft_copy copy;
 static void receive_vc(const struct pbft_view_change *vc)
 {
 	outs.losts = le32_to_cpu(vc->lost_count);
-	memcpy(outs.lost, pbft_vc_losts(vc), outs.losts * sizeof(outs.lost[0]));
+	memcpy(outs.lost, pbft_vc_lost_ranges(vc), outs.losts * sizeof(outs.lost[0]));
 	outs.vc_valid = pbft_vc_valid(vc, p.cfg.k, p.cfg.l);
 }
 
@@ -259,7 +259,7 @@ static void crash(void)
 
 	old = tape;
 	memset(&tape, 0, sizeof(tape));
-	tape_reborn(&p);
+	tape_restart(&p);
 	p.keep = true;
 	ok(!tape_replay(&p, &old, old.count), "%u records are replayed", old.count);
 	pbft_restored(p.core, p.now);
@@ -409,7 +409,7 @@ static void restart_with_lost(const struct pbft_record *rec, u32 count)
 	u32 i;
 
 	begin(0);
-	tape_reborn(&p);
+	tape_restart(&p);
 	pbft_restore(p.core, &remembers);
 	pbft_restore(p.core, &view);
 	for (i = 0; i < count; i++)
@@ -475,7 +475,7 @@ static void test_refused(void)
 	u32 i, refused = 0;
 
 	begin(0);
-	tape_reborn(&p);
+	tape_restart(&p);
 	pbft_restore(p.core, &view);
 	for (i = 0; i < ARRAY_SIZE(bad); i++)
 		refused += pbft_restore(p.core, &bad[i]) == -EBADMSG;

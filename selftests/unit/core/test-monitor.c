@@ -19,7 +19,7 @@ static struct pbft_monitor *w;
 static struct {
 	/* Lengths of the monitor's answer and of its MTU-sized probe; 0 if not sent. */
 	u32 answer, large;
-	u8 question;		/* kind of the query that it sent to all replicas, or 0 */
+	u8 query;		/* kind of the query that it sent to all replicas, or 0 */
 	u64 seq, answer_seq;
 } sent;
 
@@ -54,7 +54,7 @@ static void take(struct pbft_reports *out)
 	if (out->all[0])
 		sent.large = out->all[0]->len;
 	if (out->all[1]) {
-		sent.question = ((struct pbft_report *)out->all[1]->data)->kind;
+		sent.query = ((struct pbft_report *)out->all[1]->data)->kind;
 		sent.seq = le64_to_cpu(((struct pbft_hdr *)out->all[1]->data)->seq);
 	}
 	pbft_buf_put(out->answer);
@@ -105,20 +105,20 @@ static void test_questions(void)
 {
 	begin();
 	run_queries(1);
-	ok(sent.large + PBFT_MAC_LEN == MTU && sent.question == PBFT_REPORT_QUERY,
+	ok(sent.large + PBFT_MAC_LEN == MTU && sent.query == PBFT_REPORT_QUERY,
 	   "a health query sends an MTU-sized probe and a QUERY");
 	deliver(1, PBFT_REPORT_QUERY, 77, PBFT_OK);
-	ok(sent.answer_seq == 77 && sent.question == PBFT_REPORT_ASK,
+	ok(sent.answer_seq == 77 && sent.query == PBFT_REPORT_ASK,
 	   "a peer's QUERY is answered, and triggers an ASK, not a QUERY, to all");
 	deliver(2, PBFT_REPORT_QUERY, 78, PBFT_OK);
-	ok(sent.answer && !sent.question && !sent.large,
+	ok(sent.answer && !sent.query && !sent.large,
 	   "a second QUERY soon after is answered without asking the peers again");
 	p.now += SECOND;
 	deliver(PEERS_CLIENT, PBFT_REPORT_QUERY, 79, PBFT_OK);
-	ok(sent.answer == sizeof(struct pbft_report) && !sent.question,
+	ok(sent.answer == sizeof(struct pbft_report) && !sent.query,
 	   "a client's QUERY gets an answer of equal size and triggers no message to peers");
 	deliver(1, PBFT_REPORT_ANSWER, 80, PBFT_OK);
-	ok(!sent.answer && !sent.question, "an ANSWER triggers no further REPORT");
+	ok(!sent.answer && !sent.query, "an ANSWER triggers no further REPORT");
 	alloc_fail(1);
 	deliver(1, PBFT_REPORT_ASK, 81, PBFT_OK);
 	ok(!sent.answer, "without memory the monitor sends no answer");
@@ -171,7 +171,7 @@ static void test_refused(void)
 
 	begin();
 	deliver(2, PBFT_REPORT_QUERY, 5, PBFT_DROP_EPOCH);
-	ok(OWN(refused) == 0x4 && seen(2).is.refused == PBFT_DROP_EPOCH && sent.answer && !sent.question,
+	ok(OWN(refused) == 0x4 && seen(2).is.refused == PBFT_DROP_EPOCH && sent.answer && !sent.query,
 	   "a rejected QUERY is recorded and answered, but triggers no query to peers");
 	deliver(2, PBFT_REPORT_QUERY, 6, PBFT_DROP_EPOCH);
 	ok(!sent.answer, "answers to rejected queries are rate-limited");

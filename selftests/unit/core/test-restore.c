@@ -58,13 +58,13 @@ static bool resumes(const struct tape *t, const struct tape *again, const struct
 	struct tape got;
 	bool good;
 
-	tape_reborn(&p);
+	tape_restart(&p);
 	good = !tape_replay(&p, t, t->count) && (!again || !tape_replay(&p, again, again->count));
 	now = peers_status(&p);
 	good &= now.view == st->view && now.pending == st->pending && now.h == st->h;
 	pbft_restored(p.core, p.now);
 	good &= pbft_knows_own_votes(p.core);
-	tape_hush(&p);
+	tape_drop_outputs(&p);
 	got = tape_votes(&p);
 	good &= tapes_equal(&got, want);
 	tape_end(&got);
@@ -74,7 +74,7 @@ static bool resumes(const struct tape *t, const struct tape *again, const struct
 static void test_restored_votes(bool leave)
 {
 	const char *where = leave ? "between views" : "in a view";
-	struct tape t = tape_live(&p, leave), want = tape_votes(&p);
+	struct tape t = tape_sample_history(&p, leave), want = tape_votes(&p);
 	struct pbft_status st = peers_status(&p);
 
 	ok(st.view == 1u + leave && st.pending == leave && st.h == 4 &&
@@ -116,10 +116,10 @@ static void test_order(void)
 	   pbft_digest_eq(&t.rec[at].digest, &db) && t.rec[at + 1].view == 3 &&
 	   pbft_digest_eq(&t.rec[at + 1].digest, &da),
 	   "of two batches at one number the later one is replayed last");
-	tape_reborn(&p);
+	tape_restart(&p);
 	ok(!tape_replay(&p, &t, t.count), "a core accepts the compacted records");
 	pbft_restored(p.core, p.now);
-	tape_hush(&p);
+	tape_drop_outputs(&p);
 	again = tape_votes(&p);
 	ok(tapes_equal(&t, &again), "a restored core compacts to the same records");
 	tape_end(&again);
@@ -133,9 +133,9 @@ static void test_order(void)
 static void test_votes(void)
 {
 	struct peers_batch other = peers_one(6, 9), next = peers_one(7, 4);
-	struct tape t = tape_live(&p, false);
+	struct tape t = tape_sample_history(&p, false);
 
-	tape_reborn(&p);
+	tape_restart(&p);
 	tape_replay(&p, &t, t.count);
 	pbft_restored(p.core, p.now);
 	p.keep = false;
@@ -161,9 +161,9 @@ static void test_forgot(void)
 {
 	struct pbft_record forgot = { .code = PBFT_REC_FORGOT };
 	struct pbft_record remembers = { .code = PBFT_REC_REMEMBERS };
-	struct tape t = tape_live(&p, false);
+	struct tape t = tape_sample_history(&p, false);
 
-	tape_reborn(&p);
+	tape_restart(&p);
 	ok(!tape_replay(&p, &t, t.count) && !pbft_restore(p.core, &forgot),
 	   "a core accepts a journal that ends with a FORGOT record");
 	pbft_restored(p.core, p.now);
@@ -171,7 +171,7 @@ static void test_forgot(void)
 	   "a core that has lost its votes does not vote");
 	ok(pbft_restore(p.core, &remembers) == -EBADMSG,
 	   "a core rejects further records after the replay has ended");
-	tape_reborn(&p);
+	tape_restart(&p);
 	pbft_restore(p.core, &forgot);
 	pbft_restore(p.core, &remembers);
 	pbft_restored(p.core, p.now);
@@ -204,7 +204,7 @@ static void test_repair(bool done)
 	u32 i;
 
 	peers_start(&p, true);
-	tape_reborn(&p);
+	tape_restart(&p);
 	for (i = 0; i < 2u + done; i++)
 		pbft_restore(p.core, &r[i]);
 	pbft_restored(p.core, p.now);
@@ -224,7 +224,7 @@ static void test_repair_old_checkpoint(void)
 	int err = 0;
 
 	peers_start(&p, true);
-	tape_reborn(&p);
+	tape_restart(&p);
 	for (u32 i = 0; i < ARRAY_SIZE(r) && !err; i++)
 		err = pbft_restore(p.core, &r[i]);
 	pbft_restored(p.core, p.now);
@@ -250,13 +250,13 @@ static void test_repair_compacted(bool raised)
 	for (times = 1; times <= 2; times++) {
 		peers_start(&p, true);
 		p.keep = true;
-		tape_reborn(&p);
+		tape_restart(&p);
 		for (i = 0; i < 2u + raised; i++)
 			pbft_restore(p.core, &r[i]);
 		pbft_restored(p.core, p.now);
-		tape_hush(&p);
+		tape_drop_outputs(&p);
 		compacted = tape_votes(&p);
-		tape_reborn(&p);
+		tape_restart(&p);
 		/*
 		 * In the second pass, first replay the records from before the compaction, as
 		 * happens after a crash during a compaction.
@@ -265,7 +265,7 @@ static void test_repair_compacted(bool raised)
 			pbft_restore(p.core, &r[i]);
 		tape_replay(&p, &compacted, compacted.count);
 		pbft_restored(p.core, p.now);
-		tape_hush(&p);
+		tape_drop_outputs(&p);
 		ok(!pbft_bind(p.core, p.now, &head) && peers_status(&p).fetching,
 		   "a compacted journal records that the state is wrong%s, replayed %u times",
 		   raised ? ", below h" : "", times);
@@ -293,7 +293,7 @@ static void test_endorses(void)
 	view_change(1, 2);
 	view_change(3, 2);
 	tape_run(&p, &t);
-	tape_reborn(&p);
+	tape_restart(&p);
 	tape_replay(&p, &t, t.count);
 	pbft_restored(p.core, p.now);
 	p.keep = false;
@@ -315,10 +315,10 @@ static void test_behind(void)
 	static const u8 codes[] = { PBFT_REC_PRE_PREPARED, PBFT_REC_PREPARED,
 				    PBFT_REC_CHECKPOINT, PBFT_REC_BASE, PBFT_REC_STABLE,
 				    PBFT_REC_RAISED };
-	struct tape t = tape_live(&p, false), want = tape_votes(&p), got;
+	struct tape t = tape_sample_history(&p, false), want = tape_votes(&p), got;
 	u32 i, taken = 0;
 
-	tape_reborn(&p);
+	tape_restart(&p);
 	tape_replay(&p, &t, t.count);
 	for (i = 0; i < ARRAY_SIZE(codes); i++) {
 		struct pbft_record r = claim(codes[i], 2, 'x');
@@ -326,7 +326,7 @@ static void test_behind(void)
 		taken += !pbft_restore(p.core, &r);
 	}
 	pbft_restored(p.core, p.now);
-	tape_hush(&p);
+	tape_drop_outputs(&p);
 	got = tape_votes(&p);
 	ok(taken == i && tapes_equal(&got, &want),
 	   "records below the stable checkpoint are accepted and change nothing");
@@ -502,7 +502,7 @@ static bool refused(const struct tape *t, const struct bad *b)
 	u32 cap = r.buf ? r.buf->cap : 0;
 
 	b->change(&r);
-	tape_reborn(&p);
+	tape_restart(&p);
 	err = tape_replay(&p, t, at);
 	if (err) {
 		diag("%s: %d of what comes before it", b->what, err);
@@ -519,7 +519,7 @@ static bool refused(const struct tape *t, const struct bad *b)
 
 static void test_refusals(void)
 {
-	struct tape t = tape_live(&p, true);
+	struct tape t = tape_sample_history(&p, true);
 	u32 i, count = 0;
 
 	for (i = 0; i < ARRAY_SIZE(bad); i++)
@@ -535,10 +535,10 @@ static void test_refusals(void)
  */
 static void test_twice(void)
 {
-	struct tape t = tape_live(&p, false);
+	struct tape t = tape_sample_history(&p, false);
 	int at = last_of(&t, PBFT_REC_NEW_VIEW);
 
-	tape_reborn(&p);
+	tape_restart(&p);
 	ok(!tape_replay(&p, &t, at) && peers_status(&p).view == 1 && peers_status(&p).pending,
 	   "replaying a VIEW-CHANGE record leaves the view pending");
 	ok(!pbft_restore(p.core, &t.rec[at]) && !peers_status(&p).pending,
@@ -546,7 +546,7 @@ static void test_twice(void)
 	ok(!pbft_restore(p.core, &t.rec[at]) && peers_status(&p).view == 1 &&
 	   !peers_status(&p).pending && pbft_counters_get(p.core)->new_views == 1,
 	   "replaying a NEW-VIEW record twice enters the view only once");
-	tape_reborn(&p);
+	tape_restart(&p);
 	ok(!pbft_restore(p.core, &t.rec[at]) && peers_status(&p).view == 1 &&
 	   !peers_status(&p).pending,
 	   "a NEW-VIEW record enters its view without a preceding VIEW-CHANGE record");
@@ -557,12 +557,12 @@ static void test_twice(void)
 
 static void test_memory(void)
 {
-	struct tape t = tape_live(&p, true);
+	struct tape t = tape_sample_history(&p, true);
 	u32 nth, failed = 0, other = 0;
 	int err;
 
 	for (nth = 1; nth < 100; nth++) {
-		tape_reborn(&p);
+		tape_restart(&p);
 		alloc_fail(nth);
 		err = tape_replay(&p, &t, t.count);
 		if (!alloc_failed())
@@ -601,8 +601,8 @@ static bool garble(struct pbft_record *r, u64 *seed)
 
 static void test_garbled(u64 seed)
 {
-	struct tape t = tape_live(&p, true);
-	u32 i, taken = 0, refusals = 0, strange = 0;
+	struct tape t = tape_sample_history(&p, true);
+	u32 i, taken = 0, refusals = 0, unexpected = 0;
 
 	for (i = 0; i < 3000; i++) {
 		u32 at = random_from(&seed) % t.count;
@@ -611,21 +611,21 @@ static void test_garbled(u64 seed)
 
 		if (!garble(&r, &seed))
 			continue;
-		tape_reborn(&p);
+		tape_restart(&p);
 		tape_replay(&p, &t, at);
 		err = pbft_restore(p.core, &r);
 		pbft_buf_put(r.buf);
 		taken += !err;
 		/* pbft_restore() also returns -ENOMEM for a batch whose digest is wrong. */
 		refusals += err == -EBADMSG || err == -ENOMEM;
-		strange += err && err != -EBADMSG && err != -ENOMEM;
+		unexpected += err && err != -EBADMSG && err != -ENOMEM;
 		if (!err)
 			tape_replay(&p, &t, t.count);	/* must not crash; errors are acceptable */
 		pbft_restored(p.core, p.now);
 		pbft_tick(p.core, p.now + PEERS_MS);
-		tape_hush(&p);
+		tape_drop_outputs(&p);
 	}
-	ok(taken && refusals && !strange,
+	ok(taken && refusals && !unexpected,
 	   "replay survives garbled records: %u accepted, %u rejected", taken, refusals);
 	tape_stop(&p, &t);
 }

@@ -12,7 +12,7 @@ static struct peers p;
 /* Restart the core from the first @count records of @t. It then starts its rollback check. */
 static void restart(const struct tape *t, u32 count)
 {
-	tape_reborn(&p);
+	tape_restart(&p);
 	tape_replay(&p, t, count);
 	pbft_restored(p.core, p.now);
 	p.keep = false;
@@ -60,7 +60,7 @@ static void recover(void)
  */
 static void test_old_copy(void)
 {
-	struct tape t = tape_live(&p, false);
+	struct tape t = tape_sample_history(&p, false);
 	u32 all = records(&t);
 	struct pbft_log_head head = { .seq = 6 };
 	struct pbft_out out;
@@ -115,7 +115,7 @@ static void test_old_copy(void)
 /* A machine is restored from a snapshot, including its memory. Only its peers can detect that. */
 static void test_old_memory(void)
 {
-	struct tape t = tape_live(&p, false);
+	struct tape t = tape_sample_history(&p, false);
 	u32 all = records(&t);
 	u64 old;
 
@@ -303,7 +303,7 @@ static bool sent_heard(u64 nonce, u64 view, u64 records)
 		       le64_to_cpu(m->records) == records;
 		pbft_out_release(&out);
 	}
-	tape_hush(&p);
+	tape_drop_outputs(&p);
 	return good;
 }
 

@@ -31,11 +31,12 @@ static void test(u32 flags, const char *setting, u64 theirs, u64 ours)
 	peers_forget(&p);
 	status(2, flags);
 	status(2, flags);
-	ok(pbft_differs(p.core, &d) && !strcmp(d.setting, setting) && d.peer == 2 &&
+	ok(pbft_config_differs(p.core, &d) && !strcmp(d.setting, setting) && d.peer == 2 &&
 	   d.theirs == theirs && d.ours == ours && p.event[PBFT_EV_DIFFERS] == 1,
 	   "a peer's different %s is reported once", setting);
 	status(2, settings(2, 4, 1, 0));
-	ok(!pbft_differs(p.core, &d), "a mismatch is cleared when the peer's settings match again");
+	ok(!pbft_config_differs(p.core, &d),
+	   "a mismatch is cleared when the peer's settings match again");
 }
 
 int main(void)
@@ -44,7 +45,7 @@ int main(void)
 
 	peers_start(&p, true);		/* K = 2, L = 4, f = 1 */
 	status(2, 0);
-	ok(!pbft_differs(p.core, &d) && !p.event[PBFT_EV_DIFFERS] && pbft_config_of(p.core)->epoch == p.id.epoch,
+	ok(!pbft_config_differs(p.core, &d) && !p.event[PBFT_EV_DIFFERS] && pbft_config_of(p.core)->epoch == p.id.epoch,
 	   "a STATUS of an older version, without settings, is not a mismatch");
 	test(settings(4, 4 * 2, 1, 0), "CheckpointInterval", 4, 2);
 	test(settings(2, 8, 1, 0), "Window", 8, 4);
@@ -52,7 +53,8 @@ int main(void)
 	test(settings(2, 4, 2, 0), "Faults", 2, 1);
 	test(settings(2, 4, 1, 1), "ReadOnly", 1, 0);
 	status(2, settings(2, 4, 0, 0));
-	ok(!pbft_differs(p.core, &d), "a Faults value too large to be sent is not a mismatch");
+	ok(!pbft_config_differs(p.core, &d),
+	   "a Faults value too large to be sent is not a mismatch");
 	peers_stop(&p);
 	return done_testing();
 }

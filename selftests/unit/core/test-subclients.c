@@ -115,10 +115,10 @@ static void test_repeated_blame(void)
 	peers_endorse(&p, 1, &b);
 	ok(owner->suspected, "an ENDORSE for a user of a suspected key makes that user suspected");
 	probation = owner->probation;
-	owner->key_offences++;
+	owner->key_suspicions++;
 	peers_endorse(&p, 2, &b);
-	ok(owner->offences == owner->key_offences && owner->probation == probation,
-	   "another offence under the key does not prolong a probation that is in progress");
+	ok(owner->suspicions == owner->key_suspicions && owner->probation == probation,
+	   "another suspicion under the key does not prolong a probation that is in progress");
 	peers_stop(&p);
 }
 

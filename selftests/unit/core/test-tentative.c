@@ -233,7 +233,7 @@ static void test_rebound(void)
  * The application may undo a tentative batch temporarily, and answer a READ from the state before
  * it. The core must not send that answer, because clients may already know of the batch.
  */
-static void test_set_aside(void)
+static void test_suspended(void)
 {
 	static const struct pbft_result old = { .status = PBFT_ST_OK };
 	struct pbft_read_answer ans = { .seq = 1, .since = 1, .res = &old };
@@ -329,7 +329,7 @@ int main(void)
 	test_undone(false);
 	test_another();
 	test_rebound();
-	test_set_aside();
+	test_suspended();
 	test_refused();
 	test_client_gone(true);
 	test_client_gone(false);

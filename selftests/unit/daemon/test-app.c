@@ -155,7 +155,7 @@ static void test_undo(void)
 	ok(value_is("second", 2), "a read sees the batch that replaced the undone one");
 }
 
-static void test_aside(void)
+static void test_suspended(void)
 {
 	batch(3, "three", true);
 	ok(answered(3, 5) && !pbft_store_commit(st) && value_is("second", 2),
@@ -339,7 +339,7 @@ int main(void)
 	ok(app && !pbft_app_bind(app, &backend) && !seen.bound.seq,
 	   "the application binds at batch 0");
 	test_undo();
-	test_aside();
+	test_suspended();
 	test_bind();
 	test_mtu();
 	test_fetch();

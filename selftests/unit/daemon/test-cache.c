@@ -160,17 +160,17 @@ static void test_entries(void)
 /* ---- the cache, filled and invalidated by pbftd's application ---------------------- */
 
 #define KEYS		12
-#define QUESTIONS	(KEYS + 2)	/* one get for each key, and two reads of all keys */
+#define N_READS		(KEYS + 2)	/* one get for each key, and two reads of all keys */
 /* Most batches that are executed but not yet reported to the cache. */
 #define AHEAD		4
 
 #define PACKED_KEYS	3		/* number of gets in a packed READ */
 
-struct truth {
+struct expected {
 	struct pbft_digest packed[KEYS];
 	u64 packed_since[KEYS];
-	struct pbft_digest result[QUESTIONS];
-	u64 since[QUESTIONS];
+	struct pbft_digest result[N_READS];
+	u64 since[N_READS];
 };
 
 static struct pbft_app *app;
@@ -179,7 +179,7 @@ static struct pbft_store *st;
  * The correct answers after each batch that is not yet reported to the cache (@due), and after the
  * last reported batch (@last).
  */
-static struct truth due[AHEAD], last;
+static struct expected due[AHEAD], last;
 static u32 executed, answered, hits, packed_hits, false_hits;
 
 static struct pbft_read make_read(u32 i)
@@ -213,7 +213,7 @@ static struct pbft_read make_packed_read(u32 first)
 	return packed(100 + lrand48() % 3, reads, PACKED_KEYS);
 }
 
-static void compute_truth(struct truth *t)
+static void compute_expected(struct expected *t)
 {
 	for (u32 i = 0; i < KEYS; i++) {
 		const struct pbft_read read = make_packed_read(i);
@@ -223,7 +223,7 @@ static void compute_truth(struct truth *t)
 			abort();
 		pbft_result_digest(&t->packed[i], res.status, res.data, res.len);
 	}
-	for (u32 i = 0; i < QUESTIONS; i++) {
+	for (u32 i = 0; i < N_READS; i++) {
 		const struct pbft_read read = make_read(i);
 		struct pbft_result res;
 
@@ -247,7 +247,7 @@ static void ask_cache(void)
 		false_hits += !pbft_digest_eq(&d, &last.packed[i]) ||
 			      ans.since != last.packed_since[i];
 	}
-	for (u32 i = 0; i < QUESTIONS; i++) {
+	for (u32 i = 0; i < N_READS; i++) {
 		const struct pbft_read read = make_read(i);
 		struct pbft_read_answer ans;
 		struct pbft_digest d;
@@ -271,7 +271,7 @@ static int on_bind(struct pbft_backend *b, const struct pbft_log_head *head)
 	b->caches = true;
 	b->takes_entries = true;
 	answered = executed;
-	compute_truth(&last);
+	compute_expected(&last);
 	pbft_cache_advance(cache, head->seq, NULL);
 	return 0;
 }
@@ -315,13 +315,13 @@ static void batch(bool tentative, u32 count)
 	if (executed - answered == AHEAD)
 		pbft_app_flush(app);
 	pbft_app_apply(app, &head, b.reqs, count, tentative);
-	compute_truth(&due[executed++ % AHEAD]);
+	compute_expected(&due[executed++ % AHEAD]);
 }
 
 static void read_some(void)
 {
 	for (long n = lrand48() % 6; n; n--) {
-		const struct pbft_read read = lrand48() % 4 ? make_read(lrand48() % QUESTIONS) :
+		const struct pbft_read read = lrand48() % 4 ? make_read(lrand48() % N_READS) :
 							      make_packed_read(lrand48() % KEYS);
 
 		pbft_app_read(app, &read);
@@ -330,16 +330,16 @@ static void read_some(void)
 
 static void step(struct pbft_backend *backend)
 {
-	const long dice = lrand48() % 100;
+	const long choice = lrand48() % 100;
 
-	if (dice < 1) {
+	if (choice < 1) {
 		pbft_app_bind(app, backend);
-	} else if (dice < 15) {
+	} else if (choice < 15) {
 		batch(true, lrand48() % 3);
 		read_some();
-		if (dice < 5)
+		if (choice < 5)
 			pbft_app_undo(app, st->head.seq);
-	} else if (dice < 60) {
+	} else if (choice < 60) {
 		batch(false, lrand48() % 3);
 	} else {
 		read_some();
@@ -361,7 +361,7 @@ static void put_many(char prefix, u32 count)
 		};
 	}
 	pbft_app_apply(app, &head, b.reqs, count, false);
-	compute_truth(&due[executed++ % AHEAD]);
+	compute_expected(&due[executed++ % AHEAD]);
 }
 
 static void test_first_read(void)

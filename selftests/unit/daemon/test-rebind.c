@@ -11,7 +11,7 @@
 #include "pbftd/app/backend.h"
 #include "../tap.h"
 
-#define PATIENCE	(10 * NSEC_PER_SEC)
+#define WAIT_MAX	(10 * NSEC_PER_SEC)
 
 int __real_main(int argc, char **argv);
 int __wrap_main(int argc, char **argv);
@@ -45,7 +45,7 @@ static int mock_fd(struct pbft_backend *b)
 
 static u64 mock_deadline(struct pbft_backend *b)
 {
-	return bound_at + PATIENCE;
+	return bound_at + WAIT_MAX;
 }
 
 static void mock_tick(struct pbft_backend *b, u64 now)
@@ -85,7 +85,7 @@ int __wrap_main(int argc, char **argv)
 
 	ok(!__real_main(ARRAY_SIZE(args) - 1, args) && binds == 2,
 	   "a daemon whose binding ends binds again");
-	ok(polled_at < bound_at + PATIENCE,
+	ok(polled_at < bound_at + WAIT_MAX,
 	   "a daemon polls for work after binding, before it sleeps");
 	return done_testing();
 }

@@ -210,7 +210,7 @@ static bool ended_with(u32 damaged, u32 repaired)
 	return false;
 }
 
-static bool alike(void)
+static bool states_equal(void)
 {
 	struct pbft_digest a, b;
 
@@ -330,7 +330,7 @@ static void test_earlier_run(void)
 	flip(v.mv_data);
 	ok(run() && ended_with(1, 1),
 	   "a recovery repairs a value that is unchanged since that snapshot");
-	ok(alike(), "the repaired state equals the peers' state");
+	ok(states_equal(), "the repaired state equals the peers' state");
 }
 
 static void test_flips(void)
@@ -363,7 +363,8 @@ static void test_flips(void)
 			   flips[i].dbi == 0 ? 17 : 0, flips[i].at);
 		ok(run() && ended_with(1, 1),
 		   "a flipped bit in %s is found and repaired", flips[i].what);
-		ok(alike(), "after the repair of %s, the state equals the peers'", flips[i].what);
+		ok(states_equal(), "after the repair of %s, the state equals the peers'",
+		   flips[i].what);
 	}
 }
 
@@ -373,12 +374,13 @@ static void test_keys(void)
 
 	begin("a key");
 	flip_key(me->kv, 11);
-	ok(run() && ended_with(2, 2) && alike(), "a key with a flipped bit is repaired");
+	ok(run() && ended_with(2, 2) && states_equal(), "a key with a flipped bit is repaired");
 	begin("a key in the index");
 	flip_key(me->leaf, 11);
-	ok(run() && ended_with(1, 1) && alike(), "an index key with a flipped bit is repaired");
+	ok(run() && ended_with(1, 1) && states_equal(),
+	   "an index key with a flipped bit is repaired");
 	ok(!test_apply(me, SEQ + 1, &ra) && !test_apply(src, SEQ + 1, &rb) &&
-	   ra.len == rb.len && !memcmp(ra.buf, rb.buf, ra.len) && alike(),
+	   ra.len == rb.len && !memcmp(ra.buf, rb.buf, ra.len) && states_equal(),
 	   "the repaired store executes the next batch like its peers");
 	pbft_store_results_free(&ra);
 	pbft_store_results_free(&rb);
@@ -392,7 +394,7 @@ static void test_many(void)
 	for (i = 0; i < 40; i++)
 		flip_value(me->kv, 3 * i, 0);
 	flip_value(me->reply, 9, -1);
-	ok(run() && ended_with(39, 39) && alike(), "one recovery repairs 39 damaged pages");
+	ok(run() && ended_with(39, 39) && states_equal(), "one recovery repairs 39 damaged pages");
 }
 
 static u32 differing(void)
@@ -484,7 +486,7 @@ static void test_moving(void)
 	ok(report()->damaged == report()->repaired && report()->seq == stable &&
 	   report()->state == PBFT_RECOVERY_DONE,
 	   "the recovery finishes when the checkpoint is stable");
-	ok(alike(), "the state equals the peers' state after the recovery");
+	ok(states_equal(), "the state equals the peers' state after the recovery");
 }
 
 /*
@@ -541,7 +543,7 @@ static void test_overwritten(void)
 	checkpoint();
 	stable = me->head.seq;
 	run_while(2000 * MS);
-	ok(ended_with(1, 1) && alike(),
+	ok(ended_with(1, 1) && states_equal(),
 	   "the next stable checkpoint confirms the overwritten value");
 }
 
@@ -550,7 +552,7 @@ static void test_peers(void)
 	begin("a Byzantine peer");
 	flip_value(me->kv, 5, 0);
 	byzantine = BIT_ULL(1) | BIT_ULL(2);
-	ok(run() && ended_with(1, 1) && alike(),
+	ok(run() && ended_with(1, 1) && states_equal(),
 	   "a page is repaired although two of three peers send false data");
 
 	begin("nobody");
@@ -565,7 +567,7 @@ static void test_peers(void)
 	ok(ended_with(1, 0),
 	   "a recovery without peers ends eventually, and reports the unrepaired page");
 	silent = 0;
-	ok(run() && ended_with(1, 1) && alike(),
+	ok(run() && ended_with(1, 1) && states_equal(),
 	   "the next recovery repairs the page once the peers answer");
 
 	begin("no copy");

@@ -147,7 +147,7 @@ static void test_interruption(struct pbft_store *src)
  * Corrupt the last staged page, which the installation would reach only after its first commit. The
  * old state must stay intact.
  */
-static void test_spoilt_page(struct pbft_store *src)
+static void test_corrupt_page(struct pbft_store *src)
 {
 	const struct pbft_snapshot *s = src->snapshots[src->n_snapshots - 1];
 	u32 page = PBFT_TREE_PAGES - 1;
@@ -180,7 +180,7 @@ int main(void)
 	test_memory(src);
 	test_replacement(src);
 	test_interruption(src);
-	test_spoilt_page(src);
+	test_corrupt_page(src);
 	pbft_store_close(src);
 	return done_testing();
 }

@@ -18,16 +18,16 @@ static void test_network(struct pbft_store *src)
 	doubling = 20;
 	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
 	   "a fetch succeeds with a fifth of all datagrams lost and a fifth duplicated");
-	tell("lossy");
+	print_cost("lossy");
 	pbft_store_close(st);
 
 	st = test_store("p-away", 1);
 	network(src, st);
-	mischief[1] = SILENT;
-	mischief[2] = SILENT;
+	peer_fault[1] = SILENT;
+	peer_fault[2] = SILENT;
 	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
 	   "a fetch succeeds with two of three peers silent");
-	tell("away");
+	print_cost("away");
 	pbft_store_close(st);
 }
 
@@ -77,13 +77,13 @@ static void test_byzantine(struct pbft_store *src)
 		snprintf(name, sizeof(name), "p-false%u", i);
 		st = test_store(name, 1);
 		network(src, st);
-		mischief[2] = faults[i].kind;
-		mischief[3] = faults[i].kind;
+		peer_fault[2] = faults[i].kind;
+		peer_fault[3] = faults[i].kind;
 		ok(fetch(src, st, 600000 * MS) && same_state(src, st), "%s",
 		   faults[i].what);
 		s = pbft_xfer_stats(peers[0].x);
 		ok(s->bad + s->unexpected > 0, "the fetching replica counts the false answers");
-		tell(name);
+		print_cost(name);
 		pbft_store_close(st);
 	}
 
@@ -91,11 +91,11 @@ static void test_byzantine(struct pbft_store *src)
 		struct pbft_store *st = test_store("p-all", 1);
 
 		network(src, st);
-		mischief[1] = mischief[2] = mischief[3] = FALSE_PAGE;
+		peer_fault[1] = peer_fault[2] = peer_fault[3] = FALSE_PAGE;
 		ok(!fetch(src, st, 20000 * MS) && st->head.seq == 0 &&
 		   installed_seq == 0,
 		   "nothing is installed while every peer sends false data");
-		mischief[3] = 0;
+		peer_fault[3] = 0;
 		while (step())
 			;
 		ok(same_state(src, st), "the state is installed once one peer sends correct data");
@@ -124,7 +124,7 @@ static void test_silent(struct pbft_store *src)
 	u32 i;
 
 	network(src, st);
-	mischief[1] = SILENT;
+	peer_fault[1] = SILENT;
 	ok(fetch(src, st, 60000 * MS), "a fetch succeeds with one peer silent");
 	for (i = 0; i < 3; i++) {
 		u64 began = now;
@@ -133,7 +133,7 @@ static void test_silent(struct pbft_store *src)
 			break;
 	}
 	ok(i == 3, "later fetches do not wait for the silent peer: %u requests to it", asked[1]);
-	mischief[1] = 0;
+	peer_fault[1] = 0;
 	serves(1, none);
 	now += 60000 * MS;
 	next_state(src, st);
@@ -210,7 +210,7 @@ static void test_noise(struct pbft_store *src)
 	while (step())
 		;
 	ok(same_state(src, st), "a fetch completes despite random datagrams");
-	tell("noise");
+	print_cost("noise");
 	pbft_store_close(st);
 }
 
@@ -227,9 +227,9 @@ static u64 takes(struct pbft_store *src, u32 n, u32 kind)
 	st = test_store(name, 1);
 	network(src, st);
 	for (i = 1; i <= n; i++)
-		mischief[i] = kind;
+		peer_fault[i] = kind;
 	ok(fetch(src, st, 600000 * MS) && same_state(src, st), "%s: the state is fetched", name);
-	tell(name);
+	print_cost(name);
 	pbft_store_close(st);
 	return (now - began) / MS;
 }

@@ -115,8 +115,8 @@ static void test_large(void)
 	test_fill_large(src, 0, 1000, 50000, 1);
 	pbft_store_checkpoint(src, &root);
 	network(src, st);
-	mischief[2] = SILENT;
-	mischief[3] = SILENT;
+	peer_fault[2] = SILENT;
+	peer_fault[3] = SILENT;
 	clock_step = MS / 2;
 	began = clock_now;
 	ok(fetch(src, st, 600000 * MS), "50 MB are fetched from a single peer");

@@ -15,7 +15,7 @@
 #define LARGE	1500	/* a value size at which a page needs several datagrams */
 
 /* After a transfer, both stores must execute further batches identically, sessions included. */
-static bool go_on_alike(struct pbft_store *a, struct pbft_store *b)
+static bool execute_identically(struct pbft_store *a, struct pbft_store *b)
 {
 	struct pbft_store_results ra = { 0 }, rb = { 0 };
 	u64 seq = a->head.seq;
@@ -43,7 +43,7 @@ static void test_honest(struct pbft_store *src)
 	network(src, empty);
 	ok(fetch(src, empty, 60000 * MS) && same_state(src, empty),
 	   "an empty store gets the state: %s", empty->err);
-	tell("empty");
+	print_cost("empty");
 	pbft_store_close(empty);
 	empty = test_store("x-empty", 1);
 	ok(same_state(src, empty), "a fetched state survives a restart");
@@ -53,7 +53,7 @@ static void test_honest(struct pbft_store *src)
 	network(src, old);
 	ok(fetch(src, old, 60000 * MS) && same_state(src, old),
 	   "a store that is a little behind gets the state: %s", old->err);
-	tell("behind");
+	print_cost("behind");
 	ok(pbft_xfer_stats(peers[0].x)->pages < 400 &&
 	   pbft_xfer_stats(peers[0].x)->pages_kept > 1600,
 	   "a lagging store fetches only the pages that differ");
@@ -132,7 +132,7 @@ static void test_mtus(struct pbft_store *src)
 	pbft_xfer_set_mtu(peers[3].x, 512);
 	ok(fetch(src, st, 60000 * MS) && same_state(src, st),
 	   "a fetch succeeds from peers with a smaller MTU");
-	tell("smaller");
+	print_cost("smaller");
 	pbft_store_close(st);
 
 	st = test_store("x-mtu", 1);
@@ -174,8 +174,9 @@ static void test_retarget(struct pbft_store *src)
 	   "after a restart, a fetch installs a newer target");
 	ok(pbft_xfer_stats(peers[0].x)->pages < 2048 - pages / 2,
 	   "the fetch of a newer target reuses pages fetched for the first");
-	tell("retarget");
-	ok(go_on_alike(src, st), "source and destination execute further batches identically");
+	print_cost("retarget");
+	ok(execute_identically(src, st),
+	   "source and destination execute further batches identically");
 	pbft_store_checkpoint(src, &root);
 	pbft_store_close(st);
 }
@@ -202,7 +203,7 @@ static void test_overtaken(struct pbft_store *src)
 	ok(fetch(src, st, 60000 * MS) && same_state(src, st),
 	   "a fetched state replaces a wrong state with a higher sequence number");
 
-	mischief[1] = mischief[2] = mischief[3] = SILENT;
+	peer_fault[1] = peer_fault[2] = peer_fault[3] = SILENT;
 	test_fill(src, src->head.seq + 3, 1);
 	pbft_store_checkpoint(src, &root);
 	pbft_xfer_fetch(peers[0].x, now, &src->head, &src->tree.root.digest, 0xe);
@@ -239,7 +240,7 @@ static void test_delta(void)
 	network(src, st);
 	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
 	   "a state of 5000 large values is fetched");
-	tell("large");
+	print_cost("large");
 
 	test_fill_large(src, 100, 200, LARGE, 2);	/* changed */
 	test_fill_large(src, 300, 400, LARGE, 0);	/* gone */
@@ -248,10 +249,10 @@ static void test_delta(void)
 	ok(lose_values(st, 100, 103),
 	   "the test damages some of the local pages that are about to change");
 	network(src, st);
-	mischief[2] = FALSE_PAGE;
+	peer_fault[2] = FALSE_PAGE;
 	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
 	   "300 changed values are fetched despite a Byzantine peer");
-	tell("delta");
+	print_cost("delta");
 	s = pbft_xfer_stats(peers[0].x);
 	ok(s->indexes > 200 && s->bytes < 200 * 1500 * 2 &&
 	   s->bytes_kept > 2 * s->bytes,
@@ -270,7 +271,7 @@ static void test_delta(void)
 	loss = 10;
 	ok(fetch(src, st, 600000 * MS) && same_state(src, st),
 	   "a fetch succeeds although its target changes midway");
-	tell("moved");
+	print_cost("moved");
 	s = pbft_xfer_stats(peers[0].x);
 	ok(s->indexes > 20 && s->bytes_kept > 20 * 1500,
 	   "the fetch of the new target reuses data staged for the first");

@@ -168,8 +168,8 @@ static void test_end(bool good)
 		abort();
 	pbft_durable_close(&d);
 	up(false, &why);
-	ok(p.core->early.silent == (good ? 0 : 5), "after %s votes up to %llu may be lost",
-	   good ? "a clean shutdown" : "a crash", (unsigned long long)p.core->early.silent);
+	ok(p.core->early.lost_up_to == (good ? 0 : 5), "after %s votes up to %llu may be lost",
+	   good ? "a clean shutdown" : "a crash", (unsigned long long)p.core->early.lost_up_to);
 	pbft_durable_close(&d);
 	p.cfg.early = false;
 }

@@ -20,11 +20,11 @@ static bool same_record(const struct pbft_record *a, const struct pbft_record *b
 /* Restart from @old and @count records of @copy. Return: the replica's resulting durable state. */
 static struct tape restart(const struct tape *old, const struct tape *copy, u32 count)
 {
-	tape_reborn(&p);
+	tape_restart(&p);
 	if (tape_replay(&p, old, old->count) || tape_replay(&p, copy, count))
 		return (struct tape){};
 	pbft_restored(p.core, p.now);
-	tape_hush(&p);
+	tape_drop_outputs(&p);
 	return tape_votes(&p);
 }
 
@@ -79,22 +79,22 @@ int main(void)
 	const struct pbft_record early = { .code = PBFT_REC_EARLY, .view = 1, .head.seq = 72 };
 	struct tape t;
 
-	t = tape_live(&p, false);
+	t = tape_sample_history(&p, false);
 	test_prefixes(&t, NULL, "votes in a view");
 
-	t = tape_live(&p, true);
+	t = tape_sample_history(&p, true);
 	test_prefixes(&t, NULL, "a view change");
 
-	t = tape_live(&p, false);
+	t = tape_sample_history(&p, false);
 	add(&t, PBFT_REC_LOST, 1, 7, 5, 0);
 	test_prefixes(&t, &early, "a LOST and a later EARLY in one view");
 
-	t = tape_live(&p, true);
+	t = tape_sample_history(&p, true);
 	add(&t, PBFT_REC_LOST, 0, 70, 1, 0);
 	add(&t, PBFT_REC_LOST, 1, 80, 5, 0);
 	test_prefixes(&t, NULL, "LOSTs of two views");
 
-	t = tape_live(&p, false);
+	t = tape_sample_history(&p, false);
 	add(&t, PBFT_REC_CHECKPOINT, 1, 6, 0, 'm');
 	add(&t, PBFT_REC_STABLE, 1, 6, 0, 't');
 	test_prefixes(&t, NULL, "a repair of the state");

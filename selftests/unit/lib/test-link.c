@@ -217,7 +217,7 @@ static void test_replay(struct pbft_link *client)
 
 static void test_open(void)
 {
-	static struct pbft_open_encrypted_question q, sent[2], bad;
+	static struct pbft_open_encrypted_query q, sent[2], bad;
 	static struct pbft_open_answer a = { .result = "a result" }, got;
 	static struct pbft_open_encrypted_answer e, copy;
 	struct pbft_mac_key key;
@@ -227,18 +227,18 @@ static void test_open(void)
 	q.q.request_len = cpu_to_le16(sprintf((char *)q.rest, "an operation"));
 	for (u32 i = 0; i < ARRAY_SIZE(sent); i++) {
 		sent[i] = q;
-		pbft_open_encrypt_question(&sent[i], &key);
+		pbft_open_encrypt_query(&sent[i], &key);
 	}
-	len = pbft_open_encrypted_question_len(&q.q);
+	len = pbft_open_encrypted_query_len(&q.q);
 	ok(!memmem(sent, len, "operation", 9) && memcmp(sent[0].q.id, sent[1].q.id, sizeof(q.q.id)),
 	   "an open client's query hides its request, and that it is repeated");
 	for (u32 i = 0; i < len; i++) {
 		bad = sent[0];
 		((u8 *)&bad)[i] ^= 1;
-		passed += !pbft_open_decrypt_question(&bad, &key);
+		passed += !pbft_open_decrypt_query(&bad, &key);
 	}
 	ok(!passed, "an encrypted query with any byte changed is rejected");
-	ok(!pbft_open_decrypt_question(sent, &key) &&
+	ok(!pbft_open_decrypt_query(sent, &key) &&
 	   !memcmp(sent, &q, len - sizeof(struct pbft_open_trailer)),
 	   "the frontend decrypts an open client's query");
 

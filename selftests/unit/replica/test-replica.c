@@ -42,7 +42,7 @@ static struct pbft_client *client;
 /*
  * Counts tentative batches at replicas that should get none, and undos of any batch but the last.
  */
-static u32 confused;
+static u32 unexpected;
 
 /* ---- the service ------------------------------------------------------------------ */
 
@@ -54,7 +54,7 @@ static void apply(void *arg, const struct pbft_log_head *head,
 	static struct pbft_digest kept[PBFT_BATCH_MAX];
 	struct node *n = arg;
 
-	confused += tentative && n->id % 2 == 0;
+	unexpected += tentative && n->id % 2 == 0;
 	n->before = n->s;
 	for (i = 0; i < count; i++) {
 		struct pbft_batch_req req;
@@ -82,7 +82,7 @@ static void undo(void *arg, u64 seq)
 {
 	struct node *n = arg;
 
-	confused += n->s.head.seq != seq || n->before.head.seq != seq - 1;
+	unexpected += n->s.head.seq != seq || n->before.head.seq != seq - 1;
 	n->s = n->before;
 }
 
@@ -570,6 +570,6 @@ int main(void)
 	test_sizes();
 	test_hmac();
 	test_digest_reuse();
-	ok(!confused, "no replica undid another batch than its last");
+	ok(!unexpected, "no replica undid another batch than its last");
 	return done_testing();
 }

@@ -16,7 +16,7 @@
 #include "../tap.h"
 
 #define MS		1000000ull
-#define PATIENCE	(60000 * MS)
+#define WAIT_MAX	(60000 * MS)
 #define N		4
 #define CLIENTS		3u
 #define OPS		120u		/* operations per client */
@@ -268,7 +268,7 @@ static u32 length(u32 number, bool large)
 /* Let each open client run @count operations. Return whether all got the right results. */
 static bool load(u32 count, bool large)
 {
-	u64 end = now_ns() + PATIENCE;
+	u64 end = now_ns() + WAIT_MAX;
 	u32 i, done, right[CLIENTS], first[CLIENTS];
 	bool good = true;
 
@@ -505,7 +505,7 @@ static void test_misdirected(void)
 /* Run until all operations of @u, which has its own transport, have completed. */
 static void await_results(const struct user *u, struct pbft_transport *own)
 {
-	u64 end = now_ns() + PATIENCE;
+	u64 end = now_ns() + WAIT_MAX;
 
 	while (pbft_client_outstanding(u->client) && now_ns() < end) {
 		turn();

@@ -66,14 +66,14 @@ static void execute(struct pbft_store *st, u64 seq, const char *result)
  */
 static void answers(u32 from, u64 wrong_from)
 {
-	const struct pbft_xfer_hdr question = {
+	const struct pbft_xfer_hdr query = {
 		.magic = cpu_to_le32(PBFT_XFER_MAGIC), .version = PBFT_XFER_VERSION,
 		.type = PBFT_XFER_TRACE, .seq = cpu_to_le64(trace.peers[from].seq),
 		.index = cpu_to_le32(trace.peers[from].number),
 	};
 	u32 i;
 
-	pbft_trace_recv(&peer, 0, &question, sizeof(question));
+	pbft_trace_recv(&peer, 0, &query, sizeof(query));
 	for (i = 0; wrong_from && i < ARRAY_SIZE(last.entries); i++)
 		if (le64_to_cpu(last.entries[i].seq) >= wrong_from)
 			last.entries[i].sum ^= 1;

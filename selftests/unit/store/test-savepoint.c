@@ -29,10 +29,10 @@ struct run {
 	u64 checkpoint;			/* the last checkpoint; @root is its digest */
 	struct pbft_digest root;
 	/*
-	 * How often a tentative batch was rolled back temporarily (@aside), undone (@back) and made
-	 * final (@kept), and how often the store was reopened.
+	 * How often a tentative batch was rolled back temporarily (@suspended), undone (@back) and
+	 * made final (@kept), and how often the store was reopened.
 	 */
-	u32 aside, back, kept, reopened;
+	u32 suspended, back, kept, reopened;
 	const char *wrong;		/* the first failure, or NULL */
 };
 
@@ -126,7 +126,7 @@ static void commit_or_read(struct run *l)
 		expect(l, !pbft_store_set_generation(l->st, pick(200)), "keys");
 	if (what < 3) {
 		expect(l, same_head(l), "a commit sees the state before the tentative batch");
-		l->aside++;
+		l->suspended++;
 	}
 	if (what < 5)
 		read_something(l);
@@ -226,9 +226,9 @@ static void random_run(u64 seed, u64 batches)
 	expect(&l, !pbft_tentative_confirm(l.st) && !pbft_store_commit(l.st) &&
 	       !pbft_store_verify(l.st), "the database verifies");
 	same_state(&l);
-	ok(!l.wrong && l.kept && l.back && l.aside && l.reopened,
+	ok(!l.wrong && l.kept && l.back && l.suspended && l.reopened,
 	   "run %llu matches the reference: %u kept, %u undone, %u suspended, %u restarts",
-	   (unsigned long long)seed, l.kept, l.back, l.aside, l.reopened);
+	   (unsigned long long)seed, l.kept, l.back, l.suspended, l.reopened);
 	pbft_store_close(l.st);
 	pbft_store_close(l.model);
 	pbft_store_results_free(&l.res);

@@ -15,10 +15,10 @@
 #include "store/state_record.h"
 
 /* Number of keys that all hash to page PAGE, as a malicious client's might. */
-#define CROWD		3000
+#define N_COLLIDING	3000
 #define PAGE		7
 
-static u32 crowd[CROWD];
+static u32 colliding[N_COLLIDING];
 static u64 expansions;
 
 int __real_pbft_lthash_update(struct pbft_lthash *h, struct pbft_expander *x,
@@ -50,12 +50,12 @@ static void put(struct pbft_store *st, u32 i, u32 version)
 {
 	const u32 value[25] = { i, version };
 
-	must(st, pbft_wcache_put(st, PBFT_TABLE_KV, &crowd[i], 4, value, sizeof(value)));
+	must(st, pbft_wcache_put(st, PBFT_TABLE_KV, &colliding[i], 4, value, sizeof(value)));
 }
 
 static void put_all(struct pbft_store *st, u32 version)
 {
-	for (u32 i = 0; i < CROWD; i++)
+	for (u32 i = 0; i < N_COLLIDING; i++)
 		put(st, i, version);
 }
 
@@ -108,9 +108,9 @@ static void test_cost(void)
 		put(st, 5, version);
 	root = checkpoint(st);
 	ok(expansions == 2, "writes to one of %u keys in a page cost one removal and one addition",
-	   CROWD);
+	   N_COLLIDING);
 
-	for (u32 i = CROWD; i--;)
+	for (u32 i = N_COLLIDING; i--;)
 		put(other, i, 4);
 	must(other, pbft_wcache_put(other, PBFT_TABLE_KV, "gone", 4, "", 0));
 	checkpoint(other);
@@ -136,7 +136,7 @@ static void test_cost(void)
 	expansions = 0;
 	put(st, 0, 0);
 	checkpoint(st);
-	ok(expansions < 50 * CROWD / 2 && !pbft_store_verify(st),
+	ok(expansions < 50 * N_COLLIDING / 2 && !pbft_store_verify(st),
 	   "the log of the sums does not grow with the number of checkpoints");
 
 	must(st, pbft_store_begin(st) ?:
@@ -147,7 +147,7 @@ static void test_cost(void)
 	checkpoint(st);
 	ok(!pbft_store_verify(st), "a damaged sum is computed again");
 
-	must(st, pbft_store_begin(st) ?: pbft_scrub_put(st, st->kv, &crowd[3], 4, "x", 1));
+	must(st, pbft_store_begin(st) ?: pbft_scrub_put(st, st->kv, &colliding[3], 4, "x", 1));
 	ok(pbft_store_verify(st) == -EIO, "a damaged value is detected");
 	pbft_store_close(st);
 	pbft_store_close(other);
@@ -196,7 +196,7 @@ static void test_migration(void)
 	network(ready, behind);
 	ok(fetch(ready, behind, 60000 * MS) && behind->summed && same_state(ready, behind),
 	   "a replica that has missed the switch fetches the new format");
-	ok(pbft_xfer_stats(peers[0].x)->bytes < CROWD * 112 / 2,
+	ok(pbft_xfer_stats(peers[0].x)->bytes < N_COLLIDING * 112 / 2,
 	   "fetching the new format does not transfer the values again");
 	network_end();
 	behind = reopen(behind, "behind");
@@ -227,15 +227,15 @@ static void test_transfer(void)
 	ok(fetch(src, st, 60000 * MS) && same_state(src, st), "a state of format 2 is fetched");
 
 	put(src, 100, 2);
-	must(src, pbft_wcache_del(src, PBFT_TABLE_KV, &crowd[2000], 4));
+	must(src, pbft_wcache_del(src, PBFT_TABLE_KV, &colliding[2000], 4));
 	checkpoint(src);
-	must(st, pbft_store_begin(st) ?: pbft_scrub_put(st, st->kv, &crowd[3], 4, "x", 1) ?:
+	must(st, pbft_store_begin(st) ?: pbft_scrub_put(st, st->kv, &colliding[3], 4, "x", 1) ?:
 		 pbft_store_commit(st));
 	network(src, st);
 	ok(fetch(src, st, 60000 * MS) && same_state(src, st),
 	   "a transfer delivers two changes and repairs a damaged value");
-	tell("two changes");
-	ok(pbft_xfer_stats(peers[0].x)->bytes < CROWD * 112 / 10,
+	print_cost("two changes");
+	ok(pbft_xfer_stats(peers[0].x)->bytes < N_COLLIDING * 112 / 10,
 	   "two changes and a repair transfer only a fraction of their page");
 
 	/*
@@ -246,14 +246,14 @@ static void test_transfer(void)
 		put(src, 200, 1 + bad);
 		checkpoint(src);
 		network(src, st);
-		mischief[bad] = FALSE_PAGE;
+		peer_fault[bad] = FALSE_PAGE;
 		ok(fetch(src, st, 60000 * MS) && same_state(src, st),
 		   "a format 2 state is fetched although peer %u is Byzantine", bad);
 		detected += pbft_xfer_stats(peers[0].x)->bad;
 	}
 	ok(detected, "a false page of format 2 is detected");
 
-	must(st, pbft_store_begin(st) ?: pbft_scrub_put(st, st->kv, &crowd[9], 4, "x", 1));
+	must(st, pbft_store_begin(st) ?: pbft_scrub_put(st, st->kv, &colliding[9], 4, "x", 1));
 	put(st, 9, 9);
 	put(src, 9, 9);
 	ok(!same(checkpoint(st), checkpoint(src)), "a write over a damaged value spoils the sum");
@@ -271,9 +271,9 @@ static void test_transfer(void)
 int main(void)
 {
 	test_begin();
-	for (u32 key = 0, n = 0; n < CROWD; key++)
+	for (u32 key = 0, n = 0; n < N_COLLIDING; key++)
 		if (pbft_tree_page_of(PBFT_SPACE_KV, &key, 4) == PAGE)
-			crowd[n++] = key;
+			colliding[n++] = key;
 	test_vector();
 	test_cost();
 	test_migration();

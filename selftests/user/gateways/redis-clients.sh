@@ -17,9 +17,9 @@ run()
 cli() { redis-cli -s redis.sock "$@"; }
 listens() { grep -q "listening on $dir/redis.sock" gateway.log; }
 
-# alike [CHECKPOINT]: succeed if all replicas have the same state at a checkpoint after CHECKPOINT.
+# same_state [CHECKPOINT]: succeed if all replicas have the same state at a checkpoint after CHECKPOINT.
 # Until there is such a checkpoint, each call sends an operation.
-alike()
+same_state()
 {
 	[ "$(field 0 checkpoint)" -gt "${1:-0}" ] || kv 101 put other 1
 	for i in 1 2 3; do
@@ -99,5 +99,5 @@ if command -v redis-cli >/dev/null; then
 	ok "each INCR was executed once across the view change" $?
 	run 0
 fi
-check "all replicas have the same state at the end" within 120 alike "$(field 1 checkpoint)"
+check "all replicas have the same state at the end" within 120 same_state "$(field 1 checkpoint)"
 done_testing

@@ -61,13 +61,13 @@ while [ $n -lt 20 ]; do
 	n=$((n + 1))
 	[ "$(call visits)" = $n ] || bail "wrong count: $(cat err)"
 done
-check "all replicas have the same state after the replica restarts" within 120 alike 16
+check "all replicas have the same state after the replica restarts" within 120 same_state 16
 kill -9 "$(pid_of 0)"
 [ "$(call visits)" = 21 ]
 ok "no count is lost when the primary is killed" $?
 run 0
 check "all replicas have the same state after the former primary restarts" \
-	within 120 alike "$(field 1 checkpoint)"
+	within 120 same_state "$(field 1 checkpoint)"
 [ "$(call visits)" = 22 ]
 ok "no operation was counted twice across the restarts" $?
 
@@ -93,7 +93,7 @@ check "the diverged replica logs which key differs" within 60 grep -qE \
 check "the diverged replica logs which operation caused the difference" within 60 grep -qE \
 	'operation 1 of batch [0-9]+, client 100: the result or the writes differ from those on the other replicas; the operation is "(visits|other)"' log.1
 check "the diverged replica reaches the state of the others" \
-	within 120 alike "$(field 0 checkpoint)"
+	within 120 same_state "$(field 0 checkpoint)"
 
 end 3
 rm -rf db.3 counter.3

@@ -89,9 +89,9 @@ one_gone()
 	done
 	return 1
 }
-# alike OPERATION: send the operation, and succeed if all replicas have the same state digest at a
+# same_state OPERATION: send the operation, and succeed if all replicas have the same state digest at a
 # checkpoint after batch 8
-alike()
+same_state()
 {
 	kv 100 call "$1" >out 2>&1
 	[ "$(field 0 checkpoint)" -gt 8 ] || return 1
@@ -111,7 +111,7 @@ check "a refused payment leaves the balance unchanged" returns 0 102 'pay 103 20
 check "a payment to oneself leaves the balance unchanged" returns 50 101 'pay 101 7'
 check "the ledger refuses a malformed operation" \
 	refuses 'what is known is: pay WHOM AMOUNT' 101 'pay all'
-check "all replicas of the ledger have the same state" within 120 alike 'pay 101 1'
+check "all replicas of the ledger have the same state" within 120 same_state 'pay 101 1'
 stop_all
 
 rm -rf db.* status.*
@@ -155,7 +155,7 @@ caught_up
 within 60 grep -q 'service: ValueError' log.0 && grep -q 'this is no frame' log.0 &&
 	[ "$(grep -c '^pbftd: service: ValueError' log.0)" = 1 ]
 ok "the log has what the service prints, and each traceback once" $?
-check "all replicas have the same state after the exceptions" within 120 alike 'put k v'
+check "all replicas have the same state after the exceptions" within 120 same_state 'put k v'
 "$bin/pbft-kv" -c cluster.conf -k keys/client-100.key call deep >out 2>&1 &
 check "a RecursionError ends the replica" within 120 one_gone
 pids="$pids $!"

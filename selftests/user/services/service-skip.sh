@@ -67,7 +67,7 @@ for mode in '' --tentative; do
 	run $mode
 	[ "$(call visits)" = 4 ]
 	ok "the databases remember the skip: another start needs no option" $?
-	check "all replicas have the same state after the skip" within 120 alike 8
+	check "all replicas have the same state after the skip" within 120 same_state 8
 	stop_all
 	# shellcheck disable=SC2086
 	run --skip 1.1 $mode

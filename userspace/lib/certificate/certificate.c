@@ -22,8 +22,8 @@ static const struct pbft_signature *at(const struct pbft_cert *s, size_t offset)
 
 static struct pbft_digest digest_of(const struct pbft_cert *s)
 {
-	return pbft_labelled("pbft statement v1", at(s, sizeof(s->len)),
-			     unsigned_len(s) - sizeof(s->len));
+	return pbft_hash_labelled("pbft statement v1", at(s, sizeof(s->len)),
+				  unsigned_len(s) - sizeof(s->len));
 }
 
 struct pbft_cert_id pbft_cert_id(const struct pbft_cluster *c, enum pbft_cert_kind kind)

@@ -269,8 +269,8 @@ int pbft_node_by_id(const void *a, const void *b);
  * is in @new but not in @old as a private key, and checks whether that yields the public key of
  * @self.
  */
-int pbft_cluster_still_hides(const struct pbft_cluster *old, const struct pbft_cluster *new,
-			     u32 self, char *err, size_t errlen);
+int pbft_cluster_check_key_leak(const struct pbft_cluster *old, const struct pbft_cluster *new,
+				u32 self, char *err, size_t errlen);
 
 /*
  * May the running replica @self switch from @old to @new? Return 0 if so, or -EBUSY with an error

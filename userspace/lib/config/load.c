@@ -109,8 +109,8 @@ int pbft_cluster_hides(const struct pbft_cluster *c, const u8 private_key[32], c
 	return -EKEYREJECTED;
 }
 
-int pbft_cluster_still_hides(const struct pbft_cluster *old, const struct pbft_cluster *new,
-			     u32 self, char *err, size_t errlen)
+int pbft_cluster_check_key_leak(const struct pbft_cluster *old, const struct pbft_cluster *new,
+				u32 self, char *err, size_t errlen)
 {
 	u8 derived[32];
 

@@ -5,7 +5,7 @@
 
 #include "sign.h"
 
-struct pbft_digest pbft_labelled(const char *label, const void *data, size_t len)
+struct pbft_digest pbft_hash_labelled(const char *label, const void *data, size_t len)
 {
 	const struct pbft_iov iov[] = { { label, strlen(label) + 1 }, { data, len } };
 	struct pbft_digest d;
@@ -16,7 +16,7 @@ struct pbft_digest pbft_labelled(const char *label, const void *data, size_t len
 
 static EVP_PKEY *pair_of(const u8 private_key[32])
 {
-	struct pbft_digest seed = pbft_labelled("pbft sign key v1", private_key, 32);
+	struct pbft_digest seed = pbft_hash_labelled("pbft sign key v1", private_key, 32);
 	EVP_PKEY *pair = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, seed.b, sizeof(seed));
 
 	explicit_bzero(&seed, sizeof(seed));

@@ -23,6 +23,6 @@ int pbft_signature_verify(const u8 signature[PBFT_SIGNATURE_LEN], const u8 sign_
 			  const struct pbft_digest *what);
 
 /* SHA-256 of @label, its NUL, and @data. The label provides domain separation. */
-struct pbft_digest pbft_labelled(const char *label, const void *data, size_t len);
+struct pbft_digest pbft_hash_labelled(const char *label, const void *data, size_t len);
 
 #endif /* PBFT_LIB_CRYPTO_SIGN_H */

@@ -146,17 +146,17 @@ bool pbft_diagnose_mismatch(const struct pbft_health_query *s, u32 id, char text
  * Do the clocks of replicas @a and @b differ by more than the ClockSkew of @a? If so, describe the
  * difference in @text.
  */
-static bool clocks_apart(const struct pbft_health_query *s, u32 a, u32 b, char *text)
+static bool clocks_differ(const struct pbft_health_query *s, u32 a, u32 b, char *text)
 {
 	const struct pbft_nl_seen *x = &s->seen[a].is, *y = &s->seen[b].is;
 	const bool ahead = x->clock_ahead > y->clock_ahead;
-	const u64 gap = (u64)x->clock_ahead - y->clock_ahead, apart = ahead ? gap : -gap;
+	const u64 gap = (u64)x->clock_ahead - y->clock_ahead, offset = ahead ? gap : -gap;
 	const u64 skew = REPORTED(s, a, setting[PBFT_SET_CLOCK_SKEW]);
 
-	if (!skew || apart <= skew || apart - skew <= x->delay + y->delay)
+	if (!skew || offset <= skew || offset - skew <= x->delay + y->delay)
 		return false;
 	put_text(text, "refuses to vote for batches, because its clock is %llu s %s that of replica %u: set the one that is wrong",
-		 (apart + NSEC_PER_SEC / 2) / NSEC_PER_SEC, ahead ? "ahead of" : "behind", b);
+		 (offset + NSEC_PER_SEC / 2) / NSEC_PER_SEC, ahead ? "ahead of" : "behind", b);
 	return true;
 }
 
@@ -169,7 +169,7 @@ static bool clock_wrong(const struct pbft_health_query *s, u32 id, u64 others, c
 	u64 weight = 0;
 
 	for_each_replica(i, others)
-		if (clocks_apart(s, id, i, text))
+		if (clocks_differ(s, id, i, text))
 			weight += s->weight[i] ?: 1;
 	return weight > REPORTED(s, id, setting[PBFT_SET_FAULTS]);
 }
@@ -265,7 +265,7 @@ static void print_cause(FILE *f, const char *what, u64 set, const char *advice)
 void pbft_diagnose_cluster(const struct pbft_health_query *s, FILE *f)
 {
 	const u64 answered = pbft_health_answered(s);
-	u64 stopped = 0, mute = 0, unbound = 0, shunned = 0, old = 0;
+	u64 stopped = 0, mute = 0, unbound = 0, rejected = 0, old = 0;
 	char text[PBFT_DIAG_LEN], name[32];
 	const u32 first = pbft_next_replica(answered, 0);
 
@@ -277,14 +277,14 @@ void pbft_diagnose_cluster(const struct pbft_health_query *s, FILE *f)
 		else if (!pbft_reports_flag(s, i, PBFT_RPF_VOTES))
 			mute |= BIT_ULL(i);
 		old |= !is_new(s, i);
-		shunned |= REPORTED(s, i, refused) & (U64_MAX >> (64 - s->n));
+		rejected |= REPORTED(s, i, refused) & (U64_MAX >> (64 - s->n));
 	}
 	print_cause(f, "a fault has stopped", stopped, "read the log there");
 	print_cause(f, "no daemon serves", unbound, "start pbftd there");
 	print_cause(f, "no vote comes from", mute,
 		    old ? "a replica that has lost its votes needs the others to recover" :
 		    "if this cluster has never run, stop all replicas, remove their journals, and " GENESIS);
-	print_cause(f, "other replicas reject the messages of", shunned, "compare Mac, Epoch and keys in the cluster files");
+	print_cause(f, "other replicas reject the messages of", rejected, "compare Mac, Epoch and keys in the cluster files");
 	snprintf(name, sizeof(name), "replica %u", first);
 	for_each_replica(i, answered) {
 		if (compare(s, i, first, name, text))

@@ -79,7 +79,7 @@ static int allocate(int fd, const char *path, u64 size, char *err, size_t errlen
  * it for empty if its first two blocks are blank. Some file systems and volume managers leave those
  * blocks blank, so search for their signatures with libblkid.
  */
-static int use_check(int fd, const char *path, char *err, size_t errlen)
+static int check_unused(int fd, const char *path, char *err, size_t errlen)
 {
 	static const u8 blank[2 * PBFT_JOURNAL_BLOCK];
 	u8 start[sizeof(blank)];
@@ -113,7 +113,7 @@ static int use_check(int fd, const char *path, char *err, size_t errlen)
  * Lock the journal file. If it is empty, because it is new or its creation was interrupted, also
  * allocate its space.
  */
-static int prepare(int fd, const char *path, u64 size, bool made,
+static int prepare(int fd, const char *path, u64 size, bool created,
 		   enum pbft_journal_prior *was, char *err, size_t errlen)
 {
 	int rc = pbft_lock(fd, path);
@@ -131,8 +131,8 @@ static int prepare(int fd, const char *path, u64 size, bool made,
 		return -EINVAL;
 	}
 	if (S_ISBLK(st.st_mode) || st.st_size)
-		return use_check(fd, path, err, errlen);
-	*was = made ? PBFT_JOURNAL_WAS_MISSING : PBFT_JOURNAL_WAS_EMPTY;
+		return check_unused(fd, path, err, errlen);
+	*was = created ? PBFT_JOURNAL_WAS_MISSING : PBFT_JOURNAL_WAS_EMPTY;
 	return allocate(fd, path, size, err, errlen);
 }
 
@@ -140,7 +140,7 @@ static int prepare(int fd, const char *path, u64 size, bool made,
  * Is @path in /dev? If a device is missing, the journal must not be created there as a regular
  * file, because /dev is in memory.
  */
-static bool among_devices(const char *path)
+static bool is_in_dev(const char *path)
 {
 	char *copy = strdup(path), *dir = copy ? realpath(dirname(copy), NULL) : NULL;
 	bool is = dir && (!strcmp(dir, "/dev") || !strncmp(dir, "/dev/", 5)) &&
@@ -152,7 +152,7 @@ static bool among_devices(const char *path)
 }
 
 /* Nothing exists at @path. Check whether a new file may be created there. */
-static int may_make(const char *path, char *err, size_t errlen)
+static int check_creatable(const char *path, char *err, size_t errlen)
 {
 	struct stat st;
 
@@ -160,7 +160,7 @@ static int may_make(const char *path, char *err, size_t errlen)
 		snprintf(err, errlen, "%s: a dangling symbolic link", path);
 		return -ENOENT;
 	}
-	if (among_devices(path)) {
+	if (is_in_dev(path)) {
 		snprintf(err, errlen, "%s: there is no such device", path);
 		return -ENODEV;
 	}
@@ -172,13 +172,13 @@ static int try_open(const char *path, u64 size, enum pbft_journal_prior *was, ch
 {
 	int fd, rc, flags = O_CREAT;
 	struct stat st;
-	bool made = stat(path, &st);
+	bool created = stat(path, &st);
 
 	*was = PBFT_JOURNAL_EXISTED;
-	rc = made ? may_make(path, err, errlen) : 0;
+	rc = created ? check_creatable(path, err, errlen) : 0;
 	if (rc)
 		return rc;
-	if (!made && S_ISBLK(st.st_mode))
+	if (!created && S_ISBLK(st.st_mode))
 		/* With O_EXCL, open() fails if the device is mounted or in exclusive use. */
 		flags = O_EXCL;
 	fd = open(path, O_RDWR | O_CLOEXEC | O_NONBLOCK | flags, 0600);
@@ -190,7 +190,7 @@ static int try_open(const char *path, u64 size, enum pbft_journal_prior *was, ch
 	}
 	if (fd < 0)
 		return failed(err, errlen, path, "cannot open the journal");
-	rc = prepare(fd, path, size, made, was, err, errlen);
+	rc = prepare(fd, path, size, created, was, err, errlen);
 	if (!rc)
 		return fd;
 	close(fd);

@@ -91,7 +91,7 @@ int pbft_change_parse(struct pbft_change *ch, const char *text, size_t len, char
 		rc = parse_step(&ch->steps[ch->n_steps++], &at, why);
 	if (!ch->n_steps)
 		return pbft_refusal(why, "the change has no step");
-	ch->digest = pbft_labelled("pbft change v1", ch->words, at - ch->words);
+	ch->digest = pbft_hash_labelled("pbft change v1", ch->words, at - ch->words);
 	return rc ?: parse_signatures(ch, at, why);
 }
 

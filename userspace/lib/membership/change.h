@@ -31,7 +31,7 @@ struct pbft_step_kind {
 	 * Text that tells the administrator what this step of a membership change does. $1 stands
 	 * for the step's first argument.
 	 */
-	const char *means;
+	const char *description;
 };
 
 struct pbft_step {
@@ -76,7 +76,7 @@ int pbft_change_apply(const struct pbft_change *ch, const struct pbft_cluster *c
 /* Swap the ids of members @a and @b. */
 void pbft_cluster_swap(struct pbft_cluster *c, u32 a, u32 b);
 /* Return the bitmap of the voters of @c that are not voters in @other, by their ids in @c. */
-u64 pbft_cluster_only(const struct pbft_cluster *c, const struct pbft_cluster *other);
+u64 pbft_voters_not_in(const struct pbft_cluster *c, const struct pbft_cluster *other);
 /* Does X25519 yield a secret with this key? The module rejects a cluster if any key does not. */
 bool pbft_key_usable(const u8 public_key[32]);
 

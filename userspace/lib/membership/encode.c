@@ -2,11 +2,11 @@
 /* The encoding of the membership, in the state and in replies to clients. */
 #include "members.h"
 
-#define FACTS	(sizeof(struct pbft_members_state) / sizeof(u64))
+#define N_FIELDS	(sizeof(struct pbft_members_state) / sizeof(u64))
 
 struct encoding {
 	u8 digest[PBFT_DIGEST_LEN];
-	__le64 fact[FACTS];
+	__le64 field[N_FIELDS];
 	/*
 	 * The cluster files of this epoch and the next, each with a NUL. The second may be empty.
 	 */
@@ -15,8 +15,8 @@ struct encoding {
 
 static struct pbft_digest digest_of(const void *bytes, u32 len)
 {
-	return pbft_labelled("pbft members v1", (const u8 *)bytes + PBFT_DIGEST_LEN,
-			     len - PBFT_DIGEST_LEN);
+	return pbft_hash_labelled("pbft members v1", (const u8 *)bytes + PBFT_DIGEST_LEN,
+				  len - PBFT_DIGEST_LEN);
 }
 
 static void set_encoding(struct pbft_members *m, void *bytes, u32 len)
@@ -41,13 +41,13 @@ int pbft_members_encode(struct pbft_members *m)
 	char *now = pbft_cluster_text(m->now), *next = m->next ? pbft_cluster_text(m->next) : strdup("");
 	const u32 len = now && next ? sizeof(struct encoding) + strlen(now) + strlen(next) + 2 : 0;
 	struct encoding *e = len ? malloc(len) : NULL;
-	u64 fact[FACTS];
+	u64 field[N_FIELDS];
 	int rc = -ENOMEM;
 
 	if (e) {
-		memcpy(fact, &m->is, sizeof(fact));
-		for (u32 i = 0; i < FACTS; i++)
-			e->fact[i] = cpu_to_le64(fact[i]);
+		memcpy(field, &m->is, sizeof(field));
+		for (u32 i = 0; i < N_FIELDS; i++)
+			e->field[i] = cpu_to_le64(field[i]);
 		stpcpy(stpcpy(e->files, now) + 1, next);
 		memcpy(e->digest, digest_of(e, len).b, sizeof(e->digest));
 		rc = pbft_members_decode(m, e, len);
@@ -75,7 +75,7 @@ static bool is_consistent(const struct pbft_members *m)
 static int parse(struct pbft_members *m, const struct encoding *e, u32 len)
 {
 	const char *end = (const char *)e + len, *next;
-	u64 fact[FACTS];
+	u64 field[N_FIELDS];
 	int rc;
 
 	if (len <= sizeof(*e) || end[-1] || memcmp(e->digest, digest_of(e, len).b, sizeof(e->digest)))
@@ -83,9 +83,9 @@ static int parse(struct pbft_members *m, const struct encoding *e, u32 len)
 	next = e->files + strlen(e->files) + 1;
 	if (next == end)
 		return -EBADMSG;
-	for (u32 i = 0; i < FACTS; i++)
-		fact[i] = le64_to_cpu(e->fact[i]);
-	memcpy(&m->is, fact, sizeof(fact));
+	for (u32 i = 0; i < N_FIELDS; i++)
+		field[i] = le64_to_cpu(e->field[i]);
+	memcpy(&m->is, field, sizeof(field));
 	rc = pbft_cluster_open_text(&m->now, "", e->files, NULL, 0);
 	if (!rc && *next)
 		rc = pbft_cluster_open_text(&m->next, "", next, NULL, 0);

@@ -21,7 +21,7 @@
  */
 #define VOTE_GAP	NSEC_PER_SEC
 
-static u64 first(u32 count)
+static u64 low_bits(u32 count)
 {
 	return count < 64 ? BIT_ULL(count) - 1 : U64_MAX;
 }
@@ -34,23 +34,24 @@ static bool too_soon(u64 reported, u64 time)
 /* Translate the bitmap @set from the ids of @from to those of @to. Both have the same members. */
 static u64 renumber(u64 set, const struct pbft_cluster *from, const struct pbft_cluster *to)
 {
-	u64 there = 0;
+	u64 mapped = 0;
 
 	for (; set; set &= set - 1)
-		there |= BIT_ULL(pbft_cluster_serial(to, from->replicas[__ffs64(set)].serial)->id);
-	return there;
+		mapped |= BIT_ULL(pbft_cluster_serial(to, from->replicas[__ffs64(set)].serial)->id);
+	return mapped;
 }
 
 static u64 voters_of_both(const struct pbft_members *m)
 {
-	return first(m->now->n_replicas) | renumber(first(m->next->n_replicas), m->next, m->now);
+	return low_bits(m->now->n_replicas) |
+	       renumber(low_bits(m->next->n_replicas), m->next, m->now);
 }
 
 u64 pbft_members_awaited(const struct pbft_members *m)
 {
 	if (!m->next || m->is.next.end)
 		return 0;
-	return m->is.next.replaces ? first(pbft_cluster_members(m->now)) : voters_of_both(m);
+	return m->is.next.replaces ? low_bits(pbft_cluster_members(m->now)) : voters_of_both(m);
 }
 
 u64 pbft_members_reported(const struct pbft_members *m, u64 time)
@@ -93,10 +94,10 @@ static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time
  */
 static u64 untried(const struct pbft_cluster *next, const struct pbft_cluster *now)
 {
-	u64 set = pbft_cluster_only(next, now);
+	u64 set = pbft_voters_not_in(next, now);
 
 	if (next->encrypt && !now->encrypt)
-		return first(next->n_replicas);
+		return low_bits(next->n_replicas);
 	for (const struct pbft_node *v = next->replicas; v < next->replicas + next->n_replicas; v++)
 		if (!pbft_same_endpoint(v, pbft_cluster_serial(now, v->serial)))
 			set |= BIT_ULL(v->id);
@@ -107,10 +108,10 @@ static bool enough_ready(const struct pbft_members *m, u64 ready)
 {
 	const struct pbft_cluster *a = m->now, *b = m->next;
 	const struct pbft_epoch_side old = {
-		&a->cfg, ready & first(a->cfg.n), pbft_cluster_only(a, b),
+		&a->cfg, ready & low_bits(a->cfg.n), pbft_voters_not_in(a, b),
 	};
 	const struct pbft_epoch_side next = {
-		&b->cfg, renumber(ready, a, b) & first(b->cfg.n), untried(b, a),
+		&b->cfg, renumber(ready, a, b) & low_bits(b->cfg.n), untried(b, a),
 	};
 
 	return pbft_epoch_ready(&old, &next);
@@ -141,7 +142,7 @@ static bool is_final(struct pbft_members *m, u64 ready, u64 time)
  */
 static bool is_replaced(struct pbft_members *m, u64 ready, u64 time)
 {
-	const u64 standbys = ready & ~first(m->now->n_replicas);
+	const u64 standbys = ready & ~low_bits(m->now->n_replicas);
 
 	if (!standbys)
 		return false;
@@ -333,7 +334,7 @@ int pbft_members_missing(struct pbft_members *m, u32 client, const struct pbft_m
 	if (!who || who->id >= m->now->n_replicas || le32_to_cpu(w->epoch) != m->now->cfg.epoch ||
 	    too_soon(m->is.missed_at[who->id], head->time))
 		return -EINVAL;
-	m->is.misses[who->id] = le64_to_cpu(w->voters) & first(m->now->n_replicas);
+	m->is.misses[who->id] = le64_to_cpu(w->voters) & low_bits(m->now->n_replicas);
 	m->is.missed_at[who->id] = head->time;
 	m->changed = true;
 	return advance(m, head);

@@ -20,7 +20,7 @@ bool pbft_is_members_op(const void *op, u32 len)
 
 struct pbft_digest pbft_ready_digest(const struct pbft_members_ready *r)
 {
-	return pbft_labelled("pbft ready v1", r, offsetof(struct pbft_members_ready, proof));
+	return pbft_hash_labelled("pbft ready v1", r, offsetof(struct pbft_members_ready, proof));
 }
 
 struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file)
@@ -30,7 +30,7 @@ struct pbft_cert *pbft_bootstrap_cert(const struct pbft_cluster *file)
 
 	if (!text)
 		return NULL;
-	d = pbft_labelled("pbft file v1", text, strlen(text));
+	d = pbft_hash_labelled("pbft file v1", text, strlen(text));
 	free(text);
 	return pbft_cert_new(pbft_cert_id(file, PBFT_CERT_BOOTSTRAP), NULL, &d, "");
 }
@@ -89,8 +89,8 @@ static int show(const struct pbft_members *m, const struct pbft_members_show *as
 		struct pbft_members_show *out)
 {
 	const u32 at = le32_to_cpu(asked->at);
-	const bool needless = at ? at > m->len : pbft_members_match(m, asked->digest);
-	const u32 len = needless ? 0 : min_t(u32, m->len - at, PIECE);
+	const bool omit_text = at ? at > m->len : pbft_members_match(m, asked->digest);
+	const u32 len = omit_text ? 0 : min_t(u32, m->len - at, PIECE);
 
 	memcpy(out->digest, m->bytes, sizeof(out->digest));
 	out->at = cpu_to_le32(m->len);

@@ -37,14 +37,14 @@ void pbft_cluster_swap(struct pbft_cluster *c, u32 a, u32 b)
 	swap(c->replicas[a].id, c->replicas[b].id);
 }
 
-u64 pbft_cluster_only(const struct pbft_cluster *c, const struct pbft_cluster *other)
+u64 pbft_voters_not_in(const struct pbft_cluster *c, const struct pbft_cluster *other)
 {
 	u64 only = 0;
 
 	for (u32 i = 0; i < c->n_replicas; i++) {
-		const struct pbft_node *there = pbft_cluster_serial(other, c->replicas[i].serial);
+		const struct pbft_node *match = pbft_cluster_serial(other, c->replicas[i].serial);
 
-		only |= (u64)(!there || there->id >= other->n_replicas) << i;
+		only |= (u64)(!match || match->id >= other->n_replicas) << i;
 	}
 	return only;
 }
@@ -280,7 +280,7 @@ static int step_dismiss(struct draft *d, const char *const *arg)
 
 /* ---- steps that need a new epoch ------------------------------------------------------ */
 
-static bool sets(const char *word, const char *name)
+static bool is_setting(const char *word, const char *name)
 {
 	return !strncmp(word, name, strlen(name)) && word[strlen(name)] == '=';
 }
@@ -296,10 +296,10 @@ static int step_set(struct draft *d, const char *const *arg)
 	if (!value)
 		return pbft_refusal(d->why, "the step \"set\" takes KEY=VALUE, such as Window=128");
 	for (size_t i = 0; i < ARRAY_SIZE(follow); i++)
-		if (sets(arg[0], follow[i]))
+		if (is_setting(arg[0], follow[i]))
 			return pbft_refusal(d->why, "%s cannot be set with the step \"set\"", follow[i]);
 	snprintf(name, sizeof(name), "%.*s", (int)(value - arg[0]), arg[0]);
-	d->faults_set |= sets(arg[0], "Faults");
+	d->faults_set |= is_setting(arg[0], "Faults");
 	return pbft_cluster_set(d->c, name, value + 1, d->why, PBFT_REFUSAL_MAX);
 }
 
@@ -401,7 +401,8 @@ static const struct rule *rule_of(const struct pbft_step *step)
 static bool needs_epoch(const struct pbft_step *step)
 {
 	if (rule_of(step)->take == step_set)
-		return !sets(step->arg[0], "Approvals") && !sets(step->arg[0], "ReplaceAfter");
+		return !is_setting(step->arg[0], "Approvals") &&
+		       !is_setting(step->arg[0], "ReplaceAfter");
 	return rule_of(step)->new_epoch;
 }
 
@@ -444,7 +445,7 @@ static int check_transition(const struct pbft_cluster *now, const struct pbft_cl
 
 	if (!next->cfg.epoch)
 		return pbft_refusal(why, "the epoch number is at its maximum");
-	if (!pbft_epoch_tolerates(&now->cfg, pbft_cluster_only(now, next)))
+	if (!pbft_epoch_tolerates(&now->cfg, pbft_voters_not_in(now, next)))
 		return pbft_refusal(why, "at most %u of %u %s may leave at once, or the state might be lost",
 				    pbft_epoch_may_leave(&now->cfg), v->total, pbft_weighted(v) ? "in weight" : "voters");
 	if (pbft_epoch_end(0, 1, now->cfg.k, next->cfg.k) > PADDING_MAX)

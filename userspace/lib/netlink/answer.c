@@ -42,16 +42,16 @@ static int announce_answers(struct pbft_nl *nl)
 		struct nlattr attr;
 		u32 id;
 	} m = { .attr = { NLA_HDRLEN + sizeof(u32), PBFT_A_ID }, .id = nl->id };
-	u32 left = pbft_nl_ring_answers_left(nl->ring), before, in_vain = 0;
+	u32 left = pbft_nl_ring_answers_left(nl->ring), before, stalls = 0;
 	int rc = 0;
 
-	while (left && !rc && in_vain < 2) {
+	while (left && !rc && stalls < 2) {
 		header_put(nl, &m.nlh, PBFT_CMD_ANSWERS);
 		m.nlh.nlmsg_len = sizeof(m);
 		rc = pbft_nl_send_datagram(nl, &m, sizeof(m));
 		before = left;
 		left = pbft_nl_ring_answers_left(nl->ring);
-		in_vain += left == before;
+		stalls += left == before;
 	}
 	return rc;
 }

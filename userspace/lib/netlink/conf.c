@@ -71,7 +71,7 @@ struct nl_msg *pbft_nl_named(struct pbft_nl *nl, u8 cmd, const char *name)
 	return msg;
 }
 
-static int simple(struct pbft_nl *nl, u8 cmd, const char *name)
+static int named_command(struct pbft_nl *nl, u8 cmd, const char *name)
 {
 	struct nl_msg *msg = pbft_nl_named(nl, cmd, name);
 
@@ -80,17 +80,17 @@ static int simple(struct pbft_nl *nl, u8 cmd, const char *name)
 
 int pbft_nl_del(struct pbft_nl *nl, const char *name)
 {
-	return simple(nl, PBFT_CMD_DEL, name);
+	return named_command(nl, PBFT_CMD_DEL, name);
 }
 
 int pbft_nl_down(struct pbft_nl *nl, const char *name)
 {
-	return simple(nl, PBFT_CMD_DOWN, name);
+	return named_command(nl, PBFT_CMD_DOWN, name);
 }
 
 int pbft_nl_recover(struct pbft_nl *nl, const char *name)
 {
-	return simple(nl, PBFT_CMD_RECOVER, name);
+	return named_command(nl, PBFT_CMD_RECOVER, name);
 }
 
 int pbft_nl_step_down(struct pbft_nl *nl, const char *name, bool leaving)
@@ -106,12 +106,12 @@ int pbft_nl_step_down(struct pbft_nl *nl, const char *name, bool leaving)
 
 int pbft_nl_force_checkpoint(struct pbft_nl *nl, const char *name)
 {
-	return simple(nl, PBFT_CMD_HASTEN, name);
+	return named_command(nl, PBFT_CMD_FORCE_CHECKPOINT, name);
 }
 
 int pbft_nl_reload(struct pbft_nl *nl, const char *name)
 {
-	return simple(nl, PBFT_CMD_SET, name);
+	return named_command(nl, PBFT_CMD_SET, name);
 }
 
 int pbft_nl_up(struct pbft_nl *nl, const char *name, const struct pbft_nl_up *up)

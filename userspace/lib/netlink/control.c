@@ -10,7 +10,7 @@
 static int broken(struct pbft_nl *nl, ssize_t n)
 {
 	if (n < 0 && errno == EAGAIN)
-		return pbft_nl_fail(nl, -ETIMEDOUT, NL_CONTROL_SILENT);
+		return pbft_nl_fail(nl, -ETIMEDOUT, NL_CONTROL_TIMEOUT_TEXT);
 	return pbft_nl_fail(nl, -ENETDOWN, "the replica has exited, or has closed the connection");
 }
 

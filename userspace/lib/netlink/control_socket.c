@@ -15,7 +15,7 @@ int pbft_control_timeout = 60;
 
 static int attach(const struct sockaddr_un *addr, bool listens)
 {
-	const struct timeval patience = { .tv_sec = pbft_control_timeout };
+	const struct timeval timeout = { .tv_sec = pbft_control_timeout };
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | (listens ? SOCK_NONBLOCK : 0), 0), rc;
 
 	if (fd < 0)
@@ -25,8 +25,8 @@ static int attach(const struct sockaddr_un *addr, bool listens)
 		rc = fchmod(fd, 0600) ?: bind(fd, (const void *)addr, sizeof(*addr)) ?:
 		     listen(fd, SOMAXCONN);
 	else
-		rc = setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) ?:
-		     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) ?:
+		rc = setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) ?:
+		     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) ?:
 		     connect(fd, (const void *)addr, sizeof(*addr));
 	if (!rc)
 		return fd;

@@ -90,7 +90,7 @@ int pbft_nl_receive(struct pbft_nl *nl, unsigned int max, nl_message_fn fn,
  * control.c: netlink messages over the control socket of a userspace replica. On failure these
  * functions store an error message and return -errno.
  */
-#define NL_CONTROL_SILENT	"the replica does not answer: its process is stopped, or waits for its disk or service"
+#define NL_CONTROL_TIMEOUT_TEXT	"the replica does not answer: its process is stopped, or waits for its disk or service"
 int pbft_nl_control_connect(struct pbft_nl *nl, const char *path);
 int pbft_nl_control_send(struct pbft_nl *nl, const struct nlmsghdr *nlh);
 /* Receive a message into nl->buf. Return its length, -EAGAIN if there is none, or -ENETDOWN. */

@@ -326,7 +326,7 @@ static int wait_readable(struct pbft_nl *nl, const struct nlmsghdr *sent)
 	if (n > 0)
 		return 0;
 	return pbft_nl_fail(nl, n ? -errno : -ETIMEDOUT,
-			    nl->control ? NL_CONTROL_SILENT : "the kernel did not answer");
+			    nl->control ? NL_CONTROL_TIMEOUT_TEXT : "the kernel did not answer");
 }
 
 static int stash(struct pbft_nl *nl, const struct nlmsghdr *nlh)

@@ -14,9 +14,9 @@
 
 #include "encrypted.h"
 
-#define QUESTION_HEAD	offsetof(struct pbft_open_question, since)
+#define QUERY_HEAD	offsetof(struct pbft_open_query, since)
 
-enum direction { QUESTION = 1, ANSWER };
+enum direction { QUERY = 1, ANSWER };
 
 static const u8 nonce[PBFT_NONCE_LEN];
 
@@ -73,16 +73,16 @@ static int decrypt_message(void *msg, u32 head, u32 size, const struct pbft_mac_
 	return ok ? 0 : -EBADMSG;
 }
 
-int pbft_open_encrypt_question(struct pbft_open_encrypted_question *e, const struct pbft_mac_key *k)
+int pbft_open_encrypt_query(struct pbft_open_encrypted_query *e, const struct pbft_mac_key *k)
 {
-	return encrypt_message(e, QUESTION_HEAD, pbft_open_encrypted_question_len(&e->q), k,
-			       QUESTION);
+	return encrypt_message(e, QUERY_HEAD, pbft_open_encrypted_query_len(&e->q), k,
+			       QUERY);
 }
 
-int pbft_open_decrypt_question(struct pbft_open_encrypted_question *e, const struct pbft_mac_key *k)
+int pbft_open_decrypt_query(struct pbft_open_encrypted_query *e, const struct pbft_mac_key *k)
 {
-	return decrypt_message(e, QUESTION_HEAD, pbft_open_encrypted_question_len(&e->q), k,
-			       QUESTION);
+	return decrypt_message(e, QUERY_HEAD, pbft_open_encrypted_query_len(&e->q), k,
+			       QUERY);
 }
 
 int pbft_open_encrypt_answer(struct pbft_open_encrypted_answer *e, const struct pbft_open_answer *a,

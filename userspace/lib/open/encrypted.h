@@ -21,8 +21,8 @@ struct pbft_open_trailer {
  * The fields of @q up to and including reply_key are plaintext. The rest of @q and the request are
  * encrypted, and the trailer follows the last byte of the request.
  */
-struct pbft_open_encrypted_question {
-	struct pbft_open_question q;
+struct pbft_open_encrypted_query {
+	struct pbft_open_query q;
 	u8 rest[sizeof(struct pbft_open_request) + sizeof(struct pbft_open_trailer)];
 } __packed;
 
@@ -32,7 +32,7 @@ struct pbft_open_encrypted_answer {
 	u8 rest[sizeof(struct pbft_open_answer) + sizeof(struct pbft_open_trailer)];
 } __packed;
 
-static inline u32 pbft_open_encrypted_question_len(const struct pbft_open_question *q)
+static inline u32 pbft_open_encrypted_query_len(const struct pbft_open_query *q)
 {
 	return sizeof(*q) + le16_to_cpu(q->request_len) + sizeof(struct pbft_open_trailer);
 }
@@ -43,10 +43,10 @@ static inline u32 pbft_open_encrypted_answer_len(const struct pbft_open_encrypte
 }
 
 /* Encrypt or decrypt a query in place. Its request_len must fit the buffer. Return 0 or -errno. */
-int pbft_open_encrypt_question(struct pbft_open_encrypted_question *e,
-			       const struct pbft_mac_key *k);
-int pbft_open_decrypt_question(struct pbft_open_encrypted_question *e,
-			       const struct pbft_mac_key *k);
+int pbft_open_encrypt_query(struct pbft_open_encrypted_query *e,
+			    const struct pbft_mac_key *k);
+int pbft_open_decrypt_query(struct pbft_open_encrypted_query *e,
+			    const struct pbft_mac_key *k);
 
 /* Encrypt the answer @a into @e. Return 0 or -errno. */
 int pbft_open_encrypt_answer(struct pbft_open_encrypted_answer *e, const struct pbft_open_answer *a,

@@ -11,7 +11,7 @@ struct pbft_digest pbft_open_to_sign(const struct pbft_open_request *r, u32 len)
 {
 	const size_t from = offsetof(struct pbft_open_request, cluster);
 
-	return pbft_labelled("pbft open request v1", (const u8 *)r + from, len - from);
+	return pbft_hash_labelled("pbft open request v1", (const u8 *)r + from, len - from);
 }
 
 /*
@@ -22,7 +22,7 @@ struct pbft_digest pbft_open_id(const struct pbft_open_request *r, u32 len)
 {
 	const size_t from = offsetof(struct pbft_open_request, signature);
 
-	return pbft_labelled("pbft open id v1", (const u8 *)r + from, len - from);
+	return pbft_hash_labelled("pbft open id v1", (const u8 *)r + from, len - from);
 }
 
 bool pbft_open_has_work(const struct pbft_open_request *r, const struct pbft_digest *id, u32 bits)
@@ -31,7 +31,7 @@ bool pbft_open_has_work(const struct pbft_open_request *r, const struct pbft_dig
 		struct pbft_digest id;
 		__le64 stamp, nonce;
 	} all = { *id, r->stamp, r->nonce };
-	const struct pbft_digest d = pbft_labelled("pbft open work v1", &all, sizeof(all));
+	const struct pbft_digest d = pbft_hash_labelled("pbft open work v1", &all, sizeof(all));
 	__le64 low;
 
 	memcpy(&low, d.b, sizeof(low));

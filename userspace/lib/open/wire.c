@@ -10,7 +10,7 @@ int pbft_open_secret(struct pbft_mac_key *k, const u8 own_private[32], const u8 
 
 	if (rc)
 		return rc;
-	secret = pbft_labelled("pbft open key v1", secret.b, sizeof(secret));
+	secret = pbft_hash_labelled("pbft open key v1", secret.b, sizeof(secret));
 	pbft_mac_key_set(k, PBFT_MAC_HMAC_SHA256, secret.b, sizeof(secret));
 	explicit_bzero(&secret, sizeof(secret));
 	return 0;
@@ -22,7 +22,7 @@ int pbft_open_secret(struct pbft_mac_key *k, const u8 own_private[32], const u8 
  * ensure that, since a faulty voter may have copied another's PublicKey.
  */
 static struct pbft_digest exchange_digest(const struct pbft_open_answer *a,
-					  const struct pbft_open_question *q)
+					  const struct pbft_open_query *q)
 {
 	const struct pbft_iov iov[] = {
 		{ q, sizeof(*q) },
@@ -34,7 +34,7 @@ static struct pbft_digest exchange_digest(const struct pbft_open_answer *a,
 	return d;
 }
 
-void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question *q,
+void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_query *q,
 		    const struct pbft_mac_key *k)
 {
 	const struct pbft_digest d = exchange_digest(a, q);
@@ -42,7 +42,7 @@ void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question 
 	pbft_mac(k, &d, sizeof(d), a->mac);
 }
 
-int pbft_open_receive(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
+int pbft_open_receive(const struct pbft_open_answer *a, u32 len, const struct pbft_open_query *q,
 		      const struct pbft_mac_key *k, struct pbft_open_response *response)
 {
 	struct pbft_digest d;

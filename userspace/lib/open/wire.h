@@ -12,7 +12,7 @@
 #define PBFT_OPEN_ASK_MAGIC	"pbftopn1"
 
 /* A client's query about one request. If @request_len is not 0, the request itself follows. */
-struct pbft_open_question {
+struct pbft_open_query {
 	char magic[8];
 	__le64 cluster;
 	__le32 epoch;
@@ -27,7 +27,7 @@ struct pbft_open_question {
 	u8 id[PBFT_DIGEST_LEN];
 } __packed;
 
-#define PBFT_OPEN_QUESTION_MAX	(sizeof(struct pbft_open_question) + sizeof(struct pbft_open_request))
+#define PBFT_OPEN_QUERY_MAX	(sizeof(struct pbft_open_query) + sizeof(struct pbft_open_request))
 
 struct pbft_open_answer {
 	u8 mac[PBFT_MAC_LEN];
@@ -48,13 +48,13 @@ static inline u32 pbft_open_answer_len(const struct pbft_open_answer *a)
  * Derive the key that authenticates answers. The return values are those of pbft_shared_secret().
  */
 int pbft_open_secret(struct pbft_mac_key *k, const u8 own_private[32], const u8 peer_public[32]);
-void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_question *q,
+void pbft_open_seal(struct pbft_open_answer *a, const struct pbft_open_query *q,
 		    const struct pbft_mac_key *k);
 /*
  * Verify the untrusted answer @a to the query @q, of which @len bytes have arrived. Return 0 and
  * fill in *@response, -EAGAIN if the answer is incomplete, or -EBADMSG.
  */
-int pbft_open_receive(const struct pbft_open_answer *a, u32 len, const struct pbft_open_question *q,
+int pbft_open_receive(const struct pbft_open_answer *a, u32 len, const struct pbft_open_query *q,
 		      const struct pbft_mac_key *k, struct pbft_open_response *response);
 
 #endif /* PBFT_LIB_OPEN_WIRE_H */

@@ -94,22 +94,22 @@ static int inherit(int fd, const char *path)
 
 static int replace(const char *path, const void *data, size_t len, bool durably)
 {
-	char beside[PATH_MAX];
+	char temp[PATH_MAX];
 	ssize_t n;
 	int fd, rc;
 
-	if (snprintf(beside, sizeof(beside), "%s.XXXXXX", path) >= (int)sizeof(beside))
+	if (snprintf(temp, sizeof(temp), "%s.XXXXXX", path) >= (int)sizeof(temp))
 		return -ENAMETOOLONG;
-	fd = mkostemp(beside, O_CLOEXEC);
+	fd = mkostemp(temp, O_CLOEXEC);
 	if (fd < 0)
 		return -errno;
 	n = write(fd, data, len);
 	rc = n < 0 ? -errno : (size_t)n < len ? -ENOSPC : inherit(fd, path);
-	if (!rc && ((durably && fsync(fd)) || rename(beside, path)))
+	if (!rc && ((durably && fsync(fd)) || rename(temp, path)))
 		rc = -errno;
 	close(fd);
 	if (rc)
-		unlink(beside);
+		unlink(temp);
 	return rc;
 }
 

@@ -119,7 +119,7 @@ static int find_contenders(struct mvcc_call **call, struct pbft_mvcc *m,
 	const int err = mvcc_call_start(call, m, rq, timeout, done, arg);
 
 	if (!err)
-		(*call)->keeps = is_contender;
+		(*call)->filter = is_contender;
 	return err;
 }
 

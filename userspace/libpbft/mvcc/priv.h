@@ -184,7 +184,7 @@ struct mvcc_call {
 	size_t uploaded;		/* bytes of @encoded that are queued or sent */
 
 	/* If set, only the keys for which this returns true go into the response. */
-	bool (*keeps)(const struct pbft_mvcc_request *rq, const struct pbft_mvcc_kv *kv);
+	bool (*filter)(const struct pbft_mvcc_request *rq, const struct pbft_mvcc_kv *kv);
 	struct mvcc_pages *pages;
 	size_t n_pages, pages_done;
 	struct mvcc_fetch fetch;
@@ -217,7 +217,7 @@ void mvcc_call_abandon(struct mvcc_call *c);
  */
 int mvcc_admin_send(struct mvcc_call *c);
 
-/* ---- watches (watch.c, follower.c) -------------------------------------------------------- */
+/* ---- watches (watch.c, poller.c) -------------------------------------------------------- */
 
 struct mvcc_bound {
 	u8 b[MVCC_BOUND_MAX + 1];
@@ -252,10 +252,10 @@ struct pbft_mvcc_watch {
 };
 
 /*
- * A follower fetches one page of events from the cluster, on behalf of any number of watches. It
+ * A poller fetches one page of events from the cluster, on behalf of any number of watches. It
  * sends one long poll, and then the reads that complete the page.
  */
-struct mvcc_follower {
+struct mvcc_poller {
 	struct mvcc_task task;
 	bool active;
 	struct mvcc_bound key, end;
@@ -283,7 +283,7 @@ struct mvcc_watches {
 	/* This task's timer starts long polls for the watches that no current poll serves. */
 	struct mvcc_task task;
 	struct list_head list;
-	struct mvcc_follower follower[MVCC_POLLS];
+	struct mvcc_poller poller[MVCC_POLLS];
 	u64 created;		/* number of watches created so far */
 	/* Delay before the next long poll. It grows while polls return at once without events. */
 	u64 pause;
@@ -293,15 +293,15 @@ struct mvcc_watches {
 /*
  * Start polling for the events that @f describes, at the time @not_before, or at once if it is 0.
  */
-void mvcc_follower_start(struct mvcc_follower *f, struct pbft_mvcc *m, u64 not_before);
+void mvcc_poller_start(struct mvcc_poller *f, struct pbft_mvcc *m, u64 not_before);
 /*
  * Give the watches the events that the long poll @f has fetched, or the error @err. The events are
  * complete up to revision f->at.rev - 1. If @err is PBFT_MVCC_COMPACTED, @resume is the oldest
  * revision that can still be watched.
  */
-void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume);
+void mvcc_watches_deliver(struct mvcc_poller *f, int err, u64 resume);
 /* Return true if no watch covers @key, so that @f may drop its event and not fetch its value. */
-bool mvcc_watches_skip(struct mvcc_follower *f, struct pbft_slice key);
-void mvcc_follower_stop(struct mvcc_follower *f);
+bool mvcc_watches_skip(struct mvcc_poller *f, struct pbft_slice key);
+void mvcc_poller_stop(struct mvcc_poller *f);
 
 #endif /* PBFT_LIBPBFT_MVCC_PRIV_H */

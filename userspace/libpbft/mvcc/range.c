@@ -27,7 +27,7 @@ static void add_version(struct mvcc_call *c, struct mvcc_pages *p, struct pbft_m
 	    !(within(kv->mod_revision, rq->min_mod_revision, rq->max_mod_revision) &&
 	      within(kv->create_revision, rq->min_create_revision, rq->max_create_revision)))
 		return;
-	if (c->keeps && !c->keeps(rq, kv))
+	if (c->filter && !c->filter(rq, kv))
 		return;
 	kvs = mvcc_grow(&c->arena, res->kvs, res->n_kvs, sizeof(*kvs));
 	if (!kvs)

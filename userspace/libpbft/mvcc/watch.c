@@ -2,13 +2,13 @@
 /*
  * Implements watches, which report each change in a range of keys as an event. Events are fetched
  * by long polls, reads that wait for a change. Many watches share a few such polls, called
- * followers (follower.c). Each poll returns a page: all events of a key range in the revisions
+ * pollers (poller.c). Each poll returns a page: all events of a key range in the revisions
  * (after, upto].
  *
  * One rule ensures that a watch gets each event exactly once. Let next be the first revision that
  * the watch still needs. A page goes to the watch only if it covers the watch's keys and after <
  * next <= upto. The watch gets the events from next on, and next becomes upto + 1. The choice of
- * follower for a watch therefore affects only efficiency.
+ * poller for a watch therefore affects only efficiency.
  */
 #include "priv.h"
 
@@ -42,7 +42,7 @@ static bool is_live(const struct pbft_mvcc_watch *w)
 }
 
 /* Can the long poll @f serve watch @w, so that @w misses no event? */
-static bool fits(const struct mvcc_follower *f, const struct pbft_mvcc_watch *w)
+static bool fits(const struct mvcc_poller *f, const struct pbft_mvcc_watch *w)
 {
 	return is_live(w) && f->after < w->next && !(w->flags & ~f->flags) &&
 	       w->number <= f->newest_watch &&
@@ -60,10 +60,10 @@ static u64 position_of(const struct pbft_mvcc *m, const struct pbft_mvcc_watch *
 	return min(w->next - 1, m->revision);
 }
 
-static bool lacks_follower(const struct pbft_mvcc *m, const struct pbft_mvcc_watch *w)
+static bool lacks_poller(const struct pbft_mvcc *m, const struct pbft_mvcc_watch *w)
 {
 	for (u32 i = 0; i < MVCC_POLLS; i++) {
-		const struct mvcc_follower *f = &m->watches->follower[i];
+		const struct mvcc_poller *f = &m->watches->poller[i];
 		const bool syncs =
 			w->sync < w->next || (f->flags & MVCC_NO_WAIT && f->through >= w->sync);
 
@@ -80,9 +80,9 @@ static bool lacks_follower(const struct pbft_mvcc *m, const struct pbft_mvcc_wat
  * The key range of @f covers all watches, so that a lagging watch can join @f once it has caught
  * up. With @widen it covers all keys.
  */
-static bool plan(struct pbft_mvcc *m, struct mvcc_follower *f, bool widen)
+static bool plan(struct pbft_mvcc *m, struct mvcc_poller *f, bool widen)
 {
-	struct mvcc_range hull = { 0 };
+	struct mvcc_range span = { 0 };
 	struct pbft_mvcc_watch *w;
 	u64 front = 0;
 	bool any = false;
@@ -91,12 +91,12 @@ static bool plan(struct pbft_mvcc *m, struct mvcc_follower *f, bool widen)
 	list_for_each_entry(w, &m->watches->list, node) {
 		if (!is_live(w))
 			continue;
-		if (!hull.key.data || mvcc_cmp(w->range.key, hull.key) < 0)
-			hull.key = w->range.key;
-		if (!hull.end.data || ends_later(&w->range, &hull))
-			hull.end = w->range.end;
+		if (!span.key.data || mvcc_cmp(w->range.key, span.key) < 0)
+			span.key = w->range.key;
+		if (!span.end.data || ends_later(&w->range, &span))
+			span.end = w->range.end;
 		f->flags |= w->flags;
-		if (lacks_follower(m, w)) {
+		if (lacks_poller(m, w)) {
 			any = true;
 			front = max(front, position_of(m, w));
 		}
@@ -106,23 +106,23 @@ static bool plan(struct pbft_mvcc *m, struct mvcc_follower *f, bool widen)
 	f->after = front;
 	f->through = m->revision;
 	list_for_each_entry(w, &m->watches->list, node) {
-		if (position_of(m, w) + NEAR < front || !lacks_follower(m, w))
+		if (position_of(m, w) + NEAR < front || !lacks_poller(m, w))
 			continue;
 		f->after = min(f->after, position_of(m, w));
 		f->flags |= w->sync >= w->next ? MVCC_NO_WAIT : 0;
 	}
-	f->range.key = set_bound(&f->key, widen ? all_keys.key : hull.key);
-	f->range.end = set_bound(&f->end, widen ? all_keys.end : hull.end);
+	f->range.key = set_bound(&f->key, widen ? all_keys.key : span.key);
+	f->range.end = set_bound(&f->end, widen ? all_keys.end : span.end);
 	return true;
 }
 
 /*
- * Start long polls for events (followers) for the watches that have none. At most four polls can
+ * Start long polls for events (pollers) for the watches that have none. At most four polls can
  * run, and none can be cancelled, so a few new watches could use them all up. The third poll
  * therefore covers all keys, so that it also serves watches that are opened later. That keeps the
  * fourth poll free for watches that must catch up on old events.
  */
-static void start_followers(struct mvcc_task *t, u64 now)
+static void start_pollers(struct mvcc_task *t, u64 now)
 {
 	struct mvcc_watches *ws = t->m->watches;
 
@@ -131,17 +131,17 @@ static void start_followers(struct mvcc_task *t, u64 now)
 		return;
 	}
 	for (u32 i = 0; i < MVCC_POLLS; i++) {
-		struct mvcc_follower *f = &ws->follower[i];
+		struct mvcc_poller *f = &ws->poller[i];
 		u32 waiting = 0;
 
 		if (f->active)
 			continue;
 		for (u32 j = 0; j < MVCC_POLLS; j++)
-			waiting += ws->follower[j].active;
+			waiting += ws->poller[j].active;
 		if (!plan(t->m, f, waiting == MVCC_POLLS - 2))
 			return;
-		mvcc_follower_start(f, t->m, ws->pause && !(f->flags & MVCC_NO_WAIT) &&
-				    f->after == f->through ? now + ws->pause : 0);
+		mvcc_poller_start(f, t->m, ws->pause && !(f->flags & MVCC_NO_WAIT) &&
+				  f->after == f->through ? now + ws->pause : 0);
 	}
 }
 
@@ -152,7 +152,7 @@ static void reschedule(struct pbft_mvcc *m)
 
 /* ---- delivering events to the watches ----------------------------------------------------- */
 
-bool mvcc_watches_skip(struct mvcc_follower *f, struct pbft_slice key)
+bool mvcc_watches_skip(struct mvcc_poller *f, struct pbft_slice key)
 {
 	const struct mvcc_watches *ws = f->task.m->watches;
 	const struct pbft_mvcc_watch *w;
@@ -171,7 +171,7 @@ static void notify(struct pbft_mvcc_watch *w, int err, const struct pbft_mvcc_up
 	w->fn(w->arg, err, u);
 }
 
-static void deliver_page(const struct mvcc_follower *f, struct pbft_mvcc_watch *w,
+static void deliver_page(const struct mvcc_poller *f, struct pbft_mvcc_watch *w,
 			 struct pbft_mvcc_event *selected)
 {
 	static const struct pbft_mvcc_kv none = { .key = { "", 0 }, .value = { "", 0 } };
@@ -195,7 +195,7 @@ static void deliver_page(const struct mvcc_follower *f, struct pbft_mvcc_watch *
  * Tell watch @w that the long poll @f has failed with @err. If the cause is compacted or oversized
  * events, do nothing for a watch that is already past those events.
  */
-static void deliver_error(const struct mvcc_follower *f, struct pbft_mvcc_watch *w, int err,
+static void deliver_error(const struct mvcc_poller *f, struct pbft_mvcc_watch *w, int err,
 			  u64 resume)
 {
 	const struct pbft_mvcc_update u = { .revision = w->next - 1, .compacted = resume };
@@ -213,7 +213,7 @@ static void free_watch(struct pbft_mvcc_watch *w)
 	free(w);
 }
 
-void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume)
+void mvcc_watches_deliver(struct mvcc_poller *f, int err, u64 resume)
 {
 	struct pbft_mvcc *m = f->task.m;
 	struct mvcc_watches *ws = m->watches;
@@ -252,7 +252,7 @@ void mvcc_watches_deliver(struct mvcc_follower *f, int err, u64 resume)
 		if (w->closed)
 			free_watch(w);
 	free(selected);
-	mvcc_follower_stop(f);
+	mvcc_poller_stop(f);
 	reschedule(m);
 }
 
@@ -299,7 +299,7 @@ static int prepare_watches(struct pbft_mvcc *m)
 	if (!m->watches)
 		return -ENOMEM;
 	INIT_LIST_HEAD(&m->watches->list);
-	mvcc_task_start(&m->watches->task, m, start_followers);
+	mvcc_task_start(&m->watches->task, m, start_pollers);
 	return 0;
 }
 

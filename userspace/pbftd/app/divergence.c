@@ -74,7 +74,7 @@ void pbft_trace_start(struct pbft_trace *t, u64 now, u64 seq)
 
 /* ---- answering peers' requests for checksums ----------------------------------------- */
 
-static void answer(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *question)
+static void answer(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *query)
 {
 	u8 packet[sizeof(struct pbft_xfer_hdr) + ENTRIES * sizeof(struct answer_entry)] __aligned(8);
 	struct pbft_xfer_hdr *head = (void *)packet;
@@ -85,8 +85,8 @@ static void answer(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *q
 	u32 n;
 
 	for (n = 0; n < min(capacity, (u32)ENTRIES); n++) {
-		e = pbft_traced_from(t->st, le64_to_cpu(question->seq),
-				     le32_to_cpu(question->index), n);
+		e = pbft_traced_from(t->st, le64_to_cpu(query->seq),
+				     le32_to_cpu(query->index), n);
 		if (!e)
 			break;
 		entries[n] = (struct answer_entry){
@@ -94,7 +94,7 @@ static void answer(struct pbft_trace *t, u32 peer, const struct pbft_xfer_hdr *q
 			.number = cpu_to_le32(e->number),
 		};
 	}
-	memcpy(head, question, sizeof(*head));
+	memcpy(head, query, sizeof(*head));
 	head->rid = cpu_to_le32(ANSWER);
 	t->backend->ops->peer_send(t->backend, peer, packet, sizeof(*head) + n * sizeof(*entries));
 }

@@ -24,7 +24,7 @@
  */
 #define REINSTALL	(10 * NSEC_PER_SEC)
 /* After this much silence, a voter is considered down and is no longer waited for. */
-#define SILENT		(30 * NSEC_PER_SEC)
+#define DOWN_AFTER	(30 * NSEC_PER_SEC)
 /*
  * The duration of one step of computing page hashes for the switch to state format 2
  * (store/format.h). An equally long pause follows each step.
@@ -98,7 +98,7 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 		v->silent_since = 0;
 	else if (!v->silent_since)
 		v->silent_since = now;
-	return v->silent_since && now - v->silent_since >= SILENT;
+	return v->silent_since && now - v->silent_since >= DOWN_AFTER;
 }
 
 /*

@@ -9,7 +9,7 @@
 #define CHECK_INTERVAL	(PBFT_USAGE_INTERVAL * 9 / 10)
 #define FIRST_QUERIES	3
 /* A replica is logged as caught up once it has not fallen behind again for this long. */
-#define STEADY		(5 * NSEC_PER_SEC)
+#define CAUGHT_UP_AFTER	(5 * NSEC_PER_SEC)
 
 /*
  * Log that this replica has fallen behind, but not again until it has caught up, because a slow
@@ -34,7 +34,7 @@ void pbft_stall_log_synced(struct pbft_stall_log *t, u64 seq)
 
 static void log_caught_up(struct pbft_stall_log *t, u64 now)
 {
-	if (t->behind && t->synced_at && now - t->synced_at > STEADY) {
+	if (t->behind && t->synced_at && now - t->synced_at > CAUGHT_UP_AFTER) {
 		pbft_log(LOG_NOTICE,
 			 "caught up: the fetched state at batch %llu is installed",
 			 (unsigned long long)t->target);
@@ -89,9 +89,9 @@ bool pbft_stall_log_tick(struct pbft_stall_log *t, struct pbft_backend *b, u64 n
 	      interval * (t->query_often ? 1 : PBFT_HEALTH_IDLE_FACTOR);
 	if (!b->ops->query_health(b, &s, ask))
 		return false;
-	if (t->asked_at && !t->judged)
+	if (t->asked_at && !t->evaluated)
 		t->ignored = pbft_mismatch_queried(&t->mismatch, b, &s, now_ns() - t->asked_at);
-	t->judged = !ask;
+	t->evaluated = !ask;
 	if (ask)
 		t->asked_at = now;
 	pbft_diagnosis(&s, &t->start, &why);

@@ -22,7 +22,7 @@ struct pbft_stall_log {
 	char differs[PBFT_N_MAX][PBFT_DIAG_LEN];
 	struct pbft_mismatch mismatch;
 	bool ignored;		/* a live peer has not answered the last health query */
-	bool judged;		/* the answers to the last health query have been counted */
+	bool evaluated;		/* the answers to the last health query have been counted */
 	bool behind;		/* we have logged "fallen behind" but not yet "caught up" */
 	/* When the last state transfer ended. It is reset to 0 once "caught up" is logged. */
 	u64 synced_at;

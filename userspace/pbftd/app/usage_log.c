@@ -8,7 +8,7 @@
 #include "usage_log.h"
 
 #define DISK_INTERVAL	(10 * NSEC_PER_SEC)
-#define DISK_AMPLE	(1ull << 30)	/* never warn while this much disk space is free */
+#define DISK_WARN_MAX	(1ull << 30)	/* never warn while this much disk space is free */
 
 static void log_limit(struct pbft_usage_log *u, const struct pbft_store *st)
 {
@@ -54,7 +54,7 @@ static void check_disk(struct pbft_usage_log *u, const struct pbft_store *st)
 	if (mdb_env_get_fd(st->env, &fd) || fstat(fd, &sb) || fstatvfs(fd, &fs) || !fs.f_blocks)
 		return;
 	left = (u64)fs.f_bavail * fs.f_frsize;
-	if (left > (u64)sb.st_size || left > DISK_AMPLE)
+	if (left > (u64)sb.st_size || left > DISK_WARN_MAX)
 		u->disk_full = false;
 	else if (!u->disk_full && left < (u64)sb.st_size / 2) {
 		pbft_log(LOG_WARNING, "%s: the disk is nearly full: %llu MB are left, and the replica exits when the disk is full",

@@ -231,7 +231,7 @@ static int command(struct pbft_control *c, struct nlmsghdr *nlh)
 		return do_recover(c);
 	case PBFT_CMD_STEP_DOWN:
 		return do_step_down(c, nlh);
-	case PBFT_CMD_HASTEN:
+	case PBFT_CMD_FORCE_CHECKPOINT:
 		pbft_replica_force_checkpoint(c->u->replica);
 		return 0;
 	case PBFT_CMD_EVENT:

@@ -35,7 +35,7 @@ void pbft_user_status(struct user *u, struct pbft_nl_status *out)
 		out->fetch_done = p.done;
 		out->fetch_total = p.total;
 	}
-	if (pbft_differs(pbft_replica_core(u->replica), &d))
+	if (pbft_config_differs(pbft_replica_core(u->replica), &d))
 		snprintf(out->differs, sizeof(out->differs), "replica %u has %s = %llu, this one %llu",
 			 d.peer, d.setting, (unsigned long long)d.theirs, (unsigned long long)d.ours);
 }
@@ -173,7 +173,7 @@ int pbft_user_add_limit_clients(struct pbft_backend *b)
 
 static int replace_cluster(struct user *u, struct pbft_cluster *c, char *err, size_t errlen)
 {
-	int rc = pbft_cluster_still_hides(u->cluster, c, u->b.self, err, errlen) ?:
+	int rc = pbft_cluster_check_key_leak(u->cluster, c, u->b.self, err, errlen) ?:
 		 pbft_cluster_check_reload(u->cluster, c, u->b.self, err, errlen);
 
 	if (rc) {

@@ -449,8 +449,8 @@ int pbft_node_rotate_key(struct pbft_node_config *p)
 int pbft_node_shred_key(struct pbft_node_config *p, const char *name)
 {
 	const struct path path = in_dir(p->dir, name);
-	u8 noise[32];
-	int rc = pbft_genkey(noise) ?: overwrite_file(path.s, noise);
+	u8 filler[32];
+	int rc = pbft_genkey(filler) ?: overwrite_file(path.s, filler);
 
 	unlink(path.s);
 	return failed(p, path.s, rc == -ENOENT ? 0 : rc);

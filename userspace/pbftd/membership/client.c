@@ -22,7 +22,7 @@
  * Wait until every running voter has signed that file, because a voter that was started without the
  * file would execute the operation differently.
  */
-static u32 make_found(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
+static u32 make_bootstrap(struct pbft_manager *s, struct pbft_members_op *op, u64 now, u64 *due)
 {
 	const struct pbft_signatures *g = &s->bootstrap;
 	const u64 others = ~g->signers & (U64_MAX >> (64 - s->config.cluster->n_replicas));
@@ -124,7 +124,7 @@ static u32 make_show(struct pbft_manager *s, struct pbft_members_op *op, u64 now
 
 static u32 (*const op_builders[])(struct pbft_manager *s, struct pbft_members_op *op, u64 now,
 				  u64 *due) = {
-	[PBFT_MEMBERS_PAD] = make_pad,	   [PBFT_MEMBERS_BOOTSTRAP] = make_found,
+	[PBFT_MEMBERS_PAD] = make_pad,	   [PBFT_MEMBERS_BOOTSTRAP] = make_bootstrap,
 	[PBFT_MEMBERS_READY] = make_ready, [PBFT_MEMBERS_MISSING] = make_missing,
 	[PBFT_MEMBERS_SHOW] = make_show,
 };

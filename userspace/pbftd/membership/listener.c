@@ -100,7 +100,7 @@ static int begin(struct pbft_listener *d)
 	int rc;
 
 	d->server.request = request;
-	d->server.request_max = sizeof(struct pbft_open_encrypted_question);
+	d->server.request_max = sizeof(struct pbft_open_encrypted_query);
 	rc = pbft_server_listen(&d->server, &d->at);
 	if (rc)
 		return rc;

@@ -66,7 +66,7 @@ void pbft_readiness_batch(struct pbft_readiness *r, const struct pbft_log_head *
  * Does @next lower the setting ClockSkew? Only a decrease has to pass the readiness checks, so that
  * an administrator can always raise it.
  */
-static bool skew_tightens(const struct pbft_config *now, const struct pbft_config *next)
+static bool lowers_skew(const struct pbft_config *now, const struct pbft_config *next)
 {
 	return next->clock_skew && next->clock_skew < (now->clock_skew ?: U64_MAX);
 }
@@ -74,7 +74,7 @@ static bool skew_tightens(const struct pbft_config *now, const struct pbft_confi
 bool pbft_readiness_needs_probe(const struct pbft_cluster *now, const struct pbft_cluster *next)
 {
 	return next->cfg.t_base < now->cfg.t_base || next->cfg.t_max < now->cfg.t_max ||
-	       skew_tightens(&now->cfg, &next->cfg);
+	       lowers_skew(&now->cfg, &next->cfg);
 }
 
 static int check_timers(const struct pbft_readiness *r, struct pbft_node_config *p,
@@ -99,7 +99,7 @@ static int check_timers(const struct pbft_readiness *r, struct pbft_node_config 
 	if (cfg->t_max < was->t_max && cfg->t_max < t_max)
 		return not_ready(p, "TimeoutMax is too short for a view change: it must be at least %.3g ms here",
 				 MS(t_max));
-	if (skew_tightens(was, cfg) && cfg->clock_skew < skew)
+	if (lowers_skew(was, cfg) && cfg->clock_skew < skew)
 		return not_ready(p, "ClockSkew is too small: with the clocks and delays here it must be at least %.3g ms",
 				 MS(skew));
 	return 0;

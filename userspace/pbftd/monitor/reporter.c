@@ -315,7 +315,7 @@ static void log_split(struct pbft_reporter *r, u64 now, u64 interval)
 
 void pbft_reporter_tick(struct pbft_reporter *r, u64 now)
 {
-	u64 calm, n;
+	u64 idle_interval, n;
 
 	if (now < r->due)
 		return;
@@ -324,16 +324,16 @@ void pbft_reporter_tick(struct pbft_reporter *r, u64 now)
 		return;
 	}
 	n = r->backend->voters.n;
-	calm = pbft_health_interval(n) * PBFT_HEALTH_IDLE_FACTOR / 2;
+	idle_interval = pbft_health_interval(n) * PBFT_HEALTH_IDLE_FACTOR / 2;
 	for_each_replica(id, r->owed)
 		answer(r, id, now);
 	r->owed = 0;
 	if (now >= r->ask_at) {
 		const bool asked = now < r->asking_until;
 
-		log_split(r, now, calm);
+		log_split(r, now, idle_interval);
 		send_all(r, asked ? ASK_AND_MEASURE : ASK, 0);
-		r->ask_at = now + (asked ? ASK_EVERY : calm);
+		r->ask_at = now + (asked ? ASK_EVERY : idle_interval);
 	}
 	r->due = r->ask_at;
 	if (now < r->measuring_until) {
@@ -344,7 +344,7 @@ void pbft_reporter_tick(struct pbft_reporter *r, u64 now)
 		r->due = min(r->due, r->probe_at);
 	}
 	if (needs_tcp(r))
-		check_tcp(r, now, now < r->measuring_until ? PUBLISH_EVERY : calm);
+		check_tcp(r, now, now < r->measuring_until ? PUBLISH_EVERY : idle_interval);
 }
 
 /* ---- pbftctl doctor --------------------------------------------------------------------- */

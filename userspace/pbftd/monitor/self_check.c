@@ -46,7 +46,8 @@ static void read_program(struct pbft_program *p, const char *service)
 	size_t len;
 
 	for (bool first = true; f && (len = fread(data, 1, 65536, f)); first = false) {
-		const struct pbft_digest d = pbft_labelled("pbft program", block, sizeof(d) + len);
+		const struct pbft_digest d =
+			pbft_hash_labelled("pbft program", block, sizeof(d) + len);
 
 		p->binary |= first && !memcmp(data, "\177ELF", 4);
 		memcpy(block, d.b, sizeof(d));

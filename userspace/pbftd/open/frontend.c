@@ -143,7 +143,7 @@ static const struct pbft_mac_key *secret_of(struct pbft_frontend_state *h, const
 	return &s->key;
 }
 
-static int answer(struct pbft_frontend_state *h, const struct pbft_open_question *q, u64 now,
+static int answer(struct pbft_frontend_state *h, const struct pbft_open_query *q, u64 now,
 		  struct pbft_open_answer *a)
 {
 	const struct pbft_mac_key *key = secret_of(h, q->reply_key);
@@ -170,17 +170,17 @@ static int answer(struct pbft_frontend_state *h, const struct pbft_open_question
 	return 0;
 }
 
-static int answer_encrypted(struct pbft_frontend_state *h, const struct pbft_open_question *q,
+static int answer_encrypted(struct pbft_frontend_state *h, const struct pbft_open_query *q,
 			    u64 now, struct pbft_open_answer *a,
 			    struct pbft_open_encrypted_answer *out)
 {
 	const struct pbft_mac_key *key = secret_of(h, q->reply_key);
-	struct pbft_open_encrypted_question e;
+	struct pbft_open_encrypted_query e;
 
 	if (!key)
 		return -EKEYREJECTED;
-	memcpy(&e, q, pbft_open_encrypted_question_len(q));
-	return pbft_open_decrypt_question(&e, key) ?: answer(h, &e.q, now, a) ?:
+	memcpy(&e, q, pbft_open_encrypted_query_len(q));
+	return pbft_open_decrypt_query(&e, key) ?: answer(h, &e.q, now, a) ?:
 	       pbft_open_encrypt_answer(out, a, key);
 }
 
@@ -189,8 +189,8 @@ static int answer_encrypted(struct pbft_frontend_state *h, const struct pbft_ope
  * the connection is closed. Sleeping instead would delay requests for epoch certificates, which the
  * same thread serves.
  */
-static int answer_in_share(struct pbft_frontend_state *h, const struct pbft_open_question *q, u64 now,
-			   struct pbft_open_answer *a, struct pbft_open_encrypted_answer *out)
+static int answer_in_budget(struct pbft_frontend_state *h, const struct pbft_open_query *q, u64 now,
+			    struct pbft_open_answer *a, struct pbft_open_encrypted_answer *out)
 {
 	u64 began;
 	int rc;
@@ -211,16 +211,16 @@ static int serve(struct pbft_frontend *d, const void *in, size_t len, u64 now,
 		 struct pbft_open_answer *a, struct pbft_open_encrypted_answer *out)
 {
 	const u32 trailer = out ? sizeof(struct pbft_open_trailer) : 0;
-	const struct pbft_open_question *q = in;
+	const struct pbft_open_query *q = in;
 	const u32 size = sizeof(*q) + (len < sizeof(*q) ? 0 : le16_to_cpu(q->request_len));
 	int rc;
 
-	if (size > PBFT_OPEN_QUESTION_MAX)
+	if (size > PBFT_OPEN_QUERY_MAX)
 		return -EMSGSIZE;
 	if (len < size + trailer)
 		return 0;
 	pthread_mutex_lock(&d->lock);
-	rc = answer_in_share(d->state, q, now, a, out);
+	rc = answer_in_budget(d->state, q, now, a, out);
 	pthread_mutex_unlock(&d->lock);
 	return rc ?: (int)(size + trailer);
 }

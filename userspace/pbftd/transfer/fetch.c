@@ -125,7 +125,7 @@ static int stage_empty(struct pbft_xfer *x, u32 page)
  */
 static void reset_local_pages(struct pbft_xfer *x)
 {
-	memset(x->here, 0, sizeof(x->here));
+	memset(x->present, 0, sizeof(x->present));
 }
 
 static bool can_start(struct pbft_xfer *x, u64 now)
@@ -174,7 +174,7 @@ static int plan_page(struct pbft_xfer *x, struct plan *p, u32 page)
 
 	if (!pbft_store_has_page(x->st, page, want))
 		return want->size ? start(x, p, PBFT_TREE_PAGE_LEVEL, page) : stage_empty(x, page);
-	x->here[page / PBFT_TREE_FANOUT] |= 1u << page % PBFT_TREE_FANOUT;
+	x->present[page / PBFT_TREE_FANOUT] |= 1u << page % PBFT_TREE_FANOUT;
 	return 0;
 }
 
@@ -190,7 +190,8 @@ static int plan_pages(struct pbft_xfer *x, struct plan *p)
 		p->missing++;
 	}
 	for (u32 mid = 0; mid < PBFT_TREE_MIDS; mid++) {
-		left = x->known[PBFT_TREE_PAGE_LEVEL - 1][mid] ? ~(x->here[mid] | asked[mid]) : 0;
+		left = x->known[PBFT_TREE_PAGE_LEVEL - 1][mid] ?
+		       ~(x->present[mid] | asked[mid]) : 0;
 		for (; !err && left && plan_continues(p); left &= left - 1)
 			err = plan_page(x, p, mid * PBFT_TREE_FANOUT + __builtin_ctz(left));
 	}
@@ -249,7 +250,7 @@ static void reset_peer_backoff(struct pbft_xfer *x)
 		if (x->silent & BIT_ULL(i))
 			continue;
 		x->absent_until[i] = 0;
-		x->strikes[i] = 0;
+		x->failures[i] = 0;
 	}
 }
 
@@ -288,7 +289,7 @@ static int switch_target(struct pbft_xfer *x, u64 now)
 	x->active = true;
 	x->head = x->newer.head;
 	x->peers = x->newer.peers;
-	x->overtaken = false;
+	x->superseded = false;
 	x->lacking = 0;
 	x->moved_at = now;
 	reset_local_pages(x);
@@ -317,9 +318,9 @@ static int switch_target(struct pbft_xfer *x, u64 now)
  */
 static bool should_switch_target(const struct pbft_xfer *x, u64 now)
 {
-	return x->overtaken && (!x->active || now > x->moved_at + XFER_STALL ||
-				2 * pbft_weight(&x->voters, x->lacking | x->silent) >
-				pbft_weight(&x->voters, x->peers));
+	return x->superseded && (!x->active || now > x->moved_at + XFER_STALL ||
+				 2 * pbft_weight(&x->voters, x->lacking | x->silent) >
+				 pbft_weight(&x->voters, x->peers));
 }
 
 /* Request the missing parts of the state being fetched, and install it once it is complete. */
@@ -366,11 +367,11 @@ int pbft_xfer_fetch(struct pbft_xfer *x, u64 now,
 	if (x->active && x->head.seq == head->seq &&
 	    pbft_digest_eq(&x->target.root.digest, root)) {
 		x->peers = peers;
-		x->overtaken = false;
+		x->superseded = false;
 		return 0;
 	}
 	x->newer = (struct xfer_target){ *head, *root, peers };
-	x->overtaken = true;
+	x->superseded = true;
 	/*
 	 * Let the running transfer finish only if it is a step towards the new target: its
 	 * checkpoint must be newer than our state and older than the one now requested.
@@ -408,7 +409,7 @@ void pbft_xfer_stop(struct pbft_xfer *x)
 {
 	stop_jobs(x);
 	x->active = false;
-	x->overtaken = false;
+	x->superseded = false;
 	x->single = false;
 }
 
@@ -510,7 +511,7 @@ bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p)
 	 * If a newer checkpoint has been requested during this transfer, report its sequence
 	 * number, because the transfer will continue to that checkpoint.
 	 */
-	*p = (struct pbft_xfer_progress){ .seq = x->overtaken ? x->newer.head.seq : x->head.seq };
+	*p = (struct pbft_xfer_progress){ .seq = x->superseded ? x->newer.head.seq : x->head.seq };
 	for (i = 0; i < PBFT_TREE_PAGES; i++) {
 		p->total += x->target.page[i].size;
 		if (pbft_store_has_page(x->st, i, &x->target.page[i]))

@@ -204,9 +204,9 @@ static void peer_pause(struct pbft_xfer *x, u32 peer, u64 now)
 {
 	if (x->absent_until[peer] > now)
 		return;
-	x->absent_until[peer] = now + (PEER_PAUSE << x->strikes[peer]);
-	if (x->strikes[peer] < 5)
-		x->strikes[peer]++;
+	x->absent_until[peer] = now + (PEER_PAUSE << x->failures[peer]);
+	if (x->failures[peer] < 5)
+		x->failures[peer]++;
 }
 
 /* Request from @peer all chunks of @j that we lack locally. No chunk of @j may be in flight. */
@@ -656,7 +656,7 @@ int pbft_xfer_job_recv(struct pbft_xfer *x, u64 now, struct xfer_job *j,
 	plan_probe(x, j, now);
 	x->rto -= (x->rto - XFER_TIMEOUT) / 64;
 	j->deadline = now + x->rto;
-	x->strikes[j->peer] = 0;
+	x->failures[j->peer] = 0;
 	x->lacking &= ~BIT_ULL(j->peer);
 	x->more[j->peer] = min_t(u32, le16_to_cpu(h->more_max), XFER_MORE);
 	x->silent &= ~BIT_ULL(j->peer);

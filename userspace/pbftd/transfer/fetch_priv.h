@@ -121,7 +121,7 @@ struct pbft_xfer {
 	struct pbft_tree target;
 	bool known[PBFT_TREE_PAGE_LEVEL][PBFT_TREE_MIDS];
 	u64 peers, blamed;
-	bool overtaken;		/* a newer checkpoint, @newer, has been requested meanwhile */
+	bool superseded;	/* a newer checkpoint, @newer, has been requested meanwhile */
 	struct xfer_target newer;
 	u64 lacking;		/* peers that do not have the checkpoint being fetched */
 	u64 moved_at;		/* when this transfer began, or a node last arrived */
@@ -129,12 +129,12 @@ struct pbft_xfer {
 	u64 installed;		/* sequence number of the last installed state */
 	/* How many short state transfers in a row have ended with this replica still lagging. */
 	u32 late;
-	u32 here[PBFT_TREE_MIDS];	/* bitmap of the pages that need not be fetched */
+	u32 present[PBFT_TREE_MIDS];	/* bitmap of the pages that need not be fetched */
 	/* For each peer, how many chunks we may ask for in one request, minus one. */
 	u8 more[PBFT_N_MAX];
 	u64 silent;		/* peers that timed out and have not answered since */
 	u64 absent_until[PBFT_N_MAX];
-	u8 strikes[PBFT_N_MAX];	/* consecutive failures of each peer */
+	u8 failures[PBFT_N_MAX];	/* consecutive failures of each peer */
 	u32 last_peer, last_rid;
 	u64 retry;		/* when to try again, if no peer could be asked */
 	u32 inflight, window;	/* chunks in flight, and their limit, which shrinks on loss */

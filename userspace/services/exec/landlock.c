@@ -104,9 +104,9 @@ static void allow_system(const struct files *f)
  * Let the service read the file @path and its directory. If that is a bin or shims directory, also
  * allow the library directories next to it, which an interpreter under an unusual prefix needs.
  */
-static void allow_around(const struct files *f, const char *path)
+static void allow_with_libs(const struct files *f, const char *path)
 {
-	static const char *const beside[] = {
+	static const char *const siblings[] = {
 		"lib", "lib64", "libexec", "share", "pyvenv.cfg", "version", "versions", "plugins",
 	};
 	char name[PATH_MAX + 32];
@@ -122,8 +122,8 @@ static void allow_around(const struct files *f, const char *path)
 	allow(f, name, READ);
 	if (strcmp(strrchr(name, '/') ?: "", "/bin") && strcmp(strrchr(name, '/') ?: "", "/shims"))
 		return;
-	for (i = 0; i < ARRAY_SIZE(beside); i++) {
-		snprintf(name, sizeof(name), "%.*s/../%s", len, path, beside[i]);
+	for (i = 0; i < ARRAY_SIZE(siblings); i++) {
+		snprintf(name, sizeof(name), "%.*s/../%s", len, path, siblings[i]);
 		allow(f, name, READ);
 	}
 }
@@ -168,8 +168,8 @@ static void allow_program(const struct files *f, const char *path)
 	for (depth = 0; depth < 5; depth++) {
 		if (!absolute(script, whole) || !realpath(whole, real))
 			return;
-		allow_around(f, whole);
-		allow_around(f, real);
+		allow_with_libs(f, whole);
+		allow_with_libs(f, real);
 		if (!interpreter(real, script, sizeof(script)))
 			return;
 	}

@@ -119,7 +119,7 @@ static int scan_events(struct mvcc *m, struct poll *p)
  * Return 1 if no key of the range has changed since p->from, 0 if one has or if the range has too
  * many keys to check, or -errno.
  */
-static int is_quiet(struct mvcc *m, const struct poll *p)
+static int is_unchanged(struct mvcc *m, const struct poll *p)
 {
 	u32 left = min_t(u64, m->revision - p->from.rev, m->budget) / 4;
 	struct mvcc_version v;
@@ -164,7 +164,7 @@ static int skip_due_events(struct mvcc *m, struct poll *p)
 static int fill_page(struct mvcc *m, struct poll *p)
 {
 	const bool shortcut = !p->from.index && p->from.rev + SHORTCUT_MIN <= m->revision;
-	const int quiet = shortcut ? is_quiet(m, p) : 0;
+	const int quiet = shortcut ? is_unchanged(m, p) : 0;
 
 	p->end = (struct mvcc_pos){ m->revision + 1, 0 };
 	return quiet < 0 ? quiet : quiet ? skip_due_events(m, p) : scan_events(m, p);

@@ -119,7 +119,7 @@ static int save_record(struct redis *r, struct redis_key *k)
 	return more ? redis_put(r, key, len, &rec, sizeof(rec)) : redis_delete(r, key, len);
 }
 
-static int write_expire(struct redis *r, const struct redis_key *k, bool there)
+static int write_expire(struct redis *r, const struct redis_key *k, bool present)
 {
 	u8 key[REDIS_ID_KEY + REDIS_NAME_MAX];
 	u32 len;
@@ -127,7 +127,7 @@ static int write_expire(struct redis *r, const struct redis_key *k, bool there)
 	if (!k->expire)
 		return 0;
 	len = expire_key(k, key);
-	return there ? redis_put(r, key, len, "", 0) : redis_delete(r, key, len);
+	return present ? redis_put(r, key, len, "", 0) : redis_delete(r, key, len);
 }
 
 /* ---- counts ---------------------------------------------------------------------- */

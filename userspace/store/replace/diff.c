@@ -31,23 +31,23 @@ static const struct pbft_snapshot *snapshot_at(const struct pbft_store *st, u64 
 	return NULL;
 }
 
-static void record_difference(struct difference *d, const struct pbft_page_entry *here,
-			      const struct pbft_page_entry *there)
+static void record_difference(struct difference *d, const struct pbft_page_entry *local,
+			      const struct pbft_page_entry *remote)
 {
-	const struct pbft_page_entry *any = here ?: there;
+	const struct pbft_page_entry *any = local ?: remote;
 	char key[PBFT_SHOWN], mine[PBFT_SHOWN] = "missing", theirs[PBFT_SHOWN] = "missing";
 	u32 at = 0;
 
 	if (d->keys++)
 		return;
-	while (here && there && at < here->vlen && at < there->vlen &&
-	       here->value[at] == there->value[at])
+	while (local && remote && at < local->vlen && at < remote->vlen &&
+	       local->value[at] == remote->value[at])
 		at++;
 	at = at > 2 * BEFORE ? at - BEFORE : 0;
-	if (here)
-		pbft_show_bytes(mine, here->value, here->vlen, at);
-	if (there)
-		pbft_show_bytes(theirs, there->value, there->vlen, at);
+	if (local)
+		pbft_show_bytes(mine, local->value, local->vlen, at);
+	if (remote)
+		pbft_show_bytes(theirs, remote->value, remote->vlen, at);
 	snprintf(d->text, sizeof(d->text), "key %s is %s on this replica and %s on the others",
 		 pbft_show_bytes(key, any->key, any->klen, 0), mine, theirs);
 }

@@ -194,7 +194,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	l.path = pos[1];
 	l.dump = !strcmp(pos[0], "dump");
 	if (!l.dump && strcmp(pos[0], "verify"))
-		return misused(cmd, "%s: the journal commands are dump and verify", pos[0]);
+		return usage_error(cmd, "%s: the journal commands are dump and verify", pos[0]);
 	return inspect_journal(cmd, &l);
 }
 

@@ -18,16 +18,16 @@ static int check_journal(const struct command *cmd, struct journal_args *a,
 	a->bytes = PBFT_JOURNAL_SIZE_DEFAULT;
 	up->journal_mode = a->path ? PBFT_JOURNAL_SYNC : PBFT_JOURNAL_NONE;
 	if (a->mode && pbft_journal_mode_from_text(&up->journal_mode, a->mode))
-		return misused(cmd, "--journal-mode %s: neither none, async nor sync",
-			       a->mode);
+		return usage_error(cmd, "--journal-mode %s: neither none, async nor sync",
+				   a->mode);
 	if (a->size && pbft_journal_size_from_text(&a->bytes, a->size))
-		return misused(cmd, "--journal-size %s: not a size of at least 16M, such as 64M or 1G",
-			       a->size);
+		return usage_error(cmd, "--journal-size %s: not a size of at least 16M, such as 64M or 1G",
+				   a->size);
 	if (!a->path && (up->journal_mode != PBFT_JOURNAL_NONE || a->size))
-		return misused(cmd, "--journal is missing: give the path of the journal");
+		return usage_error(cmd, "--journal is missing: give the path of the journal");
 	if (a->path && up->journal_mode == PBFT_JOURNAL_NONE)
-		return misused(cmd, "--journal %s contradicts --journal-mode none",
-			       a->path);
+		return usage_error(cmd, "--journal %s contradicts --journal-mode none",
+				   a->path);
 	return 0;
 }
 
@@ -120,8 +120,8 @@ static int run_rotate_key(const struct command *cmd, int argc, char **argv)
 	if (parse_args(cmd, argc, argv, NULL, 0, pos, 2, 2))
 		return EXIT_USAGE;
 	if (!pbft_number_from_text(&id, pos[1], 255))
-		return misused(cmd, "%s: a key generation is a number from 0 to 255",
-			       pos[1]);
+		return usage_error(cmd, "%s: a key generation is a number from 0 to 255",
+				   pos[1]);
 	if (open_replica(cmd, pos[0], &nl))
 		return EXIT_FAILED;
 	if (pbft_nl_set_key(nl, pos[0], id))

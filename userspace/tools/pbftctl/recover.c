@@ -67,7 +67,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	    get_deadline(cmd, timeout, &deadline))
 		return EXIT_USAGE;
 	if (timeout && !wait)
-		return misused(cmd, "--timeout without --wait");
+		return usage_error(cmd, "--timeout without --wait");
 	return recover(cmd, name, wait, deadline);
 }
 

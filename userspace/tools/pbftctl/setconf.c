@@ -21,8 +21,8 @@ static int get_self(const struct command *cmd, const struct setconf_args *a,
 
 	if (a->self && strcmp(a->self, "auto")) {
 		if (!pbft_number_from_text(&id, a->self, PBFT_N_MAX - 1))
-			return misused(cmd, "--self %s: not a replica id or \"auto\"",
-				       a->self);
+			return usage_error(cmd, "--self %s: not a replica id or \"auto\"",
+					   a->self);
 		*self = id;
 		return 0;
 	}
@@ -47,15 +47,15 @@ static int get_service(const struct command *cmd, const struct setconf_args *a,
 	else if (!strcmp(a->service, "null"))
 		setup->service = PBFT_SERVICE_NULL;
 	else
-		return misused(cmd, "--service %s: neither daemon nor null",
-			       a->service);
+		return usage_error(cmd, "--service %s: neither daemon nor null",
+				   a->service);
 	if (!a->null_reply)
 		return 0;
 	if (setup->service != PBFT_SERVICE_NULL)
-		return misused(cmd, "--null-reply goes with --service null");
+		return usage_error(cmd, "--null-reply goes with --service null");
 	if (!pbft_number_from_text(&n, a->null_reply, PBFT_OP_MAX))
-		return misused(cmd, "--null-reply %s: not a number of bytes up to %u",
-			       a->null_reply, PBFT_OP_MAX);
+		return usage_error(cmd, "--null-reply %s: not a number of bytes up to %u",
+				   a->null_reply, PBFT_OP_MAX);
 	setup->null_reply = n;
 	return 0;
 }
@@ -67,7 +67,7 @@ static int get_listen(const struct command *cmd, const struct setconf_args *a,
 	const char *wrong;
 
 	if (a->listen && !pbft_listen_from_text(&given, a->listen))
-		return misused(cmd, "--listen %s: not a numeric ADDRESS[:PORT]", a->listen);
+		return usage_error(cmd, "--listen %s: not a numeric ADDRESS[:PORT]", a->listen);
 	resolve_cluster(cmd, c);
 	/* If @self is out of range, leave it to the module to report that. */
 	wrong = self < c->n_replicas ? pbft_listen_address(c, &c->replicas[self], &given, addr) :

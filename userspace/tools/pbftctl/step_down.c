@@ -103,7 +103,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 0, 1) ||
 	    get_deadline(cmd, timeout, &deadline))
 		return EXIT_USAGE;
-	rc = the_only_one(cmd, &name) ?: open_replica(cmd, name, &nl);
+	rc = default_instance(cmd, &name) ?: open_replica(cmd, name, &nl);
 	if (rc)
 		return rc;
 	rc = get_instance(cmd, nl, name, &in);

@@ -135,7 +135,7 @@ static int sync_to(const struct command *cmd, const char *name, struct pbft_clus
 	};
 	if (c->n_admins || pbft_cluster_has_member_clients(&in->cluster)) {
 		rc = failed(cmd, "%s: " PBFT_LIVE_TEXT, name);
-	} else if (pbft_cluster_still_hides(&in->cluster, c, in->st.self, err, sizeof(err))) {
+	} else if (pbft_cluster_check_key_leak(&in->cluster, c, in->st.self, err, sizeof(err))) {
 		rc = failed(cmd, "%s: %s", name, err);
 	} else if (diff(&in->cluster, c)) {
 		/*
@@ -191,7 +191,7 @@ static int run_reload(const struct command *cmd, int argc, char **argv)
 	struct pbft_nl_instance *was = NULL, *is = NULL;
 	struct pbft_nl *nl = NULL;
 	const char *name = NULL;
-	int rc = parse_args(cmd, argc, argv, NULL, 0, &name, 0, 1) ?: the_only_one(cmd, &name);
+	int rc = parse_args(cmd, argc, argv, NULL, 0, &name, 0, 1) ?: default_instance(cmd, &name);
 
 	if (rc || !control_path(name))
 		return rc ?: sync_file(cmd, name, NULL, false, true);

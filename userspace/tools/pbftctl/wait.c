@@ -195,7 +195,7 @@ static int get_number(const struct wanted *w, const char *name, const char *text
 	*has = true;
 	if (pbft_number_from_text(value, text, U64_MAX))
 		return 0;
-	return misused(w->cmd, "--%s %s: not a number", name, text);
+	return usage_error(w->cmd, "--%s %s: not a number", name, text);
 }
 
 int get_deadline(const struct command *cmd, const char *timeout, u64 *deadline)
@@ -206,8 +206,8 @@ int get_deadline(const struct command *cmd, const char *timeout, u64 *deadline)
 	if (!timeout)
 		return 0;
 	if (!pbft_seconds_from_text(&ns, timeout, TIMEOUT_MAX))
-		return misused(cmd, "--timeout %s: neither a number of seconds up to %u nor a time such as 500ms",
-			       timeout, TIMEOUT_MAX);
+		return usage_error(cmd, "--timeout %s: neither a number of seconds up to %u nor a time such as 500ms",
+				   timeout, TIMEOUT_MAX);
 	*deadline = now_ns() + ns;
 	return 0;
 }
@@ -237,8 +237,8 @@ static int parse(struct wanted *w, int argc, char **argv)
 		return EXIT_USAGE;
 	if (!w->active && !w->voting && !w->synced && !w->recovered &&
 	    !w->has_view && !w->has_seq && !w->has_stable)
-		return w->released ? 0 : misused(w->cmd, "nothing to wait for");
-	return w->released ? misused(w->cmd, "--released goes with no other state, because a released machine runs no replica") : 0;
+		return w->released ? 0 : usage_error(w->cmd, "nothing to wait for");
+	return w->released ? usage_error(w->cmd, "--released goes with no other state, because a released machine runs no replica") : 0;
 }
 
 /*
@@ -252,7 +252,7 @@ static int wait_released(const struct wanted *w)
 
 	if (snprintf(path, sizeof(path), strchr(w->name, '/') ? "%s/%s" : PBFT_STATE_DIR "/%s/db/%s",
 		     w->name, PBFT_RELEASED_FILE) >= (int)sizeof(path))
-		return misused(w->cmd, "the name is too long");
+		return usage_error(w->cmd, "the name is too long");
 	snprintf(dir, sizeof(dir), "%.*s", (int)(strrchr(path, '/') - path), path);
 	while (access(path, F_OK)) {
 		if (access(dir, X_OK))
@@ -276,7 +276,7 @@ static int wait_now(struct wanted *w)
 	w->began = now_ns();
 	w->progress |= isatty(STDERR_FILENO) && !wants_json;
 	/* Wait for a userspace replica's socket, because its process may still be starting. */
-	while (strchr(w->name, '/') && !runs_at(control_path(w->name))) {
+	while (strchr(w->name, '/') && !is_listening(control_path(w->name))) {
 		if (w->or_down || (!w->deadline && now_ns() - w->began > START_TIME))
 			break;
 		if (w->deadline && now_ns() >= w->deadline) {

@@ -20,7 +20,7 @@ int find_database(struct database *db, const struct command *cmd, const char *na
 	*db = (struct database){ .cmd = cmd, .name = name };
 	if (snprintf(db->dir, sizeof(db->dir), path ? "%s" : PBFT_STATE_DIR "/%s/db", dir ?: name) >=
 	    (int)sizeof(db->dir) - NAME_MAX)
-		return misused(cmd, "the name is too long");
+		return usage_error(cmd, "the name is too long");
 	if (stat(db->dir, &sb))
 		return failed(cmd, "%s: %s%s", db->dir, strerror(errno), path ? "" :
 			      "; name the database by its path, such as ./db, or by --db");

@@ -159,7 +159,7 @@ static int run_save(const struct command *cmd, int argc, char **argv)
 	if (rc)
 		rc = failed(cmd, "%s: %s", pos[1], strerror(-rc));
 	else if (isatty(out.fd))
-		rc = misused(cmd, "a snapshot is binary, and is not written to a terminal");
+		rc = usage_error(cmd, "a snapshot is binary, and is not written to a terminal");
 	else
 		rc = save(&db, &out, last, deadline);
 	output_close(&out);
@@ -174,7 +174,7 @@ static int open_client(const struct command *cmd, const struct pbft_cluster *c, 
 	u8 key[32], public_key[32];
 	char err[512];
 	const char *path = pbft_find_client_key(given, "-k FILE", err, sizeof(err));
-	int rc = path ? load_key(cmd, key, public_key, path) : misused(cmd, "%s", err);
+	int rc = path ? load_key(cmd, key, public_key, path) : usage_error(cmd, "%s", err);
 	u32 id;
 
 	if (!rc && pbft_find_client(c, key, &id, err, sizeof(err)))
@@ -262,7 +262,7 @@ static int parse_clients(const struct command *cmd, const struct values *given, 
 
 	for (int i = 0; i < given->count; i++) {
 		if (!pbft_number_from_text(&id, given->v[i], PBFT_CLIENT_ID_MAX))
-			return misused(cmd, "--new-client %s: not a client id", given->v[i]);
+			return usage_error(cmd, "--new-client %s: not a client id", given->v[i]);
 		ids[i] = id;
 	}
 	return 0;
@@ -287,7 +287,7 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 		 parse_clients(cmd, &clients, ids);
 
 	if (!rc && !o.dir)
-		rc = misused(cmd, "--db is missing: give the directory of the new database");
+		rc = usage_error(cmd, "--db is missing: give the directory of the new database");
 	o.n_new_clients = clients.count;
 	signal(SIGXFSZ, SIG_IGN);
 	rc = rc ?: find_cluster(cmd, &c, cluster) ?: open_snapshot(cmd, path, &f);
@@ -356,7 +356,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		return actions[i].run(&actions[i], argc - 1, argv + 1);
 	}
 	return parse_args(cmd, min(argc, 2), argv, NULL, 0, &action, 1, 1) ?:
-	       misused(cmd, "unknown action \"%s\": use save, verify or restore", action);
+	       usage_error(cmd, "unknown action \"%s\": use save, verify or restore", action);
 }
 
 const struct command cmd_snapshot = {

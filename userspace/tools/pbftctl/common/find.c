@@ -17,7 +17,7 @@
 
 #define SERVICE_SOCKET(name)	PBFT_STATE_DIR "/" name "/db/" PBFT_CONTROL_FILE
 
-bool runs_at(const char *path)
+bool is_listening(const char *path)
 {
 	int fd = pbft_control_socket(path, false);
 
@@ -33,7 +33,7 @@ const char *control_path(const char *name)
 		return NULL;
 	if (!strchr(name, '/')) {
 		snprintf(path, sizeof(path), SERVICE_SOCKET("%s"), name);
-		return runs_at(path) ? path : NULL;
+		return is_listening(path) ? path : NULL;
 	}
 	if (stat(name, &sb) || !S_ISDIR(sb.st_mode))
 		return name;
@@ -104,7 +104,7 @@ int get_all(const struct command *cmd, struct pbft_nl_instance **list)
 	return rc;
 }
 
-int the_only_one(const struct command *cmd, const char **name)
+int default_instance(const struct command *cmd, const char **name)
 {
 	static char only[PBFT_NAME_MAX + 1];
 	struct pbft_nl_instance *list;
@@ -117,8 +117,8 @@ int the_only_one(const struct command *cmd, const char **name)
 	if (!list)
 		rc = failed(cmd, "no replica is found here: name a userspace replica by the path of its database");
 	else if (list->next)
-		rc = misused(cmd, "there are several replicas, such as %s and %s: name one",
-			     list->st.name, list->next->st.name);
+		rc = usage_error(cmd, "there are several replicas, such as %s and %s: name one",
+				 list->st.name, list->next->st.name);
 	else
 		*name = strcpy(only, list->st.name);
 	pbft_nl_instance_free(list);

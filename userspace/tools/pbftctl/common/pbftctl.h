@@ -43,7 +43,7 @@ void set_error_command(const struct command *cmd);
 int failed(const struct command *cmd, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
 /* Like failed(), followed by the usage line. Return EXIT_USAGE. */
-int misused(const struct command *cmd, const char *fmt, ...)
+int usage_error(const struct command *cmd, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
 
 /* A command-line option --name. It takes a value unless @flag is set. */
@@ -121,10 +121,10 @@ int open_events(const struct command *cmd, const char *name, struct pbft_nl **nl
  */
 int get_all(const struct command *cmd, struct pbft_nl_instance **list);
 /* If *@name is NULL, set it to the only replica on this machine. */
-int the_only_one(const struct command *cmd, const char **name);
+int default_instance(const struct command *cmd, const char **name);
 /* Return the control socket for @name, valid until the next call, or NULL for a kernel instance. */
 const char *control_path(const char *name);
-bool runs_at(const char *path);
+bool is_listening(const char *path);
 
 /* ---- change.c: an int result is 0, or an exit status after an error ------ */
 
@@ -133,7 +133,7 @@ struct pbft_change;
 struct key_proofs;
 
 /* Like find_cluster(), but fail if the cluster file has no administrators. */
-int find_founded(const struct command *cmd, struct pbft_cluster *c, const char *path);
+int find_with_admins(const struct command *cmd, struct pbft_cluster *c, const char *path);
 int load_change(const struct command *cmd, struct pbft_change *ch, struct key_proofs *proofs,
 		const char *path);
 

@@ -5,7 +5,7 @@
 
 int probe_begin(struct probe *v, const struct command *cmd, const char *name)
 {
-	int rc = the_only_one(cmd, &name);
+	int rc = default_instance(cmd, &name);
 
 	memset(v, 0, sizeof(*v));
 	v->cmd = cmd;
@@ -27,9 +27,9 @@ int probe_round(struct probe *v)
 		if (is->age > now_ns() - v->began)
 			is->age = U64_MAX;
 		if (is->age == U64_MAX || !is->authentic ||
-		    REPORTED(&v->s, i, hdr.seq) == v->of[i].question)
+		    REPORTED(&v->s, i, hdr.seq) == v->of[i].last_query)
 			continue;
-		v->of[i].question = REPORTED(&v->s, i, hdr.seq);
+		v->of[i].last_query = REPORTED(&v->s, i, hdr.seq);
 		if (!v->of[i].answers++ || is->delay < v->of[i].delay)
 			v->of[i].delay = is->delay;
 	}

@@ -23,7 +23,7 @@ struct probe {
 	void (*each_round)(const struct probe *v);
 	struct {
 		u32 answers;		/* rounds in which this replica sent a new report */
-		u64 question;		/* number of the last query that this replica answered */
+		u64 last_query;		/* number of the last query that this replica answered */
 		u64 delay;		/* the lowest round-trip time */
 	} of[PBFT_N_MAX];
 };

@@ -31,7 +31,7 @@ int failed(const struct command *cmd, const char *fmt, ...)
 	return EXIT_FAILED;
 }
 
-int misused(const struct command *cmd, const char *fmt, ...)
+int usage_error(const struct command *cmd, const char *fmt, ...)
 {
 	va_list ap;
 
@@ -63,13 +63,13 @@ static int parse_opt(const struct command *cmd, const struct opt *o,
 	}
 	if (o->values) {
 		if (o->values->count == VALUES_MAX)
-			return misused(cmd, "--%s is given more than %d times",
-				       o->name, VALUES_MAX);
+			return usage_error(cmd, "--%s is given more than %d times",
+					   o->name, VALUES_MAX);
 		o->values->v[o->values->count++] = arg;
 		return 0;
 	}
 	if (*o->value)
-		return misused(cmd, "--%s is given twice", o->name);
+		return usage_error(cmd, "--%s is given twice", o->name);
 	*o->value = arg;
 	return 0;
 }
@@ -103,12 +103,12 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 			continue;
 		}
 		if (c == ':')
-			return misused(cmd, "%s needs a value", argv[optind - 1]);
+			return usage_error(cmd, "%s needs a value", argv[optind - 1]);
 		if (c == '?' && optopt > 0 && optopt < 256)
-			return misused(cmd, "unknown option -%c", optopt);
+			return usage_error(cmd, "unknown option -%c", optopt);
 		if (c == '?')
-			return misused(cmd, optopt ? "%s: this option takes no value" : "unknown option %s",
-				       argv[optind - 1]);
+			return usage_error(cmd, optopt ? "%s: this option takes no value" : "unknown option %s",
+					   argv[optind - 1]);
 		for (i = 0; c < 256 && i < n_opts; i++)
 			if (opts[i].letter == c)
 				c = 256 + i;
@@ -116,10 +116,10 @@ int parse_args(const struct command *cmd, int argc, char **argv,
 			return EXIT_USAGE;
 	}
 	if (argc - optind < min)
-		return misused(cmd, "too few arguments");
+		return usage_error(cmd, "too few arguments");
 	if (argc - optind > max)
-		return misused(cmd, "too many arguments: %s",
-			       argv[optind + max]);
+		return usage_error(cmd, "too many arguments: %s",
+				   argv[optind + max]);
 	for (i = 0; i < argc - optind; i++)
 		pos[i] = argv[optind + i];
 	return 0;
@@ -140,7 +140,7 @@ int find_cluster(const struct command *cmd, struct pbft_cluster *c, const char *
 	char err[512];
 
 	path = pbft_find_cluster(path, "-c FILE", err, sizeof(err));
-	return path ? load_cluster(cmd, c, path) : misused(cmd, "%s", err);
+	return path ? load_cluster(cmd, c, path) : usage_error(cmd, "%s", err);
 }
 
 int print_file(const struct command *cmd, const char *name, char *text)
@@ -165,7 +165,7 @@ const char *instance_file(const struct command *cmd, const char *name, const cha
 	char *path;
 
 	if (strchr(name, '/')) {
-		misused(cmd, "missing %s", what);
+		usage_error(cmd, "missing %s", what);
 		return NULL;
 	}
 	if (asprintf(&path, PBFT_CONF_DIR "/%s.%s", name, ending) < 0) {
@@ -174,7 +174,7 @@ const char *instance_file(const struct command *cmd, const char *name, const cha
 	}
 	if (!access(path, F_OK) || (errno != ENOENT && errno != ENOTDIR))
 		return path;
-	misused(cmd, "missing %s, and the default file %s does not exist", what, path);
+	usage_error(cmd, "missing %s, and the default file %s does not exist", what, path);
 	free(path);
 	return NULL;
 }

@@ -14,7 +14,7 @@
  */
 #define STEPS_BYTES	(PBFT_OP_MAX - 128 * PBFT_ADMINS_MAX)
 
-int find_founded(const struct command *cmd, struct pbft_cluster *c, const char *path)
+int find_with_admins(const struct command *cmd, struct pbft_cluster *c, const char *path)
 {
 	return find_cluster(cmd, c, path) ?: c->n_admins ? 0 :
 	       failed(cmd, "the cluster file has no [Admin] section, so the membership cannot be changed: add administrators with \"pbftctl found\"");
@@ -87,7 +87,7 @@ static int compose(const struct command *cmd, struct pbft_change *ch, const stru
 		len += snprintf(text + len, sizeof(text) - len, "\n%s", *words);
 	if (len >= sizeof(text))
 		return failed(cmd, "a change has at most %zu bytes: split it in two", sizeof(text) - 1);
-	return pbft_change_parse(ch, text, len, why) ? misused(cmd, "%s", why) : 0;
+	return pbft_change_parse(ch, text, len, why) ? usage_error(cmd, "%s", why) : 0;
 }
 
 static int run_change(const struct command *cmd, int argc, char **argv)
@@ -101,7 +101,7 @@ static int run_change(const struct command *cmd, int argc, char **argv)
 	if (!words)
 		return failed(cmd, "out of memory");
 	rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), words, 1, argc) ?:
-		     find_founded(cmd, &c, path)				 ?:
+		     find_with_admins(cmd, &c, path)				 ?:
 		     compose(cmd, &ch, &c, words)				 ?:
 		     validate_change(cmd, &ch, &c, &after)			 ?:
 		     print_file(cmd, "change", pbft_change_text(&ch));
@@ -166,7 +166,7 @@ static const char *describe_step(const struct pbft_step *step)
 	static char text[512];
 	char *out = text;
 
-	for (const char *at = step->kind->means; *at; at++)
+	for (const char *at = step->kind->description; *at; at++)
 		out += *at == '$' ? sprintf(out, "%.100s", step->arg[*++at - '1']) : sprintf(out, "%c", *at);
 	return text;
 }
@@ -215,7 +215,8 @@ static int run_sign(const struct command *cmd, int argc, char **argv)
 	struct signing s = { .cmd = cmd };
 	char lockout[PBFT_REFUSAL_MAX] = "";
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &file, 1, 1) ?:
-		 find_founded(cmd, &s.before, path) ?: load_change(cmd, &s.ch, &s.proofs, file) ?:
+		 find_with_admins(cmd, &s.before, path) ?:
+		 load_change(cmd, &s.ch, &s.proofs, file) ?:
 		 validate_change(cmd, &s.ch, &s.before, &s.after);
 
 	if (!rc && key)

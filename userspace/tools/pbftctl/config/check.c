@@ -24,7 +24,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		return EXIT_USAGE;
 	path = pbft_find_cluster(path, "CLUSTERFILE", err, sizeof(err));
 	if (!path)
-		return misused(cmd, "%s", err);
+		return usage_error(cmd, "%s", err);
 	if (load_cluster(cmd, &c, path))
 		return EXIT_FAILED;
 	if (wants_json)

@@ -28,9 +28,9 @@ static int take_keys(const struct command *cmd, struct pbft_cluster *c, const st
 	if (c->n_admins)
 		return failed(cmd, "the cluster has administrators already: see pbftctl change");
 	if (!admins->count || admins->count > PBFT_ADMINS_MAX)
-		return misused(cmd, "--admin must be given 1 to %u times", PBFT_ADMINS_MAX);
+		return usage_error(cmd, "--admin must be given 1 to %u times", PBFT_ADMINS_MAX);
 	if (!replicas[c->n_replicas - 1] || replicas[c->n_replicas])
-		return misused(cmd, "the cluster has %u replicas: give a KEY for each", c->n_replicas);
+		return usage_error(cmd, "the cluster has %u replicas: give a KEY for each", c->n_replicas);
 	for (; !rc && c->n_admins < (u32)admins->count; c->n_admins++) {
 		c->admins[c->n_admins].id = c->n_admins + 1;
 		rc = sign_key(cmd, admins->v[c->n_admins], &c->admins[c->n_admins], false);
@@ -56,7 +56,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 		 find_cluster(cmd, &c, path) ?: take_keys(cmd, &c, &admins, replicas);
 
 	if (!rc && approvals && pbft_cluster_set(&c, "Approvals", approvals, NULL, 0))
-		rc = misused(cmd, "--approvals %s: not a number", approvals);
+		rc = usage_error(cmd, "--approvals %s: not a number", approvals);
 	if (!rc && pbft_cluster_copy(&checked, &c, why, sizeof(why)))
 		rc = failed(cmd, "%s", why);
 	rc = rc ?: print_file(cmd, "cluster_file", pbft_cluster_text(checked));

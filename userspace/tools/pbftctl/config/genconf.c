@@ -69,12 +69,12 @@ static int parse_replicas(struct genconf *g)
 		if (eq && eq - p < (long)sizeof(id))
 			memcpy(id, p, eq - p);
 		if (!eq || !pbft_number_from_text(&v, id, PBFT_N_MAX - 1))
-			return misused(g->cmd, "--replica %.*s: not ID=ADDRESS:PORT",
-				       (int)len, p);
+			return usage_error(g->cmd, "--replica %.*s: not ID=ADDRESS:PORT",
+					   (int)len, p);
 		n = add_node(g, true, v);
 		if (len - (eq + 1 - p) >= sizeof(n->endpoint))
-			return misused(g->cmd, "--replica %.*s: the endpoint is too long",
-				       (int)len, p);
+			return usage_error(g->cmd, "--replica %.*s: the endpoint is too long",
+					   (int)len, p);
 		memcpy(n->endpoint, eq + 1, len - (eq + 1 - p));
 		p += len;
 		if (*p == ',')
@@ -94,8 +94,8 @@ static int parse_weights(struct genconf *g)
 		    !g->nodes[i].weight)
 			break;
 	if (rest || i < g->n_nodes)
-		return misused(g->cmd, "--weights %s: not a number from 1 to %u for each of %u replicas",
-			       g->weights, PBFT_WEIGHT_MAX, g->n_nodes);
+		return usage_error(g->cmd, "--weights %s: not a number from 1 to %u for each of %u replicas",
+				   g->weights, PBFT_WEIGHT_MAX, g->n_nodes);
 	return 0;
 }
 
@@ -109,10 +109,10 @@ static int parse_clients(struct genconf *g)
 	if (!pbft_number_from_text(&first, text, PBFT_CLIENT_ID_MAX) ||
 	    !pbft_number_from_text(&last, dash ? dash + 1 : text,
 				   PBFT_CLIENT_ID_MAX) || last < first)
-		return misused(g->cmd, "--clients %s: not FIRST-LAST", g->clients);
+		return usage_error(g->cmd, "--clients %s: not FIRST-LAST", g->clients);
 	if (last - first >= PBFT_CLUSTER_CLIENTS_MAX)
-		return misused(g->cmd, "--clients %s: more than %u", g->clients,
-			       PBFT_CLUSTER_CLIENTS_MAX);
+		return usage_error(g->cmd, "--clients %s: more than %u", g->clients,
+				   PBFT_CLUSTER_CLIENTS_MAX);
 	for (u64 id = first; id <= last; id++)
 		add_node(g, false, id);
 	return 0;
@@ -322,7 +322,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), NULL, 0, 0))
 		return EXIT_USAGE;
 	if (!g.replicas || !g.dir)
-		return misused(cmd, "--replica and --keys are needed");
+		return usage_error(cmd, "--replica and --keys are needed");
 	rc = generate(&g);
 	if (g.nodes)
 		explicit_bzero(g.nodes, g.n_nodes * sizeof(*g.nodes));

@@ -41,7 +41,8 @@ static int open_client(struct connection *t)
 	u8 key[32], public_key[32];
 	char err[512];
 	const char *path = pbft_find_client_key(t->key_path, "-k FILE", err, sizeof(err));
-	int rc = path ? load_client_key(t->cmd, key, public_key, path) : misused(t->cmd, "%s", err);
+	int rc = path ? load_client_key(t->cmd, key, public_key, path) :
+			usage_error(t->cmd, "%s", err);
 
 	if (!rc && pbft_find_client(&t->file, key, &t->id, err, sizeof(err)))
 		rc = failed(t->cmd, "%s: %s", path, err);
@@ -67,7 +68,7 @@ static int begin(struct connection *t, int argc, char **argv, const char **file)
 	return parse_args(t->cmd, argc, argv, opts, ARRAY_SIZE(opts) - 2 * !file, file, !!file,
 			  !!file) ?:
 	       get_deadline(t->cmd, t->timeout ?: TIMEOUT, &t->deadline) ?:
-	       find_founded(t->cmd, &t->file, t->cluster_path) ?: open_client(t);
+	       find_with_admins(t->cmd, &t->file, t->cluster_path) ?: open_client(t);
 }
 
 static int end(struct connection *t, int rc)
@@ -335,7 +336,7 @@ static int await_epoch(struct connection *t, const struct pbft_change *ch,
 		poll(NULL, 0, PAUSE_MS);
 	}
 	if (!rc && then->next &&
-	    (m->now->change != ch->number || pbft_cluster_only(m->now, then->next)))
+	    (m->now->change != ch->number || pbft_voters_not_in(m->now, then->next)))
 		return failed(t->cmd, "another membership change has taken effect meanwhile: see pbftctl members");
 	return rc;
 }
@@ -380,7 +381,7 @@ int admin_open(struct admin_session **s, const struct command *cmd, const char *
 	t->cmd = cmd;
 	t->key_path = client_key;
 	return get_deadline(cmd, timeout ?: TIMEOUT, &t->deadline) ?:
-	       find_founded(cmd, &t->file, cluster_path) ?: open_client(t) ?: fetch(t);
+	       find_with_admins(cmd, &t->file, cluster_path) ?: open_client(t) ?: fetch(t);
 }
 
 const struct pbft_cluster *admin_cluster(const struct admin_session *s)

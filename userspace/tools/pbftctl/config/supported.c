@@ -30,7 +30,7 @@ static bool sets_encrypt(const struct pbft_change *ch)
 static u64 query_voters(const struct pbft_cluster *c, u64 voters, u64 *answered)
 {
 	const u64 until = now_ns() + QUERY_TIMEOUT;
-	u64 able = 0, next = 0, signers, now;
+	u64 supporting = 0, next = 0, signers, now;
 	union pbft_requirements more;
 	struct pbft_cert_fetch ask = { 0 };
 	struct pbft_cert *s;
@@ -48,25 +48,25 @@ static u64 query_voters(const struct pbft_cluster *c, u64 voters, u64 *answered)
 			if (!pbft_cert_signers(s, c, &signers)) {
 				*answered |= signers;
 				if (le32_to_cpu(more.supports) & PBFT_SUPPORTS_ENCRYPT)
-					able |= signers;
+					supporting |= signers;
 			}
 			free(s);
 		}
 	}
 	pbft_cert_fetch_end(&ask);
-	return able;
+	return supporting;
 }
 
 int supported_check(const struct pbft_change *ch, const struct pbft_cluster *now, char *why)
 {
 	const u64 voters = pbft_all_voters(PBFT_VOTERS(&now->cfg));
-	u64 answered = 0, able;
+	u64 answered = 0, supporting;
 
 	if (now->encrypt || !sets_encrypt(ch))
 		return 0;
-	able = query_voters(now, voters, &answered);
-	if (able == voters)
+	supporting = query_voters(now, voters, &answered);
+	if (supporting == voters)
 		return 0;
 	return pbft_refusal(why, "every voter must run a release that knows the setting Encrypt, and %s did not confirm that: upgrade and start pbftd there, or replace the machine first",
-			    REPLICAS(voters & ~able));
+			    REPLICAS(voters & ~supporting));
 }

@@ -38,7 +38,7 @@ void finding(struct doctor *d, enum severity level, const char *code, u32 replic
 	put_string(o, "advice", advice ?: "");
 	json_object_array_add(d->found[level], o);
 	if (level != NOTE && replica != WHOLE_CLUSTER)
-		d->troubled |= BIT_ULL(replica);
+		d->unhealthy |= BIT_ULL(replica);
 }
 
 void unchecked(struct doctor *d, const char *code, const char *fmt, ...)
@@ -201,7 +201,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	if (parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &name, 0, 1))
 		return EXIT_USAGE;
 	if (time && (!pbft_seconds_from_text(&ns, time, TIME_MAX) || ns < NSEC_PER_SEC))
-		return misused(cmd, "--time %s: not a time from 1s to 60min", time);
+		return usage_error(cmd, "--time %s: not a time from 1s to 60min", time);
 	pbft_control_timeout = CONTROL_TIMEOUT;
 	rc = probe_begin(&v, cmd, name);
 	if (rc && !v.nl)

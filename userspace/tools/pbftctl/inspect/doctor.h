@@ -36,7 +36,7 @@ struct doctor {
 	/* Bitmap of the voters to or from which datagrams are lost. */
 	u64 lossy;
 
-	u64 troubled;			/* bitmap of the members that have a problem or warning */
+	u64 unhealthy;			/* bitmap of the members that have a problem or warning */
 	/* JSON arrays of the findings, and of the checks that could not be made. */
 	struct json_object *found[SEVERITIES], *unchecked;
 };

@@ -11,7 +11,7 @@
  * An error that a daemon has logged within this time is reported even if no other check finds a
  * problem with that member.
  */
-#define ERROR_LASTS	(60 * NSEC_PER_SEC)
+#define ERROR_MAX_AGE	(60 * NSEC_PER_SEC)
 
 static int connect_daemon(const struct probe *v)
 {
@@ -97,7 +97,7 @@ static void own_findings(struct doctor *d, u32 id)
 			finding(d, conditions[i].level, conditions[i].code, id,
 				"Replica %u %s.\n%s", id, conditions[i].what, conditions[i].advice);
 	if (exit->age && le64_to_cpu(exit->age) < RECENT)
-		finding(d, le64_to_cpu(exit->age) < ERROR_LASTS ? WARNING : NOTE, "restarted", id,
+		finding(d, le64_to_cpu(exit->age) < ERROR_MAX_AGE ? WARNING : NOTE, "restarted", id,
 			"The daemon of replica %u ended %s ago, and was restarted: %s.\nRemove that cause, unless it has passed.",
 			id, duration_text(le64_to_cpu(exit->age)).s, LINE_TEXT(exit));
 }
@@ -120,16 +120,16 @@ void doctor_daemons(struct doctor *d)
 /*
  * Report the last warning or error that each daemon has logged. Warnings are common and usually no
  * longer apply, so they are shown only for a member that has another finding. The same goes for
- * errors that are older than ERROR_LASTS.
+ * errors that are older than ERROR_MAX_AGE.
  */
 void doctor_logs(struct doctor *d, bool wrong)
 {
 	for_each_replica(id, d->reported) {
 		const struct pbft_reported_line *line = &DAEMON(d, id)->log;
 		const u64 age = le64_to_cpu(line->age);
-		const bool serious = line->is_error && age < ERROR_LASTS;
+		const bool serious = line->is_error && age < ERROR_MAX_AGE;
 
-		if (age && age < RECENT && (serious || d->troubled & BIT_ULL(id)))
+		if (age && age < RECENT && (serious || d->unhealthy & BIT_ULL(id)))
 			finding(d, serious && !wrong ? WARNING : NOTE, "log", id,
 				"The daemon of replica %u logged %s ago: %s.\nIts log has more.", id,
 				duration_text(age).s, LINE_TEXT(line));

@@ -59,7 +59,7 @@ static void loss(struct doctor *d)
 		unchecked(d, "loss", "the loss on some paths: too few probes have arrived, so try a longer --time");
 }
 
-static void names(struct doctor *d)
+static void check_names(struct doctor *d)
 {
 	for (u32 id = 0; id < d->daemons->members; id++) {
 		const u64 by = REPORTERS_OF(d, d->reported, unresolved, id);
@@ -94,8 +94,8 @@ static void check_tcp(struct doctor *d)
 static void standby(struct doctor *d, u32 id)
 {
 	const struct pbft_daemon_report *r = DAEMON(d, id), *ours = DAEMON(d, d->s->self);
-	const u64 theirs = le64_to_cpu(r->clock), here = le64_to_cpu(ours->clock);
-	const u64 apart = max(theirs, here) - min(theirs, here);
+	const u64 theirs = le64_to_cpu(r->clock), local = le64_to_cpu(ours->clock);
+	const u64 offset = max(theirs, local) - min(theirs, local);
 
 	if (!daemon_has(d, id, PBFT_DF_FOUNDED) && le64_to_cpu(r->uptime) > PBFT_OVERDUE)
 		finding(d, PROBLEM, "standby", id,
@@ -108,10 +108,10 @@ static void standby(struct doctor *d, u32 id)
 			"The standby, replica %u, has %s of free disk, and the state has %s.\nFree some space there, or it cannot replace a voter.",
 			id, size_text(le64_to_cpu(r->disk_free)).s,
 			size_text(le64_to_cpu(ours->state_bytes)).s);
-	if (apart > PBFT_OVERDUE + CLOCK_SLACK)
+	if (offset > PBFT_OVERDUE + CLOCK_SLACK)
 		finding(d, WARNING, "clock", id,
 			"The clock of the standby, replica %u, is %s %s this one's, or its daemon hangs.\nSet the clock, and synchronize it with NTP.",
-			id, duration_text(apart).s, theirs > here ? "ahead of" : "behind");
+			id, duration_text(offset).s, theirs > local ? "ahead of" : "behind");
 }
 
 static void check_standbys(struct doctor *d)
@@ -166,7 +166,7 @@ void doctor_members(struct doctor *d)
 	if (!d->daemons)
 		return;
 	loss(d);
-	names(d);
+	check_names(d);
 	check_tcp(d);
 	check_standbys(d);
 	check_membership(d);

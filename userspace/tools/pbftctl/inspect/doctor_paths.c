@@ -88,9 +88,9 @@ static void report_unreachable(struct doctor *d, u32 blamed, u64 from, u64 to)
 /* Check that the others receive what @id sends. Return true if they do. */
 static bool check_outbound(struct doctor *d, u32 id)
 {
-	const u64 hearers = pbft_health_receivers(d->s, id), self = BIT_ULL(d->s->self);
-	const u64 deaf = d->answered & ~BIT_ULL(id) & ~hearers;
-	const u64 refusing = deaf & pbft_health_reporters(d->s, REPORTED_AT(refused), id);
+	const u64 receivers = pbft_health_receivers(d->s, id), self = BIT_ULL(d->s->self);
+	const u64 cut_off = d->answered & ~BIT_ULL(id) & ~receivers;
+	const u64 refusing = cut_off & pbft_health_reporters(d->s, REPORTED_AT(refused), id);
 	const u64 ago = d->v->health.member[id].heard;
 
 	if (refusing & self)
@@ -99,14 +99,14 @@ static bool check_outbound(struct doctor *d, u32 id)
 		finding(d, PROBLEM, "key", id,
 			"The messages of replica %u are refused by %s: a key does not match.\nRun pbftctl doctor on replica %u to find out whose.",
 			id, REPLICAS(refusing), pbft_next_replica(refusing, 0));
-	else if (!hearers && !(d->answered & BIT_ULL(id)))
+	else if (!receivers && !(d->answered & BIT_ULL(id)))
 		finding(d, PROBLEM, "silent", id,
 			"Replica %u at %s has been silent since %s, for %s.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.",
 			id, address(d, id), timestamp_text(clock_ns(CLOCK_REALTIME) - ago).s,
 			duration_text(ago).s);
-	else if (deaf)
-		report_unreachable(d, id, BIT_ULL(id), deaf);
-	return !deaf;
+	else if (cut_off)
+		report_unreachable(d, id, BIT_ULL(id), cut_off);
+	return !cut_off;
 }
 
 /*
@@ -115,13 +115,13 @@ static bool check_outbound(struct doctor *d, u32 id)
  */
 static void check_inbound(struct doctor *d, u32 id)
 {
-	const u64 in_vain = pbft_health_reporters(d->s, REPORTED_AT(unanswered), id);
+	const u64 timed_out = pbft_health_reporters(d->s, REPORTED_AT(unanswered), id);
 
 	if (REPORTED(d->s, d->s->self, older) & BIT_ULL(id))
 		finding(d, NOTE, "older", id,
 			"Replica %u is reachable, but its release is too old to report its health.\nUpgrade it.", id);
 	else if (d->v->health.member[id].heard < min_t(u64, now_ns() - d->v->began, 2 * NSEC_PER_SEC))
-		report_unreachable(d, id, in_vain | BIT_ULL(d->s->self), BIT_ULL(id));
+		report_unreachable(d, id, timed_out | BIT_ULL(d->s->self), BIT_ULL(id));
 	else
 		finding(d, PROBLEM, "silent", id,
 			"Replica %u at %s does not answer, and its last message came %s ago.\nIt is down, hangs or is unreachable: read its log, and run pbftctl doctor there.",

@@ -6,8 +6,8 @@
 
 /* A journal flush counts as slow beyond this time, which is ten times that of a spinning disk. */
 #define FLUSH_SLOW	(100 * NSEC_PER_MSEC)
-#define DISK_SCARCE	(64ull << 20)		/* less free space than this is always too little */
-#define DISK_AMPLE	(1ull << 30)		/* this much free space is always enough */
+#define DISK_FREE_MIN	(64ull << 20)		/* less free space than this is always too little */
+#define DISK_WARN_MAX	(1ull << 30)		/* this much free space is always enough */
 #define GENERATION_LATE	240
 
 static void disk(struct doctor *d, u32 id)
@@ -25,7 +25,7 @@ static void disk(struct doctor *d, u32 id)
 			id, duration_text(REPORTED(d->s, id, flush)).s);
 	if (!limit)
 		return;
-	if (left < DISK_SCARCE || left < min_t(u64, DISK_AMPLE, used / 2))
+	if (left < DISK_FREE_MIN || left < min_t(u64, DISK_WARN_MAX, used / 2))
 		finding(d, WARNING, "disk-full", id,
 			"The disk of replica %u is nearly full: %s are left.\nFree some space there: its daemon exits when the disk is full.",
 			id, size_text(left).s);
@@ -113,7 +113,7 @@ static void check_non_voting(struct doctor *d)
 
 static void check_misbehavior(struct doctor *d, u32 id)
 {
-	const u64 accusers = pbft_health_reporters(d->s, REPORTED_AT(faulty), id);
+	const u64 reporters = pbft_health_reporters(d->s, REPORTED_AT(faulty), id);
 	const struct pbft_nl_peer *p = peer_of(d->v->in, id);
 	const u32 generation = p ? p->key_id : id == d->s->self ? d->v->in->st.key_id : 0;
 	/*
@@ -121,21 +121,21 @@ static void check_misbehavior(struct doctor *d, u32 id)
 	 * which its peers report as a contradiction although it is not Byzantine.
 	 */
 	const bool explained = d->diverged & BIT_ULL(id);
-	const bool proven = accusers & BIT_ULL(d->s->self) ||
-			    pbft_has_honest(PBFT_VOTERS(&d->v->in->cluster.cfg), accusers);
+	const bool proven = reporters & BIT_ULL(d->s->self) ||
+			    pbft_has_honest(PBFT_VOTERS(&d->v->in->cluster.cfg), reporters);
 
-	if (accusers && explained)
+	if (reporters && explained)
 		finding(d, NOTE, "faulty", id,
 			"Replica %u has sent contradictory messages, according to %s.\nThe repair of its state explains that.",
-			id, REPLICAS(accusers));
-	else if (accusers && !proven)
+			id, REPLICAS(reporters));
+	else if (reporters && !proven)
 		finding(d, WARNING, "disputed", WHOLE_CLUSTER,
 			"Only %s reports contradictory messages from replica %u, and so few reports could be false.\nOne of them is faulty: read the logs of both.",
-			REPLICAS(accusers), id);
-	else if (accusers)
+			REPLICAS(reporters), id);
+	else if (reporters)
 		finding(d, PROBLEM, "faulty", id,
 			"Replica %u has sent contradictory messages, according to %s.\nUnless its log shows that its service or database differed, two copies of it are running, or it has been broken into: take it down, and keep its journal.",
-			id, REPLICAS(accusers));
+			id, REPLICAS(reporters));
 	if (generation >= GENERATION_LATE)
 		finding(d, WARNING, "generations", id,
 			"Replica %u uses generation %u of its keys, and 255 is the last.\nPlan a new Epoch.",

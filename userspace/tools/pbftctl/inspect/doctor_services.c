@@ -32,7 +32,7 @@ static u64 largest_agreeing(const struct doctor *d, u64 who, size_t at, size_t s
  * Report each member that runs a different service from most members. Return the bitmap of the
  * members that run the most common service.
  */
-static u64 names(struct doctor *d)
+static u64 check_names(struct doctor *d)
 {
 	const u64 most = largest_agreeing(d, d->reported, FIELD(service));
 	const u32 model = pbft_next_replica(most, 0);
@@ -159,7 +159,7 @@ void doctor_services(struct doctor *d)
 
 	if (!(d->reported & voters_of(d)))
 		return;
-	same = names(d);
+	same = check_names(d);
 	check_versions(d, same);
 	check_programs(d, same);
 	states(d);

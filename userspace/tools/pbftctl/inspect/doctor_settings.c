@@ -4,7 +4,7 @@
 
 #include "doctor.h"
 
-#define CLOCKS_APART	(5 * NSEC_PER_SEC)	/* synchronized clocks never differ by this much */
+#define CLOCK_SKEW_MAX	(5 * NSEC_PER_SEC)	/* synchronized clocks never differ by this much */
 
 /* Format a setting as in the cluster file. */
 static struct short_text value_of(const struct doctor *d, u32 id, enum pbft_setting which)
@@ -92,7 +92,7 @@ static void check_clocks(struct doctor *d)
 		const bool ahead = is->clock_ahead > middle->clock_ahead;
 		const u64 gap = (u64)is->clock_ahead - middle->clock_ahead, apart = ahead ? gap : -gap;
 
-		if (apart > min_t(u64, CLOCKS_APART, skew / 2) + is->delay + middle->delay)
+		if (apart > min_t(u64, CLOCK_SKEW_MAX, skew / 2) + is->delay + middle->delay)
 			finding(d, apart > skew ? PROBLEM : WARNING, "clock", i,
 				"The clock of replica %u is %s %s the others'%s.\nSet the clock, and synchronize it with NTP.",
 				i, duration_text(apart).s, ahead ? "ahead of" : "behind",
@@ -129,7 +129,7 @@ static void check_journals(struct doctor *d)
 			i);
 }
 
-static void flagged(struct doctor *d, const struct pbft_flag_setting *f)
+static void check_flag(struct doctor *d, const struct pbft_flag_setting *f)
 {
 	const u32 usual = pbft_health_flag_plurality(d->s, f);
 
@@ -149,7 +149,7 @@ void doctor_settings(struct doctor *d)
 	for_each_replica(i, d->answered)
 		members(d, i);
 	for (const struct pbft_flag_setting *f = pbft_flag_setting; f->name; f++)
-		flagged(d, f);
+		check_flag(d, f);
 	check_clocks(d);
 	limit(d);
 	check_journals(d);

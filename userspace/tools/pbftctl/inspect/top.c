@@ -227,12 +227,12 @@ static int run(const struct command *cmd, int argc, char **argv)
 		return EXIT_USAGE;
 	if (!pbft_seconds_from_text(&t.interval, interval ?: "1", INTERVAL_MAX) ||
 	    t.interval < PROBE_ROUND)
-		return misused(cmd, "--interval %s: not a time from 200ms to 60min", interval);
+		return usage_error(cmd, "--interval %s: not a time from 200ms to 60min", interval);
 	for (size_t i = 0; i < ARRAY_SIZE(orders); i++)
 		if (!strcmp(order ?: orders[0], orders[i]))
 			t.order = orders[i];
 	if (!t.order)
-		return misused(cmd, "--sort %s: neither rate, total, id nor delay", order);
+		return usage_error(cmd, "--sort %s: neither rate, total, id nor delay", order);
 	rc = probe_begin(&t.v, cmd, name);
 	t.live = !rc && !t.once && !wants_json && isatty(STDOUT_FILENO) &&
 		 !tcgetattr(STDIN_FILENO, &t.terminal);

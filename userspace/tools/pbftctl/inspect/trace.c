@@ -328,10 +328,10 @@ static int run(const struct command *cmd, int argc, char **argv)
 		return EXIT_USAGE;
 	if (client && (!pbft_number_from_text(&tr.client, client, PBFT_CLIENT_ID_MAX) ||
 		       tr.client < PBFT_CLIENT_ID_MIN))
-		return misused(cmd, "--client %s: a client's id is %u to %u", client,
-			       PBFT_CLIENT_ID_MIN, PBFT_CLIENT_ID_MAX);
+		return usage_error(cmd, "--client %s: a client's id is %u to %u", client,
+				   PBFT_CLIENT_ID_MIN, PBFT_CLIENT_ID_MAX);
 	if (!pbft_number_from_text(&tr.count, count ?: "1", S64_MAX))
-		return misused(cmd, "--count %s: not a whole number", count);
+		return usage_error(cmd, "--count %s: not a whole number", count);
 	return find_instance(&tr) ?: trace_until_signal(&tr);
 }
 

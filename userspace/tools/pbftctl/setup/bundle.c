@@ -126,7 +126,7 @@ int complete_endpoint(const struct command *cmd, char endpoint[ENDPOINT_MAX], co
 
 	if (strlen(machine) + sizeof(":" DEFAULT_PORT) > ENDPOINT_MAX || !*machine ||
 	    machine[strcspn(machine, " \t\r\n#;/")])
-		return misused(cmd, "%s is not HOST or HOST:PORT", machine);
+		return usage_error(cmd, "%s is not HOST or HOST:PORT", machine);
 	sprintf(endpoint, "%s%s", machine, has_port ? "" : ":" DEFAULT_PORT);
 	return 0;
 }

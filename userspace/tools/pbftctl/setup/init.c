@@ -43,11 +43,11 @@ static int read_snapshot(struct init *in)
 	if (rc)
 		return rc;
 	if (!in->service && check_service(saved))
-		return misused(in->cmd, "the snapshot is of the service %s: name its program by --service exec:/PATH",
-			       saved);
+		return usage_error(in->cmd, "the snapshot is of the service %s: name its program by --service exec:/PATH",
+				   saved);
 	if (in->service && strcmp(in->service, saved) && !strchr(in->service, ':'))
-		return misused(in->cmd, "the snapshot is of the service %s, not of %s", saved,
-			       in->service);
+		return usage_error(in->cmd, "the snapshot is of the service %s, not of %s", saved,
+				   in->service);
 	in->service = in->service ?: saved;
 	if (!in->snapshot.members.now)
 		print_warning("the snapshot does not list its clients, because the saved cluster had no administrators or had only just begun: register them by pbftctl change");
@@ -236,7 +236,7 @@ static void report(const struct init *in)
 static int generate(struct init *in, const char **machines)
 {
 	const char *wrong = in->service ? check_service(in->service) : NULL;
-	int rc = wrong ? misused(in->cmd, "--service %s: %s", in->service, wrong) : 0;
+	int rc = wrong ? usage_error(in->cmd, "--service %s: %s", in->service, wrong) : 0;
 
 	in->dir = in->dir ?: "cluster";
 	for (; !rc && machines[in->n]; in->n++)
@@ -247,7 +247,7 @@ static int generate(struct init *in, const char **machines)
 	if (rc)
 		return rc;
 	if (strlen(in->dir) >= PATH_MAX - NAME_MAX)
-		return misused(in->cmd, "the name of the directory is too long");
+		return usage_error(in->cmd, "the name of the directory is too long");
 	if (mkdir(in->dir, 0700))
 		return failed(in->cmd, "%s: %s%s", in->dir, strerror(errno),
 			      errno == EEXIST ? "; init needs a new directory: see --output" : "");

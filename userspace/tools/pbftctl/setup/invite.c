@@ -43,14 +43,14 @@ static int find_service(struct invite *v)
 	int rc;
 
 	if (wrong)
-		return misused(v->cmd, "--service %s: %s", v->service, wrong);
+		return usage_error(v->cmd, "--service %s: %s", v->service, wrong);
 	if (v->service) {
 		strcpy(v->b.service, v->service);
 		return 0;
 	}
 	snprintf(path, sizeof(path), "%s/clients.bundle", v->dir);
 	if (access(path, F_OK))
-		return misused(v->cmd, "%s is missing: name the cluster's service by --service", path);
+		return usage_error(v->cmd, "%s is missing: name the cluster's service by --service", path);
 	rc = bundle_read(v->cmd, &b, path);
 	strcpy(v->b.service, b.service);
 	bundle_free(&b);
@@ -152,9 +152,9 @@ static int prepare(struct invite *v, const char *machine)
 
 	v->dir = v->dir ?: "cluster";
 	if (v->add && v->replace)
-		return misused(v->cmd, "--add and --replace exclude each other");
+		return usage_error(v->cmd, "--add and --replace exclude each other");
 	if (strlen(v->dir) >= PATH_MAX - NAME_MAX - 1)
-		return misused(v->cmd, "the name of the directory is too long");
+		return usage_error(v->cmd, "the name of the directory is too long");
 	if (complete_endpoint(v->cmd, v->endpoint, machine))
 		return EXIT_USAGE;
 	bundle_name(name, v->endpoint);

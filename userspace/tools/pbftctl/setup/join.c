@@ -94,10 +94,10 @@ static int find_paths(struct join *j)
 
 	j->name = j->name ?: "r";
 	if (!*j->name || strlen(j->name) > PBFT_NAME_MAX || j->name[strspn(j->name, NAME_CHARS)])
-		return misused(j->cmd, "--name %s: not 1 to %u letters, digits, _ or -", j->name,
-			       PBFT_NAME_MAX);
+		return usage_error(j->cmd, "--name %s: not 1 to %u letters, digits, _ or -",
+				   j->name, PBFT_NAME_MAX);
 	if (strlen(dir) > DIR_MAX)
-		return misused(j->cmd, "--dir: the name is too long");
+		return usage_error(j->cmd, "--dir: the name is too long");
 	sprintf(j->conf, "%s/%s.conf", dir, client ? "cluster" : j->name);
 	sprintf(j->key, "%s/%s.key", dir, client ? "client" : j->name);
 	sprintf(j->state, "%s/%s", j->dir ?: PBFT_STATE_DIR, j->name);
@@ -110,12 +110,12 @@ static int check_options(const struct join *j)
 
 	if (j->listen && (j->listen[strspn(j->listen, "0123456789abcdefABCDEF.:[]")] ||
 			  !pbft_listen_from_text(&address, j->listen)))
-		return misused(j->cmd, "--listen %s: not a numeric ADDRESS or ADDRESS:PORT", j->listen);
+		return usage_error(j->cmd, "--listen %s: not a numeric ADDRESS or ADDRESS:PORT", j->listen);
 	if (j->restore && !j->b.snapshot[0])
-		return misused(j->cmd, "--restore needs a replica's bundle from pbftctl init --from");
+		return usage_error(j->cmd, "--restore needs a replica's bundle from pbftctl init --from");
 	if (!j->restore && j->b.snapshot[0] && !exists(in_state(j, "db/data.mdb").s))
-		return misused(j->cmd, "the cluster begins with snapshot %.8s: name its file by --restore",
-			       j->b.snapshot);
+		return usage_error(j->cmd, "the cluster begins with snapshot %.8s: name its file by --restore",
+				   j->b.snapshot);
 	return 0;
 }
 

@@ -8,12 +8,12 @@
 
 static mvcc_reply_fn page_arrived;
 
-static struct mvcc_follower *to_follower(struct mvcc_task *t)
+static struct mvcc_poller *to_poller(struct mvcc_task *t)
 {
-	return container_of(t, struct mvcc_follower, task);
+	return container_of(t, struct mvcc_poller, task);
 }
 
-void mvcc_follower_stop(struct mvcc_follower *f)
+void mvcc_poller_stop(struct mvcc_poller *f)
 {
 	if (!f->active)
 		return;
@@ -26,7 +26,7 @@ void mvcc_follower_stop(struct mvcc_follower *f)
  * Poll for events. If the previous result ended inside a revision, read only the rest of that
  * revision, and do not wait.
  */
-static void poll_events(struct mvcc_follower *f)
+static void poll_events(struct mvcc_poller *f)
 {
 	const bool rest = f->at.index;
 	struct pbft_kv_writer w = MVCC_FIELDS;
@@ -41,7 +41,7 @@ static void poll_events(struct mvcc_follower *f)
 		mvcc_watches_deliver(f, -ENOMEM, 0);
 }
 
-static void decode_event(struct mvcc_follower *f, struct mvcc_reader *r)
+static void decode_event(struct mvcc_poller *f, struct mvcc_reader *r)
 {
 	struct pbft_mvcc_event *events = mvcc_grow(&f->arena, f->events, f->n_events, sizeof(*events));
 	struct pbft_mvcc_event e = { .prev = { .key = { "", 0 }, .value = { "", 0 } } };
@@ -67,12 +67,12 @@ static void decode_event(struct mvcc_follower *f, struct mvcc_reader *r)
  */
 static void values_fetched(struct mvcc_task *t, int err)
 {
-	mvcc_watches_deliver(to_follower(t), err, to_follower(t)->at.rev);
+	mvcc_watches_deliver(to_poller(t), err, to_poller(t)->at.rev);
 }
 
 static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_reader *r)
 {
-	struct mvcc_follower *f = to_follower(t);
+	struct mvcc_poller *f = to_poller(t);
 	struct mvcc_pos end;
 	bool more;
 
@@ -108,15 +108,15 @@ static void page_arrived(struct mvcc_task *t, void *arg, int err, struct mvcc_re
 	mvcc_fetch_start(&f->fetch, t, &f->arena, values_fetched);
 }
 
-static void follower_timer(struct mvcc_task *t, u64 now)
+static void poller_timer(struct mvcc_task *t, u64 now)
 {
 	if (t->m->closing)
-		mvcc_follower_stop(to_follower(t));
+		mvcc_poller_stop(to_poller(t));
 	else
-		poll_events(to_follower(t));
+		poll_events(to_poller(t));
 }
 
-void mvcc_follower_start(struct mvcc_follower *f, struct pbft_mvcc *m, u64 not_before)
+void mvcc_poller_start(struct mvcc_poller *f, struct pbft_mvcc *m, u64 not_before)
 {
 	f->active = true;
 	f->at = (struct mvcc_pos){ f->after + 1, 0 };
@@ -125,7 +125,7 @@ void mvcc_follower_start(struct mvcc_follower *f, struct pbft_mvcc *m, u64 not_b
 	f->arena = (struct mvcc_arena){ .limit = m->memory_limit };
 	f->n_events = 0;
 	f->fetch = (struct mvcc_fetch){ 0 };
-	mvcc_task_start(&f->task, m, follower_timer);
+	mvcc_task_start(&f->task, m, poller_timer);
 	if (not_before)
 		mvcc_task_set_timer(&f->task, not_before);
 	else
