@@ -125,7 +125,8 @@ quick:
 
 try:
 	@scripts/deps.sh build
-	@$(MAKE) -s -j$(shell nproc) $(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-service pbft-etcd)
+	@$(MAKE) -s -j$(shell nproc) $(B)/lib/libpbft.so.0 \
+		$(addprefix $(B)/bin/,pbftctl pbftd pbft-kv pbft-service pbft-etcd)
 	@PBFT_BIN=$(B)/bin scripts/try
 
 demo:

@@ -18,6 +18,9 @@ shows()
 	grep -qx -e "$1" out
 }
 
+MAKEFLAGS='' make -n -C "$USER_TEST" try B="$dir/fresh" >out 2>err
+check "on a fresh tree, make try builds the library that the Python client loads" \
+	grep -q -e "-o $dir/fresh/lib/libpbft.so.0" out
 check "make try runs commands from a pipe" \
 	try 'put greeting "hello  world"' 'kill 0' 'get greeting' \
 	'put other 2' 'start 0' status 'get other'
