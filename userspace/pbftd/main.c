@@ -230,7 +230,7 @@ static void report_ready(struct daemon *d)
 {
 	pbft_log(LOG_INFO, "replica %u of cluster 0x%llx: %s at batch %llu%s",
 		 d->backend->self, (unsigned long long)d->backend->cluster,
-		 d->ready ? "ready" : "started",
+		 d->ready ? "ready" : "running",
 		 (unsigned long long)(d->store ? d->store->head.seq : 0),
 		 d->ready ? "" : "; it does not vote yet");
 	pbft_notify_ready();
@@ -238,7 +238,7 @@ static void report_ready(struct daemon *d)
 }
 
 /*
- * Attach the application to its replica, and retry as long as the replica is down. Return 0, 1 if
+ * Bind the application to its replica, and retry as long as the replica is down. Return 0, 1 if
  * the daemon was told to stop, or -errno.
  */
 static int bind_backend(struct daemon *d)

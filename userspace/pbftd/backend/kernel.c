@@ -48,8 +48,8 @@ static int nl_failed(struct kernel *k, const char *what, int rc)
 /* Log the error, and make the main loop bind the daemon to the instance again. */
 static void request_rebind(struct kernel *k, const char *what, const char *why)
 {
-	pbft_log(LOG_WARNING, "instance %s: %s: %s; the daemon reconnects to the instance", k->name,
-		 what, why);
+	pbft_log(LOG_WARNING, "instance %s: %s: %s; the daemon binds to the instance again",
+		 k->name, what, why);
 	k->b.lost = true;
 }
 
@@ -166,7 +166,7 @@ static void on_refused(void *arg, u32 cmd, int err, const char *text)
 	    (cmd == PBFT_CMD_FETCH_PROGRESS && err == -ENOMEM))
 		return;
 	if (err == -ENOTCONN || err == -ENOMEM || err == -ENOENT) {
-		request_rebind(k, "the module has rejected a message",
+		request_rebind(k, "the kernel rejected a message",
 			       text && text[0] ? text : strerror(-err));
 		return;
 	}
