@@ -103,8 +103,8 @@ run_all()
 }
 
 if [ "$(id -u)" -ne 0 ]; then
-	echo "Bail out! check-debian13.sh needs root, for debootstrap and chroot"
-	exit 1
+	echo "1..0 # SKIP debootstrap and chroot need root"
+	exit 0
 fi
 run_all
 finish

@@ -56,12 +56,20 @@ SLOW = {
     "demo-plaintext": "encryption",
     "fuzz": "a parser or the core",
     "kselftest-long": "the module or the journal",
+    "torture-kernel": "the module or the daemon",
+    "upgrade": "a format, netlink or membership changes",
+    "tracing": "the tracepoints",
     "vms": "the VM runner",
     "installed": "installation or DKMS",
     "packages": "packaging or the systemd units",
     "other-kernels": "the module",
+    "arm64": "the build or code that depends on the architecture",
+    "debian13": "the build or the module's use of kernel interfaces",
     "debug-kernel": "the module or the core",
 }
+# Each of these steps needs the package group of the same name (scripts/deps.sh). The build step
+# installs them, because steps that run in parallel would compete for apt's lock.
+OWN_PACKAGES = {"tracing", "arm64", "debian13"}
 
 
 @dataclasses.dataclass
@@ -150,11 +158,19 @@ def debug_kernel() -> Test:
     return Test("debug-kernel", ["sh", "-c", script], limit=14400, nice=0)
 
 
+def vm_target(name: str, target: str, *words: str) -> list[Test]:
+    """Return a step that runs a make target. Clear STEPS, which some targets use for their own."""
+    return [Test(name, ["make", "-s", target, *words, "STEPS=", f"B={B}"], nice=0)]
+
+
 def vm_tests() -> dict[str, list[Test]]:
     capture = os.path.join(LOGS, "demo.pcap")
     return {
         "kselftest": kselftests("kselftest", long=False),
         "kselftest-long": kselftests("kselftest-long", long=True),
+        "torture-kernel": vm_target("torture-kernel", "torture-kernel", "START=1"),
+        "upgrade": vm_target("upgrade", "check-upgrade"),
+        "tracing": vm_target("tracing", "check-tracing"),
         "vms": [once("vm-runner", "scripts/vm/test.sh", nice=0)],
         "installed": [once("installed", "scripts/install-test.sh", nice=0)],
         "demo": [Test("demo-short", ["scripts/demo", "--short", "--capture", capture],
@@ -168,6 +184,8 @@ def vm_tests() -> dict[str, list[Test]]:
                                          capture + ".plain", "7000"], tap=False, nice=0)],
         "packages": [once("packages", "scripts/packaging/test.sh", nice=0)],
         "other-kernels": [once("other-kernels", "scripts/check-kernels.sh", nice=0)],
+        "arm64": vm_target("arm64", "check-arm64"),
+        "debian13": vm_target("debian13", "check-debian13"),
         "debug-kernel": [debug_kernel()],
     }
 
@@ -237,9 +255,9 @@ class Check:
             lines.append(f"not ended after {test.limit} s")
         times = f"{took:.0f} s, {usage.ru_utime + usage.ru_stime:.0f} s of a processor"
         with self.lock:
-            return self.judge(test, proc.returncode, lines, times)
+            return self.report(test, proc.returncode, lines, times)
 
-    def judge(self, test: Test, status: int, lines: list[str], times: str) -> bool:
+    def report(self, test: Test, status: int, lines: list[str], times: str) -> bool:
         """Count and print the outcome of a test."""
         wrong = []
         good = bad = skipped = 0
@@ -315,7 +333,7 @@ def main() -> int:
         if build(check, "build", "static"):
             with concurrent.futures.ThreadPoolExecutor(3 * CPUS) as cpus:
                 list(cpus.map(check.run, quick_tests()))
-    elif "build" not in wanted or build(check, "check"):
+    elif "build" not in wanted or build(check, "check", *OWN_PACKAGES.intersection(wanted)):
         with concurrent.futures.ThreadPoolExecutor(CPUS) as cpus, \
                 concurrent.futures.ThreadPoolExecutor(1) as vms:
             # Collect the tests again, because the list of test programs is known only after the
