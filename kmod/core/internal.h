@@ -259,7 +259,7 @@ struct pbft_core {
 	/* pbft_persist_all() is emitting the live journal records again, for a compaction. */
 	bool again;
 	/* During journal replay: none of our votes is missing from the records so far. */
-	bool has_votes;
+	bool knows_votes;
 	bool restored_state;	/* during replay: a record has changed the protocol state */
 	bool skip_copy;		/* during replay: skip the records that compaction repeated */
 

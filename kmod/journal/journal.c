@@ -108,7 +108,7 @@ int pbft_disk_start(struct pbft_disk *disk, struct pbft_core *core,
 struct finish {
 	struct work_struct work;
 	struct pbft_disk *disk;
-	bool has_votes;
+	bool knows_votes;
 	int err;
 };
 
@@ -117,7 +117,7 @@ static void finish_work(struct work_struct *work)
 {
 	struct finish *f = container_of(work, struct finish, work);
 
-	f->err = pbft_durable_down(&f->disk->durable, f->has_votes);
+	f->err = pbft_durable_down(&f->disk->durable, f->knows_votes);
 }
 
 /*
@@ -126,7 +126,7 @@ static void finish_work(struct work_struct *work)
  */
 static const char *finish(struct pbft_disk *disk, const struct pbft_core *core)
 {
-	struct finish f = { .disk = disk, .has_votes = pbft_knows_own_votes(core) };
+	struct finish f = { .disk = disk, .knows_votes = pbft_knows_own_votes(core) };
 	const char *why;
 
 	INIT_WORK_ONSTACK(&f.work, finish_work);

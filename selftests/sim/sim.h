@@ -75,7 +75,7 @@ void checker_receives(struct sim_node *node, const struct pbft_head *head);
 /* Check a correct replica's state. Call this after every call into its core. */
 void checker_check(struct sim_node *node);
 void rerun_triggers(struct sim_node *node);
-void checker_on_boot(struct sim_node *node, bool remembers);
+void checker_on_boot(struct sim_node *node, bool knows_votes);
 /* Tell the checker of a journal record that survived a crash although its sync had not ended. */
 void checker_survived(struct sim_node *node, const struct pbft_record *rec);
 void checker_bound(struct sim_node *node, const struct pbft_log_head *head);

@@ -351,7 +351,7 @@ static void take_read(struct fake *fk, u32 replica, const struct pbft_request *r
 		return;
 	memset(m, 0, sizeof(*m));
 	pbft_wire_header(&m->hdr, &fk->wire, PBFT_READ_REPLY, sizeof(*m) + len, replica,
-			 r->view, r->is_stalled);
+			 r->view, r->executed_seq);
 	m->client = cpu_to_le32(FAKE_CLIENT);
 	m->status = len ? PBFT_ST_OK : PBFT_ST_ORDER;
 	m->same = cpu_to_le16(r->same);

@@ -55,11 +55,11 @@ struct fake_replica {
 
 	/*
 	 * Set by the test: this replica answers a READ with the letter @found. The answer says that
-	 * the replica has executed batch @is_stalled, and that the result was the same for @same
+	 * the replica has executed batch @executed_seq, and that the result was the same for @same
 	 * batches before.
 	 */
 	char found;		/* 0: tell the client to have the read ordered */
-	u64 is_stalled;
+	u64 executed_seq;
 	u16 same;
 
 	/* Counters of received messages, for the test to check. */

@@ -343,11 +343,11 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 	return err;
 }
 
-int pbft_durable_down(struct pbft_durable *d, bool has_votes)
+int pbft_durable_down(struct pbft_durable *d, bool knows_votes)
 {
 	int err = pbft_durable_append(d);
 
-	if (!err && d->async && has_votes)
+	if (!err && d->async && knows_votes)
 		err = append_marker(d, PBFT_REC_REMEMBERS);
 	else if (!err && d->journal.version >= PBFT_JOURNAL_EARLY)
 		/*

@@ -99,10 +99,10 @@ int pbft_durable_replay(struct pbft_durable *d, struct pbft_core *core, u64 now,
 int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const char **why);
 /*
  * Call this at shutdown, after the last call into the core. It syncs all records and marks the
- * journal as complete. @has_votes is the result of pbft_knows_own_votes(): false while the replica
- * is recovering from the loss of its earlier votes, which the journal therefore lacks.
+ * journal as complete. @knows_votes is the result of pbft_knows_own_votes(): false while the
+ * replica is recovering from the loss of its earlier votes, which the journal therefore lacks.
  */
-int pbft_durable_down(struct pbft_durable *d, bool has_votes);
+int pbft_durable_down(struct pbft_durable *d, bool knows_votes);
 void pbft_durable_close(struct pbft_durable *d);
 
 /* ---- under the host's lock ------------------------------------------------ */

@@ -206,7 +206,7 @@ int pbft_restore(struct pbft_core *c, const struct pbft_record *rec)
 		return restore_checkpoint(c, rec);
 	case PBFT_REC_REMEMBERS:
 	case PBFT_REC_FORGOT:
-		c->has_votes = rec->code == PBFT_REC_REMEMBERS;
+		c->knows_votes = rec->code == PBFT_REC_REMEMBERS;
 		c->records = max(c->records, rec->head.seq);
 		return 0;
 	case PBFT_REC_EARLY:
@@ -224,7 +224,7 @@ void pbft_restored(struct pbft_core *c, u64 now)
 	c->now = max(c->now, now);
 	pbft_timers_restart(c);
 	c->estimation.active = false;
-	if (!c->has_votes) {
+	if (!c->knows_votes) {
 		pbft_estimation_start(c);
 		return;
 	}

@@ -191,7 +191,7 @@ static const char *do_bounce(struct floor_net *fn, __be32 addr, u32 port,
 	if (!fn->sock)
 		return "the socket of this namespace is not open";
 	if (!hops || hops % 2)
-		return "the number of hops must be even: the ball comes back";
+		return "the number of hops must be even: the ping comes back";
 	reinit_completion(&fn->done);
 	local_bh_disable();
 	rcu_read_lock();
@@ -202,7 +202,7 @@ static const char *do_bounce(struct floor_net *fn, __be32 addr, u32 port,
 	if (!sent)
 		return "the bounce cannot be sent: no route or no memory";
 	if (!wait_for_completion_timeout(&fn->done, PING_SECONDS * HZ))
-		return "the ball was lost";
+		return "the ping was lost";
 	fn->ns = fn->finished - started;
 	fn->count = hops;
 	return NULL;

@@ -44,7 +44,7 @@ struct crash {
 	u64 all, every;		/* check the first @all writes, then every @every-th */
 	u64 *supers, supers_count;	/* entries that write to a superblock */
 	bool ignores_flush;		/* model a disk that loses flushed writes too */
-	u64 writes, flushes, judged, shorter, most;
+	u64 writes, flushes, evaluated, shorter, most;
 };
 
 #define NEAR	40	/* check every write within this many entries of a superblock write */
@@ -156,7 +156,7 @@ static struct verdict evaluate_subset(struct crash *c)
 	v = evaluate(c);
 	while (i-- > 0)
 		memcpy(c->device + c->late[i].at, c->late[i].old, DISK_SECTOR);
-	c->judged++;
+	c->evaluated++;
 	c->shorter += v.end < c->most;
 	return v;
 }
@@ -378,7 +378,7 @@ int main(int argc, char **argv)
 	}
 	printf("%" PRIu64 " writes, %" PRIu64 " of them to superblocks, %" PRIu64 " flushes; %"
 	       PRIu64 " media judged, %" PRIu64 " of them cut short; read to %" PRIu64 "\n", c.writes,
-	       c.supers_count, c.flushes, c.judged, c.shorter,
+	       c.supers_count, c.flushes, c.evaluated, c.shorter,
 	       c.most);
 	return 0;
 }

@@ -154,7 +154,7 @@ static struct {
 	struct pbft_vc_c c[64];
 	struct pbft_vc_pq p[1100], q[PARTS];
 	struct pbft_vc_lost lost[PBFT_LOST_MAX];
-	u32 cs, ps, qs, losts;
+	u32 cs, ps, qs, n_lost;
 } vc;
 
 static void vc_parse(const struct pbft_view_change *m)
@@ -170,8 +170,8 @@ static void vc_parse(const struct pbft_view_change *m)
 	p += vc.ps * sizeof(vc.p[0]);
 	memcpy(vc.q, p, vc.qs * sizeof(vc.q[0]));
 	p += vc.qs * sizeof(vc.q[0]);
-	vc.losts = le32_to_cpu(m->lost_count);
-	memcpy(vc.lost, p, vc.losts * sizeof(vc.lost[0]));
+	vc.n_lost = le32_to_cpu(m->lost_count);
+	memcpy(vc.lost, p, vc.n_lost * sizeof(vc.lost[0]));
 }
 
 static void vc_build(struct byz_behavior *l)
@@ -188,9 +188,9 @@ static void vc_build(struct byz_behavior *l)
 	p += vc.ps * sizeof(vc.p[0]);
 	memcpy(p, vc.q, vc.qs * sizeof(vc.q[0]));
 	p += vc.qs * sizeof(vc.q[0]);
-	m->lost_count = cpu_to_le32(vc.losts);
-	memcpy(p, vc.lost, vc.losts * sizeof(vc.lost[0]));
-	p += vc.losts * sizeof(vc.lost[0]);
+	m->lost_count = cpu_to_le32(vc.n_lost);
+	memcpy(p, vc.lost, vc.n_lost * sizeof(vc.lost[0]));
+	p += vc.n_lost * sizeof(vc.lost[0]);
 	set_len(l, p - l->msg);
 }
 
@@ -275,7 +275,7 @@ static void forge_c(struct byz_behavior *l, u64 h)
  */
 static void forge_lost(struct byz_behavior *l, u64 h, u64 view)
 {
-	vc.losts = flip(l, 700000);
+	vc.n_lost = flip(l, 700000);
 	vc.lost[0].from = cpu_to_le64(flip(l, 500000) ? 1 : h + 1 + pick(l, l->sim->plan.cfg.l));
 	vc.lost[0].view = cpu_to_le64(view - 1 - pick(l, min_t(u64, view, 3)));
 }

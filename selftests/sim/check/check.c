@@ -525,7 +525,7 @@ static void recorded(struct sim_node *node, const struct pbft_out *out)
 		gn->early_to = out->head.seq;
 		break;
 	case PBFT_REC_VIEW_CHANGE:
-		if (out->view <= gn->vc_sent && gn->remembers)
+		if (out->view <= gn->vc_sent && gn->knows_votes)
 			sim_violation(node->sim, "9 views: replica %u leaves for %llu after %llu",
 				      node->id, llu(out->view), llu(gn->vc_sent));
 		gn->vc_sent = max(gn->vc_sent, out->view);

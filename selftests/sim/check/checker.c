@@ -169,7 +169,7 @@ static void check_may_vote(struct sim_node *node, u64 view, u64 seq, const char 
 	if (view < gn->vc_sent)
 		sim_violation(node->sim, "8 left view: replica %u %s in view %llu after VIEW-CHANGE for %llu",
 			      node->id, what, llu(view), llu(gn->vc_sent));
-	if (!gn->remembers && (seq <= gn->restart_voted || view <= gn->restart_view))
+	if (!gn->knows_votes && (seq <= gn->restart_voted || view <= gn->restart_view))
 		sim_violation(node->sim, "19 estimation: replica %u %s %llu in view %llu; before it lost its votes it had voted up to %llu, in views up to %llu",
 			      node->id, what, llu(seq), llu(view),
 			      llu(gn->restart_voted), llu(gn->restart_view));
@@ -479,17 +479,17 @@ void checker_installed(struct sim_node *node, const struct pbft_log_head *head,
 		gn->exec = min(gn->exec, head->seq);
 }
 
-void checker_on_boot(struct sim_node *node, bool remembers)
+void checker_on_boot(struct sim_node *node, bool knows_votes)
 {
 	struct checker_node *gn = &node->sim->checker->nodes[node->id];
 	struct pbft_status st;
 
-	gn->remembers = remembers;
+	gn->knows_votes = knows_votes;
 	pbft_status_get(node->core, &st);
-	if (remembers && st.view < gn->vc_persisted)
+	if (knows_votes && st.view < gn->vc_persisted)
 		sim_violation(node->sim, "7 journal: replica %u comes back in view %llu; it had sent a VIEW-CHANGE for view %llu",
 			      node->id, llu(st.view), llu(gn->vc_persisted));
-	if (remembers && st.h < gn->h_persisted)
+	if (knows_votes && st.h < gn->h_persisted)
 		sim_violation(node->sim, "9 monotone: replica %u comes back with h = %llu, it was %llu",
 			      node->id, llu(st.h), llu(gn->h_persisted));
 	gn->restart_view = gn->vc_sent;
@@ -505,7 +505,7 @@ void checker_on_boot(struct sim_node *node, bool remembers)
 	 * Keep the persisted values if there is a journal, even an incomplete one, because the
 	 * replica still retransmits what is in it.
 	 */
-	if (remembers || node->disk.on)
+	if (knows_votes || node->disk.on)
 		return;
 	gn->vc_persisted = 0;
 	gn->nv_persisted = 0;

@@ -74,7 +74,7 @@ struct checker_node {
 	u64 voted_max;		/* highest slot voted on, over all restarts */
 	u64 restart_view, restart_voted;	/* vc_sent and voted_max at the last restart */
 	/* The replica knows all its earlier votes, because it is new or its journal is intact. */
-	bool remembers;
+	bool knows_votes;
 	u64 vc_persisted, nv_persisted, h_persisted, ck_persisted, nv_entered;
 	/*
 	 * The replica's last durable EARLY record allows it to send votes before they are durable,

@@ -8,13 +8,13 @@
 
 struct parsed {			/* a parsed VIEW-CHANGE */
 	u64 who, h;		/* @who is the sender's bit in a replica mask */
-	u32 cs, ps, qs, losts;
+	u32 cs, ps, qs, n_lost;
 	const struct pbft_vc_c *c;
 	const struct pbft_vc_pq *p, *q;
 	const struct pbft_vc_lost *lost;
 };
 
-static void parse_unverified(const struct pbft_view_change *m, struct parsed *s)
+static void parse_view_change(const struct pbft_view_change *m, struct parsed *s)
 {
 	s->h = le64_to_cpu(m->h);
 	s->cs = le32_to_cpu(m->c_count);
@@ -23,7 +23,7 @@ static void parse_unverified(const struct pbft_view_change *m, struct parsed *s)
 	s->c = (const void *)m->body;
 	s->p = (const void *)(s->c + s->cs);
 	s->q = s->p + s->ps;
-	s->losts = le32_to_cpu(m->lost_count);
+	s->n_lost = le32_to_cpu(m->lost_count);
 	s->lost = (const void *)(s->q + s->qs);
 }
 
@@ -78,7 +78,7 @@ static s64 claims_lost(const struct parsed *s, u64 n)
 	s64 view = -1;
 	u32 i;
 
-	for (i = 0; i < s->losts; i++)
+	for (i = 0; i < s->n_lost; i++)
 		if (le64_to_cpu(s->lost[i].from) <= n)
 			view = max(view, (s64)le64_to_cpu(s->lost[i].view));
 	return view;
@@ -186,7 +186,7 @@ void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 	u32 i;
 
 	checker_vc_seen(g, node->id, m);
-	parse_unverified(m, &s);
+	parse_view_change(m, &s);
 	for (n = s.h + 1; n <= s.h + g->sim->plan.cfg.l; n++) {
 		const struct checker_pq *pq = checker_pq(g, node, n);
 
@@ -201,7 +201,7 @@ void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 	if (g->sim->began && s.h == g->sim->began->end && (!s.cs || le64_to_cpu(s.c[0].seq) != s.h))
 		sim_violation(g->sim, "14 C: VIEW-CHANGE of replica %u does not name the beginning of its epoch",
 			      node->id);
-	for (i = 0; i < s.losts; i++)
+	for (i = 0; i < s.n_lost; i++)
 		true_lost(node, &s.lost[i]);
 	for (i = 0; i < s.cs; i++) {
 		struct checker_slot *slot = checker_slot(g, le64_to_cpu(s.c[i].seq));
@@ -346,7 +346,7 @@ static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct 
 		}
 		seen |= 1ull << origin;
 		o->s[o->count].who = 1ull << origin;
-		parse_unverified(g->vcs[k].m, &o->s[o->count++]);
+		parse_view_change(g->vcs[k].m, &o->s[o->count++]);
 	}
 	if (!mode_quorum(o->cfg, seen))
 		sim_violation(g->sim, "12 NEW-VIEW: view %llu, entered by replica %u, is based on %u VIEW-CHANGEs",

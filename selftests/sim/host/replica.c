@@ -383,7 +383,7 @@ void replica_start(struct sim_node *node, bool genesis)
 {
 	struct sim *sim = node->sim;
 	struct pbft_config cfg = sim->plan.cfg;
-	bool remembers = genesis;
+	bool knows_votes = genesis;
 	const char *why;
 
 	if (node->absent)
@@ -402,19 +402,19 @@ void replica_start(struct sim_node *node, bool genesis)
 	if (node->disk.on && genesis)
 		disk_on_boot(node);
 	if (node->disk.on && !genesis)
-		remembers = disk_start(node, &cfg);
+		knows_votes = disk_start(node, &cfg);
 	else if (sim->began && (node->byz || !(sim->votes_lost >> node->id & 1)))
-		remembers = members_make(node, &cfg);
+		knows_votes = members_make(node, &cfg);
 	else
 		replica_make(node, &cfg);
 	node->disk.durable.readable = node->id % 4 == 3 ? 0 : PBFT_JOURNAL_LATEST;
 	if (node->disk.on && pbft_durable_start(&node->disk.durable, node->core, &why))
 		abort();
-	node->memory += !remembers;
+	node->memory += !knows_votes;
 	if (!node->byz)
-		checker_on_boot(node, remembers);
+		checker_on_boot(node, knows_votes);
 	trace(sim, "%s starts%s, incarnation %u", trace_end(node->id),
-	      genesis ? ", genesis" : remembers ? " and remembers" : " without memory",
+	      genesis ? ", genesis" : knows_votes ? " and remembers" : " without memory",
 	      node->incarnation);
 	replica_leave(node);
 	/* A new replica is up, and may send, only once its first record is durable. */

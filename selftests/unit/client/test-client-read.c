@@ -39,7 +39,7 @@ static void start(bool on)
 	fk.cluster.cfg.read_only = on;
 	for (i = 0; i < FAKE_N; i++) {
 		fk.r[i].found = 'a';
-		fk.r[i].is_stalled = 10;
+		fk.r[i].executed_seq = 10;
 		fk.r[i].same = 3;
 	}
 	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
@@ -85,10 +85,10 @@ static u64 reads(void)
 	return st.reads;
 }
 
-static void set_reply(u32 i, char found, u64 is_stalled, u16 same)
+static void set_reply(u32 i, char found, u64 executed_seq, u16 same)
 {
 	fk.r[i].found = found;
-	fk.r[i].is_stalled = is_stalled;
+	fk.r[i].executed_seq = executed_seq;
 	fk.r[i].same = same;
 }
 

@@ -21,7 +21,7 @@ static struct {
 	u32 sent[PBFT_TYPE_MAX + 1];
 	/* For each message type: how many records must be durable before it is sent. */
 	u64 after[PBFT_TYPE_MAX + 1];
-	u32 losts;
+	u32 n_lost;
 	struct pbft_vc_lost lost[PBFT_LOST_MAX];
 	bool vc_valid;
 } outs;
@@ -31,8 +31,8 @@ static struct pbft_copy copy;
 
 static void receive_vc(const struct pbft_view_change *vc)
 {
-	outs.losts = le32_to_cpu(vc->lost_count);
-	memcpy(outs.lost, pbft_vc_lost_ranges(vc), outs.losts * sizeof(outs.lost[0]));
+	outs.n_lost = le32_to_cpu(vc->lost_count);
+	memcpy(outs.lost, pbft_vc_lost_ranges(vc), outs.n_lost * sizeof(outs.lost[0]));
 	outs.vc_valid = pbft_vc_valid(vc, p.cfg.k, p.cfg.l);
 }
 
@@ -305,7 +305,7 @@ static void test_silence(void)
 	   "a replica does not vote in the range where it may have lost votes");
 	peers_enter(&p, 2, 0, 0);
 	collect();
-	ok(outs.losts == 1 && le64_to_cpu(outs.lost[0].from) == 1 &&
+	ok(outs.n_lost == 1 && le64_to_cpu(outs.lost[0].from) == 1 &&
 	   le64_to_cpu(outs.lost[0].view) == 1 && outs.vc_valid,
 	   "the VIEW-CHANGE reports the range of lost votes");
 	propose(2, 2, true);
@@ -316,7 +316,7 @@ static void test_silence(void)
 	confirm(2);
 	peers_enter(&p, 3, 0, 0);
 	collect();
-	ok(outs.losts == 1 && le64_to_cpu(outs.lost[0].view) == 2 && outs.vc_valid,
+	ok(outs.n_lost == 1 && le64_to_cpu(outs.lost[0].view) == 2 && outs.vc_valid,
 	   "after a second crash, the VIEW-CHANGE reports the later view");
 	end();
 }
@@ -387,7 +387,7 @@ static void test_retransmitted(void)
 	   "a replica does not vote in the range of lost votes after a compaction");
 	peers_enter(&p, 2, 0, 0);
 	collect();
-	ok(outs.losts == 1 && le64_to_cpu(outs.lost[0].view) == 1,
+	ok(outs.n_lost == 1 && le64_to_cpu(outs.lost[0].view) == 1,
 	   "the VIEW-CHANGE reports the lost votes after a compaction");
 	end();
 }
@@ -405,12 +405,12 @@ static struct pbft_record lost(u64 view, u64 from, u64 to)
 static void restart_with_lost(const struct pbft_record *rec, u32 count)
 {
 	struct pbft_record view = { .code = PBFT_REC_VIEW_CHANGE, .view = 9 };
-	struct pbft_record remembers = { .code = PBFT_REC_REMEMBERS };
+	struct pbft_record knows_votes = { .code = PBFT_REC_REMEMBERS };
 	u32 i;
 
 	begin(0);
 	tape_restart(&p);
-	pbft_restore(p.core, &remembers);
+	pbft_restore(p.core, &knows_votes);
 	pbft_restore(p.core, &view);
 	for (i = 0; i < count; i++)
 		pbft_restore(p.core, &rec[i]);
@@ -434,11 +434,11 @@ static void test_many(void)
 					    lost(4, 8, 90), lost(5, 9, 90) };
 
 	restart_with_lost(rise, 3);
-	ok(outs.losts == 2 && reports_lost(0, 5, 1) && reports_lost(1, 7, 4) && outs.vc_valid,
+	ok(outs.n_lost == 2 && reports_lost(0, 5, 1) && reports_lost(1, 7, 4) && outs.vc_valid,
 	   "a range of lost votes is reported unless a later view's range covers it");
 	end();
 	restart_with_lost(many, 5);
-	ok(outs.losts == PBFT_LOST_MAX && reports_lost(0, 5, 1) && reports_lost(3, 9, 5) &&
+	ok(outs.n_lost == PBFT_LOST_MAX && reports_lost(0, 5, 1) && reports_lost(3, 9, 5) &&
 	   outs.vc_valid,
 	   "a VIEW-CHANGE lists at most %u ranges of lost votes", PBFT_LOST_MAX);
 	announce_early(3, 10);
@@ -455,12 +455,12 @@ static void test_stable(void)
 	u32 i;
 
 	restart_with_lost(old, 2);
-	ok(outs.losts == 2, "a VIEW-CHANGE reports two overlapping ranges of lost votes");
+	ok(outs.n_lost == 2, "a VIEW-CHANGE reports two overlapping ranges of lost votes");
 	for (i = 1; i < PEERS_N; i++)
 		peers_checkpoint(&p, i, 4, 'c');
 	peers_enter(&p, 11, 4, 'c');
 	collect();
-	ok(outs.losts == 1 && reports_lost(0, 2, 2),
+	ok(outs.n_lost == 1 && reports_lost(0, 2, 2),
 	   "only ranges of lost votes that extend above the stable checkpoint are reported");
 	end();
 }

@@ -160,7 +160,7 @@ static void test_votes(void)
 static void test_forgot(void)
 {
 	struct pbft_record forgot = { .code = PBFT_REC_FORGOT };
-	struct pbft_record remembers = { .code = PBFT_REC_REMEMBERS };
+	struct pbft_record knows_votes = { .code = PBFT_REC_REMEMBERS };
 	struct tape t = tape_sample_history(&p, false);
 
 	tape_restart(&p);
@@ -169,11 +169,11 @@ static void test_forgot(void)
 	pbft_restored(p.core, p.now);
 	ok(!pbft_knows_own_votes(p.core) && peers_status(&p).mute,
 	   "a core that has lost its votes does not vote");
-	ok(pbft_restore(p.core, &remembers) == -EBADMSG,
+	ok(pbft_restore(p.core, &knows_votes) == -EBADMSG,
 	   "a core rejects further records after the replay has ended");
 	tape_restart(&p);
 	pbft_restore(p.core, &forgot);
-	pbft_restore(p.core, &remembers);
+	pbft_restore(p.core, &knows_votes);
 	pbft_restored(p.core, p.now);
 	ok(pbft_knows_own_votes(p.core),
 	   "a REMEMBERS record after a FORGOT record restores the right to vote");

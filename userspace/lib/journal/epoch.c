@@ -42,10 +42,10 @@ int pbft_journal_file_epoch(const char *path, u32 *epoch, char *why, size_t why_
 	return rc;
 }
 
-static int track_has_votes(void *has_votes, const struct pbft_record *rec)
+static int track_has_votes(void *knows_votes, const struct pbft_record *rec)
 {
 	if (rec->code == PBFT_REC_REMEMBERS || rec->code == PBFT_REC_FORGOT)
-		*(bool *)has_votes = rec->code == PBFT_REC_REMEMBERS;
+		*(bool *)knows_votes = rec->code == PBFT_REC_REMEMBERS;
 	return 0;
 }
 
@@ -55,7 +55,7 @@ bool pbft_journal_file_has_votes(const char *path, u32 epoch)
 	int fd = open_to_read(path, &bytes, NULL, 0);
 	struct pbft_journal_io io = pbft_journal_file_io_ro(&fd);
 	struct pbft_journal j = { .frame = NULL };
-	bool whole, has_votes = false;
+	bool whole, knows_votes = false;
 	struct pbft_wire_id id;
 	const char *why;
 	u32 self;
@@ -64,10 +64,10 @@ bool pbft_journal_file_has_votes(const char *path, u32 epoch)
 		return false;
 	whole = !pbft_journal_peek(&io, &id, &self, &why) && id.epoch == epoch &&
 		!pbft_journal_open(&j, &id, self, &io, bytes, 0, NULL, &why) &&
-		!pbft_journal_replay(&j, track_has_votes, &has_votes, &why);
+		!pbft_journal_replay(&j, track_has_votes, &knows_votes, &why);
 	pbft_journal_close(&j);
 	close(fd);
-	return whole && has_votes;
+	return whole && knows_votes;
 }
 
 int pbft_journal_file_fits(const char *path, const struct pbft_config *cfg, char *why,

@@ -62,7 +62,7 @@ struct xfer_job {
 struct xfer_cached {
 	struct pbft_digest root;	/* root digest of the state that the page belongs to */
 	/* The page was sent completely, so it is probably not needed again. */
-	bool given;
+	bool fully_sent;
 	u64 used, len;
 	u32 page;
 	u8 level;		/* what @buf holds: the page, its index or its sketch (sketch.h) */

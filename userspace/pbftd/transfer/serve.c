@@ -68,7 +68,7 @@ static bool evicts_before(const struct xfer_cached *a, const struct xfer_cached 
 {
 	if (!a->used || !b->used)
 		return !a->used && b->used;
-	return a->given != b->given ? a->given : a->used < b->used;
+	return a->fully_sent != b->fully_sent ? a->fully_sent : a->used < b->used;
 }
 
 /* Evict the least useful entry, and more while the cache is too large. Return a free entry. */
@@ -229,7 +229,7 @@ static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer
 	struct pbft_snapshot *s;
 	struct pbft_digest root;
 	const u8 *bytes = node;
-	bool given;
+	bool fully_sent;
 
 	if (len != sizeof(*req) + PBFT_DIGEST_LEN ||
 	    req->level > PBFT_TREE_SKETCH_LEVEL ||
@@ -260,9 +260,9 @@ static void serve(struct pbft_xfer *x, u64 now, u32 peer, const struct pbft_xfer
 		x->stats.unexpected++;
 		return;
 	}
-	given = send_chunks(x, now, peer, req, bytes, total);
+	fully_sent = send_chunks(x, now, peer, req, bytes, total);
 	if (c)
-		c->given = given;
+		c->fully_sent = fully_sent;
 }
 
 void pbft_xfer_serve(struct pbft_xfer *x, u64 now, u32 peer,
