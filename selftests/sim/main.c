@@ -229,7 +229,7 @@ static void show(const struct args *a, const struct result *r)
 
 /* ---- many seeds -------------------------------------------------------------- */
 
-/* Shared between the worker processes: the next seed, and the one that each is running. */
+/* Shared between the worker processes: the next seed to run, and each worker's current seed. */
 struct shared {
 	u64 next;
 	u64 at[64];

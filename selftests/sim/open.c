@@ -331,8 +331,8 @@ static bool runs(const struct sim_node *node)
 }
 
 /*
- * Let a correct voter vote for a refill of the relay quotas when one is due, judging by a state
- * that includes tentative batches. Until the faults end, it sometimes abstains, as a daemon does
+ * Let a correct voter vote for a refill of the relay quotas if one is due in its current state,
+ * tentative batches included. Until the faults end, the voter sometimes abstains, to model a daemon
  * that has used up its time budget for open clients.
  */
 static void refill_vote(struct sim_node *node)

@@ -144,7 +144,9 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 		p->chaos += prng_range(&r, 1, 3) * c->t_max;
 	prng_seed(&r, seed, 15);
 	c->early = p->journal && prng_chance(&r, 800000);
-	/* Only some runs wait for the views to stabilize, because that takes most of the time. */
+	/*
+	 * Only some runs wait for the views to stabilize, because the wait dominates the run time.
+	 */
 	p->rest = prng_chance(&r, 250000) && !opt->twice;
 	p->twice = opt->twice;
 	prng_seed(&r, seed, 16);

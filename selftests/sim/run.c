@@ -463,8 +463,8 @@ static void count_replicas(struct sim *sim)
 }
 
 /*
- * The first epoch has passed all its phases. Inject faults again, and end the epoch with a
- * membership change meanwhile.
+ * The first epoch has passed all phases of the run. Start a second period of faults, during which a
+ * membership change ends the epoch.
  */
 static void change_late(struct sim *sim)
 {

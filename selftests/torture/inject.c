@@ -221,7 +221,7 @@ int recvmmsg(int fd, struct mmsghdr *msg, unsigned int room, int flags, struct t
 	return count;
 }
 
-/* Drop replies to clients when they are sent, because clients run without this library. */
+/* Simulate the loss of replies on the sending side, because clients run without this library. */
 int sendmmsg(int fd, struct mmsghdr *msg, unsigned int count, int flags)
 {
 	if (!control->loss[CLIENT_HOST])
@@ -264,8 +264,8 @@ static struct versions *versions_of(const MDB_val *key)
 
 /*
  * At random, replace *@value with the key's previous value. The daemon then sends a stale but
- * well-formed and authenticated result. Each value of the workloads contains a token of fixed
- * length, and only that is replaced, so the service's encoding need not be known here.
+ * well-formed and authenticated result. Each value that the workloads write contains a token of
+ * fixed length. Only the token is replaced, so the service's encoding need not be known here.
  */
 void torture_make_stale(const MDB_val *key, MDB_val *value);
 void torture_make_stale(const MDB_val *key, MDB_val *value)

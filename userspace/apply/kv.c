@@ -41,8 +41,9 @@ static int put_value(struct pbft_op *op, const struct pbft_kv_parsed *p)
 		offer_get(op, p, true);
 	} else {
 		/*
-		 * The store is full. Earlier clients do not know PBFT_KV_FULL, so the result code
-		 * is PBFT_KV_INVALID, and the reason follows in a second byte, which they ignore.
+		 * The store is full. Clients of earlier releases do not know PBFT_KV_FULL, so the
+		 * result code is PBFT_KV_INVALID, and the reason follows in a second byte, which
+		 * they ignore.
 		 */
 		pbft_kv_write_u8(&op->result, PBFT_KV_FULL);
 		op->status = PBFT_ST_APP_ERROR;

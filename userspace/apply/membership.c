@@ -110,9 +110,9 @@ u64 pbft_store_epoch_end(const struct pbft_store *st)
  * committed operation will execute.
  *
  * There are three limits. The store has space only up to batch @safe_seq. Nothing executes after
- * the epoch's last batch. And a batch that has revoked a client is a limit for as long as that
- * client's key is kept. The core may still accept requests under that key, although they will not
- * execute.
+ * the epoch's last batch. And while a revoked client's key is still kept, LOGGED replies stop at
+ * the batch that revoked the client, because the core may accept later requests under that key
+ * although they will not execute.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq)
 {

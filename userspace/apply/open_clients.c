@@ -151,11 +151,11 @@ int pbft_store_open_save_result(struct pbft_store *st, u32 slot, const struct pb
 /* ---- executing the requests of open clients ------------------------------- */
 
 /*
- * Has a voter submitted (relayed) @req on behalf of an open (unregistered) client? Voters do so
- * under a special range of client ids. If the setting OpenClients is on, such an id is proof
- * enough. If it is off, a registered client may have that id, so the operation must also have the
- * format of a relayed one. A correct voter's request is thus recognized either way, and the setting
- * can be turned on at one replica after another.
+ * Has a voter submitted (relayed) @req on behalf of an open (unregistered) client? Voters use a
+ * special range of client ids for relaying. If the setting OpenClients is on, checking the id
+ * suffices. If it is off, a registered client may have an id in that range, so also check the
+ * operation's format. A correct voter's request is recognized in both cases, so the setting can be
+ * turned on at one replica after another.
  */
 bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_req *req)
 {

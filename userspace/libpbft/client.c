@@ -162,8 +162,8 @@ int pbft_client_open(struct pbft_client **client,
 		return ret;
 	ret = pbft_client_open_on(client, t, id, private_key);
 	/*
-	 * A closed transport is freed only when it has no clients. So @t stays until the new client
-	 * is closed. If opening the client has failed, @t is freed now.
+	 * Closing a transport frees it only once it has no clients. So @t lives until the new
+	 * client is closed, or is freed now if opening the client has failed.
 	 */
 	pbft_transport_close(t);
 	return ret;
@@ -269,8 +269,8 @@ static void take_index(struct pbft_client *c)
 }
 
 /*
- * Put an operation into a request of its own. No earlier operation may still be waiting in
- * c->packer to share a request with others, because this one would overtake it.
+ * Put an operation into a request of its own. c->packer, which queues operations to combine them
+ * into requests, must have none waiting, because @op would overtake them.
  */
 static struct slot *enqueue_alone(struct pbft_client *c, const void *op, u32 len,
 				  const struct callback *callback)

@@ -342,7 +342,7 @@ void pbft_client_restart(struct pbft_client *c, u64 now);
 void pbft_client_replaced(struct pbft_client *c, u64 now);
 /*
  * The replicas have reported a newer session of this client, so retry with a higher session number.
- * Call this only if that session cannot belong to another running program.
+ * Call this only if the reported session cannot belong to another running program.
  */
 void pbft_client_id_confirmed(struct pbft_client *c, u64 now);
 

@@ -107,8 +107,8 @@ static void receive(struct querier *a)
 
 /*
  * Collect the replicas' reports until all have answered or @timeout has passed. While any replica
- * is silent, repeat the query to all replicas. That keeps the other reports current, and they say
- * for how long their senders have not heard from the silent replica.
+ * is silent, repeat the query to all replicas. Each report includes the time since the last message
+ * from the silent replica, and repeating the query keeps those times current.
  */
 static void health_query(struct querier *a, u64 timeout)
 {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Moves the Byzantine role between replicas. One is repaired: it restarts without journal or
- * state, and is correct from then on. Once its votes have expired, another replica turns
- * Byzantine, or the same one again. There are never more than f at a time, and false votes from
- * different periods must never add up.
+ * Moves the Byzantine role between replicas. A Byzantine replica is repaired: it restarts without
+ * journal or state, and is correct from then on. Once its votes have expired, another replica turns
+ * Byzantine, or the same one again. At most f replicas are Byzantine at a time, and false votes
+ * from different periods must never count together.
  *
- * A repaired replica either has new keys, which reject replays of its old messages, or keeps its
- * keys, and then none are replayed.
+ * A repaired replica may get new keys, so that its peers reject replays of its old messages. If it
+ * keeps its keys, the simulator does not replay those messages.
  */
 #include "../sim.h"
 

@@ -51,8 +51,8 @@ void rerun_triggers(struct sim_node *node)
 		char text[200] = "";
 
 		/*
-		 * A REJOIN is legal here: in an idle cluster, a replica that has waited long for a
-		 * state sends one to request a checkpoint.
+		 * A REJOIN is legal here. In an idle cluster, a replica that has waited long for a
+		 * state transfer sends a REJOIN to request a new checkpoint.
 		 */
 		if (is_rejoin(out))
 			return;

@@ -181,8 +181,8 @@ static void sent_checkpoint(struct sim_node *node, const struct pbft_checkpoint 
 
 /*
  * Check that a reply's batch is at most one log window beyond the replica's last durable
- * checkpoint. After a crash, the replica relies on that bound to know how far it may have replied,
- * so that it answers no READ from an earlier state.
+ * checkpoint. After a crash, this bound gives the replica the highest batch that it may have
+ * replied for, so that it answers no READ from an earlier state.
  */
 static void check_reply_seq(struct sim_node *node, const struct pbft_reply *m)
 {
@@ -311,7 +311,8 @@ void check_send(struct sim_node *node, const struct pbft_out *out)
 /*
  * Check that a batch's timestamp is not too far in the future. A correct replica accepts a
  * timestamp that is at most ClockSkew ahead of its clock. At least one replica's clock must have
- * allowed this one, and those replicas together with the Byzantine ones must weigh more than f.
+ * allowed this timestamp. Also, the replicas whose clocks allowed it and the Byzantine replicas
+ * must together weigh more than f.
  */
 static void check_time(struct sim *sim, const struct pbft_log_head *head)
 {
@@ -556,8 +557,9 @@ static void happened(struct sim_node *node, const struct pbft_out *out)
 		break;
 	case PBFT_EV_EVIDENCE:
 		/*
-		 * Evidence may accuse only a replica that was Byzantine, or one whose state was
-		 * corrupt. The latter contradicts its own earlier CHECKPOINT once it is repaired.
+		 * Evidence may accuse only a replica that was Byzantine or had a corrupt state.
+		 * Once a corrupt state is repaired, the replica contradicts its own earlier
+		 * CHECKPOINT.
 		 */
 		if (out->client >= sim->id.n ||
 		    (!((sim->byz_ever | sim->plan.byz) >> out->client & 1) &&

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Was what the clients saw linearizable? Each key is a register with get, put
- * and compare-and-swap, checked on its own; linearizability is local.
+ * Checks that the clients' history is linearizable. Each key is a register with get, put and
+ * compare-and-swap, and is checked on its own, because linearizability is compositional.
  *
  * No search is needed, because no value is written twice and every result contains the previous
  * value. The write of a value and the operations that saw it form a group, and an answered write
  * names its predecessor group. The groups form chains: one from the initial value, and one from
- * each unanswered put whose value was seen. A chain is valid if no operation in it returned
- * before one in an earlier group was invoked. It then remains to order the few chains.
- * Unanswered operations whose value nobody saw are omitted, which permits every order that
- * including them would.
+ * each unanswered put whose value was seen. A chain is valid if no operation in it returned before
+ * one in an earlier group was invoked. It then remains to order the few chains. Unanswered
+ * operations whose value nobody saw are omitted, because omitting them rules out no valid order.
  */
 #include <stdlib.h>
 #include "checker.h"

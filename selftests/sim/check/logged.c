@@ -34,7 +34,10 @@ void logged_executed(struct sim *sim, u64 seq)
 			evaluate(sim, &sim->history->ops[i]);
 }
 
-/* Before a LOGGED reply for @seq, that batch and all unexecuted ones below it must be committed. */
+/*
+ * A LOGGED reply tells a client that its operation's order is final. So check that the reply's
+ * batch @seq and all unexecuted batches below it are committed.
+ */
 static void check_final(struct sim_node *node, u64 seq)
 {
 	struct checker *g = node->sim->checker;

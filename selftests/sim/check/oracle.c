@@ -195,8 +195,8 @@ void oracle_view_change(struct sim_node *node, const struct pbft_view_change *m)
 		true_votes(node, &s, pq);
 	}
 	/*
-	 * Until an epoch has a later stable checkpoint, C must contain the epoch's first one,
-	 * because a NEW-VIEW has no other checkpoint to start from.
+	 * While the stable checkpoint is still the epoch's first checkpoint, the VIEW-CHANGE must
+	 * list it in C, because a NEW-VIEW has no other checkpoint to start from.
 	 */
 	if (g->sim->began && s.h == g->sim->began->end && (!s.cs || le64_to_cpu(s.c[0].seq) != s.h))
 		sim_violation(g->sim, "14 C: VIEW-CHANGE of replica %u does not name the beginning of its epoch",

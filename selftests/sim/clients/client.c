@@ -57,7 +57,10 @@ struct sim_op *client_op(struct sim *sim, u32 client, u64 session, u64 t)
 
 /* ---- requests ----------------------------------------------------------- */
 
-/* Invert the whole MAC, because a Byzantine replica's random bit flip could undo a single bit. */
+/*
+ * Invert the whole MAC. If only one bit were wrong, a Byzantine replica's random bit flip could
+ * make the MAC valid again.
+ */
 static void corrupt_mac(u8 *mac)
 {
 	u32 i;

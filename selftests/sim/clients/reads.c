@@ -94,8 +94,8 @@ u64 client_read_timer(struct sim_client *c)
 /* ---- accepting replies ---- */
 
 /*
- * Has a quorum returned @v's value for the same state? Each reply names the range of batches after
- * which its value holds, so the quorum's ranges must have a batch in common.
+ * Has a quorum returned @v's value for the same state? Each reply names a range of batches
+ * throughout which its value was current, so the quorum's ranges must have a batch in common.
  */
 static bool agreed(const struct sim *sim, const struct client_read *r,
 		   const struct read_vote *v)

@@ -19,7 +19,7 @@ static bool has_dependent_records(const struct pbft_core *c)
 	return c->repairing || c->early.lost_count + !!c->early.to > 1;
 }
 
-/* Write the queued journal records, but stop after @count of those that a compaction rewrites. */
+/* Write the queued journal records, but stop after @count records of a compaction's copy. */
 static int write_prefix(struct pbft_durable *d, u64 count)
 {
 	struct pbft_out out;

@@ -93,8 +93,8 @@ bool fault_at_flush(struct sim_node *node, const char *when)
 	struct sim *sim = node->sim;
 
 	/*
-	 * Spare a replica whose first record is not durable, because a real host would not have
-	 * sent anything yet.
+	 * Do not cut the power before the replica's first journal record is durable, because a real
+	 * host would not have sent anything yet.
 	 */
 	if (node->byz || !node->disk.durable.journal.synced || !chaos_may_cut(sim) ||
 	    !prng_chance(&sim->rng_flush, sim->plan.flush_cut_ppm))

@@ -142,7 +142,7 @@ void disk_rot(struct sim_node *node)
 		return;
 	at = d->durable.journal.start + prng_below(r, d->group - d->durable.journal.start);
 	at = 2 * PBFT_JOURNAL_BLOCK + at % d->durable.journal.size;
-	/* Damage every sector of the block, because only one of them may hold data. */
+	/* Damage the whole block, because all but one of its sectors may be unused. */
 	at -= at % PBFT_JOURNAL_BLOCK;
 	memset(d->bytes + at, 0x5a, PBFT_JOURNAL_BLOCK);
 	trace(node->sim, "%s bit rot at %llu", trace_end(node->id), llu(at));

@@ -36,8 +36,8 @@ static bool answers(struct change *ch, const struct party *p, u32 asker)
 enum variant { VARIANT_TRUE, VARIANT_FALSE, VARIANT_NONE, VARIANTS };
 
 /*
- * Decide whether @p gives @asker a true answer, a false one or none. All Byzantine machines treat
- * one requester alike.
+ * Decide whether @p gives @asker a true answer, a false one or none. All Byzantine machines make
+ * the same choice for a given @asker.
  */
 static enum variant variant(const struct change *ch, const struct party *p, u32 asker)
 {

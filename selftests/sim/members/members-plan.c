@@ -46,8 +46,8 @@ static bool draw_death(struct members_draft *d, const struct sim *old, u64 wipea
 }
 
 /*
- * Draw a random change. Machines that stay remain Byzantine, or liable to lose their disks,
- * if they were. Return: true if the next epoch tolerates that many of them.
+ * Draw a random membership change. A machine that is Byzantine or may lose its disks keeps that
+ * fault in the next epoch. Return: true if the next epoch tolerates these faulty machines.
  */
 static bool draw(struct members_draft *d, struct prng *r, const struct sim *old, u64 wipeable)
 {

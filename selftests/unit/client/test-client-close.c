@@ -92,7 +92,7 @@ static void test_own(void)
 {
 	start();
 	submit(client, close_client);
-	/* This one is canceled, and its callback closes the client again. */
+	/* The close cancels this second operation, whose callback then closes the client again. */
 	submit(client, close_client);
 	submit(other, NULL);
 	serve_until_answered();

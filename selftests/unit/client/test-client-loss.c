@@ -227,7 +227,10 @@ static void submit_and_get_digests(void)
 	await_retransmission();
 }
 
-/* A request that executes after its retransmission is answered as its first copy has asked. */
+/*
+ * A retransmission asks for the full result. But replicas that execute the request only afterwards
+ * follow its first copy, and may send just the digest. The client must then ask again at once.
+ */
 static void test_late_digests(void)
 {
 	start();

@@ -122,7 +122,8 @@ static void test_on(void)
 
 /*
  * The one replica that should send the full result is silent, and the others send matching digests.
- * The client must have that read ordered, and ask another replica from then on.
+ * The client must resubmit the read for ordering, and ask another replica for full results from
+ * then on.
  */
 static void test_replier(void)
 {
@@ -144,7 +145,8 @@ static void test_replier(void)
 
 /*
  * The one replica that sends the full result disagrees with the others, so no usable result will
- * come. The client must have the read ordered at once: the timeouts here are too long to expire.
+ * come. The client must resubmit the read for ordering at once. The test sets huge timeouts, so
+ * that a timeout cannot be the trigger.
  */
 static void test_replier_differs(char found, const char *what)
 {
@@ -289,8 +291,8 @@ static void long_poll(struct op *op, u32 answering)
 }
 
 /*
- * Is the client still willing to wait for the long poll in @slot for half of Timeout, which is how
- * long replicas may hold it back?
+ * Will the client wait more than Timeout / 2 before it retries the long poll in @slot? Replicas may
+ * delay their answer for that long.
  */
 static bool still_waits(u32 slot)
 {
@@ -326,9 +328,9 @@ static void test_long_polls(void)
 }
 
 /*
- * Do one read after making the client believe that it reads often, so that it first asks only the
- * quorum of replicas 0, 1 and 3. Return the bitmap of the replicas that were asked, or 0 if the
- * result is not @expected.
+ * Set the client's state as if it had been reading often, so that it first asks only the quorum of
+ * replicas 0, 1 and 3. Then do one read. Return the bitmap of the replicas that were asked, or 0 if
+ * the result is not @expected.
  */
 static u64 frequent_read(char expected)
 {

@@ -311,7 +311,7 @@ static void test_begun(void)
 	finish();
 }
 
-/* An idle client must not take its id back from a program that has replaced it. */
+/* Another program takes over an idle client's id. The client must not take the id back. */
 static void test_idle(void)
 {
 	start();

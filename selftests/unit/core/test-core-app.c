@@ -236,10 +236,7 @@ static void test_wrong_state(void)
 	peers_stop(&p);
 }
 
-/*
- * While the replica fetches a state, an application binds that already has this state. The fetch
- * must end.
- */
+/* A state transfer must end if an application binds and already has the target state. */
 static void test_bind_fetching(void)
 {
 	struct pbft_log_head head = { .seq = 8 };

@@ -9,9 +9,10 @@
 static struct peers p;
 
 /*
- * Set up a view change in which the core, as new primary, must check condition A3 for batch @seq.
- * Only one replica has the batch in Q, and A2 holds because another has pre-prepared two later
- * batches there. @have: the core has the batch. @authentic: it can verify the client's MAC.
+ * Set up a view change in which the core, as new primary, must check condition A3 for batch @seq:
+ * that it has the batch, and that the requests are authentic. Only one replica has the batch in Q.
+ * Condition A2 holds because another replica has pre-prepared two later batches at @seq. @have: the
+ * core has the batch. @authentic: it can verify the client's MAC.
  */
 static void decide(bool have, bool authentic, u64 seq)
 {
@@ -387,8 +388,9 @@ static void test_late_votes(void)
 }
 
 /*
- * Replica 3 counts as stopping, for example because its announcement was replayed. The Byzantine
- * replica 2 sends a VIEW-CHANGE for a distant view, but also helps to form each view before that.
+ * The core has received a shutdown announcement from replica 3, perhaps a replayed one. The
+ * Byzantine replica 2 sends a VIEW-CHANGE for a distant view, so each earlier view seems to lack a
+ * quorum, although replica 2 helps to form it. This must cause only a few view changes.
  */
 static void test_distant_view(void)
 {

@@ -307,9 +307,9 @@ static void test_memory(void)
 }
 
 /*
- * A vote depends on a record that is being flushed. The vote is also queued behind its own PERSIST,
- * which came too late for this flush. The queue must request another flush, or the vote would never
- * be sent.
+ * A vote depends on a record that is being flushed. The vote is also queued behind the PERSIST that
+ * records the vote itself, and that PERSIST came too late for this flush. The queue must request
+ * another flush, or the vote would never be sent.
  */
 static void test_behind_own_record(void)
 {

@@ -101,7 +101,7 @@ static void test_status(void)
 
 /*
  * A client retransmits a request whose result is no longer stored. Only the application can report
- * that it is too old, so the primary must order it again, but at a limited rate.
+ * that the request is too old, so the primary must order the request again, but at a limited rate.
  */
 static void test_outdated(void)
 {

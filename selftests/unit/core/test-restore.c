@@ -214,7 +214,7 @@ static void test_repair(bool done)
 	peers_stop(&p);
 }
 
-/* A checkpoint below the low water mark says nothing about the state that is being repaired. */
+/* Replaying a checkpoint below the low water mark must not end the repair of a diverged state. */
 static void test_repair_old_checkpoint(void)
 {
 	struct pbft_record r[] = { claim(PBFT_REC_CHECKPOINT, 4, 'm'),

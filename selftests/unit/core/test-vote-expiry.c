@@ -195,10 +195,10 @@ static void ask(void)
 }
 
 /*
- * A replica that has lost its votes asks its peers how far they are. Replica 2 lags, and reports a
- * low position. Replica 1 falsely reports the same position, and after its repair so does replica
- * 3. Replica 1's false answer must have expired by then, so that the two false answers do not add
- * up.
+ * A replica that has lost its votes asks its peers for their log positions. Replica 2 lags, and
+ * reports a low position. Replica 1 falsely reports the same position. Later, replica 1 is repaired
+ * and replica 3 sends the false report. Replica 1's false answer must have expired by then, so that
+ * the two false answers do not count together.
  */
 static void test_estimate(void)
 {

@@ -187,8 +187,8 @@ static void test_bind(void)
 }
 
 /*
- * Ask as a peer for a whole Merkle tree node of checkpoint @seq, which needs several datagrams.
- * Return the size of the last datagram that the application sends.
+ * Act as a peer that requests a whole Merkle tree node of checkpoint @seq. The answer needs several
+ * datagrams. Return the size of the last datagram that the application sends.
  */
 static u32 served(u64 seq, const struct pbft_digest *root)
 {

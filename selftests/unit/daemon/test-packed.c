@@ -221,8 +221,8 @@ static void beyond_window(void)
 }
 
 /*
- * Deleted keys stay in the write cache until a commit, and a scan must skip them. The first scan of
- * a packed READ must flush them, so that its other scans do not pay that cost again.
+ * Deleted keys stay in the write cache until a commit, and a scan must skip them. If a READ carries
+ * several scans, the first must flush these keys, so that the others need not skip them again.
  */
 static void scans_after_deletions(void)
 {

@@ -66,8 +66,8 @@ static void fill(struct pbft_store *st, u32 from, u32 to, u8 version)
 }
 
 /*
- * Copy the pages of @src that the store sink lacks into its staging area, as a fetch does, and
- * install them.
+ * Transfer the state of @src to the global store "sink", as a fetch does: stage the pages that
+ * "sink" lacks, and install them.
  */
 static int transfer(struct pbft_store *src)
 {

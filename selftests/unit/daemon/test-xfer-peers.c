@@ -235,7 +235,8 @@ static u64 takes(struct pbft_store *src, u32 n, u32 kind)
 }
 
 /*
- * A slow peer must delay a fetch little more than a silent one, because the others are asked too.
+ * A slow peer must not delay a fetch much more than a silent peer does, because the other peers are
+ * asked too.
  */
 static void test_slow(void)
 {

@@ -150,8 +150,8 @@ static void test_settings(u8 code, u64 seq, const char *setting)
 }
 
 /*
- * The journal permits early votes up to sequence number 5. After a restart these must count as
- * possibly lost, unless the shutdown was clean (@good).
+ * An EARLY record permits sending votes before they are durable, up to sequence number 5. After a
+ * restart these votes must count as possibly lost, unless the shutdown was clean (@good).
  */
 static void test_end(bool good)
 {

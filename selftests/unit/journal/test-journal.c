@@ -143,7 +143,7 @@ static void test_no_memory(void)
 	refused(JOURNALS_SELF, SIZE, -ENOMEM, "opening a journal without memory fails");
 	journals_begin(&j);
 	journals_append_sync(&j, 0, 3);
-	alloc_fail(2);		/* fail the buffer of record 1; record 0 needs none */
+	alloc_fail(2);		/* fail the allocation for record 1; record 0 needs none */
 	ok(journals_holds(&j, 0, 1, -ENOMEM),
 	   "replay returns ENOMEM if a record's message cannot be allocated");
 	alloc_fail(0);

@@ -30,8 +30,9 @@ static struct tape restart(const struct tape *old, const struct tape *copy, u32 
 
 /*
  * Return the copy that a compaction writes after a restart from the records @old. A restart turns
- * EARLY records into LOST, so a test that needs a live EARLY record passes it as @early, which is
- * appended both to @old and to the copy.
+ * each EARLY record (votes may be sent before they are durable) into a LOST record (votes may have
+ * been lost). So a test that needs a live EARLY record passes it as @early, which is appended both
+ * to @old and to the copy.
  */
 static struct tape compact(struct tape *old, const struct pbft_record *early)
 {

@@ -33,7 +33,10 @@ static void *failing_realloc(void *p, size_t size, const char *file, int line)
 	return must_fail() ? NULL : realloc(p, size);
 }
 
-/* Run @attempt once for each of its allocations. It calls fail_allocation(@nth) itself. */
+/*
+ * Run @attempt repeatedly, so that each of its allocations fails in turn. @attempt must call
+ * fail_allocation(@nth) itself.
+ */
 static void sweep(const char *claim, bool (*attempt)(u32 nth, bool *failed))
 {
 	u32 nth = 0, wrong = 0;

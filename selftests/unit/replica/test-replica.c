@@ -288,8 +288,9 @@ static bool all_even(void)
 }
 
 /*
- * Does replica 0 have a stable checkpoint, without a view change? The load may use too few sequence
- * numbers for that, so the test waits until heartbeats have filled the checkpoint interval.
+ * Does replica 0 have a stable checkpoint, without a view change? The load may not reach a
+ * checkpoint by itself, so the test waits until the idle primary's null batches have filled the
+ * checkpoint interval.
  */
 static bool stable_in_view_0(void)
 {
@@ -497,7 +498,10 @@ void __wrap_pbft_request_digest(struct pbft_digest *out, u32 id, u64 session, u6
 	__real_pbft_request_digest(out, id, session, t, op, op_len);
 }
 
-/* The two backups that receive a false digest hash the request a second time, in the core. */
+/*
+ * Have the two backups that received a false digest hashed the request again? Before that, the
+ * client and the four replicas hash it once each.
+ */
 static bool backups_have_hashed(void)
 {
 	return requests_hashed >= 1 + 4 + 2;

@@ -61,8 +61,8 @@ static void execute(struct pbft_store *st, u64 seq, const char *result)
 }
 
 /*
- * Let replica @from answer our last query from the store theirs. Unless @wrong_from is 0, it
- * falsifies the checksums from that batch on.
+ * Let replica @from answer our last query with the checksums of the store "theirs". Unless
+ * @wrong_from is 0, the replica falsifies the checksums from that batch on.
  */
 static void answers(u32 from, u64 wrong_from)
 {
@@ -125,8 +125,8 @@ int main(void)
 		execute(&theirs, seq, "right");
 	}
 	/*
-	 * Batch 40 diverged, but we already have a checkpoint at 45. The search must look before
-	 * that too.
+	 * Batch 40 diverged, but we already have a checkpoint at 45. The search must also cover the
+	 * batches before that checkpoint.
 	 */
 	ours.snapshots[ours.n_snapshots++] = &wrong;
 	pbft_trace_start(&trace, 0, 50);

@@ -237,9 +237,9 @@ static void test_failures(void)
 }
 
 /*
- * The third of four operations crashes the service, before its answer to the first has arrived. The
- * error must name the third operation and the --skip option for it. Once skipped, it must stay
- * skipped when the batch executes again.
+ * The third of four operations crashes the service, before the service's answer to the first has
+ * arrived. The error must name the third operation and the --skip option for it. Once skipped, the
+ * operation must stay skipped when the batch executes again.
  */
 static void test_skip(void)
 {

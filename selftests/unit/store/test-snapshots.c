@@ -494,8 +494,8 @@ static void test_numbers(void)
 }
 
 /*
- * The database runs out of space again and again, at varying points. The state and the snapshots
- * must be intact each time it is reopened with more.
+ * The database runs out of space again and again, at varying points. Each time it is reopened with
+ * more space, the state and the snapshots must be intact.
  */
 static void test_full(void)
 {

@@ -113,7 +113,7 @@ static void test_random(const char *name, bool summed)
 	pbft_store_close(twin);
 }
 
-/* A trim removes the clean records from the treap, which must keep the dirty ones in order. */
+/* Trimming the cache evicts its clean records. The dirty records must stay sorted in the treap. */
 static void test_trim(void)
 {
 	struct pbft_store *st = test_store("trim", 0);

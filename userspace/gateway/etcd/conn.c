@@ -209,7 +209,7 @@ static bool serve(struct conn *c)
 		if (!more && !wants_input(c) && list_empty(&c->runnable)) {
 			/*
 			 * If input is left over, keep the connection on the ready list, because the
-			 * HTTP layer may have queued it there in order to consume that input.
+			 * HTTP layer may have scheduled the connection to parse that input.
 			 */
 			if (!c->in.len)
 				list_del_init(&c->ready);

@@ -241,7 +241,8 @@ static bool serialize_frames(struct conn *c)
 /*
  * gRPC clients send a PING after nearly every response, to estimate the bandwidth. A separate
  * packet for each acknowledgment would double the gateway's writes and the client's wake-ups. So
- * while a request is executing, the acknowledgment waits for its response, or for conn_tick().
+ * while a request is executing, delay the acknowledgment until a response is sent or conn_tick()
+ * marks the PING as overdue.
  */
 static bool ping_is_due(const struct conn *c)
 {

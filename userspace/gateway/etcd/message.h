@@ -11,9 +11,9 @@
 #include "gateway/common/buf.h"
 
 /*
- * Limits on a request's nesting and number of fields, needed because the decoders recurse and
- * allocate much more for a field than it takes on the wire. They admit every transaction that the
- * store accepts.
+ * Limits on a request's nesting and number of fields. They are needed because the decoders recurse,
+ * and a decoded field takes much more memory than its wire form. Every transaction that the store
+ * accepts is within these limits.
  */
 #define MESSAGE_DEPTH_MAX	(2 * PBFT_MVCC_DEPTH_MAX + 2)
 #define MESSAGE_FIELDS_MAX	(16 * PBFT_MVCC_ENTRIES_MAX)

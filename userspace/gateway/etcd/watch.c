@@ -235,8 +235,8 @@ static void send_progress(struct watch_stream *s, s64 id, s64 revision)
 }
 
 /*
- * Answer the client's progress request once all watchers of the stream have reached its revision.
- * As in etcd, drop the request if any watcher starts at a future revision.
+ * Answer the client's progress request once all watchers of the stream have reached the revision to
+ * be reported. As in etcd, leave the request unanswered if any watcher starts at a future revision.
  */
 static void answer_progress_request(struct watch_stream *s)
 {

@@ -199,7 +199,9 @@ bool command_take(struct conn *c)
 	if (op_add(c, &c->resp.command, !r->reads))
 		return true;
 	if (c->n)
-		/* The operation is full, so the command must wait for the next one. */
+		/*
+		 * The command does not fit in this operation, so it waits for the next operation.
+		 */
 		return false;
 	reply_error(c, "ERR a command has at most 60 KiB, including the watched keys");
 	return true;

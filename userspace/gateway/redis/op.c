@@ -106,8 +106,8 @@ void op_answered(struct conn *c, const struct answer *a)
 	buf_add(&c->out, a->data, a->len);
 	if (a->done < c->n && a->done && drop_commands(c, a->done))
 		/*
-		 * The replicas executed only the first commands before they reached a limit on one
-		 * operation, so send the rest as a new operation.
+		 * The replicas reached a per-operation limit and executed only the first commands,
+		 * so send the rest as a new operation.
 		 */
 		op_send(c, op_answered);
 	else

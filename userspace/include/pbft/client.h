@@ -154,8 +154,8 @@ typedef void (*pbft_done_fn)(void *arg, int err, uint8_t status,
  * @arg: passed to @done
  *
  * The cluster executes a client's operations strictly in order. So an operation that has timed out
- * keeps its place in the window and is retransmitted until it is decided, because later ones cannot
- * overtake it.
+ * keeps its place in the window and is retransmitted until the replicas answer it, because later
+ * ones cannot overtake it.
  *
  * Return 0; -EAGAIN if PBFT_CLIENT_WINDOW operations are outstanding; -EMSGSIZE if @len exceeds
  * PBFT_OP_MAX; -ESTALE; or -ENOMEM.
@@ -188,8 +188,8 @@ int pbft_client_long_poll(struct pbft_client *client, const void *op, uint32_t l
  * @len: bytes of @op
  * @timeout: ns; 0 waits for ever
  * @done: as for pbft_client_submit(). With status PBFT_LOGGED the result is a uint64_t: the
- *	operation executes in that batch of the log, or in an earlier one. If the real result
- *	is certain first, @done gets that.
+ *	operation executes in that batch of the log, or in an earlier one. If enough replicas
+ *	send the operation's own result first, @done gets that result instead.
  * @arg: passed to @done
  * @ticket: NULL, or set to a handle with which pbft_client_result() fetches the result later
  *
@@ -207,7 +207,7 @@ int pbft_client_append(struct pbft_client *client, const void *op, uint32_t len,
  * operation becomes outstanding again and occupies its former slot in the window.
  *
  * Return 0; -ENOENT if @ticket is not one of the last PBFT_CLIENT_WINDOW ordered operations; -EBUSY
- * if the operation is not decided yet; or -ESTALE.
+ * if the operation still awaits its replies; or -ESTALE.
  */
 int pbft_client_result(struct pbft_client *client, uint64_t ticket, uint64_t timeout,
 		       pbft_done_fn done, void *arg);

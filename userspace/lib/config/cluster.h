@@ -218,8 +218,9 @@ const struct pbft_node *pbft_cluster_member_of_client(const struct pbft_cluster 
 u32 pbft_cluster_clients(const struct pbft_cluster *c);
 /*
  * Does @c have the implicit clients through which the members' daemons submit operations? They
- * exist only if the cluster file has an [Admin] section. A running replica does not report such
- * sections, so this is how to tell whether its cluster has administrators.
+ * exist only if the cluster file has an [Admin] section. A configuration read from a running
+ * replica omits [Admin] sections, so use this function to find out whether that cluster has
+ * administrators.
  */
 bool pbft_cluster_has_member_clients(const struct pbft_cluster *c);
 /* Return the client id under which voter @id submits the requests of unregistered clients. */

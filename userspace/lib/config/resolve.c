@@ -277,7 +277,10 @@ u64 pbft_cluster_update_addresses(const struct pbft_cluster *c,
 	for (u32 id = 0; id < c->n_replicas; id++) {
 		const struct sockaddr_storage *endpoint = &c->replicas[id].endpoint;
 
-		/* Skip a voter that has its new address, or that had only its placeholder. */
+		/*
+		 * Skip a voter whose entry is already up to date: either its name has resolved, or
+		 * it had a placeholder address before and still has.
+		 */
 		if (!memcmp(&addr[id], &fresh[id], sizeof(*addr)))
 			continue;
 		pbft_address_set_port(&addr[id], pbft_address_port(endpoint));

@@ -218,8 +218,8 @@ static int load(int fd, const char *name, bool lax, u8 private_key[32],
 	*errbuf = '\0';
 	ret = load_fd(fd, name, lax, private_key, errbuf, errlen);
 	/*
-	 * Check for X25519 here, because a later failure would be misreported as an invalid key or
-	 * a lack of memory.
+	 * Check now that libcrypto supports X25519, because a later failure would be misreported as
+	 * an invalid key or a lack of memory.
 	 */
 	if (!ret && pbft_pubkey(public_key, private_key) == -ENOPKG) {
 		explicit_bzero(private_key, 32);

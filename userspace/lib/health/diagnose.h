@@ -54,7 +54,10 @@ static inline u64 pbft_health_interval(u32 n)
 
 void pbft_diagnosis(const struct pbft_health_query *s, const struct pbft_start *start,
 		    struct pbft_diagnosis *why);
-/* Describe how replica @id is incompatible with this one. Return false if it is not. */
+/*
+ * Describe how replica @id is incompatible with the local replica. Return false if they are
+ * compatible.
+ */
 bool pbft_diagnose_mismatch(const struct pbft_health_query *s, u32 id, char text[PBFT_DIAG_LEN]);
 /*
  * For a client's error message: print each cause of a stall that the replicas' REPORTs show,

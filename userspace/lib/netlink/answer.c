@@ -30,9 +30,9 @@ static void header_put(struct pbft_nl *nl, struct nlmsghdr *nlh, u8 cmd)
 }
 
 /*
- * Make the kernel read our answers from the shared ring. Each PBFT_CMD_ANSWERS makes it read only a
- * limited number of bytes, so repeat the command. Stop after two attempts without progress. The
- * kernel has then found an invalid answer, and reports that in reply to the second attempt.
+ * Make the kernel read our answers from the shared ring. It reads only a limited number of bytes
+ * per PBFT_CMD_ANSWERS, so repeat the command. Stop after two attempts without progress, which mean
+ * that the kernel has found an invalid answer. It reports the error in reply to the second attempt.
  */
 static int announce_answers(struct pbft_nl *nl)
 {

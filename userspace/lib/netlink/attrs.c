@@ -232,7 +232,8 @@ static int put_node(struct nl_msg *msg, int attr, const struct pbft_node *n,
 
 /*
  * Add the replicas to @msg with numeric addresses, because the module does not resolve host names.
- * For this replica give the local address to listen on, because the module binds to that endpoint.
+ * Our own entry gets the local listening address, because the module binds to that entry's
+ * endpoint.
  */
 static int put_replicas(struct nl_msg *msg, const struct pbft_nl_setup *s)
 {

@@ -42,8 +42,8 @@ void pbft_nl_ring_free(struct nl_ring *ring);	/* NULL is allowed */
  */
 void pbft_nl_ring_wait(struct nl_ring *ring, int ms);
 /*
- * Reset the eventfd. Call this before reading the ring, so that the wakeup for a later message is
- * not lost. Return whether the socket is readable.
+ * Consume the eventfd's pending epoll event. Call this before reading the ring, so that the wakeup
+ * for a later message is not lost. Return whether the socket is readable.
  */
 bool pbft_nl_ring_woken(struct nl_ring *ring);
 /* Signal the eventfd if a message remains in the ring, so that the next poll returns at once. */

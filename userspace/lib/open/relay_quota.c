@@ -33,7 +33,8 @@ void pbft_open_relay_quotas_in(struct pbft_open_relay_quotas *a, u32 epoch)
  *
  * The longer those requests took to execute, the longer a correct voter delays its vote. But a
  * voter that skipped them by a state transfer has not measured that time, and may vote too early.
- * So a refill needs a quorum of votes, which includes a correct voter that did execute them.
+ * So a refill needs the votes of a quorum, which includes a correct voter that did execute the
+ * requests.
  *
  * The first refill needs only one vote, because it grants nothing: it turns the quotas on.
  */

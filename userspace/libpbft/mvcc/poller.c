@@ -61,9 +61,9 @@ static void decode_event(struct mvcc_poller *f, struct mvcc_reader *r)
 }
 
 /*
- * Deliver the events to the watches, now that their large values have been fetched. If compaction
- * has removed one of the values meanwhile, the watches get an error. We do not know the compacted
- * revision, so we tell them to resume after these events.
+ * Deliver the events to the watches, now that the events' large values have been fetched. If
+ * compaction has removed one of the values meanwhile, the watches get an error. We do not know the
+ * compacted revision, so we report the revision after these events as the point at which to resume.
  */
 static void values_fetched(struct mvcc_task *t, int err)
 {

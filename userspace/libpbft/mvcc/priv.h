@@ -267,9 +267,9 @@ struct mvcc_poller {
 	struct mvcc_pos at;	/* history position up to which events have arrived */
 	u64 sent_at;
 	/*
-	 * A poll drops the events that no watch wants. A watch that is created after such a drop
-	 * might have wanted them, so it must not use this poll. This is the @number of the newest
-	 * watch that may use the poll, or U64_MAX if nothing has been dropped.
+	 * A poll discards the events that match no watch. A watch that is created afterwards might
+	 * need the discarded events, so it must not use this poll. This is the @number of the
+	 * newest watch that may use the poll, or U64_MAX if nothing has been discarded.
 	 */
 	u64 newest_watch;
 	bool idle;		/* the long poll returned at once, and without events */

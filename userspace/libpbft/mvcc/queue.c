@@ -256,8 +256,8 @@ static u64 own_deadline(const struct pbft_mvcc *m)
 		if (can_send(m, way))
 			return 0;
 	/*
-	 * If the client's window is full, try again in 10 ms, because we are not told when
-	 * operations that others have submitted to the same client complete.
+	 * If the client's window is full, try again in 10 ms. Other code may have filled the window
+	 * with its own operations, and we get no callback when those complete.
 	 */
 	return m->blocked ? min(m->timer_at, now_ns() + 10 * NSEC_PER_MSEC) : m->timer_at;
 }
