@@ -151,8 +151,8 @@ struct pbft_tx {
 struct pbft_gso_queue {
 	/*
 	 * Our votes up to this sequence number are queued to share a GSO packet. Later votes are
-	 * sent at once. Queuing helps only while several batches are in flight. Whenever that is
-	 * the case, this limit moves to a few batches beyond the one that we are voting for.
+	 * sent at once. Queuing helps only while several batches are in flight, so only then does
+	 * each vote raise this limit, to a few batches beyond its own sequence number.
 	 */
 	u64 until;
 	bool due;		/* @flush_work is queued */

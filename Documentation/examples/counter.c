@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A service: an operation is a name, and its result how often that has been sent.
+ * An example service. Each operation is a name, and returns how often that name has been sent.
  * cc -shared -fPIC -o counter.so counter.c && pbftd --service ./counter.so ...
  */
 #include <pbft/service.h>

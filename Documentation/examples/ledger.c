@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A service: an account for each client, which cannot go below zero. The bank pays out of nothing.
- * "pay CLIENT AMOUNT" returns what the sender has left, and "balance CLIENT" what CLIENT has.
+ * An example service that keeps an account for each client. No balance can go below zero, and the
+ * client BANK has unlimited funds. "pay CLIENT AMOUNT" returns the sender's remaining balance, and
+ * "balance CLIENT" returns the balance of CLIENT.
  */
 #include <pbft/service.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define BANK	100
-#define MOST	1000000000000000000ll	/* in an account */
+#define MOST	1000000000000000000ll	/* maximum balance of an account */
 #define PRINT(buf, ...)	(snprintf(buf, sizeof(buf), __VA_ARGS__), pbft_text(buf))
 
 /* Add @amount to the number that is stored under @key, and return the sum. */
@@ -30,7 +31,7 @@ static int execute(struct pbft_op *op, struct pbft_bytes request)
 	unsigned int from = pbft_client(op), to = 0;
 	long long amount = 0, result, count;
 	char key[32], value[64], end;
-	/* Clients send what they like: the widths keep numbers in their types. */
+	/* The request is untrusted, so limit the field widths to prevent integer overflow. */
 	const int found = sscanf(request.data, "pay %9u %18lld%c", &to, &amount, &end);
 
 	if (found != 2 && sscanf(request.data, "balance %9u%c", &to, &end) != 1)
@@ -42,7 +43,10 @@ static int execute(struct pbft_op *op, struct pbft_bytes request)
 			return pbft_refuse(op, "there is not enough");
 		add(op, PRINT(key, "%u", from), from == BANK ? 0 : -amount);
 		add(op, PRINT(key, "%u", to), amount);
-		/* Clients follow entries in the order of their names, hence the fixed width. */
+		/*
+		 * Log the payment. Clients read the log entries in the lexical order of their keys,
+		 * so pad the payment's number with zeros.
+		 */
 		count = add(op, pbft_text("payments"), 1);
 		pbft_put(op, PRINT(key, "log/%012lld", count),
 			 PRINT(value, "%u %u %lld", from, to, amount));

@@ -13,7 +13,10 @@
 
 static char op[PBFT_OP_MAX];
 
-/* Have @len bytes of op executed, within 30 seconds. Return the result, for free(). */
+/*
+ * Submit the first @len bytes of op[], and wait up to 30 seconds for the result, which the caller
+ * must free.
+ */
 static void *ask(struct pbft_client *client, int len, uint32_t *result_len)
 {
 	void *result;

@@ -115,9 +115,9 @@ static int executed(struct pbft_core *c, u64 seq, const struct pbft_result *resu
 	c->answered = seq;
 	c->app_progress = c->now;
 	/*
-	 * Ignore the results if the log has already dropped this batch or one before it whose
-	 * results we lack, or if our state is damaged. In these cases a state transfer will replace
-	 * the application's state.
+	 * Ignore the results if this batch is no longer in the log, if we have ignored the results
+	 * of an earlier batch, or if the application's state is damaged. In these cases a state
+	 * transfer will replace that state.
 	 */
 	if (!s || !s->delivered || seq != c->executed.seq + 1 || c->repairing)
 		return 0;

@@ -78,8 +78,8 @@ struct pbft_core *pbft_core_create(const struct pbft_config *cfg, u64 now)
 	c->cfg.early = cfg->early && cfg->journal;
 	c->early.unsupported = pbft_weight(&c->voters, pbft_others(c));
 	/*
-	 * Send a STATUS soon, to tell peers that we accept PREPAREs that their senders have not
-	 * made durable yet (PREPARE-EARLY).
+	 * Send a STATUS soon, to announce that we support PREPARE-EARLY, a PREPARE that is sent
+	 * before its journal record is durable.
 	 */
 	c->status_soon = c->cfg.early;
 	/* stagger the replicas' STATUS messages over the interval, deterministically */

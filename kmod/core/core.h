@@ -539,7 +539,7 @@ enum pbft_event {
 	PBFT_EV_RECOVERED,	/* the replica had lost its votes, and now votes again */
 	/* The replica whose id is in @client has sent contradictory messages. */
 	PBFT_EV_EVIDENCE,
-	/* Our journal is outdated: peers have seen votes of ours that it lacks. */
+	/* Our journal is outdated: it lacks votes that peers have received from us. */
 	PBFT_EV_FORGOT,
 	PBFT_EV_STOPPED,	/* the replica has stopped; pbft_status.reason says why */
 	/*

@@ -234,7 +234,8 @@ struct pbft_core {
 	u64 expired_at;		/* when we last scanned for expired votes */
 	u64 status_at;		/* when we last sent our STATUS */
 	u64 status_nonce;	/* the nonce in our last STATUS */
-	u64 dropped_at;		/* when we last dropped a vote ahead of our view or window */
+	/* When we last ignored a vote because it was for a future view or beyond our log window. */
+	u64 dropped_at;
 	bool status_soon;
 
 	/* Recovery after a restart: early_vote.c, estimation.c, rollback_check.c, restore.c */
@@ -267,9 +268,9 @@ struct pbft_core {
 	u64 stepped_down;	/* when we last gave up proposing because the host asked us to */
 	u64 leaving_at;		/* when we announced that we are stopping */
 	/*
-	 * The target of the last view change that pbft_follow_departed() requested because peers
-	 * needed for a quorum had left our view. It is stored so that this view change counts only
-	 * once against those peers' rate limits.
+	 * If so many peers leave our view that no quorum remains, pbft_follow_departed() requests a
+	 * view change and charges it to their rate limits. This is the last view requested that
+	 * way, so that the peers are not charged twice for it.
 	 */
 	u64 charged_view;
 

@@ -220,8 +220,9 @@ u64 pbft_next_deadline(const struct pbft_core *c)
 	if (!c->pending && pbft_proposes(c)) {
 		at = min(at, c->last_pp + c->cfg.t_heartbeat);
 		/*
-		 * Tick soon, because pbft_clients_rescan() proposes a client's request after a
-		 * delay even if the client's earlier requests are missing.
+		 * A pending request may be blocked because its client's earlier requests are
+		 * missing. Tick soon, so that pbft_clients_rescan() can queue it for proposal after
+		 * a delay.
 		 */
 		if (c->pending_total)
 			at = min(at, c->now + c->cfg.t_resend);

@@ -143,9 +143,9 @@ static void task_arrived(struct pbft_daemon *d)
 {
 	if (queue_at(d, d->head)->type == PBFT_OUT_UNDO) {
 		/*
-		 * This task undoes a tentative batch, which is the last batch that we sent. The
-		 * daemon answers in order, so if any batch is unanswered, that one is too. Remember
-		 * it in d->undone, because its results will still arrive.
+		 * This task undoes the last batch that we sent, which was tentative. The daemon
+		 * answers in order, so if any results are outstanding, they include the undone
+		 * batch's. Record the batch in d->undone, because its results will still arrive.
 		 */
 		d->undone = d->unanswered ? d->sent : 0;
 		d->sent--;
@@ -535,9 +535,9 @@ void pbft_daemon_answered(struct pbft_instance *inst, u64 seq)
 	struct pbft_daemon *d = &inst->daemon;
 
 	/*
-	 * A daemon that returns results has received the netlink ack for its BIND command, so we
-	 * may now send to it from softirq. Doing that earlier could fill a small socket buffer
-	 * before the ack arrives, and the socket would report ENOBUFS.
+	 * The daemon has returned results, so it must have received the netlink ack for its BIND
+	 * command. We may now send to it from softirq. Doing so earlier could fill a small socket
+	 * buffer before the ack arrives, and the socket would report ENOBUFS.
 	 */
 	d->answered = true;
 	if (d->unanswered)

@@ -54,8 +54,8 @@ bool pbft_ring_fits(const struct pbft_ring *ring, size_t len)
 u32 pbft_ring_used(const struct pbft_ring *ring)
 {
 	/*
-	 * Pairs with the daemon's store-release of head, which follows its last read of the
-	 * messages before it.
+	 * Pairs with the daemon's store-release of head, so that we overwrite a message only after
+	 * the daemon has finished reading it.
 	 */
 	return ring->tail - smp_load_acquire(&ring->shared->head);
 }

@@ -173,7 +173,10 @@ static int answer_core(struct pbft_instance *inst, struct pbft_core *core,
 		pbft_monitor_usage(inst->monitor, now, a->usage);
 		return 0;
 	case PBFT_CMD_RECOVERY:
-		/* cached READ results may come from damage that the daemon has now repaired */
+		/*
+		 * Cached READ results may have been computed from a damaged state that the daemon
+		 * has now repaired.
+		 */
 		pbft_cache_invalidate(cache);
 		pbft_recovery_report(inst, core, a->recovery);
 		err = 0;

@@ -7,11 +7,12 @@
  * entries with that tag stale. They are freed when a lookup finds them, or when their space is
  * needed.
  *
- * The daemon may refuse a client that the core still knows. So the cache serves a client only if it
- * holds a special entry for that client, a permit. A client gets its permit when the daemon gives
- * it a cacheable answer, or names it in a result that the daemon offers unasked (PBFT_A_ENTRIES).
- * Only a permit from an offered result also covers packed READs (several operations in one),
- * because only a daemon that offers results supports packing.
+ * The daemon may deny access to a client that is still registered in the core. So the cache serves
+ * a client only if it holds a special entry for that client, a permit. A client gets its permit
+ * when the daemon returns a cacheable answer to it, or names the client in a result that the daemon
+ * offers for caching in advance (PBFT_A_ENTRIES). Only a permit from an offered result also covers
+ * packed READs (several operations in one), because only a daemon that offers results supports
+ * packing.
  *
  * The offered results are mostly values that were just written. Until they are read they may fill
  * only half of the cache, so that a stream of writes does not evict the results that are in use.
@@ -190,8 +191,9 @@ void pbft_cache_invalidate(struct pbft_cache *c)
 
 /*
  * Advance the cache to batch @seq, and invalidate the results that depend on the tags in @changed.
- * If @seq is not the next batch, invalidate everything. That happens when the daemon has undone a
- * tentative batch: it then reports the same number again, but not what the undo has changed.
+ * If @seq is not the next batch, invalidate everything. That happens after the daemon has undone a
+ * tentative batch: it reports the same @seq again, and @changed does not cover the changes that
+ * were undone.
  */
 void pbft_cache_advance(struct pbft_cache *c, u64 seq, const struct pbft_tags *changed)
 {

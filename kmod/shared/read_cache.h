@@ -56,9 +56,9 @@ void pbft_cache_advance(struct pbft_cache *c, u64 seq, const struct pbft_tags *c
 /* Invalidate all entries, without changing the batch number. */
 void pbft_cache_invalidate(struct pbft_cache *c);
 /*
- * Cache the answer @ans to @read until one of its invalidation tags, @tags, changes. The cache
- * serves it to other clients too, but only to those to which the daemon has given a cacheable
- * answer, because the daemon may refuse a client that the core still knows.
+ * Cache the answer @ans to @read until one of its @tags is invalidated. Another client is served
+ * this entry only if it has had a cacheable answer from the daemon before, because the daemon may
+ * deny access to a client that is still registered in the core.
  */
 void pbft_cache_insert(struct pbft_cache *c, const struct pbft_read *read,
 		       const struct pbft_read_answer *ans, const struct pbft_tags *tags);

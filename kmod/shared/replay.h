@@ -6,8 +6,8 @@
  * a key can choose its own tags. It can thus evict entries, or make us drop a datagram that it has
  * seen in transit. That is no worse than a network that duplicates or loses datagrams.
  *
- * CPUs share the table without a lock. A race loses an entry, which only passes a replay on to the
- * protocol, as for a datagram that the filter has forgotten.
+ * CPUs share the table without a lock, so a race can lose an entry. That is no worse than an
+ * eviction: a replay of that datagram reaches the protocol, which tolerates duplicates.
  */
 #ifndef PBFT_SHARED_REPLAY_H
 #define PBFT_SHARED_REPLAY_H

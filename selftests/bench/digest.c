@@ -36,8 +36,8 @@ static void flat(u32 keys, u32 key)
 }
 
 /*
- * Rehash the path from the key up to its page (one of the PAGES parts of the state), in a tree with
- * @fanout children per node.
+ * The state is split into PAGES pages, each with a hash tree of @fanout children per node. Rehash
+ * the path from @key up to the root of its page.
  */
 static void path(u32 keys, u32 key, u32 fanout)
 {

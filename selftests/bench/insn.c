@@ -39,7 +39,10 @@ static void net_send(u32 to, struct pbft_buf *buf)
 	work.bytes += buf->len;
 }
 
-/* Copy a message, with space for its MACs, which are not checked. This copy is not counted. */
+/*
+ * Copy a message and append all-zero MACs, which the benchmark never verifies. Exclude this copy
+ * from the work counters.
+ */
 static struct pbft_buf *sealed(const struct pbft_buf *msg)
 {
 	const struct pbft_hdr *h = (const void *)msg->data;

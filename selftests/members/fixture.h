@@ -23,11 +23,14 @@ const struct pbft_cluster *first_file(void);
 
 void sign_all(struct pbft_cert *s, u64 voters);
 void make_bootstrap(const struct pbft_cluster *file, u64 voters);
-/* Build the next change of @c, signed by the administrators whose digits are in @admins. */
+/*
+ * Build the operation for the next membership change of cluster @c. Each digit in @admins is the id
+ * of an administrator who signs it.
+ */
 void make_change(const struct pbft_cluster *c, const char *steps, const char *admins);
 /*
- * Build member @id's READY, which announces the keys derived from @number. If @public_key is not
- * NULL, it replaces the announced public key.
+ * Build the READY operation by which member @id announces its keys for the next epoch. The keys are
+ * derived from @number. If @public_key is not NULL, it replaces the announced public key.
  */
 void make_ready(const struct pbft_members *m, u32 id, u32 number, const u8 *public_key);
 void make_missing(u32 epoch, u64 voters);

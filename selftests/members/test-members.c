@@ -70,8 +70,8 @@ static void begin(const char *steps)
 }
 
 /*
- * Submit a READY from each member whose id is a digit of @ids. Return: true if the change is then
- * final.
+ * Let each member whose id is a digit of @ids report that it is ready for the next epoch. Return:
+ * true if the membership change is then irrevocable.
  */
 static bool ready(const char *ids)
 {

@@ -148,8 +148,8 @@ static s64 hostile_run(u32 style)
 		fake_now += random_below(40 * MS);
 		direct.agreed += random_below(60 * SEC);
 		/*
-		 * Sometimes simulate an outage of the whole cluster for up to 10 s. A voter can
-		 * detect it only because its operation to advance the lease clock takes that long.
+		 * Sometimes simulate an outage of the whole cluster for up to 10 s. A voter's only
+		 * sign of the outage is the delay of its operation that advances the lease clock.
 		 */
 		if (style == 2 && !random_below(200))
 			fake_now += random_below(10 * SEC);

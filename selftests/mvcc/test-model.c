@@ -270,8 +270,8 @@ static void change_watch(struct watcher *w)
 }
 
 /*
- * Resume all watches. Unless compaction has ended it, each must then catch up with the current
- * revision without further writes.
+ * Resume all watches. Each watch must then reach the current revision without further writes,
+ * unless a compaction has cancelled the watch.
  */
 static void finish_watches(void)
 {

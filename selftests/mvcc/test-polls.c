@@ -118,7 +118,10 @@ static void one_behind(void)
 	direct_close();
 }
 
-/* A watch of @key is opened while the only poll is for another key, and must not rely on it. */
+/*
+ * Open a watch of @key while the client's only outstanding long poll is for another key. The new
+ * watch must get its events although that poll does not cover @key.
+ */
 static void outside_of_poll(const char *key)
 {
 	struct watcher first, second;

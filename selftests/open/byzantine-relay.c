@@ -31,8 +31,8 @@ static void stop(int signal)
 }
 
 /*
- * Ask the next voter for the current proof-of-work challenge, and trust its answer alone. If it
- * gives none, keep the previous challenge.
+ * Fetch the current proof-of-work challenge from a single voter, chosen round robin. If that voter
+ * does not answer, keep the previous challenge.
  */
 static void ask_challenge(void)
 {
@@ -90,8 +90,9 @@ static void request(void)
 }
 
 /*
- * Vote for the next three refills of the quotas. This program cannot read the replicated state, so
- * it estimates their numbers from the requests that have executed.
+ * Vote for the next three refills of the relay quotas. Refills are numbered, and this program
+ * cannot read the current number from the replicated state, so estimate it from the count of
+ * executed requests.
  */
 static void refill_vote(void)
 {

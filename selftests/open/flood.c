@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* open-flood: for some seconds, many open clients at once, with a fresh key for each operation. */
+/*
+ * open-flood: runs many unregistered (open) clients concurrently for some seconds, with a fresh key
+ * for each operation.
+ */
 #include <err.h>
 #include <pbft/kv.h>
 #include <pbft/open.h>

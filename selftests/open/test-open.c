@@ -8,7 +8,8 @@
 #include "pbftd/open/frontend.h"
 
 #define RELAY	(PBFT_RELAYS + 1)
-#define IDLE_GAP	(50 * NSEC_PER_MSEC)	/* request interval that needs no proof of work */
+/* Requests that are this far apart need no proof of work. */
+#define IDLE_GAP	(50 * NSEC_PER_MSEC)
 
 struct made {
 	struct pbft_open_request r;

@@ -138,7 +138,10 @@ bool test_read(const void *op, u32 len, struct test_result *out)
 	return true;
 }
 
-/* Is the reply equal to @want, in which a blank may stand for CR LF and the last one is omitted? */
+/*
+ * Is the reply equal to @want? A space in @want also matches CR LF, and @want omits the reply's
+ * final CR LF.
+ */
 static bool same(const struct test_result *r, const char *want)
 {
 	u32 i = PBFT_REDIS_RESULT_HEAD;

@@ -10,7 +10,7 @@
 static void crash_client(struct sim_client *c)
 {
 	trace(scene.sim, "%s crashes", trace_end(c->id));
-	c->byz = true;	/* from here on it counts as faulty */
+	c->byz = true;	/* a crashed client counts as faulty */
 }
 
 /*
@@ -27,7 +27,11 @@ static void go_down(struct sim_node *node)
 		sim_violation(node->sim, "journal: replica %u cannot end it", node->id);
 	d->appending = false;
 	replica_stop(node);
-	d->synced = synced;	/* the checker learns of these records at replay */
+	/*
+	 * Restore the earlier synced position, so that journal replay reports the records written
+	 * at shutdown to the simulator's checker, which has not seen them yet.
+	 */
+	d->synced = synced;
 }
 
 /* Write only the first @count queued journal records, as if the power failed after them. */
@@ -44,7 +48,7 @@ static void tear(struct sim_node *node, u32 count)
 	}
 	if (err || pbft_journal_flush(&d->journal))
 		sim_violation(node->sim, "journal: replica %u cannot write it", node->id);
-	node->disk.dirty_count = 0;	/* so that the power cut keeps all of them */
+	node->disk.dirty_count = 0;	/* so that the written records survive the power cut */
 }
 
 const char *cmd_crash(char **args, u32 count)

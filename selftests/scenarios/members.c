@@ -15,8 +15,8 @@ static struct change *parse_machines(char **args, u32 count, u64 *set)
 }
 
 /*
- * Assign the next epoch's ids. Joining machines take those of leaving ones, and any remaining gaps
- * are closed by renumbering.
+ * Assign the next epoch's replica ids. Joining machines take over the ids of leaving machines, and
+ * any remaining gaps are closed by renumbering.
  */
 static void assign_ids(struct members_draft *d, u32 n, u64 leave, u32 come)
 {
@@ -59,7 +59,10 @@ const char *cmd_change(char **args, u32 count)
 	return NULL;
 }
 
-/* vote MACHINES ready|missing|accuse: submit these machines' vote, in one operation of c0. */
+/*
+ * Vote MACHINES ready|missing|accuse: submit these machines' votes on the membership change, all in
+ * one operation of client c0.
+ */
 const char *cmd_vote(char **args, u32 count)
 {
 	const enum members_vote vote = arg_flag(args, count, "ready") ? VOTE_READY :
@@ -152,8 +155,8 @@ const char *cmd_follow(char **args, u32 count)
 }
 
 /*
- * steal cN: an attacker sends the client replies forged with the old epoch's keys, as far as it can
- * still get them.
+ * Steal cN: an attacker forges replies to client cN with the old epoch's keys. It has a machine's
+ * key only if that machine is faulty or has failed to erase the key.
  */
 const char *cmd_steal(char **args, u32 count)
 {

@@ -17,7 +17,7 @@
 struct pbft_epoch_side {
 	const struct pbft_config *cfg;
 	u64 ready;		/* voters that have reported being ready for the next epoch */
-	u64 only;		/* voters that belong only to this one of the two epochs */
+	u64 only;		/* voters that leave (old epoch) or join (new epoch) */
 };
 
 /*

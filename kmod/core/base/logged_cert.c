@@ -43,8 +43,9 @@ u64 pbft_accept_logged(const struct pbft_voters *v, bool read_only, const struct
 
 	if (read_only ? pbft_is_quorum(v, all) : pbft_has_survivor(v, all)) {
 		/*
-		 * Return the (f + 1)-th smallest sequence number in the replies. A correct replica
-		 * has named that batch or an earlier one, so the operation executes no later.
+		 * Return the (f + 1)-th smallest sequence number in the replies. At least one
+		 * correct replica has reported that number or a lower one, so the operation
+		 * executes in that batch at the latest.
 		 */
 		for (i = 0; i < count; i++)
 			if (votes[i].seq < seq &&

@@ -44,8 +44,9 @@ static const struct pbft_vc_pq *find_q(const struct pbft_view_change *vc,
  * Return a view v such that, according to this VIEW-CHANGE, nothing committed at @seq before v.
  * Return -1 if it implies no such view.
  *
- * If its sender has pre-prepared different digests at @seq, v is the view of the second newest. Had
- * a batch committed before v, view v and all later views would have proposed that same batch.
+ * If its sender has pre-prepared different digests at @seq, v is the view of the second newest
+ * digest. Had a batch committed before v, view v and all later views would have proposed that same
+ * batch, so the two newest digests could not differ.
  *
  * If its sender lost its votes of some view in a crash (struct pbft_vc_lost), v is that view. If
  * both apply, the later view is returned. See protocol.rst, "What a replica remembers".

@@ -49,8 +49,8 @@ enum pbft_type {
 	PBFT_READ,		/* client -> replica: a read that is not ordered */
 	PBFT_READ_REPLY,
 	/*
-	 * Tells a peer the highest journal record count that this peer has reported to us, so that
-	 * it can detect a rollback of its journal: see rollback_check.c.
+	 * Echoes to a peer the highest journal record count that we have seen from it, so that the
+	 * peer can detect a rollback of its own journal: see rollback_check.c.
 	 */
 	PBFT_HEARD,
 	PBFT_PREPARE_EARLY,	/* a PREPARE sent before its journal record is durable */

@@ -33,8 +33,8 @@ struct pbft_monitor_peer {
 	/* When we last rejected a message from this peer. An authentic message resets it to 0. */
 	u64 refused;
 	/*
-	 * When we last sent our REPORT in response to a health query from this peer that we had
-	 * rejected. The REPORT lets the peer see how our configurations differ.
+	 * When we last answered a health query from this peer although the query failed validation.
+	 * Our answer lets the peer see how its configuration differs from ours.
 	 */
 	u64 hinted;
 	u64 faulty;		/* when this peer last sent contradictory messages */

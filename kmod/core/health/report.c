@@ -124,8 +124,8 @@ static u16 flags_of(const struct pbft_monitor *w, const struct pbft_core *c)
 }
 
 /*
- * Return for how long the application has been unresponsive. It owes us the results of each
- * committed batch. Once it has reported its storage usage, it also owes us a new report in every
+ * Return for how long the application has been unresponsive. We expect two things from it: the
+ * results of each committed batch, and, after its first storage usage report, a new report every
  * PBFT_USAGE_INTERVAL.
  */
 static u64 app_overdue(const struct pbft_monitor *w, u64 now)
@@ -187,8 +187,8 @@ static struct pbft_buf *build_report(struct pbft_monitor *w, const struct pbft_c
 }
 
 /*
- * A health query's sequence number is the time at which it is sent plus this salt. The salt keeps
- * answers to queries from before a restart from matching.
+ * Return a random offset, chosen at startup. A health query's sequence number is its send time plus
+ * this offset, so that an answer from before a restart matches no current query.
  */
 static u64 salt(const struct pbft_monitor *w)
 {

@@ -140,8 +140,8 @@ bool pbft_output_queue_may_skip(struct pbft_output_queue *g, const struct pbft_o
 	if (out->type == PBFT_OUT_SEND)
 		return true;
 	/*
-	 * Outputs for the application and for clients must stay in order. So one for the
-	 * application may bypass the queue only if none of them is waiting.
+	 * Outputs for the application and for clients must stay in order. So an output for the
+	 * application may bypass the queue only if the queue holds no output of either kind.
 	 */
 	return for_application(out) && !first_external(g);
 }

@@ -63,8 +63,8 @@ static int frame_next(struct pbft_journal *j)
  */
 struct copies {
 	/*
-	 * Set while no new record has followed the copy that compaction began at @first. That copy
-	 * may then be incomplete.
+	 * Replay has found only compaction's copies of old records since position @first, and no
+	 * new record. So the compaction may have been interrupted.
 	 */
 	bool open;
 	u64 first, last;

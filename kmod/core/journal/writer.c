@@ -256,8 +256,8 @@ int pbft_durable_open(struct pbft_durable *d, const struct pbft_config *cfg,
 }
 
 /*
- * No replica with the settings @cfg can have written the journal record @rec. Return an error
- * message that names the setting which has probably changed.
+ * Replay has rejected journal record @rec as inconsistent with the settings in @cfg. Return an
+ * error message that names the setting that has probably changed since @rec was written.
  */
 static const char *record_mismatch(const struct pbft_config *cfg, const struct pbft_record *rec,
 				   u64 h)

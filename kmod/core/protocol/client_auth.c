@@ -192,9 +192,9 @@ static void send_endorse(struct pbft_core *c, u32 client, u64 session, u64 t,
 }
 
 /*
- * A peer reports in a NACK that it cannot authenticate some requests of a batch. For each of them
- * whose MAC is valid for us, say so again with an ENDORSE. The peer may have lost our first
- * ENDORSE, or matched it to another request with the same number.
+ * A peer reports in a NACK that it cannot authenticate some requests of a batch. Send it an ENDORSE
+ * for each of those requests that we could authenticate. Do so even if we have sent that ENDORSE
+ * before, because the peer may have lost it, or matched it to another request with the same number.
  */
 static void answer_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 {
@@ -229,9 +229,9 @@ void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 }
 
 /*
- * A peer has relayed request @msg, which we have already executed and answered. Tell the proposer
- * with an ENDORSE that its MAC is valid for us. Other replicas may lack the result, and the
- * proposer may need our ENDORSE to order the request again for them.
+ * A peer has relayed request @msg, which we have already executed and answered. Send the proposer
+ * an ENDORSE, which confirms that we could authenticate the request. Other replicas may lack the
+ * result, and the proposer may need our ENDORSE to order the request again for them.
  */
 void pbft_endorse_answered(struct pbft_core *c, const struct pbft_request *msg)
 {

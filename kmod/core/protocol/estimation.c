@@ -94,9 +94,10 @@ static void send_rejoin(struct pbft_core *c, u64 point, u64 view)
 }
 
 /*
- * Ask the proposer to fill the log with null batches up to the next checkpoint. The request is sent
- * as a REJOIN. That message can also ask for a view change, but only by naming a checkpoint that
- * its sender has reached, and this one names a later checkpoint.
+ * Ask the proposer to fill the log with null batches up to the next checkpoint. This reuses the
+ * REJOIN message, by which a recovering replica asks for null batches or a view change. It causes
+ * no view change here, because peers start one only if the sender has already reached the
+ * checkpoint that the REJOIN names.
  */
 void pbft_request_checkpoint(struct pbft_core *c)
 {
@@ -355,9 +356,9 @@ void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt)
 }
 
 /*
- * Handle a peer that waits to enter a later view than ours. A replica that has sent a VIEW-CHANGE
- * cannot return to the old view, even if nobody joins it. It may be correct, so after a while we
- * change views too, to let it take part again.
+ * Handle a peer that waits to enter a later view than ours. Having sent its VIEW-CHANGE, the peer
+ * cannot return to our view, even if no other replica joins the view change. The peer is not
+ * necessarily faulty, so after a while we change views too, to let it take part again.
  */
 void pbft_follow_peer_view(struct pbft_core *c, u32 from, u64 view, bool pending)
 {

@@ -24,9 +24,9 @@ static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 }
 
 /*
- * Do we lack batches from before this epoch? That is the case if we are in view 0 and lack the
- * state of our first checkpoint, which can only be the one at which the epoch starts. Only a state
- * transfer helps then, because no replica's log has those batches.
+ * Do we lack batches from before this epoch? In view 0, the only checkpoint that we can have
+ * recorded without its state is the epoch's starting checkpoint, so test whether we are behind such
+ * a checkpoint. If so, we need a state transfer, because no replica's log has the earlier batches.
  */
 static bool before_epoch(const struct pbft_core *c)
 {

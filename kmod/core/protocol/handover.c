@@ -65,8 +65,8 @@ bool pbft_proposer_left(const struct pbft_core *c)
 }
 
 /*
- * Leave the view if peers that it depends on have left it for a later one. They cannot return, so
- * we follow them even if they are fewer than f + 1. There are two cases:
+ * Leave our view if it cannot make progress without peers that have moved on to a later view. Those
+ * peers cannot return, so we follow them even if they are fewer than f + 1. There are two cases:
  *
  *  - The current proposer has left, possibly before it became proposer or we entered the view.
  *  - The replicas that are not stopping form a quorum only together with those that have left.

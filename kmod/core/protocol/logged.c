@@ -21,9 +21,9 @@
 #define GATHER_MAX	8u
 
 /*
- * Return the last batch whose clients may now be told that their requests are committed (LOGGED),
- * ahead of execution. Keep that lead to a few batches, because READs must wait until all of them
- * have executed.
+ * Return the last batch for which we may now send LOGGED replies, which confirm a commit before
+ * execution. The limit is only a few batches ahead of execution, because READs must wait until
+ * every confirmed batch has executed.
  */
 static u64 logged_limit(const struct pbft_core *c)
 {

@@ -309,8 +309,8 @@ static void try_build(struct pbft_core *c)
 /* ---- checking a NEW-VIEW as a backup -------------------------------------- */
 
 /*
- * Return the replicas whose VIEW-CHANGE the NEW-VIEW is based on, but which we have not received or
- * cannot verify yet.
+ * The received NEW-VIEW names a set of VIEW-CHANGEs. Return the senders of the VIEW-CHANGEs in that
+ * set that we have not received or cannot verify yet.
  */
 static u64 missing_vcs(struct pbft_core *c)
 {
@@ -455,10 +455,10 @@ void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf,
 	    (view == c->view && !c->pending))
 		return;
 	/*
-	 * Keep the first NEW-VIEW for the view that we wait for. A NEW-VIEW for a later view is
-	 * kept only until another arrives, so that a faulty replica cannot occupy c->nv with an
-	 * invented one. If we drop a genuine one, peers retransmit it once we have reached its
-	 * view.
+	 * c->nv has space for one NEW-VIEW. Keep the stored message if it is for the view that we
+	 * wait for, or for the same view as the new message. Otherwise replace it, so that a faulty
+	 * replica cannot occupy c->nv with a NEW-VIEW for a future view. If the replaced message
+	 * was genuine, peers retransmit it once we have reached its view.
 	 */
 	if (c->nv.buf && (c->nv.view == c->view || c->nv.view == view))
 		return;

@@ -49,8 +49,8 @@ static u64 matching(u64 seen, const struct pbft_digest *votes, const struct pbft
 }
 
 /*
- * Replica @from sent its PREPARE early, with a hash of the client MACs in its copy of the batch.
- * Does our copy have the same MACs?
+ * Replica @from has sent a PREPARE-EARLY (a PREPARE that is not yet durable), which includes a hash
+ * of the client MACs in its copy of the batch. Does our copy have the same MACs?
  */
 static bool same_copy(struct pbft_slot *s, u32 from)
 {
@@ -78,8 +78,8 @@ static void check_committed(struct pbft_core *c, struct pbft_slot *s)
 		return;
 	}
 	/*
-	 * A quorum of COMMITs for one digest is enough even without a prepared certificate of our
-	 * own, because f + 1 of the senders are correct and hold one.
+	 * A quorum of matching COMMITs commits the batch even if we have not prepared it, because f
+	 * + 1 of the senders are correct and have prepared it.
 	 */
 	while (!s->pp && pbft_is_quorum(&c->voters, left)) {
 		u32 i = __ffs64(left);

@@ -260,9 +260,9 @@ static void reply_stored(struct pbft_core *c, struct pbft_client *cl, u64 sessio
 	it.msg = p->msg;
 	pbft_reply_to(c, &it, c->executed.seq, res);
 	/*
-	 * pbft_reply_to() has cleared cl->next_stale, which says that later operations of this
-	 * client may have executed without our knowledge. Restore it, because one stored result
-	 * does not rule that out.
+	 * Restore cl->next_stale, which pbft_reply_to() has cleared. We have only looked up one
+	 * stored result, so later operations of this client may still have executed without our
+	 * knowledge.
 	 */
 	if (cl->session == session)
 		cl->next_stale = next_stale;

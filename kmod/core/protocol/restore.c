@@ -105,8 +105,8 @@ static int restore_view_change(struct pbft_core *c, const struct pbft_record *re
 	if (rec->view < c->view || rec->view > S64_MAX)
 		return -EBADMSG;
 	/*
-	 * Leave our view only for a later one. The record may name the view that we have already
-	 * entered, if compaction has repeated it.
+	 * Leave our view only if the record is for a later view. A copy made by journal compaction
+	 * may be for the view that we have already entered.
 	 */
 	if (rec->view > c->view)
 		pbft_leave_view(c, rec->view);
@@ -229,9 +229,9 @@ void pbft_restored(struct pbft_core *c, u64 now)
 		return;
 	}
 	/*
-	 * The rollback check detects an outdated journal by comparing our number of journal records
-	 * with the number that peers last saw from us. Start it first, because that number must not
-	 * include the record that pbft_early_ended() may add.
+	 * The rollback check detects an outdated journal by comparing our record count with the
+	 * count that we last reported to peers. Start the check before pbft_early_ended(), which
+	 * may append a record that must not be counted.
 	 */
 	pbft_rollback_check_start(c);
 	pbft_early_ended(c);

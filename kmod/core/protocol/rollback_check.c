@@ -141,8 +141,9 @@ void pbft_suspect_rollback(struct pbft_core *c, u64 now)
 	if (c->stopped)
 		return;
 	/*
-	 * The machine may have been resumed from the same memory image before, and have used the
-	 * next nonce then. Mix in the time, so that the answers to that query cannot be replayed.
+	 * If the machine has resumed from this memory image before, it has already sent a query
+	 * with the next nonce. Mix the time into the nonce, so that the answers to that earlier
+	 * query cannot be replayed.
 	 */
 	c->nonce += c->now + c->wall_offset;
 	if (c->estimation.active)
@@ -273,10 +274,10 @@ static bool peer_saw_more(const struct pbft_core *c, const struct pbft_packet *p
 }
 
 /*
- * Has the rollback check shown that our journal is up to date? The caller has checked that fewer
- * than f + 1 peers say that we have lost records, so answers from a quorum, including us, suffice.
- * But if any peer says so, wait up to the base timeout for the remaining peers. That peer may be
- * Byzantine, but it may also be the only one that saw our lost votes.
+ * Have peers confirmed that our journal is up to date? The caller has checked that fewer than f + 1
+ * peers report it as outdated, so answers from a quorum, including us, suffice. But if even one
+ * peer reports it as outdated, wait up to the base timeout for the remaining answers. That peer may
+ * be Byzantine, but it may also be the only one that received our lost votes.
  */
 static bool confirmed(const struct pbft_core *c)
 {

@@ -407,8 +407,8 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	c->peers[a.id].mute = le32_to_cpu(m->flags) & PBFT_STF_MUTE;
 	c->peers[a.id].view = a.view;
 	/*
-	 * If the peer no longer says that it is stopping, believe that even if this STATUS looks
-	 * older than the last. Its nonce is the peer's clock, which may have been set back.
+	 * If this STATUS no longer announces a shutdown, clear the peer's leaving flag even if the
+	 * nonce has not increased. The nonce is the peer's clock, which may have been set back.
 	 */
 	if (!leaving)
 		set_leaving(c, a.id, false);
@@ -416,9 +416,9 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	pbft_settings_note(c, a.id, le32_to_cpu(m->flags));
 	pbft_rollback_check_notify(c, a.id, a.view, le64_to_cpu(m->records));
 	/*
-	 * Drop the sender's earlier CHECKPOINT, VIEW-CHANGE and COMMITTED messages, except those
-	 * that this STATUS confirms. The sender may have been faulty and since repaired. Its old
-	 * false messages must not combine with those of a replica that fails later.
+	 * Discard the sender's earlier CHECKPOINT, VIEW-CHANGE and COMMITTED messages, unless this
+	 * STATUS confirms them. The sender may have been faulty and since repaired. Otherwise false
+	 * messages from replicas that were faulty at different times could add up to f + 1.
 	 */
 	pbft_claims_limit(c, a.id, max(a.seq, a.h), a.h);
 	pbft_vc_limit(c, a.id, a.view);

@@ -92,8 +92,9 @@ static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
 }
 
 /*
- * Find the best checkpoint to fetch. If peers' CHECKPOINT messages prove none, fall back to our own
- * stable checkpoint, because peers do not resend their CHECKPOINTs for that one.
+ * Find the highest checkpoint whose state we may safely fetch. If no checkpoint has enough
+ * CHECKPOINT messages, fall back to our last stable checkpoint, for which peers no longer resend
+ * their messages.
  */
 bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best)
 {

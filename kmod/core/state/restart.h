@@ -37,7 +37,10 @@ struct pbft_rollback_state {
 	u64 answered;		/* peers that answered */
 	/* Peers that started after our last broadcast of the query, and to which we resent it. */
 	u64 queried;
-	/* Peers that say we once had more journal records than we have now. */
+	/*
+	 * Peers that have seen a later view or a higher journal record count from us than we have
+	 * now.
+	 */
 	u64 denied;
 };
 

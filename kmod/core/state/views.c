@@ -104,9 +104,9 @@ void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *b
 }
 
 /*
- * Replica @from has just reported that it is in @view, so drop the VIEW-CHANGE and VIEW-CHANGE-ACKs
- * that it sent for later views. Keep its messages for views up to our own even if ours is later
- * than @view, because the NEW-VIEW that we wait for may depend on them: see pbft_vc_store().
+ * Replica @from has just reported that it is in @view, so discard its VIEW-CHANGE and
+ * VIEW-CHANGE-ACKs for later views. But always keep messages for views up to our current view,
+ * because the NEW-VIEW that we wait for may depend on them: see pbft_vc_store().
  */
 void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view)
 {

@@ -87,8 +87,8 @@ void pbft_vcset_of(const struct pbft_core *c, const struct pbft_nv_rec *nv, stru
 void pbft_nv_offer(struct pbft_core *c, const struct pbft_vc_body *body,
 		   const struct pbft_digest *dv);
 /*
- * Return the replicas whose VIEW-CHANGE the received NEW-VIEW names, but which we have not verified
- * yet. We lack either that VIEW-CHANGE or enough acks for it.
+ * The received NEW-VIEW names a set of VIEW-CHANGEs. Return the senders of the VIEW-CHANGEs in that
+ * set that we cannot verify yet, because we lack either the message or enough acks for it.
  */
 u64 pbft_nv_need(const struct pbft_core *c);
 

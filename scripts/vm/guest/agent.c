@@ -52,7 +52,7 @@ enum frame_type {
 	F_EXIT,		/* to host: u32 status as a shell would give it */
 	F_KILL,		/* to guest: kill the channel's process group */
 	F_WINSZ,	/* to guest: u16 rows, u16 cols */
-	F_CREDIT,	/* to host: u32 bytes of stdin were taken */
+	F_CREDIT,	/* to host: u32 number of stdin bytes consumed */
 };
 
 struct frame_hdr {

@@ -51,7 +51,10 @@ static void pick_c(struct fuzz_world *w, struct parts *a, u64 h, u8 bits)
 	}
 }
 
-/* Perhaps add entries for @seq: up to PBFT_Q_RING in Q, and one in P that matches the first. */
+/*
+ * If the input selects @seq, add up to PBFT_Q_RING pre-prepared (Q) entries for it, and optionally
+ * a prepared (P) entry with the digest of the first Q entry.
+ */
 static void pick_slot(struct fuzz_world *w, struct parts *a, u64 seq, u64 view)
 {
 	u8 b = fuzz_u8(&w->in);

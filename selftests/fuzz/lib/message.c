@@ -48,8 +48,8 @@ static struct pbft_buf *vc_ack(struct fuzz_world *w, u32 sender)
 {
 	u8 b = fuzz_u8(&w->in);
 	/*
-	 * Each sender acknowledges a different replica's VIEW-CHANGE, so that one message from each
-	 * sender covers them all.
+	 * Each sender acknowledges a different replica's VIEW-CHANGE, so that one ack from each
+	 * sender covers the VIEW-CHANGEs of all replicas.
 	 */
 	u32 origin = (b + sender) % w->id.n;
 	u64 view = world_view(w);
@@ -198,7 +198,10 @@ static struct pbft_buf *nack(struct fuzz_world *w, u32 sender)
 	return buf;
 }
 
-/* Generate an endorsement, usually of a request that some batch contains. */
+/*
+ * Generate an ENDORSE, by which a replica confirms a request's MAC. Usually the request is one that
+ * some batch contains.
+ */
 static struct pbft_buf *endorse(struct fuzz_world *w, u32 sender)
 {
 	struct pbft_buf *req = world_request(w), *buf;

@@ -26,8 +26,8 @@ static struct claim *claim_find(struct step_run *r, u8 kind, u64 view, u64 seq)
 }
 
 /*
- * Record a statement of the core, replacing an earlier one. Once the table is three quarters full,
- * new ones are not recorded and so go unchecked.
+ * Record that the core has output digest @d for (@kind, @view, @seq), replacing any earlier digest.
+ * Once the table is three quarters full, no entries are added, so further outputs go unchecked.
  */
 static void claim_set(struct step_run *r, u8 kind, u64 view, u64 seq,
 		      const struct pbft_digest *d)
@@ -40,7 +40,10 @@ static void claim_set(struct step_run *r, u8 kind, u64 view, u64 seq,
 	*c = (struct claim){ kind, view, seq, *d };
 }
 
-/* Check that @d matches any earlier statement of @kind for (@view, @seq), and record it. */
+/*
+ * Fail if the core has already output a digest other than @d for (@kind, @view, @seq), which would
+ * be equivocation. Then record @d.
+ */
 static void claim_once(struct step_run *r, u8 kind, u64 view, u64 seq,
 		       const struct pbft_digest *d, const char *what)
 {

@@ -103,7 +103,10 @@ const char *pbft_client_explain(struct pbft_client *c, int err)
 	return "an error";
 }
 
-/* Answer all requests. A watch is created, gets events, and is finally compacted. */
+/*
+ * Answer all pending requests, and send each watch its next update: first "created", then events,
+ * and finally the error PBFT_MVCC_COMPACTED.
+ */
 static void answer(void)
 {
 	const struct pbft_mvcc_event event = { version, version };

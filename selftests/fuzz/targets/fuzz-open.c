@@ -99,8 +99,8 @@ static struct pbft_open_relay_quotas relay_quotas(void)
 }
 
 /*
- * Enable the quotas that limit each voter's relaying of open requests, and let voter 0 use all but
- * two requests of its quota.
+ * Each voter may relay only a quota of requests from unregistered (open) clients. Enable those
+ * quotas, and let voter 0 use all but two requests of its quota.
  */
 static void begin_relay_quotas(void)
 {
@@ -113,7 +113,10 @@ static void begin_relay_quotas(void)
 	}
 }
 
-/* Build an open client's request, or a vote to refill the quotas. Usually a voter relays it. */
+/*
+ * Build an unregistered client's request, or a vote to refill the voters' quotas for relaying such
+ * requests. Usually it is submitted under the client id of a voter's relay.
+ */
 static struct pbft_store_req relayed(struct fuzz_in *in, struct pbft_open_request *r, u64 session)
 {
 	const u8 how = fuzz_u8(in);

@@ -30,7 +30,7 @@ enum call {
 	CALL_DEADLINE,
 	CALL_RUN,
 	CALL_SNAPSHOT,
-	CALL_ALL,		/* answer all of the application's work correctly */
+	CALL_ALL,		/* execute all pending batches, then answer a snapshot request */
 	CALL_INSTALL,
 	CALL_BIND,
 	CALL_UNBIND,
@@ -190,7 +190,11 @@ static void call_look(struct step_run *r)
  */
 #define ALL_SENDERS	0xef
 #define NEXT_VIEW	10	/* makes world_view() return the next view */
-#define ABOVE_H		0x16	/* makes world_seq() return h + 1; 0 gives the next to commit */
+/*
+ * The input byte for which world_seq() returns the low water mark + 1. For the byte 0 it returns
+ * the next sequence number to commit.
+ */
+#define ABOVE_H		0x16
 
 /* Send the message that these bytes describe, and then resume the fuzzer's input. */
 static void scripted(struct step_run *r, u8 type, const u8 *bytes, size_t len)

@@ -93,7 +93,10 @@ static bool falsify_pre_prepare(struct evil *ev, struct pbft_buf *buf)
 	return !pbft_digest_eq(&v->was, &v->other);
 }
 
-/* Change a vote to the digest of the equivocating batch, or else to one that no batch has. */
+/*
+ * If we have proposed two batches for this view and sequence number, change the vote to the second
+ * batch's digest. Otherwise corrupt the vote's digest.
+ */
 static bool falsify_vote(struct evil *ev, struct pbft_buf *buf)
 {
 	struct pbft_vote *m = (void *)buf->data;

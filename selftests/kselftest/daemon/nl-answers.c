@@ -236,7 +236,10 @@ static int bind_at(const struct pbft_nl_head *head)
 	return rc;
 }
 
-/* Bring the instance up, either as part of a new cluster or without its votes, and bind to it. */
+/*
+ * Bring the instance up and bind to it. With @genesis it starts as a member of a new cluster,
+ * otherwise as a replica that has lost its earlier votes.
+ */
 static int start(bool genesis)
 {
 	static const struct pbft_nl_head nothing_yet;

@@ -190,7 +190,10 @@ static int is_down_with_journal(void)
 	return err;
 }
 
-/* Restart the instance with the daemon service, which cannot be set while it is up. */
+/*
+ * Configure the instance to use a daemon as its application. That takes a restart, because the
+ * setting cannot change while the instance is up.
+ */
 static int is_up_for_daemon(void)
 {
 	down();

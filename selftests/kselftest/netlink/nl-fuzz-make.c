@@ -143,8 +143,8 @@ static u64 seq_of(const struct fuzz *fz, const struct fuzz_instance *in)
 }
 
 /*
- * Add protocol parameter @id with a value that fits the others, and with short timers. Return false
- * if @id is no such parameter.
+ * Add protocol parameter @id to the message. The values are consistent with each other, and keep
+ * timeouts short. Return false if attribute @id is not a protocol parameter.
  */
 static bool put_parameter(struct fuzz *fz, u32 id)
 {

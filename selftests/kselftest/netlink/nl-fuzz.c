@@ -166,7 +166,11 @@ static bool drain(u32 s, u32 who, int *err)
 			overruns++;
 			continue;
 		}
-		if (n < 0 && errno != ENETDOWN)	/* ENETDOWN only says that its instance is gone */
+		/*
+		 * Keep reading after ENETDOWN, which only reports that the instance bound to this
+		 * socket went down.
+		 */
+		if (n < 0 && errno != ENETDOWN)
 			return answered;
 		look_for_keys(buf, max_t(ssize_t, n, 0));
 		len = n;
@@ -307,7 +311,10 @@ static void clean_up(struct pbft_nl *admin)
 	ok(!left, "none of the fuzzer's instances remains");
 }
 
-/* Return the last of the commands that a run must see both accepted and refused. */
+/*
+ * During a run, the kernel must both accept and refuse each command from PBFT_CMD_SET up to the
+ * command returned here.
+ */
 static u32 last_tried(bool shared)
 {
 	return shared ? PBFT_CMD_BIND : PBFT_CMD_EXECUTED;

@@ -41,8 +41,8 @@ static void offer(struct sim_node *node, u32 client, u8 key, u64 mask)
 }
 
 /*
- * Invalidate and refill the cache after the daemon has executed @batch. Once the epoch's last batch
- * is known, nothing is cached any more.
+ * Invalidate and refill the read cache after the daemon has executed @batch. Caching stops once a
+ * membership change has fixed the epoch's last batch.
  */
 void app_cache_executed(struct sim_node *node, const struct pbft_batch *batch)
 {

@@ -153,8 +153,9 @@ static void write_through(struct sim_node *node)
 }
 
 /*
- * Return the last batch for which the daemon, after executing @seq, promises to have space in its
- * store. The core sends LOGGED replies only up to that batch.
+ * Return the last batch for which the daemon, after executing @seq, guarantees space in its store.
+ * Only up to that batch may the core confirm requests to clients before they execute (LOGGED
+ * replies).
  */
 static u64 reserve_space(struct sim_node *node, u64 seq)
 {

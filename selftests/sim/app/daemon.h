@@ -44,7 +44,10 @@ struct kv_client {
 struct kv_state {
 	struct pbft_log_head head;	/* not part of the digest: the core adds it */
 	bool corrupt;		/* the state is silently corrupted; not part of the digest */
-	/* For each key, a batch after which it has not changed. This is not part of the digest. */
+	/*
+	 * For each key, the batch that last changed it, or an upper bound after a state transfer.
+	 * This is not part of the digest.
+	 */
 	u64 changed[KV_KEYS];
 	u64 values[KV_KEYS];
 	struct kv_change {
@@ -52,7 +55,10 @@ struct kv_state {
 		u64 sum;	/* hash of @votes, used for the state's digest */
 		struct kv_votes {
 			u64 time;	/* agreed time of the latest vote */
-			/* Agreed time of each machine's last READY vote. */
+			/*
+			 * For each machine, the timestamp of the batch in which it last voted that
+			 * it is ready for the next epoch.
+			 */
 			u64 ready_at[PBFT_N_MAX];
 			u64 misses[PBFT_N_MAX], missed_at[PBFT_N_MAX];
 		} votes;

@@ -349,8 +349,10 @@ void falsify_view_change(struct byz_behavior *l)
 }
 
 /*
- * Add the never-proposed batch of byz_invent() to P and Q. It is claimed for view 0, because then
- * any correct replica's LOST entry or second Q digest supports it under condition A2.
+ * Make the VIEW-CHANGE list a batch that was never proposed (byz_invent()) as prepared and
+ * pre-prepared. Claim view 0, because condition A2 of the NEW-VIEW decision then counts a correct
+ * replica as support if it reports lost votes, or two pre-prepared digests, at that sequence
+ * number.
  */
 void falsify_invented(struct byz_behavior *l)
 {
@@ -580,7 +582,7 @@ void falsify_heard(struct byz_behavior *l)
 
 /*
  * An ENDORSE states that its sender has authenticated a request. If a faulty client has sent two
- * different requests with one timestamp, replace the digest in the ENDORSE by that of the other.
+ * different requests with the same number, make the ENDORSE name the other request's digest.
  */
 void falsify_endorse(struct byz_behavior *l)
 {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * A Byzantine replica claims to have prepared a batch that was never proposed: the authentic
- * requests of an old batch, with a time one year ahead. Its own Q entry, together with correct
- * replicas' LOST entries or second Q digests, satisfies condition A2 of the NEW-VIEW decision. It
- * sends the batch to every replica that asks.
+ * requests of an old batch, with a timestamp one year ahead. The claim can pass condition A2 of the
+ * NEW-VIEW decision, because besides the claimant A2 counts correct replicas that report lost
+ * votes, or two pre-prepared digests, at that sequence number. The Byzantine replica sends the
+ * batch to every replica that asks.
  */
 #include "byz.h"
 #include "internal.h"

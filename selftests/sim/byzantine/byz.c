@@ -281,9 +281,9 @@ bool byz_ignores(const struct sim_node *node, u32 from, const struct pbft_head *
 	if (from < PBFT_N_MAX && node->silent >> from & 1)
 		return true;
 	/*
-	 * Ignore HEARD, in which a peer reports what it has seen from this replica. It would
-	 * reflect this replica's own false messages, so the core would detect a rollback and stay
-	 * in recovery for ever.
+	 * Ignore HEARD, in which a peer echoes the view and journal record count that this replica
+	 * has reported. Those values may have been falsified, so our own core would conclude that
+	 * its journal was rolled back, and stay in recovery for ever.
 	 */
 	if (head->type == PBFT_HEARD)
 		return true;
