@@ -118,8 +118,9 @@ static int set_cluster(struct pbft_open_client *c, const struct pbft_cluster *cl
 }
 
 /*
- * Should the next query to @voter carry the request itself? At first only one voter gets the
- * request. All voters get it if that one is unreachable, or does not get it executed soon.
+ * Should the next query to @voter carry the request itself? At first the request is sent to only
+ * one voter. It is sent to all voters if the chosen voter is unreachable, or if no result arrives
+ * soon.
  */
 static bool should_submit(const struct pbft_open_client *c, u32 voter, u64 now)
 {
@@ -322,8 +323,8 @@ static int solve_challenge(struct pbft_open_client *c, u64 now)
 }
 
 /*
- * Poll the connections to the voters. Return an answer as soon as it completes a sufficient set of
- * matching answers, or else NULL.
+ * Poll the connections to the voters. Return an answer as soon as enough voters agree on it, or
+ * NULL if they do not agree yet.
  */
 static const struct pbft_open_answer *decided(struct pbft_open_client *c, u64 now)
 {

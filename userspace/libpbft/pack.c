@@ -69,8 +69,8 @@ int pbft_pack_flush(struct pbft_client *c)
 }
 
 /*
- * Ask whether the cluster accepts several operations in one request (packing). If it does not yet,
- * the query also prompts the voters to vote for enabling that.
+ * Ask whether the cluster accepts several operations in one request (packing). If packing is still
+ * disabled, the query also prompts the voters to vote for enabling it.
  */
 static void query_packing(struct pbft_client *c, u64 now)
 {

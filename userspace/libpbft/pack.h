@@ -125,9 +125,10 @@ int pbft_pack_read(struct pbft_client *c, const void *op, u32 len, const struct 
 void pbft_pack_read_pump(struct pbft_client *c, u64 now);
 bool pbft_pack_read_is_due(const struct pbft_client *c);
 /*
- * Handle the outcome of a packed READ, whose reads are in the bitmap @parts. Call _done() if it has
- * a result, _failed() if its reads must be retried as ordered operations, and _refused() if the
- * replicas have refused it.
+ * Handle the outcome of a READ message that carries several reads, listed in the bitmap @parts.
+ * Call pbft_pack_read_done() if the READ has a result, pbft_pack_read_failed() if the reads must be
+ * retried as ordered operations, and pbft_pack_read_refused() if the replicas have refused the
+ * READ.
  */
 void pbft_pack_read_done(struct pbft_client *c, u64 parts, u8 status, const struct body *body);
 void pbft_pack_read_failed(struct pbft_client *c, u64 parts);

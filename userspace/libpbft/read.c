@@ -258,9 +258,10 @@ static u32 best_agreement(const struct pbft_client *c, const struct slot *s,
 /*
  * Give up on an unordered read, and resubmit it as an ordered request.
  *
- * If a quorum agrees on the result's digest, only the full result is missing. In that case avoid,
- * for a while, the replica that should have sent it. Otherwise order all reads for a while, unless
- * this read is a long poll (s->waits), whose replies the replicas may delay on purpose.
+ * If a quorum agrees on the result's digest, then only the replica chosen to send the full result
+ * has failed, so do not choose that replica for a while. Otherwise send all reads as ordered
+ * requests for a while, unless this read is a long poll (s->waits), whose replies the replicas may
+ * delay on purpose.
  */
 static void fall_back_to_order(struct pbft_client *c, struct slot *s, u64 now)
 {

@@ -175,8 +175,8 @@ static bool body_ok(struct slot *s, const struct pbft_reply *m)
 }
 
 /*
- * Keep a full result until enough replicas agree on a digest. Byzantine replicas may send wrong
- * results, so if there is no space, evict the result that has the least support.
+ * Store a full result until enough replicas agree on a digest. Byzantine replicas may send wrong
+ * results, so if there is no space, evict the result with the fewest matching replies.
  */
 static void keep_body(struct pbft_client *c, struct slot *s,
 		      const struct pbft_reply *m, u32 sender)
@@ -275,9 +275,9 @@ bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s)
 }
 
 /*
- * f + 1 replicas report that they skipped the request in @s, because an earlier request of the
- * session was missing. Retransmit the outstanding requests in order. Leave out those last sent
- * after the skipped one, because they have already been retransmitted for this loss.
+ * F + 1 replicas report that they skipped the request in @s, because an earlier request of the
+ * session was missing. Retransmit the outstanding requests up to @s, in order. Omit any request
+ * that was sent more recently than @s, because it has already been retransmitted for this loss.
  */
 static void out_of_order(struct pbft_client *c, struct slot *s, u64 seq, u64 now)
 {

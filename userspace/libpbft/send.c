@@ -271,9 +271,9 @@ void pbft_client_hello(struct pbft_client *c, u64 to)
 {
 	pbft_transport_next_hello(c);
 	/*
-	 * Forget which replicas have reported that a newer session has replaced ours. The client
-	 * believes f + 1 such reports, and those of replicas that were faulty at different times
-	 * must not add up to that.
+	 * At each new HELLO, clear the replicas' reports that a newer session has replaced ours.
+	 * The client acts on f + 1 reports, so false reports from replicas that were faulty at
+	 * different times must not accumulate.
 	 */
 	c->replaced = 0;
 	c->busy = 0;
@@ -289,10 +289,10 @@ void pbft_client_resend_hello(struct pbft_client *c, u64 to)
 }
 
 /*
- * Ask the replicas in @to, by a special HELLO, whether their release is too old to let processes
- * share a key. Such a replica ignores a HELLO unless its sequence number is higher than in all
- * earlier HELLOs under that key, including those of other processes. So take the number from the
- * wall clock.
+ * Send a special HELLO to the replicas in @to, to find out whether their release is too old to let
+ * processes share a client key. An old replica ignores a HELLO unless the sequence number exceeds
+ * that of every earlier HELLO under the same key, from any process. So take the sequence number
+ * from the wall clock.
  */
 void pbft_client_probe(struct pbft_client *c, u64 to)
 {

@@ -75,15 +75,16 @@ struct slot {
 	u8 state;		/* enum slot_state */
 	u8 kind;		/* enum slot_kind */
 	/*
-	 * Set on retransmission, so that the request is sent to all replicas. From then on the
-	 * request should also ask every replica for the full result. That change alters its bytes,
-	 * so it is made only when the MACs are next computed (see @unchanged_resends).
+	 * Set on retransmission, so that the request is sent to all replicas. A retransmitted
+	 * request should also ask every replica for the full result. Because this modifies the
+	 * message, it is deferred until the MACs are next computed (see @unchanged_resends).
 	 */
 	bool to_all;
 	/*
-	 * We have retransmitted the request to get the full result, after the replicas agreed on
-	 * its digest. A retransmission before that agreement does not set this flag. Replicas may
-	 * then still execute the first copy, which asks only one of them for the full result.
+	 * Set once we have retransmitted the request because the replicas agreed on a digest but
+	 * the full result was missing. An earlier retransmission does not count, because the
+	 * replicas may still execute the original request, which asks only one replica for the full
+	 * result.
 	 */
 	bool body_asked;
 	u8 early_resends;	/* times that @resend_early_at was set; at most EARLY_MAX */

@@ -90,9 +90,9 @@ void pbft_subclient_release(struct pbft_client *c)
 
 /*
  * Lock the next client id that is free on this machine, or return false. Try the registered id
- * first, because replicas of every release accept it. Then try sub-client ids, starting at one
- * derived from the machine's id. Machines thus rarely compete for an id, and each reuses its own
- * old sessions.
+ * first, because replicas of every release accept it. Then try the sub-client ids, the extra ids
+ * for processes that share a key. The starting point depends on the machine's id, so that machines
+ * rarely compete for an id and each machine reuses its own old sessions.
  */
 static bool lock_next_index(struct pbft_client *c)
 {

@@ -46,9 +46,9 @@ static u64 random_below(struct pbft_client *c, u64 limit)
 }
 
 /*
- * Return the maximum retransmission timeout. It stays below the setting TimeoutMax, after which the
- * client discards a reply that it has received. So the replies from before a retransmission still
- * count together with those after it.
+ * Return the maximum retransmission timeout. The client discards replies that are older than the
+ * setting TimeoutMax. Stay below TimeoutMax, so that replies received before and after a
+ * retransmission can be counted together.
  */
 static u64 timeout_max(const struct pbft_client *c)
 {
@@ -94,8 +94,9 @@ void pbft_client_restart_timer(struct pbft_client *c, struct slot *s, u64 now)
 }
 
 /*
- * Call this when enough replicas have answered, but the one chosen to send the full result has not.
- * That replica may be down, so retransmit early if the timeout is still the long initial one.
+ * Call this when enough replicas have answered, but the replica chosen to send the full result has
+ * not, and may be down. If no round trip has been measured yet, the retransmission timeout is long,
+ * so schedule an earlier retransmission.
  */
 void pbft_client_await_body(const struct pbft_client *c, struct slot *s, u64 now)
 {
@@ -210,10 +211,11 @@ static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 }
 
 /*
- * A replica reassembles only PBFT_REASM_SLOTS of our requests at a time. If we kept retransmitting
- * more, they would evict each other before their lost fragments arrived. So after its first
- * retransmission, a fragmented request waits until it is among the oldest ones. Call this for each
- * sent request in order; *@fragmented counts the fragmented ones.
+ * Must the retransmission of @s be postponed? A replica reassembles at most PBFT_REASM_SLOTS of our
+ * fragmented requests at a time. If we kept retransmitting more requests, they would evict each
+ * other before their lost fragments arrived. So only the oldest PBFT_REASM_SLOTS fragmented
+ * requests are retransmitted more than once. Call this for each sent request in order; *@fragmented
+ * counts the fragmented requests so far.
  */
 static bool must_wait_for_reassembly(const struct pbft_client *c, const struct slot *s,
 				     u32 *fragmented)

@@ -24,7 +24,7 @@
 
 /*
  * The socket's buffer size, and the most datagrams per receive call and per send call. A transport
- * with one client uses the values ALONE_*, and one with several clients uses SHARED_*.
+ * with one client uses the values SINGLE_*, and a transport with several clients uses SHARED_*.
  */
 #define SINGLE_BYTES	(1024 * 1024)
 #define SINGLE_RX	16
@@ -33,9 +33,7 @@
 #define SHARED_RX	64
 #define SHARED_TX	256
 
-/*
- * For each replica, we remember for at most this many fragmented replies which client they are for.
- */
+/* Entries per replica in the table that maps a fragmented reply to its client. */
 #define OWNERS		256
 
 /* ---- opening and closing --------------------------------------------- */
@@ -342,10 +340,10 @@ void pbft_transport_detach(struct pbft_client *c)
 	list_del(&c->entry);
 	list_del_init(&c->active);
 	/*
-	 * Free a closed transport with its last client. Otherwise release the file lock that
-	 * reserves the client's id on this machine (subclient.c). After fork(), parent and child
-	 * share that lock. So release it only if this process opened the transport, and no other
-	 * process has used the transport since we last did.
+	 * If this was the last client of a closed transport, free the transport. Otherwise release
+	 * the file lock that reserves the client's id on this machine (subclient.c). Parent and
+	 * child share the lock after fork(), so release it only if this process both opened the
+	 * transport and was the last to use it.
 	 */
 	if (!--t->count && t->closing)
 		free_transport(t);
@@ -436,8 +434,9 @@ struct arrival {
 };
 
 /*
- * Return true if a datagram is well-formed, according to the result @drop of checking it. If it
- * shows that a replica's Encrypt setting differs from ours, record that for error messages.
+ * @drop is the result of a datagram's format check. Return true if the check passed. If it failed
+ * because the sending replica's Encrypt setting differs from ours, record the replica for later
+ * error messages.
  */
 static bool well_formed(struct pbft_transport *t, const struct pbft_hdr *h, enum pbft_drop drop)
 {

@@ -365,8 +365,8 @@ static void close_state(struct daemon *d)
 	d->o.store.service = NULL;
 	d->o.store.next_service = NULL;
 	/*
-	 * The service is started again only after a failure. Do not record its input (--record)
-	 * then, so that the recording ends at the failure.
+	 * Turn off --record for any restart of the service. A restart happens only after a failure,
+	 * and the recording of the service's input should end at the failure.
 	 */
 	d->o.exec.record = NULL;
 }

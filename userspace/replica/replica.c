@@ -48,8 +48,9 @@ static void handle_output(struct pbft_replica *r, struct pbft_out *out)
 	case PBFT_OUT_TENTATIVE:
 	case PBFT_OUT_APPLY:
 		/*
-		 * Send queued datagrams before executing, because they may include our COMMIT for
-		 * this batch, or replies that tell its clients that it is committed.
+		 * Send queued datagrams first, so that execution does not delay them. They may
+		 * include our COMMIT for this batch, or LOGGED replies, which notify clients that
+		 * their requests have committed.
 		 */
 		if (out->type == PBFT_OUT_TENTATIVE || r->sent_logged)
 			rep_flush(r);

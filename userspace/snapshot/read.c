@@ -18,7 +18,7 @@ struct reader {
 	struct pbft_snap_header header;
 	struct pbft_snap_sum *sum;
 	struct pbft_bytes members;
-	/* The service's name as the snapshot's records give it, as opposed to its header. */
+	/* The service's name according to the snapshot's records, not the file header. */
 	char service[PBFT_SERVICE_NAME_MAX + 1];
 	u8 *buf;
 	size_t at, len;		/* the unread part of @buf */

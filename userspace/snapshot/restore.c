@@ -102,8 +102,8 @@ static int open_dir(struct restore *r)
 }
 
 /*
- * Move the database into place. If root restores, give the file to the directory's owner, because
- * the daemon may run as that user.
+ * Move the database into place. When running as root, chown the file to the directory's owner,
+ * because the daemon may run as that user.
  */
 static int publish(struct restore *r)
 {

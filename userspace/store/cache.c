@@ -5,7 +5,7 @@
 #include "cache.h"
 
 #define BUCKETS_MIN	4096
-/* If the cache has more bytes than this, a commit drops its clean records. */
+/* If the cache has more bytes than this, a commit evicts its clean records. */
 #define BYTES_KEPT	(2u << 20)
 /* If the cache has more bytes than this, it is written to LMDB before the commit. */
 #define BYTES_MAX	(32u << 20)
@@ -125,7 +125,7 @@ static struct pbft_cached *set(struct pbft_store *st, enum pbft_table table, con
 	return e;
 }
 
-/* Drop the clean records, and also the dirty ones if @all. */
+/* Evict the clean records from the cache. If @all, also discard the dirty records. */
 static void drop(struct pbft_wcache *c, bool all)
 {
 	struct pbft_cached **link, *e;
@@ -155,7 +155,7 @@ static void drop(struct pbft_wcache *c, bool all)
 
 /* ---- access by operations ---------------------------------------------------------- */
 
-/* Log the record's present contents if a savepoint may have to restore them. */
+/* If a savepoint is active, save the record's current contents for a rollback. */
 static int savepoint_log(struct pbft_store *st, enum pbft_table table, const MDB_val *key)
 {
 	MDB_val old;

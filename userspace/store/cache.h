@@ -70,9 +70,9 @@ int pbft_wcache_drain(struct pbft_store *st);
  * caller must keep them in the cache until that thread has committed them.
  */
 int pbft_wcache_export(struct pbft_store *st, struct pbft_changes *out);
-/* If the cache is large, drop the records that have already been written to LMDB. */
+/* If the cache is large, evict the records that have already been written to LMDB. */
 void pbft_wcache_trim(struct pbft_store *st);
-/* Drop all records, including the changed ones. */
+/* Empty the cache, discarding any changes that have not been written to LMDB. */
 void pbft_wcache_clear(struct pbft_store *st);
 void pbft_wcache_free(struct pbft_store *st);
 

@@ -33,7 +33,8 @@ static void mark_damaged(struct pbft_store *st, u32 page, struct pbft_tree_node 
 }
 
 /*
- * Rehash the dirty pages under node @mid on level 2 of the Merkle tree. Set *@changed if any were.
+ * Rehash the dirty pages under node @mid on level 2 of the Merkle tree. Set *@changed if any page
+ * was dirty.
  */
 static int update_pages(struct pbft_store *st, struct pbft_tree *tree, u32 mid, bool *changed)
 {
@@ -108,8 +109,9 @@ int pbft_store_prehash(struct pbft_store *st)
 {
 	/*
 	 * Hash pages in advance only if this thread will compute the next checkpoint's digest
-	 * itself (@ours). If the background thread is enabled, that happens only when a write
-	 * transaction is open, because LMDB cannot pass one to another thread.
+	 * itself (@ours). The background commit thread, if enabled, normally computes the digest.
+	 * It cannot do so if we have a write transaction open, because LMDB cannot pass a write
+	 * transaction to another thread.
 	 */
 	const bool ours = st->opts.background ? !!st->txn : !pbft_store_idle(st);
 	const u32 due = ours && st->tentative.where == PBFT_TENTATIVE_NONE ? mids_due(st) : 0;

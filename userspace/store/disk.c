@@ -91,7 +91,7 @@ static int sync_dir(struct pbft_store *st, const char *name)
 	if (snprintf(path, sizeof(path), "%s%s", st->opts.dir, name) >= (int)sizeof(path))
 		return refuse(st, ENAMETOOLONG);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	/* Skip a directory that we may not read, because it cannot be opened for fsync(). */
+	/* Without read permission the directory cannot be opened for fsync(), so skip it. */
 	if (fd < 0)
 		return errno == EACCES ? 0 : refuse(st, errno);
 	rc = fsync(fd) && errno != EINVAL && errno != EROFS ? errno : 0;

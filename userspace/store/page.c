@@ -378,7 +378,10 @@ static int next_reply(struct pbft_kv_reader *r, u64 t, struct reply_head *head,
 
 typedef int (*reply_fn)(void *arg, const struct reply_head *head, const u8 *data);
 
-/* Call @fn for each reply in a session's value. Fail if a reply is missing or surplus. */
+/*
+ * Call @fn for each reply stored in the session entry @e. Fail if there are too few or too many
+ * replies.
+ */
 static int walk_session(const struct pbft_page_entry *e, struct pbft_session_rec *rec,
 			reply_fn fn, void *arg)
 {

@@ -4,8 +4,8 @@
  * because LMDB keeps a transaction's writes in memory until it commits.
  *
  * Between the first commit and the last, the database holds a mix of the old and the new state. A
- * record named "installing" marks this condition. Earlier releases do not know that record, so the
- * record of the last executed batch is deleted too, which makes them refuse the database.
+ * record named "installing" marks this condition. Earlier releases ignore the marker. To make them
+ * refuse the database, we also delete the record of the last executed batch.
  *
  * A daemon that finds "installing" at startup erases the state and fetches it again. It keeps the
  * fetched pages that were already saved on disk, so few must be transferred twice.

@@ -218,9 +218,9 @@ int pbft_store_check_state(struct pbft_store *st);
 int pbft_store_skips(struct pbft_store *st, u64 seq, u32 number);
 
 /*
- * These functions are in apply/membership.c. The first updates the membership before each batch.
- * The second returns 1 if @op is a membership operation, 0 if not, or -errno. The third executes
- * such an operation.
+ * These functions are in apply/membership.c. pbft_store_members_batch() updates the membership
+ * before each batch. pbft_store_is_members_op() returns 1 if @op is a membership operation, 0 if
+ * not, or -errno. pbft_store_members_execute() executes a membership operation.
  */
 struct pbft_op;
 int pbft_store_members_batch(struct pbft_store *st, const struct pbft_log_head *head);

@@ -131,8 +131,9 @@ int pbft_tentative_rollback(struct pbft_store *st)
 /* ---- one operation ----------------------------------------------------------------- */
 
 /*
- * Start a savepoint for one operation. If the operation is part of a tentative batch, the batch has
- * a savepoint of its own. Save it in @start, so that pbft_store_op_end() can return to it.
+ * Start a savepoint for one operation. If the operation is part of a tentative batch, the new
+ * savepoint is nested in the batch's savepoint. Record the outer savepoint in @start, so that
+ * pbft_store_op_end() can reinstate it.
  */
 void pbft_store_op_begin(struct pbft_store *st, struct pbft_op_savepoint *start)
 {

@@ -158,9 +158,11 @@ struct pbft_wcache {
 	u32 n_dirty;
 	size_t bytes;
 	struct pbft_cached *root;	/* root of the treap that sorts the keys, if @ordered */
-	bool scanned;			/* a scan has run since records were last dropped */
+	/* A range scan has run since the last cache eviction, so keep the keys sorted. */
+	bool scanned;
 	bool ordered;
-	bool many_tombstones;			/* a scan has had to skip many deleted keys */
+	/* A range scan had to skip many deleted keys, so flush the cache to LMDB. */
+	bool many_tombstones;
 	struct pbft_siphash_key key;	/* random hash key, so clients cannot cause collisions */
 };
 
@@ -293,8 +295,9 @@ struct pbft_store {
 	u64 limit_falls_at;	/* batch at which a lower @limit takes effect; 0: none */
 	u32 installs;		/* number of fetched states installed */
 	/*
-	 * How many requests of open (unregistered) clients this process has examined. Each voter
-	 * may submit only a quota of such requests; those beyond it are not counted.
+	 * How many requests of open (unregistered) clients this process has examined. Voters submit
+	 * these requests on the clients' behalf, and a request that exceeds its voter's quota is
+	 * not counted.
 	 */
 	u32 open_requests;
 	bool refused;		/* a write was refused because it would exceed @limit */

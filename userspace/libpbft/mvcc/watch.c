@@ -52,8 +52,8 @@ static bool fits(const struct mvcc_poller *f, const struct pbft_mvcc_watch *w)
 /* ---- starting the long polls that fetch events ------------------------------------------ */
 
 /*
- * Return the revision after which events must be fetched for @w. For a watch that starts in the
- * future, return the newest revision that we know to exist.
+ * Return the revision after which events must be fetched for @w. If @w starts at a future revision,
+ * return the newest revision that we know to exist.
  */
 static u64 position_of(const struct pbft_mvcc *m, const struct pbft_mvcc_watch *w)
 {

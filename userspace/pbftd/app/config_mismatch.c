@@ -30,8 +30,8 @@ static const char *refusal(u8 drop)
 }
 
 /*
- * Log why a client's messages are dropped. Anybody can forge such a message, so at most
- * PBFT_CLIENTS_LOGGED lines are logged per REPEAT_AFTER.
+ * Log why our replica drops a client's messages. Anybody can trigger this with forged messages, so
+ * log at most PBFT_CLIENTS_LOGGED lines per REPEAT_AFTER.
  */
 static void log_client(struct pbft_mismatch *m, const struct pbft_report *own, u64 now)
 {

@@ -89,8 +89,8 @@ void pbft_generation_notify(struct pbft_generation *g, u32 peer, u8 generation)
 }
 
 /*
- * Peers report which generation of our keys they have seen. Return the highest generation that the
- * reports of f + 1 peers reach, so that at least one correct peer has seen it.
+ * Peers report which generation of our keys they have seen. Return the (f + 1)-th highest reported
+ * generation, so that Byzantine peers cannot raise the result above what a correct peer has seen.
  */
 static u8 peers_generation(const struct pbft_generation *g)
 {

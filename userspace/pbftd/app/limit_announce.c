@@ -228,9 +228,9 @@ static u64 size_of_peers(const struct pbft_announce *r)
 	const struct pbft_voters *v = &r->backend->voters;
 	const u64 peers = announcers(r) & ~BIT_ULL(r->backend->self);
 	/*
-	 * The voters that have announced a size or may still do so. This leaves out a daemon that
-	 * has reported that it can vote on the limit, but has announced no size. Its database is
-	 * empty like ours, so it is waiting to learn the size too.
+	 * Bitmap of the voters that have announced a maximum store size or may still do so. A voter
+	 * that has announced CAN_VOTE without a size is excluded, because it also started with an
+	 * empty database and is waiting to learn the size.
 	 */
 	const u64 may_know = pbft_all_voters(v) & (peers | ~r->can_vote);
 
@@ -336,10 +336,10 @@ u64 pbft_announce_safe_seq(const struct pbft_announce *r)
 	const struct pbft_backend *b = r->backend;
 
 	/*
-	 * Guarantee space for no batch if the voters are about to vote on the store's size limit
-	 * for the first time. That vote may lower the limit from the very next batch on. Expect it
-	 * if we, or more than f voters, have a --map-size other than the announced size
-	 * (r->resizing).
+	 * Return 0 (no batch is guaranteed to fit) if the voters are about to vote on the store's
+	 * size limit for the first time, because the vote may lower the limit as of the next batch.
+	 * A vote is expected if we, or more than f voters, have a --map-size other than the
+	 * announced size (r->resizing).
 	 */
 	if (!r->st->limit_replicated &&
 	    (r->resizing & BIT_ULL(b->self) || pbft_has_honest(&b->voters, r->resizing)))

@@ -78,11 +78,12 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	const u64 others = pbft_all_voters(voters) & ~r->can_vote;
 
 	/*
-	 * @others are the voters that have not announced that they can vote on the size limit. They
-	 * may run an earlier release. We need not wait for them if another daemon has already
-	 * passed this check. That is so if the log has size limit votes from the current epoch, or
-	 * if a correct voter has installed the keys that verify such votes. Votes from an earlier
-	 * epoch prove nothing, because each new epoch may add voters.
+	 * @others are the voters that have not announced that they can vote on the store's size
+	 * limit, and so may run an earlier release. We need not wait for them if all_can_vote() has
+	 * already returned true on another daemon. Two things prove this: the log has size limit
+	 * votes from the current epoch, or a correct voter has installed the keys that verify size
+	 * limit votes. Votes from an earlier epoch prove nothing, because each new epoch may add
+	 * voters.
 	 */
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
@@ -129,8 +130,9 @@ static void install_keys(struct pbft_limit_voter *v, u64 now)
 }
 
 /*
- * Do enough replicas have the client keys that authenticate our vote? Once a quorum has them, still
- * wait briefly for the others, because a primary without the keys would not order the vote.
+ * We submit our vote on the store's size limit as a client request, under a reserved client id.
+ * Have enough replicas installed the keys of the reserved ids? Once a quorum has the keys, still
+ * wait briefly for the other replicas, because a primary without the keys would not order the vote.
  */
 static bool peers_have_keys(struct pbft_limit_voter *v, u64 now)
 {
@@ -164,8 +166,8 @@ static int open_client(struct pbft_limit_voter *v)
 		return -ENOMEM;
 	c = &v->instance->cluster;
 	/*
-	 * This client must not switch to the next epoch, because its id is valid only in this one.
-	 * Clear n_admins, because libpbft switches epochs only in a cluster that has
+	 * This client must not switch to the next epoch, because its client id is valid only in the
+	 * current epoch. Clear n_admins, because libpbft switches epochs only in a cluster that has
 	 * administrators.
 	 */
 	c->n_admins = 0;

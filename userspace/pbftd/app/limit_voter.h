@@ -41,8 +41,9 @@ struct pbft_limit_voter {
 	 */
 	u64 installed_at;
 	/*
-	 * When all voters that cannot vote on the store's size limit became unreachable, or 0 while
-	 * one of them is reachable. After some time we vote without them.
+	 * Some voters may be unable to vote on the store's size limit. This is the time since which
+	 * all of them have been unreachable, or 0 while any is reachable. After DOWN_AFTER we vote
+	 * without them.
 	 */
 	u64 silent_since;
 	/*

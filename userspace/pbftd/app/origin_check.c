@@ -9,8 +9,9 @@
 
 #define ASK_INTERVAL	(100 * NSEC_PER_MSEC)
 /*
- * We exit if so many peers report another snapshot or membership that the rest are no quorum. Wait
- * this long first, so that the peers notice the mismatch too.
+ * After a restore, the daemon exits if the replicas that were restored from the same snapshot with
+ * the same membership cannot form a quorum. It waits this long before exiting, so that the peers
+ * notice the mismatch too.
  */
 #define LINGER		(2 * NSEC_PER_SEC)
 /* Value of the header's rid field that marks an answer. */

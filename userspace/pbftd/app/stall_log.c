@@ -12,8 +12,8 @@
 #define CAUGHT_UP_AFTER	(5 * NSEC_PER_SEC)
 
 /*
- * Log that this replica has fallen behind, but not again until it has caught up, because a slow
- * replica falls behind right after each state transfer.
+ * Log that this replica has fallen behind. Do not repeat the message until the replica has caught
+ * up, because a slow replica falls behind again right after each state transfer.
  */
 void pbft_stall_log_behind(struct pbft_stall_log *t, u64 seq)
 {

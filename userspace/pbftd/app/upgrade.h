@@ -18,9 +18,10 @@ struct pbft_upgrade {
 	/* Some voter has proposed a new service version, or we are about to propose one. */
 	bool pending;
 	/*
-	 * When all voters that lack our new service version became unreachable. If that lasts for
-	 * DOWN_TIMEOUTS times the cluster's Timeout, we propose to switch without them. This is 0
-	 * while one of them is reachable, or while no quorum has the new version.
+	 * Some voters may lack our new service version. This is the time since which all of them
+	 * have been unreachable. After DOWN_TIMEOUTS times the cluster's Timeout, we propose to
+	 * switch without them. The value is 0 while any of them is reachable, or while no quorum
+	 * has the new version.
 	 */
 	u64 silent_since;
 	u64 logged_since, logged_lacking;

@@ -108,10 +108,10 @@ static int refused(struct user *u, const char *what, u64 seq, int rc)
 }
 
 /*
- * Return true if the journal file existed before this start. That matters when --genesis is refused
- * because the database is not empty. By then we have recorded in the journal that this replica has
- * never voted, which may be false. So the journal must be removed. We remove only a journal that we
- * have created, and leave any other to the operator.
+ * Must the operator remove the journal after we have refused --genesis for a non-empty database? By
+ * then --genesis has recorded in the journal that this replica has never voted, which may be false,
+ * so the journal must not be used again. The daemon removes a journal only if it created the file.
+ * So return true if the file existed before this start.
  */
 static bool genesis_marked_old_journal(const struct user *u)
 {

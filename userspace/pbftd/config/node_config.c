@@ -62,8 +62,8 @@ static int derive_sign_key(struct pbft_node_config *p, u8 sign_key[32], const u8
 #define refuse(p, rc, ...)	(snprintf((p)->err, sizeof((p)->err), __VA_ARGS__), rc)
 
 /*
- * Is @key that of a member in the newer of two cluster files, the one given by -c and the one
- * stored with the database? Return 1, 0 or -errno.
+ * Does the private @key belong to a member of the cluster? Consult the cluster file given by -c or
+ * the copy stored with the database, whichever is newer. Return 1, 0 or -errno.
  */
 static int is_member_key(struct pbft_node_config *p, const u8 key[32])
 {
@@ -277,7 +277,10 @@ static bool is_failure(u32 kind)
 	return kind - PBFT_FAILURE < PBFT_FAILURE_KINDS;
 }
 
-/* Return the file name of the certificate @t, which is untrusted. An unknown kind has no file. */
+/*
+ * Return the path of the certificate with id @t. The id is untrusted; if its kind is invalid,
+ * return a path that does not exist.
+ */
 static struct path path_of(const char *dir, struct pbft_cert_id t)
 {
 	const u32 kind = le16_to_cpu(t.kind);

@@ -128,8 +128,8 @@ int pbft_node_check_listen(struct pbft_node_config *p, const struct pbft_cluster
  */
 int pbft_epoch_switch_prepare(struct pbft_node_config *p, const struct pbft_cluster *next);
 /*
- * Switch @st, the journal and the configuration to the latest epoch that the stored certificates
- * prove, one epoch at a time. No replica may be running in this process.
+ * Advance @st, the journal and the configuration one epoch at a time, up to the latest epoch for
+ * which a valid certificate is stored. No replica may be running in this process.
  */
 int pbft_epoch_switch(struct pbft_node_config *p, struct pbft_store *st);
 

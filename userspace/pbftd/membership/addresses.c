@@ -41,8 +41,9 @@ static u64 named_peers(const struct pbft_cluster *c, u32 self)
 }
 
 /*
- * Return the peers whose address may be stale: those that we do not hear from, and those that leave
- * our health queries unanswered, because a peer that has moved can still send to us.
+ * Return the peers whose address may be stale, because we receive nothing from them or they do not
+ * answer our health queries. The second test is needed because a peer whose address has changed can
+ * still send to us.
  */
 static u64 silent_peers(struct pbft_backend *b)
 {

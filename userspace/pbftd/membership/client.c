@@ -144,9 +144,10 @@ static void answered(void *arg, int err, u8 status, const void *result, u32 len)
 	if (!err && pbft_is_members_op(result, len) && ((const struct pbft_members_op *)result)->code)
 		sp->due[sp->type] = now_ns() + RETRY_INTERVAL;
 	/*
-	 * The replicas have refused our READY operation because it lacks the highest cluster
-	 * version that we support, so repeat it with that version. We omit the version at first,
-	 * because earlier releases refuse a READY that has it.
+	 * Our READY operation reports that we can run the next epoch. The replicas have refused it
+	 * because it does not state the highest cluster version (feature level) that we support, so
+	 * resubmit it with the version. We omit the version at first, because earlier releases
+	 * refuse a READY that includes it.
 	 */
 	if (!err && sp->type == PBFT_MEMBERS_READY && len > PBFT_MEMBERS_HEAD && !sp->names_version) {
 		sp->names_version = true;

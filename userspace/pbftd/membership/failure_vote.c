@@ -236,8 +236,8 @@ static int decide(struct pbft_failure_vote *v)
 	const struct pbft_failure_tally *quorum = tally(v, PBFT_FAILURE);
 	const struct pbft_failure_tally *all = tally(v, PBFT_FAILURE_UNANIMOUS);
 	/*
-	 * A vote to skip the operation also counts as a report that it fails, because earlier
-	 * releases vote without reporting first.
+	 * A vote to skip the operation also counts as a report that the service fails at the
+	 * operation, because earlier releases vote without reporting first.
 	 */
 	const u64 crashed = tally(v, PBFT_CRASH_REPORT)->signers | quorum->signers;
 	const u64 failed = crashed | tally(v, PBFT_RESOURCE_REPORT)->signers | all->signers;

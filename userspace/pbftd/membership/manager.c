@@ -78,8 +78,9 @@ static int read_state(struct pbft_manager *s)
 }
 
 /*
- * Is the cluster file @c newer than the one in use? Compare the numbers of their last membership
- * changes. If those are equal, the newer file is the one from which revoked clients were dropped.
+ * Is the cluster file @c newer than the file in use? Compare the sequence numbers of their last
+ * membership changes. On a tie, the file with fewer clients is newer, because the entries of
+ * revoked clients are deleted some time after the change.
  */
 static bool is_later(const struct pbft_cluster *c, const struct pbft_node_config *p)
 {
@@ -105,9 +106,10 @@ static int update_replica(struct pbft_manager *s)
 }
 
 /*
- * Switch to the cluster file that the replicas have agreed on. Commit the database first, so that a
- * crash cannot make us execute again the operation that recorded the initial cluster file. That
- * operation requires its file to match the one that we use, so it would fail after the switch.
+ * Switch to the cluster file that the replicas have agreed on. Commit the database first, so that
+ * the bootstrap operation, which recorded the initial cluster file, is not executed again after a
+ * crash. It would fail after the switch, because the file that it carries must match the file in
+ * use.
  */
 static int apply_changes(struct pbft_manager *s)
 {
@@ -151,10 +153,10 @@ static int collect_bootstrap_cert(struct pbft_manager *s, u64 now)
 }
 
 /*
- * Publish the values that a machine checks itself against before it becomes a voter (readiness.h),
- * such as our clock reading and the state's size. Publish them at most once a second. Repeat when
- * the size crosses a multiple of SIZE_STEP. Also repeat while a membership change is pending,
- * because new voters then need a current clock reading.
+ * Publish our clock reading, the state's size and the other values that a prospective voter needs
+ * for its readiness checks (readiness.h). Republish them, at most once a second, when the size
+ * crosses a multiple of SIZE_STEP. Also republish while a membership change is pending, because new
+ * voters then need a current clock reading.
  */
 static int publish_requirements(struct pbft_manager *s, u64 now)
 {

@@ -59,7 +59,7 @@ struct pbft_manager {
 	struct pbft_failure_detector detector;
 	u64 seq, moved_at;		/* the state's last batch, and when it last changed */
 	/*
-	 * When we last published the requirements that a new voter checks itself against
+	 * When we last published the values that a prospective voter needs for its readiness checks
 	 * (readiness.h), and the state's size at that time.
 	 */
 	u64 published_at, published_size;

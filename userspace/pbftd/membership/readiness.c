@@ -242,10 +242,10 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 		return not_ready(p, "this machine's clock differs from the voters' by %llu s, which is more than ClockSkew in the cluster file allows",
 				 (unsigned long long)(clock_error / NSEC_PER_SEC));
 	/*
-	 * Compare the clocks again, now including the voters' readings that may be stale. A reading
-	 * is known to be current only once we have seen it change. If only this second comparison
-	 * fails, wait for new readings instead of blaming our clock. A voter publishes them once it
-	 * has executed the request for the membership change.
+	 * The check above used only the voters' clock readings that we have seen change, and that
+	 * are therefore current. Repeat it with all readings. A failure now may be due to stale
+	 * readings, so wait for new readings instead of blaming our clock. A voter publishes new
+	 * readings once it has executed the request for the membership change.
 	 */
 	if (clock_is_off(r, v, r->answered, next->cfg.clock_skew))
 		return not_ready(p, "too few voters have reported their current time");

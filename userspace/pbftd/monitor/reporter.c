@@ -144,8 +144,8 @@ static bool needs_tcp(const struct pbft_reporter *r)
 }
 
 /*
- * Log the members that two rounds of TCP connections in a row have failed to reach. Skip voters
- * that do not answer by UDP either, because a voter that is down is logged elsewhere.
+ * Log the members that were unreachable by TCP in two consecutive checks. Skip voters that do not
+ * answer by UDP either, because a voter that is down is logged elsewhere.
  */
 static void log_tcp(struct pbft_reporter *r, u64 now)
 {

@@ -10,8 +10,9 @@
  */
 #define RECENT		16
 /*
- * We drop duplicates of the last RECENT requests that left the queue. Stop doing so once no request
- * has left it for this long, so that a client can resend a request that was lost.
+ * The last RECENT requests that were dequeued for submission count as in flight, so their
+ * duplicates are dropped. Accept duplicates again once nothing has been dequeued for this long, so
+ * that a client can resend a request that was lost.
  */
 #define RECENT_TIME	(NSEC_PER_SEC / 4)
 

@@ -119,12 +119,12 @@ static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_f
 }
 
 /*
- * Update r->sent, the number of open clients' requests that count against this voter's quota. It is
- * at least @taken, the count in the replicated state.
+ * Update r->sent, the number of open (unregistered) clients' requests that count against this
+ * voter's quota. It is at least @taken, the count in the replicated state.
  *
- * After a batch is rolled back, r->sent may be ahead of the replicated state. So may
- * r->refill_voted, which records our last vote to refill the quotas. So reset both once nothing is
- * outstanding and we have submitted nothing for a TICK.
+ * The rollback of a batch can leave r->sent and r->refill_voted (our last vote to refill the
+ * quotas) ahead of the replicated state. So reset both once nothing is outstanding and we have
+ * submitted nothing for TICK ns.
  */
 static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 {

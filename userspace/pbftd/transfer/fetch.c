@@ -311,10 +311,10 @@ static int switch_target(struct pbft_xfer *x, u64 now)
 }
 
 /*
- * Should we abandon the checkpoint that we are fetching for a newer one? In a busy cluster,
- * switching at every new checkpoint would never finish. So switch only if the transfer has stalled,
- * or if most peers lack our checkpoint or are silent. One Byzantine peer can then neither force nor
- * prevent a switch.
+ * Should we abandon the checkpoint that we are fetching for a newer one? In a busy cluster, a
+ * transfer that switched at every new checkpoint would never finish. So switch only if the transfer
+ * has stalled, or if most peers are silent or lack the checkpoint being fetched. One Byzantine peer
+ * can then neither force nor prevent a switch.
  */
 static bool should_switch_target(const struct pbft_xfer *x, u64 now)
 {

@@ -339,8 +339,8 @@ int pbft_xfer_job_start(struct pbft_xfer *x, u64 now, u32 level, u32 index)
 		j->level = first_level(x, index);
 	/*
 	 * Our copy of this page may be damaged, so stop trusting the value digests stored with it.
-	 * The exception is a transfer of the whole state when we have executed nothing since the
-	 * previous transfer, because that transfer has verified our pages.
+	 * Keep trusting them only if we are fetching a whole state and have executed nothing since
+	 * the previous state transfer, which verified our pages.
 	 */
 	if (level == PBFT_TREE_PAGE_LEVEL && (x->single || x->installed != x->st->head.seq))
 		__clear_bit(index, x->st->sound);

@@ -89,8 +89,9 @@ struct xfer_pace {
 	 */
 	u64 used;
 	/*
-	 * For how many more checkpoints, including the one being fetched, we pause the transfer
-	 * when a busy peer asks us to. Later ones are fetched at full speed, so that we catch up.
+	 * A busy peer may ask us to pause fetching. We honor pause requests while we fetch this
+	 * many more checkpoints, including the current one. Later checkpoints are fetched at full
+	 * speed, so that we catch up.
 	 */
 	u32 pause_targets;
 	u64 pause_until[PBFT_N_MAX];
@@ -211,9 +212,10 @@ void pbft_pace_end(struct xfer_pace *p, u64 now, u64 began, u32 chunks);
 /* Return the pause, in ms, to request from the fetching peer. */
 u16 pbft_pace_pause_ms(const struct xfer_pace *p, u64 now);
 /*
- * Cancel the pauses that busy peers have asked for, because we begin to fetch a new checkpoint.
- * Also decrement p->pause_targets, the number of checkpoints for which we still accept pauses.
- * Reset that number instead if @idle, the ns since a transfer last made progress, is long.
+ * Call when we begin to fetch a new checkpoint. This cancels the pauses that busy peers have
+ * requested, and decrements p->pause_targets, the number of checkpoints for which we still honor
+ * pause requests. @idle is the time in ns since a transfer last made progress. If it exceeds
+ * PAUSE_RESET_TIME, p->pause_targets is reset to its maximum instead.
  */
 void pbft_pace_target(struct xfer_pace *p, u64 idle);
 /* The serving @peer asks us to pause for @ms. Return true if we will. */

@@ -116,7 +116,7 @@ static struct xfer_cached *add_cached(struct pbft_xfer *x, const struct pbft_sna
 	if (level == PBFT_TREE_SKETCH_LEVEL) {
 		/*
 		 * A page's sketch (a short summary, see sketch.h) is computed from the encoded
-		 * page. Cache that too, because the peer will request its chunks next.
+		 * page. Cache the encoded page too, because the peer will request parts of it next.
 		 */
 		c = find_cached(x, root, PBFT_TREE_PAGE_LEVEL, page) ?:
 		    add_cached(x, s, PBFT_TREE_PAGE_LEVEL, page);

@@ -12,8 +12,8 @@
 
 #define SHARE		16	/* serving peers takes at most 1/SHARE of a busy daemon's time */
 /*
- * The shortest pause that we ask of peers that fetch our state. Omitting shorter pauses lets them
- * use more than 1/SHARE of our time in brief bursts.
+ * Ask a peer to pause fetching our state only if the pause would be longer than this. Peers can
+ * thus use more than 1/SHARE of our time in brief bursts.
  */
 #define CREDIT		(20 * NSEC_PER_MSEC)
 /*
@@ -26,10 +26,10 @@
 #define BUSY_GAP	(50 * NSEC_PER_MSEC)
 #define PAUSE_MAX	(XFER_STALL / 4)
 /*
- * The number of checkpoints in a row during whose transfer we pause when a busy peer asks us to. A
- * replica that catches up fetches one checkpoint after another, and normally the first brings the
- * bulk of the state. But peers may discard the first before we ask for it, and the bulk then comes
- * with the second.
+ * A lagging replica fetches one checkpoint after another. It honors the pause requests of busy
+ * peers only for the first PAUSE_TARGETS checkpoints, while it fetches the bulk of the state. The
+ * value is 2 because peers may discard the first checkpoint before we request it, in which case the
+ * bulk comes with the second.
  */
 #define PAUSE_TARGETS	2
 #define PAUSE_RESET_TIME	(30 * NSEC_PER_SEC)

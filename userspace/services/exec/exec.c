@@ -403,9 +403,9 @@ static int restart(const struct pbft_service_ops *ops)
 }
 
 /*
- * Did the service crash, as opposed to running out of time or memory? Running out of memory looks
- * like any other exit. So never report a crash if the memory limit is below the default, because
- * that limit may be the cause.
+ * Did the service crash, as opposed to running out of time or memory? An exit for lack of memory
+ * cannot be distinguished from a crash. So return false if the memory limit is below the default,
+ * because the low limit may be the cause.
  */
 static bool crashed(const struct pbft_service_ops *ops)
 {

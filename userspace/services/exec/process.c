@@ -227,8 +227,8 @@ static void log_if_jit_denied(void)
 }
 
 /*
- * Handle a pipe that the service has closed: wait briefly for the service to exit, stop it, and
- * describe its end in r->why.
+ * Handle a pipe that the service has closed: wait briefly for the service to exit, then kill it,
+ * and describe in r->why how it terminated.
  */
 static int ended(struct pbft_run *r)
 {

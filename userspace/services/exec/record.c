@@ -21,10 +21,10 @@ struct pbft_recording {
 	off_t len;
 	struct pbft_bytes frame;
 	/*
-	 * A recording includes the value that each key had when the service first read it. This
-	 * bitmap has the hashes of the keys for which that is no longer needed, because their value
-	 * is recorded or was overwritten. A key whose hash collides with another's is not recorded,
-	 * so the recorded state may be slightly incomplete.
+	 * A recording includes each key's initial value, captured when the service first reads the
+	 * key. This bitmap, indexed by key hash, marks the keys whose initial value has already
+	 * been recorded or overwritten. After a hash collision the second key is not recorded, so
+	 * the recorded state may be slightly incomplete.
 	 */
 	DECLARE_BITMAP(known, HASHES);
 };

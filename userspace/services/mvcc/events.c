@@ -3,9 +3,9 @@
  * Answers the polls with which a client watches a key range. An event is one change of a key. The
  * reply to a poll has all events of the range between two positions in the history.
  *
- * A poll is a read-only request, so it must be ordered unless a quorum returns the same reply. But
- * under load the replicas have executed different numbers of batches. A reply therefore does not
- * simply end at the replica's newest event.
+ * A poll is a read-only request. Unless a quorum returns the same reply, the client must resubmit
+ * it as an ordered request. Under load the replicas have executed different numbers of batches, so
+ * their replies would differ if each ended at the replica's newest event.
  *
  * Instead, the poll names a revision and a batch that the client knows to be committed. The events
  * up to the later of the two are called due, and the reply covers them. If no due event is in the

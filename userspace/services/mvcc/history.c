@@ -166,7 +166,7 @@ int mvcc_write_value(struct mvcc *m, const struct mvcc_version *v, struct pbft_k
 	return 0;
 }
 
-/* Set *@order to the sign of the stored value compared with @value. */
+/* Compare the stored value of @v with @value, and set *@order as memcmp() would. */
 int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft_slice value,
 		       int *order)
 {

@@ -54,8 +54,8 @@ int mvcc_lease_check(struct mvcc *m, u64 id)
 }
 
 /*
- * Attach @key to lease @id, or detach it. The lease may be missing, because end_lease() erases it
- * before its keys, so that its key count is not rewritten for each of them.
+ * Attach @key to lease @id, or detach it. The lease's record may be missing: end_lease() erases the
+ * record before deleting the keys, to avoid rewriting the record's key count for each key.
  */
 static int set_attached(struct mvcc *m, u64 id, struct pbft_slice key, bool attached)
 {

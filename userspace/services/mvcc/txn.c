@@ -257,8 +257,9 @@ static int run_entry(struct run *run, u32 index)
 }
 
 /*
- * Return the error to report for the request @e. If a PUT outside a transaction lacks both its key
- * and its lease, report the missing lease, as etcd does.
+ * Return the error to report for the request @e. If a PUT outside a transaction has failed because
+ * its key does not exist, and its lease does not exist either, report the missing lease, as etcd
+ * does.
  */
 static int put_error(struct mvcc *m, const struct mvcc_entry *e, int error)
 {

@@ -185,7 +185,10 @@ struct redis_key {
 struct redis_str redis_key_name(const struct redis_key *k);
 const char *redis_type_name(enum redis_type type);
 
-/* Look up a key by its record name, or by its Redis name. Neither writes anything. */
+/*
+ * Look up a key without writing anything. redis_peek() takes the escaped name under which the key
+ * is stored (key.c), and redis_peek_key() takes the key as the client sent it.
+ */
 int redis_peek(struct redis *r, const void *name, u32 len, struct redis_key *k);
 int redis_peek_key(struct redis *r, struct redis_str key, struct redis_key *k);
 /* Look up a key, and remove it if it has expired. */
@@ -210,7 +213,7 @@ int redis_new_id(struct redis *r, u64 *id);
 int redis_save(struct redis *r, struct redis_key *k);
 /*
  * Mark the elements of the hash or list @k for removal by later operations, because there may be
- * too many for one.
+ * too many to remove in a single operation.
  */
 int redis_unlink_elements(struct redis *r, const struct redis_key *k);
 /* If the key @k does not exist, initialize it as an empty hash or list of @type with a new id. */

@@ -13,9 +13,7 @@
 #include "store/page_reuse.h"
 #include "store/sums.h"
 
-/*
- * Iterates over the old and the fetched entries of one page. An entry with a NULL key is the end.
- */
+/* Iterates over the old and the fetched entries of one page. A NULL key marks the end. */
 struct stream {
 	u32 page;
 	/*
@@ -62,7 +60,10 @@ static int next_new(struct pbft_store *st, struct stream *s)
 	return ret < 0 ? pbft_store_damaged(st, "a staged page is malformed") : 0;
 }
 
-/* Do the page's old keys all hash to this page, and ascend? Only then can they be merged. */
+/*
+ * Do the page's old keys all hash to this page, and are they in ascending order? Only then can they
+ * be merged with the fetched keys.
+ */
 static bool old_keys_are_valid(struct pbft_install *in, struct stream *s)
 {
 	struct pbft_page_entry last = { 0 };

@@ -108,8 +108,8 @@ static void write_record(struct dump *dump, const struct record *r, const char *
 }
 
 /*
- * Dump as many of the @count records as one operation can query for their Redis type and expiry
- * time. Return how many were dumped, or 0 after reporting a failure.
+ * Query the Redis type and expiry time of @count records in one operation, and dump the records for
+ * which a reply came. Return how many were dumped, or 0 after reporting a failure.
  */
 static u32 write_some(struct dump_redis *r, const struct record *records, u32 count)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Makes input files rereadable, because pbft-kv load checks its whole input before it sends the
- * first record. A pipe, and text in another encoding or with other line ends, is first copied to a
- * temporary file.
+ * first record. The input is first copied to a temporary file if it is a pipe, or if its encoding
+ * or line ends must be converted.
  */
 #include <errno.h>
 #include <fcntl.h>

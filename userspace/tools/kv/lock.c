@@ -22,7 +22,7 @@ struct holder {
 	int signals;
 	sigset_t old_mask;
 	s64 token;
-	int lost;		/* the error that has ended the lock */
+	int lost;		/* the error that caused the loss of the lock */
 	int signal;		/* the signal that asks us to stop, or 0 */
 	pid_t child;		/* the process that supervises the command; 0: none is running */
 	int status;

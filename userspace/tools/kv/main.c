@@ -267,7 +267,8 @@ static bool check_usage(const struct command *cmd, const struct tool *t, const s
 	if (misplaced)
 		return false;
 	/*
-	 * Only warn if --acked has no effect on this command, because earlier releases accept that.
+	 * An --acked that has no effect on this command is a warning and not an error, because
+	 * earlier releases accept the combination.
 	 */
 	if (t->acked && cmd->run != cmd_load && cmd->run != cmd_verify &&
 	    cmd->run != cmd_load_dpkg && cmd->run != cmd_verify_dpkg)
@@ -362,9 +363,10 @@ static int parse_options(int argc, char **argv, bool anywhere, struct tool *t, s
 }
 
 /*
- * May options follow the command's arguments? They always may if the command table sets
- * cmd->registered. The other commands, such as put, must accept keys and values that begin with
- * "--". They treat such a word as an option only if there would otherwise be too many arguments.
+ * May options follow the command's arguments? Always, for a command that is restricted to
+ * registered clients (cmd->registered). The other commands, such as put, must accept keys and
+ * values that begin with "--". For them, a word that begins with "--" is an option only if there
+ * would otherwise be too many arguments.
  */
 static bool has_late_options(const struct command *cmd, int argc, char **argv)
 {

@@ -243,7 +243,7 @@ static bool unify_lines(struct input *in, bool tabs)
 		return false;
 	/*
 	 * If records must contain a tab, treat bare CRs as line ends only if every resulting line
-	 * has one. If not, the CRs are part of a value.
+	 * has a tab. Otherwise the CRs are part of a value.
 	 */
 	if (ends == PBFT_LINES_CR && tabs && !all_have_tabs(in))
 		ends = PBFT_LINES_LF;

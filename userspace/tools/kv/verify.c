@@ -24,8 +24,8 @@ struct verify {
 };
 
 /*
- * Return how many input records with the key of @e have a value that the cluster may correctly
- * hold. These are the last record whose write was acknowledged, and all later ones.
+ * The input may have several records with the key of @e. The cluster may correctly hold the value
+ * of the last acknowledged record, or of any later record. Return the number of these candidates.
  */
 static u64 candidates(const struct verify *v, const struct key_entry *e)
 {
@@ -89,9 +89,9 @@ static bool count_candidates(struct verify *v)
 	    !count(v, &v->records) || (list && !count(v, &v->acked)))
 		return false;
 	/*
-	 * Only warn about keys that are in the --acked file but not in the input, because they may
-	 * come from loading other files. But fail if that holds for all acknowledged keys, because
-	 * nothing would be verified.
+	 * Keys that are in the --acked file but not in the input cause only a warning, because they
+	 * may come from loading other files. But fail if none of the acknowledged keys is in the
+	 * input, because nothing would be verified.
 	 */
 	if (v->unknown)
 		report_error("%s: %llu of its keys are in no record of the input file, and are not verified",

@@ -2,8 +2,8 @@
 /*
  * pbftctl wait: waits, with a deadline, until an instance reaches a state.
  *
- * Events wake it up. It also polls every POLL_MS for what has no event, such as executed
- * batches.
+ * The command sleeps until a netlink event arrives. It also polls every POLL_MS for changes that
+ * trigger no event, such as the execution of a batch.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -19,7 +19,7 @@
 #include "lib/cli/default_paths.h"
 
 #define POLL_MS		50
-/* How often to poll the status when netlink events announce all the conditions that we wait for. */
+/* The status polling interval if every awaited condition also triggers a netlink event. */
 #define POLL_EVENTS_MS	1000
 #define PROGRESS_DELAY	NSEC_PER_SEC	/* after this long, a terminal shows the progress */
 /* How long to wait for a userspace replica to start, if there is no --timeout. */

@@ -14,7 +14,7 @@
 #define REQUEST_HEAD	8	/* bytes of the client id and the operation's length */
 #define STACK_FILLED	(1u << 16)
 
-/* A buffer that was handed to the service during an operation, and is freed when that ends. */
+/* A buffer that is handed to the service during an operation, and freed after the operation. */
 struct given {
 	struct given *next;
 	uint8_t data[];

@@ -85,9 +85,9 @@ static int ask_daemon(struct database *db, int dir, u64 deadline)
 	if (fd < 0)
 		return failed(db->cmd, "%s: %s", db->dir, strerror(errno));
 	/*
-	 * We have created a file whose presence asks the daemon to compact. Make the directory's
-	 * owner own it, because the daemon may run as that user and must be able to write an error
-	 * message into it.
+	 * We have created a file whose presence asks the daemon to compact. Chown the file to the
+	 * directory's owner, because the daemon may run as that user and must be able to write an
+	 * error message into the file.
 	 */
 	if (!geteuid() && !fstat(dir, &sb) && fchown(fd, sb.st_uid, sb.st_gid))
 		rc = failed(db->cmd, "%s: %s", db->dir, strerror(errno));
@@ -134,8 +134,8 @@ static int run(const struct command *cmd, int argc, char **argv)
 		return failed(cmd, "%s: %s", db.dir, strerror(errno));
 	before = allocated(dir);
 	/*
-	 * Show progress only if the daemon does the compacting. The progress line needs a thread,
-	 * and no other thread may run when rewrite() opens the database for writing, because that
+	 * Show progress only if the daemon does the compacting, because the progress line needs a
+	 * thread. rewrite() must run single-threaded, because opening the database for writing
 	 * calls fork().
 	 */
 	if (pbft_store_in_use(db.dir)) {

@@ -88,8 +88,8 @@ void warn_unknown_mac(const struct command *cmd, const struct pbft_cluster *c);
 /* Resolve the members' host names, and warn of those that fail. */
 void resolve_cluster(const struct command *cmd, const struct pbft_cluster *c);
 /*
- * Load a private key, and derive its public key. A client's key file may be readable by its group.
- * load_key() is for replicas and administrators, and refuses such a file.
+ * Load a private key, and derive its public key. load_client_key() accepts a group-readable key
+ * file. load_key(), which is for replicas and administrators, does not.
  */
 int load_client_key(const struct command *cmd, u8 private_key[32], u8 public_key[32],
 		    const char *path);

@@ -295,8 +295,8 @@ static int generate(struct genconf *g)
 	if (make_keys(g) || make_text(g))
 		return EXIT_FAILED;
 	/*
-	 * If anything fails, remove the keys again. Key files are never overwritten, so they would
-	 * make the next attempt fail.
+	 * If anything fails, remove the new key files. Leftover files would make the next attempt
+	 * fail, because key files are never overwritten.
 	 */
 	if (!write_keys(g) && !write_text(g))
 		return EXIT_OK;

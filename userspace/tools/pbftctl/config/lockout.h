@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Keeps administrators from locking themselves out. The holder of each new administrator key signs
- * the change to prove possession. The proof is stored in a comment of the change, so that replicas
- * of all releases still judge the change alike:
+ * Keeps administrators from locking themselves out. If a membership change adds an administrator
+ * key, the key's holder signs the change to prove possession. The proof is stored as a comment in
+ * the change's text, so that replicas of all releases still agree on whether the change is valid:
  *
  *	# proof 4 <base64> <base64>
  */

@@ -166,8 +166,8 @@ static int examine(const struct probe *v, const char *key_path, const char *oper
 }
 
 /*
- * Print the error with which the daemon of @name has exited. It leaves that in a file, because a
- * userspace replica that has exited cannot be queried.
+ * Print the error with which the daemon of @name has exited. The daemon saves the error in a file,
+ * because a userspace replica that has exited cannot be queried.
  */
 static void print_last_error(const struct command *cmd, const char *name)
 {

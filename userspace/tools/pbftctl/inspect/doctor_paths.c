@@ -14,8 +14,8 @@ static const char *address(const struct doctor *d, u32 id)
 }
 
 /*
- * Explain why the MACs of replica @id fail verification here. Its REPORT fails too, but the
- * unverified contents may show the cause.
+ * Explain why the MACs of replica @id fail verification at the local replica. The health report of
+ * @id cannot be authenticated either, but its contents may still show the cause.
  */
 static void not_authentic(struct doctor *d, u32 id)
 {
@@ -179,7 +179,7 @@ static void refused_client(struct doctor *d, u32 client, u64 by, const char *why
 			"Give it and the replicas the same cluster file; pbftctl reload makes a replica read it.");
 }
 
-/* Report each client whose messages are rejected, in one finding for all replicas that do so. */
+/* Report one finding per rejected client, listing all replicas that reject its messages. */
 static void clients(struct doctor *d)
 {
 	u64 left = d->answered;

@@ -117,8 +117,8 @@ static void check_misbehavior(struct doctor *d, u32 id)
 	const struct pbft_nl_peer *p = peer_of(d->v->in, id);
 	const u32 generation = p ? p->key_id : id == d->s->self ? d->v->in->st.key_id : 0;
 	/*
-	 * A replica that has repaired its state sends a second digest for the same checkpoint,
-	 * which its peers report as a contradiction although it is not Byzantine.
+	 * A replica that has repaired its state sends a second digest for the same checkpoint. Its
+	 * peers report this as equivocation, although the replica is not Byzantine.
 	 */
 	const bool explained = d->diverged & BIT_ULL(id);
 	const bool proven = reporters & BIT_ULL(d->s->self) ||

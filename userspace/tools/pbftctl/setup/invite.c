@@ -34,7 +34,10 @@ static int submit_step(struct invite *v, struct admin_session *s, const char *fo
 	return admin_submit(s, v->admin_key, step);
 }
 
-/* Find the cluster's service: from --service, or else from the clients.bundle of pbftctl init. */
+/*
+ * Get the name of the cluster's service from --service, or else from the file clients.bundle, which
+ * pbftctl init wrote.
+ */
 static int find_service(struct invite *v)
 {
 	const char *wrong = v->service ? check_service(v->service) : NULL;
