@@ -8,7 +8,8 @@
 #include "health.h"
 
 /*
- * Most drops per second that we pass to the health monitor, so that a flood cannot hog inst->lock.
+ * Report at most this many dropped datagrams per second to the health monitor, so that a flood
+ * cannot hog inst->lock.
  */
 #define REFUSED_BURST	256
 

@@ -21,7 +21,11 @@
 #include "core/base/packed.h"
 
 #define BUCKETS		32768
-#define TAGS		32768	/* invalidation tags are taken modulo this */
+/*
+ * Size of changed[], which is indexed by tag % TAGS. A tag identifies a part of the state on which
+ * a cached result depends.
+ */
+#define TAGS		32768
 
 struct entry {
 	struct entry *next, **link;	/* links in its hash bucket */

@@ -21,11 +21,11 @@ struct direct {
 	struct pbft_mvcc *m;
 	u64 agreed;		/* timestamp that the next batch will get */
 	bool ticking;		/* the simulated voters advance the lease clock */
-	bool order_reads;	/* order reads like writes, as without ReadOnly */
+	bool order_reads;	/* order reads like writes, as if the setting ReadOnly were off */
 	u64 ordered, reads;	/* the client's ordered operations and unordered reads so far */
 	/* Background load: direct_execute() puts this operation into its batch first. */
 	struct pbft_slice load;
-	u32 load_count;		/* copies of @load in such a batch; less than PBFT_CLIENT_WINDOW */
+	u32 load_count;		/* copies of @load in each batch; less than PBFT_CLIENT_WINDOW */
 	u32 largest_batch;	/* most units of work (st->batch_work) in any batch so far */
 };
 

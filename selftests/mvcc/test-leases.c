@@ -148,8 +148,9 @@ static s64 hostile_run(u32 style)
 		fake_now += random_below(40 * MS);
 		direct.agreed += random_below(60 * SEC);
 		/*
-		 * Sometimes simulate an outage of the whole cluster for up to 10 s. A voter's only
-		 * sign of the outage is the delay of its operation that advances the lease clock.
+		 * Sometimes simulate an outage of the whole cluster for up to 10 s. A voter notices
+		 * the outage only because its tick, the operation that advances the lease clock, is
+		 * delayed.
 		 */
 		if (style == 2 && !random_below(200))
 			fake_now += random_below(10 * SEC);

@@ -35,7 +35,7 @@ void sim_events_free(struct sim_events *e)
 
 static bool before(const struct sim_heap_item *a, const struct sim_heap_item *b)
 {
-	/* Compare without a branch, because it would be unpredictable. */
+	/* Compare without branching, because the CPU could not predict the branch. */
 	return ((__uint128_t)a->at << 64 | a->rank) < ((__uint128_t)b->at << 64 | b->rank);
 }
 

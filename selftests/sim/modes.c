@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Clusters with weights or the crash model. The quorum arithmetic here does not use the core's, so
- * that it can check it.
+ * Clusters with weighted votes or the crash-fault model. This file has its own quorum arithmetic,
+ * so that the core's arithmetic can be checked against it.
  */
 #include <stdio.h>
 #include "check/checker.h"

@@ -118,7 +118,10 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 		p->byz_clients = 0;
 	p->clients += p->byz_clients;
 	p->faults &= opt->faults;
-	/* Use a separate random stream, so that the rest of the plan does not change. */
+	/*
+	 * Use a separate random stream, so that these draws do not change the rest of a seed's
+	 * plan.
+	 */
 	prng_seed(&r, seed, 8);
 	if (prng_chance(&r, 400000)) {
 		p->journal = prng_range(&r, 1, 3) * (SIM_DISK_MAX / 3);
@@ -140,7 +143,7 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 		p->tentative = prng_chance(&r, 700000) ? ~0ull : prng_u64(&r);
 	prng_seed(&r, seed, 14);
 	p->turns = p->byz;
-	if (p->turns)	/* leave time for the Byzantine role to move once */
+	if (p->turns)	/* leave time to repair a Byzantine replica and turn another Byzantine */
 		p->chaos += prng_range(&r, 1, 3) * c->t_max;
 	prng_seed(&r, seed, 15);
 	c->early = p->journal && prng_chance(&r, 800000);
@@ -183,7 +186,10 @@ void sim_plan(struct sim_plan *p, u64 seed, const struct sim_options *opt)
 		p->chaos /= 3;
 	}
 	mode_plan(p, seed, opt);
-	/* With --too-many, give up early, because the Byzantine replicas can end every view. */
+	/*
+	 * With --too-many, more than f replicas are Byzantine and can force endless view changes,
+	 * so wait only briefly for the cluster to settle.
+	 */
 	p->settle = opt->too_many ? c->t_max : 60 * c->t_max + 100 * c->t_base;
 	c->self = 0;
 	wrong = pbft_config_check(c);

@@ -328,7 +328,10 @@ static const char *not_converged(struct sim *sim, u64 *who)
 	*who = view;
 	if (!mode_quorum(&sim->plan.cfg, active))
 		return "misses a quorum in its view";
-	/* Wait for operations that were answered tentatively and have not been executed finally. */
+	/*
+	 * Wait for the final execution of operations that clients have completed on tentative
+	 * replies.
+	 */
 	for (*who = 0; *who < sim->history->op_count; ++*who)
 		if (sim->history->ops[*who].done && !sim->history->ops[*who].exec_seq)
 			return "has not executed what a client has an answer to";
@@ -336,7 +339,7 @@ static const char *not_converged(struct sim *sim, u64 *who)
 	return NULL;
 }
 
-/* Print a core's state for a client whose operations are stuck. */
+/* The operations of client @c are stuck. Print the state that @node's core keeps for @c. */
 static void stuck_client(struct sim *sim, const struct sim_node *node,
 			 const struct sim_client *c)
 {

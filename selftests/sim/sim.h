@@ -135,7 +135,8 @@ struct sim {
 	struct sim *first, *next;
 	/* The membership change that began this epoch, and the one that will end it, or NULL. */
 	struct change *began, *ends;
-	const struct sim_aux_service *aux;	/* only in the first epoch; may be NULL */
+	/* Hooks of a second service, or NULL. Set only in the first epoch. */
+	const struct sim_aux_service *aux;
 	bool aux_waits;
 	u64 no_wipe;		/* replicas that no fault may wipe or corrupt */
 	u64 seed;
@@ -166,8 +167,9 @@ struct sim {
 	u64 corrupt;		/* replicas whose daemon's state is corrupt */
 	u64 crashed_ever;
 	u64 byz_ever;		/* replicas that were Byzantine at any time */
-	u32 turn_from;		/* id + 1 of a repaired replica whose votes may still count */
-	u64 turn_at;		/* time of that repair */
+	/* Id + 1 of a formerly Byzantine replica, now repaired, whose old votes may still count. */
+	u32 turn_from;
+	u64 turn_at;		/* when the replica in @turn_from was repaired */
 	bool turn_wanted;	/* another replica is due to turn Byzantine */
 	/* For each receiver, the newest key generation that it has seen from each replica. */
 	u8 heard_keys[SIM_ENDS_MAX][PBFT_N_MAX];
@@ -204,7 +206,7 @@ void chaos_act(struct sim *sim);
 void chaos_corrupt(struct sim *sim);
 void chaos_repair(struct sim *sim, u32 end, u32 fault);
 bool chaos_may_cut(const struct sim *sim);
-void chaos_cut(struct sim_node *node);	/* cut its power briefly */
+void chaos_cut(struct sim_node *node);	/* cut @node's power briefly */
 void chaos_blackout(struct sim *sim);
 void chaos_heal(struct sim *sim);
 

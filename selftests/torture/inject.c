@@ -293,8 +293,9 @@ void torture_make_stale(const MDB_val *key, MDB_val *value)
 }
 
 /*
- * Return stale values from LMDB, for the previous release's pbftd, which reads every value from
- * there. Skip this in the program stale-pbftd, which injects stale values in pbft_op_get() instead.
+ * Inject stale values into LMDB lookups. This is for the previous release's pbftd, which reads
+ * every value from LMDB. Skip it in the program stale-pbftd, which injects stale values in
+ * pbft_op_get() instead.
  */
 int mdb_get(MDB_txn *txn, MDB_dbi dbi, MDB_val *key, MDB_val *value)
 {

@@ -54,9 +54,9 @@ struct fake_replica {
 	u32 lose_hellos, lose_datagrams;
 
 	/*
-	 * Set by the test: this replica answers a READ with the letter @found. The answer says that
-	 * the replica has executed batch @executed_seq, and that the result was the same for @same
-	 * batches before.
+	 * Set by the test: this replica answers a READ with the letter @found. The reply states
+	 * that the replica has executed batch @executed_seq, and that the result was unchanged
+	 * during the preceding @same batches.
 	 */
 	char found;		/* 0: tell the client to have the read ordered */
 	u64 executed_seq;
@@ -82,7 +82,8 @@ struct fake {
 	struct fake_replica r[FAKE_N];
 
 	/* Set by the test, to control how all replicas behave. */
-	bool send_out_of_order;	/* answer OUT_OF_ORDER after a missing request; do not wait */
+	/* If an earlier request is missing, answer OUT_OF_ORDER instead of waiting for it. */
+	bool send_out_of_order;
 	bool reverse;		/* replies leave in reverse order */
 	bool only_primary;	/* backups ignore requests */
 	bool refuse_older;	/* reject HELLOs, and ignore REQUESTs, of an older session */
@@ -97,7 +98,7 @@ struct fake {
 	u64 session, next, seq, highest_held;
 	struct pbft_buf *held[PBFT_CLIENT_WINDOW];
 	u32 executed;
-	u32 fragmented;		/* copies of fragmented messages so far */
+	u32 fragmented;		/* counts fragmented sends, to choose which fragment to lose */
 
 	struct fake_reply queue[FAKE_QUEUE];
 	u32 queued;

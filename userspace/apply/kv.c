@@ -116,7 +116,7 @@ static int list(struct pbft_op *op, const struct pbft_kv_parsed *p)
 	pbft_kv_write_u8(&op->result, 0);
 	while ((ret = pbft_pairs_next(&pairs, &k, &v)) > 0) {
 		if (count == p->limit || !put_pair(&op->result, &k, &v)) {
-			op->result.out[1] = 1;	/* set the flag that more pairs remain */
+			op->result.out[1] = 1;	/* set the "more pairs remain" flag */
 			break;
 		}
 		count++;

@@ -269,8 +269,8 @@ static void take_index(struct pbft_client *c)
 }
 
 /*
- * Put an operation into a request of its own. c->packer, which queues operations to combine them
- * into requests, must have none waiting, because @op would overtake them.
+ * Put @op into a request of its own, bypassing c->packer, which queues operations to combine them
+ * into requests. That queue must be empty, or @op would overtake the operations in it.
  */
 static struct slot *enqueue_alone(struct pbft_client *c, const void *op, u32 len,
 				  const struct callback *callback)

@@ -55,8 +55,8 @@ struct packer {
 	u64 alone;		/* the reads in @queued that each need their own READ message */
 	u64 to_order;		/* bitmap of the reads that must be retried as ordered operations */
 	/*
-	 * After the replicas have refused a packed READ: when to pack reads again, and the length
-	 * of that pause.
+	 * If the replicas refuse a READ that packs several reads, packing pauses for @reads_pause
+	 * ns, until @reads_resume.
 	 */
 	u64 reads_resume, reads_pause;
 };
@@ -109,8 +109,9 @@ int pbft_pack_flush(struct pbft_client *c);
 void pbft_pack_pump(struct pbft_client *c, u64 now);
 bool pbft_pack_is_due(const struct pbft_client *c);
 /*
- * Handle the result of a request that the packing code has sent: packed operations, the fetch of a
- * result that did not fit in its reply, or the query whether the cluster supports packing.
+ * Handle the result of a request that the packing code has sent. That request either carries
+ * several packed operations, fetches a result that did not fit in its reply, or asks whether the
+ * cluster supports packing.
  */
 void pbft_pack_finished(struct pbft_client *c, const struct slot *s, int err, u8 status,
 			const void *result, u32 len);

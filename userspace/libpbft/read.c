@@ -19,7 +19,7 @@
  */
 #define TIMED_OUT_NS	(5 * NSEC_PER_SEC)
 #define REFUSED_NS	NSEC_PER_SEC
-/* A client sends its first READS_TO_ALL reads to all replicas. */
+/* A client sends this many reads to all replicas before it starts to ask only a quorum. */
 #define READS_TO_ALL	256
 /*
  * A read first goes to one quorum only. The client waits at least this long before it asks the

@@ -110,7 +110,7 @@ void pbft_client_id_confirmed(struct pbft_client *c, u64 now)
  *
  * A request that was sent only once and was reported stale has not executed. A retransmitted one
  * may have executed before another program took over the client id. In that case first ask the
- * replicas, by a HELLO, whether there is such a program.
+ * replicas, by a HELLO, whether another program is using the id.
  */
 void pbft_client_replaced(struct pbft_client *c, u64 now)
 {

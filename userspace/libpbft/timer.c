@@ -20,8 +20,8 @@
  */
 #define UNCHANGED_MAX	2
 /*
- * A request is retransmitted early at most this many times because only some of its replies or
- * fragments have arrived. See pbft_client_partly_answered().
+ * A request is retransmitted early if only some of its replies or fragments have arrived, but at
+ * most this many times. See pbft_client_partly_answered().
  */
 #define EARLY_MAX	8
 #define HELLO_INTERVAL	(10 * NSEC_PER_SEC)
@@ -145,7 +145,7 @@ void pbft_client_decided(struct pbft_client *c, struct slot *s, u64 now)
 	/*
 	 * Take no round-trip sample from a retransmitted request, because the reply may be for
 	 * either copy (Karn's rule). Also take none if another request was retransmitted meanwhile,
-	 * because ours may have waited for it.
+	 * because this request may have been held up behind the lost one.
 	 */
 	if (!s->to_all && s->first_sent > c->resent_at)
 		measured(c, now - s->first_sent);
@@ -383,7 +383,8 @@ u64 pbft_client_held_until(const struct pbft_client *c)
 
 	/*
 	 * Processes that share a key each use their own sub-client id. Send no request until a
-	 * quorum has accepted ours, because replicas of earlier releases would drop it.
+	 * quorum has accepted our id, because replicas of earlier releases drop requests from
+	 * sub-clients.
 	 */
 	if (c->sub.unconfirmed)
 		return U64_MAX;

@@ -24,7 +24,7 @@ struct daemon {
 	struct pbft_store *store;
 	struct pbft_backend *backend;	/* NULL on a standby, as are @app, @control and @metrics */
 	struct pbft_app *app;
-	struct pbft_control *control;	/* may be NULL, and so may @metrics */
+	struct pbft_control *control;	/* @control and @metrics may be NULL */
 	struct pbft_metrics *metrics;
 	int sigfd;		/* signalfd for the signals that stop the daemon */
 	int hupfd;
@@ -48,7 +48,7 @@ struct daemon {
  * not open yet. Return 0, or -errno with a message in d->err.
  */
 int pbft_daemon_open(struct daemon *d);
-/* Return true if this voter had failed to listen on its endpoint, and can do so now. */
+/* Return true if this voter failed to listen on its endpoint earlier, but can listen there now. */
 bool pbft_daemon_endpoint_is_back(struct daemon *d);
 /*
  * Call each time that the daemon has attached to its replica. The daemon then starts to vote on the

@@ -52,8 +52,8 @@ static bool is_ours(const struct first_start *f, const char *list)
  * Process a peer's list @s, and record the peer's own entry. The list has, for each voter, the
  * nonce of the first pbftctl join that the peer has seen (first_start.h).
  *
- * If it has a different nonce for us, this replica has joined before and has since lost its disk,
- * including its own list. In that case copy the peer's entries for all voters, so that we can still
+ * If the list has a different nonce for us, we have joined before and have since lost our disk,
+ * including our own list. In that case copy the peer's entries for all voters, so that we can still
  * detect a second join of another replica.
  */
 static void receive_list(struct first_start *f, const struct pbft_cert *s)
@@ -105,9 +105,9 @@ static int load_list(struct first_start *f)
 }
 
 /*
- * Return the voters that we still wait for. We wait for each voter whose join nonce we lack,
- * because that voter cannot start until we confirm its nonce. If this is our first join, we also
- * wait for each voter that has not confirmed our nonce.
+ * Return the voters that we still wait for. Each voter identifies its "pbftctl join" by a nonce. We
+ * wait for each voter whose nonce we lack, because that voter cannot start until we confirm its
+ * nonce. If this is our first join, we also wait for each voter that has not confirmed our nonce.
  */
 static u64 awaited(const struct first_start *f)
 {

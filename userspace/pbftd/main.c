@@ -388,9 +388,9 @@ static int run_failure_vote(struct daemon *d)
 	pbft_log(LOG_WARNING, "the service cannot execute an operation. This replica will exit unless a quorum (or all voters, if the service ran out of time or memory) votes to skip that operation. The error was: %s",
 		 d->err);
 	/*
-	 * If the replica executes batches tentatively, before they commit, do not vote yet, but
-	 * restart it with tentative execution turned off. The batch that failed may never commit,
-	 * and then need not be executed at all.
+	 * If the replica executes batches tentatively (before they commit), do not vote to skip the
+	 * operation yet. Restart the replica with tentative execution turned off instead, because
+	 * the failed batch may never commit, and then need not be executed at all.
 	 */
 	d->no_tentative = d->backend->tentative;
 	d->executed = max(d->executed, at->head.seq - 1);

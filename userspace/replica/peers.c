@@ -264,7 +264,7 @@ struct pbft_link *rep_link(struct pbft_replica *r, struct rep_peer *p)
 	return likely(p->link) || have_shared(r, p) ? p->link : NULL;
 }
 
-/* The evidence that a message was sent under a key generation: its MAC, or its AEAD tag. */
+/* A message with its MAC or AEAD tag, which proves which key generation the sender used. */
 struct proof {
 	const void *data;
 	u32 len;

@@ -10,8 +10,8 @@
 
 /*
  * Cluster version 1 (apply/cluster_version.h) allows requests that carry several operations.
- * Earlier releases would execute those wrongly, so mark the database so that they refuse to open
- * it.
+ * Earlier releases would execute those requests wrongly, so add a marker that keeps earlier
+ * releases from opening the database.
  */
 static int mark_versioned(struct pbft_store *st)
 {

@@ -29,7 +29,10 @@ int pbft_store_stored_name(struct pbft_store *st, char name[PBFT_SERVICE_NAME_MA
 const struct pbft_undo_rec *pbft_view_next_change(const struct pbft_view *v, enum pbft_table table,
 						  u32 *at);
 
-/* The address range of LMDB's file mapping. Zero it; pbft_store_unmap_pages() fills it in. */
+/*
+ * The address range of LMDB's file mapping. The caller zero-initializes this struct, and
+ * pbft_store_unmap_pages() fills it in.
+ */
 struct pbft_mapping {
 	unsigned long from, to;
 };

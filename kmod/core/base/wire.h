@@ -40,7 +40,7 @@ enum pbft_type {
 	PBFT_REPLY_STABLE,
 	PBFT_REJOIN,		/* a replica that lost its votes asks peers to advance the log */
 	PBFT_NACK,		/* names clients whose MACs are invalid at the sender */
-	/* Tells peers that a client's request had a valid MAC for the sender. */
+	/* A replica tells its peers that it has verified the MAC of a client's request. */
 	PBFT_ENDORSE,
 	PBFT_FRAGMENT,		/* a piece of a message above the MTU */
 	PBFT_PEER_DATA,		/* daemon to daemon; the core never sees it */
@@ -293,7 +293,8 @@ struct pbft_status_msg {
 	__le64 vc_have;
 	/*
 	 * During a view change, the replicas whose VIEW-CHANGE the sender still has to verify
-	 * before it can accept the NEW-VIEW. It lacks either that message or acks for it.
+	 * before it can accept the NEW-VIEW. For each of them, the sender lacks either the
+	 * VIEW-CHANGE itself or enough VIEW-CHANGE-ACKs.
 	 */
 	__le64 vc_need;
 	__le32 flags;		/* PBFT_STF_* */

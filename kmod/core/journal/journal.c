@@ -21,9 +21,10 @@ u64 pbft_journal_backlog(const struct pbft_config *cfg)
 
 /*
  * Size the journal for the worst case. Compaction is due only when half of the ring is used, so the
- * other half must hold all that is written until it ends: a full backlog of waiting records
- * (pbft_journal_backlog()), a second one that arrives while the first is written, and compaction's
- * copies of all pre-prepared batches, up to PBFT_Q_RING for each sequence number.
+ * other half must hold everything that is written until the compaction ends: a full backlog of
+ * waiting records (pbft_journal_backlog()), a second backlog that builds up while the first is
+ * written, and compaction's copies of all pre-prepared batches, up to PBFT_Q_RING for each sequence
+ * number.
  */
 u64 pbft_journal_need(const struct pbft_config *cfg)
 {
@@ -164,8 +165,8 @@ int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce)
 	/*
 	 * The order matters, because after a crash the journal must not look as if the replica had
 	 * never voted. First invalidate the superblocks, because the new journal may overwrite the
-	 * old frames that prove that records were lost. Then write PBFT_REC_FORGOT, which says that
-	 * votes are missing, and only then the new superblocks.
+	 * old frames, which are the evidence that records were lost. Then write PBFT_REC_FORGOT,
+	 * which marks votes as missing. Write the new superblocks last.
 	 */
 	err = pbft_super_invalidate(j) ?: pbft_journal_append(j, &forgot) ?: pbft_journal_sync(j);
 	return err ?: pbft_super_write_both(j);
@@ -173,7 +174,7 @@ int pbft_journal_reset(struct pbft_journal *j, const u8 *nonce)
 
 /*
  * Open the journal in @io if it belongs to an epoch before @next. Return: as pbft_journal_open(),
- * or -EALREADY if it is of that epoch or a later one.
+ * or -EALREADY if the journal already belongs to @next or to a later epoch.
  */
 static int open_earlier(struct pbft_journal *j, const struct pbft_wire_id *next,
 			const struct pbft_journal_io *io, u64 bytes, const char **why)
@@ -191,8 +192,8 @@ static int open_earlier(struct pbft_journal *j, const struct pbft_wire_id *next,
 }
 
 /*
- * Write the first frame of a new epoch's journal. It goes into the block just before the old
- * journal's frames, which compaction keeps free. So the old journal stays intact until we write a
+ * Write the first frame of a new epoch's journal into the block just before the old journal's
+ * frames. Compaction keeps that block free, so the old journal stays intact until we write a
  * superblock.
  */
 static int write_first(struct pbft_journal *j, const struct pbft_epoch_start *start, u64 bytes,

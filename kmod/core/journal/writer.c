@@ -326,9 +326,9 @@ int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const cha
 		return -ENOMEM;
 	d->shown.size = d->journal.size;
 	/*
-	 * If the journal was damaged, or is asynchronous, first write PBFT_REC_FORGOT, which says
-	 * that votes may be missing. Without it a crash could leave an empty journal, and the
-	 * replica would believe that it has never voted.
+	 * If the journal was damaged, or is asynchronous, first write PBFT_REC_FORGOT to record
+	 * that votes may be missing. Otherwise a crash could leave an empty journal, and the
+	 * replica would restart as if it had never voted.
 	 */
 	*why = "the journal cannot be written";
 	if (core->cfg.early)

@@ -305,7 +305,7 @@ static void pad(struct pbft_core *c, struct pbft_known_peer *p, u64 point)
 		c->pad_until = max(c->pad_until, point);
 }
 
-/* Count a view change that peer @p needs against its rate limit, REJOIN_VIEWS. */
+/* Peer @p needs a view change. Charge it to the peer's rate limit, REJOIN_VIEWS. */
 static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 {
 	if (renew_quota(c, &p->rejoin)) {
@@ -313,8 +313,9 @@ static void charge_rejoin(struct pbft_core *c, struct pbft_known_peer *p)
 		p->rejoin_view = U64_MAX;
 	}
 	/*
-	 * The peer may repeat its request for a view change, so count at most one request in each
-	 * of our views. It counts even if another replica ends up causing the view change.
+	 * The peer may retransmit its request for a view change, so charge its rate limit at most
+	 * once in each of our views. Charge it even if another replica ends up causing the view
+	 * change.
 	 */
 	if (p->rejoin_view != c->view) {
 		p->rejoin_view = c->view;

@@ -14,9 +14,9 @@
 /*
  * The application is woken at the latest when this many batches wait to be executed.
  *
- * The wake-up may be delayed if the batches' clients needed only confirmation of the commit (a
- * LOGGED reply) and have it. The delay is limited because READs may be blocked until those batches
- * have executed.
+ * The wake-up may be delayed if the batches' clients need no results, and we have already confirmed
+ * the commit to them (by LOGGED replies). The delay is limited because READs may be blocked until
+ * those batches have executed.
  */
 #define GATHER_MAX	8u
 

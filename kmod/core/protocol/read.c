@@ -101,8 +101,8 @@ void pbft_out_read(const struct pbft_out *out, struct pbft_read *read)
 /* ---- when READs may be answered ------------------------------------------- */
 
 /*
- * READs are answered only once batch read_floor has executed. Raise it to the last batch whose
- * results we may have sent to clients.
+ * READs are answered only once batch read_floor has executed. Raise read_floor to the last batch
+ * whose results we may have sent to clients.
  *
  * After a restart we do not know that batch, so use an upper bound: one log window beyond the
  * journal's last checkpoint. If the replica has lost its votes, may_read() instead uses a bound

@@ -48,9 +48,9 @@ void pbft_tentative_next(struct pbft_core *c)
 /* ---- tentative replies ---------------------------------------------------- */
 
 /*
- * Build the reply to a tentatively executed request, and send it. A rejection, such as
- * PBFT_ST_OUT_OF_ORDER, is not sent until its batch commits, because clients would act on it, and
- * it is too rare for the delay to matter.
+ * Build the reply to a tentatively executed request, and send it. Hold back a rejection, such as
+ * PBFT_ST_OUT_OF_ORDER, until the batch commits, because the client would treat the rejection as
+ * final. Rejections are too rare for that delay to matter.
  */
 static struct pbft_buf *answer(struct pbft_core *c, const struct pbft_batch_item *it,
 			       u64 seq, const struct pbft_result *res)

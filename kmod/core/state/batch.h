@@ -46,8 +46,8 @@ struct pbft_batch *pbft_batch_parse(const struct pbft_core *c, const struct pbft
 /* Like pbft_batch_parse(), for our own new PRE-PREPARE, whose digests need no verification. */
 struct pbft_batch *pbft_batch_own(const struct pbft_core *c, const struct pbft_packet *pkt);
 /*
- * @from is another copy of batch @b. Add to @b what it records about the requests' MACs: which were
- * valid for us, and which peers have reported as valid.
+ * @from is another copy of batch @b. Merge its MAC verification results into @b: which requests had
+ * a valid MAC for us, and which replicas have reported a valid MAC for each request.
  */
 void pbft_batch_inherit(struct pbft_batch *b, const struct pbft_batch *from);
 /*

@@ -89,7 +89,10 @@ void pbft_pending_remove(struct pbft_core *c, struct pbft_client *cl,
 	p->msg = NULL;
 	cl->pend_count--;
 	c->pending_total--;
-	/* if this was the client's next request to propose, the client has nothing to propose */
+	/*
+	 * If @p was the client's next request to be proposed, take the client off the list of
+	 * clients with a request to propose.
+	 */
 	if (cl->prop_session == cl->pend_session && cl->prop_next == p->t)
 		list_del_init(&cl->prop_node);
 	if (!cl->pend_count || p->t != cl->pend_low)

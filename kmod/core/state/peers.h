@@ -73,8 +73,9 @@ bool pbft_client_budget_take(struct pbft_core *c, struct pbft_client *cl, u32 by
 bool pbft_time_ahead(const struct pbft_core *c, const struct pbft_batch *b);
 void pbft_clock_record(struct pbft_core *c, u32 from, u64 clock);
 /*
- * Return the bitmap of the peers whose clocks we know to lag the timestamp of batch @b by at most
- * ClockSkew. For the null batch (@b is NULL), return all replicas.
+ * Return the bitmap of the peers that would accept the timestamp of batch @b, because it is at most
+ * ClockSkew ahead of their recently reported clocks. For the null batch (@b is NULL), return all
+ * replicas.
  */
 u64 pbft_clocks_allow(const struct pbft_core *c, const struct pbft_batch *b);
 

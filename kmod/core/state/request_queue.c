@@ -200,9 +200,9 @@ void pbft_clients_reset(struct pbft_core *c)
 }
 
 /*
- * Queue for proposal each client that has pending requests but none in flight. Propose whichever of
- * its requests is pending, even if earlier ones seem to be missing. We may not know which number is
- * next, for example after a restart.
+ * Queue for proposal each client that has pending requests but none in flight. Propose a pending
+ * request even if earlier requests seem to be missing, because we may not know the client's next
+ * request number, for example after a restart.
  */
 void pbft_clients_rescan(struct pbft_core *c)
 {
@@ -233,9 +233,9 @@ void pbft_clients_rescan(struct pbft_core *c)
 }
 
 /*
- * Another replica has proposed batch @b, so we need not propose its requests again. Pass over a
- * request only if it is the next one in its client's session. Otherwise a faulty replica could
- * propose a later request to make us omit those before it.
+ * Another replica has proposed batch @b, so we need not propose its requests again. Skip a request
+ * only if it is the next one in its client's session. Otherwise a faulty replica could propose a
+ * later request to make us skip the earlier ones.
  */
 static void proposed_by_another(struct pbft_core *c, const struct pbft_batch *b)
 {

@@ -58,9 +58,9 @@ void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *b
 /* Replica @from reports that it is in @view, so drop its VIEW-CHANGE and acks for later views. */
 void pbft_vc_limit(struct pbft_core *c, u32 from, u64 view);
 /*
- * Return the replicas that attest that the VIEW-CHANGE from @origin has digest @dv. These are the
- * primary of @view, which does so by naming it in the NEW-VIEW, and all replicas other than @origin
- * and us that sent a matching VIEW-CHANGE-ACK.
+ * Return the replicas that vouch for digest @dv of the VIEW-CHANGE from @origin. The primary of
+ * @view vouches by listing @dv in its NEW-VIEW. Any other replica, except @origin and us, vouches
+ * by sending a matching VIEW-CHANGE-ACK.
  */
 u64 pbft_ackers(const struct pbft_core *c, u32 origin, u64 view, const struct pbft_digest *dv);
 /*

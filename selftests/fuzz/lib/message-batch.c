@@ -61,7 +61,7 @@ struct pbft_buf *world_request(struct fuzz_world *w)
 	struct pbft_buf *buf;
 	struct world_req r;
 
-	/* Half of the requests are ones that some batch contains. */
+	/* Half of the time, reuse a request from one of the fuzzer's batches. */
 	if (fuzz_u8(&w->in) & 1) {
 		struct world_recipe *rec = &w->recipe[fuzz_below(&w->in, WORLD_RECIPES)];
 

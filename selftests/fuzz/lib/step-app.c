@@ -168,8 +168,8 @@ void app_bind(struct step_run *r)
 		break;
 	case 1:
 		/*
-		 * Keep the sequence number far from overflow: a daemon reads it from its own
-		 * database, so no peer can make it that large.
+		 * Keep the sequence number far from overflow. Larger values need no testing,
+		 * because a real daemon reads the number from its own database, not from a peer.
 		 */
 		world_head(&r->w, world_seq(&r->w) & S64_MAX / 2, &head);
 		break;
@@ -203,7 +203,10 @@ void app_unbind(struct step_run *r)
 	drop_all(r);
 }
 
-/* Return results for the wrong batch, or too many. The host stops the core in that case. */
+/*
+ * Pass the core results for the wrong batch, or too many results for the right batch. If it rejects
+ * the latter, stop the core, as a real host does.
+ */
 static void wrong_results(struct step_run *r, u64 seq, const struct pbft_result *res,
 			  u32 count)
 {
@@ -220,7 +223,10 @@ static void wrong_results(struct step_run *r, u64 seq, const struct pbft_result 
 		drop_first(r);
 }
 
-/* Send unsolicited answers, which must be refused or have no effect. */
+/*
+ * Pass the core answers that it has not asked the application for. The core must refuse or ignore
+ * them.
+ */
 void app_invalid_call(struct step_run *r)
 {
 	u8 b = fuzz_u8(&r->w.in);

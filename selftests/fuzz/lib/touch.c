@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Reads every field of a validated message in the way that the core, its hosts and the client
- * library do. If this leaves the buffer, pbft_wire_check() has accepted a message that it should
- * have rejected.
+ * library do. An out-of-bounds read here means that pbft_wire_check() has accepted a message that
+ * it should have rejected.
  */
 #include "fuzz.h"
 #include "core/base/newview_decide.h"

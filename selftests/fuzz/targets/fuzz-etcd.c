@@ -142,8 +142,8 @@ static void add_frame(struct buf *b, u8 type, u8 flags, const struct buf *payloa
 }
 
 /*
- * Append a gRPC call as a HEADERS and a DATA frame. The HPACK bytes say POST and http, followed by
- * literal values for the authority, the path and the content type.
+ * Append a gRPC call as a HEADERS and a DATA frame. The HPACK bytes encode the method POST and the
+ * scheme http, followed by literal values for the authority, the path and the content type.
  */
 static void add_grpc(struct buf *b, const struct method *m, const u8 *data, size_t size,
 		     bool framed)

@@ -114,8 +114,9 @@ static void begin_relay_quotas(void)
 }
 
 /*
- * Build an unregistered client's request, or a vote to refill the voters' quotas for relaying such
- * requests. Usually it is submitted under the client id of a voter's relay.
+ * Build an operation that is either an unregistered client's request, or a vote to refill the
+ * voters' quotas for relaying those requests. Usually give it one of the client ids that are
+ * reserved for relaying voters.
  */
 static struct pbft_store_req relayed(struct fuzz_in *in, struct pbft_open_request *r, u64 session)
 {

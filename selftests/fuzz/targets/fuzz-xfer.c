@@ -14,7 +14,8 @@
 #define QUEUE		256
 #define MTU	1400
 #define MS		1000000ull
-#define FINISH_ROUNDS	4000	/* most rounds for correct peers to end a transfer */
+/* With only correct peers, a transfer must complete within this many rounds. */
+#define FINISH_ROUNDS	4000
 
 struct datagram {
 	u32 peer, len;
@@ -40,7 +41,8 @@ struct run {
 
 static struct fuzz_db behind, ahead;
 static struct datagram fetcher_queue[QUEUE], server_queue[QUEUE];
-static struct pbft_store *source;	/* stays open, because serving changes nothing */
+/* The store to fetch from. It stays open across inputs, because transfers only read it. */
+static struct pbft_store *source;
 static struct pbft_digest source_root;
 
 static struct pbft_store *open_store(const struct fuzz_db *db)

@@ -28,7 +28,8 @@
 #include "../../fuzz/lib/world.h"
 #include "../../sim/prng.h"
 
-#define LOOK_EVERY	20	/* messages between two queries of the replica's position */
+/* Query the replica's view and sequence numbers again after this many messages. */
+#define LOOK_EVERY	20
 #define PACE_EVERY	8	/* messages between two pauses */
 #define PACE_NS		2000000
 

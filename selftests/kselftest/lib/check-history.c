@@ -29,7 +29,8 @@ struct zone {			/* the operations on one value of one key */
 	u64 put, put_done;	/* the put's invocation and return */
 	u64 first_done, last_invoked;
 	u32 reads;
-	bool known;		/* the history has its put, or it is the initial nil value */
+	/* The history has a put of this value, or the value is the initial nil. */
+	bool known;
 };
 
 struct history {
@@ -50,7 +51,7 @@ static struct zone *zone_of(struct history *h, const char *key, const char *valu
 {
 	struct zone *z;
 
-	/* search backwards, because most lookups are recent */
+	/* search backwards, because most lookups are for recent values */
 	for (u32 i = h->count; i-- > 0;)
 		if (!strcmp(h->zones[i].value, value) && !strcmp(h->zones[i].key, key))
 			return &h->zones[i];
@@ -119,7 +120,10 @@ static bool forward(const struct zone *z)
 	return z->first_done < z->last_invoked;
 }
 
-/* Check the zones of one key, sorted by their start. */
+/*
+ * Check the zones of one key, which are sorted by start time. A zone is the time interval between
+ * the first completion and the last invocation of the operations that put or read one value.
+ */
 static bool check_key(struct history *h, const struct zone *z, u32 count)
 {
 	const struct zone *open = NULL;		/* the forward zone that ends last */

@@ -320,7 +320,10 @@ static u32 last_tried(bool shared)
 	return shared ? PBFT_CMD_BIND : PBFT_CMD_EXECUTED;
 }
 
-/* Was each command accepted and refused? That takes more messages for some seeds than others. */
+/*
+ * Has each command been accepted at least once and refused at least once? Some seeds need more
+ * messages than others to get there.
+ */
 static bool all_tried(bool shared)
 {
 	for (u32 i = PBFT_CMD_SET; i <= last_tried(shared); i++)

@@ -85,7 +85,7 @@ void falsify_pre_prepare(struct byz_behavior *l)
 		m->count = 0;
 		set_len(l, sizeof(*m));
 		break;
-	case 1:			/* without the first request */
+	case 1:			/* the batch without its first request */
 		if (!count)
 			break;
 		cut = entry_len(first);
@@ -349,10 +349,10 @@ void falsify_view_change(struct byz_behavior *l)
 }
 
 /*
- * Make the VIEW-CHANGE list a batch that was never proposed (byz_invent()) as prepared and
- * pre-prepared. Claim view 0, because condition A2 of the NEW-VIEW decision then counts a correct
- * replica as support if it reports lost votes, or two pre-prepared digests, at that sequence
- * number.
+ * Make the VIEW-CHANGE claim that an invented batch (byz_invent()), which nobody has proposed, was
+ * prepared and pre-prepared. Claim view 0, because condition A2 of the NEW-VIEW decision then
+ * counts as a supporter any correct replica that reports lost votes, or two pre-prepared digests,
+ * at that sequence number.
  */
 void falsify_invented(struct byz_behavior *l)
 {
@@ -508,8 +508,9 @@ void falsify_status(struct byz_behavior *l)
 	struct pbft_status_msg *m = (void *)l->msg;
 
 	/*
-	 * Reseed, so that each STATUS is falsified differently. Other messages are falsified alike
-	 * when they are retransmitted, but a STATUS is never retransmitted unchanged.
+	 * Reseed, so that each STATUS is falsified differently. Other messages keep their seed, so
+	 * that a retransmission is falsified like the original. A STATUS is never retransmitted
+	 * unchanged, so it does not need that.
 	 */
 	prng_seed(&l->rng, prng_u64(&l->sim->rng_byz), 0);
 	switch (pick(l, 6)) {

@@ -27,7 +27,7 @@ void byz_init(struct sim *sim)
 	memset(&sim->byz, 0, sizeof(sim->byz));
 	if (!prng_chance(r, 250000))
 		sim->byz.traits = prng_u64(r) & prng_u64(r) & ((1u << BYZ_TRAITS) - 1);
-	else	/* all traits, but usually not BYZ_TERSE, whose silence would mask the rest */
+	else	/* all traits, but usually not BYZ_TERSE: unsent messages would mask the others */
 		sim->byz.traits = ((1u << BYZ_TRAITS) - 1) &
 				  ~(prng_chance(r, 800000) ? BYZ_TERSE : 0);
 	if (!sim->byz.traits)
@@ -71,7 +71,10 @@ static void learn(struct sim *sim, const struct pbft_hdr *h)
 		byz_learn(sim, le64_to_cpu(h->seq), &((const struct pbft_vote *)h)->digest);
 }
 
-/* Return which of the two versions of Byzantine messages (0 or 1) @to gets in @view. */
+/*
+ * An equivocating replica has two versions of a message. Return which one (0 or 1) @to receives in
+ * @view.
+ */
 static u32 variant(struct sim *sim, u64 view, u32 to)
 {
 	return prng_mix(sim->seed ^ prng_mix(view << 8 | to)) & 1;

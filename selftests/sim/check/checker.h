@@ -46,7 +46,10 @@ struct checker_vote {
 	u8 kind;
 	u64 by;			/* for CHECKER_COMMITS: correct replicas that sent this COMMIT */
 	struct pbft_digest d;
-	/* @by is a quorum together with the replicas that are or recently were Byzantine. */
+	/*
+	 * The batch could have committed: @by plus the replicas that are or recently were Byzantine
+	 * form a quorum.
+	 */
 	bool could;
 };
 
@@ -98,7 +101,7 @@ struct checker_node {
 	u64 apply_time;
 	/* Batch executed tentatively and not final yet; head.seq is 0 if there is none. */
 	struct checker_apply ahead;
-	u64 corrupt_seq;	/* its daemon's state was corrupt up to this batch */
+	u64 corrupt_seq;	/* the replica's application state was corrupt up to this batch */
 	struct checker_pq *pq[CHECKER_RING];	/* allocated on demand */
 };
 

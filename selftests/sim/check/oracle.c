@@ -84,7 +84,10 @@ static s64 claims_lost(const struct parsed *s, u64 n)
 	return view;
 }
 
-/* Return the view below which, according to this VIEW-CHANGE, nothing has committed at @n. */
+/*
+ * Return a view v such that, according to this VIEW-CHANGE, no batch committed at sequence number
+ * @n before v.
+ */
 static s64 claims_free(const struct parsed *s, u64 n)
 {
 	s64 top;
@@ -151,8 +154,8 @@ static void true_q(struct sim_node *node, const struct parsed *s, const struct c
 }
 
 /*
- * If the replica has sent a vote that a crash has erased from its Q set, its VIEW-CHANGE must
- * report that it may have lost votes there.
+ * If the replica has sent a vote, and a crash has then erased that vote from its Q set, its
+ * VIEW-CHANGE must report that it may have lost votes at that sequence number.
  */
 static void true_votes(struct sim_node *node, const struct parsed *s, const struct checker_pq *pq)
 {
@@ -281,8 +284,8 @@ static bool may_be_null(const struct decision_input *o, u64 n)
 	u32 i, j;
 
 	/*
-	 * Find the highest view u such that f + 1 VIEW-CHANGEs say that nothing has committed at @n
-	 * in any view below u.
+	 * Find the highest view u such that, according to f + 1 VIEW-CHANGEs, no batch committed at
+	 * sequence number @n before u.
 	 */
 	for (i = 0; i < o->count; i++) {
 		s64 a = claims_free(&o->s[i], n);
@@ -355,8 +358,8 @@ static bool gather(struct sim_node *node, const struct pbft_new_view *m, struct 
 }
 
 /*
- * Check invariant 11: each batch that may have committed in an earlier view is in the NEW-VIEW, or
- * at or below the checkpoint @base from which that starts.
+ * Check invariant 11: each batch that may have committed in an earlier view is either listed in the
+ * NEW-VIEW, or at or below the new view's starting checkpoint @base.
  */
 static void keeps_committed(struct sim_node *node, u64 view, u64 base,
 			    const struct pbft_digest *x, u32 count)

@@ -55,7 +55,7 @@ struct sim_read {		/* one READ, as the history records it */
 	u8 key;
 	u64 mask, value;
 	u64 invoke, done;	/* virtual times of call and return; done is 0 if unanswered */
-	u64 at;			/* reads_check() places the READ after this batch */
+	u64 at;			/* reads_check() linearizes the READ after this batch */
 };
 
 struct read_vote {

@@ -11,8 +11,8 @@
 #include "internal.h"
 
 /*
- * Is the core in one of the rare states in which one record of a compaction depends on a later one?
- * compact_cut() cuts the power more often in those states.
+ * Would a journal compaction now write a record that depends on a later record? That is rare, so
+ * compact_cut() cuts the power more often when it is the case.
  */
 static bool has_dependent_records(const struct pbft_core *c)
 {
@@ -45,12 +45,12 @@ bool compact_cut(struct sim_node *node)
 	if (!sim->plan.compaction_cuts || node->byz || !chaos_may_cut(sim) ||
 	    !prng_chance(&sim->rng_compact, has_dependent_records(node->core) ? 50000 : 1000))
 		return false;
-	d->busy = true;		/* disk_kick() must not write the whole copy */
+	d->busy = true;		/* keep disk_kick() from writing all of the compaction's records */
 	pbft_durable_compact(&d->durable);
 	records = node->core->persists - records;
 	/*
-	 * Half of the time, write the whole copy before the power cut, so that the replay checks
-	 * every prefix of it.
+	 * Half of the time, cut the power after a random number of the compaction's records.
+	 * Otherwise write all of them first, so that journal replay checks every prefix.
 	 */
 	if (prng_chance(&sim->rng_compact, 500000))
 		records = prng_range(&sim->rng_compact, 1, records);

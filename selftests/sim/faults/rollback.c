@@ -67,7 +67,10 @@ void rollback_put_back(struct sim_node *node)
 	disk_wipe(node);
 	memcpy(d->bytes, d->image, d->image_size);
 	d->top = d->image_size;
-	/* Keep the replay from passing the image's records to the checker, which has seen them. */
+	/*
+	 * Mark the whole image as synced, so that journal replay does not report its records to the
+	 * checker a second time.
+	 */
 	d->synced = U64_MAX;
 	free(d->image);
 	d->image = NULL;

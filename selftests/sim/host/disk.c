@@ -142,7 +142,7 @@ void disk_rot(struct sim_node *node)
 		return;
 	at = d->durable.journal.start + prng_below(r, d->group - d->durable.journal.start);
 	at = 2 * PBFT_JOURNAL_BLOCK + at % d->durable.journal.size;
-	/* Damage the whole block, because all but one of its sectors may be unused. */
+	/* Damage the whole block, because a single sector might be unused. */
 	at -= at % PBFT_JOURNAL_BLOCK;
 	memset(d->bytes + at, 0x5a, PBFT_JOURNAL_BLOCK);
 	trace(node->sim, "%s bit rot at %llu", trace_end(node->id), llu(at));
@@ -188,7 +188,9 @@ static void leave(void *arg)
 {
 	struct sim_node *node = arg;
 
-	/* During an append the core was not called, so it has no outputs to execute. */
+	/*
+	 * Appending to the journal does not call the core, so there are no new outputs to execute.
+	 */
 	if (!node->disk.appending)
 		replica_leave(node);
 }
@@ -254,14 +256,17 @@ static void on_replayed(void *arg, const struct pbft_record *rec)
 
 	compact_check(node, rec);
 	/*
-	 * Tell the checker of records that survived without a completed sync, because it has not
-	 * seen them as outputs.
+	 * Report to the checker the records that survived although their sync never completed,
+	 * because the checker has not seen them as outputs of the core.
 	 */
 	if (d->durable.journal.end >= d->synced)
 		checker_survived(node, rec);
 }
 
-/* Open the journal. The disk may be below the real minimum size, so that it fills up often. */
+/*
+ * Open the journal. The simulated disk may be smaller than a real journal's minimum size, so that
+ * it fills up often.
+ */
 static void open_journal(struct sim_node *node, const struct pbft_config *cfg, const u8 *nonce)
 {
 	struct sim_disk *d = &node->disk;

@@ -38,8 +38,8 @@ static void set_timer(struct sim_node *node)
 }
 
 /*
- * As in the module, schedule the end of a burst of packets only if the core has deferred work until
- * then.
+ * The core may defer work until a burst of received packets ends. Like the kernel module, schedule
+ * the end-of-burst event only if there is deferred work.
  */
 static void set_burst_end(struct sim_node *node)
 {
@@ -217,7 +217,10 @@ void replica_leave(struct sim_node *node)
 		checker_check(node);
 }
 
-/* The simulator's pbft_inner_verify_fn. Its MACs do not yield the digest of a request. */
+/*
+ * The simulator's pbft_inner_verify_fn. It marks @hash as invalid, because verifying a simulated
+ * MAC does not compute the request's digest.
+ */
 static bool verify_embedded(void *ctx, const struct pbft_inner *it, struct pbft_request_hash *hash)
 {
 	struct sim_node *node = ctx;
@@ -417,7 +420,10 @@ void replica_start(struct sim_node *node, bool genesis)
 	      genesis ? ", genesis" : knows_votes ? " and remembers" : " without memory",
 	      node->incarnation);
 	replica_leave(node);
-	/* A new replica is up, and may send, only once its first record is durable. */
+	/*
+	 * Complete the sync now, because a new replica counts as up, and may send, only once its
+	 * first journal record is durable.
+	 */
 	if (node->disk.on && genesis)
 		disk_synced(node);
 	app_bind(node);

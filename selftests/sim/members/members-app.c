@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The service's replicated state of a membership change: who is ready, who is missing, and where
- * the epoch ends. The votes travel in the unused arguments of correct clients' GETs.
+ * The simulated service's replicated state for a membership change: which machines are ready, which
+ * voters are reported missing, and where the epoch ends. The members' votes are encoded in unused
+ * arguments of correct clients' GET operations.
  */
 #include "members.h"
 

@@ -16,7 +16,10 @@ static void shuffle_ids(struct members_draft *d, struct prng *r, u32 old_n, u64 
 	}
 }
 
-/* The Byzantine replicas, without those that were repaired but still count as faulty. */
+/*
+ * Return the bitmap of the replicas that are Byzantine now. A repaired replica is left out, even if
+ * it still counts as faulty.
+ */
 static u64 byzantine(const struct sim *sim)
 {
 	u64 set = 0;
@@ -28,8 +31,9 @@ static u64 byzantine(const struct sim *sim)
 }
 
 /*
- * Plan a change in which one voter of @wipeable (those that may lose their disks) dies and a
- * standby replaces it. Return: false if the cluster cannot spare one.
+ * Plan a membership change in which a voter dies and a standby replaces it. The voter is taken from
+ * @wipeable, the voters that may lose their disks. Return: false if @wipeable is empty, or if the
+ * cluster cannot tolerate losing that voter.
  */
 static bool draw_death(struct members_draft *d, const struct sim *old, u64 wipeable)
 {

@@ -198,8 +198,8 @@ static void test_disagree(void)
 }
 
 /*
- * A value changes from a to b and back to a. Replies that say "a" must count together only if there
- * is one state in which all of them are valid.
+ * A value changes from a to b and back to a. Replies with the result "a" may count towards one
+ * quorum only if they are all valid at the same sequence number.
  */
 static void test_back_again(void)
 {

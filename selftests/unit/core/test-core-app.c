@@ -75,8 +75,9 @@ static void test_result_digests(void)
 }
 
 /*
- * A replica that has already answered a request must still endorse it when a peer relays it,
- * because the primary needs endorsements to order a suspected client's retransmission.
+ * When a peer relays a request that the replica has already answered, the replica must still send
+ * an ENDORSE to confirm that the request is authentic. If the client is suspected of being faulty,
+ * the primary cannot order its retransmission without ENDORSEs.
  */
 static void test_answered(void)
 {

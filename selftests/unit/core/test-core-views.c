@@ -213,8 +213,8 @@ static void test_ring(void)
 
 /*
  * Q holds only four digests for each sequence number, but must never evict the prepared one, or
- * other replicas would reject our VIEW-CHANGE. The test prepares a null batch, and then has six
- * later views, which do not know of it, propose other batches at its sequence number.
+ * other replicas would reject our VIEW-CHANGE. The core prepares a null batch. Then the primaries
+ * of six later views, unaware of that batch, propose other batches at the same sequence number.
  */
 static void test_pinned(void)
 {
@@ -245,8 +245,9 @@ static void test_pinned(void)
 
 /*
  * The Byzantine primary of view 3 claims to have prepared a batch that no correct replica has seen.
- * Conditions A1 and A2 hold, because another replica has pre-prepared two other digests there. The
- * core must not vote for the batch until it has authenticated the request itself.
+ * Conditions A1 and A2 of the view change hold, because another replica has pre-prepared two other
+ * digests at that sequence number. The core must not vote for the batch until it has verified the
+ * request's MAC.
  */
 static void test_unconfirmed(void)
 {
@@ -302,8 +303,8 @@ static void test_base_fetched(void)
 }
 
 /*
- * Each NEW-VIEW adds its starting checkpoint to the core's set C. When these have filled C, one
- * must be evicted to make room for a checkpoint that the core takes itself.
+ * Each NEW-VIEW adds its starting checkpoint to C, the core's set of checkpoints. If C is full of
+ * starting checkpoints, the core must evict one when it takes a checkpoint of its own.
  */
 static void test_bases(void)
 {
@@ -389,8 +390,9 @@ static void test_late_votes(void)
 
 /*
  * The core has received a shutdown announcement from replica 3, perhaps a replayed one. The
- * Byzantine replica 2 sends a VIEW-CHANGE for a distant view, so each earlier view seems to lack a
- * quorum, although replica 2 helps to form it. This must cause only a few view changes.
+ * Byzantine replica 2 sends a VIEW-CHANGE for a distant view, but keeps taking part in the earlier
+ * views. To the core, each of those views seems to have lost two replicas, and thus its quorum.
+ * This must cause only a few view changes.
  */
 static void test_distant_view(void)
 {

@@ -181,8 +181,9 @@ static void test_entries(void)
 }
 
 /*
- * An EARLY record permits early votes up to some sequence number. The core must write the next one
- * ahead of time, so that only the first vote in a view has to wait for such a record.
+ * An EARLY journal record lets the core send votes before they are durable, up to some sequence
+ * number. The core must write the next EARLY record ahead of time, so that only the first vote in a
+ * view has to wait for the disk.
  */
 static void test_ahead(void)
 {
@@ -270,8 +271,8 @@ static void crash(void)
 }
 
 /*
- * Let the restarted core pass its rollback check: two peers report that they have seen no records
- * that it lacks. Then bind an application.
+ * Let the restarted core pass its check for a rolled-back journal: two peers report that they know
+ * of no journal records beyond the core's own. Then bind an application.
  */
 static void confirm(u64 view)
 {
@@ -399,8 +400,9 @@ static struct pbft_record lost(u64 view, u64 from, u64 to)
 }
 
 /*
- * Restart the core in view 9 with the @count LOST records @rec, each of which stands for an earlier
- * crash. Then move it to view 10, so that it reports them in a VIEW-CHANGE.
+ * Restart the core in view 9 with the @count LOST records @rec, each of which describes the votes
+ * lost in an earlier crash. Then move the core to view 10, so that it reports the lost votes in a
+ * VIEW-CHANGE.
  */
 static void restart_with_lost(const struct pbft_record *rec, u32 count)
 {
@@ -561,8 +563,9 @@ static void test_later_claim(void)
 /* ---- replies to clients ------------------------------------------------------------ */
 
 /*
- * A reply must wait until the last STABLE record is durable. After a crash, that record tells the
- * replica how far it may have replied, so that it answers no READ from an older state.
+ * A reply must wait until the journal record of the last stable checkpoint (STABLE) is durable.
+ * After a crash, the replica derives from that record the last batch for which it may have replied,
+ * and answers no READ from an older state.
  */
 static void test_reply_waits(void)
 {
@@ -587,10 +590,10 @@ static void test_reply_waits(void)
 }
 
 /*
- * When a stable checkpoint advances the log window, our CHECKPOINT message waits until the journal
- * has recorded that. An early vote near the end of the new window must wait too, because other
- * replicas may need our CHECKPOINT to advance their windows, and would drop a vote that overtook
- * it.
+ * When a stable checkpoint advances the log window, our CHECKPOINT message is held until the
+ * journal has recorded the new window. An early vote (one sent before it is durable) near the end
+ * of that window must be held too. Other replicas may need our CHECKPOINT to advance their own
+ * windows, and would drop a vote that arrived first.
  */
 static void test_window(void)
 {

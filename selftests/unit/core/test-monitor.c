@@ -19,7 +19,7 @@ static struct pbft_monitor *w;
 static struct {
 	/* Lengths of the monitor's answer and of its MTU-sized probe; 0 if not sent. */
 	u32 answer, large;
-	u8 query;		/* kind of the query that it sent to all replicas, or 0 */
+	u8 query;		/* kind of the query that the monitor broadcast, or 0 */
 	u64 seq, answer_seq;
 } sent;
 

@@ -308,8 +308,8 @@ static bool sent_heard(u64 nonce, u64 view, u64 records)
 }
 
 /*
- * The core must remember the highest record count that each peer has reported. It must tell a peer
- * that count when the peer asks, or reports a lower one.
+ * The core must remember the highest count of journal records that each peer has reported. It must
+ * send that count back when the peer asks for it, or when the peer reports a lower count.
  */
 static void test_others(void)
 {
@@ -336,8 +336,9 @@ static void test_others(void)
 }
 
 /*
- * A faulty peer reports a huge view and record count. The core must forget these in the next view.
- * Otherwise that peer, once repaired, would be told for ever that it was rolled back.
+ * A faulty peer reports a huge view and journal record count. The core must discard both values in
+ * the next view. Otherwise it would keep echoing them, and the peer, once repaired, would always
+ * conclude that its journal had been rolled back.
  */
 static void test_byzantine(void)
 {

@@ -172,7 +172,7 @@ static void test_undone(bool answered)
 
 /*
  * The other replicas have committed a different batch, in a view that the core has missed. The core
- * must undo its tentative batch before it applies that one.
+ * must undo its tentative batch before it applies the committed batch.
  */
 static void test_another(void)
 {
@@ -231,7 +231,8 @@ static void test_rebound(void)
 
 /*
  * The application may undo a tentative batch temporarily, and answer a READ from the state before
- * it. The core must not send that answer, because clients may already know of the batch.
+ * that batch. The core must not send the answer, because clients may already have seen the batch's
+ * results.
  */
 static void test_suspended(void)
 {

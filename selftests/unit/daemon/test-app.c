@@ -246,8 +246,8 @@ static bool is_recorded(u8 generation)
 }
 
 /*
- * The replica's keys are rotated without the daemon. The daemon must record the new generation, and
- * restore it when the replica restarts, because the peers accept no older one.
+ * The replica's keys are rotated externally, not by the daemon. The daemon must record the new key
+ * generation, and restore it when the replica restarts, because the peers reject older generations.
  */
 static void test_keys(void)
 {

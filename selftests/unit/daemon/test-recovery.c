@@ -454,7 +454,7 @@ static void go_on(void)
 
 /*
  * The state advances between the snapshot and the repair. The recovery must repair the current
- * state, and finish only when a new stable checkpoint confirms that.
+ * state, and finish only when a new stable checkpoint confirms the repair.
  */
 static void test_moving(void)
 {
@@ -490,8 +490,8 @@ static void test_moving(void)
 }
 
 /*
- * Repairs must survive a restart. The older snapshot may stay damaged only where data was
- * overwritten before it was repaired.
+ * Repairs must survive a restart. The older snapshot may stay damaged only where a later write
+ * replaced the damaged value before it could be repaired.
  */
 static void test_restart(void)
 {

@@ -147,8 +147,9 @@ static void test_silent(struct pbft_store *src)
 }
 
 /*
- * Start fetching a state that the peers in the bitmap @lacking do not have, and then name a newer
- * state. Return whether the fetch switches to it. Peer 3 weighs more than peers 1 and 2 together.
+ * Start fetching a state that the peers in the bitmap @lacking do not have, and then request a
+ * newer state. Return whether the fetch switches to the newer state. Peer 3 has more voting weight
+ * than peers 1 and 2 together.
  */
 static bool switches_target(struct pbft_store *src, const char *name, u64 lacking)
 {

@@ -369,7 +369,10 @@ static void test_crash_of_all(void)
 	   (unsigned long long)before, (unsigned long long)journal(0).stats.syncs);
 	for (i = 0; i < N; i++)
 		crash(i);
-	/* Restart with genesis, as a boot script would. The journals must override it. */
+	/*
+	 * Restart with the genesis flag (first start of a new cluster) set, as a boot script would.
+	 * The replicas must ignore the flag and resume from their journals.
+	 */
 	ok(start_all(PBFT_JOURNAL_SYNC, true), "all replicas crash under load and restart");
 	ok(none_forgot(), "no replica has lost its votes in the crash of all");
 	ok(status(0).view == view && status(3).view == view,
@@ -432,9 +435,9 @@ static void test_torn(void)
 	ok(start(3, false), "a replica starts with a torn last frame");
 	ok(!nodes[3].forgot, "a replica with a torn last frame has kept its votes");
 	/*
-	 * Unlike a real torn frame, this one was durable, and a STATUS may have reported its
-	 * records. The peers then detect a rollback. Wait until the replica votes again, because
-	 * the next test damages another journal.
+	 * Unlike a real torn frame, the frame damaged above was durable, so a STATUS may already
+	 * have reported its records. The peers then detect a rollback. Wait until the replica votes
+	 * again, because the next test damages another journal.
 	 */
 	ok(load(100) && run(none_forgot) && finish_load(),
 	   "all replicas reach the same state after the torn frame");
@@ -638,8 +641,9 @@ static void test_next_epoch(void)
 }
 
 /*
- * Give the backups constant input, and return whether they have left view 0. A refused bind serves
- * as input, because it updates the core's clock as any message does.
+ * Call into each backup's core, to simulate a steady stream of messages, and return whether the
+ * backups have left view 0. The call is a bind that the core refuses, but it updates the core's
+ * clock as a message would.
  */
 static bool left_view_under_input(void)
 {

@@ -229,8 +229,8 @@ static struct pbft_store *made(const char *name, u64 seq)
 
 /*
  * Snapshots are rebuilt from the undo log after a restart, but a database of an earlier release has
- * no such log. That database must stay usable, even if the earlier release runs on it again in
- * between.
+ * no undo log. That database must stay usable after an upgrade, and also after a downgrade and a
+ * second upgrade.
  */
 static void test_older(void)
 {

@@ -166,7 +166,7 @@ static bool receive(struct conn *c)
 	if (!wants_input(c))
 		return !c->hung_up || !c->in.len;
 	n = c->ssl ? tls_read(c, data, sizeof(data)) : recv(c->fd, data, sizeof(data), 0);
-	/* A short read has emptied the socket, and more data will cause another event. */
+	/* A short read means that the socket is empty. New data will raise another epoll event. */
 	if (n < 0 || (!c->ssl && !c->hung_up && (size_t)n < sizeof(data)))
 		c->readable = false;
 	if (n <= 0)

@@ -45,7 +45,7 @@ enum kind {
 struct key {
 	const char *name;
 	enum kind kind;
-	size_t offset;		/* into struct pbft_cluster or struct entry */
+	size_t offset;		/* of the value's field in struct pbft_cluster or struct entry */
 	bool required;
 };
 

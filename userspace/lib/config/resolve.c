@@ -45,7 +45,7 @@ static void unlock_cache(void)
 	pthread_mutex_unlock(&resolver.lock);
 }
 
-/* Runs in the child after fork(). The lookup threads do not exist there, so no name is busy. */
+/* Runs in the child after fork(). The child has no lookup threads, so no lookup is in progress. */
 static void forked(void)
 {
 	for (struct name *n = resolver.names; n; n = n->next)
@@ -279,7 +279,7 @@ u64 pbft_cluster_update_addresses(const struct pbft_cluster *c,
 
 		/*
 		 * Skip a voter whose entry is already up to date: either its name has resolved, or
-		 * it had a placeholder address before and still has.
+		 * the name is still unresolved and the entry already holds the placeholder address.
 		 */
 		if (!memcmp(&addr[id], &fresh[id], sizeof(*addr)))
 			continue;

@@ -87,10 +87,9 @@ static void set_next(struct pbft_members *m, struct pbft_cluster *next, u64 time
 /* ---- deciding when a pending change takes effect ------------------------------------- */
 
 /*
- * Return the voters of the next epoch that must report that they are ready before the membership
- * can change. These are the new ones and those with a new endpoint. If the change enables
- * encryption, all voters must report, because a voter that does not support encryption would be cut
- * off.
+ * Return the next epoch's voters whose READY report is required before the membership can change:
+ * the new voters, and those with a new endpoint. If the change enables encryption, all voters must
+ * report, because a voter that does not support encryption would be cut off.
  */
 static u64 untried(const struct pbft_cluster *next, const struct pbft_cluster *now)
 {
@@ -204,8 +203,8 @@ static int advance(struct pbft_members *m, const struct pbft_log_head *head)
 
 /*
  * May the client that was revoked at batch @removed be deleted at batch @seq? Its key is kept for
- * twice the cluster's Window of batches, because after a power cut voters may have to authenticate
- * a batch with its requests again.
+ * two log windows, because after a power cut the voters may have to authenticate the client's
+ * requests in a recent batch again.
  */
 static bool has_lingered(const struct pbft_cluster *c, u64 removed, u64 seq)
 {

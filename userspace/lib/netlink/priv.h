@@ -126,11 +126,11 @@ int pbft_nl_status_put(struct nl_msg *msg, const struct pbft_nl_status *st);
 int pbft_nl_instance_put(struct nl_msg *msg, const struct pbft_nl_instance *in);
 int pbft_nl_health_put(struct nl_msg *msg, const struct pbft_health_query *s);
 /*
- * May PBFT_CMD_SET be retried with the newest cluster settings left out? @without is how many.
+ * May PBFT_CMD_SET be retried with the newest cluster settings, @without of them, left out?
  *
  * An older module rejects settings that it does not know, so each retry leaves out one more. That
- * is allowed only if the setting is 0 in @c, which is how a module without it behaves. Settings
- * that every module knows are never left out.
+ * is allowed only if the setting is 0 in @c, because the older module acts as if it were 0.
+ * Settings that every module knows are never left out.
  */
 bool pbft_nl_may_omit(const struct pbft_cluster *c, size_t without);
 

@@ -33,7 +33,10 @@ static void end(struct pbft_server *s, struct pbft_connection *c)
 	*c = (struct pbft_connection){ .fd = -1 };
 }
 
-/* Shut @c down, but let the next poll free it, because the caller may still use its request. */
+/*
+ * Shut @c down, but leave freeing it to the next poll, because the caller may still be using the
+ * request that @c holds.
+ */
 static void abort_connection(struct pbft_connection *c)
 {
 	shutdown(c->fd, SHUT_RDWR);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Normalizes text as editors save it: with a byte-order mark, in UTF-16, with another system's line
- * ends, or with Unicode spaces.
+ * Normalizes text that an editor has saved with a byte-order mark, in UTF-16, with another system's
+ * line ends, or with Unicode spaces.
  */
 #ifndef PBFT_LIB_UTIL_TEXT_H
 #define PBFT_LIB_UTIL_TEXT_H

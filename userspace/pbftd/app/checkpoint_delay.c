@@ -23,9 +23,9 @@ bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, cons
 	ns = min_t(u64, ns, le64_to_cpu(h->seq));
 	w->until = now + ns;
 	/*
-	 * Ignore further requests for a delay for a while, so that delays take at most 1/WAIT_SHARE
-	 * of the time. The factor n - 1 keeps that bound for the whole cluster, because a Byzantine
-	 * peer could ask each of the other replicas in turn.
+	 * For a while, ignore further requests to delay our checkpoints, so that delays take at
+	 * most 1/WAIT_SHARE of the time. The factor n - 1 keeps that bound for the whole cluster,
+	 * because a Byzantine peer could ask each of the other replicas in turn.
 	 */
 	w->ignore_until = now + ns * WAIT_SHARE * (b->schedule.n - 1);
 	return true;

@@ -23,7 +23,8 @@ struct pbft_ticker {
 	 * time, so that clients can renew their leases first.
 	 */
 	u64 hold_until;
-	u64 sent_at;		/* when the unanswered estimate was submitted, or 0 */
+	/* When the estimate in flight was submitted; 0: none is in flight. */
+	u64 sent_at;
 	u64 due;
 };
 

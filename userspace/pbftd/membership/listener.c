@@ -10,7 +10,8 @@
 #include "listener.h"
 #include "lib/util/stream_server.h"
 
-#define NICE	10	/* added nice value while we serve open clients */
+/* Added to the listener thread's nice value once it serves open (unregistered) clients. */
+#define NICE	10
 
 struct pbft_listener {
 	struct pbft_listener *next;

@@ -57,7 +57,8 @@ struct pbft_manager {
 	struct pbft_signatures bootstrap, epoch_cert;
 	struct pbft_member_client member_client;
 	struct pbft_failure_detector detector;
-	u64 seq, moved_at;		/* the state's last batch, and when it last changed */
+	/* The sequence number of the store's last batch, and when that number last changed. */
+	u64 seq, moved_at;
 	/*
 	 * When we last published the values that a prospective voter needs for its readiness checks
 	 * (readiness.h), and the state's size at that time.

@@ -29,8 +29,8 @@ struct poll {
 	u32 flags;
 	struct mvcc_pos from;
 	/*
-	 * The reply to the watcher must cover all events up to @revision, and all up to @batch.
-	 * These events are called due.
+	 * The reply to the watcher must cover all events up to revision @revision or batch @batch,
+	 * whichever is later. These events are called due.
 	 */
 	u64 revision, batch;
 	struct mvcc_range range;

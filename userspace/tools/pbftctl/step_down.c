@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl step-down: hands the primary's role to the next replica. pbftctl down does so too. */
+/*
+ * Pbftctl step-down: hands the primary's role to the next replica. The command "pbftctl down"
+ * performs the same handover.
+ */
 #include <errno.h>
 #include <unistd.h>
 

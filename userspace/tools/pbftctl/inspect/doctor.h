@@ -86,8 +86,8 @@ void doctor_services(struct doctor *d);		/* services and states that must agree 
 void doctor_members(struct doctor *d);
 void doctor_results(struct doctor *d);		/* compare what a client gets from each replica */
 /*
- * Report the warning or error that each daemon has logged last. Set @wrong if other checks have
- * found a problem; a logged error is then reported only as a note.
+ * Report the warning or error that each daemon has logged last. @wrong means that other checks have
+ * already found a problem; a logged error is then reported only as a note.
  */
 void doctor_logs(struct doctor *d, bool wrong);
 

@@ -12,7 +12,7 @@ struct tracefs {
 	int pipe;
 	int guard;		/* tracing stops when this fd is closed, even if we are killed */
 	char text[8192];
-	size_t at, len;		/* bytes of @text that are consumed, and that are filled */
+	size_t at, len;		/* read offset in @text, and number of valid bytes */
 };
 
 /*
