@@ -77,8 +77,8 @@ struct pbft_core {
 	/* Each replica's latest VIEW-CHANGE, indexed by replica id. */
 	struct pbft_vc_rec *vc;
 	/*
-	 * One entry per replica. When a replica's VIEW-CHANGE for a later view takes its place in
-	 * vc[], its VIEW-CHANGE for our view moves here.
+	 * One entry per replica. It keeps the replica's VIEW-CHANGE for our view after a
+	 * VIEW-CHANGE for a later view has replaced it in vc[].
 	 */
 	struct pbft_vc_rec *vc_kept;
 	/* VIEW-CHANGE-ACKs, indexed by [sender of the VIEW-CHANGE][sender of the ack]. */
@@ -202,7 +202,9 @@ struct pbft_core {
 		u64 space_until;
 		/* The last batch with a request that asks for a reply on commit (LOGGED). */
 		u64 asked;
-		/* We have sent all due replies on commit (LOGGED) for the batches up to here. */
+		/*
+		 * All LOGGED replies (sent on commit) that are due up to this batch have been sent.
+		 */
 		u64 scanned;
 		/*
 		 * All clients with requests up to this batch have got their LOGGED replies, so none
@@ -250,10 +252,10 @@ struct pbft_core {
 	/* Journal records emitted since this core was created, including compaction's copies. */
 	u64 persists;
 	/*
-	 * How many journal records had been emitted (@persists) when our log window last moved.
-	 * Replies to clients wait until those records are durable. After a restart we thus know
-	 * that no client has seen a result beyond the journal's window, which tells us when READs
-	 * are safe to answer again (read.c).
+	 * The number of journal records emitted (@persists) when our log window last moved. Replies
+	 * to clients wait until those records are durable. After a restart, no client can thus have
+	 * seen our result for a batch beyond the window that the journal records. read.c relies on
+	 * this bound to decide when READs are safe to answer again.
 	 */
 	u64 window_at;
 	bool restoring;		/* replaying the journal: outputs are suppressed */
@@ -265,12 +267,12 @@ struct pbft_core {
 	bool skip_copy;		/* during replay: skip the records that compaction repeated */
 
 	/* Planned hand-over to another proposer: handover.c */
-	u64 stepped_down;	/* when we last gave up proposing because the host asked us to */
+	u64 stepped_down;	/* when we last stepped down as proposer at the host's request */
 	u64 leaving_at;		/* when we announced that we are stopping */
 	/*
 	 * If so many peers leave our view that no quorum remains, pbft_follow_departed() requests a
-	 * view change and charges it to their rate limits. This is the last view requested that
-	 * way, so that the peers are not charged twice for it.
+	 * view change and counts it against each departed peer's rate limit on view changes. This
+	 * is the last view that it requested, kept so that no view change is counted twice.
 	 */
 	u64 charged_view;
 
@@ -287,7 +289,7 @@ static inline void pbft_trigger(struct pbft_core *c, enum pbft_trigger what)
 	c->triggers |= BIT(what);
 }
 
-/* The PRE-PREPARE at @seq, which we could not accept so far, may have become acceptable. */
+/* Schedule another attempt to accept the deferred (held) PRE-PREPARE at @seq. */
 static inline void pbft_trigger_held(struct pbft_core *c, u64 seq)
 {
 	c->held_from = min(c->held_from, seq);
@@ -296,8 +298,9 @@ static inline void pbft_trigger_held(struct pbft_core *c, u64 seq)
 }
 
 /*
- * A request has arrived, or an ENDORSE by which a peer reports that a request's MAC is valid.
- * Recheck all PRE-PREPAREs that we could not accept yet, because they may have been waiting for it.
+ * Call when a request arrives, or an ENDORSE (a peer's report that a request's MAC is valid).
+ * Recheck all PRE-PREPAREs that we could not accept yet, because they may have been waiting for
+ * that message.
  */
 static inline void pbft_trigger_request(struct pbft_core *c)
 {
@@ -307,9 +310,9 @@ static inline void pbft_trigger_request(struct pbft_core *c)
 }
 
 /*
- * The application has executed a batch. Set the trigger only if something waits for execution: a
- * delayed READ, or a LOGGED reply. That reply tells a client that its request is committed, and may
- * be sent only once execution is within a few batches of the request.
+ * The application has executed a batch. Set the trigger only if a delayed READ or a LOGGED reply is
+ * waiting for execution. A LOGGED reply tells a client that its request is committed, and may be
+ * sent only once execution is within a few batches of the request.
  */
 static inline void pbft_trigger_executed(struct pbft_core *c)
 {

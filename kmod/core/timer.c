@@ -13,9 +13,9 @@ static bool window_full(const struct pbft_core *c)
 }
 
 /*
- * Have we recently received messages from a quorum, so that a view change can succeed? A replica
- * that is cut off, or up before the others, would be the only one to leave the view, and could not
- * return to it.
+ * Have we recently received messages from a quorum, so that a view change can succeed? Without this
+ * check, a replica that is partitioned or starts before the others would be the only one to leave
+ * the view, and could not return to it.
  */
 static bool quorum_reachable(const struct pbft_core *c)
 {
@@ -30,9 +30,9 @@ static struct pbft_client *oldest_waiting(const struct pbft_core *c)
 }
 
 /*
- * Does our own application lag behind the committed batches? Then it is the likely cause of a
- * timeout, and we do not suspect the primary. We stop making this allowance once the application
- * has been silent for t_max (TimeoutMax), or a client has waited that long.
+ * Does our own application lag behind the committed batches? Then the application is the likely
+ * cause of a timeout, and we do not suspect the primary. Return false despite the lag once the
+ * application has been silent for t_max (TimeoutMax), or a client has waited that long.
  */
 static bool app_is_behind(const struct pbft_core *c)
 {
@@ -53,8 +53,8 @@ static u64 view_deadline(const struct pbft_core *c)
 		return c->now;
 	if (c->pending) {
 		/*
-		 * If the new primary has lost its votes and may not vote, it cannot start the view.
-		 * So wait only for the base timeout.
+		 * A new primary that has lost the record of its votes may not vote, so it cannot
+		 * start the view. In that case, wait only for the base timeout.
 		 */
 		if (c->peers[c->primary].mute)
 			t = c->cfg.t_base;
@@ -163,10 +163,11 @@ static u64 status_interval(const struct pbft_core *c)
 }
 
 /*
- * Return when to send our next STATUS. That is soon if we know that we lag.
+ * Return when to send our next STATUS, which makes peers retransmit what we lack. Send it early if
+ * we know that we lag.
  *
  * After we have dropped a vote that was ahead of our view or window, send STATUS repeatedly, at
- * doubling intervals. A single one is not enough, because the vote's sender does not retransmit at
+ * doubling intervals. One STATUS is not enough, because the vote's sender does not retransmit at
  * once, and we may have to drop the vote again.
  */
 static u64 status_due(const struct pbft_core *c)

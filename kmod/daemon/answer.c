@@ -170,8 +170,8 @@ static bool decode(struct pbft_answer *a, struct pbft_ring_answer *m, u32 len)
 
 /*
  * Apply the daemon's next answer from the shared ring. An invalid answer stays in the ring. The
- * daemon notices that and asks us to drain the ring (PBFT_CMD_ANSWERS), and our reply to that
- * command reports the error.
+ * daemon then sees that the ring is not empty and sends PBFT_CMD_ANSWERS to make us drain it. Our
+ * reply to that command reports the error.
  */
 u32 pbft_answer_take(struct pbft_instance *inst)
 {

@@ -7,10 +7,10 @@
  * before the image is made until after resume. Its journal is flushed before the journal's work
  * item freezes.
  *
- * The machine may also resume from an old image, although the replica has run since. So the replica
- * asks its peers whether they have seen votes that it no longer knows, as after a restart
- * (rollback_check.c). That check already starts before the image is made, because on resume the
- * daemons run again before the module is notified.
+ * The machine may also resume from an old image, although the replica has voted since that image
+ * was made. So the replica asks its peers whether they have seen votes of which it has no record,
+ * as after a restart (rollback_check.c). That check already starts before the image is made,
+ * because on resume the daemons run again before the module is notified.
  */
 #include <linux/ktime.h>
 #include <linux/suspend.h>
@@ -76,9 +76,9 @@ static int pm_event(struct notifier_block *nb, unsigned long event, void *ptr)
 		break;
 	case PM_POST_HIBERNATION:
 		/*
-		 * Ask the peers again, with a new nonce, whether they have seen votes of ours that
-		 * we no longer know (rollback_check.c). Their earlier answers may predate the
-		 * hibernation image.
+		 * Repeat the rollback check (rollback_check.c) with a new nonce: ask the peers
+		 * whether they have seen votes of ours that we have lost. Their earlier answers may
+		 * predate the hibernation image.
 		 */
 		each_up(suspect_rollback);
 		WRITE_ONCE(pbft_asleep, false);

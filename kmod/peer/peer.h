@@ -60,8 +60,8 @@ struct pbft_peer {
 	u8 rx_gen;		/* newest key generation in the peer's authentic messages */
 	bool rx_known;		/* at least one authentic message has been seen */
 	/*
-	 * The peer has switched to a new key generation, @rx_gen, so we must derive the key of the
-	 * following one in advance.
+	 * The peer has switched to the new key generation @rx_gen, so we must derive the key of
+	 * generation @rx_gen + 1 in advance.
 	 */
 	bool rx_moved;
 	bool period_ended;	/* the peer's encryption keys have expired: see traffic.c */

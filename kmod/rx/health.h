@@ -23,8 +23,8 @@ void pbft_health_query_all(struct pbft_instance *inst, const struct pbft_reports
 void pbft_health_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
 		      const union pbft_addr *from);
 /*
- * Report a datagram that failed validation or authentication to the health monitor. Return false if
- * the drop is ignored, because of its reason or the rate limit. Under RCU.
+ * Notify the health monitor of a datagram that failed validation or authentication. Return false if
+ * the monitor does not track the reason @drop, or if the rate limit is exceeded. Under RCU.
  */
 bool pbft_health_refused(struct pbft_instance *inst, const struct pbft_rx *rx, enum pbft_drop drop);
 

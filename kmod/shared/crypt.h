@@ -59,8 +59,8 @@ static inline u32 pbft_period(u64 seconds)
 }
 
 /*
- * @k holds the input from which a MAC key is derived. Modify it so that it yields a key for time
- * period @period instead: the encryption key or the nonce key, depending on @label.
+ * Convert @k from the key derivation input for a MAC key to the input for a key of time period
+ * @period. @label selects the encryption key or the nonce key.
  */
 void pbft_crypt_kdf(struct pbft_kdf *k, const char *label, u32 period);
 

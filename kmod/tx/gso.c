@@ -5,10 +5,10 @@
  * With GSO, messages of equal length to the same replicas pass through the network stack as one
  * packet.
  *
- * Several such messages are ready together only while several batches are in flight. During that
- * time, PRE-PREPAREs and votes are queued for a bottom-half work item. It runs when the softirq has
- * processed the datagrams that had already arrived, or at once outside of a softirq. So nothing
- * waits for a future datagram.
+ * There are messages to combine only while several batches are in flight. During that time,
+ * PRE-PREPAREs and votes are queued for a bottom-half work item. The work item runs when the
+ * softirq has processed the datagrams that had already arrived, or at once outside of a softirq. So
+ * nothing waits for a future datagram.
  *
  * Replies from the read cache to clients that share a socket wait for that work item too, so that
  * they can leave together (replies.c).
@@ -62,9 +62,9 @@ struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out 
 }
 
 /*
- * Should the core now propose the requests that it has collected since pbft_burst_begin()? It keeps
- * waiting while the journal is behind, or while the daemon executes batches that clients wait for,
- * because a new batch would only queue behind those. This check runs again when the daemon or the
+ * Should the core now propose the requests that it has collected since pbft_burst_begin()? Not
+ * while the journal is behind, or while the daemon executes batches that clients wait for, because
+ * a new batch would only queue behind that work. This check runs again when the daemon or the
  * journal has caught up.
  */
 bool pbft_burst_is_over(struct pbft_instance *inst)

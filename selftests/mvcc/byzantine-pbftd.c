@@ -22,7 +22,7 @@ enum behaviour { FORGE, DROP, SWAP, SKIP, COMPACTED, EAGER, SILENT, BEHAVIOURS }
 static const char *const names[] = {
 	[FORGE] = "forge",		/* a value or a revision is wrong */
 	[DROP] = "drop",		/* omit the first event of a watch's answer */
-	[SWAP] = "swap",		/* move that first event to the end of the answer */
+	[SWAP] = "swap",		/* move the first event of a watch's answer to its end */
 	[SKIP] = "skip",		/* claim that the answer covers later revisions too */
 	[COMPACTED] = "compacted",	/* claim that the requested events have been compacted */
 	[EAGER] = "eager",		/* answer a long poll at once with "nothing new" */

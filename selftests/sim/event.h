@@ -11,7 +11,7 @@ enum sim_event_type {
 	SIM_EV_BURST,		/* a burst of packets ends: see pbft_burst_end() */
 	SIM_EV_APP,		/* a replica's daemon continues */
 	SIM_EV_STATE_REQ,	/* daemon @from asks daemon @end for state @arg */
-	SIM_EV_STATE_RESP,	/* the answer to that request, in @ptr */
+	SIM_EV_STATE_RESP,	/* the answer to SIM_EV_STATE_REQ, in @ptr */
 	SIM_EV_STATE_RETRY,
 	SIM_EV_DISK,		/* a sync completes */
 	SIM_EV_CLIENT,		/* a client's timer expires */

@@ -10,7 +10,7 @@
 
 struct shrink {
 	u64 seed;
-	char what[24];		/* the invariant */
+	char what[24];		/* the invariant that the original run violated */
 	u32 runs;
 	u64 hash;		/* hash of the last run's transcript */
 };
@@ -67,7 +67,7 @@ static bool leave_out(struct shrink *s, struct sim_options *opt)
 	return any;
 }
 
-/* Find the least value of *@field, up to @most, that still fails. */
+/* Find the lowest value of *@field, up to @most, with which the simulation still fails. */
 static void least(struct shrink *s, struct sim_options *opt, u64 most,
 		  void (*set)(struct sim_options *opt, u64 value))
 {

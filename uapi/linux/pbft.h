@@ -218,7 +218,7 @@ enum pbft_attr {
 	 */
 	PBFT_A_TENTATIVE,
 
-	/* string, status: a setting that all replicas must share and in which a peer differs */
+	/* string, status: a setting that must be equal on all replicas but differs on a peer */
 	PBFT_A_DIFFERS,
 
 	/* for health queries (PBFT_CMD_SURVEY) and reports of storage usage (PBFT_CMD_USAGE) */

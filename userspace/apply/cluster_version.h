@@ -35,9 +35,9 @@ struct pbft_cluster_version {
 };
 
 /*
- * Does the store's content prove that no voter runs a release that knows only cluster version 0? It
- * does if the store has a service with leases, or state format 2, because those releases support
- * neither.
+ * Does the store's content prove that every voter supports a cluster version above 0? Yes if the
+ * store has a service with leases or uses state format 2, because releases that know only version 0
+ * support neither.
  */
 bool pbft_store_excludes_earlier_releases(const struct pbft_store *st);
 

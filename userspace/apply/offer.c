@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Collects read results that the daemon gives to the kernel module's read cache. There are two
- * kinds of entry. After a write, one holds the result that a read of the written key would get, so
- * that even the first read is a cache hit. After a READ that carries several operations, there is
- * an entry for each operation's result.
+ * kinds of entry. After a write, an entry holds the result that a read of the written key would
+ * get, so that even the first read is a cache hit. After a READ that carries several operations,
+ * there is an entry for each operation's result.
  *
  * An entry for a written key becomes stale when a key with the same hash (invalidation tag) is
  * written later. Every write calls pbft_recent_changed(), which removes such an entry. So it is
@@ -45,9 +45,9 @@ static void add(struct pbft_offers *o, const struct pbft_nl_entry *e)
 /*
  * Begin a read cache entry for the key that @op has just written.
  *
- * An unregistered (open) client's write gets no entry. Such a client cannot send the unordered
- * reads that the cache answers. Also, its operation may still be refused after the write. The write
- * is then rolled back, which would leave the entry wrong.
+ * Skip writes by unregistered (open) clients, because these clients cannot send the unordered reads
+ * that the cache answers. Also, their operation may still be refused and rolled back after the
+ * write, which would leave a wrong entry.
  */
 bool pbft_offer_write_begin(const struct pbft_op *op, struct pbft_kv_writer *w)
 {
@@ -95,8 +95,8 @@ static u32 compact_entries(struct pbft_recent *r)
 
 /*
  * Return no cache entries once the epoch's last batch is known. The replica must answer no reads
- * after that batch, but the cache would continue to, because no later write would invalidate the
- * entries.
+ * after that batch. But the cache would keep answering from these entries, because no later write
+ * would invalidate them.
  */
 struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 {
@@ -115,10 +115,10 @@ struct pbft_entries pbft_offered_writes(struct pbft_store *st, u64 seq)
 /* ---- cache entries for a READ that carries several operations ------------- */
 
 /*
- * Could @op be a long poll, a read that waits for new data? It is one if it has asked to wait. It
- * could be one if op->immutable is set, because mvcc sets that flag on the polls of its watches.
- * Long polls must not be cached, because the cache would answer them at once and their clients
- * would spin.
+ * Could @op be a long poll, a read that waits for new data? Yes if @op has asked to wait. Also
+ * assume so if op->immutable is set, because the mvcc service sets that flag when it polls for a
+ * watch. Long polls must not be cached, because the cache would answer them at once and their
+ * clients would spin.
  */
 static bool may_wait(const struct pbft_op *op)
 {

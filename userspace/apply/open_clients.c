@@ -47,8 +47,9 @@ _Static_assert(sizeof(union table_meta) == 10 * sizeof(u64),
 	       "this layout is part of the stored state");
 
 /*
- * The numbers of requests that the voters have submitted on behalf of open clients. They determine
- * each voter's remaining quota. The record is little endian, and trailing zeros are not stored.
+ * The stored record that counts how many requests each voter has submitted on behalf of open
+ * (unregistered) clients. The counts determine each voter's remaining quota. The record is little
+ * endian, and trailing zeros are not stored.
  */
 union relay_quotas {
 	struct pbft_open_relay_quotas are;
@@ -168,9 +169,9 @@ bool pbft_store_is_relayed(const struct pbft_store *st, const struct pbft_store_
  * Is the voter that submitted @req within its quota of requests on behalf of open (unregistered)
  * clients? The quota applies even if the setting OpenClients is off.
  *
- * The client id of @req identifies the voter by its serial number. Look that up in the replicated
- * membership, or in the cluster file if there is no membership yet. If no member has that number,
- * pass the invalid voter id PBFT_N_MAX.
+ * The client id of @req encodes the voter's serial number. Look the serial number up in the
+ * replicated membership, or in the cluster file if there is no membership yet. If no member has
+ * that number, pass the invalid voter id PBFT_N_MAX.
  */
 static bool check_relay_quota(const struct pbft_store *st, struct pbft_open_relay_quotas *a,
 			      const struct pbft_store_req *req)

@@ -49,9 +49,9 @@ void pbft_waiters_destroy(struct pbft_waiters *ws);
 void pbft_waiters_clear(struct pbft_waiters *ws);
 
 /*
- * If the read that was just executed asked to wait for a change, keep it and its answer. It waits
- * until the time @until, or for @timeout ns if @until is 0. Return false if it does not wait, and
- * the caller must send the answer now.
+ * If the read that was just executed asked to wait for a change, store the read and its answer. The
+ * read waits until the time @until, or for @timeout ns if @until is 0. Return false if the read
+ * does not wait; the caller must then send the answer now.
  */
 bool pbft_waiters_add(struct pbft_waiters *ws, const struct pbft_read *read,
 		      const struct pbft_read_answer *ans, u64 until, u64 timeout);

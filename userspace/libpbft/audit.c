@@ -53,8 +53,8 @@ void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
 	struct vote *v;
 
 	/*
-	 * Ignore replies to operations that we never sent, with which a Byzantine replica could
-	 * fill the table.
+	 * Ignore replies to operations that we never sent. Otherwise a Byzantine replica could fill
+	 * the audit table with invented operations.
 	 */
 	if ((m->status != PBFT_ST_OK && m->status != PBFT_ST_APP_ERROR) ||
 	    le64_to_cpu(m->session) != c->session ||
@@ -77,9 +77,9 @@ void pbft_audit_reply(struct pbft_client *c, const struct pbft_reply *m,
 }
 
 /*
- * Must the replies @v and @w have the same result if both replicas are correct? A reply to a read
- * is valid for a range of batches, and two such replies must agree if both ranges include batch
- * @seq. The caller has already checked that the range of @v does.
+ * Must the replies @v and @w have the same result if both replicas are correct? A read reply is
+ * valid for a range of batches, and two read replies must agree if both ranges include batch @seq.
+ * The caller has already checked that the range of @v includes @seq.
  */
 static bool comparable(const struct audited *op, const struct vote *v, const struct vote *w,
 		       u64 seq)
@@ -115,8 +115,8 @@ static int check_vote(const struct pbft_client *c, const struct audited *op, u32
 			same |= (u64)(comparable(op, v, &op->votes[j], seq) &&
 				      pbft_digest_eq(&op->votes[j].digest, &w->digest)) << j;
 		/*
-		 * Treat a result as correct only if a majority sent it. Otherwise two groups of
-		 * equal size would each show the other to be wrong.
+		 * Treat a result as correct only if a majority sent it. Otherwise two equally large
+		 * groups with different results would both be reported as wrong.
 		 */
 		if (pbft_is_quorum(&c->voters, same) || (pbft_has_survivor(&c->voters, same) &&
 		    2 * pbft_weight(&c->voters, same) > c->voters.total))

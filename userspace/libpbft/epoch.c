@@ -12,8 +12,8 @@
 static bool grow_messages(struct pbft_client *c, u32 n)
 {
 	/*
-	 * Make room for @n MACs in each request. Include the free slots, because
-	 * pbft_client_result() may send their requests again.
+	 * Make room for @n MACs in each request. Include the free slots, because they still hold
+	 * completed requests that pbft_client_result() may resend.
 	 */
 	for (u32 i = 0; i < PBFT_CLIENT_WINDOW; i++) {
 		struct bytes *msg = &c->slots[i].msg;

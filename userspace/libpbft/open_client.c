@@ -299,8 +299,9 @@ static int sign(struct pbft_open_client *c)
 }
 
 /*
- * Work on the proof of work for the voters' current challenge, and sign the request first if
- * needed. If the challenge changes, the request needs a new proof of work, but not a new signature.
+ * Sign the request if it is still unsigned, then continue the search for a proof of work that
+ * solves the voters' current challenge. If the challenge changes, the request needs a new proof of
+ * work, but not a new signature.
  */
 static int solve_challenge(struct pbft_open_client *c, u64 now)
 {

@@ -82,8 +82,8 @@ static void order_reads(struct pbft_client *c)
 }
 
 /*
- * Is a slot for a READ free now, or will one be soon? Not if all slots hold long polls, whose
- * replies the replicas delay until the result changes.
+ * Is a slot for a READ free now, or will one be soon? Not if all slots hold long polls, because the
+ * replicas delay the reply to a long poll until its result changes.
  */
 static bool slot_will_be_free(const struct pbft_client *c)
 {

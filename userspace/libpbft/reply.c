@@ -2,11 +2,11 @@
 /*
  * Receives replies and decides when to accept a result.
  *
- * An operation is decided by f + 1 committed replies that agree on status and result digest. If
- * the cluster serves unordered reads, it takes a quorum, so that later reads see the operation.
- * If some replies are tentative, it takes a quorum of replies from one view (Castro and Liskov
- * 2002, section 4.1). Only one replica has to send the result itself, because any result that
- * matches the digest will do.
+ * An operation is decided by f + 1 committed replies that agree on status and result digest. If the
+ * cluster serves unordered reads, the client needs a quorum instead, so that later reads see the
+ * operation. If some replies are tentative, it needs a quorum of replies from one view (Castro and
+ * Liskov 2002, section 4.1). Only one replica has to send the result itself, because any result
+ * that matches the digest will do.
  *
  * An operation from pbft_client_append() needs no result, but only replies with the status LOGGED,
  * which say that its order is final. pbft_accept_logged() decides when enough of those have
@@ -107,8 +107,8 @@ static bool authentic(struct pbft_client *c, const void *data,
 
 /*
  * Record the view that @sender reports. Adopt the highest view that f + 1 replicas have reached,
- * since one of them is correct. Byzantine replicas can thus neither raise nor lower our view, as
- * they could if we used the median of the f + 1 replies to one request.
+ * since one of them is correct. Byzantine replicas can thus neither raise nor lower our view. The
+ * median of the f + 1 replies to a single request would not give that guarantee.
  */
 static void update_view(struct pbft_client *c, u32 sender, u64 view, u64 now)
 {
@@ -275,9 +275,10 @@ bool pbft_client_lacks_body(const struct pbft_client *c, struct slot *s)
 }
 
 /*
- * F + 1 replicas report that they skipped the request in @s, because an earlier request of the
- * session was missing. Retransmit the outstanding requests up to @s, in order. Omit any request
- * that was sent more recently than @s, because it has already been retransmitted for this loss.
+ * Called when f + 1 replicas report that they skipped the request in @s, because an earlier request
+ * of the session was missing. Retransmit the outstanding requests up to @s, in order. Omit any
+ * request that was sent more recently than @s, because it has already been retransmitted for this
+ * loss.
  */
 static void out_of_order(struct pbft_client *c, struct slot *s, u64 seq, u64 now)
 {

@@ -56,7 +56,7 @@ enum slot_kind {
 	SLOT_OPERATION,	/* one of the program's operations, with its callback */
 	SLOT_PACKED,
 	/*
-	 * Fetches a result that was too large for the reply to the packed request that produced it.
+	 * Fetches one result of a multi-operation (packed) request that did not fit in the reply.
 	 */
 	SLOT_DEFERRED,
 	SLOT_QUERY,	/* asks whether a request may hold several operations */
@@ -75,23 +75,23 @@ struct slot {
 	u8 state;		/* enum slot_state */
 	u8 kind;		/* enum slot_kind */
 	/*
-	 * Set on retransmission, so that the request is sent to all replicas. A retransmitted
-	 * request should also ask every replica for the full result. Because this modifies the
-	 * message, it is deferred until the MACs are next computed (see @unchanged_resends).
+	 * Set on retransmission: send the request to all replicas, and ask each for the full
+	 * result. Asking for the full result modifies the message, so that part is deferred until
+	 * the MACs are next computed (see @unchanged_resends).
 	 */
 	bool to_all;
 	/*
-	 * Set once we have retransmitted the request because the replicas agreed on a digest but
-	 * the full result was missing. An earlier retransmission does not count, because the
-	 * replicas may still execute the original request, which asks only one replica for the full
-	 * result.
+	 * Set once we have retransmitted the request to get the full result, after the replicas
+	 * agreed on its digest. A retransmission before that agreement does not set the flag,
+	 * because the replicas may still execute the original request, which asks only one replica
+	 * for the full result.
 	 */
 	bool body_asked;
 	u8 early_resends;	/* times that @resend_early_at was set; at most EARLY_MAX */
 	/*
-	 * How often this fragmented request was retransmitted unchanged, that is, still asking only
-	 * one replica for the full result. Replicas can combine the fragments of several
-	 * transmissions only if those are identical.
+	 * How many times this fragmented request was retransmitted unchanged, still asking only one
+	 * replica for the full result. It is left unchanged because replicas can combine fragments
+	 * only from identical transmissions.
 	 */
 	u8 unchanged_resends;
 	/* A long poll: replicas may delay their reply until its result changes. */

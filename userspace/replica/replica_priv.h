@@ -27,8 +27,7 @@ struct rep_peer {
 	u32 id;
 	const u8 *public_key;
 	/*
-	 * The shared secret @shared has been derived. That waits until its first use, because
-	 * X25519 is slow.
+	 * The shared secret @shared is valid. It is derived on first use, because X25519 is slow.
 	 */
 	bool have_shared;
 	bool bad_key;		/* @shared cannot be derived: the public key is invalid */

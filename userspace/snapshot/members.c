@@ -51,7 +51,7 @@ static void warn(const struct pbft_restore_opts *o, const char *what, u32 id, co
 /*
  * Remove from @c the clients that are unknown or revoked in the snapshot's membership @old, unless
  * --new-client names them. If @c has no administrators, fail instead of removing them. Also remove
- * those that @c marks as revoked, because the batch number of such a revocation refers to the old
+ * the clients that @c itself marks as revoked, because each mark holds a batch number from the old
  * cluster's log.
  */
 static int drop_clients(struct pbft_cluster *c, const struct pbft_cluster *old,

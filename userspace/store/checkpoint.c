@@ -12,7 +12,7 @@
 #include "cache.h"
 #include "format.h"
 
-/* Hashing the changed pages for a checkpoint is spread over this many batches before it. */
+/* Spread the hashing of changed pages over this many batches before each checkpoint. */
 #define AHEAD		8
 #define KV_MIDS		(PBFT_TREE_SPACE_PAGES / PBFT_TREE_FANOUT)
 

@@ -15,7 +15,7 @@
 
 #define FORMAT_MAGIC	"PBFTKVDB"
 #define FORMAT_KV	1	/* database of the key-value store, as in the first releases */
-#define FORMAT_SERVICE	2	/* database of another service, whose name it records */
+#define FORMAT_SERVICE	2	/* database of a service other than kv; records its name */
 /*
  * Database format for state format 2, whose state digest uses homomorphic hashes (format.h). It
  * records the service's name, unless that is kv.
@@ -391,8 +391,8 @@ static int write_run(struct pbft_store *st, bool clean)
 }
 
 /*
- * Is the database uninitialized? It has no tables if it is new or its creator stopped before the
- * first commit, which creates all of them.
+ * Is the database uninitialized, that is, without tables? The first commit creates all tables, so
+ * they are missing if the database is new or its creator stopped before that commit.
  */
 static bool is_fresh(struct pbft_store *st)
 {
@@ -475,7 +475,10 @@ static int open_env(struct pbft_store *st)
 	return rc ? pbft_store_fail(st, "open the database", rc) : 0;
 }
 
-/* Lock the database against other daemons, because each caches the Merkle tree and log head. */
+/*
+ * Lock the database against other daemons. Each daemon caches the Merkle tree and the log head, so
+ * it would miss another daemon's writes.
+ */
 static int take_lock(struct pbft_store *st)
 {
 	char path[4096];

@@ -51,9 +51,9 @@ int pbft_quota_uncharge(struct pbft_store *st, const u8 *key, u32 klen)
 
 /*
  * Return the last batch that is sure to fit within the store's size limit, by dividing the free
- * space by the most that one batch can add. For the key-value store that is @batch_limit, because
- * an operation grows the state by less than its own size. Other services may write
- * PBFT_OP_WRITES_MAX per operation.
+ * space by the most that one batch can add. A batch of the key-value store adds at most
+ * @batch_limit bytes, because an operation grows the state by less than its own size. Other
+ * services may write PBFT_OP_WRITES_MAX per operation.
  */
 u64 pbft_quota_safe_seq(const struct pbft_store *st, u32 batch_limit)
 {

@@ -11,8 +11,9 @@ void pbft_store_results_free(struct pbft_store_results *res)
 }
 
 /*
- * Mark the client's page dirty, so that the next checkpoint detects the damage and the page is
- * fetched from peers. Until then we may answer this client like a faulty replica.
+ * The stored session of @client is damaged. Mark its page dirty, so that the next checkpoint
+ * detects the damage and the page is fetched from peers. Until then our replies to this client may
+ * be wrong, like those of a faulty replica.
  */
 void pbft_store_session_damaged(struct pbft_store *st, u32 client)
 {

@@ -15,8 +15,8 @@
 /* The first of the reserved sessions that hold the records of open (unregistered) clients. */
 #define PBFT_SESSION_OPEN	(PBFT_CLIENT_ID_MAX + 4u)
 /*
- * A request may carry several operations. Their results that do not fit in its reply are stored in
- * a reserved session, whose id is the client's id XOR this value.
+ * A request may carry several operations. Results that do not fit in the reply are stored in a
+ * reserved session, whose id is the client's id XOR this value.
  */
 #define PBFT_SESSION_DEFERRED_XOR	0xc0000000u
 #define PBFT_SESSION_DEFERRED_FIRST	0x80010000u

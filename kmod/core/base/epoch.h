@@ -28,9 +28,10 @@ u32 pbft_epoch_may_leave(const struct pbft_config *cfg);
 /* May one membership change remove all the voters in @leavers? See pbft_epoch_may_leave(). */
 bool pbft_epoch_tolerates(const struct pbft_config *cfg, u64 leavers);
 /*
- * Return the set of voters whose last membership report is less than @lifetime old at @time. Such a
- * report says that a voter is ready for the next epoch, or which voters it cannot reach. @at[i],
- * for i below @count, is the time of voter i's report, or 0 if it has sent none.
+ * Return the set of voters whose last membership report is less than @lifetime old at @time. A
+ * membership report either declares a voter ready for the next epoch, or lists the voters that it
+ * cannot reach. @at[i], for i below @count, is the time of voter i's report, or 0 if it has sent
+ * none.
  */
 u64 pbft_epoch_fresh(const u64 *at, u32 count, u64 time, u64 lifetime);
 /*
@@ -55,8 +56,8 @@ bool pbft_epoch_executes(u64 end, u64 seq);
 /* May the application answer a READ from the state after batch @seq? */
 bool pbft_epoch_reads(u64 end, u64 seq);
 /*
- * May the daemon fetch the state at batch @target, as the core asks, if its own undamaged state is
- * at batch @at?
+ * The daemon has an undamaged state at batch @at. May it obey the core's request to fetch the state
+ * at batch @target?
  *
  * Once it has executed the epoch's last batch, @end, and signed the resulting state, it must refuse
  * any older @target. The next epoch relies on the signers to keep and serve the state at @end.
@@ -65,8 +66,8 @@ bool pbft_epoch_reads(u64 end, u64 seq);
 bool pbft_epoch_fetches(u64 end, u64 at, u64 target);
 /*
  * Return the last batch whose clients may get a reply before execution (see pbft_allow_logged()).
- * That is @space_until, the last batch for which the application has storage space, but at most
- * @end, the epoch's last batch, because later batches never execute.
+ * There are two limits: @space_until is the last batch for which the application has storage space,
+ * and @end is the epoch's last batch, after which no batch executes.
  */
 u64 pbft_epoch_logged_limit(u64 end, u64 space_until);
 

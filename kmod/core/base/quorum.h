@@ -96,7 +96,7 @@ static inline bool pbft_has_survivor(const struct pbft_voters *v, u64 set)
 
 /*
  * Does @set share at least one non-Byzantine replica with every quorum? With quorums of size q,
- * that takes (n - q) + (f + 1) replicas.
+ * @set needs (n - q) + (f + 1) replicas.
  */
 static inline bool pbft_intersects_quorums(const struct pbft_voters *v, u64 set)
 {

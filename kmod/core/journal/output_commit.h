@@ -29,8 +29,8 @@ struct pbft_output_queue {
 	u64 head;		/* oldest output not yet released */
 	u64 taken;		/* the writer has taken all journal records before this index */
 	/*
-	 * No entry before this one is an output for the application or a client, so the search for
-	 * the next such output starts here.
+	 * Where to start searching for the next output for the application or a client. There is
+	 * none before this index.
 	 */
 	u64 external;
 	u64 tail;
@@ -93,9 +93,8 @@ static inline bool pbft_output_queue_records(const struct pbft_output_queue *g)
 
 /*
  * Should the unwritten records be flushed now? Yes if an output waits for them, or if many have
- * accumulated. No output waits for the record of a PREPARE that was sent before it was durable
- * (early_vote.c). Not flushing that record on its own keeps the disk idle, so that the next flush,
- * for which the COMMIT waits, can start at once.
+ * accumulated. A PREPARE that is sent without waiting for its record (early_vote.c) thus causes no
+ * flush. The disk stays idle, so the flush that the COMMIT needs can start at once.
  */
 static inline bool pbft_output_queue_waits(const struct pbft_output_queue *g)
 {

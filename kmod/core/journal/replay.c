@@ -63,8 +63,8 @@ static int frame_next(struct pbft_journal *j)
  */
 struct copies {
 	/*
-	 * Replay has found only compaction's copies of old records since position @first, and no
-	 * new record. So the compaction may have been interrupted.
+	 * From position @first on, replay has found only records that compaction copied, and no new
+	 * record. So the compaction may have been interrupted.
 	 */
 	bool open;
 	u64 first, last;
@@ -147,10 +147,10 @@ static int frame_records(struct pbft_journal *j,
 }
 
 /*
- * Return -EUCLEAN if the device has lost writes that were synced. Each frame records how much of
- * the journal was durable when it was written. So search beyond the last readable frame for a frame
- * whose durable position lies beyond what we could read. Old frames from earlier passes over the
- * ring do not match, because their positions are lower.
+ * Return -EUCLEAN if the device has lost writes that were synced. Each frame records in @synced how
+ * much of the journal was durable when the frame was written. Replay stopped at j->end, so a later
+ * frame with @synced > j->end proves a loss. Old frames from earlier passes over the ring do not
+ * match, because their positions are lower.
  */
 static int lost_records(struct pbft_journal *j)
 {
@@ -175,9 +175,9 @@ static int lost_records(struct pbft_journal *j)
  * Follow the chain of frames to its end. If @fn is NULL, only set j->synced to the position that
  * the last frame records as durable.
  *
- * Otherwise pass each record to @fn, and write the frames beyond j->synced again. They may exist
- * only in the page cache. After a failed writeback the kernel marks a page clean, so a sync alone
- * would not write them.
+ * Otherwise pass each record to @fn, and write the frames beyond j->synced again, because they may
+ * exist only in the page cache. A sync alone would not write them, because the kernel marks a page
+ * clean even if its writeback has failed.
  */
 static int walk_chain(struct pbft_journal *j, int (*fn)(void *arg, const struct pbft_record *rec),
 		      void *arg, struct copies *copies, const char **why)

@@ -38,7 +38,7 @@ struct pbft_durable {
 	struct pbft_durable_host host;
 	bool async;
 	const char *damage;	/* why the journal was found damaged and reset; NULL: it was not */
-	/* The core's settings, from which we explain why replay has rejected a record. */
+	/* The core's settings, used in the error message when replay rejects a record. */
 	struct pbft_config cfg;
 
 	/*
@@ -99,8 +99,8 @@ int pbft_durable_replay(struct pbft_durable *d, struct pbft_core *core, u64 now,
 int pbft_durable_start(struct pbft_durable *d, struct pbft_core *core, const char **why);
 /*
  * Call this at shutdown, after the last call into the core. It syncs all records and marks the
- * journal as complete. @knows_votes is the result of pbft_knows_own_votes(): false while the
- * replica is recovering from the loss of its earlier votes, which the journal therefore lacks.
+ * journal as complete. Pass the result of pbft_knows_own_votes() as @knows_votes. It is false while
+ * earlier votes are missing from the journal and the replica is still recovering from that loss.
  */
 int pbft_durable_down(struct pbft_durable *d, bool knows_votes);
 void pbft_durable_close(struct pbft_durable *d);

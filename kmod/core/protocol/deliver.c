@@ -16,8 +16,9 @@ static void count_ops(struct pbft_core *c, const struct pbft_batch *b)
 /*
  * Did slot @s commit so quickly that the base timeout is evidently long enough? It must have
  * committed within half of the base timeout, in a view that has ordered requests before. Also, no
- * pending request may have waited longer than half of that timeout. So the timeout keeps growing
- * while one client starves, however fast the others are served (protocol.rst, "Timers").
+ * pending request may have waited longer than half of that timeout. This last condition keeps the
+ * timeout growing while one client starves, however fast the others are served (protocol.rst,
+ * "Timers").
  */
 static bool committed_promptly(struct pbft_core *c, const struct pbft_slot *s)
 {

@@ -58,9 +58,9 @@ static void enter(struct pbft_core *c, u64 h)
 	/*
 	 * Below, raise the low water mark only to @h, which f + 1 replicas report as stable. Do not
 	 * raise it to the checkpoint from which the view starts, which has only a weak certificate
-	 * (f + 1 VIEW-CHANGEs list it). A faulty replica in that certificate could later deny the
-	 * checkpoint. A later view could then not start from that checkpoint, and our raised mark
-	 * would rule out all lower ones.
+	 * (f + 1 VIEW-CHANGEs list it). A faulty replica in that certificate could omit the
+	 * checkpoint from its next VIEW-CHANGE. A later view could then not start from that
+	 * checkpoint, and our raised mark would rule out all lower checkpoints.
 	 *
 	 * If the cluster tolerates only crashes, a single VIEW-CHANGE decides which digest is
 	 * stable at its sender's low water mark. We must then know the stable digest at our own
@@ -94,8 +94,8 @@ static bool items_authentic(const struct pbft_batch *b)
 }
 
 /*
- * State of the search for a batch to fetch. The candidates are batches that we lack and that the
- * new view might have to propose at one sequence number.
+ * State for choosing which missing batch to fetch for one sequence number. The candidates are the
+ * batches that the new view might have to propose there.
  */
 struct missing_batch {
 	struct pbft_core *c;
@@ -109,7 +109,7 @@ struct missing_batch {
 	 *   0  none of the above
 	 */
 	u32 rank;
-	bool next;	/* the digest that we examined last is the one being fetched */
+	bool next;	/* the previous candidate digest is the one being fetched */
 };
 
 /*
@@ -155,8 +155,8 @@ static void rank_missing(struct missing_batch *l, const struct pbft_slot *s,
  * from a checkpoint that covers it.
  *
  * @endorsed says that f + 1 VIEW-CHANGEs list @d as pre-prepared. Then a correct replica has
- * authenticated the batch and will send it on request. If not, we must have pre-prepared it
- * earlier, or check its requests and timestamp now.
+ * authenticated the batch and will send it on request. Without @endorsed, we must have pre-prepared
+ * the batch earlier, or check its requests and timestamp now.
  */
 static bool have_body(void *arg, u64 seq, const struct pbft_digest *d, bool endorsed)
 {
@@ -206,8 +206,9 @@ static enum pbft_decision decide_one(struct pbft_core *c, const struct pbft_vcse
 
 /*
  * Decide every sequence number in the window above checkpoint @base, and write the digests to @x.
- * Return: their number, or -1 if some are still undecided. All missing batches are requested at
- * once, because they must all arrive within the view's timeout.
+ * Continue past an undecided number, so that all missing batches are requested at once: they must
+ * all arrive within the view's timeout. Return: the number of digests without the trailing null
+ * batches, or -1 if any sequence number is undecided.
  */
 static int decide_all(struct pbft_core *c, const struct pbft_vcset *s, u64 base,
 		      struct pbft_digest *x)
@@ -417,9 +418,9 @@ static void try_check(struct pbft_core *c)
 		if (missing_vcs(c))
 			return;
 		/*
-		 * Do not enter the new view before we have left the old one, because we must send
-		 * our own VIEW-CHANGE first. The VIEW-CHANGEs on which the NEW-VIEW is based will
-		 * make us leave it.
+		 * Do not enter the new view before we have left the old view and sent our own
+		 * VIEW-CHANGE. This wait ends, because the VIEW-CHANGEs that the NEW-VIEW names
+		 * will make us join the view change.
 		 */
 		if (c->nv.view > c->view || !c->pending)
 			return;
@@ -447,8 +448,8 @@ void pbft_on_new_view(struct pbft_core *c, struct pbft_buf *buf,
 	u64 view = le64_to_cpu(m->hdr.view);
 
 	/*
-	 * Ignore a NEW-VIEW that is not from the view's primary, or not for a view that we have yet
-	 * to enter. Also ignore one that we sent ourselves: we cannot verify our own MACs on it.
+	 * Accept a NEW-VIEW only from the view's primary, and only for a view that we have yet to
+	 * enter. Ignore our own NEW-VIEW, because we cannot verify our own MACs on it.
 	 */
 	if (le32_to_cpu(m->hdr.sender) != pbft_primary(c, view) ||
 	    pbft_primary(c, view) == c->self || view > S64_MAX || view < c->view ||

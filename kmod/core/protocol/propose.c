@@ -17,7 +17,9 @@ static void rotate_proposer(struct pbft_core *c)
 	while ((s = pbft_slot(c, c->next_seq)) && (s->pp || s->committed))
 		c->next_seq++;
 	c->proposer = pbft_proposer(c, c->next_seq);
-	/* Check whether the new proposer has already left this view, because then we must too. */
+	/*
+	 * If the new proposer has already left this view, we must leave too. Schedule that check.
+	 */
 	if (c->proposer != was)
 		pbft_trigger(c, PBFT_TRIGGER_VIEW_CHANGE);
 	if (!pbft_proposes(c))
@@ -43,8 +45,8 @@ static bool may_propose(struct pbft_core *c)
 	    !pbft_may_vote(c) || pbft_vote_lost(c, c->next_seq) || c->next_seq > pbft_high(c))
 		return false;
 	/*
-	 * Do not propose if next_seq is already committed, because that means that a later view has
-	 * begun that we do not know of yet.
+	 * If next_seq is already committed, a later view has begun without our knowledge, so do not
+	 * propose.
 	 */
 	s = pbft_slot(c, c->next_seq);
 	return !s || !s->committed;

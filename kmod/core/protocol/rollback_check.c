@@ -54,10 +54,12 @@ static void send_heard(struct pbft_core *c, u32 to, u64 nonce)
 }
 
 /*
- * Remember the highest view and journal record count that peer @from has ever reported.
+ * Remember the highest view and journal record count that peer @from has ever reported. The peer
+ * compares its journal with them to detect a rollback.
  *
- * Cap the view at our own, which is still a true lower bound. Without the cap, a peer that once
- * lied about its view would seem to have lost journal records forever, even after it has recovered.
+ * Cap the view at our own; the result is still a lower bound on the peer's progress. Without the
+ * cap, a peer that once reported a falsely high view would seem to have lost journal records
+ * forever, even after it has recovered.
  */
 void pbft_rollback_check_update(struct pbft_core *c, u32 from, u64 view, u64 records)
 {
@@ -110,8 +112,8 @@ void pbft_on_query_heard(struct pbft_core *c, const struct pbft_packet *pkt)
 
 	send_heard(c, pkt->head.sender, le64_to_cpu(q->nonce));
 	/*
-	 * This peer has not answered our own query, probably because it has only just started and
-	 * missed it. So repeat our query to it, but only once.
+	 * If the querying peer has not answered our own query, it has probably only just started
+	 * and missed the query. Resend our query to this peer, but only once.
 	 */
 	if (c->rollback.waits && !((c->rollback.answered | c->rollback.queried) & from)) {
 		c->rollback.queried |= from;
@@ -141,9 +143,9 @@ void pbft_suspect_rollback(struct pbft_core *c, u64 now)
 	if (c->stopped)
 		return;
 	/*
-	 * If the machine has resumed from this memory image before, it has already sent a query
-	 * with the next nonce. Mix the time into the nonce, so that the answers to that earlier
-	 * query cannot be replayed.
+	 * If the machine has resumed from the same hibernation image before, that run has already
+	 * sent a query with the next nonce. Mix the time into the nonce, so that the answers to the
+	 * earlier query cannot be replayed.
 	 */
 	c->nonce += c->now + c->wall_offset;
 	if (c->estimation.active)
@@ -224,9 +226,9 @@ static void resume(struct pbft_core *c)
 	c->next_seq = max(c->next_seq, c->nv_max + 1);
 	c->next_seq = max(c->next_seq, c->h + 1);
 	/*
-	 * A primary sends PRE-PREPAREs before they are durable (early_vote.c). If a crash may have
-	 * lost some, it must leave the view, because it no longer knows what it has proposed. With
-	 * proposer rotation, rotate_proposer() checks for that instead.
+	 * A primary sends PRE-PREPAREs before they are durable (early_vote.c). If it may have lost
+	 * some in a crash, it no longer knows what it has proposed and must leave the view. With
+	 * proposer rotation, rotate_proposer() makes this check instead.
 	 */
 	if (!c->cfg.turn && !c->pending && pbft_is_primary(c) &&
 	    pbft_vote_lost(c, c->early.lost_up_to))
@@ -261,9 +263,9 @@ static void on_rollback(struct pbft_core *c)
 }
 
 /*
- * Has the peer seen us report a later view than ours, or more journal records in this view than we
- * have? While the rollback check runs, compare with our count at its start, because a checkpoint
- * may have added a record since.
+ * Does the peer's answer show that we once had a later view, or more journal records in this view,
+ * than we have now? While the rollback check runs, use our record count from the start of the
+ * check, because a checkpoint may have added a record since.
  */
 static bool peer_saw_more(const struct pbft_core *c, const struct pbft_packet *pkt)
 {

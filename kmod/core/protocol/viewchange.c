@@ -62,10 +62,9 @@ static struct pbft_vc_pq *put_q(struct pbft_vc_pq *out, const struct pbft_slot *
 }
 
 /*
- * Must our VIEW-CHANGE list the stable checkpoint although we do not have its state? It must in the
- * crash-fault model. Another replica may list the digest of a damaged state for that checkpoint,
- * and our entry tells the new view which digest is the stable one: see base_stable() in
- * newview_decide.c.
+ * Must our VIEW-CHANGE list the stable checkpoint although we do not have its state? Only in the
+ * crash-fault model. There, another replica may list the digest of a damaged state for that
+ * checkpoint, and our entry identifies the correct digest: see base_stable() in newview_decide.c.
  */
 static bool lists_proof(const struct pbft_core *c)
 {
@@ -143,7 +142,7 @@ static void send_view_change(struct pbft_core *c)
 
 /*
  * Send a VIEW-CHANGE-ACK to the replicas in @to. It confirms that replica @origin has sent a
- * VIEW-CHANGE for our view, which may be one that we are still changing to.
+ * VIEW-CHANGE for c->view, whether or not we have entered that view yet.
  */
 void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
 {
@@ -167,8 +166,8 @@ void pbft_send_ack(struct pbft_core *c, u32 origin, u64 to)
 
 /*
  * Return the (f + 1)-th largest view in the other replicas' VIEW-CHANGEs. At least one correct
- * replica wants that view or a later one. We do not take the smallest view of an arbitrary f + 1
- * VIEW-CHANGEs ahead of our view, because a single faulty replica could lower that result.
+ * replica wants that view or a later one. If we instead picked any f + 1 VIEW-CHANGEs ahead of our
+ * view and took the smallest, a single faulty replica could lower the result.
  */
 static u64 wanted_by_others(const struct pbft_core *c)
 {
@@ -212,9 +211,9 @@ void pbft_try_view_change(struct pbft_core *c)
 /* ---- others' VIEW-CHANGEs -------------------------------------------------- */
 
 /*
- * We already have a VIEW-CHANGE of replica @origin for this view, and another has arrived. Keep the
- * first. If the two differ, that proves @origin faulty. A duplicate postpones the expiry of the
- * first, but only if @origin sent it directly.
+ * Handle a second VIEW-CHANGE of replica @origin for the same view, and keep the first (@known). If
+ * the two differ, @origin is provably faulty. An identical copy postpones the expiry of @known, but
+ * only if @origin sent it directly.
  */
 static void on_duplicate_vc(struct pbft_core *c, struct pbft_vc_rec *known, u32 origin,
 			    const struct pbft_digest *dv, bool by_itself)
@@ -226,9 +225,9 @@ static void on_duplicate_vc(struct pbft_core *c, struct pbft_vc_rec *known, u32 
 }
 
 /*
- * Did a recent STATUS of replica @origin report a view before @view? Then @origin is not asking for
- * @view now, and we ignore its VIEW-CHANGE for @view if another replica relays it. That message may
- * date from a time when @origin was faulty.
+ * Did a recent STATUS of replica @origin report a view before @view? If so, @origin is not
+ * requesting @view now. We then ignore relayed copies of its VIEW-CHANGE for @view, because they
+ * may date from a time when @origin was faulty.
  */
 static bool denied(const struct pbft_core *c, u32 origin, u64 view)
 {
@@ -238,9 +237,9 @@ static bool denied(const struct pbft_core *c, u32 origin, u64 view)
 }
 
 /*
- * Handle a VIEW-CHANGE that we received from replica @from. @authentic: the MAC of its original
- * sender is valid here. A relayed message without a valid MAC is still stored if a NEW-VIEW names
- * it.
+ * Handle a VIEW-CHANGE that replica @from has sent or relayed. @authentic is set if we could verify
+ * the MAC of its original sender. A relayed message without a valid MAC is still stored if a
+ * NEW-VIEW names it.
  */
 void pbft_on_view_change(struct pbft_core *c, const struct pbft_vc_body *body,
 			 bool authentic, u32 from)

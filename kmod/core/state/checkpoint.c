@@ -78,10 +78,10 @@ static u64 claimers(const struct pbft_core *c, u64 seq, const struct pbft_digest
  * May we fetch the state of checkpoint @cl? That state must be correct, and some replica must be
  * able to serve it. Both hold if @cl is stable, or if f + 1 replicas sent matching CHECKPOINTs.
  *
- * If the NEW-VIEW that we accepted starts from @cl, it shows that @cl is correct, and one
- * CHECKPOINT is enough. We cannot wait for more, because the other replicas that had that state may
- * have lost it. Nor can we catch up without it, because no replica votes on the batches before @cl
- * any more.
+ * If the NEW-VIEW that we accepted starts from @cl, the NEW-VIEW proves @cl correct, and one
+ * CHECKPOINT is enough. We cannot wait for more CHECKPOINTs, because the other replicas may have
+ * lost the state of @cl. Nor can we catch up without that state, because no replica votes on the
+ * batches before @cl any more.
  */
 static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
 {
@@ -93,8 +93,8 @@ static bool certified(const struct pbft_core *c, const struct pbft_ck_claim *cl)
 
 /*
  * Find the highest checkpoint whose state we may safely fetch. If no checkpoint has enough
- * CHECKPOINT messages, fall back to our last stable checkpoint, for which peers no longer resend
- * their messages.
+ * CHECKPOINT messages, fall back to our last stable checkpoint, because peers no longer resend
+ * their CHECKPOINTs for it.
  */
 bool pbft_claim_best(const struct pbft_core *c, struct pbft_ck_claim *best)
 {
@@ -139,8 +139,8 @@ struct pbft_ck_own *pbft_own_find(struct pbft_core *c, u64 seq)
 }
 
 /*
- * Insert @e into our sorted list of checkpoints. A checkpoint whose state we have replaces one of
- * which we know only the digest.
+ * Insert @e into our sorted list of checkpoints. At the same sequence number, an entry whose state
+ * we hold takes precedence over an entry with only a digest.
  */
 static void own_add(struct pbft_core *c, const struct pbft_ck_own *e)
 {
@@ -279,8 +279,8 @@ void pbft_own_restore(struct pbft_core *c, const struct pbft_ck_claim *claim)
 	if (e.seq < c->h)
 		return;
 	/*
-	 * If an earlier journal record began the repair of a damaged state, this checkpoint, which
-	 * we took afterwards, shows that the repair finished before the restart.
+	 * An earlier journal record may have begun the repair of a damaged state. We took this
+	 * checkpoint after that record, so the repair had finished before the restart.
 	 */
 	if (c->repairing) {
 		c->repairing = false;

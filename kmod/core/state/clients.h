@@ -69,7 +69,7 @@ struct pbft_client {
 	 * application has reported to this core. Session 0: none yet.
 	 */
 	u64 session, next;
-	/* Operations from @next on may have executed without this core seeing their results. */
+	/* @next may be too low: this core may have missed the results of later operations. */
 	bool next_stale;
 	/*
 	 * The client's session and next operation number once all committed batches have executed.
@@ -101,9 +101,9 @@ struct pbft_client {
 	u64 wait_since;
 	u64 forwarded_at;	/* when we last forwarded an overdue request to the primary */
 	/*
-	 * When we last proposed one of this client's executed requests again. We do that, at a
-	 * limited rate, if a backup relays such a request. That backup has missed the execution,
-	 * and stops waiting for the request only when it sees it in the log.
+	 * When we last re-proposed an already executed request of this client; used as a rate
+	 * limit. We re-propose if a backup relays the executed request to us. That backup has
+	 * missed the execution, and keeps waiting until the request appears in its log.
 	 */
 	u64 repeated;
 	struct pbft_budget repeats;	/* rate limit on resent replies: ratelimit.c */
@@ -144,9 +144,9 @@ struct pbft_client {
 	 */
 	u32 key_suspicions;
 	/*
-	 * Value of owner->key_suspicions when this client last became suspected. If that count has
-	 * risen since, another client with the same key has become suspected, and this one is
-	 * suspected too at its next request.
+	 * Value of owner->key_suspicions when this client last became suspected of bad MACs. A
+	 * higher count now means that another client with the same key has become suspected. This
+	 * client then becomes suspected too, at its next request.
 	 */
 	u32 suspicions;
 	/*
@@ -197,7 +197,10 @@ void pbft_replies_drop(struct pbft_core *c);	/* empty the reply caches of all cl
 
 /* ---- endorsements.c: peers' reports that a request's MAC is valid --------- */
 
-/* Record that replica @by could authenticate this request of a client suspected of bad MACs. */
+/*
+ * Record that replica @by found a valid MAC on a request of @cl, a client that is suspected of
+ * sending bad MACs.
+ */
 void pbft_endorse_request(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 			  const struct pbft_digest *d, u32 by);
 /*
@@ -215,8 +218,8 @@ bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg);
 bool pbft_pending_eligible(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_pending *p);
 /*
- * Have f + 1 replicas reported that they could authenticate this request? That substitutes for a
- * valid MAC here.
+ * Have f + 1 replicas reported that they could authenticate this request? If so, we may accept the
+ * request even if its MAC for us is invalid.
  */
 bool pbft_item_endorsed(struct pbft_core *c, const struct pbft_batch_item *it,
 			const struct pbft_digest *d);

@@ -4,7 +4,8 @@
  * a valid MAC for that replica.
  *
  * A faulty client can send requests whose MACs are valid at some replicas only. Replicas send
- * ENDORSEs for a client's requests once they suspect it of that: see protocol/client_auth.c.
+ * ENDORSEs for a client's requests once they suspect the client of this attack: see
+ * protocol/client_auth.c.
  */
 #include "core/internal.h"
 
@@ -88,9 +89,9 @@ bool pbft_endorsed(struct pbft_core *c, const struct pbft_request *msg)
 
 /*
  * May request @p be proposed? If the client is suspected of sending MACs that only some replicas
- * can verify, 2f + 1 replicas must first have sent an ENDORSE, which says that their MAC was valid.
- * Even if f of them fail, every replica can then collect the f + 1 ENDORSEs that replace its own
- * MAC check.
+ * can verify, 2f + 1 replicas must first have reported a valid MAC (ENDORSE). Even if f of these
+ * replicas fail, every replica can then collect f + 1 ENDORSEs, which let it accept the request
+ * without a valid MAC.
  */
 bool pbft_pending_eligible(struct pbft_core *c, struct pbft_client *cl,
 			   const struct pbft_pending *p)
@@ -112,9 +113,9 @@ bool pbft_item_endorsed(struct pbft_core *c, const struct pbft_batch_item *it,
 
 /*
  * May a timeout of this client's request cause a view change now? A correct client needs at most f
- * view changes in a row, because only faulty primaries ignore it. So a client that has caused more
- * may cause another only after a delay. The delay starts at the maximum timeout and doubles each
- * time, up to 16 times that timeout.
+ * view changes in a row, because only faulty primaries ignore it. Once a client has caused more
+ * than f, each further view change must wait for a delay. The delay starts at the maximum timeout
+ * and doubles each time, up to 16 times that timeout.
  */
 bool pbft_client_may_blame(const struct pbft_core *c, const struct pbft_client *cl)
 {

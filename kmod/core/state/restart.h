@@ -119,8 +119,9 @@ void pbft_estimation_discard(struct pbft_core *c, u64 who);
 /* Ask the primary to order null batches, so that an idle cluster reaches its next checkpoint. */
 void pbft_request_checkpoint(struct pbft_core *c);
 /*
- * Peer @from reports @view, and is waiting to enter it if @pending. If it has waited for a while
- * for a view ahead of ours, start a view change too, because the peer cannot return to our view.
+ * Peer @from reports @view; @pending means that it is still waiting to enter that view. If the peer
+ * stays pending in a view ahead of ours for cfg.t_rejoin, start a view change too, because the peer
+ * cannot return to our view.
  */
 void pbft_follow_peer_view(struct pbft_core *c, u32 from, u64 view, bool pending);
 
@@ -136,8 +137,8 @@ u64 pbft_rollback_check_records(const struct pbft_core *c);
 /* Note that peer @from, which is in @view, has reported that its journal has @records records. */
 void pbft_rollback_check_update(struct pbft_core *c, u32 from, u64 view, u64 records);
 /*
- * Peer @to reports @view and @records journal records. If that is less than it reported before, it
- * has lost records, so warn it with a HEARD message.
+ * Peer @to has reported its @view and its journal record count @records. If this pair is lower than
+ * a pair that it reported earlier, the peer has lost records, so warn it with a HEARD message.
  */
 void pbft_rollback_check_notify(struct pbft_core *c, u32 to, u64 view, u64 records);
 /* Restart the timers after a period in which the replica was inactive. */

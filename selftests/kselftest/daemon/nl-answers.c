@@ -25,15 +25,16 @@
 #define NAME		"r"
 #define NULL_REPLY	8
 /*
- * Answers of one kind differ in how many allocations they need. So exhaust() stops only after this
- * many answers in a row have needed too few allocations to reach the injected failure.
+ * exhaust() fails the n-th allocation of an answer, for growing n. It stops once this many answers
+ * in a row have made fewer than n allocations. A single answer would not suffice, because answers
+ * of the same kind differ in how many allocations they need.
  */
 #define QUIET		24
 #define QUIET_INSTALLED	3
 
 /* A request from the kernel that this daemon has yet to answer. */
 struct due {
-	u8 cmd;			/* the command that answers it */
+	u8 cmd;			/* the command that answers the request */
 	u64 seq;
 	u32 count;
 	u8 digest[PBFT_DIGEST_LEN];
@@ -44,7 +45,7 @@ static struct pbft_nl *nl;
 static struct pbft_cluster cluster;
 static u8 private_key[32];
 static struct pbft_nl_bound bound;
-static struct due queue[256];	/* more than the kernel sends without waiting for answers */
+static struct due queue[256];	/* holds all kernel requests that can be unanswered at once */
 static unsigned int queue_head, queue_tail;
 static u32 ring_size;		/* ring size for later BINDs; 0: no ring */
 static bool extensions;		/* later BINDs also set up an answer ring */
@@ -151,8 +152,8 @@ static int send_answer(const struct due *d)
 }
 
 /*
- * Return the kernel's verdict on the answer just sent, whose send returned @rc. There is no need to
- * wait, because a refusal is queued before the send returns.
+ * Return 0 if the kernel accepted the answer just sent, or -errno. @rc is the result of the send.
+ * There is no need to wait, because the kernel queues its error before the send returns.
  */
 static int outcome(int rc)
 {

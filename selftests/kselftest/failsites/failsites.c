@@ -160,7 +160,7 @@ static bool same_name(const struct place *a, const struct place *b)
 	       !strcmp(a->caller_name, b->caller_name);
 }
 
-/* Return true if this site has not failed yet, and record it. */
+/* Record the call site @here. Return true if no failure has been injected there yet. */
 static bool is_new(struct place *here)
 {
 	unsigned int i;

@@ -33,8 +33,8 @@ void app_schedule(struct sim_node *node)
 }
 
 /*
- * A new FETCH_STATE or DISCARD supersedes earlier ones. Drop those when the queue is half full, so
- * that it does not overflow while the daemon is paused.
+ * A new FETCH_STATE or DISCARD supersedes queued entries of the same type. Remove those entries
+ * once the queue is half full, so that the queue does not overflow while the daemon is paused.
  */
 static void supersede(struct sim_app *app, u8 type)
 {

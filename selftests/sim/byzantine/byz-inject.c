@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Unsolicited messages of Byzantine replicas, and the messages that they ignore. */
+/* Makes Byzantine replicas send unsolicited messages and ignore some incoming messages. */
 #include "byz.h"
 #include "internal.h"
 

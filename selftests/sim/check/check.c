@@ -53,10 +53,9 @@ static void touched(struct checker_node *gn, u64 seq)
 }
 
 /*
- * Check the batches that the replica may have committed in this event. Usually those are the
- * sequence numbers in gn->touched. Scan the whole window if the replica has committed by a proof
- * from its peers (cnt.proofs has changed), or if it is non-voting, because neither shows in
- * gn->touched.
+ * Check the batches that the replica may have committed in this event. Usually gn->touched lists
+ * their sequence numbers. But it misses commits by a proof from peers (cnt.proofs has changed) and
+ * commits of a non-voting replica, so scan the whole window in those cases.
  */
 static void learn_committed(struct sim_node *node)
 {
@@ -181,8 +180,8 @@ static void sent_checkpoint(struct sim_node *node, const struct pbft_checkpoint 
 
 /*
  * Check that a reply's batch is at most one log window beyond the replica's last durable
- * checkpoint. After a crash, this bound gives the replica the highest batch that it may have
- * replied for, so that it answers no READ from an earlier state.
+ * checkpoint. A restarted replica relies on this bound to find the highest batch that it may have
+ * replied for, and refuses READs until its state has reached that batch.
  */
 static void check_reply_seq(struct sim_node *node, const struct pbft_reply *m)
 {
@@ -423,8 +422,9 @@ static const void *unwrap(const u8 *msg)
 }
 
 /*
- * Do the votes of @who suffice to prepare a batch? In the crash model the proposer's vote is
- * enough. If the view has changed since, the proposer is unknown, so any votes pass.
+ * Do the votes of @who suffice to prepare the batch in @out? In the crash model the proposer's vote
+ * is enough. If the core has already left the view of @out, that proposer is unknown, so accept any
+ * set of votes.
  */
 static bool prepares(const struct sim_node *node, const struct pbft_out *out, u64 who)
 {
@@ -557,9 +557,9 @@ static void happened(struct sim_node *node, const struct pbft_out *out)
 		break;
 	case PBFT_EV_EVIDENCE:
 		/*
-		 * Evidence may accuse only a replica that was Byzantine or had a corrupt state.
-		 * Once a corrupt state is repaired, the replica contradicts its own earlier
-		 * CHECKPOINT.
+		 * Evidence may accuse only a replica that was Byzantine or had a corrupt state. The
+		 * second case is allowed because a replica contradicts its own earlier CHECKPOINT
+		 * once its state is repaired.
 		 */
 		if (out->client >= sim->id.n ||
 		    (!((sim->byz_ever | sim->plan.byz) >> out->client & 1) &&

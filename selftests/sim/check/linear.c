@@ -17,7 +17,7 @@ struct group {			/* a value's write, and all operations that saw it */
 	u64 value;
 	const struct sim_op *by;	/* the write; NULL for the initial value */
 	struct group *next;
-	bool follows;		/* it is the successor of some group */
+	bool follows;		/* this group is another group's @next */
 	bool needed;		/* the write is known to have executed */
 	u64 asked;		/* latest invocation time of its operations */
 	u64 answered;		/* earliest return time of its operations */
@@ -146,8 +146,8 @@ static void link_groups(struct history *h)
 		if (sim->history->ops[i].key == h->key && sim->history->ops[i].done)
 			answered(h, &sim->history->ops[i]);
 	/*
-	 * An unanswered CAS whose value was seen must have executed and found its expected
-	 * value.
+	 * If another operation saw the value that an unanswered compare-and-swap wrote, the CAS
+	 * must have succeeded. Its write thus directly follows the value that it expected.
 	 */
 	while (more && !sim_failed(sim)) {
 		more = false;

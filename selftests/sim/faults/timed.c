@@ -8,7 +8,7 @@
 #include "internal.h"
 #include "../sim.h"
 
-static const u32 odds[] = {		/* chance in ppm of a network cut at each such event */
+static const u32 odds[] = {		/* chance in ppm of a network cut, by protocol event */
 	[SIM_AT_PREPARED] = 8000,
 	[SIM_AT_COMMITTED] = 8000,
 	[SIM_AT_STABLE] = 20000,
@@ -78,7 +78,7 @@ void fault_at(struct sim_node *node, enum sim_moment what)
 		mute(sim, primary);
 		drop_inbound(sim, primary);
 		break;
-	case 5:			/* drop one replica's outgoing and one's incoming packets */
+	case 5:			/* drop packets from @node, and packets to a random replica */
 		mute(sim, node->id);
 		drop_inbound(sim, prng_below(r, sim->id.n));
 		break;

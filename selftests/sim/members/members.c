@@ -30,9 +30,9 @@ static void forge(struct sim_client *c, u32 place)
 }
 
 /*
- * Send the client forged replies under the old epoch's keys. The attacker has the old key of a
- * machine that has finished the change in two cases: the machine has not erased the key, or it
- * counts as faulty (p->wipeable), so that the key may have been stolen earlier.
+ * Send the client forged replies under the old epoch's keys. Even after a machine has finished the
+ * membership change, the attacker has its old key if the machine has not erased the key, or if the
+ * machine counts as faulty (p->wipeable) and the key may thus have been stolen earlier.
  */
 void members_steal(struct change *ch, struct sim_client *c)
 {
@@ -97,7 +97,9 @@ static void finish(struct change *ch)
 		replica_stop(&ch->old->nodes[i]);
 		ch->old->nodes[i].absent = true;
 	}
-	/* After the last change, any f replicas may fail, and different ones at different times. */
+	/*
+	 * After the last membership change, any f replicas may fail, and the faulty set may vary.
+	 */
 	if (!ch->next->next) {
 		ch->next->no_wipe = 0;
 		turn_begin(ch->next);

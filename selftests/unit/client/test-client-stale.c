@@ -203,9 +203,7 @@ static void test_old_keys(void)
 	finish();
 }
 
-/*
- * Replay a HELLO-ACK in which replica 1, while it was faulty, said that @session had been replaced.
- */
+/* Replay a HELLO-ACK from when replica 1 was faulty. It falsely reports @session as replaced. */
 static void play_back(u64 session)
 {
 	struct {
@@ -266,8 +264,8 @@ static void test_ahead(void)
 		pbft_client_close(client);
 		open_client();
 		/*
-		 * Simulate a restart of all replicas: they accept the older session's HELLO, and
-		 * only its requests are refused, as STALE.
+		 * Simulate a restart of all replicas: they now accept a HELLO for an outdated
+		 * session, but reject that session's requests as STALE.
 		 */
 		fk.refuse_older = false;
 		fk.stale_older = true;

@@ -122,8 +122,8 @@ static void test_flags(void)
 }
 
 /*
- * When one batch is known to be committed at a sequence number, the core must keep fetching that
- * batch, and not another one that a NEW-VIEW proposes there.
+ * Once a batch is known to be committed, the core must keep fetching it, even if a NEW-VIEW
+ * proposes a different batch at the same sequence number.
  */
 static void test_want(void)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The output-commit queue. No output is released before the PERSISTs that it depends on, only
- * SENDs are dropped when the queue is full, and outputs for an unbound application do not reach
- * the next one.
+ * Tests the output-commit queue. No output is released before the PERSISTs that it depends on, only
+ * SENDs are dropped when the queue is full, and outputs for an application that has unbound do not
+ * reach the next application.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -149,8 +149,8 @@ static void test_after(void)
 }
 
 /*
- * No record becomes durable until the queue is full. The queue must first apply back-pressure, then
- * drop SENDs, and only then fail.
+ * Fill the queue while no journal record becomes durable. The queue must first apply back-pressure,
+ * then drop SENDs, and only then fail.
  */
 static void test_room(void)
 {
@@ -307,9 +307,9 @@ static void test_memory(void)
 }
 
 /*
- * A vote depends on a record that is being flushed. The vote is also queued behind the PERSIST that
- * records the vote itself, and that PERSIST came too late for this flush. The queue must request
- * another flush, or the vote would never be sent.
+ * A vote depends only on record 1, which is being flushed. But it is queued behind record 2, the
+ * vote's own record, which arrived after the flush began. The queue must request a second flush, or
+ * the vote would never be sent.
  */
 static void test_behind_own_record(void)
 {

@@ -156,7 +156,8 @@ static void test_back(void)
 
 /*
  * After a restart, the replica does not know how far it had executed. It must assume that it has
- * sent replies for every batch in its log window, and refuse READs, whose answers could be older.
+ * sent replies for every batch in its log window. So it must refuse READs, which could otherwise
+ * return older data than those replies did.
  */
 static void test_restart(void)
 {

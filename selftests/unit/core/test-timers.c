@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * When a replica suspects the primary. Time passes in a view whose primary proposes nothing new,
- * while the other replicas are reachable.
+ * Tests the conditions under which a replica suspects the primary. The tests advance the clock
+ * while the primary proposes nothing new and the other replicas stay reachable.
  */
 #include <stdlib.h>
 #include "../alloc.h"
@@ -27,8 +27,8 @@ static void pass(u64 time)
 }
 
 /*
- * A client can start a newer session at the primary while backups wait for a request of the
- * older one. The primary will not order that request, so it must not be suspected for it.
+ * A client can start a newer session at the primary while backups wait for a request of the older
+ * session. The primary will never order that request, and the backups must not blame the primary.
  */
 static void test_renewed(u64 t, u8 status)
 {

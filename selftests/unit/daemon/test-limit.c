@@ -168,8 +168,9 @@ static bool query_health(struct pbft_backend *b, struct pbft_health_query *s, bo
 }
 
 /*
- * Does the daemon give its replica the keys that authenticate votes on the limit, when only the
- * voters in the bitmap @can_vote have announced that their release supports such votes?
+ * Run one tick in which only the voters in the bitmap @can_vote have announced support for voting
+ * on the size limit. Return true if the daemon installs in its replica the keys that authenticate
+ * these votes.
  */
 static bool accepts_votes(u64 can_vote)
 {

@@ -131,8 +131,9 @@ static void test_large(void)
 }
 
 /*
- * Return for how many further checkpoints (at most 50) a replica keeps a snapshot that a peer is
- * fetching. Between two checkpoints, @pause ns pass and @values large values change.
+ * A replica keeps an old snapshot while a peer is fetching it. Return how many further checkpoints
+ * the snapshot survives, at most 50. Between two checkpoints, wait @pause ns and overwrite as many
+ * large values as @values specifies.
  */
 static u32 pinned_for(const char *name, u64 pause, u32 values)
 {

@@ -54,7 +54,7 @@ static int append_each(struct run *l, u32 count)
 	return err;
 }
 
-/* Compact the journal, with records still unsynced both when that begins and when it ends. */
+/* Compact the journal. Leave unsynced records at both the start and the end of the compaction. */
 static int compact(struct run *l)
 {
 	int err = append(l, 3);
@@ -197,9 +197,9 @@ static void test_replayed_is_durable(void)
 /* ---- resetting a damaged journal --------------------------------------------------- */
 
 /*
- * Create a journal whose second to last frame is damaged. Only the last frame shows that the
- * damaged one had been durable. With @first, the last frame is at the start of the ring, where a
- * reset overwrites it.
+ * Create a journal whose second to last frame is damaged. The last frame is the only evidence that
+ * the damaged frame was once durable. With @first, the last frame is at the start of the ring,
+ * where a reset overwrites it.
  */
 static void damaged(bool first)
 {

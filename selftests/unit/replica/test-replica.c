@@ -499,8 +499,8 @@ void __wrap_pbft_request_digest(struct pbft_digest *out, u32 id, u64 session, u6
 }
 
 /*
- * Have the two backups that received a false digest hashed the request again? Before that, the
- * client and the four replicas hash it once each.
+ * Have the two backups that received a false digest hashed the request again? The count also
+ * includes one hash by the client and one by each of the four replicas.
  */
 static bool backups_have_hashed(void)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tests the size limit that a store derives from the --map-size values that its peers announce,
- * which applies until the voters have agreed on a limit through the log.
+ * Tests a store's provisional size limit, which applies until the voters have agreed on a limit
+ * through the log. It is derived from the --map-size values that the peers announce.
  */
 #include <string.h>
 
@@ -42,7 +42,8 @@ static void announce(u32 peer, u64 bytes)
 }
 
 /*
- * Let replicas 1 to 3 announce these limits. Return the limit for a batch at the time @s seconds.
+ * Let replicas 1 to 3 announce the state size limits @one, @two and @three. Return the limit that
+ * applies to a batch whose timestamp is @s seconds.
  */
 static u64 limit(u32 s, u64 one, u64 two, u64 three)
 {

@@ -239,8 +239,8 @@ static void test_transfer(void)
 	   "two changes and a repair transfer only a fraction of their page");
 
 	/*
-	 * Make each peer Byzantine in turn, so that the one that is asked for the page lies at
-	 * least once.
+	 * Make each peer Byzantine in turn, so that in at least one round the page is requested
+	 * from the Byzantine peer.
 	 */
 	for (u32 bad = 1; bad <= 3; bad++) {
 		put(src, 200, 1 + bad);

@@ -74,7 +74,7 @@ struct method {
 };
 
 #define METHODS_MAX	24
-/* The weight of a request for a key range: how many values its response is assumed to hold. */
+/* Number of values that a response for a key range is assumed to hold (see method.weigh). */
 #define WEIGHT_RANGE	16
 #define LATENCY_BUCKETS	14
 #define SAMPLES		10

@@ -18,8 +18,8 @@ void pbft_output_begin(void)
 			continue;
 		/*
 		 * This standard descriptor is closed. Occupy it with /dev/null, so that no file
-		 * that we open later gets its number. Open that in the wrong direction, so that any
-		 * use of the descriptor still fails as if it were closed.
+		 * that we open later gets its number. Open stdin write-only and the others
+		 * read-only, so that any use of the descriptor still fails as if it were closed.
 		 */
 		none = open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
 		if (none < 0 || none == fd)

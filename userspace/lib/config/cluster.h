@@ -153,8 +153,8 @@ struct pbft_cluster {
 	u64 replace_after;
 
 	/*
-	 * The file that this was loaded from, which is rewritten after membership changes. Empty if
-	 * the cluster has no [Admin], or was not loaded from a file.
+	 * Path of the cluster file, kept so that the file can be rewritten after a membership
+	 * change. Empty if the cluster has no [Admin], or was not loaded from a file.
 	 */
 	char path[PATH_MAX];
 };
@@ -219,8 +219,8 @@ u32 pbft_cluster_clients(const struct pbft_cluster *c);
 /*
  * Does @c have the implicit clients through which the members' daemons submit operations? They
  * exist only if the cluster file has an [Admin] section. A configuration read from a running
- * replica omits [Admin] sections, so use this function to find out whether that cluster has
- * administrators.
+ * replica omits [Admin] sections, so use this function to find out whether the replica's cluster
+ * has administrators.
  */
 bool pbft_cluster_has_member_clients(const struct pbft_cluster *c);
 /* Return the client id under which voter @id submits the requests of unregistered clients. */
@@ -244,9 +244,9 @@ bool pbft_cluster_uses_subclient_ids(const struct pbft_cluster *c);
  */
 const struct pbft_node *pbft_cluster_key_owner(const struct pbft_cluster *c, u32 id);
 /*
- * Can the clients through which voters vote on the store's size limit be added to @c? Userspace
- * must implement the cluster's MAC algorithm, the ids of those clients must be free, and the limit
- * on clients must leave room. Return NULL if so, and otherwise the reason.
+ * Voters vote on the store's size limit through reserved clients. Return NULL if these clients can
+ * be added to @c, and otherwise the reason. Userspace must implement the cluster's MAC algorithm,
+ * the reserved ids must be free, and the limit on the number of clients must leave room.
  */
 const char *pbft_cluster_check_limit_clients(const struct pbft_cluster *c);
 /*

@@ -38,11 +38,15 @@ u64 pbft_cluster_addresses(const struct pbft_cluster *c, struct sockaddr_storage
 /*
  * Like pbft_cluster_addresses(), for a running replica that now uses the addresses in @addr. A
  * voter whose name does not resolve keeps its IP address, with the port from @c, so that a failed
- * lookup does not disconnect it. It still gets a placeholder if another voter has that endpoint.
+ * lookup does not disconnect it. If that address and port collide with another voter's, it gets a
+ * placeholder address instead.
  */
 u64 pbft_cluster_update_addresses(const struct pbft_cluster *c,
 				  struct sockaddr_storage addr[PBFT_N_MAX]);
-/* The same, but take the addresses in use from the configuration @running, which may be NULL. */
+/*
+ * Like pbft_cluster_update_addresses(), but take the current addresses from the configuration
+ * @running, which may be NULL.
+ */
 u64 pbft_cluster_next_addresses(const struct pbft_cluster *c, const struct pbft_cluster *running,
 				struct sockaddr_storage addr[PBFT_N_MAX]);
 

@@ -62,8 +62,8 @@ struct pbft_members {
 	struct pbft_cluster *now, *next;
 	struct pbft_members_state is;
 	/*
-	 * A revoked client stays in @now for a while. This is the batch of the earliest such
-	 * revocation, or 0 if @now has no revoked client.
+	 * Revoked clients stay listed in @now for a while. This is the sequence number at which the
+	 * first of them was revoked, or 0 if there is none.
 	 */
 	u64 first_removed;
 	bool changed;			/* the membership has changed since @bytes was encoded */

@@ -28,8 +28,8 @@ static int on_bound(void *arg, struct nlmsghdr *nlh)
 	int rem;
 
 	/*
-	 * Drop the messages that were set aside while we waited for this reply to BIND. They were
-	 * sent before it, and so belong to an earlier binding.
+	 * Discard the messages that were queued while we waited for this reply to BIND. The kernel
+	 * sent them before the reply, so they belong to an earlier binding.
 	 */
 	pbft_nl_drop_stash(ba->nl);
 	pbft_nl_ring_free(ba->nl->ring);

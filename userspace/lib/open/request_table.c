@@ -54,9 +54,9 @@ static void count(struct pbft_open_table *b, u64 time)
 }
 
 /*
- * Return the proof-of-work challenge for a new request. The table numbers the requests that it
- * admits, and the challenge's @since is the next such number. It is rounded down, so that voters
- * issue the same challenge even if some lag by a few batches.
+ * Return the proof-of-work challenge for a new request. Its field @since is the number that the
+ * next admitted request will get. The number is rounded down, so that voters issue the same
+ * challenge even if some lag by a few batches.
  */
 struct pbft_open_challenge pbft_open_challenge(const struct pbft_open_table *b, u64 time)
 {

@@ -9,8 +9,8 @@
 #define PBFT_BUDGET_RATIO	8
 #define PBFT_BUDGET_SPAN	NSEC_PER_SEC	/* the span over which usage is averaged */
 /*
- * The longest time for which the budget can hold work back. Without this limit, a daemon that was
- * suspended in the middle of such work would be charged for the whole suspension.
+ * The longest delay that the budget can impose. Without this limit, a daemon that was suspended in
+ * the middle of budgeted work would be charged for the whole suspension.
  */
 #define PBFT_BUDGET_DEBT_MAX	(600 * NSEC_PER_SEC)
 

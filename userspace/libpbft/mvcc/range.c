@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Builds the response to a request. If the keys of a range did not all fit in the result, the
- * client fetches the rest in further reads (pages), all of which see the store as the first one
- * did. It then sorts the keys and applies the request's limit. Finally it fetches those values of
- * the remaining keys that were too large to be sent with them.
+ * client fetches the rest in further reads (pages), which all see the same state as the first read.
+ * It then sorts the keys and applies the request's limit. Finally, for the keys that remain, it
+ * fetches any values that were too large for a page.
  */
 #include "priv.h"
 

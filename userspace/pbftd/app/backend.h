@@ -84,8 +84,8 @@ struct pbft_backend_ops {
 			     const struct sockaddr_storage *addr);
 
 	/*
-	 * Give the replica the keys of the reserved client ids under which the voters' daemons vote
-	 * on the store's size limit. This does nothing if it has them already.
+	 * The voters' daemons vote on the store's size limit under reserved client ids. Install the
+	 * keys of these ids in the replica, unless it has them already.
 	 */
 	int (*add_limit_clients)(struct pbft_backend *b);
 
@@ -134,7 +134,7 @@ struct pbft_backend {
 	 */
 	const char *why_no_client;
 	/*
-	 * The most bytes in a batch, set by bind(). It is needed to compute @safe_seq, and is 0 if
+	 * Maximum size of a batch in bytes, set by bind() and used to compute @safe_seq below. 0 if
 	 * the replica does not use @safe_seq.
 	 */
 	u32 batch_limit;

@@ -23,8 +23,9 @@ struct pbft_delay {
 /* Handle a peer's request to delay checkpoints. Return false if the datagram is something else. */
 bool pbft_delay_recv(struct pbft_delay *w, struct pbft_backend *b, u64 now, const void *data, u32 len);
 /*
- * Report a checkpoint to the backend, or hold it back while a peer's delay lasts. pbft_delay_end()
- * reports those that were held back. Both return the backend's result.
+ * Report a checkpoint to the backend, or defer the report while a delay requested by a lagging peer
+ * is in effect. pbft_delay_end() sends the deferred reports. Both functions return the backend's
+ * result.
  */
 int pbft_delay_checkpointed(struct pbft_delay *w, struct pbft_backend *b, u64 seq,
 			    const struct pbft_digest *root);

@@ -136,9 +136,9 @@ static void compare(struct pbft_trace *t, u32 peer, const struct answer_entry *e
 		const u32 number = le32_to_cpu(entries[i].number);
 
 		/*
-		 * If the answer starts before the operation that we asked this peer for, it belongs
-		 * to an earlier query, so ignore it. Accept an answer that starts later, because
-		 * the peer may have dropped its old checksums.
+		 * Ignore an answer that starts before the operation we requested, because it
+		 * belongs to an earlier query. Accept an answer that starts later, because the peer
+		 * may have deleted its oldest checksums.
 		 */
 		if (seq < p->seq || (seq == p->seq && number < p->number))
 			return;

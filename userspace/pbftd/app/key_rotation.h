@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Tracks the generation of our session keys, a number that grows with each key rotation. The
- * database stores it, so a replica that has lost its database restarts at generation 0. Peers that
- * have seen a later generation then drop that replica's messages. The replica still accepts their
- * messages, so their daemons can tell it which generation to use.
+ * generation is stored in the database, so a replica that has lost its database restarts at
+ * generation 0. Peers that have seen a later generation then drop that replica's messages. The
+ * replica still accepts the peers' messages, so their daemons can send it the generation to use.
  */
 #ifndef PBFT_PBFTD_APP_KEY_ROTATION_H
 #define PBFT_PBFTD_APP_KEY_ROTATION_H

@@ -6,8 +6,8 @@
  *
  * Replicas of earlier releases would pass such a vote to the service as an ordinary operation. So a
  * daemon gives its replica the keys of the reserved ids only when it assumes that no running voter
- * has such a release (see all_can_vote()). Until then the replica rejects all requests under those
- * ids, including those that a Byzantine replica sends.
+ * has an earlier release (see all_can_vote()). Until then the replica rejects all requests under
+ * those ids, including those that a Byzantine replica sends.
  */
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
@@ -19,20 +19,20 @@
 #define IDLE		NSEC_PER_SEC
 #define BUSY		(100 * NSEC_PER_MSEC)
 /*
- * How often to reinstall the keys of the reserved clients through which voters vote on the size
- * limit. This is repeated because pbftctl syncconf removes those keys from the module.
+ * Voters vote on the store's size limit through reserved clients. Reinstall these clients' keys at
+ * this interval, because pbftctl syncconf removes them from the module.
  */
 #define REINSTALL	(10 * NSEC_PER_SEC)
 /* After this much silence, a voter is considered down and is no longer waited for. */
 #define DOWN_AFTER	(30 * NSEC_PER_SEC)
 /*
- * The duration of one step of computing page hashes for the switch to state format 2
- * (store/format.h). An equally long pause follows each step.
+ * The page hashes for the switch to state format 2 (store/format.h) are computed in steps of this
+ * duration. An equally long pause follows each step.
  */
 #define PREPARE_STEP	(2 * NSEC_PER_MSEC)
 /*
- * If our operation that advances the lease clock gets no reply within this many times the cluster's
- * Timeout setting, we submit the next such operation in a new client session.
+ * Timeout for a tick, our operation that advances the lease clock, in multiples of the cluster's
+ * Timeout setting. After a tick times out, we submit the next tick in a new client session.
  */
 #define TICK_TIMEOUTS	20
 
@@ -78,12 +78,11 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 	const u64 others = pbft_all_voters(voters) & ~r->can_vote;
 
 	/*
-	 * @others are the voters that have not announced that they can vote on the store's size
-	 * limit, and so may run an earlier release. We need not wait for them if all_can_vote() has
-	 * already returned true on another daemon. Two things prove this: the log has size limit
-	 * votes from the current epoch, or a correct voter has installed the keys that verify size
-	 * limit votes. Votes from an earlier epoch prove nothing, because each new epoch may add
-	 * voters.
+	 * @others have not announced support for voting on the store's size limit, so they may run
+	 * an earlier release. We need not wait for them if another daemon has already passed this
+	 * check. That is proven if the log has size limit votes from the current epoch, or if a
+	 * correct voter has installed the keys that verify these votes. Votes from an earlier epoch
+	 * prove nothing, because each new epoch may add voters.
 	 */
 	if (!others || l->epoch == r->backend->epoch || pbft_has_honest(voters, r->has_keys))
 		return true;
@@ -103,8 +102,8 @@ static bool all_can_vote(struct pbft_limit_voter *v, const struct pbft_limit *l,
 }
 
 /*
- * If our --map-size has changed, log the voters that cannot take part in the vote on the store's
- * size limit, because the change has no effect until they can.
+ * A new --map-size takes effect only after a vote on the store's size limit. If our --map-size has
+ * changed, log the voters that block this vote because they cannot take part.
  */
 static void log_pending_size(struct pbft_limit_voter *v, const struct pbft_limit *l, u64 now)
 {
@@ -196,9 +195,9 @@ static void vote(struct pbft_limit_voter *v)
 }
 
 /*
- * Vote on the size limit if the replicated state does not record our --map-size yet. Also vote
- * repeatedly while a lower limit is pending, so that an idle cluster reaches the batch from which
- * that limit applies.
+ * Must we vote on the store's size limit? Yes if the replicated state does not record our
+ * --map-size yet. Also vote repeatedly while a lower limit is pending, because the votes advance an
+ * idle cluster's log to the batch from which that limit applies.
  */
 static bool has_to_vote(const struct pbft_limit_voter *v, const struct pbft_limit *l)
 {
@@ -287,10 +286,10 @@ static void log_migration(struct pbft_limit_voter *v, u64 lacking)
 /*
  * Decide which cluster version, that is, which set of cluster-wide features, to propose.
  *
- * Version 1 allows several operations in one request, and every voter must support it. We know that
- * a voter does once it announces that it can vote on the store's size limit. Wait even for a voter
- * that is down. It may run an earlier release, and would then compute a wrong state after the
- * switch.
+ * Version 1 allows several operations in one request, and every voter must support it. A voter
+ * proves its support by announcing that it can vote on the store's size limit. Wait even for a
+ * voter that is down, because it may run an earlier release, and would then compute a wrong state
+ * after the switch.
  */
 static int update_cluster_version(struct pbft_limit_voter *v, u64 now)
 {

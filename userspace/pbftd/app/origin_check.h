@@ -21,7 +21,7 @@ struct pbft_origin_check {
 	/* Peers that we have already logged as restored from another snapshot. */
 	u64 reported;
 	u64 ask_at;
-	u64 fail_at;		/* when to exit, if too many peers have another snapshot */
+	u64 fail_at;		/* when to exit, if too many peers restored a different snapshot */
 };
 
 /*
@@ -32,7 +32,10 @@ struct pbft_origin_check {
  */
 int pbft_origin_check_bind(struct pbft_origin_check *c, struct pbft_store *st,
 			   struct pbft_backend *b);
-/* Handle a peer's report of its snapshot. *@done is set if the datagram was such a report. */
+/*
+ * Handle a peer's report of which snapshot it was restored from. *@done is set if the datagram was
+ * of that type.
+ */
 int pbft_origin_check_recv(struct pbft_origin_check *c, u32 peer, const void *data, u32 len,
 			   bool *done);
 int pbft_origin_check_tick(struct pbft_origin_check *c, u64 now);

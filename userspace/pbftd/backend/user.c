@@ -72,8 +72,8 @@ static void on_event(void *arg, const struct pbft_out *event)
 
 	u->b.changed = true;
 	/*
-	 * pbft_replica_create() sets u->replica and may then report events before it returns. Its
-	 * caller has not yet copied the pointer to u->notify at that time, so do that here.
+	 * pbft_replica_create() may report events after it has set u->replica but before it
+	 * returns. u->notify.replica is not set yet at that point, so set it here.
 	 */
 	u->notify.replica = u->replica;
 	pbft_notify_event(&u->notify, event);
@@ -108,10 +108,10 @@ static int refused(struct user *u, const char *what, u64 seq, int rc)
 }
 
 /*
- * Must the operator remove the journal after we have refused --genesis for a non-empty database? By
- * then --genesis has recorded in the journal that this replica has never voted, which may be false,
- * so the journal must not be used again. The daemon removes a journal only if it created the file.
- * So return true if the file existed before this start.
+ * We have refused --genesis because the database is not empty. Must the operator now remove the
+ * journal? The journal must not be used again, because --genesis has already recorded in it that
+ * this replica has never voted, which may be false. The daemon removes the file itself only if it
+ * created the file, so return true if the file existed before this start.
  */
 static bool genesis_marked_old_journal(const struct user *u)
 {

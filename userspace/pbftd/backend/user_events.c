@@ -56,8 +56,9 @@ void pbft_notify_event(struct pbft_notify *t, const struct pbft_out *ev)
 }
 
 /*
- * Log the peers that use an outdated key generation, and tell them the newer one. A peer that has
- * lost its database gets into this state, because it restarts with the first generation.
+ * Log the peers that use an outdated key generation, and send them the newer generation number.
+ * This happens when a peer has lost its database, because it then restarts with the first
+ * generation.
  */
 static void check_peer_keys(struct pbft_notify *t, u64 now, struct pbft_app *app,
 			    const struct pbft_replica_warnings *signs)

@@ -143,9 +143,10 @@ static int advance_epoch(struct pbft_node_config *p, struct pbft_store *st)
 }
 
 /*
- * Reset a journal that belongs to an earlier epoch than our cluster file, and mark our votes as
- * lost. Such a journal cannot result from an interrupted epoch switch, which renews the journal
- * before the cluster file. So we may have voted in the current epoch with another journal.
+ * If the journal belongs to an earlier epoch than our cluster file, reset it and mark our votes as
+ * lost. An interrupted epoch switch cannot explain the mismatch, because a switch replaces the
+ * journal first and the cluster file second. So we may have voted in the current epoch with another
+ * journal.
  */
 static int reset_stale_journal(struct pbft_node_config *p)
 {

@@ -35,9 +35,9 @@ struct pbft_failure_vote {
 	 */
 	bool bound;
 	/*
-	 * The cluster has got past the batch at which our service fails: a correct peer has
-	 * reported a stable checkpoint at or after that batch. When we set this we query the peers
-	 * anew, so their answers show whether they skipped the operation or executed it.
+	 * The cluster has moved past the batch at which our service fails: a correct peer has
+	 * reported a stable checkpoint at or after that batch. On setting this flag we query the
+	 * peers again, to learn whether they skipped the operation or executed it.
 	 */
 	bool passed;
 	u64 round_at;
@@ -50,16 +50,16 @@ int pbft_failure_votes_load(struct pbft_node_config *p, struct pbft_store *st);
 /*
  * Start the agreement on skipping the operation @at, at which our service has failed. A previous
  * run of this daemon may have executed and answered the batches up to @executed, so clients may
- * have their results. We support skipping an operation in those batches only if the service has
- * crashed, or if we have already voted to skip it.
+ * have their results. If @at is in one of those batches, we agree to skip it only if the service
+ * has crashed or we have already voted to skip it.
  */
 int pbft_failure_vote_begin(struct pbft_failure_vote *v, struct pbft_node_config *p,
 			    struct pbft_backend *b, const struct pbft_failed *at, u64 executed);
 /* Exchange votes with the peers. Call every few ms. Return an enum pbft_failure_outcome. */
 int pbft_failure_vote_tick(struct pbft_failure_vote *v, u64 now);
 /*
- * Free @v, and stop telling the peers that our service fails at the operation. If we have also
- * voted to skip the operation, that vote stays on disk.
+ * Free @v, and stop reporting to the peers that an operation makes our service fail. If we have
+ * voted to skip that operation, the vote stays on disk.
  */
 void pbft_failure_vote_end(struct pbft_failure_vote *v);
 

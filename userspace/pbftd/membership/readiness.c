@@ -186,8 +186,8 @@ static void receive_requirements(struct pbft_readiness *r, const struct pbft_cer
 	for_each_replica(id, signers) {
 		r->state_bytes[id] = le64_to_cpu(s->seq);
 		/*
-		 * Skip a clock reading of this voter that we have seen before. Our clock has
-		 * advanced since, so comparing the two again would overstate their difference.
+		 * Skip this voter's clock reading if we have seen it before. Our clock has advanced
+		 * since, so comparing it with the old reading would overstate the skew.
 		 */
 		if (r->clock[id] == le64_to_cpu(s->time))
 			continue;
@@ -242,10 +242,10 @@ static int check_requirements(const struct pbft_readiness *r, struct pbft_node_c
 		return not_ready(p, "this machine's clock differs from the voters' by %llu s, which is more than ClockSkew in the cluster file allows",
 				 (unsigned long long)(clock_error / NSEC_PER_SEC));
 	/*
-	 * The check above used only the voters' clock readings that we have seen change, and that
-	 * are therefore current. Repeat it with all readings. A failure now may be due to stale
-	 * readings, so wait for new readings instead of blaming our clock. A voter publishes new
-	 * readings once it has executed the request for the membership change.
+	 * The check above used only voters whose clock reading is known to be current, because we
+	 * have seen it change. Repeat the check with all voters that answered. A failure now may be
+	 * due to stale readings, so wait for new readings instead of blaming our clock. A voter
+	 * publishes new readings once it has executed the request for the membership change.
 	 */
 	if (clock_is_off(r, v, r->answered, next->cfg.clock_skew))
 		return not_ready(p, "too few voters have reported their current time");

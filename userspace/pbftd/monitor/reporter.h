@@ -45,7 +45,7 @@ struct pbft_reporter {
 	u64 tcp_suspect, tcp_logged;
 	/*
 	 * @split_seq is the last checkpoint at which we saw that no quorum agrees on the state
-	 * digest. @split_logged is the last checkpoint for which we have logged that.
+	 * digest. @split_logged is the last checkpoint whose disagreement we have logged.
 	 */
 	u64 split_seq, split_logged;
 };

@@ -245,8 +245,8 @@ static void put_store(struct pbft_daemon_report *r, const struct pbft_store *st)
 	r->disk_free = cpu_to_le64(statvfs(st->opts.dir, &fs) || !fs.f_blocks ? U64_MAX :
 				   (u64)fs.f_bavail * fs.f_frsize);
 	/*
-	 * Report the state digests of several checkpoints: our oldest, because it is stable, and
-	 * our newest ones, because a divergence between replicas shows there first.
+	 * Report the state digest of our oldest checkpoint, because it is stable. Also report our
+	 * newest checkpoints, because a divergence between replicas shows there first.
 	 */
 	for (u32 i = 0; i < min_t(u32, st->n_snapshots, PBFT_REPORTED_STATES); i++) {
 		const struct pbft_snapshot *s = st->snapshots[i ? st->n_snapshots - i : 0];

@@ -63,9 +63,9 @@ static bool may_submit(struct pbft_relay_client *r, u32 window, u64 at, u64 now)
  * Submit the queued requests of open (unregistered) clients, up to this voter's quota and with at
  * most r->window in flight.
  *
- * Open clients may use only a share of our execution time. While they exceed it, submit one request
- * at a time. A request's cost is known only after it has executed, so several at once could exceed
- * the share much further.
+ * Open clients may use only a share of our execution time. While they are over that share, submit
+ * one request at a time. A request's cost is known only after it has executed, so several
+ * concurrent requests could exceed the share much further.
  */
 static void empty_queue(struct pbft_relay_client *r, struct pbft_frontend_state *h,
 			const struct pbft_open_relay_quotas *a, u64 now)
@@ -105,10 +105,10 @@ static void refill_vote(struct pbft_relay_client *r, struct pbft_frontend_state 
 
 /*
  * May this voter submit operations for open (unregistered) clients yet? Replicas without the
- * setting OpenClients reject such an operation. A replica that has accepted it may then wait in
- * vain for its execution, and start a view change. So wait until an open client actually contacts
- * us, or until we know that the others have the setting. We know that if an open client's request
- * has executed since we started, or if the replicated membership has OpenClients.
+ * setting OpenClients reject these operations. A replica that has the setting may then accept an
+ * operation, wait in vain for its execution, and start a view change. So wait until an open client
+ * actually contacts us, or until the other replicas are known to have the setting: either an open
+ * client's request has executed since we started, or the replicated membership has OpenClients.
  */
 static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_frontend_state *h,
 			  const struct pbft_store_open_table *b)
@@ -119,8 +119,8 @@ static bool relay_enabled(const struct pbft_relay_client *r, const struct pbft_f
 }
 
 /*
- * Update r->sent, the number of open (unregistered) clients' requests that count against this
- * voter's quota. It is at least @taken, the count in the replicated state.
+ * Update r->sent, the number of requests charged to this voter's quota for open (unregistered)
+ * clients. It is at least @taken, the count in the replicated state.
  *
  * The rollback of a batch can leave r->sent and r->refill_voted (our last vote to refill the
  * quotas) ahead of the replicated state. So reset both once nothing is outstanding and we have
@@ -136,9 +136,9 @@ static void sync_quota(struct pbft_relay_client *r, u64 taken, u64 now)
 }
 
 /*
- * Update the TCP listener's copy of the open clients' request table, and submit queued requests. If
- * such requests were executed only tentatively, also submit an empty operation. It causes another
- * batch, which makes their results final.
+ * Update the TCP listener's copy of the open (unregistered) clients' request table, and submit
+ * their queued requests. If some of their results are still tentative, also submit an empty
+ * operation, because the batch that orders it makes the earlier results final.
  */
 static int service_frontend(struct pbft_relay_client *r, struct pbft_frontend_state *h, u64 now)
 {
@@ -200,9 +200,9 @@ int pbft_relay_begin(struct pbft_relay_client *r, struct pbft_frontend *frontend
 	}
 	r->id = pbft_cluster_relay(r->cluster, p->self->id);
 	/*
-	 * This client must not switch to the next epoch, for which the daemon opens a new client.
-	 * Clear n_admins in our copy of the cluster, because libpbft switches epochs only in a
-	 * cluster that has administrators.
+	 * This client must not switch to the next epoch, because the daemon opens a new client for
+	 * each epoch. Clear n_admins in our copy of the cluster, because libpbft switches epochs
+	 * only in a cluster that has administrators.
 	 */
 	r->cluster->n_admins = 0;
 	r->config = p;

@@ -257,8 +257,8 @@ static void reset_peer_backoff(struct pbft_xfer *x)
 /*
  * At the start of a transfer, ask the peers to delay their checkpoints if we cannot catch up
  * otherwise. That is the case if several transfers in a row have completed quickly and we are still
- * behind. Ask for four times the time since the previous transfer began, so that this transfer and
- * the next one can finish.
+ * behind. The requested delay is four times the interval since the previous transfer began, so that
+ * this transfer and the next one can finish.
  */
 static void ask_to_wait(struct pbft_xfer *x, u64 now)
 {
@@ -508,7 +508,7 @@ bool pbft_xfer_progress(const struct pbft_xfer *x, struct pbft_xfer_progress *p)
 			if (!x->known[level][i])
 				return false;
 	/*
-	 * If a newer checkpoint has been requested during this transfer, report its sequence
+	 * If a newer checkpoint has been requested during this transfer, report the newer sequence
 	 * number, because the transfer will continue to that checkpoint.
 	 */
 	*p = (struct pbft_xfer_progress){ .seq = x->superseded ? x->newer.head.seq : x->head.seq };

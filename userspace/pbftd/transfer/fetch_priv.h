@@ -89,8 +89,8 @@ struct xfer_pace {
 	 */
 	u64 used;
 	/*
-	 * A busy peer may ask us to pause fetching. We honor pause requests while we fetch this
-	 * many more checkpoints, including the current one. Later checkpoints are fetched at full
+	 * A busy peer may ask us to pause fetching. This counts down the checkpoint transfers,
+	 * including the current one, in which we still honor pause requests. At 0 we fetch at full
 	 * speed, so that we catch up.
 	 */
 	u32 pause_targets;
@@ -171,8 +171,8 @@ int pbft_xfer_advance(struct pbft_xfer *x, u64 now);
  */
 bool pbft_xfer_job_can_start(struct pbft_xfer *x, u64 now);
 /*
- * Return the tree level of the job's node. That is the page level also while the job fetches only a
- * summary of a page (its index or sketch).
+ * Return the Merkle tree level of the node that @j fetches. For a job that fetches only a page's
+ * summary (its index or sketch), return the level of pages.
  */
 u32 pbft_xfer_job_level(const struct xfer_job *j);
 /* Start fetching a node. A job slot must be free. Return 0 or -ENOMEM. */
@@ -218,7 +218,7 @@ u16 pbft_pace_pause_ms(const struct xfer_pace *p, u64 now);
  * PAUSE_RESET_TIME, p->pause_targets is reset to its maximum instead.
  */
 void pbft_pace_target(struct xfer_pace *p, u64 idle);
-/* The serving @peer asks us to pause for @ms. Return true if we will. */
+/* @peer, from which we fetch state, asks us to pause for @ms. Return true if we will. */
 bool pbft_pace_grant(struct xfer_pace *p, u64 now, u32 peer, u16 ms);
 /* Return when the next pause that a peer has asked for ends, or U64_MAX if there is none. */
 u64 pbft_pace_deadline(const struct xfer_pace *p, u64 now);

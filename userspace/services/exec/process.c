@@ -26,8 +26,8 @@
 #include "perturb_env.h"
 
 /*
- * No frame is this long. Such a length results if the service prints text to stdout, and four
- * characters of it are read as a frame's length.
+ * A frame length this large is invalid. It appears when the service prints text to stdout, and we
+ * read four characters of the text as a frame's length.
  */
 #define NO_FRAME	(256u << 20)
 #define EXIT_POLLS	100		/* how many times to wait 10 ms for the service to exit */

@@ -31,7 +31,7 @@ static int advance(struct mvcc *m, const struct pbft_tick *tick)
 	if (err && err != -ENOENT)
 		return err;
 	/*
-	 * Discard estimates of an earlier epoch, because their voter ids may have been reassigned.
+	 * Discard an earlier epoch's clock estimates, because voter ids may have been reassigned.
 	 */
 	if (t.epoch != tick->epoch)
 		t = (struct ticks){ .epoch = tick->epoch };

@@ -93,10 +93,9 @@ int mvcc_event_from(struct mvcc *m, struct mvcc_pos pos, struct mvcc_event *e)
 }
 
 /*
- * Follow the chain of the key's earlier versions until *@v is the last one before history position
- * @at. If the chain leads to a version that compaction has purged, the key did not exist at @at.
- * Had it existed, compaction would have kept the version that was current at @at, because @at is
- * still readable.
+ * Rewind *@v to the key's last version before history position @at. If the chain of versions leads
+ * to a version that compaction has purged, the key did not exist at @at. This holds because @at is
+ * still readable, and compaction keeps every version that is current at a readable position.
  */
 int mvcc_rewind(struct mvcc *m, struct mvcc_version *v, struct mvcc_pos at)
 {
@@ -191,8 +190,8 @@ int mvcc_compare_value(struct mvcc *m, const struct mvcc_version *v, struct pbft
 
 /*
  * Besides its predecessor, each event links to an older event of the same key, so that a search can
- * skip ahead. In the key's chain of events, the one at depth d links to the one at depth
- * d & (d - 1). Set *@jump to the target of that link for a new event that replaces @old. It is zero
+ * skip ahead. In the key's chain of events, the event at position (depth) d links to the event at d
+ * & (d - 1). Set *@jump to the target of that link for a new event that replaces @old. It is zero
  * if there is no such target, or if it was purged.
  */
 static int find_jump(struct mvcc *m, const struct mvcc_version *old, struct mvcc_pos *jump)
@@ -285,10 +284,9 @@ int mvcc_check_skipped(struct mvcc *m, u64 revision, u64 *resume)
 	if (err)
 		return err == -ENOENT ? mvcc_damaged(m) : err;
 	/*
-	 * Refuse @revision if it is in the gap of unused revisions that a restore from a snapshot
-	 * leaves. It is in a gap if the next event has a later revision. But accept the gap's last
-	 * revision, because a watch that starts right after the gap passes its start revision minus
-	 * one.
+	 * Restoring a snapshot leaves a gap of unused revisions. Refuse @revision if it is in a
+	 * gap, that is, if the next event has a later revision. But accept the gap's last revision,
+	 * because a watch that starts right after the gap passes its start revision minus one.
 	 */
 	*resume = e.v.pos.rev;
 	return e.v.pos.rev > revision + 1 ? PBFT_MVCC_COMPACTED : 0;

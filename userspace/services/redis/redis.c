@@ -100,8 +100,8 @@ static const char *limit_error(enum redis_stop_reason why)
 }
 
 /*
- * Execute the command in r->argv. Return 0 if it got a reply, even an error reply, or STOP if it
- * must be sent again in another operation.
+ * Execute the command in r->argv. Return 0 if a reply was written, even an error reply, or STOP if
+ * the client must resend the command in another operation.
  *
  * @alone is set for the first command of a non-atomic operation. If such a command exceeds a limit,
  * it gets an error reply instead of STOP, because it would exceed the limit in any other operation

@@ -95,8 +95,8 @@ static int remove_stale(struct redis *r, struct names *n)
 }
 
 /*
- * Deleting a hash or list does not remove its elements, but only stores its id in a REDIS_GARBAGE
- * record. Remove some of the elements that the first REDIS_GARBAGE record refers to.
+ * Deleting a hash or list leaves its elements in the store, and only saves its id in a
+ * REDIS_GARBAGE record. Remove some of the elements that the first REDIS_GARBAGE record refers to.
  */
 static int remove_elements(struct redis *r, struct names *n)
 {

@@ -27,8 +27,8 @@ static int note_reader(const char *line, void *oldest)
 }
 
 /*
- * Mark in @pages the free LMDB pages, from number @first on, that LMDB itself could reuse in its
- * next transaction. They were freed before the last commit and before the oldest open read
+ * Mark in @pages the free LMDB pages that LMDB could reuse in its next transaction, starting at
+ * page @first. These pages were freed before the last commit and before the oldest open read
  * transaction began, so no snapshot, reader or meta page refers to them. They stay unused, because
  * we are the only writer and new readers start at the last commit.
  */

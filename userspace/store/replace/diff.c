@@ -18,8 +18,8 @@ struct difference {
 };
 
 /*
- * Return our snapshot at @seq, or NULL. If we have a snapshot at the batch whose state is being
- * fetched, then our state has diverged, because there is no other reason to fetch it.
+ * Return our snapshot at @seq, or NULL. If a state transfer fetches a checkpoint of which we
+ * already have a snapshot, our state has diverged: nothing else would require that transfer.
  */
 static const struct pbft_snapshot *snapshot_at(const struct pbft_store *st, u64 seq)
 {

@@ -293,8 +293,8 @@ static int print_range(struct tool *t, const char *prefix, bool values)
 			return EXIT_USAGE;
 		good = ask(t, len, &a);
 		/*
-		 * Switch from the key-value operation LIST to mvcc requests in two cases: a record
-		 * is too large for LIST, or we are dumping a cluster that runs the service mvcc,
+		 * Switch from the key-value operation LIST to mvcc requests if a record is too
+		 * large for LIST. Also switch when dumping a cluster that runs the mvcc service,
 		 * because LIST does not show the keys' leases.
 		 */
 		if (a.needs_mvcc || (good && values && !last_len && runs_mvcc(t, t->timeout))) {

@@ -20,8 +20,8 @@ struct key_proofs {
 };
 
 /*
- * Parse from the @text of a membership change the proofs that new administrators hold their keys. A
- * damaged proof counts as missing.
+ * Parse the key proofs in the @text of a membership change. Each proves that a new administrator
+ * holds its private key. A damaged proof counts as missing.
  */
 void key_proofs_parse(struct key_proofs *proofs, const char *text);
 /*
@@ -41,8 +41,8 @@ int key_proofs_add(struct key_proofs *proofs, const struct pbft_change *ch, u32 
 int lockout_check(const struct pbft_change *ch, const struct key_proofs *proofs,
 		  const struct pbft_cluster *before, const struct pbft_cluster *after, char *why);
 /*
- * Count the administrators of @after who have signed @ch, or have proved in it that they hold their
- * key.
+ * Count the administrators of @after who have shown that they hold their private key, by signing
+ * the change @ch or by an entry in @proofs.
  */
 u32 lockout_proven(const struct pbft_change *ch, const struct key_proofs *proofs,
 		   const struct pbft_cluster *after);

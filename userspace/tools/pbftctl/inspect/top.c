@@ -139,8 +139,8 @@ static void draw(struct top *t)
 	if (!f->st)
 		return;
 	/*
-	 * Sort replicas by id unless the order is by delay. They send at similar rates, so sorting
-	 * by rate would reorder them constantly.
+	 * Sort replicas by id, unless the user has chosen to sort by delay. Replicas send at
+	 * similar rates, so sorting by rate would reorder them constantly.
 	 */
 	qsort_r(f->replicas, f->n_replicas, sizeof(f->replicas[0]), by_order,
 		(void *)(*t->order == 'd' ? t->order : "id"));
