@@ -110,12 +110,12 @@ struct pbft_daemon {
 	struct pbft_task *task;	/* circular queue of tasks; its size is a power of two */
 	u32 mask, head, tail;	/* size of the @task queue - 1, and its free-running indices */
 	/*
-	 * The daemon has returned a batch's results, so it has received the netlink ack for
-	 * PBFT_CMD_BIND, by which it attached to this instance. Until then we do not send to it
-	 * from softirq, because that could fill its socket buffer and make it lose the ack.
+	 * True once the daemon has returned a batch's results, which proves that it has received
+	 * the netlink ack for its PBFT_CMD_BIND. Until then we do not send to the daemon from
+	 * softirq, because that could fill its socket buffer and make it lose the ack.
 	 */
 	bool answered;
-	/* Since inst->lock was taken, a message for the daemon may have become ready to send. */
+	/* A message for the daemon may have become ready during the current hold of inst->lock. */
 	bool added;
 	/* The first queued message is being sent from softirq, not by @work. */
 	bool in_place;
@@ -150,9 +150,9 @@ struct pbft_tx {
 /* Messages that wait to be sent together (tx/gso.c). Protected by inst->lock. */
 struct pbft_gso_queue {
 	/*
-	 * Our votes up to this sequence number are queued to share a GSO packet. Later votes are
-	 * sent at once. Queuing helps only while several batches are in flight, so only then does
-	 * each vote raise this limit, to a few batches beyond its own sequence number.
+	 * Our votes up to this sequence number are queued to share a GSO packet; later votes are
+	 * sent at once. Queuing helps only while several batches are in flight. During that time,
+	 * each vote raises this limit to a few batches beyond the vote's sequence number.
 	 */
 	u64 until;
 	bool due;		/* @flush_work is queued */
@@ -340,9 +340,9 @@ bool pbft_key_should_learn(struct pbft_peer *peer, u8 id);
  */
 bool pbft_key_may_try(struct pbft_peer *peer);
 /*
- * Derive generation @id of the key for receiving from @peer. Install the key if @mac is valid for
- * @msg under it, and return true if it was installed. With a NULL @msg nothing is verified; pass
- * that if a datagram of this generation has already been decrypted.
+ * Derive generation @id of the key for receiving from @peer. Install the key if it verifies @mac
+ * over @msg, and return true if it was installed. A NULL @msg skips the verification, for a caller
+ * that has already decrypted a datagram of this generation.
  */
 bool pbft_key_learn(struct pbft_instance *inst, struct pbft_peer *peer, u8 id,
 		    const void *msg, u32 len, const u8 *mac);

@@ -57,8 +57,9 @@ struct pbft_config {
 	u64 t_heartbeat;	/* an idle primary orders a null batch this often */
 	u64 t_resend;		/* minimum interval between retransmissions to one peer */
 	/*
-	 * A peer that has lost its votes may need a view change before it can vote again. This is
-	 * the minimum interval between the view changes that we start for that purpose.
+	 * A peer that has lost the record of its own votes may need a view change before it can
+	 * vote again. This is the minimum interval between the view changes that we start for that
+	 * purpose.
 	 */
 	u64 t_rejoin;
 	/* A batch's timestamp may differ from our clock by this many ns; 0: no limit. */
@@ -624,7 +625,7 @@ struct pbft_counters {
 	u64 checkpoints;	/* checkpoints that this replica took */
 	u64 stable;
 	u64 fetches;		/* FETCH messages sent for missing batches */
-	/* Batches that we learned were committed from the COMMITTED messages of f + 1 peers. */
+	/* Batches committed because f + 1 peers reported them in COMMITTED messages. */
 	u64 proofs;
 	u64 state_fetches;
 	u64 evidence;
@@ -655,7 +656,7 @@ struct pbft_counters {
 struct pbft_status {
 	u64 view;
 	bool pending;		/* in a view change: waiting for the NEW-VIEW */
-	bool mute;		/* the replica has lost its votes, and may not vote yet */
+	bool mute;		/* the replica has lost its vote history, and must not vote yet */
 	/* The replica is asking its peers whether its journal is outdated. */
 	bool asking;
 	bool bound;

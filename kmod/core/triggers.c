@@ -20,7 +20,10 @@
 
 enum due {
 	DUE_STABLE,	/* raise the low water mark if a checkpoint is stable */
-	/* leave the view if we or f + 1 others want to, or if replicas that it needs have left */
+	/*
+	 * Start a view change if we or f + 1 others want one, or if the current view cannot make
+	 * progress because replicas have left it.
+	 */
 	DUE_LEAVE,
 	DUE_NEW_VIEW,	/* build a NEW-VIEW, or check and enter one */
 	DUE_ESTIMATION,	/* after a loss of votes: check whether we may vote again */
@@ -59,8 +62,8 @@ static const u16 follows[PBFT_TRIGGER_MAX] = {
 
 /*
  * After a restart, a replica first asks its peers whether its journal is outdated (the rollback
- * check). Meanwhile it runs only these steps, which serve its own application. All other steps wait
- * until the check ends.
+ * check). During the check it runs only these steps, which bring the local application up to date.
+ * All other steps wait until the check ends.
  */
 #define ROLLBACK_CHECK_STEPS	(DUE(COMMITTED) | DUE(BEHIND) | DUE(DELIVER))
 

@@ -143,9 +143,9 @@ static void task_arrived(struct pbft_daemon *d)
 {
 	if (queue_at(d, d->head)->type == PBFT_OUT_UNDO) {
 		/*
-		 * This task undoes the last batch that we sent, which was tentative. The daemon
-		 * answers in order, so if any results are outstanding, they include the undone
-		 * batch's. Record the batch in d->undone, because its results will still arrive.
+		 * This task undoes d->sent, the last batch that we sent, which was tentative. The
+		 * daemon answers batches in order, so if any batch is unanswered, d->sent is too.
+		 * In that case record it in d->undone, because its results will still arrive.
 		 */
 		d->undone = d->unanswered ? d->sent : 0;
 		d->sent--;
@@ -304,7 +304,7 @@ static bool delivery_take(struct pbft_instance *inst, struct pbft_delivery *dv)
 }
 
 /*
- * Finish sending a task to the daemon. If the daemon did not receive it, it stays at the head of
+ * Finish sending a task to the daemon. A task that the daemon did not receive stays at the head of
  * the queue, to be sent again.
  */
 static void delivery_done(struct pbft_instance *inst, struct pbft_delivery *dv,
@@ -423,8 +423,8 @@ void pbft_daemon_rekeyed(struct pbft_instance *inst)
 }
 
 /*
- * @skb has left the daemon's queue, so stop counting it against its limit: that of the peer that
- * sent it, or that of READs. Return true if it is a READ.
+ * @skb has left the daemon's queue, so release its charge against the sending peer's quota or, for
+ * a READ, against the quota of READs. Return true if it is a READ.
  */
 static bool uncharge(struct pbft_daemon *d, struct sk_buff *skb)
 {

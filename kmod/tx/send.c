@@ -190,8 +190,8 @@ static void send_fragments(const struct route *r, struct pbft_peer *peer,
 }
 
 /*
- * Return a copy of the message with space for @auth bytes of authentication. If that is an
- * authenticator (one MAC per replica), fill it in. A single MAC is left to the caller, because it
+ * Return a copy of the message with @auth extra bytes for its MACs. If the message needs an
+ * authenticator (one MAC per replica), fill that in. A single MAC is left to the caller, because it
  * differs for each destination.
  */
 static struct pbft_buf *whole_message(const struct route *r,

@@ -8,11 +8,12 @@
 #include "../unit/tap.h"
 #include "model.h"
 
-#define GROUP	6	/* most requests outstanding at once, which the library packs together */
+#define GROUP	6	/* limit on outstanding requests, which the library sends together */
 #define WATCHES	10
 
 static struct model model;
-static u8 bytes[2 * PBFT_MVCC_VALUE_MAX];	/* random bytes, of which all values are slices */
+/* Every test value is a slice of these random bytes. */
+static u8 bytes[2 * PBFT_MVCC_VALUE_MAX];
 static struct pbft_mvcc_request requests[4096];
 static struct pbft_mvcc_compare compares[4096];
 static u32 n_requests, n_compares;

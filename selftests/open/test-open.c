@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Tests open (unregistered) clients against a real store and the daemon's frontend, which answers
- * them. The test chooses the agreed time.
+ * them. The test controls the timestamps of batches.
  */
 #include "../unit/kvstore.h"
 #include "../unit/tap.h"
@@ -329,7 +329,10 @@ static struct pbft_open_relay_quotas relay_quotas(void)
 	return a;
 }
 
-/* Submit @client's vote for refill number @refill of the quotas. Return true if it caused one. */
+/*
+ * Submit @client's vote for refill number @refill of the voters' relay quotas. Return true if the
+ * vote caused a refill.
+ */
 static bool refill_votes(u32 client, u64 refill)
 {
 	const struct pbft_open_refill_vote c = pbft_open_refill_vote(refill);

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Commands for membership changes: the machines' votes in the log, and each of their steps. */
+/*
+ * Scenario commands for membership changes. They submit the machines' votes on a change, and take
+ * the machines through the switch to the next epoch step by step.
+ */
 #include "../sim/members/members.h"
 #include "scenario.h"
 
 /*
- * Parse a list such as "m0,m4". Machines are named by their id in the old epoch, and joining
- * machines get the next numbers. Return: the change under way, or NULL on an error.
+ * Parse a list of machines such as "m0,m4" into @set. A machine's number is its replica id in the
+ * old epoch; joining machines get the next numbers. Return: the membership change in progress, or
+ * NULL on an error.
  */
 static struct change *parse_machines(char **args, u32 count, u64 *set)
 {
@@ -60,7 +64,7 @@ const char *cmd_change(char **args, u32 count)
 }
 
 /*
- * Vote MACHINES ready|missing|accuse: submit these machines' votes on the membership change, all in
+ * vote MACHINES ready|missing|accuse: submit these machines' votes on the membership change, all in
  * one operation of client c0.
  */
 const char *cmd_vote(char **args, u32 count)
@@ -88,8 +92,9 @@ static void print_party(const struct change *ch, const struct party *p)
 }
 
 /*
- * move MACHINES [before=STEP] [cut=SYNC]: let the machines take all steps towards the next epoch
- * that they can, stopping before STEP. The power fails at sync number SYNC of the new journal.
+ * move MACHINES [before=STEP] [cut=SYNC]: advance the machines through the switch to the next epoch
+ * as far as possible, stopping before STEP. With cut, the power fails when the new epoch's journal
+ * is synced for the SYNC-th time.
  */
 const char *cmd_move(char **args, u32 count)
 {
@@ -155,7 +160,7 @@ const char *cmd_follow(char **args, u32 count)
 }
 
 /*
- * Steal cN: an attacker forges replies to client cN with the old epoch's keys. It has a machine's
+ * steal cN: an attacker forges replies to client cN with the old epoch's keys. It has a machine's
  * key only if that machine is faulty or has failed to erase the key.
  */
 const char *cmd_steal(char **args, u32 count)

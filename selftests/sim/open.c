@@ -13,12 +13,13 @@
 
 #define KEPT		32
 #define OPEN_CLIENTS	3
-#define OPS		256	/* most operations of open clients in one run */
-/* Most operations while faults are injected. The rest of OPS is for the later phases. */
+#define OPS		256	/* limit on the operations of open clients in one run */
+/* Limit on the operations while faults are injected. The rest of OPS is for the later phases. */
 #define OPS_CHAOS	(OPS - 2 * OPEN_CLIENTS)
 #define FORGERY		OPS	/* number of an operation that has no valid signature */
 #define QUEUE		16
-#define RELAYED		U64_MAX	/* in argument b, marks a GET that carries a relayed request */
+/* A GET with op->b == RELAYED stands for an open client's request; op->a is its index. */
+#define RELAYED		U64_MAX
 #define LEN		(PBFT_OPEN_HEAD + sizeof(u32))
 
 static const struct pbft_open_rule rule = {
@@ -38,9 +39,10 @@ struct open_state {
 	struct tally {
 		bool bounded;
 		u32 epoch;
-		/* Voters that have voted for the next refill of the relay quotas. */
+		/* Bitmap of the voters that have voted to refill the quotas of relayed requests. */
 		u64 refill_votes;
-		u8 places[PBFT_N_MAX];	/* requests of each relay since the last refill */
+		/* For each voter, how many requests it has relayed since its quota was refilled. */
+		u8 places[PBFT_N_MAX];
 	} tally;
 	u64 time, made_at;
 	struct open_state *older;
@@ -264,9 +266,10 @@ static u64 time_of(const struct sim *sim, const struct open_state *l)
 }
 
 /*
- * Check that the daemon answers open clients only from a state at most one log window beyond its
- * last durable checkpoint, so that no READ after a restart sees an earlier state. check_reply_seq()
- * does the same for the core's replies.
+ * The frontend answers open (unregistered) clients from the daemon's state. Check that this state
+ * is at most one log window beyond the last durable checkpoint. Otherwise a READ after a restart
+ * could see an older state than a client has already seen. check_reply_seq() does the same for the
+ * core's replies.
  */
 static void check_frontend(struct sim_node *node)
 {
@@ -331,8 +334,9 @@ static bool runs(const struct sim_node *node)
 }
 
 /*
- * Let a correct voter vote for a refill of the relay quotas if one is due in its current state,
- * tentative batches included. Until the faults end, the voter sometimes abstains, to model a daemon
+ * Each voter has a quota of requests that it may relay for open (unregistered) clients. Let the
+ * correct voter @node vote to refill the quotas if its state, including tentative batches, shows
+ * that a refill is due. While faults are being injected it sometimes abstains, to model a daemon
  * that has used up its time budget for open clients.
  */
 static void refill_vote(struct sim_node *node)
@@ -416,7 +420,10 @@ static void act(struct open_client *s, struct sim *sim)
 	accept_value(s);
 }
 
-/* Pick the voter whose relay sends an attack, regardless of its quota: usually a Byzantine one. */
+/*
+ * Pick the voter that relays the attacker's next request, even if its relay quota is used up.
+ * Usually this is a Byzantine voter.
+ */
 static u32 attacker(const struct sim *sim)
 {
 	u32 voter = prng_below(&run.rng, sim->id.n);
@@ -429,8 +436,8 @@ static u32 attacker(const struct sim *sim)
 }
 
 /*
- * Let a Byzantine relay send an early, late or repeated vote to refill the quotas. It sends none
- * after the faults end.
+ * Occasionally let a Byzantine voter send an early, late or repeated vote to refill the quotas of
+ * relayed requests. This stops when fault injection ends.
  */
 static void vote_falsely(const struct sim *sim, const struct open_state *l)
 {
@@ -515,7 +522,10 @@ static void check_accepted(struct sim *sim)
 	}
 }
 
-/* Run one seed. Return: true for a violation; with --too-many only for one of invariant 28. */
+/*
+ * Run one seed. Return: true if an invariant is violated. With --too-many, only invariant 28 counts
+ * (open clients' operations are authentic, execute at most once and get the right result).
+ */
 static bool run_seed(u64 seed, bool tracing)
 {
 	static const struct sim_aux_service aux = { make_op, execute, tick };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The human-readable transcript, either printed live or kept as a tail. */
+/* The human-readable transcript. Either it is printed live, or its last lines are buffered. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A pbftd whose service reads stale values, as inject.c makes them. It wraps pbft_op_get(), because
- * recently written keys come from the store's cache and so bypass the hook in mdb_get().
+ * A pbftd whose service reads the stale values that inject.c produces. It wraps pbft_op_get(),
+ * because recently written keys come from the store's cache and so bypass the hook in mdb_get().
  */
 #include "apply/service.h"
 

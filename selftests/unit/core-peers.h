@@ -27,7 +27,7 @@ struct peers {
 	/* Inject an allocation failure while the core handles this message type. */
 	u8 fail_type;
 	u32 fail_nth;		/* which allocation fails, counting from 1 (the default) */
-	bool fail_all;		/* fail every @fail_nth allocation, not only the first such one */
+	bool fail_all;		/* repeat the failure every @fail_nth allocations */
 
 	/* What the core has output. peers_forget() resets the three arrays of counters. */
 	u32 out[PBFT_OUT_UNDO + 1];	/* number of outputs of each type */
@@ -56,7 +56,7 @@ extern bool peers_read_only;
 extern bool peers_early;
 /* Size L of the log window for the next peers_start(). The default is 4. */
 extern u32 peers_window;
-/* Most batches in flight (Pipeline) for the next peers_start(). The default is 1. */
+/* The Pipeline setting (maximum batches in flight) for the next peers_start(); default 1. */
 extern u32 peers_pipeline;
 
 /*
@@ -85,8 +85,8 @@ void peers_read_from(struct peers *p, u32 client, u64 number, u8 replier);
 void peers_relay(struct peers *p, u32 from, u32 client, u64 t, u32 op_len);
 void peers_checkpoint(struct peers *p, u32 from, u64 seq, char app);
 /*
- * Answer the core's last rollback check: replica @from reports that it has seen the core with
- * @records journal records in @view.
+ * Answer the query by which a restarted core checks that its journal is not an old copy. Replica
+ * @from reports that the core had reached @view and had written @records journal records.
  */
 void peers_heard(struct peers *p, u32 from, u64 view, u64 records);
 void peers_committed(struct peers *p, u32 from, u64 seq, const struct pbft_digest *d);

@@ -145,7 +145,7 @@ static void flush(struct fake *fk)
 /* Return which of a message's @count fragments to drop this time, or @count for none. */
 static u32 fragment_to_lose(struct fake *fk, u32 count)
 {
-	/* Hash the counter, so that successive copies of a message lack different fragments. */
+	/* Hash the counter, so that retransmissions of a message lose different fragments. */
 	return fk->lose_fragment ? (++fk->fragmented * 2654435761u >> 16) % count : count;
 }
 
@@ -312,8 +312,8 @@ static void take_request(struct fake *fk, u32 replica,
 		return;
 	if (le64_to_cpu(req->session) < fk->session && (fk->stale_older || fk->refuse_older)) {
 		/*
-		 * A real replica replies to the address of the newest HELLO, so a session whose
-		 * HELLO it has refused gets no reply.
+		 * A real replica sends replies to the address of the client's newest HELLO. So if
+		 * it has refused a session's HELLO, that session gets no replies.
 		 */
 		if (!fk->refuse_older)
 			reply_all(fk, req, PBFT_ST_STALE);

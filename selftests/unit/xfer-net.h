@@ -37,7 +37,8 @@ extern u32 asked[4];		/* number of datagrams that peer 0 has sent to each peer *
 /* Number of WAIT messages sent, which ask peers to delay their checkpoints. */
 extern u32 waits;
 extern u32 loss, doubling;	/* percentages of datagrams that are lost and duplicated */
-extern u64 now, installed_seq;	/* simulated time; the checkpoint that peer 0 has installed, or 0 */
+/* @now is the simulated time. @installed_seq is the checkpoint that peer 0 has installed, or 0. */
+extern u64 now, installed_seq;
 
 /* The time that clock_gettime() returns, and its increment per call. */
 extern u64 clock_now, clock_step;

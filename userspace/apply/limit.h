@@ -12,10 +12,10 @@
 #define PBFT_LIMIT_MAGIC	"\0pbftlm\1"
 
 /*
- * A lowered size limit takes effect this many batches after the deciding vote. A LOGGED reply is
- * sent before an operation executes, and promises the client that the store will have space for it.
- * Such replies may be ahead of execution by 1/8 of the log window, and the largest window has 1024
- * batches. The delay keeps those promises valid.
+ * A lowered size limit takes effect this many batches after the deciding vote, so that LOGGED
+ * replies stay valid. A LOGGED reply is sent before an operation executes, and promises the client
+ * that the store will have space for it. These replies may be ahead of execution by 1/8 of the log
+ * window, which is at most 1024 batches.
  */
 #define PBFT_LIMIT_DELAY	(1024 / 8 + 2)
 
@@ -47,8 +47,8 @@ struct pbft_limit {
 
 /*
  * Return the largest store size in @vote[] that all but f voters allow, or 0. A voter allows any
- * size up to its vote. One that has not voted allows every size. A voter in the bitmap @absent
- * allows none.
+ * size up to its vote, or any size at all if it has not voted. Voters in the bitmap @absent count
+ * as rejecting every size.
  */
 u64 pbft_limit_allowed(const struct pbft_voters *v, const u64 *vote, u64 absent);
 

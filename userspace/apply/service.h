@@ -27,9 +27,9 @@ struct pbft_op {
 	bool read;		/* a read-only request, which must not change anything */
 	bool order;		/* the service sets this to have a read resubmitted for ordering */
 	/*
-	 * The service sets this if a read's result can never change. The service mvcc also sets it
-	 * on long polls, which the read cache must not answer, so no result with this flag is
-	 * cached.
+	 * The service sets this if a read's result can never change. Even so, a result with this
+	 * flag is not cached, because the service mvcc also sets the flag on long polls, which the
+	 * read cache must not answer.
 	 */
 	bool immutable;
 	u8 status;		/* PBFT_ST_OK or PBFT_ST_APP_ERROR */

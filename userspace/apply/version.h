@@ -19,9 +19,9 @@
  */
 #define PBFT_OFFER		BIT_ULL(32)
 /*
- * A flag in a vote for a service version. It says that, as far as the sender can tell, every voter
- * that has not voted for that version is down. A switch normally needs the votes of all voters, but
- * a quorum of votes with this flag suffices.
+ * A flag in a vote for a service version: the sender considers all voters that have not voted for
+ * this version to be down. An upgrade normally needs the votes of all voters, but a quorum of votes
+ * with this flag suffices.
  */
 #define PBFT_OFFER_QUORUM	BIT_ULL(33)
 
@@ -51,8 +51,8 @@ int pbft_store_version(struct pbft_store *st, struct pbft_version *v);
  */
 int pbft_store_version_select(struct pbft_store *st);
 /*
- * Like pbft_store_version_select(), but call this just before a batch is executed. Before the log's
- * first batch it also records our service's version in the state, unless the state has one.
+ * Like pbft_store_version_select(), for use just before a batch is executed. Before the log's first
+ * batch, it also records our service's version in the state if no version is recorded yet.
  */
 int pbft_store_version_batch(struct pbft_store *st);
 /* Execute @op, in which @voter votes for a service version. @voters are the voters of @epoch. */

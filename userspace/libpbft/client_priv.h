@@ -32,9 +32,9 @@
 #include "libpbft/slot.h"
 #include "libpbft/transport.h"
 
-/* After a replica has failed to send a full result, it is not asked for one for this long. */
+/* How long we avoid asking a replica for full results after it has failed to send one. */
 #define AVOID_NS	(5 * NSEC_PER_SEC)
-#define PBFT_CLIENT_READS	16	/* most outstanding unordered reads */
+#define PBFT_CLIENT_READS	16	/* maximum number of outstanding unordered reads */
 /* The most outstanding operations, counting both ordered ones and unordered reads. */
 #define PBFT_CLIENT_OWED	(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS)
 /*
@@ -86,8 +86,8 @@ struct subclient {
 	bool locked;		/* we hold this machine's lock on sub-client number @index */
 	bool unconfirmed;	/* no quorum of replicas has accepted this id yet */
 	/*
-	 * If the replicas do not let processes share a key, fail instead of using the id from the
-	 * cluster file, because that would end another process's session.
+	 * Fail if the replicas do not let processes share a key. Do not fall back to the client id
+	 * from the cluster file, because using that id would end another process's session.
 	 */
 	bool must_share;
 	u32 index, tried;
@@ -149,13 +149,13 @@ struct pbft_client {
 	 * into one request starts when this reaches BACKLOG_MIN.
 	 */
 	u32 backlog;
-	u32 parts;		/* operations that @packer holds to combine into requests */
+	u32 parts;		/* number of operations that @packer holds */
 	/* Moving average of result sizes. It limits how many operations share one request. */
 	u32 result_len;
 	u32 owed;		/* number of callbacks that have not run yet */
 	int called;		/* callbacks run during the current pbft_client_poll() */
 	struct slot slots[PBFT_CLIENT_WINDOW];
-	/* Slots for unordered reads. Their numbers t are counted separately from requests. */
+	/* Slots for unordered reads. Reads are numbered separately from ordered requests. */
 	struct slot reads[PBFT_CLIENT_READS];
 	u32 reading;		/* number of @reads that are in use */
 	u64 last_read;
@@ -198,15 +198,11 @@ struct pbft_client {
 	u64 hello_first_sent;		/* when the last HELLO was first sent */
 	/* Bitmap of the replicas that know a newer session of this client. */
 	u64 replaced;
-	/*
-	 * Bitmap of the replicas in @replaced that also report that another machine has leased our
-	 * client id.
-	 */
+	/* The subset of @replaced that also reports our client id as leased to another machine. */
 	u64 busy;
 	/*
-	 * The session number of the first HELLO that confirmed our session as the newest, or 0 if
-	 * none has. A HELLO confirms that when f + 1 replicas reply that they know no newer session
-	 * of this client.
+	 * Set when f + 1 replicas first answer a HELLO without reporting a newer session of this
+	 * client. It holds the session number of that HELLO, and is 0 until then.
 	 */
 	u64 newest;
 	u64 newest_at;		/* when f + 1 replicas confirmed that our session is the newest */
@@ -383,8 +379,8 @@ void pbft_client_hello(struct pbft_client *c, u64 to);
 /* Retransmit the last HELLO unchanged, so that answers to either copy count. */
 void pbft_client_resend_hello(struct pbft_client *c, u64 to);
 /*
- * Ask the replicas in @to whether they run a release that lacks sub-clients, which let several
- * processes share a key (subclient.c).
+ * Probe whether the replicas in @to run an old release without support for sub-clients. Sub-clients
+ * let several processes share a key (subclient.c).
  */
 void pbft_client_probe(struct pbft_client *c, u64 to);
 /*

@@ -120,8 +120,9 @@ static void query_answered(struct packer *k, u8 status, const void *result, u32 
 	k->allowed = status == PBFT_ST_OK && pbft_op_begins_with(result, len, PBFT_PACKED_MAGIC);
 	k->ask_pause = min(max(k->ask_pause + k->ask_pause / 2, ASK_PAUSE_MIN), ASK_PAUSE_MAX);
 	/*
-	 * A daemon other than pbftd may not recognize our query about packing, and may execute it
-	 * as an ordinary operation. If the result shows that it did, never ask again.
+	 * A daemon other than pbftd may not recognize our query whether a request may carry several
+	 * operations, and may execute the query as an ordinary operation. If the result shows that
+	 * this has happened, never send the query again.
 	 */
 	if (status == PBFT_ST_OK && !pbft_op_begins_with(result, len, PBFT_RESERVED_PREFIX))
 		k->ask_at = U64_MAX;

@@ -8,8 +8,8 @@
 #include "pack.h"
 
 /*
- * A client starts to pack several operations into one request once this many operations have been
- * submitted while an earlier one was still queued.
+ * A client counts the operations that are submitted while an earlier operation is still queued.
+ * When the count reaches this value, it starts to pack several operations into one request.
  */
 #define BACKLOG_MIN	128
 /*
@@ -76,7 +76,7 @@ void pbft_part_finish(struct pbft_client *c, struct parts *set, u32 index, int e
 		      const void *result, u32 len)
 {
 	/*
-	 * An earlier callback may have closed the client, which has already failed this operation.
+	 * If an earlier callback has closed the client, this operation has already been cancelled.
 	 */
 	if (!(set->used & BIT_ULL(index)))
 		return;
@@ -205,8 +205,8 @@ bool pbft_unpack(struct pbft_client *c, u64 mask, u32 first, void *result, u32 l
 		u8 *bytes = at + sizeof(r);
 
 		/*
-		 * Callbacks expect a result that is 8-byte aligned, so move it back over bytes that
-		 * have been decoded already.
+		 * Callbacks expect an 8-byte aligned result, so move the result down to an aligned
+		 * address. This overwrites only bytes that have already been decoded.
 		 */
 		at = bytes + size;
 		bytes = memmove(bytes - (uintptr_t)bytes % 8, bytes, size);

@@ -163,10 +163,10 @@ static u64 destinations(const struct pbft_client *c, const struct slot *s, u64 n
 	if (pbft_client_is_silent(c, primary, now))
 		return all_replicas(c);
 	/*
-	 * Until a round trip has been measured, the retransmission timeout is long, so sending only
-	 * to a primary that has stopped would cost much time. We learned who the primary is from
-	 * the answers to our HELLO. If that HELLO is older than half the cluster's Timeout, the
-	 * primary may have changed, so send to all replicas.
+	 * Send to all replicas if we have no round-trip estimate yet and the primary may have
+	 * changed. Without an estimate the retransmission timeout is long, so sending only to a
+	 * stopped primary would be costly. We know the primary from the answers to our HELLO, and
+	 * consider those outdated after half the cluster's Timeout.
 	 */
 	if (!c->srtt && !c->resent_at && now > c->hello_first_sent + c->cluster->cfg.t_base / 2)
 		return all_replicas(c);

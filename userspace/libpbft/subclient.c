@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Lets several processes share one client key. Each finds an id that no other user of the key has:
- * the registered one, or one of the sub-client ids derived from it (core/base/subclient.h).
+ * Lets several processes share one client key. Each process picks a client id that no other user of
+ * the key has: either the key's registered id, or one of the sub-client ids derived from it
+ * (core/base/subclient.h).
  *
  * The processes of one machine exclude each other by locks, which the kernel releases when a
  * process dies. The locks are byte ranges of /dev/null, because every process can open that file,

@@ -23,7 +23,7 @@ struct address {
 	socklen_t len;		/* 0: the name has not been resolved */
 };
 
-/* Maps the id of a replica's fragmented message to the client that it is for. */
+/* Maps the id of a fragmented message from a replica to its destination client. */
 struct fragment_owner {
 	u64 id;
 	u32 client;		/* client id; 0: the entry is unused */
@@ -57,7 +57,7 @@ struct pbft_transport {
 	int fd;
 	bool ipv6;		/* the socket is AF_INET6 */
 	struct fork_guard guard;
-	int locks;		/* the file whose locks reserve sub-client ids, or -1 */
+	int locks;		/* lock file for reserving sub-client ids, or -1 */
 	pid_t opener;		/* the process that opened the transport */
 	/*
 	 * The identifier of this machine. Replicas use it to lease each client id to one
@@ -90,8 +90,8 @@ struct pbft_transport {
 	u32 hash_mask;
 	struct pbft_client **by_id, **by_hello;
 	/*
-	 * Which client each fragmented reply is for. It has OWNERS entries per replica, and is
-	 * allocated on first use.
+	 * Maps each fragmented reply to its destination client. The table has OWNERS entries per
+	 * replica, and is allocated on first use.
 	 */
 	struct fragment_owner *owners;
 	int called;		/* callbacks run during pbft_transport_poll() */
@@ -132,9 +132,9 @@ void pbft_transport_track_epoch(struct pbft_transport *t, u64 now);
 int pbft_fork_guard_init(struct fork_guard *g);
 void pbft_fork_guard_free(struct fork_guard *g);
 /*
- * Call this before numbering a request, sending or receiving. After fork(), parent and child have
- * copies of one transport, and the first of them to use its copy keeps the socket and the sessions.
- * The other process gets new ones when it calls this. Return false if that is not possible.
+ * Call this before numbering a request, sending or receiving. After fork(), whichever of parent and
+ * child uses the transport first keeps the socket and the sessions. In the other process, this call
+ * creates a new socket and new sessions. Return false if that fails.
  */
 bool pbft_transport_claim(struct pbft_transport *t);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Lets a userspace replica that is the primary hand that role to the next one before it stops. */
+/* Before a userspace primary stops, it hands the primary role over to the next replica. */
 #include <poll.h>
 
 #include "daemon.h"

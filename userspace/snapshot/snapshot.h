@@ -40,8 +40,8 @@ void pbft_snap_info_free(struct pbft_snap_info *info);
 int pbft_snap_verify(const struct pbft_snap_file *f, struct pbft_snap_info *info, char *err);
 
 /*
- * Write the checkpoint @from of the read-only store @st. If @from is NULL, write the state at
- * st->head, which no daemon may be changing.
+ * Save checkpoint @from of the read-only store @st to @f. If @from is NULL, save the state at
+ * st->head; in that case no daemon may write to the database meanwhile.
  */
 int pbft_snap_save(struct pbft_store *st, const struct pbft_snapshot *from,
 		   const struct pbft_snap_file *f, struct pbft_snap_info *info, char *err);

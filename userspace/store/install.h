@@ -38,7 +38,10 @@ int pbft_install_changed(struct pbft_install *in, u64 records, u64 bytes);
 int pbft_install_complete(struct pbft_install *in);
 /* Return -ENODATA if the open transaction sees a partly installed state. */
 int pbft_store_check_complete(struct pbft_store *st);
-/* At startup, erase a state whose installation was interrupted. Return 1 if so, 0 or -errno. */
+/*
+ * At startup, erase the state if its installation was interrupted. Return 1 if it was erased, 0 if
+ * not, or -errno.
+ */
 int pbft_store_discard_partial(struct pbft_store *st);
 int pbft_store_empty_tables(struct pbft_store *st);
 

@@ -2,7 +2,7 @@
 /*
  * Speeds up state transfer, so that a replica can catch up with a busy cluster. If a fetched page
  * has a value that the local state already has, the value is neither hashed nor written again. A
- * local value is trusted for this only if this process has verified its page.
+ * local value is reused only if this process has verified the page that holds it.
  *
  * These functions need an open transaction, and treat a failed lookup as a missing value.
  */

@@ -184,7 +184,7 @@ int pbft_page_each_reply(const struct pbft_page_entry *e,
 			 int (*fn)(void *arg, u64 t, u32 status, const void *data,
 				   u32 len), void *arg);
 
-/* Compare two keys in LMDB's order: bytewise, with a prefix before the longer key. */
+/* Compare two keys in LMDB's order: bytewise; if one is a prefix of the other, it sorts first. */
 static inline int pbft_key_cmp(const void *a, u32 alen, const void *b, u32 blen)
 {
 	int c = memcmp(a, b, min(alen, blen));
@@ -231,8 +231,8 @@ int pbft_store_members_execute(struct pbft_op *op);
 void pbft_store_log_difference(struct pbft_store *st, const struct pbft_tree *target, u64 seq);
 
 /*
- * Return the id under which services see @client. For a sub-client, which is one of several
- * processes that share a key, that is the id under which the key is registered.
+ * Return the id under which services see @client. A sub-client is one of several processes that
+ * share a key; for a sub-client, return the client id under which that key is registered.
  */
 u32 pbft_store_key_owner(const struct pbft_store *st, u32 client);
 /* session.c: load the session of @client, and set *@known if it has one. Return 0 or -errno. */

@@ -224,8 +224,8 @@ struct pbft_store {
 	struct pbft_sums *sums;		/* homomorphic page hashes; NULL: not loaded */
 	DECLARE_BITMAP(dirty, PBFT_TREE_PAGES);
 	/*
-	 * Progress of pbft_store_prehash() towards the next checkpoint: the number of level 2 nodes
-	 * of @tree whose pages it has hashed. The digests above those nodes may be out of date.
+	 * pbft_store_prehash() hashes pages ahead of the next checkpoint. It has finished the pages
+	 * below this many level 2 nodes of @tree. The digests above those nodes may be out of date.
 	 */
 	u32 prepared;
 	DECLARE_BITMAP(sound, PBFT_TREE_PAGES);	/* pages that this process has verified */
@@ -262,7 +262,7 @@ struct pbft_store {
 	 */
 	struct pbft_failed {
 		struct pbft_log_head head;
-		u32 number;		/* number of the operation in its batch; 0: no failure */
+		u32 number;		/* the operation's number in its batch; 0: none failed */
 		/* The service failed by crashing, as opposed to running out of time or memory. */
 		bool crashed;
 	} failed;

@@ -37,10 +37,10 @@ int pbft_store_members(struct pbft_store *st);
 /* Return the last batch of our epoch according to st->members, or 0 if it is not known. */
 u64 pbft_store_epoch_end(const struct pbft_store *st);
 /*
- * Return the last batch for which the replica may send LOGGED replies. Such a reply is sent before
- * execution, and promises the client that its request will execute. The result is at most
- * @safe_seq, the last batch for which the store is sure to have space. It is also no later than the
- * end of the epoch, or than a batch that revokes a client.
+ * Return the last batch for which the replica may send LOGGED replies. A LOGGED reply is sent
+ * before execution, and promises the client that its request will execute. The limit is therefore
+ * at most @safe_seq, the last batch for which the store is sure to have space. It is also capped at
+ * the end of the epoch, and at a batch that revokes a client.
  */
 u64 pbft_store_max_logged_seq(const struct pbft_store *st, u64 safe_seq);
 
@@ -76,8 +76,8 @@ int pbft_store_apply_tentative(struct pbft_store *st, const struct pbft_log_head
 			       const struct pbft_store_req *reqs, u32 count,
 			       struct pbft_store_results *res);
 /*
- * Make the tentatively executed batch final. This and the next two functions return like
- * pbft_store_apply(), and do nothing if there is no tentative batch.
+ * Make the tentatively executed batch final. This and the next two functions have the same return
+ * values as pbft_store_apply(), and do nothing if there is no tentative batch.
  */
 int pbft_tentative_confirm(struct pbft_store *st);
 /* Roll back the tentative batch and discard it. */
@@ -133,9 +133,9 @@ struct pbft_traced {
 };
 
 /*
- * Look up the checksum of a recently executed operation. Start at operation @number of batch @seq,
- * or at the next one that has a recorded checksum, and go @skip records further. Return NULL if
- * that is past the last record.
+ * Look up the checksum of a recently executed operation. Find the first checksum record at or after
+ * operation @number of batch @seq, and return the record @skip positions later, or NULL if there is
+ * none.
  */
 const struct pbft_traced *pbft_traced_from(struct pbft_store *st, u64 seq, u32 number, u32 skip);
 
@@ -163,8 +163,8 @@ void pbft_store_op_end(struct pbft_store *st, const struct pbft_op_savepoint *st
 /* ---- space accounting (quota.c) --------------------------------------------- */
 
 /*
- * Add to st->used the growth from giving @key a value of @vlen bytes. Return 1, 0 if that would
- * exceed the store's size limit, or -errno.
+ * Account in st->used for setting @key to a value of @vlen bytes. Return 1 on success, 0 if the
+ * write would exceed the store's size limit, or -errno.
  */
 int pbft_quota_charge(struct pbft_store *st, const u8 *key, u32 klen, u32 vlen);
 /* Subtract the size of @key's entry from st->used. Call this before deleting the key. */
@@ -198,8 +198,9 @@ int pbft_store_checkpoint(struct pbft_store *st, struct pbft_digest *root);
  */
 int pbft_store_write_checkpoint(struct pbft_store *st, u64 oldest);
 /*
- * Make room for a new snapshot at st->head: drop those at or after it, and the oldest if the array
- * is full. Return the batch of the oldest remaining snapshot, or st->head.seq if none remains.
+ * Make room for a new snapshot at st->head: discard the snapshots at or after st->head, and the
+ * oldest snapshot if the array is full. Return the sequence number of the oldest remaining
+ * snapshot, or st->head.seq if none remains.
  */
 u64 pbft_store_evict_snapshots(struct pbft_store *st);
 /* Add a snapshot of the state on disk to st->snapshots. @seq is the last batch in that state. */
@@ -239,8 +240,8 @@ int pbft_store_checkpoint_collect(struct pbft_store *st, bool wait, struct pbft_
 /* Has a checkpoint been started whose result has not been collected yet? */
 bool pbft_store_checkpoint_pending(const struct pbft_store *st);
 /*
- * Return true from the start of the checkpoint thread until it is joined. During that time it owns
- * the write transaction, the Merkle tree and the page hashes in st->sums.
+ * Return true if the checkpoint thread has been started and not yet joined. Meanwhile that thread
+ * owns the write transaction, the Merkle tree and the page hashes in st->sums.
  */
 bool pbft_store_busy(const struct pbft_store *st);
 /* Wait for the checkpoint thread. Return 0, or its -errno with st->err. */

@@ -68,8 +68,8 @@ struct pbft_deferred_op {
 
 /*
  * A client submits this operation to ask whether it may send several operations in one REQUEST. The
- * result PBFT_PACKED_MAGIC means yes. The query has the form of a membership operation, so earlier
- * releases refuse it as one of an unknown type.
+ * result PBFT_PACKED_MAGIC means yes. The query is encoded as a membership operation of a new type,
+ * which earlier releases refuse as unknown.
  */
 #define PBFT_PACKING_QUERY	PBFT_RESERVED_PREFIX "op\1\x81"
 

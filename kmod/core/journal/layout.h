@@ -11,12 +11,13 @@
 #define FRAME_MAGIC	0x4d524650u		/* "PFRM" */
 /* "PFRB": a frame whose digest covers clients' operations only through their digests (frame.c). */
 #define FRAME_MAGIC_BRIEF 0x42524650u
-/* Operations shorter than this are always hashed in full, even with FRAME_MAGIC_BRIEF. */
+/* A frame's digest skips only client operations of at least this many bytes (frame.c). */
 #define FRAME_OMIT_MIN	64
 #define VERSION_FIRST	2
 /*
- * If a superblock's generation is a multiple of this value, the journal was created for a new epoch
- * and has never been opened. It cannot have lost records, so replay does not search for any.
+ * A superblock generation that is a multiple of this value marks a journal that was created for a
+ * new epoch and has never been opened. Replay then skips the search for lost records, because there
+ * cannot be any.
  */
 #define UNOPENED	BIT_ULL(32)
 #define RING_AT		(2ull * PBFT_JOURNAL_BLOCK)
@@ -51,9 +52,9 @@ struct frame_disk {
 
 #define FRAME_MAX	ALIGN(sizeof(struct frame_disk) + PBFT_RECORD_MAX, PBFT_JOURNAL_BLOCK)
 /*
- * The most separate byte ranges that the digest of one journal frame covers, including the frame's
- * header. There are several ranges because the digest skips long client operations, whose own
- * digests are in the frame (frame.c).
+ * Maximum number of byte ranges, including the header, that are hashed for the digest of one
+ * journal frame. The ranges are not contiguous: long client operations are skipped, because the
+ * frame already contains their digests (frame.c).
  */
 #define FRAME_PIECES	(2 + FRAME_MAX / (sizeof(struct pbft_entry) + \
 					  sizeof(struct pbft_request) + FRAME_OMIT_MIN))

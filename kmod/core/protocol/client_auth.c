@@ -18,7 +18,8 @@
 #include "core/internal.h"
 
 /*
- * A client that is first suspected of sending bad MACs is trusted again after this many operations.
+ * When a client is suspected of bad MACs for the first time, it is trusted again after this many
+ * operations.
  */
 #define PROBATION_FIRST	8
 #define PROBATION_MAX	65536
@@ -87,7 +88,7 @@ static struct pbft_client *endorsed_client(struct pbft_core *c, u32 id)
 }
 
 /*
- * A request of @cl has timed out and so ended this view. If that keeps happening, suspect the
+ * A request of @cl has timed out and caused a view change. If that keeps happening, suspect the
  * client of sending MACs that are valid only at some replicas.
  */
 static void on_expired(struct pbft_core *c, struct pbft_client *cl)
@@ -138,9 +139,9 @@ static void nacked(struct pbft_core *c, u32 client, u32 by)
 }
 
 /*
- * Send a NACK that names the clients whose MACs are invalid here, in the proposed batch that we
- * cannot accept yet. We repeat it whenever the primary retransmits the batch. Replicas that can
- * authenticate the requests answer with an ENDORSE.
+ * We cannot accept the proposed batch in @s yet, so send a NACK that lists the clients whose MACs
+ * we could not verify. We repeat the NACK whenever the primary retransmits the batch. Replicas that
+ * can authenticate the requests answer with an ENDORSE.
  */
 void pbft_send_nack(struct pbft_core *c, struct pbft_slot *s)
 {
@@ -229,9 +230,9 @@ void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt)
 }
 
 /*
- * A peer has relayed request @msg, which we have already executed and answered. Send the proposer
- * an ENDORSE, which confirms that we could authenticate the request. Other replicas may lack the
- * result, and the proposer may need our ENDORSE to order the request again for them.
+ * A peer has relayed request @msg, which we have already executed and answered. Replicas that lack
+ * the result may need the request to be ordered again. The proposer may require our confirmation
+ * that the request is authentic, so send it an ENDORSE.
  */
 void pbft_endorse_answered(struct pbft_core *c, const struct pbft_request *msg)
 {
@@ -246,10 +247,10 @@ void pbft_endorse_answered(struct pbft_core *c, const struct pbft_request *msg)
 }
 
 /*
- * If client @cl is suspected of bad MACs, tell all replicas that its request @p is authentic for us
- * (ENDORSE), and ask whether it is for them. If @pass_on is set, the request came straight from the
- * client, so relay it too, in case the others lack it. A relayed request is not relayed again, or
- * it would circulate forever.
+ * If client @cl is suspected of bad MACs, broadcast an ENDORSE, which reports that we could
+ * authenticate its request @p, and ask the other replicas for their ENDORSEs. If @pass_on is set,
+ * the request came straight from the client, so relay it too, in case the others lack it. A relayed
+ * request is not relayed again, or it would circulate forever.
  */
 void pbft_endorse_suspected(struct pbft_core *c, struct pbft_client *cl,
 			    struct pbft_pending *p, bool pass_on)
@@ -274,9 +275,9 @@ void pbft_endorse_suspected(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * Replica @by attests that a request has a valid MAC. Record that in every batch that contains the
- * request and that we could not accept yet. The client's table of endorsements is not enough,
- * because a different request with the same number can overwrite its entry.
+ * Replica @by attests that a request has a valid MAC. Record the endorsement in every held (not yet
+ * accepted) batch that contains the request. Recording it only in the per-client table is not
+ * enough, because a different request with the same number can overwrite the entry there.
  */
 static void endorse_held(struct pbft_core *c, const struct pbft_endorse *m, u32 by)
 {
@@ -310,9 +311,9 @@ void pbft_on_endorse(struct pbft_core *c, const struct pbft_packet *pkt)
 	if (cl->suspected) {
 		pbft_endorse_request(c, cl, session, t, &m->digest, pkt->head.sender);
 		/*
-		 * This client is suspected of bad MACs, so its request timer may run only while
-		 * enough replicas have authenticated (ENDORSE) one of its requests. This ENDORSE
-		 * may have changed that, so update the timer.
+		 * This client is suspected of bad MACs, so its request timer runs only while one of
+		 * its requests has enough ENDORSEs (reports that its MAC is valid). We have just
+		 * recorded an ENDORSE, so update the timer.
 		 */
 		if (list_empty(&cl->wait_node) || !pbft_client_owed(c, cl))
 			pbft_client_wait(c, cl);

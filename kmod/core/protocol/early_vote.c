@@ -18,8 +18,8 @@
 #include "core/internal.h"
 
 /*
- * A journal record of type EARLY covers at least this many sequence numbers. For those we may send
- * votes before the votes' own records are durable.
+ * An EARLY journal record permits us to send votes before they are durable, for a range of sequence
+ * numbers. This is the minimum length of that range.
  */
 #define AHEAD	64
 
@@ -39,10 +39,10 @@ bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 	if (!c->cfg.early || c->early.unsupported > c->voters.faults || seq <= c->nv_max)
 		return false;
 	/*
-	 * In the crash-fault model only the proposer sends its vote before it is durable, because
-	 * backups usually skip the PREPARE. In the Byzantine model the batch must carry all its
-	 * requests with MACs that are valid for us, so that we can authenticate it again if a crash
-	 * loses our vote.
+	 * In the crash-fault model only the proposer votes early (before the vote is durable),
+	 * because backups usually skip the PREPARE. In the Byzantine model the batch must carry all
+	 * its requests with MACs that are valid for us, so that we can authenticate the batch again
+	 * if a crash loses our vote.
 	 */
 	if (c->cfg.crash_only ? pbft_proposer(c, seq) != c->self : b && !b->sealed)
 		return false;
@@ -52,9 +52,9 @@ bool pbft_vote_early(struct pbft_core *c, u64 seq, const struct pbft_batch *b)
 
 /*
  * Return how many journal records must be durable before we may send our vote at @seq early, that
- * is, before the vote's own record is durable. One of them is the EARLY record that permits early
- * votes for a range that includes @seq. We emit the next EARLY record before that range is used up,
- * so that it needs no flush of its own.
+ * is, before the vote's own record is durable. An EARLY record permits early votes for a range of
+ * sequence numbers, and the record that covers @seq must be durable. Emit the next EARLY record
+ * before the range is used up, so that this record needs no flush of its own.
  */
 static u64 allowed_after(struct pbft_core *c, u64 seq)
 {
@@ -75,9 +75,9 @@ static u64 allowed_after(struct pbft_core *c, u64 seq)
  * before its own record is durable.
  *
  * A vote in the last checkpoint interval of our log window also waits for the journal record that
- * moved the window there. Otherwise it could overtake our CHECKPOINT message, which waits for the
- * journal too. A peer that needs that CHECKPOINT to move its own window would then drop the vote as
- * beyond its window.
+ * advanced the window. Otherwise the vote could overtake our CHECKPOINT message, which waits for
+ * the journal too. A peer that needs that CHECKPOINT to move its own window would then drop the
+ * vote as beyond its window.
  */
 u64 pbft_early_after(struct pbft_core *c, u64 seq)
 {
@@ -121,8 +121,8 @@ void pbft_lost_prune(struct pbft_core *c)
 /*
  * Record a range of sequence numbers in which a crash may have lost our votes. lost[] must stay
  * sorted by both start and view, so keep only the ranges that have a lower start and an earlier
- * view than the new one. The new range replaces the others, and is extended to the highest of their
- * ends.
+ * view than the new range. Remove the other ranges, and extend the new range to the highest end
+ * among them.
  */
 static void add_lost(struct pbft_core *c, struct pbft_lost lost)
 {

@@ -6,8 +6,8 @@
  * Fetch the newer checkpoint @best instead of the current target if the state transfer takes too
  * long, or if the target is a whole log window below our low water mark. The old state may no
  * longer exist, because peers drop snapshots one log window below their stable checkpoint, and may
- * also lose them. If the transfer is late and there is no newer checkpoint, as in an idle cluster,
- * ask the cluster to make one.
+ * also lose them. If the transfer takes too long but there is no newer checkpoint, as in an idle
+ * cluster, ask the cluster to take a checkpoint.
  */
 static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 {
@@ -24,9 +24,9 @@ static void fetch_newer(struct pbft_core *c, const struct pbft_ck_claim *best)
 }
 
 /*
- * Do we lack batches from before this epoch? In view 0, the only checkpoint that we can have
- * recorded without its state is the epoch's starting checkpoint, so test whether we are behind such
- * a checkpoint. If so, we need a state transfer, because no replica's log has the earlier batches.
+ * Do we lack batches from before this epoch? If so, we need a state transfer, because no replica's
+ * log has them. Test whether we are behind the epoch's starting checkpoint. In view 0, that is the
+ * only checkpoint in c->own[] whose state we can lack.
  */
 static bool before_epoch(const struct pbft_core *c)
 {

@@ -11,9 +11,9 @@
  * asks for f + 1 replicas that support the batch, but also counts replicas that never saw it and
  * pre-prepared two other digests at its sequence number.
  *
- * So we need proof that a correct replica has authenticated the requests. We have it if we have
- * done so ourselves, if f + 1 VIEW-CHANGEs list the batch as pre-prepared, or if f backups prepare
- * it now, which makes f + 1 with the primary.
+ * So we need proof that a correct replica has authenticated the requests. It suffices if we have
+ * authenticated them ourselves, if f + 1 VIEW-CHANGEs list the batch as pre-prepared, or if f
+ * backups prepare it now, which makes f + 1 with the primary.
  *
  * The batch's timestamp may be forged too, so unless f + 1 VIEW-CHANGEs list the batch, check that
  * the timestamp is not in the future. It may be arbitrarily old, because a genuine batch may have
@@ -34,10 +34,11 @@ static bool entry_acceptable(struct pbft_core *c, struct pbft_slot *s,
 }
 
 /*
- * The NEW-VIEW names a different batch than the one that we have committed in slot @s. If our batch
- * committed in an earlier view, more than f replicas must be faulty, so stop the replica. A commit
- * in this view or a later one is no such proof: a faulty primary may build two valid NEW-VIEWs for
- * this view, or we may lag and have learned of a commit in a later view.
+ * The NEW-VIEW conflicts with the batch that we have committed in slot @s. If our batch committed
+ * in an earlier view, more than f replicas must be faulty, so stop the replica. If it committed in
+ * this view or a later one, the conflict is possible with at most f faults: a faulty primary may
+ * build two valid NEW-VIEWs for this view, or we may lag and have learned of a commit in a later
+ * view.
  */
 static void contradicted(struct pbft_core *c, const struct pbft_slot *s)
 {
@@ -70,9 +71,10 @@ static void accept_entries(struct pbft_core *c, const struct pbft_new_view *m)
 			pbft_want(c, s, d, true);
 		} else if (b && !entry_acceptable(c, s, b)) {
 			/*
-			 * We cannot accept our copy of the batch, so fetch another copy. That one
-			 * may have client MACs that are valid for us. And if the batch's timestamp
-			 * was too far ahead, our clock may have caught up by then.
+			 * We cannot accept our copy of the batch, so fetch it again. Another copy
+			 * may have client MACs that are valid for us. If instead the batch's
+			 * timestamp was too far ahead, our clock may have caught up by the time
+			 * that the copy arrives.
 			 */
 			pbft_want(c, s, d, false);
 		} else {
@@ -91,8 +93,8 @@ static void accept_entries(struct pbft_core *c, const struct pbft_new_view *m)
 }
 
 /*
- * Pre-prepare the batches that the current NEW-VIEW lists. As the new primary, then send the
- * NEW-VIEW.
+ * Pre-prepare the batches that the current NEW-VIEW lists. If we are the new primary, send the
+ * NEW-VIEW afterwards.
  *
  * The NEW-VIEW is the primary's vote for those batches, so it is sent only once they are all
  * durably recorded as pre-prepared. Otherwise, after a crash, the primary's next VIEW-CHANGE could

@@ -100,7 +100,7 @@ void pbft_votes_expire(struct pbft_core *c, u32 from);
 /* estimation.c, rollback_check.c: recovery after a restart */
 void pbft_on_query_stable(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_reply_stable(struct pbft_core *c, const struct pbft_packet *pkt);
-/* Start a view change that peer @id needs, unless that peer has caused too many recently. */
+/* Start a view change for the sake of peer @id, subject to a per-peer rate limit. */
 void pbft_view_change_for(struct pbft_core *c, u32 id);
 void pbft_on_rejoin(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_on_query_heard(struct pbft_core *c, const struct pbft_packet *pkt);
@@ -183,9 +183,9 @@ void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl, const struct pb
 void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 			const struct pbft_read_answer *ans);
 /*
- * Call this before the application's state is replaced, by a new binding or a state transfer. The
- * new state may be older. So READs are refused until the application has executed all batches that
- * our earlier replies may have revealed.
+ * Call this before the application's state is replaced, because an application binds or a state
+ * transfer happens. The new state may be older, so READs are then refused until the application has
+ * executed every batch that clients may have seen through our earlier replies.
  */
 void pbft_read_floor_raise(struct pbft_core *c);
 

@@ -36,9 +36,9 @@ void pbft_clients_relay_overdue(struct pbft_core *c)
 }
 
 /*
- * If we have just handed the proposer role to another replica, forward request @p to it. Clients
- * send only to us until a reply shows them the new view, so without this they would wait for their
- * retransmission timeout.
+ * If we have just handed the proposer role to another replica, forward request @p to the new
+ * proposer. Clients keep sending only to us until a reply shows them the new view, so without
+ * forwarding they would wait for their retransmission timeout.
  */
 static void pass_to_successor(struct pbft_core *c, struct pbft_pending *p)
 {
@@ -47,8 +47,8 @@ static void pass_to_successor(struct pbft_core *c, struct pbft_pending *p)
 }
 
 /*
- * We gave up the proposer role, and the next view has begun. Forward the requests that we did not
- * order to the new proposer.
+ * We gave up the proposer role, and the next view has begun. Send the new proposer the requests
+ * that we have not ordered.
  */
 void pbft_clients_hand_over(struct pbft_core *c)
 {
@@ -68,8 +68,8 @@ void pbft_clients_hand_over(struct pbft_core *c)
 
 /*
  * The client has retransmitted request @p to all replicas. Forward it, because the primary may lack
- * it. Also look for a stored result, because the request may have executed without this core seeing
- * it.
+ * it. Also look for a stored result, because a state transfer may have skipped the batch that
+ * executed the request.
  */
 static void on_retransmit(struct pbft_core *c, struct pbft_client *cl,
 			  struct pbft_pending *p)
@@ -86,9 +86,9 @@ static void on_retransmit(struct pbft_core *c, struct pbft_client *cl,
 }
 
 /*
- * May the primary order an executed request again? A backup that relays such a request has missed
- * its execution, and can learn of it only from the log. So the primary orders it again, but at a
- * limited rate.
+ * May the primary order an executed request again? A backup that relays an executed request has
+ * missed the execution, and stops waiting only when the request appears in the log. So the primary
+ * orders the request again, but at a limited rate.
  */
 static bool may_order_again(struct pbft_core *c, struct pbft_client *cl)
 {
@@ -167,7 +167,7 @@ static bool has_slot(const struct pbft_client *cl, const struct pbft_request *ms
  * and only wait for their reply to be resent.
  *
  * If we do not know which have executed, drop those that are a whole window older than @msg. The
- * client already has their results, so they can only be replays.
+ * client already has their results, so those requests can only be replays.
  */
 static void drop_oldest(struct pbft_core *c, struct pbft_client *cl,
 			const struct pbft_request *msg)

@@ -41,9 +41,9 @@ static u64 vcs_held(const struct pbft_core *c)
 
 /*
  * Return the nonce for our next STATUS. It is our wall clock, and peers ignore a STATUS whose nonce
- * is not higher than the last. Losing an ordinary STATUS is harmless. But one that announces our
- * shutdown (PBFT_STF_LEAVING) may be our last message, so its nonce rises even if the clock has
- * been set back.
+ * is not higher than the last. Losing an ordinary STATUS is harmless. But a STATUS that announces
+ * our shutdown (PBFT_STF_LEAVING) may be our last message, so increase its nonce even if the clock
+ * has been set back.
  */
 static u64 next_nonce(struct pbft_core *c)
 {
@@ -194,7 +194,7 @@ static void answer_view(struct pbft_core *c, const struct requester *a)
 	if (need)
 		send_vcs(c, a, need);
 	else if (a->id == pbft_primary(c, c->view))
-		/* the new primary may lack VIEW-CHANGEs, or acks for those that it has */
+		/* the new primary may lack VIEW-CHANGEs or their acknowledgements */
 		send_vcs(c, a, vcs_held(c));
 }
 
@@ -333,8 +333,8 @@ static void answer_checkpoints(struct pbft_core *c, const struct requester *a)
 }
 
 /*
- * Should this STATUS be answered? Each peer gets one response per resend interval. A replayed
- * STATUS gets none, because the peer's genuine STATUS would then go unanswered.
+ * Should this STATUS be answered? Each peer gets one response per resend interval. Ignore a
+ * replayed STATUS, so that it cannot use up the response that the peer's genuine STATUS needs.
  */
 static bool may_answer(struct pbft_core *c, u32 from, u64 nonce)
 {

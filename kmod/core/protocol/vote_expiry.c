@@ -29,9 +29,9 @@ static void end_votes(const struct pbft_core *c, struct pbft_slot *s, u64 prep, 
 }
 
 /*
- * Slot @s may hold a batch with requests whose MACs we could not verify. Other replicas can vouch
- * for such requests by an ENDORSE. Forget the ENDORSEs of the replicas in @who. Those replicas send
- * them again when our next NACK lists the requests that we still cannot verify.
+ * Discard the ENDORSEs that the replicas in @who have sent for the batch in slot @s. An ENDORSE
+ * vouches for a request whose MAC we could not verify. The replicas resend their ENDORSEs when our
+ * next NACK lists the requests that we still cannot verify.
  */
 static void end_endorsed(struct pbft_slot *s, u64 who)
 {
@@ -94,10 +94,10 @@ static void age_view_changes(struct pbft_core *c, bool all)
 }
 
 /*
- * Expire the NEW-VIEW that we have received but not verified yet. It counts as the new primary's
- * vote and relies on other replicas' VIEW-CHANGEs, and all votes expire. If @whole is set, drop the
- * NEW-VIEW. If not, only forget which of its VIEW-CHANGEs we have verified. Peers retransmit
- * whatever we then lack.
+ * Expire the NEW-VIEW that we have received but not verified yet. It must expire like any vote,
+ * because it counts as the new primary's vote and relies on other replicas' VIEW-CHANGEs. If @whole
+ * is set, drop the NEW-VIEW. If not, only forget which of its VIEW-CHANGEs we have verified. Peers
+ * retransmit whatever we then lack.
  */
 static void end_new_view(struct pbft_core *c, bool whole)
 {

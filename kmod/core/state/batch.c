@@ -195,8 +195,8 @@ bool pbft_batch_valid(const struct pbft_batch *b)
 		if (!it->session || !it->t)
 			return false;
 		/*
-		 * multiply by 97, so that consecutive client ids and request numbers, the usual
-		 * case, hash to different bits
+		 * Client ids and request numbers are usually both consecutive. The factor 97 keeps
+		 * them from hashing to the same bits.
 		 */
 		if (__test_and_set_bit((it->client + 97 * it->t) % MARKS, marks) &&
 		    repeats(b, i))

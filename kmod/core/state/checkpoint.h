@@ -28,9 +28,9 @@ struct pbft_ck_own {
 
 /*
  * Replica @from reports in its STATUS that it has committed up to @done, and that @h is its stable
- * checkpoint. Retract what its earlier CHECKPOINT messages claim beyond that: drop those above
- * @done, and clear the "stable" flag of those above @h. Also drop those that lie beyond our log
- * window if they have expired (vote_expiry.c).
+ * checkpoint. Make its stored CHECKPOINT messages consistent with this report: delete those above
+ * @done, and clear the "stable" flag of those above @h. Also delete its expired CHECKPOINTs
+ * (vote_expiry.c) that lie beyond our log window.
  */
 void pbft_claims_limit(struct pbft_core *c, u32 from, u64 done, u64 h);
 /* Forget the CHECKPOINT messages that replica @from has sent above our low water mark. */

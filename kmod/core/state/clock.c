@@ -22,8 +22,8 @@ bool pbft_time_ahead(const struct pbft_core *c, const struct pbft_batch *b)
 /*
  * Record the wall clock that peer @from sent in its STATUS. pbft_clocks_allow() uses it to tell
  * whether the peer would accept a batch's timestamp. We ignore the network delay, and so
- * underestimate the peer's clock. That is safe: at worst we wrongly doubt that the peer accepts a
- * timestamp, and wait for its vote instead.
+ * underestimate the peer's clock. That is safe: at worst we wait for the peer's vote when we could
+ * have assumed that it accepts the timestamp.
  */
 void pbft_clock_record(struct pbft_core *c, u32 from, u64 clock)
 {

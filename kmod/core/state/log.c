@@ -9,8 +9,8 @@
  * digests, each with the latest view in which it was pre-prepared.
  *
  * When Q is full, a new digest replaces the one with the lowest view, but never the digest in P.
- * The choice of a new view's batches relies on the second highest view in Q. With this rule, that
- * view is the same as if all digests were kept.
+ * This eviction rule preserves the second highest view in Q, on which the choice of a new view's
+ * batches relies.
  */
 #include "core/internal.h"
 

@@ -76,10 +76,10 @@ bool pbft_quorum_has_left(const struct pbft_core *c)
 }
 
 /*
- * Store a VIEW-CHANGE of replica @origin. Normally only a replica's latest one is stored. But we
- * also keep the one that it sent for our own view, because the NEW-VIEW may name it, and replicas
- * that cannot authenticate it need our ack. Otherwise one faulty replica could keep every view from
- * beginning: it would make us forget that VIEW-CHANGE by sending another for a later view.
+ * Store a VIEW-CHANGE of replica @origin. Besides @origin's latest VIEW-CHANGE, we keep its
+ * VIEW-CHANGE for our current view: the NEW-VIEW may refer to that message, and replicas that
+ * cannot authenticate it need our ack. If we kept only the latest, one faulty replica could block
+ * every view change by following each VIEW-CHANGE with another for a later view.
  */
 void pbft_vc_store(struct pbft_core *c, u32 origin, const struct pbft_vc_body *body,
 		   const struct pbft_digest *dv)

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * A mock environment for the client (linked with --wrap). Datagrams are queued until the client
- * receives them, time advances only when the target moves it, and a MAC's first byte decides
- * whether it is valid. Real MACs are tested elsewhere, and would only keep the fuzzer from the
- * code behind them.
+ * receives them, time advances only when the fuzz target advances it, and a MAC's first byte
+ * decides whether it is valid. Real MACs are tested elsewhere; here they would prevent the fuzzer
+ * from reaching the code after the MAC check.
  */
 #include <errno.h>
 #include <sys/random.h>

@@ -11,7 +11,7 @@ static struct pbft_buf *vote(struct fuzz_world *w, u8 type, u32 sender)
 
 	if (!buf)
 		return NULL;
-	/* The digest has the same offset in an early PREPARE as in other votes. */
+	/* The digest has the same offset in struct pbft_early_vote as in struct pbft_vote. */
 	((struct pbft_vote *)buf->data)->digest = *world_digest(w);
 	if (type == PBFT_PREPARE_EARLY)
 		((struct pbft_early_vote *)buf->data)->copy.b[0] = fuzz_u8(&w->in) & 1;

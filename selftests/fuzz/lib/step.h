@@ -12,8 +12,8 @@
 #define STEP_CLAIMS	4096	/* size of the hash table of struct claim; a power of two */
 
 /*
- * Views and sequence numbers end at 2^63 - 1 on the wire. More than f faulty replicas can push a
- * core so far that its next number would be rejected, so a run ends before that.
+ * End a run when the core's view or sequence number gets this high. The wire format allows at most
+ * 2^63 - 1, and more than f faulty replicas could push the core past that limit.
  */
 #define STEP_EDGE	(S64_MAX - (1ull << 32))
 
@@ -27,8 +27,8 @@ enum claim_kind {
 	CLAIM_COMMIT,		/* sent a COMMIT */
 	CLAIM_VIEW_CHANGE,	/* sent a VIEW-CHANGE; seq is 0 */
 	CLAIM_NEW_VIEW,		/* sent a NEW-VIEW; seq is 0 */
-	CLAIM_DURABLE_Q,	/* persisted that it pre-prepared */
-	CLAIM_DURABLE_P,	/* persisted that it prepared */
+	CLAIM_DURABLE_Q,	/* persisted a PRE_PREPARED record */
+	CLAIM_DURABLE_P,	/* persisted a PREPARED record */
 	CLAIM_DURABLE_VC,	/* persisted a VIEW-CHANGE; seq is 0 */
 	CLAIM_APPLY,		/* gave the daemon a committed batch; view is 0 */
 };

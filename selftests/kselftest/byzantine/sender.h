@@ -32,20 +32,20 @@ int sender_open_file(struct sender *m, const struct pbft_cluster *cluster, u32 s
 void sender_close(struct sender *m);
 
 /*
- * Append the authentication for receiver @to to the message at @msg, which must have space for it.
- * Each bit of @spoil invalidates that entry of an authenticator. If the message has a single MAC,
- * any bit invalidates it. Return the total length.
+ * Append the MAC or authenticator for receiver @to to the message at @msg, which must have space
+ * for it. Bit i of @spoil corrupts MAC i of an authenticator. A single MAC is corrupted if @spoil
+ * is nonzero. Return the total length.
  */
 u32 sender_seal(struct sender *m, void *msg, u32 to, u64 spoil);
 
 /*
- * Send one datagram to replica @to. If the cluster has encryption, data that begins like a message
- * is encrypted, and gets an invalid tag if its single MAC is invalid. Anything else is sent as it
- * is.
+ * Send one datagram to replica @to. If the cluster uses encryption and @data begins with a PBFT
+ * header, encrypt it; a message with an invalid single MAC then gets an invalid authentication tag.
+ * Any other data is sent unchanged.
  */
 void sender_datagram(struct sender *m, u32 to, const void *data, u32 len);
 
-/* Send a message that has its MACs, in fragments if it is longer than @mtu. */
+/* Send a message whose MACs are already appended, in fragments if it is longer than @mtu. */
 void sender_send(struct sender *m, u32 to, const void *msg, u32 len, u32 mtu);
 
 /* Send one fragment with a valid MAC, even if its fields are inconsistent. */

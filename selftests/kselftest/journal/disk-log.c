@@ -30,7 +30,8 @@ struct rebuild {
 	u64 random;
 	u64 upto;		/* the power fails before this log entry */
 	u64 flushed;		/* index of the last flush; earlier entries are durable */
-	u64 writes, flushes, late, lost;	/* @late: unflushed sectors; @lost: those dropped */
+	/* @late counts the unflushed sectors, and @lost those that the power cut destroys. */
+	u64 writes, flushes, late, lost;
 };
 
 static int failed(const char *path, const char *what)

@@ -42,7 +42,7 @@ struct crash {
 	struct verdict durable;
 	u64 random, subsets;
 	u64 all, every;		/* check the first @all writes, then every @every-th */
-	u64 *supers, supers_count;	/* entries that write to a superblock */
+	u64 *supers, supers_count;	/* the entries of @log that write to a superblock */
 	bool ignores_flush;		/* model a disk that loses flushed writes too */
 	u64 writes, flushes, evaluated, shorter, most;
 };
@@ -65,8 +65,8 @@ void __real_pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov, u32 n
 void __wrap_pbft_hash(struct pbft_digest *out, const struct pbft_iov *iov, u32 n);
 
 /*
- * Return the cache slot of a journal frame, chosen by the position in its header. Only frames are
- * hashed in two parts, the header and the body.
+ * Return the slot in the digest cache for a journal frame, indexed by the position in the frame's
+ * header. A hash input with two parts is always a frame: its header and its body.
  */
 static struct hashed *slot_of(const struct pbft_iov *iov)
 {

@@ -109,8 +109,8 @@ static int bind_daemon(void)
 }
 
 /*
- * Send a datagram to replica 1. If the kernel refuses the command, this function does not return
- * that error, because it does not wait for a netlink ACK.
+ * Send a datagram to replica 1. This does not wait for a netlink ACK, so it succeeds even if the
+ * kernel refuses the command.
  */
 static int peer_send(void)
 {

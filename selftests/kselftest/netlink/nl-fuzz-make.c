@@ -206,7 +206,7 @@ static void put_good(struct fuzz *fz, u32 id, u32 who)
 	case PBFT_A_REPLICA:
 		put_nodes(fz, who);
 		break;
-	case PBFT_A_CLIENT:		/* already added with the replicas */
+	case PBFT_A_CLIENT:		/* put_nodes() above adds the clients too */
 		break;
 	case PBFT_A_KEY_ID:
 		put(fz, id, &key_id, 1);

@@ -18,7 +18,7 @@ static const struct pbft_nl_up genesis = { .genesis = true };
 
 /* ---- messages -------------------------------------------------------------- */
 
-/* Return @r's edit of attribute @attr in @entry, or NULL. */
+/* Return the change that test case @r makes to attribute @attr of @entry, or NULL. */
 static const struct edit *edit_of(const struct refusal *r, int entry, int attr)
 {
 	for (int i = 0; i < EDITS_MAX; i++)
@@ -267,7 +267,10 @@ static void test_daemon(struct fixture *fx, struct pbft_nl *second)
 	run(fx, unprivileged_commands);
 	fx->nl = first;
 	run(fx, daemon_commands);
-	/* Send DOWN on the other socket, so that the notification stays unread on the daemon's. */
+	/*
+	 * Send DOWN on the second socket, so that the resulting notification stays unread on the
+	 * first, which acts as the daemon.
+	 */
 	fx->nl = second;
 	must(fx, pbft_nl_down(fx->nl, fx->name), "a stopped instance goes DOWN");
 	err = pbft_nl_dispatch(first, &ops, NULL, 0);

@@ -54,7 +54,7 @@ struct kv_state {
 		u64 epoch, end;
 		u64 sum;	/* hash of @votes, used for the state's digest */
 		struct kv_votes {
-			u64 time;	/* agreed time of the latest vote */
+			u64 time;	/* batch timestamp of the latest vote */
 			/*
 			 * For each machine, the timestamp of the batch in which it last voted that
 			 * it is ready for the next epoch.
@@ -87,15 +87,15 @@ struct sim_app {
 	u64 slow_until;
 	bool is_stalled;	/* the daemon is stalled */
 	bool full;		/* the daemon reports that its store is full */
-	u64 room;		/* highest batch for which it has promised space in its store */
-	u64 furthest;		/* highest batch that it has executed */
+	u64 room;		/* highest batch for which the daemon has promised store space */
+	u64 furthest;		/* highest batch that the daemon has ever executed */
 	struct kv_state state, durable;
 	struct kv_state before;	/* state before the tentative batch */
 	struct app_item tentative;	/* batch that may be undone; type 0 if none */
 	bool settled;		/* the tentative batch has become final */
 	struct kv_state *snapshots[APP_SNAPSHOTS];	/* by seq */
 	u32 snapshot_count;
-	u64 installed;		/* sequence number of the last state that it fetched */
+	u64 installed;		/* sequence number of the last fetched state */
 	struct app_item queue[APP_QUEUE];
 	u32 q_head, q_tail;
 	bool working;		/* a SIM_EV_APP is scheduled */

@@ -2,9 +2,9 @@
 /*
  * A Byzantine replica claims to have prepared a batch that was never proposed: the authentic
  * requests of an old batch, with a timestamp one year ahead. The claim can pass condition A2 of the
- * NEW-VIEW decision, because besides the claimant A2 counts correct replicas that report lost
- * votes, or two pre-prepared digests, at that sequence number. The Byzantine replica sends the
- * batch to every replica that asks.
+ * NEW-VIEW decision (f + 1 replicas support the batch). That is because A2 also counts correct
+ * replicas that report lost votes or two pre-prepared digests at that sequence number. The
+ * Byzantine replica sends the batch to every replica that asks.
  */
 #include "byz.h"
 #include "internal.h"

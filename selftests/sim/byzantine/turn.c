@@ -54,8 +54,8 @@ static void repair(struct sim *sim, struct sim_node *node)
 }
 
 /*
- * May the repaired replica's old votes still count? They expire later on a paused machine, which
- * receives them only when it resumes.
+ * Could any replica still count the votes that the repaired replica sent while it was Byzantine? A
+ * paused machine receives those votes only when it resumes, so they expire later there.
  */
 static bool votes_count(const struct sim *sim)
 {
@@ -68,8 +68,8 @@ static bool votes_count(const struct sim *sim)
 }
 
 /*
- * Return the replicas that may turn Byzantine: they are up and have an intact journal and state,
- * and the faulty replicas would still be at most f.
+ * Return the replicas that may turn Byzantine. A candidate is up, has an intact journal and state,
+ * and would not raise the number of faulty replicas above f.
  */
 static u64 candidates(const struct sim *sim)
 {

@@ -274,10 +274,10 @@ static void lock(struct checker *g, const struct checker_vote *v)
 }
 
 /*
- * Lock this sequence number to v->d, so that no other batch may commit there, if the COMMITs in @v
- * form a quorum together with the currently Byzantine replicas. If the quorum also needs old votes
- * of a formerly Byzantine replica, only set v->could. checker_certificate() then locks the number
- * when a replica really commits v->d.
+ * Could batch v->d have committed? If the COMMITs in @v form a quorum together with the currently
+ * Byzantine replicas, lock the sequence number to v->d: no other batch may commit there. If the
+ * quorum also needs old votes of a formerly Byzantine replica, only set v->could.
+ * checker_certificate() then takes the lock when a replica really commits v->d.
  */
 static void consider(struct checker *g, struct checker_vote *v)
 {
@@ -502,8 +502,8 @@ void checker_on_boot(struct sim_node *node, bool knows_votes)
 	gn->pending = false;
 	gn->proofs = 0;
 	/*
-	 * Keep the persisted values if there is a journal, even an incomplete one, because the
-	 * replica still retransmits what is in it.
+	 * Keep the *_persisted fields if the replica has a journal, even an incomplete one, because
+	 * the replica still retransmits the messages in that journal.
 	 */
 	if (knows_votes || node->disk.on)
 		return;
@@ -521,5 +521,6 @@ void checker_bound(struct sim_node *node, const struct pbft_log_head *head)
 	gn->apply_chain = head->chain;
 	gn->apply_time = head->time;
 	gn->exec = head->seq;
-	gn->committed = 0;	/* the core may commit again what the daemon has lost */
+	/* The core may report a batch as committed again if the daemon has lost it. */
+	gn->committed = 0;
 }

@@ -74,8 +74,9 @@ void logged_sent(struct sim_node *node, const struct pbft_reply *m)
 }
 
 /*
- * Give each operation that completed by LOGGED its real result, so that the linearizability check
- * treats the result as having arrived with the LOGGED replies.
+ * An operation that was completed by LOGGED replies (sent on commit) has no result in the history.
+ * Fill in the result of its execution, so that the linearizability check treats that result as
+ * having arrived with the LOGGED replies.
  */
 void logged_results(struct sim *sim)
 {

@@ -270,8 +270,8 @@ void client_busy(struct sim_client *c)
 }
 
 /*
- * Move the client to the next epoch. Discard the replies so far, because replica ids and views
- * start anew, so that replies of different epochs must not be counted together.
+ * Move the client to the next epoch. Discard the replies received so far: replica ids and views
+ * start anew in each epoch, so replies from different epochs must not be counted together.
  */
 void client_follow(struct sim_client *c)
 {
@@ -353,8 +353,9 @@ static int cmp_u64(const void *a, const void *b)
 }
 
 /*
- * Do matching replies from @who suffice? With the read-only path they must be a quorum, so that
- * every read quorum contains a correct replica that knows the operation.
+ * Do matching replies from the replicas in @who suffice? With the read-only optimization they must
+ * form a quorum, so that every read quorum contains a correct replica that has executed the
+ * operation.
  */
 static bool enough(const struct sim *sim, u64 who, u8 status)
 {
@@ -399,8 +400,8 @@ static void count_votes(struct sim_client *c, struct client_slot *s,
 }
 
 /*
- * Complete the operation if enough LOGGED replies have arrived, by libpbft's rule. Then sometimes
- * fetch the result of this operation or of an earlier one.
+ * Complete the operation if it has as many LOGGED replies (committed, but no result yet) as libpbft
+ * requires. Then sometimes fetch the result of this operation or of an earlier one.
  */
 static void count_logged(struct sim_client *c, struct client_slot *s)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Transient faults of the network, machines and daemons. A replica that loses its state counts
- * against f, together with the Byzantine ones, until it has recovered. While a replica has a
- * rolled-back journal, the peers that can detect this stay up.
+ * against f, together with the Byzantine replicas, until it has recovered. While a replica's
+ * journal is rolled back to an old copy, the peers that can detect the rollback are kept running.
  */
 #include "../sim.h"
 

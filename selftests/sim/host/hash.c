@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * pbft_hash() for the simulator: 256 bits, fast, without secrets. No simulated
- * adversary searches for collisions, so mixing well is all it has to do; the
- * result depends on the concatenated bytes only, as SHA-256's does.
+ * pbft_hash() for the simulator: a fast, unkeyed 256-bit hash. It only has to mix well, because no
+ * simulated adversary searches for collisions. As with SHA-256, the result does not depend on how
+ * the input is split into parts.
  */
 #include "lib/sha256.h"
 #include "../sim.h"

@@ -19,7 +19,10 @@ bool party_runs(const struct change *ch, const struct party *p)
 	return old->app.bound && ch->old->now >= old->paused_until;
 }
 
-/* Return the old replica whose network link @p uses. A joining machine shares an old one's link. */
+/*
+ * Return the id of the old-epoch replica whose network link machine @p uses. A joining machine has
+ * no link of its own in the old epoch, so it shares the link of an existing replica.
+ */
 static u32 address(const struct change *ch, const struct party *p)
 {
 	return (p - ch->parties) % ch->old->id.n;
@@ -190,8 +193,8 @@ void members_restart(struct sim_node *node)
 }
 
 /*
- * Restore the core from an epoch's first records only, like a journal in mode async that has lost
- * all later ones in a crash.
+ * Create the core from only the journal records that begin an epoch. This models an async journal
+ * that has lost all later records in a crash.
  */
 bool members_make(struct sim_node *node, struct pbft_config *cfg)
 {
@@ -258,8 +261,8 @@ static void step(struct change *ch, struct party *p)
 }
 
 /*
- * Sometimes cut the power of a machine that has just moved, because until the next checkpoint is
- * stable it may hold the only copy of the state.
+ * Sometimes cut the power of a machine that has just entered the new epoch. This is a critical
+ * moment: until the next checkpoint is stable, the machine may hold the only copy of the state.
  */
 static void maybe_crash(struct change *ch, struct party *p)
 {

@@ -16,7 +16,7 @@ enum members_vote {
 	VOTE_READY,
 	VOTE_MISSING,		/* reports that the dead voter is missing */
 	VOTE_BOTH,		/* READY and MISSING in one batch, so that they expire together */
-	VOTE_ACCUSE,		/* falsely reports all voters but the dead one as missing */
+	VOTE_ACCUSE,		/* falsely reports the live voters as missing */
 	VOTE_KINDS
 };
 
@@ -26,8 +26,9 @@ enum party_step {
 };
 
 /*
- * A machine that is a voter before a membership change, after it, or both. In its struct
- * pbft_epoch_start fields, head.seq == 0 means that it has no such signature or certificate.
+ * A machine that is a voter before a membership change, after it, or both. Each struct
+ * pbft_epoch_start field models a signature or certificate of the old epoch's final state, and has
+ * head.seq == 0 while it is empty.
  */
 struct party {
 	/* The machine's replica in each epoch, or NULL if it is not a voter there. */
@@ -58,10 +59,11 @@ struct change {
 	 * quorum.
 	 */
 	u64 false_accusers;
-	u64 vote_ttl;		/* ns of agreed time after which a vote expires */
-	u32 vote_ppm;		/* share of operations in which a machine repeats its vote */
+	u64 vote_ttl;		/* lifetime of a vote in ns, measured by batch timestamps */
+	/* Chance that a client operation carries a given machine's membership vote, in ppm. */
+	u32 vote_ppm;
 	u64 due;		/* when the change begins */
-	u64 pace;		/* ns between two steps of a machine, at most */
+	u64 pace;		/* maximum delay between two steps of a machine, in ns */
 	u32 cut_ppm;		/* chance that the power fails at a machine's step */
 	u32 cut_in;		/* for scenarios: cut the power at this sync of the new journal */
 	u64 lagging;		/* clients that stay in the old epoch until the faults end */
@@ -90,8 +92,8 @@ struct members_draft {
 	struct sim_plan plan;
 	u32 party[PBFT_N_MAX];	/* index in change.parties of each new replica */
 	/*
-	 * @wipeable is the set of machines that may lose their disks, by their new ids. @dead is
-	 * the bit of the voter that dies, by its old id.
+	 * Bitmaps. @wipeable: machines that may lose their disks, indexed by replica id in the new
+	 * epoch. @dead: the voter that fails permanently, indexed by its id in the old epoch.
 	 */
 	u64 wipeable, dead;
 };
@@ -131,7 +133,8 @@ void members_act(struct change *ch);
 /* Switch off the machines that have left the cluster, once the next epoch does not need them. */
 void members_switch_off(struct change *ch);
 void members_steal(struct change *ch, struct sim_client *c);
-void members_aim(struct change *ch);	/* called once the epoch's end is known */
+/* Once the epoch's end is known, slow down some daemons, if that fault is enabled. */
+void members_aim(struct change *ch);
 bool members_done(const struct sim *sim);
 
 /* members-check.c: invariant 27, no acknowledged operation is lost between epochs */

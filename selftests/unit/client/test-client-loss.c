@@ -228,8 +228,9 @@ static void submit_and_get_digests(void)
 }
 
 /*
- * A retransmission asks for the full result. But replicas that execute the request only afterwards
- * follow its first copy, and may send just the digest. The client must then ask again at once.
+ * A retransmitted request asks all replicas for the full result. But a replica that has not
+ * executed the request yet later replies as the original request specified, possibly with only the
+ * digest. The client must then retransmit again at once.
  */
 static void test_late_digests(void)
 {

@@ -225,8 +225,8 @@ static void test_byzantine(void)
 }
 
 /*
- * Replicas have different weights, and the client has room to keep only two different results. The
- * correct result arrives first, and two wrong ones of less weight must not evict it.
+ * Replicas have different voting weights, and the client can store only two distinct results. The
+ * correct result arrives first. Two wrong results from replicas of lower weight must not evict it.
  */
 static void test_weights(void)
 {

@@ -51,8 +51,9 @@ static void test_endorsed(void)
 }
 
 /*
- * The client has sent the core a different request with the same number, and the core has endorsed
- * that. It must still prepare the proposed request once f + 1 others endorse it.
+ * The client has sent the core a request that has the same number as the proposed request, but
+ * differs from it. Although the core has endorsed (confirmed the MAC of) its own copy, it must
+ * prepare the proposed request once f + 1 other replicas endorse that request.
  */
 static void test_conflict(void)
 {
@@ -153,8 +154,8 @@ static void test_answers(void)
 }
 
 /*
- * Start the core as primary. f + 1 NACKs make it suspect the client, whose requests then need
- * endorsements.
+ * Start the core as primary, and send it f + 1 NACKs, so that it suspects the client of bad MACs.
+ * The client's requests then need ENDORSEs, by which replicas confirm a valid MAC.
  */
 static void lead(void)
 {
@@ -195,8 +196,8 @@ static void test_primary_cannot(void)
 }
 
 /*
- * The client starts a newer session only at the primary, while the backups wait for a request of
- * the older one. The primary must still order that older request.
+ * The client sends a request of a newer session only to the primary, while the backups wait for a
+ * request of the older session. The primary must still order the older request.
  */
 static void test_sessions(void)
 {

@@ -60,8 +60,9 @@ static void test_no_nack(void)
 }
 
 /*
- * Deliver NACKs for the client from f + 1 replicas, failing an allocation for messages of
- * @fail_type. Return whether the primary then still proposes the client's request at once.
+ * Deliver f + 1 NACKs that report bad MACs from the client, and fail an allocation while the core
+ * handles a message of @fail_type. Return whether the core, as primary, still proposes the client's
+ * request at once.
  */
 static bool proposed(u8 fail_type)
 {

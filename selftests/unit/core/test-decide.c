@@ -434,8 +434,8 @@ static struct pbft_view_change *random_vc(u32 sender)
 	struct claim qs[4];
 
 	/*
-	 * Q gets up to four digests in descending views. P may get one of those digests, in the
-	 * same view as in Q or an earlier one.
+	 * Fill the pre-prepared set Q with up to four digests, in descending views. The prepared
+	 * set P may get one of these digests, with a view no higher than its view in Q.
 	 */
 	for (i = 0; i < q && i < 4; i++) {
 		view -= 1 + rand() % 3;
@@ -533,8 +533,9 @@ static bool not_here(void *arg, u64 seq, const struct pbft_digest *d, bool endor
 }
 
 /*
- * A P entry that all VIEW-CHANGEs share must be evaluated only once. With 64 replicas, evaluating
- * it for each of them while its batch is missing would occupy a whole CPU.
+ * A prepared (P) entry that appears in all VIEW-CHANGEs must be evaluated only once. With 64
+ * replicas, evaluating it once per VIEW-CHANGE would occupy a whole CPU for as long as the entry's
+ * batch is missing.
  */
 static void test_judged_once(void)
 {
@@ -550,8 +551,8 @@ static void test_judged_once(void)
 }
 
 /*
- * Is a VIEW-CHANGE valid that reports two ranges of lost votes: from sequence number 5 on in view
- * 1, and from @from on in @view?
+ * Build a VIEW-CHANGE with two ranges of lost votes, and return whether it is valid. The first
+ * range starts at sequence number 5 in view 1, and the second at @from in @view.
  */
 static bool valid_lost(u64 from, u64 view)
 {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Tests how the counter ops counts the requests that contain packed operations. */
+/* Tests the core's "ops" counter with packed requests, which carry several operations each. */
 #include "../core-peers.h"
 #include "core/base/packed.h"
 #include "core/internal.h"

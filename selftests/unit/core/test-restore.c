@@ -48,8 +48,9 @@ static u32 count_of(const struct tape *t, u8 code)
 }
 
 /*
- * Restart the core, and replay @t and then @again, if that is not NULL. Return whether its durable
- * state equals @want, and its view and stable checkpoint equal those in @st.
+ * Restart the core, and replay the journal records in @t, followed by @again unless it is NULL.
+ * Return true if the core's durable state then equals @want, and its view and stable checkpoint
+ * match @st.
  */
 static bool resumes(const struct tape *t, const struct tape *again, const struct tape *want,
 		    const struct pbft_status *st)
@@ -281,8 +282,9 @@ static void view_change(u32 from, u64 view)
 }
 
 /*
- * The core restarts while it waits for view 2. It must acknowledge replica 3's VIEW-CHANGE for view
- * 2 even after seeing the one for view 3, because the NEW-VIEW may refer to the earlier message.
+ * The core restarts while it waits for view 2. Replica 3's VIEW-CHANGE for view 3 then arrives
+ * before its VIEW-CHANGE for view 2. The core must still acknowledge the message for view 2,
+ * because the NEW-VIEW may refer to it.
  */
 static void test_endorses(void)
 {

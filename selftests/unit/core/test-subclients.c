@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Tests sub-clients, the ids of processes that share one client key: how ids are derived and
- * leased, when the core removes them, and that all users of a key are suspected together.
+ * leased, and when the core removes them. If one sub-client is suspected of sending bad MACs, all
+ * sub-clients of its key must be.
  */
 #include "../core-peers.h"
 #include "core/internal.h"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Votes expire, so that those of replicas that were faulty at different times cannot add up. A
- * vote expires after the largest timeout or when its sender changes keys, and counts again if it
- * is retransmitted.
+ * Votes expire, so that votes from replicas that were faulty at different times are not counted
+ * together. A vote expires after the maximum timeout or when its sender changes keys, and counts
+ * again if it is retransmitted.
  */
 #include "../core-peers.h"
 #include "../tap.h"
@@ -30,8 +30,8 @@ static void end(void)
 }
 
 /*
- * Replicas 1 and 2 send COMMITs, @between makes those expire, and replica 3 sends its COMMIT. The
- * batch must not commit until the first two are retransmitted.
+ * Replicas 1 and 2 send COMMITs, the callback @between makes both expire, and replica 3 sends its
+ * COMMIT. The batch must not commit until replicas 1 and 2 retransmit their COMMITs.
  */
 static void commits(void (*between)(void), const char *what)
 {
@@ -52,7 +52,7 @@ static void commits(void (*between)(void), const char *what)
 	end();
 }
 
-/* Switch the peers to new keys, and let replicas 1 and 2 reveal that by sending a message. */
+/* Rotate the peers' keys, and let replicas 1 and 2 each send a message under the new keys. */
 static void new_keys(void)
 {
 	struct pbft_digest d = peers_digest('x');
@@ -135,8 +135,9 @@ static void test_accused(void)
 }
 
 /*
- * For a suspected client, the core also stores endorsements that arrive before the batch. These
- * must expire with their sender's keys too.
+ * An ENDORSE confirms that its sender could authenticate a request. If the client is suspected of
+ * sending bad MACs, the core stores ENDORSEs even before the batch arrives. A stored ENDORSE must
+ * expire when its sender changes keys.
  */
 static void test_endorsers(void)
 {

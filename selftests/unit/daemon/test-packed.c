@@ -95,9 +95,9 @@ static bool is(const struct pbft_packed_result *r, u8 status, u8 count, u32 len)
 }
 
 /*
- * Execute a READY, by which a machine says that it can become a voter, with the cluster version
- * @version (none if negative). Return the version that the refusal demands, or 0 if it demands
- * none.
+ * Execute a READY operation, by which a machine reports that it can become a voter. It declares
+ * support for cluster version @version, or no version if @version is negative. If the operation is
+ * refused because of its version, return the required version; otherwise return 0.
  */
 static u8 ready_needs(int version)
 {
@@ -221,8 +221,9 @@ static void beyond_window(void)
 }
 
 /*
- * Deleted keys stay in the write cache until a commit, and a scan must skip them. If a READ carries
- * several scans, the first must flush these keys, so that the others need not skip them again.
+ * Deleted keys stay in the write cache as tombstones until a commit, and a scan must skip them. If
+ * a READ carries several scans, the first scan must flush the tombstones, so that the later scans
+ * need not skip them again.
  */
 static void scans_after_deletions(void)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Runs pbftd against a mock kernel that ends the daemon's first binding. Work may arrive together
- * with the answer to the next BIND, and then makes no descriptor readable. So the daemon must look
- * for work before it sleeps.
+ * Runs pbftd against a mock kernel that unbinds the daemon once, so that it must BIND again. Work
+ * that arrives together with the reply to that BIND does not make any descriptor readable, so the
+ * daemon must check for work before it sleeps.
  */
 #include <signal.h>
 #include <unistd.h>

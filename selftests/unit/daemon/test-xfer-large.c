@@ -17,7 +17,7 @@
 #define MB	(1000000 / VALUE + 1)	/* number of keys whose values add up to a megabyte */
 
 static size_t peak;
-static int commit_error;		/* error to inject once part of a state is installed */
+static int commit_error;		/* error to inject after a state is partly installed */
 static struct pbft_store *sink;
 
 int __real_mdb_txn_commit(MDB_txn *txn);

@@ -118,7 +118,8 @@ static void test_progress(struct pbft_store *src)
 }
 
 /*
- * State transfer must work between replicas with different Mtu settings, as during a change of it.
+ * State transfer must work between replicas with different Mtu settings, which happens while that
+ * setting is being changed.
  */
 static void test_mtus(struct pbft_store *src)
 {

@@ -98,7 +98,7 @@ static void start_compaction(void)
 	drain();
 }
 
-/* Write to the disk only when the core cannot accept input otherwise. */
+/* Delay disk writes until the output queue is too full for the core to accept input. */
 static void input_fits(void)
 {
 	drain();
@@ -236,8 +236,8 @@ static int append_records(struct pbft_journal *j, u32 count, bool before)
 }
 
 /*
- * A compaction's copy has nearly filled the ring, and the old records are not freed yet. New
- * records must still fit, because the journal then frees the old ones first.
+ * A compaction has copied the live records but has not freed the originals yet, so the journal's
+ * ring is nearly full. Appending must still succeed, by freeing the originals first.
  */
 static void test_old_go_first(void)
 {

@@ -100,8 +100,9 @@ static int up(bool async, const char **why)
 }
 
 /*
- * A damaged journal is reset. After the next restart, the core's record count must match the one
- * that it announced before, or its peers would report a rollback.
+ * Damage the journal, so that it is reset, and then restart again. The restored count of journal
+ * records must match the count that the core announced before that restart. Otherwise its peers
+ * would report that the journal was rolled back.
  */
 static void test_count(bool async)
 {
@@ -119,9 +120,7 @@ static void test_count(bool async)
 	announced = p.core->records;
 	pbft_durable_close(&d);
 	up(async, &why);
-	/*
-	 * Mode async writes one more record at each start, which says that a crash may lose votes.
-	 */
+	/* In async mode, each start writes an extra record to note that a crash may lose votes. */
 	ok(p.core->records == announced + async,
 	   "the record count survives a reset and restart: %llu announced, %llu restored",
 	   (unsigned long long)announced, (unsigned long long)p.core->records);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Fails each allocation of libcrypto in turn. A failed allocation must never be mistaken for an
- * invalid key or signature, because the callers remember such a verdict or make it a result.
+ * Fails each allocation of libcrypto in turn. A failed allocation must never be reported as an
+ * invalid key or signature, because callers cache that verdict or return it as the result of an
+ * operation.
  */
 #include <errno.h>
 #include <openssl/crypto.h>

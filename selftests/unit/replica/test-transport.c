@@ -123,8 +123,7 @@ static void fetch_state(void *arg, const struct pbft_log_head *head,
 }
 
 /*
- * Filter for the replicas' outgoing messages: drop those to clients, or change the client id in
- * them.
+ * Filter the replicas' messages to clients: drop some at random, or change the client id in them.
  */
 static struct pbft_buf *to_clients(void *arg, u32 to, struct pbft_buf *msg)
 {
@@ -265,7 +264,9 @@ static u32 length(u32 number, bool large)
 	return large && number % 8 == 3 ? LARGE : 8 + number % 5 * 40;
 }
 
-/* Let each open client run @count operations. Return whether all got the right results. */
+/*
+ * Run @count operations on each client that is not closed. Return whether all results were right.
+ */
 static bool load(u32 count, bool large)
 {
 	u64 end = now_ns() + WAIT_MAX;

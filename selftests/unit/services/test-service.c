@@ -45,7 +45,7 @@ static int open_as(const struct pbft_service_ops *s, const char *name)
 	return rc;
 }
 
-/* Execute one batch with the operations @ops, each from another client. */
+/* Execute one batch with the operations @ops, each from a different client. */
 static int batch(bool tentative, const char *const *ops, u32 count)
 {
 	struct pbft_log_head head = { .seq = st->head.seq + 1, .time = 77 };

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The key-value store of pbftd: operations, sessions, the same digest however
- * batches are grouped, restart, what it refuses to open, and other processes that read.
+ * Tests pbftd's key-value store: operations, sessions, restarts, databases that it must refuse to
+ * open, and readers in other processes. Also checks that the digest does not depend on how batches
+ * are grouped into transactions.
  */
 #include <errno.h>
 #include <fcntl.h>

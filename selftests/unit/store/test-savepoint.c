@@ -245,8 +245,8 @@ static u32 dirty_pages(const struct pbft_store *st)
 }
 
 /*
- * A store that hashes changed pages ahead of a checkpoint must get the same digest as one that does
- * not. The keys recur, so that some change after their page has been hashed.
+ * Hashing changed pages ahead of a checkpoint must not affect the digest. The test writes the same
+ * keys repeatedly, so that some change after their page has been hashed.
  */
 static void test_prepare(void)
 {

@@ -62,7 +62,8 @@ static bool reads_right(struct pbft_store *st, u32 from, bool backwards)
 
 /*
  * Make random writes and reads while a background thread commits checkpoints. The digests must
- * equal those of the store twin, which takes its checkpoints synchronously.
+ * match those of a second store, which gets the same writes but takes its checkpoints
+ * synchronously.
  */
 static void test_random(const char *name, bool summed)
 {

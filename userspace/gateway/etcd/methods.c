@@ -2,7 +2,7 @@
 /* The methods that the gateway serves, by their gRPC and JSON paths. */
 #include "gateway.h"
 
-#define RENEWALS	64	/* most outstanding lease renewals per LeaseKeepAlive stream */
+#define RENEWALS	64	/* limit on outstanding lease renewals per LeaseKeepAlive stream */
 
 static u32 weigh_list(const void *request)
 {

@@ -307,9 +307,9 @@ void watch_tick(struct gateway *g, u64 now)
 }
 
 /*
- * Called with the cluster's current revision, which we have read for a client's progress request.
- * The gateway's cached revision would not do, because the client may have seen a newer one through
- * another gateway.
+ * Completion of the read that fetches the cluster's current revision for a client's progress
+ * request. The gateway cannot use its cached revision, because the client may have seen a newer
+ * revision through another gateway.
  */
 static void progress_read(struct call *call, const struct pbft_mvcc_response *res)
 {

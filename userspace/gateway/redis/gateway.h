@@ -37,7 +37,8 @@ struct conn {
 	uint64_t id;
 	char name[64];
 	int proto;		/* RESP version: 2 or 3 */
-	bool readable, ended;	/* the socket may have input; the client has sent EOF */
+	/* @readable: the socket may have input. @ended: the client has sent EOF. */
+	bool readable, ended;
 	bool quit;		/* close the connection once @out is written */
 	/* How many more times this connection may read input in this pass of the event loop. */
 	uint32_t turns;

@@ -95,8 +95,8 @@ void multi_exec(struct conn *c)
 /* ---- WATCH ----------------------------------------------------------------------- */
 
 /*
- * Parse the next checksum (mark) from the replicas' reply to WATCH, where it is a RESP bulk string.
- * By these checksums the replicas detect at EXEC that a watched key has changed.
+ * Parse the next checksum (mark), a RESP bulk string, from the replicas' reply to WATCH. At EXEC
+ * the replicas use these checksums to detect whether a watched key has changed.
  */
 static bool next_mark(const uint8_t **p, const uint8_t *end, const uint8_t **mark)
 {

@@ -10,7 +10,7 @@
 extern "C" {
 #endif
 
-#define PBFT_CLUSTER_CLIENTS_MAX	4096	/* most clients in one cluster file */
+#define PBFT_CLUSTER_CLIENTS_MAX	4096	/* maximum number of clients in a cluster file */
 #define PBFT_FIRST_CLIENT_ID		64
 #define PBFT_LAST_CLIENT_ID		0x7fffffffu
 

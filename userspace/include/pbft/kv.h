@@ -82,10 +82,10 @@ int pbft_kv_list(void *out, size_t cap, const void *prefix, uint32_t plen,
 int pbft_kv_echo(void *out, size_t cap, uint32_t payload_len, uint32_t reply_len);
 
 /*
- * A custom service may let clients read its records under one key prefix (pbft_publishes in
- * pbft/service.h). Encode an operation that waits until there are such records whose names sort
- * after @from, and returns them in the format of a LIST result. Submit it with
- * pbft_client_long_poll(). A service without such a prefix receives it as an ordinary operation.
+ * Encode an operation that waits for published records whose names sort after @from, and returns
+ * them in the format of a LIST result. Submit it with pbft_client_long_poll(). A custom service
+ * publishes the records under one key prefix (pbft_publishes in pbft/service.h). A service that
+ * publishes nothing receives this as an ordinary operation.
  */
 int pbft_kv_follow(void *out, size_t cap, const void *from, uint32_t flen);
 

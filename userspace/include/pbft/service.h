@@ -103,8 +103,8 @@ static inline int pbft_next(struct pbft_op *op, struct pbft_bytes prefix, struct
 }
 
 /*
- * Store @value under @key. If either is too large, the operation is refused whatever execute()
- * returns. The same holds for a result that is too large.
+ * Store @value under @key. If the key or value is too large, the operation is refused, regardless
+ * of what execute() returns. A result that is too large has the same effect.
  */
 static inline void pbft_put(struct pbft_op *op, struct pbft_bytes key, struct pbft_bytes value)
 {

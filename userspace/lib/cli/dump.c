@@ -9,7 +9,8 @@
 #include "dump.h"
 #include "cli.h"
 
-#define REPORT_MAX	20	/* the most incomplete keys that are reported individually */
+/* Report at most this many of the keys that could not be dumped completely. */
+#define REPORT_MAX	20
 
 /* The next sum is the SHA-256 of the previous sum, the le32 key length, the key and the value. */
 void backup_sum_add(struct backup_sum *sum, const void *key, u32 klen, const void *value, u32 vlen)

@@ -46,7 +46,10 @@ struct pbft_nl_setup {
 	u32 service;			/* enum pbft_service_kind */
 	u32 null_reply;			/* reply size in bytes, for PBFT_SERVICE_NULL */
 	const struct sockaddr_storage *listen;	/* NULL: listen at this replica's Endpoint */
-	/* Set by pbft_nl_set(), so that peers whose names do not resolve keep their addresses. */
+	/*
+	 * The running configuration, filled in by pbft_nl_set(). A peer whose host name does not
+	 * resolve keeps its address from this configuration.
+	 */
 	const struct pbft_cluster *running;
 };
 

@@ -36,8 +36,8 @@ static bool same_challenge(const struct pbft_open_response *a, const struct pbft
 
 /*
  * The client accepts a proof-of-work challenge only from a quorum. A smaller set could consist of
- * the Byzantine voters and one correct voter that lags far behind, and so agree on an expired
- * challenge.
+ * the Byzantine voters and one correct voter that lags far behind. That set could agree on an
+ * expired challenge.
  */
 int pbft_open_accept_challenge(const struct pbft_config *cfg, const struct pbft_open_responses *h,
 			       u64 now)

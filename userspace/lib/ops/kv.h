@@ -21,7 +21,7 @@ struct pbft_kv_parsed {
 	const u8 *key, *old, *value, *from;
 	u32 klen, olen, vlen, flen;
 	bool have_old;
-	u32 limit;		/* for LIST, the most entries; for ECHO, the reply's length */
+	u32 limit;		/* LIST: maximum number of entries; ECHO: reply length */
 };
 
 /* Decode @op. Return 0, or -EBADMSG for an unknown opcode, an invalid field or trailing bytes. */

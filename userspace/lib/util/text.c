@@ -73,8 +73,7 @@ static bool like_utf16(const u8 *p, size_t len)
 		return false;
 	/*
 	 * A file of records whose values are 16-bit binary numbers also has a zero in every other
-	 * byte. Tell it from UTF-16 by its tabs and newlines, which are single bytes and not 16-bit
-	 * characters.
+	 * byte. Unlike UTF-16 text, it has single-byte tabs and newlines, so check for those.
 	 */
 	for (i = 0; i < len; i++)
 		if ((p[i] == '\t' || p[i] == '\n') && (i % 2 != big || p[i ^ 1]))

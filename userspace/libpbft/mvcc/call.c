@@ -6,7 +6,7 @@
 #include "priv.h"
 
 #define DIRECT_MAX	(PBFT_OP_MAX - 2)	/* a longer request is uploaded in pieces */
-#define UPLOAD_WINDOW	3			/* most pieces of an upload in flight */
+#define UPLOAD_WINDOW	3			/* maximum number of in-flight pieces per upload */
 
 static void upload(struct mvcc_call *c);
 

@@ -35,7 +35,7 @@ static void renew(struct mvcc_task *t, u64 now)
 
 	/*
 	 * The mvcc client is being closed while this keepalive is still open. Do not free the
-	 * keepalive here, because a lock may own it.
+	 * keepalive here, because it may belong to a distributed lock, which still refers to it.
 	 */
 	if (t->m->closing) {
 		mvcc_task_end(t);

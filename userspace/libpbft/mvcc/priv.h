@@ -28,7 +28,7 @@ enum mvcc_mode {
 	MVCC_MODES,
 };
 
-#define MVCC_POLLS	4	/* most long polls in flight at a time */
+#define MVCC_POLLS	4	/* maximum number of long polls in flight */
 
 struct mvcc_task {
 	struct pbft_mvcc *m;
@@ -156,7 +156,7 @@ u32 mvcc_range_limit(const struct pbft_mvcc_request *rq);
 
 /*
  * The progress of reading a range of keys, page by page, into a response. A PUT or DELETE with
- * PBFT_MVCC_PREV_KV also has one, for the previous values.
+ * PBFT_MVCC_PREV_KV also uses this struct, to read the previous values.
  */
 struct mvcc_pages {
 	const struct pbft_mvcc_request *rq;
@@ -280,7 +280,7 @@ struct mvcc_poller {
 };
 
 struct mvcc_watches {
-	/* This task's timer starts long polls for the watches that no current poll serves. */
+	/* This task's timer starts a long poll for any watch that is not covered by one yet. */
 	struct mvcc_task task;
 	struct list_head list;
 	struct mvcc_poller poller[MVCC_POLLS];

@@ -2,7 +2,7 @@
 /* Decodes versions of keys, and fetches in pieces the values that were too large for a result. */
 #include "priv.h"
 
-#define WINDOW	4	/* most pieces of values that are requested at a time */
+#define WINDOW	4	/* maximum number of outstanding requests for pieces of values */
 
 void mvcc_get_version(struct mvcc_reader *r, struct pbft_mvcc_kv *kv)
 {

@@ -55,8 +55,8 @@ struct pbft_app {
 	struct pbft_xfer *xfer;
 	struct app_group groups[2], *open;
 	/*
-	 * We are sending the results of the batches in one of @groups to the backend. Meanwhile the
-	 * results of new batches are collected in the other group, @open.
+	 * True while the batch results in one of the two @groups are being sent to the backend.
+	 * Meanwhile the results of new batches are collected in the other group, @open.
 	 */
 	bool answering;
 	/*
@@ -127,8 +127,8 @@ static inline bool is_held(const struct pbft_app *app)
 }
 
 /*
- * May the kernel cache the results of reads? Not during a proactive recovery, because a repair
- * changes stored values between two batches, and would leave the cached results stale.
+ * May the kernel cache the results of reads? Not during a proactive recovery, because repairing the
+ * state changes stored values outside of any batch, which would leave cached results stale.
  */
 static inline bool may_cache(const struct pbft_app *app)
 {
@@ -136,8 +136,9 @@ static inline bool may_cache(const struct pbft_app *app)
 }
 
 /*
- * Queue the digest of a finished background checkpoint for the backend (batches.c). Return false if
- * there is none, or if it is still running and @wait is false.
+ * Collect the checkpoint digest that is computed in the background, and queue it for the backend
+ * (batches.c). Return false if no computation was started, or if it is still running and @wait is
+ * false.
  */
 bool pbft_app_collect(struct pbft_app *app, bool wait);
 void pbft_app_report_progress(struct pbft_app *app, u64 now);

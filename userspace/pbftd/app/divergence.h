@@ -15,7 +15,11 @@ struct pbft_trace {
 	struct pbft_backend *backend;
 	/* Last batch installed by state transfer; only later ones are compared. */
 	u64 installed;
-	u64 until;		/* batch at which the digests differ; 0: no search is running */
+	/*
+	 * Batch at which our state digest differs from the peers'. It is 0 unless we are searching
+	 * for the operation that caused the difference.
+	 */
+	u64 until;
 	u64 next;		/* when to ask the peers again */
 	u32 tries;
 	struct pbft_trace_peer {

@@ -16,15 +16,12 @@
  */
 #define URGENT_SPACE	(256ull << 20)
 #define ASK_EVERY	NSEC_PER_SEC
-/*
- * A flag in the header's rid field. It asks the receiver to announce in return the store size that
- * it allows.
- */
+/* A flag in the header's rid field: the receiver should reply with its own maximum store size. */
 #define ANSWER		1
 /*
- * The flags of an announcement. Each one says that the sender is in the bitmap of the same name in
- * struct pbft_announce; for example, CAN_VOTE corresponds to can_vote. They are sent in the
- * header's field "level", which earlier releases leave zero and ignore.
+ * The flags that a daemon sends with the announcement of its store size. The receiver records each
+ * flag in the bitmap of the same name in struct pbft_announce (CAN_VOTE in can_vote). The flags are
+ * in the header's field "level", which earlier releases leave zero and ignore.
  */
 #define CAN_VOTE	1
 #define HAS_KEYS	2
@@ -32,14 +29,14 @@
 #define RESIZING	8
 
 /*
- * Announce to @peer the store size that we allow. The message carries it in two fields, which can
- * differ once the voters have voted on the store's size limit.
+ * Announce to @peer the store size that we allow. The header fields "offset" and "seq" both carry
+ * this size until the voters have voted on the store's size limit.
  *
- * "offset" keeps the size from before the vote, because a lagging peer needs it to execute the
- * batches before that vote.
+ * After the vote, "offset" keeps the old size, which a lagging peer needs to execute the batches
+ * that precede the vote.
  *
- * "seq" is for earlier releases, which read no other field and cannot count votes. After the vote
- * it has our --map-size, as the best approximation of the agreed limit.
+ * Earlier releases read only "seq" and cannot count votes, so "seq" then carries our --map-size, as
+ * the best approximation of the agreed limit.
  */
 static void announce(const struct pbft_announce *r, u32 peer, bool ask)
 {
@@ -94,8 +91,8 @@ static bool too_few_can_vote(const struct pbft_announce *r)
 }
 
 /*
- * Each voter announces the store size that it allows. Return the size to assume for one that has
- * not done so yet. Normally this is the largest size that more than f voters allow, so that
+ * Each voter announces the store size that it allows. Return the size to assume for a voter whose
+ * announcement we lack. Normally this is the largest size that more than f voters allow, so that
  * Byzantine voters cannot choose it. Until a quorum has announced sizes, assume our own size.
  *
  * If too few voters can vote on the size limit, assume the smallest announced size instead. In such
@@ -125,8 +122,8 @@ static u64 assumed_size(const struct pbft_announce *r)
 }
 
 /*
- * Return the store's size limit that applies until votes in the log have decided one: the largest
- * size that all but f voters have announced as allowed.
+ * Return the largest store size that all but f voters allow, according to their announcements. This
+ * is the store's size limit until a vote in the replicated log has set a limit.
  */
 static u64 announced_limit(const struct pbft_announce *r)
 {
@@ -228,9 +225,9 @@ static u64 size_of_peers(const struct pbft_announce *r)
 	const struct pbft_voters *v = &r->backend->voters;
 	const u64 peers = announcers(r) & ~BIT_ULL(r->backend->self);
 	/*
-	 * Bitmap of the voters that have announced a maximum store size or may still do so. A voter
-	 * that has announced CAN_VOTE without a size is excluded, because it also started with an
-	 * empty database and is waiting to learn the size.
+	 * Bitmap of the voters that have announced a maximum store size or may still do so. Exclude
+	 * a voter whose announcement had the CAN_VOTE flag but no size: like us, it started with an
+	 * empty database and is waiting to learn the size from its peers.
 	 */
 	const u64 may_know = pbft_all_voters(v) & (peers | ~r->can_vote);
 
@@ -248,9 +245,10 @@ static u64 size_of_peers(const struct pbft_announce *r)
 }
 
 /*
- * Change the store size that we announce, in two cases. If we started with an empty database, adopt
- * the peers' size as soon as we know it. If our --map-size has changed and too few voters can vote
- * on the limit, adopt the new value, because only announcements can then change the limit.
+ * Update the store size that we announce to our peers. If we started with an empty database, adopt
+ * the peers' size as soon as we know it. If our --map-size has changed, the store's size limit is
+ * normally changed by a vote. If too few voters are able to vote, the announced sizes determine the
+ * limit instead, so announce the new value.
  */
 static int update_own_size(struct pbft_announce *r)
 {

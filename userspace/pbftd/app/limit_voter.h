@@ -36,19 +36,18 @@ struct pbft_limit_voter {
 	struct pbft_ticker ticker;
 	struct pbft_upgrade upgrade;	/* our proposal of a new service version */
 	/*
-	 * When we last gave our replica the keys of the reserved clients through which voters vote
-	 * on the store's size limit.
+	 * Voters submit their votes on the store's size limit under reserved client ids. This is
+	 * when we last installed the keys of those clients in our replica.
 	 */
 	u64 installed_at;
 	/*
-	 * Some voters may be unable to vote on the store's size limit. This is the time since which
-	 * all of them have been unreachable, or 0 while any is reachable. After DOWN_AFTER we vote
-	 * without them.
+	 * Since when all voters that cannot vote on the store's size limit have been unreachable,
+	 * or 0 while any of them is reachable. After DOWN_AFTER we vote without them.
 	 */
 	u64 silent_since;
 	/*
-	 * The time at which we first saw that a quorum has the keys to verify our votes. It is 0
-	 * while no quorum has them.
+	 * Since when a quorum, including us, has had the keys needed to verify votes on the store's
+	 * size limit; 0 while there is no such quorum.
 	 */
 	u64 quorum_since;
 	u64 began, due;

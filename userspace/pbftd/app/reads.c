@@ -9,8 +9,8 @@
 #include "apply/recent.h"
 
 /*
- * May a read execute now? It must not see a batch whose results have not been sent, so try to send
- * those first.
+ * May a read execute now? A read must not see the writes of a batch whose results have not been
+ * sent, so try to send the pending results first.
  */
 static bool can_read(struct pbft_app *app)
 {

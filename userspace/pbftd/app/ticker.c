@@ -42,9 +42,9 @@ u64 pbft_ticker_send(struct pbft_ticker *t, u64 now)
 }
 
 /*
- * Handle the reply to our estimate of the lease clock. The reply has the new agreed value, @clock.
- * advance() must run before t->seen is updated, so that the old agreed value still limits how far
- * our estimate advances.
+ * Handle the reply to the operation that submitted our estimate of the lease clock (the replicated
+ * time against which leases expire). @clock is the new agreed value. advance() must run before
+ * t->seen is updated, so that the old agreed value still limits how far our estimate advances.
  */
 void pbft_ticker_answered(struct pbft_ticker *t, u64 now, u64 clock)
 {

@@ -18,10 +18,9 @@ struct pbft_upgrade {
 	/* Some voter has proposed a new service version, or we are about to propose one. */
 	bool pending;
 	/*
-	 * Some voters may lack our new service version. This is the time since which all of them
-	 * have been unreachable. After DOWN_TIMEOUTS times the cluster's Timeout, we propose to
-	 * switch without them. The value is 0 while any of them is reachable, or while no quorum
-	 * has the new version.
+	 * Since when all voters that lack our new service version have been unreachable. After
+	 * DOWN_TIMEOUTS times the cluster's Timeout, we propose to upgrade without them. The value
+	 * is 0 while any of them is reachable, or while no quorum has the new version.
 	 */
 	u64 silent_since;
 	u64 logged_since, logged_lacking;

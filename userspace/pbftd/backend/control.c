@@ -17,7 +17,8 @@
 #include "lib/cli/default_paths.h"
 #include "lib/util/stream_server.h"
 
-#define MESSAGE_MAX	PBFT_MSG_MAX	/* fits a configuration with the most clients */
+/* Fits a configuration with the maximum number of clients. */
+#define MESSAGE_MAX	PBFT_MSG_MAX
 #define SHORT_MAX	4096		/* buffer size for an event or an error */
 
 struct pbft_control {

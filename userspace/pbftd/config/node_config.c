@@ -84,9 +84,9 @@ static int is_member_key(struct pbft_node_config *p, const u8 key[32])
 }
 
 /*
- * Load our private key from the key file. If that file was overwritten while an earlier daemon ran,
- * that daemon has saved its key in running.key. Use the saved key unless the key file holds the key
- * of a member.
+ * Load our private key from the key file. A daemon that finds its key file overwritten saves its
+ * key in running.key. If running.key exists, load it instead, unless the key file now holds the key
+ * of a cluster member.
  */
 static int load_key(struct pbft_node_config *p)
 {
@@ -123,7 +123,8 @@ static int load_next_key(struct pbft_node_config *p)
 
 /*
  * Did somebody raise Epoch in the cluster file @given by hand? A genuine new epoch has new keys, so
- * a higher Epoch with only the old keys must be an edit. Switching to it would destroy the journal.
+ * a higher Epoch with only the old keys must be a manual edit. Switching to that epoch would
+ * destroy the journal.
  */
 static bool is_edited(const struct pbft_cluster *given, const struct pbft_cluster *own)
 {
@@ -165,7 +166,8 @@ static int load_own(struct pbft_node_config *p)
 	pbft_given_file_check(p);
 	/*
 	 * We may have generated a key for the next epoch (next.key) and then missed several epochs.
-	 * If the -c file that we have chosen lists that key, switch to it now.
+	 * If we use the cluster file from the -c option, and it lists that key, rotate to the key
+	 * now.
 	 */
 	if (!p->own && p->has_next && pbft_cluster_member(p->cluster, p->next_sign_key))
 		return pbft_node_rotate_key(p);
@@ -319,8 +321,8 @@ int pbft_node_publish(struct pbft_node_config *p, const struct pbft_cert *s)
 	const struct path path = path_of(p->dir, s->cert_id);
 
 	/*
-	 * p->held names the stored certificate that need not be verified again. Clear it, because
-	 * @s may overwrite that certificate's file.
+	 * p->held caches the id of a stored certificate that is known to be valid. Clear it,
+	 * because writing @s may overwrite that certificate's file.
 	 */
 	memset(&p->held, 0, sizeof(p->held));
 	return failed(p, path.s,

@@ -106,10 +106,9 @@ static int update_replica(struct pbft_manager *s)
 }
 
 /*
- * Switch to the cluster file that the replicas have agreed on. Commit the database first, so that
- * the bootstrap operation, which recorded the initial cluster file, is not executed again after a
- * crash. It would fail after the switch, because the file that it carries must match the file in
- * use.
+ * Switch to the cluster file that the replicas have agreed on. Commit the database first, so that a
+ * crash cannot make us execute the bootstrap operation again. That operation records the initial
+ * cluster file and requires it to match the file in use, so it would fail after the switch.
  */
 static int apply_changes(struct pbft_manager *s)
 {
@@ -171,8 +170,9 @@ static int publish_requirements(struct pbft_manager *s, u64 now)
 }
 
 /*
- * Return the state digest at the end of the epoch if we still have to sign it, or else NULL. We may
- * sign a second digest if our state turns out to be wrong and a state transfer replaces it.
+ * Return the digest of the epoch's final state if we still have to sign it, or else NULL. If our
+ * state turns out to be wrong after we have signed, and a state transfer replaces it, we sign the
+ * new digest too.
  */
 static const struct pbft_digest *root_to_sign(const struct pbft_manager *s)
 {

@@ -27,7 +27,10 @@ struct pbft_readiness {
 	u64 state_bytes[PBFT_N_MAX], clock_error[PBFT_N_MAX];
 	char service[16];		/* the service that the voters in @other_service run */
 	u64 clock[PBFT_N_MAX];		/* the time that each voter has reported last */
-	/* Bitmap of the voters whose reported time has changed, which shows that it is recent. */
+	/*
+	 * Bitmap of the voters whose entry in @clock is known to be recent, because it has changed
+	 * since their first reply.
+	 */
 	u64 clock_is_current;
 	u64 asked_at;
 	u64 round_trip;			/* our fastest operation's latency in ns; 0: unknown */

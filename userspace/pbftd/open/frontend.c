@@ -207,7 +207,10 @@ static int answer_in_budget(struct pbft_frontend_state *h, const struct pbft_ope
 	return rc;
 }
 
-/* Answer the query at @in: into @out if it is encrypted, or into @a if @out is NULL. */
+/*
+ * Answer the query at @in. The answer to an encrypted query goes to @out. For a plaintext query,
+ * @out is NULL and the answer goes to @a.
+ */
 static int serve(struct pbft_frontend *d, const void *in, size_t len, u64 now,
 		 struct pbft_open_answer *a, struct pbft_open_encrypted_answer *out)
 {

@@ -31,8 +31,8 @@ struct pbft_relay_client {
 	 */
 	u64 sent;
 	/*
-	 * The number of the first quota refill that we have not voted for. Each voter may submit
-	 * only a quota of open clients' requests, and the voters refill all quotas by a vote.
+	 * Each voter may submit only a quota of open clients' requests, until the voters vote to
+	 * refill all quotas. Refills are numbered; this is the first that we have not voted for.
 	 */
 	u64 refill_voted;
 	/*

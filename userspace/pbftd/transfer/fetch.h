@@ -24,8 +24,8 @@ enum pbft_xfer_type {
 	/* the sender's limit on the store's size (app/limit_announce.c) */
 	PBFT_XFER_LIMIT,
 	/*
-	 * Tells the receiver that its keys are outdated. @index is the later key generation that
-	 * the sender has seen it use (app/key_rotation.c).
+	 * Notifies the receiver that it is sending with outdated keys. @index is a newer key
+	 * generation that the receiver has used before (app/key_rotation.c).
 	 */
 	PBFT_XFER_KEYS,
 	PBFT_XFER_TRACE,	/* operation checksums from batch @seq on (app/divergence.c) */
@@ -66,7 +66,7 @@ struct pbft_xfer_stats {
 	u64 installed;
 	u64 nodes;		/* interior nodes fetched */
 	u64 pages;		/* pages fetched, wholly or in part */
-	/* How often we fetched a page's list of keys first, to learn which values we lack. */
+	/* Number of page indexes (lists of keys) fetched, to find out which values we lack. */
 	u64 indexes;
 	u64 pages_kept;		/* pages that were already identical locally */
 	u64 pages_damaged;	/* local pages that were damaged, and replaced */

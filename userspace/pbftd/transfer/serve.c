@@ -16,14 +16,14 @@
 #define REQUEST_COST	(NSEC_PER_SEC / 60000)
 #define REQUEST_CREDIT	(100 * NSEC_PER_MSEC)
 /*
- * The time spent on encoding pages for a peer counts this many times against its rate limit, so
- * that one peer gets at most 1/4 of our time.
+ * The time spent encoding pages for a peer is multiplied by this factor and charged to the peer's
+ * rate limit, so that one peer gets at most 1/4 of our time.
  */
 #define ENCODE_COST	4
 #define ENCODE_CREDIT	(1000 * NSEC_PER_MSEC)
 /*
- * Assumed time to encode one byte of a page, in ns. A peer may use as much of our time in one burst
- * as encoding the whole state takes at this rate.
+ * Assumed time to encode one byte of a page, in ns. It sets the burst size of the per-peer rate
+ * limit, so that one burst is enough to encode the whole state.
  */
 #define ENCODE_BYTE	10
 

@@ -22,14 +22,17 @@
  */
 #define CHUNK_COST_MIN	2000ull
 #define CHECK_INTERVAL	(100 * NSEC_PER_MSEC)
-/* Throttle only if client requests arrive at least this often; rarer ones are hardly delayed. */
+/*
+ * Throttle the serving of state transfers only if client requests arrive at least this often. Under
+ * a lighter load, a transfer hardly delays the clients.
+ */
 #define BUSY_GAP	(50 * NSEC_PER_MSEC)
 #define PAUSE_MAX	(XFER_STALL / 4)
 /*
  * A lagging replica fetches one checkpoint after another. It honors the pause requests of busy
  * peers only for the first PAUSE_TARGETS checkpoints, while it fetches the bulk of the state. The
- * value is 2 because peers may discard the first checkpoint before we request it, in which case the
- * bulk comes with the second.
+ * value is 2 because peers may discard the first checkpoint before we request it; the bulk of the
+ * state is then fetched from the second checkpoint.
  */
 #define PAUSE_TARGETS	2
 #define PAUSE_RESET_TIME	(30 * NSEC_PER_SEC)
@@ -42,8 +45,9 @@ void pbft_xfer_account_work(struct pbft_xfer *x)
 }
 
 /*
- * Decide from p->worked, the client batches and reads since the last check, whether clients keep
- * this daemon busy. If that check was long ago, the count is outdated and we are not busy.
+ * Decide whether clients keep this daemon busy. p->worked counts their batches and reads since the
+ * last check. If the last check was long ago, that count is outdated, so assume that we are not
+ * busy.
  */
 static void update_busy(struct xfer_pace *p, u64 now)
 {

@@ -106,9 +106,8 @@ static void add(struct pbft_recording *r, const void *frame, size_t len)
 }
 
 /*
- * Record a frame of type @kind that holds @klen, @key, and then the bytes at @more. The frame that
- * begins a recording has no key (@key is NULL), and holds the file format's VERSION in place of
- * @klen.
+ * Record a frame of type @kind that holds @klen, @key, and then the bytes at @more. The first frame
+ * of a recording has no key (@key is NULL), and holds the file format's VERSION in place of @klen.
  */
 static void add_frame(struct pbft_recording *r, char kind, const void *key, u32 klen,
 		      const void *more, u32 len)

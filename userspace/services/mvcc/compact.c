@@ -90,9 +90,9 @@ static int purge_event(struct mvcc *m, const struct mvcc_event *e, u64 *bytes)
 }
 
 /*
- * Purge old versions for up to @events events below meta->released, the oldest revision that is
- * still readable. Events at that revision are kept, along with the versions that they replaced, so
- * that a watch can start there.
+ * Delete compacted versions of keys. Process at most @events history events that are older than
+ * meta->released, the oldest revision that is still readable. Events at that revision are kept,
+ * along with the versions that they replaced, so that a watch can start there.
  */
 int mvcc_purge(struct mvcc *m, u32 events)
 {

@@ -7,7 +7,7 @@
  */
 #include "mvcc.h"
 
-/* Refuse @op with the reason @why. Nothing is rolled back, so it must not have written yet. */
+/* Refuse @op with the reason @why. Call this before @op writes, because nothing is rolled back. */
 static int refuse(struct pbft_op *op, enum pbft_kv_why why)
 {
 	op->result.len = 0;

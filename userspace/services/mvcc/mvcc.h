@@ -31,7 +31,7 @@ enum mvcc_record {
 	MVCC_META = 'M',
 	MVCC_UPLOAD_PIECE = 'P',	/* followed by client id, upload slot and piece number */
 	MVCC_TICKS = 'T',
-	/* A large request that a client sends in pieces; followed by client id and upload slot. */
+	/* followed by client id and upload slot; describes a request sent in pieces */
 	MVCC_UPLOAD = 'U',
 	MVCC_VALUE_PIECE = 'V',	/* followed by an event's position and a piece number */
 };
@@ -56,8 +56,8 @@ struct mvcc_meta {
 	u64 clock;
 	u64 last_lease;		/* the last lease id that the service has generated */
 	/*
-	 * How often the cluster had been restored from a snapshot at the time of the last write. If
-	 * struct mvcc has a different count, a restore has happened since.
+	 * The number of restores from a snapshot, as of the last write. If the current number in
+	 * struct mvcc differs, the cluster has been restored since that write.
 	 */
 	u64 restored;
 };

@@ -233,7 +233,8 @@ int redis_cmd_persist(struct redis *r)
 }
 
 /*
- * Reply to TTL and its variants: the expiry time, -2 if there is no such key, or -1 if it has none.
+ * Reply to TTL and its variants with the expiry time, or with -2 if the key does not exist, or -1
+ * if it never expires.
  */
 static int reply_expire(struct redis *r, u64 unit, bool from_now)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Removes records with corrupted keys, before state transfer replaces the pages of a damaged
- * database. Replacing a page would leave them behind, because it removes only the keys that the
- * page's index lists.
+ * database. Replacing a page would leave these records behind, because it removes only the keys
+ * that the page's index lists.
  *
  * A corrupted key may be out of order, and can then make LMDB's search by key miss other records.
  * So each table is read sequentially with a cursor.

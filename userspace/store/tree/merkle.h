@@ -161,8 +161,8 @@ struct pbft_page_sum {
 };
 
 /*
- * Start the digest of @page, reusing the buffer in @s. @summed selects state format 2, and is
- * ignored for pages of sessions.
+ * Start computing the digest of @page, reusing the buffer in @s. @summed selects the incremental
+ * page hash of state format 2. It is ignored for pages that hold client sessions.
  */
 void pbft_page_sum_start(struct pbft_page_sum *s, u32 page, bool summed);
 void pbft_page_sum_add(struct pbft_page_sum *s, const void *key, u32 klen,

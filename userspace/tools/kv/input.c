@@ -63,7 +63,7 @@ static size_t read_chunk(struct input *in, u8 *chunk, bool whole_line_ends)
 	return len;
 }
 
-/* Replace the file by a converted copy of what follows the current position. */
+/* Convert the rest of the input with @convert, and continue reading from the converted copy. */
 static bool rewrite(struct input *in, convert_fn convert, const void *arg, bool whole_line_ends)
 {
 	const int fd = temporary_file();

@@ -28,7 +28,7 @@ struct key_table {
 	u64 slots;
 };
 
-/* These functions report the cause of a failure, and then return false. */
+/* On failure, these functions print the cause and return false. */
 bool key_table_open(struct key_table *t, u64 most_keys);
 /* Read the counters of @key into @e. They are zero for a key that was never stored. */
 bool key_table_get(const struct key_table *t, const u8 *key, u32 klen, struct key_entry *e);

@@ -18,7 +18,7 @@
 
 struct command {
 	const char *name;
-	int min, max;		/* the least and the most arguments */
+	int min, max;		/* minimum and maximum number of arguments */
 	int (*run)(struct tool *t, int argc, char **argv);
 	const char *args, *help;
 	const char *options;	/* letters of the non-global options that this command accepts */

@@ -65,7 +65,10 @@ static void updated(void *arg, int err, const struct pbft_mvcc_update *u)
 			     (long long)u->revision + 1, (long long)u->compacted);
 }
 
-/* --timeout applies only until the watch is created. After that the command waits out outages. */
+/*
+ * --timeout applies only until the watch is created. After that, the command keeps waiting even if
+ * the cluster is unavailable.
+ */
 int cmd_watch(struct tool *t, int argc, char **argv)
 {
 	struct pbft_mvcc_request rq = { 0 };

@@ -6,7 +6,7 @@
 #include "lib/log/log.h"
 
 #define SHOWN	60	/* bytes of a value that are shown */
-#define BEFORE	20	/* shown bytes that precede the difference */
+#define BEFORE	20	/* bytes of context to print before the first difference */
 
 /* Replaces the daemon's pbft_log(), so that the store and the sandbox log under our name. */
 void pbft_log(int level, const char *fmt, ...)

@@ -24,8 +24,8 @@ int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
 int await_checkpoint(struct database *db, u64 deadline);
 /*
  * Set *@lacks if the database should contain the cluster's membership but does not yet. A cluster
- * with administrators keeps its membership in the replicated state, but a new one writes it there
- * only some seconds after it starts.
+ * with administrators keeps its membership in the replicated state, but first writes it there some
+ * seconds after the cluster's first start.
  */
 int lacks_members(struct database *db, bool *lacks);
 

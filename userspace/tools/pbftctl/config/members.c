@@ -87,8 +87,8 @@ static int end(struct connection *t, int rc)
 }
 
 /*
- * Run the operation in t->op, and store its result in t->result. If t->waits says what we are
- * waiting for, a timeout's error message includes it.
+ * Run the operation in t->op, and store its result in t->result. On a timeout, the error message
+ * includes t->waits (why the membership change is still pending), if that is set.
  */
 static int call(struct connection *t, u32 len)
 {
@@ -235,8 +235,8 @@ static int simulate_change(struct connection *t, const struct pbft_change *ch,
 	    supported_check(ch, t->m.now, why))
 		return failed(t->cmd, "refused: %s", why);
 	/*
-	 * The change must not revoke the client that submits it. That is the only client whose key
-	 * is known to be available for submitting the next change.
+	 * The change must not revoke the client that submits it. We do not know that anybody still
+	 * has another client's key, so the next change might be impossible to submit.
 	 */
 	submitter = pbft_cluster_client(then->now, t->id);
 	if (!submitter || submitter->removed)

@@ -4,12 +4,15 @@
 
 #define LOSS_PERCENT	3
 /*
- * How far the timestamp in a standby's report may differ from our clock. This is in addition to
- * PBFT_OVERDUE, the age that the report may have.
+ * Tolerated difference between a standby's clock and ours. The check adds PBFT_OVERDUE, because the
+ * report that carries the standby's timestamp may be that old.
  */
 #define CLOCK_SLACK	(5 * NSEC_PER_SEC)
 
-/* Return the members in @who whose daemons' reports list @id in the bitmap field at offset @at. */
+/*
+ * @at is the offset of a bitmap field in a daemon's report. Return the members in @who, other than
+ * @id, that have set bit @id in that field.
+ */
 static u64 reporters_of(const struct doctor *d, u64 who, size_t at, u32 id)
 {
 	u64 set = 0;
@@ -76,7 +79,7 @@ static void check_tcp(struct doctor *d)
 	const u64 checked = daemons_with(d, PBFT_DF_TCP_CHECKED);
 	const u64 pending = daemons_with(d, PBFT_DF_ADMINS) & voters_of(d) & ~checked;
 
-	/* Check only members whose daemons have reported. Another check reports missing daemons. */
+	/* Skip members whose daemons sent no report, because another check covers them. */
 	for_each_replica(id, d->reported) {
 		const u64 from = REPORTERS_OF(d, checked, no_tcp, id);
 

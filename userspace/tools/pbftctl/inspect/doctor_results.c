@@ -120,7 +120,7 @@ static int audit(const struct doctor *d, struct pbft_client *c, struct pbft_audi
 }
 
 /*
- * Open a client. Return NULL, or the reason for a failure. doctor does not report a failure as a
+ * Open a client. Return NULL on success, or an error message. A failure is not reported as a
  * problem of the cluster, because the default client key may belong to another cluster.
  */
 static const char *open_client(struct doctor *d, struct pbft_client **client)
@@ -143,7 +143,7 @@ static const char *open_client(struct doctor *d, struct pbft_client **client)
 	return rc > 0 ? err : rc ? pbft_client_strerror(rc) : NULL;
 }
 
-/* Return NULL if the results can be checked, or else the reason. */
+/* Return why the replicas' results cannot be checked, or NULL if they can. */
 static const char *skip_reason(const struct doctor *d)
 {
 	if (!d->v->health.works)

@@ -47,7 +47,10 @@ static int mount_tracefs(void)
 	return 0;
 }
 
-/* Remove the buffers of killed processes. The kernel refuses to remove a buffer that is in use. */
+/*
+ * Remove the trace buffers that killed pbftctl processes have left behind. The kernel refuses to
+ * remove a buffer that is in use.
+ */
 static void sweep(void)
 {
 	glob_t found;

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl init: writes the keys, the cluster file and the bundles of a new cluster. */
+/*
+ * Pbftctl init: writes the keys and the cluster file of a new cluster, and the bundles (one key and
+ * the cluster file each) with which machines join it.
+ */
 #include <dirent.h>
 #include <inttypes.h>
 #include <strings.h>
