@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Pbftctl step-down: hands the primary's role to the next replica. The command "pbftctl down"
+ * pbftctl step-down: hands the primary's role to the next replica. The command "pbftctl down"
  * performs the same handover.
  */
 #include <errno.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Pbftctl init: writes the keys and the cluster file of a new cluster, and the bundles (one key and
+ * pbftctl init: writes the keys and the cluster file of a new cluster, and the bundles (one key and
  * the cluster file each) with which machines join it.
  */
 #include <dirent.h>
