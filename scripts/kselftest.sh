@@ -39,7 +39,8 @@ uml) cpus=1 uml=--uml skips='no KCOV\|no kprobes\|no tracepoints\|no stacks' ;;
 kcsan) skips="$skips\|no kprobes" ;;
 lite) skips='no KCOV' ;;
 esac
-page=Documentation/start/install.rst:/Documentation/start/install.rst	# quickstart does what it says
+# The test quickstart.sh runs the commands on this page.
+page=Documentation/start/install.rst:/Documentation/start/install.rst
 settings="ALLOW_SKIP=\"$skips\""
 if [ -n "${FLAVOUR-}" ]; then
 	KVER=$(scripts/kernels/build.sh --version "$FLAVOUR") || exit 1

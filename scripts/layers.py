@@ -17,7 +17,7 @@ from pathlib import Path
 
 TOP = Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else Path(__file__).resolve().parents[1]
 INCLUDE_PATH = "userspace", "kmod"
-FILES_MAX = 25      # in one directory, of each language
+FILES_MAX = 25      # the maximum number of source files of each language in one directory
 # Any layer may include these headers, because all of them need the structures defined there.
 COMMON_HEADERS = "kmod/instance.h", "kmod/core/core.h", "kmod/core/internal.h"
 # Any layer may use these symbols. Lower layers name the netlink family in their messages, and the
@@ -124,7 +124,7 @@ def namesakes(suite: str) -> list[str]:
 
 def misplaced(suite: str) -> list[str]:
     """Return the tests that the runners would miss, because they search only one level of
-    subdirectories. Unlike a library, a test names its interpreter.
+    subdirectories. A script counts as a test, and not as a library, if it begins with "#!".
     """
     top = TOP / "selftests" / suite
     return [str(path.relative_to(TOP)) for path in sorted(top.rglob("*.sh"))

@@ -6,7 +6,7 @@ Writes kmod/netlink/policy.c and kmod/netlink/policy.h from
 Documentation/netlink/specs/pbft.yaml: for each command that may be sent to the kernel its
 attributes, their types and their limits.
 
-usage: netlink-policy.py [--check]    only tell whether the files are what they should be
+usage: netlink-policy.py [--check]    --check only reports whether the files are up to date
 """
 import os
 import sys

@@ -4,10 +4,10 @@
 
 usage: once.py NAME SCRIPT [ARGUMENT...]
 
-`SCRIPT -i ARGUMENT...` prints what the result depends on: names of files, whose content counts,
-and any other lines, such as versions of tools. When the test has passed and has skipped nothing,
-their digest is cached in build/passed.txt. Output is TAP. With ALL=1 in the environment the test
-runs in any case.
+`SCRIPT -i ARGUMENT...` prints the test's inputs, one per line: file names, or other text such as
+tool versions. These lines and the contents of the named files are hashed. When the test has passed
+and has skipped nothing, that digest is cached in build/passed.txt. Output is TAP. With ALL=1 in the
+environment the test runs in any case.
 """
 import fcntl
 import hashlib

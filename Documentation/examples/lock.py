@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""A service: locks that end by themselves, each with a token that is higher than all before it.
+"""A lock service with expiry. Each new holder of a lock gets a higher fencing token.
 
-lock NAME SECONDS        take it: the result is the token. What the lock protects should refuse a
-                         lower token than it has seen, because a holder may miss the lock's end.
-lock NAME SECONDS TOKEN  extend it. The token names the holder, because jobs may share a client id.
-unlock NAME TOKEN        give it back
+lock NAME SECONDS        acquire the lock, and return its token
+lock NAME SECONDS TOKEN  extend the lock
+unlock NAME TOKEN        release the lock
+
+The token identifies the holder, because jobs may share a client id. A holder may not notice that
+its lock has expired, so the protected resource should reject tokens below the highest it has seen.
 """
 from re import fullmatch
 from struct import pack, unpack_from
@@ -13,7 +15,7 @@ from sys import stdin, stdout
 
 
 def take() -> bytes:
-    """Return the next frame: a letter, and what belongs to it."""
+    """Read the next frame from pbftd, and return its type letter followed by its payload."""
     stdout.flush()
     size = stdin.buffer.read(4)
     return stdin.buffer.read(*unpack_from("<I", size)) if size else b""
@@ -25,7 +27,7 @@ def send(frame: bytes) -> None:
 
 
 def execute(text: bytes, client: int, time: int) -> bytes:
-    """Return 0 or 1, done or refused, and the result. Clients send what they like."""
+    """Execute an untrusted operation. Return a status byte (0 done, 1 refused) and the result."""
     words = fullmatch(rb"(lock|unlock) ([!-~]{1,200}) ([0-9]{1,9})(?: ([0-9]{1,9}))?", text)
     if not words or words[1] == b"unlock" and words[4]:
         return b"\1lock NAME SECONDS [TOKEN], or unlock NAME TOKEN"
@@ -47,7 +49,7 @@ def execute(text: bytes, client: int, time: int) -> bytes:
     return b"\0%d" % token
 
 
-take()                                  # hello
+take()                                  # read pbftd's hello frame
 send(b"h" + pack("<I", 1) + b"lock")
 while batch := take():
     now, at = unpack_from("<Q", batch, 9)[0], 17

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""cluster.py IMAGE: the life of a cluster on four VMs with the packages. test.sh runs this.
+"""cluster.py IMAGE: test a cluster's life cycle on four VMs with the Debian packages installed.
 
-The machines are set up by the manual's quick start, restarted in turn under load, and saved. Then
-three are destroyed, and the snapshot is restored at new addresses. Prints unnumbered TAP.
+test.sh runs this script. It sets up the machines by the manual's quick start, restarts them in turn
+under load, and saves a snapshot. Then it destroys three machines, and restores the snapshot at new
+addresses. Prints unnumbered TAP.
 """
 import json
 import os
@@ -26,8 +27,9 @@ from vmlib.kernel import Kernel                     # noqa: E402
 # that is restored from its snapshot. The VM m1 survives, and takes the address of n1.
 HOSTS = {"m1": 1, "m2": 2, "m3": 3, "m4": 4, "n1": 11, "n2": 12, "n3": 13, "n4": 14}
 USERSPACE = ("m3", "m4", "n3", "n4")
-# The cluster's Timeout in seconds. The emulated machines share few processors, so even a tenth of
-# it must be long. The small Window keeps the replay of the journals short.
+# The cluster's Timeout in seconds. A restart may delay a client by at most a tenth of Timeout, and
+# that bound must be generous because the emulated machines share few processors. The small Window
+# keeps the replay of the journals short.
 TIMEOUT = 60
 SETTINGS = f"--set Timeout={TIMEOUT}s --set Window=32 --set CheckpointInterval=16"
 WAIT_MAX = 900

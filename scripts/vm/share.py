@@ -28,11 +28,11 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 VM = os.path.join(HERE, "vm")
 VM_DIR = os.environ.get("VM_DIR") or os.path.join(HERE, "../../build/vm")
-VM_FAILED = 121, 124, 125    # what vm says of a VM that ended early, hangs, or is not there
+VM_FAILED = 121, 124, 125    # exit statuses of `vm` if the VM ended early, hangs, or is missing
 
 
 def memory() -> int:
-    """Megabytes that this machine can spare."""
+    """Return the host's available memory in megabytes."""
     with open("/proc/meminfo", encoding="ascii") as text:
         for line in text:
             if line.startswith("MemAvailable:"):
@@ -101,7 +101,7 @@ class Share:
             thread.join()
 
     def summarize(self, vms: int) -> bool:
-        """Print the last line, and return whether a test has failed."""
+        """Print the summary line, and return whether a test has failed."""
         print(f"# {self.count} tests on {vms} VMs; failed: {' '.join(self.failed) or 'none'}")
         return bool(self.failed)
 

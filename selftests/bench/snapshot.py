@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0
-"""snapshot.py [MEGABYTES [VALUE_BYTES]]: time pbftctl snapshot against a copy with its SHA-256.
+"""snapshot.py [MEGABYTES [VALUE_BYTES]]: benchmark pbftctl snapshot.
 
-The snapshot is written here from Documentation/internals/snapshot-format.rst, so this also checks
-that page. It has state format 1, and is converted to format 2 by restoring and saving it.
-PBFT_BIN names another directory with the tools than build/bin.
+The baseline copies the snapshot file and computes its SHA-256. This script generates the snapshot
+as Documentation/internals/snapshot-format.rst specifies, and so also checks that page. The snapshot
+has state format 1, and is converted to format 2 by restoring and saving it.
+PBFT_BIN overrides the directory of the tools, build/bin.
 """
 import hashlib
 import os

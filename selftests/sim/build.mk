@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
-# The simulator, which runs the protocol core on a virtual network. pbft-scenario shares sim-world.
+# The simulator, which runs the protocol core on a virtual network. The sources in sim-world are
+# also linked into pbft-scenario.
 
 sim-world := $(addprefix selftests/sim/,event.c modes.c plan.c run.c trace.c) \
 	$(sort $(wildcard selftests/sim/*/*.c))

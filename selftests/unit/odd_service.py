@@ -99,5 +99,5 @@ while batch := take():
                 result += step(word, rest)
         send(b"=" + status + result)
         if not late:
-            # So that the daemon knows which operation a crash belongs to.
+            # Flush each result, so that the daemon can tell which operation caused a crash.
             sys.stdout.flush()

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0
-"""captured.py FILE PORTS: the dissector reads what a cluster of four has sent.
+"""captured.py FILE PORTS: test the dissector on the captured traffic of four replicas.
 
 The cluster has served clients, changed its view, and sent a message in fragments. FILE is a
-pcap of Ethernet and IPv4. If it is encrypted, fragments cannot be put together.
+pcap of Ethernet and IPv4. If the traffic is encrypted, fragments cannot be reassembled.
 """
 import collections
 import struct

@@ -37,7 +37,7 @@ def members(struct: str) -> list[int]:
 
 
 def layouts() -> None:
-    """each type of wire.h has its name, the fields of its struct, and its MACs"""
+    """each message type of wire.h is shown with its name, its struct's fields and its MACs"""
     structs = dict(re.findall(r'"([A-Z-]+)", PBFT_AUTH_\w+, (\w+)',
                               (TOP / "kmod/core/base/wire.c").read_text()))
     shown = ElementTree.fromstring(tshark.run(capture(GOOD), "-Tpdml")).findall(
@@ -53,7 +53,7 @@ def layouts() -> None:
 
 
 def verdicts() -> None:
-    """a changed byte or length is malformed exactly where wire.c drops it"""
+    """a mutated datagram is marked as malformed if and only if wire.c drops it"""
     wire = ctypes.CDLL("./wire.so")
     bent = list(GOOD)
     for data in GOOD:
@@ -71,7 +71,7 @@ def verdicts() -> None:
 
 
 def reassembly() -> None:
-    """fragments are put together out of order, doubled, sent again, and from one packet"""
+    """fragments are reassembled when reordered, duplicated, retransmitted or in one packet"""
     op = bytes(range(256)) * 5
     a, b, c = fragments(message("REQUEST", request(op)))
     rows = tshark.table(capture([c, a, a, b, a + b + c, a]), "pbft.op pbft.reassembled_in", "-2")
@@ -79,7 +79,7 @@ def reassembly() -> None:
 
 
 def values() -> None:
-    """flags, statuses, maps, daemons' data and joined datagrams are read, on any port"""
+    """flags, statuses, maps, PEER-DATA and coalesced datagrams are decoded on any port"""
     packets = [message("REQUEST", request(b"", 2)) + REQUEST, message("REPLY", reply(5)),
                message("STATUS", BODIES["STATUS"]), message("PEER-DATA", b"\xee\xff")]
     text = tshark.run(capture(packets, 23456), "-Opbft")
@@ -90,7 +90,7 @@ def values() -> None:
 
 
 def encrypted() -> None:
-    """of an encrypted datagram the header and the trailer are shown, also in a joined packet"""
+    """an encrypted datagram's header and trailer are shown, also in a coalesced packet"""
     def sealed(plain: bytes, single: bool) -> bytes:
         text = plain[48:-16] if single else plain[48:]
         return (plain[:4] + b"\x82" + plain[5:28] + pack("<I", 77) + plain[32:48] +
@@ -106,7 +106,7 @@ def encrypted() -> None:
 
 
 def colours() -> None:
-    """six views in a row have six colours, and what is malformed has its own"""
+    """six consecutive views get different colours, and malformed packets get another"""
     packets = [message("COMMIT", DIGEST, view) for view in range(7)] + [REQUEST, REQUEST[:-1]]
     rows = tshark.table(capture(packets), "frame.coloring_rule.name", "--color")
     assert rows == [[f"PBFT view {v % 6}, {v % 6 + 6}, ..."] for v in range(7)] + [
@@ -114,7 +114,7 @@ def colours() -> None:
 
 
 def no_false_alarm() -> None:
-    """a short snapshot is not malformed, and AFS keeps its own packets"""
+    """a packet truncated by the capture is not malformed, and AFS packets are decoded as AFS"""
     rows = tshark.table(capture([REQUEST, b"\1" * 28], snap=90),
                         "pbft.truncated pbft.malformed rx.type")
     assert [[bool(cell) for cell in row] for row in rows] == [

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0
-"""stored.py CAPTURE STATUS hidden|visible: search a capture of the demo for what it has stored.
+"""stored.py CAPTURE STATUS hidden|visible: search the demo's packet capture for plaintext records.
 
-STATUS is the dpkg status file whose records the demo has loaded. With `hidden` no key and no value
-may be found, and with `visible` nearly all must be: fragments split a few of them.
+STATUS is the dpkg status file whose records the demo has loaded. With `hidden`, the capture must
+contain none of their keys and values. With `visible`, it must contain nearly all; the search misses
+the few that are split across fragments.
 """
 import re
 import sys

@@ -1,9 +1,9 @@
 -- SPDX-License-Identifier: GPL-2.0
 -- Wireshark's dissector for kpbft: Documentation/operate/tracing.rst.
 --
--- Layouts are those of kmod/core/base/wire.h, and rules those of kmod/core/base/wire.c. The dissector has no
--- keys: it shows MACs and does not verify them. Of an encrypted datagram (kmod/shared/crypt.h) it
--- shows the header and the trailer.
+-- Message layouts follow kmod/core/base/wire.h, and validity checks follow kmod/core/base/wire.c.
+-- The dissector has no keys, so it shows MACs without verifying them, and shows only the header and
+-- the trailer of an encrypted datagram (kmod/shared/crypt.h).
 -- luacheck: read globals ByteArray DissectorTable NSTime Pref Proto ProtoExpert ProtoField UInt64
 -- luacheck: read globals base expert
 
@@ -20,13 +20,16 @@ local N_MIN, N_MAX, CLIENT_MAX = 3, 64, 0x7fffffff
 local OP_MAX, BATCH_MAX, MESSAGE_MAX = 60 * 1024, 256, 1024 * 1024
 local LOST_MAX, COMMITTED_MAX, STATUS_BITS_MAX = 4, 32, 8192
 local ZERO, S64_MAX = UInt64(0), UInt64(0xffffffff, 0x7fffffff)
-local COLOURS = 6	-- the file colorfilters has a rule for each
+local COLOURS = 6	-- the number of view colours; the file colorfilters has a rule for each
 
 -- ---- types ---------------------------------------------------------------------------
 
--- fixed lists the fields after the header. from is the sender, if it is not a replica. vector
--- means that the message ends with an authenticator. view means that the header's view is used.
--- seq is the label of the header's seq.
+-- Each message type is described by a table with these keys:
+--   fixed   the fields after the header
+--   from    the sender, if it is not a replica
+--   vector  set if the message ends with an authenticator
+--   view    set if the type uses the header's view field
+--   seq     the label of the header's seq field
 local REQUEST = "session request.flags replier zero16 op_len"
 local REPLY = "client reply.status reply.flags same session t digest result_len full_len"
 local BATCH = "digest time count zero32"
@@ -207,7 +210,8 @@ pbft.experts = { malformed, truncated }
 
 -- ---- reading -------------------------------------------------------------------------
 
--- A message m is read from m.at to m.stop of m.tvb. m.value has the last value of each field.
+-- The table m is the parser's state for one message: m.tvb is the buffer, m.at the current offset,
+-- and m.stop the end offset. m.value maps each field name to the value that was read last.
 
 -- Abort the message as malformed unless the condition holds.
 local function need(condition, why)
@@ -221,7 +225,7 @@ local function ahead(m, size)
 	return m.tvb(m.at, size)
 end
 
--- Shows one field, and returns its item. Data of no fixed length needs a size.
+-- Adds the next field to the tree, and returns its tree item. A variable-length field needs `size`.
 local function take(m, tree, name, size)
 	if size == 0 then
 		return nil
@@ -250,7 +254,8 @@ local function take_all(m, tree, names)
 	end
 end
 
--- Shows count entries with these fields. more() reads or checks the rest of one.
+-- Shows `count` entries, each with the fields in `names`. The optional callback more() reads or
+-- checks the rest of each entry.
 local function entries(m, label, count, names, more)
 	for i = 1, count do
 		local from = m.at
@@ -263,7 +268,7 @@ local function entries(m, label, count, names, more)
 	end
 end
 
--- Shows the digests of the batches from first on.
+-- Shows the digests of `count` consecutive batches, starting at sequence number `first`.
 local function digests(m, count, first)
 	for i = 0, count - 1 do
 		take(m, m.tree, "digest"):append_text(" (seq " .. tostring(first + i) .. ")")
@@ -487,7 +492,7 @@ local function contents(m)
 	authentication(m, kind)
 end
 
--- Shows the message that fills m.tvb, and returns m. m.why says what is wrong with it.
+-- Shows the message that fills m.tvb, and returns m. Sets m.why to the reason if parsing fails.
 function message(m, tree)
 	m.at, m.stop, m.value, m.text = 0, m.tvb:len(), {}, "Message"
 	m.tree = tree:add(pbft, m.tvb())

@@ -36,8 +36,8 @@ in_ns 0 pbftctl rotate-key "$NAME" 1 2>"$T/err"
 check_is "an older generation is refused" "$(cat "$T/err")" \
 	"pbftctl rotate-key: $NAME: key generation 1 is older than 2: others would refuse it"
 
-# The rest of this test checks the highest key generation, 255: the one before it must expire like
-# any other.
+# The rest of this test checks the highest key generation, 255. Once a replica uses it, its peers
+# must expire generation 254 like any other old generation.
 rises()
 {
 	[ "$(field 0 "$1")" -gt "$2" ]

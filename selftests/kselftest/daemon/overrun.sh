@@ -37,7 +37,8 @@ diag "replica 0: $(field 0 daemon_stalls) times"
 check "some messages went to the daemon through the work item" \
 	test "$(field 0 daemon_direct)" -lt "$(field 0 daemon_messages)"
 check "all replicas have executed the same batches" agree head 0 1 2 3
-# Replicas can agree while one of them is still behind, and its daemon must not be stopped yet.
+# The check above can pass while a replica still lags, so wait until all replicas have executed the
+# last batch before stopping their daemons.
 last=$(for id in 0 1 2 3; do field $id last_exec; done | sort -n | tail -n 1)
 for id in 0 1 2 3; do
 	check "replica $id has executed the whole load" wait_field $id last_exec -ge "$last"

@@ -67,7 +67,8 @@ lost_daemon()
 	check "$1: every record is there" kv verify "$T/$1.rec"
 }
 
-# Fill the file system of replica 3. It frees some blocks meanwhile, so finish with small writes.
+# Fill replica 3's file system. Some blocks become free during the first dd, so use those up with
+# small writes.
 fill()
 {
 	dd if=/dev/zero of="$DISKS/m3/filler" bs=64k 2>/dev/null

@@ -211,8 +211,9 @@ recovers()
 }
 
 # Send a put as one of the clients whose key is wrong at replicas 1 and 2. Take the next client each
-# time, because the replicas suspect a client for a long time after one such request. Its timeout
-# covers several view changes, because only a primary that has its key proposes the request.
+# time, because the replicas suspect a client for a long time after one such request. The put's
+# timeout covers several view changes, because only a primary that has the client's correct key
+# proposes the request.
 false_client()
 {
 	false_id=$((false_id < FALSE_LAST ? false_id + 1 : FALSE_FIRST))

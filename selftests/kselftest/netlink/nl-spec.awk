@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0
-# nl-spec.awk: the tables of nl-spec.h from Documentation/netlink/specs/pbft.yaml.
-# They assert at compile time that the specification and the uapi header number
-# everything alike, and that neither has more than the other.
+# nl-spec.awk: generate the tables of nl-spec.h from Documentation/netlink/specs/pbft.yaml. The
+# generated code asserts at compile time that the specification and the uapi header define the same
+# constants with the same values.
 
 function constant(s) {
 	s = prefix s

@@ -19,7 +19,8 @@ start_named()
 		-k "$KEYS/replica-$1.key" --db "$T/db$1" ${2:+"$2"}
 }
 
-# This is a dry run, so that only the daemon can have updated the addresses.
+# Succeed if syncconf finds nothing to change. Use --dry-run, so that only the daemon can have
+# updated the addresses.
 nothing_to_sync()
 {
 	changes=$(in_ns 0 pbftctl syncconf "$NAME" "$CONF" --dry-run 2>&1) && [ -z "$changes" ]
@@ -47,7 +48,7 @@ check "the fourth replica joins when its name appears" wait_until \
 
 for id in 0 1 2 3; do move $id $((id + 20)) || bail "replica $id does not move"; done
 check "all four get new addresses, and the cluster serves" kv put second 2
-# A quorum can serve before replica 0 has resolved all names again.
+# Retry, because a quorum can serve the put before replica 0 has resolved all names again.
 check "the module has the new address" wait_until shows 0 "$(address 21):"
 check "syncconf finds nothing to change" wait_until nothing_to_sync
 

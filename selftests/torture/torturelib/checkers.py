@@ -83,7 +83,7 @@ class Digests:
         self.latest = max(self.latest, seq)
 
     def contradicts(self, seq: int, state: str) -> bool:
-        """Have correct replicas sent only other digests of the state at this checkpoint?"""
+        """Return whether correct replicas sent digests for checkpoint seq, but never this one."""
         return (seq, state) not in self._senders and any(at == seq for at, _ in self._senders)
 
     def confirms(self, machine: str, seq: int, state: str) -> bool:

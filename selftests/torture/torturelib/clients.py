@@ -76,7 +76,10 @@ def encode_string(data: bytes) -> bytes:
 
 
 class OpenClient:
-    """An unregistered client; see pbft_open_client(3). All share one key, and so their records."""
+    """An unregistered client; see pbft_open_client(3).
+
+    All instances use the same private key, so they access the same records.
+    """
 
     def __init__(self, name: str) -> None:
         self._lib = ctypes.CDLL(str(LIBRARY))

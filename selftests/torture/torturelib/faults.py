@@ -20,9 +20,10 @@ from .monitor import Monitor
 from .plan import Episode
 
 YEAR = 365 * 86400
-# A replica of the old release counts as faulty if it returns after 30 seconds, because the others
-# have then begun to vote on the store's size limit, which it does not understand (store-limit.rst).
-# Only a slow run keeps it away for this many seconds.
+# A replica of the old release counts as faulty if it was away for 30 seconds or more. The others
+# have then begun to vote on the store's size limit, which the old release does not understand
+# (store-limit.rst). The test applies this slightly lower threshold, in seconds, which only a slow
+# run reaches.
 OLD_RELEASE_ABSENCE = 25
 
 
@@ -43,7 +44,7 @@ class Faults:
         getattr(self, name.replace("-", "_"))()
 
     def await_injections(self) -> None:
-        """Wait up to 2 s for each injected error to hit. If none does, it was not exercised."""
+        """Wait up to 2 s for each injected fault to trigger, or else count it as not exercised."""
         for name, machine, before in self._injecting:
             for _ in range(20):
                 if machine.injector.injected > before or machine in self.unreachable:

@@ -12,7 +12,7 @@ from .common import PROGRAMS, Failure
 from .machine import Machine
 from .monitor import Monitor
 
-EXIT_TIMEOUT = 3    # of pbftctl
+EXIT_TIMEOUT = 3    # pbftctl's exit status after a timeout
 
 
 def _name(machine: Machine) -> str:
@@ -66,7 +66,7 @@ def snapshot(monitor: Monitor, rng: random.Random, impaired: set[Machine]) -> No
     status, text = monitor.run_pbftctl("snapshot", "save", _name(machine), "snapshot", "--db",
                                        str(machine.db), "--json", "--timeout", "100")
     if status and machine not in monitor.members().voters:
-        return      # it was replaced meanwhile
+        return      # the voter was replaced during the save
     if status:
         raise Failure(f"the snapshot of {machine} has failed: {text}")
     saved = json.loads(text)

@@ -65,7 +65,7 @@ class Network:
                 yield Checkpoint(packet[15], epoch, seq, digest.hex(), state.hex())
 
     def add_loss(self, links: list[tuple[int, int]], share: float) -> None:
-        """Lose this share of the packets on each link (source host, destination host)."""
+        """Drop this fraction of the packets on each link (source host, destination host)."""
         for link in links:
             self._loss[link] = max(share, self._loss.get(link, 0))
         self._apply()

@@ -17,8 +17,8 @@ OPERATIONS = 40
 class Pipeline(Workload):
     """Sends bursts of puts and gets, and checks that each get returns the preceding put.
 
-    No other workload writes these keys. Client number + 1 sends the bursts, and client number reads
-    the keys back at the end.
+    No other workload writes these keys. The client with the id `number + 1` sends the bursts, and
+    the one with the id `number` reads the keys back at the end.
     """
 
     def __init__(self, number: int, plan: Plan) -> None:

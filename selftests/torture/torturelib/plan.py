@@ -67,7 +67,7 @@ class Plan:
                 + ", ".join(map(str, self.episodes)))
 
     def random(self, purpose: str) -> random.Random:
-        """Return a generator that is independent of those for other purposes."""
+        """Return a seeded random number generator. Each purpose gets an independent sequence."""
         return random.Random(f"{self.seed} {purpose}")
 
 

@@ -18,9 +18,9 @@ State = dict[bytes, pbft.Record]
 
 @dataclass
 class Transaction:
-    """A transaction that applies writes if the key guard was last written at revision expected.
+    """A transaction that applies `writes` if the key `guard` has the mod_revision `expected`.
 
-    In either case it then reads all keys.
+    It then reads all keys, whether or not the comparison held.
     """
     guard: bytes
     expected: int
@@ -50,7 +50,7 @@ class Revisions:
     """The history of a run. Each transaction puts a unique value, which identifies its events."""
     transactions: list[Transaction] = field(default_factory=list)
     events: list[tuple[pbft.Event, int]] = field(default_factory=list)      # with arrival time
-    # Earliest expiry by lease.
+    # For each lease id, the earliest time at which the lease may expire.
     lasts_until: dict[int, int] = field(default_factory=dict)
 
     def check(self) -> None:

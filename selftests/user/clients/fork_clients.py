@@ -54,7 +54,9 @@ def siblings():
 
 
 def library_siblings():
-    """libpbft itself gives a new session to each process but the first."""
+    """The first process to use an inherited client keeps its session. libpbft opens a new session
+    for each other process.
+    """
     client = new_client()
 
     def get(key):

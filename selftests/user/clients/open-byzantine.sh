@@ -37,8 +37,9 @@ within_share()
 executes() { flood 1 && [ "$executed" = 1 ]; }
 
 # Succeed once more than one quota of 16 requests has executed, which shows that the correct voters
-# refill quotas by themselves. The Byzantine voter votes for a refill after every 16 requests, so it
-# never does in a flood of 15. It may have voted for the first refill.
+# refill quotas by themselves. The first refill does not show that, because the Byzantine voter may
+# have voted for it. That voter votes only after every 16 requests, so floods of 15 keep it from
+# voting again.
 refilled_twice()
 {
 	flood 15

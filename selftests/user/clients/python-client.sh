@@ -14,7 +14,7 @@ export PYTHONPATH="$dir/opt/lib/python3/dist-packages" LD_LIBRARY_PATH="$dir/opt
 export PYTHONDONTWRITEBYTECODE=1
 
 cat >cases.py <<'END_OF_CASES'
-"""Each function is a test, and its first line the name. Prints a line for each: a status, the name."""
+"""Each test is a function. Prints a line for each test: its status, and its docstring."""
 import asyncio
 import os
 import signal

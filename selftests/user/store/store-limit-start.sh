@@ -24,7 +24,8 @@ for late in 16G 1M; do
 	boot 1 --genesis
 	boot 2 --genesis --map-size 1M
 	kv 100 put first 1 || bail "the cluster does not answer: $(tail -n 1 log.0)"
-	# A cluster that may be in the middle of an upgrade waits 30 seconds for a silent voter.
+	# Allow less than 30 seconds, which is how long the voters would wait for a silent one if
+	# the cluster could be in the middle of an upgrade.
 	check "the voters vote on the limit without waiting for a late one ($late)" \
 		within 28 has_voted
 	check "one small --map-size does not keep 1.5 MB from being stored ($late)" \
@@ -44,8 +45,8 @@ for late in 16G 1M; do
 	stop_all
 done
 
-# Voters with the default --map-size have not voted. One of them is down, and another one restarts
-# with a size that the store already exceeds.
+# Voters with the default --map-size have not voted on the limit. One of them is down, and another
+# one restarts with a --map-size that the store already exceeds.
 rm -rf db.* journal.* conf.* keys
 new_cluster Window=16 CheckpointInterval=8
 for m in 0 1 2; do boot $m --genesis; done
@@ -77,8 +78,9 @@ for format in 1 2; do
 	stop_all
 done
 
-# The voters lose their databases in turn, and each restarts with a size that the store exceeds.
-# Each executes its journal from the start, and must do so under the size that the others began with.
+# The voters lose their databases in turn, and each restarts with a --map-size that the store
+# exceeds. Each replays its journal from the start, and must apply the cluster's initial store limit
+# while it does so.
 rm -rf db.* journal.* conf.* status.* keys
 new_cluster Window=128 CheckpointInterval=64 Heartbeat=1min
 for m in 0 1 2 3; do boot $m --genesis; done
@@ -95,7 +97,8 @@ caught_up
 check "voters with a new database and a smaller --map-size compute the same state" no_mismatch
 stop_all
 
-# No earlier release can run state format 2, so a daemon's own size never applies there.
+# No earlier release can run state format 2, so in that format the limit before the vote is always
+# the default, and never the daemon's own --map-size.
 rm -rf db.* journal.* conf.* status.* keys
 new_cluster StateFormat=2
 boot 0 --genesis --map-size 1M

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0
-"""A client of the service mvcc for asyncio: candidates lead in turn, and a watcher sees it."""
+"""An asyncio client of the service mvcc: candidates are elected in turn, as a watch shows."""
 import asyncio
 
 import pbft

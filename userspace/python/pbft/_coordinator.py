@@ -192,7 +192,11 @@ class LockState(Subscription):
                 else str(self.error)))
 
     def acquire(self, timeout: Optional[float], wait: Optional[float]) -> Steps[None]:
-        """Acquire the lock. timeout limits waiting for the cluster, and wait for other holders."""
+        """Acquire the lock.
+
+        `timeout` limits the time for the cluster to answer, and `wait` limits the time for other
+        holders to release the lock.
+        """
         answered_by = deadline(timeout)
         end = NEVER if wait is None or timeout is None else deadline(wait + timeout)
         try:

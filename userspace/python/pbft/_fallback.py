@@ -14,7 +14,7 @@ from ._coordinator import Coordinator, Steps
 from ._kv import Page
 from .errors import Error, Refused
 
-_PROBE = 5                              # seconds to wait for the probe whether the service is mvcc
+_PROBE = 5                              # timeout in seconds of the probe for the service mvcc
 _PAGE = 256                             # keys that one request lists
 
 
@@ -24,7 +24,7 @@ def is_needed(error: Exception) -> bool:
 
 
 def check_service(owner: Coordinator, error: Exception) -> Steps[None]:
-    """Return if the failed operation should be repeated as an mvcc request, else raise error."""
+    """Raise `error`, unless the failed operation should be retried as an mvcc request."""
     if is_needed(error):
         return
     if not isinstance(error, ValueError):

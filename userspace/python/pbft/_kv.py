@@ -124,7 +124,7 @@ FOLLOW_PAUSE = 0.1                      # seconds to pause after a poll that ret
 
 
 def follow(after: Data) -> Operation[Page]:
-    """Encode a long poll for the entries that a service publishes, with names above after."""
+    """Encode a long poll for the service's published entries with names greater than `after`."""
     name = to_bytes(after)
     if len(name) > KEY_MAX:
         raise ValueError(LONG_KEY)

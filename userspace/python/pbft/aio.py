@@ -128,7 +128,7 @@ class AsyncClient:
         return None
 
     async def get(self, key: Data, *, revision: int = 0) -> Optional[bytes]:
-        """Return the value of a key, or None if there is no such key. revision needs mvcc."""
+        """Return the key's value, or None if it is absent. `revision` needs the service mvcc."""
         if not revision:
             try:
                 return await self._run(_kv.get(key))
@@ -137,7 +137,10 @@ class AsyncClient:
         return _fallback.value_of(await self._request(Get(key, revision=revision)))
 
     async def delete(self, key: Data, *, prefix: bool = False) -> bool:
-        """Delete a key, or with mvcc all that have this prefix. Return False if there was none."""
+        """Delete a key, and return whether anything was deleted.
+
+        With prefix=True, which needs the service mvcc, delete all keys that begin with `key`.
+        """
         if not prefix:
             try:
                 return await self._run(_kv.delete(key))
@@ -146,9 +149,9 @@ class AsyncClient:
         return bool((await self._request(Delete(key, prefix=prefix))).count)
 
     async def cas(self, key: Data, old: Optional[Data], new: Data) -> bool:
-        """Store new if the key's value is old, or if old is None and the key does not exist.
+        """Store `new` if the key's value is `old`, or if `old` is None and the key does not exist.
 
-        Return whether new was stored.
+        Return whether `new` was stored.
         """
         try:
             return await self._run(_kv.cas(key, old, new))
@@ -176,7 +179,8 @@ class AsyncClient:
 
     async def txn(self, compare: Sequence[Comparison] = (), success: Sequence[MvccRequest] = (),
                   failure: Sequence[MvccRequest] = ()) -> Result:
-        """Run success if all of compare hold, and otherwise failure, atomically."""
+        """Atomically run the `success` requests if all comparisons hold, else those in `failure`.
+        """
         return await self._request(Txn(compare, success, failure))
 
     async def revision(self) -> int:
@@ -189,7 +193,7 @@ class AsyncClient:
 
     def watch(self, key: Data, end: Optional[Data] = None, *, prefix: bool = False,
               start: int = 0, previous: bool = False) -> AsyncWatch:
-        """Iterate over the changes of a range, from revision start on, or from now on."""
+        """Iterate over the changes to a key range, from revision `start` or by default from now."""
         self._attach()
         state = WatchState(self._session.mvcc(), *bounds(key, end, prefix), start, previous)
         self._plan()
@@ -220,7 +224,7 @@ class AsyncClient:
         return await self._drive(lambda owner: owner.leases(self.timeout))
 
     def lock(self, name: Data, ttl: float = 10, *, wait: Optional[float] = None) -> AsyncLock:
-        """Return a context manager that holds a lock. It raises Timeout after wait seconds."""
+        """Return a context manager that holds a lock. Acquiring times out after `wait` seconds."""
         return AsyncLock(self, name, b"", ttl, wait)
 
     def elect(self, name: Data, value: Data, ttl: float = 10, *,

@@ -35,7 +35,7 @@ class Client:
 
     Without arguments it finds the cluster file and its private key as the tools do: PBFT_CLUSTER
     and PBFT_KEY name them, else they are /etc/pbft/cluster.conf and /etc/pbft/client.key. An
-    operation may take timeout seconds, or any time if that is None.
+    operation times out after `timeout` seconds, or never if that is None.
 
     Any number of threads may share it. Up to 128 clients may use one key at a time.
     A child of fork() gets a session of its own when it first uses the client.
@@ -120,7 +120,7 @@ class Client:
         return None
 
     def get(self, key: Data, *, revision: int = 0) -> Optional[bytes]:
-        """Return the value of a key, or None if there is no such key. revision needs mvcc."""
+        """Return the key's value, or None if it is absent. `revision` needs the service mvcc."""
         if not revision:
             try:
                 return self._run(_kv.get(key))
@@ -129,7 +129,10 @@ class Client:
         return _fallback.value_of(self._request(Get(key, revision=revision)))
 
     def delete(self, key: Data, *, prefix: bool = False) -> bool:
-        """Delete a key, or with mvcc all that have this prefix. Return False if there was none."""
+        """Delete a key, and return whether anything was deleted.
+
+        With prefix=True, which needs the service mvcc, delete all keys that begin with `key`.
+        """
         if not prefix:
             try:
                 return self._run(_kv.delete(key))
@@ -138,9 +141,9 @@ class Client:
         return bool(self._request(Delete(key, prefix=prefix)).count)
 
     def cas(self, key: Data, old: Optional[Data], new: Data) -> bool:
-        """Store new if the key's value is old, or if old is None and the key does not exist.
+        """Store `new` if the key's value is `old`, or if `old` is None and the key does not exist.
 
-        Return whether new was stored.
+        Return whether `new` was stored.
         """
         try:
             return self._run(_kv.cas(key, old, new))
@@ -149,7 +152,7 @@ class Client:
         return bool(self._request(_fallback.cas(key, old, new)))
 
     def list(self, prefix: Data = b"", after: Data = b"") -> Iterator[tuple[bytes, bytes]]:
-        """Iterate in key order over the records whose keys begin with prefix and follow after.
+        """Iterate in key order over the records with this key prefix and a key above `after`.
 
         Records are fetched page by page, so concurrent writes may or may not be included.
         """
@@ -169,7 +172,8 @@ class Client:
 
     def txn(self, compare: Sequence[Comparison] = (), success: Sequence[MvccRequest] = (),
             failure: Sequence[MvccRequest] = ()) -> Result:
-        """Run success if all of compare hold, and otherwise failure, atomically."""
+        """Atomically run the `success` requests if all comparisons hold, else those in `failure`.
+        """
         return self._request(Txn(compare, success, failure))
 
     def revision(self) -> int:
@@ -182,7 +186,7 @@ class Client:
 
     def watch(self, key: Data, end: Optional[Data] = None, *, prefix: bool = False,
               start: int = 0, previous: bool = False) -> Watch:
-        """Iterate over the changes of a range, from revision start on, or from now on."""
+        """Iterate over the changes to a key range, from revision `start` or by default from now."""
         def create(owner: Coordinator) -> Steps[Watch]:
             state = WatchState(owner, *bounds(key, end, prefix), start, previous)
             watch = Watch(self, state)
@@ -217,7 +221,7 @@ class Client:
         return self._drive(lambda owner: owner.leases(self.timeout))
 
     def lock(self, name: Data, ttl: float = 10, *, wait: Optional[float] = None) -> Lock:
-        """Return a context manager that holds a lock. It raises Timeout after wait seconds."""
+        """Return a context manager that holds a lock. Acquiring times out after `wait` seconds."""
         return Lock(self, name, b"", ttl, wait)
 
     def elect(self, name: Data, value: Data, ttl: float = 10, *,

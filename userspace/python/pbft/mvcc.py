@@ -72,7 +72,7 @@ class LeaseStatus:
 
 @dataclass(frozen=True)
 class Get:
-    """Read key, the keys from key up to but excluding end, or all that have the prefix key."""
+    """Read one key, the range [key, end), or with prefix=True all keys that begin with `key`."""
     key: Data
     end: Optional[Data] = None
     prefix: bool = False
@@ -113,7 +113,7 @@ class Comparison:
 
 @dataclass(frozen=True)
 class Txn:
-    """Run success if all of compare hold, and otherwise failure, atomically."""
+    """Atomically run the `success` requests if all comparisons hold, else those in `failure`."""
     compare: Sequence[Comparison] = ()
     success: Sequence[Request] = ()
     failure: Sequence[Request] = ()

@@ -82,7 +82,7 @@ class State:
         self._tell(b"d" + _key(key))
 
     def list(self, prefix: Data = b"", after: Data = b"") -> Iterator[tuple[bytes, bytes]]:
-        """Iterate over the records whose keys begin with prefix and follow after.
+        """Iterate over the records with this key prefix and a key above `after`.
 
         The loop may change the state, and will see keys that it adds after its current
         position.
@@ -128,7 +128,7 @@ def run(name: str, execute: Execute, *, publishes: str = "") -> None:
     which a service with another name cannot open. The program's output goes to the log of
     pbftd. A version may follow the name, as in "ledger@2", for pbftd --next-service.
 
-    Clients may follow the records whose keys begin with publishes, unless that is empty.
+    If `publishes` is not empty, clients may read the records with that key prefix by follow().
     """
     if os.isatty(0):
         raise SystemExit(f"{name} is a service: pbftd --service exec:{sys.argv[0]} runs it")
