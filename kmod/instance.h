@@ -64,7 +64,7 @@ struct pbft_conf {
 	struct pbft_config core;
 	struct pbft_identity self;
 	union pbft_addr listen;
-	u32 mtu;		/* most bytes of UDP payload in a datagram */
+	u32 mtu;		/* max. bytes of UDP payload in a datagram */
 	u32 service;		/* enum pbft_service_kind: a daemon, or the null service */
 	u32 null_reply;		/* bytes in each result of the null service */
 	u64 recovery;		/* ns between proactive recoveries of a replica; 0: never */

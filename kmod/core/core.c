@@ -8,7 +8,7 @@ static bool alloc_tables(struct pbft_core *c)
 
 	c->ring = 2 * c->cfg.l;
 	c->ck_ring = c->cfg.l / c->cfg.k + 1;
-	c->own_cap = c->ck_ring + 1;	/* the most checkpoints that a VIEW-CHANGE may list */
+	c->own_cap = c->ck_ring + 1;	/* max. checkpoints that a VIEW-CHANGE may list */
 	c->slots = kvcalloc(c->ring, sizeof(*c->slots), GFP_KERNEL_ACCOUNT);
 	c->votes = kvcalloc((size_t)c->ring * n * 3, sizeof(*c->votes), GFP_KERNEL_ACCOUNT);
 	c->copies = kvcalloc((size_t)c->ring * n, sizeof(*c->copies), GFP_KERNEL_ACCOUNT);

@@ -28,7 +28,7 @@
 #include "lib/genl.h"
 #include "ring.h"
 
-/* The most batches that the daemon may have received and not yet answered. */
+/* Maximum number of batches that the daemon may have received and not yet answered. */
 #define APPLY_CREDIT	64
 /* Delay in jiffies before delivery to a full socket or ring is retried. */
 #define STALL_DELAY	max(1, HZ / 250)
@@ -37,7 +37,7 @@
  * and may fail to allocate.
  */
 #define IN_PLACE_MAX	(16 * 1024)
-/* The most bytes that are copied into the daemon's ring while inst->lock is held. */
+/* Maximum number of bytes that are copied into the daemon's ring while inst->lock is held. */
 #define RING_FILL_MAX	(32 * 1024)
 /*
  * A READ enters the ring only while the ring holds fewer bytes than this, to leave space for

@@ -17,7 +17,7 @@
 
 /* Up to this size the page allocator eventually succeeds, however fragmented memory is. */
 #define SMALL_MAX		(PAGE_SIZE << PAGE_ALLOC_COSTLY_ORDER)
-#define UNUSED_MAX		8	/* most unused blocks that the reserve keeps */
+#define UNUSED_MAX		8	/* max. unused blocks that the reserve keeps */
 
 struct piece {
 	struct list_head list;

@@ -12,7 +12,7 @@
 #include "siphash.h"
 
 #define PBFT_CACHE_BYTES	(8u << 20)
-#define PBFT_CACHE_ENTRY_MAX	3900	/* most bytes of a cached operation plus its result */
+#define PBFT_CACHE_ENTRY_MAX	3900	/* max. bytes of a cached operation plus its result */
 
 /* Invalidation tags: numbers, chosen by the daemon, that stand for parts of the state. */
 struct pbft_tags {

@@ -20,7 +20,7 @@
 #define OUTS_PER_PASS	4
 /* Minimum timer delay, so that short deadlines cannot monopolize the CPU. */
 #define TIMER_MIN_NS	20000
-/* The most bytes of the daemon's answers that we read from its ring while holding inst->lock. */
+/* Maximum size of the daemon's answers that we read from its ring while holding inst->lock. */
 #define ANSWER_BYTES	(32 * 1024)
 
 struct send_chunk {

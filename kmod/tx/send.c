@@ -148,7 +148,9 @@ static void send_small(const struct route *r, struct pbft_peer *peer,
 
 /* ---- sending a message in fragments --------------------------------------- */
 
-/* The most fragments in one GSO packet. If its allocation fails, they are sent one by one. */
+/*
+ * Maximum number of fragments in one GSO packet. If its allocation fails, they are sent one by one.
+ */
 #define FRAGMENTS_GSO	8
 
 static void send_fragments(const struct route *r, struct pbft_peer *peer,

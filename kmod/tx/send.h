@@ -20,7 +20,7 @@ void pbft_transmit_gso(struct pbft_instance *inst, struct socket *sock,
 void pbft_transmit_replies(struct pbft_instance *inst, struct socket *sock,
 			   const struct pbft_nodes *nodes, const struct pbft_tx *tx,
 			   struct pbft_peer * const *peer, u64 set);
-/* The most datagrams that the daemon may send with one PBFT_CMD_PEER_SEND. */
+/* Maximum number of datagrams that the daemon may send with one PBFT_CMD_PEER_SEND. */
 #define PBFT_PEER_SEND_MAX	16
 /*
  * Send the daemon's @data to replica @peer, split into datagrams of @each bytes. Return 0 or

@@ -5,7 +5,7 @@
 
 #include "core/core.h"
 
-#define QUEUE		65536		/* most datagrams in flight */
+#define QUEUE		65536		/* max. datagrams in flight */
 #define REPLICAS_MAX	31
 #define CLIENTS_MAX	256
 

@@ -51,7 +51,7 @@ struct sim_plan {
 	u32 no_traits;		/* Byzantine traits that are disabled */
 	u32 clients, byz_clients;
 	u32 window;		/* operations a client keeps outstanding */
-	u32 ops;		/* most operations per client */
+	u32 ops;		/* max. operations per client */
 	u64 think;		/* ns between operations, on average */
 	u64 read_every;		/* longest pause between a client's READs, in ns */
 	u64 tentative;		/* replicas whose daemons can undo a batch */

@@ -452,9 +452,9 @@ struct pbft_nl_result {
 	__u8 data[];
 };
 
-#define PBFT_TOPICS_MAX		4	/* most cache invalidation tags in PBFT_A_TOPICS */
-#define PBFT_CHANGED_MAX	1024	/* most cache invalidation tags in PBFT_A_CHANGED */
-#define PBFT_ENTRIES_MAX	49152	/* most bytes in PBFT_A_ENTRIES */
+#define PBFT_TOPICS_MAX		4	/* max. cache invalidation tags in PBFT_A_TOPICS */
+#define PBFT_CHANGED_MAX	1024	/* max. cache invalidation tags in PBFT_A_CHANGED */
+#define PBFT_ENTRIES_MAX	49152	/* max. bytes in PBFT_A_ENTRIES */
 
 /*
  * A read operation and its result, which the daemon gives the kernel's cache before any client has

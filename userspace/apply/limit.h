@@ -15,7 +15,7 @@
  * A lowered size limit takes effect this many batches after the deciding vote, so that LOGGED
  * replies stay valid. A LOGGED reply is sent before an operation executes, and promises the client
  * that the store will have space for it. These replies may be ahead of execution by 1/8 of the log
- * window, which is at most 1024 batches.
+ * window, and the largest window has 1024 batches.
  */
 #define PBFT_LIMIT_DELAY	(1024 / 8 + 2)
 

@@ -9,7 +9,9 @@
 #include "execute.h"
 #include "core/base/packed.h"
 
-/* The most operations in a batch, given that each request may carry up to PBFT_PACKED_MAX. */
+/*
+ * Maximum number of operations in a batch, given that each request may carry up to PBFT_PACKED_MAX.
+ */
 #define PBFT_BATCH_OPS_MAX	(PBFT_BATCH_MAX * PBFT_PACKED_MAX)
 
 /* A request that carries several operations, and how many of them have been executed. */

@@ -6,7 +6,10 @@
 #include "service.h"
 #include "waiters.h"
 
-/* The most reads that may wait, which bounds their memory. Further ones are answered at once. */
+/*
+ * Maximum number of reads that may wait, which bounds their memory. Further ones are answered at
+ * once.
+ */
 #define WAITERS_MAX	4096
 
 void pbft_waiters_init(struct pbft_waiters *ws, struct pbft_store *st)

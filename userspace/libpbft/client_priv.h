@@ -35,7 +35,7 @@
 /* How long we avoid asking a replica for full results after it has failed to send one. */
 #define AVOID_NS	(5 * NSEC_PER_SEC)
 #define PBFT_CLIENT_READS	16	/* maximum number of outstanding unordered reads */
-/* The most outstanding operations, counting both ordered ones and unordered reads. */
+/* Maximum number of outstanding operations, counting both ordered ones and unordered reads. */
 #define PBFT_CLIENT_OWED	(PBFT_CLIENT_WINDOW + PBFT_CLIENT_READS)
 /*
  * The number of tables in which a client reassembles one replica's fragmented replies. The fragment

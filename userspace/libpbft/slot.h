@@ -11,7 +11,7 @@
 #include "core/base/wire.h"
 #include "libpbft/client.h"
 
-/* Most distinct full results stored per operation, since replicas may disagree. */
+/* Maximum number of distinct full results stored per operation, since replicas may disagree. */
 #define BODIES		2
 
 struct bytes {

@@ -19,7 +19,7 @@
 
 #include "client_priv.h"
 
-#define RX_ROUNDS	16	/* most receive calls before the timers get a turn */
+#define RX_ROUNDS	16	/* max. receive calls before the timers get a turn */
 #define WAIT_MS		10	/* how long to wait for space in a full socket buffer */
 
 /*

@@ -14,7 +14,7 @@
 #include "lib/util/udp.h"
 #include "libpbft/client.h"
 
-#define TX_FRAGS	16	/* most distinct fragments in one batch of outgoing datagrams */
+#define TX_FRAGS	16	/* max. distinct fragments in one batch of outgoing datagrams */
 /* A flag of pbft_transport_create(): the transport serves only one client, and does not use GRO. */
 #define PBFT_TRANSPORT_SINGLE	(1u << 31)
 

@@ -13,8 +13,8 @@
 #include "shared/replay.h"
 #include "replica.h"
 
-#define RX_BATCH	64	/* most packets in one recvmmsg() */
-#define TX_BATCH	256	/* most datagrams in one sendmmsg() */
+#define RX_BATCH	64	/* max. packets in one recvmmsg() */
+#define TX_BATCH	256	/* max. datagrams in one sendmmsg() */
 #define TX_ARENA	(256 * 1024)	/* buffer for the MACs and fragments of one sendmmsg() */
 
 struct rep_key {

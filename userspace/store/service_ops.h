@@ -6,7 +6,7 @@
 #include "store.h"
 
 #define PBFT_SERVICE_NAME_MAX	15
-/* Most bytes that one operation may write, including the entries that it replaces. */
+/* Maximum number of bytes that one operation may write, including the entries that it replaces. */
 #define PBFT_OP_WRITES_MAX	(1u << 20)
 
 struct pbft_op;

@@ -16,7 +16,7 @@
 #define PBFT_RESERVED_PREFIX	"\0pbft"
 #define PBFT_PACKED_MAGIC	PBFT_RESERVED_PREFIX "pk\1"
 #define PBFT_DEFERRED_MAGIC	PBFT_RESERVED_PREFIX "pr\1"
-#define PBFT_PACKED_MAX		PBFT_CLIENT_WINDOW	/* most operations in one packed request */
+#define PBFT_PACKED_MAX		PBFT_CLIENT_WINDOW	/* max. operations in one packed request */
 
 struct pbft_packed {
 	char magic[8];		/* PBFT_PACKED_MAGIC */

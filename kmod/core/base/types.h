@@ -32,10 +32,13 @@
 #define PBFT_CLIENT_ID_MIN	PBFT_N_MAX
 #define PBFT_CLIENT_ID_MAX	0x7fffffffu
 
-/* The most requests that one client may have outstanding, and the number of replies kept for it. */
+/*
+ * Maximum number of requests that one client may have outstanding, and the number of replies kept
+ * for it.
+ */
 #define PBFT_CLIENT_WINDOW	64
 
-#define PBFT_BATCH_MAX		256	/* most requests in one batch */
+#define PBFT_BATCH_MAX		256	/* max. requests in one batch */
 /* Maximum bytes of one operation or result, so that it fits into one netlink attribute. */
 #define PBFT_OP_MAX		(60 * 1024)
 /* Largest message before fragmentation, header to trailer, in bytes. */

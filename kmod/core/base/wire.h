@@ -306,7 +306,7 @@ struct pbft_status_msg {
 	u8 map[];
 } __packed __aligned(8);
 
-#define PBFT_STATUS_BITS_MAX	8192	/* most sequence numbers that one STATUS describes */
+#define PBFT_STATUS_BITS_MAX	8192	/* max. sequence numbers that one STATUS describes */
 
 #define PBFT_STF_PENDING	0x01	/* the sender is waiting for a NEW-VIEW */
 #define PBFT_STF_HAVE_NEW_VIEW	0x02

@@ -21,7 +21,7 @@
 #include "output_commit.h"
 #include "journal.h"
 
-#define PBFT_TAKE_MAX	32	/* most records dequeued while the host's lock is held */
+#define PBFT_TAKE_MAX	32	/* max. records dequeued while the host's lock is held */
 
 struct pbft_durable_host {
 	/* Take the host's lock. Return the core, or NULL if it is no longer running. */

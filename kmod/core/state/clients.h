@@ -54,7 +54,7 @@ struct pbft_pending_read {
 	struct list_head node;	/* entry in core->held_reads, the list of delayed READs */
 };
 
-#define PBFT_READINGS	16	/* most outstanding reads for each client */
+#define PBFT_READINGS	16	/* max. outstanding reads for each client */
 
 struct pbft_client {
 	struct pbft_client *hash_next;

@@ -41,7 +41,7 @@
 #define FRAME_MAX	32768
 #define CHANNELS	64
 #define ARGS_MAX	256
-#define STDIN_WINDOW	65536	/* most stdin bytes that the host sends without an F_CREDIT */
+#define STDIN_WINDOW	65536	/* max. stdin bytes that the host sends without an F_CREDIT */
 
 enum frame_type {
 	F_HELLO = 1,	/* to host: ready */

@@ -4,7 +4,7 @@
 #include "core/base/newview_decide.h"
 
 #define C_MAX	4
-#define PQ_MAX	24	/* most sequence numbers in a generated VIEW-CHANGE or NEW-VIEW */
+#define PQ_MAX	24	/* max. sequence numbers in a generated VIEW-CHANGE or NEW-VIEW */
 
 struct parts {
 	u32 nc, np, nq;

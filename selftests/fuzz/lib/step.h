@@ -8,7 +8,7 @@
 
 #include "world.h"
 
-#define STEP_APPLIES	256	/* most batches that wait for the mock daemon */
+#define STEP_APPLIES	256	/* max. batches that wait for the mock daemon */
 #define STEP_CLAIMS	4096	/* size of the hash table of struct claim; a power of two */
 
 /*

@@ -164,7 +164,7 @@ static void mutate(void)
 	}
 }
 
-/* Authenticate our client's requests that are nested in the message, usually with valid MACs. */
+/* Add MACs to our client's requests inside the message. One time in six, corrupt some MACs. */
 static void seal_inner(void)
 {
 	u32 len = le32_to_cpu(hdr()->length), whole;

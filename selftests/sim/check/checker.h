@@ -9,7 +9,7 @@
 
 #include "../sim.h"
 
-#define CHECKER_DIGESTS	24	/* most digests remembered per sequence number */
+#define CHECKER_DIGESTS	24	/* max. digests remembered per sequence number */
 #define CHECKER_TOUCHED	16
 #define CHECKER_RING	512	/* sequence numbers per replica for which P and Q are kept */
 

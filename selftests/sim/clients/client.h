@@ -63,7 +63,7 @@ struct read_vote {
 	u64 value, from, to;
 };
 
-#define SIM_READS	3	/* most READs outstanding per client */
+#define SIM_READS	3	/* max. READs outstanding per client */
 
 struct client_read {
 	bool busy;

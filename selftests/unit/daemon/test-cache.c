@@ -161,7 +161,7 @@ static void test_entries(void)
 
 #define KEYS		12
 #define N_READS		(KEYS + 2)	/* one get for each key, and two reads of all keys */
-/* Most batches that are executed but not yet reported to the cache. */
+/* Maximum number of batches that are executed but not yet reported to the cache. */
 #define AHEAD		4
 
 #define PACKED_KEYS	3		/* number of gets in a packed READ */

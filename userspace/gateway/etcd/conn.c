@@ -10,7 +10,7 @@
 #include "gateway.h"
 #include "lib/cli/cli.h"
 
-#define IO_BUDGET		4	/* most reads and writes per connection and loop pass */
+#define IO_BUDGET		4	/* max. reads and writes per connection and loop pass */
 #define HANDSHAKE_TIME	(10 * NSEC_PER_SEC)
 /*
  * While all connections together buffer more than this, those that have neither sent nor received a

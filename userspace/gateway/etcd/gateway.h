@@ -21,10 +21,10 @@
 #define JSON_MESSAGE_MAX	(3 * MIB)
 #define RESPONSE_MAX		(256 * MIB)
 #define SMALL_INPUT		(16 * 1024)	/* bytes of input that any call may buffer */
-#define STREAMS_MAX		1024		/* most concurrent HTTP/2 streams per connection */
+#define STREAMS_MAX		1024		/* max. concurrent HTTP/2 streams per connection */
 /* A connection's requests wait while its client has this many response bytes left to read. */
 #define CONN_UNREAD_MAX		(8 * MIB)
-#define BUFFERED_MAX		(512 * MIB)	/* most bytes that all connections may buffer */
+#define BUFFERED_MAX		(512 * MIB)	/* max. bytes that all connections may buffer */
 
 #define ETCD_VERSION		"3.5.21"
 

@@ -12,9 +12,9 @@
 #include "lib/util/escape.h"
 #include "gateway.h"
 
-#define READ_BUDGET		16		/* most reads per connection and loop pass */
+#define READ_BUDGET		16		/* max. reads per connection and loop pass */
 #define OUT_MAX		(256 * 1024)	/* pause commands at this many unsent reply bytes */
-#define BACKLOG_MIB	512		/* most MiB of commands to buffer while paused */
+#define BACKLOG_MIB	512		/* max. MiB of commands to buffer while paused */
 
 /* ---- replies --------------------------------------------------------------------- */
 

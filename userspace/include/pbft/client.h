@@ -30,7 +30,7 @@
 extern "C" {
 #endif
 
-#define PBFT_OP_MAX		(60 * 1024)	/* most bytes of one operation or result */
+#define PBFT_OP_MAX		(60 * 1024)	/* max. bytes of one operation or result */
 #define PBFT_CLIENT_WINDOW	64	/* operations of one client that may be outstanding */
 
 /* The status of an operation that has a result. */

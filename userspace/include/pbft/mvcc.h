@@ -26,12 +26,12 @@ extern "C" {
 
 #define PBFT_MVCC_KEY_MAX	500		/* a key has 1 to this many bytes */
 #define PBFT_MVCC_VALUE_MAX	(1536 * 1024)
-#define PBFT_MVCC_REQUEST_MAX	(1552 * 1024)	/* most bytes of an encoded request */
-#define PBFT_MVCC_LIST_MAX	128	/* most comparisons, or requests in one branch */
-/* Most comparisons and requests in a whole transaction, nested ones included. */
+#define PBFT_MVCC_REQUEST_MAX	(1552 * 1024)	/* max. bytes of an encoded request */
+#define PBFT_MVCC_LIST_MAX	128	/* max. comparisons, or requests in one branch */
+/* Maximum number of comparisons and requests in a whole transaction, nested ones included. */
 #define PBFT_MVCC_ENTRIES_MAX	1024
 #define PBFT_MVCC_DEPTH_MAX	32	/* deepest nesting of transactions */
-/* The most keys that one request may delete, or that may be attached to one lease. */
+/* Maximum number of keys that one request may delete, or that may be attached to one lease. */
 #define PBFT_MVCC_KEYS_MAX	16384
 #define PBFT_MVCC_TTL_MIN	2	/* seconds; a shorter TTL is raised to this */
 #define PBFT_MVCC_TTL_MAX	9000000000ll

@@ -13,7 +13,7 @@
 extern "C" {
 #endif
 
-#define PBFT_OPEN_OP_MAX	4096	/* most bytes of an operation */
+#define PBFT_OPEN_OP_MAX	4096	/* max. bytes of an operation */
 #define PBFT_OPEN_RESULT_MAX	8192	/* an operation with a longer result is refused */
 
 struct pbft_open_client;

@@ -11,7 +11,7 @@
 #include "lib/crypto/sign.h"
 
 #define PBFT_CERT_MAGIC	"pbftask1"
-#define PBFT_CERT_MAX	(1u << 20)	/* most bytes in a certificate */
+#define PBFT_CERT_MAX	(1u << 20)	/* max. bytes in a certificate */
 
 enum pbft_cert_kind {
 	/*

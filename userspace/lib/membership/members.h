@@ -19,7 +19,7 @@
  */
 #define PBFT_MEMBER_VOTE_TTL		(60 * NSEC_PER_SEC)
 #define PBFT_CHANGE_TTL	(600 * NSEC_PER_SEC)	/* a pending membership change expires after this */
-#define PBFT_MEMBERS_MAX	(2u << 20)		/* most bytes of the encoded membership */
+#define PBFT_MEMBERS_MAX	(2u << 20)		/* max. bytes of the encoded membership */
 
 /*
  * The members' votes on a membership change, and the progress of that change. The struct is stored

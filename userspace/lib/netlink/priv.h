@@ -14,7 +14,7 @@ struct nl_ring;
 struct nl_stash;
 
 #define NL_POSTED	256
-#define NL_RECV_BATCH	4	/* most datagrams per recvmmsg() */
+#define NL_RECV_BATCH	4	/* max. datagrams per recvmmsg() */
 /*
  * The daemon's buffered answers are sent in datagrams of up to this many bytes. For a longer
  * datagram the kernel would allocate its copy with vmalloc().

@@ -33,7 +33,7 @@ enum mvcc_opcode {
 /* Large values are read and uploaded in pieces of this many bytes. */
 #define MVCC_PIECE	(56 * 1024)
 #define MVCC_UPLOADS	4		/* concurrent uploads per client */
-#define MVCC_PACK_MAX	64		/* most requests in one MVCC_OP_REQUESTS */
+#define MVCC_PACK_MAX	64		/* max. requests in one MVCC_OP_REQUESTS */
 /*
  * The bounds of a key range are truncated to this many bytes. All keys are shorter, so the range
  * still contains the same keys.

@@ -9,7 +9,7 @@
 #include "clock.h"
 #include "stream_server.h"
 
-#define OUT_MAX		(2u << 20)	/* most bytes queued for one connection */
+#define OUT_MAX		(2u << 20)	/* max. bytes queued for one connection */
 
 static int watch(struct pbft_server *s, int op, int fd, u32 events, struct pbft_connection *c)
 {

@@ -57,7 +57,7 @@ struct pbft_udp_tx {
 	 * GSO packet.
 	 */
 	u32 hold;
-	u32 capacity;		/* most datagrams that can be queued for sending together */
+	u32 capacity;		/* max. datagrams that can be queued for sending together */
 	u32 count, packets;	/* datagrams and packets in the current batch */
 	struct pbft_udp_datagram *datagram;
 	struct pbft_udp_packet *packet;
@@ -102,7 +102,7 @@ void pbft_udp_tx_send(struct pbft_udp_tx *tx);
 struct pbft_udp_rx {
 	int fd;
 	bool gro;		/* UDP_GRO is on, so a packet may hold several datagrams */
-	u32 capacity;		/* most packets that one system call receives */
+	u32 capacity;		/* max. packets that one system call receives */
 	u32 used;		/* packets received by the last call */
 	u32 mtu, size;
 	struct mmsghdr *msg;

@@ -15,7 +15,7 @@
 #define RETRY_INTERVAL	(200 * NSEC_PER_MSEC)
 #define TRIES		20
 #define ANSWER		1	/* value of the header's rid field that marks an answer */
-#define ENTRIES		64	/* most checksums per datagram, if the MTU allows */
+#define ENTRIES		64	/* max. checksums per datagram, if the MTU allows */
 
 struct answer_entry {
 	__le64 seq, sum;

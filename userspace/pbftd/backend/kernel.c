@@ -11,7 +11,10 @@
 #include "lib/util/spin.h"
 #include "gso.h"
 
-/* Most kernel messages to handle in one pass of the event loop before their results are sent. */
+/*
+ * Maximum number of kernel messages to handle in one pass of the event loop before their results
+ * are sent.
+ */
 #define DISPATCH_MAX	64
 /*
  * Size of the ring shared with the kernel. It holds several batches of the default size, and still

@@ -17,7 +17,7 @@
 #include "lib/util/time_budget.h"
 #include "apply/open_clients.h"
 
-#define PBFT_FRONTEND_QUEUE		128	/* most requests waiting to be submitted */
+#define PBFT_FRONTEND_QUEUE		128	/* max. requests waiting to be submitted */
 #define PBFT_FRONTEND_SECRETS	1024
 
 struct pbft_frontend_state {

@@ -3,7 +3,7 @@
 
 #include "relay.h"
 
-#define WINDOW	16			/* most operations in flight */
+#define WINDOW	16			/* max. operations in flight */
 #define GAP	(4 * NSEC_PER_MSEC)	/* rate limit: average time between our submissions */
 /* Retry after this long if the listener thread holds the frontend's lock. */
 #define LOCKED	NSEC_PER_MSEC

@@ -7,7 +7,7 @@
 #include "fetch.h"
 
 #define XFER_TIMEOUT	(200 * NSEC_PER_MSEC)	/* shortest retransmission timeout */
-#define XFER_JOBS	64	/* most Merkle tree nodes being fetched at once, one job each */
+#define XFER_JOBS	64	/* max. Merkle tree nodes being fetched at once, one job each */
 /* With more than this many bytes buffered, fetch at most XFER_JOBS_MIN tree nodes at once. */
 #define XFER_JOB_BYTES	(16ull << 20)
 /*
@@ -19,8 +19,8 @@
 #define XFER_WINDOW_MAX	512
 /* Number of encoded pages that we cache while peers fetch them. It suffices for four peers. */
 #define XFER_CACHE	(4 * XFER_JOBS)
-#define XFER_CACHE_BYTES	(128ull << 20)	/* most bytes of encoded pages to cache */
-#define XFER_MORE	15	/* most additional chunks that one request may ask for */
+#define XFER_CACHE_BYTES	(128ull << 20)	/* max. bytes of encoded pages to cache */
+#define XFER_MORE	15	/* max. additional chunks that one request may ask for */
 /* After this long without progress, a transfer switches to a newer checkpoint if there is one. */
 #define XFER_STALL	(2 * NSEC_PER_SEC)
 /*

@@ -13,7 +13,7 @@
 #include "core/base/quorum.h"
 #include "mvcc.h"
 
-#define PURGE_EVENTS	512	/* most compacted events to purge per update of the lease clock */
+#define PURGE_EVENTS	512	/* max. compacted events to purge per update of the lease clock */
 
 struct ticks {
 	u64 epoch;

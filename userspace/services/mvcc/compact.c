@@ -15,7 +15,7 @@
 #define RELEASE_DELAY	10000
 /* Writes also purge some of the compacted history, once every PURGE_EVERY revisions. */
 #define PURGE_EVERY	16
-#define PURGE_BYTES	(4u << 20)	/* most bytes of values to purge at a time */
+#define PURGE_BYTES	(4u << 20)	/* max. bytes of values to purge at a time */
 
 void mvcc_release(struct mvcc *m)
 {

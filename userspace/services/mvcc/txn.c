@@ -9,7 +9,9 @@
 
 #include "mvcc.h"
 
-/* The most bytes that one request adds to the result, apart from the keys that it lists. */
+/*
+ * Maximum number of bytes that one request adds to the result, apart from the keys that it lists.
+ */
 #define ENTRY_RESULT	32
 /* Upper bound on the bytes that a put stores beside key and value. */
 #define RECORD_OVERHEAD	192

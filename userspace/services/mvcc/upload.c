@@ -10,7 +10,7 @@
 #include "mvcc.h"
 
 #define UPLOAD_TTL	60000	/* an upload expires this many ms after its last piece */
-#define EXPIRE_MAX	2	/* most uploads to expire in one call */
+#define EXPIRE_MAX	2	/* max. uploads to expire in one call */
 
 struct upload {
 	u32 client, slot;

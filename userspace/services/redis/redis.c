@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include "redis.h"
 
-/* The most arguments that fit in an operation. */
+/* Maximum number of arguments that fit in an operation. */
 #define ARGS_MAX	(PBFT_OP_MAX / 4)
 
 struct command {

@@ -5,7 +5,9 @@
  */
 #include "redis.h"
 
-/* Most entries that one operation visits, because matching each name may be expensive. */
+/*
+ * Maximum number of entries that one operation visits, because matching each name may be expensive.
+ */
 #define SCAN_MAX	1024
 
 /* Reply space reserved for the cursor and the lengths that precede the matches. */

@@ -44,7 +44,7 @@ void redis_walk_end(struct redis_walk *w)
 
 /* ---- expired and deleted data ---------------------------------------------------- */
 
-#define REMOVE_MAX		16	/* most keys or elements that one cleanup removes */
+#define REMOVE_MAX		16	/* max. keys or elements that one cleanup removes */
 
 /* Names of records to remove, collected first because nothing may be removed while iterating. */
 struct names {

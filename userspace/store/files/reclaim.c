@@ -11,7 +11,7 @@
 /* LMDB's table of free pages, keyed by the transaction that freed them. */
 #define FREE_TABLE	0
 #define STEP_PAGES	65536
-#define RUN_PAGES	2048	/* most pages to deallocate in one system call */
+#define RUN_PAGES	2048	/* max. pages to deallocate in one system call */
 
 /*
  * Callback of mdb_reader_list(): lower *@oldest to the transaction id of the reader in @line. A

@@ -8,7 +8,7 @@
 #include "input.h"
 #include "mvcc.h"
 
-#define PAGE_RECORDS	512	/* most records per LIST; fewer are returned if they are large */
+#define PAGE_RECORDS	512	/* max. records per LIST; fewer are returned if they are large */
 /*
  * Only the service mvcc accepts keys and values beyond the limits of <pbft/kv.h>. Wait this long
  * for the cluster to confirm that it runs mvcc, before reporting a usage error.

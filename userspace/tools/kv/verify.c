@@ -11,7 +11,7 @@
 #include "key_table.h"
 #include "tool.h"
 
-/* The most missing or different keys that are reported individually. */
+/* Maximum number of missing or different keys that are reported individually. */
 #define REPORT_MAX	20
 
 struct verify {

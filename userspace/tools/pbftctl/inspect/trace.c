@@ -17,7 +17,7 @@
 #include "tools/pbftctl/common/pbftctl.h"
 #include "tracefs.h"
 
-#define STEPS_MAX	32768	/* most trace events that are kept */
+#define STEPS_MAX	32768	/* max. trace events that are kept */
 /* Poll at this interval, because waking on each event would distort the times. */
 #define POLL_MS	20
 
