@@ -252,7 +252,7 @@ static int open_member(struct daemon *d, struct pbft_node_config *p)
 			 pbft_is_voter(p) && !d->backend;
 	if (!p->no_endpoint)
 		return rc;
-	pbft_log(LOG_ERR, "%s; this replica does not vote until it can listen there, or until pbftctl change gives it another Endpoint with a \"move\" step",
+	pbft_log(LOG_ERR, "%s; this replica does not vote until it can listen there. To give it another address, run \"pbftctl change move ID ENDPOINT\"",
 		 d->err);
 	return write_pidfile(d);
 }
@@ -309,7 +309,7 @@ int pbft_daemon_bound(struct daemon *d)
 		pbft_limit_voter_begin(&d->limit_voter, pbft_app_limit(d->app),
 				       d->manager.config.key);
 	else if (d->store && d->store->service && d->store->service->tick)
-		pbft_log(LOG_WARNING, "this daemon cannot help advance the cluster's lease clock, because %s; unless more than f voters advance that clock, leases do not expire and compaction frees no space",
+		pbft_log(LOG_WARNING, "this daemon cannot report the time to the cluster, because %s; leases expire and compaction frees space only while at least f + 1 voters report it",
 			 d->backend->why_no_client);
 	return pbft_config_error(d, pbft_first_start_done(&d->manager.config)) ?:
 	       serve_open_clients(d);

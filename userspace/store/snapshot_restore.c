@@ -338,7 +338,8 @@ static int add_record(struct restore *re, const MDB_val *k, const MDB_val *v)
 
 static void log_lost(struct pbft_store *st, const char *why, bool damaged)
 {
-	snprintf(st->lost, sizeof(st->lost), "%s: snapshots of earlier states are lost: %s",
+	snprintf(st->lost, sizeof(st->lost),
+		 "%s: some earlier checkpoints cannot be rebuilt, because %s; peers cannot fetch them from this replica",
 		 st->opts.dir, why);
 	st->undo.damaged = damaged;
 }

@@ -63,7 +63,7 @@ bool pbft_states_differ(const struct pbft_daemon_health *s, u64 who, struct pbft
 
 const char *pbft_states_text(char *text, size_t size, const struct pbft_states *states)
 {
-	size_t len = snprintf(text, size, "%s %s one", REPLICAS(states->group[0]),
+	size_t len = snprintf(text, size, "%s %s one state", REPLICAS(states->group[0]),
 			      hweight64(states->group[0]) > 1 ? "have" : "has");
 
 	for (u32 i = 1; i < states->count && len < size; i++)

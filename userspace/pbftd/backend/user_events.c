@@ -68,7 +68,7 @@ static void check_peer_keys(struct pbft_notify *t, u64 now, struct pbft_app *app
 
 	for (i = 0; i < PBFT_N_MAX; i++)
 		if (fresh & BIT_ULL(i))
-			pbft_log(LOG_WARNING, "replica %u is rejected: it uses generation %u of its keys, but has used generation %u before, so it has probably lost its database. It has been told the newer generation; if it does not rejoin, start it with --generation %u",
+			pbft_log(LOG_WARNING, "replica %u is rejected for outdated session keys: it went back to generation %u of its keys from generation %u, probably because it has lost its database. This replica sends it the newer generation number; if it does not rejoin, start it with --generation %u",
 				 i, signs->old_generation[i], signs->generation[i],
 				 signs->generation[i]);
 	t->outdated = signs->outdated;

@@ -121,7 +121,7 @@ static int apply_changes(struct pbft_manager *s)
 		return 0;
 	if (!p->own || c->change != p->cluster->change)
 		pbft_log(LOG_NOTICE,
-			 "switching to the cluster file that the replicas have agreed on (epoch %u, change %u); the local cluster file has no effect, because the settings and the membership are part of the replicated state",
+			 "switching to the cluster file that the replicas have agreed on (epoch %u, change %u); the daemon saves its own copy, and uses that instead of the file given with -c",
 			 c->cfg.epoch, c->change);
 	rc = store_failed(s, pbft_store_commit(s->st)) ?: pbft_node_adopt(p, c);
 	s->st->opts.file = p->cluster;

@@ -223,7 +223,7 @@ static void log_if_jit_denied(void)
 		munmap(page, 1);
 	else if (errno == EPERM || errno == EACCES)
 		pbft_log(LOG_NOTICE,
-			 "pbftd and its service may not map memory that is both writable and executable: if the service uses a JIT compiler (Java, Node.js, .NET), set MemoryDenyWriteExecute=no in the systemd unit");
+			 "the service has stopped, possibly because it is not allowed to map memory that is both writable and executable: if the service uses a JIT compiler (Java, Node.js, .NET), set MemoryDenyWriteExecute=no in the systemd unit");
 }
 
 /*
