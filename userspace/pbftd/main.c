@@ -385,7 +385,7 @@ static int run_failure_vote(struct daemon *d)
 	bool stop = false;
 	int rc;
 
-	pbft_log(LOG_WARNING, "the service cannot execute an operation: %s. Skipping the operation needs the votes of a quorum, or of all voters if the service ran out of time or memory. The daemon exits if it can neither skip nor retry the operation",
+	pbft_log(LOG_WARNING, "the service cannot execute an operation. This replica will exit unless a quorum (or all voters, if the service ran out of time or memory) votes to skip that operation. The error was: %s",
 		 d->err);
 	/*
 	 * If the replica executes batches tentatively (before they commit), do not vote to skip the
