@@ -43,10 +43,7 @@ static int execute(struct pbft_op *op, struct pbft_bytes request)
 			return pbft_refuse(op, "there is not enough");
 		add(op, PRINT(key, "%u", from), from == BANK ? 0 : -amount);
 		add(op, PRINT(key, "%u", to), amount);
-		/*
-		 * Log the payment. Clients read the log entries in the lexical order of their keys,
-		 * so pad the payment's number with zeros.
-		 */
+		/* Log the payment. Pad its number, because clients read entries in key order. */
 		count = add(op, pbft_text("payments"), 1);
 		pbft_put(op, PRINT(key, "log/%012lld", count),
 			 PRINT(value, "%u %u %lld", from, to, amount));

@@ -13,10 +13,7 @@
 
 static char op[PBFT_OP_MAX];
 
-/*
- * Submit the first @len bytes of op[], and wait up to 30 seconds for the result, which the caller
- * must free.
- */
+/* Submit @len bytes of op[], and wait up to 30 seconds. The caller frees the result. */
 static void *ask(struct pbft_client *client, int len, uint32_t *result_len)
 {
 	void *result;
