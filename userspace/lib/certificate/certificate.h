@@ -48,6 +48,11 @@ enum pbft_cert_kind {
 	 * field cannot hold NUL bytes, so it carries the struct pbft_daemon_report hex-encoded.
 	 */
 	PBFT_STANDBY_REPORT,
+	/*
+	 * The other voters' PBFT_CERT_JOIN certificates, which a daemon passes on. The text has
+	 * them hex-encoded, each with its own signature, so this certificate needs none.
+	 */
+	PBFT_CERT_JOIN_RELAY,
 	PBFT_CERT_KINDS,
 };
 
