@@ -42,8 +42,10 @@ init()
 	ctl init $options --set Window=16 --set CheckpointInterval=8
 }
 
-few() { ! init '' 0 1 2 && grep -q 'from 4' err && [ ! -e cluster ]; }
-check "init refuses three machines and leaves no files" few
+few() { ! init '' 0 1 2 && grep -q 'from 4.*FaultModel=crash' err && [ ! -e cluster ]; }
+check "init refuses three machines, names the way out, and leaves no files" few
+misspelt() { ! init '--set timeout=5s' 0 1 2 3 && grep -q 'init: --set timeout=5s: .*Timeout' err; }
+check "init names the setting that is wrong" misspelt
 check "init creates a cluster of four machines" init '' 0 1 2 3
 check "init configures an administrator and ReadOnly" \
 	[ "$(grep -c '^\[Admin\]\|^ReadOnly = yes' cluster/cluster.conf)" = 2 ]
@@ -57,6 +59,24 @@ check "join: a truncated bundle is refused" refuses 'truncated\|damaged' join sh
 check "join: a file that is not a bundle is refused" \
 	refuses 'not a bundle' join cluster/cluster.conf --dir none
 check "join: a refused bundle installs nothing" [ ! -e none ]
+
+# pasted COMMAND...: a bundle that has passed through this filter installs the same files
+pasted()
+{
+	rm -rf p && "$@" <cluster/clients.bundle >pasted && ctl join pasted --dir p &&
+		cmp p/client.key cluster/client.key && cmp p/cluster.conf cluster/cluster.conf
+}
+check "join: a bundle may begin with an empty line" pasted sed '1i\ '
+check "join: a bundle may come from a YAML block" pasted sed -e 's/^/    /' -e '1ibundle: |'
+check "join: a bundle may be quoted in a mail" pasted sed -e 's/^/> /' -e '1iHello,' -e '$aRegards'
+check "join: a bundle may have a code fence" pasted sed -e '1i~~~' -e '$a~~~'
+check "join: a bundle may have lost its comments" pasted grep -v '^#'
+cat "$(bundle 0)" "$(bundle 1)" >two
+check "join: two bundles in one file are refused" refuses 'several bundles' join two --dir none
+xargs <"$(bundle 0)" >one-line
+check "join: a bundle in one line is refused" refuses 'line breaks' join one-line --dir none
+sed '1s/format 1/format 2/' "$(bundle 0)" >future
+check "join: a later format is refused as such" refuses 'has format 2' join future --dir none
 sed 's/$/\r/' cluster/clients.bundle >mailed
 check "a client joins, also with a bundle that has CRLF" ctl join mailed --dir c
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
-/* pbftctl change and sign: write and sign a membership change, without contacting the cluster. */
+/* pbftctl change and sign: write and sign a membership change. Both work without the cluster. */
 #include <inttypes.h>
 
+#include "daemons.h"
+#include "directory.h"
 #include "lib/util/text.h"
 #include "lib/util/file.h"
 #include "lockout.h"
@@ -90,6 +92,22 @@ static int compose(const struct command *cmd, struct pbft_change *ch, const stru
 	return pbft_change_parse(ch, text, len, why) ? usage_error(cmd, "%s", why) : 0;
 }
 
+/*
+ * A change names its epoch. An epoch may have ended since the file was written, in particular by
+ * itself after pbftctl invite, so ask the members.
+ */
+static int find_current(const struct command *cmd, struct pbft_cluster *c, const char *path)
+{
+	const int rc = find_with_admins(cmd, c, path);
+
+	if (rc || !follow_epochs(c))
+		return rc;
+	failed(cmd, "warning: the cluster has moved on to epoch %u, so the ids of members are those that pbftctl members shows now",
+	       c->cfg.epoch);
+	directory_update(cmd, c, c->path, NULL);
+	return 0;
+}
+
 static int run_change(const struct command *cmd, int argc, char **argv)
 {
 	const char *path = NULL, **words = calloc(argc + 1, sizeof(*words));
@@ -101,7 +119,7 @@ static int run_change(const struct command *cmd, int argc, char **argv)
 	if (!words)
 		return failed(cmd, "out of memory");
 	rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), words, 1, argc) ?:
-		     find_with_admins(cmd, &c, path)				 ?:
+		     find_current(cmd, &c, path)				 ?:
 		     compose(cmd, &ch, &c, words)				 ?:
 		     validate_change(cmd, &ch, &c, &after)			 ?:
 		     print_file(cmd, "change", pbft_change_text(&ch));

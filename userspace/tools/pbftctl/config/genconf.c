@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "lib/cli/output.h"
-#include "tools/pbftctl/common/pbftctl.h"
+#include "new_cluster.h"
 
 struct node_key {
 	bool replica;
@@ -157,7 +157,7 @@ static int print_nodes(struct genconf *g, FILE *f)
 static int make_text(struct genconf *g)
 {
 	struct pbft_cluster c;
-	char err[512];
+	u32 replicas = 0;
 	u64 id = 0;
 	int rc = 0;
 	FILE *f;
@@ -183,10 +183,10 @@ static int make_text(struct genconf *g)
 		rc = failed(g->cmd, "out of memory");
 	if (rc)
 		return rc;
-	if (pbft_cluster_parse(&c, "the new cluster file", g->text, err,
-			       sizeof(err)))
-		return failed(g->cmd, "%s", err);
-	warn_unknown_mac(g->cmd, &c);
+	for (u32 i = 0; i < g->n_nodes; i++)
+		replicas += g->nodes[i].replica;
+	if (parse_new_cluster(g->cmd, &c, g->text, &g->set, replicas))
+		return EXIT_FAILED;
 	pbft_cluster_free(&c);
 	return 0;
 }

@@ -7,6 +7,7 @@
 #include <pbft/client.h>
 #include <poll.h>
 
+#include "directory.h"
 #include "lockout.h"
 #include "supported.h"
 #include "session.h"
@@ -44,6 +45,8 @@ static int open_client(struct connection *t)
 	int rc = path ? load_client_key(t->cmd, key, public_key, path) :
 			usage_error(t->cmd, "%s", err);
 
+	if (!rc)
+		directory_assume_key(t->cmd, &t->file, public_key);
 	if (!rc && pbft_find_client(&t->file, key, &t->id, err, sizeof(err)))
 		rc = failed(t->cmd, "%s: %s", path, err);
 	rc = rc ?: pbft_client_open(&t->client, &t->file, t->id, key);
@@ -73,11 +76,8 @@ static int begin(struct connection *t, int argc, char **argv, const char **file)
 
 static int end(struct connection *t, int rc)
 {
-	const int kept = t->m.now && !t->dry_run ? pbft_cluster_update(t->m.now, t->file.path) : 0;
-
-	if (kept < 0)
-		failed(t->cmd, "warning: %s is out of date, and cannot be written: %s", t->file.path,
-		       strerror(-kept));
+	if (t->m.now && !t->dry_run)
+		directory_update(t->cmd, t->m.now, t->file.path, t->new_key);
 	pbft_client_close(t->client);
 	pbft_cluster_free(&t->file);
 	pbft_members_free(&t->m);
@@ -387,6 +387,11 @@ int admin_open(struct admin_session **s, const struct command *cmd, const char *
 const struct pbft_cluster *admin_cluster(const struct admin_session *s)
 {
 	return s->t.m.now;
+}
+
+const struct pbft_cluster *admin_pending(const struct admin_session *s)
+{
+	return s->t.m.next;
 }
 
 static int sign_alone(struct connection *t, struct pbft_change *ch, const char *path)

@@ -16,6 +16,8 @@ int admin_open(struct admin_session **s, const struct command *cmd, const char *
 	       const char *client_key, const char *timeout);
 /* Return the cluster's current configuration. It is valid until the next admin_submit(). */
 const struct pbft_cluster *admin_cluster(const struct admin_session *s);
+/* Like admin_cluster(), for the next epoch if a change is pending, and otherwise NULL. */
+const struct pbft_cluster *admin_pending(const struct admin_session *s);
 /*
  * Build a membership change that consists only of @step, sign it with the key in the file
  * @admin_key, and submit it. This does not wait for a new epoch.

@@ -10,9 +10,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "bundle.h"
 #include "lib/util/file.h"
 #include "tools/pbftctl/backup/database.h"
+#include "tools/pbftctl/config/bundle.h"
+#include "tools/pbftctl/config/directory.h"
+#include "tools/pbftctl/config/new_cluster.h"
 
 #define FIRST_CLIENT	100
 
@@ -29,6 +31,14 @@ struct init {
 	struct pbft_snap_info snapshot;
 	char *text;		/* the text of the cluster file */
 };
+
+/* Say how the data of the service @from gets into a cluster with the service @to. */
+static const char *way_to_move(const char *from, const char *to)
+{
+	if (!strcmp(from, "kv") && !strcmp(to, "mvcc"))
+		return "run init without --from, and copy the keys by \"pbft-kv dump >FILE\" on the old cluster and \"pbft-kv load FILE\" on the new one; if the old one is gone, first restore it without --service";
+	return "leave out --service, or run init without --from and let a client copy the data";
+}
 
 static int read_snapshot(struct init *in)
 {
@@ -49,8 +59,8 @@ static int read_snapshot(struct init *in)
 		return usage_error(in->cmd, "the snapshot is of the service %s: name its program by --service exec:/PATH",
 				   saved);
 	if (in->service && strcmp(in->service, saved) && !strchr(in->service, ':'))
-		return usage_error(in->cmd, "the snapshot is of the service %s, not of %s", saved,
-				   in->service);
+		return usage_error(in->cmd, "the snapshot is of the service %s, not of %s, and a restore converts nothing: %s",
+				   saved, in->service, way_to_move(saved, in->service));
 	in->service = in->service ?: saved;
 	if (!in->snapshot.members.now)
 		print_warning("the snapshot does not list its clients, because the saved cluster had no administrators or had only just begun: register them by pbftctl change");
@@ -120,7 +130,7 @@ static void print_cluster(const struct init *in, FILE *f, u64 id)
 static int make_cluster(struct init *in)
 {
 	struct pbft_cluster c;
-	char err[512], *text = NULL;
+	char *text = NULL;
 	size_t len;
 	u64 id = 0;
 	FILE *f;
@@ -138,10 +148,9 @@ static int make_cluster(struct init *in)
 		print_cluster(in, f, id);
 	if (!f || fclose(f)) {
 		rc = failed(in->cmd, "out of memory");
-	} else if (pbft_cluster_parse(&c, "the new cluster file", text, err, sizeof(err))) {
-		rc = failed(in->cmd, "%s", err);
+	} else if (parse_new_cluster(in->cmd, &c, text, &in->set, in->n)) {
+		rc = EXIT_FAILED;
 	} else {
-		warn_unknown_mac(in->cmd, &c);
 		in->text = pbft_cluster_text(&c);
 		rc = in->text ? 0 : failed(in->cmd, "out of memory");
 		pbft_cluster_free(&c);
@@ -175,7 +184,7 @@ static int write_bundles(const struct init *in)
 	b.role = BUNDLE_CLIENT;
 	b.snapshot[0] = 0;
 	memcpy(b.key, in->client.key, sizeof(b.key));
-	rc = rc ?: bundle_write(in->cmd, &b, in_dir(in, "clients.bundle"));
+	rc = rc ?: bundle_write(in->cmd, &b, in_dir(in, CLIENTS_BUNDLE));
 	explicit_bzero(b.key, sizeof(b.key));
 	return rc;
 }
@@ -232,7 +241,7 @@ static void report(const struct init *in)
 		printf("  %s\n", in_dir(in, name));
 	}
 	printf("The cluster begins when all have joined. Then delete these bundles.\n");
-	printf("Clients join with %s.\n", in_dir(in, "clients.bundle"));
+	printf("Clients join with %s.\n", in_dir(in, CLIENTS_BUNDLE));
 	printf("Keep %s safe: it controls the cluster.\n", in_dir(in, "admin.key"));
 }
 
@@ -241,7 +250,7 @@ static int generate(struct init *in, const char **machines)
 	const char *wrong = in->service ? check_service(in->service) : NULL;
 	int rc = wrong ? usage_error(in->cmd, "--service %s: %s", in->service, wrong) : 0;
 
-	in->dir = in->dir ?: "cluster";
+	in->dir = in->dir ?: DEFAULT_DIRECTORY;
 	for (; !rc && machines[in->n]; in->n++)
 		rc = complete_endpoint(in->cmd, in->machine[in->n].endpoint, machines[in->n]);
 	rc = rc ?: in->from ? read_snapshot(in) : 0;

@@ -3,18 +3,21 @@
  * pbftctl invite: adds a machine to a running cluster. It registers the machine as a standby (a
  * member that does not vote), and writes the file that pbftctl join needs there (bundle.h). With
  * --add or --replace, it also submits the change that makes the machine a voter once it has joined.
- * Running the command again resumes with the same file.
+ * Running the command again resumes with the same key, as long as that is the standby's.
  */
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "bundle.h"
+#include "tools/pbftctl/config/bundle.h"
+#include "tools/pbftctl/config/daemons.h"
+#include "tools/pbftctl/config/directory.h"
 #include "tools/pbftctl/config/session.h"
 
 struct invite {
 	const struct command *cmd;
 	const char *dir, *replace, *service;
 	bool add;
+	bool joined;		/* the machine already runs as a standby, and needs no bundle */
 	char endpoint[ENDPOINT_MAX];
 	char conf[PATH_MAX], client_key[PATH_MAX], admin_key[PATH_MAX], bundle[PATH_MAX];
 	struct new_key key;
@@ -51,7 +54,7 @@ static int find_service(struct invite *v)
 		strcpy(v->b.service, v->service);
 		return 0;
 	}
-	snprintf(path, sizeof(path), "%s/clients.bundle", v->dir);
+	snprintf(path, sizeof(path), "%s/" CLIENTS_BUNDLE, v->dir);
 	if (access(path, F_OK))
 		return usage_error(v->cmd, "%s is missing: name the cluster's service by --service", path);
 	rc = bundle_read(v->cmd, &b, path);
@@ -89,26 +92,67 @@ static int find_voter(struct invite *v, const struct pbft_cluster *c, u64 *id)
 }
 
 /*
- * Register the new machine as a standby, and write its bundle. If the writing fails, the standby's
- * key is lost. The operator can then remove the standby with the step "forget", and invite it
- * again.
+ * An earlier init or invite may have left a bundle for this machine. Set *@usable if its key is
+ * still that of the standby @node, and take the key. Keys end with their epoch, so most old bundles
+ * are obsolete, and may be replaced. Fail if the file is anything else.
  */
+static int read_old_bundle(struct invite *v, const struct pbft_cluster *c,
+			   const struct pbft_node *node, bool *usable)
+{
+	const struct pbft_node *owner;
+	struct bundle old;
+	int rc;
+
+	*usable = false;
+	if (access(v->bundle, F_OK))
+		return 0;
+	rc = bundle_read(v->cmd, &old, v->bundle);
+	owner = rc ? NULL : bundle_key_owner(c, old.key);
+	if (rc || old.cluster.cfg.cluster != c->cfg.cluster || (owner && owner != node))
+		rc = failed(v->cmd, "%s exists, and is no bundle of this cluster for %s: move it away",
+			    v->bundle, v->endpoint);
+	/* The key of a former voter has been in use, and may have leaked with its disk. */
+	*usable = !rc && owner && old.role == BUNDLE_STANDBY;
+	if (*usable)
+		memcpy(v->key.key, old.key, sizeof(old.key));
+	bundle_free(&old);
+	return rc;
+}
+
+/*
+ * The standby @node has a key that we lack. If its daemon runs, it needs no bundle. Otherwise the
+ * machine was reinstalled or never got its bundle, so remove the standby to register it again.
+ */
+static int check_standby(struct invite *v, struct admin_session *s, const struct pbft_node *node)
+{
+	const enum standby_state state = ask_standby(admin_cluster(s), node->id);
+
+	v->joined = state == STANDBY_RUNNING;
+	if (state == STANDBY_UNPROVEN)
+		return failed(v->cmd, "a daemon runs at %s, but does not show the key of standby %u: if it has just started, try again; else stop it, move its files away, and repeat this command",
+			      v->endpoint, node->id);
+	return v->joined ? 0 : submit_step(v, s, "forget %u", node->id);
+}
+
+/* Register the machine as a standby unless it is one, and write its bundle. */
 static int register_standby(struct invite *v, struct admin_session *s)
 {
 	const struct pbft_node *node = member_at(admin_cluster(s), v->endpoint);
+	bool usable;
 	char *text;
 	int rc;
 
-	if (node && node->id >= admin_cluster(s)->n_replicas && !access(v->bundle, F_OK))
-		return 0;
-	if (node)
-		return failed(v->cmd, "%s is the endpoint of member %u: give the new machine another name or port, or first remove that member with \"pbftctl change forget\"",
+	if (node && node->id < admin_cluster(s)->n_replicas)
+		return failed(v->cmd, "%s is the endpoint of voter %u: give the new machine another name or port",
 			      v->endpoint, node->id);
-	if (!access(v->bundle, F_OK))
-		return failed(v->cmd, "%s: the file already exists", v->bundle);
-	rc = make_key(v->cmd, &v->key) ?:
-	     submit_step(v, s, "standby %s %s %s", v->endpoint, v->key.public_key, v->key.sign_key);
-	if (rc)
+	rc = read_old_bundle(v, admin_cluster(s), node, &usable);
+	if (!rc && !usable && node)
+		rc = check_standby(v, s, node);
+	if (!rc && !usable && !v->joined)
+		rc = make_key(v->cmd, &v->key) ?:
+		     submit_step(v, s, "standby %s %s %s", v->endpoint, v->key.public_key,
+				 v->key.sign_key);
+	if (rc || v->joined)
 		return rc;
 	text = pbft_cluster_text(admin_cluster(s));
 	v->b.role = BUNDLE_STANDBY;
@@ -117,6 +161,22 @@ static int register_standby(struct invite *v, struct admin_session *s)
 	rc = text ? bundle_write(v->cmd, &v->b, v->bundle) : failed(v->cmd, "out of memory");
 	free(text);
 	return rc;
+}
+
+static bool will_vote(const struct pbft_cluster *next, const struct pbft_node *node)
+{
+	node = pbft_cluster_serial(next, node->serial);
+	return node && node->id < next->n_replicas;
+}
+
+/* Does the pending change already make @node a voter, in the place of @old unless that is NULL? */
+static bool is_promoted(const struct admin_session *s, const struct pbft_node *node,
+			const struct pbft_node *old)
+{
+	const struct pbft_cluster *next = admin_pending(s);
+
+	return next && will_vote(next, node) &&
+	       (old ? !will_vote(next, old) : next->n_replicas > admin_cluster(s)->n_replicas);
 }
 
 static int invite(struct invite *v, struct admin_session *s)
@@ -131,6 +191,8 @@ static int invite(struct invite *v, struct admin_session *s)
 	if (!node)
 		return failed(v->cmd, "the standby's endpoint in the cluster differs from %s: see pbftctl members",
 			      v->endpoint);
+	if (is_promoted(s, node, v->replace ? &admin_cluster(s)->replicas[voter] : NULL))
+		return 0;
 	return v->add ? submit_step(v, s, "add %u", node->id) :
 			submit_step(v, s, "replace %" PRIu64 " %u", voter, node->id);
 }
@@ -140,8 +202,13 @@ static void report(const struct invite *v)
 	if (wants_json) {
 		struct json_object *o = json_object_new_object();
 
-		put_string(o, "bundle", v->bundle);
+		put_string(o, "bundle", v->joined ? "" : v->bundle);
 		print_json(o);
+		return;
+	}
+	if (v->joined) {
+		printf("%s has joined already, and needs no bundle.%s\n", v->endpoint,
+		       v->add || v->replace ? " pbftctl members shows when it votes." : "");
 		return;
 	}
 	printf("Copy %s to its machine, and run there: pbftctl join BUNDLE\n", v->bundle);
@@ -153,7 +220,7 @@ static int prepare(struct invite *v, const char *machine)
 {
 	char name[NAME_MAX];
 
-	v->dir = v->dir ?: "cluster";
+	v->dir = v->dir ?: DEFAULT_DIRECTORY;
 	if (v->add && v->replace)
 		return usage_error(v->cmd, "--add and --replace exclude each other");
 	if (strlen(v->dir) >= PATH_MAX - NAME_MAX - 1)
@@ -166,6 +233,15 @@ static int prepare(struct invite *v, const char *machine)
 	sprintf(v->admin_key, "%s/admin.key", v->dir);
 	sprintf(v->bundle, "%s/%s", v->dir, name);
 	return find_service(v);
+}
+
+static int open_session(struct invite *v, struct admin_session **s, const char *timeout)
+{
+	const int rc = admin_open(s, v->cmd, v->conf, v->client_key, timeout);
+
+	if (rc == EXIT_TIMEOUT)
+		failed(v->cmd, "if the client's key was rotated, copy the new one to %s", v->client_key);
+	return rc;
 }
 
 static int run(const struct command *cmd, int argc, char **argv)
@@ -181,8 +257,7 @@ static int run(const struct command *cmd, int argc, char **argv)
 	};
 	struct admin_session *s = NULL;
 	int rc = parse_args(cmd, argc, argv, opts, ARRAY_SIZE(opts), &machine, 1, 1) ?:
-		 prepare(&v, machine) ?: admin_open(&s, cmd, v.conf, v.client_key, timeout) ?:
-		 invite(&v, s);
+		 prepare(&v, machine) ?: open_session(&v, &s, timeout) ?: invite(&v, s);
 
 	admin_close(s);
 	if (!rc)

@@ -16,11 +16,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "bundle.h"
 #include "lib/certificate/certificate.h"
+#include "lib/certificate/save.h"
 #include "lib/cli/default_paths.h"
 #include "lib/util/file.h"
 #include "tools/pbftctl/backup/database.h"
+#include "tools/pbftctl/config/bundle.h"
 
 #define UNIT_DIR	"/etc/systemd/system"
 #define USER		"pbft"
@@ -33,6 +34,8 @@ struct join {
 	bool userspace;
 	struct bundle b;
 	bool later_epoch;	/* the installed cluster file is newer than the bundle's */
+	bool outdated;		/* the installed cluster file is not newer than the bundle's */
+	bool renews_key;	/* the installed key of a client was rotated or revoked since */
 	uid_t uid;		/* the user that the daemon runs as; -1: our own user */
 	gid_t gid;
 	char conf[DIR_MAX + 64], key[DIR_MAX + 64], state[DIR_MAX + 64];
@@ -140,6 +143,7 @@ static int check_files(struct join *j)
 	if (load_cluster(j->cmd, &c, j->conf))
 		return EXIT_FAILED;
 	same = c.cfg.cluster == j->b.cluster.cfg.cluster;
+	j->outdated = !pbft_cluster_precedes(&j->b.cluster, &c);
 	j->later_epoch = c.cfg.epoch > j->b.cluster.cfg.epoch;
 	pbft_cluster_free(&c);
 	if (same)
@@ -153,21 +157,27 @@ static int check_files(struct join *j)
 
 /*
  * Refuse an installed key that differs from the bundle's, because it may belong to another machine
- * or to one that has left the cluster.
+ * or to one that has left the cluster. Only a client's key that has ended is replaced.
  */
-static int check_key(const struct join *j)
+static int check_key(struct join *j)
 {
+	const bool client = j->b.role == BUNDLE_CLIENT;
 	u8 key[32], public_key[32];
 	bool same;
 
+	if (client && !bundle_key_owner(&j->b.cluster, j->b.key))
+		return failed(j->cmd, "the key in this bundle was rotated or revoked: ask for a new bundle");
 	if (!exists(j->key) || (j->b.role == BUNDLE_VOTER && j->later_epoch))
 		return 0;
-	if (load_key(j->cmd, key, public_key, j->key))
+	if ((client ? load_client_key : load_key)(j->cmd, key, public_key, j->key))
 		return EXIT_FAILED;
 	same = !memcmp(key, j->b.key, sizeof(key));
+	j->renews_key = client && j->outdated && !bundle_key_owner(&j->b.cluster, key);
 	explicit_bzero(key, sizeof(key));
-	return same ? 0 : failed(j->cmd, "%s has another key than the bundle: this machine has joined before; move its files away, or use %s",
-				 j->key, j->b.role == BUNDLE_CLIENT ? "--dir" : "--name");
+	if (same || j->renews_key)
+		return 0;
+	return failed(j->cmd, "%s has another key than the bundle: this machine has joined before; move its files away, or use %s",
+		      j->key, client ? "--dir" : "--name");
 }
 
 /* With --restore, accept an existing database only if it was restored from the same snapshot. */
@@ -390,9 +400,27 @@ static int join_replica(struct join *j)
 	return rc;
 }
 
+/* Bring the files of an earlier join up to date. The old key stays beside the new one. */
+static int update_client(const struct join *j)
+{
+	char old[sizeof(j->key) + 8], key[PBFT_KEY_TEXT_LEN + 2];
+	int rc = pbft_cluster_update(&j->b.cluster, j->conf);
+
+	if (rc < 0 || !j->renews_key)
+		return rc < 0 ? os_failed(j, j->conf, -rc) : 0;
+	sprintf(old, "%s.old", j->key);
+	unlink(old);
+	if (link(j->key, old))
+		return os_failed(j, old, errno);
+	pbft_key_to_text(key, j->b.key);
+	rc = pbft_file_replace(j->key, strcat(key, "\n"), PBFT_KEY_TEXT_LEN + 1);
+	explicit_bzero(key, sizeof(key));
+	return rc ? os_failed(j, j->key, -rc) : 0;
+}
+
 static int join_client(const struct join *j)
 {
-	const int rc = install_files(j);
+	const int rc = install_files(j) ?: update_client(j);
 
 	if (!rc)
 		report(j, "");

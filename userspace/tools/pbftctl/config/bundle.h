@@ -4,8 +4,8 @@
  * value", an empty line, and the cluster file. It contains a private key. Functions that return int
  * return 0, or an exit status after reporting the error.
  */
-#ifndef PBFT_TOOLS_PBFTCTL_SETUP_BUNDLE_H
-#define PBFT_TOOLS_PBFTCTL_SETUP_BUNDLE_H
+#ifndef PBFT_TOOLS_PBFTCTL_CONFIG_BUNDLE_H
+#define PBFT_TOOLS_PBFTCTL_CONFIG_BUNDLE_H
 
 #include "tools/pbftctl/common/pbftctl.h"
 
@@ -30,10 +30,12 @@ struct bundle {
 	char *text;
 };
 
-/* Write @b to the new file @path. This fails if the file exists. */
+/* Write @b to @path, which is replaced if it exists. */
 int bundle_write(const struct command *cmd, const struct bundle *b, const char *path);
 int bundle_read(const struct command *cmd, struct bundle *b, const char *path);
 void bundle_free(struct bundle *b);
+/* Return the member, or the client that is not revoked, whose private key is @key, or NULL. */
+const struct pbft_node *bundle_key_owner(const struct pbft_cluster *c, const u8 key[32]);
 
 /*
  * Check that @service is a valid value of pbftd --service that needs no quoting in a bundle file or
@@ -54,4 +56,4 @@ struct new_key {
 int make_key(const struct command *cmd, struct new_key *k);
 int derive_keys(const struct command *cmd, struct new_key *k);
 
-#endif /* PBFT_TOOLS_PBFTCTL_SETUP_BUNDLE_H */
+#endif /* PBFT_TOOLS_PBFTCTL_CONFIG_BUNDLE_H */

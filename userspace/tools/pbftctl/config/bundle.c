@@ -5,14 +5,14 @@
  */
 #include <ctype.h>
 #include <errno.h>
-#include <unistd.h>
 
 #include "bundle.h"
 #include "lib/crypto/sign.h"
 #include "lib/util/file.h"
 #include "lib/util/text.h"
 
-#define FIRST_LINE	"# kpbft bundle, format 1. It has a private key: see pbftctl join."
+#define MARK		"# kpbft bundle, format "
+#define FIRST_LINE	MARK "1. It has a private key: see pbftctl join."
 #define BUNDLE_MAX	(4u << 20)
 
 static const char *const roles[] = {
@@ -40,8 +40,6 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 	struct pbft_cluster c;
 	int len, rc;
 
-	if (!access(path, F_OK))
-		return failed(cmd, "%s: the file already exists", path);
 	if (pbft_cluster_parse(&c, path, b->cluster_text, err, sizeof(err)))
 		return failed(cmd, "%s", err);
 	checksum(sum, b, &c);
@@ -59,24 +57,74 @@ int bundle_write(const struct command *cmd, const struct bundle *b, const char *
 	return rc ? failed(cmd, "%s cannot be written: %s", path, strerror(-rc)) : 0;
 }
 
+static bool is_setting(const char *line)
+{
+	const char *at = line;
+
+	while (isalpha((unsigned char)*at))
+		at++;
+	return at > line && at[strspn(at, " \t")] == '=';
+}
+
+/*
+ * A bundle that was pasted from a message or a YAML block has text around it, and blanks or the
+ * quotation mark ">" before its lines. Reduce @text to the lines from "Role" to the end of the
+ * cluster file. The checksum shows whether they are complete.
+ */
+static void extract(char *text)
+{
+	const size_t size = strlen(text);
+	bool within = false;
+	char *to = text;
+
+	for (const char *line = text, *end; *line; line = end) {
+		line += strspn(line, " \t>");
+		end = line + strcspn(line, "\n");
+		end += !!*end;
+		within |= is_setting(line) && !strncmp(line, "Role", strlen("Role"));
+		if (within && !is_setting(line) && !strchr("[#;\n", *line))
+			break;
+		if (within)
+			to = (char *)memmove(to, line, end - line) + (end - line);
+	}
+	explicit_bzero(to, text + size - to);
+}
+
 static bool parse_head(struct bundle *b, char sum[17])
 {
 	char role[16], key[PBFT_KEY_TEXT_LEN + 1];
 	int end = 0;
 	bool ok;
 
-	ok = sscanf(b->text + strlen(FIRST_LINE),
-		    " Role = %15s Key = %44s Service = %255s Snapshot = %64s Checksum = %16s %n",
+	ok = sscanf(b->text, " Role = %15s Key = %44s Service = %255s Snapshot = %64s Checksum = %16s %n",
 		    role, key, b->service, b->snapshot, sum, &end) == 5 &&
 	     pbft_key_from_text(b->key, key) && !check_service(b->service);
 	explicit_bzero(key, sizeof(key));
-	b->cluster_text = b->text + strlen(FIRST_LINE) + end;
+	b->cluster_text = b->text + end;
 	if (!strcmp(b->snapshot, "none"))
 		b->snapshot[0] = 0;
 	for (b->role = 0; ok && b->role < ARRAY_SIZE(roles); b->role++)
 		if (!strcmp(role, roles[b->role]))
 			return true;
 	return false;
+}
+
+static int find_bundle(const struct command *cmd, char *text, const char *path)
+{
+	const char *mark = strstr(text, MARK);
+	const unsigned long format = mark ? strtoul(mark + strlen(MARK), NULL, 10) : 1;
+
+	if (format != 1)
+		return failed(cmd, "%s: the bundle has format %lu, and this release of pbftctl reads format 1",
+			      path, format);
+	if (mark && strstr(mark + 1, MARK))
+		return failed(cmd, "%s has several bundles: give each machine only its own", path);
+	extract(text);
+	if (*text)
+		return 0;
+	return mark ? failed(cmd, "%s: the bundle is damaged: no line begins with \"Role =\"; have its line breaks been kept?",
+			     path) :
+		      failed(cmd, "%s is not a bundle, whose first line begins with \"" MARK "1\"", path);
 }
 
 int bundle_read(const struct command *cmd, struct bundle *b, const char *path)
@@ -87,10 +135,11 @@ int bundle_read(const struct command *cmd, struct bundle *b, const char *path)
 	if (pbft_file_text(path, BUNDLE_MAX, &b->text, err, sizeof(err)))
 		return failed(cmd, "%s", err);
 	pbft_text_normalize(b->text);
-	if (strncmp(b->text, FIRST_LINE, strlen(FIRST_LINE)))
-		return failed(cmd, "%s is not a bundle that this release of pbftctl writes", path);
+	if (find_bundle(cmd, b->text, path))
+		return EXIT_FAILED;
 	if (!parse_head(b, sum))
-		return failed(cmd, "%s: the bundle is damaged: its first lines are malformed", path);
+		return failed(cmd, "%s: the bundle is damaged: its lines Role, Key, Service, Snapshot and Checksum are malformed or incomplete",
+			      path);
 	if (pbft_cluster_parse(&b->cluster, "its cluster file", b->cluster_text, err, sizeof(err)))
 		return failed(cmd, "%s: the bundle is damaged: %s", path, err);
 	checksum(want, b, &b->cluster);
@@ -105,6 +154,20 @@ void bundle_free(struct bundle *b)
 	free(b->text);
 	pbft_cluster_free(&b->cluster);
 	explicit_bzero(b, sizeof(*b));
+}
+
+const struct pbft_node *bundle_key_owner(const struct pbft_cluster *c, const u8 key[32])
+{
+	const struct pbft_node *node;
+	u8 public_key[32];
+
+	if (pbft_pubkey(public_key, key))
+		return NULL;
+	for (node = c->replicas; node < c->replicas + pbft_cluster_members(c); node++)
+		if (!memcmp(node->public_key, public_key, sizeof(public_key)))
+			return node;
+	node = pbft_cluster_by_key(c, public_key);
+	return node && !node->removed ? node : NULL;
 }
 
 const char *check_service(const char *service)

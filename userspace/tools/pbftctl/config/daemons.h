@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Questions to the members' daemons that need no client key, because the answers are signed. */
+#ifndef PBFT_TOOLS_PBFTCTL_CONFIG_DAEMONS_H
+#define PBFT_TOOLS_PBFTCTL_CONFIG_DAEMONS_H
+
+#include "lib/config/cluster.h"
+
+/*
+ * Advance @c through the epochs that have begun since its file was written, and return true if
+ * there was one. If no member can be reached, @c stays as it is.
+ */
+bool follow_epochs(struct pbft_cluster *c);
+
+enum standby_state {
+	STANDBY_ABSENT,		/* nothing answers at its endpoint */
+	STANDBY_UNPROVEN,	/* a daemon answers, but does not show that it has the key */
+	STANDBY_RUNNING,
+};
+
+enum standby_state ask_standby(const struct pbft_cluster *c, u32 id);
+
+#endif /* PBFT_TOOLS_PBFTCTL_CONFIG_DAEMONS_H */

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/* Checks the cluster file that init or genconf has composed from its arguments. */
+#ifndef PBFT_TOOLS_PBFTCTL_CONFIG_NEW_CLUSTER_H
+#define PBFT_TOOLS_PBFTCTL_CONFIG_NEW_CLUSTER_H
+
+#include "tools/pbftctl/common/pbftctl.h"
+
+/*
+ * Parse @text, which has a line for each option in @set, and @replicas voters. The user has never
+ * seen this text, so an error names the option at fault and not a line. Return 0, or an exit status
+ * after reporting the error.
+ */
+int parse_new_cluster(const struct command *cmd, struct pbft_cluster *c, const char *text,
+		      const struct values *set, u32 replicas);
+
+#endif /* PBFT_TOOLS_PBFTCTL_CONFIG_NEW_CLUSTER_H */
