@@ -137,15 +137,26 @@ static int sync_names(struct restore *r)
  * The new cluster must differ from the snapshot's in its id, or have a later epoch. Otherwise it
  * would accept the old cluster's messages and replicas.
  */
-static int check_cluster(struct restore *r, const struct pbft_snap_info *info)
+static int check_cluster(struct restore *r, const struct pbft_snap_info *info, u32 epoch)
 {
 	const struct pbft_config *cfg = &r->o->cluster->cfg;
 
-	if (cfg->cluster != info->cluster || cfg->epoch > info->epoch)
+	if (cfg->cluster != info->cluster || cfg->epoch > epoch)
 		return 0;
 	return pbft_snap_fail(r->err, -EINVAL,
 			      "a restore begins a new cluster, so the cluster file needs another Id, or an Epoch above %u; a single replica that has lost its disk fetches the state from its peers instead",
-			      info->epoch);
+			      epoch);
+}
+
+/* The epoch in the header may be forged, so check the one in the records too. */
+static int check_state_epoch(struct restore *r, const struct pbft_snap_info *info)
+{
+	const u32 epoch = pbft_snap_state_epoch(info);
+	const int rc = check_cluster(r, info, epoch ?: 1);
+
+	if (!rc && !epoch && r->o->warn && r->o->cluster->cfg.cluster == info->cluster)
+		r->o->warn("the cluster keeps its Id, and the snapshot does not prove its epoch: make sure that the old cluster file has a lower Epoch, or choose another Id");
+	return rc;
 }
 
 static int begin(struct pbft_snap_consumer *c, const struct pbft_snap_info *info)
@@ -160,7 +171,7 @@ static int begin(struct pbft_snap_consumer *c, const struct pbft_snap_info *info
 	int rc;
 
 	r->service.name = info->service;
-	rc = check_cluster(r, info) ?: open_dir(r) ?:
+	rc = check_cluster(r, info, info->epoch) ?: open_dir(r) ?:
 	     pbft_store_open(&r->st, &opts, r->err, PBFT_ERR_MAX);
 	if (rc)
 		return rc;
@@ -242,15 +253,12 @@ static int put_members(struct pbft_store *st, const struct pbft_members *m)
 static int put_origin(struct restore *r, const struct pbft_snap_info *info,
 		      const struct pbft_members *m)
 {
-	const __le64 target[] = {
-		cpu_to_le64(r->o->cluster->cfg.cluster), cpu_to_le64(r->o->cluster->cfg.epoch),
+	const struct pbft_config *cfg = &r->o->cluster->cfg;
+	const struct pbft_origin origin = {
+		.restores = info->origin.restores + 1, .snapshot = info->id,
+		.id = pbft_restore_id(&info->id, cfg->cluster, cfg->epoch, m),
 	};
-	const struct pbft_iov iov[] = {
-		{ info->id.b, PBFT_DIGEST_LEN }, { target, sizeof(target) }, { m->bytes, m->len },
-	};
-	struct pbft_origin origin = { .restores = info->origin.restores + 1, .snapshot = info->id };
 
-	pbft_hash(&origin.id, iov, ARRAY_SIZE(iov));
 	return pbft_store_set_origin(r->st, &origin);
 }
 
@@ -307,7 +315,8 @@ static int done(struct pbft_snap_consumer *c, const struct pbft_snap_info *info,
 {
 	struct restore *r = container_of(c, struct restore, consumer);
 	struct pbft_members m = { 0 };
-	int rc = check_id(r, info) ?: pbft_restored_members(&m, info, r->o, r->err);
+	int rc = check_id(r, info) ?: check_state_epoch(r, info) ?:
+		 pbft_restored_members(&m, info, r->o, r->err);
 
 	r->st->head.time = info->head.time;
 	rc = rc ?: store_failed(r, put_members(r->st, &m) ?: put_origin(r, info, &m) ?:

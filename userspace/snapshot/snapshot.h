@@ -18,7 +18,7 @@ struct pbft_snap_file {
 
 struct pbft_snap_info {
 	u64 cluster;
-	u32 epoch;
+	u32 epoch;		/* according to the header; @id covers neither this nor @saved */
 	struct pbft_log_head head;
 	/* When the snapshot was saved, in ns since 1970 by the local clock. */
 	u64 saved;
@@ -35,6 +35,9 @@ struct pbft_snap_info {
 };
 
 void pbft_snap_info_free(struct pbft_snap_info *info);
+
+/* Return the epoch that the records of a file show, and @id thus covers, or 0 if they show none. */
+u32 pbft_snap_state_epoch(const struct pbft_snap_info *info);
 
 /* Read a file to its end and recompute its digest. A damaged one yields -EBADMSG. */
 int pbft_snap_verify(const struct pbft_snap_file *f, struct pbft_snap_info *info, char *err);

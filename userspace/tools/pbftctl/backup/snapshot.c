@@ -53,15 +53,30 @@ static struct json_object *info_json(const struct pbft_snap_info *info)
 	return o;
 }
 
-static void print_info(FILE *f, const struct pbft_snap_info *info, bool attested)
+/* What the cluster has confirmed. It never confirms the time of saving. */
+enum confirmed {
+	CONFIRMED_NOTHING,
+	CONFIRMED_STATE,
+	CONFIRMED_EPOCH,	/* the state, and the epoch in the header */
+};
+
+static void print_info(FILE *f, const struct pbft_snap_info *info, enum confirmed confirmed)
 {
+	static const char doubt[] = " (unconfirmed)";
 	char id[2 * PBFT_DIGEST_LEN + 1], root[2 * PBFT_DIGEST_LEN + 1];
 
 	progress_end();
 	if (wants_json) {
-		struct json_object *o = info_json(info);
+		struct json_object *o = info_json(info), *list;
 
-		put_bool(o, "attested", attested);
+		put_bool(o, "attested", confirmed);
+		if (confirmed) {
+			list = json_object_new_array();
+			put_json(o, "unconfirmed", list);
+			if (confirmed != CONFIRMED_EPOCH)
+				json_object_array_add(list, json_object_new_string("epoch"));
+			json_object_array_add(list, json_object_new_string("saved"));
+		}
 		/* Print to @f, because the standard output may carry the snapshot itself. */
 		fprintf(f, "%s\n", json_object_to_json_string_ext(o, JSON_C_TO_STRING_PRETTY |
 								     JSON_C_TO_STRING_SPACED));
@@ -70,14 +85,15 @@ static void print_info(FILE *f, const struct pbft_snap_info *info, bool attested
 	}
 	hex_text(id, info->id.b, PBFT_DIGEST_LEN);
 	hex_text(root, info->root.b, PBFT_DIGEST_LEN);
-	fprintf(f, "snapshot %s\nservice  %s\ncluster  0x%016" PRIx64 ", epoch %u\n", id,
-		info->service, info->cluster, info->epoch);
+	fprintf(f, "snapshot %s\nservice  %s\ncluster  0x%016" PRIx64 ", epoch %u%s\n", id,
+		info->service, info->cluster, info->epoch, confirmed == CONFIRMED_STATE ? doubt : "");
 	fprintf(f, "batch    %" PRIu64 "\nsize     %" PRIu64 " bytes in %" PRIu64 " records\n",
 		info->head.seq, info->bytes, info->pairs);
 	fprintf(f, "time     %s\n", info->head.time ? timestamp_text(info->head.time).s : "none");
-	fprintf(f, "saved    %s\ndigest   %s\n", timestamp_text(info->saved).s, root);
-	if (attested)
-		fprintf(f, "A correct replica confirms this snapshot.\n");
+	fprintf(f, "saved    %s%s\ndigest   %s\n", timestamp_text(info->saved).s,
+		confirmed ? doubt : "", root);
+	if (confirmed)
+		fprintf(f, "A correct replica confirms this snapshot, except for what is marked.\n");
 }
 
 /* ---- save ------------------------------------------------------------------------------ */
@@ -102,7 +118,7 @@ static int write_snapshot(struct database *db, struct pbft_store *st, bool check
 	rc = output_commit(out);
 	if (rc)
 		return failed(db->cmd, "%s cannot be written: %s", f.name, strerror(-rc));
-	print_info(out->temp[0] ? stdout : stderr, &info, false);
+	print_info(out->temp[0] ? stdout : stderr, &info, CONFIRMED_NOTHING);
 	return 0;
 }
 
@@ -203,6 +219,23 @@ static int ask_cluster(const struct command *cmd, struct pbft_client *client,
 	return rc == -ETIMEDOUT ? EXIT_TIMEOUT : rc ? EXIT_FAILED : 0;
 }
 
+/*
+ * The cluster has confirmed the state. Compare the header with the epoch of that state, which is
+ * that of the cluster file if the members are fixed. A database enters an epoch before its state
+ * does, so with administrators the header may be ahead.
+ */
+static int check_epoch(const struct command *cmd, const struct pbft_cluster *c,
+		       const struct pbft_snap_info *info, enum confirmed *confirmed)
+{
+	const u32 epoch = pbft_snap_state_epoch(info) ?: c->n_admins ? 0 : c->cfg.epoch;
+
+	*confirmed = epoch && epoch == info->epoch ? CONFIRMED_EPOCH : CONFIRMED_STATE;
+	if (info->epoch == epoch || (info->epoch > epoch && c->n_admins))
+		return 0;
+	return failed(cmd, "the snapshot's header is forged or wrong: it has epoch %u, and the state is of epoch %u",
+		      info->epoch, epoch);
+}
+
 static int attest(const struct command *cmd, const struct pbft_cluster *c, const char *key_path,
 		  const struct pbft_snap_info *info, u64 timeout)
 {
@@ -229,6 +262,7 @@ static int run_verify(const struct command *cmd, int argc, char **argv)
 		{ .name = "timeout", .value = &timeout },
 	};
 	struct pbft_snap_info info = { 0 };
+	enum confirmed confirmed = CONFIRMED_NOTHING;
 	const u64 began = now_ns();
 	struct pbft_cluster c = { 0 };
 	struct pbft_snap_file f;
@@ -246,9 +280,10 @@ static int run_verify(const struct command *cmd, int argc, char **argv)
 		close(f.fd);
 	}
 	if (!rc && (cluster || key))
-		rc = attest(cmd, &c, key, &info, deadline - began);
+		rc = attest(cmd, &c, key, &info, deadline - began) ?:
+		     check_epoch(cmd, &c, &info, &confirmed);
 	if (!rc)
-		print_info(stdout, &info, cluster || key);
+		print_info(stdout, &info, confirmed);
 	pbft_snap_info_free(&info);
 	pbft_cluster_free(&c);
 	return rc;
@@ -297,7 +332,7 @@ static int run_restore(const struct command *cmd, int argc, char **argv)
 		close(f.fd);
 	}
 	if (!rc)
-		print_info(stdout, &info, false);
+		print_info(stdout, &info, CONFIRMED_NOTHING);
 	if (!rc && !wants_json)
 		printf("Restored to %s. Start each replica once with --genesis and a new journal.\n",
 		       o.dir);

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Finds the epoch of a snapshot in its records. The header has an epoch too, but the id that the
+ * replicas confirm does not cover it, so the machine that saved the file can choose it freely.
+ */
+#include "format.h"
+
+/* A cluster without administrators gets a new epoch only by a restore, so few are possible. */
+#define RESTORED_EPOCH_MAX	65535
+
+struct pbft_digest pbft_restore_id(const struct pbft_digest *snapshot, u64 cluster, u32 epoch,
+				   const struct pbft_members *m)
+{
+	const __le64 target[] = { cpu_to_le64(cluster), cpu_to_le64(epoch) };
+	const struct pbft_iov iov[] = {
+		{ snapshot->b, PBFT_DIGEST_LEN }, { target, sizeof(target) }, { m->bytes, m->len },
+	};
+	struct pbft_digest id;
+
+	pbft_hash(&id, iov, ARRAY_SIZE(iov));
+	return id;
+}
+
+u32 pbft_snap_state_epoch(const struct pbft_snap_info *info)
+{
+	if (info->members.now)
+		return info->members.now->cfg.epoch;
+	/* The id of the restore that began this cluster is a hash of its epoch. */
+	for (u32 epoch = 1; info->origin.restores && epoch <= RESTORED_EPOCH_MAX; epoch++) {
+		const struct pbft_digest id =
+			pbft_restore_id(&info->origin.snapshot, info->cluster, epoch, &info->members);
+
+		if (pbft_digest_eq(&id, &info->origin.id))
+			return epoch;
+	}
+	return 0;
+}
