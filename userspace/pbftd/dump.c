@@ -7,6 +7,7 @@
 #include "services/mvcc/mvcc.h"
 #include "services/redis/redis.h"
 #include "store/install.h"
+#include "store/offline.h"
 #include "lib/cli/output.h"
 #include "lib/cli/dump.h"
 #include "lib/cli/cli.h"
@@ -20,6 +21,7 @@ static struct pbft_store *open_to_read(const struct options *o)
 
 	opts.read_only = true;
 	opts.no_snapshots = true;
+	pbft_store_take_free_pid(opts.dir);
 	progress_begin("checking the database");
 	rc = (opts.check && pbft_store_precheck(&o->store, err, sizeof(err))) ||
 	     pbft_store_open(&st, &opts, err, sizeof(err));

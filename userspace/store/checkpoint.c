@@ -217,10 +217,10 @@ int pbft_store_take_snapshot(struct pbft_store *st, u64 seq)
 	 * would keep LMDB from reusing any freed page.
 	 */
 	mdb_reader_check(st->env, NULL);
-	rc = mdb_txn_begin(st->env, NULL, MDB_RDONLY, &s->view.txn);
+	rc = pbft_store_begin_read(st, &s->view.txn, "keep a snapshot");
 	if (rc) {
 		free(s);
-		return pbft_store_fail(st, "keep a snapshot", rc);
+		return rc;
 	}
 	st->snapshots[st->n_snapshots++] = s;
 	return 0;

@@ -16,6 +16,13 @@
 bool pbft_store_in_use(const char *dir);
 
 /*
+ * Make sure that no reader of the database in @dir, in another PID namespace, has our process id.
+ * This may return in a child process, for which the parent then waits. So a tool calls it before it
+ * opens the database or starts a thread.
+ */
+void pbft_store_take_free_pid(const char *dir);
+
+/*
  * Read the cluster id and epoch, or the service's name, that the database belongs to. Both need an
  * open transaction, and return 0, or -errno with a message in st->err.
  */

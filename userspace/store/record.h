@@ -283,6 +283,8 @@ void pbft_store_abort(struct pbft_store *st);
 int pbft_store_end_txn(struct pbft_store *st);
 /* Get a transaction for reading the current contents of records that are not cached. */
 int pbft_store_read_txn(struct pbft_store *st, MDB_txn **txn);
+/* Begin a read transaction of the caller's own. An error message says that we cannot do @what. */
+int pbft_store_begin_read(struct pbft_store *st, MDB_txn **txn, const char *what);
 void pbft_store_close_reader(struct pbft_store *st);
 
 /* Return true if the store has no open transaction and no uncommitted changes. */

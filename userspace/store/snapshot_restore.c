@@ -478,10 +478,10 @@ int pbft_snapshots_restore(struct pbft_store *st)
 		snprintf(st->err, sizeof(st->err), "out of memory for the undo log");
 		return -ENOMEM;
 	}
-	rc = mdb_txn_begin(st->env, NULL, MDB_RDONLY, &past->txn);
+	rc = pbft_store_begin_read(st, &past->txn, "begin a transaction");
 	if (rc) {
 		free(past);
-		return pbft_store_fail(st, "begin a transaction", rc);
+		return rc;
 	}
 	past->users = 1;	/* our own reference, which pbft_view_close() drops below */
 	v.txn = past->txn;

@@ -2,6 +2,7 @@
 /* LMDB's transactions and errors, and access to single records. */
 #include <errno.h>
 #include <stdio.h>
+#include <unistd.h>
 #include "cache.h"
 #include "sums.h"
 
@@ -41,10 +42,34 @@ void pbft_store_close_reader(struct pbft_store *st)
 	st->reader = NULL;
 }
 
+int pbft_store_begin_read(struct pbft_store *st, MDB_txn **txn, const char *what)
+{
+	int rc = mdb_txn_begin(st->env, NULL, MDB_RDONLY, txn);
+
+	/* Processes that were killed keep their places in LMDB's table of readers. */
+	if (rc == MDB_READERS_FULL && !mdb_reader_check(st->env, NULL))
+		rc = mdb_txn_begin(st->env, NULL, MDB_RDONLY, txn);
+	if (rc == MDB_READERS_FULL)
+		snprintf(st->err, sizeof(st->err),
+			 "%s: cannot %s: too many programs read the database at once", st->opts.dir, what);
+	else if (rc == EAGAIN)
+		snprintf(st->err, sizeof(st->err),
+			 "%s: cannot %s: the database is locked by a program in another container or PID namespace that has our process id, %d: wait until it has ended",
+			 st->opts.dir, what, getpid());
+	else
+		return rc ? pbft_store_fail(st, what, rc) : 0;
+	return -EBUSY;
+}
+
 static int begin_txn(struct pbft_store *st, bool read_only, MDB_txn **txn)
 {
-	const int rc = *txn ? 0 : mdb_txn_begin(st->env, NULL, read_only ? MDB_RDONLY : 0, txn);
+	int rc;
 
+	if (*txn)
+		return 0;
+	if (read_only)
+		return pbft_store_begin_read(st, txn, "begin a transaction");
+	rc = mdb_txn_begin(st->env, NULL, 0, txn);
 	return rc ? pbft_store_fail(st, "begin a transaction", rc) : 0;
 }
 

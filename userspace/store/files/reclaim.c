@@ -38,10 +38,10 @@ static int find_free(struct pbft_store *st, u64 first, unsigned long *pages)
 	MDB_txn *txn;
 	MDB_val k, v;
 	size_t oldest, id, count, page;
-	int rc = mdb_txn_begin(st->env, NULL, MDB_RDONLY, &txn);
+	int rc = pbft_store_begin_read(st, &txn, "read the free pages");
 
 	if (rc)
-		return pbft_store_fail(st, "read the free pages", rc);
+		return rc;
 	oldest = mdb_txn_id(txn);
 	rc = mdb_reader_list(st->env, note_reader, &oldest) < 0 ? EINVAL :
 	     mdb_cursor_open(txn, FREE_TABLE, &cur);
@@ -142,12 +142,15 @@ int pbft_store_rewrite(struct pbft_store *st)
 	rc = write_copy(st, dir);
 	mdb_reader_check(st->env, NULL);
 	mdb_reader_list(st->env, has_reader, &readers);
-	if (!rc && readers)
-		rc = EBUSY;
-	if (!rc && (renameat(dir, "data.new", dir, "data.mdb") || fsync(dir)))
+	if (!rc && !readers && (renameat(dir, "data.new", dir, "data.mdb") || fsync(dir)))
 		rc = errno;
 	unlinkat(dir, "data.new", 0);
 	close(dir);
 	st->opts.read_only = true;	/* closing the store must not write to the old file */
-	return rc ? pbft_store_fail(st, "replace the database by a compact copy", rc) : 0;
+	if (rc || !readers)
+		return rc ? pbft_store_fail(st, "replace the database by a compact copy", rc) : 0;
+	snprintf(st->err, sizeof(st->err),
+		 "%s: cannot replace the database by a compact copy: another program, such as a backup, is reading it",
+		 st->opts.dir);
+	return -EBUSY;
 }

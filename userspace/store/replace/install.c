@@ -70,10 +70,10 @@ static u64 leaf_bytes(MDB_txn *txn, MDB_dbi dbi)
 static int replace_pages(struct pbft_install *in)
 {
 	struct pbft_store *st = in->st;
-	int err = mdb_txn_begin(st->env, NULL, MDB_RDONLY, &in->before.txn);
+	int err = pbft_store_begin_read(st, &in->before.txn, "read the staged pages");
 
 	if (err)
-		return pbft_store_fail(st, "read the staged pages", err);
+		return err;
 	/*
 	 * Only state format 1 keeps the digests of values in the page index. Ignore the digests in
 	 * the old index if the old or the new state has format 2 (summed).

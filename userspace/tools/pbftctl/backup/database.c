@@ -2,6 +2,7 @@
 #include <dirent.h>
 #include <poll.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "database.h"
 #include "lib/cli/default_paths.h"
@@ -26,6 +27,7 @@ int find_database(struct database *db, const struct command *cmd, const char *na
 			      "; name the database by its path, such as ./db, or by --db");
 	if (!S_ISDIR(sb.st_mode))
 		return failed(cmd, "%s is not the directory of a database: name the database with --db DIR", db->dir);
+	pbft_store_take_free_pid(db->dir);
 	return 0;
 }
 
@@ -36,6 +38,10 @@ int open_database(struct database *db, bool checkpoints, struct pbft_store **st)
 	};
 	char err[PBFT_ERR_MAX];
 
+	/* There LMDB reads without a lock, and the daemon would overwrite what is being read. */
+	if (access(db->dir, W_OK) && errno == EROFS && pbft_store_in_use(db->dir))
+		return failed(db->cmd, "%s is mounted read-only, but reading beside its running daemon needs a lock in lock.mdb: mount it writable",
+			      db->dir);
 	return pbft_store_open(st, &opts, err, sizeof(err)) ? failed(db->cmd, "%s", err) : 0;
 }
 
