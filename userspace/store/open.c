@@ -7,6 +7,8 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "lib/health/activity.h"
+#include "lib/netlink/control_socket.h"
 #include "cache.h"
 #include "format.h"
 #include "install.h"
@@ -494,6 +496,20 @@ static int take_lock(struct pbft_store *st)
 	return 0;
 }
 
+/* May a daemon have left the file @name in a directory that has no database? */
+static bool is_daemons_file(const char *name)
+{
+	static const char *const names[] = {
+		".", "..", "lock.mdb", PBFT_MEMBERS_DIR, PBFT_STORE_LOCK, PBFT_CHECKPOINTS_FILE,
+		PBFT_CONTROL_FILE, PBFT_LAST_ERROR_FILE, PBFT_ACTIVITY_FILE,
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+		if (!strcmp(name, names[i]))
+			return true;
+	return false;
+}
+
 /* Return 1 if the directory has a database, 0 if it is empty or new, or -errno. */
 static int probe_dir(struct pbft_store *st)
 {
@@ -514,9 +530,7 @@ static int probe_dir(struct pbft_store *st)
 		if (!strcmp(e->d_name, "data.mdb"))
 			/* Treat an empty file as no database, because a power cut can leave one. */
 			data = fstatat(dirfd(d), e->d_name, &sb, 0) || sb.st_size;
-		else if (strcmp(e->d_name, ".") && strcmp(e->d_name, "..") &&
-			 strcmp(e->d_name, "lock.mdb") && strcmp(e->d_name, PBFT_MEMBERS_DIR) &&
-			 strcmp(e->d_name, PBFT_STORE_LOCK) && strcmp(e->d_name, PBFT_CHECKPOINTS_FILE))
+		else if (!is_daemons_file(e->d_name))
 			other = true;
 	}
 	closedir(d);
