@@ -13,7 +13,8 @@ void pbft_config_default(struct pbft_config *cfg)
 	cfg->batch_max = 64;
 	cfg->batch_bytes = 32 * 1024;
 	cfg->inline_max = 1024;
-	cfg->clients_max = 1024;
+	/* A cluster file has up to 4096 clients, and each voter's daemon acts as one more. */
+	cfg->clients_max = 4096 + PBFT_N_MAX;
 	cfg->t_base = 1000 * MS;
 	cfg->t_max = 60 * SEC;
 	cfg->t_status = 100 * MS;

@@ -315,7 +315,7 @@ static void test_limits(void)
 	text = big_file(64, PBFT_CLUSTER_CLIENTS_MAX);
 	rc = pbft_cluster_parse(&c, "big", text, err, sizeof(err));
 	if (!ok(!rc && c.n_replicas == 64 && c.cfg.f == 21 &&
-		c.n_clients == 4096 && c.cfg.clients_max == 4096,
+		c.n_clients == 4096 && c.cfg.clients_max >= 4096 + PBFT_N_MAX,
 		"a file with 64 replicas and 4096 clients is accepted"))
 		diag("%s", err);
 	pbft_cluster_free(&c);

@@ -18,19 +18,12 @@ bool pbft_cluster_uses_limit_ids(const struct pbft_cluster *c)
 
 const char *pbft_cluster_check_limit_clients(const struct pbft_cluster *c)
 {
-	/*
-	 * clients_max is 0 if @c was read by netlink, which does not report it. The module then
-	 * enforces that limit itself.
-	 */
-	const u32 most = min_t(u32, c->cfg.clients_max ?: U32_MAX, PBFT_CLUSTER_CLIENTS_MAX);
 	enum pbft_mac_kind mac;
 
 	if (!pbft_mac_by_name(&mac, c->mac))
 		return "only the module implements the cluster's MAC algorithm (the setting Mac)";
 	if (pbft_cluster_uses_limit_ids(c))
 		return "a client in the cluster file has an id that is reserved for the daemons";
-	if (c->n_clients + c->n_replicas > most)
-		return "the cluster has too many clients to add one for each voter";
 	return NULL;
 }
 

@@ -210,8 +210,6 @@ int pbft_parser_validate(struct parser *p)
 		return fail(p, p->cluster_line, -EINVAL, "%s", why);
 	if (!p->faults_set)
 		c->cfg.f = pbft_default_faults(&c->cfg);
-	if (c->cfg.clients_max < c->n_clients)
-		c->cfg.clients_max = c->n_clients;
 	if (c->mtu < PBFT_MTU_MIN || c->mtu > PBFT_MTU_MAX)
 		return fail(p, p->cluster_line, -EINVAL,
 			    "Mtu must be from %u to %u", PBFT_MTU_MIN, PBFT_MTU_MAX);
