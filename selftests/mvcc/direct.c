@@ -104,9 +104,12 @@ static void tick(void)
 	if (fake_now < tick_at)
 		return;
 	tick_at = fake_now + PBFT_TICK_PERIOD;
-	for (u32 i = 0; direct.ticking && i < VOTERS && mvcc_needs_ticks(direct.st) > 0; i++) {
-		const u64 time = pbft_ticker_send(&ticker[i], fake_now);
+	for (u32 i = 0; direct.ticking && i < VOTERS; i++) {
+		u64 time;
 
+		if (!pbft_ticker_wanted(&ticker[i], fake_now, mvcc_needs_ticks(direct.st) > 0))
+			continue;
+		time = pbft_ticker_send(&ticker[i], fake_now);
 		pbft_ticker_answered(&ticker[i], fake_now, direct_tick(i, time));
 	}
 }
@@ -280,6 +283,7 @@ void direct_open(u64 limit)
 	INIT_LIST_HEAD(&waiting);
 	memset(next_t, 0, sizeof(next_t));
 	tick_at = 0;
+	memset(ticker, 0, sizeof(ticker));
 	for (u32 i = 0; i < VOTERS; i++)
 		pbft_ticker_begin(&ticker[i], fake_now, DIRECT_TIMEOUT, false);
 }

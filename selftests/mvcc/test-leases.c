@@ -66,6 +66,15 @@ static void expiry(void)
 	   direct_response->leases[8999] == 9000, "more leases than one result holds are listed");
 	direct_run(13 * SEC);
 	ok(!direct_records(MVCC_LEASE) && !direct_records(MVCC_DEADLINE), "all 9000 leases expire");
+
+	direct.ticking = false;
+	for (id = 1; id <= 2000; id++)
+		CALL(PBFT_MVCC_GRANT, .lease = id, .ttl = 2);
+	ok(mvcc_needs_ticks(direct.st) == 1, "leases that are not due need periodic ticks");
+	for (id = 0; direct_records(MVCC_LEASE) == 2000; id++)
+		direct_tick(id % 4, U64_MAX);
+	ok(mvcc_needs_ticks(direct.st) == PBFT_TICKS_OVERDUE,
+	   "more due leases than a tick revokes need ticks without a pause");
 	direct_close();
 }
 
@@ -180,9 +189,19 @@ static void never_early(void)
 	direct_close();
 }
 
+/* Tick until the time @end, while the lease clock stays at @clock. Return the last estimate. */
+static u64 tick_until(struct pbft_ticker *t, u64 end, u64 clock)
+{
+	for (u64 now = t->at + PBFT_TICK_PERIOD; now < end; now += PBFT_TICK_PERIOD) {
+		pbft_ticker_send(t, now);
+		pbft_ticker_answered(t, now, clock);
+	}
+	return pbft_ticker_send(t, end);
+}
+
 static void estimates(void)
 {
-	struct pbft_ticker t;
+	struct pbft_ticker t = { 0 };
 
 	pbft_ticker_begin(&t, SEC, DIRECT_TIMEOUT, false);
 	pbft_ticker_send(&t, SEC);
@@ -193,13 +212,55 @@ static void estimates(void)
 	ok(pbft_ticker_send(&t, 3 * SEC) == 5000 + PBFT_TICK_LEAD,
 	   "a late answer advances the estimate by at most the lead");
 	pbft_ticker_answered(&t, 3600 * SEC, 5600);
-	ok(pbft_ticker_send(&t, 3609 * SEC) == 5600,
+	ok(tick_until(&t, 3609 * SEC, 5600) == 5600,
 	   "after an outage, the estimate pauses so that clients can resend their renewals");
-	pbft_ticker_answered(&t, 3609 * SEC, 5600);
 	ok(pbft_ticker_send(&t, 3610 * SEC + 100 * MS) == 5700,
 	   "the estimate advances again after the pause");
+	t = (struct pbft_ticker){ 0 };
 	pbft_ticker_begin(&t, SEC, DIRECT_TIMEOUT, true);
-	ok(!pbft_ticker_send(&t, 10 * SEC), "the estimate also pauses after a restart with leases");
+	ok(!tick_until(&t, 10 * SEC, 0), "the estimate also pauses after a restart with leases");
+}
+
+/* A voter has last been answered at 10 s, with the lease clock at 5000 ms, and then stops. */
+static void stop_ticker(struct pbft_ticker *t)
+{
+	*t = (struct pbft_ticker){ 0 };
+	pbft_ticker_begin(t, 10 * SEC, DIRECT_TIMEOUT, false);
+	pbft_ticker_wanted(t, 10 * SEC, true);
+	pbft_ticker_answered(t, 10 * SEC, 5000);
+}
+
+static void restarts(void)
+{
+	struct pbft_ticker t;
+
+	stop_ticker(&t);
+	pbft_ticker_begin(&t, 10 * SEC + 300 * MS, DIRECT_TIMEOUT, true);
+	ok(pbft_ticker_send(&t, 10 * SEC + 400 * MS) == 5400,
+	   "a short restart neither freezes the estimate nor loses time");
+
+	stop_ticker(&t);
+	pbft_ticker_begin(&t, 70 * SEC, DIRECT_TIMEOUT, true);
+	pbft_ticker_answered(&t, 70 * SEC, 65000);
+	ok(tick_until(&t, 72 * SEC, 65000 + PBFT_TICK_LEAD) == 65000 + PBFT_TICK_LEAD,
+	   "after a long absence, ticks from before an outage do not end the grace period");
+	pbft_ticker_answered(&t, 72 * SEC, 66000);
+	ok(pbft_ticker_send(&t, 72 * SEC + 250 * MS) == 66250,
+	   "it ends when the lease clock shows that the cluster has served");
+
+	stop_ticker(&t);
+	pbft_ticker_begin(&t, 70 * SEC, DIRECT_TIMEOUT, false);
+	ok(pbft_ticker_wanted(&t, 70 * SEC, false), "a voter remembers leases that its database lacks");
+	pbft_ticker_answered(&t, 500 * SEC, 5000);
+	ok(tick_until(&t, 503 * SEC, 5000) == 5000,
+	   "the grace period begins when the cluster serves again, not when the voter starts");
+	pbft_ticker_begin(&t, 503 * SEC + 100 * MS, DIRECT_TIMEOUT, true);
+	ok(tick_until(&t, 509 * SEC, 5000) == 5000, "a restart does not end the grace period");
+
+	stop_ticker(&t);
+	pbft_ticker_begin(&t, 10 * SEC, DIRECT_TIMEOUT, true);
+	pbft_ticker_answered(&t, 10 * SEC, 100);
+	ok(pbft_ticker_send(&t, 10 * SEC) == 100, "an estimate of another cluster is discarded");
 }
 
 /* ---- locks ------------------------------------------------------------------------------- */
@@ -287,6 +348,7 @@ int main(void)
 	byzantine_voters();
 	never_early();
 	estimates();
+	restarts();
 	locks();
 	return done_testing();
 }

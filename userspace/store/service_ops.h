@@ -17,6 +17,8 @@ struct pbft_op;
  * last clock value that the voter has seen.
  */
 #define PBFT_TICK_LEAD		600
+/* A result of needs_ticks(): the last tick has left work that is already due. */
+#define PBFT_TICKS_OVERDUE	2
 
 /* One voter's estimate of the lease clock, the replicated time against which leases expire. */
 struct pbft_tick {
@@ -72,8 +74,9 @@ struct pbft_service_ops {
 	bool (*crashed)(const struct pbft_service_ops *s);
 	/*
 	 * Optional, for a service with a replicated clock for leases. While needs_ticks() returns
-	 * 1, the daemons submit operations called ticks, which advance that clock. tick() executes
-	 * one, and its result is the clock's value in 8 bytes.
+	 * 1, the daemons periodically submit operations called ticks, which advance that clock.
+	 * While it returns PBFT_TICKS_OVERDUE they do so without a pause. tick() executes one, and
+	 * its result is the clock's value in 8 bytes.
 	 */
 	int (*needs_ticks)(struct pbft_store *st);
 	int (*tick)(struct pbft_op *op, const struct pbft_tick *tick);

@@ -9,6 +9,8 @@
  * has an earlier release (see all_can_vote()). Until then the replica rejects all requests under
  * those ids, including those that a Byzantine replica sends.
  */
+#include <unistd.h>
+
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
 #include "limit_voter.h"
@@ -56,6 +58,10 @@ void pbft_limit_voter_begin(struct pbft_limit_voter *v, struct pbft_announce *an
 void pbft_limit_voter_end(struct pbft_limit_voter *v)
 {
 	close_client(v);
+	if (v->ticker.timeout && v->ticker_fd >= 0) {
+		pbft_ticker_save(&v->ticker, v->ticker_fd);
+		close(v->ticker_fd);
+	}
 	memset(v, 0, sizeof(*v));
 }
 
@@ -318,19 +324,19 @@ static int update_cluster_version(struct pbft_limit_voter *v, u64 now)
 
 /* ---- advancing the lease clock --------------------------------------------------------- */
 
-/*
- * Pass the lease clock's value from this reply to v->ticker, which estimates that clock. On an
- * error pass 0, which leaves the last known value unchanged.
- */
+/* Pass the lease clock's value from this reply to v->ticker, which estimates that clock. */
 static void tick_answered(void *arg, int err, u8 status, const void *result, u32 len)
 {
 	struct pbft_limit_voter *v = arg;
-	__le64 clock = 0;
+	__le64 clock;
 
-	if (!err && status == PBFT_DONE && len == sizeof(clock))
-		memcpy(&clock, result, len);
 	v->failed |= err;
+	v->ticker.sent_at = 0;
+	if (err || status != PBFT_DONE || len != sizeof(clock))
+		return;
+	memcpy(&clock, result, len);
 	pbft_ticker_answered(&v->ticker, now_ns(), le64_to_cpu(clock));
+	v->ticked = true;
 }
 
 static void send_tick(struct pbft_limit_voter *v, u64 now)
@@ -342,20 +348,33 @@ static void send_tick(struct pbft_limit_voter *v, u64 now)
 	submit(v, &op, sizeof(op), TICK_TIMEOUTS * v->ticker.timeout, tick_answered);
 }
 
-/* Return 1 if we must now submit our estimate of the lease clock, 0 if not, or -errno. */
+/*
+ * Return 1 if we must now submit our estimate of the lease clock, 0 if not, or -errno. A tick
+ * revokes a bounded number of leases, so while some are overdue, the next follows each answer.
+ */
 static int has_to_tick(struct pbft_limit_voter *v, u64 now)
 {
 	struct pbft_store *st = v->announce->st;
 	struct pbft_ticker *t = &v->ticker;
-	int needed;
+	const bool was_needed = t->needed, ticked = v->ticked;
+	int need;
 
-	if (!pbft_service_of(st)->tick || t->sent_at || now < t->due)
+	if (!pbft_service_of(st)->tick || t->sent_at || (now < t->due && !ticked))
 		return 0;
-	needed = st->service->needs_ticks(st);
-	if (!t->timeout)
-		pbft_ticker_begin(t, now, v->announce->backend->timeout, needed > 0);
+	v->ticked = false;
+	need = st->service->needs_ticks(st);
+	if (need < 0)
+		return need;
+	if (!t->timeout) {
+		v->ticker_fd = pbft_ticker_load(t, st->opts.dir);
+		pbft_ticker_begin(t, now, v->announce->backend->timeout, need);
+	}
+	if (now < t->due)
+		return need == PBFT_TICKS_OVERDUE;
 	t->due = now + PBFT_TICK_PERIOD;
-	return needed;
+	if (pbft_ticker_wanted(t, now, need) || was_needed)
+		pbft_ticker_save(t, v->ticker_fd);
+	return t->needed;
 }
 
 /* ---- deciding what to submit ----------------------------------------------------------- */
@@ -379,6 +398,8 @@ int pbft_limit_voter_tick(struct pbft_limit_voter *v, u64 now)
 	pbft_client_poll(v->client, 0);
 	if (v->failed)
 		close_client(v);
+	/* An answer has just recorded a later time than @now in the ticker. */
+	now = max(now, v->ticker.at);
 	/*
 	 * Submit nothing while a voter may be running an earlier release, which would pass our
 	 * operations to the service. all_can_vote() checks that. The check is unnecessary in three

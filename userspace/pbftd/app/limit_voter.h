@@ -34,6 +34,8 @@ struct pbft_limit_voter {
 	/* The voters that we last logged as unable to vote on the store's size limit. */
 	u64 logged_unable;
 	struct pbft_ticker ticker;
+	int ticker_fd;			/* where @ticker is saved, once it has begun */
+	bool ticked;			/* a tick has just been answered */
 	struct pbft_upgrade upgrade;	/* our proposal of a new service version */
 	/*
 	 * Voters submit their votes on the store's size limit under reserved client ids. This is

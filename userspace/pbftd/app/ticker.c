@@ -10,27 +10,45 @@
 #include "ticker.h"
 
 /*
- * If our update of the lease clock gets no reply for OUTAGE times the cluster's Timeout, we
- * conclude that the cluster was unavailable. We then freeze our estimate of that clock for GRACE
- * Timeouts. Clients retransmit within 8 Timeouts, which is less than GRACE, so their renewals
- * arrive before their leases can expire.
+ * If our updates of the lease clock get no reply for OUTAGE times the cluster's Timeout, the
+ * cluster may have been unavailable. We then freeze our estimate of that clock for GRACE Timeouts.
+ * Clients retransmit within 8 Timeouts, which is less than GRACE, so their renewals arrive before
+ * their leases can expire.
  */
 #define OUTAGE	3
 #define GRACE	10
+#define LEAD	(PBFT_TICK_LEAD * NSEC_PER_MSEC)
 
 void pbft_ticker_begin(struct pbft_ticker *t, u64 now, u64 timeout, bool leases)
 {
-	*t = (struct pbft_ticker){
-		.timeout = timeout, .at = now, .hold_until = leases ? now + GRACE * timeout : 0,
-	};
+	t->timeout = timeout;
+	t->at = t->at ?: now;
+	t->sent_at = 0;
+	t->due = 0;
+	t->owed = leases || t->needed;
+	if (!t->owed)
+		t->served_at = now;
+}
+
+bool pbft_ticker_wanted(struct pbft_ticker *t, u64 now, bool needed)
+{
+	t->needed = needed || t->owed;
+	if (!t->needed)
+		t->served_at = now;
+	return t->needed;
+}
+
+static bool was_unserved(const struct pbft_ticker *t, u64 now)
+{
+	return !t->served_at || now - t->served_at >= PBFT_TICK_PERIOD + OUTAGE * t->timeout;
 }
 
 static void advance(struct pbft_ticker *t, u64 now)
 {
 	const u64 since = max(t->at, t->hold_until);
 
-	if (now > since)
-		t->estimate = min(t->estimate + now - since, t->seen + PBFT_TICK_LEAD * NSEC_PER_MSEC);
+	if (now > since && !was_unserved(t, now))
+		t->estimate = min(t->estimate + now - since, t->seen + LEAD);
 	t->at = now;
 }
 
@@ -42,16 +60,34 @@ u64 pbft_ticker_send(struct pbft_ticker *t, u64 now)
 }
 
 /*
+ * Begin the grace period after a possible outage, or end it if there was none. After an outage all
+ * correct voters freeze their estimates, which are at most LEAD ahead of @clock. If the clock moves
+ * further than that, a correct voter was served all along, and only we were cut off or stopped.
+ */
+static void update_hold(struct pbft_ticker *t, u64 now, u64 clock)
+{
+	if (was_unserved(t, now)) {
+		t->hold_until = now + GRACE * t->timeout;
+		t->held_at = clock;
+	} else if (clock > t->held_at + LEAD) {
+		t->hold_until = min(t->hold_until, now);
+	}
+}
+
+/*
  * Handle the reply to the operation that submitted our estimate of the lease clock (the replicated
  * time against which leases expire). @clock is the new agreed value. advance() must run before
  * t->seen is updated, so that the old agreed value still limits how far our estimate advances.
  */
 void pbft_ticker_answered(struct pbft_ticker *t, u64 now, u64 clock)
 {
-	if (now - t->sent_at >= OUTAGE * t->timeout)
-		t->hold_until = now + GRACE * t->timeout;
+	clock *= NSEC_PER_MSEC;
+	update_hold(t, now, clock);
 	advance(t, now);
 	t->sent_at = 0;
-	t->seen = max(t->seen, clock * NSEC_PER_MSEC);
-	t->estimate = max(t->estimate, t->seen);
+	t->served_at = now;
+	t->owed = false;
+	/* The clock never falls, so a saved estimate above it was of another cluster. */
+	t->estimate = clock < t->seen ? clock : max(t->estimate, clock);
+	t->seen = clock;
 }

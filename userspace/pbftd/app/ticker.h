@@ -18,25 +18,38 @@ struct pbft_ticker {
 	u64 timeout;		/* the cluster's Timeout setting */
 	u64 estimate, at;	/* our estimate of the lease clock, and when it was updated */
 	u64 seen;		/* the lease clock according to the last reply */
+	/* When our last tick was answered, or none was needed; 0: unknown. */
+	u64 served_at;
 	/*
-	 * After an outage, or at startup with leases, the estimate does not advance before this
-	 * time, so that clients can renew their leases first.
+	 * After a possible outage the estimate does not advance before @hold_until, so that clients
+	 * can renew their leases first. @held_at is the lease clock when that began.
 	 */
-	u64 hold_until;
+	u64 hold_until, held_at;
 	/* When the estimate in flight was submitted; 0: none is in flight. */
 	u64 sent_at;
 	u64 due;
+	bool needed;		/* ticks were needed when we last looked */
+	/*
+	 * Ticks were needed before this start, and none has been answered since. The database may
+	 * not show that need until it has caught up.
+	 */
+	bool owed;
 };
 
 /*
- * Start estimating the lease clock. @timeout is the cluster's Timeout, and @leases says whether any
- * lease exists. If so, the estimate is frozen for a grace period of several Timeouts, so that
- * holders can renew the leases that they could not renew while we were down.
+ * Start estimating the lease clock. @t is zero, or from pbft_ticker_load(). @timeout is the
+ * cluster's Timeout, and @leases says whether any lease exists.
  */
 void pbft_ticker_begin(struct pbft_ticker *t, u64 now, u64 timeout, bool leases);
+/* Call once in each period, with whether the service needs ticks. Return true to submit one. */
+bool pbft_ticker_wanted(struct pbft_ticker *t, u64 now, bool needed);
 /* Return the estimate of the lease clock to submit now, in ms, and record that it was sent. */
 u64 pbft_ticker_send(struct pbft_ticker *t, u64 now);
 /* Call when the submitted estimate has been executed. @clock is the resulting lease clock in ms. */
 void pbft_ticker_answered(struct pbft_ticker *t, u64 now, u64 clock);
+
+/* ticker_file.c: read @t from the database directory @dir. Return a descriptor to save to, or -1. */
+int pbft_ticker_load(struct pbft_ticker *t, const char *dir);
+bool pbft_ticker_save(const struct pbft_ticker *t, int fd);
 
 #endif /* PBFT_PBFTD_APP_TICKER_H */

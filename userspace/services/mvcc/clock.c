@@ -77,9 +77,13 @@ int mvcc_needs_ticks(struct pbft_store *st)
 	struct mvcc m;
 	int err = mvcc_begin(&m, &op);
 
-	if (err || m.meta.releasing || mvcc_has_history_to_purge(&m))
-		return err ?: 1;
+	if (err)
+		return err;
 	err = mvcc_first(&m, mvcc_key(&k, MVCC_DEADLINE), 1, &key, &value);
+	if (!err && mvcc_number_at(&key, 1, 8) <= m.meta.clock)
+		return PBFT_TICKS_OVERDUE;
+	if (err == -ENOENT && (m.meta.releasing || mvcc_has_history_to_purge(&m)))
+		return 1;
 	if (err == -ENOENT)
 		err = mvcc_first(&m, mvcc_key(&k, MVCC_UPLOAD), 1, &key, &value);
 	return err == -ENOENT ? 0 : err ?: 1;
