@@ -407,7 +407,8 @@ int pbft_state_installed(struct pbft_core *core, u64 now, u64 seq,
  * struct pbft_read - the request that PBFT_OUT_READ passes to the application
  * @client: the requesting client
  * @owed: look up the stored result of operation @t of @session instead of running @op; this replica
- *	may never have executed that operation itself
+ *	may never have executed that operation itself. If @session is 0, look up the number of the
+ *	client's stored session instead, which is the result as an le64
  * @session: the client's session
  * @t: number of the read; with @owed, number of the operation
  * @op: operation to run on the current state, which it must not change
@@ -420,6 +421,11 @@ struct pbft_read {
 	const void *op;
 	u32 op_len;
 };
+
+static inline bool pbft_read_is_session(const struct pbft_read *read)
+{
+	return read->owed && !read->session;
+}
 
 /**
  * struct pbft_read_answer - the application's answer to a read

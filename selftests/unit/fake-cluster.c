@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "core/base/subclient.h"
 #include "fake-cluster.h"
 
 static int bind_socket(bool ipv6, struct pbft_node *node)
@@ -90,6 +91,7 @@ void fake_exit(struct fake *fk)
 	}
 	for (i = 0; i < PBFT_CLIENT_WINDOW; i++)
 		pbft_buf_put(fk->held[i]);
+	pbft_buf_put(fk->last);
 	for (i = 0; i < fk->queued; i++)
 		free(fk->queue[i].data);
 }
@@ -289,7 +291,8 @@ static void execute_held(struct fake *fk)
 		fk->seq++;
 		fk->executed++;
 		reply_all(fk, req, fk->status);
-		pbft_buf_put(*at);
+		pbft_buf_put(fk->last);
+		fk->last = *at;
 		*at = NULL;
 	}
 }
@@ -332,6 +335,11 @@ static void take_request(struct fake *fk, u32 replica,
 		hold(fk, req, len);
 		execute_held(fk);
 	}
+}
+
+void fake_duplicate(struct fake *fk)
+{
+	take_request(fk, 0, (void *)fk->last->data, fk->last->len);
 }
 
 static void take_read(struct fake *fk, u32 replica, const struct pbft_request *req)
@@ -385,6 +393,10 @@ static void take_hello(struct fake *fk, u32 replica, const struct pbft_hello *m,
 		r->malformed++;
 		return;
 	}
+	if (head->seq == PBFT_HELLO_LAST) {
+		r->last_hellos++;
+		return;
+	}
 	if (r->lose_hellos) {
 		r->lose_hellos--;
 		return;
@@ -397,7 +409,8 @@ static void take_hello(struct fake *fk, u32 replica, const struct pbft_hello *m,
 	if (r->way & FAKE_SILENT)
 		return;
 	pbft_wire_header(&ack.hdr, &fk->wire, PBFT_HELLO_ACK, sizeof(ack), replica,
-			 r->view, replaced ? PBFT_HELLO_REPLACED : head->seq);
+			 replaced && r->names ? r->names : r->view,
+			 replaced ? PBFT_HELLO_REPLACED : head->seq);
 	ack.session = m->session;
 	memcpy(msg, &ack, sizeof(ack));
 	send_message(fk, replica, msg, sizeof(ack));

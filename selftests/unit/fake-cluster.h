@@ -49,6 +49,7 @@ struct fake_replica {
 	/* Set by the test, to control how this replica behaves. */
 	unsigned int way;	/* bits of enum fake_way */
 	u64 view;
+	u64 names;		/* the session that its refusals of a HELLO name; 0: none */
 	u8 key_id;
 	/* Numbers of incoming HELLOs, and of other incoming datagrams, to drop. */
 	u32 lose_hellos, lose_datagrams;
@@ -64,7 +65,7 @@ struct fake_replica {
 
 	/* Counters of received messages, for the test to check. */
 	u32 reads;
-	u32 hellos, requests, fragments, malformed, to_all;
+	u32 hellos, last_hellos, requests, fragments, malformed, to_all;
 };
 
 struct fake_reply {
@@ -97,6 +98,7 @@ struct fake {
 	/* State that all replicas share: one client session, whose requests execute in order. */
 	u64 session, next, seq, highest_held;
 	struct pbft_buf *held[PBFT_CLIENT_WINDOW];
+	struct pbft_buf *last;	/* the request that executed last */
 	u32 executed;
 	u32 fragmented;		/* counts fragmented sends, to choose which fragment to lose */
 
@@ -108,6 +110,8 @@ void fake_init(struct fake *fk, bool ipv6, const char *mac);
 void fake_exit(struct fake *fk);
 /* Process all datagrams that have arrived at the replicas, and send the replies. */
 void fake_serve(struct fake *fk);
+/* Let another copy of the request that executed last arrive at replica 0. */
+void fake_duplicate(struct fake *fk);
 /*
  * Write to @out, NUL-terminated, the result that a correct replica gives for @op. Return its
  * length.

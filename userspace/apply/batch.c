@@ -425,6 +425,13 @@ static int stored_result(struct pbft_store *st, const struct pbft_read *read,
 	bool known;
 	int err = pbft_store_load_session(st, read->client, &s, &known);
 
+	if (!err && pbft_read_is_session(read)) {
+		const __le64 number = cpu_to_le64(s.session);
+
+		memcpy(res->buf + res->len, &number, sizeof(number));
+		results_add(res, PBFT_ST_OK, sizeof(number));
+		return 1;
+	}
 	if (err || pbft_session_check(&s, read->session, read->t) != PBFT_SESSION_REPEAT)
 		return err;
 	return repeat_reply(st, read->client, read->t, res);

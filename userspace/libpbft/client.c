@@ -116,7 +116,7 @@ static int open_session(struct pbft_client *c, const u8 private_key[32])
 	c->oldest = 1;
 	c->first_unsent = 1;
 	c->next_t = 1;
-	pbft_client_next_session(c);
+	pbft_client_next_session(c, 0);
 	pbft_client_timer_init(c, now_ns());
 	pbft_client_hello(c, c->hello_wait);
 	return 0;
@@ -198,8 +198,10 @@ static void free_slots(struct slot *slots, u32 count)
 
 void pbft_client_free(struct pbft_client *c)
 {
-	if (c->transport)
+	if (c->transport) {
+		pbft_subclient_end(c);
 		pbft_transport_detach(c);
+	}
 	pbft_packer_free(c->packer);
 	free_slots(c->slots, PBFT_CLIENT_WINDOW);
 	free_slots(c->reads, PBFT_CLIENT_READS);

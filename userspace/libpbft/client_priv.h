@@ -70,6 +70,8 @@ struct peer {
 	 */
 	u64 avoid_until;
 	bool heard;
+	/* The client's newest session, according to this replica's last refusal of a HELLO. */
+	u64 known_session;
 	/* When we sent the first HELLO that this replica has not answered, or 0. */
 	u64 asked;
 	/* REASM_TABLES tables for reassembling replies; NULL until a fragment arrives. */
@@ -120,11 +122,8 @@ struct pbft_client {
 	int left_behind;
 	u64 session;
 	u32 attempt;		/* number of session numbers tried before this one */
-	bool begun;		/* the cluster may have executed a request of this session */
-	/* A request was retransmitted, so its first copy may have executed. */
-	bool resent;
-	/* The client is waiting for HELLO-ACKs that show whether another program uses its id. */
-	bool confirming;
+	/* This session has been in use, so a newer one belongs to another running program. */
+	bool begun;
 	bool stale;		/* the session has ended, so new operations are refused */
 	bool closing;		/* set by pbft_client_close() */
 
@@ -153,6 +152,8 @@ struct pbft_client {
 	/* Moving average of result sizes. It limits how many operations share one request. */
 	u32 result_len;
 	u32 owed;		/* number of callbacks that have not run yet */
+	/* Number of calls of <pbft/mvcc.h> in progress. They queue operations of their own. */
+	u32 calls;
 	int called;		/* callbacks run during the current pbft_client_poll() */
 	struct slot slots[PBFT_CLIENT_WINDOW];
 	/* Slots for unordered reads. Reads are numbered separately from ordered requests. */
@@ -213,7 +214,7 @@ struct pbft_client {
 	u64 hello_at;
 	u64 hello_interval;
 	bool listened;		/* the event loop has read the socket at least once */
-	/* Requests are held back, for a bounded time, until HELLO-ACKs tell who the primary is. */
+	/* Requests are held back until HELLO-ACKs accept the session and name the primary. */
 	bool held;
 	u64 held_since;
 
@@ -325,22 +326,19 @@ void pbft_client_free(struct pbft_client *c);
 
 /* session.c */
 /*
- * Choose the first session number, or a higher one if the replicas know a newer session. Return
- * false if there is none left to try.
+ * Choose the first session number, or a higher one if the replicas know a newer session. The number
+ * exceeds @known. Return false if there is none left to try.
  */
-bool pbft_client_next_session(struct pbft_client *c);
+bool pbft_client_next_session(struct pbft_client *c, u64 known);
 /* Send HELLO to all replicas, and send all outstanding requests as if for the first time. */
 void pbft_client_restart(struct pbft_client *c, u64 now);
 /*
- * Handle the replicas' report that they know a newer session of this client: start another session
- * if that is safe, or else fail all operations with -ESTALE.
+ * Handle the refusal of a HELLO by f + 1 replicas: go on with another session or id if no request
+ * is in flight, or else fail all operations with -ESTALE.
  */
-void pbft_client_replaced(struct pbft_client *c, u64 now);
-/*
- * The replicas have reported a newer session of this client, so retry with a higher session number.
- * Call this only if the reported session cannot belong to another running program.
- */
-void pbft_client_id_confirmed(struct pbft_client *c, u64 now);
+void pbft_client_refused(struct pbft_client *c, u64 now);
+/* Fail all operations with -ESTALE, because a newer session has replaced ours. */
+void pbft_client_end_stale(struct pbft_client *c);
 
 /* Start a new session. Call this only if none of the pending operations has been sent yet. */
 void pbft_client_new_session(struct pbft_client *c, u64 now);
@@ -352,6 +350,7 @@ void pbft_client_new_session(struct pbft_client *c, u64 now);
  */
 int pbft_subclient_begin(struct pbft_client *c);
 void pbft_subclient_release(struct pbft_client *c);
+void pbft_subclient_end(struct pbft_client *c);
 /*
  * Switch to the next sub-client id, because another process with the same key has the current one.
  * Return false if sub-clients are disabled, or if an operation has been sent and has no result yet.
@@ -383,6 +382,8 @@ void pbft_client_resend_hello(struct pbft_client *c, u64 to);
  * let several processes share a key (subclient.c).
  */
 void pbft_client_probe(struct pbft_client *c, u64 to);
+/* Tell all replicas that the session has ended, and that its id is free. They do not answer. */
+void pbft_client_last_hello(struct pbft_client *c);
 /*
  * Return true if the replica has never answered, or has left a HELLO unanswered for at least half
  * of Timeout.
@@ -432,6 +433,8 @@ void pbft_client_reported(struct pbft_client *c, const struct pbft_report *m,
 void pbft_client_diagnose(const struct pbft_client *c, FILE *f);
 
 /* timer.c */
+/* Return a random number below @limit. It is not fit for keys. */
+u64 pbft_client_random(struct pbft_client *c, u64 limit);
 void pbft_client_timer_init(struct pbft_client *c, u64 now);
 /* Schedule a HELLO to all replicas, and hold back requests until they answer. */
 void pbft_client_hold(struct pbft_client *c, u64 now);

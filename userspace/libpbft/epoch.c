@@ -37,11 +37,6 @@ static void move_slots(const struct pbft_client *c, struct slot *s, u32 count)
 
 static void move_client(struct pbft_client *c, u64 now)
 {
-	/*
-	 * Treat every request in flight as retransmitted, because it may have executed in the old
-	 * epoch.
-	 */
-	const bool resent = c->resent || c->flight;
 	const int rc = pbft_client_derive_keys(c, c->private_key);
 
 	move_slots(c, c->slots, PBFT_CLIENT_WINDOW);
@@ -55,7 +50,6 @@ static void move_client(struct pbft_client *c, u64 now)
 	 */
 	if (!rc)
 		pbft_client_restart(c, now);
-	c->resent = resent;
 	c->left_behind = rc;
 	client_activate(c);
 }

@@ -49,7 +49,7 @@ static bool may_reopen(const struct pbft_transport *t)
 	const struct pbft_client *c;
 
 	list_for_each_entry(c, &t->clients, entry)
-		if (c->owed || !c->sub.enabled)
+		if (c->owed || c->calls || !c->sub.enabled)
 			return false;
 	return !t->calling;
 }

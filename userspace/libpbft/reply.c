@@ -286,7 +286,6 @@ static void out_of_order(struct pbft_client *c, struct slot *s, u64 seq, u64 now
 	u32 i;
 
 	c->stats.out_of_order++;
-	c->begun = true;
 	c->resent_at = now;
 	s->out_of_order = seq;
 	for (i = 0; i < c->n; i++)
@@ -310,7 +309,6 @@ static void decided(struct pbft_client *c, struct slot *s, const struct vote *v,
 					!votes_match(v, &s->votes[i]);
 	if (body->sender == s->replier)
 		c->peers[s->replier].avoid_until = 0;
-	c->begun = true;
 	pbft_client_decided(c, s, now);
 	pbft_slot_finish(c, s, 0, v->status,
 			 body->bytes.len ? body->bytes.data : NULL, body->bytes.len);
@@ -338,7 +336,6 @@ static bool try_logged(struct pbft_client *c, struct slot *s, u64 now)
 	seq = count ? pbft_accept_logged(&c->voters, c->cluster->cfg.read_only, timed, count) : 0;
 	if (!seq)
 		return false;
-	c->begun = true;
 	pbft_client_decided(c, s, now);
 	pbft_slot_finish(c, s, 0, PBFT_ST_LOGGED, &seq, sizeof(seq));
 	return true;
@@ -359,7 +356,7 @@ static void try_decide(struct pbft_client *c, struct slot *s,
 		out_of_order(c, s, v->seq, now);
 		break;
 	case PBFT_ST_STALE:
-		pbft_client_replaced(c, now);
+		pbft_client_end_stale(c);
 		break;
 	default:
 		body = pbft_client_find_body(s, &v->digest);
@@ -495,26 +492,15 @@ static bool handle_read_reply(struct pbft_client *c, const struct pbft_reply *m,
  * send no more replies to our session. Act only when f + 1 replicas report this in answer to the
  * same HELLO, so that at least one of them is correct.
  */
-static void on_replaced(struct pbft_client *c, u32 sender, bool busy, u64 now)
+static void on_replaced(struct pbft_client *c, const struct pbft_head *head, u64 now)
 {
 	if (!still_counts(c, c->hello_first_sent, now))
 		return;
-	c->replaced |= 1ull << sender;
-	c->busy |= (u64)busy << sender;
-	if (!pbft_has_honest(&c->voters, c->replaced))
-		return;
-	/*
-	 * The client normally retries with a higher session number. Set c->begun to prevent the
-	 * retry in two cases. First, if we have sent requests, they may have executed before the
-	 * other session began, and a retry would execute them again. Second, if the replicas
-	 * confirmed earlier that our session was the newest, then the newer session belongs to
-	 * another program that has since taken over the client id.
-	 */
-	c->begun |=
-		c->first_unsent > c->t_offset + 1 || (c->newest && c->newest < c->hello_session);
-	if ((c->begun || c->busy) && pbft_subclient_move(c, now))
-		return;
-	pbft_client_replaced(c, now);
+	c->peers[head->sender].known_session = head->view;
+	c->replaced |= BIT_ULL(head->sender);
+	c->busy |= (u64)(head->seq == PBFT_HELLO_BUSY) << head->sender;
+	if (pbft_has_honest(&c->voters, c->replaced))
+		pbft_client_refused(c, now);
 }
 
 static bool handle_hello_ack(struct pbft_client *c,
@@ -529,7 +515,7 @@ static bool handle_hello_ack(struct pbft_client *c,
 	if (le64_to_cpu(m->session) != c->hello_session)
 		return true;
 	if (head->seq == PBFT_HELLO_REPLACED || head->seq == PBFT_HELLO_BUSY) {
-		on_replaced(c, head->sender, head->seq == PBFT_HELLO_BUSY, now);
+		on_replaced(c, head, now);
 		return true;
 	}
 	update_view(c, head->sender, head->view, now);

@@ -239,6 +239,17 @@ void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 to, u6
 
 /* ---- HELLO ---------------------------------------------------------- */
 
+static void transmit_hello(struct pbft_client *c, u64 to, u32 sender, u64 machine, u64 seq,
+			   u64 session)
+{
+	struct pbft_hello *m = &c->transport->hello;
+
+	pbft_wire_header(&m->hdr, &c->wire, PBFT_HELLO, sizeof(*m), sender, machine, seq);
+	m->session = cpu_to_le64(session);
+	tx_add_set(c, to, m, sizeof(*m), true);
+	pbft_transport_flush(c->transport);
+}
+
 /*
  * Send a HELLO, from which replicas learn the client's address. Its sequence number increases, so
  * that a replayed HELLO cannot redirect replies to an old address.
@@ -246,7 +257,6 @@ void pbft_client_transmit_read(struct pbft_client *c, struct slot *s, u64 to, u6
 static void send_hello(struct pbft_client *c, u64 to)
 {
 	struct pbft_transport *t = c->transport;
-	struct pbft_hello *m = &t->hello;
 	u32 i;
 
 	pbft_transport_flush(t);
@@ -255,11 +265,8 @@ static void send_hello(struct pbft_client *c, u64 to)
 	for (i = 0; i < c->n; i++)
 		if (to >> i & 1 && !c->peers[i].asked)
 			c->peers[i].asked = c->hello_sent;
-	pbft_wire_header(&m->hdr, &c->wire, PBFT_HELLO, sizeof(*m), c->sender,
-			 c->sub.enabled ? t->machine : 0, ++c->hello_seq);
-	m->session = cpu_to_le64(c->hello_session);
-	tx_add_set(c, to, m, sizeof(*m), true);
-	pbft_transport_flush(t);
+	transmit_hello(c, to, c->sender, c->sub.enabled ? t->machine : 0, ++c->hello_seq,
+		       c->hello_session);
 }
 
 /*
@@ -297,14 +304,15 @@ void pbft_client_resend_hello(struct pbft_client *c, u64 to)
 void pbft_client_probe(struct pbft_client *c, u64 to)
 {
 	struct pbft_transport *t = c->transport;
-	struct pbft_hello *m = &t->hello;
 
 	t->prober = c->id;
-	pbft_wire_header(&m->hdr, &c->wire, PBFT_HELLO, sizeof(*m), c->id, t->machine,
-			 clock_ns(CLOCK_REALTIME) >> 1);
-	m->session = cpu_to_le64(PBFT_HELLO_PROBE);
-	tx_add_set(c, to, m, sizeof(*m), true);
-	pbft_transport_flush(t);
+	transmit_hello(c, to, c->id, t->machine, clock_ns(CLOCK_REALTIME) >> 1, PBFT_HELLO_PROBE);
+}
+
+void pbft_client_last_hello(struct pbft_client *c)
+{
+	transmit_hello(c, all_replicas(c), c->sender, c->transport->machine, PBFT_HELLO_LAST,
+		       c->hello_session);
 }
 
 bool pbft_client_is_silent(const struct pbft_client *c, u32 replica, u64 now)

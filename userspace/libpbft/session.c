@@ -4,8 +4,12 @@
  *
  * The number must exceed that of every earlier session. The client stores nothing, so it uses the
  * wall clock. If that clock has been set back, the replicas would refuse the client until the clock
- * had caught up. So if they report a higher session number before any of our requests can have
- * executed, the client retries with higher numbers, in growing steps.
+ * had caught up. So if they refuse a HELLO because they know a higher number, the client retries
+ * with a number above that one.
+ *
+ * A request that has been sent is never sent again in another session or under another id. The
+ * replicas store only a client's newest session, so nothing that they say later can prove that the
+ * request has not executed. The client therefore sends no request until they have accepted a HELLO.
  */
 #include <errno.h>
 
@@ -13,19 +17,24 @@
 
 /* Session numbers taken from the clock stay below this, so that a higher one always exists. */
 #define CLOCK_END	(1ull << 62)
+/*
+ * A session that begins above a number that the replicas have named adds a random amount below this
+ * to it. Two clients that are told the same number must not choose the same session.
+ */
+#define SPREAD		(1ull << 26)
 
 /*
- * A session number is the wall clock plus one of these offsets. If the replicas already know a
- * higher number, the client retries with a fresh clock reading and the next offset. The first retry
- * still adds 0: if the higher number came from a clock that is only slightly ahead, ours has passed
- * it during the round trip.
+ * A session number is at least the wall clock plus one of these offsets, and each retry takes the
+ * next one. They are for replicas that do not name the number that they know, as those of earlier
+ * releases. The first retry still adds 0: if the higher number came from a clock that is only
+ * slightly ahead, ours has passed it during the round trip.
  */
 static const u64 ahead[] = {
 	0, 0, 1ull << 36, 1ull << 40, 1ull << 44, 1ull << 48, 1ull << 52, 1ull << 56,
 	1ull << 60, 1ull << 62, 1ull << 63, 3ull << 62,
 };
 
-bool pbft_client_next_session(struct pbft_client *c)
+bool pbft_client_next_session(struct pbft_client *c, u64 known)
 {
 	u64 clock = clock_ns(CLOCK_REALTIME) % CLOCK_END;
 	struct pbft_transport *t = c->transport;
@@ -41,6 +50,8 @@ bool pbft_client_next_session(struct pbft_client *c)
 		t->last_session = clock;
 	}
 	c->session = max(clock + ahead[c->attempt++], c->hello_session + 1);
+	if (c->session <= known)
+		c->session = known + 1 + pbft_client_random(c, SPREAD);
 	return true;
 }
 
@@ -73,8 +84,6 @@ void pbft_client_restart(struct pbft_client *c, u64 now)
 		reset_slot(c, &c->reads[i]);
 	c->first_unsent = c->oldest;
 	c->flight = 0;
-	c->resent = false;
-	c->confirming = false;
 	pbft_client_hold(c, now);
 	pbft_client_hello(c, c->hello_wait);
 }
@@ -85,44 +94,39 @@ void pbft_client_new_session(struct pbft_client *c, u64 now)
 	c->last_sent_t = c->t_offset;
 	c->begun = false;
 	c->attempt = 0;
-	pbft_client_next_session(c);
+	pbft_client_next_session(c, 0);
 	pbft_client_restart(c, now);
 	client_activate(c);
 }
 
-static void end(struct pbft_client *c)
+void pbft_client_end_stale(struct pbft_client *c)
 {
 	c->stats.stale += c->owed;
 	pbft_client_end(c, -ESTALE);
 }
 
-void pbft_client_id_confirmed(struct pbft_client *c, u64 now)
+/* Return the highest session number that a correct replica has named in its refusal. */
+static u64 known_session(const struct pbft_client *c)
 {
-	if (pbft_client_next_session(c))
-		pbft_client_restart(c, now);
-	else
-		end(c);
+	u64 known[PBFT_N_MAX];
+
+	for (u32 i = 0; i < c->n; i++)
+		known[i] = c->peers[i].known_session;
+	return pbft_honest_bound(&c->voters, c->replaced, known);
 }
 
-/*
- * Handle the replicas' report that they know a newer session of this client. Retry with a higher
- * session number only if none of our requests can have executed.
- *
- * A request that was sent only once and was reported stale has not executed. A retransmitted one
- * may have executed before another program took over the client id. In that case first ask the
- * replicas, by a HELLO, whether another program is using the id.
- */
-void pbft_client_replaced(struct pbft_client *c, u64 now)
+void pbft_client_refused(struct pbft_client *c, u64 now)
 {
-	if (c->begun) {
-		end(c);
-	} else if (!c->resent) {
-		pbft_client_id_confirmed(c, now);
-	} else if (!c->confirming) {
-		c->confirming = true;
-		c->hello_wait = all_replicas(c);
-		c->hello_interval = c->cluster->cfg.t_base;
-		c->hello_at = now + c->hello_interval;
-		pbft_client_hello(c, c->hello_wait);
-	}
+	/*
+	 * If our session has been in use, or if the replicas have accepted an earlier HELLO of it,
+	 * then the newer session belongs to another program that has since taken over the client
+	 * id. Do not take the id back.
+	 */
+	c->begun |= c->last_sent_t > c->t_offset || (c->newest && c->newest < c->hello_session);
+	if ((c->begun || c->busy) && pbft_subclient_move(c, now))
+		return;
+	if (!c->begun && pbft_client_next_session(c, known_session(c)))
+		pbft_client_restart(c, now);
+	else
+		pbft_client_end_stale(c);
 }

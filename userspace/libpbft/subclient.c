@@ -87,6 +87,19 @@ void pbft_subclient_release(struct pbft_client *c)
 	c->sub.locked = false;
 }
 
+/*
+ * Return the lease on the client's id, so that a process on another machine need not wait for it to
+ * expire. After fork() only the process that opened the transport does so, and only if no other
+ * process has used the transport since.
+ */
+void pbft_subclient_end(struct pbft_client *c)
+{
+	const struct pbft_transport *t = c->transport;
+
+	if (c->sub.locked && t->opener == getpid() && *t->guard.shared_uses == t->guard.uses)
+		pbft_client_last_hello(c);
+}
+
 /* ---- choosing an id --------------------------------------------------------------------- */
 
 /*
@@ -165,12 +178,10 @@ static void stop_sharing(struct pbft_client *c, u64 now)
 	pbft_subclient_release(c);
 	c->sub = (struct subclient){ 0 };
 	c->sender = c->id;
-	if (!must_share) {
+	if (must_share)
+		pbft_client_end_stale(c);
+	else
 		pbft_client_new_session(c, now);
-		return;
-	}
-	c->stats.stale += c->owed;
-	pbft_client_end(c, -ESTALE);
 }
 
 void pbft_subclient_probe_answered(struct pbft_client *c, u32 replica, u64 now)
@@ -198,8 +209,6 @@ void pbft_subclient_unanswered(struct pbft_client *c, u64 now)
 		pbft_subclient_move(c, now);
 	} else {
 		pbft_client_probe(c, c->hello_wait);
-		if (c->oldest != c->next_t)
-			pbft_client_query_health(c, slot_of(c, c->oldest), now);
 	}
 }
 

@@ -35,7 +35,7 @@ void pbft_client_timer_init(struct pbft_client *c, u64 now)
 
 /* ---- the retransmission timeout ------------------------------------- */
 
-static u64 random_below(struct pbft_client *c, u64 limit)
+u64 pbft_client_random(struct pbft_client *c, u64 limit)
 {
 	u64 z = c->rng += 0x9e3779b97f4a7c15ull;	/* splitmix64 */
 
@@ -84,7 +84,7 @@ u64 pbft_client_timeout(struct pbft_client *c)
 {
 	u64 t = timeout_now(c);
 
-	return t + random_below(c, t / 8);
+	return t + pbft_client_random(c, t / 8);
 }
 
 void pbft_client_restart_timer(struct pbft_client *c, struct slot *s, u64 now)
@@ -201,7 +201,6 @@ static void retransmit(struct pbft_client *c, struct slot *s, u64 now)
 		c->resent_at = now;
 	}
 	c->stats.retransmits++;
-	c->resent = true;
 	s->to_all = true;
 	if (slot_has_replier(s) &&
 	    (!slot_is_fragmented(c, s) || has_reply(c, s) ||
@@ -257,10 +256,6 @@ void pbft_client_hello_acked(struct pbft_client *c, u32 replica, u64 now)
 	c->hello_wait &= ~(1ull << replica);
 	if (pbft_is_quorum(&c->voters, pbft_all_voters(&c->voters) & ~c->hello_wait))
 		c->sub.unconfirmed = false;
-	if (c->confirming && !pbft_has_survivor(&c->voters, c->hello_wait)) {
-		pbft_client_id_confirmed(c, now);
-		return;
-	}
 	if (!c->newest && pbft_has_survivor(&c->voters, pbft_all_voters(&c->voters) & ~c->hello_wait)) {
 		c->newest = c->hello_session;
 		c->newest_at = now;
@@ -283,6 +278,17 @@ u64 pbft_client_hello_due(const struct pbft_client *c)
 	return c->held ? c->hello_sent + min(pause, c->cluster->cfg.t_base) : c->hello_at;
 }
 
+/* Operations that are held back may time out too, so ask for the reports that explain it. */
+static void query_health_while_held(struct pbft_client *c, u64 now)
+{
+	if (!c->held || now - c->held_since < c->cluster->cfg.t_base / 2)
+		return;
+	if (c->oldest != c->next_t)
+		pbft_client_query_health(c, slot_of(c, c->oldest), now);
+	else if (c->reads[0].state != SLOT_FREE)
+		pbft_client_query_health(c, &c->reads[0], now);
+}
+
 /*
  * While operations are outstanding, repeat HELLO to the replicas that have not answered it.
  * Also repeat it to all replicas periodically, because a restarted replica has lost the
@@ -302,6 +308,7 @@ static void repeat_hello(struct pbft_client *c, u64 now)
 		pbft_client_resend_hello(c, c->hello_wait);
 		if (c->sub.unconfirmed)
 			pbft_subclient_unanswered(c, now);
+		query_health_while_held(c, now);
 		return;
 	}
 	if (!c->hello_wait)
@@ -373,28 +380,17 @@ void pbft_client_hold(struct pbft_client *c, u64 now)
 
 /*
  * Return the time until which requests are held back while we wait for HELLO-ACKs. Once f + 1
- * replicas have answered, wait only briefly, because the others may be down. Before that, wait
- * longer: no request could complete anyway, and a replica may yet report that this client id has a
- * newer session.
+ * replicas have accepted the HELLO, wait only briefly, because the others may be down. Before that,
+ * wait without a limit: no request could complete anyway, and the replicas may yet refuse the
+ * session, after which only requests that were never sent can go on in another one.
+ *
+ * Processes that share a key each use their own sub-client id. Send no request until a quorum has
+ * accepted our id, because replicas of earlier releases drop requests from sub-clients.
  */
 u64 pbft_client_held_until(const struct pbft_client *c)
 {
-	u64 t_base = c->cluster->cfg.t_base;
-
-	/*
-	 * Processes that share a key each use their own sub-client id. Send no request until a
-	 * quorum has accepted our id, because replicas of earlier releases drop requests from
-	 * sub-clients.
-	 */
-	if (c->sub.unconfirmed)
-		return U64_MAX;
-	/*
-	 * No replica answers, and their Encrypt setting seems to differ from ours. Do not send the
-	 * requests, because they might go in plaintext to a cluster that expects encryption.
-	 */
-	if (c->transport->other_encrypt && pbft_client_silent(c) == all_replicas(c))
-		return U64_MAX;
-	return c->newest ? c->newest_at + t_base / 10 : c->held_since + 3 * t_base;
+	return c->newest && !c->sub.unconfirmed ? c->newest_at + c->cluster->cfg.t_base / 10 :
+						  U64_MAX;
 }
 
 static bool still_held(struct pbft_client *c, u64 now)

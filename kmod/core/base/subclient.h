@@ -28,6 +28,8 @@
  */
 #define PBFT_LEASE_NS		30000000000ULL
 #define PBFT_HELLO_BUSY		((u64)S64_MAX)
+/* A HELLO with this seq ends its machine's lease instead of renewing it, and is not answered. */
+#define PBFT_HELLO_LAST		((u64)S64_MAX)
 /*
  * To detect replicas of older releases, which lack sub-client support, a client sends a HELLO with
  * this session number and a machine id. Current replicas ignore such a HELLO, so any replica that

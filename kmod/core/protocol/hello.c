@@ -11,6 +11,12 @@ enum pbft_hello_verdict pbft_hello_check(struct pbft_hello_state *last,
 
 	if (machine && session == PBFT_HELLO_PROBE)
 		return PBFT_HELLO_IS_LATE;
+	if (machine && seq == PBFT_HELLO_LAST) {
+		if (machine != last->machine || session < last->session)
+			return PBFT_HELLO_IS_LATE;
+		last->machine = 0;
+		return PBFT_HELLO_IS_NEWEST;
+	}
 	if (machine && last->machine && machine != last->machine && now < last->at + PBFT_LEASE_NS)
 		return PBFT_HELLO_IS_BUSY;
 	if (session < last->session)
@@ -29,22 +35,67 @@ void pbft_hello_refuse(struct pbft_hello_ack *out, const struct pbft_wire_id *id
 	out->session = m->session;
 }
 
+/*
+ * Answer the client's newest HELLO. Refuse it if it is of an old session. The host checks that too,
+ * but it knows only the HELLOs since its start. A refusal names the newest session in the field for
+ * the view, so that the client can choose a higher one.
+ */
+static void answer(struct pbft_core *c, const struct pbft_client *cl)
+{
+	const u64 newest = max(cl->session, cl->lookup.session);
+	const bool replaced = cl->hello.session < newest;
+	struct pbft_buf *buf = pbft_msg(c, PBFT_HELLO_ACK, sizeof(struct pbft_hello_ack),
+					replaced ? min_t(u64, newest, S64_MAX) : c->view,
+					replaced ? PBFT_HELLO_REPLACED : cl->hello.seq);
+
+	if (buf)
+		((struct pbft_hello_ack *)buf->data)->session = cpu_to_le64(cl->hello.session);
+	pbft_send_client(c, cl->id, buf);
+}
+
+/*
+ * Must the answer wait until the application has looked up the client's stored session? After a
+ * restart or a state transfer only the application knows that session. Had we accepted an older
+ * one, the client's first request would be STALE, and the client could not send it again.
+ *
+ * The application may drop a lookup, so each HELLO repeats it, but only for one base timeout.
+ */
+static bool needs_lookup(struct pbft_core *c, struct pbft_client *cl)
+{
+	if (cl->committed_known || cl->lookup.done || !c->bound || c->fetching)
+		return false;
+	cl->lookup.since = cl->lookup.since ?: c->now;
+	return pbft_within(c, cl->lookup.since, c->cfg.t_base);
+}
+
 void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt)
 {
-	struct pbft_client *cl = pbft_client_get(c, pkt->head.sender);
 	const struct pbft_hello *m = pkt->data;
-	struct pbft_buf *buf;
-	u64 seq;
+	struct pbft_client *cl;
 
+	if (pkt->head.view && pkt->head.seq == PBFT_HELLO_LAST)
+		return;
+	cl = pbft_client_get(c, pkt->head.sender);
 	if (!cl)
 		return;
-	/*
-	 * Refuse a HELLO of an old session. The host checks that too, but it may have missed the
-	 * newer session's HELLO.
-	 */
-	seq = le64_to_cpu(m->session) < cl->session ? PBFT_HELLO_REPLACED : pkt->head.seq;
-	buf = pbft_msg(c, PBFT_HELLO_ACK, sizeof(struct pbft_hello_ack), c->view, seq);
-	if (buf)
-		((struct pbft_hello_ack *)buf->data)->session = m->session;
-	pbft_send_client(c, pkt->head.sender, buf);
+	cl->hello.session = le64_to_cpu(m->session);
+	cl->hello.seq = pkt->head.seq;
+	if (needs_lookup(c, cl))
+		pbft_read_session(c, cl);
+	else
+		answer(c, cl);
+}
+
+void pbft_session_found(struct pbft_core *c, struct pbft_client *cl, const struct pbft_result *res)
+{
+	__le64 session = 0;
+
+	if (!cl->lookup.since || cl->lookup.done)
+		return;
+	/* An application of an earlier release has no result for this lookup. */
+	if (res && res->len == sizeof(session) && !c->repairing)
+		memcpy(&session, res->data, sizeof(session));
+	cl->lookup.session = le64_to_cpu(session);
+	cl->lookup.done = true;
+	answer(c, cl);
 }

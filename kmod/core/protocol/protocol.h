@@ -118,6 +118,8 @@ void pbft_request_add(struct pbft_core *c, const struct pbft_packet *pkt,
 void pbft_clients_relay_overdue(struct pbft_core *c);
 void pbft_clients_hand_over(struct pbft_core *c);
 void pbft_on_hello(struct pbft_core *c, const struct pbft_packet *pkt);
+/* Handle the application's answer to pbft_read_session(). @res may be NULL. */
+void pbft_session_found(struct pbft_core *c, struct pbft_client *cl, const struct pbft_result *res);
 
 /* client_auth.c: clients whose MACs are invalid at some replicas */
 void pbft_on_nack(struct pbft_core *c, const struct pbft_packet *pkt);
@@ -180,6 +182,8 @@ void pbft_logged_executed(struct pbft_core *c, const struct pbft_batch *b,
 void pbft_on_read(struct pbft_core *c, const struct pbft_packet *pkt);
 void pbft_reads_due(struct pbft_core *c);
 void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl, const struct pbft_pending *p);
+/* Ask the application for the number of the client's stored session. */
+void pbft_read_session(struct pbft_core *c, struct pbft_client *cl);
 void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 			const struct pbft_read_answer *ans);
 /*

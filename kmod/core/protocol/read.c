@@ -247,6 +247,13 @@ void pbft_read_owed(struct pbft_core *c, struct pbft_client *cl,
 		submit_read(c, cl, r, NULL);
 }
 
+void pbft_read_session(struct pbft_core *c, struct pbft_client *cl)
+{
+	struct pbft_pending_read r = { 0 };
+
+	submit_read(c, cl, &r, NULL);
+}
+
 static void reply_stored(struct pbft_core *c, struct pbft_client *cl, u64 session, u64 t,
 			 const struct pbft_result *res)
 {
@@ -275,6 +282,10 @@ void pbft_read_answered(struct pbft_core *c, const struct pbft_read *read,
 	struct pbft_pending_read *r =
 		cl ? pending_read_find(cl, read->session, read->t, read->owed) : NULL;
 
+	if (cl && pbft_read_is_session(read)) {
+		pbft_session_found(c, cl, ans->res);
+		return;
+	}
 	if (!r || r->held)
 		return;		/* this read has expired or has already been answered */
 	r->since = 0;

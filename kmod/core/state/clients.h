@@ -71,6 +71,15 @@ struct pbft_client {
 	u64 session, next;
 	/* @next may be too low: this core may have missed the results of later operations. */
 	bool next_stale;
+	struct {
+		u64 session, seq;
+	} hello;		/* the client's newest HELLO */
+	/* The lookup of the client's stored session in the application's state: see hello.c. */
+	struct {
+		u64 since;	/* when we first asked; 0: we have not */
+		u64 session;
+		bool done;
+	} lookup;
 	/*
 	 * The client's session and next operation number once all committed batches have executed.
 	 * Valid if @committed_known is set: see committed_sessions.c.

@@ -123,5 +123,6 @@ void pbft_committed_reset(struct pbft_core *c)
 		for (cl = c->clients[i]; cl; cl = cl->hash_next) {
 			cl->committed_known = false;
 			cl->next_stale = cl->session != 0;
+			memset(&cl->lookup, 0, sizeof(cl->lookup));
 		}
 }

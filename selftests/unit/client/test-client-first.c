@@ -169,7 +169,7 @@ static void test_hello_resend(void)
 	}
 	ok(fk.r[1].hello_session == named && fk.r[1].hello_seq == 5,
 	   "a HELLO that is resent soon keeps its identifier, so late answers to it count");
-	fake_now += 3 * T_BASE;
+	fake_now += fk.cluster.cfg.t_max + 1;
 	run_until_idle();
 	ok(fk.r[1].hello_session > named,
 	   "a HELLO that is resent much later has a new identifier, so old answers are void");

@@ -46,12 +46,13 @@ static void start(bool read_only, u32 a, u32 b, u32 c, u32 d)
 {
 	fake_init(&fk, false, PBFT_MAC_DEFAULT);
 	fk.cluster.cfg.read_only = read_only;
+	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
+		abort();
+	fake_serve(&fk);	/* the client sends no request until its HELLO is accepted */
 	fk.r[0].way = a;
 	fk.r[1].way = b;
 	fk.r[2].way = c;
 	fk.r[3].way = d;
-	if (pbft_client_open(&client, &fk.cluster, FAKE_CLIENT, fk.client_private))
-		abort();
 }
 
 static void finish(void)

@@ -133,6 +133,7 @@ static bool await_replies(u32 replies)
 static void test_old_votes(void)
 {
 	start();
+	fake_serve(&fk);
 	only(1, FAKE_WRONG);
 	begin("truth");
 	ok(await_replies(2) && !op.calls,
@@ -149,6 +150,7 @@ static void test_old_votes(void)
 	finish();
 
 	start();
+	fake_serve(&fk);
 	only(1, FAKE_STALE);
 	begin("truth");
 	ok(await_replies(2) && !op.calls,
@@ -263,19 +265,10 @@ static void test_ahead(void)
 		   year);
 		pbft_client_close(client);
 		open_client();
-		/*
-		 * Simulate a restart of all replicas: they now accept a HELLO for an outdated
-		 * session, but reject that session's requests as STALE.
-		 */
-		fk.refuse_older = false;
-		fk.stale_older = true;
-		ok(do_op("d") && do_op("e"),
-		   "a reopened client works if only the service knows its later-dated session");
-		pbft_client_close(client);
-		open_client();
 		only(0, FAKE_SILENT);
 		begin("f");
-		while (stats().retransmits < 3)
+		passed_ms += 5000;
+		for (u32 hellos = fk.r[0].hellos; fk.r[0].hellos < hellos + 3;)
 			turn();
 		only(0, 0);
 		fk.r[1].way = 0;
@@ -283,30 +276,85 @@ static void test_ahead(void)
 		fk.r[3].way = 0;
 		ok(done() && !op.err && !strcmp(op.result, "r:f"),
 		   "a reopened client works if the first answers come late");
-		ok(fk.executed == 6, "each operation is executed once");
+		ok(fk.executed == 4, "each operation is executed once");
 		finish();
 	}
 	year = 0;
 }
 
+/* Replicas name the session that they know. One of them is Byzantine, and names a huge number. */
+static void test_named(void)
+{
+	const u64 stored = clock_ns(CLOCK_REALTIME) + 3600 * SEC;
+	u64 first = 0;
+
+	for (u32 run = 0; run < 2; run++) {
+		start();
+		fk.session = stored;
+		fk.refuse_older = true;
+		for (u32 i = 0; i < FAKE_N; i++)
+			fk.r[i].names = i ? stored : S64_MAX;
+		ok(do_op("a") && fk.session > stored && fk.session < stored + SEC,
+		   "a client begins just above the session that correct replicas name");
+		ok(fk.session != first, "it does not choose the session of another such client");
+		first = fk.session;
+		finish();
+	}
+}
+
+/* Start a client, and let it send the operation "a", which gets no reply. */
+static void send_unanswered(void)
+{
+	start();
+	fake_serve(&fk);
+	only(0, FAKE_SILENT);
+	begin("a");
+	while (!fk.executed)
+		turn();
+}
+
 /*
  * The session is replaced after an operation was sent. The operation may have executed, so the
- * client must fail it and not send it again in a new session.
+ * client must fail it and not send it again in a new session, however it learns of the other.
  */
 static void test_begun(void)
 {
-	u32 i;
-
-	start();
-	only(0, FAKE_SILENT);
-	begin("a");
-	while (!fk.r[0].requests)
-		turn();
-	for (i = 0; i < FAKE_N; i++)
+	send_unanswered();
+	for (u32 i = 0; i < FAKE_N; i++)
 		fk.r[i].way = FAKE_REPLACED;
-	ok(done() && op.err == -ESTALE,
+	ok(done() && op.err == -ESTALE && fk.executed == 1,
 	   "an operation sent before its session was replaced fails with ESTALE");
 	finish();
+
+	/*
+	 * The replicas have restarted and accept any HELLO. Without a retransmission, the STALE
+	 * replies are for a copy of the request that the network has made.
+	 */
+	for (u32 retransmits = 0; retransmits < 2; retransmits++) {
+		send_unanswered();
+		fk.session += SEC;
+		fk.stale_older = true;
+		while (stats().retransmits < retransmits)
+			turn();
+		for (u32 i = 0; i < FAKE_N; i++)
+			fk.r[i].way = 0;
+		if (!retransmits)
+			fake_duplicate(&fk);
+		ok(done() && op.err == -ESTALE && fk.executed == 1,
+		   "an operation that is STALE after %u retransmissions is not executed again",
+		   retransmits);
+		finish();
+	}
+}
+
+static void test_close(void)
+{
+	start();
+	ok(do_op("a") && !fk.r[0].last_hellos, "a client keeps the lease on its id while it is open");
+	pbft_client_close(client);
+	fake_serve(&fk);
+	ok(fk.r[0].last_hellos == 1 && fk.r[3].last_hellos == 1, "it returns the lease when it closes");
+	fake_exit(&fk);
 }
 
 /* Another program takes over an idle client's id. The client must not take the id back. */
@@ -330,7 +378,9 @@ int main(void)
 	test_old_keys();
 	test_old_refusals();
 	test_ahead();
+	test_named();
 	test_begun();
+	test_close();
 	test_idle();
 	return done_testing();
 }

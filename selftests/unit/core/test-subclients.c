@@ -52,6 +52,81 @@ static void test_leases(void)
 	   "a client of an earlier release neither respects nor takes a lease");
 }
 
+static enum pbft_hello_verdict last_hello(struct pbft_hello_state *last, u64 machine, u64 session)
+{
+	const struct pbft_hello m = {
+		.hdr.view = cpu_to_le64(machine), .hdr.seq = cpu_to_le64(PBFT_HELLO_LAST),
+		.session = cpu_to_le64(session),
+	};
+
+	return pbft_hello_check(last, &m, 0);
+}
+
+static void test_return(void)
+{
+	struct pbft_hello_state last = { 0 };
+
+	hello(&last, 7, 10, 0);
+	last_hello(&last, 8, 11);
+	last_hello(&last, 7, 9);
+	ok(hello(&last, 8, 12, 1) == PBFT_HELLO_IS_BUSY,
+	   "neither another machine nor an older session can end a lease");
+	last_hello(&last, 7, 10);
+	ok(hello(&last, 7, 10, 1) == PBFT_HELLO_IS_LATE &&
+	   hello(&last, 8, 12, 1) == PBFT_HELLO_IS_NEWEST,
+	   "a returned id is free at once, also after a copy of the first HELLO");
+}
+
+static void greet(struct peers *p, u32 client, u64 session, u64 seq)
+{
+	const __le64 body = cpu_to_le64(session);
+
+	peers_forget(p);
+	peers_send(p, PBFT_HELLO, client, 7, seq, &body, sizeof(body));
+}
+
+/* Answer the core's last lookup as the application, with @len bytes of the number @session. */
+static void found(struct peers *p, u64 session, u32 len)
+{
+	const __le64 number = cpu_to_le64(session);
+	const struct pbft_result res = { .data = &number, .len = len };
+
+	pbft_read_done(p->core, p->now, &p->read,
+		       &(struct pbft_read_answer){ .res = len ? &res : NULL });
+	peers_drain(p);
+}
+
+/* The sub-clients are new to a core that has executed batches, as all are after a restart. */
+static void test_lookup(void)
+{
+	struct peers p = { 0 };
+
+	peers_start(&p, true);
+	peers_run_to(&p, 1);
+	greet(&p, SUB(1), 10, 1);
+	ok(!p.sent[PBFT_HELLO_ACK] && p.out[PBFT_OUT_READ] == 1 && pbft_read_is_session(&p.read),
+	   "the first HELLO of a client waits for the lookup of its stored session");
+	found(&p, 20, 8);
+	ok(p.sent[PBFT_HELLO_ACK] == 1 && p.hello_ack == PBFT_HELLO_REPLACED,
+	   "it is refused if the stored session is newer");
+	greet(&p, SUB(1), 21, 2);
+	ok(p.hello_ack == 2 && !p.out[PBFT_OUT_READ], "a newer one is accepted without a lookup");
+	greet(&p, SUB(1), 21, PBFT_HELLO_LAST);
+	ok(!p.sent[PBFT_HELLO_ACK], "the HELLO that returns a lease is not answered");
+
+	greet(&p, SUB(2), 10, 3);
+	found(&p, 0, 0);
+	ok(p.hello_ack == 3, "a HELLO is accepted if the application does not know the lookup");
+
+	greet(&p, SUB(3), 10, 4);
+	greet(&p, SUB(3), 10, 5);
+	ok(!p.sent[PBFT_HELLO_ACK] && p.out[PBFT_OUT_READ] == 1, "a lost lookup is repeated");
+	p.now += p.core->cfg.t_base;
+	greet(&p, SUB(3), 10, 6);
+	ok(p.hello_ack == 6, "an application that does not answer delays a HELLO by one timeout");
+	peers_stop(&p);
+}
+
 static void test_lifetime(void)
 {
 	const u32 unknown = pbft_subclient(PEERS_CLIENT + 1, 1);
@@ -127,6 +202,8 @@ int main(void)
 {
 	test_ids();
 	test_leases();
+	test_return();
+	test_lookup();
 	test_lifetime();
 	test_blame(SUB(1), "one of its sub-clients");
 	test_blame(SUB(9), "a sub-client that this replica has never authenticated");

@@ -93,6 +93,21 @@ def outstanding():
     assert isinstance(answers[0], pbft.Replaced)
 
 
+def queued_mvcc():
+    """A request that <pbft/mvcc.h> had queued before the fork is sent by one process only."""
+    client = new_client()
+    coordinator = client._session.mvcc()
+    steps = coordinator.run(pbft.Put("queued", "1"), 120)
+    signal, _ = next(steps)
+
+    def finish():
+        while not signal.is_set:
+            coordinator.poll()
+    assert in_child(finish) == "None"
+    finish()
+    assert pbft.Client(timeout=120).range("queued").records[0].version == 1
+
+
 def busy_thread():
     client, inside, leave = new_client(), threading.Event(), threading.Event()
 
