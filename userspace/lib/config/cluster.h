@@ -157,6 +157,9 @@ struct pbft_cluster {
 	 * change. Empty if the cluster has no [Admin], or was not loaded from a file.
 	 */
 	char path[PATH_MAX];
+	/* Who is told when the file is rewritten, and until when a failure is not reported again. */
+	void (*on_save)(int err, const char *message);
+	u64 quiet_until;
 };
 
 /* Return the size of the longest message, with its MACs, that fits in one datagram. */
