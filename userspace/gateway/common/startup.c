@@ -75,6 +75,9 @@ static int take_option(struct runtime *rt, const struct program *p, int opt, cha
 	case 'c':
 		rt->cluster_file = optarg;
 		return -1;
+	case 'S':
+		rt->saved_cluster = optarg;
+		return -1;
 	case 'k':
 		rt->key_file = optarg;
 		return -1;
@@ -164,6 +167,22 @@ static bool open_client(struct runtime *rt, const uint8_t key[32])
 	return !ret;
 }
 
+static void report_save(int err, const char *message)
+{
+	if (err || !wants_json)
+		report_error("%s", message);
+}
+
+static int read_cluster(struct runtime *rt, char *err, size_t errlen)
+{
+	const char *path = rt->cluster_file, *saved = rt->saved_cluster;
+	const int rc = saved ? pbft_cluster_open_copy(&rt->cluster, path, saved, err, errlen) :
+			       pbft_cluster_open(&rt->cluster, path, err, errlen);
+
+	pbft_cluster_on_save(rt->cluster, report_save);
+	return rc;
+}
+
 static bool open_cluster(struct runtime *rt)
 {
 	char err[512];
@@ -173,8 +192,7 @@ static bool open_cluster(struct runtime *rt)
 	rt->cluster_file = pbft_find_cluster(rt->cluster_file, "-c FILE", err, sizeof(err));
 	if (rt->cluster_file)
 		rt->key_file = pbft_find_client_key(rt->key_file, "-k FILE", err, sizeof(err));
-	if (!rt->cluster_file || !rt->key_file ||
-	    pbft_cluster_open(&rt->cluster, rt->cluster_file, err, sizeof(err))) {
+	if (!rt->cluster_file || !rt->key_file || read_cluster(rt, err, sizeof(err))) {
 		report_error("%s", err);
 		return false;
 	}

@@ -11,6 +11,11 @@
 #include "lib/cli/default_paths.h"
 
 #define LISTEN_MAX	8
+/*
+ * A client notices a new epoch only while it waits for a result. So a gateway without work asks the
+ * cluster something at this interval. Otherwise all machines that it knows could be replaced.
+ */
+#define IDLE_PROBE_INTERVAL	(3 * NSEC_PER_SEC)
 
 enum exit_code {
 	EXIT_DONE = 0,
@@ -22,6 +27,9 @@ enum exit_code {
 #define COMMON_USAGE \
 "  -c, --cluster FILE   the cluster file; default: $PBFT_CLUSTER, else\n" \
 "                       " PBFT_CONF_DIR "/cluster.conf\n" \
+"      --saved-cluster FILE\n" \
+"                       store new epochs in FILE instead of the cluster file, and\n" \
+"                       start from the newer of the two\n" \
 "  -i, --id ID          the client id; default: the id that matches the key\n" \
 "  -k, --key FILE       the client's private key; default: $PBFT_KEY, else\n" \
 "                       " PBFT_CONF_DIR "/client.key\n" \
@@ -34,6 +42,7 @@ enum exit_code {
 #define COMMON_OPTIONS \
 	{ "listen", required_argument, NULL, 'l' }, \
 	{ "cluster", required_argument, NULL, 'c' }, \
+	{ "saved-cluster", required_argument, NULL, 'S' }, \
 	{ "id", required_argument, NULL, 'i' }, \
 	{ "key", required_argument, NULL, 'k' }, \
 	{ "timeout", required_argument, NULL, 't' }, \
@@ -52,7 +61,7 @@ struct program {
 };
 
 struct runtime {
-	const char *cluster_file, *key_file;
+	const char *cluster_file, *saved_cluster, *key_file;
 	u32 id;
 	u64 timeout;		/* time limit for one operation, in ns */
 	const char *where[LISTEN_MAX];

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "gateway.h"
+#include "gateway/common/startup.h"
 #include "lib/cli/cli.h"
 
 #define PROBE_INTERVAL	NSEC_PER_SEC
@@ -92,11 +93,11 @@ static void report_outage(struct gateway *g)
 void monitor_tick(struct gateway *g, u64 now)
 {
 	const u64 last = max(g->answered_at, g->probed_at);
-	const bool needed = g->n_conns || g->retention || !g->probed_at;
+	const u64 interval = g->n_conns || g->retention ? PROBE_INTERVAL : IDLE_PROBE_INTERVAL;
 
 	if (g->probing && !g->no_leader && now > last + OUTAGE_TIME)
 		report_outage(g);
-	if (!g->probing && needed && (!last || now > last + PROBE_INTERVAL)) {
+	if (!g->probing && (!last || now > last + interval)) {
 		g->probing = !pbft_mvcc_submit(g->mvcc, &read_status, 0, probed, g);
 		g->probed_at = now;
 	}

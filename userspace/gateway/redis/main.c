@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /* pbft-redis: a gateway for Redis clients. This file has the options and the event loop. */
+#include <pbft/kv.h>
 #include <stdlib.h>
 
 #include "gateway.h"
 #include "gateway/common/startup.h"
 #include "lib/cli/cli.h"
+#include "lib/util/clock.h"
 
 static const char usage[] =
 "usage: pbft-redis [OPTION...]\n"
@@ -21,13 +23,29 @@ static const struct program program = {
 	.name = "pbft-redis", .usage = usage, .options = options, .default_listen = "127.0.0.1:6379",
 };
 
+static void probed(void *arg, int err, u8 status, const void *result, u32 len)
+{
+}
+
+/* Follow the cluster's epochs while no command is running: see IDLE_PROBE_INTERVAL. */
+static void probe(struct gateway *f)
+{
+	u8 op[32];
+	const int len = pbft_kv_get(op, sizeof(op), "?", 1);
+
+	if (!pbft_client_outstanding(f->client))
+		pbft_client_read(f->client, op, len, 0, probed, NULL);
+}
+
 static int loop(struct gateway *f, struct runtime *rt)
 {
+	u64 probe_at = now_ns() + IDLE_PROBE_INTERVAL;
 	struct epoll_event events[64];
 
 	while (!runtime_stopped() && !f->failed) {
+		const u64 deadline = f->sweep ? 0 : pbft_client_deadline(f->client);
 		const int n = runtime_wait(rt, events, ARRAY_SIZE(events),
-					   f->sweep ? 0 : pbft_client_deadline(f->client));
+					   deadline < probe_at ? deadline : probe_at);
 
 		if (n < 0)
 			return EXIT_CLUSTER;
@@ -38,6 +56,10 @@ static int loop(struct gateway *f, struct runtime *rt)
 				conn_accept(f, rt->listeners[listener]);
 			else if (events[i].data.ptr)
 				conn_event(events[i].data.ptr, events[i].events);
+		}
+		if (now_ns() >= probe_at) {
+			probe(f);
+			probe_at = now_ns() + IDLE_PROBE_INTERVAL;
 		}
 		pbft_client_poll(f->client, 0);
 		op_send_waiting(f);

@@ -31,8 +31,23 @@ int pbft_cluster_open(struct pbft_cluster **cluster, const char *path, char *err
 /* Like pbft_cluster_open(), from the string @text. @name replaces the file name in @err. */
 int pbft_cluster_open_text(struct pbft_cluster **cluster, const char *name, const char *text,
 			   char *err, size_t errlen);
+/*
+ * Like pbft_cluster_open(), for a program that cannot write @path. Clients store each new epoch in
+ * the file @copy instead, and the newer of the two files is read.
+ */
+int pbft_cluster_open_copy(struct pbft_cluster **cluster, const char *path, const char *copy,
+			   char *err, size_t errlen);
 /* Free @cluster, which may be NULL. All its clients and transports must be closed already. */
 void pbft_cluster_close(struct pbft_cluster *cluster);
+
+/* @err is 0 or -errno, and @message is one line for the program's log. */
+typedef void (*pbft_save_fn)(int err, const char *message);
+
+/*
+ * Call @fn whenever a client of @cluster has stored a new epoch in the cluster file, or has failed
+ * to. By default a failure is printed on the standard error. Set this before @cluster is used.
+ */
+void pbft_cluster_on_save(struct pbft_cluster *cluster, pbft_save_fn fn);
 
 /* The number of replicas, and how many of them, in any combination, may be faulty at a time. */
 uint32_t pbft_cluster_replicas(const struct pbft_cluster *cluster);

@@ -5,6 +5,7 @@
 #include "fetch.h"
 #include "lib/config/resolve.h"
 #include "lib/health/query.h"
+#include "save.h"
 
 #define CONNECT_TIME	(3 * NSEC_PER_SEC)
 #define ANSWER_TIME	(30 * NSEC_PER_SEC)
@@ -133,10 +134,8 @@ struct pbft_cluster *pbft_cert_fetch_epoch(struct pbft_cert_fetch *a, const stru
 		pbft_cert_next_epoch(s, c, &next);
 		free(s);
 	}
-	if (next) {
-		memcpy(next->path, c->path, sizeof(next->path));
-		pbft_cluster_update(next, next->path);
-	}
+	if (next)
+		pbft_cluster_save(next, c);
 	return next;
 }
 

@@ -51,7 +51,7 @@ struct pbft_cert *pbft_cert_fetch_next(struct pbft_cert_fetch *a, u64 now);
 /*
  * If a member has answered with a valid certificate that ends the epoch of @c, return the next
  * epoch's configuration, and otherwise NULL. The caller frees it with pbft_cluster_close(). The
- * cluster file that @c was loaded from is updated too, if it is writable.
+ * cluster file that @c was loaded from is updated too: see pbft_cluster_save().
  */
 struct pbft_cluster *pbft_cert_fetch_epoch(struct pbft_cert_fetch *a, const struct pbft_cluster *c,
 					   u64 now);

@@ -5,6 +5,11 @@
 
 #include "lib/config/cluster.h"
 
+/*
+ * Let @next take the place of @c, and write it to the file of @c if that is older. The outcome goes
+ * to the function of pbft_cluster_on_save(), or else a failure to the standard error.
+ */
+void pbft_cluster_save(struct pbft_cluster *next, const struct pbft_cluster *c);
 /* Are @a and @b configurations of one cluster, and is @a the older one? */
 bool pbft_cluster_precedes(const struct pbft_cluster *a, const struct pbft_cluster *b);
 

@@ -37,6 +37,10 @@ struct connection {
 	char waits[400];
 };
 
+static void ignore_save(int err, const char *message)
+{
+}
+
 static int open_client(struct connection *t)
 {
 	u8 key[32], public_key[32];
@@ -49,6 +53,8 @@ static int open_client(struct connection *t)
 		directory_assume_key(t->cmd, &t->file, public_key);
 	if (!rc && pbft_find_client(&t->file, key, &t->id, err, sizeof(err)))
 		rc = failed(t->cmd, "%s: %s", path, err);
+	/* end() stores the configuration, and reports a failure. */
+	pbft_cluster_on_save(&t->file, ignore_save);
 	rc = rc ?: pbft_client_open(&t->client, &t->file, t->id, key);
 	explicit_bzero(key, sizeof(key));
 	return rc < 0 ? failed(t->cmd, "%s", pbft_client_strerror(rc)) : rc;
