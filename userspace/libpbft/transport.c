@@ -463,8 +463,7 @@ static void arrived_encrypted(struct pbft_transport *t, void *data, u32 len, u64
 		c->stats.replies_bad++;
 }
 
-static void arrived(void *arg, void *data, u32 len,
-		    const union pbft_udp_addr *from, socklen_t from_len)
+static void arrived(void *arg, void *data, u32 len, const struct pbft_udp_path *path)
 {
 	struct arrival *a = arg;
 	struct pbft_transport *t = a->t;

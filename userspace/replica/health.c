@@ -58,7 +58,7 @@ static void to_replicas(struct pbft_replica *r, u64 to, struct pbft_buf *buf)
 		struct rep_peer *p = &r->replicas[i];
 
 		if (to & BIT_ULL(i) && i != r->self)
-			rep_send_direct(r, p, &p->addr, p->addr_len, buf->data, buf->len);
+			rep_send_direct(r, p, &p->path, buf->data, buf->len);
 	}
 	pbft_buf_put(buf);
 }
@@ -70,7 +70,7 @@ static void query_all(struct pbft_replica *r, const struct pbft_reports *out)
 }
 
 void rep_health_recv(struct pbft_replica *r, struct rep_peer *from, const struct pbft_report *m,
-		     const union pbft_udp_addr *addr, socklen_t addr_len)
+		     const struct pbft_udp_path *path)
 {
 	struct pbft_reports out = { 0 };
 
@@ -79,7 +79,7 @@ void rep_health_recv(struct pbft_replica *r, struct rep_peer *from, const struct
 		to_replicas(r, BIT_ULL(from->id), out.answer);
 		query_all(r, &out);
 	} else if (out.answer) {
-		rep_send_direct(r, from, addr, addr_len, out.answer->data, out.answer->len);
+		rep_send_direct(r, from, path, out.answer->data, out.answer->len);
 		pbft_buf_put(out.answer);
 	}
 }

@@ -113,14 +113,14 @@ int rep_peers_init(struct pbft_replica *r, const struct pbft_cluster *c)
 		return -ENOMEM;
 	}
 	for (i = 0; i < c->n_replicas; i++)
-		memcpy(&addr[i], &r->replicas[i].addr, r->replicas[i].addr_len);
+		memcpy(&addr[i], &r->replicas[i].path.remote, r->replicas[i].path.remote_len);
 	pbft_cluster_update_addresses(c, addr);
 	for (i = 0; i < c->n_replicas; i++) {
 		p = &r->replicas[i];
 		p->id = i;
 		p->public_key = c->replicas[i].public_key;
-		memcpy(&p->addr, &addr[i], sizeof(p->addr));
-		p->addr_len = c->replicas[i].endpoint_len;
+		memcpy(&p->path.remote, &addr[i], sizeof(p->path.remote));
+		p->path.remote_len = c->replicas[i].endpoint_len;
 	}
 	for (i = 0; i < c->n_clients; i++) {
 		p = rep_peer(r, c->clients[i].id);
@@ -179,7 +179,7 @@ int pbft_replica_set_nodes(struct pbft_replica *r, const struct pbft_cluster *wa
 void pbft_replica_set_address(struct pbft_replica *r, u32 id, const struct sockaddr_storage *addr)
 {
 	rep_flush(r);
-	memcpy(&r->replicas[id].addr, addr, sizeof(r->replicas[id].addr));
+	memcpy(&r->replicas[id].path.remote, addr, sizeof(r->replicas[id].path.remote));
 }
 
 bool pbft_replica_node(struct pbft_replica *r, u32 id, struct pbft_replica_node *out)
@@ -190,8 +190,8 @@ bool pbft_replica_node(struct pbft_replica *r, u32 id, struct pbft_replica_node 
 		return false;
 	out->generation = p->rx[0].key.valid ? p->rx[0].id : 0;
 	out->received = p->received;
-	out->addr = &p->addr.sa;
-	out->addr_len = p->addr_len;
+	out->addr = &p->path.remote.sa;
+	out->addr_len = p->path.remote_len;
 	return true;
 }
 

@@ -20,8 +20,7 @@ struct arrival {
 	struct pbft_buf *buf;	/* the buffer that holds only this message, or NULL */
 	struct pbft_head head;
 	struct pbft_request_hash hash;
-	const union pbft_udp_addr *addr;
-	socklen_t addr_len;
+	const struct pbft_udp_path *path;
 };
 
 /* ---- decrypting and verifying MACs ---------------------------------------- */
@@ -153,10 +152,10 @@ static void refuse_hello(struct pbft_replica *r, const struct arrival *m,
 	struct pbft_hello_ack ack;
 
 	pbft_hello_refuse(&ack, &r->wire, r->self, (const void *)m->data, why);
-	rep_send_direct(r, m->from, m->addr, m->addr_len, &ack, sizeof(ack));
+	rep_send_direct(r, m->from, m->path, &ack, sizeof(ack));
 }
 
-/* Only a client's newest HELLO sets the address to which its replies are sent. */
+/* Only a client's newest HELLO sets the addresses to and from which its replies are sent. */
 static enum pbft_drop hello(struct pbft_replica *r, const struct arrival *m)
 {
 	struct rep_peer *from = rep_sub(m->from, m->head.sender, true);
@@ -172,10 +171,9 @@ static enum pbft_drop hello(struct pbft_replica *r, const struct arrival *m)
 		return PBFT_OK;
 	}
 	/* Queued datagrams refer to the old address, so send them first. */
-	if (from->addr_len && memcmp(&from->addr, m->addr, m->addr_len))
+	if (from->path.remote_len && memcmp(&from->path, m->path, sizeof(from->path)))
 		rep_flush(r);
-	from->addr = *m->addr;
-	from->addr_len = m->addr_len;
+	from->path = *m->path;
 	r->stats.hellos++;
 	return step(r, m);
 }
@@ -188,7 +186,7 @@ static enum pbft_drop fragment(struct pbft_replica *r, const struct arrival *m)
 	bool client = m->head.sender >= PBFT_CLIENT_ID_MIN;
 	u32 largest = client ? sizeof(struct pbft_request) + PBFT_OP_MAX :
 			       PBFT_MSG_MAX;
-	struct arrival whole = { .addr = m->addr, .addr_len = m->addr_len };
+	struct arrival whole = { .path = m->path };
 	enum pbft_drop drop;
 
 	if (!from)
@@ -223,7 +221,7 @@ static enum pbft_drop dispatch(struct pbft_replica *r, const struct arrival *m)
 	case PBFT_HELLO:
 		return hello(r, m);
 	case PBFT_REPORT:
-		rep_health_recv(r, m->from, (const void *)m->data, m->addr, m->addr_len);
+		rep_health_recv(r, m->from, (const void *)m->data, m->path);
 		return PBFT_OK;
 	case PBFT_PEER_DATA:
 		if (r->ops->peer_recv)
@@ -246,21 +244,19 @@ static void report_drop(struct pbft_replica *r, const struct arrival *m, enum pb
 {
 	const struct pbft_hdr *h = (const void *)m->data;
 	struct pbft_hdr notice;
+	const struct iovec part[2] = { { &notice, sizeof(notice) } };
 
 	rep_health_refused(r, h, m->len, drop);
 	if (r->now - r->noticed_at < NOTICE_GAP ||
 	    !pbft_crypt_notice(&notice, &r->wire, r->self, h, drop))
 		return;
 	r->noticed_at = r->now;
-	sendto(r->fd, &notice, sizeof(notice), 0, &m->addr->sa, m->addr_len);
+	pbft_udp_tx_direct(&r->tx.udp, m->path, part);
 }
 
-static void arrived(void *arg, void *data, u32 len,
-		    const union pbft_udp_addr *addr, socklen_t addr_len)
+static void arrived(void *arg, void *data, u32 len, const struct pbft_udp_path *path)
 {
-	struct arrival m = {
-		.data = data, .len = len, .addr = addr, .addr_len = addr_len,
-	};
+	struct arrival m = { .data = data, .len = len, .path = path };
 	enum pbft_drop drop = PBFT_DROP_LENGTH;
 	struct pbft_replica *r = arg;
 

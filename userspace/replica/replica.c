@@ -190,7 +190,7 @@ static int open_socket(struct pbft_replica *r, const struct pbft_node *self,
 		setsockopt(r->fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
 	if (setsockopt(r->fd, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size)))
 		setsockopt(r->fd, SOL_SOCKET, SO_SNDBUF, &size, sizeof(size));
-	if (bind(r->fd, (const void *)at, self->endpoint_len)) {
+	if (bind(r->fd, (const void *)at, self->endpoint_len) || pbft_udp_report_local(r->fd)) {
 		snprintf(err, errlen, "cannot listen on %s: %s", where,
 			 strerror(errno));
 		return -errno;

@@ -41,13 +41,13 @@ struct rep_peer {
 	u64 outdated;
 	u64 old_checked_at;		/* when we last verified a message under an old key */
 	u8 old_generation;
-	union pbft_udp_addr addr;	/* from the cluster file, or from a client's HELLO */
-	socklen_t addr_len;	/* 0 if the node's address is unknown */
-	struct pbft_hello_state last_hello;	/* a client's newest HELLO, which set @addr */
+	/* From the cluster file, or from a client's HELLO. Its remote_len is 0 if it is unknown. */
+	struct pbft_udp_path path;
+	struct pbft_hello_state last_hello;	/* a client's newest HELLO, which set @path */
 	struct pbft_reasm *reasm;	/* allocated with the first fragment */
 	/*
 	 * This peer is a sub-client, one of several processes that share a registered client's key
-	 * (core/base/subclient.h). It uses only @addr, @addr_len, @last_hello and @reasm; the keys
+	 * (core/base/subclient.h). It uses only @path, @last_hello and @reasm; the keys
 	 * are those of the registered client.
 	 */
 	bool is_sub;
@@ -153,15 +153,15 @@ void rep_send_to(struct pbft_replica *r, struct rep_peer *p, struct pbft_buf *ms
  * Send one datagram at once, to an address that may differ from @p's. A failure does not affect
  * other datagrams.
  */
-void rep_send_direct(struct pbft_replica *r, struct rep_peer *p, const union pbft_udp_addr *addr,
-		     socklen_t addr_len, void *msg, u32 len);
+void rep_send_direct(struct pbft_replica *r, struct rep_peer *p, const struct pbft_udp_path *path,
+		     void *msg, u32 len);
 void rep_flush(struct pbft_replica *r);
 
 /* health.c */
 int rep_health_init(struct pbft_replica *r, const struct pbft_cluster *c);
 void rep_health_set_nodes(struct pbft_replica *r, const struct pbft_cluster *c);
 void rep_health_recv(struct pbft_replica *r, struct rep_peer *from, const struct pbft_report *m,
-		     const union pbft_udp_addr *addr, socklen_t addr_len);
+		     const struct pbft_udp_path *path);
 /* Report a dropped datagram to the health monitor. Its header @h is not authenticated. */
 void rep_health_refused(struct pbft_replica *r, const struct pbft_hdr *h, u32 len,
 			enum pbft_drop drop);

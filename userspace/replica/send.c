@@ -79,7 +79,7 @@ static void queue(struct pbft_replica *r, struct rep_peer *p, const void *head,
 	struct rep_tx *tx = &r->tx;
 
 	tx->held[tx->udp.count] = held;
-	pbft_udp_tx_add(&tx->udp, &p->addr, p->addr_len, part);
+	pbft_udp_tx_add_path(&tx->udp, &p->path, part);
 }
 
 /*
@@ -176,15 +176,12 @@ void rep_send_to(struct pbft_replica *r, struct rep_peer *p, struct pbft_buf *ms
 	fragments_to(r, p, total, pbft_frag_id(r->tx.whole, total));
 }
 
-void rep_send_direct(struct pbft_replica *r, struct rep_peer *p, const union pbft_udp_addr *addr,
-		     socklen_t addr_len, void *msg, u32 len)
+void rep_send_direct(struct pbft_replica *r, struct rep_peer *p, const struct pbft_udp_path *path,
+		     void *msg, u32 len)
 {
 	const struct pbft_mac_key *key = rep_tx_key(r, p);
 	u8 mac[PBFT_MAC_LEN];
 	struct iovec part[2] = { { msg, len }, { mac, sizeof(mac) } };
-	const struct msghdr out = {
-		.msg_name = (void *)addr, .msg_namelen = addr_len, .msg_iov = part, .msg_iovlen = 2,
-	};
 
 	if (!key)
 		return;
@@ -197,7 +194,7 @@ void rep_send_direct(struct pbft_replica *r, struct rep_peer *p, const union pbf
 	} else {
 		pbft_mac(key, msg, len, mac);
 	}
-	sendmsg(r->fd, &out, 0);
+	pbft_udp_tx_direct(&r->tx.udp, path, part);
 }
 
 /* Build the authenticator: one MAC for each replica, with this replica's entry left zero. */
@@ -308,7 +305,7 @@ void rep_send(struct pbft_replica *r, const struct pbft_out *out)
 
 	if (out->client) {
 		client = rep_sub(rep_peer_of_sender(r, out->client), out->client, false);
-		if (!client || !client->addr_len) {
+		if (!client || !client->path.remote_len) {
 			r->stats.tx_no_address++;
 			return;
 		}

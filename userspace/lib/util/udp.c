@@ -31,8 +31,8 @@
 #define RX_GRO		16	/* GRO packets per recvmmsg() */
 #define GRO_SIZE	65536	/* the largest GRO packet, in bytes */
 
-#define TX_CONTROL	CMSG_SPACE(sizeof(u16))
-#define RX_CONTROL	CMSG_SPACE(sizeof(int))
+/* Space for two control messages: the size of the segments, and the local address. */
+#define CONTROL		(CMSG_SPACE(sizeof(int)) + CMSG_SPACE(sizeof(struct in6_pktinfo)))
 
 /* ---- sending --------------------------------------------------------- */
 
@@ -56,7 +56,7 @@ int pbft_udp_tx_init(struct pbft_udp_tx *tx, int fd, u32 capacity, int wait_ms,
 	tx->packet = calloc(capacity, sizeof(*tx->packet));
 	tx->msg = calloc(capacity, sizeof(*tx->msg));
 	tx->iov = calloc(capacity, 2 * sizeof(*tx->iov));
-	tx->control = calloc(capacity, TX_CONTROL);
+	tx->control = calloc(capacity, CONTROL);
 	return tx->datagram && tx->packet && tx->msg && tx->iov && tx->control ?
 	       0 : -ENOMEM;
 }
@@ -74,6 +74,11 @@ static bool same_address(const struct pbft_udp_packet *p, const void *to,
 			 socklen_t to_len)
 {
 	return p->to_len == to_len && (p->to == to || !memcmp(p->to, to, to_len));
+}
+
+static bool same_source(const struct pbft_udp_packet *p, const union pbft_udp_addr *from)
+{
+	return p->from == from || (p->from && from && !memcmp(p->from, from, sizeof(*from)));
 }
 
 /*
@@ -98,8 +103,8 @@ static struct pbft_udp_packet *find_packet(struct pbft_udp_tx *tx, const void *t
 	return NULL;
 }
 
-void pbft_udp_tx_add(struct pbft_udp_tx *tx, const void *to, socklen_t to_len,
-		     const struct iovec part[2])
+static void add(struct pbft_udp_tx *tx, const void *to, socklen_t to_len,
+		const union pbft_udp_addr *from, const struct iovec part[2])
 {
 	u32 i = tx->count++, len = part[0].iov_len + part[1].iov_len;
 	struct pbft_udp_packet *p = NULL;
@@ -110,7 +115,7 @@ void pbft_udp_tx_add(struct pbft_udp_tx *tx, const void *to, socklen_t to_len,
 		tx->hold--;
 	else if (tx->gso && len)
 		p = find_packet(tx, to, to_len, len);
-	if (p) {
+	if (p && same_source(p, from)) {
 		tx->datagram[p->last].next = i;
 		p->last = i;
 		p->count++;
@@ -119,21 +124,59 @@ void pbft_udp_tx_add(struct pbft_udp_tx *tx, const void *to, socklen_t to_len,
 		return;
 	}
 	tx->packet[tx->packets++] = (struct pbft_udp_packet){
-		.to = to, .to_len = to_len, .size = len, .bytes = len,
+		.to = to, .to_len = to_len, .from = from, .size = len, .bytes = len,
 		.count = 1, .first = i, .last = i,
 	};
 }
 
-static void set_segment(struct msghdr *h, void *control, u16 size)
+void pbft_udp_tx_add(struct pbft_udp_tx *tx, const void *to, socklen_t to_len,
+		     const struct iovec part[2])
 {
-	struct cmsghdr *c = control;
+	add(tx, to, to_len, NULL, part);
+}
 
-	h->msg_control = control;
-	h->msg_controllen = TX_CONTROL;
-	c->cmsg_level = SOL_UDP;
-	c->cmsg_type = UDP_SEGMENT;
-	c->cmsg_len = CMSG_LEN(sizeof(size));
-	memcpy(CMSG_DATA(c), &size, sizeof(size));
+static const union pbft_udp_addr *source_of(const struct pbft_udp_path *path)
+{
+	return path->local.sa.sa_family == AF_UNSPEC ? NULL : &path->local;
+}
+
+void pbft_udp_tx_add_path(struct pbft_udp_tx *tx, const struct pbft_udp_path *path,
+			  const struct iovec part[2])
+{
+	add(tx, &path->remote, path->remote_len, source_of(path), part);
+}
+
+static void add_control(struct msghdr *h, int level, int type, const void *data, size_t len)
+{
+	struct cmsghdr *c = memset((u8 *)h->msg_control + h->msg_controllen, 0, CMSG_SPACE(len));
+
+	c->cmsg_level = level;
+	c->cmsg_type = type;
+	c->cmsg_len = CMSG_LEN(len);
+	memcpy(CMSG_DATA(c), data, len);
+	h->msg_controllen += CMSG_SPACE(len);
+}
+
+/* Initialize @h with the addresses of @p. The source becomes the first message in @control. */
+static void address_msghdr(struct msghdr *h, const struct pbft_udp_packet *p, void *control)
+{
+	*h = (struct msghdr){
+		.msg_name = (void *)p->to, .msg_namelen = p->to_len, .msg_control = control,
+	};
+	if (!p->from)
+		return;
+	if (p->from->sa.sa_family == AF_INET) {
+		const struct in_pktinfo info = { .ipi_spec_dst = p->from->in.sin_addr };
+
+		add_control(h, IPPROTO_IP, IP_PKTINFO, &info, sizeof(info));
+	} else {
+		const struct in6_pktinfo info = {
+			.ipi6_addr = p->from->in6.sin6_addr,
+			.ipi6_ifindex = p->from->in6.sin6_scope_id,
+		};
+
+		add_control(h, IPPROTO_IPV6, IPV6_PKTINFO, &info, sizeof(info));
+	}
 }
 
 /* Store the parts of a datagram at @iov, and return their number. */
@@ -153,9 +196,7 @@ static void build_msghdrs(struct pbft_udp_tx *tx)
 		const struct pbft_udp_packet *p = &tx->packet[i];
 		struct msghdr *h = &tx->msg[i].msg_hdr;
 
-		memset(h, 0, sizeof(*h));
-		h->msg_name = (void *)p->to;
-		h->msg_namelen = p->to_len;
+		address_msghdr(h, p, (u8 *)tx->control + i * CONTROL);
 		h->msg_iov = iov;
 		for (k = 0, n = 0, at = p->first; k < p->count; k++) {
 			n += put_parts(&tx->datagram[at], iov + n);
@@ -164,8 +205,23 @@ static void build_msghdrs(struct pbft_udp_tx *tx)
 		h->msg_iovlen = n;
 		iov += n;
 		if (p->count > 1)
-			set_segment(h, (u8 *)tx->control + i * TX_CONTROL, p->size);
+			add_control(h, SOL_UDP, UDP_SEGMENT, &(u16){ p->size }, sizeof(u16));
 	}
+}
+
+/*
+ * Remove the source address from a message that the kernel has refused, because the machine may
+ * have lost that address. Return false if the message names none.
+ */
+static bool drop_source(struct msghdr *h)
+{
+	const struct cmsghdr *c = CMSG_FIRSTHDR(h);
+
+	if (!c || c->cmsg_level == SOL_UDP)
+		return false;
+	h->msg_control = (u8 *)h->msg_control + CMSG_ALIGN(c->cmsg_len);
+	h->msg_controllen -= CMSG_ALIGN(c->cmsg_len);
+	return true;
 }
 
 /*
@@ -188,6 +244,9 @@ static u32 push(struct pbft_udp_tx *tx, struct mmsghdr *msg, u32 count)
 		}
 		if (errno == EINTR)
 			continue;
+		if ((errno == EINVAL || errno == ENETUNREACH || errno == ENODEV) &&
+		    drop_source(&msg[done].msg_hdr))
+			continue;
 		if (errno != EAGAIN || !tx->wait_ms)
 			break;
 		if (poll(&pfd, 1, tx->wait_ms) <= 0) {
@@ -204,14 +263,14 @@ static void send_without_gso(struct pbft_udp_tx *tx, const struct pbft_udp_packe
 	struct mmsghdr msg[SEGMENTS_MAX] = { { .msg_len = 0 } };
 	struct iovec iov[2 * SEGMENTS_MAX];
 	u32 i, done = 0, at = p->first;
+	u8 control[CONTROL] __aligned(8);
 
 	tx->stats.refused++;
 	tx->hold = HOLD;
 	for (i = 0; i < p->count; i++) {
 		struct msghdr *h = &msg[i].msg_hdr;
 
-		h->msg_name = (void *)p->to;
-		h->msg_namelen = p->to_len;
+		address_msghdr(h, p, control);
 		h->msg_iov = iov + 2 * i;
 		h->msg_iovlen = put_parts(&tx->datagram[at], h->msg_iov);
 		at = tx->datagram[at].next;
@@ -227,6 +286,24 @@ static void send_without_gso(struct pbft_udp_tx *tx, const struct pbft_udp_packe
 			done++;
 		}
 	}
+}
+
+void pbft_udp_tx_direct(struct pbft_udp_tx *tx, const struct pbft_udp_path *path,
+			const struct iovec part[2])
+{
+	const struct pbft_udp_packet p = {
+		.to = &path->remote.sa, .to_len = path->remote_len, .from = source_of(path),
+	};
+	u8 control[CONTROL] __aligned(8);
+	struct msghdr h;
+
+	address_msghdr(&h, &p, control);
+	h.msg_iov = (struct iovec *)part;
+	h.msg_iovlen = 2;
+	if (sendmsg(tx->fd, &h, 0) >= 0)
+		return;
+	if (!drop_source(&h) || sendmsg(tx->fd, &h, 0) < 0)
+		tx->stats.errors++;
 }
 
 static bool is_gso_error(int err)
@@ -283,11 +360,11 @@ int pbft_udp_rx_init(struct pbft_udp_rx *rx, int fd, u32 capacity, u32 mtu,
 	rx->size = rx->gro ? GRO_SIZE : ALIGN(mtu, 8);
 	rx->msg = calloc(rx->capacity, sizeof(*rx->msg));
 	rx->iov = calloc(rx->capacity, sizeof(*rx->iov));
-	rx->from = calloc(rx->capacity, sizeof(*rx->from));
-	rx->control = calloc(rx->capacity, RX_CONTROL);
+	rx->path = calloc(rx->capacity, sizeof(*rx->path));
+	rx->control = calloc(rx->capacity, CONTROL);
 	rx->data = malloc((size_t)rx->capacity * rx->size);
 	rx->aligned = malloc(ALIGN(mtu, 8));
-	if (!rx->msg || !rx->iov || !rx->from || !rx->control || !rx->data ||
+	if (!rx->msg || !rx->iov || !rx->path || !rx->control || !rx->data ||
 	    !rx->aligned)
 		return -ENOMEM;
 	for (i = 0; i < rx->capacity; i++) {
@@ -297,9 +374,8 @@ int pbft_udp_rx_init(struct pbft_udp_rx *rx, int fd, u32 capacity, u32 mtu,
 		rx->iov[i].iov_len = rx->size;
 		h->msg_iov = &rx->iov[i];
 		h->msg_iovlen = 1;
-		h->msg_name = &rx->from[i];
-		if (rx->gro)
-			h->msg_control = (u8 *)rx->control + i * RX_CONTROL;
+		h->msg_name = &rx->path[i].remote;
+		h->msg_control = (u8 *)rx->control + i * CONTROL;
 	}
 	rx->used = rx->capacity;
 	return 0;
@@ -309,26 +385,60 @@ void pbft_udp_rx_free(struct pbft_udp_rx *rx)
 {
 	free(rx->msg);
 	free(rx->iov);
-	free(rx->from);
+	free(rx->path);
 	free(rx->control);
 	free(rx->data);
 	free(rx->aligned);
 }
 
-/* Return the size of each datagram in a GRO packet, or 0 for a single datagram. */
-static u32 segment_size(struct msghdr *h)
+int pbft_udp_report_local(int fd)
 {
-	struct cmsghdr *c;
-	int size;
+	union pbft_udp_addr at = { 0 };
+	socklen_t len = sizeof(at);
+	const int on = 1;
+	int rc = getsockname(fd, &at.sa, &len);
 
-	for (c = CMSG_FIRSTHDR(h); c; c = CMSG_NXTHDR(h, c)) {
-		if (c->cmsg_level != SOL_UDP || c->cmsg_type != UDP_GRO ||
-		    c->cmsg_len < CMSG_LEN(sizeof(size)))
-			continue;
-		memcpy(&size, CMSG_DATA(c), sizeof(size));
-		return size > 0 ? size : 0;
+	if (at.sa.sa_family == AF_INET && at.in.sin_addr.s_addr == htonl(INADDR_ANY))
+		rc = setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on));
+	else if (at.sa.sa_family == AF_INET6 && IN6_IS_ADDR_UNSPECIFIED(&at.in6.sin6_addr))
+		rc = setsockopt(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, &on, sizeof(on));
+	return rc ? -errno : 0;
+}
+
+/* Copy the control message @c to @out if it has this level, type and size. */
+static bool take_control(const struct cmsghdr *c, int level, int type, void *out, size_t len)
+{
+	if (c->cmsg_level != level || c->cmsg_type != type || c->cmsg_len < CMSG_LEN(len))
+		return false;
+	memcpy(out, CMSG_DATA(c), len);
+	return true;
+}
+
+/*
+ * Set @local to the address that a packet reached, if the socket reports it. Return the size of
+ * each datagram in a GRO packet, or 0 for a single datagram.
+ */
+static u32 parse_control(struct msghdr *h, union pbft_udp_addr *local)
+{
+	struct in6_pktinfo info6;
+	struct in_pktinfo info;
+	int size = 0;
+
+	memset(local, 0, sizeof(*local));
+	for (struct cmsghdr *c = CMSG_FIRSTHDR(h); c; c = CMSG_NXTHDR(h, c)) {
+		if (take_control(c, IPPROTO_IP, IP_PKTINFO, &info, sizeof(info))) {
+			local->in.sin_family = AF_INET;
+			local->in.sin_addr = info.ipi_spec_dst;
+		} else if (take_control(c, IPPROTO_IPV6, IPV6_PKTINFO, &info6, sizeof(info6))) {
+			local->in6.sin6_family = AF_INET6;
+			local->in6.sin6_addr = info6.ipi6_addr;
+			if (IN6_IS_ADDR_LINKLOCAL(&info6.ipi6_addr))
+				local->in6.sin6_scope_id = info6.ipi6_ifindex;
+		} else {
+			take_control(c, SOL_UDP, UDP_GRO, &size, sizeof(size));
+		}
 	}
-	return 0;
+	return size > 0 ? size : 0;
 }
 
 static void *align(struct pbft_udp_rx *rx, u8 *data, u32 len)
@@ -344,17 +454,18 @@ static u32 take_packet(struct pbft_udp_rx *rx, u32 i, pbft_udp_fn fn, void *arg)
 	struct msghdr *h = &rx->msg[i].msg_hdr;
 	u8 *data = rx->iov[i].iov_base;
 	u32 left = rx->msg[i].msg_len, count = 0, len;
-	u32 size = rx->gro ? segment_size(h) : 0;
+	struct pbft_udp_path *path = &rx->path[i];
+	const u32 size = parse_control(h, &path->local);
 
+	path->remote_len = h->msg_namelen;
 	rx->stats.bytes += left;
 	if (h->msg_flags & MSG_TRUNC) {
-		fn(arg, NULL, left, &rx->from[i], h->msg_namelen);
+		fn(arg, NULL, left, path);
 		return 1;
 	}
 	do {
 		len = size ? min(size, left) : left;
-		fn(arg, len <= rx->mtu ? align(rx, data, len) : NULL, len,
-		   &rx->from[i], h->msg_namelen);
+		fn(arg, len <= rx->mtu ? align(rx, data, len) : NULL, len, path);
 		data += len;
 		left -= len;
 		count++;
@@ -369,8 +480,8 @@ int pbft_udp_rx(struct pbft_udp_rx *rx, pbft_udp_fn fn, void *arg, bool *more)
 	for (; rx->used; rx->used--) {
 		struct msghdr *h = &rx->msg[rx->used - 1].msg_hdr;
 
-		h->msg_namelen = sizeof(rx->from[0]);
-		h->msg_controllen = rx->gro ? RX_CONTROL : 0;
+		h->msg_namelen = sizeof(rx->path->remote);
+		h->msg_controllen = CONTROL;
 	}
 	n = recvmmsg(rx->fd, rx->msg, rx->capacity, MSG_DONTWAIT, NULL);
 	rx->stats.calls++;

@@ -31,6 +31,14 @@ union pbft_udp_addr {
 	struct sockaddr_in6 in6;
 };
 
+/* The two ends of a datagram. */
+struct pbft_udp_path {
+	union pbft_udp_addr remote;
+	socklen_t remote_len;
+	/* Our address, without a port. If its family is AF_UNSPEC, the route chooses the source. */
+	union pbft_udp_addr local;
+};
+
 /* ---- sending --------------------------------------------------------- */
 
 struct pbft_udp_datagram {
@@ -42,6 +50,7 @@ struct pbft_udp_datagram {
 struct pbft_udp_packet {
 	const struct sockaddr *to;
 	socklen_t to_len;
+	const union pbft_udp_addr *from;	/* the source address; NULL: the route's */
 	u32 size, bytes, count;
 	u32 first, last;
 	/* The packet's last datagram is shorter than @size, so GSO allows no further one. */
@@ -94,6 +103,12 @@ static inline u32 pbft_udp_tx_left(const struct pbft_udp_tx *tx)
  */
 void pbft_udp_tx_add(struct pbft_udp_tx *tx, const void *to, socklen_t to_len,
 		     const struct iovec part[2]);
+/* Like pbft_udp_tx_add(), but send from path->local, unless this machine has lost that address. */
+void pbft_udp_tx_add_path(struct pbft_udp_tx *tx, const struct pbft_udp_path *path,
+			  const struct iovec part[2]);
+/* Send one datagram in the same way, but at once, and apart from the queued ones. */
+void pbft_udp_tx_direct(struct pbft_udp_tx *tx, const struct pbft_udp_path *path,
+			const struct iovec part[2]);
 /* Send everything that is queued. Failures are counted and treated as network loss. */
 void pbft_udp_tx_send(struct pbft_udp_tx *tx);
 
@@ -107,7 +122,7 @@ struct pbft_udp_rx {
 	u32 mtu, size;
 	struct mmsghdr *msg;
 	struct iovec *iov;
-	union pbft_udp_addr *from;
+	struct pbft_udp_path *path;
 	void *control;
 	u8 *data;		/* @capacity buffers of @size bytes each */
 	u8 *aligned;		/* bounce buffer for a datagram that is not 8-byte aligned */
@@ -127,13 +142,17 @@ struct pbft_udp_rx {
 int pbft_udp_rx_init(struct pbft_udp_rx *rx, int fd, u32 capacity, u32 mtu,
 		     bool offload);
 void pbft_udp_rx_free(struct pbft_udp_rx *rx);
+/*
+ * If @fd is bound to all addresses, have each datagram's path include the address that it reached,
+ * so that an answer can leave from there (RFC 1122, section 4.1.3.5). Return 0 or -errno.
+ */
+int pbft_udp_report_local(int fd);
 
 /*
  * Called for each received datagram. @data is 8-byte aligned, and is valid and writable during the
  * call. It is NULL if the datagram was longer than the MTU.
  */
-typedef void (*pbft_udp_fn)(void *arg, void *data, u32 len,
-			    const union pbft_udp_addr *from, socklen_t from_len);
+typedef void (*pbft_udp_fn)(void *arg, void *data, u32 len, const struct pbft_udp_path *path);
 
 /*
  * Receive with one system call, and pass each datagram to @fn. Return their number, or -errno.
