@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "client_priv.h"
+#include "lib/util/socket_buffers.h"
 
 #define RX_ROUNDS	16	/* max. receive calls before the timers get a turn */
 #define WAIT_MS		10	/* how long to wait for space in a full socket buffer */
@@ -26,7 +27,7 @@
  * The socket's buffer size, and the most datagrams per receive call and per send call. A transport
  * with one client uses the values SINGLE_*, and a transport with several clients uses SHARED_*.
  */
-#define SINGLE_BYTES	(1024 * 1024)
+#define SINGLE_BYTES	PBFT_SOCKET_BYTES
 #define SINGLE_RX	16
 #define SINGLE_TX	64
 #define SHARED_BYTES	(8 * 1024 * 1024)
@@ -66,15 +67,6 @@ void pbft_transport_resolve(struct pbft_transport *t, u64 silent)
 	}
 }
 
-/* Enlarge a socket buffer. Ignore errors, because a small buffer only causes more packet loss. */
-static void set_buffer(const struct pbft_transport *t, int force, int option)
-{
-	int size = t->shared ? SHARED_BYTES : SINGLE_BYTES;
-
-	if (!t->shared || setsockopt(t->fd, SOL_SOCKET, force, &size, sizeof(size)))
-		setsockopt(t->fd, SOL_SOCKET, option, &size, sizeof(size));
-}
-
 static int open_socket(struct pbft_transport *t)
 {
 	int family = AF_INET, off = 0;
@@ -92,8 +84,7 @@ static int open_socket(struct pbft_transport *t)
 	t->fd = socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (t->fd < 0)
 		return -errno;
-	set_buffer(t, SO_RCVBUFFORCE, SO_RCVBUF);
-	set_buffer(t, SO_SNDBUFFORCE, SO_SNDBUF);
+	pbft_socket_buffers_set(t->fd, t->shared ? SHARED_BYTES : SINGLE_BYTES);
 	if (t->ipv6 && setsockopt(t->fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)))
 		return -errno;
 	return 0;

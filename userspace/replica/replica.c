@@ -6,14 +6,16 @@
  */
 #include <errno.h>
 #include <poll.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
+#include "lib/log/log.h"
+#include "lib/util/socket_buffers.h"
 #include "replica_priv.h"
 
 #define OUT_BATCH	64
-#define SOCKET_BUFFER	(4 << 20)
 #define WALL_INTERVAL	(1000000000ull)
 /* Maximum number of datagrams that one poll receives before it checks the deadline again. */
 #define ROUND_MAX	(16 * RX_BATCH)
@@ -163,12 +165,23 @@ static void update_wall_offset(struct pbft_replica *r)
 
 /* ---- creating and destroying a replica ------------------------------------ */
 
+/* Warn only once, because a daemon creates a new replica for each epoch. */
+static void size_buffers(int fd, int bytes)
+{
+	static atomic_flag warned = ATOMIC_FLAG_INIT;
+	char text[256];
+
+	pbft_socket_buffers_set(fd, bytes);
+	if (pbft_socket_buffers_short(fd, bytes, text, sizeof(text)) &&
+	    !atomic_flag_test_and_set(&warned))
+		pbft_log(LOG_WARNING, "%s", text);
+}
+
 static int open_socket(struct pbft_replica *r, const struct pbft_node *self,
 		       const struct pbft_replica_config *cfg, char *err, size_t errlen)
 {
 	const struct sockaddr_storage *at = cfg->listen ?: &self->endpoint;
 	char where[PBFT_ENDPOINT_TEXT_LEN];
-	int size = cfg->socket_buffer ?: SOCKET_BUFFER;
 
 	if (!self->endpoint_len) {
 		snprintf(err, errlen, "replica %u has no endpoint", r->self);
@@ -182,14 +195,7 @@ static int open_socket(struct pbft_replica *r, const struct pbft_node *self,
 			 strerror(errno));
 		return -errno;
 	}
-	/*
-	 * SO_RCVBUFFORCE exceeds the system limit but needs privilege, so fall back to
-	 * SO_RCVBUF.
-	 */
-	if (setsockopt(r->fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size)))
-		setsockopt(r->fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
-	if (setsockopt(r->fd, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size)))
-		setsockopt(r->fd, SOL_SOCKET, SO_SNDBUF, &size, sizeof(size));
+	size_buffers(r->fd, cfg->socket_buffer ?: PBFT_SOCKET_BYTES);
 	if (bind(r->fd, (const void *)at, self->endpoint_len) || pbft_udp_report_local(r->fd)) {
 		snprintf(err, errlen, "cannot listen on %s: %s", where,
 			 strerror(errno));
