@@ -71,23 +71,41 @@ static __always_inline u64 last_word(const u8 *p, size_t len)
 	return word;
 }
 
-void pbft_siphash(const struct pbft_siphash_key *key, const void *data,
-		  size_t len, u8 out[PBFT_SIPHASH_LEN])
+/* Set up the state @v and absorb the message. @variant selects the length of the output. */
+static __always_inline void compress(u64 v[4], const struct pbft_siphash_key *key, const u8 *p,
+				     size_t len, u8 variant)
 {
-	const u8 *p = data, *end = p + (len & ~(size_t)7);
-	/* SipHash's constants, "somepseudorandomlygeneratedbytes"; 0xee selects 128-bit output */
-	u64 v[4] = {
-		key->k[0] ^ 0x736f6d6570736575,
-		key->k[1] ^ 0x646f72616e646f6d ^ 0xee,
-		key->k[0] ^ 0x6c7967656e657261,
-		key->k[1] ^ 0x7465646279746573,
-	};
+	const u8 *end = p + (len & ~(size_t)7);
 
+	/* SipHash's constants, "somepseudorandomlygeneratedbytes" */
+	v[0] = key->k[0] ^ 0x736f6d6570736575;
+	v[1] = key->k[1] ^ 0x646f72616e646f6d ^ variant;
+	v[2] = key->k[0] ^ 0x6c7967656e657261;
+	v[3] = key->k[1] ^ 0x7465646279746573;
 	for (; p < end; p += 8)
 		absorb(v, load(p));
 	absorb(v, last_word(p, len));
+}
+
+void pbft_siphash(const struct pbft_siphash_key *key, const void *data,
+		  size_t len, u8 out[PBFT_SIPHASH_LEN])
+{
+	u64 v[4];
+
+	compress(v, key, data, len, 0xee);
 	v[2] ^= 0xee;
 	store(out, squeeze(v));
 	v[1] ^= 0xdd;
 	store(out + 8, squeeze(v));
 }
+
+#ifndef __KERNEL__
+u64 pbft_siphash64(const struct pbft_siphash_key *key, const void *data, size_t len)
+{
+	u64 v[4];
+
+	compress(v, key, data, len, 0);
+	v[2] ^= 0xff;
+	return squeeze(v);
+}
+#endif

@@ -23,5 +23,7 @@ void pbft_siphash_key_set(struct pbft_siphash_key *key, const u8 *bytes);
 /* Compute the SipHash of @data, which may be unaligned. Any context. */
 void pbft_siphash(const struct pbft_siphash_key *key, const void *data,
 		  size_t len, u8 out[PBFT_SIPHASH_LEN]);
+/* The variant with 64 bits of output. It equals the kernel's siphash(), for use in userspace. */
+u64 pbft_siphash64(const struct pbft_siphash_key *key, const void *data, size_t len);
 
 #endif /* PBFT_SHARED_SIPHASH_H */

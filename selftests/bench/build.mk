@@ -31,7 +31,7 @@ bench-fill-lib = $(pbftd-store-lib) $(libpbft-client-lib)
 
 progs += bench-digest
 bench-digest-src = $(bench)/digest.c userspace/store/tree/lthash.c \
-	$(addprefix userspace/lib/crypto/,hash.c provider.c)
+	$(addprefix userspace/lib/crypto/,algorithms.c hash.c provider.c)
 bench-digest-lib = -lcrypto -llmdb
 
 # Measure how the cost of a put depends on the number of keys. ARGS holds options for keys.py.

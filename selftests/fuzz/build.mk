@@ -30,14 +30,14 @@ fuzz-client-lib := $(libpbft-client-lib) $(addprefix -Wl$(fuzz-comma)--wrap=,rec
 fuzz-config-src := $(fuzz-common) $(libpbft-client-src)
 fuzz-config-lib := $(libpbft-client-lib)
 fuzz-crypt-src := $(fuzz-common) $(addprefix userspace/lib/crypto/,aead.c crypto.c hash.c link.c \
-	provider.c siphash64.c) \
+	algorithms.c provider.c) \
 	userspace/lib/open/encrypted.c $(addprefix kmod/,shared/crypt.c shared/siphash.c \
 	core/base/digest.c core/base/wire.c)
 fuzz-crypt-lib := -lcrypto
 fuzz-members-src := $(fuzz-config-src) selftests/members/fixture.c $(members-src)
 fuzz-members-lib := $(libpbft-client-lib)
 fuzz-kv-src := $(fuzz-common) userspace/lib/ops/kv.c kmod/core/base/session.c
-fuzz-keys-src := $(fuzz-common) $(addprefix userspace/lib/crypto/,keytext.c crypto.c hash.c) \
+fuzz-keys-src := $(fuzz-common) $(addprefix userspace/lib/crypto/,algorithms.c keytext.c crypto.c hash.c) \
 	userspace/lib/util/text.c kmod/shared/siphash.c
 fuzz-keys-lib := -lcrypto
 fuzz-db-src := $(fuzz-common) $(fuzz-dir)/lib/db.c $(pbftd-store-src) $(libpbft-client-src)

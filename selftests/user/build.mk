@@ -17,3 +17,8 @@ selftests/user/preload/faulty-daemon-cflags = -fPIC
 progs += pipeline-model
 pipeline-model-src = selftests/user/clients/pipeline-model.c $(libpbft-client-src)
 pipeline-model-lib = $(libpbft-client-lib)
+
+progs += lacking-host.so
+lacking-host.so-src = selftests/user/preload/lacking-host.c
+lacking-host.so-lib = -shared -ldl -lcrypto
+selftests/user/preload/lacking-host-cflags = -fPIC

@@ -163,6 +163,13 @@ static void free_transport(struct pbft_transport *t)
 	free(t);
 }
 
+/* Fail early, because a missing algorithm would later look like a loss of datagrams. */
+static int require_algorithms(const struct pbft_cluster *cluster)
+{
+	return pbft_crypto_require((cluster->encrypt ? PBFT_NEED_AES_GCM : 0) |
+				   (cluster->n_admins ? PBFT_NEED_ED25519 : 0));
+}
+
 int pbft_transport_create(struct pbft_transport **transport,
 			  const struct pbft_cluster *cluster, u32 flags)
 {
@@ -184,7 +191,7 @@ int pbft_transport_create(struct pbft_transport **transport,
 	t->locks = -1;
 	t->opener = getpid();
 	t->fd = -1;
-	ret = pbft_fork_guard_init(&t->guard) ?: open_tables(t);
+	ret = pbft_fork_guard_init(&t->guard) ?: require_algorithms(cluster) ?: open_tables(t);
 	if (!ret)
 		ret = open_socket(t);
 	if (!ret)

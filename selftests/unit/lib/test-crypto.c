@@ -168,6 +168,18 @@ static void test_siphash_vectors(void)
 	test_refuses(&k, data, 63, all[63]);
 }
 
+/* The first vector of the reference implementation, and the example in the SipHash paper. */
+static void test_siphash64(void)
+{
+	static const u8 bytes[] = { 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15 };
+	struct pbft_siphash_key key;
+
+	pbft_siphash_key_set(&key, bytes);
+	ok(pbft_siphash64(&key, bytes, 0) == 0x726fdb47dd0e0e31 &&
+	   pbft_siphash64(&key, bytes, 15) == 0xa129ca6149be45e5,
+	   "SipHash-2-4 with 64 bits of output matches the published vectors");
+}
+
 /* Compute the 128-bit SipHash with OpenSSL. Return false if OpenSSL fails. */
 static bool openssl_siphash(const u8 *key, const u8 *data, size_t len, u8 out[16])
 {
@@ -441,6 +453,7 @@ int main(int argc, char **argv)
 	test_hash();
 	test_hmac();
 	test_siphash_vectors();
+	test_siphash64();
 	test_siphash_openssl(seed);
 	test_mac_names();
 	test_x25519();

@@ -148,17 +148,11 @@ static EVP_PKEY *load_private(const u8 private_key[32])
 					    PBFT_CURVE_KEY_LEN);
 }
 
-/* Return why libcrypto could not load a key: -ENOPKG if it lacks X25519, and otherwise -ENOMEM. */
-static int load_error(void)
-{
-	return ERR_GET_REASON(ERR_peek_error()) == ERR_R_UNSUPPORTED ? -ENOPKG : -ENOMEM;
-}
-
 int pbft_pubkey(u8 public_key[32], const u8 private_key[32])
 {
 	EVP_PKEY *own = load_private(private_key);
 	size_t len = PBFT_CURVE_KEY_LEN;
-	int ret = own ? -ENOMEM : load_error();
+	int ret = own ? -ENOMEM : pbft_crypto_failure(PBFT_NEED_X25519);
 
 	if (own && EVP_PKEY_get_raw_public_key(own, public_key, &len) == 1)
 		ret = 0;
@@ -202,7 +196,7 @@ int pbft_shared_secret(u8 shared[32], const u8 own_private[32],
 						     peer_public,
 						     PBFT_CURVE_KEY_LEN);
 	EVP_PKEY_CTX *ctx = own ? EVP_PKEY_CTX_new(own, NULL) : NULL;
-	int ret = own ? -ENOMEM : load_error();
+	int ret = own ? -ENOMEM : pbft_crypto_failure(PBFT_NEED_X25519);
 
 	if (ctx && peer)
 		ret = derive(ctx, peer, shared);

@@ -5,6 +5,7 @@
 
 #include <pbft/key.h>
 
+#include "algorithms.h"
 #include "shared/siphash.h"
 #include "core/base/types.h"
 #include "core/base/hash.h"
@@ -63,9 +64,7 @@ struct pbft_pair_id {
 	enum pbft_mac_kind mac;
 };
 
-/* The error message for -ENOPKG, which functions return if libcrypto lacks X25519. */
-#define PBFT_NO_X25519_TEXT \
-	"libcrypto lacks X25519, which kpbft needs: does OpenSSL's configuration allow only FIPS algorithms?"
+#define PBFT_NO_X25519_TEXT	pbft_crypto_missing_text()
 
 /* Compute the X25519 shared secret. Return -EKEYREJECTED for a public key of low order. */
 int pbft_shared_secret(u8 shared[32], const u8 own_private[32],

@@ -223,7 +223,7 @@ static int load(int fd, const char *name, bool lax, u8 private_key[32],
 	 */
 	if (!ret && pbft_pubkey(public_key, private_key) == -ENOPKG) {
 		explicit_bzero(private_key, 32);
-		snprintf(errbuf, errlen, "%s cannot be used: " PBFT_NO_X25519_TEXT, name);
+		snprintf(errbuf, errlen, "%s cannot be used: %s", name, pbft_crypto_missing_text());
 		return -ENOPKG;
 	}
 	if (ret && !*errbuf)

@@ -38,7 +38,6 @@ void pbft_link_init(struct pbft_link *l, const struct pbft_pair_id *id, const u8
 
 void pbft_link_free(struct pbft_link *l)
 {
-	pbft_siphash64_free(&l->nonce_hash);
 	pbft_aead_free(&l->tx.aead);
 	for (u32 i = 0; i < PBFT_LINK_RX_KEYS; i++)
 		pbft_aead_free(&l->rx[i].aead);
@@ -69,7 +68,6 @@ static bool derive(struct pbft_link *l, struct pbft_kdf *kdf, struct pbft_traffi
 static bool have_tx(struct pbft_link *l, u8 key_id, u32 period)
 {
 	u8 key[PBFT_KEY_LEN];
-	bool ok;
 
 	if (likely(matches(&l->tx, key_id, period)))
 		return true;
@@ -77,15 +75,9 @@ static bool have_tx(struct pbft_link *l, u8 key_id, u32 period)
 		return false;
 	pbft_crypt_kdf(&l->kdf_tx, PBFT_KDF_NONCE, period);
 	pbft_hmac(key, l->shared, &l->kdf_tx, sizeof(l->kdf_tx));
-	ok = pbft_siphash64_set_key(&l->nonce_hash, key);
+	pbft_siphash_key_set(&l->nonce_key, key);
 	explicit_bzero(key, sizeof(key));
-	/*
-	 * If the key for computing nonces could not be set, drop the encryption key too, so that
-	 * the next call derives both again.
-	 */
-	if (!ok)
-		pbft_aead_free(&l->tx.aead);
-	return ok;
+	return true;
 }
 
 bool pbft_link_encrypt(struct pbft_link *l, u32 period, void *msg, u32 len)
@@ -94,10 +86,9 @@ bool pbft_link_encrypt(struct pbft_link *l, u32 period, void *msg, u32 len)
 	struct pbft_crypt_trailer *t;
 	u64 hash;
 
-	if (!have_tx(l, h->key_id, period) ||
-	    !pbft_siphash64(&l->nonce_hash, msg, pbft_crypt_begin(msg, len, period, l->counter++),
-			    &hash))
+	if (!have_tx(l, h->key_id, period))
 		return false;
+	hash = pbft_siphash64(&l->nonce_key, msg, pbft_crypt_begin(msg, len, period, l->counter++));
 	t = pbft_crypt_set_nonce(msg, len, hash, le32_to_cpu(l->kdf_tx.to));
 	return pbft_aead_encrypt(&l->tx.aead, t->nonce, h, sizeof(*h), h + 1, len - sizeof(*h),
 				 t->tag);
@@ -105,12 +96,9 @@ bool pbft_link_encrypt(struct pbft_link *l, u32 period, void *msg, u32 len)
 
 bool pbft_link_mark(struct pbft_link *l, u32 period, void *msg, u32 len)
 {
-	u64 hash;
-
-	if (!have_tx(l, ((struct pbft_hdr *)msg)->key_id, period) ||
-	    !pbft_siphash64(&l->nonce_hash, msg, len, &hash))
+	if (!have_tx(l, ((struct pbft_hdr *)msg)->key_id, period))
 		return false;
-	pbft_crypt_mark(msg, len, hash);
+	pbft_crypt_mark(msg, len, pbft_siphash64(&l->nonce_key, msg, len));
 	return true;
 }
 

@@ -11,7 +11,6 @@
 
 #include "aead.h"
 #include "crypto.h"
-#include "siphash64.h"
 
 #define PBFT_LINK_RX_KEYS	6
 /*
@@ -30,7 +29,7 @@ struct pbft_link {
 	u8 shared[32];
 	struct pbft_kdf kdf_tx, kdf_rx;
 	struct pbft_traffic_key tx;
-	struct pbft_siphash64 nonce_hash;
+	struct pbft_siphash_key nonce_key;
 	u32 counter;
 	/*
 	 * The cache of keys for decrypting. The first two entries have each decrypted an authentic

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/provider.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "algorithms.h"
 #include "core/base/types.h"
 #include "provider.h"
 
@@ -40,20 +42,18 @@ static unsigned int copy_functions(struct pbft_algorithm *to, const OSSL_PROVIDE
 /* Let EVP choose the provider, and copy its functions. */
 static bool fetch(struct pbft_algorithm *to, const struct pbft_algorithm_cache *cache)
 {
-	const int op = cache->operation;
-	unsigned int found = 0;
+	unsigned int found;
 
-	if (op == OSSL_OP_CIPHER)
-		to->cipher = EVP_CIPHER_fetch(NULL, cache->name, NULL);
-	else
-		to->mac = EVP_MAC_fetch(NULL, cache->name, NULL);
-	if (to->cipher)
-		found = copy_functions(to, EVP_CIPHER_get0_provider(to->cipher), op,
-				       EVP_CIPHER_get0_name(to->cipher));
-	else if (to->mac)
-		found = copy_functions(to, EVP_MAC_get0_provider(to->mac), op,
-				       EVP_MAC_get0_name(to->mac));
-	return (to->cipher || to->mac) && (found & cache->needed) == cache->needed;
+	ERR_clear_error();
+	to->cipher = EVP_CIPHER_fetch(NULL, cache->name, NULL);
+	if (!to->cipher) {
+		pbft_cipher_failure(cache->name);
+		ERR_clear_error();
+		return false;
+	}
+	found = copy_functions(to, EVP_CIPHER_get0_provider(to->cipher), cache->operation,
+			       EVP_CIPHER_get0_name(to->cipher));
+	return (found & cache->needed) == cache->needed;
 }
 
 const struct pbft_algorithm *pbft_algorithm_fetch(struct pbft_algorithm_cache *cache)
@@ -68,7 +68,6 @@ const struct pbft_algorithm *pbft_algorithm_fetch(struct pbft_algorithm_cache *c
 	if (fetch(a, cache) && atomic_compare_exchange_strong(&cache->fetched, &cached, a))
 		return a;
 	EVP_CIPHER_free(a->cipher);
-	EVP_MAC_free(a->mac);
 	free(a);
 	return cached;
 }

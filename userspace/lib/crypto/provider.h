@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Direct calls to the provider that implements an algorithm of libcrypto: see provider-cipher(7)
- * and provider-mac(7). The EVP functions wrap the same calls, but look up parameters by name for
- * every message. For a short datagram that takes almost as long as the encryption itself.
+ * Direct calls to the provider that implements a cipher of libcrypto: see provider-cipher(7). The
+ * EVP functions wrap the same calls, but look up parameters by name for every message. For a short
+ * datagram that takes almost as long as the encryption itself.
  */
 #ifndef PBFT_LIB_CRYPTO_PROVIDER_H
 #define PBFT_LIB_CRYPTO_PROVIDER_H
@@ -13,12 +13,8 @@
 
 /* The functions of one algorithm, indexed by their ids, such as OSSL_FUNC_CIPHER_UPDATE. */
 struct pbft_algorithm {
-	/*
-	 * Only one of these is set. Holding its reference keeps libcrypto from unloading the
-	 * provider.
-	 */
+	/* Holding this reference keeps libcrypto from unloading the provider. */
 	EVP_CIPHER *cipher;
-	EVP_MAC *mac;
 	void *provider_ctx;
 	OSSL_DISPATCH fn[16];
 };
@@ -29,7 +25,7 @@ struct pbft_algorithm {
  * fails.
  */
 struct pbft_algorithm_cache {
-	int operation;		/* OSSL_OP_CIPHER or OSSL_OP_MAC */
+	int operation;		/* OSSL_OP_CIPHER */
 	const char *name;
 	unsigned int needed;	/* bitmap of the ids of the functions that the caller uses */
 	struct pbft_algorithm *_Atomic fetched;

@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 
+#include "algorithms.h"
 #include "sign.h"
 
 struct pbft_digest pbft_hash_labelled(const char *label, const void *data, size_t len)
@@ -25,11 +26,14 @@ static EVP_PKEY *pair_of(const u8 private_key[32])
 
 static int finish(EVP_PKEY *key, EVP_MD_CTX *ctx, bool good)
 {
+	const bool missing = !key && pbft_crypto_require(PBFT_NEED_ED25519) == -ENOPKG;
+
 	EVP_MD_CTX_free(ctx);
 	EVP_PKEY_free(key);
-	if (!good)
-		ERR_clear_error();
-	return good ? 0 : -EIO;
+	if (good)
+		return 0;
+	ERR_clear_error();
+	return missing ? -ENOPKG : -EIO;
 }
 
 int pbft_sign_key(u8 sign_key[32], const u8 private_key[32])

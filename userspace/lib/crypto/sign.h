@@ -10,7 +10,7 @@
 /*
  * pbft_sign_key() computes a node's public signing key (SignKey in the cluster file), and
  * pbft_sign() signs a digest. The Ed25519 key pair is derived from the node's X25519 @private_key.
- * Both return 0 or -EIO.
+ * Both return 0, -ENOPKG if libcrypto lacks Ed25519, or -EIO.
  */
 int pbft_sign_key(u8 sign_key[32], const u8 private_key[32]);
 int pbft_sign(u8 signature[PBFT_SIGNATURE_LEN], const u8 private_key[32],

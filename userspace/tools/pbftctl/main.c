@@ -7,6 +7,7 @@
 #include "lib/cli/output.h"
 #include "lib/cli/no_coredump.h"
 #include "lib/cli/version.h"
+#include "lib/crypto/algorithms.h"
 #include "tools/pbftctl/common/pbftctl.h"
 
 static const struct command *const commands[] = {
@@ -80,6 +81,9 @@ static const struct command *find_or_exit(const char *name)
 int finish(const struct command *cmd, int rc)
 {
 	set_error_command(cmd);
+	/* The command may have seen only a consequence, such as a signature that it cannot make. */
+	if (pbft_crypto_unreported())
+		fprintf(stderr, "pbftctl: %s\n", pbft_crypto_missing_text());
 	/*
 	 * Fail if output was lost. The output may be a cluster file, and the user must not take a
 	 * truncated one for complete.

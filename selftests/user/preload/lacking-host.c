@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * For LD_PRELOAD: a machine that lacks what the test machine has. libcrypto does not find the
+ * algorithm $LACKS_ALGORITHM. Socket buffers are capped at $SOCKET_BUFFER_MAX bytes, as by
+ * net.core.rmem_max and wmem_max, which a network namespace cannot set.
+ */
+#include <dlfcn.h>
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <sys/socket.h>
+
+#define REAL(function)	((typeof(function) *)dlsym(RTLD_NEXT, #function))
+
+/* Replace the hidden algorithm's name by an unknown one, so that libcrypto itself fails. */
+static const char *visible(const char *name)
+{
+	return strcasecmp(name, getenv("LACKS_ALGORITHM") ?: "") ? name : "absent";
+}
+
+EVP_MAC *EVP_MAC_fetch(OSSL_LIB_CTX *ctx, const char *name, const char *properties)
+{
+	return REAL(EVP_MAC_fetch)(ctx, visible(name), properties);
+}
+
+EVP_CIPHER *EVP_CIPHER_fetch(OSSL_LIB_CTX *ctx, const char *name, const char *properties)
+{
+	return REAL(EVP_CIPHER_fetch)(ctx, visible(name), properties);
+}
+
+EVP_PKEY *EVP_PKEY_new_raw_private_key(int type, ENGINE *e, const unsigned char *key, size_t len)
+{
+	return EVP_PKEY_new_raw_private_key_ex(NULL, visible(OBJ_nid2sn(type)), NULL, key, len);
+}
+
+EVP_PKEY *EVP_PKEY_new_raw_public_key(int type, ENGINE *e, const unsigned char *key, size_t len)
+{
+	return EVP_PKEY_new_raw_public_key_ex(NULL, visible(OBJ_nid2sn(type)), NULL, key, len);
+}
+
+int setsockopt(int fd, int level, int option, const void *value, socklen_t len)
+{
+	const char *limit = level == SOL_SOCKET ? getenv("SOCKET_BUFFER_MAX") : NULL;
+	const int max = limit ? atoi(limit) : 0;
+
+	if (limit && (option == SO_RCVBUFFORCE || option == SO_SNDBUFFORCE)) {
+		errno = EPERM;
+		return -1;
+	}
+	if (limit && (option == SO_RCVBUF || option == SO_SNDBUF) && *(const int *)value > max)
+		value = &max;
+	return REAL(setsockopt)(fd, level, option, value, len);
+}
