@@ -197,7 +197,7 @@ static int peer_make(struct pbft_setup *s, const struct node_spec *node,
 	struct pbft_key *tx, *rx;
 	int err;
 
-	peer->addr = node->addr;
+	peer->path.remote = node->addr;
 	if (pub) {
 		err = pbft_peer_derive(peer, &s->conf.self, nla_data(pub),
 				       s->conf.key_id);
@@ -329,7 +329,7 @@ static int endpoints_check(struct pbft_setup *s)
 		if (i == s->conf.core.self)
 			addr[i] = &s->conf.listen;
 		else if (!addr[i])
-			addr[i] = &s->nodes->replica[i]->addr;
+			addr[i] = &s->nodes->replica[i]->path.remote;
 		if (addr[i]->family != s->conf.listen.family)
 			break;
 		for (j = 0; j < i; j++) {

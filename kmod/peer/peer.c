@@ -23,6 +23,12 @@ bool pbft_addr_eq(const union pbft_addr *a, const union pbft_addr *b)
 	return true;
 }
 
+bool pbft_path_eq(const struct pbft_path *a, const struct pbft_path *b)
+{
+	return pbft_addr_eq(&a->remote, &b->remote) &&
+	       !memcmp(&a->local, &b->local, sizeof(a->local));
+}
+
 struct pbft_peer *pbft_peer_new(u32 id)
 {
 	struct pbft_peer *peer;
@@ -182,21 +188,26 @@ struct pbft_peer *pbft_peer_sub(struct pbft_peer *peer, u32 id, bool create)
 void pbft_peer_set_addr(struct pbft_peer *peer, const union pbft_addr *addr)
 {
 	spin_lock_bh(&peer->lock);
-	if (!pbft_addr_eq(&peer->addr, addr)) {
-		peer->addr = *addr;
+	if (!pbft_addr_eq(&peer->path.remote, addr)) {
+		peer->path.remote = *addr;
 		dst_cache_reset(&peer->dst);
 	}
 	spin_unlock_bh(&peer->lock);
 }
 
-union pbft_addr pbft_peer_addr(struct pbft_peer *peer)
+struct pbft_path pbft_peer_path(struct pbft_peer *peer)
 {
-	union pbft_addr addr;
+	struct pbft_path path;
 
 	spin_lock_bh(&peer->lock);
-	addr = peer->addr;
+	path = peer->path;
 	spin_unlock_bh(&peer->lock);
-	return addr;
+	return path;
+}
+
+union pbft_addr pbft_peer_addr(struct pbft_peer *peer)
+{
+	return pbft_peer_path(peer).remote;
 }
 
 u32 pbft_peer_msg_max(const struct pbft_peer *peer, u32 n)

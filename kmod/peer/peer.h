@@ -28,6 +28,18 @@ union pbft_addr {
 
 bool pbft_addr_eq(const union pbft_addr *a, const union pbft_addr *b);
 
+/* The two ends of a datagram. */
+struct pbft_path {
+	union pbft_addr remote;
+	/* Our address, in the family of @remote. If it is zero, the route chooses the source. */
+	union {
+		struct in_addr in;
+		struct in6_addr in6;
+	} local;
+};
+
+bool pbft_path_eq(const struct pbft_path *a, const struct pbft_path *b);
+
 /* The local replica's identity: all the settings from which its keys are derived. */
 struct pbft_identity {
 	u64 cluster;
@@ -79,8 +91,8 @@ struct pbft_peer {
 	u8 shared[PBFT_KEY_LEN];
 
 	spinlock_t lock;	/* protects the fields from here to @dst */
-	union pbft_addr addr;
-	struct pbft_hello_state last_hello;	/* a client's newest HELLO, which set addr */
+	struct pbft_path path;
+	struct pbft_hello_state last_hello;	/* a client's newest HELLO, which set @path */
 	struct pbft_reasm *reasm;	/* allocated with the first fragment */
 	struct dst_cache dst;	/* cached route; per CPU, so used with bottom halves off */
 
@@ -130,6 +142,7 @@ struct pbft_peer *pbft_peer_sub(struct pbft_peer *peer, u32 id, bool create);
 
 void pbft_peer_set_addr(struct pbft_peer *peer, const union pbft_addr *addr);
 union pbft_addr pbft_peer_addr(struct pbft_peer *peer);
+struct pbft_path pbft_peer_path(struct pbft_peer *peer);
 /* The largest message that @peer may send in fragments, in bytes. */
 u32 pbft_peer_msg_max(const struct pbft_peer *peer, u32 n);
 

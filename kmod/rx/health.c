@@ -104,7 +104,7 @@ void pbft_health_query_all(struct pbft_instance *inst, const struct pbft_reports
 }
 
 void pbft_health_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
-		      const union pbft_addr *from)
+		      const struct pbft_path *from)
 {
 	struct pbft_reports out = {};
 	struct pbft_core *core;

@@ -21,7 +21,7 @@ void pbft_health_query_all(struct pbft_instance *inst, const struct pbft_reports
  * disabled unless @from is NULL.
  */
 void pbft_health_recv(struct pbft_instance *inst, const struct pbft_rx *rx,
-		      const union pbft_addr *from);
+		      const struct pbft_path *from);
 /*
  * Notify the health monitor of a datagram that failed validation or authentication. Return false if
  * the monitor does not track the reason @drop, or if the rate limit is exceeded. Under RCU.

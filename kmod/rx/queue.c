@@ -49,8 +49,8 @@ enum pbft_drop pbft_queue_add(struct pbft_instance *inst,
 	item->charge = rx->len;
 	item->head = rx->head;
 	item->how = how;
-	if (rx->from)
-		item->from = *rx->from;
+	if (rx->path)
+		item->path = *rx->path;
 	item->buf = rx->buf ? pbft_buf_get(rx->buf) : pbft_buf_alloc(rx->len);
 	if (!item->buf) {
 		pbft_queue_item_free(item);

@@ -172,19 +172,21 @@ enum pbft_drop pbft_rx_step(struct pbft_instance *inst, struct pbft_rx *rx)
 
 /* ---- dispatching by message type ------------------------------------------ */
 
-static bool source_addr(const struct pbft_rx *rx, union pbft_addr *addr)
+static bool path_of(const struct pbft_rx *rx, struct pbft_path *path)
 {
+	union pbft_addr *addr = &path->remote;
 	const struct sk_buff *skb = rx->skb;
 
-	memset(addr, 0, sizeof(*addr));
-	if (rx->from)
-		*addr = *rx->from;
+	memset(path, 0, sizeof(*path));
+	if (rx->path)
+		*path = *rx->path;
 	if (!skb)
 		return addr->family != AF_UNSPEC;
 	if (skb->protocol == htons(ETH_P_IP)) {
 		addr->in.sin_family = AF_INET;
 		addr->in.sin_addr.s_addr = ip_hdr(skb)->saddr;
 		addr->in.sin_port = udp_hdr(skb)->source;
+		path->local.in.s_addr = ip_hdr(skb)->daddr;
 		return true;
 	}
 	if (skb->protocol == htons(ETH_P_IPV6)) {
@@ -194,13 +196,14 @@ static bool source_addr(const struct pbft_rx *rx, union pbft_addr *addr)
 		addr->in6.sin6_scope_id =
 			ipv6_iface_scope_id(&ipv6_hdr(skb)->saddr,
 					    inet6_iif(skb));
+		path->local.in6 = ipv6_hdr(skb)->daddr;
 		return true;
 	}
 	return false;
 }
 
 /*
- * Process a client's HELLO, whose source becomes the address to which we send that client's
+ * Process a client's HELLO, whose addresses become those to and from which we send that client's
  * replies. No other message changes a node's address. The HELLO must be strictly newer than the
  * client's last one, so that a replay changes nothing.
  */
@@ -209,16 +212,16 @@ static enum pbft_drop rx_hello(struct pbft_instance *inst, struct pbft_rx *rx)
 	const struct pbft_hello *hello = (const void *)rx->data;
 	struct pbft_peer *peer = pbft_peer_sub(rx->peer, rx->head.sender, true);
 	enum pbft_hello_verdict verdict;
-	union pbft_addr addr;
+	struct pbft_path path;
 
-	if (!source_addr(rx, &addr))
+	if (!path_of(rx, &path))
 		return PBFT_DROP_MALFORMED;
 	if (!peer)
 		return PBFT_DROP_NOMEM;
 	spin_lock_bh(&peer->lock);
 	verdict = pbft_hello_check(&peer->last_hello, hello, ktime_get_ns());
-	if (verdict == PBFT_HELLO_IS_NEWEST && !pbft_addr_eq(&peer->addr, &addr)) {
-		peer->addr = addr;
+	if (verdict == PBFT_HELLO_IS_NEWEST && !pbft_path_eq(&peer->path, &path)) {
+		peer->path = path;
 		dst_cache_reset(&peer->dst);
 	}
 	spin_unlock_bh(&peer->lock);
@@ -229,16 +232,16 @@ static enum pbft_drop rx_hello(struct pbft_instance *inst, struct pbft_rx *rx)
 		struct pbft_hello_ack ack;
 
 		pbft_hello_refuse(&ack, &inst->wire, inst->conf.self.self, hello, verdict);
-		pbft_tx_to(inst, peer, &addr, &ack, sizeof(ack));
+		pbft_tx_to(inst, peer, &path, &ack, sizeof(ack));
 	}
 	return PBFT_OK;
 }
 
 static enum pbft_drop rx_report(struct pbft_instance *inst, const struct pbft_rx *rx)
 {
-	union pbft_addr addr;
+	struct pbft_path path;
 
-	pbft_health_recv(inst, rx, source_addr(rx, &addr) ? &addr : NULL);
+	pbft_health_recv(inst, rx, path_of(rx, &path) ? &path : NULL);
 	return PBFT_OK;
 }
 
@@ -397,12 +400,12 @@ static void log_unknown(struct pbft_instance *inst, const struct pbft_rx *rx,
 {
 	const struct pbft_hdr *h = (const void *)rx->data;
 	struct pbft_hdr notice;
-	union pbft_addr addr;
+	struct pbft_path path;
 
 	if (pbft_health_refused(inst, rx, drop) &&
 	    pbft_crypt_notice(&notice, &inst->wire, inst->conf.self.self, h, drop) &&
-	    source_addr(rx, &addr))
-		pbft_tx_notice(inst, &addr, &notice);
+	    path_of(rx, &path))
+		pbft_tx_notice(inst, &path, &notice);
 	if ((drop == PBFT_DROP_PLAINTEXT || drop == PBFT_DROP_ENCRYPTED) &&
 	    !test_and_set_bit(1, &inst->warned_unknown))
 		pr_warn("instance %s: encryption mismatch: node %u has Encrypt = %s, unlike this replica: its messages are dropped, because all nodes must have the same setting\n",
@@ -423,10 +426,10 @@ static void log_unknown(struct pbft_instance *inst, const struct pbft_rx *rx,
 static noinline enum pbft_drop await_key(struct pbft_instance *inst, const struct pbft_rx *rx)
 {
 	struct pbft_rx queued = *rx;
-	union pbft_addr addr;
+	struct pbft_path path;
 
-	source_addr(rx, &addr);
-	queued.from = &addr;
+	path_of(rx, &path);
+	queued.path = &path;
 	return pbft_queue_add(inst, &queued, PBFT_QUEUED_ENCRYPTED);
 }
 
@@ -544,7 +547,7 @@ static void item_do(struct pbft_instance *inst, struct pbft_queue_item *item)
 		rcu_read_unlock();
 		return;
 	case PBFT_QUEUED_ENCRYPTED:
-		rx.from = &item->from;
+		rx.path = &item->path;
 		receive_with_new_key(inst, &rx);
 		return;
 	case PBFT_QUEUED_UNKNOWN_KEY:

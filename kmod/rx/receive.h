@@ -31,7 +31,7 @@ struct pbft_rx {
 	struct pbft_peer *peer;	/* the sender */
 	struct pbft_buf *buf;	/* the buffer that begins with @data, or NULL */
 	struct sk_buff *skb;	/* the datagram's skb, or NULL if the message has none */
-	const union pbft_addr *from;	/* source address if the datagram was queued, or NULL */
+	const struct pbft_path *path;	/* its addresses if the datagram was queued, or NULL */
 };
 
 /*
@@ -71,7 +71,7 @@ struct pbft_queue_item {
 	u32 charge;			/* bytes charged to the sender's quota */
 	/* The message's header; valid only if it was parsed before queueing. */
 	struct pbft_head head;
-	union pbft_addr from;		/* source address, for PBFT_QUEUED_ENCRYPTED */
+	struct pbft_path path;		/* its addresses, for PBFT_QUEUED_ENCRYPTED */
 	u8 how;				/* enum pbft_queued */
 };
 

@@ -21,7 +21,7 @@ static struct pbft_peer *reply_peer(const struct pbft_nodes *nodes, const struct
 
 static bool same_address(struct pbft_peer *a, struct pbft_peer *b)
 {
-	union pbft_addr first, second;
+	struct pbft_path first, second;
 
 	if (a == b)
 		return true;
@@ -29,11 +29,11 @@ static bool same_address(struct pbft_peer *a, struct pbft_peer *b)
 	 * Compare the ports without the lock, as a quick filter. Their offset is the same for IPv4
 	 * and IPv6.
 	 */
-	if (data_race(a->addr.in.sin_port != b->addr.in.sin_port))
+	if (data_race(a->path.remote.in.sin_port != b->path.remote.in.sin_port))
 		return false;
-	first = pbft_peer_addr(a);
-	second = pbft_peer_addr(b);
-	return pbft_addr_eq(&first, &second);
+	first = pbft_peer_path(a);
+	second = pbft_peer_path(b);
+	return pbft_path_eq(&first, &second);
 }
 
 /*

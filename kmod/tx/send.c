@@ -440,7 +440,7 @@ int pbft_tx_peer_data(struct pbft_instance *inst, u32 id, const void *data,
 
 /* ---- answering to the source address of a datagram ------------------------ */
 
-void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const union pbft_addr *to,
+void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const struct pbft_path *to,
 		const void *data, u32 len)
 {
 	struct route r = { .inst = inst, .key_id = READ_ONCE(inst->key_id) };
@@ -461,7 +461,7 @@ void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const unio
 		kfree_skb(skb);
 }
 
-void pbft_tx_notice(struct pbft_instance *inst, const union pbft_addr *to,
+void pbft_tx_notice(struct pbft_instance *inst, const struct pbft_path *to,
 		    const struct pbft_hdr *notice)
 {
 	struct socket *sock = rcu_dereference(inst->sock);

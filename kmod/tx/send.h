@@ -30,10 +30,10 @@ int pbft_tx_peer_data(struct pbft_instance *inst, u32 peer,
 		      const void *data, u32 len, u32 each);
 u32 pbft_peer_mtu(const struct pbft_instance *inst);
 /* Send one datagram to @to, which need not be the client's known address. Under RCU, BH off. */
-void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const union pbft_addr *to,
+void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const struct pbft_path *to,
 		const void *data, u32 len);
 /* Tell a client that its Encrypt setting differs: see pbft_crypt_notice(). Under RCU, BH off. */
-void pbft_tx_notice(struct pbft_instance *inst, const union pbft_addr *to,
+void pbft_tx_notice(struct pbft_instance *inst, const struct pbft_path *to,
 		    const struct pbft_hdr *notice);
 
 #endif /* PBFT_TX_SEND_H */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Sends datagrams through the kernel's UDP tunnel helpers, and caches the route to each peer. */
 #include <linux/udp.h>
+#include <net/addrconf.h>
 #include <net/ip.h>
 #include <net/ip6_route.h>
 #include <net/route.h>
@@ -49,24 +50,44 @@ struct sk_buff *pbft_skb_alloc_gso(u32 count, u32 each)
 	return IS_ALIGNED(each, 8) ? pbft_skb_alloc_gso_unaligned(count, each) : NULL;
 }
 
-static bool xmit4(struct pbft_instance *inst, struct sock *sk,
-		  struct dst_cache *cache, const struct sockaddr_in *to,
-		  struct sk_buff *skb)
+/*
+ * An instance that listens on all addresses answers from the one that the request reached (RFC
+ * 1122, section 4.1.3.5). If the machine no longer has that address, the route chooses another.
+ */
+static struct rtable *route4(struct net *net, struct sock *sk, struct flowi4 *fl, __be32 reached)
+{
+	struct flowi4 exact;
+	struct rtable *rt;
+
+	security_sk_classify_flow(sk, flowi4_to_flowi_common(fl));
+	if (!fl->saddr && reached) {
+		exact = *fl;
+		exact.saddr = reached;
+		rt = ip_route_output_flow(net, &exact, sk);
+		if (!IS_ERR(rt)) {
+			*fl = exact;
+			return rt;
+		}
+	}
+	return ip_route_output_flow(net, fl, sk);
+}
+
+static bool xmit4(struct pbft_instance *inst, struct sock *sk, struct dst_cache *cache,
+		  const struct pbft_path *to, struct sk_buff *skb)
 {
 	const struct sockaddr_in *from = &inst->conf.listen.in;
 	struct flowi4 fl = {
 		.saddr = from->sin_addr.s_addr,
-		.daddr = to->sin_addr.s_addr,
+		.daddr = to->remote.in.sin_addr.s_addr,
 		.fl4_sport = from->sin_port,
-		.fl4_dport = to->sin_port,
+		.fl4_dport = to->remote.in.sin_port,
 		.flowi4_proto = IPPROTO_UDP,
 	};
 	struct rtable *rt;
 
 	rt = dst_cache_get_ip4(cache, &fl.saddr);
 	if (!rt) {
-		security_sk_classify_flow(sk, flowi4_to_flowi_common(&fl));
-		rt = ip_route_output_flow(inst->net, &fl, sk);
+		rt = route4(inst->net, sk, &fl, to->local.in.s_addr);
 		if (IS_ERR(rt))
 			return false;
 		dst_cache_set_ip4(cache, &rt->dst, fl.saddr);
@@ -75,24 +96,26 @@ static bool xmit4(struct pbft_instance *inst, struct sock *sk,
 	return true;
 }
 
-static bool xmit6(struct pbft_instance *inst, struct sock *sk,
-		  struct dst_cache *cache, const struct sockaddr_in6 *to,
-		  struct sk_buff *skb)
+static bool xmit6(struct pbft_instance *inst, struct sock *sk, struct dst_cache *cache,
+		  const struct pbft_path *to, struct sk_buff *skb)
 {
 #if IS_ENABLED(CONFIG_IPV6)
 	const struct sockaddr_in6 *from = &inst->conf.listen.in6;
 	struct flowi6 fl = {
 		.saddr = from->sin6_addr,
-		.daddr = to->sin6_addr,
+		.daddr = to->remote.in6.sin6_addr,
 		.fl6_sport = from->sin6_port,
-		.fl6_dport = to->sin6_port,
-		.flowi6_oif = to->sin6_scope_id,
+		.fl6_dport = to->remote.in6.sin6_port,
+		.flowi6_oif = to->remote.in6.sin6_scope_id,
 		.flowi6_proto = IPPROTO_UDP,
 	};
 	struct dst_entry *dst;
 
 	dst = dst_cache_get_ip6(cache, &fl.saddr);
 	if (!dst) {
+		/* As in route4(), but an IPv6 route lookup does not check the source. */
+		if (ipv6_addr_any(&fl.saddr) && ipv6_chk_addr(inst->net, &to->local.in6, NULL, 0))
+			fl.saddr = to->local.in6;
 		security_sk_classify_flow(sk, flowi6_to_flowi_common(&fl));
 		dst = pbft_compat_route6(inst->net, sk, &fl);
 		if (IS_ERR(dst))
@@ -107,7 +130,7 @@ static bool xmit6(struct pbft_instance *inst, struct sock *sk,
 }
 
 static void xmit(struct pbft_instance *inst, struct socket *sock,
-		 struct pbft_peer *peer, const union pbft_addr *to,
+		 struct pbft_peer *peer, const struct pbft_path *to,
 		 struct dst_cache *cache, struct sk_buff *skb)
 {
 	enum pbft_stat stat = PBFT_STAT_TX_NO_ADDRESS;
@@ -116,12 +139,12 @@ static void xmit(struct pbft_instance *inst, struct socket *sock,
 
 	/* Allow IP fragmentation, because nothing would handle a path MTU error. */
 	skb->ignore_df = 1;
-	if (to->family && to->family == inst->conf.listen.family) {
+	if (to->remote.family && to->remote.family == inst->conf.listen.family) {
 		stat = PBFT_STAT_TX_NO_ROUTE;
-		if (to->family == AF_INET)
-			sent = xmit4(inst, sock->sk, cache, &to->in, skb);
+		if (to->remote.family == AF_INET)
+			sent = xmit4(inst, sock->sk, cache, to, skb);
 		else
-			sent = xmit6(inst, sock->sk, cache, &to->in6, skb);
+			sent = xmit6(inst, sock->sk, cache, to, skb);
 	}
 	if (!sent) {
 		kfree_skb(skb);
@@ -137,13 +160,13 @@ static void xmit(struct pbft_instance *inst, struct socket *sock,
 void pbft_xmit(struct pbft_instance *inst, struct socket *sock,
 	       struct pbft_peer *peer, struct sk_buff *skb)
 {
-	union pbft_addr to = pbft_peer_addr(peer);
+	struct pbft_path to = pbft_peer_path(peer);
 
 	xmit(inst, sock, peer, &to, &peer->dst, skb);
 }
 
 void pbft_xmit_to(struct pbft_instance *inst, struct socket *sock,
-		  struct pbft_peer *peer, const union pbft_addr *to,
+		  struct pbft_peer *peer, const struct pbft_path *to,
 		  struct sk_buff *skb)
 {
 	struct dst_cache none = {};	/* an empty cache, which never hits and stores nothing */

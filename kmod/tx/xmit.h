@@ -25,7 +25,7 @@ void pbft_xmit(struct pbft_instance *inst, struct socket *sock,
 	       struct pbft_peer *peer, struct sk_buff *skb);
 /* Send @skb to @to instead of the peer's known address. @peer may be NULL. */
 void pbft_xmit_to(struct pbft_instance *inst, struct socket *sock,
-		  struct pbft_peer *peer, const union pbft_addr *to,
+		  struct pbft_peer *peer, const struct pbft_path *to,
 		  struct sk_buff *skb);
 
 #endif /* PBFT_TX_XMIT_H */
