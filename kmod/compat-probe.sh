@@ -81,15 +81,6 @@ void f(struct sock *sk)
 }
 END
 
-probe HAVE_UDP_TUNNEL_IPCB_FLAGS <<END
-#include <net/udp_tunnel.h>
-void f(struct rtable *rt, struct sock *sk, struct sk_buff *skb);
-void f(struct rtable *rt, struct sock *sk, struct sk_buff *skb)
-{
-	udp_tunnel_xmit_skb(rt, sk, skb, 0, 0, 0, 0, 0, 0, 0, false, false, 0);
-}
-END
-
 probe HAVE_IPV6_STUB <<END
 #include <net/ipv6_stubs.h>
 struct dst_entry *f(struct net *net, struct sock *sk, struct flowi6 *fl);

@@ -98,19 +98,6 @@ static inline void pbft_compat_tunnel_release(struct socket *sock)
 #endif
 }
 
-static inline void pbft_compat_xmit4(struct rtable *rt, struct sock *sk,
-				     struct sk_buff *skb, struct flowi4 *fl,
-				     u8 ttl)
-{
-#ifdef HAVE_UDP_TUNNEL_IPCB_FLAGS
-	udp_tunnel_xmit_skb(rt, sk, skb, fl->saddr, fl->daddr, 0, ttl, 0,
-			    fl->fl4_sport, fl->fl4_dport, false, false, 0);
-#else
-	udp_tunnel_xmit_skb(rt, sk, skb, fl->saddr, fl->daddr, 0, ttl, 0,
-			    fl->fl4_sport, fl->fl4_dport, false, false);
-#endif
-}
-
 #if IS_ENABLED(CONFIG_IPV6)
 #ifndef HAVE_IPV6_STUB
 #include <net/ipv6.h>
@@ -123,19 +110,6 @@ static inline struct dst_entry *pbft_compat_route6(struct net *net, struct sock 
 	return ipv6_stub->ipv6_dst_lookup_flow(net, sk, fl, NULL);
 #else
 	return ip6_dst_lookup_flow(net, sk, fl, NULL);
-#endif
-}
-
-static inline void pbft_compat_xmit6(struct dst_entry *dst, struct sock *sk,
-				     struct sk_buff *skb, struct flowi6 *fl,
-				     u8 ttl)
-{
-#ifdef HAVE_UDP_TUNNEL_IPCB_FLAGS
-	udp_tunnel6_xmit_skb(dst, sk, skb, NULL, &fl->saddr, &fl->daddr, 0, ttl,
-			     0, fl->fl6_sport, fl->fl6_dport, false, 0);
-#else
-	udp_tunnel6_xmit_skb(dst, sk, skb, NULL, &fl->saddr, &fl->daddr, 0, ttl,
-			     0, fl->fl6_sport, fl->fl6_dport, false);
 #endif
 }
 #endif

@@ -23,6 +23,7 @@ enum pbft_stat {
 	PBFT_STAT_TX_NO_ADDRESS,
 	PBFT_STAT_TX_NO_KEY,
 	PBFT_STAT_TX_NOMEM,
+	PBFT_STAT_TX_ERRORS,	/* datagrams that a firewall, a qdisc or the device refused */
 	/* HELLOs that were ignored or refused because the client has sent a newer one. */
 	PBFT_STAT_HELLO_STALE,
 	PBFT_STAT_INNER_BAD,	/* embedded requests whose MAC is invalid for us */

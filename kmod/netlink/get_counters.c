@@ -17,6 +17,7 @@ static const char * const stat_names[PBFT_STAT_MAX] = {
 	[PBFT_STAT_TX_NO_ADDRESS] = "tx_no_address",
 	[PBFT_STAT_TX_NO_KEY] = "tx_no_key",
 	[PBFT_STAT_TX_NOMEM] = "tx_nomem",
+	[PBFT_STAT_TX_ERRORS] = "tx_errors",
 	[PBFT_STAT_HELLO_STALE] = "hello_stale",
 	[PBFT_STAT_INNER_BAD] = "inner_bad",
 	[PBFT_STAT_KEY_CHANGES] = "key_changes",

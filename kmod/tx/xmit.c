@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Sends datagrams through the kernel's UDP tunnel helpers, and caches the route to each peer. */
+/* Allocates packets, and routes them to a peer, with a cached route for each. */
 #include <linux/udp.h>
 #include <net/addrconf.h>
 #include <net/ip.h>
 #include <net/ip6_route.h>
 #include <net/route.h>
 #include "lib/compat.h"
+#include "ip_output.h"
 #include "xmit.h"
 
 /* Space for the link, IP and UDP headers, rounded up so that the payload is 8-byte aligned. */
@@ -50,6 +51,18 @@ struct sk_buff *pbft_skb_alloc_gso(u32 count, u32 each)
 	return IS_ALIGNED(each, 8) ? pbft_skb_alloc_gso_unaligned(count, each) : NULL;
 }
 
+/* NET_XMIT_CN only signals congestion, so it counts as sent, as it does for tunnels. */
+static enum pbft_stat outcome(int err)
+{
+	return net_xmit_eval(err) ? PBFT_STAT_TX_ERRORS : PBFT_STAT_TX_PACKETS;
+}
+
+static enum pbft_stat discard(struct sk_buff *skb, enum pbft_stat why)
+{
+	kfree_skb(skb);
+	return why;
+}
+
 /*
  * An instance that listens on all addresses answers from the one that the request reached (RFC
  * 1122, section 4.1.3.5). If the machine no longer has that address, the route chooses another.
@@ -72,8 +85,9 @@ static struct rtable *route4(struct net *net, struct sock *sk, struct flowi4 *fl
 	return ip_route_output_flow(net, fl, sk);
 }
 
-static bool xmit4(struct pbft_instance *inst, struct sock *sk, struct dst_cache *cache,
-		  const struct pbft_path *to, struct sk_buff *skb)
+/* Route and send @skb, which is always consumed. Return the counter for what became of it. */
+static enum pbft_stat xmit4(struct pbft_instance *inst, struct sock *sk, struct dst_cache *cache,
+			    const struct pbft_path *to, struct sk_buff *skb)
 {
 	const struct sockaddr_in *from = &inst->conf.listen.in;
 	struct flowi4 fl = {
@@ -89,15 +103,14 @@ static bool xmit4(struct pbft_instance *inst, struct sock *sk, struct dst_cache 
 	if (!rt) {
 		rt = route4(inst->net, sk, &fl, to->local.in.s_addr);
 		if (IS_ERR(rt))
-			return false;
+			return discard(skb, PBFT_STAT_TX_NO_ROUTE);
 		dst_cache_set_ip4(cache, &rt->dst, fl.saddr);
 	}
-	pbft_compat_xmit4(rt, sk, skb, &fl, ip4_dst_hoplimit(&rt->dst));
-	return true;
+	return outcome(pbft_output4(inst->net, sk, rt, &fl, skb));
 }
 
-static bool xmit6(struct pbft_instance *inst, struct sock *sk, struct dst_cache *cache,
-		  const struct pbft_path *to, struct sk_buff *skb)
+static enum pbft_stat xmit6(struct pbft_instance *inst, struct sock *sk, struct dst_cache *cache,
+			    const struct pbft_path *to, struct sk_buff *skb)
 {
 #if IS_ENABLED(CONFIG_IPV6)
 	const struct sockaddr_in6 *from = &inst->conf.listen.in6;
@@ -119,13 +132,12 @@ static bool xmit6(struct pbft_instance *inst, struct sock *sk, struct dst_cache 
 		security_sk_classify_flow(sk, flowi6_to_flowi_common(&fl));
 		dst = pbft_compat_route6(inst->net, sk, &fl);
 		if (IS_ERR(dst))
-			return false;
+			return discard(skb, PBFT_STAT_TX_NO_ROUTE);
 		dst_cache_set_ip6(cache, dst, &fl.saddr);
 	}
-	pbft_compat_xmit6(dst, sk, skb, &fl, ip6_dst_hoplimit(dst));
-	return true;
+	return outcome(pbft_output6(inst->net, sk, dst, &fl, skb));
 #else
-	return false;
+	return discard(skb, PBFT_STAT_TX_NO_ROUTE);
 #endif
 }
 
@@ -133,25 +145,20 @@ static void xmit(struct pbft_instance *inst, struct socket *sock,
 		 struct pbft_peer *peer, const struct pbft_path *to,
 		 struct dst_cache *cache, struct sk_buff *skb)
 {
-	enum pbft_stat stat = PBFT_STAT_TX_NO_ADDRESS;
 	u32 len = skb->len, count = skb_shinfo(skb)->gso_segs ?: 1;
-	bool sent = false;
+	enum pbft_stat stat;
 
 	/* Allow IP fragmentation, because nothing would handle a path MTU error. */
 	skb->ignore_df = 1;
-	if (to->remote.family && to->remote.family == inst->conf.listen.family) {
-		stat = PBFT_STAT_TX_NO_ROUTE;
-		if (to->remote.family == AF_INET)
-			sent = xmit4(inst, sock->sk, cache, to, skb);
-		else
-			sent = xmit6(inst, sock->sk, cache, to, skb);
-	}
-	if (!sent) {
-		kfree_skb(skb);
-		pbft_count(inst, stat);
+	if (!to->remote.family || to->remote.family != inst->conf.listen.family)
+		stat = discard(skb, PBFT_STAT_TX_NO_ADDRESS);
+	else if (to->remote.family == AF_INET)
+		stat = xmit4(inst, sock->sk, cache, to, skb);
+	else
+		stat = xmit6(inst, sock->sk, cache, to, skb);
+	pbft_count_add(inst, stat, count);
+	if (stat != PBFT_STAT_TX_PACKETS)
 		return;
-	}
-	pbft_count_add(inst, PBFT_STAT_TX_PACKETS, count);
 	pbft_count_add(inst, PBFT_STAT_TX_BYTES, len);
 	if (peer)
 		atomic_long_add(count, &(peer->owner ?: peer)->stats.tx);

@@ -29,6 +29,7 @@
 #include <net/netns/generic.h>
 #include <net/route.h>
 #include "lib/compat.h"
+#include "tx/ip_output.h"
 #include "shared/siphash.c"	/* included as source, because its object belongs to pbft.ko */
 
 #define HEADROOM	ALIGN(LL_MAX_HEADER + sizeof(struct iphdr) + \
@@ -113,7 +114,7 @@ static bool send_msg(struct floor_net *fn, struct sock *sk, __be32 to,
 		kfree_skb(skb);
 		return false;
 	}
-	pbft_compat_xmit4(rt, sk, skb, &fl, ip4_dst_hoplimit(&rt->dst));
+	pbft_output4(sock_net(sk), sk, rt, &fl, skb);
 	return true;
 }
 
