@@ -159,7 +159,7 @@ u32 pbft_message_write(const struct pbft_instance *inst, const struct pbft_messa
 struct sk_buff *pbft_message_skb(const struct pbft_instance *inst, const struct pbft_message *m,
 				 u32 portid, gfp_t gfp)
 {
-	struct sk_buff *skb = alloc_skb(pbft_message_size(m), gfp);
+	struct sk_buff *skb = alloc_skb(pbft_message_size(m), gfp | __GFP_NOWARN);
 
 	if (skb)
 		skb_put(skb, pbft_message_write(inst, m, portid, skb->data));

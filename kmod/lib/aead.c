@@ -136,7 +136,7 @@ static int run(const struct pbft_traffic *t, struct scatterlist *sg, u32 len, co
 	 * not point to the stack. So allocate the request if it has such a context.
 	 */
 	if (crypto_aead_reqsize(tfm))
-		req = aead_request_alloc(tfm, GFP_ATOMIC);
+		req = aead_request_alloc(tfm, GFP_ATOMIC | __GFP_NOWARN);
 	if (!req)
 		return -ENOMEM;
 	memcpy(iv, nonce, PBFT_NONCE_LEN);

@@ -39,7 +39,7 @@ enum pbft_drop pbft_queue_add(struct pbft_instance *inst,
 
 	if (!charge(rx->peer, rx->len))
 		return PBFT_DROP_QUOTA;
-	item = kmalloc(sizeof(*item), GFP_ATOMIC);
+	item = kmalloc(sizeof(*item), GFP_ATOMIC | __GFP_NOWARN);
 	if (!item) {
 		atomic_sub(rx->len, &rx->peer->queued_bytes);
 		atomic_dec(&rx->peer->queued);

@@ -322,7 +322,7 @@ static struct pbft_buf *reassemble(struct pbft_instance *inst,
 		return NULL;
 	spin_lock_bh(&peer->lock);
 	if (!peer->reasm)
-		peer->reasm = kzalloc(sizeof(*peer->reasm), GFP_ATOMIC);
+		peer->reasm = kzalloc(sizeof(*peer->reasm), GFP_ATOMIC | __GFP_NOWARN);
 	if (peer->reasm)
 		whole = pbft_reasm_add(peer->reasm, (const void *)rx->data,
 				       pbft_peer_msg_max(peer, inst->wire.n),

@@ -52,7 +52,7 @@ static struct pbft_tx *sends_add(struct send_list *list)
 	if (list->count < SENDS_ON_STACK)
 		return &list->first[list->count++];
 	if (!list->chunks || list->count % SENDS_PER_CHUNK == 0) {
-		chunk = kmalloc(sizeof(*chunk), GFP_ATOMIC);
+		chunk = kmalloc(sizeof(*chunk), GFP_ATOMIC | __GFP_NOWARN);
 		if (!chunk)
 			return NULL;
 		chunk->next = NULL;

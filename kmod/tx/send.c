@@ -62,22 +62,22 @@ static bool append_mac(const struct route *r, struct pbft_peer *peer, void *msg,
 }
 
 /*
- * Complete the datagram for @peer that consists of the last @len bytes of @skb: encrypt it, or
- * append a MAC if @mac is set. After a failure the skb must not be sent.
+ * Complete the datagram for @peer that consists of the last @len bytes of @out: encrypt it, or
+ * append a MAC if @mac is set. After a failure the packet must not be sent.
  */
-static bool finish(const struct route *r, struct pbft_peer *peer, struct sk_buff *skb, u32 len,
-		   bool mac)
+static bool finish(const struct route *r, struct pbft_peer *peer, struct pbft_outgoing *out,
+		   u32 len, bool mac)
 {
-	void *msg = skb_tail_pointer(skb) - len;
+	void *msg = pbft_outgoing_tail(out) - len;
 	struct pbft_traffic *traffic;
 
 	if (!r->inst->conf.self.encrypt) {
 		if (mac)
-			skb_put(skb, PBFT_MAC_LEN);
+			pbft_outgoing_put(out, PBFT_MAC_LEN);
 		return !mac || append_mac(r, peer, msg, len);
 	}
 	peer = peer->owner ?: peer;
-	skb_put(skb, PBFT_CRYPT_OVERHEAD);
+	pbft_outgoing_put(out, PBFT_CRYPT_OVERHEAD);
 	traffic = pbft_traffic_tx(r->inst, peer, r->key_id);
 	if (traffic && pbft_encrypt(traffic, msg, len, peer->id))
 		return true;
@@ -117,33 +117,33 @@ static u32 auth_len(const struct pbft_tx *tx, u32 n)
 
 /* ---- sending a message in one datagram ------------------------------------ */
 
-/* Append message @tx to @skb, with its MAC or encrypted. Return false if that fails. */
-static bool put_small(const struct route *r, struct pbft_peer *peer, struct sk_buff *skb,
+/* Append message @tx to @out, with its MAC or encrypted. Return false if that fails. */
+static bool put_small(const struct route *r, struct pbft_peer *peer, struct pbft_outgoing *out,
 		      const struct pbft_tx *tx, const void *vector, u32 auth)
 {
 	const struct pbft_buf *buf = tx->buf;
 	const u32 len = buf->len + (vector ? auth : 0);
-	void *msg = skb_put(skb, len);
+	void *msg = pbft_outgoing_put(out, len);
 
 	memcpy(msg, buf->data, buf->len);
 	if (tx->auth != PBFT_AUTH_NONE)
 		set_key_id(msg, r->key_id);
 	if (vector)
 		memcpy((u8 *)msg + buf->len, vector, auth);
-	return finish(r, peer, skb, len, tx->auth == PBFT_AUTH_MAC);
+	return finish(r, peer, out, len, tx->auth == PBFT_AUTH_MAC);
 }
 
 static void send_small(const struct route *r, struct pbft_peer *peer,
 		       const struct pbft_tx *tx, const void *vector, u32 auth)
 {
-	struct sk_buff *skb = pbft_skb_alloc(tx->buf->len + auth + PBFT_CRYPT_OVERHEAD);
+	struct pbft_outgoing out;
 
-	if (!skb)
+	if (!pbft_outgoing_alloc(&out, tx->buf->len + auth + PBFT_CRYPT_OVERHEAD))
 		pbft_count(r->inst, PBFT_STAT_TX_NOMEM);
-	else if (put_small(r, peer, skb, tx, vector, auth))
-		pbft_xmit(r->inst, r->sock, peer, skb);
+	else if (put_small(r, peer, &out, tx, vector, auth))
+		pbft_xmit(r->inst, r->sock, peer, &out);
 	else
-		kfree_skb(skb);
+		pbft_outgoing_free(&out);
 }
 
 /* ---- sending a message in fragments --------------------------------------- */
@@ -160,34 +160,34 @@ static void send_fragments(const struct route *r, struct pbft_peer *peer,
 	u32 mtu = datagram_max(inst), count = pbft_frag_count(mtu, len), i, size;
 	u32 each = sizeof(struct pbft_fragment) + pbft_frag_size(mtu) + trailer_len(inst);
 	u64 id = pbft_frag_id(msg, len);
-	struct sk_buff *skb = NULL;
+	struct pbft_outgoing out;
+	bool gso = false;
 	u32 places = 0;
 	void *frag;
 
 	for (i = 0; i < count; i++) {
 		if (!places) {
 			places = min_t(u32, count - i, FRAGMENTS_GSO);
-			skb = pbft_skb_alloc_gso(places, each);
+			gso = pbft_outgoing_alloc_gso(&out, places, each);
 		}
-		if (!skb) {
+		if (!gso) {
 			places = 1;
-			skb = pbft_skb_alloc(each);
+			if (!pbft_outgoing_alloc(&out, each)) {
+				pbft_count(inst, PBFT_STAT_TX_NOMEM);
+				return;
+			}
 		}
-		if (!skb) {
-			pbft_count(inst, PBFT_STAT_TX_NOMEM);
-			return;
-		}
-		frag = skb_tail_pointer(skb);
+		frag = pbft_outgoing_tail(&out);
 		size = pbft_frag_build(frag, mtu, &inst->wire,
 				       inst->conf.self.self, msg, len, id, i);
 		set_key_id(frag, r->key_id);
-		skb_put(skb, size);
-		if (!finish(r, peer, skb, size, true)) {
-			kfree_skb(skb);
+		pbft_outgoing_put(&out, size);
+		if (!finish(r, peer, &out, size, true)) {
+			pbft_outgoing_free(&out);
 			return;
 		}
 		if (!--places)
-			pbft_xmit(inst, r->sock, peer, skb);
+			pbft_xmit(inst, r->sock, peer, &out);
 	}
 }
 
@@ -303,22 +303,24 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 static void send_gso(const struct route *r, struct pbft_peer *peer, const struct pbft_tx *tx,
 		     u32 count)
 {
-	struct sk_buff *skb = pbft_skb_alloc_gso(count, tx->buf->len + trailer_len(r->inst));
+	struct pbft_outgoing out;
+	bool gso;
 	u32 i;
 
+	gso = pbft_outgoing_alloc_gso(&out, count, tx->buf->len + trailer_len(r->inst));
 	for (i = 0; i < count; i++) {
-		if (!skb) {
+		if (!gso) {
 			send_one(r, peer, &tx[i], NULL, PBFT_MAC_LEN);
 			continue;
 		}
 		trace_tx(r, peer, &tx[i], PBFT_MAC_LEN);
-		if (!put_small(r, peer, skb, &tx[i], NULL, PBFT_MAC_LEN)) {
-			kfree_skb(skb);
+		if (!put_small(r, peer, &out, &tx[i], NULL, PBFT_MAC_LEN)) {
+			pbft_outgoing_free(&out);
 			return;
 		}
 	}
-	if (skb)
-		pbft_xmit(r->inst, r->sock, peer, skb);
+	if (gso)
+		pbft_xmit(r->inst, r->sock, peer, &out);
 }
 
 void pbft_transmit_gso(struct pbft_instance *inst, struct socket *sock,
@@ -348,23 +350,23 @@ void pbft_transmit_replies(struct pbft_instance *inst, struct socket *sock,
 	};
 	const u32 first = __ffs64(set), count = hweight64(set);
 	const u32 each = tx[first].buf->len + trailer_len(inst);
-	struct sk_buff *skb = NULL;
+	struct pbft_outgoing out;
+	bool gso;
 	u64 left;
 	u32 i;
 
-	if (each <= inst->conf.mtu)
-		skb = pbft_skb_alloc_gso_unaligned(count, each);
-	for (left = set; skb && left; left &= left - 1) {
+	gso = each <= inst->conf.mtu && pbft_outgoing_alloc_gso_unaligned(&out, count, each);
+	for (left = set; gso && left; left &= left - 1) {
 		i = __ffs64(left);
 		trace_tx(&r, peer[i], &tx[i], PBFT_MAC_LEN);
-		if (!put_small(&r, peer[i], skb, &tx[i], NULL, PBFT_MAC_LEN)) {
-			kfree_skb(skb);
-			skb = NULL;
+		if (!put_small(&r, peer[i], &out, &tx[i], NULL, PBFT_MAC_LEN)) {
+			pbft_outgoing_free(&out);
+			gso = false;
 		}
 	}
-	if (skb) {
+	if (gso) {
 		pbft_count_add(inst, PBFT_STAT_TX_REPLIES_JOINED, count - 1);
-		pbft_xmit(inst, sock, peer[first], skb);
+		pbft_xmit(inst, sock, peer[first], &out);
 		return;
 	}
 	for (left = set; left; left &= left - 1)
@@ -378,16 +380,16 @@ u32 pbft_peer_mtu(const struct pbft_instance *inst)
 	return datagram_max(inst) - sizeof(struct pbft_peer_data) - PBFT_MAC_LEN;
 }
 
-static bool put_peer_data(const struct route *r, struct pbft_peer *peer, struct sk_buff *skb,
+static bool put_peer_data(const struct route *r, struct pbft_peer *peer, struct pbft_outgoing *out,
 			  const void *data, u32 len)
 {
-	struct pbft_peer_data *msg = skb_put(skb, sizeof(*msg) + len);
+	struct pbft_peer_data *msg = pbft_outgoing_put(out, sizeof(*msg) + len);
 
 	pbft_wire_header(&msg->hdr, &r->inst->wire, PBFT_PEER_DATA, sizeof(*msg) + len,
 			 r->inst->conf.self.self, 0, 0);
 	memcpy(msg->data, data, len);
 	set_key_id(msg, r->key_id);
-	if (!finish(r, peer, skb, sizeof(*msg) + len, true))
+	if (!finish(r, peer, out, sizeof(*msg) + len, true))
 		return false;
 	pbft_count(r->inst, PBFT_STAT_PEER_SENT);
 	return true;
@@ -397,24 +399,23 @@ static int send_peer_data(const struct route *r, struct pbft_peer *peer, const v
 			  u32 len, u32 each)
 {
 	const u32 overhead = sizeof(struct pbft_peer_data) + trailer_len(r->inst);
-	struct sk_buff *gso = NULL, *skb;
+	struct pbft_outgoing out;
+	bool gso;
 	u32 part;
 
-	if (len > each)
-		gso = pbft_skb_alloc_gso(DIV_ROUND_UP(len, each), overhead + each);
+	gso = len > each && pbft_outgoing_alloc_gso(&out, DIV_ROUND_UP(len, each), overhead + each);
 	do {
 		part = min(len, each);
-		skb = gso ?: pbft_skb_alloc(overhead + part);
-		if (!skb)
+		if (!gso && !pbft_outgoing_alloc(&out, overhead + part))
 			return -ENOMEM;
-		if (!put_peer_data(r, peer, skb, data, part)) {
-			kfree_skb(skb);
+		if (!put_peer_data(r, peer, &out, data, part)) {
+			pbft_outgoing_free(&out);
 			break;
 		}
 		data += part;
 		len -= part;
 		if (!gso || !len)
-			pbft_xmit(r->inst, r->sock, peer, skb);
+			pbft_xmit(r->inst, r->sock, peer, &out);
 	} while (len);
 	return 0;
 }
@@ -444,31 +445,30 @@ void pbft_tx_to(struct pbft_instance *inst, struct pbft_peer *client, const stru
 		const void *data, u32 len)
 {
 	struct route r = { .inst = inst, .key_id = READ_ONCE(inst->key_id) };
-	struct sk_buff *skb;
+	struct pbft_outgoing out;
 
 	r.sock = rcu_dereference(inst->sock);
 	if (!r.sock)
 		return;
-	skb = pbft_skb_alloc(len + trailer_len(inst));
-	if (!skb) {
+	if (!pbft_outgoing_alloc(&out, len + trailer_len(inst))) {
 		pbft_count(inst, PBFT_STAT_TX_NOMEM);
 		return;
 	}
-	set_key_id(skb_put_data(skb, data, len), r.key_id);
-	if (finish(&r, client, skb, len, true))
-		pbft_xmit_to(inst, r.sock, client, to, skb);
+	set_key_id(memcpy(pbft_outgoing_put(&out, len), data, len), r.key_id);
+	if (finish(&r, client, &out, len, true))
+		pbft_xmit_to(inst, r.sock, client, to, &out);
 	else
-		kfree_skb(skb);
+		pbft_outgoing_free(&out);
 }
 
 void pbft_tx_notice(struct pbft_instance *inst, const struct pbft_path *to,
 		    const struct pbft_hdr *notice)
 {
 	struct socket *sock = rcu_dereference(inst->sock);
-	struct sk_buff *skb = sock ? pbft_skb_alloc(sizeof(*notice)) : NULL;
+	struct pbft_outgoing out;
 
-	if (!skb)
+	if (!sock || !pbft_outgoing_alloc(&out, sizeof(*notice)))
 		return;
-	skb_put_data(skb, notice, sizeof(*notice));
-	pbft_xmit_to(inst, sock, NULL, to, skb);
+	memcpy(pbft_outgoing_put(&out, sizeof(*notice)), notice, sizeof(*notice));
+	pbft_xmit_to(inst, sock, NULL, to, &out);
 }

@@ -13,28 +13,30 @@
 #define HEADROOM	ALIGN(LL_MAX_HEADER + sizeof(struct ipv6hdr) + \
 			      sizeof(struct udphdr), 8)
 
-struct sk_buff *pbft_skb_alloc(u32 len)
+bool pbft_outgoing_alloc(struct pbft_outgoing *out, u32 len)
 {
-	struct sk_buff *skb = alloc_skb(HEADROOM + len, GFP_ATOMIC);
-
-	if (skb)
-		skb_reserve(skb, HEADROOM);
-	return skb;
+	out->buf = NULL;
+	out->skb = alloc_skb(HEADROOM + len, GFP_ATOMIC | __GFP_NOWARN);
+	if (likely(out->skb))
+		skb_reserve(out->skb, HEADROOM);
+	else
+		out->buf = pbft_buf_alloc(len);
+	return out->skb || out->buf;
 }
 
 /*
  * Allocate an skb for @count datagrams of @each bytes. The network stack handles it as one packet,
  * and segments it as late as it can (UDP_SEGMENT).
  */
-struct sk_buff *pbft_skb_alloc_gso_unaligned(u32 count, u32 each)
+bool pbft_outgoing_alloc_gso_unaligned(struct pbft_outgoing *out, u32 count, u32 each)
 {
 	struct sk_buff *skb;
 
 	if (count < 2 || count * each > PBFT_GSO_BYTES_MAX || !READ_ONCE(pbft_offload))
-		return NULL;
+		return false;
 	skb = alloc_skb(HEADROOM + count * each, GFP_NOWAIT | __GFP_NOWARN);
 	if (!skb)
-		return NULL;
+		return false;
 	skb_reserve(skb, HEADROOM);
 	skb->ip_summed = CHECKSUM_PARTIAL;
 	skb->csum_start = HEADROOM - sizeof(struct udphdr);
@@ -42,13 +44,37 @@ struct sk_buff *pbft_skb_alloc_gso_unaligned(u32 count, u32 each)
 	skb_shinfo(skb)->gso_type = SKB_GSO_UDP_L4;
 	skb_shinfo(skb)->gso_size = each;
 	skb_shinfo(skb)->gso_segs = count;
-	return skb;
+	*out = (struct pbft_outgoing){ .skb = skb };
+	return true;
 }
 
-struct sk_buff *pbft_skb_alloc_gso(u32 count, u32 each)
+bool pbft_outgoing_alloc_gso(struct pbft_outgoing *out, u32 count, u32 each)
 {
 	/* the caller builds each message in place, so each one's header must be 8-byte aligned */
-	return IS_ALIGNED(each, 8) ? pbft_skb_alloc_gso_unaligned(count, each) : NULL;
+	return IS_ALIGNED(each, 8) && pbft_outgoing_alloc_gso_unaligned(out, count, each);
+}
+
+void pbft_outgoing_free(struct pbft_outgoing *out)
+{
+	kfree_skb(out->skb);
+	pbft_buf_put(out->buf);
+}
+
+/* Copy @buf into an skb that consists of single pages, and put it. Return NULL if out of memory. */
+static struct sk_buff *paged_copy(struct pbft_buf *buf)
+{
+	struct sk_buff *skb;
+	int err;
+
+	skb = alloc_skb_with_frags(HEADROOM, buf->len, 0, &err, GFP_ATOMIC | __GFP_NOWARN);
+	if (skb) {
+		skb_reserve(skb, HEADROOM);
+		skb->len = buf->len;
+		skb->data_len = buf->len;
+		skb_store_bits(skb, 0, buf->data, buf->len);
+	}
+	pbft_buf_put(buf);
+	return skb;
 }
 
 /* NET_XMIT_CN only signals congestion, so it counts as sent, as it does for tunnels. */
@@ -143,11 +169,18 @@ static enum pbft_stat xmit6(struct pbft_instance *inst, struct sock *sk, struct 
 
 static void xmit(struct pbft_instance *inst, struct socket *sock,
 		 struct pbft_peer *peer, const struct pbft_path *to,
-		 struct dst_cache *cache, struct sk_buff *skb)
+		 struct dst_cache *cache, struct pbft_outgoing *out)
 {
-	u32 len = skb->len, count = skb_shinfo(skb)->gso_segs ?: 1;
+	struct sk_buff *skb = out->skb ?: paged_copy(out->buf);
 	enum pbft_stat stat;
+	u32 len, count;
 
+	if (!skb) {
+		pbft_count(inst, PBFT_STAT_TX_NOMEM);
+		return;
+	}
+	len = skb->len;
+	count = skb_shinfo(skb)->gso_segs ?: 1;
 	/* Allow IP fragmentation, because nothing would handle a path MTU error. */
 	skb->ignore_df = 1;
 	if (!to->remote.family || to->remote.family != inst->conf.listen.family)
@@ -165,18 +198,18 @@ static void xmit(struct pbft_instance *inst, struct socket *sock,
 }
 
 void pbft_xmit(struct pbft_instance *inst, struct socket *sock,
-	       struct pbft_peer *peer, struct sk_buff *skb)
+	       struct pbft_peer *peer, struct pbft_outgoing *out)
 {
 	struct pbft_path to = pbft_peer_path(peer);
 
-	xmit(inst, sock, peer, &to, &peer->dst, skb);
+	xmit(inst, sock, peer, &to, &peer->dst, out);
 }
 
 void pbft_xmit_to(struct pbft_instance *inst, struct socket *sock,
 		  struct pbft_peer *peer, const struct pbft_path *to,
-		  struct sk_buff *skb)
+		  struct pbft_outgoing *out)
 {
 	struct dst_cache none = {};	/* an empty cache, which never hits and stores nothing */
 
-	xmit(inst, sock, peer, to, &none, skb);
+	xmit(inst, sock, peer, to, &none, out);
 }

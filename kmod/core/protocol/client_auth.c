@@ -36,7 +36,7 @@ static void begin_probation(struct pbft_core *c, struct pbft_client *cl)
 
 	if (cl->suspected)
 		return;
-	cl->endorsements = kzalloc(c->n * sizeof(*cl->endorsements), GFP_ATOMIC);
+	cl->endorsements = kzalloc(c->n * sizeof(*cl->endorsements), GFP_ATOMIC | __GFP_NOWARN);
 	if (!cl->endorsements)
 		return;
 	cl->suspected = true;

@@ -51,7 +51,8 @@ static struct pbft_pending_read *pending_read_add(struct pbft_core *c, struct pb
 	if (r && !read_expired(c, r))
 		return NULL;
 	if (!cl->readings)
-		cl->readings = kzalloc(PBFT_READINGS * sizeof(*cl->readings), GFP_ATOMIC);
+		cl->readings = kzalloc(PBFT_READINGS * sizeof(*cl->readings),
+				       GFP_ATOMIC | __GFP_NOWARN);
 	for (i = 0; !r && cl->readings && i < PBFT_READINGS; i++)
 		if (read_expired(c, &cl->readings[i]))
 			r = &cl->readings[i];

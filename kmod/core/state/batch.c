@@ -20,7 +20,7 @@ void pbft_batch_put(struct pbft_batch *batch)
 	for (i = 0; i < batch->count; i++)
 		pbft_buf_put(batch->items[i].buf);
 	pbft_buf_put(batch->buf);
-	kfree(batch);
+	pbft_free(batch);
 }
 
 u32 pbft_batch_count(const struct pbft_batch *batch)
@@ -48,9 +48,10 @@ static struct pbft_batch *batch_alloc(u32 count)
 	size_t size = struct_size(b, items, count) +
 		      count * sizeof(struct pbft_digest);
 
-	b = kzalloc(size, GFP_ATOMIC);
+	b = pbft_alloc(size);
 	if (!b)
 		return NULL;
+	memset(b, 0, size);
 	refcount_set(&b->refs, 1);
 	b->count = count;
 	b->digests = (struct pbft_digest *)&b->items[count];
