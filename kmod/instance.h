@@ -165,8 +165,17 @@ struct pbft_gso_queue {
 	__be16 read_port;	/* UDP source port of the last READ, which came from @read_client */
 	u32 read_client;
 	u32 count;
+	u32 cost;		/* the sum of pbft_tx_cost() over @waiting */
 	struct pbft_tx waiting[PBFT_GSO_QUEUE_MAX];
 	struct pbft_compat_bh_work flush_work;
+};
+
+/* Messages that a work item sends (tx/backlog.c). */
+struct pbft_backlog {
+	spinlock_t lock;	/* no other lock is taken inside it */
+	struct list_head items;
+	u32 bytes;
+	struct work_struct work;
 };
 
 struct pbft_instance {
@@ -223,6 +232,8 @@ struct pbft_instance {
 	struct pbft_result *null_results;	/* the null service's constant results */
 	void *null_reply;
 	u64 null_seq;		/* last batch that the null service executed */
+
+	struct pbft_backlog backlog;
 
 	spinlock_t queue_lock;	/* no other lock is taken inside it */
 	struct list_head queue;

@@ -53,6 +53,7 @@ static void flush_queue(struct pbft_compat_bh_work *work)
 	count = inst->gso_queue.count;
 	memcpy(tx, inst->gso_queue.waiting, count * sizeof(*tx));
 	inst->gso_queue.count = 0;
+	inst->gso_queue.cost = 0;
 	inst->gso_queue.due = false;
 	/*
 	 * Schedule this work again if the core has further requests to propose, which another CPU

@@ -18,6 +18,7 @@
 #include "shared/replay.h"
 #include "journal/journal.h"
 #include "rx/health.h"
+#include "tx/backlog.h"
 
 #define NO_MEMORY "no memory for the instance"
 
@@ -47,6 +48,7 @@ static void instance_init(struct pbft_instance *inst, struct net *net,
 	spin_lock_init(&inst->lock);
 	pbft_timer_init(inst);
 	pbft_burst_init(inst);
+	pbft_backlog_init(inst);
 	pbft_queue_init(inst);
 	pbft_rekey_init(inst);
 	pbft_traffic_init(inst);
@@ -372,6 +374,7 @@ static const char *instance_stop(struct pbft_instance *inst, bool clean)
 	pbft_timer_stop(inst);
 	pbft_burst_stop(inst);
 	pbft_queue_stop(inst);
+	pbft_backlog_stop(inst);
 	pbft_traffic_stop(inst);
 	pbft_rekey_stop(inst);
 	why = pbft_disk_close(inst, core, clean);

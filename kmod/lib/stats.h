@@ -15,6 +15,7 @@ enum pbft_stat {
 	PBFT_STAT_TX_PACKETS,
 	PBFT_STAT_TX_BYTES,
 	PBFT_STAT_TX_REPLIES_JOINED,	/* replies that shared a packet with an earlier one */
+	PBFT_STAT_TX_DEFERRED,	/* messages that were left to the backlog's work item */
 	PBFT_STAT_TX_NO_ROUTE,
 	/*
 	 * Replies that were not sent, because the client was removed or has not announced its

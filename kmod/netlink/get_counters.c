@@ -13,6 +13,7 @@ static const char * const stat_names[PBFT_STAT_MAX] = {
 	[PBFT_STAT_TX_PACKETS] = "tx_packets",
 	[PBFT_STAT_TX_BYTES] = "tx_bytes",
 	[PBFT_STAT_TX_REPLIES_JOINED] = "tx_replies_joined",
+	[PBFT_STAT_TX_DEFERRED] = "tx_deferred",
 	[PBFT_STAT_TX_NO_ROUTE] = "tx_no_route",
 	[PBFT_STAT_TX_NO_ADDRESS] = "tx_no_address",
 	[PBFT_STAT_TX_NO_KEY] = "tx_no_key",

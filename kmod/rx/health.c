@@ -3,6 +3,7 @@
 #include <linux/ktime.h>
 #include <linux/random.h>
 #include "core/base/relay_ids.h"
+#include "tx/backlog.h"
 #include "tx/send.h"
 #include "shared/release.h"
 #include "health.h"
@@ -87,13 +88,13 @@ static void to_replicas(struct pbft_instance *inst, u64 to, struct pbft_buf *buf
 
 	if (!buf)
 		return;
-	local_bh_disable();
 	rcu_read_lock();
 	sock = rcu_dereference(inst->sock);
-	if (sock)
+	if (sock && pbft_tx_cost(inst, &tx) > PBFT_TX_BUDGET)
+		pbft_backlog_add(inst, &tx);
+	else if (sock)
 		pbft_transmit(inst, sock, rcu_dereference(inst->nodes), &tx);
 	rcu_read_unlock();
-	local_bh_enable();
 	pbft_buf_put(buf);
 }
 

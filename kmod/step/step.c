@@ -4,12 +4,14 @@
  * afterwards collects the core's outputs, unlocks, and carries them out. Outputs that must stay in
  * order (the daemon's tasks, events) are queued under the lock. Messages are collected and sent
  * after it is released, so that computing MACs and running the network stack do not hold the lock.
+ * Bottom halves are still off then, so messages beyond a budget go to a work item (tx/backlog.c).
  */
 #include <linux/ktime.h>
 #include <linux/slab.h>
 #include "daemon/answer.h"
 #include "daemon/deliver.h"
 #include "event/events.h"
+#include "tx/backlog.h"
 #include "tx/gso.h"
 #include "tx/replies.h"
 #include "journal/journal.h"
@@ -34,6 +36,7 @@ struct send_chunk {
  */
 struct send_list {
 	unsigned int count;
+	u32 budget;		/* what is left of PBFT_TX_BUDGET */
 	struct pbft_tx first[SENDS_ON_STACK];
 	struct send_chunk *chunks, *last;
 };
@@ -41,6 +44,7 @@ struct send_list {
 static void sends_init(struct send_list *list)
 {
 	list->count = 0;
+	list->budget = PBFT_TX_BUDGET;
 	list->chunks = NULL;
 }
 
@@ -70,16 +74,23 @@ static struct pbft_tx *sends_add(struct send_list *list)
 static void queue_send(struct pbft_instance *inst, struct send_list *list,
 		       struct pbft_out *out)
 {
-	struct pbft_tx *send = pbft_gso_slot(inst, out) ?: sends_add(list);
+	const struct pbft_tx tx = {
+		.buf = out->buf, .to = out->to, .client = out->client, .auth = out->auth,
+	};
+	const u32 cost = pbft_tx_cost(inst, &tx);
+	struct pbft_tx *send;
 
+	if (cost > list->budget) {
+		pbft_backlog_add(inst, &tx);
+		return;
+	}
+	list->budget -= cost;
+	send = pbft_gso_slot(inst, out, cost) ?: sends_add(list);
 	if (!send) {
 		pbft_count(inst, PBFT_STAT_TX_NOMEM);
 		return;
 	}
-	send->buf = out->buf;
-	send->to = out->to;
-	send->client = out->client;
-	send->auth = out->auth;
+	*send = tx;
 	out->buf = NULL;	/* the send list now owns the reference */
 }
 

@@ -17,6 +17,7 @@
  * that all requests that arrived in one softirq share a batch.
  */
 #include "journal/journal.h"
+#include "backlog.h"
 #include "gso.h"
 
 /*
@@ -39,12 +40,15 @@ void pbft_gso_read_from(struct pbft_instance *inst, u32 client, __be16 port)
 	t->read_client = client;
 }
 
-static struct pbft_tx *next_slot(struct pbft_gso_queue *t)
+static struct pbft_tx *next_slot(struct pbft_gso_queue *t, u32 cost)
 {
-	return t->count < ARRAY_SIZE(t->waiting) ? &t->waiting[t->count++] : NULL;
+	if (t->count == ARRAY_SIZE(t->waiting) || t->cost + cost > PBFT_TX_BUDGET)
+		return NULL;
+	t->cost += cost;
+	return &t->waiting[t->count++];
 }
 
-struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out)
+struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out, u32 cost)
 {
 	const struct pbft_hdr *hdr = (const void *)out->buf->data;
 	struct pbft_gso_queue *t = &inst->gso_queue;
@@ -53,12 +57,12 @@ struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out 
 	if (out->auth != PBFT_AUTH_MAC || !READ_ONCE(pbft_offload))
 		return NULL;
 	if (out->client)
-		return t->shared_socket ? next_slot(t) : NULL;
+		return t->shared_socket ? next_slot(t, cost) : NULL;
 	if (!pbft_is_vote(out))
 		return NULL;
 	if (seq > inst->vote_marks.committed + 1)
 		t->until = max(t->until, seq + LINGER);
-	return seq > t->until ? NULL : next_slot(t);
+	return seq > t->until ? NULL : next_slot(t, cost);
 }
 
 /*

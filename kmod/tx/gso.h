@@ -6,7 +6,7 @@
 #include "instance.h"
 
 /* Under inst->lock: return a queue slot for message @out, or NULL if it must be sent at once. */
-struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out);
+struct pbft_tx *pbft_gso_slot(struct pbft_instance *inst, const struct pbft_out *out, u32 cost);
 /*
  * Under inst->lock: note the source @port of a READ of @client, before the core gets the READ. If
  * two READs in a row come from different clients but the same port, those clients probably share a

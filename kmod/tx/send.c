@@ -249,16 +249,38 @@ static void send_one(const struct route *r, struct pbft_peer *peer,
 		send_fragments(r, peer, whole->data, whole->len);
 }
 
-static void send_to_set(const struct route *r, const struct pbft_tx *tx,
-			struct pbft_buf *whole, u32 auth)
+/*
+ * Send @tx to its client, or else to the replicas in @to.
+ *
+ * One copy of the whole message, with room for its MACs, is needed in two cases: if it must be cut
+ * into fragments, or if it has an authenticator (one MAC per replica), which is then computed only
+ * once for all destinations. *@whole keeps that copy for further calls, and the caller puts it.
+ */
+static void send_to(const struct route *r, const struct pbft_tx *tx, u64 to,
+		    struct pbft_buf **whole)
 {
+	const u32 auth = auth_len(tx, r->nodes->n), len = tx->buf->len + auth;
 	struct pbft_peer *peer;
 	u32 i;
 
+	if (!*whole && (len > datagram_max(r->inst) || tx->auth == PBFT_AUTH_VECTOR)) {
+		*whole = whole_message(r, tx, auth);
+		if (!*whole)
+			return;
+	}
+	if (tx->client) {
+		peer = pbft_peer_of_sender(r->nodes, tx->client);
+		peer = peer ? pbft_peer_sub(peer, tx->client, false) : NULL;
+		if (peer)
+			send_one(r, peer, tx, *whole, auth);
+		else
+			pbft_count(r->inst, PBFT_STAT_TX_NO_ADDRESS);
+		return;
+	}
 	for (i = 0; i < r->nodes->n; i++) {
 		peer = r->nodes->replica[i];
-		if (peer && tx->to & BIT_ULL(i))
-			send_one(r, peer, tx, whole, auth);
+		if (peer && to & BIT_ULL(i))
+			send_one(r, peer, tx, *whole, auth);
 	}
 }
 
@@ -271,29 +293,27 @@ void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 		.nodes = nodes,
 		.key_id = READ_ONCE(inst->key_id),
 	};
-	u32 auth = auth_len(tx, nodes->n), len = tx->buf->len + auth;
 	struct pbft_buf *whole = NULL;
-	struct pbft_peer *peer;
 
-	/*
-	 * Build one copy of the whole message, with room for its MACs, in two cases: if it must be
-	 * cut into fragments, or if it has an authenticator (one MAC per replica), which is then
-	 * computed only once for all destinations.
-	 */
-	if (len > datagram_max(inst) || tx->auth == PBFT_AUTH_VECTOR) {
-		whole = whole_message(&r, tx, auth);
-		if (!whole)
-			return;
-	}
-	if (tx->client) {
-		peer = pbft_peer_of_sender(nodes, tx->client);
-		peer = peer ? pbft_peer_sub(peer, tx->client, false) : NULL;
-		if (peer)
-			send_one(&r, peer, tx, whole, auth);
-		else
-			pbft_count(inst, PBFT_STAT_TX_NO_ADDRESS);
-	} else {
-		send_to_set(&r, tx, whole, auth);
+	send_to(&r, tx, tx->to, &whole);
+	pbft_buf_put(whole);
+}
+
+void pbft_transmit_sleepable(struct pbft_instance *inst, const struct pbft_tx *tx)
+{
+	struct route r = { .inst = inst, .key_id = READ_ONCE(inst->key_id) };
+	const u32 rounds = tx->client ? 1 : inst->wire.n;
+	struct pbft_buf *whole = NULL;
+	u32 i;
+
+	for (i = 0; i < rounds; i++) {
+		rcu_read_lock();
+		r.sock = rcu_dereference(inst->sock);
+		r.nodes = rcu_dereference(inst->nodes);
+		if (r.sock)
+			send_to(&r, tx, tx->to & BIT_ULL(i), &whole);
+		rcu_read_unlock();
+		cond_resched();
 	}
 	pbft_buf_put(whole);
 }
@@ -427,7 +447,6 @@ int pbft_tx_peer_data(struct pbft_instance *inst, u32 id, const void *data,
 	struct pbft_peer *peer;
 	int err = -EDESTADDRREQ;
 
-	local_bh_disable();
 	rcu_read_lock();
 	r.sock = rcu_dereference(inst->sock);
 	r.nodes = rcu_dereference(inst->nodes);
@@ -435,7 +454,6 @@ int pbft_tx_peer_data(struct pbft_instance *inst, u32 id, const void *data,
 	if (peer)
 		err = r.sock ? send_peer_data(&r, peer, data, len, each) : -ENETDOWN;
 	rcu_read_unlock();
-	local_bh_enable();
 	return err;
 }
 

@@ -5,9 +5,11 @@
 
 #include "instance.h"
 
-/* Authenticate and send one message. BH must be off. The caller keeps its reference. */
+/* Authenticate and send one message. Under RCU. The caller keeps its reference. */
 void pbft_transmit(struct pbft_instance *inst, struct socket *sock,
 		   const struct pbft_nodes *nodes, const struct pbft_tx *tx);
+/* Like pbft_transmit(), but in process context, and other tasks may run between destinations. */
+void pbft_transmit_sleepable(struct pbft_instance *inst, const struct pbft_tx *tx);
 /* Like pbft_transmit(), for @count messages of one length to the same replicas, as GSO packets. */
 void pbft_transmit_gso(struct pbft_instance *inst, struct socket *sock,
 		       const struct pbft_nodes *nodes, const struct pbft_tx *tx, u32 count);

@@ -183,12 +183,14 @@ static void xmit(struct pbft_instance *inst, struct socket *sock,
 	count = skb_shinfo(skb)->gso_segs ?: 1;
 	/* Allow IP fragmentation, because nothing would handle a path MTU error. */
 	skb->ignore_df = 1;
+	local_bh_disable();	/* for the route cache, which is per CPU */
 	if (!to->remote.family || to->remote.family != inst->conf.listen.family)
 		stat = discard(skb, PBFT_STAT_TX_NO_ADDRESS);
 	else if (to->remote.family == AF_INET)
 		stat = xmit4(inst, sock->sk, cache, to, skb);
 	else
 		stat = xmit6(inst, sock->sk, cache, to, skb);
+	local_bh_enable();
 	pbft_count_add(inst, stat, count);
 	if (stat != PBFT_STAT_TX_PACKETS)
 		return;

@@ -46,7 +46,7 @@ static inline void *pbft_outgoing_put(struct pbft_outgoing *out, u32 len)
 	return pbft_outgoing_tail(out) - len;
 }
 
-/* Send @out to the peer's address. Always consumes the packet. Under RCU, BH off. */
+/* Send @out to the peer's address. Always consumes the packet. Under RCU. */
 void pbft_xmit(struct pbft_instance *inst, struct socket *sock,
 	       struct pbft_peer *peer, struct pbft_outgoing *out);
 /* Send @out to @to instead of the peer's known address. @peer may be NULL. */
