@@ -21,7 +21,7 @@ static int __net_init net_init(struct net *net)
 
 	mutex_init(&pn->mutex);
 	pn->generation = 1;
-	xa_init_flags(&pn->instances, XA_FLAGS_ALLOC1);
+	xa_init_flags(&pn->instances, XA_FLAGS_ALLOC1 | XA_FLAGS_ACCOUNT);
 	return 0;
 }
 

@@ -67,7 +67,7 @@ struct pbft_instance *pbft_instance_new(struct net *net, const char *name,
 	if (!inst)
 		return ERR_PTR(-ENOMEM);
 	instance_init(inst, net, name, conf);
-	inst->stats = alloc_percpu(struct pbft_stats);
+	inst->stats = alloc_percpu_gfp(struct pbft_stats, GFP_KERNEL_ACCOUNT);
 	if (!inst->stats)
 		goto out_free;
 	err = pbft_events_init(inst);
@@ -182,7 +182,7 @@ static int scratch_init(struct pbft_instance *inst)
 
 	/* Peers have the same Mtu setting, so their datagrams are at most as long as ours. */
 	inst->scratch_size = max_t(u32, inst->conf.mtu, PBFT_MTU_DEFAULT);
-	inst->scratch = alloc_percpu(void *);
+	inst->scratch = alloc_percpu_gfp(void *, GFP_KERNEL_ACCOUNT);
 	if (!inst->scratch)
 		return -ENOMEM;
 	for_each_possible_cpu(cpu) {

@@ -114,7 +114,7 @@ static const struct file_operations deferred_ops = {
 static struct deferred_cmd *deferred_new(struct sk_buff *skb, struct genl_info *info,
 					 const struct pbft_command *command)
 {
-	struct deferred_cmd *l = kzalloc(sizeof(*l), GFP_KERNEL);
+	struct deferred_cmd *l = kzalloc(sizeof(*l), GFP_KERNEL_ACCOUNT);
 
 	if (!l)
 		return NULL;

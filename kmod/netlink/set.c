@@ -202,19 +202,32 @@ static bool name_valid(const char *name)
 	return true;
 }
 
-static int set(struct pbft_setup *s, const char *name)
+/*
+ * Anybody can own a user namespace, so only the initial one may create instances. Their crypto
+ * transforms cannot be charged to a control group, and naming an algorithm loads its module. The
+ * owner of another user namespace could not bring an instance up anyway.
+ */
+static int setup_permitted(struct pbft_setup *s, bool may_create)
+{
+	if (s->inst || may_create)
+		return 0;
+	return pbft_refuse(s->info->extack, NULL, -EPERM,
+			   "creating an instance needs CAP_NET_ADMIN in the initial user namespace");
+}
+
+static int set(struct pbft_setup *s, const char *name, bool may_create)
 {
 	int err;
 
 	s->inst = pbft_instance_find(genl_info_net(s->info), name);
-	err = setup_parse(s) ?: setup_check_up(s);
+	err = setup_permitted(s, may_create) ?: setup_parse(s) ?: setup_check_up(s);
 	if (!err)
 		err = s->inst ? setup_commit(s) : setup_create(s, name);
 	setup_free(s);
 	return err;
 }
 
-static int set_named(struct genl_info *info)
+static int set_named(struct genl_info *info, bool may_create)
 {
 	struct nlattr *attr = info->attrs[PBFT_A_NAME];
 	struct pbft_setup *s;
@@ -224,11 +237,11 @@ static int set_named(struct genl_info *info)
 		return pbft_refuse(info->extack, attr, -EINVAL,
 				   "the name must be 1 to %u printable ASCII characters without '/'",
 				   PBFT_NAME_MAX);
-	s = kzalloc(sizeof(*s), GFP_KERNEL);
+	s = kzalloc(sizeof(*s), GFP_KERNEL_ACCOUNT);
 	if (!s)
 		return -ENOMEM;
 	s->info = info;
-	err = set(s, nla_data(attr));
+	err = set(s, nla_data(attr), may_create);
 	kfree(s);
 	return err;
 }
@@ -262,7 +275,15 @@ static void wipe_keys(struct genl_info *info)
 
 static int do_set(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
 {
-	int err = set_named(info);
+	int err = set_named(info, true);
+
+	wipe_keys(info);
+	return err;
+}
+
+static int do_change(struct sk_buff *skb, struct genl_info *info, struct pbft_instance *inst)
+{
+	int err = set_named(info, false);
 
 	wipe_keys(info);
 	return err;
@@ -270,7 +291,9 @@ static int do_set(struct sk_buff *skb, struct genl_info *info, struct pbft_insta
 
 int pbft_genl_set(struct sk_buff *skb, struct genl_info *info)
 {
-	static const struct pbft_command command = { .run = do_set, .creates = true };
+	static const struct pbft_command any = { .run = do_set, .creates = true };
+	static const struct pbft_command change = { .run = do_change, .creates = true };
 
-	return pbft_genl_command(skb, info, &command);
+	/* Check now, because a deferred command may outlive the file of the sender's socket. */
+	return pbft_genl_command(skb, info, netlink_capable(skb, CAP_NET_ADMIN) ? &any : &change);
 }

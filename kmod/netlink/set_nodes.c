@@ -370,7 +370,7 @@ int pbft_setup_nodes(struct pbft_setup *s, u32 count)
 	int rem, err;
 
 	s->nodes = pbft_nodes_new(s->conf.core.n);
-	s->change = kvcalloc(count, sizeof(*s->change), GFP_KERNEL);
+	s->change = kvcalloc(count, sizeof(*s->change), GFP_KERNEL_ACCOUNT);
 	if (!s->nodes || !s->change)
 		return pbft_refuse(s->info->extack, NULL, -ENOMEM,
 				   "no memory for the nodes");

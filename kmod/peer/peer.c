@@ -82,7 +82,7 @@ struct pbft_nodes *pbft_nodes_new(u32 n)
 	if (!nodes)
 		return NULL;
 	nodes->n = n;
-	xa_init(&nodes->clients);
+	xa_init_flags(&nodes->clients, XA_FLAGS_ACCOUNT);
 	return nodes;
 }
 

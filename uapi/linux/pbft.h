@@ -3,8 +3,9 @@
  * Generic netlink family "pbft": Byzantine fault-tolerant replication.
  *
  * An instance is one replica of one cluster in one network namespace. All commands need
- * CAP_NET_ADMIN in the user namespace of the network namespace. Secret keys are write-only. Every
- * error carries an extack message. Documentation/netlink/specs/pbft.yaml is the specification.
+ * CAP_NET_ADMIN in the user namespace of the network namespace; creating an instance and bringing
+ * it up need it in the initial one. Secret keys are write-only. Every error carries an extack
+ * message. Documentation/netlink/specs/pbft.yaml is the specification.
  *
  * A daemon binds to an instance with PBFT_CMD_BIND and from then on receives, by unicast on the
  * socket that bound, PBFT_CMD_APPLY, PBFT_CMD_SNAPSHOT, PBFT_CMD_DISCARD, PBFT_CMD_FETCH_STATE,

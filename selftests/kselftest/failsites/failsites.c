@@ -68,7 +68,7 @@ static const struct {
 	{ "kmalloc_large", return_null },
 	{ "kvmalloc_node", return_null },
 	{ "__kvmalloc_node_noprof", return_null },
-	{ "__alloc_percpu", return_null },
+	{ "__alloc_percpu_gfp", return_null },
 	{ "pcpu_alloc_noprof", return_null },
 	{ "__alloc_skb", return_null, true },
 	{ "__pskb_pull_tail", return_null },
