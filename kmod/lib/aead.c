@@ -3,10 +3,11 @@
  * AES-256-GCM by the kernel's crypto API. The data path cannot wait, so it uses only synchronous
  * transforms.
  *
- * Before Linux 6.15, x86 offers its AES-NI implementation only behind an asynchronous wrapper,
- * which defers to a worker if a softirq has interrupted another user of the FPU. On such kernels
- * each key has two transforms: the AES-NI one from inside that wrapper, and the generic one for
- * when the FPU is not available.
+ * Where the public synchronous transform has a driver of its own, that is all. But before Linux
+ * 6.15, x86 offers its AES-NI driver only behind an asynchronous wrapper, and the synchronous
+ * transform is the generic template, which is many times slower. Only then, as a last resort, each
+ * key gets a second transform: the internal one from inside that wrapper, which we call under the
+ * wrapper's own condition that the FPU is usable.
  */
 #include <crypto/aead.h>
 #include <linux/err.h>
@@ -26,11 +27,9 @@
 #define CIPHER_SIMD	"__gcm(aes)"
 #define PAGES_MAX	(DIV_ROUND_UP(PBFT_MTU_MAX, PAGE_SIZE) + 1)
 
-/*
- * Does the kernel have CIPHER_SIMD? The answer is cached, because every lookup of a missing cipher
- * runs modprobe.
- */
-static bool have_simd;
+/* A fast transform was found. That is remembered, because the search runs modprobe. */
+static bool checked;
+static bool use_simd;	/* that transform is CIPHER_SIMD */
 
 static struct crypto_aead *tfm_new(bool simd, const u8 *key)
 {
@@ -49,27 +48,41 @@ static struct crypto_aead *tfm_new(bool simd, const u8 *key)
 	return ERR_PTR(err);
 }
 
+/* Is @tfm assembled by the template gcm_base from a CTR mode and a GHASH? */
+static bool is_generic(struct crypto_aead *tfm)
+{
+	return str_has_prefix(crypto_tfm_alg_driver_name(crypto_aead_tfm(tfm)), "gcm_base(");
+}
+
 int pbft_aead_check(void)
 {
 	static const u8 probe[PBFT_KEY_LEN];
-	struct crypto_aead *tfm = tfm_new(false, probe);
+	struct crypto_aead *tfm;
+	bool slow;
 
-	if (IS_ERR(tfm))
-		return PTR_ERR(tfm) == -ENOMEM ? -ENOMEM : -EOPNOTSUPP;
-	crypto_free_aead(tfm);
-	if (!IS_ENABLED(CONFIG_X86) || READ_ONCE(have_simd))
+	if (READ_ONCE(checked))
 		return 0;
 	/*
 	 * Load the AES-NI driver explicitly, because the crypto API does not try to load a module
 	 * if the generic AES is built into the kernel.
 	 */
-	request_module("crypto-aes");
-	tfm = tfm_new(true, probe);
+	if (IS_ENABLED(CONFIG_X86))
+		request_module("crypto-aes");
+	tfm = tfm_new(false, probe);
+	if (IS_ERR(tfm))
+		return PTR_ERR(tfm) == -ENOMEM ? -ENOMEM : -EOPNOTSUPP;
+	slow = IS_ENABLED(CONFIG_X86) && is_generic(tfm);
+	crypto_free_aead(tfm);
+	tfm = slow ? tfm_new(true, probe) : NULL;
 	if (tfm == ERR_PTR(-ENOMEM))
 		return -ENOMEM;
-	WRITE_ONCE(have_simd, !IS_ERR(tfm));
-	if (!IS_ERR(tfm))
+	if (!IS_ERR_OR_NULL(tfm)) {
+		pr_info("using the internal %s, because this kernel's synchronous %s is generic\n",
+			CIPHER_SIMD, CIPHER);
+		WRITE_ONCE(use_simd, true);
 		crypto_free_aead(tfm);
+	}
+	WRITE_ONCE(checked, !slow || !IS_ERR(tfm));
 	return 0;
 }
 
@@ -88,7 +101,7 @@ struct pbft_traffic *pbft_traffic_new(u32 period, const u8 *key, const u8 *nonce
 	t->tfm = tfm;
 	t->period = period;
 	/* The SIMD transform is optional, so a failure to allocate it only costs speed. */
-	tfm = READ_ONCE(have_simd) ? tfm_new(true, key) : NULL;
+	tfm = READ_ONCE(use_simd) ? tfm_new(true, key) : NULL;
 	t->simd = IS_ERR(tfm) ? NULL : tfm;
 	if (nonce_key) {
 		memcpy(t->nonce_key.key, nonce_key, PBFT_NONCE_KEY_LEN);
