@@ -235,7 +235,7 @@ struct pbft_core {
 	struct pbft_known_peer *peers;	/* what we know of each peer, indexed by replica id */
 	u64 expired_at;		/* when we last scanned for expired votes */
 	u64 status_at;		/* when we last sent our STATUS */
-	u64 status_nonce;	/* the nonce in our last STATUS */
+	u64 status_nonce;	/* the highest nonce in any STATUS of ours */
 	/* When we last ignored a vote because it was for a future view or beyond our log window. */
 	u64 dropped_at;
 	bool status_soon;

@@ -42,15 +42,15 @@ static u64 vcs_held(const struct pbft_core *c)
 /*
  * Return the nonce for our next STATUS. It is our wall clock, and peers ignore a STATUS whose nonce
  * is not higher than the last. Losing an ordinary STATUS is harmless. But a STATUS that announces
- * our shutdown (PBFT_STF_LEAVING) may be our last message, so increase its nonce even if the clock
- * has been set back.
+ * our shutdown (PBFT_STF_LEAVING) may be our last message, so its nonce exceeds all our earlier
+ * ones even if the clock has been set back.
  */
 static u64 next_nonce(struct pbft_core *c)
 {
 	const u64 clock = pbft_clock(c);
 
-	c->status_nonce = pbft_is_leaving(c, c->self) ? max(clock, c->status_nonce + 1) : clock;
-	return c->status_nonce;
+	c->status_nonce = max(clock, c->status_nonce + pbft_is_leaving(c, c->self));
+	return pbft_is_leaving(c, c->self) ? c->status_nonce : clock;
 }
 
 void pbft_send_status(struct pbft_core *c)
@@ -384,6 +384,23 @@ static void set_leaving(struct pbft_core *c, u32 id, bool leaving)
 	c->peers[id].leaving = leaving;
 }
 
+/*
+ * Is @nonce that of a STATUS that the peer has just sent? may_answer() lets a replay through from
+ * time to time, which is too weak for a shutdown announcement, because that can end a view. So
+ * compare with the highest nonce that we have ever seen. Our restart forgets that one, so also
+ * reject a nonce that is older than a correct clock and the announcement's lifetime can explain.
+ * A genuine announcement that is rejected costs at most a timeout.
+ */
+static bool is_newest(struct pbft_core *c, u32 from, u64 nonce)
+{
+	const u64 age = pbft_clock(c) - min(nonce, pbft_clock(c));
+
+	if (nonce <= c->peers[from].max_nonce)
+		return false;
+	c->peers[from].max_nonce = nonce;
+	return !c->cfg.clock_skew || age <= c->cfg.clock_skew + c->cfg.t_base;
+}
+
 void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 {
 	const struct pbft_status_msg *m = pkt->data;
@@ -400,7 +417,7 @@ void pbft_on_status(struct pbft_core *c, const struct pbft_packet *pkt)
 	 * Record a shutdown announcement even if the rate limit drops this STATUS, because the peer
 	 * may never send another.
 	 */
-	if (le64_to_cpu(m->nonce) > c->peers[a.id].status_nonce)
+	if (is_newest(c, a.id, le64_to_cpu(m->nonce)))
 		set_leaving(c, a.id, leaving);
 	if (a.seq > U64_MAX / 2 || a.h > U64_MAX / 2 || !may_answer(c, a.id, le64_to_cpu(m->nonce)))
 		return;

@@ -24,6 +24,7 @@ struct pbft_quota {
 struct pbft_known_peer {
 	u64 status_at;		/* when we last answered the peer's STATUS */
 	u64 status_nonce;
+	u64 max_nonce;		/* the highest nonce in any STATUS of the peer */
 	u64 wall_offset;	/* the peer's wall clock minus our monotonic clock */
 	u64 clock_at;		/* when the STATUS that gave wall_offset arrived */
 	u64 nv_sent;		/* when we last resent the NEW-VIEW to the peer */
