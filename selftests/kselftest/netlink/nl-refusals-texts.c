@@ -50,6 +50,7 @@ static const struct {
 	{ "the journal cannot be written", DEVICE },
 	{ "the journal cannot be reset", DEVICE },
 	{ "the kernel cannot read and write the journal's file or device", GUARD },
+	{ "creating an instance needs CAP_NET_ADMIN in the initial user namespace", USERNS },
 	{ "bringing an instance up needs CAP_NET_ADMIN in the initial user namespace", USERNS },
 };
 

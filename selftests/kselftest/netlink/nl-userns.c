@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -118,22 +119,15 @@ static int as_user(void)
 	return try_all();
 }
 
-/*
- * As a user who is root only in a user namespace, create, configure and delete an instance.
- * Bringing it up must be refused.
- */
-static int configure(void)
+/* Send a complete configuration for the instance @name, and return the error. */
+static int set(struct pbft_nl *nl, const char *name)
 {
 	char text[2048], key[PBFT_KEY_TEXT_LEN + 1], err[256];
 	u8 private_key[4][32], public_key[32];
 	struct pbft_cluster cluster;
 	struct pbft_nl_setup setup = { .cluster = &cluster };
-	const struct pbft_nl_up up = { .genesis = true };
-	struct pbft_nl *nl;
 	int len = snprintf(text, sizeof(text), "[Cluster]\nId = 5\n");
 
-	if (!enter_userns(CLONE_NEWNET) || pbft_nl_open(&nl, err, sizeof(err)))
-		return BROKEN;
 	for (u32 i = 0; i < 4; i++) {
 		pbft_genkey(private_key[i]);
 		pbft_pubkey(public_key, private_key[i]);
@@ -143,14 +137,64 @@ static int configure(void)
 				i, key, 1 + i);
 	}
 	if (pbft_cluster_parse(&cluster, "test", text, err, sizeof(err)))
-		return BROKEN;
+		return -EINVAL;
 	setup.private_key = private_key[0];
-	if (pbft_nl_set(nl, "x", &setup) || pbft_nl_set_key(nl, "x", 1) ||
-	    pbft_nl_up(nl, "x", &up) != -EPERM ||
+	return pbft_nl_set(nl, name, &setup);
+}
+
+static int create(void)
+{
+	struct pbft_nl *nl;
+	char err[256];
+
+	if (!enter_userns(CLONE_NEWNET) || pbft_nl_open(&nl, err, sizeof(err)))
+		return BROKEN;
+	return outcome(set(nl, "x"));
+}
+
+/* As real root, create an instance in the network namespace of the stopped process @owner. */
+static bool provide(pid_t owner)
+{
+	struct pbft_nl *nl;
+	char text[256];
+
+	snprintf(text, sizeof(text), "/proc/%d/ns/net", owner);
+	return !setns(open(text, O_RDONLY), CLONE_NEWNET) &&
+	       !pbft_nl_open(&nl, text, sizeof(text)) && !set(nl, "x");
+}
+
+/*
+ * As a user who is root only in a user namespace, configure and delete an instance that real root
+ * has created there. Bringing it up must be refused.
+ */
+static int configure_provided(void)
+{
+	const struct pbft_nl_up up = { .genesis = true };
+	struct pbft_nl *nl;
+	char err[256];
+
+	if (!enter_userns(CLONE_NEWNET) || raise(SIGSTOP) || pbft_nl_open(&nl, err, sizeof(err)))
+		return BROKEN;
+	if (set(nl, "x") || pbft_nl_set_key(nl, "x", 1) || pbft_nl_up(nl, "x", &up) != -EPERM ||
 	    pbft_nl_down(nl, "x") != -EALREADY || pbft_nl_del(nl, "x"))
 		return OTHER_ERROR;
-	pbft_nl_close(nl);
 	return ALLOWED;
+}
+
+static int configure(void)
+{
+	const pid_t owner = fork();
+	bool provided;
+	int status;
+
+	if (!owner)
+		_exit(configure_provided());
+	if (owner < 0 || waitpid(owner, &status, WUNTRACED) < 0 || !WIFSTOPPED(status))
+		return BROKEN;
+	provided = provide(owner);
+	kill(owner, SIGCONT);
+	waitpid(owner, &status, 0);
+	return provided && WIFEXITED(status) ? WEXITSTATUS(status) : BROKEN;
 }
 
 static void check(int (*child)(void), int wanted, const char *what)
@@ -174,8 +218,9 @@ int main(void)
 	check(as_user, REFUSED, "an ordinary user: every command is refused");
 	check(as_root_of_both, ALLOWED,
 	      "a user with own user and network namespaces passes the permission check");
+	check(create, REFUSED, "that user cannot create an instance");
 	check(configure, ALLOWED,
-	      "an instance can be created in a user namespace, but not brought up");
+	      "that user can configure an instance that root has created, but not bring it up");
 	check(as_root_of_another, REFUSED,
 	      "root of a user namespace that does not own this one: every command is refused");
 	check(as_root_below, REFUSED,

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0
-# Netlink commands in user namespaces; the checks are in nl-userns.c. Anyone who can create a
-# user namespace can create instances in it, so their memory must be charged to that user.
+# Netlink commands in user namespaces; the checks are in nl-userns.c. An instance's memory must
+# be charged to the control group that has asked for it.
 # shellcheck source-path=SCRIPTDIR disable=SC2034 # for lib.sh
 . "$(dirname "$0")/../../lib.sh"
 
