@@ -213,6 +213,7 @@ static enum pbft_drop rx_hello(struct pbft_instance *inst, struct pbft_rx *rx)
 	struct pbft_peer *peer = pbft_peer_sub(rx->peer, rx->head.sender, true);
 	enum pbft_hello_verdict verdict;
 	struct pbft_path path;
+	u64 newest;
 
 	if (!path_of(rx, &path))
 		return PBFT_DROP_MALFORMED;
@@ -220,6 +221,7 @@ static enum pbft_drop rx_hello(struct pbft_instance *inst, struct pbft_rx *rx)
 		return PBFT_DROP_NOMEM;
 	spin_lock_bh(&peer->lock);
 	verdict = pbft_hello_check(&peer->last_hello, hello, ktime_get_ns());
+	newest = peer->last_hello.session;
 	if (verdict == PBFT_HELLO_IS_NEWEST && !pbft_path_eq(&peer->path, &path)) {
 		peer->path = path;
 		dst_cache_reset(&peer->dst);
@@ -231,7 +233,7 @@ static enum pbft_drop rx_hello(struct pbft_instance *inst, struct pbft_rx *rx)
 	if (verdict != PBFT_HELLO_IS_LATE) {
 		struct pbft_hello_ack ack;
 
-		pbft_hello_refuse(&ack, &inst->wire, inst->conf.self.self, hello, verdict);
+		pbft_hello_refuse(&ack, &inst->wire, inst->conf.self.self, hello, verdict, newest);
 		pbft_tx_to(inst, peer, &path, &ack, sizeof(ack));
 	}
 	return PBFT_OK;

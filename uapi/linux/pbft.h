@@ -443,7 +443,8 @@ struct pbft_nl_request {
 
 /*
  * Flag of a READ that carries no operation. It asks the daemon for the result that it has stored
- * for the request that @client, @session and @t identify.
+ * for the request that @client, @session and @t identify. If @session is 0, it asks for the number
+ * of the client's stored session, as an le64.
  */
 #define PBFT_RF_STORED		(1U << 0)
 

@@ -147,11 +147,11 @@ static enum pbft_drop step(struct pbft_replica *r, const struct arrival *m)
 }
 
 static void refuse_hello(struct pbft_replica *r, const struct arrival *m,
-			 enum pbft_hello_verdict why)
+			 enum pbft_hello_verdict why, u64 newest)
 {
 	struct pbft_hello_ack ack;
 
-	pbft_hello_refuse(&ack, &r->wire, r->self, (const void *)m->data, why);
+	pbft_hello_refuse(&ack, &r->wire, r->self, (const void *)m->data, why, newest);
 	rep_send_direct(r, m->from, m->path, &ack, sizeof(ack));
 }
 
@@ -166,7 +166,7 @@ static enum pbft_drop hello(struct pbft_replica *r, const struct arrival *m)
 	verdict = pbft_hello_check(&from->last_hello, (const void *)m->data, r->now);
 	if (verdict != PBFT_HELLO_IS_NEWEST) {
 		if (verdict != PBFT_HELLO_IS_LATE)
-			refuse_hello(r, m, verdict);
+			refuse_hello(r, m, verdict, from->last_hello.session);
 		r->stats.hellos_old++;
 		return PBFT_OK;
 	}

@@ -28,9 +28,11 @@ enum pbft_hello_verdict pbft_hello_check(struct pbft_hello_state *last,
 }
 
 void pbft_hello_refuse(struct pbft_hello_ack *out, const struct pbft_wire_id *id,
-		       u32 self, const struct pbft_hello *m, enum pbft_hello_verdict why)
+		       u32 self, const struct pbft_hello *m, enum pbft_hello_verdict why,
+		       u64 newest)
 {
-	pbft_wire_header(&out->hdr, id, PBFT_HELLO_ACK, sizeof(*out), self, 0,
+	pbft_wire_header(&out->hdr, id, PBFT_HELLO_ACK, sizeof(*out), self,
+			 min_t(u64, newest, S64_MAX),
 			 why == PBFT_HELLO_IS_BUSY ? PBFT_HELLO_BUSY : PBFT_HELLO_REPLACED);
 	out->session = m->session;
 }

@@ -34,9 +34,11 @@ enum pbft_hello_verdict pbft_hello_check(struct pbft_hello_state *last,
 /*
  * Build the HELLO-ACK, without its MAC, that refuses @m for the reason @why. The host sends it to
  * the source address of @m, but does not record that address, so nothing else goes there. An
- * attacker who replays @m with a forged source therefore gains no traffic amplification.
+ * attacker who replays @m with a forged source therefore gains no traffic amplification. @newest is
+ * the session in the client's struct pbft_hello_state.
  */
 void pbft_hello_refuse(struct pbft_hello_ack *out, const struct pbft_wire_id *id,
-		       u32 self, const struct pbft_hello *m, enum pbft_hello_verdict why);
+		       u32 self, const struct pbft_hello *m, enum pbft_hello_verdict why,
+		       u64 newest);
 
 #endif /* PBFT_CORE_PROTOCOL_HELLO_H */

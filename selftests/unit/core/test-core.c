@@ -169,11 +169,11 @@ static void test_refused_hello(void)
 	} out = { 0 };
 	struct pbft_head head;
 
-	pbft_hello_refuse(&out.ack, &id, 2, &m, PBFT_HELLO_IS_REPLACED);
+	pbft_hello_refuse(&out.ack, &id, 2, &m, PBFT_HELLO_IS_REPLACED, 9);
 	ok(pbft_wire_check(&id, &out, sizeof(out), &head) == PBFT_OK && head.sender == 2 &&
 	   head.type == PBFT_HELLO_ACK && head.seq == PBFT_HELLO_REPLACED &&
-	   out.ack.session == m.session,
-	   "the refusal of an older session is a well-formed HELLO-ACK");
+	   out.ack.session == m.session && head.view == 9,
+	   "the refusal of an older session is a well-formed HELLO-ACK that names the newest");
 }
 
 /*
