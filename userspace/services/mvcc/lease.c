@@ -154,22 +154,32 @@ int mvcc_op_renew(struct mvcc *m, struct mvcc_reader *r)
 
 /* ---- revocation and expiry ----------------------------------------------------------------- */
 
-/* Delete the lease @id, and then all its keys in key order, as a single revision. */
+/*
+ * Delete the lease @id, and then all its keys in key order, as a single revision.
+ *
+ * A scan steps over each record that was deleted since the last commit. So here and in
+ * mvcc_expire_leases(), each scan starts where the previous one ended, and none is made in vain.
+ */
 static int end_lease(struct mvcc *m, u64 id, const struct lease *l)
 {
 	u8 buf[PBFT_MVCC_KEY_MAX];
 	struct mvcc_version old;
 	struct mvcc_key k;
 	MDB_val key, value;
+	u32 prefix;
 	int err = mvcc_erase(m, key_of(&k, MVCC_LEASE, id)) ?: mvcc_erase(m, deadline_key(&k, id, l));
 
 	key_of(&k, MVCC_ATTACHED, id);
-	while (!err && !(err = mvcc_first(m, &k, k.len, &key, &value))) {
-		const struct pbft_slice name = { buf, key.mv_size - k.len };
+	prefix = k.len;
+	for (u64 left = l->keys; !err && left && !(err = mvcc_first(m, &k, prefix, &key, &value));
+	     left--) {
+		const struct pbft_slice name = { buf, key.mv_size - prefix };
 
-		memcpy(buf, (u8 *)key.mv_data + k.len, min(name.len, sizeof(buf)));
+		memcpy(buf, (u8 *)key.mv_data + prefix, min(name.len, sizeof(buf)));
 		err = name.len > sizeof(buf) ? mvcc_damaged(m) : mvcc_head(m, name, &old);
 		err = err ?: old.lease == id ? mvcc_append(m, name, &old, NULL, 0) : mvcc_damaged(m);
+		if (!err)
+			mvcc_key_bytes(key_of(&k, MVCC_ATTACHED, id), name);
 	}
 	mvcc_commit(m);
 	return err == -ENOENT ? 0 : err;
@@ -197,14 +207,16 @@ int mvcc_expire_leases(struct mvcc *m)
 	struct lease l;
 	int ret = 0;
 
+	mvcc_key(&k, MVCC_DEADLINE);
 	for (u64 done = 0; !ret && done < EXPIRE_KEYS; done += 1 + l.keys) {
 		u64 id;
 
-		ret = mvcc_first(m, mvcc_key(&k, MVCC_DEADLINE), 1, &key, &value);
+		ret = mvcc_first(m, &k, 1, &key, &value);
 		if (ret || mvcc_number_at(&key, 1, 8) > m->meta.clock)
 			break;
 		id = mvcc_number_at(&key, 9, 8);
 		ret = load(m, id, &l) ?: end_lease(m, id, &l);
+		deadline_key(&k, id, &l);
 		m->op->st->batch_work += (1 + l.keys) * (MVCC_WRITE + MVCC_SEEK);
 	}
 	return ret > 0 ? mvcc_damaged(m) : ret == -ENOENT ? 0 : ret;
