@@ -127,6 +127,6 @@ void pbft_client_refused(struct pbft_client *c, u64 now)
 		return;
 	if (!c->begun && pbft_client_next_session(c, known_session(c)))
 		pbft_client_restart(c, now);
-	else
+	else if (!pbft_subclient_move(c, now))
 		pbft_client_end_stale(c);
 }
