@@ -245,6 +245,10 @@ static int on_key(void *user, const char *section, const char *name,
 	for (i = 0; i < tables[p->section].count; i++)
 		if (!strcmp(tables[p->section].keys[i].name, name))
 			break;
+	for (size_t j = 0; i == tables[p->section].count && j < i; j++)
+		if (!strcasecmp(tables[p->section].keys[j].name, name))
+			fail(p, p->line, -EINVAL, "unknown key %s in [%s]: write it as %s", name,
+			     section_names[p->section], tables[p->section].keys[j].name);
 	if (i == tables[p->section].count) {
 		fail(p, p->line, -EINVAL, "unknown key %s in [%s]", name,
 		     section_names[p->section]);
