@@ -37,7 +37,7 @@ static void init_committed(const struct pbft_core *c, struct pbft_client *cl)
 static struct pbft_client *create(struct pbft_core *c, u32 id, struct pbft_client *owner)
 {
 	/* GFP_ATOMIC, because clients are also added to a running replica, under the host's lock */
-	struct pbft_client *cl = kzalloc(sizeof(*cl), GFP_ATOMIC);
+	struct pbft_client *cl = kzalloc(sizeof(*cl), GFP_ATOMIC | __GFP_NOWARN);
 
 	if (!cl)
 		return NULL;
