@@ -94,10 +94,13 @@ static void close_inherited(struct pbft_open_client *c)
 static int set_cluster(struct pbft_open_client *c, const struct pbft_cluster *cluster)
 {
 	struct conn *conns;
-	int rc = 0;
+	int rc;
 
 	if (!cluster->open_clients)
 		return -EACCES;
+	rc = pbft_crypto_require(cluster->encrypt ? PBFT_NEED_AES_GCM : 0);
+	if (rc)
+		return rc;
 	if (!c->cluster)
 		pbft_cluster_resolve(cluster);
 	conns = calloc(cluster->n_replicas, sizeof(*conns));
