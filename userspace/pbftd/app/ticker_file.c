@@ -13,6 +13,7 @@
 
 #include "lib/crypto/sign.h"
 #include "lib/util/clock.h"
+#include "store/offline.h"
 #include "ticker.h"
 
 struct saved {
@@ -43,7 +44,7 @@ int pbft_ticker_load(struct pbft_ticker *t, const char *dir)
 	int fd;
 
 	*t = (struct pbft_ticker){ 0 };
-	snprintf(path, sizeof(path), "%s/lease-clock", dir);
+	snprintf(path, sizeof(path), "%s/" PBFT_LEASE_CLOCK_FILE, dir);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (fd < 0 || pread(fd, &s, sizeof(s), 0) != sizeof(s))
 		return fd;
